@@ -108,24 +108,6 @@ static int on_ticket(SSL *ssl, void *arg)
     return 1;
 }
 
-static SSL_TICKET_RETURN on_ticket_back(SSL *ssl, SSL_SESSION *session, const unsigned char *name,
-                                        size_t name_n, SSL_TICKET_STATUS status, void *arg)
-{
-    (void)ssl;
-    (void)session;
-    (void)name;
-    (void)name_n;
-    (void)arg;
-    switch (status) {
-    case SSL_TICKET_SUCCESS:
-        return SSL_TICKET_RETURN_USE;
-    case SSL_TICKET_SUCCESS_RENEW:
-        return SSL_TICKET_RETURN_USE_RENEW;
-    default:
-        return SSL_TICKET_RETURN_IGNORE_RENEW;
-    }
-}
-
 /* ---- Reading it all ---- */
 
 static enum rc set_versions(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
@@ -158,7 +140,7 @@ static void set_server(struct tls *t, SSL_CTX *ctx)
     ciphers_order(ctx);
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(ctx, 1); /* each costs as much as a small request */
-    SSL_CTX_set_session_ticket_cb(ctx, on_ticket, on_ticket_back, NULL);
+    SSL_CTX_set_session_ticket_cb(ctx, on_ticket, NULL, NULL);
 }
 
 bool tls_is_stale(const struct tls *t)

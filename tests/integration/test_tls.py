@@ -11,7 +11,8 @@ import time
 
 import etcd
 from certificates import Certificates
-from harness import MOAT, check, free_port, has, run, same, test, wait_for
+from harness import (MOAT, check, free_port, has, percentile, raise_fd_limit, run, same, test,
+                     wait_for)
 
 
 class Rival(etcd.Etcd):
@@ -277,7 +278,12 @@ def resumed(scratch):
         made.revoke()
         first, session, _ = answer(context, dial())
         same(first, b"HTTP/1.1 200 OK")
-        same(answer(context, dial(), session)[::2], (first, True))
+        for _ in range(2):
+            again, renewed, reused = answer(context, dial(), session)
+            same((again, reused), (first, True))
+            if version == ssl.TLSVersion.TLSv1_3:  # RFC 8446 C.4: clients use a ticket once
+                check(renewed.id != session.id, "no ticket for the next time")
+            session = renewed
         same(answer(context, dial(peers), session)[0], b"", "a session of another URL")
         waiting = dial()  # its settings are those from before
         made.revoke("client")
@@ -436,12 +442,42 @@ def client_hello(made):
     return said.read()
 
 
-def greeted(server, hello):
-    """A hundred clients that have said hello."""
-    plain = [socket.create_connection(("127.0.0.1", server.port), 60) for _ in range(100)]
+def greeted(server, hello, count=100):
+    """Clients that have said hello."""
+    plain = [socket.create_connection(("127.0.0.1", server.port), 60) for _ in range(count)]
     for s in plain:
         s.sendall(hello)
     return plain
+
+
+def beside_handshakes(server, made, count):
+    """The seconds that each answer to another client took, until so many hellos were answered."""
+    times = []
+    with connected(server, made) as canary:
+        plain = greeted(server, client_hello(made), count)
+        waiting = select.poll()
+        waiting.register(plain[-1], select.POLLIN)  # the last one that is answered
+        while not times or not waiting.poll(0):
+            begun = time.monotonic()
+            canary.sendall(b"GET /health HTTP/1.1\r\nHost: a\r\n\r\n")
+            has(canary.recv(1000), b"200 OK")
+            times.append(time.monotonic() - begun)
+    for s in plain:
+        same(s.recv(1), b"\x16", "the answer to a hello")
+        s.close()
+    return times
+
+
+@test("a thousand handshakes at once are all answered, and another client in between")
+def thousand(scratch):
+    raise_fd_limit()
+    made = Certificates(scratch)
+    made.sign("rsa", "IP:127.0.0.1", kind="rsa:2048")
+    server = scratch.server(*made.pair("rsa"))
+    server.start()
+    times = beside_handshakes(server, made, 1000)
+    check(len(times) > 10, "only", len(times), "answers beside 1,000 handshakes")
+    return f"{len(times)} answers, p99 {percentile(times, 99) * 1e3:.1f} ms"
 
 
 @test("a hundred handshakes with the costliest key let others have their answers in between")
@@ -451,18 +487,8 @@ def storm(scratch):
     server = scratch.server(*made.pair("large"))
     server.start()
     hello = client_hello(made)
-    answers = 0
-    with connected(server, made) as canary:
-        plain = greeted(server, hello)
-        waiting = select.poll()
-        waiting.register(plain[-1], select.POLLIN)  # the last one that is answered
-        while not waiting.poll(0):
-            canary.sendall(b"GET /health HTTP/1.1\r\nHost: a\r\n\r\n")
-            has(canary.recv(1000), b"200 OK")
-            answers += 1
+    answers = len(beside_handshakes(server, made, 100))
     check(answers > 100, "only", answers, "answers beside 100 handshakes")
-    for s in plain:
-        s.close()
     begun = server.cpu_s()
     for s in greeted(server, hello):
         check(s.recv(100), "a handshake that nobody answers")
