@@ -30,6 +30,7 @@ struct tls_layer {
     struct buf early;      /* … and those that come meanwhile */
     uint64_t left_ns;      /* of the deadline: what a worker takes is not the client's time */
     enum rc failed;        /* what the layer below could not be told within feed */
+    unsigned key_updates;  /* of the peer, since its last data */
     bool told;             /* one of opt's functions was called */
     bool in_over;          /* nothing is fed any more */
     bool ending;           /* our close_notify follows what there is to emit … */
@@ -158,6 +159,16 @@ static enum rc handshake_failed(struct tls_layer *t)
     return RC_CLOSED;
 }
 
+static void on_state(const SSL *ssl, int where, int value)
+{
+    struct tls_layer *t = BIO_get_data(SSL_get_rbio(ssl));
+    OSSL_HANDSHAKE_STATE state = SSL_get_state(ssl);
+    (void)value;
+    if (where & SSL_CB_LOOP && (state == TLS_ST_SR_KEY_UPDATE || state == TLS_ST_CR_KEY_UPDATE) &&
+        ++t->key_updates > TLS_KEY_UPDATES_MAX)
+        t->in.n = 0; /* OpenSSL would go through all of them in one call */
+}
+
 static enum rc ready(struct tls_layer *t)
 {
     const unsigned char *protocol;
@@ -176,6 +187,7 @@ static enum rc ready(struct tls_layer *t)
     if (!t->above)
         return RC_CANCELED;
     t->above->below = &t->below;
+    SSL_set_info_callback(t->ssl, on_state);
     list_add_tail(&t->opt.tls->layers, &t->in_tls);
     if (t->opt.tls->opt.server && t->shake->loaded->pairs.n > 1)
         SSL_certs_clear(t->ssl); /* its key would else stay for as long as the connection */
@@ -317,8 +329,15 @@ static enum rc read_record(struct tls_layer *t)
 {
     uint8_t plain[SSL3_RT_MAX_PLAIN_LENGTH];
     int n = SSL_read(t->ssl, plain, sizeof(plain));
-    if (n > 0)
+    if (t->key_updates > TLS_KEY_UPDATES_MAX) {
+        t->below.why =
+            "the other end changes its keys again and again, and sends nothing with them";
+        return RC_LIMIT;
+    }
+    if (n > 0) {
+        t->key_updates = 0;
         return t->above->ops->feed(t->above, slice_of(plain, (size_t)n));
+    }
     switch (SSL_get_error(t->ssl, n)) {
     case SSL_ERROR_WANT_READ:
         return RC_AGAIN;

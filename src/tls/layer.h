@@ -16,6 +16,9 @@
 /* Of a client that does not wait for the answer to its hello, until that is there. */
 #define TLS_EARLY_MAX (64u << 10)
 
+/* Key updates of a peer's in a row, with no data between them. Each costs us new keys. */
+#define TLS_KEY_UPDATES_MAX 32u
+
 #define TLS_HANDSHAKE_MS 10000u /* with a server's clients; etcd's */
 
 /* The other end; borrows for the call. */

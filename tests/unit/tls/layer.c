@@ -201,6 +201,52 @@ static void unread_refusals_have_a_limit(void **state)
     SSL_CTX_free(ctx);
 }
 
+/* Carry what there is between a bare client and our server. */
+static enum rc exchange(SSL *client, struct end *e)
+{
+    AUTO(buf_fini) struct buf out = {0};
+    uint8_t in[32768];
+    int n = BIO_read(SSL_get_wbio(client), in, sizeof(in));
+    enum rc rc = e->layer->ops->feed(e->layer, slice_of(in, (size_t)n));
+    assert_int_equal(e->layer->ops->emit(e->layer, &out, 1000), RC_OK);
+    BIO_write(SSL_get_rbio(client), out.p, (int)out.n);
+    return rc;
+}
+
+static enum rc update_keys(SSL *client, struct end *e, unsigned times)
+{
+    while (times-- > 0) {
+        assert_int_equal(SSL_key_update(client, SSL_KEY_UPDATE_REQUESTED), 1);
+        assert_int_equal(SSL_do_handshake(client), 1);
+    }
+    assert_int_equal(SSL_write(client, "x", 1), 1);
+    return exchange(client, e);
+}
+
+static void keys_may_change_and_a_flood_of_changes_ends_the_connection(void **state)
+{
+    (void)state;
+    struct end *e = &lab.ends[LAB_SERVER];
+    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
+    SSL *client = SSL_new(ctx);
+    SSL_set_bio(client, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+    lab_hang_up(&lab);
+    lab_begin(&lab, LAB_SERVER,
+              &(struct tls_options){.cert = lab.cert, .key = lab.key, .server = true}, NULL);
+    while (!e->ready) {
+        (void)SSL_connect(client);
+        assert_int_equal(exchange(client, e), RC_OK);
+    }
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(update_keys(client, e, TLS_KEY_UPDATES_MAX), RC_OK);
+    assert_int_equal(update_keys(client, e, TLS_KEY_UPDATES_MAX + 1), RC_LIMIT);
+    assert_int_equal(e->heard.n, 3);
+    lab_end(e, RC_LIMIT);
+    assert_non_null(strstr(e->lost_why, "changes its keys"));
+    SSL_free(client);
+    SSL_CTX_free(ctx);
+}
+
 /* The last words come first, then close_notify, which is an end and no accident. */
 static void an_end_is_said_and_heard(void **state)
 {
@@ -468,6 +514,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_cannot_begin_says_why, setup, teardown),
         cmocka_unit_test_setup_teardown(bytes_are_carried_both_ways, setup, teardown),
         cmocka_unit_test_setup_teardown(unread_refusals_have_a_limit, setup, teardown),
+        cmocka_unit_test_setup_teardown(keys_may_change_and_a_flood_of_changes_ends_the_connection,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(an_end_is_said_and_heard, setup, teardown),
         cmocka_unit_test_setup_teardown(the_last_words_are_said_after_tls_has_spoken, setup,
                                         teardown),
