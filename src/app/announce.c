@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 void announce_notes(const struct conf *conf, struct log *log)
@@ -48,22 +49,42 @@ static void announce_to_people(const struct announce *a)
     fflush(stdout);
 }
 
-void announce_ready(const struct announce *a, struct log *log)
+/* Events are etcd 3.7's; "what" has the words of its older logs, for scripts that wait for those.
+ */
+static void announce_member(const struct announce *a, struct log *log)
+{
+    const struct conf_urls *urls = &a->conf->advertise_client_urls;
+    AUTO(buf_fini) struct buf what = {0};
+    buf_printf(&what, "published {Name:%s ClientURLs:[", a->conf->name);
+    for (size_t i = 0; i < urls->n; i++)
+        buf_printf(&what, "%s%s", i ? " " : "", urls->v[i].text);
+    buf_printf(&what, "]} to cluster %" PRIx64, a->cluster_id);
+    log_info(log, "published local member to cluster through raft", "local-member-id",
+             HEX64(a->member_id), "cluster-id", HEX64(a->cluster_id), "name", STR(a->conf->name),
+             "what", BYTES(buf_slice(&what)));
+}
+
+static void announce_listener(const struct listening *at, struct log *log)
 {
     char url[LISTENERS_URL_MAX];
-    log_info(log, "published local member to cluster through raft", "local-member-id",
-             HEX64(a->member_id), "cluster-id", HEX64(a->cluster_id), "name", STR(a->conf->name));
-    log_info(log, "ready to serve client requests");
-    for (size_t i = 0; i < a->listeners->n; i++) {
-        if (a->listeners->v[i].role != LISTENERS_CLIENT)
-            continue;
-        listeners_url(&a->listeners->v[i], false, url);
-        log_info(log,
-                 a->listeners->v[i].secure
-                     ? "serving client traffic securely"
-                     : "serving client traffic insecurely; this is strongly discouraged!",
-                 "address", STR(url));
+    listeners_url(at, false, url);
+    if (!at->secure) {
+        log_info(log, "serving client traffic insecurely; this is strongly discouraged!", "address",
+                 STR(url));
+        return;
     }
+    AUTO(mem_free_at)
+    char *what = mem_printf("serving client requests on %s", url + strcspn(url, "/") + 2);
+    log_info(log, "serving client traffic securely", "address", STR(url), "what", STR(what));
+}
+
+void announce_ready(const struct announce *a, struct log *log)
+{
+    announce_member(a, log);
+    log_info(log, "ready to serve client requests");
+    for (size_t i = 0; i < a->listeners->n; i++)
+        if (a->listeners->v[i].role == LISTENERS_CLIENT)
+            announce_listener(&a->listeners->v[i], log);
     if (a->program)
         announce_to_people(a);
 }

@@ -1,9 +1,11 @@
 #include "peer/outlet.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "base/rd.h"
 #include "base/wr.h"
 #include "conf/url.h"
+#include "io/address.h"
 #include "io/dial.h"
 #include "member/address.h"
 #include "peer/inner.h"
@@ -33,6 +35,7 @@ struct outlet {
     uint64_t rest_ms;
     uint64_t heard_ns;
     uint64_t rtt_ns;
+    char address[IO_PEER_TEXT_MAX]; /* that its name had last */
     char trouble[ERR_TEXT_MAX];
     bool told;         /* trouble is in the log */
     bool explained;    /* it is of the present connection */
@@ -248,11 +251,23 @@ static void on_insecure(void *arg, const struct tls_failure *failure)
     rest(arg, failure->why);
 }
 
+/* What a name has turned out to be, when that is news; in the words of etcd's log. */
+static void tell_address(struct outlet *o, const struct conf_url *url, struct slice address)
+{
+    if (conf_url_is_socket(url) || ip_is_address(url->host) ||
+        slice_eq(address, slice_str(o->address)))
+        return;
+    snprintf(o->address, sizeof(o->address), "%.*s", (int)address.n, (const char *)address.p);
+    AUTO(mem_free_at)
+    char *line = mem_printf("resolving %s:%u to %s", url->host, url->port, o->address);
+    log_info(o->peers->env->log, line, "remote-peer-id", HEX64(o->id));
+}
+
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice address)
 {
     struct outlet *o = arg;
     const struct conf_url *url = url_of(o);
-    (void)address;
+    tell_address(o, url, address);
     o->dial = NULL;
     o->socket = io_conn_below(c);
     start_timer(o, OUTLET_DIAL_MS);

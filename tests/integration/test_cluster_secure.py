@@ -96,17 +96,39 @@ def guide(scratch):
 
     wait_for(healthy, 30, "healthy members")
     wait_for(lambda: shop.run(*ctl, "member", "list")[1] == MEMBERS, 10, "the guide's members")
+    nodes[0].logs("resolving localhost:1280 to ", "ready to serve client requests",
+                  "published {Name:node1 ClientURLs:[https://localhost:1179]} to cluster ",
+                  "serving client requests on localhost:1179")
 
 
-@test("three members with --pki, switched off for 400 days, agree again without a hand")
-def asleep(scratch):
+def with_issuers(scratch):
+    """A CA, and a running cluster whose members have an issuer of it each."""
     ca = Pki(scratch)
     ca("init")
     cluster = Cluster(scratch, scheme="https")
     for member in cluster.members:
         ca("issue", member.name, "--profile", "member", "--host", "127.0.0.1")
         member.flags += ["--pki", ca.file("issued/" + member.name), "--peer-client-cert-auth"]
-    cluster.start()
+    return ca, cluster.start()
+
+
+@test("a member whose issuer is revoked is put out, and the others go on")
+def revoked(scratch):
+    ca, cluster = with_issuers(scratch)
+    gone = cluster.follower()
+    ca("revoke", gone.name)
+    for member in cluster.members:
+        if member is not gone:
+            member.process.send_signal(signal.SIGHUP)
+            member.logs(" revoked", "rule=--peer-crl-file")
+    gone.logs("refuses this member's certificate")
+    cluster.client(cluster.leader(but=gone)).put(b"a", b"b")
+    same(cluster.client(gone).range(b"a", serializable=True).count, 0)
+
+
+@test("three members with --pki, switched off for 400 days, agree again without a hand")
+def asleep(scratch):
+    _, cluster = with_issuers(scratch)
     cluster.client(cluster.follower()).put(b"a", b"b")
     for member in cluster.members:
         member.stop()
