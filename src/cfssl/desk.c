@@ -77,9 +77,10 @@ static struct kept *find_kept(const struct desk *d, const uint8_t *request)
     return NULL;
 }
 
-static void keep(struct desk *d, const uint8_t *request, struct slice cert, int64_t renew_s)
+/* k: what was kept for this request before, or NULL. */
+static void keep(struct desk *d, struct kept *k, const uint8_t *request, struct slice cert,
+                 int64_t renew_s)
 {
-    struct kept *k = find_kept(d, request);
     if (!k && d->kept_n < DESK_KEPT_MAX) {
         d->kept = mem_realloc(d->kept, (d->kept_n + 1) * sizeof(*d->kept));
         k = &d->kept[d->kept_n++];
@@ -158,14 +159,14 @@ static enum rc sign_proved(struct desk *d, struct cfssl *c, struct slice token,
     else if (rc == RC_OK && !is_proved(keys, token, request))
         rc = cfssl_fail(c, CFSSL_PLAIN, "invalid token");
     digest_sha256(request, digest);
-    const struct kept *k = find_kept(d, digest);
+    struct kept *k = find_kept(d, digest);
     if (rc == RC_OK && k && c->now_s < k->renew_s) {
         buf_append_slice(cert, buf_slice(&k->cert));
     } else if (rc == RC_OK) {
         struct pki_life life = policy_life(policy, profile, c->now_s);
         rc = sign_asked(d, c, &t, name, cert);
         if (rc == RC_OK)
-            keep(d, digest, buf_slice(cert), life.from_s + (life.to_s - life.from_s) / 3 * 2);
+            keep(d, k, digest, buf_slice(cert), life.from_s + (life.to_s - life.from_s) / 3 * 2);
     }
     doc_fini(&t);
     return rc;

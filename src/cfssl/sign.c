@@ -120,17 +120,15 @@ void signer_close(struct signer *s)
 static enum rc issue(struct cfssl *c, const struct pki_template *t, const struct pki_key *key,
                      const struct pki_issuer *issuer, struct buf *out)
 {
-    struct pki_cert *cert = NULL;
+    struct pki_serial number = {0};
     struct buf serial = {0};
     struct err err = {0};
-    if (pki_cert_issue(t, key, issuer, &cert, &err) != RC_OK)
+    if (pki_cert_issue_pem(t, key, issuer, &number, out, &err) != RC_OK)
         return cfssl_fail(c, CFSSL_CERT, "%s", err.text);
-    pki_serial_write(pki_cert_serial(cert), &serial);
+    pki_serial_write(slice_of(number.p, number.n), &serial);
     cfssl_log(c, CFSSL_INFO, "signed certificate with serial number %.*s", (int)serial.n,
               (const char *)serial.p);
-    pki_cert_write(cert, out);
     buf_fini(&serial);
-    pki_cert_free(cert);
     return RC_OK;
 }
 
@@ -215,13 +213,11 @@ static enum rc check_names(struct cfssl *c, const struct profile *p, const struc
 static void warn_of_use(const struct cfssl *c, const struct pki_cert *ca, const struct pki_key *key,
                         int64_t to_s)
 {
-    struct pki_template above = {0};
-    if (pki_cert_template(ca, &above, NULL) == RC_OK && above.life.to_s < to_s)
+    if (pki_cert_end_s(ca) < to_s)
         cfssl_log(
             c, CFSSL_WARNING,
             "the CA's own certificate ends before this one, which nobody trusts from then on: "
             "renew the CA's in time (gencert -renewca)");
-    pki_template_fini(&above);
     if (pki_key_type(key) == PKI_RSA && pki_key_bits(key) < PKI_RSA_BITS_MIN)
         cfssl_log(
             c, CFSSL_WARNING,

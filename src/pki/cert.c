@@ -125,11 +125,34 @@ static enum rc fill(X509 *x, const struct pki_template *t, struct err *err)
     return rc;
 }
 
-static enum rc finish(X509 *x, const struct pki_key *key, const struct pki_issuer *issuer,
-                      struct pki_cert **out, struct err *err)
+static void set_key(X509 *x, const struct pki_key *key)
 {
     int ok = X509_set_pubkey(x, pki_evp(key));
     must(ok == 1);
+}
+
+/* X509_set_pubkey encodes a provider's key and decodes it again, which costs several signatures.
+ * This writes a curve and a point alone (RFC 5480 2): x cannot be asked for its key afterwards. */
+static void set_key_bytes(X509 *x, const struct pki_key *key)
+{
+    char name[CURVE_NAME_MAX];
+    unsigned char *point = NULL;
+    bool named = pki_key_type(key) == PKI_ECDSA &&
+                 EVP_PKEY_get_group_name(pki_evp(key), name, sizeof(name), NULL) == 1;
+    ASN1_OBJECT *curve = named ? OBJ_nid2obj(OBJ_sn2nid(name)) : NULL;
+    size_t n = OBJ_length(curve) > 0 ? EVP_PKEY_get1_encoded_public_key(pki_evp(key), &point) : 0;
+    if (n == 0) {
+        set_key(x, key);
+        return;
+    }
+    int ok = X509_PUBKEY_set0_param(X509_get_X509_PUBKEY(x), OBJ_nid2obj(EVP_PKEY_EC),
+                                    V_ASN1_OBJECT, curve, point, (int)n);
+    must(ok == 1);
+}
+
+static enum rc finish(X509 *x, const struct pki_issuer *issuer, struct pki_cert **out,
+                      struct err *err)
+{
     enum rc rc = seal(x, issuer, err);
     if (rc == RC_OK)
         *out = ours(x);
@@ -138,8 +161,9 @@ static enum rc finish(X509 *x, const struct pki_key *key, const struct pki_issue
     return rc;
 }
 
-enum rc pki_cert_issue(const struct pki_template *t, const struct pki_key *key,
-                       const struct pki_issuer *issuer, struct pki_cert **out, struct err *err)
+/* Make a certificate that lacks its key and its seal. */
+static enum rc begin(const struct pki_template *t, const struct pki_key *key,
+                     const struct pki_issuer *issuer, X509 **out, struct err *err)
 {
     enum rc rc = check_issuer(issuer, key, err);
     if (rc != RC_OK)
@@ -149,7 +173,39 @@ enum rc pki_cert_issue(const struct pki_template *t, const struct pki_key *key,
     must(ok == 1);
     rc = fill(x, t, err);
     if (rc == RC_OK)
-        return finish(x, key, issuer, out, err);
+        *out = x;
+    else
+        X509_free(x);
+    return rc;
+}
+
+enum rc pki_cert_issue(const struct pki_template *t, const struct pki_key *key,
+                       const struct pki_issuer *issuer, struct pki_cert **out, struct err *err)
+{
+    X509 *x = NULL;
+    enum rc rc = begin(t, key, issuer, &x, err);
+    if (rc != RC_OK)
+        return rc;
+    set_key(x, key);
+    return finish(x, issuer, out, err);
+}
+
+enum rc pki_cert_issue_pem(const struct pki_template *t, const struct pki_key *key,
+                           const struct pki_issuer *issuer, struct pki_serial *serial,
+                           struct buf *out, struct err *err)
+{
+    X509 *x = NULL;
+    enum rc rc = begin(t, key, issuer, &x, err);
+    if (rc != RC_OK)
+        return rc;
+    set_key_bytes(x, key);
+    rc = seal(x, issuer, err);
+    if (rc == RC_OK) {
+        struct slice number = pki_cert_serial(ours(x));
+        memcpy(serial->p, number.p, number.n);
+        serial->n = number.n;
+        pki_cert_write(ours(x), out);
+    }
     X509_free(x);
     return rc;
 }
@@ -166,10 +222,11 @@ enum rc pki_cert_renew(const struct pki_cert *old, const struct pki_life *life,
     int at = X509_get_ext_by_NID(x, NID_subject_key_identifier, -1);
     if (at >= 0 && !pki_cert_is_of(old, key))
         X509_EXTENSION_free(X509_delete_ext(x, at));
+    set_key(x, key);
     set_serial(x, NULL, 0);
     rc = set_life(x, life, err);
     if (rc == RC_OK)
-        return finish(x, key, issuer, out, err);
+        return finish(x, issuer, out, err);
     X509_free(x);
     return rc;
 }
@@ -231,6 +288,11 @@ void pki_cert_issuer(const struct pki_cert *cert, struct pki_list *out)
 const char *pki_cert_algorithm(const struct pki_cert *cert)
 {
     return OBJ_nid2ln(X509_get_signature_nid(pki_x509(cert)));
+}
+
+int64_t pki_cert_end_s(const struct pki_cert *cert)
+{
+    return x509_seconds(X509_get0_notAfter(pki_x509(cert)));
 }
 
 struct slice pki_cert_serial(const struct pki_cert *cert)

@@ -5,6 +5,7 @@
 #define MOAT_PKI_CERT_H
 
 #include "pki/key.h"
+#include "pki/serial.h"
 #include "pki/template.h"
 
 struct pki_cert;
@@ -20,6 +21,11 @@ struct pki_issuer {
 MUST_USE enum rc pki_cert_issue(const struct pki_template *t, const struct pki_key *key,
                                 const struct pki_issuer *issuer, struct pki_cert **out,
                                 struct err *err);
+
+/* The same at less cost, for a certificate that is only handed on: append it as PEM. */
+MUST_USE enum rc pki_cert_issue_pem(const struct pki_template *t, const struct pki_key *key,
+                                    const struct pki_issuer *issuer, struct pki_serial *serial,
+                                    struct buf *out, struct err *err);
 
 /* Sign a certificate again, for another life: subject, names and all extensions stay as they are,
  * byte for byte, so that what it has signed still leads to it. The key may be another. */
@@ -39,6 +45,7 @@ MUST_USE enum rc pki_cert_template(const struct pki_cert *cert, struct pki_templ
                                    struct err *err);
 void pki_cert_issuer(const struct pki_cert *cert, struct pki_list *out); /* enum pki_attribute */
 const char *pki_cert_algorithm(const struct pki_cert *cert); /* "ecdsa-with-SHA256"; static */
+int64_t pki_cert_end_s(const struct pki_cert *cert);         /* its last second, since 1970 */
 struct slice pki_cert_serial(const struct pki_cert *cert);
 struct slice pki_cert_key_id(const struct pki_cert *cert, bool issuer); /* empty: not said */
 bool pki_cert_is_of(const struct pki_cert *cert, const struct pki_key *key);

@@ -182,8 +182,9 @@ static enum rc decode_host(const GENERAL_NAME *name, struct pki_list *out, struc
 static void add(STACK_OF(X509_EXTENSION) **all, int nid, bool critical, void *value)
 {
     X509_EXTENSION *e = X509V3_EXT_i2d(nid, critical, value);
-    must(e && X509v3_add_ext(all, e, -1));
-    X509_EXTENSION_free(e);
+    if (!*all)
+        *all = sk_X509_EXTENSION_new_null();
+    must(e && *all && sk_X509_EXTENSION_push(*all, e) > 0);
 }
 
 static void add_usages(STACK_OF(X509_EXTENSION) **all, uint32_t usages)

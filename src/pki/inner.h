@@ -7,6 +7,8 @@
 
 #include <openssl/x509v3.h>
 
+#define CURVE_NAME_MAX 64 /* bytes, with the zero */
+
 /* A certificate is OpenSSL's under a name of ours, as a key is. */
 static inline X509 *pki_x509(const struct pki_cert *cert)
 {

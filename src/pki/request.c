@@ -1,12 +1,13 @@
-/* OpenSSL's own type for a request makes each public key by asking every decoder there is, and does
- * so once more when the key goes into a certificate: most of the time that one takes. Here a
- * request is read by the same means, but its key as what it says that it is. */
+/* OpenSSL's own type for a request makes each public key by asking every decoder there is, which
+ * takes longer than to verify it. Here a request is read by the same means, but its key as what it
+ * says that it is. */
 #include "pki/request.h"
 
 #include "base/must.h"
 #include "pki/inner.h"
 
 #include <openssl/asn1t.h>
+#include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
@@ -100,35 +101,45 @@ static const ASN1_ITEM *request_it(void)
     return &item;
 }
 
+/* The key is made in the provider that verifies with it, so its curve is set up only once. */
+static EVP_PKEY *read_point(const ASN1_OBJECT *curve, const ASN1_BIT_STRING *point)
+{
+    char name[CURVE_NAME_MAX];
+    OPENSSL_strlcpy(name, OBJ_nid2sn(OBJ_obj2nid(curve)), sizeof(name));
+    OSSL_PARAM parts[] = {
+        OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, name, 0),
+        OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point->data,
+                                          (size_t)point->length),
+        OSSL_PARAM_END,
+    };
+    EVP_PKEY *key = NULL;
+    EVP_PKEY_CTX *maker = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
+    if (maker && EVP_PKEY_fromdata_init(maker) == 1)
+        (void)EVP_PKEY_fromdata(maker, &key, EVP_PKEY_PUBLIC_KEY, parts);
+    EVP_PKEY_CTX_free(maker);
+    return key;
+}
+
 /* An RSA key, or one on a curve that has a name. */
 static EVP_PKEY *read_usual_key(const struct public_key *from)
 {
     const ASN1_OBJECT *algorithm;
     const void *curve;
     int kind;
-    EVP_PKEY *key = NULL;
     const unsigned char *p = ASN1_STRING_get0_data(from->bits);
     X509_ALGOR_get0(&algorithm, &kind, &curve, from->algorithm);
     int type = OBJ_obj2nid(algorithm);
-    if (type == EVP_PKEY_EC && kind == V_ASN1_OBJECT) {
-        unsigned char *name = NULL;
-        int n = i2d_ASN1_OBJECT(curve, &name);
-        const unsigned char *at = name;
-        EVP_PKEY *group = n > 0 ? d2i_KeyParams(type, &key, &at, n) : NULL;
-        OPENSSL_free(name);
-        if (!group)
-            return NULL;
-    } else if (type != EVP_PKEY_RSA || kind != V_ASN1_NULL) {
-        return NULL;
-    }
-    if (d2i_PublicKey(type, &key, &p, ASN1_STRING_length(from->bits)))
-        return key;
-    EVP_PKEY_free(key);
+    if (type == EVP_PKEY_EC && kind == V_ASN1_OBJECT)
+        return read_point(curve, from->bits);
+    if (type == EVP_PKEY_RSA && kind == V_ASN1_NULL)
+        return d2i_PublicKey(type, NULL, &p, ASN1_STRING_length(from->bits));
     return NULL;
 }
 
 static EVP_PKEY *read_key(const struct public_key *from)
 {
+    if (ASN1_STRING_length(from->bits) <= 1)
+        return NULL; /* SEC 1 2.3.4: the point at infinity, for which anybody can sign */
     EVP_PKEY *key = read_usual_key(from);
     unsigned char *der = NULL;
     if (key)

@@ -37,6 +37,27 @@ static EVP_PKEY *new_kind(size_t i)
     }
 }
 
+static void assert_pem_has_the_same_key(const struct pki_template *t, const struct pki_key *key,
+                                        const struct pki_key *signer, const struct pki_cert *wanted)
+{
+    struct pki_serial serial = {0};
+    struct pki_cert *cert = NULL;
+    struct buf pem = {0};
+    assert_int_equal(
+        pki_cert_issue_pem(t, key, &(struct pki_issuer){.key = signer}, &serial, &pem, NULL),
+        RC_OK);
+    assert_int_equal(pki_cert_read(buf_slice(&pem), &cert, NULL), RC_OK);
+    assert_int_equal(X509_PUBKEY_eq(X509_get_X509_PUBKEY(pki_x509(cert)),
+                                    X509_get_X509_PUBKEY(pki_x509(wanted))),
+                     1);
+    assert_true(slice_eq(pki_cert_key_id(cert, false), pki_cert_key_id(wanted, false)));
+    assert_true(slice_eq(pki_cert_serial(cert), slice_of(serial.p, serial.n)));
+    assert_int_equal(pki_cert_end_s(cert), t->life.to_s);
+    assert_int_equal(X509_verify(pki_x509(cert), pki_evp(signer)), 1);
+    pki_cert_free(cert);
+    buf_fini(&pem);
+}
+
 /* The public half that is read is as good as the whole key: certificates are made for it. */
 static void each_kind_of_key_can_ask(void **state)
 {
@@ -61,6 +82,7 @@ static void each_kind_of_key_can_ask(void **state)
                          RC_OK);
         assert_true(pki_cert_is_of(cert, key));
         assert_int_equal(X509_verify(pki_x509(cert), own), 1);
+        assert_pem_has_the_same_key(&t, read, key, cert);
         pki_cert_free(cert);
         pki_template_fini(&asked);
         pki_key_free(read);
@@ -129,12 +151,27 @@ static void an_unusual_request_is_read_as_openssl_does(void **state)
     EVP_PKEY_CTX_free(ctx);
 }
 
+/* Its signature holds without any secret: r is the generator's x, and s is the digest. */
+static void the_point_at_infinity_is_no_key(void **state)
+{
+    static const char pem[] = "-----BEGIN CERTIFICATE REQUEST-----\n"
+                              "MIGGMC4CAQAwDDEKMAgGA1UEAxMBYTAZMBMGByqGSM49AgEGCCqGSM49AwEHAwIA\n"
+                              "AKAAMAoGCCqGSM49BAMCA0gAMEUCIGsX0fLhLEJH+Lzm5WOkQPJ3A32BLeszoPSh\n"
+                              "OUXYmMKWAiEA5dvZHl7Ma1ZQf5Iw824ThzWJXui0/Khk2simUOdMOqg=\n"
+                              "-----END CERTIFICATE REQUEST-----\n";
+    struct pki_template asked = {0};
+    struct pki_key *key = NULL;
+    (void)state;
+    assert_int_equal(pki_request_read(slice_str(pem), &asked, &key, NULL), RC_PERMISSION);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_of_key_can_ask),
         cmocka_unit_test(what_is_cut_or_changed_is_refused),
         cmocka_unit_test(an_unusual_request_is_read_as_openssl_does),
+        cmocka_unit_test(the_point_at_infinity_is_no_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
