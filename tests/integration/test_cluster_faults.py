@@ -1,5 +1,6 @@
 """Networks that lose what is sent, disks that hang, fail and fill up, under clients that remember."""
 
+import contextlib
 import math
 import os
 import random
@@ -17,6 +18,7 @@ from test_disk import fill_disk
 
 SEEDS = 2
 SECONDS = 8
+BALLAST_MB = 80  # more than the log and the store keep in hand
 
 
 class Apart(Server):
@@ -40,72 +42,131 @@ class Apart(Server):
             return s.connect_ex(self.address.removeprefix("unix:")) == 0
 
 
-def spread(scratch, size=3):
-    """A cluster whose members have a network each."""
-    switch = Switch(scratch, size)
-    cluster = Cluster(scratch, size, kind=Apart)
-    for member, host in zip(cluster.members, switch.hosts):
-        member.host = host
-        member.peer_url = f"http://{host.address}:2380"
-    for member in cluster.members:
-        cluster.introduce(member, cluster.members)
-    return switch, cluster.start()
+class Troubled:
+    """A cluster whose members have a network each, and the first one a small disk. Each kind of
+    trouble is a generator: it begins, yields, and ends."""
 
+    def __init__(self, scratch, seed):
+        size = 3 if seed % 2 else 5
+        self.rng = random.Random(seed)
+        self.switch = Switch(scratch, size)
+        self.cluster = Cluster(scratch, size, kind=Apart)
+        self.members = self.cluster.members
+        self.disk = Disk(scratch, self.cluster)
+        self.small = scratch.tmpfs(f"disk-{seed}", "size=640m")
+        self.ballast = iter(range(BALLAST_MB))
+        self.members[0].data = self.small + "/data"
+        for member, host in zip(self.members, self.switch.hosts):
+            member.host = host
+            member.peer_url = f"http://{host.address}:2380"
+        for member in self.members:
+            self.cluster.introduce(member, self.members)
+        self.cluster.start()
 
-def trouble(rng, switch, cluster):
-    """Make some, wait, and end it; return what it was."""
-    number = rng.randrange(len(cluster.members))
-    member = cluster.members[number]
-    kind = rng.choice(["cut", "cut off", "leader cut off", "killed", "halted"])
-    if kind == "cut":
-        switch.cut(number, (number + rng.choice([1, 2])) % len(cluster.members))
-    elif kind == "cut off":
-        switch.isolate(number)
-    elif kind == "leader cut off":
-        switch.isolate(cluster.members.index(cluster.leader()))
-    elif kind == "killed":
+    def one_way(self, member):
+        number = self.members.index(member)
+        self.switch.cut(number, (number + self.rng.choice([1, 2])) % len(self.members))
+        yield
+        self.switch.heal()
+
+    def cut_off(self, member):
+        self.switch.isolate(self.members.index(member))
+        yield
+        self.switch.heal()
+
+    @staticmethod
+    def killed(member):
         member.kill()
-    else:
-        member.process.send_signal(signal.SIGSTOP)
-    time.sleep(rng.uniform(0.3, 3))
-    switch.heal()
-    if kind == "killed":
+        yield
         member.start()
-    elif kind == "halted":
+
+    @staticmethod
+    def halted(member):
+        member.process.send_signal(signal.SIGSTOP)
+        yield
         member.process.send_signal(signal.SIGCONT)
-    return kind
+
+    def syncs_hang(self, member):
+        self.disk.hangs(member)
+        yield
+        self.disk.works(member)
+
+    def syncs_fail(self, member):
+        self.disk.hangs(member, "fail")
+        yield
+        check(member.process.wait(60) != 0, "the exit status after a failed sync")
+        self.disk.works(member)
+        member.start()
+
+    def disk_full(self, member):
+        filler = fill_disk(self.small)
+        client = self.cluster.client(member)
+        with contextlib.suppress(client.grpc.RpcError):
+            for number in self.ballast:
+                client.put(b"ballast/%d" % number, bytes(1 << 20), timeout=5)
+        yield
+        os.remove(filler)
+
+    def troubles(self):
+        """Make one after the other, every kind before any comes again; yield what each was."""
+        kinds = [self.one_way, self.cut_off, self.killed, self.halted, self.syncs_hang,
+                 self.syncs_fail, self.disk_full]
+        while True:
+            for kind in self.rng.sample(kinds, len(kinds)):
+                member = self.rng.choice([self.cluster.leader(), self.rng.choice(self.members)])
+                for _ in kind(member):
+                    time.sleep(self.rng.uniform(0.3, 3))
+                for each in self.members:
+                    each.must_live()
+                yield kind.__name__
+
+
+def last_write(cluster):
+    """Calls, of which the last is answered: a disk that was full may refuse some."""
+    calls = []
+
+    def answered():
+        client = cluster.client(cluster.leader())
+        calls.append(history.Call("put", history.KEYS[0], b"last-%d" % len(calls)))
+        with contextlib.suppress(client.grpc.RpcError):
+            history.Caller.make(client, calls[-1])
+        return calls[-1].revision
+
+    wait_for(answered, 60, "a write after all trouble")
+    return calls
 
 
 def run_seed(scratch, seed, seconds):
     """Return the calls, the writes as the watches had them, and what the trouble was."""
-    switch, cluster = spread(scratch, 3 if seed % 2 else 5)
-    rng = random.Random(seed)
+    troubled = Troubled(scratch, seed)
+    cluster = troubled.cluster
     callers = [history.Caller(cluster, member, n) for member in cluster.members for n in (1, 2)]
     watchers = [history.Follower(cluster, member) for member in cluster.members]
     end = time.monotonic() + seconds
     kinds = []
-    while time.monotonic() < end:
-        kinds.append(trouble(rng, switch, cluster))
-        cluster.leader()
+    for kind in troubled.troubles():
+        kinds.append(kind)
+        if time.monotonic() > end:
+            break
     for caller in callers:
         caller.end()
-    last = history.Call("put", history.KEYS[0], b"last")
-    history.Caller.make(cluster.client(cluster.leader()), last)
+    last = last_write(cluster)
     for watcher in watchers:
-        watcher.until = last.revision
+        watcher.until = last[-1].revision
         watcher.join(30)
         same(watcher.events, watchers[0].events, f"through {watcher.member.name}, beside another")
     cluster.same_data()
     for member in cluster.members:
-        member.kill()
-    return [*(call for caller in callers for call in caller.calls), last], watchers[0].events, kinds
+        cluster.lose_data(member)
+    return [*(call for caller in callers for call in caller.calls), *last], watchers[0].events, kinds
 
 
-@test("cuts, kills and halts by seed: what clients saw is strictly serializable, and watches miss nothing")
+@test("cuts, kills, halts and bad disks by seed: what clients saw is strictly serializable, and watches miss nothing")
 def serializable(scratch):
     said = []
     seconds = knob("MOAT_CLUSTER_S", SECONDS)
-    for seed in range(1, knob("MOAT_CLUSTER_SEEDS", SEEDS) + 1):
+    first = knob("MOAT_CLUSTER_FIRST", 1)
+    for seed in range(first, first + knob("MOAT_CLUSTER_SEEDS", SEEDS)):
         signal.alarm(seconds + 200)  # instead of the runner's
         calls, events, kinds = run_seed(scratch, seed, seconds)
         history.judge(calls, events)
