@@ -7,7 +7,28 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define LINE_BYTES (16u + 1u + 2u * TLS_KEY_HASH_BYTES + 1u) /* "MEMBER KEY\n" in hex */
+#define ID_BYTES   17u                                       /* "MEMBER " */
+#define LINE_BYTES (ID_BYTES + 2u * TLS_KEY_HASH_BYTES + 1u) /* "MEMBER KEY\n" in hex */
+
+/* ---- Strangers ---- */
+
+bool identity_is_stranger(const struct peers *p, uint64_t member)
+{
+    return !quorum_knows(member_quorum(p->opt.member), member) &&
+           !members_find(state_members(member_state(p->opt.member)), member);
+}
+
+/* A leader that we know will tell us of every new member. Without one, the stranger may lead. */
+static enum rc judge_stranger(const struct peers *p, uint64_t member, struct err *why)
+{
+    uint64_t leader = quorum_leader(member_quorum(p->opt.member));
+    if (leader == 0 || identity_is_stranger(p, leader))
+        return RC_OK;
+    return err_set(why, RC_FOREIGN,
+                   "%" PRIx64 " is not known here as a member: if it has just been added, this "
+                   "passes when the entry arrives (--peer-identity)",
+                   member);
+}
 
 /* ---- By host ---- */
 
@@ -15,7 +36,7 @@ static enum rc judge_hosts(const struct peers *p, uint64_t member, struct x509_s
                            struct err *why)
 {
     const struct pb_member *m = members_find(state_members(member_state(p->opt.member)), member);
-    if (!m) /* this member has just joined, or lags: the CA has vouched for it */
+    if (!m) /* it is judged again when its URLs are known */
         return RC_OK;
     for (size_t i = 0; i < m->peer_urls_n; i++) {
         struct conf_url url;
@@ -72,16 +93,23 @@ static enum rc judge_key(const struct peers *p, uint64_t member, const struct x5
     write_line(member, key, line);
     enum rc rc = disk_open(p->env->disk, p->opt.keys, DISK_READ, &file, NULL);
     while (rc == RC_OK && (rc = file_pread(file, known, LINE_BYTES, at, &got)) == RC_OK &&
-           got == LINE_BYTES && strncmp(known, line, 17) != 0)
+           got == LINE_BYTES && strncmp(known, line, ID_BYTES) != 0 &&
+           strcmp(known + ID_BYTES, line + ID_BYTES) != 0)
         at += LINE_BYTES;
     file_close(file);
     if (rc != RC_OK && rc != RC_NOT_FOUND) /* it may be known, and is not to be forgotten */
         return err_set(why, rc, "cannot read the keys of members in %s: %s", p->opt.keys,
                        rc_text(rc));
-    if (got < LINE_BYTES)
-        return remember(p, line, at, why);
+    if (got < LINE_BYTES) /* invented IDs must not fill the file */
+        return identity_is_stranger(p, member) ? RC_OK : remember(p, line, at, why);
     if (strcmp(known, line) == 0)
         return RC_OK;
+    if (strncmp(known, line, ID_BYTES) != 0)
+        return err_set(
+            why, RC_FOREIGN,
+            "its key is that of member %.16s: give member %" PRIx64
+            " a key of its own, or remove the other's line from %s (--peer-identity=tofu)",
+            known, member, p->opt.keys);
     return err_set(why, RC_FOREIGN,
                    "its key is not the one with which member %" PRIx64
                    " came first: if it has a new one, remove its line from %s "
@@ -94,6 +122,8 @@ enum rc identity_judge(const struct peers *p, uint64_t member, struct x509_st *c
 {
     if (!certificate || p->opt.identity == PEERS_IDENTITY_OFF)
         return RC_OK;
+    if (identity_is_stranger(p, member) && judge_stranger(p, member, why) != RC_OK)
+        return RC_FOREIGN;
     return p->opt.identity == PEERS_IDENTITY_HOSTS ? judge_hosts(p, member, certificate, why)
                                                    : judge_key(p, member, certificate, why);
 }

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "peer/identity.h"
+#include "state/members.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@ struct inlet {
     struct slice address;
     struct x509_st *certificate; /* NULL: none was shown */
     uint64_t from;               /* 0: it has not said who it is */
+    bool bound;                  /* its certificate was judged by its member's record */
     bool over;                   /* refused, or replaced: nothing of it counts any more */
     struct timer deadline;       /* for its hello */
     struct frames in;
@@ -91,6 +93,11 @@ static void log_refusal(struct inlet *i, uint64_t from, const char *why)
              BYTES(i->address), "why", STR(why));
 }
 
+static bool is_recorded(const struct inlet *i)
+{
+    return members_find(state_members(member_state(i->peers->opt.member)), i->from);
+}
+
 static enum rc take_hello(struct inlet *i, struct slice message)
 {
     struct peers *p = i->peers;
@@ -109,6 +116,7 @@ static enum rc take_hello(struct inlet *i, struct slice message)
     }
     timer_stop(p->env->timers, &i->deadline);
     i->from = h.from;
+    i->bound = is_recorded(i);
     replace(i);
     peers_note_guest(p, h.from, h.urls);
     member_accepted(p->opt.member, h.from);
@@ -129,6 +137,27 @@ static enum rc answer_ping(struct inlet *i, struct slice message)
     return RC_OK;
 }
 
+/* What no leader or candidate needs to say to a member that lags (docs/formats/peer.md). */
+static bool is_for_members(struct slice message)
+{
+    enum { READ = 10, FORWARD = 64, ASK = 66, HASH = 68, HASHED = 69 };
+    static const uint8_t kinds[] = {READ, FORWARD, ASK, HASH, HASHED, TRANSFER_ASK};
+    return message.n > 0 && memchr(kinds, message.p[0], sizeof(kinds));
+}
+
+/* By what is known now; if not, it hears why when it connects again. A connection that is bound
+ * outlasts a change of its member's URLs: `member update` comes before the move. */
+static bool may_stay(struct inlet *i)
+{
+    struct err unused = {0};
+    if (member_has_left(i->peers->opt.member, i->from))
+        return false;
+    if (i->bound)
+        return true;
+    i->bound = is_recorded(i);
+    return identity_judge(i->peers, i->from, i->certificate, &unused) == RC_OK;
+}
+
 static enum rc take(struct inlet *i, struct slice message)
 {
     struct err err = {0};
@@ -136,6 +165,12 @@ static enum rc take(struct inlet *i, struct slice message)
         return take_hello(i, message);
     if (message.n > 0 && message.p[0] == PEER_PING)
         return answer_ping(i, message);
+    if (identity_is_stranger(i->peers, i->from)) {
+        if (!may_stay(i))
+            end(i);
+        if (i->over || is_for_members(message))
+            return RC_OK;
+    }
     if (message.n > 0 && message.p[0] >= TRANSFER_ASK)
         return transfer_receive(&i->peers->transfer, i->from, message);
     enum rc rc = member_receive(i->peers->opt.member, i->from, message, &err);
@@ -211,7 +246,7 @@ void inlets_part(struct peers *p)
 {
     list_each (item, &p->inlets) {
         struct inlet *i = CONTAINER_OF(item, struct inlet, link);
-        if (!i->over && i->from != 0 && member_has_left(p->opt.member, i->from))
+        if (!i->over && i->from != 0 && !may_stay(i))
             end(i);
     }
 }

@@ -13,7 +13,7 @@
 #define INLET_UNREAD_MAX (256u << 10)
 
 struct layer *inlet_new(struct peers *p, struct slice address, struct x509_st *certificate);
-/* Close those of members that have left the cluster: they hear why when they connect again. */
+/* Close those of members that have left the cluster, or turn out not to be who they said. */
 void inlets_part(struct peers *p);
 /* Close all. */
 void inlets_close(struct peers *p);

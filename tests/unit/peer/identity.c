@@ -66,7 +66,6 @@ static void a_certificate_is_for_the_members_hosts(void **state)
     assert_int_equal(judge(p, SECOND, own, &why), RC_OK);
     assert_int_equal(judge(p, SECOND, other, &why), RC_FOREIGN);
     assert_non_null(strstr(why.text, "not valid for a host of member 51's peer URLs (http://127."));
-    assert_int_equal(judge(p, 0x99, other, &why), RC_OK);  /* nothing is known of it yet */
     assert_int_equal(judge(p, SECOND, NULL, &why), RC_OK); /* the CA was not asked either */
     p->opt.identity = PEERS_IDENTITY_OFF;
     assert_int_equal(judge(p, SECOND, other, &why), RC_OK);
@@ -100,6 +99,44 @@ static void the_first_key_of_a_member_is_its_key(void **state)
     assert_int_not_equal(judge(p, SECOND, second, &why), RC_OK);
     X509_free(second);
     X509_free(third);
+    lab_close(&lab);
+}
+
+static bool is_led(struct lab *l)
+{
+    return quorum_leader(member_quorum(l->sides[0].member)) != 0;
+}
+
+static bool is_not_led(struct lab *l)
+{
+    return !is_led(l);
+}
+
+/* etcd#22026 */
+static void an_unknown_id_is_heard_only_for_want_of_a_leader(void **state)
+{
+    (void)state;
+    struct peers *p = opened(PEERS_IDENTITY_HOSTS);
+    struct err why;
+    char keys[128];
+    X509 *second = certificate("IP:127.0.0.1");
+    snprintf(keys, sizeof(keys), "%s/keys", lab.dir);
+    p->opt.keys = keys;
+    lab_until(&lab, is_led);
+    assert_int_equal(judge(p, 0x99, second, &why), RC_FOREIGN);
+    assert_non_null(strstr(why.text, "99 is not known here as a member"));
+    lab_stop(&lab, 1);
+    lab_stop(&lab, 2);
+    lab_until(&lab, is_not_led);
+    assert_int_equal(judge(p, 0x99, second, &why), RC_OK);
+    p->opt.identity = PEERS_IDENTITY_FIRST_KEY;
+    assert_int_equal(judge(p, 0x99, second, &why), RC_OK);
+    assert_int_equal(judge(p, SECOND, second, &why), RC_OK); /* that was not remembered */
+    assert_int_equal(judge(p, 0x99, second, &why), RC_FOREIGN);
+    assert_non_null(strstr(why.text, "its key is that of member 0000000000000051"));
+    assert_int_equal(judge(p, THIRD, second, &why), RC_FOREIGN);
+    assert_int_equal(unlink(keys), 0);
+    X509_free(second);
     lab_close(&lab);
 }
 
@@ -141,6 +178,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_certificate_is_for_the_members_hosts),
         cmocka_unit_test(the_first_key_of_a_member_is_its_key),
+        cmocka_unit_test(an_unknown_id_is_heard_only_for_want_of_a_leader),
         cmocka_unit_test(a_key_that_cannot_be_read_is_not_replaced),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

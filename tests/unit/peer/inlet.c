@@ -131,7 +131,7 @@ static void strangers_are_refused_in_words(void **state)
     h.cluster++;
     expect_refused(l, h, PEER_REFUSED, "cluster ID mismatch");
     h = hello();
-    h.to += 7;
+    h.to += 7; /* etcd#17813: messages for another member ID were accepted */
     expect_refused(l, h, PEER_REFUSED, "it looks for member 57, and this is 50");
     h = hello();
     h.from = LAB_FIRST;
@@ -233,6 +233,30 @@ static void what_cannot_be_understood_ends_the_connection(void **state)
     lab_close(l);
 }
 
+/* A message that is cut short shows whether anybody has read it. */
+static void who_is_no_member_may_lead_but_ask_for_nothing(void **state)
+{
+    static const uint8_t requests[] = {10, 64, 66, 68, 69, TRANSFER_ASK};
+    (void)state;
+    struct lab *l = opened();
+    struct caller member;
+    struct caller stranger;
+    struct peer_hello h = hello();
+    call(l, &member);
+    assert_int_equal(greet(&member, &h), RC_OK);
+    h.from = 0x99;
+    call(l, &stranger);
+    assert_int_equal(greet(&stranger, &h), RC_OK);
+    for (size_t i = 0; i < sizeof(requests); i++) {
+        assert_int_equal(say_message(&member, slice_of(&requests[i], 1)), RC_MALFORMED);
+        assert_int_equal(say_message(&stranger, slice_of(&requests[i], 1)), RC_OK);
+    }
+    assert_int_equal(say_message(&stranger, SLICE_LIT("\x01")), RC_MALFORMED);
+    hang_up(&member);
+    hang_up(&stranger);
+    lab_close(l);
+}
+
 static struct caller silent;
 
 static bool is_hung_up_on(struct lab *l)
@@ -285,6 +309,7 @@ int main(void)
         cmocka_unit_test(a_member_is_taken_and_answered),
         cmocka_unit_test(only_the_newest_connection_counts),
         cmocka_unit_test(what_cannot_be_understood_ends_the_connection),
+        cmocka_unit_test(who_is_no_member_may_lead_but_ask_for_nothing),
         cmocka_unit_test(who_does_not_say_who_it_is_is_hung_up_on),
         cmocka_unit_test(answers_that_nobody_reads_come_to_an_end),
     };
