@@ -36,6 +36,20 @@ static void note_term(struct site *s)
     s->term = term;
 }
 
+/* A change that is given up does not take the one before it along (R14). */
+static void note_configuration(struct site *s)
+{
+    uint64_t configured = quorum_configuration_index(s->node.quorum);
+    if (configured < s->settled)
+        cluster_fail(s->c, "member %zu gives up the committed configuration of entry %llu", s->at,
+                     (unsigned long long)s->settled);
+    if (configured > s->configured && s->configured == s->c->configured)
+        s->settled = s->configured;
+    if (configured > s->configured && quorum_is_leader(s->node.quorum) && !s->c->healing)
+        trouble_change(s);
+    s->configured = configured;
+}
+
 /* One leader a term. */
 static void note_leader(struct site *s)
 {
@@ -103,8 +117,7 @@ static void site_step(struct site *s, enum worker_queue queue)
         timers_run(&s->node.timers, c->now_ns);
 }
 
-/* Of the members to which something has happened. */
-static void end_turns(struct cluster *c)
+void cluster_end_turns(struct cluster *c)
 {
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         if (!s->up || !s->busy || site_is_still(s))
@@ -122,6 +135,7 @@ static void end_turns(struct cluster *c)
         }
         note_leader(s);
         note_term(s);
+        note_configuration(s);
         net_pump(s);
     }
 }
@@ -143,8 +157,7 @@ static uint64_t *first_outside(struct cluster *c)
     return c->trouble_ns < *first ? &c->trouble_ns : first;
 }
 
-/* Go to the next thing that happens, and let it happen. */
-static void step(struct cluster *c)
+void cluster_step(struct cluster *c, uint64_t until_ns)
 {
     struct site *first = NULL;
     enum worker_queue queue = QUEUE_COUNT;
@@ -160,7 +173,10 @@ static void step(struct cluster *c)
         first = s;
         queue = q;
     }
-    pass_to(c, *outside < due ? *outside : due);
+    uint64_t next = *outside < due ? *outside : due;
+    pass_to(c, next < until_ns ? next : until_ns);
+    if (next > until_ns)
+        return;
     if (*outside >= due && first)
         site_step(first, queue);
     else if (*outside >= due)
@@ -171,21 +187,19 @@ static void step(struct cluster *c)
         admin_step(c);
     else
         trouble_step(c);
-    end_turns(c);
+    cluster_end_turns(c);
 }
 
 /* ---- The end: everything works again ---- */
 
-/* What is still not as it should be, and where; NULL: nothing. */
-static const char *lacking(struct cluster *c, size_t *at)
+/* Who should serve, and does not yet; NULL: nobody. */
+static const char *lacking_service(struct cluster *c, size_t *at)
 {
     const struct roster *r = &c->judge.roster;
-    if (c->errand.field != 0)
-        return "a change of members is not done";
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         *at = s->at;
-        if (r->n > 0 && !roster_has(r, s->links.id))
-            return "a removed member is still there";
+        if (s->stranded || (r->n > 0 && !roster_has(r, s->links.id)))
+            continue;
         if (!s->up)
             return "a member is not up";
         if (s->written == 0)
@@ -193,7 +207,22 @@ static const char *lacking(struct cluster *c, size_t *at)
         if (s->reading.answered == 0)
             return "a member answers no reads";
     }
-    return admin_disagreement(c);
+    return NULL;
+}
+
+/* What is still not as it should be, and where; NULL: nothing. */
+static const char *lacking(struct cluster *c, size_t *at)
+{
+    const struct roster *r = &c->judge.roster;
+    if (!admin_is_done(c))
+        return "a change of members is not done";
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
+        *at = s->at;
+        if (r->n > 0 && !roster_has(r, s->links.id))
+            return "a removed member is still there";
+    }
+    const char *lack = lacking_service(c, at);
+    return lack ? lack : admin_disagreement(c);
 }
 
 /* A former member learns it from those that it knows. If all of these have gone, too, somebody ends
@@ -209,30 +238,39 @@ static void end_strangers(struct cluster *c)
     }
 }
 
-static void heal(struct cluster *c)
+enum healed { MAJORITY, EVERYTHING };
+
+static void heal(struct cluster *c, enum healed healed)
 {
     uint64_t until = c->now_ns + CLUSTER_HEAL_S * (uint64_t)NS_PER_S;
+    const char *what = healed == MAJORITY ? "a majority" : "everything";
     const char *lack = "";
     size_t at = 0;
-    cluster_say(c, "everything is healed");
+    if (c->out->failed)
+        return;
+    cluster_say(c, "%s is healed", what);
     trouble_end(c);
+    if (healed == MAJORITY)
+        trouble_strand_minority(c);
     c->healing = true;
+    c->healed_ns = c->now_ns;
     c->trouble_ns = UINT64_MAX;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
         s->written = s->reading.answered = 0;
     while (!c->out->failed && c->now_ns < until && lack) {
-        step(c);
-        end_strangers(c);
-        lack = lacking(c, &at);
+        cluster_step(c, until);
+        if (healed == EVERYTHING)
+            end_strangers(c);
+        lack = healed == EVERYTHING ? lacking(c, &at) : lacking_service(c, &at);
     }
     if (lack)
-        cluster_fail(c, "%u s after everything was healed: %s (%zu)", CLUSTER_HEAL_S, lack, at);
+        cluster_fail(c, "%u s after %s was healed: %s (%zu)", CLUSTER_HEAL_S, what, lack, at);
 }
 
 /* ---- A run ---- */
 
 /* All begin with the same entries. */
-static void make_beginning(struct cluster *c, size_t n)
+void cluster_bootstrap(struct cluster *c, size_t n)
 {
     struct pb_member members[CLUSTER_MEMBERS_MAX] = {0};
     struct slice urls[CLUSTER_MEMBERS_MAX];
@@ -256,17 +294,17 @@ static void begin(struct cluster *c)
 {
     uint64_t kind = rng_below(&c->rng, 10);
     c->changes = rng_chance(&c->rng, 600000);
-    for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
-        c->sites[i] = (struct site){.c = c, .at = i};
+    c->client_ns = c->admin_ns = c->now_ns;
+    c->trouble_ns = c->now_ns + 3 * (uint64_t)NS_PER_S;
     if (kind == 0) { /* one that was always alone, and grows */
         c->changes = true;
         site_make(&c->sites[0], c->next_member++, NULL, false);
     } else {
-        make_beginning(c, kind < 7 ? 3 : 5);
+        cluster_bootstrap(c, kind < 7 ? 3 : 5);
     }
 }
 
-void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
+struct cluster *cluster_new(const struct cluster_options *opt, struct cluster_result *out)
 {
     struct cluster *c = mem_zalloc(sizeof(*c));
     *out = (struct cluster_result){.trace = 0xcbf29ce484222325u};
@@ -277,23 +315,38 @@ void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
     c->next_member = FIRST_ID;
     c->promises.now_ns = &c->now_ns;
     rng_seed(&c->rng, opt->seed);
-    c->client_ns = c->admin_ns = c->now_ns;
-    c->trouble_ns = c->now_ns + 3 * (uint64_t)NS_PER_S;
+    c->client_ns = c->admin_ns = c->trouble_ns = UINT64_MAX;
     judge_init(&c->judge);
-    begin(c);
-    while (!out->failed && c->now_ns < (1 + opt->seconds) * NS_PER_S)
-        step(c);
-    if (!out->failed)
-        heal(c);
+    for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
+        c->sites[i] = (struct site){.c = c, .at = i};
+    return c;
+}
+
+void cluster_free(struct cluster *c)
+{
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
-        out->members++;
+        c->out->members++;
         site_free(s);
     }
-    out->sim_ns = c->now_ns;
+    c->out->sim_ns = c->now_ns;
     net_free(c);
     judge_fini(&c->judge);
     arena_fini(&c->arena);
     buf_fini(&c->scratch);
     buf_fini(&c->command);
     free(c);
+}
+
+void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
+{
+    struct cluster *c = cluster_new(opt, out);
+    uint64_t until = c->now_ns + opt->seconds * NS_PER_S;
+    begin(c);
+    while (!out->failed && c->now_ns < until)
+        cluster_step(c, until);
+    if (!admin_is_done(c)) /* it is still open who makes a majority */
+        heal(c, EVERYTHING);
+    heal(c, MAJORITY);
+    heal(c, EVERYTHING);
+    cluster_free(c);
 }

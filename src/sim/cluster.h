@@ -1,12 +1,13 @@
 /* cluster - one seed: several members under random requests, crashes, cuts and disk trouble, while
- * members come and go, and what must hold.
+ * members come and go or are restored from a backup, and what must hold.
  *
  * The members are the server's own, each with a disk, clock and threads of its own, and they talk
  * in the bytes that go over the network. At all times:
  *
  *   - every entry is the same one on all members, and leads to the same state; no request is
  *     applied twice, and every answer is the model's (judge.h);
- *   - a term has one leader;
+ *   - what a member applies is on its disk, and it gives up no committed configuration;
+ *   - a term has one leader, and a vote that comes late begins no new term;
  *   - there is one order of all requests, whichever member took them, and it agrees with time
  *     (strict serializability): what a client was told of, by a write's answer or in a read, comes
  *     before all that is asked for later; and what a read shows is what the model has there;
@@ -14,9 +15,10 @@
  *     (watchers.h), on every member;
  *   - nobody is told that it was removed who was not.
  *
- * In the end all members run, and everything is connected: within CLUSTER_HEAL_S each must take a
- * write and answer a read, removed members must have left, and state and configuration must name
- * the same members everywhere. */
+ * In the end the trouble stops, but as many voters stay down as the cluster can do without: within
+ * CLUSTER_HEAL_S each of the other members must take a write and answer a read. Then all run, and
+ * have as long again for the same; removed members must have left, and state and configuration must
+ * name the same members everywhere. */
 #ifndef MOAT_SIM_CLUSTER_H
 #define MOAT_SIM_CLUSTER_H
 
@@ -48,13 +50,17 @@ struct cluster_result {
     uint64_t pauses;
     uint64_t disk_errors;
     uint64_t full_disks;
-    uint64_t snapshots; /* installed */
-    uint64_t changes;   /* of members */
-    uint64_t left;      /* members that were told that they are removed */
-    uint64_t forced;    /* starts with --force-new-cluster */
-    uint64_t renewals;  /* of leases */
-    uint64_t watched;   /* batches of events */
+    uint64_t snapshots;       /* installed */
+    uint64_t broken_installs; /* by a crash */
+    uint64_t restores;
+    uint64_t stranded; /* voters that stayed down while the others had to serve */
+    uint64_t changes;  /* of members */
+    uint64_t left;     /* members that were told that they are removed */
+    uint64_t forced;   /* starts with --force-new-cluster */
+    uint64_t renewals; /* of leases */
+    uint64_t watched;  /* batches of events */
     uint64_t messages;
+    uint64_t bytes; /* of the messages */
     uint64_t sim_ns;
 };
 

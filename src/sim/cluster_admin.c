@@ -182,6 +182,31 @@ void admin_applied(struct cluster *c, struct slice body, const struct state_repl
     arena_fini(&a);
 }
 
+void admin_configured(struct cluster *c, const struct wal_entry *e)
+{
+    struct quorum_server servers[CLUSTER_MEMBERS_MAX];
+    struct arena a = {0};
+    c->configured = e->index;
+    c->voter_n = quorum_voters_of(e->body, &a, servers, ARRAY_LEN(servers));
+    for (size_t i = 0; i < c->voter_n; i++)
+        c->voters[i] = servers[i].id;
+    arena_fini(&a);
+}
+
+bool admin_is_done(struct cluster *c)
+{
+    if (c->errand.field != 0)
+        return false;
+    if (c->judge.roster.n == 0) /* one that was always alone, or nothing is applied yet */
+        return c->voter_n == 1;
+    for (size_t i = 0; i < c->voter_n; i++) {
+        const struct site *s = site_of(c, c->voters[i]);
+        if (!s || s->alone || !roster_has(&c->judge.roster, s->links.id))
+            return false;
+    }
+    return c->voter_n == voters(c);
+}
+
 /* ---- Do they agree? ---- */
 
 static const char *disagreement_of(const struct cluster *c, const struct site *s)

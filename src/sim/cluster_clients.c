@@ -26,7 +26,7 @@ static void done(struct member_proposal *p, struct state_reply *reply, enum memb
     judge_acknowledge(&c->judge, f->entry, f->revision);
     if (f->lease != 0 && reply->error == ETCD_OK)
         promises_hold(&c->promises, f->lease, f->entry, f->begun_ns);
-    f->site->written++;
+    f->site->written += f->begun_ns >= c->healed_ns;
     c->out->acknowledged++;
 }
 

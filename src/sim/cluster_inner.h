@@ -2,7 +2,7 @@
  *
  * cluster.c has the passing of time, cluster_site.c a member's life and what it says,
  * cluster_net.c the connections, cluster_clients.c what is asked, cluster_admin.c who comes and
- * goes, cluster_trouble.c what goes wrong. */
+ * goes, cluster_trouble.c what goes wrong, cluster_restore.c a new beginning from a backup. */
 #ifndef MOAT_SIM_CLUSTER_INNER_H
 #define MOAT_SIM_CLUSTER_INNER_H
 
@@ -39,10 +39,12 @@ struct site {
     size_t at;   /* among the sites */
     bool exists; /* there is a member */
     bool up;
-    bool busy;  /* something has happened to it in this turn */
-    bool lost;  /* the disk is gone for good */
-    bool fails; /* one of the next writes to it will */
-    bool alone; /* the next start is with --force-new-cluster */
+    bool busy;     /* something has happened to it in this turn */
+    bool lost;     /* the disk is gone for good */
+    bool fails;    /* one of the next writes to it will */
+    bool alone;    /* the next start is with --force-new-cluster */
+    bool installs; /* the next start is the first on the leader's snapshot */
+    bool stranded; /* it stays down while the others are healed */
     char address[32];
     struct node_links links; /* .id: the member's */
     struct node node;
@@ -57,8 +59,10 @@ struct site {
     uint64_t still_until_ns; /* the process stands still */
     uint64_t hung_until_ns;  /* its disk does */
     uint64_t full_until_ns;  /* 0: there is room */
-    uint64_t start_ns;       /* if it is down */
-    uint64_t fetch_ns;       /* when the leader's snapshot is here; 0: none is fetched */
+    unsigned stalls; /* so often its leader's messages wait until it has given that leader up, … */
+    uint64_t stall_ns; /* … next from this time on */
+    uint64_t start_ns; /* if it is down */
+    uint64_t fetch_ns; /* when the leader's snapshot is here; 0: none is fetched */
     struct site *fetch_from;
     uint64_t fetch_index;
     struct reading {
@@ -75,8 +79,11 @@ struct site {
         uint64_t granted;
         uint64_t begun_ns;
     } keeping;
-    uint64_t term; /* as last seen */
-    uint64_t said; /* the term in which it has last said something */
+    uint64_t term;         /* as last seen */
+    uint64_t configured;   /* the index of its configuration, as last seen */
+    uint64_t settled;      /* a committed configuration that another has followed in its log */
+    uint64_t applied_term; /* the greatest of any entry that it has applied */
+    uint64_t said;         /* the term in which it has last said something */
     struct consensus {
         uint64_t configured; /* the last change of the configuration in its log */
         uint64_t committed;
@@ -126,6 +133,11 @@ struct cluster {
     uint64_t next_member; /* ID */
     bool changes;         /* members come and go */
     bool healing;
+    uint64_t healed_ns;
+    uint64_t calm_delay_ns; /* of every message, where nothing goes wrong (calm.h); else 0 */
+    uint64_t configured;    /* the last configuration that was applied anywhere, … */
+    uint64_t voters[CLUSTER_MEMBERS_MAX]; /* … and who votes by it */
+    size_t voter_n;
     struct errand errand;
     struct flight flights[CLUSTER_FLIGHTS];
     struct {
@@ -136,6 +148,15 @@ struct cluster {
     struct buf scratch;
 };
 
+/* cluster.c */
+struct cluster *cluster_new(const struct cluster_options *opt, struct cluster_result *out);
+void cluster_bootstrap(struct cluster *c, size_t n); /* of so many members */
+/* Go to the next thing that happens, and let it happen; or to until_ns, if that comes first. */
+void cluster_step(struct cluster *c, uint64_t until_ns);
+void cluster_end_turns(struct cluster *c); /* of the members that are busy */
+void cluster_free(struct cluster *c);
+
+/* cluster_log.c */
 void cluster_fail(struct cluster *c, const char *fmt, ...) PRINTF(2, 3);
 void cluster_trace(struct cluster *c, uint64_t what, uint64_t value);
 void cluster_say(const struct cluster *c, const char *fmt, ...) PRINTF(2, 3);
@@ -145,8 +166,9 @@ struct site *cluster_pick(struct cluster *c, bool up); /* NULL: there is none */
 void site_make(struct site *s, uint64_t id, const struct quorum_beginning *beginning, bool joins);
 void site_start(struct site *s);
 void site_stop(struct site *s, bool power_loss);
-void site_free(struct site *s);  /* the member is gone, with its disk */
-void site_leave(struct site *s); /* it has learned that it was removed */
+void site_free(struct site *s);           /* the member is gone, with its disk */
+void site_leave(struct site *s);          /* it has learned that it was removed */
+void site_endanger_start(struct site *s); /* it may lose power during the next one */
 void site_install(struct site *s);
 struct site *site_of(struct cluster *c, uint64_t member); /* NULL: it is gone */
 bool site_is_still(const struct site *s);
@@ -158,6 +180,7 @@ void net_pump(struct site *s);                            /* send what waits */
 uint64_t net_due(struct cluster *c, struct pipe **which); /* when the next thing happens */
 void net_step(struct cluster *c, const struct pipe *p);   /* and lets it happen */
 void net_down(struct site *s);                            /* it has lost all its connections */
+void net_lose(struct site *from, const struct site *to);  /* or one */
 void net_storm(struct cluster *c);                        /* many others are lost */
 void net_free(struct cluster *c);
 
@@ -171,12 +194,21 @@ void clients_gone(struct site *s); /* it is down */
 void admin_step(struct cluster *c);
 /* An entry was applied for the first time. */
 void admin_applied(struct cluster *c, struct slice body, const struct state_reply *reply);
+void admin_configured(struct cluster *c, const struct wal_entry *e); /* the same */
+/* Is no change of the voters under way? */
+bool admin_is_done(struct cluster *c);
 /* What members say of each other is not what is true; NULL: it is. */
 const char *admin_disagreement(struct cluster *c);
 
 /* cluster_trouble.c */
 void trouble_step(struct cluster *c);
-void trouble_pass(struct site *s); /* time passes: perhaps its disk has room again */
+void trouble_pass(struct site *s);        /* time passes: perhaps its disk has room again */
+void trouble_change(struct site *leader); /* it has a new configuration, not yet sent or written */
 void trouble_end(struct cluster *c);
+void trouble_strand_minority(struct cluster *c); /* until trouble_end */
+
+/* cluster_restore.c */
+/* All members are gone, and others begin with this one's data; nothing happens if it is behind. */
+void cluster_restore(struct site *from);
 
 #endif

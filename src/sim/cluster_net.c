@@ -1,4 +1,5 @@
 #include "base/mem.h"
+#include "quorum/message.h"
 #include "sim/cluster_inner.h"
 #include "state/members.h"
 
@@ -7,7 +8,7 @@
 #define EMIT_BYTES     4096u
 #define RECONNECT_MS   300u
 #define CUT_NOTICED_MS 1500u
-#define FRAME_MAX      (1u << 20)
+#define FRAME_MAX      ((1u << 20) + (32u << 10)) /* entries are split at a MiB (R10) */
 
 static void forget_chunks(struct pipe *p)
 {
@@ -37,7 +38,7 @@ static void send(struct cluster *c, struct pipe *p, struct buf *bytes)
     uint64_t delay =
         50000 + rng_below(&c->rng, rng_chance(&c->rng, 20000) ? 200 * NS_PER_MS : NS_PER_MS);
     uint64_t last = p->chunk_n > 0 ? p->chunks[p->chunk_n - 1].due_ns : 0;
-    uint64_t due = c->now_ns + delay;
+    uint64_t due = c->now_ns + (c->calm_delay_ns != 0 ? c->calm_delay_ns : delay);
     if (p->chunk_n == p->chunk_cap) {
         p->chunk_cap = p->chunk_cap ? p->chunk_cap * 2 : 8;
         p->chunks = mem_realloc(p->chunks, p->chunk_cap * sizeof(*p->chunks));
@@ -82,11 +83,36 @@ static void look_who_is_there(struct site *s)
     }
 }
 
+/* The connection breaks within a message, whose rest must not begin the next one (R4). */
+static void tear(struct site *from, const struct site *to)
+{
+    struct buf bytes = {0};
+    member_emit(from->node.member, to->links.id, &bytes, 1 + rng_below(&from->c->rng, 20));
+    buf_fini(&bytes);
+    net_lose(from, to);
+}
+
+static bool is_stalled(const struct site *s)
+{
+    return s->stalls > 0 && s->stall_ns <= s->c->now_ns;
+}
+
+/* It asks for votes now, and will hear its leader again before the answers come (R12). */
+static void end_stall(struct site *s)
+{
+    s->stalls--;
+    s->stall_ns = s->c->now_ns + 300 * (uint64_t)NS_PER_MS;
+}
+
 void net_pump(struct site *s)
 {
+    if (is_stalled(s) && quorum_leader(s->node.quorum) == 0)
+        end_stall(s);
     look_who_is_there(s);
     for (struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o)) {
         struct pipe *p = pipe_of(s->c, s->at, o->at);
+        if (p->up && p->woken && !s->c->healing && rng_chance(&s->c->rng, 100))
+            tear(s, o);
         while (p->up && p->woken && s->up) {
             struct buf bytes = {0};
             member_emit(s->node.member, o->links.id, &bytes, EMIT_BYTES);
@@ -101,6 +127,22 @@ void net_pump(struct site *s)
 
 /* ---- Receiving ---- */
 
+static void receive(struct site *s, const struct site *from, struct slice message)
+{
+    struct cluster *c = s->c;
+    const struct quorum *q = s->node.quorum;
+    struct err err = {0};
+    uint64_t term = quorum_term(q);
+    bool late_vote = message.n > 0 && message.p[0] == MESSAGE_VOTED && quorum_leader(q) != 0;
+    c->out->messages++;
+    c->out->bytes += FRAME_HEAD_BYTES + message.n;
+    cluster_trace(c, 2, from->at << 8 ^ s->at ^ message.n << 16);
+    if (member_receive(s->node.member, from->links.id, message, &err) != RC_OK)
+        cluster_fail(c, "a message is refused: %s", err.text);
+    if (late_vote && quorum_term(q) > term && quorum_term(q) > from->said) /* R12 */
+        cluster_fail(c, "member %zu has a leader, and begins a term because of a late vote", s->at);
+}
+
 static void deliver(struct cluster *c, size_t from, size_t to)
 {
     struct pipe *p = pipe_of(c, from, to);
@@ -108,17 +150,15 @@ static void deliver(struct cluster *c, size_t from, size_t to)
     struct buf bytes = p->chunks[0].bytes;
     struct slice in = buf_slice(&bytes);
     struct slice message;
-    struct err err = {0};
+    enum rc rc = RC_OK;
     p->chunk_n--;
     memmove(p->chunks, p->chunks + 1, p->chunk_n * sizeof(*p->chunks));
     p->in.max = FRAME_MAX;
     s->busy = true;
-    while (s->up && !s->node.stopped && frames_next(&p->in, &in, &message) == RC_OK) {
-        c->out->messages++;
-        cluster_trace(c, 2, from << 8 ^ to ^ message.n << 16);
-        if (member_receive(s->node.member, c->sites[from].links.id, message, &err) != RC_OK)
-            cluster_fail(c, "a message is refused: %s", err.text);
-    }
+    while (s->up && !s->node.stopped && (rc = frames_next(&p->in, &in, &message)) == RC_OK)
+        receive(s, &c->sites[from], message);
+    if (rc == RC_LIMIT)
+        cluster_fail(c, "member %zu sends what is too long for a message", from);
     buf_fini(&bytes);
 }
 
@@ -130,6 +170,11 @@ void net_down(struct site *s)
         lose(s->c, s->at, i);
         lose(s->c, i, s->at);
     }
+}
+
+void net_lose(struct site *from, const struct site *to)
+{
+    lose(from->c, from->at, to->at);
 }
 
 void net_storm(struct cluster *c)
@@ -154,6 +199,8 @@ static uint64_t pipe_due(const struct site *from, const struct site *to)
     if (p->cut)
         return p->due_ns;
     if (p->chunk_n == 0 || site_is_still(to))
+        return UINT64_MAX;
+    if (is_stalled(to) && quorum_leader(to->node.quorum) == from->links.id)
         return UINT64_MAX;
     return p->chunks[0].due_ns;
 }

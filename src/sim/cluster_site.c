@@ -1,4 +1,5 @@
 #include "base/mem.h"
+#include "base/must.h"
 #include "kv/map_storage.h"
 #include "sim/cluster_inner.h"
 #include "state/meta.h"
@@ -6,7 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define DOWN_MS_MAX 3000u
+#define DOWN_MS_MAX   3000u
+#define START_EFFECTS 24u /* on the disk, about, of a start that begins a log */
 
 struct site *site_of(struct cluster *c, uint64_t member)
 {
@@ -42,6 +44,19 @@ bool site_is_still(const struct site *s)
 
 /* ---- What it says ---- */
 
+/* An entry is on the disk before it is applied (R2, R3), and so is its term. That is most in doubt
+ * when the disk has just come back: a loss of power shows it (check_start). */
+static void note_applied_term(struct site *s, uint64_t term)
+{
+    struct cluster *c = s->c;
+    if (term <= s->applied_term)
+        return;
+    s->applied_term = term;
+    if (s->up && s->hung_until_ns + 10 * (uint64_t)NS_PER_MS > c->now_ns &&
+        rng_chance(&c->rng, 700000))
+        sim_disk_die_at(s->disk, 0);
+}
+
 static void applied(struct member_observer *o, struct state *state, const struct wal_entry *e,
                     struct member_proposal *p, const struct state_reply *reply, uint64_t took_ns)
 {
@@ -61,6 +76,9 @@ static void applied(struct member_observer *o, struct state *state, const struct
                      (unsigned long long)e->index);
     if (!wrong && first && body.n > 0)
         admin_applied(c, body, reply);
+    if (first && e->kind == WAL_CHANGE)
+        admin_configured(c, e);
+    note_applied_term(s, e->term);
     clients_applied(s, p, e);
 }
 
@@ -98,7 +116,7 @@ static void end(struct site *s)
     clients_gone(s);
     node_crash(&s->node);
     s->schedule = (struct schedule){0};
-    s->fetch_ns = 0;
+    s->fetch_ns = s->configured = s->settled = 0;
     s->known = s->guests = 0;
 }
 
@@ -126,6 +144,9 @@ static void check_start(struct site *s)
     if (quorum_term(s->node.quorum) < s->said)
         cluster_fail(c, "member %zu has spoken in term %llu, and forgets it", s->at,
                      (unsigned long long)s->said);
+    if (quorum_term(s->node.quorum) < s->applied_term)
+        cluster_fail(c, "member %zu has applied an entry of term %llu that was not on its disk",
+                     s->at, (unsigned long long)s->applied_term);
     cluster_say(c, "member %zu starts: applied %llu", s->at, (unsigned long long)index);
 }
 
@@ -138,9 +159,12 @@ void site_start(struct site *s)
                                      .now_ns = c->now_ns,
                                      .seed = rng_u64(&c->rng),
                                      .alone = s->alone,
+                                     .usual_limits = c->calm_delay_ns != 0,
                                      .observer = &s->observer,
                                      .links = &s->links};
     enum rc rc = node_start(&s->node, &place, &err);
+    c->out->broken_installs += s->installs && rc != RC_OK;
+    s->installs = false;
     if (rc != RC_OK && (sim_disk_dead(s->disk) || s->fails || s->full_until_ns != 0)) {
         lose_disk(s, sim_disk_dead(s->disk)); /* again */
         return;
@@ -154,33 +178,63 @@ void site_start(struct site *s)
     s->alone = s->alone && (s->node.stopped || sim_disk_dead(s->disk));
     s->known_seen = UINT64_MAX;
     s->before = (struct consensus){0};
+    s->schedule.steady = c->calm_delay_ns != 0;
     check_start(s);
     watchers_begin(&s->watchers, state_kv(s->node.state));
 }
 
-/* The snapshot is here: the member ends, and begins anew with it. */
-void site_install(struct site *s)
+void site_endanger_start(struct site *s)
 {
     struct cluster *c = s->c;
+    if (!c->healing && rng_chance(&c->rng, 300000))
+        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) + rng_below(&c->rng, START_EFFECTS));
+}
+
+/* As received_adopt of app: a marked copy of the leader's data. NULL: there is none of use. */
+static struct storage *adopt(const struct site *s)
+{
     const struct site *from = s->fetch_from;
     const struct storage_op mark = {TABLE_META, STORAGE_PUT, SLICE_LIT(META_INSTALLED),
                                     SLICE_LIT("y")};
-    s->fetch_ns = 0;
-    if (!from || !from->up || state_flushed(from->node.state) < s->fetch_index)
-        return;
+    uint64_t index = from && from->up ? state_flushed(from->node.state) : 0;
+    if (index < s->fetch_index || index <= state_applied(s->node.state))
+        return NULL;
     struct storage *copy = map_storage_copy(from->storage);
     enum rc rc = storage_commit(copy, &mark, 1);
     if (rc == RC_OK)
         rc = storage_sync(copy);
+    must(rc == RC_OK);
     storage_refresh(copy);
-    cluster_say(c, "member %zu installs the snapshot of member %zu", s->at, from->at);
-    site_stop(s, false);
+    return copy;
+}
+
+/* The snapshot is here. In the server's steps: the member ends, the new data get the name of the
+ * old, that is synced, and a start fits the log to them. Power may be lost anywhere in between. */
+void site_install(struct site *s)
+{
+    struct cluster *c = s->c;
+    if (s->hung_until_ns > c->now_ns) {
+        s->fetch_ns = s->hung_until_ns;
+        return;
+    }
+    struct storage *copy = adopt(s);
+    s->fetch_ns = 0;
+    if (!copy)
+        return;
+    bool power_loss = !c->healing && rng_chance(&c->rng, 200000);
+    cluster_say(c, "member %zu installs the snapshot of member %zu", s->at, s->fetch_from->at);
+    site_stop(s, power_loss);
+    c->out->broken_installs += power_loss;
+    if (power_loss && rng_chance(&c->rng, 500000)) { /* before the name was durable */
+        storage_close(copy);
+        return;
+    }
     storage_close(s->storage);
     s->storage = copy;
+    s->installs = true;
     s->start_ns = c->now_ns;
     c->out->snapshots++;
-    if (rc != RC_OK)
-        cluster_fail(c, "a snapshot cannot be marked");
+    site_endanger_start(s);
 }
 
 void site_make(struct site *s, uint64_t id, const struct quorum_beginning *beginning, bool joins)

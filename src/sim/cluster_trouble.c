@@ -67,6 +67,12 @@ void trouble_pass(struct site *s)
         give_room(s);
 }
 
+static void hang(struct site *s, uint64_t ns)
+{
+    s->hung_until_ns = s->c->now_ns + ns;
+    cluster_say(s->c, "the disk of member %zu hangs", s->at);
+}
+
 static void fill(struct site *s)
 {
     struct cluster *c = s->c;
@@ -110,6 +116,31 @@ static struct site *pick(struct cluster *c)
     return any;
 }
 
+/* A leader that nobody hears has its entries replaced while it still writes them (R2). A follower
+ * hears its leader too late. */
+static void estrange(struct cluster *c, struct site *s)
+{
+    if (!s->up || !quorum_is_leader(s->node.quorum)) {
+        cluster_say(c, "member %zu hears its leader late", s->at);
+        s->stalls = 6;
+        return;
+    }
+    cluster_say(c, "nobody hears member %zu", s->at);
+    heal(c);
+    for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
+        cut(c, s->at, i, i != s->at);
+    hang(s, 2500 * (uint64_t)NS_PER_MS);
+    c->trouble_ns += NS_PER_S;
+}
+
+static void disaster(struct cluster *c, struct site *s)
+{
+    if (c->changes && rng_chance(&c->rng, 400000))
+        lose_majority(c, s);
+    else if (rng_chance(&c->rng, 400000))
+        cluster_restore(s);
+}
+
 void trouble_step(struct cluster *c)
 {
     struct site *s = pick(c);
@@ -118,7 +149,7 @@ void trouble_step(struct cluster *c)
         return;
     s->busy = true;
     uint64_t effects = sim_disk_effects(s->disk);
-    switch (rng_below(&c->rng, 19)) {
+    switch (rng_below(&c->rng, 21)) {
     case 0:
     case 1:
         cut_some(c);
@@ -143,8 +174,7 @@ void trouble_step(struct cluster *c)
         cluster_say(c, "member %zu stands still", s->at);
         return;
     case 10:
-        s->hung_until_ns = c->now_ns + some_ms(c, 4000);
-        cluster_say(c, "the disk of member %zu hangs", s->at);
+        hang(s, some_ms(c, 4000));
         return;
     case 11:
         s->node.wall_ns = rng_u64(&c->rng);
@@ -162,18 +192,51 @@ void trouble_step(struct cluster *c)
         net_storm(c);
         return;
     case 15:
-        if (c->changes && rng_chance(&c->rng, 200000))
-            lose_majority(c, s);
+        disaster(c, s);
         return;
     case 16:
     case 17:
         cut_off(c, s);
+        return;
+    case 18:
+    case 19:
+        estrange(c, s);
         return;
     default:
         if (s->up && member_transfer(s->node.member, 0) == RC_OK)
             cluster_say(c, "member %zu gives the lead away", s->at);
         return;
     }
+}
+
+/* The leader loses power, and only the witness has heard its last words. */
+static void die_before_witness(struct site *leader, const struct site *witness)
+{
+    struct cluster *c = leader->c;
+    cluster_say(c, "only member %zu hears of the change", witness->at);
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        if (s != witness)
+            net_lose(leader, s);
+    leader->still_until_ns = c->now_ns + 5 * (uint64_t)NS_PER_MS;
+    sim_disk_die_at(leader->disk, 0);
+}
+
+/* Chance alone hardly ever has a change given up at a member that has not applied the one before it
+ * (R14). So a disk hangs at one change, and the leader dies at the next. */
+void trouble_change(struct site *leader)
+{
+    struct cluster *c = leader->c;
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        if (s != leader && s->up && s->hung_until_ns > c->now_ns &&
+            s->configured > quorum_applied(s->node.quorum)) {
+            die_before_witness(leader, s);
+            return;
+        }
+    struct site *slow = cluster_pick(c, true);
+    if (slow == leader || !rng_chance(&c->rng, 200000))
+        return;
+    hang(slow, 4 * (uint64_t)NS_PER_S);
+    c->admin_ns = c->now_ns + some_ms(c, 50);
 }
 
 void trouble_end(struct cluster *c)
@@ -183,7 +246,23 @@ void trouble_end(struct cluster *c)
         s->still_until_ns = s->hung_until_ns = 0;
         sim_disk_die_at(s->disk, UINT64_MAX);
         give_room(s);
+        s->stalls = 0;
+        s->stranded = false;
         if (!s->up && !s->lost)
             s->start_ns = c->now_ns;
+    }
+}
+
+void trouble_strand_minority(struct cluster *c)
+{
+    size_t first = (size_t)rng_below(&c->rng, c->voter_n);
+    for (size_t i = 0; i < (c->voter_n - 1) / 2; i++) {
+        struct site *s = site_of(c, c->voters[(first + i) % c->voter_n]);
+        if (s->up)
+            site_stop(s, true);
+        cluster_say(c, "member %zu stays down", s->at);
+        s->stranded = true;
+        s->start_ns = UINT64_MAX;
+        c->out->stranded++;
     }
 }

@@ -4,8 +4,9 @@ sim_disk_lib = static_library('sim_disk', files('disk.c', 'image.c', 'workers.c'
 sim_disk = declare_dependency(link_with: sim_disk_lib, include_directories: src,
                               dependencies: [base, env])
 
-sim_lib = static_library('sim', files('auth_model.c', 'client.c', 'cluster.c', 'cluster_clients.c',
-                                'cluster_admin.c', 'cluster_log.c', 'cluster_net.c', 'cluster_site.c', 'cluster_trouble.c', 'judge.c', 'lazy.c', 'majority.c',
+sim_lib = static_library('sim', files('auth_model.c', 'calm.c', 'client.c', 'cluster.c', 'cluster_clients.c',
+                                'cluster_admin.c', 'cluster_log.c', 'cluster_net.c', 'cluster_restore.c',
+                                'cluster_site.c', 'cluster_trouble.c', 'judge.c', 'lazy.c', 'majority.c',
                                 'model.c', 'node.c', 'promises.c', 'rights.c', 'roster.c', 'rounds.c',
                                 'schedule.c', 'watchers.c', 'world.c', 'world_clients.c', 'world_flights.c'),
                          include_directories: src)

@@ -7,6 +7,7 @@
 #define NODE_SEGMENT    (32u << 10) /* bytes: small, so that segments are changed all the time */
 #define NODE_ENTRY      (16u << 10)
 #define NODE_TRAILING   10u /* entries kept behind what storage holds */
+#define USUAL_TRAILING  5000u
 #define NODE_TRIM_STEP  40u
 #define NODE_TOKEN_NS   (3 * (uint64_t)NS_PER_S)    /* that a login lasts */
 #define NODE_CHECKPOINT (900 * (uint64_t)NS_PER_MS) /* leases live a few seconds here */
@@ -87,32 +88,33 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
                           .disk = sim_disk_env(place->disk),
                           .workers = &n->workers.workers,
                           .log = &n->log};
-    enum rc rc = member_open(&(struct member_options){.env = &n->env,
-                                                      .address = links ? links->address : NODE_URL,
-                                                      .beginning = links ? links->beginning : NULL,
-                                                      .joins = links && links->joins,
-                                                      .wake = on_wake,
-                                                      .on_snapshot = on_snapshot,
-                                                      .on_removed = on_removed,
-                                                      .log_dir = "/wal",
-                                                      .segment_bytes = NODE_SEGMENT,
-                                                      .trim_step = NODE_TRIM_STEP,
-                                                      .trailing = NODE_TRAILING,
-                                                      .entry_bytes_max = NODE_ENTRY,
-                                                      .waiting = &waiting,
-                                                      .token_ttl_ns = NODE_TOKEN_NS,
-                                                      .keys_at_once = 1 + rng_below(&n->rng, 4),
-                                                      .alone = place->alone,
-                                                      .lease_checkpoint_ns = NODE_CHECKPOINT,
-                                                      .observer = place->observer,
-                                                      .name = place->name,
-                                                      .client_urls = &n->client_url,
-                                                      .client_url_count = place->name ? 1 : 0,
-                                                      .storage_name = "storage",
-                                                      .arg = n,
-                                                      .open_storage = open_storage,
-                                                      .on_stop = on_stop},
-                             &n->member, err);
+    enum rc rc = member_open(
+        &(struct member_options){.env = &n->env,
+                                 .address = links ? links->address : NODE_URL,
+                                 .beginning = links ? links->beginning : NULL,
+                                 .joins = links && links->joins,
+                                 .wake = on_wake,
+                                 .on_snapshot = on_snapshot,
+                                 .on_removed = on_removed,
+                                 .log_dir = "/wal",
+                                 .segment_bytes = NODE_SEGMENT,
+                                 .trim_step = NODE_TRIM_STEP,
+                                 .trailing = place->usual_limits ? USUAL_TRAILING : NODE_TRAILING,
+                                 .entry_bytes_max = NODE_ENTRY,
+                                 .waiting = place->usual_limits ? NULL : &waiting,
+                                 .token_ttl_ns = NODE_TOKEN_NS,
+                                 .keys_at_once = 1 + rng_below(&n->rng, 4),
+                                 .alone = place->alone,
+                                 .lease_checkpoint_ns = NODE_CHECKPOINT,
+                                 .observer = place->observer,
+                                 .name = place->name,
+                                 .client_urls = &n->client_url,
+                                 .client_url_count = place->name ? 1 : 0,
+                                 .storage_name = "storage",
+                                 .arg = n,
+                                 .open_storage = open_storage,
+                                 .on_stop = on_stop},
+        &n->member, err);
     n->state = member_state(n->member);
     n->quorum = member_quorum(n->member);
     if (rc != RC_OK)

@@ -53,6 +53,7 @@ struct node_place {
     uint64_t now_ns;
     uint64_t seed;
     bool alone;                       /* --force-new-cluster */
+    bool usual_limits;                /* on waiting writes and the log's length, not tiny ones */
     struct member_observer *observer; /* NULL: nobody looks */
     const struct node_links *links;   /* NULL: it is alone */
     const char *name;                 /* what it tells the others; NULL: nothing */

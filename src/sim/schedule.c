@@ -11,7 +11,7 @@ static uint64_t due(struct schedule *l, const struct sim_workers *w, struct rng 
         return UINT64_MAX;
     }
     if (c->begin_ns == 0) {
-        bool slow = rng_chance(rng, 20000);
+        bool slow = !l->steady && rng_chance(rng, 20000);
         uint64_t most = slow ? 300 * (uint64_t)NS_PER_MS : 2 * (uint64_t)NS_PER_MS;
         c->begin_ns = now_ns + 1 + rng_below(rng, most);
         c->end_ns = c->begin_ns + rng_below(rng, NS_PER_MS);

@@ -11,6 +11,7 @@ struct schedule {
         uint64_t begin_ns; /* when the queue's next job runs; 0: not decided */
         uint64_t end_ns;   /* when it is done */
     } v[QUEUE_COUNT];
+    bool steady; /* no job takes more than 3 ms */
 };
 
 /* The queue with the earliest step, if that is before *due_ns, which then becomes the time of the

@@ -2,17 +2,22 @@
  *
  *     moat-cluster [--seed N] [--seeds COUNT] [--seconds N] [--verbose] [--once] [--stop]
  *                  [--resume FILE]
+ *     moat-cluster --calm
  *
  * Without --seeds, the environment's MOAT_CLUSTER_SEEDS says how many, else it is 40.
  * --once: do not run a seed a second time to see that it is repeatable. --stop: at the first
  * failure. --resume: the file says with which seed to begin, and is kept up to date.
+ * --calm: no trouble; print what more members and more distance cost (sim/calm.h).
  */
 #include "sim/cluster.h"
+
+#include "sim/calm.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define SEEDS_DEFAULT 40u
 
@@ -23,6 +28,7 @@ struct options {
     const char *resume;
     bool once;
     bool stop;
+    bool calm;
 };
 
 /* ---- Where an earlier run has stopped ---- */
@@ -58,6 +64,7 @@ static void parse(int argc, char **argv, struct options *o)
         bool *flag = strcmp(argv[i], "--verbose") == 0 ? &o->cluster.verbose
                      : strcmp(argv[i], "--once") == 0  ? &o->once
                      : strcmp(argv[i], "--stop") == 0  ? &o->stop
+                     : strcmp(argv[i], "--calm") == 0  ? &o->calm
                                                        : NULL;
         if (number && i + 1 < argc) {
             *number = strtoull(argv[++i], NULL, 10);
@@ -67,10 +74,43 @@ static void parse(int argc, char **argv, struct options *o)
             o->resume = argv[++i];
         } else {
             fprintf(stderr, "usage: moat-cluster [--seed N] [--seeds COUNT] [--seconds N] "
-                            "[--verbose] [--once] [--stop] [--resume FILE]\n");
+                            "[--verbose] [--once] [--stop] [--resume FILE] | --calm\n");
             exit(2);
         }
     }
+}
+
+/* ---- Without trouble ---- */
+
+static double cpu_seconds(void)
+{
+    return (double)clock() / CLOCKS_PER_SEC;
+}
+
+static bool print_cost(size_t members, uint64_t round_trip_us)
+{
+    struct calm_result r;
+    double begun = cpu_seconds();
+    calm_run(&(struct calm_options){members, round_trip_us * 1000}, &r);
+    if (r.run.failed) {
+        printf("%zu members: %s\n", members, r.run.text);
+        return false;
+    }
+    printf("| %zu | %g ms |", members, (double)round_trip_us / 1e3);
+    for (size_t i = 0; i < CALM_KINDS; i++)
+        printf(" %.1f / %.1f |", (double)r.took[i].p50_ns / 1e6, (double)r.took[i].p99_ns / 1e6);
+    printf(" %.1f | %.0f | ×%.0f |\n", r.messages, r.bytes,
+           (double)r.run.sim_ns / 1e9 / (cpu_seconds() - begun));
+    return true;
+}
+
+static bool print_costs(void)
+{
+    puts("Latencies in simulated ms, p50 / p99.\n\n"
+         "| members | round trip | put, leader | put, follower | get, leader | get, follower "
+         "| messages/put | bytes/put | real time |\n|---|---|---|---|---|---|---|---|---|");
+    return print_cost(3, 200) && print_cost(5, 200) && print_cost(3, 100000) &&
+           print_cost(5, 100000);
 }
 
 /* ---- The run ---- */
@@ -84,6 +124,9 @@ static void add(struct cluster_result *sum, const struct cluster_result *r)
     sum->cuts += r->cuts;
     sum->pauses += r->pauses;
     sum->snapshots += r->snapshots;
+    sum->broken_installs += r->broken_installs;
+    sum->restores += r->restores;
+    sum->stranded += r->stranded;
     sum->changes += r->changes;
     sum->left += r->left;
     sum->forced += r->forced;
@@ -131,9 +174,12 @@ int main(int argc, char **argv)
     uint64_t failed = 0;
     setvbuf(stdout, NULL, _IOLBF, 0); /* what fails is seen at once */
     parse(argc, argv, &o);
+    if (o.calm)
+        return !print_costs();
     if (o.resume)
         read_first(&o);
-    for (uint64_t s = o.first; s < o.first + o.count && !(o.stop && failed); s++) {
+    uint64_t s = o.first;
+    for (; s < o.first + o.count && !(o.stop && failed); s++) {
         failed += !run(&o, s, &sum);
         if (o.resume)
             write_next(&o, s + 1);
@@ -146,6 +192,10 @@ int main(int argc, char **argv)
            sum.acknowledged, sum.reads, sum.elections, sum.crashes, sum.cuts, sum.pauses,
            sum.disk_errors, sum.full_disks, sum.snapshots, sum.changes, sum.left, sum.forced,
            sum.renewals, sum.watched, sum.messages, (double)sum.sim_ns / 1e9);
-    printf("%" PRIu64 " passed, %" PRIu64 " failed\n", o.count - failed, failed);
+    printf("installs broken off %" PRIu64 ", restores %" PRIu64 ", voters left down %" PRIu64 "\n",
+           sum.broken_installs, sum.restores, sum.stranded);
+    printf("%.1f s of CPU, %.0f times real time\n", cpu_seconds(),
+           (o.once ? 1 : 2) * (double)sum.sim_ns / 1e9 / cpu_seconds());
+    printf("%" PRIu64 " passed, %" PRIu64 " failed\n", s - o.first - failed, failed);
     return failed != 0;
 }

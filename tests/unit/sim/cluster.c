@@ -39,6 +39,9 @@ static void much_happens(void **state)
         sum.disk_errors += r.disk_errors;
         sum.full_disks += r.full_disks;
         sum.snapshots += r.snapshots;
+        sum.broken_installs += r.broken_installs;
+        sum.restores += r.restores;
+        sum.stranded += r.stranded;
         sum.changes += r.changes;
         sum.left += r.left;
         sum.forced += r.forced;
@@ -48,6 +51,7 @@ static void much_happens(void **state)
     assert_true(sum.crashes > 30 && sum.cuts > 10 && sum.pauses > 5);
     assert_true(sum.disk_errors > 5 && sum.full_disks > 5 && sum.snapshots > 20);
     assert_true(sum.changes > 20 && sum.left > 5 && sum.forced > 0);
+    assert_true(sum.broken_installs > 5 && sum.restores > 0 && sum.stranded > 10);
     assert_true(sum.renewals > 100 && sum.watched > 1000);
 }
 

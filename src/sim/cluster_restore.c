@@ -1,0 +1,90 @@
+/* A new cluster on a backup of the old one. Its data are as `snapshot restore` leaves them: keys
+ * and leases, other members, and no place in any log. The snapshot's file is not simulated. */
+#include "base/must.h"
+#include "base/wr.h"
+#include "kv/map_storage.h"
+#include "sim/cluster_inner.h"
+#include "state/meta.h"
+
+static void put(struct storage *to, enum table table, struct slice key, struct slice value)
+{
+    enum rc rc = storage_commit(to, &(struct storage_op){table, STORAGE_PUT, key, value}, 1);
+    must(rc == RC_OK);
+}
+
+static bool drop_member(void *to, struct slice key, struct slice value)
+{
+    enum rc rc =
+        storage_commit(to, &(struct storage_op){TABLE_MEMBER, STORAGE_DELETE, key, value}, 1);
+    must(rc == RC_OK);
+    return true;
+}
+
+static struct storage *back_up(struct storage *from)
+{
+    static const uint8_t nowhere[24];
+    const struct storage_op unmark = {
+        .table = TABLE_META, .change = STORAGE_DELETE, .key = SLICE_LIT(META_INSTALLED)};
+    struct storage *to = map_storage_copy(from);
+    enum rc rc = storage_scan(from, TABLE_MEMBER, (struct slice){0}, drop_member, to);
+    if (rc == RC_OK)
+        rc = storage_commit(to, &unmark, 1);
+    must(rc == RC_OK);
+    put(to, TABLE_META, SLICE_LIT(META_APPLIED), slice_of(nowhere, sizeof(nowhere)));
+    put(to, TABLE_META, SLICE_LIT(META_CONF), SLICE_LIT(""));
+    return to;
+}
+
+/* Entries and terms are counted anew. What clients were told, and promised, still holds. */
+static void forget_log(struct cluster *c)
+{
+    c->judge.applied = c->judge.acknowledged = 0;
+    c->judge.roster.n = c->voter_n = 0;
+    c->configured = 0;
+    c->errand.field = 0;
+    memset(c->led, 0, sizeof(c->led));
+}
+
+static void add_member(struct site *s, struct storage *backup)
+{
+    struct roster *roster = &s->c->judge.roster;
+    AUTO(buf_fini) struct buf row = {0};
+    uint8_t key[8];
+    site_make(s, s->c->next_member++, NULL, false);
+    struct slice url = slice_str(s->address);
+    const struct pb_member member = {.id = s->links.id, .peer_urls = &url, .peer_urls_n = 1};
+    wire_encode(&wire_member, &member, &row);
+    store_u64_big(key, member.id);
+    put(backup, TABLE_MEMBER, slice_of(key, sizeof(key)), buf_slice(&row));
+    roster->v[roster->n++] = (struct roster_row){member.id, ROSTER_VOTER};
+}
+
+/* The model cannot go back, so the backup must have all that was applied anywhere. */
+static bool is_current(const struct site *s)
+{
+    return s->up && !s->node.stopped && !quorum_is_applying(s->node.quorum) &&
+           s->c->judge.applied > 0 && state_applied(s->node.state) == s->c->judge.applied;
+}
+
+void cluster_restore(struct site *from)
+{
+    struct cluster *c = from->c;
+    if (!is_current(from) || state_sync(from->node.state) != RC_OK)
+        return;
+    size_t n = 1 + 2 * (size_t)rng_below(&c->rng, 3);
+    cluster_say(c, "all are gone, and %zu are restored from the data of member %zu", n, from->at);
+    struct storage *backup = back_up(from->storage);
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        site_free(s);
+    forget_log(c);
+    for (size_t i = 0; i < n; i++)
+        add_member(&c->sites[i], backup);
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
+        storage_close(s->storage);
+        s->storage = map_storage_copy(backup);
+        site_endanger_start(s);
+    }
+    storage_close(backup);
+    c->changes = c->changes || n == 1; /* it grows */
+    c->out->restores++;
+}
