@@ -77,7 +77,8 @@ static void *at_round_address(void *data, size_t size)
     return posix_memalign(&p, 1u << 16, size) == 0 ? p : NULL;
 }
 
-/* R12: what the core would do depends on whether a byte of a pointer is 0, which no seed decides. */
+/* R12: what the core would do depends on whether a byte of a pointer is 0, which no seed decides.
+ */
 static void late_votes_unseat_no_leader(void **state)
 {
     (void)state;
