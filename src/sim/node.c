@@ -7,10 +7,10 @@
 #define NODE_SEGMENT    (32u << 10) /* bytes: small, so that segments are changed all the time */
 #define NODE_ENTRY      (16u << 10)
 #define NODE_TRAILING   10u /* entries kept behind what storage holds */
-#define USUAL_TRAILING  5000u
 #define NODE_TRIM_STEP  40u
 #define NODE_TOKEN_NS   (3 * (uint64_t)NS_PER_S)    /* that a login lasts */
 #define NODE_CHECKPOINT (900 * (uint64_t)NS_PER_MS) /* leases live a few seconds here */
+#define USUAL_TRAILING  5000u
 
 /* Small limits, so that some writes have to wait although there are few. */
 static const struct waiting_limits waiting = {.bytes_max = 4000,
