@@ -20,6 +20,20 @@ static bool drop_member(void *to, struct slice key, struct slice value)
     return true;
 }
 
+/* No entry of the new log has granted it. */
+static bool copy_lease(void *to, struct slice key, struct slice value)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf row = {0};
+    struct pb_lease lease;
+    enum rc rc = wire_decode(&wire_lease, value, &arena, &lease);
+    must(rc == RC_OK);
+    lease.granted = 0;
+    wire_encode(&wire_lease, &lease, &row);
+    put(to, TABLE_LEASE, key, buf_slice(&row));
+    return true;
+}
+
 static struct storage *back_up(struct storage *from)
 {
     static const uint8_t nowhere[24];
@@ -27,6 +41,8 @@ static struct storage *back_up(struct storage *from)
         .table = TABLE_META, .change = STORAGE_DELETE, .key = SLICE_LIT(META_INSTALLED)};
     struct storage *to = map_storage_copy(from);
     enum rc rc = storage_scan(from, TABLE_MEMBER, (struct slice){0}, drop_member, to);
+    if (rc == RC_OK)
+        rc = storage_scan(from, TABLE_LEASE, (struct slice){0}, copy_lease, to);
     if (rc == RC_OK)
         rc = storage_commit(to, &unmark, 1);
     must(rc == RC_OK);
@@ -40,6 +56,10 @@ static void forget_log(struct cluster *c)
 {
     c->judge.applied = c->judge.acknowledged = 0;
     c->judge.roster.n = c->voter_n = 0;
+    for (size_t i = 0; i < MODEL_LEASES_MAX; i++)
+        c->judge.model.leases[i].granted = 0;
+    for (size_t i = 0; i < CLIENT_LEASES; i++)
+        c->promises.v[i].granted = 0;
     c->configured = 0;
     c->errand.field = 0;
     memset(c->led, 0, sizeof(c->led));

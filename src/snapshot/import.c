@@ -100,7 +100,11 @@ static bool import_lease(void *arg, struct slice key, struct slice value)
         lease.remaining_ttl < 0 || lease.remaining_ttl > lease.ttl)
         return damaged(im, "a row is no lease");
     im->result.leases++;
-    return add(im, TABLE_LEASE, key, value);
+    /* The index of another log would hide which leases the new one has granted since. */
+    AUTO(buf_fini) struct buf row = {0};
+    lease.granted = 0;
+    wire_encode(&wire_lease, &lease, &row);
+    return add(im, TABLE_LEASE, key, arena_copy(&im->arena, buf_slice(&row)));
 }
 
 static bool import_alarm(void *arg, struct slice key, struct slice value)

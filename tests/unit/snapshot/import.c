@@ -123,6 +123,23 @@ static enum rc import_row(const char *bucket, struct slice key, struct slice val
     return rc;
 }
 
+static void no_entry_of_the_new_log_has_granted_a_lease(void **state)
+{
+    (void)state;
+    struct one_row row = {"lease", SLICE_LIT("\0\0\0\0\0\0\0\1"),
+                          SLICE_LIT("\x08\x01\x10\x3c\x80\xe2\x09\x07")}; /* by entry 7 */
+    struct lab l;
+    struct import_result r;
+    struct slice stored;
+    struct buf file = file_of(put_one, &row);
+    lab_open(&l);
+    assert_int_equal(import(&l, buf_slice(&file), &plain, &r), RC_OK);
+    assert_int_equal(storage_get(l.storage, TABLE_LEASE, row.key, &stored), RC_OK);
+    assert_true(slice_eq(stored, SLICE_LIT("\x08\x01\x10\x3c")));
+    lab_close(&l);
+    buf_fini(&file);
+}
+
 #define REV_6 "\0\0\0\0\0\0\0\6_\0\0\0\0\0\0\0\0"
 
 static void what_a_row_must_be_is_checked(void **state)
@@ -176,6 +193,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(there_and_back_is_the_same),
+        cmocka_unit_test(no_entry_of_the_new_log_has_granted_a_lease),
         cmocka_unit_test(revisions_can_be_raised),
         cmocka_unit_test(what_a_row_must_be_is_checked),
         cmocka_unit_test(a_history_that_contradicts_itself_is_refused),
