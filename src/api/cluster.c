@@ -270,9 +270,12 @@ static bool may_add(struct api *a, struct rpc_call *call, bool learner)
         refuse_change(a, call, ETCD_MEMBER_NOT_ENOUGH_STARTED, e.voters + 1, e.started);
         return false;
     }
-    if (e.connected == e.voters)
+    if (e.connected >= majority_of(e.voters + !learner)) /* etcd#21667: not all are needed */
         return true;
-    rpc_fail_etcd(call, ETCD_UNHEALTHY, api_explain_voters(a));
+    if (e.connected >= majority_of(e.voters))
+        refuse_change(a, call, ETCD_UNHEALTHY, e.voters + 1, e.connected);
+    else
+        rpc_fail_etcd(call, ETCD_UNHEALTHY, api_explain_voters(a));
     return false;
 }
 

@@ -1,13 +1,16 @@
 """Members that die, stall, stop, come back, join and go, while clients write."""
 
 import http.server
+import pathlib
 import shutil
 import signal
+import subprocess
 import threading
 import time
 
 import pb
 from cluster import Cluster, Etcd
+from etcd import ENVIRONMENT
 from harness import Client, Failure, Server, check, free_port, has, same, test, wait_for
 from test_cluster import Own
 
@@ -97,6 +100,46 @@ def leader_killed(scratch):
         cluster.leader()
         written_once(cluster, writers)
     return f"{sum(len(w.done) for w in writers)} puts; they waited for {max(pauses):.2f} s at most"
+
+
+@test("the real etcdctl rides through a kill of each member: it writes, and its watch misses nothing")
+def etcdctl_rides(scratch):
+    cluster = Cluster(scratch).start()
+    ctl = cluster.ctl()
+    seen = pathlib.Path(scratch.sub("seen"))
+    command = [*ctl.command, "watch", "--rev", "1", "k"]
+    wanted = ""
+    with seen.open("wb") as out, subprocess.Popen(command, stdout=out, env=ENVIRONMENT) as watch:
+        try:
+            for member in cluster.members:
+                for change in (member.kill, member.start):
+                    change()
+                    value = f"{member.name}-{change.__name__}"
+                    ctl("put", "k", value, "--command-timeout", "30s", "--dial-timeout", "30s")
+                    wanted += f"PUT\nk\n{value}\n"
+                    wait_for(lambda w=wanted: seen.read_text("ascii") == w, 30, f"the watch to tell {value}")
+                cluster.leader()
+        finally:
+            watch.kill()
+    cluster.same_data()
+
+
+@test("with --pre-vote=false a lone member's term rises, else not; both elect without the tick advance")
+def elections(scratch):
+    quick = ["--heartbeat-interval", "50", "--election-timeout", "500", "--initial-election-tick-advance=false"]
+    polite, eager = Cluster(scratch, 3, *quick), Cluster(scratch, 3, *quick, "--pre-vote=false")
+
+    def term(cluster):
+        return cluster.status(cluster.members[0]).raft_term
+
+    for cluster in (polite, eager):
+        cluster.members[0].start()
+    first = term(polite)
+    wait_for(lambda: term(eager) >= first + 3, 30, "elections")
+    same(term(polite), first)
+    for cluster in (polite, eager):
+        cluster.members[1].start()
+        cluster.client(cluster.follower()).put(b"a", b"1")
 
 
 @test("each member is stopped in turn: who knows all of them has no request refused")
@@ -213,7 +256,7 @@ def moves(scratch):
     cluster.same_data()
 
 
-@test("changes that would cost the majority are refused with the numbers, others are made; who is removed stays out")
+@test("etcd#6156: changes that would cost the majority are refused with the numbers; who is removed stays out")
 def leaves(scratch):
     cluster = Cluster(scratch).start()
     dead = cluster.follower()
@@ -225,7 +268,7 @@ def leaves(scratch):
     own = Own(leader.url)
     has(own.run(*removal)[2].decode(), "2 of 2 voters must agree, and 1 would be there")
     status, _, said = own.run("member", "add", "x", "--peer-urls", "http://127.0.0.1:1")
-    has(said.decode(), "unhealthy cluster", "2 of 3 voting members must agree", its)
+    has(said.decode(), "unhealthy cluster", "3 of 4 voters must agree, and 2 would be there")
     check(status != 0 and "--force-new-cluster" not in said.decode(), said)
     # Without its data it would vote twice.
     shutil.rmtree(dead.data)

@@ -131,11 +131,19 @@ static void strangers_are_refused_in_words(void **state)
     h.cluster++;
     expect_refused(l, h, PEER_REFUSED, "cluster ID mismatch");
     h = hello();
-    h.to += 7; /* etcd#17813: messages for another member ID were accepted */
-    expect_refused(l, h, PEER_REFUSED, "it looks for member 57, and this is 50");
-    h = hello();
     h.from = LAB_FIRST;
     expect_refused(l, h, PEER_REFUSED, "it says that it is member 50");
+    lab_close(l);
+}
+
+/* etcd#17813 */
+static void messages_for_another_member_are_refused(void **state)
+{
+    (void)state;
+    struct lab *l = opened();
+    struct peer_hello h = hello();
+    h.to += 7;
+    expect_refused(l, h, PEER_REFUSED, "it looks for member 57, and this is 50");
     lab_close(l);
 }
 
@@ -305,6 +313,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(strangers_are_refused_in_words),
+        cmocka_unit_test(messages_for_another_member_are_refused),
         cmocka_unit_test(who_was_removed_is_refused_for_good),
         cmocka_unit_test(a_member_is_taken_and_answered),
         cmocka_unit_test(only_the_newest_connection_counts),
