@@ -55,13 +55,13 @@ stops the start; one that changes nothing is logged.
 
 *--feature-gates*=_GATE=true|false,..._
 	comma-separated GATE=true or GATE=false; AllAlpha and AllBeta stand for several.++
-	CompactHashCheck=false: changes nothing here, a single member has no other to compare with++
+	CompactHashCheck=false: compare compacted history between members++
 	FastLeaseKeepAlive=true: changes nothing here, keep-alives never wait for what is applied++
 	InitialCorruptCheck=false: check all data before serving++
 	LeaseCheckpoint=false: changes nothing here, what is left of a lease is always stored++
 	LeaseCheckpointPersist=false: changes nothing here, what is left of a lease is always stored++
 	PriorityRequest=false: changes nothing here, no request waits behind another kind's++
-	SetMemberLocalAddr=false: changes nothing here, a single member has no other to talk to++
+	SetMemberLocalAddr=false: changes nothing here, the routing table chooses the address from which a member connects++
 	StopGRPCServiceOnDefrag=false: changes nothing here, defragmenting never stops the service++
 	TxnModeWriteWithSharedBuffer=true: changes nothing here, transactions read without copying
 
@@ -117,10 +117,10 @@ stops the start; one that changes nothing is logged.
 	size of the stored data at which writes stop; 0 is 2 GiB, negative is no limit. Default: 0.
 
 *--raft-read-timeout*=_DURATION_
-	longest wait for bytes of another member. Default: 5s. In this version it changes nothing: a single member has no other to talk to.
+	longest wait for bytes of another member. Default: 5s. In this version it changes nothing: members ping each other, and connect anew after 5 s of silence.
 
 *--raft-write-timeout*=_DURATION_
-	longest wait for another member to take bytes. Default: 5s. In this version it changes nothing: a single member has no other to talk to.
+	longest wait for another member to take bytes. Default: 5s. In this version it changes nothing: members ping each other, and connect anew after 5 s of silence.
 
 *--snapshot-catchup-entries*=_N_
 	log entries kept for a member that lags behind. Default: 5000.
@@ -250,7 +250,7 @@ stops the start; one that changes nothing is logged.
 	ask clients for a certificate. Default: false.
 
 *--client-cert-file*=_TEXT_
-	certificate for connections to client URLs. In this version it changes nothing: a single member has no other to talk to.
+	certificate for connections to client URLs. In this version it changes nothing: the JSON gateway is inside the server, and connects to nothing.
 
 *--client-cert-user*=_cn|san-uri|san-email|san-dns_
 	what of a client's certificate is its user: the common name, or an alternative name. Default: cn.
@@ -259,7 +259,7 @@ stops the start; one that changes nothing is logged.
 	revoked client certificates.
 
 *--client-key-file*=_TEXT_
-	key of --client-cert-file. In this version it changes nothing: a single member has no other to talk to.
+	key of --client-cert-file. In this version it changes nothing: the JSON gateway is inside the server, and connects to nothing.
 
 *--cors*=_TEXT,…_
 	origins whose scripts may call. Default: \*.
@@ -400,6 +400,9 @@ stops the start; one that changes nothing is logged.
 *--bootstrap-defrag-threshold-megabytes*=_N_
 	defragment at start when that frees so much. Default: 0. In this version it changes nothing: free pages are used again, the file needs no defragmenting.
 
+*--compact-hash-check-enabled*=_true|false_
+	compare compacted history between members. Default: false.
+
 *--compact-hash-check-time*=_DURATION_
 	how often members compare compacted history. Default: 1m0s.
 
@@ -413,10 +416,7 @@ stops the start; one that changes nothing is logged.
 	how often members compare their data. Default: 0s.
 
 *--downgrade-check-time*=_DURATION_
-	how often to look whether a downgrade is done. Default: 5s. In this version it changes nothing: a single member has no other to talk to.
-
-*--experimental-compact-hash-check-enabled*=_true|false_
-	compare compacted history between members. Default: false.
+	how often to look whether a downgrade is done. Default: 5s. In this version it changes nothing: going back to an older release needs no step of the cluster.
 
 *--experimental-enable-lease-checkpoint*=_true|false_
 	store what is left of a lease. Default: false. In this version it changes nothing: what is left of a lease is always stored.
@@ -424,14 +424,14 @@ stops the start; one that changes nothing is logged.
 *--experimental-enable-lease-checkpoint-persist*=_true|false_
 	keep lease checkpoints over restarts. Default: false. In this version it changes nothing: what is left of a lease is always stored.
 
-*--experimental-initial-corrupt-check*=_true|false_
-	check all data before serving, and soon after whether other members have the same. Default: false.
-
 *--experimental-stop-grpc-service-on-defrag*=_true|false_
 	call the server unhealthy while it defragments. Default: false. In this version it changes nothing: defragmenting never stops the service.
 
 *--experimental-txn-mode-write-with-shared-buffer*=_true|false_
 	share a buffer between reads and writes of a transaction. Default: true. In this version it changes nothing: no such buffer is ever copied.
+
+*--initial-corrupt-check*=_true|false_
+	check all data before serving, and compare them with other members' before being ready. Default: false.
 
 *--watch-progress-notify-interval*=_DURATION_
 	how often a quiet watch that asks for it is told the revision; at least 100ms. Default: 10m0s.

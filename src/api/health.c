@@ -22,6 +22,8 @@ static bool is_corrupt(const struct api *a)
 /* NULL: none. */
 static const char *trouble(const struct api *a)
 {
+    if (member_is_unproven(a->member))
+        return "INITIAL CORRUPT CHECK PENDING";
     return a->opt.trouble ? a->opt.trouble(a->opt.around) : NULL;
 }
 

@@ -11,8 +11,8 @@ static const struct gate {
     const char *why; /* it changes nothing; NULL: it works */
     const char *does;
 } gates[CONF_GATE_COUNT] = {
-    [CONF_GATE_COMPACT_HASH_CHECK] = {"CompactHashCheck", false, false,
-                                      "a single member has no other to compare with"},
+    [CONF_GATE_COMPACT_HASH_CHECK] = {"CompactHashCheck", false, false, NULL,
+                                      "compare compacted history between members"},
     [CONF_GATE_FAST_LEASE_KEEP_ALIVE] = {"FastLeaseKeepAlive", true, true,
                                          "keep-alives never wait for what is applied"},
     [CONF_GATE_INITIAL_CORRUPT_CHECK] = {"InitialCorruptCheck", false, false, NULL,
@@ -23,8 +23,9 @@ static const struct gate {
                                             "what is left of a lease is always stored"},
     [CONF_GATE_PRIORITY_REQUEST] = {"PriorityRequest", false, false,
                                     "no request waits behind another kind's"},
-    [CONF_GATE_SET_MEMBER_LOCAL_ADDR] = {"SetMemberLocalAddr", false, false,
-                                         "a single member has no other to talk to"},
+    [CONF_GATE_SET_MEMBER_LOCAL_ADDR] =
+        {"SetMemberLocalAddr", false, false,
+         "the routing table chooses the address from which a member connects"},
     [CONF_GATE_STOP_GRPC_SERVICE_ON_DEFRAG] = {"StopGRPCServiceOnDefrag", false, false,
                                                "defragmenting never stops the service"},
     [CONF_GATE_TXN_MODE_WRITE_WITH_SHARED_BUFFER] = {"TxnModeWriteWithSharedBuffer", true, true,

@@ -11,7 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ANSWERS_MS 5000u /* for the others' hashes */
+#define AGAIN_MS   1000u /* who has not answered may have been behind, or not connected */
+#define ROUNDS_MAX 5u    /* of asking */
 #define FIRST_MS   1000u /* after the start: by then there are connections */
 
 struct answer {
@@ -24,11 +25,13 @@ struct compare {
     struct timer all;         /* at our revision */
     struct timer compactions; /* at the last one */
     struct timer first;       /* our own data, after the start */
-    struct timer judging;
+    struct timer round;
     void (*on_differs)(void *member, const char *sentence);
-    bool ourselves;   /* are judged */
+    bool unproven;    /* our own data are yet to be judged */
     int64_t compared; /* the last compaction */
     uint64_t number;  /* of the question; 0: none is out */
+    unsigned rounds;  /* in which it was asked */
+    size_t members;   /* that were asked, and this one */
     struct kv_hash ours;
     bool hashing;
     struct answer answers[MEMBERS_MAX];
@@ -76,6 +79,11 @@ static enum rc asked(struct compare *c, uint64_t from, struct rd *r)
     int64_t revision = (int64_t)rd_u64(r);
     if (rd_done(r) != RC_OK || revision <= 0)
         return RC_MALFORMED;
+    list_each (item, &c->foreign) {
+        const struct question *begun = CONTAINER_OF(item, struct question, link);
+        if (begun->from == from && begun->number == number)
+            return RC_OK;
+    }
     struct question *q = mem_zalloc(sizeof(*q));
     *q =
         (struct question){.of = c, .hash = {.done = question_done}, .from = from, .number = number};
@@ -88,37 +96,67 @@ static enum rc asked(struct compare *c, uint64_t from, struct rd *r)
 
 /* ---- The leader's ---- */
 
+/* id 0: nobody can be blamed, as in etcd. */
 static void raise_alarm(struct member *m, uint64_t id)
 {
     const struct pb_alarm_request r = {
         .action = PB_ALARM_ACTION_ACTIVATE, .member_id = id, .alarm = PB_ALARM_TYPE_CORRUPT};
     background_propose(m, RAFT_REQUEST_ALARM, &wire_alarm_request, &r);
-    log_error(m->env->log, "cluster.corrupt", "member-id", HEX64(id), "what",
-              STR("its data differ from those of most members, at the same revision"), "do",
-              STR("remove it, and add it anew with an empty data directory; then: etcdctl alarm "
-                  "disarm"));
+    const char *what =
+        id ? "its data differ from those of most members, at the same revision"
+           : "members have different data at the same revision, and no majority agrees";
+    const char *todo =
+        id ? "remove it, and add it anew with an empty data directory; then: etcdctl alarm disarm"
+           : "remove nobody yet; start the members that are missing, and compare: etcdctl endpoint "
+             "hashkv --cluster";
+    log_error(m->env->log, "cluster.corrupt", "member-id", HEX64(id), "what", STR(what), "do",
+              STR(todo));
 }
 
-static bool are_alike(const struct kv_hash_value *a, const struct kv_hash_value *b)
+/* Hashes of different spans of history neither agree nor differ. */
+static bool are_comparable(const struct answer *a, const struct answer *b)
 {
-    return a->hash == b->hash || a->compacted != b->compacted || a->revision != b->revision;
+    return a->hash.compacted == b->hash.compacted && a->hash.revision == b->hash.revision;
 }
 
-static size_t count_alike(const struct compare *c, size_t i)
+static bool differ(const struct answer *a, const struct answer *b)
 {
-    size_t n = 0;
-    for (size_t k = 0; k < c->n; k++)
-        n += are_alike(&c->answers[i].hash, &c->answers[k].hash);
-    return n;
+    return are_comparable(a, b) && a->hash.hash != b->hash.hash;
+}
+
+/* What more than half of all members say; NULL: there is no such answer. */
+static const struct answer *majority_answer(const struct compare *c)
+{
+    for (const struct answer *a = c->answers; a < c->answers + c->n; a++) {
+        size_t same = 0;
+        for (size_t i = 0; i < c->n; i++)
+            same += are_comparable(a, &c->answers[i]) && !differ(a, &c->answers[i]);
+        if (same > c->members / 2)
+            return a;
+    }
+    return NULL;
+}
+
+static void judge_all(struct compare *c)
+{
+    const struct answer *right = majority_answer(c);
+    bool split = false;
+    for (size_t i = 0; i < c->n; i++) {
+        if (right && differ(right, &c->answers[i]) && !member_has_left(c->member, c->answers[i].id))
+            raise_alarm(c->member, c->answers[i].id);
+        for (size_t k = 0; k < i; k++)
+            split = split || differ(&c->answers[i], &c->answers[k]);
+    }
+    if (split && !right)
+        raise_alarm(c->member, 0);
 }
 
 /* As in etcd, one other member that differs is enough. */
 static void judge_ourselves(struct compare *c)
 {
     char sentence[ERR_TEXT_MAX];
-    c->ourselves = false;
     for (size_t i = 1; i < c->n; i++) {
-        if (are_alike(&c->answers[0].hash, &c->answers[i].hash))
+        if (!differ(&c->answers[0], &c->answers[i]))
             continue;
         snprintf(sentence, sizeof(sentence),
                  "%" PRIx64 " found data inconsistency with peers: %" PRIx64
@@ -129,57 +167,75 @@ static void judge_ourselves(struct compare *c)
         c->on_differs(c->member, sentence);
         return;
     }
+    c->unproven = false;
 }
 
-/* Who agrees with fewer than half of those that answered is the odd one. */
-static void judge(struct timer *t)
+static bool has_answered(const struct compare *c, uint64_t id)
 {
-    struct compare *c = CONTAINER_OF(t, struct compare, judging);
-    struct member *m = c->member;
-    c->number = 0;
-    if (c->ourselves) {
-        judge_ourselves(c);
-        return;
-    }
-    for (size_t i = 0; i < c->n && quorum_is_leader(m->quorum); i++)
-        if (count_alike(c, i) * 2 <= c->n && c->n > 1)
-            raise_alarm(m, c->answers[i].id);
+    for (size_t i = 0; i < c->n; i++)
+        if (c->answers[i].id == id)
+            return true;
+    return false;
 }
 
-static void ask_all(struct compare *c)
+/* Returns whether there are any. */
+static bool ask_the_silent(struct compare *c)
 {
     struct member *m = c->member;
     struct quorum_server all[MEMBERS_MAX];
-    size_t n = quorum_servers(m->quorum, all, MEMBERS_MAX);
     struct buf message = {0};
-    c->number = ++m->next_id;
-    c->answers[0] = (struct answer){m->id.member, c->ours.value};
-    c->n = 1;
+    bool any = false;
+    c->members = quorum_servers(m->quorum, all, MEMBERS_MAX);
     buf_append_u8(&message, MEMBER_MESSAGE_HASH);
     buf_append_u64(&message, c->number);
     buf_append_u64(&message, (uint64_t)c->ours.value.revision);
-    for (size_t i = 0; i < n; i++)
-        if (all[i].id != m->id.member)
+    for (size_t i = 0; i < c->members; i++)
+        if (!has_answered(c, all[i].id)) {
             quorum_say(m->quorum, all[i].id, buf_slice(&message));
+            any = true;
+        }
     buf_fini(&message);
-    env_after(m->env, &c->judging, (uint64_t)ANSWERS_MS * NS_PER_MS);
+    return any;
+}
+
+static void on_round(struct timer *t)
+{
+    struct compare *c = CONTAINER_OF(t, struct compare, round);
+    if (c->rounds++ < ROUNDS_MAX && ask_the_silent(c)) {
+        env_after(c->member->env, t, (uint64_t)AGAIN_MS * NS_PER_MS);
+        return;
+    }
+    c->number = 0;
+    if (c->unproven)
+        judge_ourselves(c);
+    else if (quorum_is_leader(c->member->quorum))
+        judge_all(c);
 }
 
 static void ours_done(struct kv_hash *hash, enum rc rc)
 {
     struct compare *c = CONTAINER_OF(hash, struct compare, ours);
     c->hashing = false;
-    if (rc == RC_OK)
-        ask_all(c);
-    else
-        c->ourselves = false;
+    if (rc != RC_OK) {
+        c->unproven = false;
+        return;
+    }
+    c->number = ++c->member->next_id;
+    c->answers[0] = (struct answer){c->member->id.member, c->ours.value};
+    c->n = 1;
+    c->rounds = 0;
+    on_round(&c->round);
+}
+
+/* One comparison at a time, and that of our own data first. */
+static bool may_judge_all(const struct compare *c)
+{
+    return !c->unproven && !c->hashing && c->number == 0 && quorum_is_leader(c->member->quorum);
 }
 
 static void begin(struct compare *c, int64_t revision)
 {
     bool known;
-    if (c->hashing || c->number != 0 || !(c->ourselves || quorum_is_leader(c->member->quorum)))
-        return;
     c->hashing = true;
     c->ours = (struct kv_hash){.done = ours_done};
     enum etcd_error e = kv_hash_begin(state_kv(c->member->state), revision, &c->ours, &known);
@@ -190,18 +246,14 @@ static void begin(struct compare *c, int64_t revision)
 static void on_first(struct timer *t)
 {
     struct compare *c = CONTAINER_OF(t, struct compare, first);
-    if (c->hashing || c->number != 0) { /* as the leader of others */
-        env_after(c->member->env, t, (uint64_t)FIRST_MS * NS_PER_MS);
-        return;
-    }
-    c->ourselves = true;
     begin(c, kv_revision(state_kv(c->member->state)));
 }
 
 static void on_all(struct timer *t)
 {
     struct compare *c = CONTAINER_OF(t, struct compare, all);
-    begin(c, kv_revision(state_kv(c->member->state)));
+    if (may_judge_all(c))
+        begin(c, kv_revision(state_kv(c->member->state)));
     env_after(c->member->env, t, c->member->opt.compare_ns);
 }
 
@@ -209,9 +261,10 @@ static void on_compactions(struct timer *t)
 {
     struct compare *c = CONTAINER_OF(t, struct compare, compactions);
     int64_t last = kv_hashed_compaction(state_kv(c->member->state));
-    if (last > c->compared)
+    if (last > c->compared && may_judge_all(c)) {
         begin(c, last);
-    c->compared = last;
+        c->compared = last;
+    }
     env_after(c->member->env, t, c->member->opt.compare_compactions_ns);
 }
 
@@ -224,7 +277,7 @@ static enum rc answered(struct compare *c, uint64_t from, struct rd *r)
     a.hash.revision = (int64_t)rd_u64(r);
     if (rd_done(r) != RC_OK)
         return RC_MALFORMED;
-    if (number == c->number && number != 0 && c->n < MEMBERS_MAX)
+    if (number == c->number && number != 0 && c->n < MEMBERS_MAX && !has_answered(c, from))
         c->answers[c->n++] = a;
     return RC_OK;
 }
@@ -235,6 +288,12 @@ enum rc compare_receive(struct compare *c, uint64_t from, unsigned kind, struct 
 {
     struct rd r = {.in = body};
     return kind == MEMBER_MESSAGE_HASH ? asked(c, from, &r) : answered(c, from, &r);
+}
+
+bool member_is_unproven(const struct member *m)
+{
+    struct quorum_server all[MEMBERS_MAX];
+    return m->compare && m->compare->unproven && quorum_servers(m->quorum, all, MEMBERS_MAX) > 1;
 }
 
 static void start(struct compare *c, struct timer *t, uint64_t after_ns)
@@ -251,7 +310,8 @@ struct compare *compare_new(struct member *m,
                           .all = {.fire = on_all},
                           .compactions = {.fire = on_compactions},
                           .first = {.fire = on_first},
-                          .judging = {.fire = judge},
+                          .round = {.fire = on_round},
+                          .unproven = m->opt.verify,
                           .on_differs = on_differs};
     list_init(&c->foreign);
     start(c, &c->all, m->opt.compare_ns);
@@ -268,7 +328,7 @@ void compare_free(struct compare *c)
     timer_stop(timers, &c->all);
     timer_stop(timers, &c->compactions);
     timer_stop(timers, &c->first);
-    timer_stop(timers, &c->judging);
+    timer_stop(timers, &c->round);
     if (c->hashing)
         kv_hash_cancel(&c->ours);
     while (!list_empty(&c->foreign)) {

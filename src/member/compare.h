@@ -3,7 +3,7 @@
  * The leader asks all others for etcd's hash of the key space: at its own revision
  * (--corrupt-check-time), and at the last compaction, which all have computed anyway
  * (--compact-hash-check-enabled). Who differs from most is named by the alarm CORRUPT, on which
- * every member refuses writes, as in etcd.
+ * every member refuses writes, as in etcd. If no majority agrees, the alarm names member 0.
  *
  * With --initial-corrupt-check every member asks so about its own data, soon after its start.
  * Private to this folder. */

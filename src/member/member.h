@@ -257,6 +257,8 @@ struct state *member_state(struct member *m);
 const struct quorum *member_quorum(const struct member *m);
 /* Is there disk space for entries that add data? */
 bool member_has_room(const struct member *m);
+/* With `verify`: are its data yet to be compared with those of the other members? */
+bool member_is_unproven(const struct member *m);
 /* Proposals in the log that are not applied yet. */
 size_t member_pending(const struct member *m);
 /* Why nothing can be written any more; "" while it can. */

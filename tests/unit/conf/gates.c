@@ -53,13 +53,17 @@ static void a_gate_works_or_says_why_not(void **state)
 {
     (void)state;
     struct check check;
-    check_load(&check, "--feature-gates=InitialCorruptCheck=true,CompactHashCheck=true", NULL);
+    check_load(
+        &check,
+        "--feature-gates=InitialCorruptCheck=true,CompactHashCheck=true,PriorityRequest=true",
+        NULL);
     check_ok(&check);
     assert_true(check.conf.initial_corrupt_check);
+    assert_true(check.conf.compact_hash_check);
     assert_int_equal(check.conf.notes.n, 1);
     assert_string_equal(check.conf.notes.v[0].text,
-                        "the feature gate CompactHashCheck changes nothing here: a single member "
-                        "has no other to compare with");
+                        "the feature gate PriorityRequest changes nothing here: no request waits "
+                        "behind another kind's");
     check_fini(&check);
 }
 

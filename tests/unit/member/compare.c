@@ -98,6 +98,20 @@ static void who_differs_is_named(void **state)
     }
 }
 
+static void without_a_majority_nobody_is_named(void **state)
+{
+    (void)state;
+    struct group *g = opened();
+    group_connect(g, 2, false);
+    falsify(&g->m[1]);
+    group_pass_ms(g, 20000);
+    const struct alarms *alarms = state_alarms(g->m[0].node.state);
+    assert_int_equal(alarms->n, 1);
+    assert_int_equal(alarms->v[0].alarm, PB_ALARM_TYPE_CORRUPT);
+    assert_int_equal(alarms->v[0].member_id, 0);
+    group_close(g);
+}
+
 static void also_by_compactions(void **state)
 {
     (void)state;
@@ -134,10 +148,15 @@ static void a_member_judges_itself_at_its_start(void **state)
     compare_again(g, 0, NULL);
     g->m[1].node.member->opt.verify = true;
     compare_again(g, 1, say);
+    assert_true(member_is_unproven(g->m[1].node.member));
     group_pass_ms(g, 10000);
     assert_string_equal(said, "");
+    assert_false(member_is_unproven(g->m[1].node.member));
     falsify(&g->m[1]);
     compare_again(g, 1, say);
+    group_connect(g, 1, false); /* its first question is lost */
+    group_pass_ms(g, 2500);
+    group_connect(g, 1, true);
     group_pass_ms(g, 10000);
     assert_non_null(strstr(said, "71 found data inconsistency with peers"));
     expect_accused(g, GROUP_N);
@@ -148,6 +167,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_differs_is_named),
+        cmocka_unit_test(without_a_majority_nobody_is_named),
         cmocka_unit_test(also_by_compactions),
         cmocka_unit_test(a_member_judges_itself_at_its_start),
     };

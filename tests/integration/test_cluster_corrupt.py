@@ -1,0 +1,67 @@
+"""A member whose data differ from the others' is found."""
+
+from cluster import TOKEN, Cluster
+from harness import check, has, run, same, test, wait_for
+from test_restored import restore
+
+
+def differing(scratch, *flags):
+    """Three members, not started; the last has another value at the same revision."""
+    for value in ("good", "evil"):
+        source = Cluster(scratch, 1).start()
+        source.ctl()("put", "a", value)
+        source.ctl()("snapshot", "save", scratch.sub(value))
+        source.kill()
+    cluster = Cluster(scratch, 3, *flags)
+    for member, value in zip(cluster.members, ("good", "good", "evil")):
+        who = member.flags[: member.flags.index("--initial-cluster-state")]
+        restore(member, scratch.sub(value), *who, "--initial-cluster-token", TOKEN)
+    return cluster
+
+
+def names_the_last(cluster):
+    alarms = wait_for(lambda: cluster.ctl()("alarm", "list"), 30, "an alarm")
+    same(alarms.split(), [f"memberID:{cluster.member_id(cluster.members[-1])}", "alarm:CORRUPT"])
+    has(cluster.ctl().refused("put", "a", "1"), "corrupt cluster")
+
+
+@test("--corrupt-check-time names the member that differs; without it the others go on")
+def periodic(scratch):
+    cluster = differing(scratch, "--corrupt-check-time", "1s").start()
+    names_the_last(cluster)
+    bad = cluster.members.pop()
+    cluster.ctl()("member", "remove", f"{cluster.member_id(bad):x}")
+    bad.process.wait(20)
+    cluster.leader()
+    cluster.ctl()("alarm", "disarm")
+    cluster.ctl()("put", "a", "1")
+
+
+@test("--compact-hash-check-enabled names it after a compaction")
+def compacted(scratch):
+    cluster = differing(scratch, "--compact-hash-check-enabled", "--compact-hash-check-time", "1s").start()
+    revision = cluster.ctl().json("put", "b", "1")["header"]["revision"]
+    cluster.ctl()("compact", str(revision))
+    names_the_last(cluster)
+
+
+@test("with --initial-corrupt-check it is never ready, and ends; a sound member becomes ready")
+def initial(scratch):
+    cluster = differing(scratch)
+    first, second, bad = cluster.members[:3]
+
+    def ready(member):
+        return run(["curl", "-sfm5", member.url + "/readyz"])[0] == 0
+
+    def ended():
+        check(not ready(bad), "it is ready")
+        return not bad.alive()
+
+    for member in (first, bad):
+        member.flags.append("--initial-corrupt-check")
+    first.start()
+    second.start()
+    wait_for(lambda: ready(first), 30, "a sound member to be ready")
+    bad.spawn()
+    wait_for(ended, 30, "it to end")
+    has(bad.log(), "found data inconsistency with peers")
