@@ -141,7 +141,7 @@ address.
 	Ends it.
 
 *top* \[options] [--watch [seconds]]
-	Prints what keeps a moat server busy. Options: *--limit*: most lines of each list, up to 100; *--watch*: again every 2 seconds, or as many as follow, until stopped (q, Ctrl-C). On a terminal, size, connections and reads stand above.
+	Prints what keeps a moat server busy. Options: *--limit*: most lines of each list, up to 100; *--watch*: again every 2 seconds, or as many as follow, until stopped (q, Ctrl-C). On a terminal, size, connections and reads stand above. With *--cluster* (and *--once*) it is *member top*.
 
 ## Concurrency commands
 

@@ -401,10 +401,31 @@ static int top_arguments(const struct ctl *ctl, int64_t *seconds)
     return EXIT_OK;
 }
 
+/* Only for people, who may take one member's figures for the cluster's. */
+static void point_to_members(struct ctl *ctl)
+{
+    const struct pb_member_list_request ask = {0};
+    struct pb_member_list_response list;
+    bool people = ctl->format == FORMAT_SIMPLE || ctl->format == FORMAT_TABLE;
+    if (people && isatty(STDOUT_FILENO) && ctl_try(ctl, METHOD_MEMBER_LIST, &ask, &list) == RC_OK &&
+        list.members_n > 1)
+        printf("\nThis is one of %zu members; top --cluster shows all.\n", list.members_n);
+}
+
+static int top_cluster(struct ctl *ctl)
+{
+    if (ctl->args.n > 0 || flag_bool(ctl->flags, "watch"))
+        return cli_fail(EXIT_BAD_ARGS, "top --cluster takes no arguments and no --watch: on a "
+                                       "terminal it shows the members anew every second");
+    return cmd_member_top(ctl);
+}
+
 int cmd_top(struct ctl *ctl)
 {
     int64_t seconds;
     struct pb_top_response r;
+    if (flag_bool(ctl->flags, "cluster"))
+        return top_cluster(ctl);
     int code = top_arguments(ctl, &seconds);
     if (code == EXIT_OK)
         code = ctl_connect(ctl);
@@ -417,5 +438,7 @@ int cmd_top(struct ctl *ctl)
     }
     if (ask_top(ctl, &ctl->arena, &r) != RC_OK)
         return no_answer(ctl);
-    return print_reply(ctl, &form_top, &r);
+    code = print_reply(ctl, &form_top, &r);
+    point_to_members(ctl);
+    return code;
 }

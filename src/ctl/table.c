@@ -200,7 +200,9 @@ static const struct flag du_flags[] = {
 };
 
 static const struct flag top_flags[] = {
+    {"cluster", FLAG_BOOL, NULL, "show how all members are instead, as member top does"},
     {"limit", FLAG_INT, "10", "most lines of each list, up to 100"},
+    {"once", FLAG_BOOL, NULL, "with --cluster: print it once, also on a terminal"},
     {"watch", FLAG_BOOL, NULL,
      "again every 2 seconds, or as many as follow, until stopped (q, Ctrl-C)"},
 };

@@ -75,6 +75,19 @@ def on_a_terminal(scratch):
     has(out.decode(), "\x1b[?1049h", "leader", "\x1b[?1049l")
 
 
+@test("top --cluster is member top; on a terminal top points to it if there are several members")
+def from_top(scratch):
+    terminal_or_leave_out()
+    for size in (1, 2):
+        cluster = Cluster(scratch, size).start()
+        cluster.ctl()("put", "a", "1")
+        command = [MOAT, "ctl", "--endpoints", cluster.endpoints, "top"]
+        has(run([*command, "--cluster"])[1].decode(), "FSYNC P99", "leader")
+        check(b"--cluster" not in run(command)[1], "a hint in a pipe")
+        shown = run(["script", "-qec", " ".join(command), "/dev/null"])[1]
+        same(b"top --cluster shows all" in shown, size > 1, shown)
+
+
 def words_of(said):
     """What was said, without values, and in any order: etcdctl asks for health all at once."""
     said = re.sub(r"[\d.]+(ms|µs|s)\b", "time", said)
