@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import signal
 
 from certificates import Certificates
@@ -205,3 +206,55 @@ def strangers(scratch):
     third.start()
     pairs.cluster.leader()
     return f"{len(STRANGERS)} of them"
+
+
+@test("with --peer-identity a member cannot come with another's certificate, and both sides say why")
+def bound(scratch):
+    pairs = Pairs(scratch)
+    cluster = pairs.cluster
+    first, third = cluster.members[0], cluster.members[2]
+    anywhere = "--peer-skip-client-san-verification"  # else TLS refuses it for its address
+    for member, kind in zip(cluster.members, ("tofu", "san", "off")):
+        pairs.give(member, member.name, "--peer-identity", kind, anywhere)
+    cluster.start()
+    keys = pathlib.Path(first.data, "moat/peer-keys")
+    wait_for(lambda: keys.exists() and keys.read_text("ascii").count("\n") == 2, 20, "the others' keys")
+    third.stop()
+    pairs.give(third, "moved")
+    third.start()
+    for member, why in zip(cluster.members, ("its key is not the one", "its certificate is not valid for a host")):
+        member.logs("peer.refused", why)
+        third.logs("it refuses us: " + why)
+    third.kill()
+    pairs.give(third, "m3")
+    third.start()
+    cluster.leader()
+    cluster.client(third).put(b"a", b"b")
+
+
+@test("with --peer-identity a member that was away follows a leader that was added meanwhile")
+def unknown_leader(scratch):
+    pairs = Pairs(scratch)
+    cluster = pairs.cluster
+    for member in cluster.members:
+        pairs.give(member, member.name, "--peer-identity", "san")
+    away = cluster.start().follower()
+    away.stop()
+    ctl = cluster.ctl(*cluster.alive())
+    cluster.own_flags = away.flags[len(pairs.begun[away]) :]
+    new = cluster.add(ctl, "--learner")
+    its = f"{cluster.member_id(new):x}"
+    wait_for(lambda: ctl.run("member", "promote", its)[0] == 0, 30, "the learner to be level")
+    wait_for(lambda: ctl.run("move-leader", its)[0] == 0, 30, "it to lead")
+    away.start()
+    cluster.leader()
+    cluster.client(away).put(b"a", b"b")
+
+
+@test("members with --peer-auto-tls form a cluster, and again after a restart")
+def automatic(scratch):
+    cluster = Cluster(scratch, 3, "--peer-auto-tls", scheme="https").start()
+    cluster.client(cluster.follower()).put(b"a", b"b")
+    cluster.kill()
+    cluster.start()
+    same([cluster.client(member).value(b"a") for member in cluster.members], [b"b"] * 3)

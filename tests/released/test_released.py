@@ -61,6 +61,7 @@ def grows(scratch):
         other.flags += ["--initial-cluster", cluster, "--initial-cluster-state", "existing"]
         other.start()
         wait_for(lambda n=number: ctl("member", "promote", n)[0] == 0, 30, "it to be level")
+        wait_for(lambda o=other: "isLearner" not in sample.ask(o.url, "maintenance/status", {}), 30, "it to vote")
         for asked in recorded:
             if asked["path"] != "cluster/member/list":
                 wanted = {k: v for k, v in asked["answer"].items() if k != "header"}  # names the member
