@@ -48,7 +48,7 @@ def compacted(scratch):
 @test("with --initial-corrupt-check it is never ready, and ends; a sound member becomes ready")
 def initial(scratch):
     cluster = differing(scratch)
-    first, second, bad = cluster.members[:3]
+    first, second, bad = (cluster.members[n] for n in range(3))
 
     def ready(member):
         return run(["curl", "-sfm5", member.url + "/readyz"])[0] == 0
