@@ -2,7 +2,7 @@
  *
  * One thread keeps a number of calls in flight on a number of connections. What it prints: rate,
  * latencies, the CPU time that the servers named by -p used for an operation (whole process
- * trees), our own, and the servers' memory. */
+ * trees), our own, and the servers' memory. SIGUSR1 ends a load before its time. */
 #include "client.h"
 #include "request.h"
 #include "usage.h"
@@ -248,12 +248,20 @@ static void begin(struct load *l)
     }
 }
 
+static volatile sig_atomic_t told_to_end;
+
+static void on_signal(int signum)
+{
+    (void)signum;
+    told_to_end = 1;
+}
+
 static void drive(struct load *l)
 {
     bool paced = l->opt.rate > 0;
     while (load_wants_more(l) || l->done < l->started) {
         client_pump(l->client, paced ? 1 : 1000);
-        if (l->deadline > 0 && now_seconds() > l->deadline)
+        if (told_to_end || (l->deadline > 0 && now_seconds() > l->deadline))
             l->stopping = true;
         for (int i = 0; paced && i < l->opt.connections; i++)
             if (l->client->connections[i].up)
@@ -291,6 +299,7 @@ int main(int argc, char **argv)
     l.random = 88172645463325252u ^ (uint64_t)l.opt.first_key * 0x9e3779b97f4a7c15u;
     fill_value(&l);
     (void)signal(SIGPIPE, SIG_IGN);
+    (void)signal(SIGUSR1, on_signal);
     if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
         files.rlim_cur = files.rlim_max;
         setrlimit(RLIMIT_NOFILE, &files);

@@ -3,6 +3,7 @@
 #include "app/shell.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/notify.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -87,4 +88,11 @@ void announce_ready(const struct announce *a, struct log *log)
             announce_listener(&a->listeners->v[i], log);
     if (a->program)
         announce_to_people(a);
+}
+
+void announce_state(const char *state, struct log *log)
+{
+    enum rc rc = io_notify(state);
+    if (rc != RC_OK)
+        log_warn(log, "server.notify_failed", "state", STR(state), "why", STR(rc_text(rc)));
 }

@@ -20,4 +20,7 @@ struct announce {
 };
 void announce_ready(const struct announce *a, struct log *log);
 
+/* Tell systemd (io/notify.h): the unit's Type=notify waits for IO_NOTIFY_READY. */
+void announce_state(const char *state, struct log *log);
+
 #endif

@@ -8,6 +8,7 @@ app_lib = static_library('app', files(
   'gzip.c',
   'identity.c',
   'ids.c',
+  'interim.c',
   'join.c',
   'jwt_load.c',
   'listeners.c',

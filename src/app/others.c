@@ -1,8 +1,9 @@
 #include "app/others.h"
 
+#include "app/received.h"
 #include "base/mem.h"
 #include "peer/fork.h"
-#include "store/store.h"
+#include "store/image.h"
 #include "tls/certificate.h"
 
 #include <stdlib.h>
@@ -20,6 +21,8 @@ static struct layer *on_known(void *arg, bool member)
 {
     const struct caller *c = arg;
     struct others *o = c->others;
+    if (member && !o->peers) /* between two states; it will come again */
+        return NULL;
     return member ? peers_accept(o->peers, c->peer.address, c->certificate)
                   : o->serve(o->arg, &c->peer);
 }
@@ -53,16 +56,19 @@ static enum peers_identity identity_kind(const struct conf *c)
     return kinds[c->peer_identity];
 }
 
-static enum rc copy_state(void *arg, const char *path, struct err *err)
+static enum rc adopt(void *arg, const char *path, uint64_t *index, struct err *err)
 {
     const struct others *o = arg;
-    return store_copy(o->storage, path, err);
+    return received_adopt(path, io_loop_env(o->loop)->disk, o->id->cluster_id, o->id->member_id,
+                          index, err);
 }
 
-static void on_state(void *arg, const char *path)
+static void on_state(void *arg, const char *path, uint64_t index)
 {
-    const struct others *o = arg;
-    o->on_state(o->arg, path);
+    struct others *o = arg;
+    o->received = mem_strdup(path);
+    o->received_index = index;
+    io_loop_stop(o->loop);
 }
 
 static void on_removed(void *arg)
@@ -73,6 +79,7 @@ static void on_removed(void *arg)
 
 void others_open(struct others *o)
 {
+    static const struct peers_images images = {image_open, image_read, image_close};
     datadir_sweep(o->dir, io_loop_env(o->loop)->disk);
     o->peers = peers_new(&(struct peers_options){.loop = o->loop,
                                                  .member = o->member,
@@ -84,8 +91,10 @@ void others_open(struct others *o)
                                                  .keys = o->dir->keys,
                                                  .spool = o->dir->spool,
                                                  .rate = o->conf->snapshot_send_rate,
+                                                 .storage = o->storage,
+                                                 .images = &images,
                                                  .arg = o,
-                                                 .copy = copy_state,
+                                                 .adopt = adopt,
                                                  .on_state = on_state,
                                                  .on_removed = on_removed});
 }

@@ -20,11 +20,14 @@ struct others {
     void *arg;
     /* HTTP on a peer URL. */
     struct layer *(*serve)(void *arg, const struct http_peer *peer);
-    void (*on_state)(void *arg, const char *path); /* as in struct peers_options, … */
-    void (*on_removed)(void *arg);                 /* … and this */
+    void (*on_removed)(void *arg); /* as in struct peers_options */
+    /* When the leader's state is here, the loop is stopped, for the server to begin anew with it.
+     */
+    char *received;          /* its file, for the server to free; NULL: none */
+    uint64_t received_index; /* its last entry */
 };
 
-/* Everything but peers is set. It stays where it is while peers is there. */
+/* Everything but peers and received is set. It stays where it is while peers is there. */
 void others_open(struct others *o);
 /* A connection to a peer URL: the layer above TLS. */
 struct layer *others_accept(struct others *o, const struct http_peer *peer);

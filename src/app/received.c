@@ -5,7 +5,7 @@
 #include "store/store.h"
 
 enum rc received_adopt(const char *path, struct disk *disk, uint64_t cluster, uint64_t member,
-                       uint64_t applied, struct err *err)
+                       uint64_t *index, struct err *err)
 {
     static const struct storage_op mark = {.table = TABLE_META,
                                            .change = STORAGE_PUT,
@@ -21,17 +21,14 @@ enum rc received_adopt(const char *path, struct disk *disk, uint64_t cluster, ui
     if (rc != RC_OK)
         return rc;
     rc = meta_load(storage, &meta, err);
-    /* Another leader may have had the entries that were lacking. What was confirmed to it since
-     * must not be lost. */
-    bool old = rc == RC_OK && applied > 0 && meta.applied_index <= applied;
     if (rc == RC_OK)
         rc = storage_commit(storage, &mark, 1);
     if (rc == RC_OK)
         rc = storage_sync(storage);
     storage_close(storage);
     (void)disk_unlink(disk, lock, NULL);
-    if (old)
-        return disk_unlink(disk, path, err) == RC_OK ? RC_END : RC_IO;
+    if (rc == RC_OK && index)
+        *index = meta.applied_index;
     return rc == RC_OK ? rc : err_set(err, rc, "cannot write to %s: %s", path, rc_text(rc));
 }
 

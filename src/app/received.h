@@ -5,9 +5,9 @@
 #include "app/datadir.h"
 
 /* The file has the leader's name on it. Write this member's there, and that the log may be behind
- * it. RC_END: it goes no further than `applied`, which is here, and was removed. 0: nothing is. */
+ * it. index gets its last entry; it may be NULL. */
 MUST_USE enum rc received_adopt(const char *path, struct disk *disk, uint64_t cluster,
-                                uint64_t member, uint64_t applied, struct err *err);
+                                uint64_t member, uint64_t *index, struct err *err);
 /* Put it in the place of the database, which nobody has open: the new one is there whole, or the
  * old one. */
 MUST_USE enum rc received_install(const char *path, struct disk *disk, const struct datadir *dir,

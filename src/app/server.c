@@ -8,6 +8,7 @@
 #include "app/datadir.h"
 #include "app/durations.h"
 #include "app/identity.h"
+#include "app/interim.h"
 #include "app/join.h"
 #include "app/jwt_load.h"
 #include "app/listeners.h"
@@ -24,7 +25,6 @@
 #include "state/members.h"
 #include "store/store.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define REMOVED_MS  500u           /* for the answer to who has removed this member */
@@ -40,9 +40,9 @@ struct server {
     struct storage *storage;
     struct member *member;
     struct others others;
-    char *received; /* file with the leader's state, to install; NULL: none */
-    struct api *api;
-    struct jwt *jwt; /* NULL: tokens are simple ones */
+    struct api *api;        /* NULL between two states: … */
+    struct interim interim; /* … then this answers */
+    struct jwt *jwt;        /* NULL: tokens are simple ones */
     struct http_budget budget;
     struct http_conns conns;
     struct metrics metrics;
@@ -88,19 +88,11 @@ static void on_turn(void *arg)
     peers_turn(s->others.peers);
 }
 
-/* The unit's Type=notify waits for the first of these. */
-static void notify(const struct server *s, const char *state)
-{
-    enum rc rc = io_notify(state);
-    if (rc != RC_OK)
-        log_warn(s->env->log, "server.notify_failed", "state", STR(state), "why", STR(rc_text(rc)));
-}
-
 static struct layer *serve(struct server *s, struct http_handler *handler,
                            const struct http_peer *peer)
 {
     return http_conn_new(&(struct http_options){.env = s->env,
-                                                .handler = handler,
+                                                .handler = handler ? handler : &s->interim.handler,
                                                 .limits = s->http_limits,
                                                 .budget = &s->budget,
                                                 .conns = &s->conns,
@@ -110,25 +102,25 @@ static struct layer *serve(struct server *s, struct http_handler *handler,
 static struct layer *on_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, api_handler(s->api, RPC_PROTOCOLS_ALL), peer);
+    return serve(s, s->api ? api_handler(s->api, RPC_PROTOCOLS_ALL) : NULL, peer);
 }
 
 static struct layer *on_grpc_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, api_handler(s->api, RPC_PROTOCOLS_GRPC), peer);
+    return serve(s, s->api ? api_handler(s->api, RPC_PROTOCOLS_GRPC) : NULL, peer);
 }
 
 static struct layer *on_http_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, api_handler(s->api, RPC_PROTOCOLS_HTTP), peer);
+    return serve(s, s->api ? api_handler(s->api, RPC_PROTOCOLS_HTTP) : NULL, peer);
 }
 
 static struct layer *on_metrics(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, api_metrics_handler(s->api), peer);
+    return serve(s, s->api ? api_metrics_handler(s->api) : NULL, peer);
 }
 
 /* ---- Other members ---- */
@@ -136,7 +128,7 @@ static struct layer *on_metrics(void *arg, const struct http_peer *peer)
 static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, api_peer_handler(s->api), peer);
+    return serve(s, s->api ? api_peer_handler(s->api) : NULL, peer);
 }
 
 static struct layer *on_peer(void *arg, const struct http_peer *peer)
@@ -157,14 +149,6 @@ static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
     struct server *s = arg;
     if (s->others.peers)
         peers_fetch(s->others.peers, leader, index);
-}
-
-/* The leader's state is here: the member ends, and begins anew with it (install). */
-static void on_state(void *arg, const char *path)
-{
-    struct server *s = arg;
-    s->received = mem_strdup(path);
-    io_loop_stop(s->loop);
 }
 
 /* Nothing has failed: so, as an etcd, it ends with status 0, and is not started again. */
@@ -195,10 +179,8 @@ static const char **url_texts(const struct conf_urls *urls)
     return texts;
 }
 
-static enum rc open_storage(void *arg, struct member_identity *id, struct storage **out,
-                            struct err *err)
+static enum rc open_store(struct server *s, struct err *err)
 {
-    struct server *s = arg;
     int64_t quota = s->conf->quota_backend_bytes;
     enum rc rc = store_open(&(struct store_options){.path = s->dir.db,
                                                     .cluster_id = s->id.cluster_id,
@@ -206,10 +188,18 @@ static enum rc open_storage(void *arg, struct member_identity *id, struct storag
                                                     .quota_bytes = quota > 0 ? (uint64_t)quota : 0,
                                                     .log = s->env->log,
                                                     .faults = s->env->faults},
-                            out, err);
-    s->storage = *out;
+                            &s->storage, err);
     if (rc == RC_CORRUPT)
         datadir_advise_damaged(&s->dir, s->env->disk, err);
+    return rc;
+}
+
+static enum rc open_storage(void *arg, struct member_identity *id, struct storage **out,
+                            struct err *err)
+{
+    struct server *s = arg;
+    enum rc rc = s->storage ? RC_OK : open_store(s, err);
+    *out = s->storage;
     if (rc == RC_OK)
         store_owner(s->storage, &id->cluster, &id->member);
     return rc;
@@ -218,6 +208,7 @@ static enum rc open_storage(void *arg, struct member_identity *id, struct storag
 static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
 {
     struct server *s = arg;
+    store_on_row(s->storage, NULL, NULL); /* from here on the member has timers */
     if (rc == RC_CORRUPT)
         datadir_advise_damaged(&s->dir, s->env->disk, err);
     /* Loading all revisions has mapped the whole file. */
@@ -409,7 +400,6 @@ static void open_others(struct server *s)
     s->others.member = s->member;
     s->others.arg = s;
     s->others.serve = on_peer_client;
-    s->others.on_state = on_state;
     s->others.on_removed = on_removed;
     others_open(&s->others);
 }
@@ -417,7 +407,6 @@ static void open_others(struct server *s)
 static enum rc open_data(struct server *s, struct err *err)
 {
     enum rc rc = datadir_make(&s->dir, s->env->disk, err);
-    s->client_urls = url_texts(&s->conf->advertise_client_urls);
     if (rc == RC_OK)
         rc = open_member(s, err);
     if (rc != RC_OK) {
@@ -427,14 +416,19 @@ static enum rc open_data(struct server *s, struct err *err)
     settle_identity(s);
     make_api(s);
     rc = open_peer_tls(s, err);
-    if (rc == RC_OK)
-        open_others(s);
-    return rc;
+    if (rc != RC_OK)
+        return rc;
+    open_others(s);
+    io_loop_on_turn(s->loop, on_turn, s);
+    if (!s->conf->memory_mlock)
+        resident_begin(&s->resident, s->env, s->storage, RESIDENT_MAX);
+    return RC_OK;
 }
 
 static enum rc start(struct server *s, struct err *err)
 {
     enum rc rc = jwt_load(&s->conf->jwt, &s->jwt, err);
+    s->client_urls = url_texts(&s->conf->advertise_client_urls);
     if (rc == RC_OK)
         rc = secure_open(&s->clients, s->loop, s->conf, false, s->strict, err);
     if (rc == RC_OK)
@@ -449,53 +443,68 @@ static enum rc start(struct server *s, struct err *err)
         rc = secure_begin(&s->clients, err);
     if (rc == RC_OK) /* before anybody can know that we run, and stop us */
         rc = signals_begin(&s->signals, s->loop, err);
-    if (rc == RC_OK)
-        rc = listeners_begin(&s->listeners, err);
-    if (rc != RC_OK)
-        return rc;
-    io_loop_on_turn(s->loop, on_turn, s);
-    if (!s->conf->memory_mlock)
-        resident_begin(&s->resident, s->env, s->storage, RESIDENT_MAX);
-    return RC_OK;
+    return rc == RC_OK ? listeners_begin(&s->listeners, err) : rc;
 }
 
 /* ---- The leader's state in the place of ours ---- */
 
-static void close_data(struct server *s)
+static void disconnect(struct server *s)
 {
     peers_free(s->others.peers);
-    s->others.peers = NULL;
+    s->others.peers = NULL;       /* the member may still have something to say */
     io_loop_close_conns(s->loop); /* a client that leaves the queue for a lock deletes its key */
     resident_end(&s->resident);
-    api_free(s->api);
-    s->api = NULL;
-    member_free(s->member);
-    s->member = NULL;
+}
+
+/* In a worker: it takes long to remove a large file. */
+static enum rc replace_store(void *arg, struct err *err)
+{
+    struct server *s = arg;
     storage_close(s->storage);
     s->storage = NULL;
-    free(s->client_urls);
-    s->client_urls = NULL;
+    enum rc rc = received_install(s->others.received, s->env->disk, &s->dir, err);
+    return rc == RC_OK ? open_store(s, err) : rc;
 }
 
 static enum rc install(struct server *s, struct err *err)
 {
-    AUTO(mem_free_at) char *path = s->received;
-    s->received = NULL;
-    enum rc rc = received_adopt(path, s->env->disk, s->id.cluster_id, s->id.member_id,
-                                state_applied(member_state(s->member)), err);
-    if (rc != RC_OK)
-        return rc == RC_END ? RC_OK : rc;
-    close_data(s);
-    rc = received_install(path, s->env->disk, &s->dir, err);
-    if (rc == RC_OK)
-        rc = open_data(s, err);
+    disconnect(s);
+    io_loop_on_turn(s->loop, NULL, NULL);
+    api_free(s->api);
+    s->api = NULL;
+    member_free(s->member);
+    s->member = NULL;
+    interim_init(&s->interim, s->loop);
+    enum rc rc = interim_await(&s->interim, replace_store, s, err);
     if (rc != RC_OK)
         return rc;
-    if (!s->conf->memory_mlock)
-        resident_begin(&s->resident, s->env, s->storage, RESIDENT_MAX);
-    log_info(s->env->log, "server.state_installed", "revision",
-             I64(kv_revision(state_kv(member_state(s->member)))));
-    return RC_OK;
+    store_on_row(s->storage, interim_yield, &s->interim);
+    rc = open_data(s, err);
+    http_conns_shutdown(&s->conns); /* those of the interim */
+    if (rc == RC_OK)
+        log_info(s->env->log, "server.state_installed", "revision",
+                 I64(kv_revision(state_kv(member_state(s->member)))));
+    return rc;
+}
+
+/* Until the server is to stop. */
+static enum rc run(struct server *s, struct err *err)
+{
+    enum rc rc = RC_OK;
+    while (rc == RC_OK && !s->signals.ended) {
+        io_loop_run(s->loop);
+        if (!s->others.received || s->fatal != RC_OK || s->signals.ended)
+            break;
+        /* Another leader may have had the entries that were lacking. What was confirmed to it since
+         * must not be lost. */
+        if (s->others.received_index > state_applied(member_state(s->member)))
+            rc = install(s, err);
+        else
+            peers_decline(s->others.peers);
+        free(s->others.received);
+        s->others.received = NULL;
+    }
+    return rc;
 }
 
 /* ---- Stop ---- */
@@ -529,14 +538,10 @@ static void finish(struct server *s)
     if (s->api && s->fatal == RC_OK)
         say_goodbye(s);
     listeners_close(&s->listeners);
-    free(s->received);
-    peers_free(s->others.peers);
-    s->others.peers = NULL; /* the member may still have something to say */
-    if (s->loop)            /* a client that leaves the queue for a lock deletes its key */
-        io_loop_close_conns(s->loop);
+    disconnect(s);
+    free(s->others.received);
     if (s->member)
         member_stop(s->member);
-    resident_end(&s->resident);
     api_free(s->api);
     jwt_free(s->jwt);
     secure_close(&s->clients);
@@ -577,14 +582,9 @@ enum rc server_run(const struct conf *conf, const char *program, struct err *err
             announce_ready(&(struct announce){conf, s.id.member_id, s.id.cluster_id, &s.listeners,
                                               s.dir.root, program},
                            s.env->log);
-            notify(&s, IO_NOTIFY_READY);
-            io_loop_run(s.loop);
-            while (rc == RC_OK && s.received && s.fatal == RC_OK && !s.signals.ended) {
-                rc = install(&s, err);
-                if (rc == RC_OK)
-                    io_loop_run(s.loop);
-            }
-            notify(&s, IO_NOTIFY_STOPPING);
+            announce_state(IO_NOTIFY_READY, s.env->log);
+            rc = run(&s, err);
+            announce_state(IO_NOTIFY_STOPPING, s.env->log);
         }
         logger_workers(&s.logger, NULL);
         finish(&s);

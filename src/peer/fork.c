@@ -23,6 +23,8 @@ static enum rc decide(struct fork *f, bool member)
 {
     timer_stop(f->opt.env->timers, &f->deadline);
     f->above = f->opt.next(f->opt.arg, member);
+    if (!f->above)
+        return RC_CLOSED;
     f->above->below = f->layer.below;
     enum rc rc = RC_OK;
     if (!member && f->n > 0)

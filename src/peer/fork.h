@@ -10,7 +10,7 @@
 
 struct fork_options {
     void *arg;
-    /* The layer for a member, or for others. */
+    /* The layer for a member, or for others. NULL ends the connection. */
     struct layer *(*next)(void *arg, bool member);
     void (*free_arg)(void *arg); /* when the connection has ended */
     struct env *env;             /* for PEER_SILENT_MS */

@@ -25,6 +25,7 @@ void peer_hello_encode(const struct peer_hello *h, struct buf *out)
     buf_append_u64(out, h->from);
     buf_append_u64(out, h->to);
     put_text(out, h->urls);
+    buf_append_u8(out, h->for_state);
     frame_end(out, begun);
 }
 
@@ -37,6 +38,7 @@ enum rc peer_hello_decode(struct slice in, struct peer_hello *out)
     out->from = rd_u64(&r);
     out->to = rd_u64(&r);
     out->urls = take_text(&r);
+    out->for_state = rd_u8(&r) != 0;
     return r.failed ? RC_MALFORMED : RC_OK;
 }
 

@@ -25,6 +25,7 @@ struct peer_hello {
     uint64_t from;
     uint64_t to;
     struct slice urls; /* the sender's peer URLs, with commas between, for who does not know it */
+    bool for_state;    /* the connection is for a whole state (transfer.h), and for nothing else */
 };
 
 enum peer_refusal {

@@ -16,6 +16,7 @@ struct inlet {
     struct x509_st *certificate; /* NULL: none was shown */
     uint64_t from;               /* 0: it has not said who it is */
     bool bound;                  /* its certificate was judged by its member's record */
+    bool for_state;              /* as its hello says */
     bool over;                   /* refused, or replaced: nothing of it counts any more */
     struct timer deadline;       /* for its hello */
     struct frames in;
@@ -30,6 +31,7 @@ static struct inlet *of(struct layer *l)
 static void end(struct inlet *i)
 {
     i->over = true;
+    fetch_disconnected(i->peers->fetch, i);
     i->layer.below->finish(i->layer.below);
 }
 
@@ -72,12 +74,12 @@ static enum peer_refusal judge(const struct inlet *i, const struct peer_hello *h
                : PEER_REFUSED;
 }
 
-/* Of each member only the newest connection counts. */
+/* Of each member only the newest connection for each purpose counts. */
 static void replace(struct inlet *by)
 {
     list_each (item, &by->peers->inlets) {
         struct inlet *i = CONTAINER_OF(item, struct inlet, link);
-        if (i != by && i->from == by->from && !i->over)
+        if (i != by && i->from == by->from && i->for_state == by->for_state && !i->over)
             end(i);
     }
 }
@@ -117,10 +119,12 @@ static enum rc take_hello(struct inlet *i, struct slice message)
     timer_stop(p->env->timers, &i->deadline);
     i->from = h.from;
     i->bound = is_recorded(i);
+    i->for_state = h.for_state;
     replace(i);
+    if (i->for_state)
+        return RC_OK;
     peers_note_guest(p, h.from, h.urls);
     member_accepted(p->opt.member, h.from);
-    transfer_again(&p->transfer, h.from);
     return RC_OK;
 }
 
@@ -130,10 +134,7 @@ static enum rc answer_ping(struct inlet *i, struct slice message)
 {
     if (message.n > PEER_WORD_MAX || i->out.n > INLET_UNREAD_MAX)
         return RC_LIMIT;
-    size_t begun = frame_begin(&i->out);
-    buf_append_slice(&i->out, message);
-    frame_end(&i->out, begun);
-    i->layer.below->wake(i->layer.below);
+    inlet_say(i, message);
     return RC_OK;
 }
 
@@ -171,8 +172,10 @@ static enum rc take(struct inlet *i, struct slice message)
         if (i->over || is_for_members(message))
             return RC_OK;
     }
-    if (message.n > 0 && message.p[0] >= TRANSFER_ASK)
-        return transfer_receive(&i->peers->transfer, i->from, message);
+    if (i->for_state)
+        return fetch_receive(i->peers->fetch, i, i->from, message);
+    if (message.n > 0 && message.p[0] == TRANSFER_ASK)
+        return sources_asked(i->peers, i->from, message);
     enum rc rc = member_receive(i->peers->opt.member, i->from, message, &err);
     if (rc != RC_OK)
         log_error(i->peers->env->log, "peer.not_understood", "remote-peer-id", HEX64(i->from),
@@ -219,6 +222,7 @@ static void inlet_closed(struct layer *l, enum rc why)
     if (why != RC_END && i->from != 0 && !i->over)
         tally_of(&i->peers->tallies, i->from)->receive_failures++;
     timer_stop(i->peers->env->timers, &i->deadline);
+    fetch_disconnected(i->peers->fetch, i);
     list_remove(&i->link);
     frames_fini(&i->in);
     buf_fini(&i->out);
@@ -240,6 +244,14 @@ struct layer *inlet_new(struct peers *p, struct slice address, struct x509_st *c
     env_after(p->env, &i->deadline, PEER_SILENT_MS * (uint64_t)NS_PER_MS);
     list_add_tail(&p->inlets, &i->link);
     return &i->layer;
+}
+
+void inlet_say(struct inlet *i, struct slice message)
+{
+    size_t begun = frame_begin(&i->out);
+    buf_append_slice(&i->out, message);
+    frame_end(&i->out, begun);
+    i->layer.below->wake(i->layer.below);
 }
 
 void inlets_part(struct peers *p)

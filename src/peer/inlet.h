@@ -13,6 +13,8 @@
 #define INLET_UNREAD_MAX (256u << 10)
 
 struct layer *inlet_new(struct peers *p, struct slice address, struct x509_st *certificate);
+/* Answer on its connection. */
+void inlet_say(struct inlet *i, struct slice message);
 /* Close those of members that have left the cluster, or turn out not to be who they said. */
 void inlets_part(struct peers *p);
 /* Close all. */

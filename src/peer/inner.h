@@ -3,9 +3,11 @@
 #define MOAT_PEER_INNER_H
 
 #include "base/frames.h"
+#include "peer/fetch.h"
 #include "peer/hello.h"
 #include "peer/outlet.h"
 #include "peer/peers.h"
+#include "peer/source.h"
 #include "peer/tally.h"
 #include "peer/transfer.h"
 
@@ -28,9 +30,11 @@ struct peers {
     struct guest guests[PEERS_MAX];
     size_t guest_n;
     uint64_t seen; /* of member_peers_version */
-    struct transfer transfer;
+    struct list sources;
+    enum rc source_rc;   /* of what one of them did last: a failure is said once */
+    struct fetch *fetch; /* NULL: none */
+    uint64_t rest_ns;    /* none begins until then */
     struct tallies tallies;
-    bool closing;
     char refusal[ERR_TEXT_MAX]; /* of who connected last and was refused: said once */
 };
 

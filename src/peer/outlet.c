@@ -23,6 +23,8 @@ struct outlet {
     struct layer layer; /* while it greets or speaks */
     struct peers *peers;
     uint64_t id;
+    struct source *source; /* that speaks here until it is gone; NULL: consensus does */
+    struct buf out;        /* what is said beside that source's parts */
     struct conf_urls urls;
     size_t next; /* URL to try */
     enum outlet_state state;
@@ -78,7 +80,7 @@ static void complain(struct outlet *o, const char *why)
              STR(o->urls.n > 0 ? url_of(o)->text : ""), "why", STR(why));
 }
 
-static void rest(struct outlet *o, const char *why)
+static void lose_link(struct outlet *o)
 {
     struct tally *tally = tally_of(&o->peers->tallies, o->id);
     if (o->state == OUTLET_SPEAKS)
@@ -86,6 +88,13 @@ static void rest(struct outlet *o, const char *why)
     tally->lost += tally->connected;
     tally->send_failures++;
     tally->connected = false;
+}
+
+static void rest(struct outlet *o, const char *why)
+{
+    if (!o->source)
+        lose_link(o);
+    buf_fini(&o->out);
     o->state = OUTLET_RESTS;
     o->rtt_ns = 0;
     o->next++;
@@ -119,8 +128,22 @@ static void greet(struct outlet *o, struct buf *out)
                                            .cluster = opt->cluster,
                                            .from = opt->self,
                                            .to = o->id,
-                                           .urls = slice_str(urls)},
+                                           .urls = slice_str(urls),
+                                           .for_state = o->source},
                       out);
+}
+
+static bool has_parts(const struct outlet *o)
+{
+    return !o->gone && o->state == OUTLET_SPEAKS && source_has_output(o->source);
+}
+
+static void emit_state(struct outlet *o, struct buf *out)
+{
+    buf_append_slice(out, buf_slice(&o->out));
+    buf_clear(&o->out);
+    if (has_parts(o))
+        source_emit(o->source, out);
 }
 
 static enum rc outlet_emit(struct layer *l, struct buf *out, size_t max)
@@ -129,6 +152,8 @@ static enum rc outlet_emit(struct layer *l, struct buf *out, size_t max)
     size_t before = out->n;
     if (!o->greeted)
         greet(o, out);
+    else if (o->source)
+        emit_state(o, out);
     else if (o->state == OUTLET_SPEAKS)
         member_emit(o->peers->opt.member, o->id, out, max);
     tally_of(&o->peers->tallies, o->id)->sent += out->n - before;
@@ -138,6 +163,8 @@ static enum rc outlet_emit(struct layer *l, struct buf *out, size_t max)
 static bool outlet_pending(const struct layer *l)
 {
     const struct outlet *o = (const void *)((const char *)l - offsetof(struct outlet, layer));
+    if (o->source)
+        return !o->greeted || o->out.n > 0 || has_parts(o);
     return !o->greeted ||
            (o->state == OUTLET_SPEAKS && member_has_output(o->peers->opt.member, o->id));
 }
@@ -146,7 +173,6 @@ static void begin_speech(struct outlet *o)
 {
     struct peers *p = o->peers;
     o->state = OUTLET_SPEAKS;
-    tally_of(&p->tallies, o->id)->connected = true;
     o->rest_ms = OUTLET_RETRY_MS_MIN;
     o->heard_ns = env_now_ns(p->env);
     if (o->told)
@@ -156,8 +182,13 @@ static void begin_speech(struct outlet *o)
     o->failures = 0;
     o->trouble[0] = '\0';
     start_timer(o, OUTLET_PING_MS);
+    if (o->source) {
+        source_connected(o->source);
+        return;
+    }
+    tally_of(&p->tallies, o->id)->connected = true;
     member_connected(p->opt.member, o->id, true);
-    transfer_again(&p->transfer, o->id);
+    fetch_again(p->fetch, o->id);
 }
 
 static enum rc take_answer(struct outlet *o, struct slice message)
@@ -189,6 +220,15 @@ static void take_pong(struct outlet *o, struct slice message)
     metric_observe_ns(&tally_of(&o->peers->tallies, o->id)->rtt, o->rtt_ns);
 }
 
+/* Pings wait behind parts here, so they tell nothing of the distance. */
+static enum rc take_progress(struct outlet *o, struct slice message)
+{
+    o->heard_ns = env_now_ns(o->peers->env);
+    if (message.n > 0 && message.p[0] == PEER_PING)
+        return RC_OK;
+    return source_receive(o->source, message);
+}
+
 static enum rc outlet_feed(struct layer *l, struct slice in)
 {
     struct outlet *o = of(l);
@@ -196,8 +236,12 @@ static enum rc outlet_feed(struct layer *l, struct slice in)
     enum rc rc;
     o->in.max = PEER_WORD_MAX;
     while ((rc = frames_next(&o->in, &in, &message)) == RC_OK) {
+        if (o->gone)
+            return RC_OK;
         if (o->state == OUTLET_GREETS)
             rc = take_answer(o, message);
+        else if (o->source)
+            rc = take_progress(o, message);
         else
             take_pong(o, message);
         if (rc != RC_OK)
@@ -346,7 +390,7 @@ static void ping(struct outlet *o)
     }
     buf_append_u8(&message, PEER_PING);
     buf_append_u64(&message, env_now_ns(env));
-    member_say(o->peers->opt.member, o->id, buf_slice(&message));
+    outlet_say(o, buf_slice(&message));
     buf_fini(&message);
     start_timer(o, OUTLET_PING_MS);
     look_at_files(o);
@@ -407,6 +451,13 @@ struct outlet *outlet_new(struct peers *p, uint64_t id, const char *urls)
     return o;
 }
 
+struct outlet *outlet_for_state(struct peers *p, uint64_t id, const char *urls, struct source *s)
+{
+    struct outlet *o = outlet_new(p, id, urls);
+    o->source = s;
+    return o;
+}
+
 void outlet_close(struct outlet *o)
 {
     o->gone = true;
@@ -421,6 +472,18 @@ void outlet_wake(struct outlet *o)
 {
     if (o->state == OUTLET_SPEAKS)
         o->layer.below->wake(o->layer.below);
+}
+
+void outlet_say(struct outlet *o, struct slice message)
+{
+    if (!o->source) {
+        member_say(o->peers->opt.member, o->id, message);
+    } else if (o->state == OUTLET_SPEAKS) {
+        size_t begun = frame_begin(&o->out);
+        buf_append_slice(&o->out, message);
+        frame_end(&o->out, begun);
+        outlet_wake(o);
+    }
 }
 
 uint64_t outlet_id(const struct outlet *o)

@@ -7,7 +7,7 @@
 #ifndef MOAT_PEER_OUTLET_H
 #define MOAT_PEER_OUTLET_H
 
-#include "base/cc.h"
+#include "base/slice.h"
 
 #include <stdint.h>
 
@@ -19,13 +19,17 @@
 
 struct outlet;
 struct peers;
+struct source;
 
 struct outlet *outlet_new(struct peers *p, uint64_t id, const char *urls);
+/* A second one to that member, for a source instead of consensus. Close it before that goes. */
+struct outlet *outlet_for_state(struct peers *p, uint64_t id, const char *urls, struct source *s);
 /* Close it; it frees itself when its connection has ended. */
 void outlet_close(struct outlet *o);
 
 void outlet_move(struct outlet *o, const char *urls); /* the member is elsewhere now */
 void outlet_wake(struct outlet *o);
+void outlet_say(struct outlet *o, struct slice message); /* without a connection it is lost */
 
 uint64_t outlet_id(const struct outlet *o);
 uint64_t outlet_rtt_ns(const struct outlet *o);

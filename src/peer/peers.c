@@ -14,7 +14,7 @@ struct peers *peers_new(const struct peers_options *opt)
     struct peers *p = mem_zalloc(sizeof(*p));
     *p = (struct peers){.opt = *opt, .env = io_loop_env(opt->loop), .seen = UINT64_MAX};
     list_init(&p->inlets);
-    transfer_init(&p->transfer, p);
+    list_init(&p->sources);
     return p;
 }
 
@@ -30,12 +30,13 @@ void peers_free(struct peers *p)
 {
     if (!p)
         return;
-    p->closing = true;
+    fetch_close(p->fetch);
+    sources_close(p);
     while (p->n > 0)
         outlet_close(p->outlets[--p->n]);
     inlets_close(p);
     io_loop_close_conns(p->opt.loop);
-    transfer_fini(&p->transfer);
+    worker_drain(p->env->workers, QUEUE_POOL);
     for (size_t i = 0; i < p->guest_n; i++)
         free(p->guests[i].urls);
     free(p);
@@ -152,6 +153,7 @@ void peers_turn(struct peers *p)
             outlet_move(p->outlets[at], v[i].urls);
         else
             p->outlets[p->n++] = outlet_new(p, v[i].id, v[i].urls);
+        sources_locate(p, v[i].id, v[i].urls);
         free(v[i].urls);
     }
 }
@@ -160,12 +162,17 @@ void peers_turn(struct peers *p)
 
 bool peers_is_fetching(const struct peers *p)
 {
-    return transfer_is_needed(&p->transfer);
+    return p->fetch || env_now_ns(p->env) < p->rest_ns;
 }
 
 void peers_fetch(struct peers *p, uint64_t leader, uint64_t index)
 {
-    transfer_begin(&p->transfer, leader, index);
+    fetch_begin(p, leader, index);
+}
+
+void peers_decline(struct peers *p)
+{
+    fetch_decline(p->fetch);
 }
 
 void peers_wake(struct peers *p, uint64_t to)

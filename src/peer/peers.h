@@ -12,11 +12,19 @@
 #include "tls/tls.h"
 
 struct peers;
+struct image;
 struct layer;
 struct x509_st;
 
 /* What binds a certificate to its member (identity.h): nothing, its hosts, or its first key. */
 enum peers_identity { PEERS_IDENTITY_OFF, PEERS_IDENTITY_FIRST_KEY, PEERS_IDENTITY_HOSTS };
+
+/* A storage as the bytes of a file, which do not change: as in store/image.h. */
+struct peers_images {
+    enum rc (*open)(struct storage *storage, struct image **out, uint64_t *size);
+    enum rc (*read)(struct image *image, uint64_t at, size_t n, uint8_t *out);
+    void (*close)(struct image *image);
+};
 
 struct peers_options {
     struct io_loop *loop;
@@ -30,11 +38,13 @@ struct peers_options {
     /* The state on its way to a member that lacks too much of the log. */
     const char *spool; /* prefix for temporary files, on the data's file system */
     uint64_t rate;     /* bytes a second; 0: any */
+    struct storage *storage;
+    const struct peers_images *images;
     void *arg;
-    /* Write the state to a new file; on any thread. */
-    enum rc (*copy)(void *arg, const char *path, struct err *err);
-    /* The leader's is here, in this file, which is the callee's now. */
-    void (*on_state)(void *arg, const char *path);
+    /* The leader's is in this file: make it this member's, and tell its last entry. In a worker. */
+    enum rc (*adopt)(void *arg, const char *path, uint64_t *index, struct err *err);
+    /* That is done. The file is the callee's, and no other is fetched, unless peers_decline. */
+    void (*on_state)(void *arg, const char *path, uint64_t index);
     /* Another member says that this one was removed from the cluster. */
     void (*on_removed)(void *arg);
 };
@@ -48,6 +58,9 @@ void peers_turn(struct peers *p);
 /* The leader has more of the log than this member can catch up with (member_options.on_snapshot):
  * get its state. */
 void peers_fetch(struct peers *p, uint64_t leader, uint64_t index);
+
+/* The state that on_state has told of is not wanted: remove its file. */
+void peers_decline(struct peers *p);
 
 bool peers_is_fetching(const struct peers *p); /* is it on its way? */
 

@@ -1,4 +1,4 @@
-/* Writes the file without its free pages: in its place, or elsewhere. */
+/* Writes the file without its free pages, in its place. */
 #include "base/mem.h"
 #include "store/impl.h"
 #include "store/store.h"
@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 static enum rc sync_path(const char *path)
@@ -71,27 +70,4 @@ enum rc store_compact(const char *path, struct err *err)
     }
     storage_close(storage);
     return rc == RC_OK ? RC_OK : err_set(err, rc, "cannot write %s anew: %s", path, rc_text(rc));
-}
-
-static enum rc copy_to(const struct store *s, int fd)
-{
-    struct statvfs disk = {0};
-    uint64_t need = atomic_load(&s->used_bytes) + STORE_COPY_SPARE_BYTES;
-    /* Some file systems do not say how much they have. */
-    if (fstatvfs(fd, &disk) == 0 && disk.f_blocks > 0 &&
-        (uint64_t)disk.f_bavail * disk.f_frsize < need)
-        return RC_NO_SPACE;
-    return store_rc(mdb_env_copyfd2(s->env, fd, MDB_CP_COMPACT));
-}
-
-enum rc store_copy(struct storage *storage, const char *path, struct err *err)
-{
-    struct store *s = CONTAINER_OF(storage, struct store, storage);
-    struct storage_view *view = storage->ops->view_open(storage); /* so that env stays */
-    int fd = view ? open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600) : -1;
-    enum rc rc = !view ? RC_LIMIT : fd < 0 ? rc_of_errno(errno) : copy_to(s, fd);
-    if (fd >= 0)
-        close(fd);
-    storage->ops->view_close(view);
-    return rc == RC_OK ? rc : err_set(err, rc, "cannot copy the data to %s: %s", path, rc_text(rc));
 }

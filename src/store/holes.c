@@ -23,19 +23,12 @@ static int note_reader(const char *line, void *arg)
     return 0;
 }
 
-/* A page that a transaction has freed belongs to the trees of earlier transactions. Its blocks can
- * be freed when no reader and no header page uses one of those. LMDB itself also waits for readers
- * of the transaction that freed the page. But the loop's view is such a reader until the next
- * commit, which may be long in coming when little is written. */
-static enum rc mark_free(struct store *s, uint8_t *marks, uint64_t pages)
+enum rc holes_mark(MDB_txn *txn, uint64_t kept, uint64_t pages, uint8_t *marks)
 {
-    uint64_t kept = mdb_txn_id(s->tally); /* what this one and later ones freed */
     MDB_cursor *cursor;
     MDB_val k;
     MDB_val v;
-    int code = mdb_reader_list(s->env, note_reader, &kept) < 0 ? EIO : 0;
-    if (!code)
-        code = mdb_cursor_open(s->tally, FREE_LIST, &cursor);
+    int code = mdb_cursor_open(txn, FREE_LIST, &cursor);
     if (code)
         return store_rc(code);
     while ((code = mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == 0 && load_u64(k.mv_data) < kept) {
@@ -51,9 +44,21 @@ static enum rc mark_free(struct store *s, uint8_t *marks, uint64_t pages)
     return code == 0 || code == MDB_NOTFOUND ? RC_OK : store_rc(code);
 }
 
-static bool is_marked(const uint8_t *marks, uint64_t page)
+bool holes_is_marked(const uint8_t *marks, uint64_t page)
 {
     return marks[page / 8] >> page % 8 & 1;
+}
+
+/* A page that a transaction has freed belongs to the trees of earlier transactions. Its blocks can
+ * be freed when no reader and no header page uses one of those. LMDB itself also waits for readers
+ * of the transaction that freed the page. But the loop's view is such a reader until the next
+ * commit, which may be long in coming when little is written. */
+static enum rc mark_free(struct store *s, uint8_t *marks, uint64_t pages)
+{
+    uint64_t kept = mdb_txn_id(s->tally); /* what this one and later ones freed */
+    if (mdb_reader_list(s->env, note_reader, &kept) < 0)
+        return RC_IO;
+    return holes_mark(s->tally, kept, pages, marks);
 }
 
 /* Continue from the page where the last call ended; RC_END: all were visited. */
@@ -65,7 +70,7 @@ static enum rc punch(struct store *s, uint64_t pages)
     uint64_t at = s->holes.at;
     while (at < pages && holes < HOLES_MAX) {
         uint64_t first = at;
-        while (at < pages && is_marked(marks, at))
+        while (at < pages && holes_is_marked(marks, at))
             at++;
         if (at == first) {
             at++;

@@ -38,6 +38,8 @@ struct store {
     enum rc view_rc; /* RC_OK: view can be read */
     struct value_cache cache;
     uint64_t view_txn; /* the commit that view shows */
+    void (*on_row)(void *arg);
+    void *on_row_arg;
 
     MDB_txn *tally; /* reads the page counts after a commit; reset otherwise */
     struct room room;
@@ -63,6 +65,11 @@ struct store {
     _Atomic(uint64_t) size;        /* size of the file */
     _Atomic(uint64_t) file_bytes;  /* disk blocks that it takes */
     _Atomic(uint64_t) used_bytes;
+};
+
+struct storage_view {
+    struct store *store;
+    MDB_txn *txn;
 };
 
 /* The one place where LMDB's codes (and the errno values it passes on) become ours. */
@@ -102,6 +109,10 @@ MUST_USE enum rc store_reopen(struct store *s, struct err *err);
  * more. */
 bool holes_make(struct store *s);
 void holes_fini(struct holes *h);
+
+/* holes.c: set a bit for each page that is free in txn, and was freed by a commit before `kept`. */
+enum rc holes_mark(MDB_txn *txn, uint64_t kept, uint64_t pages, uint8_t *marks);
+bool holes_is_marked(const uint8_t *marks, uint64_t page);
 
 /* store.c: count pages after a commit. */
 enum rc store_count(struct store *s);

@@ -11,11 +11,6 @@
 #include <unistd.h>
 
 /* A worker's view. */
-struct storage_view {
-    struct store *store;
-    MDB_txn *txn;
-};
-
 static struct store *store_of(struct storage *s)
 {
     return CONTAINER_OF(s, struct store, storage);
@@ -265,6 +260,8 @@ static enum rc txn_scan(struct store *s, MDB_txn *txn, enum table t, struct slic
     int code = mdb_cursor_get(cursor, &k, &v, from.n ? MDB_SET_RANGE : MDB_FIRST);
     struct slice value;
     while (code == MDB_SUCCESS) {
+        if (s->on_row)
+            s->on_row(s->on_row_arg);
         rc = value_in(t, slice_of_val(&k), slice_of_val(&v), &value);
         if (rc != RC_OK || !fn(arg, slice_of_val(&k), value))
             break;
@@ -400,6 +397,12 @@ bool store_resident(const struct storage *storage, struct slice value)
 {
     const struct store *s = (const void *)storage;
     return map_resident(&s->map, value);
+}
+
+void store_on_row(struct storage *storage, void (*fn)(void *arg), void *arg)
+{
+    store_of(storage)->on_row = fn;
+    store_of(storage)->on_row_arg = arg;
 }
 
 void store_trim_resident(struct storage *storage)

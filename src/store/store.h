@@ -74,11 +74,9 @@ void store_trim_resident(struct storage *storage);
  * disk has no room for a copy, free pages are given back as storage_shrink does. Blocks. */
 MUST_USE enum rc store_compact(const char *path, struct err *err);
 
-/* Write what the last commit has left to a new file, without free pages, for another member. Blocks
- * for long; any thread. What others commit meanwhile is not in it. Unless so much would stay free
- * on the disk, nothing is written: a full one would hold up the log. */
-#define STORE_COPY_SPARE_BYTES (64ull << 20)
-MUST_USE enum rc store_copy(struct storage *storage, const char *path, struct err *err);
+/* Let storage_scan call fn before each row, so that its thread can see to other things during a
+ * long one. fn must not use the storage, nor may other threads meanwhile. NULL: no more. */
+void store_on_row(struct storage *storage, void (*fn)(void *arg), void *arg);
 
 /* Process-wide, once, at start. A page that the disk cannot provide (truncated file, bad sector, no
  * free block) raises SIGBUS: exit with status 1 and one sentence that names the file. */

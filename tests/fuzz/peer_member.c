@@ -31,7 +31,7 @@ struct bench {
         struct layer_below below;
         struct layer *layer;
         bool over;
-    } others[OTHERS];
+    } others[2 * OTHERS]; /* their links, then their connections for a state */
 };
 
 static void wake(void *arg, uint64_t to)
@@ -46,16 +46,28 @@ static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
     peers_fetch(&b->peers, leader, index);
 }
 
-static enum rc copy(void *arg, const char *path, struct err *err)
+static enum rc open_image(struct storage *storage, struct image **out, uint64_t *size)
 {
-    struct bench *b = arg;
-    (void)err;
-    sim_disk_put(b->disk, path, SLICE_LIT("a state"));
+    (void)storage;
+    *out = NULL;
+    *size = 1;
     return RC_OK;
 }
 
-static void on_state(void *arg, const char *path)
+static const struct peers_images images = {.open = open_image}; /* nothing is dialled here */
+
+static enum rc adopt(void *arg, const char *path, uint64_t *index, struct err *err)
 {
+    (void)arg;
+    (void)path;
+    (void)err;
+    *index = 1;
+    return RC_OK;
+}
+
+static void on_state(void *arg, const char *path, uint64_t index)
+{
+    (void)index;
     struct bench *b = arg;
     (void)disk_unlink(b->node.env.disk, path, NULL);
 }
@@ -131,10 +143,13 @@ static void connect_other(struct bench *b, size_t i)
     o->layer = peers_accept(&b->peers, SLICE_LIT("127.0.0.1:7"), NULL);
     o->layer->below = &o->below;
     peer_hello_encode(&(struct peer_hello){PEER_VERSION_OLDEST, PEER_VERSION_NEWEST, NODE_CLUSTER,
-                                           FIRST + 1 + i, FIRST, SLICE_LIT("http://127.0.0.1:1")},
+                                           FIRST + 1 + i % OTHERS, FIRST,
+                                           SLICE_LIT("http://127.0.0.1:1"), i >= OTHERS},
                       &hello);
     must(o->layer->ops->feed(o->layer, buf_slice(&hello)) == RC_OK);
     buf_fini(&hello);
+    if (i >= OTHERS)
+        return;
     member_connected(b->node.member, FIRST + 1 + i, false);
     member_connected(b->node.member, FIRST + 1 + i, true);
 }
@@ -156,13 +171,14 @@ static void begin(struct bench *b)
                                       .urls = "http://a:1",
                                       .spool = "/spool",
                                       .arg = b,
-                                      .copy = copy,
+                                      .images = &images,
+                                      .adopt = adopt,
                                       .on_state = on_state,
                                       .on_removed = on_removed},
                               .env = &b->node.env};
     list_init(&b->peers.inlets);
-    transfer_init(&b->peers.transfer, &b->peers);
-    for (size_t i = 0; i < OTHERS; i++)
+    list_init(&b->peers.sources);
+    for (size_t i = 0; i < ARRAY_LEN(b->others); i++)
         connect_other(b, i);
 }
 
@@ -176,9 +192,9 @@ static void turn(struct bench *b)
     node_turn(&b->node);
     for (unsigned q = 0; q < QUEUE_COUNT; q++)
         worker_drain(b->node.env.workers, (enum worker_queue)q);
-    for (size_t i = 0; i < OTHERS; i++) {
+    for (size_t i = 0; i < ARRAY_LEN(b->others); i++) {
         buf_clear(&out);
-        member_emit(b->node.member, FIRST + 1 + i, &out, 65536);
+        member_emit(b->node.member, FIRST + 1 + i % OTHERS, &out, 65536);
         if (b->others[i].over)
             connect_other(b, i);
         (void)b->others[i].layer->ops->emit(b->others[i].layer, &out, 65536);
@@ -216,9 +232,11 @@ static void lead(struct bench *b)
 
 static void end(struct bench *b)
 {
-    for (size_t i = 0; i < OTHERS; i++)
+    for (size_t i = 0; i < ARRAY_LEN(b->others); i++)
         hang_up(&b->others[i]);
-    transfer_fini(&b->peers.transfer);
+    fetch_close(b->peers.fetch);
+    sources_close(&b->peers);
+    worker_drain(b->node.env.workers, QUEUE_POOL);
     for (size_t i = 0; i < b->peers.guest_n; i++)
         free(b->peers.guests[i].urls);
     node_stop(&b->node);
@@ -245,7 +263,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         }
         struct slice message = slice_of(in.p, want < in.n ? want : in.n);
         in = slice_skip(in, message.n);
-        feed(&b, from, message);
+        feed(&b, message.n > 0 && message.p[0] > TRANSFER_ASK ? OTHERS + from : from, message);
         turn(&b);
     }
     end(&b);

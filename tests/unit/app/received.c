@@ -95,24 +95,14 @@ static void it_takes_the_place_of_ours(void **state)
     struct err err = {0};
     open_bench(&b);
     expect_meta(b.dir.db, OURS, META_INSTALLED, NULL);
-    assert_int_equal(received_adopt(b.came, &b.disk, CLUSTER, OURS, 4, &err), RC_OK);
+    uint64_t index = 0;
+    assert_int_equal(received_adopt(b.came, &b.disk, CLUSTER, OURS, &index, &err), RC_OK);
+    assert_int_equal(index, 5);
     expect_meta(b.dir.db, OURS, "whose", "old"); /* until it is installed */
     assert_int_equal(received_install(b.came, &b.disk, &b.dir, &err), RC_OK);
     assert_int_equal(access(b.came, F_OK), -1);
     expect_meta(b.dir.db, OURS, "whose", "leader's");
     expect_meta(b.dir.db, OURS, META_INSTALLED, "installed");
-    close_bench(&b);
-}
-
-/* Another leader had the entries that were lacking, and they may have been confirmed to it. */
-static void what_is_no_newer_than_ours_is_removed(void **state)
-{
-    (void)state;
-    struct bench b;
-    struct err err = {0};
-    open_bench(&b);
-    assert_int_equal(received_adopt(b.came, &b.disk, CLUSTER, OURS, 5, &err), RC_END);
-    assert_int_equal(access(b.came, F_OK), -1);
     close_bench(&b);
 }
 
@@ -126,7 +116,7 @@ static void what_is_no_state_is_refused(void **state)
     for (int i = 0; i < 10000; i++)
         fputs("not a state\n", f);
     fclose(f);
-    assert_int_equal(received_adopt(b.came, &b.disk, CLUSTER, OURS, 4, &err), RC_FOREIGN);
+    assert_int_equal(received_adopt(b.came, &b.disk, CLUSTER, OURS, NULL, &err), RC_FOREIGN);
     assert_non_null(strstr(err.text, b.came));
     expect_meta(b.dir.db, OURS, "whose", "old");
     close_bench(&b);
@@ -136,7 +126,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_takes_the_place_of_ours),
-        cmocka_unit_test(what_is_no_newer_than_ours_is_removed),
         cmocka_unit_test(what_is_no_state_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -61,12 +61,12 @@ static void an_answer_survives_the_way(void **state)
 /* They must be the same in all versions: docs/formats/peer.md. */
 static void the_bytes_are_those_of_the_format(void **state)
 {
-    static const uint8_t hello[] = {29, 0, 0, 0, 1, 1, 5, 0, 0, 0, 0, 0, 0, 0, 6, 0,  0,
-                                    0,  0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 1, 0, 'u'};
+    static const uint8_t hello[] = {30, 0, 0, 0, 1, 1, 5, 0, 0, 0, 0, 0, 0, 0, 6, 0,   0,
+                                    0,  0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 1, 0, 'u', 1};
     static const uint8_t answer[] = {5, 0, 0, 0, 1, 1, 1, 0, 'w'};
     struct buf bytes = {0};
     (void)state;
-    peer_hello_encode(&(struct peer_hello){1, 1, 5, 6, 7, SLICE_LIT("u")}, &bytes);
+    peer_hello_encode(&(struct peer_hello){1, 1, 5, 6, 7, SLICE_LIT("u"), true}, &bytes);
     assert_int_equal(bytes.n, sizeof(hello));
     assert_memory_equal(bytes.p, hello, sizeof(hello));
     buf_clear(&bytes);

@@ -116,18 +116,44 @@ static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
     s->lacks = index;
 }
 
-static enum rc copy(void *arg, const char *path, struct err *err)
+/* A side stands in for its storage, and for each image of it. */
+static enum rc open_image(struct storage *storage, struct image **out, uint64_t *size)
 {
-    const struct side *s = arg;
-    FILE *f = s->state.n > 0 ? fopen(path, "w") : NULL;
-    if (!f)
-        return err_set(err, RC_IO, "there is nothing to copy");
-    bool all = fwrite(s->state.p, 1, s->state.n, f) == s->state.n;
-    return fclose(f) == 0 && all ? RC_OK : err_set(err, RC_IO, "it cannot be written");
+    struct side *s = (void *)storage;
+    if (s->state.n == 0)
+        return RC_NO_SPACE;
+    s->images++;
+    *out = (void *)s;
+    *size = s->state.n;
+    return RC_OK;
 }
 
-static void on_state(void *arg, const char *path)
+static enum rc read_image(struct image *image, uint64_t at, size_t n, uint8_t *out)
 {
+    struct side *s = (void *)image;
+    memcpy(out, s->state.p + at, n);
+    s->read += n;
+    return RC_OK;
+}
+
+static void close_image(struct image *image)
+{
+    struct side *s = (void *)image;
+    s->images--;
+}
+
+static const struct peers_images images = {open_image, read_image, close_image};
+
+static enum rc adopt(void *arg, const char *path, uint64_t *index, struct err *err)
+{
+    const struct side *s = arg;
+    *index = 1;
+    return s->rejects ? err_set(err, RC_IO, "no mark in %s", path) : RC_OK;
+}
+
+static void on_state(void *arg, const char *path, uint64_t index)
+{
+    (void)index;
     struct side *s = arg;
     free(s->received);
     s->received = strdup(path);
@@ -221,7 +247,9 @@ void lab_start(struct lab *l, size_t i)
                                                  .urls = s->url,
                                                  .spool = s->spool,
                                                  .arg = s,
-                                                 .copy = copy,
+                                                 .storage = (void *)s,
+                                                 .images = &images,
+                                                 .adopt = adopt,
                                                  .on_state = on_state,
                                                  .on_removed = on_removed});
     s->peers->env = &s->outside; /* so that its time jumps, too */
@@ -306,6 +334,7 @@ void lab_close(struct lab *l)
             lab_stop(l, i);
         if (s->listener)
             io_listener_close(s->listener);
+        assert_int_equal(s->images, 0);
         storage_close(s->storage);
         sim_disk_free(s->disk);
         if (s->received)

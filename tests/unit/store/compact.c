@@ -67,25 +67,6 @@ static void a_disk_too_full_for_a_copy_is_no_obstacle(void **state)
     assert_int_equal(umount(p->dir), 0);
 }
 
-static void a_copy_leaves_room_for_the_log(void **state)
-{
-    struct place *p = *state;
-    char copy[sizeof(p->path) + 8];
-    snprintf(copy, sizeof(copy), "%s-copy", p->path);
-    if ((unshare(CLONE_NEWNS) && unshare(CLONE_NEWUSER | CLONE_NEWNS)) ||
-        mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL))
-        skip(); /* needs the right to mount */
-    for (int small = 0; small < 2; small++) {
-        assert_int_equal(mount("moat", p->dir, "tmpfs", 0, small ? "size=60m" : "size=90m"), 0);
-        assert_int_equal(place_open(p), RC_OK);
-        put(p, "k", "v");
-        assert_int_equal(store_copy(p->s, copy, &p->err), small ? RC_NO_SPACE : RC_OK);
-        assert_true((size_of_file(copy) > 0) != small);
-        place_close(p);
-        assert_int_equal(umount(p->dir), 0);
-    }
-}
-
 static void none_is_made(void **state)
 {
     struct place *p = *state;
@@ -101,8 +82,6 @@ int main(void)
                                         place_teardown),
         cmocka_unit_test_setup_teardown(an_open_store_is_left_alone, place_setup, place_teardown),
         cmocka_unit_test_setup_teardown(a_disk_too_full_for_a_copy_is_no_obstacle, place_setup,
-                                        place_teardown),
-        cmocka_unit_test_setup_teardown(a_copy_leaves_room_for_the_log, place_setup,
                                         place_teardown),
         cmocka_unit_test_setup_teardown(none_is_made, place_setup, place_teardown),
     };

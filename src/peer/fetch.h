@@ -1,0 +1,34 @@
+/* fetch - the leader's state on its way into a file of this member's (transfer.h).
+ *
+ * One worker checks and writes what has come while another one syncs what is written: so the disk
+ * is busy all the time, and has little left to do at the end. The loop never touches the file.
+ * Private to this folder. */
+#ifndef MOAT_PEER_FETCH_H
+#define MOAT_PEER_FETCH_H
+
+#include "base/buf.h"
+#include "base/rc.h"
+
+#define FETCH_LOOK_MS 3000u  /* then it is asked for again, if it is still needed */
+#define FETCH_REST_MS 60000u /* after one that was of no use here, as on a full disk */
+
+struct fetch;
+struct inlet;
+struct peers;
+
+/* Get the state of that member, which leads, up to this entry at least: p->fetch is there until
+ * that is over. If one is there already, it goes on; or ends, if it is from another member. */
+void fetch_begin(struct peers *p, uint64_t from, uint64_t index);
+/* It is gone once QUEUE_POOL is drained. NULL is fine. */
+void fetch_close(struct fetch *f);
+void fetch_decline(struct fetch *f); /* the same, with the file that on_state has got */
+
+/* A link to that member has begun: what was asked before is lost. NULL is fine, … */
+void fetch_again(struct fetch *f, uint64_t member);
+
+/* … and here: from a connection for a state. RC_CLOSED: none is wanted from there. */
+MUST_USE enum rc fetch_receive(struct fetch *f, struct inlet *inlet, uint64_t from,
+                               struct slice message);
+void fetch_disconnected(struct fetch *f, const struct inlet *inlet);
+
+#endif

@@ -1,0 +1,216 @@
+"""A member for which the log is too short gets the leader's state: slowly, cut off, or killed."""
+
+import contextlib
+import http.client
+import itertools
+import os
+import re
+import signal
+import socket
+import threading
+import time
+
+from cluster import LEAD_S_MAX, Cluster
+from harness import check, free_port, has, run, same, test, wait_for
+
+KEYS, VALUE_BYTES = 100, 30000
+
+# An install begins when the received file is locked, to be made this member's.
+STEPS = rb"""
+#define _GNU_SOURCE
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+static _Atomic int begun, steps;
+
+static void step(void)
+{
+    if (begun && getenv("DIE_AT") && ++steps == atoi(getenv("DIE_AT")))
+        raise(SIGKILL);
+}
+
+int flock(int fd, int how)
+{
+    char link[64], path[4096] = "";
+    sprintf(link, "/proc/self/fd/%d", fd);
+    if (readlink(link, path, sizeof(path) - 1) > 0 && strstr(strrchr(path, '/'), "-state"))
+        begun = 1;
+    if (begun && getenv("FAIL"))
+        return errno = EIO, -1;
+    return syscall(SYS_flock, fd, how);
+}
+
+int rename(const char *from, const char *to)
+{
+    step();
+    while (strcmp(strrchr(to, '/'), "/db") == 0 && begun && getenv("HOLD") && access(getenv("HOLD"), F_OK) == 0)
+        usleep(10000);
+    return renameat(AT_FDCWD, from, AT_FDCWD, to);
+}
+
+int fsync(int fd) { return step(), syscall(SYS_fsync, fd); }
+int fdatasync(int fd) { return step(), syscall(SYS_fdatasync, fd); }
+"""
+
+
+class Grown(Cluster):
+    """One member with data, whose log no longer begins at the beginning."""
+
+    def __init__(self, scratch, *flags):
+        short = ["--snapshot-count", "10", "--snapshot-catchup-entries", "5"]
+        super().__init__(scratch, 1, *short, "--heartbeat-interval", "20", "--election-timeout", "200", *flags)
+        self.first = self.start().leader()
+        for n in range(KEYS):
+            self.client(self.first).put(b"k%d" % n, os.urandom(VALUE_BYTES))
+        self.client(self.first).channel.close()
+        self.first.stop()  # all is stored, and the log trimmed
+        self.start()
+
+    def join(self, member, url=None, **steps):
+        """Start it as a learner; steps: what becomes of its install."""
+        said = self.ctl(self.first)("member", "add", member.name, "--learner", "--peer-urls", url or member.peer_url)
+        member.environment = dict(re.findall(r'^(ETCD_\w+)="(.*)"$', said, re.M))
+        library = self.scratch.sub("steps.so")
+        if steps and not os.path.exists(library):
+            same(run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=STEPS)[0], 0)
+        if steps:
+            member.environment.update(steps, LD_PRELOAD=library, ASAN_OPTIONS="verify_asan_link_order=0")
+        return member.spawn()
+
+    def catches_up(self, member):
+        """It has the state, and what is written after it."""
+        mark = os.urandom(8)
+        self.client(self.first).put(b"k", mark)
+        wanted = [(kv.key, kv.value) for kv in self.client(self.first).prefix(b"k").kvs]
+
+        def has_all():
+            member.must_live()
+            client = self.client(member)
+            with contextlib.suppress(client.grpc.RpcError):
+                return [(kv.key, kv.value) for kv in client.prefix(b"k", serializable=True).kvs] == wanted
+            return False
+
+        wait_for(has_all, LEAD_S_MAX, f"{member.name} to catch up")
+
+
+def get(member, path):
+    """Status and text; None without an answer."""
+    with contextlib.closing(http.client.HTTPConnection(member.address, timeout=10)) as connection:
+        try:
+            connection.request("GET", path)
+            answer = connection.getresponse()
+            return answer.status, answer.read().decode()
+        except (OSError, http.client.HTTPException):
+            return None
+
+
+def becomes_unhealthy(member, reason):
+    wanted = 503, f'{{"health":"false","reason":"{reason}"}}\n'
+    wait_for(lambda: get(member, "/health") == wanted, LEAD_S_MAX, reason)
+
+
+def carry(source, sink, budget):
+    """From one socket to the other, until either ends, or so many bytes are through."""
+    with contextlib.suppress(OSError):
+        while budget > 0 and (piece := source.recv(65536)):
+            sink.sendall(piece)
+            budget -= len(piece)
+    with contextlib.suppress(OSError):
+        sink.shutdown(socket.SHUT_RDWR)
+
+
+def relay(listener, port, budget):
+    """Pass connections on to that port, and cut each after so many bytes."""
+    with contextlib.suppress(OSError):
+        while True:
+            near, _ = listener.accept()
+            far = socket.socket()
+            far.connect_ex(("127.0.0.1", port))
+            for ends in ((near, far), (far, near)):
+                threading.Thread(target=carry, args=(*ends, budget), daemon=True).start()
+
+
+@test("--snapshot-send-rate is not exceeded")
+def limited(scratch):
+    cluster = Grown(scratch, "--snapshot-send-rate", str(KEYS * VALUE_BYTES // 2))
+    member = cluster.join(cluster.make())
+    begun = time.monotonic()
+    cluster.catches_up(member)
+    member.logs("server.state_installed")
+    check(time.monotonic() - begun > 1.5, "two seconds' worth came sooner")  # no machine is too slow for this
+
+
+@test("a state goes on where its connection was cut")
+def resumed(scratch):
+    cluster = Grown(scratch)
+    member = cluster.make()
+    port = free_port()
+    with socket.create_server(("127.0.0.1", port)) as listener:
+        way = listener, int(member.peer_url.rsplit(":", 1)[1]), KEYS * VALUE_BYTES // 3
+        threading.Thread(target=relay, args=way, daemon=True).start()
+        cluster.catches_up(cluster.join(member, f"http://127.0.0.1:{port}"))
+        listener.shutdown(socket.SHUT_RDWR)
+    member.logs("server.state_installed")
+    check(cluster.first.log().count("peer.sending_state") >= 3, "it was not cut:", cluster.first.log())
+
+
+@test("a member that installs a state says so, and lives")
+def installing(scratch):
+    cluster = Grown(scratch)
+    hold = scratch.sub("hold")
+    os.mkdir(hold)
+    member = cluster.join(cluster.make(), HOLD=hold)
+    becomes_unhealthy(member, "MEMBER INSTALLS SNAPSHOT")
+    same(get(member, "/livez"), (200, "ok\n"))
+    same(get(member, "/readyz"), (503, "MEMBER INSTALLS SNAPSHOT\n"))
+    client = cluster.client(member)
+    same(client.refused(client.range, b"k")[0], "UNAVAILABLE")
+    os.rmdir(hold)
+    cluster.catches_up(member)
+
+
+@test("a member that is told to stop while it installs a state ends cleanly")
+def stopped(scratch):
+    cluster = Grown(scratch)
+    hold = scratch.sub("hold")
+    os.mkdir(hold)
+    member = cluster.join(cluster.make(), HOLD=hold)
+    becomes_unhealthy(member, "MEMBER INSTALLS SNAPSHOT")
+    member.process.terminate()
+    member.logs("shutting down")
+    os.rmdir(hold)
+    same(member.process.wait(LEAD_S_MAX), 0)
+    cluster.catches_up(member.spawn())
+
+
+@test("a member that cannot make a state its own goes on with the old one, and says that it lags")
+def not_adopted(scratch):
+    cluster = Grown(scratch)
+    member = cluster.join(cluster.make(), FAIL="1")
+    member.logs("peer.state_not_received", "cannot lock it")
+    becomes_unhealthy(member, "MEMBER LAGS BEHIND")
+    has(get(member, "/health?serializable=true")[1], '"true"')
+
+
+@test("kill -9 before each sync and rename of an install leaves a member that catches up")
+def killed(scratch):
+    cluster = Grown(scratch)
+    for step in itertools.count(1):
+        member = cluster.join(cluster.make(), DIE_AT=str(step))
+        wait_for(lambda m=member: not m.alive() or "state_installed" in m.log(), LEAD_S_MAX, "its end")
+        member.kill()
+        same(member.process.returncode, -signal.SIGKILL, member.log())
+        through = "state_installed" in member.log()
+        del member.environment["DIE_AT"]
+        cluster.catches_up(member.spawn())
+        if through:
+            check(step > 5, "an install has more steps than", step)
+            return
+        cluster.ctl(cluster.first)("member", "remove", f"{cluster.member_id(member):x}")
+        member.kill()
