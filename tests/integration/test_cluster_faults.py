@@ -1,5 +1,6 @@
 """Networks that lose what is sent, disks that hang, fail and fill up, under clients that remember."""
 
+import collections
 import contextlib
 import math
 import os
@@ -50,7 +51,8 @@ class Troubled:
         size = 3 if seed % 2 else 5
         self.rng = random.Random(seed)
         self.switch = Switch(scratch, size)
-        self.cluster = Cluster(scratch, size, kind=Apart)
+        short_log = ["--snapshot-count", "100", "--snapshot-catchup-entries", "50"]
+        self.cluster = Cluster(scratch, size, *short_log, kind=Apart)
         self.members = self.cluster.members
         self.disk = Disk(scratch, self.cluster)
         self.small = scratch.tmpfs(f"disk-{seed}", "size=640m")
@@ -157,6 +159,7 @@ def run_seed(scratch, seed, seconds):
         same(watcher.events, watchers[0].events, f"through {watcher.member.name}, beside another")
     cluster.same_data()
     for member in cluster.members:
+        kinds += ["install"] * member.log().count("server.state_installed")
         cluster.lose_data(member)
     return [*(call for caller in callers for call in caller.calls), *last], watchers[0].events, kinds
 
@@ -171,7 +174,8 @@ def serializable(scratch):
         calls, events, kinds = run_seed(scratch, seed, seconds)
         history.judge(calls, events)
         lost = sum(call.ended == math.inf for call in calls)
-        said.append(f"seed {seed}: {len(calls)} calls, {lost} without answer, {len(kinds)} troubles")
+        said.append(f"seed {seed}: {len(calls)} calls, {lost} without answer, "
+                    f"{dict(collections.Counter(kinds))}")
     return "; ".join(said)
 
 
