@@ -62,9 +62,10 @@ int fdatasync(int fd) { return step(), syscall(SYS_fdatasync, fd); }
 class Grown(Cluster):
     """One member with data, whose log no longer begins at the beginning."""
 
-    def __init__(self, scratch, *flags):
+    def __init__(self, scratch, *flags, scheme="http"):
         short = ["--snapshot-count", "10", "--snapshot-catchup-entries", "5"]
-        super().__init__(scratch, 1, *short, "--heartbeat-interval", "20", "--election-timeout", "200", *flags)
+        quick = ["--heartbeat-interval", "20", "--election-timeout", "200"]
+        super().__init__(scratch, 1, *short, *quick, *flags, scheme=scheme)
         self.first = self.start().leader()
         for n in range(KEYS):
             self.client(self.first).put(b"k%d" % n, os.urandom(VALUE_BYTES))
@@ -144,6 +145,14 @@ def limited(scratch):
     cluster.catches_up(member)
     member.logs("server.state_installed")
     check(time.monotonic() - begun > 1.5, "two seconds' worth came sooner")  # no machine is too slow for this
+
+
+@test("a state comes through TLS")
+def secure(scratch):
+    cluster = Grown(scratch, "--peer-auto-tls", scheme="https")
+    member = cluster.join(cluster.make())
+    cluster.catches_up(member)
+    member.logs("server.state_installed")
 
 
 @test("a state goes on where its connection was cut")
