@@ -470,6 +470,7 @@ static enum rc install(struct server *s, struct err *err)
 {
     disconnect(s);
     io_loop_on_turn(s->loop, NULL, NULL);
+    member_refuse_all(s->member); /* calls outlive their connections */
     api_free(s->api);
     s->api = NULL;
     member_free(s->member);
@@ -588,8 +589,7 @@ enum rc server_run(const struct conf *conf, const char *program, struct err *err
         }
         logger_workers(&s.logger, NULL);
         finish(&s);
-        /* Finishing what is in flight may fail, too. */
-        if (rc == RC_OK)
+        if (rc == RC_OK) /* finishing what is in flight may fail, too */
             rc = s.fatal;
         if (rc == RC_OK)
             log_info(s.env->log, "server.stopped");

@@ -400,7 +400,7 @@ bool member_turn(struct member *m)
 
 /* ---- Stop ---- */
 
-static void refuse_all(struct member *m)
+void member_refuse_all(struct member *m)
 {
     if (!m->state)
         return;
@@ -423,7 +423,7 @@ void member_stop(struct member *m)
                      STR("nothing is lost: the next start applies the log again"));
     }
     worker_drain(m->env->workers, QUEUE_STORE);
-    refuse_all(m);
+    member_refuse_all(m);
 }
 
 void member_free(struct member *m)
@@ -431,7 +431,7 @@ void member_free(struct member *m)
     if (!m)
         return;
     worker_drain(m->env->workers, QUEUE_STORE);
-    refuse_all(m);
+    member_refuse_all(m);
     timer_stop(m->env->timers, &m->overdue);
     compactor_free(m->compactor);
     compare_free(m->compare);

@@ -86,6 +86,8 @@ MUST_USE enum rc member_open(const struct member_options *opt, struct member **o
 /* Call at the end of each turn of the loop: writes out what was proposed. True: call it again
  * soon. */
 bool member_turn(struct member *m);
+/* Refuse every write, read and question that waits, so that who has asked can go first. */
+void member_refuse_all(struct member *m);
 /* Stop cleanly: finish what is in flight, so that the next start replays nothing, and refuse what
  * waits. */
 void member_stop(struct member *m);

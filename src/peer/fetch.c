@@ -176,7 +176,8 @@ static bool awaits(const struct fetch *f, uint64_t member)
     return f && f->from == member && !f->over && !is_whole(f);
 }
 
-/* False: it has failed. That would happen again, and each time the leader would send all. */
+/* False: it has failed. That may happen again, and each time the leader would send all: so the
+ * pauses grow. */
 static bool end_step(struct step *s)
 {
     struct peers *p = s->fetch->peers;
@@ -185,7 +186,10 @@ static bool end_step(struct step *s)
         s->reached = s->goal;
         return true;
     }
-    p->rest_ns = env_now_ns(p->env) + FETCH_REST_MS * (uint64_t)NS_PER_MS;
+    p->rest_ms = p->rest_ms ? 2 * p->rest_ms : FETCH_LOOK_MS;
+    if (p->rest_ms > FETCH_REST_MS)
+        p->rest_ms = FETCH_REST_MS;
+    p->rest_ns = env_now_ns(p->env) + p->rest_ms * NS_PER_MS;
     give_up(s->fetch, s->err.text);
     return false;
 }

@@ -10,7 +10,7 @@
 #include "base/rc.h"
 
 #define FETCH_LOOK_MS 3000u  /* then it is asked for again, if it is still needed */
-#define FETCH_REST_MS 60000u /* after one that was of no use here, as on a full disk */
+#define FETCH_REST_MS 60000u /* at most, after one that was of no use here, as on a full disk */
 
 struct fetch;
 struct inlet;

@@ -34,6 +34,7 @@ struct peers {
     enum rc source_rc;   /* of what one of them did last: a failure is said once */
     struct fetch *fetch; /* NULL: none */
     uint64_t rest_ns;    /* none begins until then */
+    uint64_t rest_ms;    /* the last such pause */
     struct tallies tallies;
     char refusal[ERR_TEXT_MAX]; /* of who connected last and was refused: said once */
 };

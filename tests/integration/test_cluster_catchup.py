@@ -147,6 +147,17 @@ def limited(scratch):
     check(time.monotonic() - begun > 1.5, "two seconds' worth came sooner")  # no machine is too slow for this
 
 
+@test("reads and writes that wait for a lagging member end when it installs the state, and it lives")
+def waiting(scratch):
+    cluster = Grown(scratch, "--snapshot-send-rate", str(KEYS * VALUE_BYTES // 2))
+    member = cluster.join(cluster.make())
+    member.logs("peer.state_asked")
+    client = cluster.client(member)
+    calls = [client.method(f"/etcdserverpb.KV/{name}").future(b"\x0a\x01x") for name in ("Range", "Put")]
+    cluster.catches_up(member)
+    wait_for(lambda: all(call.done() for call in calls), LEAD_S_MAX, "the calls to end")
+
+
 @test("a state comes through TLS")
 def secure(scratch):
     cluster = Grown(scratch, "--peer-auto-tls", scheme="https")

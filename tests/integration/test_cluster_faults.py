@@ -96,7 +96,8 @@ class Troubled:
     def syncs_fail(self, member):
         self.disk.hangs(member, "fail")
         yield
-        check(member.process.wait(60) != 0, "the exit status after a failed sync")
+        check(member.process.poll() in (None, 1), "it ended with", member.process.returncode)
+        member.kill()  # one that lags behind may not have written to its log
         self.disk.works(member)
         member.start()
 
