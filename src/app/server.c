@@ -235,7 +235,7 @@ static enum rc open_member(struct server *s, struct err *err)
             .token_ttl_ns = durations_token_ttl_ns(c),
             .election_ms = (uint32_t)c->election_timeout_ms,
             .heartbeat_ms = (uint32_t)c->heartbeat_interval_ms,
-            .alone = c->force_new_cluster,
+            .alone = c->force_new_cluster && !s->others.received, /* not at an install */
             .no_pre_vote = !c->pre_vote,
             .patient = !c->initial_election_tick_advance,
             .compare_ns = durations_positive(c->corrupt_check_ns),
@@ -492,7 +492,7 @@ static enum rc install(struct server *s, struct err *err)
 static enum rc run(struct server *s, struct err *err)
 {
     enum rc rc = RC_OK;
-    while (rc == RC_OK && !s->signals.ended) {
+    while (rc == RC_OK && s->fatal == RC_OK && !s->signals.ended) {
         io_loop_run(s->loop);
         if (!s->others.received || s->fatal != RC_OK || s->signals.ended)
             break;

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define ID_BYTES   17u                                       /* "MEMBER " */
 #define LINE_BYTES (ID_BYTES + 2u * TLS_KEY_HASH_BYTES + 1u) /* "MEMBER KEY\n" in hex */
@@ -79,6 +80,17 @@ static enum rc remember(const struct peers *p, const char *line, uint64_t at, st
                                  rc_text(rc));
 }
 
+/* Is this line about the member, or about its key? A member that was removed and has been added
+ * anew may keep its key. */
+static bool concerns(const struct peers *p, uint64_t member, const char *line, const char *known)
+{
+    if (strncmp(known, line, ID_BYTES) == 0)
+        return true;
+    return strcmp(known + ID_BYTES, line + ID_BYTES) == 0 &&
+           (identity_is_stranger(p, member) ||
+            !member_has_left(p->opt.member, strtoull(known, NULL, 16)));
+}
+
 static enum rc judge_key(const struct peers *p, uint64_t member, const struct x509_st *certificate,
                          struct err *why)
 {
@@ -93,8 +105,7 @@ static enum rc judge_key(const struct peers *p, uint64_t member, const struct x5
     write_line(member, key, line);
     enum rc rc = disk_open(p->env->disk, p->opt.keys, DISK_READ, &file, NULL);
     while (rc == RC_OK && (rc = file_pread(file, known, LINE_BYTES, at, &got)) == RC_OK &&
-           got == LINE_BYTES && strncmp(known, line, ID_BYTES) != 0 &&
-           strcmp(known + ID_BYTES, line + ID_BYTES) != 0)
+           got == LINE_BYTES && !concerns(p, member, line, known))
         at += LINE_BYTES;
     file_close(file);
     if (rc != RC_OK && rc != RC_NOT_FOUND) /* it may be known, and is not to be forgotten */

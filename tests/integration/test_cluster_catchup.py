@@ -11,7 +11,7 @@ import threading
 import time
 
 from cluster import LEAD_S_MAX, Cluster
-from harness import check, free_port, has, run, same, test, wait_for
+from harness import MOAT, check, free_port, has, run, same, test, wait_for
 
 KEYS, VALUE_BYTES = 100, 30000
 
@@ -156,6 +156,31 @@ def waiting(scratch):
     calls = [client.method(f"/etcdserverpb.KV/{name}").future(b"\x0a\x01x") for name in ("Range", "Put")]
     cluster.catches_up(member)
     wait_for(lambda: all(call.done() for call in calls), LEAD_S_MAX, "the calls to end")
+
+
+@test("a member that was started with --force-new-cluster is not alone again when it installs a state")
+def forced(scratch):
+    cluster = Grown(scratch)
+    first = cluster.first
+    first.stop()
+    first.flags.append("--force-new-cluster")
+    cluster.start()
+    for _ in range(2):
+        member = cluster.join(cluster.make())
+        cluster.catches_up(member)
+        promote = [MOAT, "ctl", "--endpoints", first.url, "member", "promote", f"{cluster.member_id(member):x}"]
+        wait_for(lambda words=promote: run(words)[0] == 0, LEAD_S_MAX, "its promotion")
+    first.process.send_signal(signal.SIGSTOP)
+    for member in cluster.members[1:] * 2:  # after a start no log is kept for it
+        leader = cluster.leader(but=first)
+        for n in range(50):
+            cluster.client(leader).put(b"k%d" % n)
+        member.stop()
+        member.start()
+    cluster.first = cluster.leader(but=first)
+    first.process.send_signal(signal.SIGCONT)
+    first.logs("server.state_installed")
+    cluster.catches_up(first)
 
 
 @test("a state comes through TLS")

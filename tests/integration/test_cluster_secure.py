@@ -230,6 +230,15 @@ def bound(scratch):
     third.start()
     cluster.leader()
     cluster.client(third).put(b"a", b"b")
+    # Removed and added anew, it has another ID, and may keep its key.
+    ctl = cluster.ctl(first)
+    its = f"{cluster.member_id(third):x}"
+    wait_for(lambda: ctl.run("member", "remove", its)[0] == 0, 30, "its removal")
+    third.kill()
+    cluster.leader()
+    cluster.own_flags = third.flags[len(pairs.begun[third]) :]
+    cluster.add(ctl, "--learner")
+    wait_for(lambda: keys.read_text("ascii").count("\n") == 3, 20, "its key under the new ID")
 
 
 @test("with --peer-identity a member that was away follows a leader that was added meanwhile")
