@@ -1,6 +1,7 @@
 #include "ssh/cert.h"
 
 #include "base/must.h"
+#include "ssh/pattern.h"
 #include "ssh/sign.h"
 #include "ssh/wire.h"
 
@@ -103,33 +104,23 @@ enum rc ssh_cert_read(struct slice blob, struct ssh_cert *out, struct err *err)
     return RC_OK;
 }
 
-/* ---- Judging ---- */
-
-/* With * for any letters, and ? for one. */
-static bool matches(struct slice pattern, struct slice name)
+bool ssh_is_cert(struct slice blob)
 {
-    size_t p = 0;
-    size_t n = 0;
-    size_t star = SIZE_MAX; /* the last one, which takes more letters if the rest does not fit */
-    size_t from = 0;
-    while (n < name.n) {
-        if (p < pattern.n && pattern.p[p] == '*') {
-            star = p++;
-            from = n;
-        } else if (p < pattern.n && (pattern.p[p] == '?' || pattern.p[p] == name.p[n])) {
-            p++;
-            n++;
-        } else if (star != SIZE_MAX) {
-            p = star + 1;
-            n = ++from;
-        } else {
-            return false;
-        }
-    }
-    while (p < pattern.n && pattern.p[p] == '*')
-        p++;
-    return p == pattern.n;
+    return ssh_key_type_find(ssh_rd_string(&(struct rd){.in = blob}), true) != NULL;
 }
+
+enum rc ssh_key_within(struct slice blob, struct ssh_key *out, struct err *err)
+{
+    struct ssh_cert cert = {0};
+    if (!ssh_is_cert(blob))
+        return ssh_key_parse(blob, out, err);
+    enum rc rc = ssh_cert_read(blob, &cert, err);
+    if (rc == RC_OK)
+        *out = cert.key;
+    return rc;
+}
+
+/* ---- Judging ---- */
 
 enum rc ssh_cert_judge(const struct ssh_cert *cert, enum ssh_cert_kind kind, const char *principal,
                        uint64_t now_s, struct err *err)
@@ -147,7 +138,7 @@ enum rc ssh_cert_judge(const struct ssh_cert *cert, enum ssh_cert_kind kind, con
         return err_set(err, RC_UNSUPPORTED, "it has a critical option that nobody knows");
     while (r.in.n > 0 && !r.failed && !named) {
         struct slice one = ssh_rd_string(&r);
-        named = kind == SSH_CERT_HOST ? matches(one, name) : slice_eq(one, name);
+        named = kind == SSH_CERT_HOST ? ssh_pattern_matches(one, name, false) : slice_eq(one, name);
     }
     return named ? RC_OK : err_set(err, RC_INVALID, "it is not for %s", principal);
 }

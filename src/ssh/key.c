@@ -3,6 +3,7 @@
 #include "base/base64.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "crypto/digest.h"
 #include "pki/evp.h"
 #include "ssh/wire.h"
 
@@ -85,13 +86,20 @@ static EVP_PKEY *load_ecdsa(const struct ssh_key_type *type, struct rd *r)
     return key;
 }
 
+/* RFC 4251 5. With zeros in front one key would have many blobs, and slip past a list of revoked
+ * ones. */
+static bool is_shortest(struct slice number)
+{
+    return number.p[0] != 0 || (number.n > 1 && number.p[1] & 0x80);
+}
+
 /* RFC 4253 6.6: exponent and modulus. */
 static EVP_PKEY *load_rsa(struct rd *r)
 {
     struct slice e = ssh_rd_string(r);
     struct slice n = ssh_rd_string(r);
     if (e.n == 0 || n.n == 0 || e.n > PKI_RSA_BITS_MAX / 8 + 1 || n.n > PKI_RSA_BITS_MAX / 8 + 1 ||
-        (e.p[0] | n.p[0]) & 0x80) /* negative */
+        !is_shortest(e) || !is_shortest(n) || (e.p[0] | n.p[0]) & 0x80) /* negative */
         return NULL;
     BIGNUM *exponent = BN_bin2bn(e.p, (int)e.n, NULL);
     BIGNUM *modulus = BN_bin2bn(n.p, (int)n.n, NULL);
@@ -129,6 +137,38 @@ enum rc ssh_key_load(const struct ssh_key *key, struct pki_key **out, struct err
     }
     *out = pki_key_of(made);
     return RC_OK;
+}
+
+void ssh_key_blob(const struct ssh_key *key, struct buf *out)
+{
+    ssh_wr_string(out, slice_str(key->type->name));
+    buf_append_slice(out, key->fields);
+}
+
+const char *ssh_key_fingerprint(const struct ssh_key *key, char out[SSH_FINGERPRINT_MAX])
+{
+    AUTO(buf_fini) struct buf blob = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    uint8_t hash[DIGEST_SHA256_LEN];
+    ssh_key_blob(key, &blob);
+    digest_sha256(buf_slice(&blob), hash);
+    base64_encode(slice_of(hash, sizeof(hash)), &text);
+    snprintf(out, SSH_FINGERPRINT_MAX, "SHA256:%.43s", (const char *)text.p); /* not padded */
+    return out;
+}
+
+const char *ssh_key_label(const struct ssh_key *key)
+{
+    if (key->type->kind == PKI_RSA)
+        return "RSA";
+    if (key->type->kind == PKI_ECDSA)
+        return ssh_key_is_on_token(key) ? "ECDSA-SK" : "ECDSA";
+    return ssh_key_is_on_token(key) ? "ED25519-SK" : "ED25519";
+}
+
+bool ssh_key_is_on_token(const struct ssh_key *key)
+{
+    return strncmp(key->type->name, "sk-", 3) == 0;
 }
 
 static void write_number(const struct pki_key *key, const char *name, struct buf *out)

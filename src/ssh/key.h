@@ -32,6 +32,15 @@ MUST_USE enum rc ssh_key_parse(struct slice blob, struct ssh_key *out, struct er
 /* The key itself, to check signatures with. RC_MALFORMED: there can be no such key. */
 MUST_USE enum rc ssh_key_load(const struct ssh_key *key, struct pki_key **out, struct err *err);
 
+/* Append its blob. */
+void ssh_key_blob(const struct ssh_key *key, struct buf *out);
+
+/* "SHA256:…", as ssh-keygen -l shows it. Returns out. */
+#define SSH_FINGERPRINT_MAX 51
+const char *ssh_key_fingerprint(const struct ssh_key *key, char out[SSH_FINGERPRINT_MAX]);
+const char *ssh_key_label(const struct ssh_key *key); /* "ED25519", "ECDSA-SK": as OpenSSH says */
+bool ssh_key_is_on_token(const struct ssh_key *key);
+
 /* Append the blob of a key's public half. It is RSA, ECDSA or Ed25519. */
 void ssh_key_write(const struct pki_key *key, struct buf *out);
 

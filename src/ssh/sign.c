@@ -1,6 +1,7 @@
 #include "ssh/sign.h"
 
 #include "base/must.h"
+#include "crypto/digest.h"
 #include "pki/evp.h"
 #include "ssh/wire.h"
 
@@ -9,12 +10,14 @@
 
 #define SIGNATURE_MAX (PKI_RSA_BITS_MAX / 8)
 #define NUMBER_MAX    68 /* bytes of P-521's, with its sign */
+#define TOKEN_STATE   5  /* bytes of flags and counter */
 
 static const struct algorithm {
     const char *name;
     enum pki_key_type kind;
     unsigned bits;
     const char *digest; /* NULL: it has its own */
+    bool on_token;
 } algorithms[] = {
     {"ssh-ed25519", PKI_ED25519, 0, NULL},
     {"ecdsa-sha2-nistp256", PKI_ECDSA, 256, "SHA256"},
@@ -22,7 +25,17 @@ static const struct algorithm {
     {"ecdsa-sha2-nistp521", PKI_ECDSA, 521, "SHA512"},
     {"rsa-sha2-512", PKI_RSA, 0, "SHA512"},
     {"rsa-sha2-256", PKI_RSA, 0, "SHA256"},
+    {"sk-ssh-ed25519@openssh.com", PKI_ED25519, 0, NULL, true},
+    {"sk-ecdsa-sha2-nistp256@openssh.com", PKI_ECDSA, 256, "SHA256", true},
 };
+
+static const struct algorithm *find(struct slice name)
+{
+    for (size_t i = 0; i < ARRAY_LEN(algorithms); i++)
+        if (slice_eq(name, slice_str(algorithms[i].name)))
+            return &algorithms[i];
+    return NULL;
+}
 
 /* RFC 5656 3.1.2: two numbers, where OpenSSL has them in DER. */
 static void write_pair(struct slice der, struct buf *out)
@@ -59,13 +72,19 @@ static bool read_pair(struct slice in, uint8_t **der, size_t *n)
 
 void ssh_sign(const struct pki_key *key, struct slice data, struct buf *out)
 {
+    for (size_t i = 0; !ssh_sign_by(key, algorithms[i].name, data, out); i++)
+        must(i + 1 < ARRAY_LEN(algorithms));
+}
+
+bool ssh_sign_by(const struct pki_key *key, const char *algorithm, struct slice data,
+                 struct buf *out)
+{
     enum pki_key_type kind = pki_key_type(key);
-    const struct algorithm *by = algorithms;
+    const struct algorithm *by = find(slice_str(algorithm));
     uint8_t made[SIGNATURE_MAX];
     size_t n = sizeof(made);
-    must(kind != PKI_OTHER_KEY);
-    while (by->kind != kind || (by->bits && by->bits != pki_key_bits(key)))
-        by++;
+    if (!by || by->on_token || by->kind != kind || (by->bits && by->bits != pki_key_bits(key)))
+        return false;
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
     int ok = EVP_DigestSignInit_ex(ctx, NULL, by->digest, NULL, NULL, pki_evp(key), NULL) == 1 &&
              EVP_DigestSign(ctx, made, &n, data.p, data.n) == 1;
@@ -76,6 +95,20 @@ void ssh_sign(const struct pki_key *key, struct slice data, struct buf *out)
         write_pair(slice_of(made, n), out);
     else
         ssh_wr_string(out, slice_of(made, n));
+    return true;
+}
+
+uint8_t ssh_signature_flags(struct slice signature)
+{
+    struct rd r = {.in = signature};
+    (void)ssh_rd_string(&r);
+    (void)ssh_rd_string(&r);
+    return rd_u8(&r);
+}
+
+bool ssh_signature_is_by(struct slice signature, const char *algorithm)
+{
+    return slice_eq(ssh_rd_string(&(struct rd){.in = signature}), slice_str(algorithm));
 }
 
 static bool is_good(const struct pki_key *key, const struct algorithm *by, struct slice data,
@@ -98,22 +131,37 @@ static bool is_good(const struct pki_key *key, const struct algorithm *by, struc
     return good;
 }
 
+/* A token signs the hash of its application's name, its flags and counter, and the data's hash. */
+static struct slice as_token_signs(const struct ssh_key *key, struct slice state, struct slice data,
+                                   struct buf *out)
+{
+    struct rd r = {.in = key->fields};
+    struct slice application = {0};
+    for (unsigned i = 0; i < key->type->fields; i++)
+        application = ssh_rd_string(&r);
+    digest_sha256(application, buf_extend(out, DIGEST_SHA256_LEN));
+    buf_append_slice(out, state);
+    digest_sha256(data, buf_extend(out, DIGEST_SHA256_LEN));
+    return buf_slice(out);
+}
+
 enum rc ssh_verify(const struct ssh_key *key, struct slice data, struct slice signature)
 {
+    AUTO(buf_fini) struct buf wrapped = {0};
     struct rd r = {.in = signature};
-    struct slice name = ssh_rd_string(&r);
+    const struct algorithm *by = find(ssh_rd_string(&r));
     struct slice made = ssh_rd_string(&r);
-    const struct algorithm *by = NULL;
+    struct slice state = rd_bytes(&r, by && by->on_token ? TOKEN_STATE : 0);
     struct pki_key *loaded = NULL;
-    for (size_t i = 0; i < ARRAY_LEN(algorithms); i++)
-        if (slice_eq(name, slice_str(algorithms[i].name)))
-            by = &algorithms[i];
     if (rd_done(&r) != RC_OK)
         return RC_INVALID;
-    if (!by || strncmp(key->type->name, "sk-", 3) == 0)
+    if (!by)
         return RC_UNSUPPORTED;
-    if (by->kind != key->type->kind || by->bits != key->type->bits)
+    if (by->kind != key->type->kind || by->bits != key->type->bits ||
+        by->on_token != ssh_key_is_on_token(key))
         return RC_INVALID;
+    if (by->on_token)
+        data = as_token_signs(key, state, data, &wrapped);
     enum rc rc = ssh_key_load(key, &loaded, NULL);
     if (rc == RC_OK && !is_good(loaded, by, data, made))
         rc = RC_INVALID;

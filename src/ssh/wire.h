@@ -4,6 +4,7 @@
 
 #include "base/rd.h"
 #include "base/wr.h"
+#include "ssh/place.h"
 
 static inline struct slice ssh_rd_string(struct rd *r)
 {
@@ -15,6 +16,23 @@ static inline void ssh_wr_string(struct buf *out, struct slice s)
 {
     buf_append_u32_big(out, (uint32_t)s.n);
     buf_append_slice(out, s);
+}
+
+/* A path; or a host, and its port. One that can be none is a failure like any other. */
+static inline struct ssh_place ssh_rd_place(struct rd *r, bool is_path)
+{
+    struct ssh_place place = {0};
+    struct slice name = ssh_rd_string(r);
+    if (!ssh_place_set(name, is_path ? 0 : rd_u32_big(r), is_path, &place))
+        r->failed = true;
+    return place;
+}
+
+static inline void ssh_wr_place(struct buf *out, const struct ssh_place *place)
+{
+    ssh_wr_string(out, slice_str(place->name));
+    if (!place->is_path)
+        buf_append_u32_big(out, place->port);
 }
 
 /* A positive number without zeros in front, the highest byte first. */

@@ -1,4 +1,9 @@
-foreach name : ['cert', 'key', 'krl', 'sign']
+foreach name : [
+  'cert',
+  'key',
+  'krl',
+  'sign',
+]
   test('ssh/' + name,
     executable('test_ssh_' + name, files(name + '.c'), dependencies: [ssh, cmocka]),
     protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'])

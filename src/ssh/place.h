@@ -1,0 +1,33 @@
+/* place - where a forward listens or leads: a host's port, or the path of a Unix socket. */
+#ifndef MOAT_SSH_PLACE_H
+#define MOAT_SSH_PLACE_H
+
+#include "base/err.h"
+#include "base/slice.h"
+
+#define SSH_PLACE_NAME_MAX 256 /* bytes, terminating zero included */
+#define SSH_PLACE_TEXT_MAX (SSH_PLACE_NAME_MAX + 8)
+
+struct ssh_place {
+    char name[SSH_PLACE_NAME_MAX]; /* the host, without brackets, or the path */
+    uint16_t port;
+    bool is_path;
+};
+
+/* False: the name is too long or has characters that cannot be seen, or there is no such port. */
+MUST_USE bool ssh_place_set(struct slice name, uint32_t port, bool is_path, struct ssh_place *out);
+
+/* "host:80", "[::1]:80", "unix:/run/a.sock"; a path with a slash in it needs no "unix:". */
+MUST_USE enum rc ssh_place_parse(const char *text, struct ssh_place *out, struct err *err);
+const char *ssh_place_text(const struct ssh_place *p, char out[SSH_PLACE_TEXT_MAX]);
+
+bool ssh_place_eq(const struct ssh_place *a, const struct ssh_place *b); /* to the letter */
+
+/* Is it localhost (in either case, with or without the root's dot), 127.0.0.1 or ::1? To OpenSSH
+ * these are three hosts. */
+bool ssh_host_is_localhost(const char *host);
+/* One spelling for each host: "localhost" for all of those, other addresses in their shortest form,
+ * other names in lower case and without the root's dot. Paths stay as they are. */
+void ssh_place_normalize(struct ssh_place *p);
+
+#endif

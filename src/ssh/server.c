@@ -1,0 +1,175 @@
+#include "ssh/server.h"
+
+#include "base/mem.h"
+#include "base/must.h"
+#include "base/text.h"
+#include "ssh/algorithms.h"
+#include "ssh/cert.h"
+#include "ssh/inner.h"
+#include "ssh/sign.h"
+
+#include <stdlib.h>
+
+/* For each try that may be refused: a service, "none", a question and a proof. */
+#define MESSAGES_PER_TRY 4u
+
+struct ssh_server {
+    struct ssh_session session;
+    const struct ssh_server_ops *ops;
+    char *user; /* NULL: there was no try yet */
+    unsigned tries_left;
+    uint64_t messages_left;
+    bool proved;      /* the key that the owner is asked about; … */
+    struct buf offer; /* … else its algorithm and blob, which a yes repeats */
+};
+
+static struct ssh_server *of(struct ssh_session *s)
+{
+    return CONTAINER_OF(s, struct ssh_server, session);
+}
+
+/* ---- The host ---- */
+
+/* Where none fits: the number behind the last. */
+static size_t key_for(struct ssh_session *s, const char *algorithm)
+{
+    for (size_t i = 0;; i++) {
+        struct slice blob = of(s)->ops->key(s->arg, i);
+        if (blob.n == 0 || ssh_algorithm_fits(algorithm, blob))
+            return i;
+    }
+}
+
+static struct slice host_key(struct ssh_session *s, const char *algorithm)
+{
+    return of(s)->ops->key(s->arg, key_for(s, algorithm));
+}
+
+static void on_hashed(struct ssh_session *s, struct slice key, struct slice hash)
+{
+    (void)key;
+    of(s)->ops->sign(s->arg, key_for(s, s->facts.host_key), ssh_algorithm_plain(s->facts.host_key),
+                     hash);
+}
+
+void ssh_server_signed(struct ssh_session *s, struct slice signature)
+{
+    exchange_prove(s, signature);
+}
+
+/* ---- The user ---- */
+
+static enum rc too_many(struct ssh_session *s)
+{
+    return ssh_fail(s, RC_PERMISSION, SSH_REASON_PROTOCOL, "Too many authentication failures");
+}
+
+static enum rc refuse(struct ssh_session *s, bool counts)
+{
+    if (counts && of(s)->tries_left-- <= 1)
+        return too_many(s);
+    ssh_send(s, MSG_USERAUTH_FAILURE, "tb", "publickey", false);
+    return RC_OK;
+}
+
+void ssh_server_admit(struct ssh_session *s, bool yes)
+{
+    struct ssh_server *server = of(s);
+    must(!s->exchange);
+    ssh_resume(s);
+    if (!yes) {
+        (void)refuse(s, true);
+    } else if (!server->proved) {
+        ssh_send(s, MSG_USERAUTH_PK_OK, "r", buf_slice(&server->offer));
+    } else {
+        ssh_send(s, MSG_USERAUTH_SUCCESS, "");
+        ssh_move(s, PHASE_ADMITTED);
+    }
+    buf_fini(&server->offer);
+}
+
+/* request: all of it but the signature. */
+static bool is_proof(const struct ssh_session *s, const struct ssh_key *key, const char *algorithm,
+                     struct slice request, struct slice signature)
+{
+    AUTO(buf_fini) struct buf data = {0};
+    ssh_pack(&data, "sbr", s->facts.id, MSG_USERAUTH_REQUEST, request);
+    return ssh_signature_is_by(signature, ssh_algorithm_plain(algorithm)) &&
+           ssh_verify(key, buf_slice(&data), signature) == RC_OK;
+}
+
+static enum rc take_key(struct ssh_session *s, struct slice request, struct rd *r)
+{
+    struct ssh_server *server = of(s);
+    struct ssh_login login = {.user = server->user, .proved = rd_u8(r)};
+    struct slice offer = r->in;
+    struct ssh_key key;
+    login.algorithm = ssh_algorithm_find(SSH_FOR_USERS, ssh_rd_string(r));
+    login.blob = ssh_rd_string(r);
+    request.n -= r->in.n;
+    struct slice signature = login.proved ? ssh_rd_string(r) : (struct slice){0};
+    if (rd_done(r) != RC_OK)
+        return RC_MALFORMED;
+    if (!login.algorithm || !ssh_algorithm_fits(login.algorithm, login.blob) ||
+        ssh_key_within(login.blob, &key, NULL) != RC_OK ||
+        (login.proved && !is_proof(s, &key, login.algorithm, request, signature)))
+        return refuse(s, true);
+    login.token_flags = ssh_signature_flags(signature);
+    server->proved = login.proved;
+    if (!login.proved)
+        buf_append_slice(&server->offer, offer);
+    s->asking = true;
+    server->ops->login(s->arg, &login);
+    return RC_OK;
+}
+
+static enum rc take_request(struct ssh_session *s, struct rd *r)
+{
+    struct ssh_server *server = of(s);
+    struct slice request = r->in;
+    struct slice user = ssh_rd_string(r);
+    struct slice service = ssh_rd_string(r);
+    struct slice method = ssh_rd_string(r);
+    if (r->failed || user.n == 0 || user.n >= SSH_USER_MAX || text_hidden(user))
+        return RC_MALFORMED;
+    if (!server->user)
+        server->user = mem_printf("%.*s", (int)user.n, (const char *)user.p);
+    if (!slice_eq(user, slice_str(server->user)) || !slice_eq(service, SLICE_LIT("ssh-connection")))
+        return ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL,
+                        "Change of username or service not allowed");
+    if (slice_eq(method, SLICE_LIT("publickey")))
+        return take_key(s, request, r);
+    return refuse(s, !slice_eq(method, SLICE_LIT("none")));
+}
+
+static enum rc take(struct ssh_session *s, unsigned type, struct rd *r)
+{
+    if (of(s)->messages_left-- == 0)
+        return too_many(s);
+    if (type == MSG_USERAUTH_REQUEST && s->phase == PHASE_LOGIN)
+        return take_request(s, r);
+    if (type != MSG_SERVICE_REQUEST || !slice_eq(ssh_rd_string(r), SLICE_LIT("ssh-userauth")))
+        return RC_PROTOCOL;
+    if (s->phase == PHASE_SERVICE) /* paramiko asks again before each try */
+        ssh_move(s, PHASE_LOGIN);
+    ssh_send(s, MSG_SERVICE_ACCEPT, "t", "ssh-userauth");
+    return rd_done(r);
+}
+
+static void fini(struct ssh_session *s)
+{
+    free(of(s)->user);
+    buf_fini(&of(s)->offer);
+}
+
+struct ssh_session *ssh_server_new(const struct ssh_session_options *opt,
+                                   const struct ssh_server_ops *ops, unsigned tries_max)
+{
+    static const struct ssh_role role = {true, on_hashed, host_key, take, fini};
+    struct ssh_session *s = session_new(opt, &role, sizeof(struct ssh_server));
+    of(s)->ops = ops;
+    of(s)->tries_left = tries_max;
+    of(s)->messages_left = (tries_max + 1ull) * MESSAGES_PER_TRY;
+    exchange_init(s, &opt->offer);
+    return s;
+}

@@ -1,0 +1,148 @@
+/* The record is a row of entries: a kind, a name, an outcome, and the bytes or the reason. */
+#include "sshconf/files.h"
+
+#include "base/mem.h"
+#include "ssh/wire.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PIECE (16u << 10)
+
+enum kind { ANY_FILE, OWNED_FILE, GLOB };
+
+static void remember(struct sshconf_files *f, enum kind kind, const char *name, enum rc rc,
+                     struct slice bytes)
+{
+    buf_append_u8(&f->record, (uint8_t)kind);
+    ssh_wr_string(&f->record, slice_str(name));
+    buf_append_u8(&f->record, (uint8_t)rc);
+    ssh_wr_string(&f->record, bytes);
+}
+
+static bool recall(const struct sshconf_files *f, enum kind kind, const char *name, enum rc *rc,
+                   struct slice *bytes)
+{
+    for (struct rd r = {.in = buf_slice(&f->record)}; r.in.n > 0 && !r.failed;) {
+        bool same = rd_u8(&r) == kind;
+        same = slice_eq(ssh_rd_string(&r), slice_str(name)) && same;
+        *rc = rd_u8(&r);
+        *bytes = ssh_rd_string(&r);
+        if (same && !r.failed && *rc < RC_COUNT)
+            return true;
+    }
+    return false;
+}
+
+static enum rc unreadable(const char *path, struct err *err)
+{
+    int errnum = errno;
+    return err_set(err, rc_of_errno(errnum), "cannot read %s: %s", path, strerrordesc_np(errnum));
+}
+
+static enum rc check_modes(const struct stat *st, const char *path, uid_t uid, struct err *err)
+{
+    bool foreign = st->st_uid != uid && st->st_uid != 0;
+    if (!foreign && !(st->st_mode & (S_IWGRP | S_IWOTH)))
+        return RC_OK;
+    return err_set(err, RC_PERMISSION, "bad ownership or modes for %s %s: %s",
+                   S_ISDIR(st->st_mode) ? "directory" : "file", path,
+                   foreign ? "it belongs to another user; chown it"
+                           : "others can write to it; chmod go-w it");
+}
+
+static enum rc check_owner(const struct stat *of_file, const char *path,
+                           const struct sshconf_owner *owner, struct err *err)
+{
+    AUTO(mem_free_at) char *home = realpath(owner->home, NULL);
+    AUTO(mem_free_at) char *real = realpath(path, NULL);
+    if (!real)
+        return unreadable(path, err);
+    enum rc rc = check_modes(of_file, real, owner->uid, err);
+    while (rc == RC_OK && real[1] && (!home || strcmp(real, home) != 0)) {
+        struct stat st;
+        char *slash = strrchr(real, '/');
+        slash[slash == real] = '\0';
+        rc = stat(real, &st) == 0 ? check_modes(&st, real, owner->uid, err) : unreadable(real, err);
+    }
+    return rc;
+}
+
+static enum rc read_open(int fd, const char *path, const struct sshconf_owner *owner,
+                         struct buf *out, struct err *err)
+{
+    struct stat st;
+    if (fd < 0 || fstat(fd, &st) != 0)
+        return unreadable(path, err);
+    if (!S_ISREG(st.st_mode))
+        return err_set(err, RC_INVALID, "cannot read %s: it is not a regular file", path);
+    enum rc rc = owner ? check_owner(&st, path, owner, err) : RC_OK;
+    while (rc == RC_OK) {
+        buf_reserve(out, PIECE);
+        ssize_t n = read(fd, out->p + out->n, PIECE);
+        if (n <= 0)
+            return n == 0 ? RC_OK : unreadable(path, err);
+        out->n += (size_t)n;
+        if (out->n > SSHCONF_FILE_MAX)
+            rc = err_set(err, RC_LIMIT, "%s is larger than %u MiB", path, SSHCONF_FILE_MAX >> 20);
+    }
+    return rc;
+}
+
+static void read_disk(struct sshconf_files *f, const char *path, const struct sshconf_owner *owner)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct err err = {0};
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC); /* a FIFO must not hold us */
+    enum rc rc = read_open(fd, path, owner, &text, &err);
+    remember(f, owner ? OWNED_FILE : ANY_FILE, path, rc,
+             rc == RC_OK ? buf_slice(&text) : slice_str(err.text));
+    if (fd >= 0)
+        close(fd);
+}
+
+enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
+                           const struct sshconf_owner *owner, struct buf *out, struct err *err)
+{
+    struct slice bytes;
+    enum rc rc;
+    if (strcmp(path, "/dev/null") == 0) /* how people say "none" */
+        return RC_OK;
+    while (!recall(f, owner ? OWNED_FILE : ANY_FILE, path, &rc, &bytes)) {
+        if (f->replays)
+            return err_set(err, RC_INVALID, "%s is not among the files that were read", path);
+        read_disk(f, path, owner);
+    }
+    if (rc != RC_OK)
+        return err_set(err, rc, "%.*s", (int)bytes.n, (const char *)bytes.p);
+    buf_append_slice(out, bytes);
+    return RC_OK;
+}
+
+void sshconf_files_glob(struct sshconf_files *f, const char *pattern, struct buf *out)
+{
+    struct slice known;
+    enum rc rc;
+    glob_t found;
+    size_t before = out->n;
+    if (recall(f, GLOB, pattern, &rc, &known)) {
+        buf_append_slice(out, known);
+        return;
+    }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): only with GLOB_TILDE */
+    if (f->replays || glob(pattern, 0, NULL, &found) != 0)
+        return;
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        buf_append(out, found.gl_pathv[i], strlen(found.gl_pathv[i]) + 1);
+    globfree(&found);
+    remember(f, GLOB, pattern, RC_OK, slice_skip(buf_slice(out), before));
+}
+
+void sshconf_files_fini(struct sshconf_files *f)
+{
+    buf_fini(&f->record);
+}

@@ -1,0 +1,36 @@
+/* files - the files that a configuration is made of: read from the disk, and remembered.
+ *
+ * A process that may read them does so, and passes the record on. One that may not goes through the
+ * same steps with that record, and comes to the same result. Equal records: nothing has changed. */
+#ifndef MOAT_SSHCONF_FILES_H
+#define MOAT_SSHCONF_FILES_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#include <sys/types.h>
+
+#define SSHCONF_FILE_MAX (16u << 20) /* bytes */
+
+struct sshconf_files { /* {0}: reads the disk */
+    struct buf record;
+    bool replays; /* the record is all that there is */
+};
+
+/* sshd's StrictModes: the file and its directories, up to home, belong to this user or to root, and
+ * nobody else can write to them. */
+struct sshconf_owner {
+    uid_t uid;
+    const char *home;
+};
+
+/* Append a regular file's bytes. owner NULL: it may be anybody's. RC_NOT_FOUND, RC_PERMISSION,
+ * RC_LIMIT …: failures are remembered, too. */
+MUST_USE enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
+                                    const struct sshconf_owner *owner, struct buf *out,
+                                    struct err *err);
+/* Append the paths that fit a pattern of glob(7), sorted, each with a zero behind it. */
+void sshconf_files_glob(struct sshconf_files *f, const char *pattern, struct buf *out);
+void sshconf_files_fini(struct sshconf_files *f);
+
+#endif

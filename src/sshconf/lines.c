@@ -1,0 +1,153 @@
+#include "sshconf/lines.h"
+
+#include "base/text.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#define BLANKS " \t"
+
+enum rc sshconf_lines_init(struct sshconf_lines *l, const char *file, struct slice text,
+                           struct err *err)
+{
+    if (slice_has_prefix(text, SLICE_LIT("\xff\xfe")) ||
+        slice_has_prefix(text, SLICE_LIT("\xfe\xff")))
+        return err_set(err, RC_MALFORMED, "%s is saved as UTF-16: save it as UTF-8", file);
+    if (text.n > 0 && memchr(text.p, '\0', text.n))
+        return err_set(err, RC_MALFORMED,
+                       "%s has zero bytes, as UTF-16 has: save it as text in UTF-8", file);
+    /* They do not end a line for OpenSSH either: a key's comment must not become a second key. */
+    if (text.n > 1 && memchr(text.p, '\r', text.n - 1) && !memchr(text.p, '\n', text.n))
+        return err_set(err, RC_MALFORMED,
+                       "%s has carriage returns alone as line ends: save it with line feeds", file);
+    *l = (struct sshconf_lines){text, {file, 0}};
+    return RC_OK;
+}
+
+bool sshconf_lines_next(struct sshconf_lines *l, struct slice *line)
+{
+    while (l->rest.n > 0) {
+        const uint8_t *end = memchr(l->rest.p, '\n', l->rest.n);
+        size_t n = end ? (size_t)(end - l->rest.p) : l->rest.n;
+        *line = text_trim_blanks(slice_of(l->rest.p, n));
+        l->rest = slice_skip(l->rest, n + (end != NULL));
+        l->at.line++;
+        if (line->n > 0 && line->p[0] != '#')
+            return true;
+    }
+    return false;
+}
+
+/* ---- Settings ---- */
+
+static char *copy(struct arena *arena, struct slice s)
+{
+    return memcpy(arena_zalloc(arena, s.n + 1), s.p, s.n);
+}
+
+/* Take the quotes and escapes off a word, in its place; returns where the next one may begin. NULL:
+ * a quote is open. */
+static char *unquote(char *from)
+{
+    char *to = from;
+    char quote = '\0';
+    for (; *from && (quote || !strchr(BLANKS, *from)); from++) {
+        if (*from == '\\' && from[1] && strchr(quote ? "\\\"'" : "\\\"' ", from[1]))
+            *to++ = *++from;
+        else if (*from == quote)
+            quote = '\0';
+        else if (!quote && (*from == '"' || *from == '\''))
+            quote = *from;
+        else
+            *to++ = *from;
+    }
+    from += strspn(from, BLANKS);
+    *to = '\0';
+    return quote ? NULL : from;
+}
+
+static enum rc check_visible(const char *word, struct err *err)
+{
+    const char *hidden = text_hidden(slice_str(word));
+    return hidden ? err_set(err, RC_INVALID, "\"%s\" has %s in it: type it anew", word, hidden)
+                  : RC_OK;
+}
+
+enum rc sshconf_setting_parse(struct slice line, struct arena *arena, struct sshconf_setting *out,
+                              struct err *err)
+{
+    line = text_trim_blanks(line);
+    if (line.n == 0)
+        return err_set(err, RC_INVALID, "there is no keyword");
+    char *keyword = copy(arena, line);
+    char *end = keyword + strcspn(keyword, BLANKS "=");
+    char *rest = end + strspn(end, BLANKS);
+    if (*rest == '=')
+        rest += 1 + strspn(rest + 1, BLANKS);
+    *end = '\0';
+    for (char *c = keyword; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
+    struct sshconf_setting s = {keyword, rest,
+                                arena_zalloc(arena, (line.n / 2 + 2) * sizeof(char *))};
+    enum rc rc = check_visible(keyword, err);
+    for (char *word = copy(arena, slice_str(rest)); rc == RC_OK && *word && *word != '#';) {
+        s.words[s.n] = word;
+        word = unquote(word);
+        if (!word)
+            return err_set(err, RC_INVALID, "invalid quotes: one is not closed");
+        rc = check_visible(s.words[s.n++], err);
+    }
+    if (rc == RC_OK && s.n == 0)
+        return err_set(err, RC_INVALID, "no argument after keyword \"%s\"", keyword);
+    if (rc == RC_OK)
+        *out = s;
+    return rc;
+}
+
+/* ---- Values ---- */
+
+bool sshconf_flag(const char *word, bool *out)
+{
+    bool yes = strcasecmp(word, "yes") == 0 || strcasecmp(word, "true") == 0;
+    if (!yes && strcasecmp(word, "no") != 0 && strcasecmp(word, "false") != 0)
+        return false;
+    *out = yes;
+    return true;
+}
+
+/* A number, and maybe one of these letters for its factor. */
+static bool take_scaled(const char **word, const char *letters, const uint64_t *factors,
+                        uint64_t *out)
+{
+    size_t digits = strspn(*word, "0123456789");
+    uint64_t number = strtoull(*word, NULL, 10);
+    const char *letter = strchr(letters, tolower((unsigned char)(*word)[digits]));
+    if (digits == 0 || digits > 19 || !letter)
+        return false;
+    *word += digits + (*letter != '\0');
+    return !__builtin_mul_overflow(number, *letter ? factors[letter - letters] : 1, out);
+}
+
+bool sshconf_seconds(const char *word, uint32_t *out)
+{
+    static const uint64_t factors[] = {1, 60, 3600, 86400, 604800};
+    uint32_t sum = 0;
+    do {
+        uint64_t part;
+        if (!take_scaled(&word, "smhdw", factors, &part) || __builtin_add_overflow(sum, part, &sum))
+            return false;
+    } while (*word);
+    *out = sum;
+    return true;
+}
+
+bool sshconf_bytes(const char *word, uint64_t *out)
+{
+    static const uint64_t factors[] = {1, 1u << 10, 1u << 20, 1u << 30, 1ull << 40};
+    uint64_t bytes;
+    if (!take_scaled(&word, "bkmgt", factors, &bytes) || *word)
+        return false;
+    *out = bytes;
+    return true;
+}

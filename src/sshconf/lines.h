@@ -1,0 +1,44 @@
+/* lines - the lines of OpenSSH's files, as people save them: with a byte-order mark, with Windows'
+ * line ends, without an end to the last. */
+#ifndef MOAT_SSHCONF_LINES_H
+#define MOAT_SSHCONF_LINES_H
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/slice.h"
+
+/* Where something was written. Line 0: it was not in a file, and file says where else. */
+struct sshconf_at {
+    const char *file;
+    unsigned line;
+};
+
+struct sshconf_lines {
+    struct slice rest;
+    struct sshconf_at at; /* of the line that was taken last */
+};
+
+/* Borrows both. RC_MALFORMED: it is no text, or UTF-16; err names the file and the cause. */
+MUST_USE enum rc sshconf_lines_init(struct sshconf_lines *l, const char *file, struct slice text,
+                                    struct err *err);
+/* The next one that is neither empty nor a comment, without blanks at its ends. */
+bool sshconf_lines_next(struct sshconf_lines *l, struct slice *line);
+
+/* "Keyword value …" or "Keyword=value …", as ssh_config and sshd_config have it. */
+struct sshconf_setting {
+    const char *keyword; /* in lower case */
+    const char *rest;    /* all behind it as it stands, for commands */
+    const char **words;  /* the same taken apart: quotes removed, up to a comment */
+    size_t n;
+};
+
+/* err has the reason alone: an open quote, a no-break space, no value. */
+MUST_USE enum rc sshconf_setting_parse(struct slice line, struct arena *arena,
+                                       struct sshconf_setting *out, struct err *err);
+
+/* Values that both files have. False: it is none. */
+MUST_USE bool sshconf_flag(const char *word, bool *out);        /* yes, no, true, false */
+MUST_USE bool sshconf_seconds(const char *word, uint32_t *out); /* 90, 1h30m */
+MUST_USE bool sshconf_bytes(const char *word, uint64_t *out);   /* 512K, 1G */
+
+#endif

@@ -1,0 +1,5 @@
+tunnel_needs = [base, env, io, ssh, sshconf]
+tunnel_lib = static_library('tunnel', files(
+  'splice.c',
+), include_directories: src, dependencies: tunnel_needs)
+tunnel = declare_dependency(link_with: tunnel_lib, include_directories: src, dependencies: tunnel_needs)

@@ -1,0 +1,45 @@
+/* splice - joins two streams: two layers (env/layer.h), each of which emits what the other is fed.
+ *
+ * Either may stand on a socket or on a channel. An end is paused while the other has not taken
+ * enough. A half-close is passed on; when one end closes, the other sends the rest and finishes. An
+ * end may be put on its stream later than the other; one that never gets a stream is closed by its
+ * owner (ops->close). The splice is freed when both are closed. An idle one has no buffers. */
+#ifndef MOAT_TUNNEL_SPLICE_H
+#define MOAT_TUNNEL_SPLICE_H
+
+#include "env/env.h"
+#include "env/layer.h"
+
+#define SPLICE_WAITING_MAX (128u << 10) /* bytes that wait in one direction before it pauses */
+/* A session that ends feeds all that it has, pause or not. So much is dropped when nobody has taken
+ * any of it for so long. */
+#define SPLICE_LEFT_MS 60000u
+
+struct splice;
+
+/* Bytes a second, shared by any number of splices, which it outlives. It holds them back by
+ * pausing, and so a channel's peer by its window. */
+struct splice_rate {
+    uint64_t bytes_per_s; /* 0: any number */
+    uint64_t even_ns;     /* then the rate allows for all that has passed */
+};
+
+struct splice_options {
+    struct env *env;
+    struct splice_rate *rate; /* NULL: none */
+    void *arg;
+    /* Both ends are closed; the last call. why: of the end that was first. May be NULL. */
+    void (*done)(void *arg, const struct splice *s, enum rc why);
+};
+
+struct splice *splice_new(const struct splice_options *opt);
+struct layer *splice_end(struct splice *s, unsigned end); /* 0 or 1 */
+
+/* Have an end emit these bytes next, such as a proxy's greeting. They are not counted. */
+void splice_say(struct splice *s, unsigned end, struct slice bytes);
+/* Drop what waits, and finish both ends. */
+void splice_cut(struct splice *s);
+
+uint64_t splice_fed(const struct splice *s, unsigned end); /* bytes */
+
+#endif
