@@ -1,0 +1,112 @@
+/* client - how to reach one host: what ssh's command line and ssh_config(5) say about it.
+ *
+ * The first value of a setting wins, so the command line's come first. What comes out is final:
+ * defaults are filled in, and ~, ${NAME} and %-tokens are replaced. ~ is $HOME, if that is set. */
+#ifndef MOAT_SSHCONF_CLIENT_H
+#define MOAT_SSHCONF_CLIENT_H
+
+#include "base/arena.h"
+#include "ssh/place.h"
+#include "ssh/session.h"
+#include "sshconf/files.h"
+
+#define SSHCONF_JUMPS_MAX        8u    /* hosts on the way to one */
+#define SSHCONF_CLIENT_FILES_MAX 1000u /* that are read for one host, by Include */
+#define SSHCONF_CLIENT_DEPTH_MAX 16u   /* of Include within Include */
+
+struct sshconf_texts {
+    const char **at;
+    size_t n;
+};
+
+enum sshconf_choice { SSHCONF_NO, SSHCONF_YES, SSHCONF_ASK, SSHCONF_ACCEPT_NEW };
+enum sshconf_family { SSHCONF_FAMILY_ANY, SSHCONF_FAMILY_INET, SSHCONF_FAMILY_INET6 };
+enum sshconf_log { SSHCONF_LOG_QUIET, SSHCONF_LOG_ERROR, SSHCONF_LOG_INFO, SSHCONF_LOG_DEBUG };
+
+struct sshconf_forward {
+    bool remote;             /* the server listens: -R */
+    bool socks;              /* who comes says where to: -D, or -R with no target */
+    struct ssh_place listen; /* its name is "" if none was given, and "*" for all addresses */
+    struct ssh_place target;
+};
+
+/* A text that is not set, or is "none", is NULL. */
+struct sshconf_host {
+    const char *alias;    /* as it was typed */
+    const char *hostname; /* without brackets, in lower case */
+    const char *user;
+    uint16_t port;
+    const char *home; /* the local user's */
+
+    /* The way there: at most one of the first three. */
+    const struct sshconf_host *jump; /* ProxyJump: the last host before this one */
+    const char *proxy_command;       /* for sh -c */
+    const char *proxy_url;           /* ProxyURL, ours: http://… or socks5://…; not checked */
+    enum sshconf_family family;
+    const char *bind_address;
+    uint32_t connect_timeout_s; /* 0: not set */
+    uint32_t alive_interval_s;  /* ServerAliveInterval; 0: no probes. Ours is on by default. */
+    uint32_t alive_count_max;
+    struct ssh_offer offer;      /* through ssh_algorithms_select already; NULL: not set */
+    const char *user_algorithms; /* PubkeyAcceptedAlgorithms, likewise */
+    uint64_t rekey_bytes;        /* 0: the default */
+    uint32_t rekey_s;
+
+    /* The user's keys. */
+    struct sshconf_texts identity_files;
+    bool default_identities; /* none was named: they are ssh's usual ones, and need not exist */
+    bool scan_identities;    /* try each id_* with a .pub in home/.ssh; for the caller to set */
+    struct sshconf_texts certificate_files;
+    bool identities_only;
+    bool pubkey_authentication;
+    const char *agent; /* its socket: IdentityAgent, or else $SSH_AUTH_SOCK */
+    bool add_keys_to_agent;
+    bool batch_mode; /* nobody is to be asked */
+
+    /* The host's keys. */
+    const char *pinned_host_key; /* in base64: this one and no other; for the caller to set */
+    struct sshconf_texts user_known_hosts; /* new keys go to the first; there may be none */
+    struct sshconf_texts global_known_hosts;
+    const char *host_key_alias;
+    const char *revoked_host_keys;
+    const char *ca_algorithms; /* CASignatureAlgorithms, as user_algorithms */
+    enum sshconf_choice strict_host_key_checking;
+    enum sshconf_choice update_host_keys;
+    enum sshconf_choice verify_host_key_dns;
+    bool hash_known_hosts;
+    bool trust_localhost;       /* NoHostAuthenticationForLocalhost */
+    uint32_t required_rsa_size; /* bits, of the user's keys too */
+
+    /* What to do there. */
+    struct sshconf_forward *forwards;
+    size_t n_forwards;
+    bool exit_on_forward_failure;
+    bool gateway_ports;
+    struct sshconf_texts permit_remote_open;
+    uint32_t bind_mask; /* StreamLocalBindMask */
+    bool bind_unlink;
+    const char *remote_command;
+    bool no_session; /* -N */
+    bool subsystem;  /* -s: remote_command names one */
+    bool stdin_null; /* -n */
+    bool background; /* -f */
+    enum sshconf_log log_level;
+
+    struct sshconf_texts notes; /* sentences about settings that have no effect here */
+};
+
+struct sshconf_query {
+    const char *destination;      /* [user@]host, or ssh://[user@]host[:port] */
+    struct sshconf_texts options; /* as behind -o: "Port=2222" */
+    const char *file;             /* -F; "none": no file; NULL: the user's, then the system's */
+    struct sshconf_files *files;  /* NULL: the disk */
+};
+
+/* All of the result lives in the arena, and is the caller's to change. err has file and line. */
+MUST_USE enum rc sshconf_host_resolve(const struct sshconf_query *query, struct arena *arena,
+                                      struct sshconf_host **out, struct err *err);
+
+/* Append a copy of text. */
+void sshconf_texts_add(struct sshconf_texts *t, struct arena *arena, const char *text);
+
+#endif
