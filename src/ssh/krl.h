@@ -1,8 +1,9 @@
-/* krl - a list of revoked certificates for sshd and ssh (OpenSSH's PROTOCOL.krl). */
+/* krl - a list of revoked keys and certificates for sshd and ssh (OpenSSH's PROTOCOL.krl). */
 #ifndef MOAT_SSH_KRL_H
 #define MOAT_SSH_KRL_H
 
 #include "base/buf.h"
+#include "base/err.h"
 
 /* Append the beginning of a list, which is one without anything in it. number: higher than that of
  * the last one. made_s: since 1970. */
@@ -10,5 +11,11 @@ void ssh_krl_begin(uint64_t number, uint64_t made_s, struct buf *out);
 
 /* Append certificates that a CA, whose key this blob is, has revoked. */
 void ssh_krl_revoke(struct slice ca, const uint64_t *serials, size_t n, struct buf *out);
+
+/* Look a key or a certificate up in a file of RevokedKeys: such a list, or public keys, one a line.
+ * A certificate is revoked with its key, too, and with its CA. The whole file is read each time;
+ * with an empty blob that is all. RC_OK: it is not revoked. RC_PERMISSION: it is. RC_MALFORMED: the
+ * file cannot be understood, and then no key is to be taken; err has the reason alone. */
+MUST_USE enum rc ssh_krl_check(struct slice file, struct slice blob, struct err *err);
 
 #endif

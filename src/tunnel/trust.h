@@ -1,0 +1,46 @@
+/* trust - is the key that a server shows that of the host that was meant? For one session.
+ *
+ * A revoked key never is. Else a pinned key decides alone; else known_hosts, and SSHFP records
+ * that DNSSEC vouches for; and for an unknown host StrictHostKeyChecking, which may ask the user,
+ * and blocks meanwhile. */
+#ifndef MOAT_TUNNEL_TRUST_H
+#define MOAT_TUNNEL_TRUST_H
+
+#include "base/buf.h"
+#include "io/loop.h"
+#include "ssh/session.h"
+
+struct sshconf_host;
+struct trust;
+
+struct trust_options {
+    struct io_loop *loop;
+    const struct sshconf_host *host; /* outlives it */
+    const char *pin;                 /* the host's one key; NULL: none. Copied */
+    /* refusal NULL: it is trusted. Else lines, the last without its end: OpenSSH's words, then the
+     * cause and what to do. trust_free may not be called from within. */
+    void (*verdict)(void *arg, const char *refusal);
+    /* A line for the user; show false: only for -v. May be NULL. */
+    void (*said)(void *arg, const char *line, bool show);
+    void *arg;
+};
+
+/* Can this be a pin? It is a blob in base64, a line of a .pub file or of known_hosts, or a
+ * fingerprint "SHA256:…". A blank within base64 counts as the + that a URL has made it of. */
+MUST_USE enum rc trust_pin_check(const char *pin, struct err *err);
+
+struct trust *trust_new(const struct trust_options *opt); /* reads the files */
+/* No verdict follows. Once trust_update was called, not before that session's `closed`. */
+void trust_free(struct trust *t);
+
+/* For ssh_offer.host_keys: what HostKeyAlgorithms leaves, those of known keys first. */
+const char *trust_algorithms(const struct trust *t);
+
+/* For `host_key` of ssh/client.h, once. The verdict comes within the call, or later. */
+void trust_check(struct trust *t, struct slice blob);
+
+/* UpdateHostKeys: for the `keys` of an SSH_REQUEST_HOST_KEYS, which the caller answers. New keys
+ * are proved and then written down, and those that the host has no more are removed. */
+void trust_update(struct trust *t, struct ssh_session *s, struct slice keys);
+
+#endif
