@@ -1,0 +1,19 @@
+/* hub - what the commands below `moat hub` share. Their rows are in table.c; all of them take
+ * -f (--config), --policy, --strict-openssh, --state-dir and --control. */
+#ifndef MOAT_CMD_HUB_H
+#define MOAT_CMD_HUB_H
+
+#include "cli/cli.h"
+#include "hub/options.h"
+
+/* Those options, completed. For hub_options_fini. */
+struct hub_options hub_options_of(const struct cli *cli);
+
+int moat_hub(struct cli *cli);
+
+int moat_hub_connect(struct cli *cli);
+
+int moat_hub_release(struct cli *cli);
+int moat_hub_status(struct cli *cli);
+
+#endif
