@@ -18,8 +18,6 @@ void keyring_free(struct keyring *k); /* after its offers */
 
 struct keyring_options {
     const struct sshconf_host *host; /* outlives the offer */
-    /* If host names no IdentityFile: beside ssh's usual ones, each ~/.ssh/id_* that has a .pub. */
-    bool scan;
     /* A line for the user; show false: only for -v. May be NULL. */
     void (*said)(void *arg, const char *line, bool show);
     void *arg;

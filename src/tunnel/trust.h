@@ -16,7 +16,6 @@ struct trust;
 struct trust_options {
     struct io_loop *loop;
     const struct sshconf_host *host; /* outlives it */
-    const char *pin;                 /* the host's one key; NULL: none. Copied */
     /* refusal NULL: it is trusted. Else lines, the last without its end: OpenSSH's words, then the
      * cause and what to do. trust_free may not be called from within. */
     void (*verdict)(void *arg, const char *refusal);
