@@ -1,0 +1,47 @@
+/* audit - the hub's record of who came, what they reached and what they were refused: lines that
+ * are chained by hashes (docs/formats/audit.md).
+ *
+ * Writing never fails for the caller: lines that the disk does not take are counted, and told of in
+ * the log and in the next line that it takes. Denials cost their sender nothing, so they are
+ * rationed, and counted likewise. */
+#ifndef MOAT_HUB_AUDIT_H
+#define MOAT_HUB_AUDIT_H
+
+#include "base/err.h"
+#include "env/env.h"
+
+enum audit_kind {
+    AUDIT_LOGIN,
+    AUDIT_LOGOUT,   /* with totals */
+    AUDIT_LISTEN,   /* a reverse tunnel begins */
+    AUDIT_UNLISTEN, /* with totals */
+    AUDIT_FORWARD,  /* a connection is let through */
+    AUDIT_CLOSE,    /* with totals */
+    AUDIT_RELEASE,  /* an administrator has freed a name */
+    AUDIT_DENIED,   /* to a client that has logged in */
+    AUDIT_STRANGER, /* a login is denied */
+};
+
+struct audit_event { /* texts may be NULL, and may hold any bytes */
+    enum audit_kind kind;
+    uint64_t session; /* a number that its lines share; 0: none */
+    const char *from; /* address and port */
+    const char *account;
+    const char *key;    /* fingerprint */
+    const char *place;  /* what is listened at, or opened */
+    const char *reason; /* the rule that allowed it, the refusal, or why it ended */
+    uint64_t bytes_in, bytes_out, duration_ms; /* totals; "in" is from the client */
+};
+
+struct audit;
+
+/* Open or create the file, before privileges are dropped. RC_LOCKED: another hub writes to it. */
+MUST_USE enum rc audit_open(struct env *env, const char *path, struct audit **out, struct err *err);
+void audit_write(struct audit *a, const struct audit_event *e); /* a NULL: nothing is recorded */
+void audit_close(struct audit *a);
+
+/* `moat hub audit verify` and `show`: they print, and return the exit code. */
+int audit_verify(const char *path);
+int audit_show(const char *path);
+
+#endif

@@ -1,0 +1,19 @@
+/* sandbox - what the hub's processes give up once they have started (SECURITY.md).
+ *
+ * Each measure is taken where the kernel has it. A system call that is not allowed fails with
+ * ENOSYS. */
+#ifndef MOAT_KEEPER_SANDBOX_H
+#define MOAT_KEEPER_SANDBOX_H
+
+#include "base/log.h"
+
+/* The hub keeps its descriptors, the network, name lookups and the files in state_fd (-1: none).
+ * Call it after privileges_drop and before the first job for a worker, since Landlock binds only
+ * the threads that start later. One line in the log says what is in force. */
+void sandbox_hub(int state_fd, struct log *log);
+
+/* The keeper keeps files and Unix sockets, the signer nothing but its descriptors. */
+void sandbox_keeper(void);
+void sandbox_signer(void);
+
+#endif
