@@ -1,0 +1,77 @@
+/* login - may this key log in to this account now, and with which rights?
+ *
+ * An account's files are parsed once, into a `struct permit_keys`. A judgement then costs a binary
+ * search and one line (and a certificate's signature), so all sessions can be judged again whenever
+ * a file changes. */
+#ifndef MOAT_PERMIT_LOGIN_H
+#define MOAT_PERMIT_LOGIN_H
+
+#include "permit/account.h"
+#include "ssh/key.h"
+#include "ssh/server.h"
+#include "sshconf/authorized_keys.h"
+
+struct permit_keys;
+
+/* Borrows nothing. files: the disk, or a replay of both kinds of permit_account_read. */
+struct permit_keys *permit_keys_new(const struct sshconf_server *server,
+                                    const struct permit_account *account,
+                                    struct sshconf_files *files);
+void permit_keys_free(struct permit_keys *k);
+
+/* Dead lines, unreadable files, options without effect: to be told once for each reading. */
+const struct sshconf_notes *permit_keys_notes(const struct permit_keys *k);
+/* Does a line still name the key, or the CA, with this fingerprint, and is that not revoked? A line
+ * that has expired, or has a slip in its options, counts. */
+bool permit_keys_have(const struct permit_keys *k, const char *fingerprint);
+/* The text of these settings' Banner; empty: none. It lives as long as k. */
+struct slice permit_keys_banner(const struct permit_keys *k, const struct sshconf_rules *rules);
+
+struct permit_attempt {
+    struct ssh_login key;      /* its user is not looked at; algorithm NULL: any */
+    const char *address;       /* the client's. NULL: unknown, and from= and the like let it pass */
+    const char *local_address; /* may be NULL */
+    uint16_t local_port;       /* may be 0 */
+    uint64_t now_s;            /* since 1970 */
+};
+
+struct permit_login { /* {0} is empty; it owns all that it points to, and may be moved */
+    const char *account;
+    uid_t uid;
+    const char *home;
+    char fingerprint[SSH_FINGERPRINT_MAX];    /* of the key, also if it came in a certificate */
+    char ca_fingerprint[SSH_FINGERPRINT_MAX]; /* "": no certificate */
+    const char *description; /* as sshd logs it: "ED25519 SHA256:…", "ED25519-CERT … ID … CA …" */
+    const char *comment;     /* the line's, or the certificate's ID; escaped */
+    struct sshconf_at at;    /* the line that lets it in, and where its options are written */
+    struct sshconf_key_options options; /* the strictest of that line's and the certificate's */
+    const char *command; /* ForceCommand, else the options'; NULL: none. sshconf_command_echoes */
+    uint64_t until_s;    /* from this second on it would be refused; UINT64_MAX: never */
+    struct sshconf_rules rules;
+    struct sshconf_server *server;
+    struct arena arena;
+};
+
+struct permit_refusal {
+    struct sshconf_at at; /* the line that decides; without a file: there is none */
+    struct err why;       /* for the log, in sshd's words, with the place */
+    struct err told;      /* what sshd says to the client in a debug message; mostly "" */
+};
+
+/* RC_NOT_FOUND: no line has this key, which is common: clients try all that they have.
+ * RC_PERMISSION: something refuses it. */
+MUST_USE enum rc permit_login_judge(const struct permit_keys *k, const struct permit_attempt *attempt,
+                                    struct permit_login *out, struct permit_refusal *refusal);
+void permit_login_fini(struct permit_login *l);
+
+/* Visit each key of the account, in the order of its files, as if it made this attempt (whose key is
+ * not looked at). refusal is NULL if it would get in; if not, login still says whose line it is. A
+ * CA stands for a certificate that forbids nothing, once for each line of principals: then
+ * options.cert_authority is set, and both fingerprints are the CA's. The visitor may keep a login by
+ * moving it away and leaving {0}. */
+void permit_keys_walk(const struct permit_keys *k, const struct permit_attempt *attempt,
+                      void (*visit)(void *arg, struct permit_login *login,
+                                    const struct permit_refusal *refusal),
+                      void *arg);
+
+#endif
