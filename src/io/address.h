@@ -26,6 +26,7 @@ struct io_address {
     char host[IO_HOST_MAX]; /* TCP: "127.0.0.1", "::1", "localhost"; "", "0.0.0.0", "::" are any */
     uint16_t port;          /* TCP; 0: the kernel picks one */
     char path[IO_PATH_MAX]; /* Unix */
+    bool exact;             /* "0.0.0.0" is any of IPv4 only, "::" of IPv6 only; "" is both */
 };
 
 /* A socket address of any kind we use. */
@@ -58,6 +59,10 @@ void io_address_text(const struct io_address *a, char *out, size_t cap);
 /* The same for a peer; an IPv4 address mapped into IPv6 is shown as IPv4, a Unix peer as "@". */
 void io_sockaddr_text(const struct io_sockaddr *sa, char out[IO_PEER_TEXT_MAX]);
 
+/* Its host alone, without brackets; "" of a Unix socket. */
+void io_sockaddr_host(const struct io_sockaddr *sa, char out[IO_PEER_TEXT_MAX]);
+
+bool io_host_is_localhost(const char *host); /* that name, in either case, also with a last dot */
 bool io_sockaddr_is_loopback(const struct io_sockaddr *sa); /* 127.0.0.0/8, mapped or not; ::1 */
 
 uint16_t io_sockaddr_port(const struct io_sockaddr *sa); /* 0 when it has none */

@@ -15,12 +15,16 @@
  *   the peer's end            emit likewise, then close(RC_END)
  *   both ends, one by one     if the layer knows of half a connection (ended): close(RC_END)
  *   a socket error            close(RC_CLOSED, RC_TIMEOUT, …)
- *   no progress in sending    close(RC_TIMEOUT) */
+ *   no progress in sending    close(RC_TIMEOUT)
+ *
+ * A layer that knows of half a connection is fed all that the peer has sent before it hung up,
+ * however long that layer pauses. What it emits meanwhile is dropped. */
 #ifndef MOAT_IO_CONN_H
 #define MOAT_IO_CONN_H
 
 #include "base/slice.h"
 #include "env/layer.h"
+#include "io/address.h"
 
 #define IO_READ_MAX       (64u << 10)  /* bytes of one recv */
 #define IO_READS_PER_TURN 2            /* of one connection; then others have their turn */
@@ -32,6 +36,20 @@
 #define IO_WRITE_STALL_MS_MAX 60000u /* a peer that takes no byte for so long is cut off */
 
 struct io_conn;
+struct io_loop;
+
+/* Put a layer on a stream socket that is connected already; its peer may read as slowly as it
+ * likes. Takes over fd in any case. NULL: it cannot be watched, and the layer is still the
+ * caller's. */
+struct io_conn *io_conn_adopt(struct io_loop *loop, int fd, struct layer *layer);
+/* End it in this turn, whether or not the peer reads; what is under way is lost. The layer's close
+ * says RC_CANCELED. Safe within any of the layer's calls. */
+void io_conn_cut(struct io_conn *c);
+
+/* Its two ends, for io_sockaddr_host and io_sockaddr_port; AF_UNSPEC if it has broken already. */
+struct io_sockaddr io_conn_local(const struct io_conn *c);
+struct io_sockaddr io_conn_remote(const struct io_conn *c);
+int io_conn_fd(const struct io_conn *c); /* for socket options */
 
 struct layer_below *io_conn_below(struct io_conn *c);
 struct slice io_conn_peer(const struct io_conn *c);

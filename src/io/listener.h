@@ -33,6 +33,8 @@ struct io_listener_options {
     struct io_address address;
     struct io_limits limits;
     bool reuse_port; /* SO_REUSEPORT: others of this user may listen there, too */
+    unsigned mode;   /* of a Unix socket's file, from its first moment; 0: as the umask says */
+    bool keep_stale; /* not even the file of a dead server is replaced */
     void *arg;
     /* A connection: return the bottom layer of its stack, or NULL to refuse. The layer's below is
      * set for it (io_conn_below(c), if needed earlier). peer ("127.0.0.1:54321", "[::1]:5", "@" of
@@ -46,6 +48,11 @@ MUST_USE enum rc io_listener_bind(struct io_loop *loop, const struct io_listener
                                   struct io_listener **out, struct err *err);
 /* Begin to accept connections. After a failure l must still be closed. */
 MUST_USE enum rc io_listener_begin(struct io_listener *l, struct err *err);
+
+/* Both steps, for a socket that is bound already. Takes over fd in any case. opt->address only
+ * names it in messages, and no file is unlinked at the end. */
+MUST_USE enum rc io_listener_adopt(struct io_loop *loop, const struct io_listener_options *opt,
+                                   int fd, struct io_listener **out, struct err *err);
 
 /* Stop accepting; connections stay. l must not be used after. */
 void io_listener_close(struct io_listener *l);

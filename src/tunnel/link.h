@@ -1,0 +1,35 @@
+/* link - a session to a host, from nothing to logged in: by whatever way its settings say
+ * (directly, through a proxy, other hosts or a command), with the host's key checked and the user's
+ * offered. Probes, new keys and UpdateHostKeys are set going as the settings say, too. */
+#ifndef MOAT_TUNNEL_LINK_H
+#define MOAT_TUNNEL_LINK_H
+
+#include "io/loop.h"
+#include "ssh/session.h"
+#include "sshconf/client.h"
+#include "tunnel/keyring.h"
+
+/* Without a ConnectTimeout: for the connection, and then for each step of the login. The time that
+ * the user takes to answer a question does not count. */
+#define LINK_STEP_S 15u
+
+struct link;
+
+struct link_options {
+    struct io_loop *loop;
+    const struct sshconf_host *host; /* outlives the link */
+    struct keyring *keyring;         /* likewise */
+    /* As a session's, but `request` is not called. `closed` is the link's last call, also where
+     * there never was a session, and never within link_open. It says RC_FOREIGN if a host's key is
+     * not trusted, RC_PERMISSION if none of the user's is taken, RC_INVALID for a setting that
+     * cannot work. Its text is ready to be printed, and may have several lines, OpenSSH's first. */
+    const struct ssh_session_ops *ops;
+    void *arg;
+};
+
+struct link *link_open(const struct link_options *opt);
+struct ssh_session *link_session(const struct link *l); /* NULL before `ready` */
+/* `closed` follows with RC_CANCELED, in this turn of the loop or one of the next. */
+void link_close(struct link *l);
+
+#endif
