@@ -34,14 +34,14 @@ struct sshconf_strings {
 enum { SSHCONF_ALLOW_LOCAL = 1, SSHCONF_ALLOW_REMOTE = 2 }; /* bits; "yes" is both */
 enum { SSHCONF_GATEWAY_NO, SSHCONF_GATEWAY_YES, SSHCONF_GATEWAY_CLIENT };
 enum { SSHCONF_ROOT_NO, SSHCONF_ROOT_YES, SSHCONF_ROOT_KEYS, SSHCONF_ROOT_FORCED };
-enum { SSHCONF_FAMILY_ANY, SSHCONF_FAMILY_INET, SSHCONF_FAMILY_INET6 };
+enum { SSHCONF_IP_ANY, SSHCONF_IP_4, SSHCONF_IP_6 };
 enum {
-    SSHCONF_LOG_QUIET,
-    SSHCONF_LOG_FATAL,
-    SSHCONF_LOG_ERROR,
-    SSHCONF_LOG_INFO,
-    SSHCONF_LOG_VERBOSE,
-    SSHCONF_LOG_DEBUG, /* and two more */
+    SSHCONF_LEVEL_QUIET,
+    SSHCONF_LEVEL_FATAL,
+    SSHCONF_LEVEL_ERROR,
+    SSHCONF_LEVEL_INFO,
+    SSHCONF_LEVEL_VERBOSE,
+    SSHCONF_LEVEL_DEBUG, /* and two more */
 };
 
 /* What a Match can change. */
@@ -59,7 +59,7 @@ struct sshconf_rules {
 
     struct sshconf_string force_command;
     struct sshconf_string banner; /* a path: see permit_keys_banner */
-    struct sshconf_number log_level; /* SSHCONF_LOG_… */
+    struct sshconf_number log_level; /* SSHCONF_LEVEL_… */
     struct sshconf_number max_auth_tries;
     struct sshconf_number max_sessions;
     struct sshconf_number client_alive_interval_s;
@@ -109,7 +109,7 @@ struct sshconf_server { /* read-only */
     bool strict;        /* --strict-openssh */
     const struct sshconf_listen *listens; /* Port, ListenAddress and AddressFamily together */
     size_t n_listens;
-    struct sshconf_number address_family; /* SSHCONF_FAMILY_… */
+    struct sshconf_number address_family; /* SSHCONF_IP_… */
     struct sshconf_strings host_keys;     /* of the default ones, some may be missing */
     struct sshconf_strings host_certificates;
     struct ssh_offer offer;
