@@ -8,7 +8,7 @@
 #include "base/log.h"
 
 /* The hub keeps its descriptors, the network, name lookups and the files in state_fd (-1: none).
- * Call it after privileges_drop and before the first job for a worker, since Landlock binds only
+ * Call it after privileges_drop and while there is only one thread, since Landlock binds only
  * the threads that start later. One line in the log says what is in force. */
 void sandbox_hub(int state_fd, struct log *log);
 
