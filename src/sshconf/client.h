@@ -6,12 +6,13 @@
 #define MOAT_SSHCONF_CLIENT_H
 
 #include "base/arena.h"
-#include "ssh/place.h"
 #include "ssh/session.h"
 #include "sshconf/files.h"
+#include "sshconf/forward.h"
 
 #define SSHCONF_JUMPS_MAX        8u    /* hosts on the way to one */
 #define SSHCONF_CLIENT_FILES_MAX 1000u /* that are read for one host, by Include */
+#define SSHCONF_CLIENT_LIST_MAX  4096u /* forwards of one host, and files of one kind */
 #define SSHCONF_CLIENT_DEPTH_MAX 16u   /* of Include within Include */
 
 struct sshconf_texts {
@@ -22,13 +23,6 @@ struct sshconf_texts {
 enum sshconf_choice { SSHCONF_NO, SSHCONF_YES, SSHCONF_ASK, SSHCONF_ACCEPT_NEW };
 enum sshconf_family { SSHCONF_FAMILY_ANY, SSHCONF_FAMILY_INET, SSHCONF_FAMILY_INET6 };
 enum sshconf_log { SSHCONF_LOG_QUIET, SSHCONF_LOG_ERROR, SSHCONF_LOG_INFO, SSHCONF_LOG_DEBUG };
-
-struct sshconf_forward {
-    bool remote;             /* the server listens: -R */
-    bool socks;              /* who comes says where to: -D, or -R with no target */
-    struct ssh_place listen; /* its name is "" if none was given, and "*" for all addresses */
-    struct ssh_place target;
-};
 
 /* A text that is not set, or is "none", is NULL. */
 struct sshconf_host {
@@ -42,9 +36,11 @@ struct sshconf_host {
     const struct sshconf_host *jump; /* ProxyJump: the last host before this one */
     const char *proxy_command;       /* for sh -c */
     const char *proxy_url;           /* ProxyURL, ours: http://… or socks5://…; not checked */
+    const char *jumps;               /* ProxyJump as it was written */
     enum sshconf_family family;
     const char *bind_address;
     uint32_t connect_timeout_s; /* 0: not set */
+    uint32_t attempts;          /* ConnectionAttempts; 0: not set */
     uint32_t alive_interval_s;  /* ServerAliveInterval; 0: no probes. Ours is on by default. */
     uint32_t alive_count_max;
     struct ssh_offer offer;      /* through ssh_algorithms_select already; NULL: not set */
@@ -96,15 +92,19 @@ struct sshconf_host {
 };
 
 struct sshconf_query {
-    const char *destination;      /* [user@]host, or ssh://[user@]host[:port] */
+    const char *destination;      /* [ssh://][user@]host[:port] */
     struct sshconf_texts options; /* as behind -o: "Port=2222" */
     const char *file;             /* -F; "none": no file; NULL: the user's, then the system's */
     struct sshconf_files *files;  /* NULL: the disk */
+    size_t options_behind; /* the destination's user and port beat so many options, the last */
 };
 
 /* All of the result lives in the arena, and is the caller's to change. err has file and line. */
 MUST_USE enum rc sshconf_host_resolve(const struct sshconf_query *query, struct arena *arena,
                                       struct sshconf_host **out, struct err *err);
+
+/* Append the settings as `ssh -G` prints them. */
+void sshconf_host_print(const struct sshconf_host *host, struct buf *out);
 
 /* Append a copy of text. */
 void sshconf_texts_add(struct sshconf_texts *t, struct arena *arena, const char *text);

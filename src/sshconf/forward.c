@@ -1,0 +1,139 @@
+#include "sshconf/forward.h"
+
+#include "ssh/pattern.h"
+
+#include <strings.h>
+
+#define PARTS_MAX 4
+
+struct parts {
+    struct slice at[PARTS_MAX];
+    size_t n;
+};
+
+static bool split(const char *text, struct parts *out)
+{
+    for (out->n = 0; out->n < PARTS_MAX; text++) {
+        bool bracket = *text == '[';
+        size_t n = strcspn(text + bracket, bracket ? "]" : ":");
+        out->at[out->n++] = slice_of(text + bracket, n);
+        text += bracket + n;
+        if (bracket && *text++ != ']')
+            return false;
+        if (*text != ':')
+            return *text == '\0';
+    }
+    return false;
+}
+
+/* Take a place off the end: a path, or a port with the host before it, if there is one. */
+static bool take_place(struct parts *p, struct ssh_place *out)
+{
+    struct slice host = SLICE_LIT("");
+    uint16_t port;
+    if (p->n == 0)
+        return false;
+    struct slice last = p->at[--p->n];
+    if (memchr(last.p, '/', last.n))
+        return ssh_place_set(last, 0, true, out);
+    if (p->n > 0) {
+        host = p->at[--p->n];
+        host = host.n > 0 ? host : SLICE_LIT("*");
+    }
+    return sshconf_forward_port(last, &port) && !memchr(host.p, '/', host.n) &&
+           ssh_place_set(host, port, false, out);
+}
+
+static bool parse(char letter, const char *text, struct sshconf_forward *f)
+{
+    struct parts parts;
+    if (!split(text, &parts) || !take_place(&parts, &f->listen))
+        return false;
+    f->socks = parts.n == 0;
+    if (f->socks)
+        return letter != 'L';
+    f->target = f->listen;
+    return letter != 'D' && take_place(&parts, &f->listen) && parts.n == 0 &&
+           (f->target.is_path || (f->target.port > 0 && strcmp(f->target.name, "*") != 0));
+}
+
+enum rc sshconf_forward_parse(char letter, const char *text, struct sshconf_forward *out,
+                              struct err *err)
+{
+    struct sshconf_forward f = {.remote = letter == 'R'};
+    const char *kind = f.remote ? "remote" : letter == 'L' ? "local" : "dynamic";
+    const char *advice = NULL;
+    if (!parse(letter, text, &f))
+        advice = letter == 'D' ? "write [ADDRESS:]PORT"
+                               : "write [ADDRESS:]PORT:HOST:PORT, or for either side the path of a "
+                                 "socket, with a slash in it";
+    else if (!f.remote && !f.listen.is_path && f.listen.port == 0)
+        advice = "only a server can be left to choose the port";
+    else if ((f.remote ? f.listen.name : f.target.name)[0] == '~')
+        advice = "a server does not know what ~ means: write the absolute path";
+    if (advice)
+        return err_set(err, RC_INVALID, "Bad %s forwarding specification '%s': %s", kind, text,
+                       advice);
+    *out = f;
+    return RC_OK;
+}
+
+bool sshconf_forward_eq(const struct sshconf_forward *a, const struct sshconf_forward *b)
+{
+    return a->remote == b->remote && a->socks == b->socks && ssh_place_eq(&a->listen, &b->listen) &&
+           ssh_place_eq(&a->target, &b->target);
+}
+
+/* Port 0 stands for all. */
+static bool parse_permission(const char *text, struct ssh_place *out)
+{
+    struct parts p;
+    uint16_t port = 0;
+    if (strncmp(text, "unix:/", 6) == 0 || text[0] == '/')
+        return ssh_place_parse(text, out, NULL) == RC_OK;
+    return split(text, &p) && p.n == 2 && p.at[0].n > 0 && !memchr(p.at[0].p, '/', p.at[0].n) &&
+           (slice_eq(p.at[1], SLICE_LIT("*")) || (sshconf_forward_port(p.at[1], &port) && port)) &&
+           ssh_place_set(p.at[0], port, false, out);
+}
+
+bool sshconf_forward_permits(const char *permission, const struct ssh_place *place)
+{
+    struct ssh_place permitted;
+    struct ssh_place asked = *place;
+    if (!parse_permission(permission, &permitted))
+        return strcasecmp(permission, "any") == 0;
+    ssh_place_normalize(&permitted);
+    ssh_place_normalize(&asked);
+    if (permitted.is_path || asked.is_path)
+        return permitted.is_path == asked.is_path &&
+               ssh_pattern_matches(slice_str(permitted.name), slice_str(asked.name), false);
+    /* No patterns here: 10.0.0.* would fit 10.0.0.example.com, which may lead anywhere. */
+    return (permitted.port == 0 || permitted.port == asked.port) &&
+           (strcmp(permitted.name, "*") == 0 || strcmp(permitted.name, asked.name) == 0);
+}
+
+enum rc sshconf_forward_check_permission(const char *permission, struct err *err)
+{
+    struct ssh_place place;
+    if (strcasecmp(permission, "any") == 0 || strcasecmp(permission, "none") == 0 ||
+        parse_permission(permission, &place))
+        return RC_OK;
+    return err_set(
+        err, RC_INVALID,
+        "\"%s\" permits nothing: write HOST:PORT (either may be *), unix:/PATH, any or none",
+        permission);
+}
+
+bool sshconf_forward_port(struct slice digits, uint16_t *out)
+{
+    uint32_t port = 0;
+    for (size_t i = 0; i < digits.n && port <= UINT16_MAX; i++) {
+        if (digits.p[i] < '0' || digits.p[i] > '9')
+            return false;
+        port = port * 10 + (uint32_t)(digits.p[i] - '0');
+    }
+    if (digits.n == 0 || port > UINT16_MAX)
+        return false;
+    *out = (uint16_t)port;
+    return true;
+}

@@ -1,0 +1,184 @@
+#include "sshconf/switches.h"
+
+#include "base/text.h"
+
+#define WITH_VALUE "BDEFIJLOPQRSWbceilmopw"
+#define IDLE       "2CKMSTaekxy" /* they switch off, or tune, what moat has not */
+
+static const struct meaning {
+    char letter;
+    const char *keyword;
+    const char *value; /* NULL: the switch's own */
+} meanings[] = {
+    {'4', "AddressFamily", "inet"},
+    {'6', "AddressFamily", "inet6"},
+    {'A', "ForwardAgent", "yes"},
+    {'B', "BindInterface"},
+    {'D', "DynamicForward"},
+    {'I', "PKCS11Provider"},
+    {'J', "ProxyJump"},
+    {'L', "LocalForward"},
+    {'N', "SessionType", "none"},
+    {'P', "Tag"},
+    {'R', "RemoteForward"},
+    {'X', "ForwardX11", "yes"},
+    {'Y', "ForwardX11", "yes"},
+    {'b', "BindAddress"},
+    {'c', "Ciphers"},
+    {'f', "ForkAfterAuthentication", "yes"},
+    {'g', "GatewayPorts", "yes"},
+    {'i', "IdentityFile"},
+    {'l', "User"},
+    {'m', "MACs"},
+    {'n', "StdinNull", "yes"},
+    {'p', "Port"},
+    {'q', "LogLevel", "QUIET"},
+    {'s', "SessionType", "subsystem"},
+    {'t', "RequestTTY", "yes"},
+    {'v', "LogLevel", "DEBUG"},
+};
+
+static void add_option(struct sshconf_switches *s, struct arena *arena, const char *line)
+{
+    sshconf_texts_add(&s->query.options, arena, line);
+    s->query.options_behind += s->query.destination != NULL;
+}
+
+void sshconf_switches_set(struct sshconf_switches *s, struct arena *arena, const char *keyword,
+                          const char *value)
+{
+    AUTO(buf_fini) struct buf line = {0};
+    buf_printf(&line, "%s \"", keyword);
+    for (; *value; value++)
+        buf_printf(&line, strchr("\\\"", *value) ? "\\%c" : "%c", *value);
+    buf_append(&line, "\"", 2);
+    add_option(s, arena, (const char *)line.p);
+}
+
+static enum rc take_setting(struct sshconf_switches *s, struct arena *arena, char letter,
+                            const char *value, struct err *err)
+{
+    const struct meaning *m = meanings;
+    while (m->letter != letter)
+        if (++m == meanings + ARRAY_LEN(meanings))
+            return err_set(err, RC_INVALID, "unknown option -- %c", letter);
+    sshconf_switches_set(s, arena, m->keyword, m->value ? m->value : value);
+    if (m->value) { /* such a switch beats all that stands before it */
+        struct sshconf_texts *all = &s->query.options;
+        const char *last = all->at[all->n - 1];
+        memmove(all->at + 1, all->at, (all->n - 1) * sizeof(*all->at));
+        all->at[0] = last;
+        s->query.options_behind -= s->query.destination != NULL;
+    }
+    return RC_OK;
+}
+
+static enum rc take_stdio(struct sshconf_switches *s, struct arena *arena, const char *value,
+                          struct err *err)
+{
+    struct ssh_place *place = arena_alloc(arena, sizeof(*place));
+    if (s->stdio)
+        return err_set(err, RC_INVALID, "stdio forward already specified");
+    if (ssh_place_parse(value, place, NULL) != RC_OK)
+        return err_set(
+            err, RC_INVALID,
+            "Bad stdio forwarding specification '%s': write HOST:PORT, or the path of a socket",
+            value);
+    s->stdio = place;
+    return RC_OK;
+}
+
+static enum rc take_switch(struct sshconf_switches *s, struct arena *arena, char letter,
+                           const char *value, struct err *err)
+{
+    switch (letter) {
+    case 'E':
+        s->log_file = value;
+        return RC_OK;
+    case 'F':
+        s->query.file = value;
+        return RC_OK;
+    case 'G':
+        s->print = true;
+        return RC_OK;
+    case 'Q':
+        s->question = value;
+        return RC_OK;
+    case 'V':
+        s->version = true;
+        return RC_OK;
+    case 'W':
+        return take_stdio(s, arena, value, err);
+    case 'h':
+        sshconf_texts_add(&s->long_options, arena, "--help");
+        return RC_OK;
+    case 'o':
+        add_option(s, arena, value);
+        return RC_OK;
+    case 'O':
+        return err_set(err, RC_UNSUPPORTED,
+                       "-O: moat shares no connections; `moat tunnel status` shows those that run");
+    case 'w':
+        return err_set(err, RC_UNSUPPORTED, "-w: moat forwards no network devices; try -D");
+    default:
+        return strchr(IDLE, letter) ? RC_OK : take_setting(s, arena, letter, value, err);
+    }
+}
+
+/* One word of letters. The last may have a value: the rest of the word, or else the next one. */
+static enum rc take_letters(struct sshconf_switches *s, struct arena *arena, char *const **at,
+                            struct err *err)
+{
+    enum rc rc = RC_OK;
+    const char *c = **at + 1;
+    for (; rc == RC_OK && *c && !strchr(WITH_VALUE, *c); c++)
+        rc = take_switch(s, arena, *c, "", err);
+    if (rc != RC_OK || !*c)
+        return rc;
+    const char *value = c[1] ? c + 1 : *++*at;
+    if (!value)
+        return err_set(err, RC_INVALID, "option requires an argument -- %c", *c);
+    return take_switch(s, arena, *c, value, err);
+}
+
+static const char *join(char *const *words, struct arena *arena)
+{
+    AUTO(buf_fini) struct buf line = {0};
+    for (; *words; words++) {
+        buf_append_str(&line, *words);
+        buf_append_u8(&line, words[1] ? ' ' : '\0');
+    }
+    return line.n > 1 ? (const char *)arena_copy(arena, buf_slice(&line)).p : NULL;
+}
+
+enum rc sshconf_switches_parse(char *const *words, bool (*has_value)(const char *name),
+                               struct arena *arena, struct sshconf_switches *out, struct err *err)
+{
+    struct sshconf_switches s = {0};
+    for (bool ended = false; *words; words++) {
+        const char *word = *words;
+        if (!ended && text_behind_long_dash(slice_str(word)).p)
+            return err_set(err, RC_INVALID, "\"%s\" begins with a long dash: type it anew", word);
+        if (ended || word[0] != '-' || !word[1]) {
+            if (s.query.destination)
+                break;
+            s.query.destination = word;
+        } else if (word[1] != '-') {
+            if (take_letters(&s, arena, &words, err) != RC_OK)
+                return RC_INVALID;
+        } else if (word[2]) {
+            sshconf_texts_add(&s.long_options, arena, word);
+            if (words[1] && has_value(word + 2))
+                sshconf_texts_add(&s.long_options, arena, *++words);
+        } else {
+            ended = true;
+        }
+    }
+    s.command = join(words, arena);
+    if (s.stdio) {
+        add_option(&s, arena, "ClearAllForwardings yes");
+        add_option(&s, arena, "ExitOnForwardFailure yes");
+    }
+    *out = s;
+    return RC_OK;
+}
