@@ -60,7 +60,7 @@ soak: setup ## the long runs: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, 
 	@$(configure)
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
-	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-20000} tools/test --timeout-multiplier 100
+	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-20000} MOAT_SSH_BITS=all tools/test --timeout-multiplier 100
 	@build/tests/sim/moat-cluster --once --seeds $${MOAT_CLUSTER_SEEDS:-5000} --resume build/soak.seed
 	@tests/powerloss/run prove
 	@tests/planted/run

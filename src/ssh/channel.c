@@ -346,6 +346,9 @@ static enum rc take_while_open(struct ssh_channel *c, unsigned type, struct rd *
     case MSG_CHANNEL_EOF:
         c->eof_in = true;
         return rd_done(r);
+    case MSG_CHANNEL_CLOSE:
+        c->below.wake(&c->below); /* what waits for credit will get none */
+        return rd_done(r);
     case MSG_CHANNEL_REQUEST:
         return take_request(c, r);
     case MSG_CHANNEL_SUCCESS:
@@ -365,15 +368,17 @@ enum rc channels_take(struct ssh_session *s, unsigned type, struct rd *r)
     uint32_t number = rd_u32_big(r);
     struct ssh_channel *c = !r->failed && number < s->channel_slots ? s->channels[number] : NULL;
     enum rc rc = RC_OK;
-    if (!c || c->close_in) /* libraries with threads send credit behind their close */
-        return type == MSG_CHANNEL_WINDOW_ADJUST ? RC_OK : RC_PROTOCOL;
+    /* Libraries with threads send credit behind their close, when the number may be another's. */
+    if (type == MSG_CHANNEL_WINDOW_ADJUST && (!c || c->close_in || c->state != CHANNEL_OPEN))
+        return RC_OK;
+    if (!c || c->close_in)
+        return RC_PROTOCOL;
     if (c->state == CHANNEL_OPENING)
         return take_answer(c, type, r);
     if (c->state == CHANNEL_SPARE || c->state == CHANNEL_OFFERED)
         return RC_PROTOCOL;
-    if (type == MSG_CHANNEL_CLOSE)
-        c->close_in = true;
-    else if (c->state == CHANNEL_OPEN)
+    c->close_in = type == MSG_CHANNEL_CLOSE;
+    if (c->state == CHANNEL_OPEN)
         rc = take_while_open(c, type, r);
     settle(c);
     return rc;

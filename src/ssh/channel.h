@@ -20,9 +20,8 @@
 #define SSH_WINDOW_NEAR       (2u << 20)   /* what it grows to where the way is short, … */
 #define SSH_WINDOW_PER_MS     (400u << 10) /* … and for each millisecond of a round trip, … */
 #define SSH_WINDOW_MAX        (16u << 20)  /* … up to this */
-#define SSH_WINDOWS_GROWN_MAX (64u << 20)  /* what all windows of a session may grow by, together  \
-                                            */
-#define SSH_DATA_MAX (32u << 10)           /* bytes of a channel in one packet */
+#define SSH_WINDOWS_GROWN_MAX (64u << 20)  /* what all of a session may grow by, together */
+#define SSH_DATA_MAX          (32u << 10)  /* bytes of a channel in one packet */
 
 enum ssh_channel_kind {
     SSH_CHANNEL_SESSION,   /* for a program (RFC 4254 6) */

@@ -137,7 +137,9 @@ void exchange_if_due(struct ssh_session *s)
         return;
     if (used >= KEY_BYTES_MAX)
         ssh_fail(s, RC_LIMIT, SSH_REASON_KEY_EXCHANGE, "the keys are used up, and not renewed");
-    if (s->phase == PHASE_READY && !s->exchange)
+    /* Not before the last NEWKEYS is out, and with it a turn of the channels: under a small limit
+     * the peer's bytes would keep ours waiting for ever. */
+    if (s->phase == PHASE_READY && !s->exchange && s->sealed.n == 0)
         begin(s);
 }
 
@@ -321,9 +323,9 @@ static void use_keys(struct ssh_session *s, bool sending)
 
 void exchange_trust(struct ssh_session *s)
 {
-    must(s->exchange && s->exchange->step == AWAIT_OWNER);
     if (ssh_is_over(s))
         return;
+    must(s->exchange && s->exchange->step == AWAIT_OWNER);
     ssh_send(s, MSG_NEWKEYS, "");
     use_keys(s, true);
     s->exchange->step = AWAIT_NEWKEYS;
@@ -335,6 +337,8 @@ void exchange_trust(struct ssh_session *s)
 void exchange_prove(struct ssh_session *s, struct slice signature)
 {
     struct ssh_exchange *x = s->exchange;
+    if (ssh_is_over(s))
+        return;
     must(x);
     ssh_send(s, MSG_KEX_REPLY, "sss", s->role->host_key(s, x->agreed[HOST_KEY]),
              buf_slice(&x->share), signature);

@@ -38,8 +38,9 @@ static void below_pause(struct layer_below *b, bool paused)
 
 static void below_end(struct layer_below *b)
 {
+    if (!of(b)->ending) /* a layer may say it in each emit */
+        below_wake(b);
     of(b)->ending = true;
-    below_wake(b);
 }
 
 /* Only the first reason is kept. */
@@ -105,7 +106,7 @@ static void give_credit(struct ssh_channel *c)
     uint32_t passed = c->window - c->credit - (uint32_t)backlog;
     if (passed < c->window / 4 || c->close_out || c->close_in)
         return;
-    if (backlog == 0 && !c->finishing)
+    if (backlog == 0 && !c->paused && !c->finishing)
         passed += grow(c, passed);
     c->credit += passed;
     ssh_send(c->session, MSG_CHANNEL_WINDOW_ADJUST, "uu", c->peer_number, passed);
@@ -178,8 +179,10 @@ static size_t pull(struct ssh_channel *c, struct buf *out, size_t room)
     if (c->unsent.n > 0) {
         buf_append(out, c->unsent.p, least(room, c->unsent.n));
         buf_consume(&c->unsent, out->n - at);
-    } else if (!c->emit_failed) {
-        enum rc rc = c->layer->ops->emit(c->layer, out, room > 0 ? room : 1);
+    }
+    if (c->unsent.n == 0 && !c->emit_failed) {
+        size_t left = at + room - out->n;
+        enum rc rc = c->layer->ops->emit(c->layer, out, left > 0 ? left : 1);
         c->emit_failed = rc != RC_OK;
         if (rc != RC_OK)
             finish(c, rc);
@@ -217,6 +220,16 @@ static void take_turn(struct ssh_channel *c, struct buf *out)
         flow_close(c, RC_END);
 }
 
+/* The peer has closed, and takes no more. But a layer may not read on before it is rid of what it
+ * has to say, as an echo does; and the channel stays until it has read all. */
+static void discard(struct ssh_channel *c, struct buf *out)
+{
+    size_t n = pull(c, out, SSH_DATA_MAX);
+    out->n -= n;
+    if (n > 0)
+        below_wake(&c->below);
+}
+
 void flows_emit(struct ssh_session *s, struct buf *out, size_t until)
 {
     struct list idle; /* woken by their own emit, which gave nothing: not again in this call */
@@ -225,7 +238,9 @@ void flows_emit(struct ssh_session *s, struct buf *out, size_t until)
         struct ssh_channel *c = CONTAINER_OF(s->sending.next, struct ssh_channel, in_sending);
         size_t before = out->n;
         list_remove(&c->in_sending);
-        if (!c->eof_out && !c->close_in)
+        if (!c->eof_out && c->close_in)
+            discard(c, out);
+        else if (!c->eof_out)
             take_turn(c, out);
         if (out->n == before && !list_empty(&c->in_sending)) {
             list_remove(&c->in_sending);

@@ -14,6 +14,9 @@
 
 #define CERTIFIED    "-cert-v01@openssh.com"
 #define UNCOMPRESSED 4 /* a point's first byte; OpenSSH knows no others */
+/* Bytes of RSA's. With a long one a stranger's signature would take hundreds of times as long to
+ * check. */
+#define EXPONENT_MAX 8
 
 static const struct ssh_key_type types[] = {
     {"ssh-ed25519", "ssh-ed25519" CERTIFIED, PKI_ED25519, 0, 1},
@@ -98,7 +101,7 @@ static EVP_PKEY *load_rsa(struct rd *r)
 {
     struct slice e = ssh_rd_string(r);
     struct slice n = ssh_rd_string(r);
-    if (e.n == 0 || n.n == 0 || e.n > PKI_RSA_BITS_MAX / 8 + 1 || n.n > PKI_RSA_BITS_MAX / 8 + 1 ||
+    if (e.n == 0 || n.n == 0 || e.n > EXPONENT_MAX || n.n > PKI_RSA_BITS_MAX / 8 + 1 ||
         !is_shortest(e) || !is_shortest(n) || (e.p[0] | n.p[0]) & 0x80) /* negative */
         return NULL;
     BIGNUM *exponent = BN_bin2bn(e.p, (int)e.n, NULL);

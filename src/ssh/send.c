@@ -97,7 +97,7 @@ void ssh_move(struct ssh_session *s, enum ssh_phase next)
 
 void ssh_resume(struct ssh_session *s)
 {
-    must(s->asking && s->phase != PHASE_CLOSED);
+    must(s->asking);
     s->asking = false;
     env_after(s->env, &s->soon, 0);
 }

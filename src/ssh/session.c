@@ -199,9 +199,6 @@ static void tell_end(struct ssh_session *s)
     }
     ssh_move(s, PHASE_CLOSED);
     s->ops->closed(s->arg, s->rc, s->why);
-    exchange_fini(s);
-    timer_stop(s->env->timers, &s->soon);
-    timer_stop(s->env->timers, &s->watch);
 }
 
 void ssh_session_end(struct ssh_session *s, enum ssh_reason reason, const char *text)
@@ -281,6 +278,9 @@ static void layer_close(struct layer *l, enum rc why)
         ssh_fail(s, RC_CLOSED, 0, "Connection lost: %s", known ? known : rc_text(why));
     if (s->phase == PHASE_ENDING)
         tell_end(s);
+    exchange_fini(s);
+    timer_stop(s->env->timers, &s->soon);
+    timer_stop(s->env->timers, &s->watch);
     if (s->role)
         s->role->fini(s);
     ssh_packets_fini(&s->in);

@@ -4,7 +4,8 @@
  * answers within the call or at any time later. It is made by ssh/client.h or ssh/server.h, and
  * carries channels (ssh/channel.h) and global requests (ssh/request.h).
  *
- * A session may be used until its `closed` is called. No function here calls back at once, so all
+ * A session may be used until its `closed` returns, but within that for no new channel or request.
+ * No function here calls back at once, so all
  * of them are safe within callbacks. Texts of the peer's are passed on with control characters
  * escaped. Whatever a callback is given, it borrows for the call. */
 #ifndef MOAT_SSH_SESSION_H

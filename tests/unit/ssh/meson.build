@@ -1,7 +1,9 @@
 foreach name : [
   'cert',
+  'channel',
   'key',
   'krl',
+  'session',
   'sign',
 ]
   test('ssh/' + name,
