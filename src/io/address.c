@@ -7,7 +7,7 @@
 #include <strings.h>
 
 /* etcd treats all of these as one address, and so do resolvers (RFC 6761 6.3). */
-static bool is_localhost(const char *host)
+bool io_host_is_localhost(const char *host)
 {
     return strcasecmp(host, "localhost") == 0 || strcasecmp(host, "localhost.") == 0;
 }
@@ -63,11 +63,11 @@ enum rc io_address_resolve(const struct io_address *a, struct io_sockaddr out[IO
         is_v4 = true;
     }
     *count = 1;
-    if (is_localhost(a->host)) {
+    if (io_host_is_localhost(a->host)) {
         out[0] = sockaddr_v4((struct in_addr){htonl(INADDR_LOOPBACK)}, a->port);
         out[1] = sockaddr_v6(in6addr_loopback, a->port);
         *count = 2;
-    } else if (a->host[0] == '\0' || (is_v4 && v4.s_addr == htonl(INADDR_ANY))) {
+    } else if (a->host[0] == '\0' || (is_v4 && !a->exact && v4.s_addr == htonl(INADDR_ANY))) {
         out[0] = sockaddr_v6(in6addr_any, a->port);
     } else if (is_v4) {
         out[0] = sockaddr_v4(v4, a->port);
@@ -132,21 +132,25 @@ void io_address_text(const struct io_address *a, char *out, size_t cap)
 
 void io_sockaddr_text(const struct io_sockaddr *sa, char out[IO_PEER_TEXT_MAX])
 {
-    char host[INET6_ADDRSTRLEN];
-    unsigned port = io_sockaddr_port(sa);
-    const struct in6_addr *v6 = &sa->in6.sin6_addr;
-    if (sa->any.sa_family == AF_INET) {
-        inet_ntop(AF_INET, &sa->in.sin_addr, host, sizeof(host));
-        snprintf(out, IO_PEER_TEXT_MAX, "%s:%u", host, port);
-    } else if (sa->any.sa_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(v6)) {
-        inet_ntop(AF_INET, &v6->s6_addr[12], host, sizeof(host));
-        snprintf(out, IO_PEER_TEXT_MAX, "%s:%u", host, port);
-    } else if (sa->any.sa_family == AF_INET6) {
-        inet_ntop(AF_INET6, v6, host, sizeof(host));
-        snprintf(out, IO_PEER_TEXT_MAX, "[%s]:%u", host, port);
-    } else {
+    char host[IO_PEER_TEXT_MAX];
+    io_sockaddr_host(sa, host);
+    if (!*host)
         snprintf(out, IO_PEER_TEXT_MAX, "@");
-    }
+    else
+        snprintf(out, IO_PEER_TEXT_MAX, strchr(host, ':') ? "[%.*s]:%u" : "%.*s:%u",
+                 INET6_ADDRSTRLEN, host, io_sockaddr_port(sa));
+}
+
+void io_sockaddr_host(const struct io_sockaddr *sa, char out[IO_PEER_TEXT_MAX])
+{
+    const struct in6_addr *v6 = &sa->in6.sin6_addr;
+    *out = '\0';
+    if (sa->any.sa_family == AF_INET)
+        inet_ntop(AF_INET, &sa->in.sin_addr, out, IO_PEER_TEXT_MAX);
+    else if (sa->any.sa_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(v6))
+        inet_ntop(AF_INET, &v6->s6_addr[12], out, IO_PEER_TEXT_MAX);
+    else if (sa->any.sa_family == AF_INET6)
+        inet_ntop(AF_INET6, v6, out, IO_PEER_TEXT_MAX);
 }
 
 bool io_sockaddr_is_loopback(const struct io_sockaddr *sa)

@@ -108,6 +108,25 @@ static void below_share(struct layer_below *b, struct blob *blob, struct slice b
 
 /* ---- sending ---- */
 
+static bool is_patient(const struct io_conn *c)
+{
+    return c->stall_ns == 0 && c->state == CONN_OPEN && !c->in_ended;
+}
+
+/* The socket has failed. */
+static void conn_break(struct io_conn *c, enum rc why)
+{
+    if (!is_patient(c)) {
+        conn_close(c, why);
+        return;
+    }
+    c->broken = why;
+    c->peer_ended = true;
+    buf_fini(&c->unsent);
+    update_interest(c);
+    mark_dirty(c);
+}
+
 static void set_timer(struct io_conn *c, uint64_t delay_ns)
 {
     env_after(&c->loop->env, &c->timer, delay_ns);
@@ -161,7 +180,7 @@ static void send_end(struct io_conn *c)
 {
     c->out_ended = true;
     if (shutdown(c->fd, SHUT_WR) < 0)
-        conn_close(c, RC_CLOSED);
+        conn_break(c, RC_CLOSED);
     else if (c->in_ended)
         conn_close(c, RC_END);
 }
@@ -209,9 +228,11 @@ static void send_out(struct io_conn *c, struct gather *out)
         c->even_ns += gather_len(out) * NS_PER_S / c->pace;
     enum rc rc = count_sent(c, gather_send(out, c->fd), &sent);
     if (rc != RC_OK) {
-        conn_close(c, rc);
+        conn_break(c, rc);
         return;
     }
+    if (is_patient(c)) /* a download is not idle, though its reader says nothing */
+        admit_heard(&c->silent);
     if (sent < gather_len(out)) {
         gather_rest(out, sent, &c->unsent);
         wait_to_send(c);
@@ -225,6 +246,10 @@ static void send_out(struct io_conn *c, struct gather *out)
 void conn_flush(struct io_conn *c)
 {
     must(c->state <= CONN_FINISHING && c->layer);
+    if (c->cut) {
+        conn_close(c, RC_CANCELED);
+        return;
+    }
     /* Finish may mark a connection that waits; on_writable marks it again. */
     if (c->unsent.n > 0)
         return;
@@ -252,7 +277,7 @@ static void on_writable(struct io_conn *c)
     struct slice rest = slice_skip(buf_slice(&c->unsent), c->unsent_at);
     enum rc rc = count_sent(c, send(c->fd, rest.p, rest.n, MSG_NOSIGNAL), &sent);
     if (rc != RC_OK) {
-        conn_close(c, rc);
+        conn_break(c, rc);
         return;
     }
     if (sent > 0)
@@ -280,6 +305,10 @@ static ssize_t receive(struct io_conn *c)
 
 static void read_end(struct io_conn *c)
 {
+    if (c->broken != RC_OK) {
+        conn_close(c, c->broken);
+        return;
+    }
     if (!c->layer->ops->ended || c->out_ended) {
         conn_finish(c, RC_END);
     } else {
@@ -348,9 +377,10 @@ static void on_event(uv_poll_t *h, int status, int events)
     if (status < 0) {
         int errnum = socket_error(c);
         /* What came before a reset is still there, and may say why, as an alert of TLS does. */
-        if (c->state == CONN_OPEN)
+        if (c->state == CONN_OPEN && !c->in_ended && !is_patient(c))
             on_readable(c);
-        conn_close(c, errnum ? rc_of_errno(errnum) : RC_CLOSED);
+        c->interest = 0; /* libuv has stopped the handle */
+        conn_break(c, errnum ? rc_of_errno(errnum) : RC_CLOSED);
         return;
     }
     if (c->state == CONN_LINGERING) {
@@ -384,7 +414,7 @@ struct io_conn *conn_new(struct io_loop *loop, int fd, const struct io_sockaddr 
     c->poll.data = c;
     c->below = (struct layer_below){below_wake, below_pause, below_finish, below_end,
                                     .share = below_share};
-    c->state = owner->connected ? CONN_CONNECTING : CONN_OPEN;
+    c->state = owner && owner->connected ? CONN_CONNECTING : CONN_OPEN;
     c->loop = loop;
     c->owner = owner;
     c->fd = fd;
@@ -431,6 +461,7 @@ void conn_close(struct io_conn *c, enum rc why)
     buf_fini(&c->unsent);
     uv_close((uv_handle_t *)&c->poll, on_closed);
     close(c->fd);
+    c->fd = -1;
     if (layer)
         layer->ops->close(layer, why);
     if (c->owner)
@@ -442,6 +473,48 @@ void conn_unpace(int fd, const struct io_sockaddr *peer)
 {
     if (io_sockaddr_is_loopback(peer)) /* a kernel that refuses is merely slower */
         (void)setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, UNPACED, sizeof(UNPACED) - 1);
+}
+
+static struct io_sockaddr address_of(int fd, bool remote)
+{
+    struct io_sockaddr sa = {.len = sizeof(sa.un)};
+    int r = remote ? getpeername(fd, &sa.any, &sa.len) : getsockname(fd, &sa.any, &sa.len);
+    return r == 0 ? sa : (struct io_sockaddr){0};
+}
+
+struct io_conn *io_conn_adopt(struct io_loop *loop, int fd, struct layer *layer)
+{
+    const struct io_sockaddr peer = address_of(fd, true);
+    struct io_conn *c = conn_new(loop, fd, &peer, NULL); /* libuv makes it non-blocking */
+    if (c)
+        conn_start(c, layer, 0);
+    else
+        close(fd);
+    return c;
+}
+
+void io_conn_cut(struct io_conn *c)
+{
+    if (c->state > CONN_FINISHING)
+        return;
+    conn_finish(c, RC_CANCELED);
+    c->cut = true;
+    mark_dirty(c);
+}
+
+struct io_sockaddr io_conn_local(const struct io_conn *c)
+{
+    return address_of(c->fd, false);
+}
+
+struct io_sockaddr io_conn_remote(const struct io_conn *c)
+{
+    return address_of(c->fd, true);
+}
+
+int io_conn_fd(const struct io_conn *c)
+{
+    return c->fd;
 }
 
 struct layer_below *io_conn_below(struct io_conn *c)

@@ -50,6 +50,8 @@ struct io_conn {
     int interest; /* libuv's events that we wait for */
     enum conn_state state;
     enum rc why; /* FINISHING: for the layer's close */
+    enum rc broken; /* nothing can be sent any more; what has come is still being fed */
+    bool cut;
     bool paused;
     bool peer_ended; /* seen while paused: the kernel would tell again and again */
     bool emit_failed;

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -20,6 +21,8 @@ struct io_dial {
     struct io_dial_options opt;
     struct conn_owner owner;
     struct lookup *lookup; /* under way, or NULL */
+    void *routed;          /* the route's attempt, or NULL */
+    struct io_sockaddr from; /* len 0: any */
     struct target *targets;
     size_t count;
     size_t next;       /* of them, to be tried */
@@ -34,6 +37,8 @@ struct io_dial {
 
 static void let_go(struct io_dial *d)
 {
+    if (d->routed)
+        d->loop->route->cancel(d->routed);
     if (d->lookup)
         lookup_cancel(d->lookup);
     for (size_t i = 0; i < d->count; i++)
@@ -86,7 +91,7 @@ static void nobody_answers(struct io_dial *d)
 
 /* ---- the addresses ---- */
 
-static int open_socket(const struct io_sockaddr *at)
+static int open_socket(const struct io_dial *d, const struct io_sockaddr *at)
 {
     int one = 1;
     int fd = socket(at->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -94,8 +99,11 @@ static int open_socket(const struct io_sockaddr *at)
         return -1;
     if (at->any.sa_family != AF_UNIX)
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    if (d->opt.keepalive)
+        (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
     conn_unpace(fd, at);
-    if (connect(fd, &at->any, at->len) == 0 || errno == EINPROGRESS)
+    bool bound = d->from.len == 0 || bind(fd, &d->from.any, d->from.len) == 0;
+    if (bound && (connect(fd, &at->any, at->len) == 0 || errno == EINPROGRESS))
         return fd;
     int errnum = errno;
     close(fd);
@@ -103,10 +111,34 @@ static int open_socket(const struct io_sockaddr *at)
     return -1;
 }
 
+static void unmap(struct io_sockaddr *at)
+{
+    if (at->any.sa_family != AF_INET6 || !IN6_IS_ADDR_V4MAPPED(&at->in6.sin6_addr))
+        return;
+    struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = at->in6.sin6_port};
+    memcpy(&in.sin_addr, &at->in6.sin6_addr.s6_addr[12], sizeof(in.sin_addr));
+    *at = (struct io_sockaddr){.in = in, .len = sizeof(in)};
+}
+
+/* Why an address is not to be tried, as an errno; 0: it is. */
+static int objection(const struct io_dial *d, const struct io_sockaddr *at)
+{
+    if (d->opt.family && at->any.sa_family != AF_UNIX && at->any.sa_family != d->opt.family)
+        return EAFNOSUPPORT;
+    return d->opt.allows && !d->opt.allows(d->opt.arg, at) ? EACCES : 0;
+}
+
 /* Start to connect to an address. False: that is impossible. */
 static bool begin(struct io_dial *d, struct target *t)
 {
-    int fd = open_socket(&t->at);
+    unmap(&t->at);
+    int errnum = objection(d, &t->at);
+    if (errnum) {
+        if (!d->errnum || d->errnum == EAFNOSUPPORT) /* a real attempt says more */
+            d->errnum = errnum;
+        return false;
+    }
+    int fd = open_socket(d, &t->at);
     t->conn = fd < 0 ? NULL : conn_new(d->loop, fd, &t->at, &d->owner);
     if (fd >= 0 && !t->conn) {
         close(fd);
@@ -162,8 +194,9 @@ static void on_connected(struct conn_owner *owner, struct io_conn *c, int errnum
     c->owner = NULL;
     let_go(d);
     struct layer *layer = opt.on_connect(opt.arg, c, io_conn_peer(c));
+    uint32_t stall_ms = opt.stall_ms ? opt.stall_ms : IO_WRITE_STALL_MS_MAX;
     if (layer)
-        conn_start(c, layer, opt.stall_ms ? opt.stall_ms : IO_WRITE_STALL_MS_MAX);
+        conn_start(c, layer, stall_ms == IO_STALL_NEVER ? 0 : stall_ms);
     else
         conn_close(c, RC_CANCELED);
 }
@@ -216,7 +249,8 @@ static void find(struct io_dial *d)
     const struct addrinfo hints = {
         .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
     struct addrinfo *all = NULL;
-    const char *host = *d->opt.host ? d->opt.host : NULL;
+    bool here = !*d->opt.host || (d->opt.pin_localhost && io_host_is_localhost(d->opt.host));
+    const char *host = here ? NULL : d->opt.host;
     resolve_fn *resolve = d->opt.resolve ? d->opt.resolve : getaddrinfo;
     if (!d->opt.resolve && getaddrinfo(host, d->opt.port, &hints, &all) == 0)
         on_found(d, 0, all);
@@ -237,6 +271,55 @@ static void take_path(struct io_dial *d)
     try_next(d);
 }
 
+/* False: it is no address. */
+static bool take_from(struct io_dial *d)
+{
+    struct io_address from = {.exact = true};
+    struct io_sockaddr all[IO_SOCKADDRS_MAX];
+    size_t n = 0;
+    snprintf(from.host, sizeof(from.host), "%s", d->opt.from);
+    if (io_address_resolve(&from, all, &n, NULL) != RC_OK) {
+        d->errnum = EADDRNOTAVAIL;
+        return false;
+    }
+    d->from = all[0];
+    d->opt.family = all[0].any.sa_family;
+    return true;
+}
+
+/* ---- by a route ---- */
+
+static struct layer *on_routed(void *arg, struct io_conn *c, struct slice peer)
+{
+    struct io_dial *d = arg;
+    const struct io_dial_options opt = d->opt;
+    d->routed = NULL;
+    let_go(d);
+    return opt.on_connect(opt.arg, c, peer);
+}
+
+static void on_unrouted(void *arg, enum rc rc, const char *why)
+{
+    struct io_dial *d = arg;
+    d->routed = NULL;
+    fail(d, rc, why);
+}
+
+static void take_route(struct io_dial *d)
+{
+    struct io_dial_options opt = d->opt;
+    opt.arg = d;
+    opt.on_connect = on_routed;
+    opt.on_fail = on_unrouted;
+    d->routed = d->loop->route->dial(d->loop->route, &opt);
+}
+
+void io_dial_by(struct io_loop *loop, struct io_route *route)
+{
+    must(!loop->route);
+    loop->route = route;
+}
+
 struct io_dial *io_dial(struct io_loop *loop, const struct io_dial_options *opt)
 {
     struct io_dial *d = mem_zalloc(sizeof(*d));
@@ -248,8 +331,12 @@ struct io_dial *io_dial(struct io_loop *loop, const struct io_dial_options *opt)
     list_add_tail(&loop->dials, &d->in_loop);
     if (opt->timeout_ms)
         env_after(&loop->env, &d->deadline, (uint64_t)opt->timeout_ms * NS_PER_MS);
-    if (opt->path)
+    if (loop->route && !opt->direct)
+        take_route(d);
+    else if (opt->path)
         take_path(d);
+    else if (opt->from && !take_from(d))
+        try_next(d);
     else
         find(d);
     return d;

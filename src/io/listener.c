@@ -100,29 +100,39 @@ static bool is_any_v6(const struct io_sockaddr *sa)
     return sa->any.sa_family == AF_INET6 && IN6_IS_ADDR_UNSPECIFIED(&sa->in6.sin6_addr);
 }
 
-/* Accepted sockets inherit all of these (tcp(7), socket(7)), so accepting costs one call. */
-static bool set_options(int fd, const struct io_sockaddr *sa, bool reuse_port)
+static bool is_for_both(const struct io_sockaddr *sa, const struct io_listener_options *opt)
 {
-    if (sa->any.sa_family == AF_UNIX)
-        return true;
-    if (sa->any.sa_family == AF_INET6 && !set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, !is_any_v6(sa)))
-        return false;
-    if (reuse_port && !set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1))
-        return false;
-    return set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1) &&
-           set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1) &&
+    return is_any_v6(sa) && !(opt->address.exact && *opt->address.host);
+}
+
+/* Accepted sockets inherit all of these (tcp(7), socket(7)), so accepting costs one call. */
+static bool set_inherited(int fd)
+{
+    return set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1) &&
            set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1) &&
            set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_S) &&
            set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_S);
 }
 
+static bool set_options(int fd, const struct io_sockaddr *sa, const struct io_listener_options *opt)
+{
+    /* Linux gives the file the mode of the socket, less the umask. */
+    if (sa->any.sa_family == AF_UNIX)
+        return !opt->mode || fchmod(fd, opt->mode) == 0;
+    if (sa->any.sa_family == AF_INET6 && !set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, !is_for_both(sa, opt)))
+        return false;
+    if (opt->reuse_port && !set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1))
+        return false;
+    return set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1) && set_inherited(fd);
+}
+
 /* The bound descriptor, or minus an errno. */
-static int open_bound(const struct io_sockaddr *sa, bool reuse_port)
+static int open_bound(const struct io_sockaddr *sa, const struct io_listener_options *opt)
 {
     int fd = socket(sa->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -errno;
-    if (set_options(fd, sa, reuse_port) && bind(fd, &sa->any, sa->len) == 0)
+    if (set_options(fd, sa, opt) && bind(fd, &sa->any, sa->len) == 0)
         return fd;
     int errnum = errno;
     close(fd);
@@ -144,21 +154,23 @@ static enum rc open_unix(struct io_listener *l, const struct io_sockaddr *sa, st
 {
     const char *path = sa->un.sun_path;
     struct stat st;
-    int fd = open_bound(sa, false);
+    int fd = open_bound(sa, &l->opt);
     if (fd == -EADDRINUSE) {
         if (lstat(path, &st) == 0 && !S_ISSOCK(st.st_mode))
             return err_set(err, RC_EXISTS,
                            "cannot listen on %s: a file that is not a socket is there; move it "
                            "away, or choose another path",
                            path);
-        if (is_stale(sa) && unlink(path) == 0)
-            fd = open_bound(sa, false);
+        if (!l->opt.keep_stale && is_stale(sa) && unlink(path) == 0)
+            fd = open_bound(sa, &l->opt);
     }
     if (fd < 0)
         return listen_fail(l, -fd, err);
     if (lstat(path, &st) == 0) {
         l->dev = st.st_dev;
         l->ino = st.st_ino;
+        if (l->opt.mode & ~st.st_mode) /* what the umask has taken away */
+            (void)fchmodat(AT_FDCWD, path, l->opt.mode, AT_SYMLINK_NOFOLLOW);
     }
     l->sockets[l->count++].fd = fd;
     return RC_OK;
@@ -170,11 +182,11 @@ static bool not_here(int fd)
 }
 
 /* "::" on a kernel without IPv6 still means any address, of those there are. */
-static int open_any_v4(const struct io_sockaddr *any_v6, bool reuse_port)
+static int open_any_v4(const struct io_sockaddr *any_v6, const struct io_listener_options *opt)
 {
     struct io_sockaddr sa = {.len = sizeof(sa.in)};
     sa.in = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = any_v6->in6.sin6_port};
-    return open_bound(&sa, reuse_port);
+    return open_bound(&sa, opt);
 }
 
 static uint16_t bound_port(int fd)
@@ -191,9 +203,9 @@ static enum rc open_tcp(struct io_listener *l, struct io_sockaddr *addrs, size_t
     for (size_t i = 0; i < n; i++) {
         if (l->count > 0)
             io_sockaddr_set_port(&addrs[i], l->port);
-        int fd = open_bound(&addrs[i], l->opt.reuse_port);
-        if (not_here(fd) && is_any_v6(&addrs[i]))
-            fd = open_any_v4(&addrs[i], l->opt.reuse_port);
+        int fd = open_bound(&addrs[i], &l->opt);
+        if (not_here(fd) && is_for_both(&addrs[i], &l->opt))
+            fd = open_any_v4(&addrs[i], &l->opt);
         if (not_here(fd)) {
             missing = -fd;
             continue;
@@ -384,15 +396,9 @@ static enum rc watch_sockets(struct io_listener *l, struct err *err)
     return RC_OK;
 }
 
-enum rc io_listener_bind(struct io_loop *loop, const struct io_listener_options *opt,
-                         struct io_listener **out, struct err *err)
+static struct io_listener *listener_new(struct io_loop *loop, const struct io_listener_options *opt)
 {
     must(opt->on_accept);
-    struct io_sockaddr addrs[IO_SOCKADDRS_MAX];
-    size_t n = 0;
-    enum rc rc = io_address_resolve(&opt->address, addrs, &n, err);
-    if (rc != RC_OK)
-        return rc;
     struct io_listener *l = mem_zalloc(sizeof(*l));
     l->loop = loop;
     l->opt = *opt;
@@ -405,6 +411,18 @@ enum rc io_listener_bind(struct io_loop *loop, const struct io_listener_options 
     io_address_text(&opt->address, l->text, sizeof(l->text));
     admit_init(&l->admit, opt->limits.connections, opt->limits.per_address, &loop->rng);
     loop->listen_count++;
+    return l;
+}
+
+enum rc io_listener_bind(struct io_loop *loop, const struct io_listener_options *opt,
+                         struct io_listener **out, struct err *err)
+{
+    struct io_sockaddr addrs[IO_SOCKADDRS_MAX];
+    size_t n = 0;
+    enum rc rc = io_address_resolve(&opt->address, addrs, &n, err);
+    if (rc != RC_OK)
+        return rc;
+    struct io_listener *l = listener_new(loop, opt);
     if (opt->address.kind == IO_ADDRESS_TCP)
         rc = open_tcp(l, addrs, n, err);
     if (rc != RC_OK) {
@@ -426,6 +444,22 @@ enum rc io_listener_begin(struct io_listener *l, struct err *err)
             rc = open_unix(l, &addrs[0], err);
     }
     return rc == RC_OK ? watch_sockets(l, err) : rc;
+}
+
+enum rc io_listener_adopt(struct io_loop *loop, const struct io_listener_options *opt, int fd,
+                          struct io_listener **out, struct err *err)
+{
+    struct io_listener *l = listener_new(loop, opt);
+    l->sockets[l->count++].fd = fd;
+    (void)set_inherited(fd); /* a Unix socket has none of them */
+    enum rc rc = watch_sockets(l, err);
+    if (rc != RC_OK) {
+        io_listener_close(l);
+        return rc;
+    }
+    l->port = bound_port(fd);
+    *out = l;
+    return RC_OK;
 }
 
 void io_listener_close(struct io_listener *l)

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/secret.h"
+#include "io/child.h"
 #include "io/clock.h"
 #include "io/conn_private.h"
 #include "io/dial.h"
@@ -10,6 +11,7 @@
 #include "io/loop_private.h"
 #include "io/random.h"
 #include "io/resolve.h"
+#include "io/stdio.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -174,6 +176,7 @@ enum rc io_loop_new(const struct io_loop_options *opt, struct io_loop **out, str
     loop->alarm_ns = TIMERS_NEVER;
     list_init(&loop->conns);
     list_init(&loop->dials);
+    list_init(&loop->children);
     list_init(&loop->dirty);
     loop->in = mem_alloc(IO_READ_MAX);
     /* Reserve the buffer once: growing would leave copies of what was sent. */
@@ -202,6 +205,7 @@ static void close_handles(struct io_loop *loop)
 
 void io_loop_close_conns(struct io_loop *loop)
 {
+    stdio_close(loop);
     dials_close(loop);
     while (!list_empty(&loop->conns)) {
         conn_close(CONTAINER_OF(loop->conns.next, struct io_conn, in_conns), RC_CLOSED);
@@ -215,6 +219,9 @@ void io_loop_free(struct io_loop *loop)
         return;
     must(loop->listen_count == 0);
     io_loop_close_conns(loop);
+    children_close(loop);
+    if (loop->route)
+        loop->route->free(loop->route);
     if (loop->resolver)
         resolver_end(loop->resolver);
     if (!loop->workers)
@@ -258,7 +265,7 @@ static bool has_layers(const struct io_loop *loop)
     list_each (item, &loop->conns)
         if (CONTAINER_OF(item, struct io_conn, in_conns)->layer)
             return true;
-    return false;
+    return loop->stdio;
 }
 
 static bool is_drained(void *arg)
@@ -268,6 +275,8 @@ static bool is_drained(void *arg)
 
 void io_loop_drain(struct io_loop *loop, uint32_t ms)
 {
+    if (loop->route)
+        loop->route->drain(loop->route);
     io_loop_run_until(loop, ms, is_drained, loop);
 }
 

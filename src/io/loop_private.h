@@ -48,6 +48,9 @@ struct io_loop {
 
     struct list conns;         /* all of them */
     struct list dials;         /* connections to be */
+    struct io_route *route;    /* theirs; NULL: sockets */
+    struct list children;      /* programs that have not been waited for */
+    struct io_stdio *stdio;    /* NULL: no layer is on it */
     struct resolver *resolver; /* NULL: no name was looked up yet */
     struct list dirty;         /* those with something to flush */
     unsigned listen_count;     /* open listeners */
