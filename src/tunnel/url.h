@@ -5,11 +5,29 @@
 
 #include "sshconf/client.h"
 
+/* [scheme://][user[:password]@]host[:port][/][?query] (RFC 3986 3). What is missing is "", or 0. */
+struct tunnel_url_parts {
+    const char *scheme; /* in lower case */
+    const char *user;   /* this, the password and the query have their %XX replaced */
+    const char *password;
+    struct ssh_place place;
+    const char *query;
+};
+
+/* err has the reason alone, and never the password. */
+MUST_USE enum rc tunnel_url_split(const char *text, struct arena *arena,
+                                  struct tunnel_url_parts *out, struct err *err);
+
 struct tunnel_url {      /* NULL or "": not given */
     const char *url;     /* [ssh://][user@]host[:port][?hostkey=KEY]; root and 22 by default */
     const char *hostkey; /* wins over the URL's; with neither, known_hosts decides */
     const char *id;      /* a private key's file; else the agent's, and each id_* with a .pub */
 };
+
+/* What is written there, without defaults. *hostkey: the one that counts, or NULL. */
+MUST_USE enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena,
+                                  struct tunnel_url_parts *out, const char **hostkey,
+                                  struct err *err);
 
 /* The settings for that host, in the arena. `more` has further options and the file to read (its
  * destination is not looked at); without it, or a file in it, no ssh_config is read. An unknown

@@ -1,0 +1,407 @@
+/* A link first gets a stream to its host, and then logs in over it. At any time it waits for one
+ * thing: a dial, a proxy, the link to the host before it, a channel of that, or its own session. To
+ * give up is to end that thing; the link is over when that is. */
+#include "tunnel/link.h"
+
+#include "base/mem.h"
+#include "io/child.h"
+#include "io/dial.h"
+#include "ssh/client.h"
+#include "ssh/request.h"
+#include "tunnel/direct.h"
+#include "tunnel/egress.h"
+#include "tunnel/trust.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+struct link {
+    struct link_options opt; /* ops NULL: the link that went through this one is over */
+    struct env *env;
+    struct ssh_place place;
+    struct egress_proxy proxy;
+    struct io_dial *dial;
+    struct link *jump;
+    struct direct *opening;
+    struct io_conn *conn; /* NULL on a channel */
+    struct ssh_session *session;
+    struct trust *trust;
+    struct keyring_offer *offer; /* until it is ready */
+    struct timer timer;          /* the end of a step's time; with a reason, of the link */
+    bool ready;
+    enum rc rc; /* the first reason to end, … */
+    char *why;  /* … or NULL */
+};
+
+static uint32_t ms_of(uint32_t s)
+{
+    return s < UINT32_MAX / 1000 ? s * 1000 : UINT32_MAX;
+}
+
+static void on_said(void *arg, const char *line, bool show)
+{
+    const struct link *l = arg;
+    if (l->opt.ops && l->opt.ops->said)
+        l->opt.ops->said(l->opt.arg, line, show);
+}
+
+/* This and the next functions take over the text that they are given. */
+static void debug(struct link *l, char *line)
+{
+    on_said(l, line, false);
+    free(line);
+}
+
+/* ---- The end ---- */
+
+static void give_up(struct link *l, enum rc rc, char *why)
+{
+    if (l->why) {
+        free(why);
+        return;
+    }
+    l->rc = rc;
+    l->why = why;
+    env_after(l->env, &l->timer, 0);
+}
+
+/* What it has waited for is gone. */
+static void finish(struct link *l, enum rc rc, char *why)
+{
+    give_up(l, rc, why);
+    if (l->jump) {
+        l->jump->opt.ops = NULL;
+        give_up(l->jump, RC_CANCELED, mem_strdup("nothing goes through it any more"));
+    }
+    trust_free(l->trust);
+    keyring_offer_free(l->offer);
+    if (l->opt.ops)
+        l->opt.ops->closed(l->opt.arg, l->rc, l->why);
+    timer_stop(l->env->timers, &l->timer);
+    free(l->why);
+    free(l);
+}
+
+static char *unreachable(const struct link *l, const char *why)
+{
+    char proxy[SSH_PLACE_TEXT_MAX];
+    if (l->opt.host->proxy_url)
+        return mem_printf("ssh: connect to host %s port %u: proxy %s: %s", l->place.name,
+                          l->place.port, ssh_place_text(&l->proxy.place, proxy), why);
+    return mem_printf("ssh: connect to host %s port %u: %s", l->place.name, l->place.port, why);
+}
+
+static char *too_late(const struct link *l)
+{
+    if (!l->session)
+        return unreachable(l, "Connection timed out");
+    bool greeted = *ssh_session_facts(l->session)->version;
+    return mem_printf("%sConnection to %s port %u timed out",
+                      greeted ? "" : "Connection timed out during banner exchange\n", l->place.name,
+                      l->place.port);
+}
+
+static void on_timer(struct timer *t)
+{
+    struct link *l = CONTAINER_OF(t, struct link, timer);
+    struct layer *layer = l->session ? ssh_session_layer(l->session) : NULL;
+    if (!l->why) {
+        give_up(l, RC_TIMEOUT, too_late(l));
+    } else if (layer && !layer->below) { /* its command could not be started */
+        layer->ops->close(layer, RC_CLOSED);
+    } else if (l->session) {
+        link_close(l);
+    } else if (l->conn) {
+        io_conn_cut(l->conn);
+    } else if (l->jump && !l->jump->ready) {
+        link_close(l->jump);
+    } else {
+        if (l->dial)
+            io_dial_cancel(l->dial);
+        if (l->opening)
+            direct_cancel(l->opening);
+        finish(l, l->rc, NULL);
+    }
+}
+
+static void begin_step(struct link *l)
+{
+    uint32_t s = l->opt.host->connect_timeout_s;
+    if (!l->why)
+        env_after(l->env, &l->timer, (uint64_t)(s ? s : LINK_STEP_S) * NS_PER_S);
+}
+
+/* ---- The session ---- */
+
+static void on_verdict(void *arg, const char *refusal)
+{
+    struct link *l = arg;
+    begin_step(l);
+    if (refusal)
+        give_up(l, RC_FOREIGN, mem_strdup(refusal));
+    else if (!l->why)
+        ssh_client_trust(l->session);
+}
+
+static void on_host_key(void *arg, struct slice blob)
+{
+    struct link *l = arg;
+    const struct ssh_facts *facts = ssh_session_facts(l->session);
+    debug(l, mem_printf("Remote version %s", facts->version));
+    debug(l, mem_printf("kex: algorithm: %s", facts->kex));
+    debug(l, mem_printf("kex: host key algorithm: %s", facts->host_key));
+    if (l->why)
+        return;
+    timer_stop(l->env->timers, &l->timer); /* name servers have their own limits */
+    trust_check(l->trust, blob);
+}
+
+static struct slice on_key(void *arg, size_t number)
+{
+    struct link *l = arg;
+    struct slice blob = keyring_offer_key(l->offer, number);
+    begin_step(l);
+    return blob;
+}
+
+static bool on_sign(void *arg, size_t number, const char *algorithm, struct slice data,
+                    struct buf *out)
+{
+    struct link *l = arg;
+    bool done = keyring_offer_sign(l->offer, number, algorithm, data, out);
+    begin_step(l);
+    return done;
+}
+
+static void on_ready(void *arg)
+{
+    struct link *l = arg;
+    const struct sshconf_host *host = l->opt.host;
+    if (l->why)
+        return;
+    l->ready = true;
+    timer_stop(l->env->timers, &l->timer);
+    keyring_offer_free(l->offer);
+    l->offer = NULL;
+    ssh_session_keep_alive(l->session, ms_of(host->alive_interval_s), host->alive_count_max);
+    ssh_session_rekey_after(l->session, host->rekey_bytes, host->rekey_s);
+    debug(l, mem_printf("kex: client->server cipher: %s", ssh_session_facts(l->session)->cipher));
+    debug(l, mem_printf("Authenticated to %s ([%s]:%u) using \"publickey\".", host->alias,
+                        l->place.name, l->place.port));
+    l->opt.ops->ready(l->opt.arg);
+}
+
+static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open)
+{
+    const struct link *l = arg;
+    if (!l->why && l->opt.ops->channel)
+        l->opt.ops->channel(l->opt.arg, c, open);
+    else
+        ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, "open failed");
+}
+
+static void on_request(void *arg, const struct ssh_request *request)
+{
+    struct link *l = arg;
+    if (!l->why && request->kind == SSH_REQUEST_HOST_KEYS)
+        trust_update(l->trust, l->session, request->keys);
+    ssh_request_answer(l->session, false, (struct slice){0});
+}
+
+static char *denied(const struct link *l, const char *why)
+{
+    struct buf text = {0};
+    buf_printf(&text, "%s@%s: %s.\n", l->opt.host->user, l->place.name, why);
+    keyring_offer_explain(l->offer, &text);
+    buf_append_u8(&text, '\0');
+    return (char *)text.p;
+}
+
+/* Why a session has ended, as ssh says it. */
+static char *in_words(const struct link *l, enum rc rc, const char *why)
+{
+    const char *name = l->place.name;
+    unsigned port = l->place.port;
+    const char *detail = strstr(why, ": ");
+    bool greeted = *ssh_session_facts(l->session)->version;
+    if (rc == RC_PERMISSION && l->offer)
+        return denied(l, why);
+    if (rc == RC_UNSUPPORTED)
+        return mem_printf("Unable to negotiate with %s port %u: %s", name, port, why);
+    if (rc == RC_END && detail)
+        return mem_printf("Received disconnect from %s port %u:%s", name, port, detail + 2);
+    if (rc == RC_TIMEOUT)
+        return mem_printf("Timeout, server %s not responding.", name);
+    if (rc != RC_CLOSED || detail)
+        return mem_printf("Connection to %s port %u: %s", name, port, why);
+    if (l->ready)
+        return mem_printf("Connection to %s closed by remote host.", name);
+    if (greeted)
+        return mem_printf("Connection closed by %s port %u", name, port);
+    if (l->opt.host->proxy_command)
+        return mem_printf("kex_exchange_identification: %s\nThe ProxyCommand for %s has ended.", why, name);
+    return mem_printf("kex_exchange_identification: %s\nConnection closed by %s port %u", why, name, port);
+}
+
+static void on_closed(void *arg, enum rc rc, const char *why)
+{
+    struct link *l = arg;
+    if (l->conn && (rc == RC_TIMEOUT || l->rc == RC_TIMEOUT)) /* nobody would take the rest */
+        io_conn_cut(l->conn);
+    finish(l, rc, l->why ? NULL : in_words(l, rc, why));
+}
+
+static struct layer *log_in(void *arg)
+{
+    static const struct ssh_session_ops ops = {on_ready, on_closed, on_channel, on_request, on_said};
+    static const struct ssh_client_ops client = {on_host_key, on_key, on_sign};
+    struct link *l = arg;
+    const struct sshconf_host *host = l->opt.host;
+    struct ssh_session_options opt = {.env = l->env, .ops = &ops, .arg = l, .offer = host->offer};
+    debug(l, mem_strdup("Connection established."));
+    l->trust = trust_new(&(struct trust_options){
+        .loop = l->opt.loop, .host = host, .verdict = on_verdict, .said = on_said, .arg = l});
+    l->offer = keyring_offer_new(l->opt.keyring,
+                                 &(struct keyring_options){.host = host, .said = on_said, .arg = l});
+    opt.offer.host_keys = trust_algorithms(l->trust);
+    l->session = ssh_client_new(&opt, &client, host->user);
+    begin_step(l);
+    return ssh_session_layer(l->session);
+}
+
+/* ---- By a socket, to the host or a proxy ---- */
+
+static void on_no_way_out(void *arg, const char *why)
+{
+    finish(arg, RC_CLOSED, unreachable(arg, why));
+}
+
+static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
+{
+    struct link *l = arg;
+    (void)peer;
+    l->dial = NULL;
+    l->conn = c;
+    if (!l->opt.host->proxy_url)
+        return log_in(l);
+    return egress_new(&(struct egress_options){l->proxy, l->place, l, log_in, on_no_way_out});
+}
+
+static void on_no_connection(void *arg, enum rc rc, const char *why)
+{
+    struct link *l = arg;
+    if (rc == RC_NOT_FOUND && !l->opt.host->proxy_url)
+        finish(l, rc, mem_printf("ssh: Could not resolve hostname %s: %s", l->place.name, why));
+    else
+        on_no_way_out(l, why);
+}
+
+static void dial(struct link *l, const struct ssh_place *to)
+{
+    static const int families[] = {[SSHCONF_FAMILY_INET] = AF_INET, [SSHCONF_FAMILY_INET6] = AF_INET6};
+    char port[8];
+    snprintf(port, sizeof(port), "%u", to->port);
+    begin_step(l);
+    l->dial = io_dial(l->opt.loop, &(struct io_dial_options){.host = to->name,
+                                                             .port = port,
+                                                             .stall_ms = IO_STALL_NEVER,
+                                                             .family = families[l->opt.host->family],
+                                                             .pin_localhost = true,
+                                                             .keepalive = true,
+                                                             .from = l->opt.host->bind_address,
+                                                             .direct = true,
+                                                             .arg = l,
+                                                             .on_connect = on_connect,
+                                                             .on_fail = on_no_connection});
+}
+
+/* ---- By another host ---- */
+
+static struct layer *on_jumped(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
+                               const char *note)
+{
+    struct link *l = arg;
+    (void)c;
+    (void)accepted;
+    (void)note;
+    l->opening = NULL;
+    return log_in(l);
+}
+
+static void on_jump_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
+{
+    struct link *l = arg;
+    finish(l, RC_CLOSED,
+           mem_printf("channel 0: open failed: %s: %s\nstdio forwarding failed\nAt the jump host %s: %s",
+                      ssh_refusal_text(refusal), text, l->jump->place.name, why));
+}
+
+static void on_jump_ready(void *arg)
+{
+    struct link *l = arg;
+    begin_step(l);
+    l->opening = direct_open(l->jump->session, &(struct direct_options){
+        .place = l->place, .arg = l, .opened = on_jumped, .refused = on_jump_refused});
+}
+
+/* Only before it was ready: later its channel ends first, and this link with that. */
+static void on_jump_closed(void *arg, enum rc rc, const char *why)
+{
+    struct link *l = arg;
+    l->jump = NULL;
+    finish(l, rc, mem_strdup(why));
+}
+
+static void jump(struct link *l)
+{
+    static const struct ssh_session_ops ops = {on_jump_ready, on_jump_closed, .said = on_said};
+    l->jump = link_open(&(struct link_options){l->opt.loop, l->opt.host->jump, l->opt.keyring, &ops, l});
+}
+
+/* ---- By a command ---- */
+
+static void run_command(struct link *l)
+{
+    AUTO(mem_free_at) char *line = mem_printf("exec %s", l->opt.host->proxy_command);
+    const char *const argv[] = {"/bin/sh", "-c", line, NULL};
+    struct layer *layer = log_in(l);
+    struct err err = {0};
+    if (io_child_start(l->opt.loop, argv, layer, &l->conn, &err) != RC_OK)
+        give_up(l, RC_CLOSED, unreachable(l, err.text));
+}
+
+/* ---- From outside ---- */
+
+struct link *link_open(const struct link_options *opt)
+{
+    struct link *l = mem_alloc(sizeof(*l));
+    const struct sshconf_host *host = opt->host;
+    struct err err = {0};
+    *l = (struct link){.opt = *opt, .env = io_loop_env(opt->loop), .timer.fire = on_timer};
+    debug(l, mem_printf("Connecting to %s port %u.", host->hostname, host->port));
+    if (!ssh_place_set(slice_str(host->hostname), host->port, false, &l->place))
+        give_up(l, RC_INVALID, mem_strdup("hostname contains invalid characters"));
+    else if (host->jump)
+        jump(l);
+    else if (host->proxy_command)
+        run_command(l);
+    else if (!host->proxy_url)
+        dial(l, &l->place);
+    else if (egress_parse(host->proxy_url, &l->proxy, &err) == RC_OK)
+        dial(l, &l->proxy.place);
+    else
+        give_up(l, RC_INVALID, mem_printf("Bad ProxyURL: %s", err.text));
+    return l;
+}
+
+struct ssh_session *link_session(const struct link *l)
+{
+    return l->ready ? l->session : NULL;
+}
+
+void link_close(struct link *l)
+{
+    give_up(l, RC_CANCELED, mem_printf("Connection to %s closed.", l->place.name));
+    if (l->session)
+        ssh_session_end(l->session, SSH_REASON_APPLICATION, "disconnected by user");
+}
