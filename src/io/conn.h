@@ -17,9 +17,9 @@
  *   a socket error            close(RC_CLOSED, RC_TIMEOUT, …)
  *   no progress in sending    close(RC_TIMEOUT)
  *
- * A connection without a limit on stalls is a tunnel's, and patient in the other direction, too: its
- * layer is fed all that came before a socket error, however long it pauses. What it emits meanwhile
- * is dropped. */
+ * A connection without a limit on stalls is a tunnel's, and patient in the other direction, too:
+ * its layer is fed all that came before a socket error, however long it pauses. What it emits
+ * meanwhile is dropped. */
 #ifndef MOAT_IO_CONN_H
 #define MOAT_IO_CONN_H
 

@@ -49,7 +49,7 @@ struct io_conn {
     int fd;
     int interest; /* libuv's events that we wait for */
     enum conn_state state;
-    enum rc why; /* FINISHING: for the layer's close */
+    enum rc why;    /* FINISHING: for the layer's close */
     enum rc broken; /* nothing can be sent any more; what has come is still being fed */
     bool cut;
     bool paused;

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define KNOCKS 250u /* at a full backlog, each a millisecond later than the last: half a minute */
+
 struct target {
     struct io_sockaddr at;
     struct io_conn *conn; /* while it is tried */
@@ -20,8 +22,8 @@ struct io_dial {
     struct io_loop *loop;
     struct io_dial_options opt;
     struct conn_owner owner;
-    struct lookup *lookup; /* under way, or NULL */
-    void *routed;          /* the route's attempt, or NULL */
+    struct lookup *lookup;   /* under way, or NULL */
+    void *routed;            /* the route's attempt, or NULL */
     struct io_sockaddr from; /* len 0: any */
     struct target *targets;
     size_t count;
@@ -29,6 +31,7 @@ struct io_dial {
     size_t trying;     /* under way */
     struct timer soon; /* when to try the next address; if there is none, the time limit */
     struct timer deadline;
+    unsigned knocks;
     int errnum;     /* of the last that failed */
     int name_error; /* from getaddrinfo */
 };
@@ -150,15 +153,27 @@ static bool begin(struct io_dial *d, struct target *t)
     return t->conn;
 }
 
+/* Where TCP waits for room in a server's backlog, a Unix socket refuses. A tunnel's client cannot
+ * tell that from a hang-up, so its dial tries again. */
+static bool is_queued(const struct io_dial *d)
+{
+    return d->opt.path && d->errnum == EAGAIN && d->opt.stall_ms == IO_STALL_NEVER &&
+           d->knocks < KNOCKS;
+}
+
 static void try_next(struct io_dial *d)
 {
     bool begun = false;
     while (!begun && d->next < d->count)
         begun = begin(d, &d->targets[d->next++]);
-    if (d->next < d->count)
+    if (d->next < d->count) {
         env_after(&d->loop->env, &d->soon, (uint64_t)IO_DIAL_NEXT_MS * NS_PER_MS);
-    else if (d->trying == 0)
+    } else if (!begun && is_queued(d)) {
+        d->next = 0;
+        env_after(&d->loop->env, &d->soon, (uint64_t)++d->knocks * NS_PER_MS);
+    } else if (d->trying == 0) {
         env_after(&d->loop->env, &d->soon, 0);
+    }
 }
 
 static void on_soon(struct timer *t)

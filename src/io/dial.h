@@ -14,7 +14,7 @@
 #include "io/loop.h"
 #include "io/resolve.h"
 
-#define IO_DIAL_NEXT_MS 250u /* RFC 8305 5 */
+#define IO_DIAL_NEXT_MS 250u       /* RFC 8305 5 */
 #define IO_STALL_NEVER  UINT32_MAX /* for stall_ms */
 
 struct io_dial;

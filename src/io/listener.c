@@ -119,7 +119,8 @@ static bool set_options(int fd, const struct io_sockaddr *sa, const struct io_li
     /* Linux gives the file the mode of the socket, less the umask. */
     if (sa->any.sa_family == AF_UNIX)
         return !opt->mode || fchmod(fd, opt->mode) == 0;
-    if (sa->any.sa_family == AF_INET6 && !set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, !is_for_both(sa, opt)))
+    if (sa->any.sa_family == AF_INET6 &&
+        !set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, !is_for_both(sa, opt)))
         return false;
     if (opt->reuse_port && !set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1))
         return false;
@@ -169,10 +170,11 @@ static enum rc open_unix(struct io_listener *l, const struct io_sockaddr *sa, st
     if (lstat(path, &st) == 0) {
         l->dev = st.st_dev;
         l->ino = st.st_ino;
-        if (l->opt.mode & ~st.st_mode) /* what the umask has taken away */
-            (void)fchmodat(AT_FDCWD, path, l->opt.mode, AT_SYMLINK_NOFOLLOW);
     }
     l->sockets[l->count++].fd = fd;
+    bool masked = l->ino && (l->opt.mode & ~st.st_mode);
+    if (masked && fchmodat(AT_FDCWD, path, l->opt.mode, AT_SYMLINK_NOFOLLOW) < 0)
+        return listen_fail(l, errno, err);
     return RC_OK;
 }
 

@@ -11,7 +11,7 @@
 #include "io/loop_private.h"
 #include "io/random.h"
 #include "io/resolve.h"
-#include "io/stdio.h"
+#include "io/standard.h"
 
 #include <signal.h>
 #include <stdlib.h>

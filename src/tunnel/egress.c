@@ -103,8 +103,9 @@ static enum rc socks_reply(struct egress *e, struct rd *r)
 {
     static const char *const failures[] = {
         "general SOCKS server failure", "connection not allowed by ruleset",
-        "Network unreachable", "Host unreachable", "Connection refused", "TTL expired",
-        "Command not supported", "Address type not supported"};
+        "Network unreachable",          "Host unreachable",
+        "Connection refused",           "TTL expired",
+        "Command not supported",        "Address type not supported"};
     (void)rd_u8(r);
     uint8_t code = rd_u8(r);
     if (code != 0)

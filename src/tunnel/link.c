@@ -239,8 +239,10 @@ static char *in_words(const struct link *l, enum rc rc, const char *why)
     if (greeted)
         return mem_printf("Connection closed by %s port %u", name, port);
     if (l->opt.host->proxy_command)
-        return mem_printf("kex_exchange_identification: %s\nThe ProxyCommand for %s has ended.", why, name);
-    return mem_printf("kex_exchange_identification: %s\nConnection closed by %s port %u", why, name, port);
+        return mem_printf("kex_exchange_identification: %s\nThe ProxyCommand for %s has ended.",
+                          why, name);
+    return mem_printf("kex_exchange_identification: %s\nConnection closed by %s port %u", why, name,
+                      port);
 }
 
 static void on_closed(void *arg, enum rc rc, const char *why)
@@ -253,7 +255,8 @@ static void on_closed(void *arg, enum rc rc, const char *why)
 
 static struct layer *log_in(void *arg)
 {
-    static const struct ssh_session_ops ops = {on_ready, on_closed, on_channel, on_request, on_said};
+    static const struct ssh_session_ops ops = {on_ready, on_closed, on_channel, on_request,
+                                               on_said};
     static const struct ssh_client_ops client = {on_host_key, on_key, on_sign};
     struct link *l = arg;
     const struct sshconf_host *host = l->opt.host;
@@ -261,8 +264,8 @@ static struct layer *log_in(void *arg)
     debug(l, mem_strdup("Connection established."));
     l->trust = trust_new(&(struct trust_options){
         .loop = l->opt.loop, .host = host, .verdict = on_verdict, .said = on_said, .arg = l});
-    l->offer = keyring_offer_new(l->opt.keyring,
-                                 &(struct keyring_options){.host = host, .said = on_said, .arg = l});
+    l->offer = keyring_offer_new(
+        l->opt.keyring, &(struct keyring_options){.host = host, .said = on_said, .arg = l});
     opt.offer.host_keys = trust_algorithms(l->trust);
     l->session = ssh_client_new(&opt, &client, host->user);
     begin_step(l);
@@ -298,21 +301,23 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
 
 static void dial(struct link *l, const struct ssh_place *to)
 {
-    static const int families[] = {[SSHCONF_FAMILY_INET] = AF_INET, [SSHCONF_FAMILY_INET6] = AF_INET6};
+    static const int families[] = {
+        [SSHCONF_FAMILY_INET] = AF_INET, [SSHCONF_FAMILY_INET6] = AF_INET6};
     char port[8];
     snprintf(port, sizeof(port), "%u", to->port);
     begin_step(l);
-    l->dial = io_dial(l->opt.loop, &(struct io_dial_options){.host = to->name,
-                                                             .port = port,
-                                                             .stall_ms = IO_STALL_NEVER,
-                                                             .family = families[l->opt.host->family],
-                                                             .pin_localhost = true,
-                                                             .keepalive = true,
-                                                             .from = l->opt.host->bind_address,
-                                                             .direct = true,
-                                                             .arg = l,
-                                                             .on_connect = on_connect,
-                                                             .on_fail = on_no_connection});
+    l->dial =
+        io_dial(l->opt.loop, &(struct io_dial_options){.host = to->name,
+                                                       .port = port,
+                                                       .stall_ms = IO_STALL_NEVER,
+                                                       .family = families[l->opt.host->family],
+                                                       .pin_localhost = true,
+                                                       .keepalive = true,
+                                                       .from = l->opt.host->bind_address,
+                                                       .direct = true,
+                                                       .arg = l,
+                                                       .on_connect = on_connect,
+                                                       .on_fail = on_no_connection});
 }
 
 /* ---- By another host ---- */
@@ -332,16 +337,19 @@ static void on_jump_refused(void *arg, enum ssh_refusal refusal, const char *tex
 {
     struct link *l = arg;
     finish(l, RC_CLOSED,
-           mem_printf("channel 0: open failed: %s: %s\nstdio forwarding failed\nAt the jump host %s: %s",
-                      ssh_refusal_text(refusal), text, l->jump->place.name, why));
+           mem_printf(
+               "channel 0: open failed: %s: %s\nstdio forwarding failed\nAt the jump host %s: %s",
+               ssh_refusal_text(refusal), text, l->jump->place.name, why));
 }
 
 static void on_jump_ready(void *arg)
 {
     struct link *l = arg;
     begin_step(l);
-    l->opening = direct_open(l->jump->session, &(struct direct_options){
-        .place = l->place, .arg = l, .opened = on_jumped, .refused = on_jump_refused});
+    l->opening = direct_open(
+        l->jump->session,
+        &(struct direct_options){
+            .place = l->place, .arg = l, .opened = on_jumped, .refused = on_jump_refused});
 }
 
 /* Only before it was ready: later its channel ends first, and this link with that. */
@@ -355,7 +363,8 @@ static void on_jump_closed(void *arg, enum rc rc, const char *why)
 static void jump(struct link *l)
 {
     static const struct ssh_session_ops ops = {on_jump_ready, on_jump_closed, .said = on_said};
-    l->jump = link_open(&(struct link_options){l->opt.loop, l->opt.host->jump, l->opt.keyring, &ops, l});
+    l->jump =
+        link_open(&(struct link_options){l->opt.loop, l->opt.host->jump, l->opt.keyring, &ops, l});
 }
 
 /* ---- By a command ---- */

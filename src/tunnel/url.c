@@ -140,7 +140,8 @@ enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_qu
         return RC_INVALID;
     AUTO(mem_free_at)
     char *destination = mem_printf("%s@%s", *parts.user ? parts.user : "root", parts.place.name);
-    AUTO(mem_free_at) char *port = mem_printf("Port=%u", parts.place.port ? parts.place.port : SSH_PORT);
+    AUTO(mem_free_at)
+    char *port = mem_printf("Port=%u", parts.place.port ? parts.place.port : SSH_PORT);
     struct sshconf_query query = {.destination = destination,
                                   .file = more && more->file ? more->file : "none",
                                   .files = more ? more->files : NULL};
@@ -189,9 +190,10 @@ enum rc tunnel_seed_parse(const char *text, struct tunnel_seed *out, struct err 
     struct tunnel_seed seed = {0};
     struct err why = {0};
     if (read_seed(text, &seed, &why) != RC_OK)
-        return err_set(err, RC_INVALID,
-                       "--seeds %s: %s (write http://HOST[:PORT], https://HOST[:PORT] or unix://PATH)",
-                       text, why.text);
+        return err_set(
+            err, RC_INVALID,
+            "--seeds %s: %s (write http://HOST[:PORT], https://HOST[:PORT] or unix://PATH)", text,
+            why.text);
     *out = seed;
     return RC_OK;
 }

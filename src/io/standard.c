@@ -1,4 +1,4 @@
-#include "io/stdio.h"
+#include "io/standard.h"
 
 #include "base/mem.h"
 #include "base/must.h"

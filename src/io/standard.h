@@ -1,11 +1,11 @@
-/* stdio - a layer on standard input and output, as on a connection (io/conn.h), whatever they are:
- * pipes, sockets, terminals, files.
+/* standard - a layer on standard input and output, as on a connection (io/conn.h), whatever they
+ * are: pipes, sockets, terminals, files.
  *
  * Other processes may have the same files open, so their flags are changed only for the length of
  * one read or write. The end of the input is the peer's half-close. The layer's own, or its close,
  * ends the output for its reader; /dev/null takes its place. A reader may take any time. */
-#ifndef MOAT_IO_STDIO_H
-#define MOAT_IO_STDIO_H
+#ifndef MOAT_IO_STANDARD_H
+#define MOAT_IO_STANDARD_H
 
 #include "env/layer.h"
 #include "io/loop.h"
