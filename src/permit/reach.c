@@ -1,0 +1,62 @@
+/* Names, and sshd's words. The decisions are in listen.c and open.c. */
+#include "permit/reach.h"
+
+#include <stdio.h>
+
+bool permit_name(const struct ssh_place *asked, struct ssh_place *out)
+{
+    if (!asked->is_path) {
+        *out = (struct ssh_place){.name = "localhost", .port = asked->port};
+        return true;
+    }
+    struct ssh_place clean = {.is_path = true};
+    size_t n = 0;
+    for (const char *slash = asked->name; *slash == '/';) {
+        struct slice part = slice_of(slash, 1 + strcspn(slash + 1, "/"));
+        if (slice_eq(part, SLICE_LIT("/..")))
+            return false;
+        if (part.n > 1 && !slice_eq(part, SLICE_LIT("/."))) {
+            memcpy(clean.name + n, part.p, part.n);
+            n += part.n;
+        }
+        slash += part.n;
+    }
+    if (n > 0)
+        *out = clean;
+    return n > 0;
+}
+
+static const char *denied(const char *wish, const struct ssh_place *asked,
+                          const struct ssh_place *client, char out[PERMIT_TEXT_MAX])
+{
+    char port[16] = "";
+    if (!asked->is_path)
+        snprintf(port, sizeof(port), " port %u", asked->port);
+    snprintf(out, PERMIT_TEXT_MAX,
+             "Received request from %s port %u to %s to %s %s%s, but the request was denied.",
+             client->name, client->port, wish, asked->is_path ? "path" : "host", asked->name, port);
+    return out;
+}
+
+const char *permit_open_log(const struct permit_verdict *v, const struct ssh_place *asked,
+                            const struct ssh_place *client, const struct ssh_place *originator,
+                            char out[PERMIT_TEXT_MAX])
+{
+    if (v->cause != PERMIT_SWITCHED_OFF)
+        return denied("connect", asked, client, out);
+    if (asked->is_path)
+        snprintf(out, PERMIT_TEXT_MAX,
+                 "refused streamlocal port forward: originator %s port %u, target %s",
+                 originator->name, originator->port, asked->name);
+    else
+        snprintf(out, PERMIT_TEXT_MAX,
+                 "refused local port forward: originator %s port %u, target %s port %u",
+                 originator->name, originator->port, asked->name, asked->port);
+    return out;
+}
+
+const char *permit_listen_log(const struct ssh_place *asked, const struct ssh_place *client,
+                              char out[PERMIT_TEXT_MAX])
+{
+    return denied("remote forward", asked, client, out);
+}
