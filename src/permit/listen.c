@@ -1,5 +1,4 @@
 /* Remote forwards (permit/reach.h): who gets a name, and what becomes of it. */
-#include "base/text.h"
 #include "permit/gate.h"
 
 #include <stdio.h>

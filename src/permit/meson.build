@@ -1,4 +1,11 @@
 permit_needs = [base, ssh, sshconf, yaml]
 permit_lib = static_library('permit', files(
+  'allow.c',
+  'gate.c',
+  'listen.c',
+  'match.c',
+  'open.c',
+  'policy.c',
+  'reach.c',
 ), include_directories: src, dependencies: permit_needs)
 permit = declare_dependency(link_with: permit_lib, include_directories: src, dependencies: permit_needs)
