@@ -1,11 +1,29 @@
 #include "ssh/krl.h"
 
+#include "base/text.h"
+#include "crypto/digest.h"
+#include "ssh/cert.h"
 #include "ssh/wire.h"
 
 #define MAGIC                "SSHKRL\n\0"
 #define VERSION              1
-#define SECTION_CERTIFICATES 1
-#define SECTION_SERIAL_LIST  0x20
+
+enum {
+    SECTION_CERTIFICATES = 1,
+    SECTION_KEYS = 2,
+    SECTION_SHA1 = 3,
+    SECTION_SIGNATURE = 4,
+    SECTION_SHA256 = 5,
+    SECTION_EXTENSION = 255,
+    /* Within one of certificates: */
+    SECTION_SERIAL_LIST = 0x20,
+    SECTION_SERIAL_RANGE = 0x21,
+    SECTION_SERIAL_BITMAP = 0x22,
+    SECTION_KEY_IDS = 0x23,
+    SECTION_CERT_EXTENSION = 0x39,
+};
+
+/* ---- Writing ---- */
 
 void ssh_krl_begin(uint64_t number, uint64_t made_s, struct buf *out)
 {
@@ -30,4 +48,186 @@ void ssh_krl_revoke(struct slice ca, const uint64_t *serials, size_t n, struct b
     buf_append_u8(out, SECTION_CERTIFICATES);
     ssh_wr_string(out, buf_slice(&section));
     buf_fini(&section);
+}
+
+/* ---- Reading ---- */
+
+struct search {
+    struct buf key;       /* the plain one's blob */
+    struct ssh_cert cert; /* {0}: it is none */
+    bool found;
+};
+
+static void search_fini(struct search *s)
+{
+    buf_fini(&s->key);
+}
+
+/* Read strings to the end. len: that of each; 0: any. */
+static bool has_string(struct rd *r, struct slice wanted, size_t len)
+{
+    bool found = false;
+    while (r->in.n > 0 && !r->failed) {
+        struct slice one = ssh_rd_string(r);
+        found |= slice_eq(one, wanted);
+        r->failed |= len > 0 && one.n != len;
+    }
+    return found;
+}
+
+static bool has_key(struct rd *r, unsigned type, struct slice blob)
+{
+    uint8_t hash[DIGEST_SHA256_LEN];
+    size_t len = type == SECTION_SHA1 ? DIGEST_SHA1_LEN : DIGEST_SHA256_LEN;
+    if (type == SECTION_KEYS)
+        return has_string(r, blob, 0) && blob.n > 0;
+    (type == SECTION_SHA1 ? digest_sha1 : digest_sha256)(blob, hash);
+    return has_string(r, slice_of(hash, len), len) && blob.n > 0;
+}
+
+/* None is defined; so one that is critical cannot be obeyed. */
+static void skip_extension(struct rd *r)
+{
+    (void)ssh_rd_string(r);
+    bool critical = rd_u8(r);
+    (void)ssh_rd_string(r);
+    r->failed |= critical;
+}
+
+static bool has_serial(struct rd *r, unsigned type, uint64_t serial)
+{
+    if (type == SECTION_SERIAL_LIST) {
+        bool found = false;
+        while (r->in.n > 0 && !r->failed)
+            found |= rd_u64_big(r) == serial;
+        return found;
+    }
+    uint64_t first = rd_u64_big(r);
+    if (type == SECTION_SERIAL_RANGE) {
+        uint64_t last = rd_u64_big(r);
+        r->failed |= last < first;
+        return first <= serial && serial <= last;
+    }
+    struct slice bits = ssh_rd_string(r); /* a number: its lowest bit is in its last byte */
+    if (serial < first || (serial - first) / 8 >= bits.n)
+        return false;
+    return bits.p[bits.n - 1 - (serial - first) / 8] >> (serial - first) % 8 & 1;
+}
+
+static bool has_certificate(struct rd *r, const struct ssh_cert *cert)
+{
+    struct slice ca = ssh_rd_string(r); /* empty: any */
+    bool found = false;
+    (void)ssh_rd_string(r); /* reserved */
+    while (r->in.n > 0 && !r->failed) {
+        unsigned type = rd_u8(r);
+        struct rd part = {.in = ssh_rd_string(r)};
+        if (type >= SECTION_SERIAL_LIST && type <= SECTION_SERIAL_BITMAP)
+            found |= has_serial(&part, type, cert->serial);
+        else if (type == SECTION_KEY_IDS)
+            found |= has_string(&part, cert->id, 0);
+        else if (type == SECTION_CERT_EXTENSION)
+            skip_extension(&part);
+        else
+            part.failed = true;
+        r->failed |= rd_done(&part) != RC_OK;
+    }
+    return found && cert->signer.n > 0 && (ca.n == 0 || slice_eq(ca, cert->signer));
+}
+
+static void search_section(struct search *s, struct rd *r)
+{
+    unsigned type = rd_u8(r);
+    struct rd section = {.in = ssh_rd_string(r)};
+    struct rd again = section;
+    switch (type) {
+    case SECTION_CERTIFICATES:
+        s->found |= has_certificate(&section, &s->cert);
+        break;
+    case SECTION_KEYS:
+    case SECTION_SHA1:
+    case SECTION_SHA256:
+        s->found |= has_key(&section, type, buf_slice(&s->key));
+        s->found |= has_key(&again, type, s->cert.signer);
+        break;
+    case SECTION_SIGNATURE: /* it has a second string; OpenSSH does not check it either */
+        (void)ssh_rd_string(r);
+        return;
+    case SECTION_EXTENSION:
+        skip_extension(&section);
+        break;
+    default:
+        section.failed = true;
+    }
+    r->failed |= rd_done(&section) != RC_OK;
+}
+
+static enum rc search_krl(struct search *s, struct slice file, struct err *err)
+{
+    struct rd r = {.in = slice_skip(file, sizeof(MAGIC) - 1)};
+    size_t offset = 0;
+    if (rd_u32_big(&r) != VERSION)
+        r.failed = true;
+    (void)rd_bytes(&r, 3 * sizeof(uint64_t)); /* as ssh_krl_begin writes them */
+    (void)ssh_rd_string(&r);
+    (void)ssh_rd_string(&r);
+    while (r.in.n > 0 && !r.failed) {
+        offset = file.n - r.in.n;
+        search_section(s, &r);
+    }
+    if (!r.failed)
+        return RC_OK;
+    return err_set(err, RC_MALFORMED,
+                   "the KRL is damaged, or of an unknown kind, from byte %zu on: make it anew with "
+                   "`ssh-keygen -k`",
+                   offset);
+}
+
+/* False: the line has no key. */
+static bool search_line(struct search *s, struct slice line)
+{
+    AUTO(buf_fini) struct buf blob = {0};
+    AUTO(buf_fini) struct buf plain = {0};
+    struct ssh_key key;
+    if (ssh_line_read(line, &blob, NULL) != RC_OK)
+        return false;
+    enum rc rc = ssh_key_within(buf_slice(&blob), &key, NULL);
+    if (rc != RC_OK) /* a key of a type that we do not know is not taken anyway */
+        return rc == RC_UNSUPPORTED && !ssh_is_cert(buf_slice(&blob));
+    ssh_key_blob(&key, &plain);
+    s->found |= slice_eq(buf_slice(&plain), buf_slice(&s->key)) ||
+                slice_eq(buf_slice(&plain), s->cert.signer);
+    return true;
+}
+
+static enum rc search_lines(struct search *s, struct slice text, struct err *err)
+{
+    for (unsigned number = 1; text.n > 0; number++) {
+        const uint8_t *end = memchr(text.p, '\n', text.n);
+        size_t n = end ? (size_t)(end - text.p) : text.n;
+        struct slice line = text_trim_blanks(slice_of(text.p, n));
+        /* A crash leaves zeros; and behind a carriage return alone a key would be overlooked. */
+        if (memchr(text.p, '\0', n) || memchr(line.p, '\r', line.n))
+            return err_set(err, RC_MALFORMED,
+                           "line %u is not plain text: save it as UTF-8, with line feeds", number);
+        if (line.n > 0 && line.p[0] != '#' && !search_line(s, line))
+            return err_set(err, RC_MALFORMED, "line %u is no public key, as a .pub file has it",
+                           number);
+        text = slice_skip(text, n + (end != NULL));
+    }
+    return RC_OK;
+}
+
+enum rc ssh_krl_check(struct slice file, struct slice blob, struct err *err)
+{
+    AUTO(search_fini) struct search s = {0};
+    if (!ssh_is_cert(blob))
+        buf_append_slice(&s.key, blob);
+    else if (ssh_cert_read(blob, &s.cert, NULL) == RC_OK)
+        ssh_key_blob(&s.cert.key, &s.key);
+    else
+        return err_set(err, RC_PERMISSION, "the certificate is damaged, or forged");
+    enum rc rc = slice_has_prefix(file, SLICE_LIT(MAGIC)) ? search_krl(&s, file, err)
+                                                          : search_lines(&s, file, err);
+    return rc == RC_OK && s.found ? err_set(err, RC_PERMISSION, "it is revoked") : rc;
 }

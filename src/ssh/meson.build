@@ -1,6 +1,7 @@
 ssh_needs = [base, env, crypto, pki, openssl]
 ssh_lib = static_library('ssh', files(
   'algorithms.c',
+  'bcrypt.c',
   'cert.c',
   'channel.c',
   'client.c',
@@ -11,8 +12,10 @@ ssh_lib = static_library('ssh', files(
   'krl.c',
   'mlkem.c',
   'packet.c',
+  'pair.c',
   'pattern.c',
   'place.c',
+  'private.c',
   'request.c',
   'send.c',
   'server.c',
