@@ -3,13 +3,15 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <sys/signalfd.h>
 #include <termios.h>
 #include <unistd.h>
 
 /* Signals wait until the terminal's echo is on again. */
-static ssize_t read_hidden(int fd, const struct termios *shown, char *text, size_t max)
+static ssize_t read_answer(int fd, const struct termios *shown, const char *prompt, bool secret,
+                           char *text, size_t max)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP};
     struct termios hidden = *shown;
@@ -20,19 +22,22 @@ static ssize_t read_hidden(int fd, const struct termios *shown, char *text, size
         sigaddset(&waiting, numbers[i]);
     sigprocmask(SIG_BLOCK, &waiting, &before); /* NOLINT(concurrency-mt-unsafe): one thread */
     int signals = signalfd(-1, &waiting, SFD_CLOEXEC);
-    hidden.c_lflag &= ~(tcflag_t)ECHO;
+    if (secret)
+        hidden.c_lflag &= ~(tcflag_t)ECHO;
     tcsetattr(fd, TCSAFLUSH, &hidden);
+    dprintf(fd, "%s", prompt); /* only now: a quick answer would be shown, and thrown away */
     struct pollfd ready[] = {{.fd = fd, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
     ssize_t got =
         poll(ready, ARRAY_LEN(ready), -1) > 0 && !ready[1].revents ? read(fd, text, max) : -1;
     tcsetattr(fd, TCSAFLUSH, shown);
-    dprintf(fd, "\n");
+    if (secret || got <= 0)
+        dprintf(fd, "\n");
     close(signals);
     sigprocmask(SIG_SETMASK, &before, NULL); /* NOLINT(concurrency-mt-unsafe) */
     return got;
 }
 
-enum rc cli_ask(const char *prompt, char *text, size_t max, size_t *n)
+static enum rc ask(const char *prompt, bool secret, char *text, size_t max, size_t *n)
 {
     struct termios shown;
     int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
@@ -41,11 +46,20 @@ enum rc cli_ask(const char *prompt, char *text, size_t max, size_t *n)
             close(fd);
         return RC_NOT_FOUND;
     }
-    dprintf(fd, "%s", prompt);
-    ssize_t got = read_hidden(fd, &shown, text, max);
+    ssize_t got = read_answer(fd, &shown, prompt, secret, text, max);
     close(fd);
     if (got < 0)
         return RC_CANCELED;
     *n = (size_t)got;
     return RC_OK;
+}
+
+enum rc cli_ask(const char *prompt, char *text, size_t max, size_t *n)
+{
+    return ask(prompt, true, text, max, n);
+}
+
+enum rc cli_ask_openly(const char *prompt, char *text, size_t max, size_t *n)
+{
+    return ask(prompt, false, text, max, n);
 }

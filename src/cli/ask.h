@@ -1,4 +1,4 @@
-/* ask - a question for a secret, on the terminal. */
+/* ask - a question on the terminal. */
 #ifndef MOAT_CLI_ASK_H
 #define MOAT_CLI_ASK_H
 
@@ -11,5 +11,7 @@
  * end is part of *n. RC_NOT_FOUND: there is no terminal; RC_CANCELED: there was no answer, but
  * maybe a signal, which is delivered now. */
 MUST_USE enum rc cli_ask(const char *prompt, char *text, size_t max, size_t *n);
+/* The same with echo, for what is no secret. */
+MUST_USE enum rc cli_ask_openly(const char *prompt, char *text, size_t max, size_t *n);
 
 #endif

@@ -2,63 +2,16 @@
 
 #include "base/mem.h"
 #include "env/env.h"
-#include "io/address.h"
 #include "io/loop.h"
 
 #include <arpa/nameser.h>
-#include <errno.h>
 #include <resolv.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* As etcdctl says it; so are most of the other reasons. */
-#define NO_SUCH_HOST "no such host"
-#define MALFORMED    "cannot unmarshal DNS message"
-
-/* ---- the question ---- */
-
-static void name_servers(const struct __res_state *state, struct srv_answer *out)
+void srv_ask(const char *name, struct dns_answer *out)
 {
-    _Static_assert(SRV_SERVERS_MAX >= MAXNS * (IO_PEER_TEXT_MAX + 2), "all fit");
-    for (int i = 0; i < state->nscount; i++) {
-        char text[IO_PEER_TEXT_MAX];
-        struct io_sockaddr at = {.in = state->nsaddr_list[i], .len = sizeof(at.in)};
-        if (state->_u._ext.nsaddrs[i])
-            at = (struct io_sockaddr){.in6 = *state->_u._ext.nsaddrs[i], .len = sizeof(at.in6)};
-        io_sockaddr_text(&at, text);
-        size_t n = strlen(out->servers);
-        snprintf(out->servers + n, sizeof(out->servers) - n, "%s%s", n ? ", " : "", text);
-    }
-}
-
-/* The last answer that came is in the buffer, also when it was none to go by. */
-static const char *why_none(struct srv_answer *a, int h_error, int errnum)
-{
-    const HEADER *last = (const void *)a->bytes;
-    if (h_error == NO_RECOVERY && !last->qr)
-        *a->servers = 0; /* nobody can be asked for such a name */
-    if (h_error == HOST_NOT_FOUND || h_error == NO_DATA || !*a->servers)
-        return NO_SUCH_HOST;
-    if (last->qr)
-        return last->tc ? "the answer is cut, and does not come over TCP" : "server misbehaving";
-    return errnum == ETIMEDOUT ? "i/o timeout" : "connection refused, or no route";
-}
-
-void srv_ask(const char *name, struct srv_answer *out)
-{
-    struct __res_state state = {0};
-    if (res_ninit(&state) != 0) {
-        out->why = "/etc/resolv.conf cannot be used";
-        return;
-    }
-    name_servers(&state, out);
-    int n = res_nsearch(&state, name, ns_c_in, ns_t_srv, out->bytes, sizeof(out->bytes));
-    if (n < 0)
-        out->why = why_none(out, state.res_h_errno, errno);
-    else
-        out->n = (size_t)n;
-    res_nclose(&state);
+    dns_ask(name, ns_t_srv, true, out);
 }
 
 /* ---- the answer ---- */
@@ -81,7 +34,7 @@ static bool read_record(const ns_msg *m, const ns_rr *rr, struct srv *out)
     return dn_expand(ns_msg_base(*m), ns_msg_end(*m), at, out->host, SRV_HOST_MAX - 1) > 0;
 }
 
-const char *srv_read(const struct srv_answer *a, struct srv **all, size_t *n)
+const char *srv_read(const struct dns_answer *a, struct srv **all, size_t *n)
 {
     ns_msg m;
     ns_rr rr;
@@ -90,16 +43,16 @@ const char *srv_read(const struct srv_answer *a, struct srv **all, size_t *n)
     if (a->why)
         return a->why;
     if (a->n > sizeof(a->bytes) || ns_initparse(a->bytes, (int)a->n, &m) < 0)
-        return MALFORMED;
+        return DNS_MALFORMED;
     *all = mem_calloc((size_t)ns_msg_count(m, ns_s_an) + 1, sizeof(**all));
     for (int i = 0; i < ns_msg_count(m, ns_s_an); i++) {
         struct srv *srv = &(*all)[*n];
         if (ns_parserr(&m, ns_s_an, i, &rr) < 0)
-            return MALFORMED;
+            return DNS_MALFORMED;
         if (ns_rr_type(rr) != ns_t_srv)
             continue;
         if (!read_record(&m, &rr, srv))
-            return MALFORMED;
+            return DNS_MALFORMED;
         if (!is_host(srv->host))
             return "DNS response contained records which contain invalid names";
         if (!*srv->host)
@@ -107,7 +60,7 @@ const char *srv_read(const struct srv_answer *a, struct srv **all, size_t *n)
         memcpy(srv->host + strlen(srv->host), ".", 2); /* read_record has left room for it */
         ++*n;
     }
-    return *n ? NULL : NO_SUCH_HOST;
+    return *n ? NULL : DNS_NO_SUCH_HOST;
 }
 
 static int by_priority(const void *a, const void *b)
@@ -157,7 +110,7 @@ static struct srv_lookup *srv_of(struct lookup *l)
 static void on_ask(struct lookup *l)
 {
     struct srv_lookup *s = srv_of(l);
-    struct srv_answer *answer = mem_zalloc(sizeof(*answer));
+    struct dns_answer *answer = mem_zalloc(sizeof(*answer));
     s->ask(s->name, answer);
     const char *why = srv_read(answer, &s->all, &s->n);
     if (why)

@@ -7,14 +7,13 @@
 
 #include "base/err.h"
 #include "base/rng.h"
+#include "io/dns.h"
 #include "io/resolve.h"
 
 #include <stddef.h>
 #include <stdint.h>
 
-#define SRV_ANSWER_MAX  65535 /* bytes: no message of DNS is longer */
-#define SRV_HOST_MAX    256   /* bytes, terminating zero included */
-#define SRV_SERVERS_MAX 200
+#define SRV_HOST_MAX 256 /* bytes, terminating zero included */
 
 struct srv {
     uint16_t priority;
@@ -23,19 +22,12 @@ struct srv {
     char host[SRV_HOST_MAX]; /* "etcd1.example.org.", with the dot */
 };
 
-struct srv_answer {
-    uint8_t bytes[SRV_ANSWER_MAX];
-    size_t n;
-    const char *why;               /* there is none; static. NULL: there is */
-    char servers[SRV_SERVERS_MAX]; /* that were asked: "10.0.0.1:53, 10.0.0.2:53" */
-};
-
 /* Get the SRV records of name; out is zeroed. srv_ask, or a test's own. */
-typedef void srv_ask_fn(const char *name, struct srv_answer *out);
+typedef void srv_ask_fn(const char *name, struct dns_answer *out);
 srv_ask_fn srv_ask;
 
 /* Take an answer apart. NULL, or why there is nothing in it; *all is to be freed either way. */
-const char *srv_read(const struct srv_answer *a, struct srv **all, size_t *n);
+const char *srv_read(const struct dns_answer *a, struct srv **all, size_t *n);
 
 /* found has the records, in the order in which to try them; or none, and the sentence why. Copies
  * name. */

@@ -5,8 +5,8 @@
 #include "ssh/cert.h"
 #include "ssh/wire.h"
 
-#define MAGIC                "SSHKRL\n\0"
-#define VERSION              1
+#define MAGIC   "SSHKRL\n\0"
+#define VERSION 1
 
 enum {
     SECTION_CERTIFICATES = 1,

@@ -5,6 +5,7 @@ sshconf_lib = static_library('sshconf', files(
   'client_tokens.c',
   'files.c',
   'forward.c',
+  'known_hosts.c',
   'lines.c',
   'switches.c',
 ), include_directories: src, dependencies: sshconf_needs)

@@ -1,9 +1,15 @@
-tunnel_needs = [base, env, io, ssh, sshconf]
+tunnel_needs = [base, env, io, ssh, sshconf, cli]
 tunnel_lib = static_library('tunnel', files(
+  'agent.c',
   'direct.c',
   'egress.c',
+  'keyring.c',
   'link.c',
+  'pin.c',
   'splice.c',
+  'trust.c',
+  'trust_update.c',
   'url.c',
+  'user.c',
 ), include_directories: src, dependencies: tunnel_needs)
 tunnel = declare_dependency(link_with: tunnel_lib, include_directories: src, dependencies: tunnel_needs)

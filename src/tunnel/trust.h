@@ -10,6 +10,8 @@
 #include "io/loop.h"
 #include "ssh/session.h"
 
+#define TRUST_HOST_KEYS_MAX 32u /* that a server may announce; with more, none is learned */
+
 struct sshconf_host;
 struct trust;
 
@@ -24,8 +26,7 @@ struct trust_options {
     void *arg;
 };
 
-/* Can this be a pin? It is a blob in base64, a line of a .pub file or of known_hosts, or a
- * fingerprint "SHA256:…". A blank within base64 counts as the + that a URL has made it of. */
+/* Can this be a pinned key (tunnel/pin.h)? */
 MUST_USE enum rc trust_pin_check(const char *pin, struct err *err);
 
 struct trust *trust_new(const struct trust_options *opt); /* reads the files */

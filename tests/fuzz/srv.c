@@ -13,12 +13,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct srv_answer *answer = mem_zalloc(sizeof(*answer));
+    struct dns_answer *answer = mem_zalloc(sizeof(*answer));
     struct srv *all;
     size_t n;
     struct rng rng;
     rng_seed(&rng, size);
-    answer->n = size < SRV_ANSWER_MAX ? size : SRV_ANSWER_MAX;
+    answer->n = size < DNS_ANSWER_MAX ? size : DNS_ANSWER_MAX;
     if (answer->n)
         memcpy(answer->bytes, data, answer->n);
     const char *why = srv_read(answer, &all, &n);

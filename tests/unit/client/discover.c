@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-static void ask(const char *name, struct srv_answer *out)
+static void ask(const char *name, struct dns_answer *out)
 {
     const struct srv first = {1, 0, 2379, "one.example.org"};
     const struct srv second = {2, 0, 12379, "two.example.org"};

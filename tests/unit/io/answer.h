@@ -9,13 +9,13 @@
 #define ANSWER_SRV   33
 #define ANSWER_CNAME 5
 
-static inline void answer_u16(struct srv_answer *a, unsigned v)
+static inline void answer_u16(struct dns_answer *a, unsigned v)
 {
     a->bytes[a->n++] = (uint8_t)(v >> 8);
     a->bytes[a->n++] = (uint8_t)v;
 }
 
-static inline void answer_name(struct srv_answer *a, const char *name)
+static inline void answer_name(struct dns_answer *a, const char *name)
 {
     while (*name) {
         size_t n = strcspn(name, ".");
@@ -28,7 +28,7 @@ static inline void answer_name(struct srv_answer *a, const char *name)
 }
 
 /* The header of an answer without records, and the question. */
-static inline void answer_begin(struct srv_answer *a, const char *name)
+static inline void answer_begin(struct dns_answer *a, const char *name)
 {
     static const uint8_t header[12] = {0x12, 0x34, 0x85, 0x80, 0, 1};
     memcpy(a->bytes, header, sizeof(header));
@@ -39,7 +39,7 @@ static inline void answer_begin(struct srv_answer *a, const char *name)
 }
 
 /* One more record, of the name that was asked for. */
-static inline void answer_add(struct srv_answer *a, unsigned type, const struct srv *srv)
+static inline void answer_add(struct dns_answer *a, unsigned type, const struct srv *srv)
 {
     a->bytes[7]++;
     answer_u16(a, 0xc00c);

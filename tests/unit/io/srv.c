@@ -11,7 +11,7 @@
 
 #define DRAWS 10000
 
-static void is_answer(struct srv_answer *a, const struct srv *all, size_t n)
+static void is_answer(struct dns_answer *a, const struct srv *all, size_t n)
 {
     memset(a, 0, sizeof(*a));
     answer_begin(a, "_etcd._tcp.example.org");
@@ -19,7 +19,7 @@ static void is_answer(struct srv_answer *a, const struct srv *all, size_t n)
         answer_add(a, ANSWER_SRV, &all[i]);
 }
 
-static struct srv_answer given;
+static struct dns_answer given;
 
 static void records_are_read(void **state)
 {
@@ -40,7 +40,7 @@ static void records_are_read(void **state)
     free(all);
 }
 
-static void says(const struct srv_answer *a, const char *why)
+static void says(const struct dns_answer *a, const char *why)
 {
     struct srv *all;
     size_t n;
@@ -55,7 +55,7 @@ static void an_answer_cut_anywhere_is_refused(void **state)
     is_answer(&given, two, 2);
     for (size_t whole = given.n; given.n-- > 0;) {
         /* What is behind the end is not to be missed. */
-        struct srv_answer *part = calloc(1, sizeof(*part));
+        struct dns_answer *part = calloc(1, sizeof(*part));
         assert_non_null(part);
         memcpy(part->bytes, given.bytes, part->n = given.n);
         assert_true(part->n < whole);
@@ -83,7 +83,7 @@ static void a_service_that_is_not_available_has_no_servers(void **state)
     says(&given, "no such host");
     is_answer(&given, NULL, 0);
     says(&given, "no such host");
-    given.n = SRV_ANSWER_MAX + 1;
+    given.n = DNS_ANSWER_MAX + 1;
     says(&given, "cannot unmarshal DNS message");
 }
 
@@ -127,7 +127,7 @@ static void weights_are_shares(void **state)
 
 /* ---- the lookup ---- */
 
-static void ask(const char *name, struct srv_answer *out)
+static void ask(const char *name, struct dns_answer *out)
 {
     if (strcmp(name, "nothing") == 0)
         return;

@@ -1,0 +1,492 @@
+#include "tunnel/trust.h"
+
+#include "base/ip.h"
+#include "base/mem.h"
+#include "crypto/digest.h"
+#include "ssh/algorithms.h"
+#include "ssh/krl.h"
+#include "ssh/pattern.h"
+#include "ssh/wire.h"
+#include "tunnel/trust_private.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#define FAILED       "Host key verification failed.\n"
+#define CHANGED      USER_ALARM("    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     ")
+#define REVOKED      USER_ALARM("       WARNING: REVOKED HOST KEY DETECTED!               ")
+#define ANSWER_TRIES 10 /* a program that answers may never learn */
+
+enum rc trust_pin_check(const char *pin, struct err *err)
+{
+    return pin_parse(pin, &(struct pin){0}, err);
+}
+
+/* ---- What is known ---- */
+
+static void name_host(struct trust *t)
+{
+    const struct sshconf_host *host = t->opt.host;
+    char *bare = known_hosts_name(host->host_key_alias ? host->host_key_alias : host->hostname, 22);
+    bool is_exact = host->host_key_alias || host->port == 22;
+    t->names[is_exact ? TRUST_EXACT : TRUST_BARE] = bare;
+    t->names[is_exact ? TRUST_MISTAKE : TRUST_EXACT] = mem_printf("[%s]:%u", bare, host->port);
+}
+
+/* A file that cannot be opened is passed over, as by ssh. One that cannot be understood is not: a
+ * changed key would pass for a new one. */
+static void read_known(struct trust *t, const char *path)
+{
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    struct err err = {0};
+    enum rc rc = sshconf_files_read(&files, path, NULL, &text, &err);
+    struct slice kept = arena_copy(&t->arena, buf_slice(&text));
+    for (size_t i = 0; rc == RC_OK && i < TRUST_NAMES; i++)
+        if (t->names[i])
+            rc = known_hosts_collect(&t->known[i], t->names[i], path, kept, &err);
+    if (rc == RC_MALFORMED || rc == RC_LIMIT || rc == RC_NO_FDS)
+        err_set(&t->broken, rc, "%s", err.text);
+    else if (rc != RC_OK && rc != RC_NOT_FOUND)
+        buf_printf(&t->hints, "Note: %s.\n", err.text);
+}
+
+static void read_revoked(struct trust *t, const char *path)
+{
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    struct err err = {0};
+    if (sshconf_files_read(&files, path, NULL, &t->revoked, &err) != RC_OK ||
+        ssh_krl_check(buf_slice(&t->revoked), (struct slice){0}, &err) != RC_OK)
+        err_set(&t->broken, err.rc, "Error checking host key in revoked keys file %s: %s", path,
+                err.text);
+}
+
+static void hint_at_idle_lines(struct trust *t)
+{
+    const struct known_hosts *exact = &t->known[TRUST_EXACT];
+    const struct known_hosts *mistaken = &t->known[TRUST_MISTAKE];
+    for (size_t i = 0; i < exact->n; i++)
+        if (exact->at[i].flaw)
+            buf_printf(&t->hints, "%s:%u is skipped: %s.\n", exact->at[i].at.file,
+                       exact->at[i].at.line, exact->at[i].flaw);
+    for (size_t i = 0; i < mistaken->n; i++) {
+        const struct known_host *h = &mistaken->at[i];
+        if (!h->flaw && !known_host_has_patterns(h))
+            buf_printf(&t->hints,
+                       "%s:%u says %s, which never matches: %s is written without brackets and "
+                       "port. Write %s there.\n",
+                       h->at.file, h->at.line, t->names[TRUST_MISTAKE],
+                       t->opt.host->host_key_alias ? "a HostKeyAlias" : "a host on port 22",
+                       t->names[TRUST_EXACT]);
+    }
+}
+
+/* Would the server show a key of this type, maybe within a certificate? */
+static bool brings(const char *algorithm, const struct ssh_key_type *type)
+{
+    AUTO(buf_fini) struct buf blob = {0};
+    ssh_key_blob(&(struct ssh_key){.type = type}, &blob);
+    return ssh_algorithm_fits(ssh_algorithm_plain(algorithm), buf_slice(&blob));
+}
+
+/* The first name under which something is known that this algorithm may bring; else TRUST_NAMES. */
+static enum trust_name rank(const struct trust *t, const char *algorithm)
+{
+    bool certified = strcmp(algorithm, ssh_algorithm_plain(algorithm)) != 0;
+    if (t->opt.host->pinned_host_key)
+        return !certified && (!t->pin.type || brings(algorithm, t->pin.type)) ? TRUST_EXACT
+                                                                              : TRUST_NAMES;
+    for (enum trust_name name = TRUST_EXACT; name <= TRUST_BARE; name++)
+        for (size_t i = 0; i < t->known[name].n; i++) {
+            const struct known_host *h = &t->known[name].at[i];
+            if (h->kind == KNOWN_HOST_AUTHORITY && certified)
+                return name;
+            if (h->kind == KNOWN_HOST_KEY && brings(algorithm, h->key.type) &&
+                !trust_revocation(t, &h->key))
+                return name;
+        }
+    return TRUST_NAMES;
+}
+
+static char *order_algorithms(const struct trust *t)
+{
+    AUTO(mem_free_at)
+    char *all = ssh_algorithms_select(SSH_FOR_HOSTS, t->opt.host->offer.host_keys);
+    struct buf out = {0};
+    for (enum trust_name name = TRUST_EXACT; name <= TRUST_NAMES; name++)
+        for (struct slice one, list = slice_str(all); ssh_names_next(&list, &one);) {
+            const char *algorithm = ssh_algorithm_find(SSH_FOR_HOSTS, one);
+            if (algorithm && rank(t, algorithm) == name)
+                buf_printf(&out, "%s%s", out.n > 0 ? "," : "", algorithm);
+        }
+    buf_append_u8(&out, '\0');
+    return (char *)out.p;
+}
+
+struct trust *trust_new(const struct trust_options *opt)
+{
+    const struct sshconf_host *host = opt->host;
+    struct trust *t = mem_alloc(sizeof(*t));
+    *t = (struct trust){.opt = *opt, .user = {opt->said, opt->arg, host->batch_mode}};
+    name_host(t);
+    if (host->pinned_host_key)
+        (void)!pin_parse(host->pinned_host_key, &t->pin, &t->broken);
+    if (host->revoked_host_keys)
+        read_revoked(t, host->revoked_host_keys);
+    for (size_t i = 0; i < host->user_known_hosts.n; i++)
+        read_known(t, host->user_known_hosts.at[i]);
+    for (size_t i = 0; i < host->global_known_hosts.n; i++)
+        read_known(t, host->global_known_hosts.at[i]);
+    hint_at_idle_lines(t);
+    t->algorithms = order_algorithms(t);
+    return t;
+}
+
+void trust_free(struct trust *t)
+{
+    if (!t)
+        return;
+    if (t->lookup)
+        lookup_cancel(t->lookup);
+    for (size_t i = 0; i < TRUST_NAMES; i++) {
+        free(t->names[i]);
+        known_hosts_fini(&t->known[i]);
+    }
+    free(t->algorithms);
+    buf_fini(&t->revoked);
+    buf_fini(&t->hints);
+    buf_fini(&t->refusal);
+    buf_fini(&t->fresh);
+    arena_fini(&t->arena);
+    free(t);
+}
+
+const char *trust_algorithms(const struct trust *t)
+{
+    return t->algorithms;
+}
+
+/* ---- Refusals ---- */
+
+static const char *hints(struct trust *t)
+{
+    buf_append_u8(&t->hints, '\0');
+    t->hints.n--;
+    return (const char *)t->hints.p;
+}
+
+static void say_how_to_check(struct trust *t)
+{
+    static const char *const files[] = {
+        [PKI_RSA] = "rsa", [PKI_ECDSA] = "ecdsa", [PKI_ED25519] = "ed25519"};
+    buf_printf(&t->refusal,
+               "%sCheck that `ssh-keygen -lf /etc/ssh/ssh_host_%s_key.pub` on the server itself "
+               "prints %s.\n",
+               hints(t), files[t->key.type->kind], t->fingerprint);
+}
+
+static bool refuse_changed(struct trust *t, const struct known_host *offending)
+{
+    const struct known_hosts *known = &t->known[TRUST_EXACT];
+    const char *name = t->names[TRUST_EXACT];
+    AUTO(buf_fini) struct buf types = {0};
+    char fingerprint[SSH_FINGERPRINT_MAX];
+    for (size_t i = 0; i < known->n; i++) {
+        if (known->at[i].kind != KNOWN_HOST_KEY)
+            continue;
+        buf_printf(&types, "%s%s", types.n > 0 ? ", " : "", known->at[i].key.type->name);
+        if (known->at[i].key.type == t->key.type)
+            offending = &known->at[i];
+    }
+    buf_printf(&t->refusal,
+               CHANGED "The fingerprint for the %s key sent by the remote host is\n%s.\n"
+                       "Offending %s key in %s:%u\nIts fingerprint is %s.\n",
+               ssh_key_label(&t->key), t->fingerprint, ssh_key_label(&offending->key),
+               offending->at.file, offending->at.line,
+               ssh_key_fingerprint(&offending->key, fingerprint));
+    if (t->opt.host->strict_host_key_checking == SSHCONF_NO) /* ssh would go on, for a shell */
+        buf_append_str(&t->refusal,
+                       "Port forwarding is disabled to avoid man-in-the-middle attacks.\n" FAILED);
+    else
+        buf_printf(&t->refusal,
+                   "Host key for %s has changed and you have requested strict checking.\n" FAILED,
+                   name);
+    if (offending->key.type != t->key.type)
+        buf_printf(&t->refusal,
+                   "no known_hosts entry matching type, have: %.*s\nThe server shows a key of type "
+                   "%s instead.\n",
+                   (int)types.n, (const char *)types.p, t->key.type->name);
+    buf_append_str(&t->refusal,
+                   "Either the server has a new key, or somebody else answers in its place.\n");
+    say_how_to_check(t);
+    buf_printf(&t->refusal, "If it does, remove the old key: ssh-keygen -f '%s' -R '%s'",
+               offending->at.file, name);
+    return false;
+}
+
+static bool refuse_unknown(struct trust *t, const char *cause)
+{
+    const struct sshconf_texts *files = &t->opt.host->user_known_hosts;
+    AUTO(buf_fini) struct buf blob = {0};
+    buf_printf(&t->refusal, "No %s host key is known for %s and %s.\n" FAILED,
+               ssh_key_label(&t->key), t->names[TRUST_EXACT], cause);
+    say_how_to_check(t);
+    buf_printf(&t->refusal, "If it does, add this line to %s:\n%s ",
+               files->n > 0 ? files->at[0] : "a UserKnownHostsFile", t->names[TRUST_EXACT]);
+    ssh_key_blob(&t->key, &blob);
+    ssh_line_write(buf_slice(&blob), "", &t->refusal);
+    return false;
+}
+
+/* ---- What speaks against a key, whatever else is known ---- */
+
+const struct known_host *trust_revocation(const struct trust *t, const struct ssh_key *key)
+{
+    const struct known_host *h = NULL;
+    for (size_t i = 0; !h && i < TRUST_NAMES; i++)
+        h = known_hosts_find(&t->known[i], KNOWN_HOST_REVOKED, key);
+    return h;
+}
+
+bool trust_is_too_short(const struct trust *t, const struct ssh_key *key)
+{
+    return key->type->kind == PKI_RSA && ssh_key_bits(key) < t->opt.host->required_rsa_size;
+}
+
+static bool is_admissible(struct trust *t)
+{
+    const struct known_host *own = trust_revocation(t, &t->key);
+    const struct known_host *revoked = own ? own : trust_revocation(t, &t->ca);
+    if (revoked)
+        buf_printf(&t->refusal,
+                   REVOKED "The %s host key for %s is marked as revoked.\n" FAILED
+                           "%s:%u revokes %s%s. Somebody may have stolen it: the server needs a "
+                           "new one.",
+                   ssh_key_label(&t->key), t->names[TRUST_EXACT], revoked->at.file,
+                   revoked->at.line, own ? "" : "the key of the CA that has certified ",
+                   t->fingerprint);
+    else if (t->revoked.n > 0 && ssh_krl_check(buf_slice(&t->revoked), t->blob, NULL) != RC_OK)
+        buf_printf(&t->refusal,
+                   "Host key %s %s revoked by file %s\n" FAILED
+                   "Somebody may have stolen it: the server needs a new one.",
+                   ssh_key_label(&t->key), t->fingerprint, t->opt.host->revoked_host_keys);
+    else if (trust_is_too_short(t, &t->key))
+        buf_printf(&t->refusal,
+                   "Bad server host key: Invalid key length\n" FAILED
+                   "Its RSA key has %u bits, and RequiredRSASize is %u: give the server an Ed25519 "
+                   "key, or lower that setting.",
+                   ssh_key_bits(&t->key), t->opt.host->required_rsa_size);
+    return t->refusal.n == 0;
+}
+
+/* ---- What speaks for it ---- */
+
+static bool is_pinned(struct trust *t)
+{
+    if (strcmp(t->pin.fingerprint, t->fingerprint) == 0)
+        return true;
+    buf_printf(&t->refusal,
+               FAILED "ssh: host key mismatch: %s shows the %s key %s, but --ssh-hostkey, or "
+                      "?hostkey= in the URL, is %s.\n",
+               t->names[TRUST_EXACT], ssh_key_label(&t->key), t->fingerprint, t->pin.fingerprint);
+    buf_clear(&t->hints);
+    say_how_to_check(t);
+    buf_append_str(&t->refusal, "If it does, give that key instead.");
+    return false;
+}
+
+/* The signature is a certificate's last string, behind its CA's key. */
+static bool is_signed_as_allowed(const struct trust *t)
+{
+    const char *allowed = t->opt.host->ca_algorithms;
+    size_t at = (size_t)(t->cert.signer.p - t->blob.p) + t->cert.signer.n;
+    struct rd signature = {.in = ssh_rd_string(&(struct rd){.in = slice_skip(t->blob, at)})};
+    return !allowed ||
+           ssh_algorithms_agree(SSH_FOR_USERS, ssh_rd_string(&signature), slice_str(allowed));
+}
+
+/* The line of the CA that vouches for the key; NULL: none does, and the key stands for itself. */
+static const struct known_host *find_authority(struct trust *t)
+{
+    struct clock *clock = io_loop_env(t->opt.loop)->clock;
+    const char *principal = t->names[t->names[TRUST_BARE] ? TRUST_BARE : TRUST_EXACT];
+    const struct known_host *h = NULL;
+    char fingerprint[SSH_FINGERPRINT_MAX];
+    struct err err = {0};
+    for (size_t i = TRUST_EXACT; !h && i <= TRUST_BARE; i++)
+        h = known_hosts_find(&t->known[i], KNOWN_HOST_AUTHORITY, &t->ca);
+    if (!h)
+        buf_printf(&t->hints,
+                   "It has a certificate of the CA %s, which no @cert-authority line names for "
+                   "it.\n",
+                   ssh_key_fingerprint(&t->ca, fingerprint));
+    else if (!is_signed_as_allowed(t))
+        buf_append_str(&t->hints, "Certificate invalid: CASignatureAlgorithms rules it out.\n");
+    else if (ssh_cert_judge(&t->cert, SSH_CERT_HOST, principal, clock->wall_ns(clock) / 1000000000u,
+                            &err) != RC_OK)
+        buf_printf(&t->hints, "Certificate invalid: %s.\n", err.text);
+    else
+        return h;
+    return NULL;
+}
+
+static bool remember(struct trust *t)
+{
+    const struct sshconf_host *host = t->opt.host;
+    struct err err = {0};
+    if (host->user_known_hosts.n == 0)
+        return true;
+    if (known_hosts_add(host->user_known_hosts.at[0], t->names[TRUST_EXACT], &t->key,
+                        host->hash_known_hosts, &err) == RC_OK)
+        user_tell(&t->user, true,
+                  "Warning: Permanently added '%s' (%s) to the list of known hosts.",
+                  t->names[TRUST_EXACT], ssh_key_label(&t->key));
+    else
+        user_tell(&t->user, true, "Failed to add the host to the list of known hosts (%s).",
+                  err.text);
+    return true;
+}
+
+static bool is_confirmed(struct trust *t)
+{
+    char answer[USER_ANSWER_MAX];
+    AUTO(mem_free_at)
+    char *question = mem_printf(
+        "The authenticity of host '%s' can't be established.\n%s key fingerprint is %s.\n%s"
+        "Are you sure you want to continue connecting (yes/no/[fingerprint])? ",
+        t->names[TRUST_EXACT], ssh_key_label(&t->key), t->fingerprint, hints(t));
+    for (int i = 0; i < ANSWER_TRIES; i++) {
+        if (!user_ask(&t->user, i == 0 ? question : "Please type 'yes', 'no' or the fingerprint: ",
+                      false, answer))
+            return refuse_unknown(t, "nobody can be asked");
+        if (strcasecmp(answer, "yes") == 0 || strcmp(answer, t->fingerprint) == 0)
+            return true;
+        if (strcasecmp(answer, "no") == 0 || !*answer)
+            break;
+    }
+    return refuse_unknown(t, "you have not accepted this one");
+}
+
+static bool judge_unknown(struct trust *t)
+{
+    enum sshconf_choice strict = t->opt.host->strict_host_key_checking;
+    if (strict == SSHCONF_YES)
+        return refuse_unknown(t, "you have requested strict checking");
+    if (strict == SSHCONF_ASK) {
+        t->may_update = is_confirmed(t);
+        return t->may_update && remember(t);
+    }
+    if (strict == SSHCONF_ACCEPT_NEW && t->dns == SSHFP_MISMATCH && t->dns_validated)
+        return refuse_unknown(t, "its signed SSHFP records name other keys");
+    user_tell(&t->user, true, "%s", hints(t));
+    return remember(t);
+}
+
+static bool judge_by_files(struct trust *t)
+{
+    const struct known_host *any = known_hosts_find(&t->known[TRUST_EXACT], KNOWN_HOST_KEY, NULL);
+    const struct known_host *h = t->ca.type ? find_authority(t) : NULL;
+    if (!h)
+        h = known_hosts_find(&t->known[any ? TRUST_EXACT : TRUST_BARE], KNOWN_HOST_KEY, &t->key);
+    if (!h)
+        return any ? refuse_changed(t, any) : judge_unknown(t);
+    bool plain = h->kind == KNOWN_HOST_KEY;
+    user_tell(&t->user, false, "Host '%s' is known and matches the %s%s.\nFound %s in %s:%u",
+              t->names[TRUST_EXACT], ssh_key_label(&t->key),
+              plain ? " host key" : "-CERT host certificate", plain ? "key" : "CA key", h->at.file,
+              h->at.line);
+    t->may_update = any && plain;
+    return true;
+}
+
+/* ---- The verdict ---- */
+
+static void conclude(struct trust *t, bool trusted)
+{
+    buf_append_u8(&t->refusal, '\0');
+    t->opt.verdict(t->opt.arg, trusted ? NULL : (const char *)t->refusal.p);
+}
+
+static struct sshfp_key as_in_dns(const struct ssh_key *key)
+{
+    static const enum sshfp_algorithm algorithms[] = {
+        [PKI_RSA] = SSHFP_RSA, [PKI_ECDSA] = SSHFP_ECDSA, [PKI_ED25519] = SSHFP_ED25519};
+    AUTO(buf_fini) struct buf blob = {0};
+    struct sshfp_key out = {.algorithm = algorithms[key->type->kind]};
+    ssh_key_blob(key, &blob);
+    digest_sha1(buf_slice(&blob), out.sha1);
+    digest_sha256(buf_slice(&blob), out.sha256);
+    return out;
+}
+
+static void warn_of_dns(const struct trust *t, const struct sshfp_key *key)
+{
+    AUTO(buf_fini) struct buf hex = {0};
+    for (size_t i = 0; i < sizeof(key->sha256); i++)
+        buf_printf(&hex, "%02x", key->sha256[i]);
+    user_tell(&t->user, true,
+              CHANGED "The fingerprint for the %s key sent by the remote host is\n%s.\n"
+                      "Update the SSHFP RR in DNS with the new host key to get rid of this "
+                      "message.\nIf that key is the server's, its record is: %s IN SSHFP %u 2 %.*s",
+              ssh_key_label(&t->key), t->fingerprint, t->opt.host->hostname, key->algorithm,
+              (int)hex.n, (const char *)hex.p);
+}
+
+static void on_sshfp(void *arg, const struct dns_answer *answer)
+{
+    struct trust *t = arg;
+    const struct sshfp_key key = as_in_dns(&t->key);
+    t->lookup = NULL;
+    t->dns = sshfp_compare(answer, &key);
+    t->dns_validated = answer->validated;
+    bool matches = t->dns == SSHFP_MATCH;
+    buf_printf(&t->hints, "%s host key fingerprint found in DNS.\n",
+               matches ? "Matching" : "No matching");
+    if (answer->why && strcmp(answer->why, DNS_NO_SUCH_HOST) != 0)
+        buf_printf(&t->hints, "DNS lookup error on %s: %s.\n", answer->servers, answer->why);
+    if (matches && !answer->validated)
+        buf_append_str(&t->hints, "That proves nothing without DNSSEC: it takes a signed zone, a "
+                                  "validating resolver, and `options trust-ad` in "
+                                  "/etc/resolv.conf.\n");
+    if (matches)
+        user_tell(&t->user, false, "matching host key fingerprint found in DNS (%s)",
+                  answer->validated ? "secure" : "insecure");
+    if (t->dns == SSHFP_MISMATCH)
+        warn_of_dns(t, &key);
+    bool proved = matches && answer->validated && t->opt.host->verify_host_key_dns == SSHCONF_YES;
+    conclude(t, proved || judge_by_files(t));
+}
+
+/* Behind a proxy, localhost is another machine. */
+static bool is_this_machine(const struct sshconf_host *host)
+{
+    const char *name = host->hostname;
+    return !host->jump && !host->proxy_command && !host->proxy_url && !host->host_key_alias &&
+           (strcmp(name, "localhost") == 0 || strcmp(name, "::1") == 0 ||
+            (ip_is_address(name) && strncmp(name, "127.", 4) == 0));
+}
+
+void trust_check(struct trust *t, struct slice blob)
+{
+    const struct sshconf_host *host = t->opt.host;
+    t->blob = arena_copy(&t->arena, blob);
+    if (ssh_cert_read(t->blob, &t->cert, NULL) == RC_OK)
+        (void)!ssh_key_parse(t->cert.signer, &t->ca, &t->broken);
+    if (t->broken.rc != RC_OK || ssh_key_within(t->blob, &t->key, &t->broken) != RC_OK) {
+        buf_printf(&t->refusal, FAILED "%s", t->broken.text);
+        conclude(t, false);
+        return;
+    }
+    user_tell(&t->user, false, "Server host key: %s %s", t->key.type->name,
+              ssh_key_fingerprint(&t->key, t->fingerprint));
+    if (!is_admissible(t))
+        conclude(t, false);
+    else if (host->pinned_host_key)
+        conclude(t, is_pinned(t));
+    else if (host->trust_localhost && is_this_machine(host))
+        conclude(t, true);
+    else if (host->verify_host_key_dns != SSHCONF_NO && !ip_is_address(host->hostname))
+        t->lookup = lookup_sshfp(t->opt.loop, host->hostname, on_sshfp, t);
+    else
+        conclude(t, judge_by_files(t));
+}

@@ -1,0 +1,59 @@
+/* What the files of tunnel/trust.h share. */
+#ifndef MOAT_TUNNEL_TRUST_PRIVATE_H
+#define MOAT_TUNNEL_TRUST_PRIVATE_H
+
+#include "io/sshfp.h"
+#include "ssh/cert.h"
+#include "ssh/pair.h"
+#include "sshconf/client.h"
+#include "sshconf/known_hosts.h"
+#include "tunnel/pin.h"
+#include "tunnel/trust.h"
+#include "tunnel/user.h"
+
+/* The names that a host may stand under in known_hosts. */
+enum trust_name {
+    TRUST_EXACT,
+    TRUST_BARE,    /* without its port: a key there is good for all ports */
+    TRUST_MISTAKE, /* "[host]:22", "[alias]:port": no ssh looks there */
+    TRUST_NAMES,
+};
+
+struct trust {
+    struct trust_options opt;
+    struct user user;
+    struct arena arena;
+    char *algorithms;
+
+    /* What is known. */
+    char *names[TRUST_NAMES]; /* NULL: it has no such name */
+    struct known_hosts known[TRUST_NAMES];
+    struct pin pin;
+    struct buf revoked; /* RevokedHostKeys */
+    struct err broken;  /* something that might speak against a key cannot be understood */
+    struct buf hints;   /* lines about what might have spoken for one */
+
+    /* What the server shows. */
+    struct slice blob;
+    struct ssh_key key;
+    char fingerprint[SSH_FINGERPRINT_MAX];
+    struct ssh_cert cert; /* {0}: it is none */
+    struct ssh_key ca;
+
+    struct lookup *lookup;
+    enum sshfp_finding dns;
+    bool dns_validated;
+    struct buf refusal;
+
+    /* UpdateHostKeys. */
+    bool may_update;
+    struct slice session_id;
+    struct slice announced; /* blobs, as strings */
+    struct buf fresh;       /* those of them that are to be proved */
+};
+
+/* The @revoked line for a key, under any of the host's names; NULL: there is none. */
+const struct known_host *trust_revocation(const struct trust *t, const struct ssh_key *key);
+bool trust_is_too_short(const struct trust *t, const struct ssh_key *key); /* RequiredRSASize */
+
+#endif
