@@ -4,7 +4,9 @@
 
 #include "sshconf/server.h"
 
-#define PERMIT_GROUPS_MAX 1024u /* of an account; one with more cannot log in */
+#define PERMIT_GROUPS_MAX         1024u   /* of an account; one with more cannot log in */
+#define PERMIT_WILDCARD_FILES_MAX 1024u   /* that a path with a wildcard names; more are not read */
+#define PERMIT_LINES_MAX          100000u /* of a file of keys or principals; more are not read */
 
 struct permit_account { /* {0} is empty; it may be moved */
     const char *name;

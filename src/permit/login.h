@@ -22,7 +22,7 @@ void permit_keys_free(struct permit_keys *k);
 /* Dead lines, unreadable files, options without effect: to be told once for each reading. */
 const struct sshconf_notes *permit_keys_notes(const struct permit_keys *k);
 /* Does a line still name the key, or the CA, with this fingerprint, and is that not revoked? A line
- * that has expired, or has a slip in its options, counts. */
+ * that has expired, or has a slip in its options, counts; so does a file that cannot be read. */
 bool permit_keys_have(const struct permit_keys *k, const char *fingerprint);
 /* The text of these settings' Banner; empty: none. It lives as long as k. */
 struct slice permit_keys_banner(const struct permit_keys *k, const struct sshconf_rules *rules);
@@ -42,8 +42,8 @@ struct permit_login { /* {0} is empty; it owns all that it points to, and may be
     char fingerprint[SSH_FINGERPRINT_MAX];    /* of the key, also if it came in a certificate */
     char ca_fingerprint[SSH_FINGERPRINT_MAX]; /* "": no certificate */
     const char *description; /* as sshd logs it: "ED25519 SHA256:…", "ED25519-CERT … ID … CA …" */
-    const char *comment;     /* the line's, or the certificate's ID; escaped */
-    struct sshconf_at at;    /* the line that lets it in, and where its options are written */
+    const char *comment;  /* the line's, or the certificate's ID; escaped */
+    struct sshconf_at at; /* the line that lets it in, and where its options are written */
     struct sshconf_key_options options; /* the strictest of that line's and the certificate's */
     const char *command; /* ForceCommand, else the options'; NULL: none. sshconf_command_echoes */
     uint64_t until_s;    /* from this second on it would be refused; UINT64_MAX: never */
@@ -53,22 +53,23 @@ struct permit_login { /* {0} is empty; it owns all that it points to, and may be
 };
 
 struct permit_refusal {
-    struct sshconf_at at; /* the line that decides; without a file: there is none */
+    struct sshconf_at at; /* the line that decides, if one does; it lives as long as the keys */
     struct err why;       /* for the log, in sshd's words, with the place */
     struct err told;      /* what sshd says to the client in a debug message; mostly "" */
 };
 
 /* RC_NOT_FOUND: no line has this key, which is common: clients try all that they have.
  * RC_PERMISSION: something refuses it. */
-MUST_USE enum rc permit_login_judge(const struct permit_keys *k, const struct permit_attempt *attempt,
-                                    struct permit_login *out, struct permit_refusal *refusal);
+MUST_USE enum rc permit_login_judge(const struct permit_keys *k,
+                                    const struct permit_attempt *attempt, struct permit_login *out,
+                                    struct permit_refusal *refusal);
 void permit_login_fini(struct permit_login *l);
 
-/* Visit each key of the account, in the order of its files, as if it made this attempt (whose key is
- * not looked at). refusal is NULL if it would get in; if not, login still says whose line it is. A
- * CA stands for a certificate that forbids nothing, once for each line of principals: then
- * options.cert_authority is set, and both fingerprints are the CA's. The visitor may keep a login by
- * moving it away and leaving {0}. */
+/* Visit each key of the account, in the order of its files, as if it made this attempt (whose key
+ * is not looked at). refusal is NULL if it would get in; if not, login still says whose line it is.
+ * A CA stands for a certificate that forbids nothing, once for each line of principals: then
+ * options.cert_authority is set, and both fingerprints are the CA's. The visitor may keep a login
+ * by moving it away and leaving {0}. */
 void permit_keys_walk(const struct permit_keys *k, const struct permit_attempt *attempt,
                       void (*visit)(void *arg, struct permit_login *login,
                                     const struct permit_refusal *refusal),

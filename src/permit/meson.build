@@ -1,8 +1,11 @@
 permit_needs = [base, ssh, sshconf, yaml]
 permit_lib = static_library('permit', files(
+  'account.c',
   'allow.c',
   'gate.c',
+  'keys.c',
   'listen.c',
+  'login.c',
   'match.c',
   'open.c',
   'policy.c',

@@ -34,5 +34,6 @@ void sshconf_notes_fini(struct sshconf_notes *notes);
 /* "FILE:LINE", "FILE" for line 0, "default" without a file. Returns out. */
 #define SSHCONF_WHERE_MAX 320
 const char *sshconf_where(struct sshconf_at at, char out[SSHCONF_WHERE_MAX]);
+bool sshconf_at_eq(struct sshconf_at a, struct sshconf_at b);
 
 #endif

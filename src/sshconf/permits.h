@@ -3,7 +3,7 @@
 #ifndef MOAT_SSHCONF_PERMITS_H
 #define MOAT_SSHCONF_PERMITS_H
 
-#include "sshconf/lines.h"
+#include "sshconf/notes.h"
 
 #define SSHCONF_PERMITS_MAX 4096u /* entries of a list, as in OpenSSH */
 #define SSHCONF_PORT_ANY    0     /* written as a star; a port 0 cannot be written */
@@ -35,5 +35,9 @@ enum sshconf_permit_use { SSHCONF_TO_OPEN, SSHCONF_TO_LISTEN, SSHCONF_FOR_PATHS 
 /* Append an entry. RC_INVALID, RC_LIMIT: err has OpenSSH's reason, and what to write instead. */
 MUST_USE enum rc sshconf_permits_add(struct sshconf_permits *list, enum sshconf_permit_use use,
                                      const char *text, struct arena *arena, struct err *err);
+
+/* Warn of entries that can match nothing. */
+void sshconf_permits_review(const struct sshconf_permits *list, enum sshconf_permit_use use,
+                            struct sshconf_notes *notes);
 
 #endif

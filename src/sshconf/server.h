@@ -11,9 +11,10 @@
 #include "sshconf/notes.h"
 #include "sshconf/permits.h"
 
-#define SSHCONF_SERVER_FILE      "/etc/ssh/sshd_config"
-#define SSHCONF_SERVER_DEPTH_MAX 16u      /* of Include */
-#define SSHCONF_SERVER_LINES_MAX 100000u /* settings and included files, in all */
+#define SSHCONF_SERVER_FILE        "/etc/ssh/sshd_config"
+#define SSHCONF_SERVER_DEPTH_MAX   16u     /* of Include */
+#define SSHCONF_SERVER_LINES_MAX   100000u /* settings and included files, in all */
+#define SSHCONF_SERVER_LISTENS_MAX 256u    /* addresses times ports */
 
 struct sshconf_number { /* also yes (1) or no (0), and the enums below */
     uint32_t value;
@@ -58,7 +59,7 @@ struct sshconf_rules {
     struct sshconf_permits permit_stream_local_listen;
 
     struct sshconf_string force_command;
-    struct sshconf_string banner; /* a path: see permit_keys_banner */
+    struct sshconf_string banner;    /* a path: see permit_keys_banner */
     struct sshconf_number log_level; /* SSHCONF_LEVEL_… */
     struct sshconf_number max_auth_tries;
     struct sshconf_number max_sessions;
@@ -105,15 +106,15 @@ struct sshconf_penalties { /* PerSourcePenalties, with the defaults of OpenSSH 1
     struct sshconf_at at;
 };
 
-struct sshconf_server { /* read-only */
-    bool strict;        /* --strict-openssh */
+struct sshconf_server {                   /* read-only */
+    bool strict;                          /* --strict-openssh */
     const struct sshconf_listen *listens; /* Port, ListenAddress and AddressFamily together */
     size_t n_listens;
     struct sshconf_number address_family; /* SSHCONF_IP_… */
     struct sshconf_strings host_keys;     /* of the default ones, some may be missing */
     struct sshconf_strings host_certificates;
     struct ssh_offer offer;
-    struct sshconf_string pid_file;         /* none: sshd's own is not ours to write */
+    struct sshconf_string pid_file;           /* none: sshd's own is not ours to write */
     struct sshconf_number login_grace_time_s; /* 10; 0: any time */
     struct sshconf_number strict_modes;
     struct sshconf_number tcp_keep_alive;
@@ -130,10 +131,11 @@ struct sshconf_server { /* read-only */
     struct sshconf_string per_source_penalty_exempt_list; /* for ssh_patterns_match_address */
     struct sshconf_rules rules;                           /* where no Match applies */
     struct sshconf_notes notes;                           /* to be told once, at each reading */
+    struct sshd *whole;                                   /* of which this is the public part */
 };
 
 struct sshconf_server_args {
-    const char *file; /* -f; NULL: SSHCONF_SERVER_FILE, if there is one; "none" */
+    const char *file;           /* -f; NULL: SSHCONF_SERVER_FILE, if there is one; "none" */
     const char *const *options; /* -o */
     size_t n_options;
     const char *const *ports; /* -p: instead of the file's */
@@ -167,6 +169,15 @@ struct sshconf_connection {
 void sshconf_server_rules(const struct sshconf_server *s, const struct sshconf_connection *c,
                           struct arena *arena, struct sshconf_rules *out);
 
+/* Visit the settings in force, and then the same with each Match that might apply if more were
+ * known of the connection. So each value that a keyword can have for it is seen. */
+void sshconf_server_variants(const struct sshconf_server *s, const struct sshconf_connection *c,
+                             void (*visit)(void *arg, const struct sshconf_rules *rules),
+                             void *arg);
+
+/* Is one key enough for AuthenticationMethods? */
+bool sshconf_one_key_suffices(const struct sshconf_strings *methods);
+
 /* For a type of channel ("session", "direct-tcpip", "forwarded-tcpip" …), or for "global": all of a
  * connection together. 0: none. */
 uint32_t sshconf_channel_timeout_s(const struct sshconf_rules *r, const char *type);
@@ -174,7 +185,8 @@ uint32_t sshconf_channel_timeout_s(const struct sshconf_rules *r, const char *ty
 /* Append what sshd -T prints. c NULL: no Match applies. */
 void sshconf_server_print(const struct sshconf_server *s, const struct sshconf_connection *c,
                           struct buf *out);
-/* Add sshd's -C to c: "user=ann,addr=192.0.2.1,laddr=…,lport=22". Groups are the caller's to add. */
+/* Add sshd's -C to c: "user=ann,addr=192.0.2.1,laddr=…,lport=22". Groups are the caller's to add.
+ */
 MUST_USE enum rc sshconf_connection_parse(const char *text, struct arena *arena,
                                           struct sshconf_connection *c, struct err *err);
 

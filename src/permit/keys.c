@@ -1,0 +1,216 @@
+#include "permit/keys.h"
+
+#include "base/mem.h"
+#include "base/must.h"
+#include "ssh/krl.h"
+#include "ssh/wire.h"
+#include "sshconf/words.h"
+
+#include <limits.h>
+#include <stdlib.h>
+
+enum rc permit_line_parse(const struct permit_keys *k, const struct permit_file *f,
+                          const struct permit_line *line, struct arena *arena,
+                          struct sshconf_authorized *out, struct err *err)
+{
+    struct sshconf_at at = {sshconf_keep(arena, slice_str(f->path)), line->number};
+    if (f->role == PERMIT_PRINCIPALS)
+        return sshconf_authorized_principal(line->text, at, k->server->strict, arena, out, err);
+    enum rc rc = sshconf_authorized_key(line->text, at, k->server->strict, arena, out, err);
+    if (rc == RC_OK && f->role == PERMIT_CAS &&
+        !slice_has_prefix(line->text, ssh_rd_string(&(struct rd){.in = out->subject})))
+        return err_set(err, RC_INVALID, "TrustedUserCAKeys takes keys without options");
+    return rc;
+}
+
+unsigned permit_rsa_bits(const struct ssh_key *key)
+{
+    struct rd r = {.in = key->fields};
+    if (key->type->kind != PKI_RSA)
+        return UINT_MAX;
+    (void)ssh_rd_string(&r); /* the exponent */
+    struct slice n = ssh_rd_string(&r);
+    while (n.n > 0 && n.p[0] == 0)
+        n = slice_skip(n, 1);
+    return n.n == 0 ? 0 : 8 * (unsigned)n.n + 24 - (unsigned)__builtin_clz(n.p[0]);
+}
+
+size_t permit_file_search(const struct permit_file *f, const char *fingerprint, size_t *first)
+{
+    size_t low = 0;
+    size_t high = f->n_lines;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (strcmp(f->sorted[middle]->fingerprint, fingerprint) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    while (high < f->n_lines && strcmp(f->sorted[high]->fingerprint, fingerprint) == 0)
+        high++;
+    *first = low;
+    return high - low;
+}
+
+/* ---- Reading ---- */
+
+static void add_line(struct permit_keys *k, struct permit_file *f, struct permit_line line,
+                     const struct sshconf_rules *rules)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct sshconf_authorized parsed = {0};
+    struct sshconf_at at = {f->path, line.number};
+    struct err why = {0};
+    struct ssh_key key;
+    if (permit_line_parse(k, f, &line, &arena, &parsed, &why) == RC_OK)
+        sshconf_authorized_review(&parsed, &k->notes);
+    else
+        sshconf_note(&k->notes, SSHCONF_DEAD, at, "%s; this line lets nobody in", why.text);
+    if (parsed.subject.n == 0 || (f->role == PERMIT_CAS && why.rc != RC_OK))
+        return;
+    if (f->role != PERMIT_PRINCIPALS && ssh_key_parse(parsed.subject, &key, NULL) == RC_OK) {
+        unsigned bits = permit_rsa_bits(&key);
+        ssh_key_fingerprint(&key, line.fingerprint);
+        if (f->role == PERMIT_KEYS && !parsed.options.cert_authority &&
+            bits < rules->required_rsa_size.value)
+            sshconf_note(&k->notes, SSHCONF_WARNING, at,
+                         "this RSA key of %u bits is refused: RequiredRSASize is %u", bits,
+                         rules->required_rsa_size.value);
+    }
+    line.subject = arena_copy(&k->arena, parsed.subject);
+    line.is_ca = parsed.options.cert_authority;
+    f->lines = sshconf_grow(&k->arena, f->lines, f->n_lines, sizeof(line));
+    f->lines[f->n_lines++] = line;
+}
+
+static int compare_lines(const void *x, const void *y)
+{
+    const struct permit_line *a = *(const struct permit_line *const *)x;
+    const struct permit_line *b = *(const struct permit_line *const *)y;
+    int order = strcmp(a->fingerprint, b->fingerprint);
+    return order ? order : (a->number > b->number) - (a->number < b->number);
+}
+
+/* Who adds a stricter line for a key, and forgets the old one, has restricted nothing. */
+static void review_repeat(struct permit_keys *k, const struct permit_file *f,
+                          const struct permit_line *first, const struct permit_line *second)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct sshconf_authorized a;
+    struct sshconf_authorized b;
+    if (slice_eq(first->subject, second->subject) &&
+        permit_line_parse(k, f, first, &arena, &a, NULL) == RC_OK &&
+        permit_line_parse(k, f, second, &arena, &b, NULL) == RC_OK && !a.options.from &&
+        !a.options.expiry_s && !a.options.cert_authority && !b.options.cert_authority)
+        sshconf_note(&k->notes, SSHCONF_WARNING, b.at,
+                     "this line has no effect: line %u has the same key, and comes first",
+                     first->number);
+}
+
+static void index_lines(struct permit_keys *k, struct permit_file *f,
+                        const struct sshconf_rules *rules)
+{
+    struct sshconf_lines lines;
+    struct slice text;
+    if (sshconf_lines_init(&lines, f->path, f->text, &f->failure) != RC_OK)
+        return;
+    for (size_t n = 0; n < PERMIT_LINES_MAX && sshconf_lines_next(&lines, &text); n++)
+        add_line(k, f, (struct permit_line){text, .number = lines.at.line}, rules);
+    if (sshconf_lines_next(&lines, &text))
+        sshconf_note(&k->notes, SSHCONF_DEAD, lines.at, "lines beyond %u are not read",
+                     PERMIT_LINES_MAX);
+    if (f->n_lines == 0)
+        return;
+    f->sorted = arena_alloc(&k->arena, f->n_lines * sizeof(void *));
+    for (size_t i = 0; i < f->n_lines; i++)
+        f->sorted[i] = &f->lines[i];
+    qsort(f->sorted, f->n_lines, sizeof(void *), compare_lines);
+    for (size_t i = 1; f->role == PERMIT_KEYS && i < f->n_lines; i++)
+        review_repeat(k, f, f->sorted[i - 1], f->sorted[i]);
+}
+
+static void parse_file(struct permit_keys *k, struct permit_file *f,
+                       const struct sshconf_rules *rules)
+{
+    static const char *const outcomes[] = {
+        [PERMIT_KEYS] = "none of its keys gets in",
+        [PERMIT_PRINCIPALS] = "none of its principals gets in",
+        [PERMIT_CAS] = "no CA of TrustedUserCAKeys is trusted",
+        [PERMIT_REVOKED] = "without its RevokedKeys, no key gets in",
+        [PERMIT_BANNER] = "no Banner is shown",
+    };
+    if (f->failure.rc == RC_OK && f->role == PERMIT_REVOKED)
+        f->failure.rc = ssh_krl_check(f->text, (struct slice){0}, &f->failure);
+    else if (f->failure.rc == RC_OK && f->role != PERMIT_BANNER)
+        index_lines(k, f, rules);
+    bool optional = f->role == PERMIT_KEYS || f->role == PERMIT_PRINCIPALS;
+    if (f->failure.rc != RC_OK && !(optional && f->failure.rc == RC_NOT_FOUND))
+        sshconf_note(&k->notes, SSHCONF_DEAD, (struct sshconf_at){f->path}, "%s; %s",
+                     f->failure.text, outcomes[f->role]);
+}
+
+struct permit_keys *permit_keys_new(const struct sshconf_server *server,
+                                    const struct permit_account *account,
+                                    struct sshconf_files *files)
+{
+    AUTO(buf_fini) struct buf copy = {0};
+    struct permit_keys *k = mem_zalloc(sizeof(*k));
+    struct sshconf_connection c = {account->name, account->groups, account->n_groups};
+    struct sshconf_rules rules;
+    k->server = sshconf_server_share(server);
+    permit_account_encode(account, &copy);
+    enum rc rc = permit_account_decode(buf_slice(&copy), &k->account);
+    must(rc == RC_OK);
+    permit_account_list(account, server, PERMIT_FILES_OWN, files, &k->arena, &k->files);
+    permit_account_list(account, server, PERMIT_FILES_ROOT, files, &k->arena, &k->files);
+    sshconf_server_rules(server, &c, &k->arena, &rules);
+    for (struct permit_file *f = k->files; f; f = f->next)
+        parse_file(k, f, &rules);
+    return k;
+}
+
+void permit_keys_free(struct permit_keys *k)
+{
+    if (!k)
+        return;
+    sshconf_server_free(k->server);
+    permit_account_fini(&k->account);
+    sshconf_notes_fini(&k->notes);
+    arena_fini(&k->arena);
+    free(k);
+}
+
+/* ---- Questions ---- */
+
+const struct sshconf_notes *permit_keys_notes(const struct permit_keys *k)
+{
+    return &k->notes;
+}
+
+static bool is_revoked(const struct permit_keys *k, struct slice blob)
+{
+    for (const struct permit_file *f = k->files; f; f = f->next)
+        if (f->role == PERMIT_REVOKED && ssh_krl_check(f->text, blob, NULL) == RC_PERMISSION)
+            return true;
+    return false;
+}
+
+bool permit_keys_have(const struct permit_keys *k, const char *fingerprint)
+{
+    bool unknown = false;
+    for (const struct permit_file *f = k->files; f; f = f->next) {
+        size_t first;
+        if (f->role != PERMIT_KEYS && f->role != PERMIT_CAS)
+            continue;
+        if (permit_file_search(f, fingerprint, &first) > 0)
+            return !is_revoked(k, f->sorted[first]->subject);
+        unknown = unknown || (f->failure.rc != RC_OK && f->failure.rc != RC_NOT_FOUND);
+    }
+    return unknown;
+}
+
+struct slice permit_keys_banner(const struct permit_keys *k, const struct sshconf_rules *rules)
+{
+    const struct permit_file *f = permit_file_find(k->files, PERMIT_BANNER, rules->banner.value);
+    return f ? f->text : (struct slice){0};
+}

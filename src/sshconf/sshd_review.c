@@ -1,0 +1,141 @@
+/* Warnings about lines of sshd_config that are well formed, but have no effect or do harm. */
+#include "ssh/algorithms.h"
+#include "ssh/key.h"
+#include "ssh/pattern.h"
+#include "sshconf/authorized_keys.h"
+#include "sshconf/sshd.h"
+
+#define WARN(s, at, ...) sshconf_note(&(s)->server.notes, SSHCONF_WARNING, at, __VA_ARGS__)
+
+static bool sets(const struct sshd_line *line, const char *keyword)
+{
+    return strcmp(line->keyword->name, keyword) == 0;
+}
+
+static bool allows_forwarding(const struct sshd_line *line)
+{
+    if (line->keyword->type == &sshd_permits)
+        return line->value.permits.entries[0].kind != SSHCONF_PERMIT_NONE;
+    return (sets(line, "AllowTcpForwarding") || sets(line, "AllowStreamLocalForwarding") ||
+            sets(line, "GatewayPorts")) &&
+           line->value.number.value != 0;
+}
+
+static void review_forwarding(struct sshd *s, const struct sshd_line *line,
+                              const struct sshconf_rules *rules)
+{
+    char where[SSHCONF_WHERE_MAX];
+    const struct sshd_keyword *k = line->keyword;
+    bool paths = k->use == SSHCONF_FOR_PATHS;
+    bool opens = sets(line, "PermitOpen") || sets(line, "PermitStreamLocalOpen");
+    const struct sshconf_number *allowed =
+        paths ? &rules->allow_stream_local_forwarding : &rules->allow_tcp_forwarding;
+    if (rules->disable_forwarding.value)
+        WARN(s, line->at,
+             "%s %.100s has no effect: DisableForwarding yes (%s) overrides it; remove that line",
+             k->name, line->setting.rest, sshconf_where(rules->disable_forwarding.at, where));
+    else if (k->type == &sshd_permits &&
+             !(allowed->value & (opens ? SSHCONF_ALLOW_LOCAL : SSHCONF_ALLOW_REMOTE)))
+        WARN(s, line->at, "%s has no effect: Allow%sForwarding (%s) allows no %s forwarding",
+             k->name, paths ? "StreamLocal" : "Tcp", sshconf_where(allowed->at, where),
+             opens ? "local" : "remote");
+    else if (sets(line, "GatewayPorts") && line->value.number.value == SSHCONF_GATEWAY_YES)
+        WARN(s, line->at,
+             "GatewayPorts yes opens each remote forward to the whole network, even one that asks "
+             "for localhost: write clientspecified, or no");
+}
+
+static void review_names(struct sshd *s, const struct sshd_line *line)
+{
+    for (size_t i = 0; i < line->setting.n; i++) {
+        const char *word = line->setting.words[i];
+        if (*word == '!' || word[strcspn(word, ",@")] == ',')
+            WARN(s, line->at, "\"%.100s\" matches nobody: %s takes names with spaces between, no !",
+                 word, line->keyword->name);
+    }
+}
+
+static void review_algorithms(struct sshd *s, const struct sshd_line *line)
+{
+    AUTO(buf_fini) struct buf missing = {0};
+    const char *word = line->setting.words[0];
+    struct slice list = slice_str(word + strspn(word, "+^"));
+    for (struct slice one; *word != '-' && ssh_names_next(&list, &one);)
+        if (!memchr(one.p, '*', one.n) && !ssh_algorithm_find(line->keyword->use, one))
+            buf_printf(&missing, " %.*s", (int)one.n, (const char *)one.p);
+    if (missing.n > 0)
+        sshconf_note(&s->server.notes, *word == '+' ? SSHCONF_WARNING : SSHCONF_NOTE, line->at,
+                     "%s: the hub does not have%.*s", line->keyword->name, (int)missing.n,
+                     (const char *)missing.p);
+}
+
+static void review_for_hub(struct sshd *s, const struct sshd_line *line)
+{
+    struct slice text;
+    if (line->keyword->type == &sshd_algorithms)
+        review_algorithms(s, line);
+    if (sets(line, "ForceCommand") && line->value.string.value &&
+        !sshconf_command_echoes(line->value.string.value, &text))
+        WARN(s, line->at, "ForceCommand is not run: the hub only prints the TEXT of echo 'TEXT'");
+    if (sets(line, "PubkeyAuthentication") && !line->value.number.value)
+        WARN(s, line->at, "PubkeyAuthentication no lets nobody in: the hub takes keys only");
+    if (sets(line, "AuthenticationMethods") && !sshconf_one_key_suffices(&line->value.strings))
+        WARN(s, line->at, "AuthenticationMethods lets nobody in: the hub asks for one key only");
+    if (sets(line, "RequiredRSASize") && line->value.number.value < PKI_RSA_BITS_MIN)
+        WARN(s, line->at, "RequiredRSASize: the hub takes no RSA key below %u bits",
+             PKI_RSA_BITS_MIN);
+}
+
+static void review_line(struct sshd *s, const struct sshd_line *line,
+                        const struct sshconf_rules *rules)
+{
+    if (allows_forwarding(line))
+        review_forwarding(s, line, rules);
+    if (line->keyword->type == &sshd_permits)
+        sshconf_permits_review(&line->value.permits, line->keyword->use, &s->server.notes);
+    if (line->keyword->type == &sshd_names)
+        review_names(s, line);
+    if (sets(line, "StreamLocalBindMask") && !(line->value.number.value & 2))
+        WARN(s, line->at, "StreamLocalBindMask lets each local user reach the sockets: write 0177");
+    if (sets(line, "LoginGraceTime") && line->value.number.value == 0)
+        WARN(s, line->at, "LoginGraceTime 0 lets strangers hold connections for ever");
+    if (!s->for_sshd)
+        review_for_hub(s, line);
+}
+
+static void review_repeat(struct sshd *s, const struct sshd_line *line,
+                          const struct sshd_line *first)
+{
+    char where[SSHCONF_WHERE_MAX];
+    bool on_purpose = first->at.line == 0; /* that is what -o is for */
+    if (!on_purpose && strcmp(first->setting.rest, line->setting.rest) != 0)
+        WARN(s, line->at, "%s has no effect: the first value counts, which is at %s",
+             line->keyword->name, sshconf_where(first->at, where));
+}
+
+static void review_block(struct sshd *s, const struct sshd_block *block,
+                         const struct sshd_line *firsts[SSHD_KEYWORDS_MAX])
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct sshd within = *s;
+    if (block->match)
+        sshd_apply(block, (bool[SSHD_KEYWORDS_MAX]){0}, &arena, &within);
+    for (const struct sshd_line *line = block->lines; line && line->at.file; line = line->next) {
+        const struct sshd_line **first = &firsts[line->keyword - sshd_keywords];
+        if (*first && !line->keyword->type->adds) {
+            review_repeat(s, line, *first);
+        } else {
+            *first = line;
+            review_line(s, line, &within.server.rules);
+        }
+    }
+}
+
+void sshd_review(struct sshd *s)
+{
+    const struct sshd_line *global[SSHD_KEYWORDS_MAX] = {0};
+    for (const struct sshd_block *b = s->blocks; b; b = b->next) {
+        const struct sshd_line *own[SSHD_KEYWORDS_MAX] = {0};
+        review_block(s, b, b->match ? own : global);
+    }
+}
