@@ -94,6 +94,7 @@ struct lab {
     uint64_t think_ns; /* until an owner answers; 0: within the call */
     size_t piece_max;  /* bytes of one feed */
     size_t flying_max;
+    bool any_bytes; /* streams do not check what they get */
     const struct identity *welcome;
     struct end client, server;
 };
@@ -160,7 +161,7 @@ static inline enum rc stream_feed(struct layer *l, struct slice in)
     s->fed_at = s->end->session->facts.bytes_in;
     while (in.n > 0) {
         struct slice right = noise(s, s->got, in.n);
-        must(slice_has_prefix(in, right));
+        must(lab->any_bytes || slice_has_prefix(in, right));
         s->got += right.n;
         in = slice_skip(in, right.n);
     }

@@ -1,8 +1,10 @@
 foreach name : [
   'cert',
   'channel',
+  'kex',
   'key',
   'krl',
+  'pattern',
   'session',
   'sign',
 ]

@@ -1,7 +1,10 @@
 /* A signature is good for its key and its data alone. */
 #include "ssh/sign.h"
 
+#include "base/base64.h"
 #include "ssh/wire.h"
+
+#include <openssl/sha.h>
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -65,11 +68,71 @@ static void old_and_unknown_algorithms_are_refused(void **state)
     pki_key_free(key);
 }
 
+/* The two are OpenSSH's (regress/unittests/sshsig/testdata), in the form of its PROTOCOL.sshsig. */
+static void a_token_signs_its_application_flags_and_counter_too(void **state)
+{
+    static const char *const files[] = {
+        "U1NIU0lHAAAAAQAAAH8AAAAic2stZWNkc2Etc2hhMi1uaXN0cDI1NkBvcGVuc3NoLmNvbQAAAAhuaXN0cDI1"
+        "NgAAAEEEoNVrmNFxPlXsTrKybBWLsclaHunkP6F5ss9qRBymcPZqMlnob/hbO6GVhadyVZjrcmykOnb31GWG"
+        "rkBPzr+DwAAAAARzc2g6AAAACHVuaXR0ZXN0AAAAAAAAAAZzaGE1MTIAAAB3AAAAInNrLWVjZHNhLXNoYTIt"
+        "bmlzdHAyNTZAb3BlbnNzaC5jb20AAABIAAAAIHohGwyy8iKT3zwd1TYA9V/Ioo7h/3zCJUtyq/Qigt/HAAAA"
+        "IGzidTwq7D/kFa7Xjcp/KkdbIs4MfQpfAW/0OciajlpzARI0Vng=",
+        "U1NIU0lHAAAAAQAAAEoAAAAac2stc3NoLWVkMjU1MTlAb3BlbnNzaC5jb20AAAAgmxoNhdBiu5zpuKUJgMgr"
+        "hhI54b7OatE7Yz23Tf//sscAAAAEc3NoOgAAAAh1bml0dGVzdAAAAAAAAAAGc2hhNTEyAAAAZwAAABpzay1z"
+        "c2gtZWQyNTUxOUBvcGVuc3NoLmNvbQAAAEAi+7eTjW/+LQ2M+sCD+KFtH1n7VFFJon/SZFsxODyV8cWTlFKj"
+        "617Ys1Ur5TV6uaEXQhck8rBA2oQIHTPANLIPARI0Vng=",
+    };
+    struct slice message = SLICE_LIT("This is a test, this is only a test");
+    uint8_t hash[SHA512_DIGEST_LENGTH];
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        AUTO(buf_fini) struct buf file = {0};
+        AUTO(buf_fini) struct buf data = {0};
+        struct ssh_key key;
+        assert_int_equal(base64_decode(slice_str(files[i]), &file), RC_OK);
+        struct rd r = {.in = buf_slice(&file)};
+        buf_append_slice(&data, rd_bytes(&r, strlen("SSHSIG")));
+        (void)rd_u32_big(&r);
+        assert_int_equal(ssh_key_parse(ssh_rd_string(&r), &key, NULL), RC_OK);
+        const size_t application_flags_counter[] = {file.n - r.in.n - 1, file.n - 5, file.n - 1};
+        for (int field = 0; field < 3; field++)
+            ssh_wr_string(&data, ssh_rd_string(&r));
+        ssh_wr_string(&data, slice_of(SHA512(message.p, message.n, hash), sizeof(hash)));
+        struct slice signature = ssh_rd_string(&r);
+        assert_int_equal(ssh_verify(&key, buf_slice(&data), signature), RC_OK);
+        assert_int_equal(ssh_signature_flags(signature), SSH_TOKEN_TOUCHED);
+        assert_int_equal(ssh_verify(&key, message, signature), RC_INVALID);
+        for (size_t j = 0; j < 3; j++) {
+            file.p[application_flags_counter[j]] ^= SSH_TOKEN_VERIFIED;
+            assert_int_equal(ssh_verify(&key, buf_slice(&data), signature), RC_INVALID);
+            file.p[application_flags_counter[j]] ^= SSH_TOKEN_VERIFIED;
+        }
+    }
+}
+
+static void an_exponent_that_takes_long_to_check_is_refused(void **state)
+{
+    uint8_t ones[384];
+    (void)state;
+    memset(ones, 0x7f, sizeof(ones));
+    for (size_t n = 8; n <= 9; n++) {
+        AUTO(buf_fini) struct buf fields = {0};
+        struct pki_key *loaded = NULL;
+        ssh_wr_number(&fields, slice_of(ones, n));
+        ssh_wr_number(&fields, slice_of(ones, sizeof(ones)));
+        struct ssh_key key = {ssh_key_type_find(SLICE_LIT("ssh-rsa"), false), buf_slice(&fields)};
+        assert_int_equal(ssh_key_load(&key, &loaded, NULL), n == 8 ? RC_OK : RC_MALFORMED);
+        pki_key_free(loaded);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_key_s_signature_of_these_bytes_is_good),
         cmocka_unit_test(old_and_unknown_algorithms_are_refused),
+        cmocka_unit_test(a_token_signs_its_application_flags_and_counter_too),
+        cmocka_unit_test(an_exponent_that_takes_long_to_check_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
 foreach name : [
+  'lines',
 ]
   test('sshconf/' + name,
     executable('test_sshconf_' + name, files(name + '.c'), dependencies: [sshconf, cmocka]),

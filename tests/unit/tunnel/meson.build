@@ -1,4 +1,5 @@
 foreach name : [
+  'splice',
 ]
   test('tunnel/' + name,
     executable('test_tunnel_' + name, files(name + '.c'), dependencies: [tunnel, cmocka]),
