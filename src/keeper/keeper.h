@@ -13,7 +13,7 @@
 #include "permit/account.h"
 #include "permit/policy.h"
 
-#define KEEPER_LOOK_MS     200u   /* how often it looks whether a file has changed */
+#define KEEPER_LOOK_MS     150u   /* how often it looks whether a file has changed */
 #define KEEPER_SOCKETS_MAX 16384u /* that are bound at a time */
 
 struct io_loop;
@@ -67,7 +67,7 @@ void keeper_forget(struct keeper *k, const char *name);
 
 struct keeper_socket {
     const char *account; /* one that is followed */
-    const char *path;    /* absolute, without "..", and through no symbolic link of a user's */
+    const char *path;    /* absolute, without "..", and through no symbolic link */
     uint32_t mask;       /* for binding: StreamLocalBindMask */
     bool unlink; /* StreamLocalBindUnlink: replace another program's socket even if it is alive */
 };

@@ -23,7 +23,14 @@ struct privileges privileges_choose(void);
 MUST_USE enum rc privileges_open_state(const struct privileges *p, const char *state, int *fd,
                                        struct err *err);
 
-/* For good, in all threads. Nobody but root can look into the process afterwards. */
+/* For good, while there is only one thread. Nobody but root can look into the process afterwards. */
 MUST_USE enum rc privileges_drop(const struct privileges *p, struct err *err);
+
+struct permit_account;
+
+/* For the keeper: have the rights of an account, until privileges_return. Its real and saved IDs
+ * stay root's, so that user can neither signal nor trace it. After a failure it is root again. */
+MUST_USE enum rc privileges_borrow(const struct permit_account *a, struct err *err);
+void privileges_return(void);
 
 #endif

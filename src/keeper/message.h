@@ -1,0 +1,46 @@
+/* message - what the hub and its two helpers say to each other over a pair of stream sockets: a
+ * length, a kind, bytes, and perhaps a descriptor. Only for this folder. */
+#ifndef MOAT_KEEPER_MESSAGE_H
+#define MOAT_KEEPER_MESSAGE_H
+
+#include "base/buf.h"
+#include "base/rc.h"
+
+#define MESSAGE_REQUEST_MAX (64u << 10) /* bytes of one that the hub sends */
+
+enum message_kind { /* fields are as in SSH (ssh/wire.h); a name is a string that ends in a zero */
+    MESSAGE_ANSWER, /* one for each request, in their order */
+    MESSAGE_NEWS,   /* has a config; its record; for each account: name, account, record */
+    MESSAGE_RELOAD,
+    MESSAGE_LOOK_UP, /* name */
+    MESSAGE_FORGET,  /* name */
+    MESSAGE_BIND,    /* account, path, mask, unlink, serial */
+    MESSAGE_UNBIND,  /* path, serial of the bind or 0 */
+    MESSAGE_CONNECT, /* account, path */
+    MESSAGE_SIGN,    /* algorithm, hash, number of the key */
+    MESSAGE_PROVE,   /* algorithm, session's ID, blobs */
+};
+
+struct message {
+    struct buf bytes; /* that have arrived */
+    uint8_t kind;
+    struct slice body;
+    int fd; /* -1: none. Whoever takes it sets that. */
+};
+
+#define MESSAGE_INIT ((struct message){.fd = -1})
+
+struct rd;
+
+void message_append(struct buf *out, enum message_kind kind, struct slice body);
+/* To a socket that blocks. fd (-1: none) stays the caller's. A peer that has gone is noticed by the
+ * next read. */
+void message_send(int socket, enum message_kind kind, struct slice body, int fd);
+/* RC_AGAIN: call again when there is more. RC_CLOSED; RC_LIMIT: its body is longer than max. */
+MUST_USE enum rc message_receive(int socket, size_t max, struct message *m);
+void message_fini(struct message *m); /* ready for the next one */
+
+void message_wr_name(struct buf *out, const char *name);
+const char *message_rd_name(struct rd *r); /* borrowed; "" after a failure */
+
+#endif

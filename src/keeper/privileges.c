@@ -1,0 +1,104 @@
+#include "keeper/privileges.h"
+
+#include "base/mem.h"
+#include "base/must.h"
+#include "permit/account.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <linux/capability.h>
+#include <pwd.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define NOBODY 65534
+
+/* The root of a user namespace may be its only user (unshare -r), and is no real root then. */
+static bool has_other_users(void)
+{
+    if (seteuid(NOBODY) != 0)
+        return errno != EINVAL;
+    must(seteuid(0) == 0);
+    return true;
+}
+
+struct privileges privileges_choose(void)
+{
+    static const char *const names[] = {PRIVILEGES_USER, "nobody"};
+    if (geteuid() != 0 || !has_other_users())
+        return (struct privileges){geteuid(), getegid()};
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        char texts[4096];
+        struct passwd entry;
+        struct passwd *found = NULL;
+        getpwnam_r(names[i], &entry, texts, sizeof(texts), &found);
+        if (found && found->pw_uid != 0 && found->pw_gid != 0)
+            return (struct privileges){found->pw_uid, found->pw_gid};
+    }
+    return (struct privileges){NOBODY, NOBODY};
+}
+
+enum rc privileges_open_state(const struct privileges *p, const char *state, int *fd,
+                              struct err *err)
+{
+    AUTO(mem_free_at) char *own = mem_printf("%s/own", state);
+    bool made = true;
+    for (char *slash = own; made && (slash = strchr(slash + 1, '/')); *slash = '/') {
+        *slash = '\0';
+        made = mkdir(own, strchr(slash + 1, '/') ? 0755 : 0700) == 0 || errno == EEXIST;
+    }
+    made = made && (mkdir(own, 0700) == 0 || errno == EEXIST);
+    int dir = made ? open(own, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
+    if (dir >= 0 && fchown(dir, p->uid, p->gid) == 0) {
+        *fd = dir;
+        return RC_OK;
+    }
+    int errnum = errno;
+    if (dir >= 0)
+        close(dir);
+    return err_set(err, rc_of_errno(errnum), "cannot use %s: %s; name another with --state-dir",
+                   own, strerrordesc_np(errnum));
+}
+
+static enum rc cannot_become(uid_t uid, struct err *err)
+{
+    return err_set(err, RC_PERMISSION,
+                   "cannot become user %u: %s; a hub that root starts needs CAP_SETUID and "
+                   "CAP_SETGID",
+                   uid, strerrordesc_np(errno));
+}
+
+enum rc privileges_drop(const struct privileges *p, struct err *err)
+{
+    struct __user_cap_header_struct version = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {0};
+    if (p->uid != geteuid() && (setgroups(0, NULL) != 0 || setresgid(p->gid, p->gid, p->gid) != 0 ||
+                                setresuid(p->uid, p->uid, p->uid) != 0))
+        return cannot_become(p->uid, err);
+    /* Any user may have been given some, to bind port 22. */
+    if (syscall(SYS_capset, &version, none) != 0 || prctl(PR_SET_DUMPABLE, 0L) != 0)
+        return err_set(err, RC_PERMISSION, "cannot give up capabilities: %s",
+                       strerrordesc_np(errno));
+    return RC_OK;
+}
+
+enum rc privileges_borrow(const struct permit_account *a, struct err *err)
+{
+    if (a->uid == getuid() ||
+        (setgroups(a->n_groups, a->gids) == 0 && setegid(a->gid) == 0 && seteuid(a->uid) == 0))
+        return RC_OK;
+    enum rc rc = cannot_become(a->uid, err);
+    privileges_return();
+    return rc;
+}
+
+void privileges_return(void)
+{
+    if (getuid() != 0)
+        return;
+    must(seteuid(0) == 0 && setegid(getgid()) == 0);
+    (void)!setgroups(0, NULL); /* where this fails, none were set */
+}
