@@ -77,12 +77,10 @@ static enum rc read_all(const struct record *r, int fd, struct buf *out, struct 
 static enum rc take_line(struct record *r, struct slice line, record_line *pass, void *arg,
                          struct err *err)
 {
-    struct slice json = slice_skip(line, line.n > RECORD_HASH_LEN ? RECORD_HASH_LEN + 1 : line.n);
+    struct slice json;
     r->lines++;
     r->bytes += (off_t)line.n + 1;
-    chain(r->hash, json);
-    if (json.n == 0 || line.p[RECORD_HASH_LEN] != ' ' ||
-        memcmp(line.p, r->hash, RECORD_HASH_LEN) != 0)
+    if (!record_follows(r->hash, line, &json))
         return err_set(err, RC_CORRUPT,
                        "%s:%zu: this line, or one before it, is not what was written there: put a "
                        "copy of the file in its place",
@@ -137,10 +135,7 @@ enum rc record_append(struct record *r, struct slice json, struct err *err)
     char hash[RECORD_HASH_LEN + 1];
     AUTO(buf_fini) struct buf line = {0};
     memcpy(hash, r->hash, sizeof(hash));
-    chain(hash, json);
-    buf_printf(&line, "%s ", hash);
-    buf_append_slice(&line, json);
-    buf_append_u8(&line, '\n');
+    record_chain(hash, json, &line);
     enum rc rc = trim(r, err);
     if (rc != RC_OK)
         return rc;
@@ -161,4 +156,20 @@ void record_close(struct record *r)
         close(r->fd); /* and so unlock it */
     free(r->path);
     *r = (struct record){.fd = -1};
+}
+
+void record_chain(char hash[RECORD_HASH_LEN + 1], struct slice json, struct buf *out)
+{
+    chain(hash, json);
+    buf_printf(out, "%s ", hash);
+    buf_append_slice(out, json);
+    buf_append_u8(out, '\n');
+}
+
+bool record_follows(char hash[RECORD_HASH_LEN + 1], struct slice line, struct slice *json)
+{
+    *json = slice_skip(line, line.n > RECORD_HASH_LEN ? RECORD_HASH_LEN + 1 : line.n);
+    chain(hash, *json);
+    return json->n > 0 && line.p[RECORD_HASH_LEN] == ' ' &&
+           memcmp(line.p, hash, RECORD_HASH_LEN) == 0;
 }

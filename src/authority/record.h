@@ -39,4 +39,9 @@ MUST_USE enum rc record_open(struct record *r, const char *path, enum record_mod
 MUST_USE enum rc record_append(struct record *r, struct slice json, struct err *err);
 void record_close(struct record *r); /* {0} is fine */
 
+/* The chain alone, for other files of this form. hash is that of the line before ("": none), and
+ * becomes this line's. The first appends the line; the second checks one, given without its end. */
+void record_chain(char hash[RECORD_HASH_LEN + 1], struct slice json, struct buf *out);
+bool record_follows(char hash[RECORD_HASH_LEN + 1], struct slice line, struct slice *json);
+
 #endif

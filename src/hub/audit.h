@@ -10,6 +10,14 @@
 #include "base/err.h"
 #include "env/env.h"
 
+#define AUDIT_FILE        "audit.log" /* in the state directory */
+#define AUDIT_TEXT_MAX    1024u       /* bytes; a longer one is cut */
+#define AUDIT_LINE_MAX    (32u << 10)
+#define AUDIT_BURST       1000u      /* denials of either kind in a row; after these … */
+#define AUDIT_DENIED_MS   100u       /* … one in so long to clients that have logged in, */
+#define AUDIT_STRANGER_MS 10000u     /* and one to strangers, */
+#define AUDIT_RESERVE     (1u << 30) /* who leave so many bytes of the disk free, or a tenth */
+
 enum audit_kind {
     AUDIT_LOGIN,
     AUDIT_LOGOUT,   /* with totals */
@@ -39,9 +47,5 @@ struct audit;
 MUST_USE enum rc audit_open(struct env *env, const char *path, struct audit **out, struct err *err);
 void audit_write(struct audit *a, const struct audit_event *e); /* a NULL: nothing is recorded */
 void audit_close(struct audit *a);
-
-/* `moat hub audit verify` and `show`: they print, and return the exit code. */
-int audit_verify(const char *path);
-int audit_show(const char *path);
 
 #endif

@@ -8,11 +8,12 @@
 #ifndef MOAT_HUB_PENALTY_H
 #define MOAT_HUB_PENALTY_H
 
-#include "base/slice.h"
+#include "base/rng.h"
 
-#define PENALTY_SOURCES_MAX 65536u /* beyond these, the one that offended longest ago is forgiven */
-#define PENALTY_DELAY_MS    250u
-#define PENALTY_TEXT_MAX    256
+#define PENALTY_SOURCES_MAX 65536u /* of IPv4, and of IPv6; beyond these, the oldest is forgiven   \
+                                    */
+#define PENALTY_DELAY_MS 250u
+#define PENALTY_TEXT_MAX 256
 
 struct penalties;
 struct sshconf_server;
@@ -25,7 +26,7 @@ enum penalty_offence {
     PENALTY_REFUSED,        /* RefuseConnection */
 };
 
-struct penalties *penalties_new(void);
+struct penalties *penalties_new(struct rng *rng);
 void penalties_free(struct penalties *p);
 
 /* address: "10.0.0.1", "::1". True: with this a penalty comes into force. */

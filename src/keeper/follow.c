@@ -3,23 +3,27 @@
 #include "base/mem.h"
 #include "keeper/message.h"
 #include "keeper/privileges.h"
+#include "permit/login.h"
 #include "ssh/wire.h"
 
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #define UNREST_LOOKS 3u  /* a file that does not come to rest is read all the same */
-#define REREAD_LOOKS 32u /* for what stat does not show: directory services, modes of directories */
-#define PAUSE_MS     20
+#define REREAD_LOOKS 32u /* for what stat does not show: directory services, modes of directories  \
+                          */
+#define PAUSE_MS 20
 
 struct followed {
     struct list link;
     struct permit_account account;
     struct buf encoded;
     struct follow_files files;
-    uint64_t read_at; /* in looks */
+    uint64_t read_at;  /* in looks */
+    bool uses_sockets; /* some key was found to be allowed to, and nothing has changed since */
 };
 
 /* paths: each with a zero behind it. */
@@ -113,8 +117,10 @@ static void read_account(struct follow *f, struct followed *a, bool tell_anyway)
     }
     permit_account_encode(&a->account, &encoded);
     bool changed = replace(&a->encoded, encoded);
-    if (replace(&a->files.read.record, record) || changed || tell_anyway)
+    if (replace(&a->files.read.record, record) || changed || tell_anyway) {
+        a->uses_sockets = false;
         tell(f, a);
+    }
     a->read_at = f->looks;
 }
 
@@ -231,11 +237,35 @@ void follow_forget(struct follow *f, const char *name)
         drop(a);
 }
 
-const struct permit_account *follow_account(struct follow *f, const char *name, struct err *err)
+static void note_key(void *arg, struct permit_login *login, const struct permit_refusal *refusal)
 {
-    struct followed *a = find(f, name);
-    if (a)
+    struct followed *a = arg;
+    if (!refusal && !login->rules.disable_forwarding.value &&
+        login->rules.allow_stream_local_forwarding.value)
+        a->uses_sockets = true;
+}
+
+static void judge(const struct follow *f, struct followed *a, const struct sshconf_connection *from)
+{
+    struct sshconf_files files = {.record = a->files.read.record, .replays = true};
+    struct permit_keys *keys = permit_keys_new(f->server, &a->account, &files);
+    struct permit_attempt attempt = {.address = from->address,
+                                     .local_address = from->local_address,
+                                     .local_port = from->local_port,
+                                     .now_s = (uint64_t)time(NULL)};
+    permit_keys_walk(keys, &attempt, note_key, a);
+    permit_keys_free(keys);
+}
+
+/* Else a hub that was taken over would simply ask for root's sockets. */
+const struct permit_account *follow_account(struct follow *f, const struct keeper_socket *asked,
+                                            struct err *err)
+{
+    struct followed *a = find(f, asked->account);
+    if (a && !a->uses_sockets)
+        judge(f, a, &asked->from);
+    if (a && a->uses_sockets)
         return &a->account;
-    err_set(err, RC_PERMISSION, "nobody can be logged in as %s", name);
+    err_set(err, RC_PERMISSION, "no key of %s may forward to sockets", asked->account);
     return NULL;
 }

@@ -37,6 +37,7 @@ void follow_look(struct follow *f); /* every KEEPER_LOOK_MS */
 void follow_look_up(struct follow *f, const char *name, struct err *err);
 void follow_forget(struct follow *f, const char *name);
 /* The account, if the keeper may act for it; good until the next call. Else NULL. */
-const struct permit_account *follow_account(struct follow *f, const char *name, struct err *err);
+const struct permit_account *follow_account(struct follow *f, const struct keeper_socket *asked,
+                                            struct err *err);
 
 #endif

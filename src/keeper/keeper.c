@@ -133,6 +133,17 @@ void keeper_forget(struct keeper *k, const char *name)
     ask(k, MESSAGE_FORGET, &body, NULL, NULL);
 }
 
+static struct buf opening(const struct keeper_socket *s)
+{
+    struct buf body = {0};
+    message_wr_name(&body, s->account);
+    message_wr_name(&body, s->path);
+    message_wr_name(&body, s->from.address ? s->from.address : "");
+    message_wr_name(&body, s->from.local_address ? s->from.local_address : "");
+    buf_append_u32_big(&body, s->from.local_port);
+    return body;
+}
+
 static struct buf unbinding(const char *path, uint64_t serial)
 {
     struct buf body = {0};
@@ -145,9 +156,7 @@ struct keeper_call *keeper_bind(struct keeper *k, const struct keeper_socket *s,
                                 void *arg)
 {
     AUTO(buf_fini) struct buf undo = unbinding(s->path, ++k->binds);
-    AUTO(buf_fini) struct buf body = {0};
-    message_wr_name(&body, s->account);
-    message_wr_name(&body, s->path);
+    AUTO(buf_fini) struct buf body = opening(s);
     buf_append_u32_big(&body, s->mask);
     buf_append_u8(&body, s->unlink);
     buf_append_u64_big(&body, k->binds);
@@ -165,8 +174,6 @@ void keeper_unbind(struct keeper *k, const char *path)
 struct keeper_call *keeper_connect(struct keeper *k, const struct keeper_socket *s,
                                    keeper_done *done, void *arg)
 {
-    AUTO(buf_fini) struct buf body = {0};
-    message_wr_name(&body, s->account);
-    message_wr_name(&body, s->path);
+    AUTO(buf_fini) struct buf body = opening(s);
     return ask(k, MESSAGE_CONNECT, &body, done, arg);
 }

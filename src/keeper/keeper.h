@@ -70,6 +70,9 @@ struct keeper_socket {
     const char *path;    /* absolute, without "..", and through no symbolic link */
     uint32_t mask;       /* for binding: StreamLocalBindMask */
     bool unlink; /* StreamLocalBindUnlink: replace another program's socket even if it is alive */
+    /* Its addresses and port count: the keeper acts only for an account in which some key may log
+     * in from there and forward to sockets. {0}: no Match on them applies. */
+    struct sshconf_connection from;
 };
 
 /* A socket that listens. A stale one is replaced. RC_ADDR_IN_USE, RC_PERMISSION … */

@@ -1,4 +1,14 @@
 keeper_needs = [base, io, ssh, sshconf, permit]
 keeper_lib = static_library('keeper', files(
+  'follow.c',
+  'helper.c',
+  'hostkeys.c',
+  'keeper.c',
+  'message.c',
+  'privileges.c',
+  'sandbox.c',
+  'serve.c',
+  'signer.c',
+  'sockets.c',
 ), include_directories: src, dependencies: keeper_needs)
 keeper = declare_dependency(link_with: keeper_lib, include_directories: src, dependencies: keeper_needs)

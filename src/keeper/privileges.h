@@ -23,7 +23,8 @@ struct privileges privileges_choose(void);
 MUST_USE enum rc privileges_open_state(const struct privileges *p, const char *state, int *fd,
                                        struct err *err);
 
-/* For good, while there is only one thread. Nobody but root can look into the process afterwards. */
+/* For good, while there is only one thread. Nobody but root can look into the process afterwards.
+ */
 MUST_USE enum rc privileges_drop(const struct privileges *p, struct err *err);
 
 struct permit_account;

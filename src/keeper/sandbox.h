@@ -7,13 +7,17 @@
 
 #include "base/log.h"
 
+struct sandbox { /* what is in force */
+    bool no_new_privs, landlock, seccomp;
+};
+
 /* The hub keeps its descriptors, the network, name lookups and the files in state_fd (-1: none).
  * Call it after privileges_drop and while there is only one thread, since Landlock binds only
  * the threads that start later. One line in the log says what is in force. */
-void sandbox_hub(int state_fd, struct log *log);
+struct sandbox sandbox_hub(int state_fd, struct log *log);
 
 /* The keeper keeps files and Unix sockets, the signer nothing but its descriptors. */
-void sandbox_keeper(void);
-void sandbox_signer(void);
+struct sandbox sandbox_keeper(void);
+struct sandbox sandbox_signer(void);
 
 #endif

@@ -1,5 +1,6 @@
 #include "keeper/serve.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "keeper/follow.h"
 #include "keeper/message.h"
@@ -32,18 +33,27 @@ static void send_news(struct server *s)
     buf_fini(&s->follow.news);
 }
 
+static const char *rd_address(struct rd *r)
+{
+    const char *text = message_rd_name(r);
+    return ip_is_address(text) ? text : NULL;
+}
+
 /* The socket, or -1. */
 static int open_socket(struct server *s, bool binds, struct rd *r, struct err *err)
 {
     struct keeper_socket asked = {.account = message_rd_name(r)};
     uint64_t serial = 0;
     asked.path = message_rd_name(r);
+    asked.from.address = rd_address(r);
+    asked.from.local_address = rd_address(r);
+    asked.from.local_port = (uint16_t)rd_u32_big(r);
     if (binds) {
         asked.mask = rd_u32_big(r);
         asked.unlink = rd_u8(r);
         serial = rd_u64_big(r);
     }
-    const struct permit_account *a = follow_account(&s->follow, asked.account, err);
+    const struct permit_account *a = follow_account(&s->follow, &asked, err);
     if (!a || r->failed)
         return -1;
     return binds ? sockets_bind(&s->sockets, a, &asked, serial, err)

@@ -67,12 +67,12 @@ static bool is_bound(const struct sockets *s, struct inode inode)
     return false;
 }
 
-static enum rc check_path(const struct sockets *s, const char *path, struct err *err)
+static enum rc check_path(const char *path, struct err *err)
 {
     if (strlen(path) >= PATH_BYTES)
         return err_set(err, RC_INVALID, "the path of a socket has at most %zu bytes",
                        PATH_BYTES - 1);
-    if (path[0] != '/' || (!s->opt->args.strict && strstr(path, "/../")))
+    if (path[0] != '/' || strstr(path, "/../"))
         return err_set(err, RC_PERMISSION, "the path of a socket must be absolute, without \"..\"");
     return RC_OK;
 }
@@ -197,7 +197,7 @@ int sockets_bind(struct sockets *s, const struct permit_account *a,
         err_set(err, RC_LIMIT, "the hub has published %u sockets already", KEEPER_SOCKETS_MAX);
         return -1;
     }
-    if (check_path(s, asked->path, err) != RC_OK || privileges_borrow(a, err) != RC_OK)
+    if (check_path(asked->path, err) != RC_OK || privileges_borrow(a, err) != RC_OK)
         return -1;
     int fd = bind_path(s, asked, control, &made);
     if (fd < 0)
@@ -242,7 +242,7 @@ int sockets_connect(struct sockets *s, const struct permit_account *a, const cha
                     struct err *err)
 {
     struct inode control = socket_at(AT_FDCWD, s->opt->control);
-    if (check_path(s, path, err) != RC_OK || privileges_borrow(a, err) != RC_OK)
+    if (check_path(path, err) != RC_OK || privileges_borrow(a, err) != RC_OK)
         return -1;
     int fd = connect_path(s, path, control);
     if (fd < 0)

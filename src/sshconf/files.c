@@ -133,13 +133,32 @@ void sshconf_files_glob(struct sshconf_files *f, const char *pattern, struct buf
         buf_append_slice(out, known);
         return;
     }
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): only with GLOB_TILDE */
-    if (f->replays || glob(pattern, 0, NULL, &found) != 0)
+    if (f->replays)
         return;
-    for (size_t i = 0; i < found.gl_pathc; i++)
-        buf_append(out, found.gl_pathv[i], strlen(found.gl_pathv[i]) + 1);
-    globfree(&found);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): only with GLOB_TILDE */
+    if (glob(pattern, 0, NULL, &found) == 0) {
+        for (size_t i = 0; i < found.gl_pathc; i++)
+            buf_append(out, found.gl_pathv[i], strlen(found.gl_pathv[i]) + 1);
+        globfree(&found);
+    }
     remember(f, GLOB, pattern, RC_OK, slice_skip(buf_slice(out), before));
+}
+
+void sshconf_files_paths(const struct sshconf_files *f, struct buf *out)
+{
+    for (struct rd r = {.in = buf_slice(&f->record)}; r.in.n > 0 && !r.failed;) {
+        AUTO(sshconf_files_fini) struct sshconf_files disk = {0};
+        AUTO(buf_fini) struct buf name = {0};
+        enum kind kind = rd_u8(&r);
+        buf_append_slice(&name, ssh_rd_string(&r));
+        buf_append_u8(&name, 0);
+        rd_u8(&r);
+        ssh_rd_string(&r);
+        if (kind == GLOB)
+            sshconf_files_glob(&disk, (const char *)name.p, out);
+        else
+            buf_append_slice(out, buf_slice(&name));
+    }
 }
 
 void sshconf_files_fini(struct sshconf_files *f)

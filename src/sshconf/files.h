@@ -31,6 +31,9 @@ MUST_USE enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
                                     struct err *err);
 /* Append the paths that fit a pattern of glob(7), sorted, each with a zero behind it. */
 void sshconf_files_glob(struct sshconf_files *f, const char *pattern, struct buf *out);
+/* Likewise the paths that the record depends on: of its files, and those that fit its patterns now.
+ */
+void sshconf_files_paths(const struct sshconf_files *f, struct buf *out);
 void sshconf_files_fini(struct sshconf_files *f);
 
 #endif

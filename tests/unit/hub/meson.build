@@ -1,4 +1,6 @@
 foreach name : [
+  'audit',
+  'penalty',
 ]
   test('hub/' + name,
     executable('test_hub_' + name, files(name + '.c'), dependencies: [hub, cmocka]),

@@ -1,4 +1,5 @@
 foreach name : [
+  'keeper',
 ]
   test('keeper/' + name,
     executable('test_keeper_' + name, files(name + '.c'), dependencies: [keeper, cmocka]),
