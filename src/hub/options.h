@@ -2,14 +2,10 @@
 #ifndef MOAT_HUB_OPTIONS_H
 #define MOAT_HUB_OPTIONS_H
 
-#include "base/arena.h"
+#include "sshconf/server.h"
 
-#define HUB_CONFIG_DEFAULT "/etc/ssh/sshd_config"
-
-struct hub_options {       /* {0} with what was given; NULL: it was not */
-    const char *config;    /* sshd_config */
-    const char **settings; /* lines that go before it: -o, and what -p, -h … mean */
-    size_t settings_n;
+struct hub_options {                 /* {0} with what was given; NULL: it was not */
+    struct sshconf_server_args args; /* -f, -o, -p, -h, --strict-openssh */
     const char *policy;
     const char *state_dir; /* has the names of endpoints, and the audit log */
     const char *control;   /* a socket */
@@ -17,13 +13,17 @@ struct hub_options {       /* {0} with what was given; NULL: it was not */
     const char *log_file;
     bool log_to_stderr;
     bool foreground;
-    bool strict; /* OpenSSH's matching and forwarding */
     struct arena arena;
 };
 
-/* Make all paths absolute, and fill in config, state_dir and control. The latter two follow from
- * the path of the first, so whoever knows that finds them. */
+/* Fill in state_dir and control. They follow from the path of the configuration, so whoever knows
+ * that finds them (moat-hub(8), FILES). */
 void hub_options_complete(struct hub_options *opt);
+/* Other places for both, which follow from -p and -o, too: for a second hub with the same file. */
+void hub_options_step_aside(struct hub_options *opt);
 void hub_options_fini(struct hub_options *opt);
+
+/* Make state_dir, unless it is there. RC_PERMISSION: another user may have put it there. */
+MUST_USE enum rc hub_options_make_state(const struct hub_options *opt, struct err *err);
 
 #endif
