@@ -124,6 +124,10 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 *server*
 	Run a server until it is told to stop. See *moat-server*(8).
 
+*tunnel*
+	Forward ports through SSH, and keep them up; also under the name *ssh*. See
+	*moat-tunnel*(1).
+
 *verify* *--against* _URL_ [*--endpoint* _URL_] [*--rev* _N_]
 	Compare the keys of two running servers, moat's or etcd's, at a revision;
 	where they differ, the first such key is named. Exit status: 0 equal, 1

@@ -46,7 +46,7 @@ int moat_help(struct cli *cli)
 
 const struct completion_name moat_names[] = {
     {"moat", ""},           {"cfssl", "cfssl"}, {"cfssljson", "cfssljson"}, {"etcd", "server"},
-    {"etcd-ca", "etcd-ca"}, {"etcdctl", "ctl"}, {"etcdutl", "etcdutl"}};
+    {"etcd-ca", "etcd-ca"}, {"etcdctl", "ctl"}, {"etcdutl", "etcdutl"},     {"ssh", "tunnel"}};
 const size_t moat_names_n = ARRAY_LEN(moat_names);
 
 int cmd_run(const struct command *c, struct cli *cli)

@@ -26,6 +26,7 @@ void complete_script(const char *shell, struct buf *out)
     completion_program(&all, "ctl", &ctl_program);
     completion_program(&all, "etcd-ca", &etcdca_program);
     completion_program(&all, "etcdutl", &etcdutl_program);
-    must(completion_script(&all, shell, moat_names, moat_names_n, out));
+    /* Not the last name: ssh keeps OpenSSH's completion, which knows the user's hosts. */
+    must(completion_script(&all, shell, moat_names, moat_names_n - 1, out));
     completion_fini(&all);
 }

@@ -185,6 +185,43 @@ static const struct flag pki_export_flags[] = {
     {"out", FLAG_STRING, NULL, "the file", .required = true},
 };
 
+static const char about_tunnel[] =
+    "Forwards ports and sockets through an SSH host, with ssh's switches and configuration, and\n"
+    "connects again when the host was lost. `moat tunnel status` shows the tunnels that run.\n"
+    "The manual is moat-tunnel(1).\n\n"
+    "  -L [ADDRESS:]PORT:HOST:PORT   listen here, connect from there; a side may be a socket\n"
+    "  -R [ADDRESS:]PORT:HOST:PORT   listen there, connect from here; without a target: SOCKS\n"
+    "  -D [ADDRESS:]PORT             a SOCKS proxy here that connects from there\n"
+    "  -W HOST:PORT                  join standard input and output to that place\n"
+    "  -J HOST,...                   go through these hosts\n"
+    "  -N                            run no command, and stay up\n"
+    "  -f                            go into the background when the forwards stand\n"
+    "  -i FILE, -l USER, -p PORT     the key, the account, the host's port\n"
+    "  -F FILE, -o SETTING, -G       read this ssh_config; one line of it; print the result\n"
+    "  -v, -q, -E FILE               say more; say nothing; say it into a file";
+
+static const struct flag tunnel_flags[] = {
+    {"also", FLAG_STRINGS, NULL, "further destinations, with the same switches, at the same time"},
+    {"check", FLAG_BOOL, NULL,
+     "status: exit with 1 unless all hosts answer and all forwards listen"},
+    {"control", FLAG_STRING, NULL, "the socket for status, if not in the usual place"},
+    {"listen", FLAG_STRINGS, NULL,
+     "where each of --seeds is to be here: [ADDRESS:]PORT, or a path"},
+    {"permit-remote-open", FLAG_STRINGS, NULL,
+     "all that -R may reach from here: HOST:PORT, unix:PATH"},
+    {"proxy-protocol", FLAG_BOOL, NULL,
+     "tell targets who has come, in a header of PROXY version 2"},
+    {"reconnect", FLAG_BOOL, NULL, "connect again when the host was lost (default true with -N)"},
+    {"seeds", FLAG_STRINGS, NULL, "URLs of servers, as the host sees them, to be brought here"},
+    {"ssh-hostkey", FLAG_STRING, NULL, "the public key of --ssh-url's host, in base64"},
+    {"ssh-id", FLAG_STRING, NULL, "file with the private key for --ssh-url"},
+    {"ssh-try-loopback-names", FLAG_BOOL, "true",
+     "where one of localhost, 127.0.0.1 and ::1 is prohibited, use another"},
+    {"ssh-url", FLAG_STRING, NULL, "the destination as [USER@]HOST[:PORT][?hostkey=KEY]"},
+    {"wait", FLAG_DURATION, "15s", "how long a connection waits for a host that is away"},
+    {"write-out", FLAG_STRING, "simple", "status: simple or json", 'w'},
+};
+
 static const char about_verify[] =
     "Compares the keys of two running servers, moat's or etcd's, at one revision.\n\n"
     "Exit status: 0 equal, 1 different, 2 it could not be told.";
@@ -310,6 +347,9 @@ static const struct cmd commands[] = {
     {"server", NULL,
      "run a server (flags, ETCD_* variables and files as etcd's; --help lists them)",
      .is.reads = READS_NOTHING, .run = moat_server},
+    {"tunnel", "[switches] [USER@]HOST [command]",
+     "forward ports through SSH, as ssh does, and keep them up", .is.text = about_tunnel,
+     COMMAND_FLAGS(tunnel_flags), .is.reads = READS_NOTHING, .run = moat_tunnel},
     {"verify", "--against URL", "compare the keys of two servers, moat's or etcd's",
      .is.text = about_verify, COMMAND_FLAGS(verify_flags), .run = moat_verify},
     {"version", NULL, "print moat's version", .run = moat_version},

@@ -1,4 +1,4 @@
-tunnel_needs = [base, env, io, ssh, sshconf, cli]
+tunnel_needs = [base, env, wire, io, ssh, sshconf, cli]
 tunnel_lib = static_library('tunnel', files(
   'agent.c',
   'direct.c',
@@ -6,7 +6,14 @@ tunnel_lib = static_library('tunnel', files(
   'keyring.c',
   'link.c',
   'pin.c',
+  'forwarding.c',
+  'passage.c',
+  'program.c',
+  'report.c',
+  'socks.c',
   'splice.c',
+  'status.c',
+  'tunnel.c',
   'trust.c',
   'trust_update.c',
   'url.c',
