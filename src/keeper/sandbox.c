@@ -59,7 +59,7 @@ static const uint32_t for_keeper[] = {SYS_openat2, SYS_setgroups, SYS_setresgid,
 
 static const uint32_t for_hub[] = {
     SYS_accept4, SYS_socketpair, SYS_renameat, SYS_renameat2, SYS_pwrite64, SYS_fsync,
-    SYS_fdatasync, SYS_chdir, SYS_wait4, SYS_getrusage, SYS_set_robust_list, SYS_rseq,
+    SYS_fdatasync, SYS_ftruncate, SYS_wait4, SYS_getrusage, SYS_set_robust_list, SYS_rseq,
 };
 /* clang-format on */
 
