@@ -1,5 +1,6 @@
 /* table - moat's own commands, with their options. */
 #include "cmd/cmd.h"
+#include "cmd/hub.h"
 
 static const char about[] =
     "moat - an etcd-compatible key-value store\n\n"
@@ -284,6 +285,25 @@ static const struct flag recover_take_flags[] = {
     {"yes", FLAG_BOOL, NULL, "do not ask"},
 };
 
+static const char about_hub[] =
+    "An SSH server for tunnels only, in which no key reaches another's tunnel unless a rule says\n"
+    "so. It reads sshd's files. Without a command it serves, and takes these switches, too:\n"
+    "\n"
+    "  -p PORT, -h HOST_KEY, -c HOST_CERTIFICATE, -g SECONDS, -o SETTING, -4, -6   as sshd\n"
+    "  -D                  stay in the foreground\n"
+    "  -e, -E FILE         log to standard error, or to a file, instead of syslog\n"
+    "  -d, -q              -D and -e with a full log; no log\n"
+    "  -t, -T [-C SPEC]    only check the configuration; print it, too\n"
+    "  --metrics ADDRESS   serve /metrics there";
+
+static const struct flag hub_flags[] = {
+    {"config", FLAG_STRING, NULL, "an sshd_config (default " SSHCONF_SERVER_FILE ")", 'f'},
+    {"control", FLAG_STRING, NULL, "the hub's socket (default: in its state directory)"},
+    {"policy", FLAG_STRING, NULL, "a file of grants and limits"},
+    {"state-dir", FLAG_STRING, NULL, "for names and the audit log (default: follows from -f)"},
+    {"strict-openssh", FLAG_BOOL, NULL, "match and forward exactly as sshd does"},
+};
+
 static const struct cmd commands[] = {
     {"cfssl", NULL, "make keys and certificates, as cfssl does", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
@@ -301,6 +321,14 @@ static const struct cmd commands[] = {
      .is.reads = READS_NOTHING, .run = moat_etcdutl},
     {"help", "[command]", "print the help of a command", .is.reads = READS_NOTHING,
      .run = moat_help},
+    {"hub", NULL, "run an SSH server for tunnels only", .is.text = about_hub,
+     COMMAND_FLAGS(hub_flags), .is.reads = READS_NOTHING, .run = moat_hub},
+    {"hub connect", "<endpoint>", "join standard input and output to an endpoint",
+     .run = moat_hub_connect},
+    {"hub release", "<endpoint>", "take a name from its key, so that another can have it",
+     .run = moat_hub_release},
+    {"hub status", NULL, "list the sessions and endpoints of a running hub",
+     .run = moat_hub_status},
     {"import", "--snapshot FILE | --from URL", "make a data directory out of etcd's snapshot",
      .is.text = about_import, COMMAND_FLAGS(import_flags), .is.reads = READS_KNOWN,
      .run = moat_import},

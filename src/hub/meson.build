@@ -1,6 +1,25 @@
 hub_needs = [base, io, http, ssh, sshconf, permit, authority, tunnel, keeper]
 hub_lib = static_library('hub', files(
+  'admin.c',
   'audit.c',
+  'control.c',
+  'daemon.c',
+  'doors.c',
+  'endpoint.c',
+  'forward.c',
+  'guest.c',
+  'hub.c',
+  'listen.c',
+  'lobby.c',
+  'log.c',
+  'login.c',
+  'metrics.c',
+  'names.c',
+  'options.c',
   'penalty.c',
+  'program.c',
+  'publish.c',
+  'session.c',
+  'tenant.c',
 ), include_directories: src, dependencies: hub_needs)
 hub = declare_dependency(link_with: hub_lib, include_directories: src, dependencies: hub_needs)

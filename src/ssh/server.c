@@ -17,6 +17,7 @@ struct ssh_server {
     struct ssh_session session;
     const struct ssh_server_ops *ops;
     char *user; /* NULL: there was no try yet */
+    struct buf first; /* try, while the owner is told of its user */
     unsigned tries_left;
     uint64_t messages_left;
     bool proved;      /* the key that the owner is asked about; … */
@@ -132,14 +133,37 @@ static enum rc take_request(struct ssh_session *s, struct rd *r)
     struct slice method = ssh_rd_string(r);
     if (r->failed || user.n == 0 || user.n >= SSH_USER_MAX || text_hidden(user))
         return RC_MALFORMED;
-    if (!server->user)
+    bool is_first = !server->user;
+    if (is_first)
         server->user = mem_printf("%.*s", (int)user.n, (const char *)user.p);
+    if (is_first && server->ops->user) {
+        buf_append_slice(&server->first, request);
+        s->asking = true;
+        server->ops->user(s->arg, server->user);
+        return RC_OK;
+    }
     if (!slice_eq(user, slice_str(server->user)) || !slice_eq(service, SLICE_LIT("ssh-connection")))
         return ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL,
                         "Change of username or service not allowed");
     if (slice_eq(method, SLICE_LIT("publickey")))
         return take_key(s, request, r);
     return refuse(s, !slice_eq(method, SLICE_LIT("none")));
+}
+
+static void allow_tries(struct ssh_session *s, unsigned tries_max)
+{
+    of(s)->tries_left = tries_max;
+    of(s)->messages_left = (tries_max + 1ull) * MESSAGES_PER_TRY;
+}
+
+void ssh_server_greeted(struct ssh_session *s, unsigned tries_max)
+{
+    struct rd r = {.in = buf_slice(&of(s)->first)};
+    ssh_resume(s);
+    allow_tries(s, tries_max);
+    if (!ssh_is_over(s) && take_request(s, &r) != RC_OK)
+        ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL, "protocol error: the login is malformed");
+    buf_fini(&of(s)->first);
 }
 
 static enum rc take(struct ssh_session *s, unsigned type, struct rd *r)
@@ -159,6 +183,7 @@ static enum rc take(struct ssh_session *s, unsigned type, struct rd *r)
 static void fini(struct ssh_session *s)
 {
     free(of(s)->user);
+    buf_fini(&of(s)->first);
     buf_fini(&of(s)->offer);
 }
 
@@ -168,8 +193,7 @@ struct ssh_session *ssh_server_new(const struct ssh_session_options *opt,
     static const struct ssh_role role = {true, on_hashed, host_key, take, fini};
     struct ssh_session *s = session_new(opt, &role, sizeof(struct ssh_server));
     of(s)->ops = ops;
-    of(s)->tries_left = tries_max;
-    of(s)->messages_left = (tries_max + 1ull) * MESSAGES_PER_TRY;
+    allow_tries(s, tries_max);
     exchange_init(s, &opt->offer);
     return s;
 }

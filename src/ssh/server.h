@@ -26,6 +26,9 @@ struct ssh_server_ops {
     void (*sign)(void *arg, size_t number, const char *algorithm, struct slice hash);
     /* May this key log in? ssh_server_admit. */
     void (*login)(void *arg, const struct ssh_login *login);
+    /* The client has named its user, in a first try of whichever method: ssh_server_greeted. It is
+     * the time for a banner. May be NULL. */
+    void (*user)(void *arg, const char *name);
 };
 
 /* tries_max: so many refused tries end the session (RC_PERMISSION). */
@@ -33,6 +36,8 @@ struct ssh_session *ssh_server_new(const struct ssh_session_options *opt,
                                    const struct ssh_server_ops *ops, unsigned tries_max);
 
 void ssh_server_signed(struct ssh_session *s, struct slice signature);
+/* With this user's own tries_max. The first try goes on within the call, and may ask `login`. */
+void ssh_server_greeted(struct ssh_session *s, unsigned tries_max);
 /* A yes to a proved key is the login: `ready` follows. */
 void ssh_server_admit(struct ssh_session *s, bool yes);
 

@@ -1,0 +1,69 @@
+/* What all parts of the hub do with a guest: end it, and write down what it has done. */
+#include "hub/inner.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+void guest_drop(struct guest *g)
+{
+    if (--g->refs > 0)
+        return;
+    permit_login_fini(&g->login);
+    tenant_drop(g->tenant);
+    account_drop(g->account);
+    buf_fini(&g->blob);
+    free(g);
+}
+
+struct sshconf_connection guest_way(const struct guest *g)
+{
+    return (struct sshconf_connection){
+        .address = g->from.name, .local_address = g->local_address, .local_port = g->local_port};
+}
+
+void guest_end(struct guest *g, enum ssh_reason reason, const char *fmt, ...)
+{
+    char text[SSH_TEXT_MAX];
+    va_list args;
+    if (g->ending)
+        return;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    g->ending = true;
+    ssh_session_end(g->session, reason, text);
+}
+
+void guest_audit(const struct guest *g, struct audit_event event)
+{
+    char from[SSH_PLACE_TEXT_MAX];
+    event.session = g->number;
+    event.from = event.from ? event.from : ssh_place_text(&g->from, from);
+    event.account = g->account->name;
+    event.key = event.key ? event.key : g->login.fingerprint;
+    audit_write(g->hub->audit, &event);
+}
+
+void guest_denied(struct guest *g, const char *headline, const struct ssh_place *place,
+                  const char *text)
+{
+    char shown[SSH_PLACE_TEXT_MAX];
+    g->hub->counts.denials++;
+    guest_audit(g, (struct audit_event){AUDIT_DENIED, .reason = text,
+                                        .place = place ? ssh_place_text(place, shown) : NULL});
+    if (hub_log_bears(&g->hub->log, &g->tenant->noise))
+        hub_info(&g->hub->log, "%s [%s %s] %s", headline, g->account->name, g->tenant->key, text);
+}
+
+bool guest_finds_idle(const struct guest *g, const char *type, uint64_t active_ns)
+{
+    uint64_t own_s = sshconf_channel_timeout_s(&g->login.rules, type);
+    uint64_t all_s = sshconf_channel_timeout_s(&g->login.rules, "global");
+    if ((own_s == 0 || hub_ms_since(g->hub, active_ns) < own_s * 1000) &&
+        (all_s == 0 || hub_ms_since(g->hub, g->active_ns) < all_s * 1000))
+        return false;
+    hub_info(&g->hub->log, "Closing an inactive %s channel of user %s %s port %u (ChannelTimeout)",
+             type, g->account->name, g->from.name, g->from.port);
+    return true;
+}

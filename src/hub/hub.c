@@ -1,0 +1,424 @@
+/* The hub's start, what it does when files change, and its stop. */
+#include "hub/hub.h"
+
+#include "base/mem.h"
+#include "hub/admin.h"
+#include "hub/inner.h"
+#include "hub/penalty.h"
+#include "io/notify.h"
+#include "io/process.h"
+#include "keeper/sandbox.h"
+#include "keeper/signer.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define RESTORE_MS   10000 /* for the keeper to read the accounts that own names */
+#define SCRAPERS_MAX 64
+
+struct process {
+    struct hub hub;
+    struct keeper_options keeper;
+    struct privileges privileges;
+    struct permit_account starter; /* the user who has started it */
+    struct io_listener *control, *metrics;
+    struct exporter *exporter;
+    int control_dir, state;
+    struct timer tick;
+    size_t lookups; /* that have no answer yet */
+    bool serving, stopping;
+    int status;
+};
+
+static void stop(struct process *p, int status)
+{
+    if (p->stopping)
+        return;
+    p->stopping = true;
+    p->status = status;
+    io_loop_stop(p->hub.loop);
+}
+
+/* ---- The configuration ---- */
+
+static void on_looked_up(void *arg, int fd, const struct err *err)
+{
+    struct process *p = arg;
+    (void)fd;
+    (void)err;
+    p->lookups--;
+}
+
+static void look_up(struct process *p, const struct account *a)
+{
+    p->lookups++;
+    (void)keeper_look_up(p->hub.keeper, a->name, on_looked_up, p);
+}
+
+static void take_config(struct hub *hub, const struct keeper_config *config)
+{
+    sshconf_server_free(hub->config.server);
+    permit_policy_fini(&hub->config.policy);
+    hub->config = *config;
+    hub->log.level = config->server->rules.log_level.value;
+    hub_log_notes(&hub->log, &config->server->notes);
+}
+
+static void apply_config(struct process *p)
+{
+    struct hub *hub = &p->hub;
+    const struct sshconf_server *s = hub->config.server;
+    uint32_t all = s->max_startups.at.file ? s->max_startups.full : LOBBY_DEFAULT;
+    uint64_t crowd = 2ull * all > LOBBY_CROWD_MAX ? 2ull * all : LOBBY_CROWD_MAX;
+    hub->lobby.limits = (struct lobby_limits){
+        .all = all,
+        .per_source = s->per_source_max_startups.value,
+        .crowd = (uint32_t)(crowd < hub->descriptors_max / 2 ? crowd : hub->descriptors_max / 2),
+        .bits4 = s->per_source_net_block_size.bits4,
+        .bits6 = s->per_source_net_block_size.bits6};
+    if (s->rules.banner.value && !hub->house && p->starter.name)
+        look_up(p, hub->house = account_hold(hub, p->starter.name));
+}
+
+static bool same_strings(const struct sshconf_strings *a, const struct sshconf_strings *b)
+{
+    for (size_t i = 0; a->n == b->n && i < a->n; i++)
+        if (strcmp(a->values[i], b->values[i]) != 0)
+            return false;
+    return a->n == b->n;
+}
+
+static void on_config(void *arg, struct keeper_config *config, const struct err *err)
+{
+    struct process *p = arg;
+    struct hub *hub = &p->hub;
+    const struct sshconf_server *old = hub->config.server;
+    struct err why = {0};
+    if (!config) {
+        hub->counts.reloads_failed++;
+        hub_error(&hub->log, "Reload failed, the old configuration stays in force: %s", err->text);
+        return;
+    }
+    if (!same_strings(&old->host_keys, &config->server->host_keys) ||
+        !same_strings(&old->host_certificates, &config->server->host_certificates))
+        hub_error(&hub->log, "HostKey and HostCertificate take effect at the next start.");
+    take_config(hub, config);
+    apply_config(p);
+    if (p->serving && (doors_bind(hub, &why) != RC_OK || doors_begin(hub, &why) != RC_OK))
+        hub_error(&hub->log, "%s Port and ListenAddress take effect at the next start.", why.text);
+    hub->counts.reloads++;
+    hub_info(&hub->log, "Configuration reloaded.");
+}
+
+static void on_account(void *arg, const char *name, struct permit_account *account,
+                       struct sshconf_files *files)
+{
+    struct process *p = arg;
+    account_update(&p->hub, name, account, files);
+}
+
+static void on_settled(void *arg)
+{
+    struct hub *hub = &((struct process *)arg)->hub;
+    list_each (item, &hub->guests) {
+        struct guest *g = CONTAINER_OF(item, struct guest, link);
+        if (g->account && g->account->changed)
+            login_review(g);
+    }
+    list_each (item, &hub->endpoints) {
+        struct endpoint *e = CONTAINER_OF(item, struct endpoint, link);
+        if (e->owner->account->changed)
+            listen_review(e);
+    }
+    accounts_settle(hub);
+}
+
+/* ---- While it runs ---- */
+
+static void on_lost(void *arg)
+{
+    struct process *p = arg;
+    if (!p->stopping)
+        hub_error(&p->hub.log, "A helper process has ended; the hub cannot go on without it.");
+    stop(p, HUB_EXIT_FAILED);
+}
+
+static void on_signal(void *arg, int signum)
+{
+    struct process *p = arg;
+    if (signum == SIGHUP) {
+        hub_info(&p->hub.log, "Received SIGHUP; reloading.");
+        keeper_reload(p->hub.keeper);
+    } else {
+        hub_info(&p->hub.log, "Received signal %d; terminating.", signum);
+        stop(p, 0);
+    }
+}
+
+static void on_tick(struct timer *t)
+{
+    struct hub *hub = &CONTAINER_OF(t, struct process, tick)->hub;
+    list_each (item, &hub->guests)
+        session_tick(CONTAINER_OF(item, struct guest, link));
+    env_after(hub->env, t, (uint64_t)HUB_TICK_MS * NS_PER_MS);
+}
+
+/* ---- The start ---- */
+
+static enum rc open_helpers(struct process *p, struct err *err)
+{
+    AUTO(buf_fini) struct buf warnings = {0};
+    struct hub *hub = &p->hub;
+    struct keeper_config config;
+    p->keeper = (struct keeper_options){hub->opt->args, hub->opt->policy, hub->opt->control};
+    p->privileges = privileges_choose();
+    enum rc rc = keeper_open(&p->keeper, &config, &hub->keeper, err);
+    if (rc != RC_OK)
+        return rc;
+    take_config(hub, &config);
+    const struct sshconf_server *s = config.server;
+    struct signer_options keys = {s->host_keys.values, s->host_keys.at.file ? s->host_keys.n : 0,
+                                  s->host_certificates.values, s->host_certificates.n,
+                                  &p->privileges};
+    rc = signer_open(&keys, &warnings, &hub->signer, err);
+    buf_append_u8(&warnings, '\0');
+    for (char *rest = (char *)warnings.p; rest && *rest;)
+        hub_error(&hub->log, "%s", strsep(&rest, "\n"));
+    if (rc == RC_NOT_FOUND)
+        p->status = HUB_EXIT_NO_KEYS;
+    return rc;
+}
+
+static enum rc open_loop(struct process *p, struct err *err)
+{
+    static const struct keeper_events events = {on_config, on_account, on_settled, on_lost};
+    struct hub *hub = &p->hub;
+    enum rc rc = io_loop_new(&(struct io_loop_options){.log = &hub->log.events, .command = true},
+                             &hub->loop, err);
+    if (rc != RC_OK)
+        return rc;
+    hub->env = io_loop_env(hub->loop);
+    hub->permit =
+        (struct permit_hub){&hub->config.policy, hub->opt->args.strict, endpoints_next, hub};
+    hub->penalties = penalties_new(hub->env->rng);
+    list_init(&hub->doors);
+    list_init(&hub->guests);
+    list_init(&hub->endpoints);
+    map_init(&hub->accounts, hub->env->rng);
+    map_init(&hub->tenants, hub->env->rng);
+    map_init(&hub->by_name, hub->env->rng);
+    lobby_init(&hub->lobby, hub->env, session_evicted);
+    keeper_attach(hub->keeper, hub->loop, &events, p);
+    signer_attach(hub->signer, hub->loop, on_lost, p);
+    (void)!permit_account_find(NULL, &p->starter, NULL);
+    apply_config(p);
+    signal(SIGHUP, SIG_DFL); /* it reloads under nohup, too */
+    rc = io_loop_on_signal(hub->loop, on_signal, p, err);
+    return rc == RC_OK ? doors_bind(hub, err) : rc;
+}
+
+static enum rc open_state(struct process *p, struct err *err)
+{
+    const struct hub_options *opt = p->hub.opt;
+    AUTO(mem_free_at) char *audit = mem_printf("%s/" AUDIT_FILE, opt->state_dir);
+    enum rc rc = hub_options_make_state(opt, err);
+    if (rc == RC_OK)
+        rc = audit_open(p->hub.env, audit, &p->hub.audit, err);
+    return rc == RC_OK ? privileges_open_state(&p->privileges, opt->state_dir, &p->state, err) : rc;
+}
+
+static enum rc open_control(struct process *p, struct err *err)
+{
+    struct io_listener_options opt = {.mode = 0600, .arg = &p->hub, .on_accept = control_accept};
+    p->control_dir = hub_admin_address(p->hub.opt->control, &opt.address);
+    enum rc rc = io_listener_bind(p->hub.loop, &opt, &p->control, err);
+    return rc == RC_OK ? io_listener_begin(p->control, err) : rc;
+}
+
+static enum rc open_metrics(struct process *p, struct err *err)
+{
+    const char *given = p->hub.opt->metrics;
+    struct ssh_place at;
+    if (!given)
+        return RC_OK;
+    given += slice_has_prefix(slice_str(given), SLICE_LIT("http://")) ? strlen("http://") : 0;
+    AUTO(mem_free_at)
+    char *whole = mem_printf("%s%s",
+                             *given == ':'        ? "[::]"
+                             : strchr(given, ':') ? ""
+                                                  : "localhost:",
+                             given);
+    if (ssh_place_parse(whole, &at, NULL) != RC_OK || at.is_path)
+        return err_set(err, RC_INVALID, "--metrics %s: write PORT or ADDRESS:PORT", given);
+    p->exporter = exporter_new(&p->hub);
+    struct io_listener_options opt = {.address.port = at.port,
+                                      .limits = {SCRAPERS_MAX, 0, IO_WRITE_STALL_MS_MAX},
+                                      .arg = p->exporter,
+                                      .on_accept = exporter_accept};
+    snprintf(opt.address.host, sizeof(opt.address.host), "%s", at.name);
+    enum rc rc = io_listener_bind(p->hub.loop, &opt, &p->metrics, err);
+    return rc == RC_OK ? io_listener_begin(p->metrics, err) : rc;
+}
+
+static void write_pid(struct hub *hub, const char *path)
+{
+    FILE *f = fopen(path, "we");
+    if (f)
+        fprintf(f, "%d\n", getpid());
+    if (!f || fclose(f) != 0)
+        hub_error(&hub->log, "Couldn't create pid file \"%s\": %s", path, strerror(errno));
+}
+
+static enum rc confine(struct process *p, struct err *err)
+{
+    if (p->hub.config.server->pid_file.value)
+        write_pid(&p->hub, p->hub.config.server->pid_file.value);
+    enum rc rc = privileges_drop(&p->privileges, err);
+    if (rc == RC_OK)
+        sandbox_hub(p->state, &p->hub.log.events);
+    return rc;
+}
+
+static bool is_restored(void *arg)
+{
+    return ((const struct process *)arg)->lookups == 0;
+}
+
+/* The news of each account have its endpoints judged, and published, before anybody can come. */
+static enum rc restore(struct process *p, struct err *err)
+{
+    struct hub *hub = &p->hub;
+    enum rc rc = hub->permit.strict ? RC_OK : endpoints_open(hub, p->state, err);
+    if (rc != RC_OK)
+        return rc;
+    for (struct map_node *n = NULL; (n = map_after(&hub->accounts, n));)
+        look_up(p, CONTAINER_OF(n, struct account, node));
+    if (!is_restored(p))
+        io_loop_run_until(hub->loop, RESTORE_MS, is_restored, p);
+    hub_info(&hub->log, "State in %s; endpoints remembered: %zu.", hub->opt->state_dir,
+             hub->by_name.n);
+    return doors_begin(hub, err);
+}
+
+/* ---- The stop ---- */
+
+static void close_all(struct process *p)
+{
+    struct hub *hub = &p->hub;
+    p->serving = false;
+    p->stopping = true;
+    timer_stop(hub->env->timers, &p->tick);
+    doors_close(hub);
+    if (p->control)
+        io_listener_close(p->control);
+    if (p->metrics)
+        io_listener_close(p->metrics);
+    list_each (item, &hub->guests)
+        guest_end(CONTAINER_OF(item, struct guest, link), SSH_REASON_APPLICATION, "the hub stops");
+    io_loop_drain(hub->loop, IO_GOODBYE_MS);
+    io_loop_close_conns(hub->loop);
+    names_close(hub->names);
+    hub->names = NULL; /* so they stay in the file */
+    list_each (item, &hub->endpoints) {
+        unpublish(CONTAINER_OF(item, struct endpoint, link));
+        endpoint_remove(CONTAINER_OF(item, struct endpoint, link));
+    }
+    map_fini(&hub->by_name);
+    accounts_close(hub);
+    lobby_fini(&hub->lobby);
+    penalties_free(hub->penalties);
+    if (hub->audit)
+        audit_close(hub->audit);
+}
+
+/* Say what has failed, if anything, and give all back. Returns the exit status. */
+static int finish(struct process *p, const struct err *err)
+{
+    struct hub *hub = &p->hub;
+    if (err->rc != RC_OK) {
+        hub_log(&hub->log, SSHCONF_LEVEL_QUIET, "%s", err->text);
+        p->status = p->status ? p->status : HUB_EXIT_FAILED;
+    }
+    if (hub->loop)
+        close_all(p);
+    if (hub->signer)
+        signer_close(hub->signer);
+    if (hub->keeper)
+        keeper_close(hub->keeper);
+    if (hub->loop)
+        io_loop_free(hub->loop);
+    if (p->control_dir >= 0)
+        close(p->control_dir);
+    if (p->state >= 0)
+        close(p->state);
+    free(p->exporter);
+    permit_account_fini(&p->starter);
+    sshconf_server_free(hub->config.server);
+    permit_policy_fini(&hub->config.policy);
+    hub_log_close(&hub->log);
+    return p->status;
+}
+
+int hub_run(const struct hub_options *opt)
+{
+    static enum rc (*const steps[])(struct process *, struct err *) = {
+        open_helpers, open_loop, open_state, open_control, open_metrics, confine, restore};
+    struct process p = {.hub.opt = opt, .control_dir = -1, .state = -1, .tick.fire = on_tick};
+    struct err err = {0};
+    int starter = STDERR_FILENO;
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN);
+    p.hub.descriptors_max = io_raise_fd_limit();
+    enum rc rc = opt->foreground ? RC_OK : daemon_begin(opt->log_to_stderr, &starter, &err);
+    if (hub_log_open(&p.hub.log, opt, starter, &err) != RC_OK)
+        rc = err.rc;
+    for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(steps); i++)
+        rc = steps[i](&p, &err);
+    if (rc != RC_OK || p.stopping) {
+        int status = finish(&p, &err);
+        if (starter != STDERR_FILENO)
+            daemon_report(starter, status);
+        return status;
+    }
+    if (starter != STDERR_FILENO)
+        daemon_report(starter, 0);
+    p.hub.log.starter = -1;
+    p.serving = true;
+    if (io_notify(IO_NOTIFY_READY) != RC_OK)
+        hub_error(&p.hub.log, "Cannot tell $NOTIFY_SOCKET that the hub is ready.");
+    on_tick(&p.tick);
+    io_loop_run(p.hub.loop);
+    (void)!io_notify(IO_NOTIFY_STOPPING);
+    return finish(&p, &err);
+}
+
+static enum rc print_config(const struct sshconf_server *s, const char *connection, struct err *err)
+{
+    AUTO(permit_account_fini) struct permit_account account = {0};
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    struct sshconf_connection c = {0};
+    if (connection && sshconf_connection_parse(connection, &arena, &c, err) != RC_OK)
+        return err->rc;
+    if (c.user && permit_account_find(c.user, &account, NULL) == RC_OK) {
+        c.groups = account.groups;
+        c.n_groups = account.n_groups;
+    }
+    sshconf_server_print(s, connection ? &c : NULL, &text);
+    fwrite(text.p, 1, text.n, stdout);
+    return RC_OK;
+}
+
+int hub_test(const struct hub_options *opt, bool print, const char *connection)
+{
+    struct hub_options own = {.args = opt->args, .policy = opt->policy, .log_to_stderr = true};
+    struct process p = {.hub.opt = &own, .control_dir = -1, .state = -1};
+    struct err err = {0};
+    if (hub_log_open(&p.hub.log, &own, -1, &err) == RC_OK && open_helpers(&p, &err) == RC_OK &&
+        print)
+        (void)print_config(p.hub.config.server, connection, &err);
+    return finish(&p, &err);
+}

@@ -1,0 +1,270 @@
+/* inner - what the files of the running hub share. Private to this folder.
+ *
+ *     account ── tenant ─┬─ guest ──── side ── forward
+ *                        │    └─ claim
+ *                        └─ endpoint ─┘
+ *
+ * A tenant is a key in an account, a guest is one of its connections. An endpoint is a name that a
+ * tenant owns, and a claim says that a guest serves it now. A forward is one stream through the
+ * hub. Whatever counts references is kept alive by what stands to the right of it.
+ *
+ * Each file below calls only those before it. */
+#ifndef MOAT_HUB_INNER_H
+#define MOAT_HUB_INNER_H
+
+#include "hub/audit.h"
+#include "hub/hub.h"
+#include "hub/lobby.h"
+#include "hub/log.h"
+#include "hub/names.h"
+#include "io/listener.h"
+#include "keeper/keeper.h"
+#include "permit/login.h"
+#include "permit/reach.h"
+#include "ssh/channel.h"
+#include "tunnel/splice.h"
+
+struct hub_counts {
+    uint64_t sessions, claims, channels;                           /* now */
+    uint64_t connections, logins, strangers, evictions, penalties; /* since the start */
+    uint64_t forwards, denials, takeovers, bytes, reloads, reloads_failed;
+};
+
+struct hub {
+    const struct hub_options *opt;
+    struct hub_log log;
+    struct hub_noise noise; /* of strangers */
+    struct io_loop *loop;
+    struct env *env;
+    struct keeper *keeper;
+    struct signer *signer;
+    struct keeper_config config;
+    struct permit_hub permit;
+    struct audit *audit;
+    struct penalties *penalties;
+    struct names *names; /* NULL: they are not kept */
+    struct lobby lobby;
+    struct list doors;
+    struct list guests;    /* whose sessions have not closed */
+    struct list endpoints; /* the oldest first */
+    struct map accounts, tenants, by_name;
+    struct account *house; /* has the Banner for accounts that do not exist; may be NULL */
+    uint64_t descriptors_max;
+    uint64_t endpoints_made;
+    struct hub_counts counts;
+};
+
+static inline uint64_t hub_now_s(const struct hub *hub)
+{
+    return hub->env->clock->wall_ns(hub->env->clock) / NS_PER_S;
+}
+
+static inline uint64_t hub_ms_since(const struct hub *hub, uint64_t then_ns)
+{
+    return (env_now_ns(hub->env) - then_ns) / NS_PER_MS;
+}
+
+static inline int hub_family(const struct hub *hub)
+{
+    uint32_t family = hub->config.server->address_family.value;
+    return family == SSHCONF_IP_4 ? AF_INET : family == SSHCONF_IP_6 ? AF_INET6 : AF_UNSPEC;
+}
+
+/* ---- tenant.c ---- */
+
+struct account {
+    struct map_node node;
+    struct hub *hub;
+    size_t refs;
+    char *name;
+    struct permit_account entry;
+    struct permit_keys *keys; /* NULL: there is no such account, or the keeper has not said yet */
+    bool changed;             /* what stands on it is to be judged again */
+};
+
+struct tenant {
+    struct map_node node;
+    struct account *account;
+    size_t refs;
+    char key[SSH_FINGERPRINT_MAX];
+    struct permit_limits limits;
+    uint32_t sessions, channels, names, sockets;
+    struct list spare; /* its endpoints on picked ports that nobody serves */
+    struct splice_rate rate;
+    struct hub_noise noise;
+};
+
+struct account *account_hold(struct hub *hub, const char *name);
+void account_drop(struct account *a); /* takes NULL */
+/* As keeper_events.account. */
+void account_update(struct hub *hub, const char *name, struct permit_account *entry,
+                    struct sshconf_files *files);
+/* permit_login_judge, now. */
+MUST_USE enum rc account_judge(const struct account *a, struct permit_attempt attempt,
+                               struct permit_login *out, struct permit_refusal *refusal);
+void accounts_settle(struct hub *hub); /* all that has changed was judged again */
+void accounts_close(struct hub *hub);
+
+struct tenant *tenant_hold(struct hub *hub, const char *account, const char *key);
+void tenant_drop(struct tenant *t); /* takes NULL */
+enum tenant_wish { TENANT_SESSION, TENANT_CHANNEL, TENANT_NAME };
+/* May it have one more? RC_LIMIT. */
+MUST_USE enum rc tenant_has_room(const struct tenant *t, enum tenant_wish wish, struct err *err);
+
+/* ---- guest.c ---- */
+
+struct guest {
+    struct layer layer; /* below the session's, which it outlives */
+    struct list link;
+    struct hub *hub;
+    size_t refs;
+    uint64_t number;
+    struct io_conn *conn;
+    struct ssh_session *session;
+    bool ready;  /* it has logged in */
+    bool ending; /* it was told to go, or has gone */
+    struct ssh_place from;
+    char local_address[IO_PEER_TEXT_MAX];
+    uint16_t local_port;
+    struct lobby_seat seat;
+    struct keeper_call *signing; /* of an exchange */
+    struct keeper_call *call;    /* for its login; later for a proof of the host's keys */
+    struct timer delay;          /* of a refusal */
+    struct timer linger;
+
+    struct account *account; /* NULL: it has not named one */
+    struct ssh_login key;    /* the one that it has tried last */
+    struct buf blob;
+    uint32_t refused; /* keys */
+    struct permit_login login;
+    struct tenant *tenant;
+
+    struct list claims, sides, programs;
+    struct wish *wish;                    /* its request to listen, until that is answered */
+    const struct permit_allowed *allowed; /* a program's */
+    uint64_t since_ns;
+    uint64_t used_ns;   /* when it last had a channel, … */
+    uint64_t active_ns; /* … and when one last carried something */
+};
+
+void guest_drop(struct guest *g);
+struct sshconf_connection guest_way(const struct guest *g); /* its addresses and port */
+void guest_end(struct guest *g, enum ssh_reason reason, const char *fmt, ...) PRINTF(3, 4);
+void guest_audit(const struct guest *g, struct audit_event event); /* fills in who it is */
+/* Record a refusal. headline: sshd's words for it. place may be NULL. */
+void guest_denied(struct guest *g, const char *headline, const struct ssh_place *place,
+                  const char *text);
+/* Is ChannelTimeout over, for a channel of this type that was last active then? */
+bool guest_finds_idle(const struct guest *g, const char *type, uint64_t active_ns);
+
+/* ---- endpoint.c ---- */
+
+struct endpoint {
+    struct permit_endpoint is;
+    struct map_node node;
+    struct list link; /* empty: it was removed */
+    struct list in_spare;
+    struct hub *hub;
+    size_t refs;
+    uint64_t number;
+    struct tenant *owner;
+    struct buf line; /* its struct name, as the file has it */
+    char *file;      /* of is.at */
+    bool picked;
+    struct list claims; /* the next to be asked first */
+    struct publication *publication;
+    uint64_t bytes_in, bytes_out; /* from and to its owner */
+};
+
+struct claim {
+    struct list in_endpoint, in_guest;
+    struct endpoint *endpoint;
+    struct guest *guest;
+    struct ssh_place asked; /* as the guest spelled it, which is how it knows it again */
+    uint64_t since_ns;
+    uint64_t bytes_in, bytes_out; /* the endpoint's, at that time */
+};
+
+/* Read the names, and write them anew. The endpoints are not judged yet. */
+MUST_USE enum rc endpoints_open(struct hub *hub, int dir, struct err *err);
+/* As permit_hub.next. */
+const struct permit_endpoint *endpoints_next(void *hub, const struct ssh_place *name,
+                                             const struct permit_endpoint *after);
+struct endpoint *endpoint_of(const struct permit_endpoint *is); /* takes NULL */
+
+struct endpoint *endpoint_new(struct tenant *owner, const struct ssh_place *name);
+void endpoint_judged(struct endpoint *e, const struct permit_listening *listening,
+                     struct sshconf_at at); /* the owner's line */
+void endpoint_remove(struct endpoint *e);   /* one without claims and publication */
+void endpoint_drop(struct endpoint *e);     /* takes NULL */
+
+void claim_add(struct endpoint *e, struct guest *g, const struct ssh_place *asked, bool picked);
+void claim_remove(struct claim *c, const char *why);
+void claims_allow(struct guest *g, const struct permit_allowed *allowed);
+
+/* ---- forward.c ---- */
+
+void forward_open(struct guest *g, struct ssh_channel *c, const struct ssh_open *open);
+/* The layer for a socket that has come to an endpoint. from NULL: it is an administrator's, who
+ * gets the control socket's line first. */
+struct layer *forward_accept(struct endpoint *e, const struct ssh_place *from);
+void forwards_tick(struct guest *g);
+void forwards_leave(struct guest *g);
+
+/* ---- publish.c ---- */
+
+/* Bind, rebind or unbind, as the judgement says. RC_AGAIN: the keeper is at it; ask again. */
+MUST_USE enum rc publish(struct endpoint *e, const struct permit_listening *listening,
+                         const struct sshconf_rules *rules, struct sshconf_connection from,
+                         struct err *err);
+void unpublish(struct endpoint *e);
+
+/* ---- listen.c ---- */
+
+void listen_request(struct guest *g, const struct ssh_place *asked);
+void listen_cancel(struct guest *g, const struct ssh_place *asked);
+void listen_leave(struct guest *g, const char *why);
+void listen_review(struct endpoint *e);                   /* it may be gone afterwards */
+void listen_release(struct endpoint *e, const char *why); /* it is */
+
+/* ---- program.c ---- */
+
+void program_open(struct guest *g, struct ssh_channel *c);
+void programs_tick(struct guest *g);
+
+/* ---- login.c ---- */
+
+void login_begin(struct guest *g, const char *user);
+void login_try(struct guest *g, const struct ssh_login *key);
+void login_failed(struct guest *g, enum rc rc, const char *why); /* its session has closed */
+void login_review(struct guest *g);
+
+/* ---- session.c ---- */
+
+struct layer *session_accept(void *hub, struct io_conn *conn, struct slice peer);
+void session_evicted(struct lobby_seat *seat, const char *limit);
+void session_tick(struct guest *g);
+
+/* ---- doors.c ---- */
+
+/* Bind what the configuration names, and close the rest. It fails if none can be bound, and then
+ * closes none. */
+MUST_USE enum rc doors_bind(struct hub *hub, struct err *err);
+MUST_USE enum rc doors_begin(struct hub *hub, struct err *err);
+void doors_close(struct hub *hub);
+
+/* ---- control.c, metrics.c: on_accept of their listeners ---- */
+
+struct layer *control_accept(void *hub, struct io_conn *conn, struct slice peer);
+
+struct exporter *exporter_new(struct hub *hub); /* for free() */
+struct layer *exporter_accept(void *exporter, struct io_conn *conn, struct slice peer);
+
+/* ---- daemon.c ---- */
+
+/* Go into the background. The process that was started shows what is written to *starter, and ends
+ * with the status that daemon_report gives it. */
+MUST_USE enum rc daemon_begin(bool keep_stderr, int *starter, struct err *err);
+void daemon_report(int starter, int status);
+
+#endif

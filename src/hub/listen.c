@@ -1,0 +1,354 @@
+/* Reverse tunnels: how a guest comes to serve an endpoint, and how that ends.
+ *
+ * A request may have to wait, for the session that has the name or for the keeper. Anything can
+ * change meanwhile, so it is judged from the beginning after each wait. */
+#include "base/mem.h"
+#include "base/wr.h"
+#include "hub/inner.h"
+#include "ssh/request.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define PICK_FIRST 49152 /* RFC 6335 6: the dynamic ports */
+#define PICKS_MAX  64
+#define RETRY_NS   (2ull * NS_PER_MS)
+
+struct wish {
+    struct guest *guest;
+    struct ssh_place asked;
+    unsigned picks;            /* ports that the hub has tried for it */
+    struct endpoint *endpoint; /* that is being published */
+    struct guest *holder;      /* who is being probed, … */
+    uint64_t heard;            /* … and the bytes that had come from there */
+    struct timer timer;
+};
+
+static void discard(struct endpoint *e)
+{
+    unpublish(e);
+    endpoint_remove(e);
+}
+
+/* ---- A request ---- */
+
+/* An endpoint that was never served is nobody's. */
+static void let_go(struct wish *w)
+{
+    struct endpoint *e = w->endpoint;
+    if (e && e->line.n == 0 && !list_empty(&e->link))
+        discard(e);
+    endpoint_drop(e);
+    w->endpoint = NULL;
+}
+
+static void wish_free(struct wish *w)
+{
+    if (w->holder)
+        ssh_request_forget(w->holder->session, w);
+    let_go(w);
+    timer_stop(w->guest->hub->env->timers, &w->timer);
+    w->guest->wish = NULL;
+    free(w);
+}
+
+/* The answer has no room for a reason, so that goes ahead of it. */
+static void refuse(struct wish *w, const char *text)
+{
+    char headline[PERMIT_TEXT_MAX];
+    struct guest *g = w->guest;
+    guest_denied(g, permit_listen_log(&w->asked, &g->from, headline), &w->asked, text);
+    ssh_session_say(g->session, text);
+    ssh_request_answer(g->session, false, (struct slice){0});
+    wish_free(w);
+}
+
+static void refuse_as_held(struct wish *w, const struct guest *holder)
+{
+    char name[SSH_PLACE_TEXT_MAX];
+    struct ssh_place place;
+    ssh_place_text(permit_name(&w->asked, &place) ? &place : &w->asked, name);
+    AUTO(mem_free_at)
+    char *text =
+        mem_printf("%s is held by a live session of the same key %s, from %s port %u; end "
+                   "that one, or let them share it with pool: ['%s/%s'] in the hub's policy",
+                   name, holder->tenant->key, holder->from.name, holder->from.port,
+                   holder->account->name, name);
+    refuse(w, text);
+}
+
+static void grant(struct wish *w, const struct permit_listening *l)
+{
+    char name[SSH_PLACE_TEXT_MAX];
+    uint8_t port[4];
+    struct guest *g = w->guest;
+    ssh_place_text(&l->name, name);
+    endpoint_judged(w->endpoint, l, g->login.at);
+    claim_add(w->endpoint, g, &w->asked, w->picks > 0);
+    guest_audit(g, (struct audit_event){AUDIT_LISTEN, .place = name, .reason = l->verdict.rule});
+    hub_info(&g->hub->log, "Endpoint %s/%s is served by %s from %s port %u%s", g->account->name,
+             name, g->tenant->key, g->from.name, g->from.port,
+             l->published ? ", and published" : "");
+    if (l->verdict.text[0])
+        ssh_session_say(g->session, l->verdict.text);
+    store_u32_big(port, w->asked.port);
+    ssh_request_answer(g->session, true, slice_of(port, w->picks > 0 ? sizeof(port) : 0));
+    wish_free(w);
+}
+
+static void on_probed(void *arg, enum rc rc, struct slice body)
+{
+    struct wish *w = arg;
+    const struct guest *holder = w->holder;
+    (void)body;
+    w->holder = NULL;
+    if (rc == RC_CLOSED)
+        env_after(holder->hub->env, &w->timer, 0);
+    else
+        refuse_as_held(w, holder);
+}
+
+static void probe(struct wish *w, struct guest *holder)
+{
+    w->holder = holder;
+    w->heard = ssh_session_facts(holder->session)->bytes_in;
+    ssh_request_send(holder->session, &(struct ssh_request){SSH_REQUEST_PROBE}, on_probed, w);
+    env_after(holder->hub->env, &w->timer, (uint64_t)HUB_PROBE_MS * NS_PER_MS);
+}
+
+/* A port that the key was given before, so that names do not pile up; else one that nobody has. */
+static void pick(struct wish *w)
+{
+    struct hub *hub = w->guest->hub;
+    const struct list *spare = &w->guest->tenant->spare;
+    struct ssh_place name = {"localhost"};
+    let_go(w);
+    if (w->picks++ == 0 && !list_empty(spare)) {
+        w->asked.port = CONTAINER_OF(spare->next, struct endpoint, in_spare)->is.name.port;
+        return;
+    }
+    do
+        name.port = (uint16_t)rng_between(hub->env->rng, PICK_FIRST, UINT16_MAX);
+    while (endpoints_next(hub, &name, NULL) && w->picks++ < PICKS_MAX);
+    w->asked.port = name.port;
+}
+
+/* Who stands in the way. A guest may have a name twice: for 127.0.0.1 and for ::1. */
+static struct guest *holder_of(const struct endpoint *e, const struct wish *w, bool pooled)
+{
+    unsigned own = 0;
+    list_each (item, &e->claims) {
+        const struct claim *c = CONTAINER_OF(item, struct claim, in_endpoint);
+        if (c->guest != w->guest ? !pooled : ++own == 2 || ssh_place_eq(&c->asked, &w->asked))
+            return c->guest;
+    }
+    return NULL;
+}
+
+static enum rc prepare(struct wish *w, struct endpoint *e, const struct permit_listening *l,
+                       struct err *err)
+{
+    struct guest *g = w->guest;
+    if (!e && tenant_has_room(g->tenant, TENANT_NAME, err) != RC_OK)
+        return RC_LIMIT;
+    if (!e || e != w->endpoint) {
+        let_go(w);
+        e = w->endpoint = e ? e : endpoint_new(g->tenant, &l->name);
+        e->refs++;
+        /* People remove a socket's file before they connect again, since sshd needs that. */
+        if (l->name.is_path && list_empty(&e->claims))
+            unpublish(e);
+    }
+    return publish(e, l, &g->login.rules, guest_way(g), err);
+}
+
+/* False: it needs another port. */
+static bool pursue_at_port(struct wish *w)
+{
+    struct guest *g = w->guest;
+    struct permit_listening l;
+    struct err err = {0};
+    bool may_pick = w->picks > 0 && w->picks < PICKS_MAX;
+    if (w->endpoint && list_empty(&w->endpoint->link))
+        let_go(w);
+    permit_listen(&g->hub->permit, &g->login, &w->asked, &l);
+    if (l.verdict.allowed ? !w->asked.is_path && w->asked.port == 0 : may_pick)
+        return false;
+    if (!l.verdict.allowed) {
+        refuse(w, l.verdict.text);
+        return true;
+    }
+    /* To OpenSSH nobody owns a name: the kernel says whether it is free. */
+    struct endpoint *e = g->hub->permit.strict ? w->endpoint : endpoint_of(l.held);
+    struct guest *holder = e ? holder_of(e, w, l.pooled) : NULL;
+    enum rc rc = holder ? RC_EXISTS : prepare(w, e, &l, &err);
+    if (rc == RC_ADDR_IN_USE && may_pick)
+        return false;
+    if (holder == g)
+        refuse(w, "this session listens there already");
+    else if (holder)
+        probe(w, holder);
+    else if (rc == RC_AGAIN)
+        env_after(g->hub->env, &w->timer, RETRY_NS);
+    else if (rc == RC_OK)
+        grant(w, &l);
+    else
+        refuse(w, err.text);
+    return true;
+}
+
+static void pursue(struct wish *w)
+{
+    while (!w->guest->ending && !pursue_at_port(w))
+        pick(w);
+}
+
+static void on_timer(struct timer *t)
+{
+    struct wish *w = CONTAINER_OF(t, struct wish, timer);
+    struct guest *holder = w->holder;
+    if (!holder) {
+        pursue(w);
+    } else if (ssh_session_facts(holder->session)->bytes_in > w->heard) {
+        refuse_as_held(w, holder); /* its answer waits behind much data */
+    } else {
+        holder->hub->counts.takeovers += !holder->ending;
+        guest_end(holder, SSH_REASON_LOST,
+                  "no answer for a second; the same key takes over from %s port %u",
+                  w->guest->from.name, w->guest->from.port);
+    }
+}
+
+void listen_request(struct guest *g, const struct ssh_place *asked)
+{
+    g->wish = mem_alloc(sizeof(*g->wish));
+    *g->wish = (struct wish){.guest = g, .asked = *asked, .timer.fire = on_timer};
+    pursue(g->wish);
+}
+
+/* ---- The end ---- */
+
+/* Spelled as it was asked for; else in any other way. */
+static struct claim *claim_at(const struct guest *g, const struct ssh_place *asked)
+{
+    struct claim *found = NULL;
+    struct ssh_place name;
+    bool has_name = !g->hub->permit.strict && permit_name(asked, &name);
+    list_each (item, &g->claims) {
+        struct claim *c = CONTAINER_OF(item, struct claim, in_guest);
+        if (ssh_place_eq(&c->asked, asked))
+            return c;
+        if (has_name && ssh_place_eq(&c->endpoint->is.name, &name))
+            found = c;
+    }
+    return found;
+}
+
+void listen_cancel(struct guest *g, const struct ssh_place *asked)
+{
+    struct claim *c = claim_at(g, asked);
+    struct endpoint *e = c ? c->endpoint : NULL;
+    if (c)
+        claim_remove(c, "cancelled");
+    else
+        ssh_session_say(g->session, "this session does not listen there");
+    ssh_request_answer(g->session, e != NULL, (struct slice){0});
+    if (e && list_empty(&e->claims))
+        listen_release(e, "its owner has cancelled it");
+}
+
+void listen_leave(struct guest *g, const char *why)
+{
+    if (g->wish)
+        wish_free(g->wish);
+    list_each (item, &g->claims) {
+        struct claim *c = CONTAINER_OF(item, struct claim, in_guest);
+        struct endpoint *e = c->endpoint;
+        claim_remove(c, why);
+        if (g->hub->permit.strict)
+            discard(e);
+    }
+}
+
+static void dismiss(struct claim *c, const char *why)
+{
+    char name[SSH_PLACE_TEXT_MAX];
+    AUTO(mem_free_at)
+    char *text =
+        mem_printf("%s is forwarded no more: %s", ssh_place_text(&c->endpoint->is.name, name), why);
+    ssh_session_say(c->guest->session, text);
+    claim_remove(c, why);
+}
+
+void listen_release(struct endpoint *e, const char *why)
+{
+    char name[SSH_PLACE_TEXT_MAX];
+    list_each (item, &e->claims)
+        dismiss(CONTAINER_OF(item, struct claim, in_endpoint), why);
+    hub_info(&e->hub->log, "Endpoint %s/%s is free: %s", e->is.account,
+             ssh_place_text(&e->is.name, name), why);
+    discard(e);
+}
+
+/* ---- When the files have changed ---- */
+
+/* False: it may not listen there now. The name is still its own. */
+static bool review(struct endpoint *e, const struct permit_login *login,
+                   struct sshconf_connection from, const struct ssh_place *asked,
+                   struct permit_listening *l)
+{
+    char name[SSH_PLACE_TEXT_MAX];
+    struct err err = {0};
+    permit_listen(&e->hub->permit, login, asked, l);
+    if (!l->verdict.allowed)
+        return false;
+    endpoint_judged(e, l, login->at);
+    if (publish(e, l, &login->rules, from, &err) != RC_OK && err.rc != RC_OK)
+        hub_error(&e->hub->log, "Cannot publish %s: %s", ssh_place_text(&l->name, name), err.text);
+    return true;
+}
+
+/* As if the owner came back from where it was. If it could not log in now, all stays as it is. */
+static void review_absent(void *arg, const struct name *name, bool taken)
+{
+    struct endpoint *e = arg;
+    const struct account *a = e->owner->account;
+    AUTO(permit_login_fini) struct permit_login login = {0};
+    struct permit_attempt attempt = {
+        {.blob = name->blob}, name->address, name->local_address, name->local_port};
+    struct sshconf_connection from = {.address = name->address,
+                                      .local_address = name->local_address,
+                                      .local_port = name->local_port};
+    struct permit_refusal refusal = {0};
+    struct permit_listening l;
+    struct ssh_place asked = name->place;
+    (void)taken;
+    snprintf(asked.name, sizeof(asked.name), "%s", name->host);
+    if (!a->keys || !(permit_keys_have(a->keys, name->owner) ||
+                      (*name->ca && permit_keys_have(a->keys, name->ca))))
+        listen_release(e, "its key was removed");
+    else if (account_judge(a, attempt, &login, &refusal) == RC_OK &&
+             !review(e, &login, from, &asked, &l))
+        unpublish(e);
+}
+
+void listen_review(struct endpoint *e)
+{
+    char headline[PERMIT_TEXT_MAX];
+    struct permit_listening l;
+    if (e->line.n == 0 || e->hub->permit.strict) /* sshd's listeners last as their sessions do */
+        return;
+    list_each (item, &e->claims) {
+        struct claim *c = CONTAINER_OF(item, struct claim, in_endpoint);
+        struct guest *g = c->guest;
+        if (g->ending) {
+            claim_remove(c, "its session ends");
+        } else if (!review(e, &g->login, guest_way(g), &c->asked, &l)) {
+            guest_denied(g, permit_listen_log(&c->asked, &g->from, headline), &c->asked,
+                         l.verdict.text);
+            dismiss(c, l.verdict.text);
+        }
+    }
+    if (list_empty(&e->claims))
+        (void)names_parse_line(buf_slice(&e->line), review_absent, e);
+}

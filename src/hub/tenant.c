@@ -1,0 +1,153 @@
+/* Accounts as the keeper last saw them, and what each of their keys has of the hub. */
+#include "base/mem.h"
+#include "hub/inner.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Up to so many accounts are followed also while nobody uses them, so that their files are parsed,
+ * and complained of, once for each change and not at each login. */
+#define ACCOUNTS_KEPT 128u
+
+static struct account *account_find(const struct hub *hub, const char *name)
+{
+    uint64_t hash = map_hash(&hub->accounts, slice_str(name));
+    for (struct map_node *n = map_find(&hub->accounts, hash); n; n = map_find_next(n))
+        if (strcmp(CONTAINER_OF(n, struct account, node)->name, name) == 0)
+            return CONTAINER_OF(n, struct account, node);
+    return NULL;
+}
+
+struct account *account_hold(struct hub *hub, const char *name)
+{
+    struct account *a = account_find(hub, name);
+    if (!a) {
+        a = mem_alloc(sizeof(*a));
+        *a = (struct account){.hub = hub, .name = mem_strdup(name)};
+        map_add(&hub->accounts, &a->node, map_hash(&hub->accounts, slice_str(name)));
+    }
+    a->refs++;
+    return a;
+}
+
+static void account_clear(struct account *a)
+{
+    permit_keys_free(a->keys);
+    permit_account_fini(&a->entry);
+    a->keys = NULL;
+    a->entry = (struct permit_account){0};
+}
+
+static void account_free(struct account *a)
+{
+    keeper_forget(a->hub->keeper, a->name);
+    map_remove(&a->hub->accounts, &a->node);
+    account_clear(a);
+    free(a->name);
+    free(a);
+}
+
+void account_drop(struct account *a)
+{
+    if (a && --a->refs == 0 && (!a->keys || a->hub->accounts.n > ACCOUNTS_KEPT))
+        account_free(a);
+}
+
+void account_update(struct hub *hub, const char *name, struct permit_account *entry,
+                    struct sshconf_files *files)
+{
+    struct account *a = account_find(hub, name);
+    if (!a)
+        return;
+    account_clear(a);
+    a->changed = true;
+    if (!entry)
+        return;
+    a->entry = *entry;
+    *entry = (struct permit_account){0};
+    a->keys = permit_keys_new(hub->config.server, &a->entry, files);
+    hub_log_notes(&hub->log, permit_keys_notes(a->keys));
+}
+
+enum rc account_judge(const struct account *a, struct permit_attempt attempt,
+                      struct permit_login *out, struct permit_refusal *refusal)
+{
+    attempt.now_s = hub_now_s(a->hub);
+    if (!a->keys)
+        return err_set(&refusal->why, RC_NOT_FOUND, "the hub serves no such account");
+    return permit_login_judge(a->keys, &attempt, out, refusal);
+}
+
+static void tenant_limit(struct tenant *t)
+{
+    t->limits = permit_policy_limits(&t->account->hub->config.policy, t->account->name, t->key);
+    t->rate.bytes_per_s = t->limits.bandwidth;
+}
+
+void accounts_settle(struct hub *hub)
+{
+    for (struct map_node *n = NULL; (n = map_after(&hub->tenants, n));)
+        if (CONTAINER_OF(n, struct tenant, node)->account->changed)
+            tenant_limit(CONTAINER_OF(n, struct tenant, node));
+    for (struct map_node *n = NULL; (n = map_after(&hub->accounts, n));)
+        CONTAINER_OF(n, struct account, node)->changed = false;
+}
+
+void accounts_close(struct hub *hub)
+{
+    for (struct map_node *n; (n = map_after(&hub->accounts, NULL));)
+        account_free(CONTAINER_OF(n, struct account, node));
+    map_fini(&hub->accounts);
+    map_fini(&hub->tenants);
+}
+
+struct tenant *tenant_hold(struct hub *hub, const char *account, const char *key)
+{
+    uint64_t hash = map_hash(&hub->tenants, slice_str(key));
+    for (struct map_node *n = map_find(&hub->tenants, hash); n; n = map_find_next(n)) {
+        struct tenant *t = CONTAINER_OF(n, struct tenant, node);
+        if (strcmp(t->key, key) == 0 && strcmp(t->account->name, account) == 0) {
+            t->refs++;
+            return t;
+        }
+    }
+    struct tenant *t = mem_alloc(sizeof(*t));
+    *t = (struct tenant){.account = account_hold(hub, account), .refs = 1};
+    snprintf(t->key, sizeof(t->key), "%s", key);
+    list_init(&t->spare);
+    tenant_limit(t);
+    map_add(&hub->tenants, &t->node, hash);
+    return t;
+}
+
+void tenant_drop(struct tenant *t)
+{
+    if (!t || --t->refs > 0)
+        return;
+    map_remove(&t->account->hub->tenants, &t->node);
+    account_drop(t->account);
+    free(t);
+}
+
+enum rc tenant_has_room(const struct tenant *t, enum tenant_wish wish, struct err *err)
+{
+    const struct {
+        const char *name;
+        uint32_t n, max;
+    } kinds[] = {
+        [TENANT_SESSION] = {"sessions", t->sessions, t->limits.sessions},
+        [TENANT_CHANNEL] = {"channels", t->channels, t->limits.channels},
+        [TENANT_NAME] = {"endpoints", t->names,
+                         t->limits.endpoints ? t->limits.endpoints : HUB_NAMES_MAX},
+    };
+    if (kinds[wish].max > 0 && kinds[wish].n >= kinds[wish].max)
+        return err_set(err, RC_LIMIT,
+                       "the key has reached its limit of %u %s; raise \"%s:\" under \"limits:\" in "
+                       "the hub's policy",
+                       kinds[wish].max, kinds[wish].name, kinds[wish].name);
+    if (t->sessions + t->sockets >= t->account->hub->descriptors_max * HUB_SOCKETS_PART / 100)
+        return err_set(err, RC_LIMIT,
+                       "the key has used up its share of the hub's descriptors; raise the hub's "
+                       "limit (ulimit -n, LimitNOFILE=)");
+    return RC_OK;
+}
