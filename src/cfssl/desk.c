@@ -123,7 +123,7 @@ static enum rc sign_asked(struct desk *d, struct cfssl *c, const struct doc *t, 
     if (rc == RC_OK && subject)
         rc = request_override(c, t, subject, &asked.subject);
     if (rc == RC_OK)
-        rc = signer_sign(c, d->signer, profile, &asked, key, cert);
+        rc = cfssl_signer_sign(c, d->signer, profile, &asked, key, cert);
     pki_template_fini(&asked);
     pki_key_free(key);
     return rc;

@@ -123,14 +123,14 @@ static enum rc gen_leaf(struct cfssl *c, const struct request *r)
     struct made m = {0};
     enum rc rc = no_ca_section(c, r);
     if (rc == RC_OK)
-        rc = signer_open(c, &signer);
+        rc = cfssl_signer_open(c, &signer);
     if (rc == RC_OK)
         rc = make_key(c, r, &m);
     if (rc == RC_OK)
         rc = signer_answer(c, &signer, &r->t, m.key, buf_slice(&m.csr), &m.cert);
     if (rc == RC_OK && r->t.names.n == 0)
         cfssl_log(c, CFSSL_WARNING, "%s", no_hosts);
-    signer_close(&signer);
+    cfssl_signer_close(&signer);
     return finish(c, &m, rc);
 }
 
@@ -274,7 +274,7 @@ enum rc cfssl_sign(struct cfssl *c)
     struct made m = {0};
     enum rc rc = path ? RC_OK : cfssl_argument(c, 0, &path);
     if (rc == RC_OK)
-        rc = signer_open(c, &signer);
+        rc = cfssl_signer_open(c, &signer);
     if (rc == RC_OK)
         rc = sign_read_csr(c, path, &m.csr, &asked, &m.key);
     if (rc == RC_OK && c->cli->args.n > subject)
@@ -283,7 +283,7 @@ enum rc cfssl_sign(struct cfssl *c)
         request_set_hosts(c, &asked.names, flag_string(c->flags, "hostname"));
     if (rc == RC_OK)
         rc = signer_answer(c, &signer, &asked, m.key, buf_slice(&m.csr), &m.cert);
-    signer_close(&signer);
+    cfssl_signer_close(&signer);
     pki_template_fini(&asked);
     return finish(c, &m, rc);
 }

@@ -198,7 +198,7 @@ enum rc cfssl_info(struct cfssl *c)
     const char *profile = flag_string(c->flags, "profile");
     struct signer signer = {0};
     struct buf out = {0};
-    enum rc rc = signer_open(c, &signer);
+    enum rc rc = cfssl_signer_open(c, &signer);
     if (rc == RC_OK && signer.remote.url)
         rc = remote_info(c, &signer.remote, profile, &out);
     else if (rc == RC_OK)
@@ -206,7 +206,7 @@ enum rc cfssl_info(struct cfssl *c)
     if (rc == RC_OK)
         printf("%.*s\n", (int)out.n, (const char *)out.p);
     buf_fini(&out);
-    signer_close(&signer);
+    cfssl_signer_close(&signer);
     return rc;
 }
 

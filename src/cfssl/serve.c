@@ -215,7 +215,7 @@ enum rc cfssl_serve(struct cfssl *c)
     struct signer signer = {0};
     struct err err = {0};
     tls_guard_keys();
-    enum rc rc = signer_open(c, &signer);
+    enum rc rc = cfssl_signer_open(c, &signer);
     if (rc == RC_OK && signer.remote.url)
         rc = cfssl_fail(c, CFSSL_PLAIN, "a server signs itself: leave -remote out");
     if (rc == RC_OK)
@@ -230,6 +230,6 @@ enum rc cfssl_serve(struct cfssl *c)
         io_loop_free(s.loop);
     tls_free(s.tls);
     desk_free(s.desk);
-    signer_close(&signer);
+    cfssl_signer_close(&signer);
     return rc;
 }

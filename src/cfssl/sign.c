@@ -91,7 +91,7 @@ enum rc sign_need_ca(struct cfssl *c)
     return RC_OK;
 }
 
-enum rc signer_open(struct cfssl *c, struct signer *out)
+enum rc cfssl_signer_open(struct cfssl *c, struct signer *out)
 {
     *out = (struct signer){0};
     enum rc rc = policy_read(c, flag_given(c->flags, "config"), &out->policy);
@@ -107,7 +107,7 @@ enum rc signer_open(struct cfssl *c, struct signer *out)
     return rc;
 }
 
-void signer_close(struct signer *s)
+void cfssl_signer_close(struct signer *s)
 {
     policy_fini(&s->policy);
     secret_fini(&s->remote.key);
@@ -236,8 +236,9 @@ static void fill_urls(const struct cfssl *c, const struct profile *own, const st
             add_kind(out, pki_list_find(&p->urls, kind) ? &p->urls : &own->urls, kind);
 }
 
-enum rc signer_sign(struct cfssl *c, const struct signer *s, const char *profile,
-                    const struct pki_template *asked, const struct pki_key *key, struct buf *out)
+enum rc cfssl_signer_sign(struct cfssl *c, const struct signer *s, const char *profile,
+                          const struct pki_template *asked, const struct pki_key *key,
+                          struct buf *out)
 {
     const struct profile *own = &s->policy.v[0];
     const struct profile *p = policy_profile(c, &s->policy, profile);
@@ -275,7 +276,7 @@ enum rc signer_answer(struct cfssl *c, const struct signer *s, const struct pki_
 {
     const char *profile = flag_string(c->flags, "profile");
     return s->remote.url ? remote_sign(c, &s->remote, profile, asked, csr, out)
-                         : signer_sign(c, s, profile, asked, key, out);
+                         : cfssl_signer_sign(c, s, profile, asked, key, out);
 }
 
 void signer_info(const struct cfssl *c, const struct signer *s, const char *profile,

@@ -14,8 +14,8 @@ struct signer {
 };
 
 /* To be freed in any case. */
-MUST_USE enum rc signer_open(struct cfssl *c, struct signer *out);
-void signer_close(struct signer *s);
+MUST_USE enum rc cfssl_signer_open(struct cfssl *c, struct signer *out);
+void cfssl_signer_close(struct signer *s);
 
 /* Sign a request, or have it signed, by the profile -profile; appends PEM. */
 MUST_USE enum rc signer_answer(struct cfssl *c, const struct signer *s,
@@ -23,9 +23,9 @@ MUST_USE enum rc signer_answer(struct cfssl *c, const struct signer *s,
                                struct slice csr, struct buf *out);
 
 /* Sign for what a request asks, by a profile of the policy; appends PEM. */
-MUST_USE enum rc signer_sign(struct cfssl *c, const struct signer *s, const char *profile,
-                             const struct pki_template *asked, const struct pki_key *key,
-                             struct buf *out);
+MUST_USE enum rc cfssl_signer_sign(struct cfssl *c, const struct signer *s, const char *profile,
+                                   const struct pki_template *asked, const struct pki_key *key,
+                                   struct buf *out);
 
 /* Append what cfssl's info says of it: {"certificate":…,"usages":[…],"expiry":…}. */
 void signer_info(const struct cfssl *c, const struct signer *s, const char *profile,

@@ -44,7 +44,7 @@ static enum rc open_office(struct office *o, const char *key)
 static void close_office(struct office *o)
 {
     desk_free(o->desk);
-    signer_close(&o->signer);
+    cfssl_signer_close(&o->signer);
     buf_fini(&o->csr);
     lab_close(&o->lab);
 }

@@ -71,10 +71,11 @@ static struct pki_template read_back(struct buf *pem)
 static enum rc sign(struct lab *lab, const struct pki_template *asked, struct buf *out)
 {
     struct signer s;
-    enum rc rc = signer_open(&lab->c, &s);
+    enum rc rc = cfssl_signer_open(&lab->c, &s);
     if (rc == RC_OK)
-        rc = signer_sign(&lab->c, &s, flag_string(lab->c.flags, "profile"), asked, s.key, out);
-    signer_close(&s);
+        rc =
+            cfssl_signer_sign(&lab->c, &s, flag_string(lab->c.flags, "profile"), asked, s.key, out);
+    cfssl_signer_close(&s);
     return rc;
 }
 
@@ -230,9 +231,9 @@ static void files_that_are_mixed_up_are_named(void **state)
         struct lab lab;
         struct signer s;
         LAB_OPEN(&lab, "sign", files[i].ca, files[i].key);
-        assert_int_equal(signer_open(&lab.c, &s), RC_INVALID);
+        assert_int_equal(cfssl_signer_open(&lab.c, &s), RC_INVALID);
         lab_says(&lab, files[i].code, "", files[i].help);
-        signer_close(&s);
+        cfssl_signer_close(&s);
         lab_close(&lab);
     }
 }
