@@ -36,6 +36,23 @@ address.
 *--insecure-discovery=false* leaves these out. With *--discovery-srv-name*=blue the records are those of
 \_etcd-client-ssl-blue and \_etcd-client-blue. If none are left, *--endpoints* counts.
 
+# THROUGH SSH
+
+With *--ssh-url* all connections go through one session to that host, with no local port; TLS, where
+an endpoint asks for it, runs inside. Endpoints and *--seeds* are then meant as the SSH host sees them:
+127.0.0.1 is that host. The user is root and the port 22 unless the URL says otherwise; no
+*ssh\_config* is read. A lost session is made again, and watches go on.
+
+The host's key must be the one of *--ssh-hostkey*, or else of the URL (in base64, as the line of a .pub
+file, or as a SHA256: fingerprint); with neither it must be in *known\_hosts*.
+
+To OpenSSH's *permitopen*, localhost, 127.0.0.1 and ::1 are three hosts. Where it refuses one of them,
+moat uses one that it accepts, and says so. With *--ssh-try-loopback-names=false* it fails, and says
+which one would have worked.
+
+*--ssh-command* is run with *-W* for each connection instead, and may have options of its own. Its
+settings decide about host keys and about what the URL leaves open; no other names are tried.
+
 # COMMANDS
 
 ## Key-value commands
@@ -215,6 +232,9 @@ address.
 *check datascale* \[options]
 	Measures the memory that data take. Options: *--load*: s(mall), m(edium), l(arge) or xl (xLarge); *--prefix*: where to write; *--auto-compact*: compact afterwards; *--auto-defrag*: defragment afterwards.
 
+*empty*
+	Connects to a server, and does nothing there. With it the words behind *mgmt run* work as they are.
+
 *completion* [bash|zsh|fish|powershell]
 	Prints a completion script for a shell.
 
@@ -282,8 +302,29 @@ Every command takes these.
 *--max-request-bytes*=_N_
 	largest message to send (0: 2097152 bytes).
 
+*--no-magic*, *--no-server*
+	mgmt's; they change nothing. *moat server --no-server* is *moat ctl*.
+
 *--password*=_TEXT_
 	password of --user.
+
+*--seeds*=_LIST_
+	URLs in place of --endpoints; the port is 2379 if left out.
+
+*--ssh-command*=_TEXT_
+	program for --ssh-url in place of moat's own client: ssh.
+
+*--ssh-hostkey*=_TEXT_
+	public key of the SSH host; else known\_hosts decides.
+
+*--ssh-id*=_TEXT_
+	private key's file; else the agent's keys and ~/.ssh/id\_\*.
+
+*--ssh-try-loopback-names*
+	try localhost, 127.0.0.1 and ::1 where the SSH host refuses one (default: true).
+
+*--ssh-url*=_TEXT_
+	SSH host to go through: [user@]host[:port][?hostkey=KEY].
 
 *--user*=_TEXT_
 	name[:password] to log in with; asks for a missing password.
@@ -364,6 +405,7 @@ moat ctl watch --prefix jobs/ -- sh -c 'echo "$ETCD_WATCH_KEY"'
 moat ctl lock nightly -- ./backup
 moat ctl du /registry/
 moat ctl top --watch 5
+moat ctl --ssh-url=etcd@etcdserver --seeds=http://127.0.0.1:2379 get greeting
 moat ctl --endpoints=a:2379,b:2379 endpoint status --cluster -w table
 ```
 

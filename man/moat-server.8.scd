@@ -226,6 +226,24 @@ stops the start; one that changes nothing is logged.
 *--pre-vote*=_true|false_
 	ask for votes before disturbing a leader. Default: true.
 
+*--seeds*=_LIST_
+	client or peer URLs of members that a new member asks first who the members are.
+
+*--ssh-command*=_TEXT_
+	program for --ssh-url in place of moat's own client: ssh.
+
+*--ssh-hostkey*=_TEXT_
+	public key of the SSH host; else known\_hosts decides.
+
+*--ssh-id*=_PATH_
+	private key's file for the SSH host; else the agent's keys and those in ~/.ssh.
+
+*--ssh-try-loopback-names*=_true|false_
+	try localhost, 127.0.0.1 and ::1 where the SSH host refuses one. Default: true.
+
+*--ssh-url*=_TEXT_
+	SSH host through which all other members are reached: [user@]host[:port][?hostkey=KEY].
+
 *--strict-reconfig-check*=_true|false_
 	refuse member changes that would lose the quorum. Default: true.
 

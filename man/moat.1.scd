@@ -96,7 +96,9 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 	SIGINT or SIGTERM (or, with *--until-level*, until nothing is missing). Somebody
 	must answer there within ten seconds; who is lost later is waited for.
 	*--from-user* _NAME:PASSWORD_ where authentication is on; *--from-cacert*,
-	*--from-cert*, *--from-key* _FILE_ where it is served over TLS.
+	*--from-cert*, *--from-key* _FILE_ where it is served over TLS; *--ssh-url*,
+	*--ssh-hostkey*, *--ssh-id*, *--ssh-command* and *--ssh-try-loopback-names*, as
+	in *moat-ctl*(1), where it is behind an SSH host.
 
 *pki* _COMMAND_
 	Keep a CA, and issue, renew and revoke certificates with it. See *moat-pki*(1).
@@ -121,6 +123,9 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 	reports is newer, or if they are a majority with it, unless *--anyway* is
 	given, and asks unless *--yes* is. The old members stop when they meet it.
 
+*relay* [_OPTION_ ...] [_PLACE_] [*--* _COMMAND_ ...]
+	Pass connections on, also through one pair of pipes. See *moat-relay*(1).
+
 *server*
 	Run a server until it is told to stop. See *moat-server*(8).
 
@@ -134,7 +139,7 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 	different, 2 it could not be told. *--against-user* and *--user*
 	_NAME:PASSWORD_ where authentication is on; *--against-cacert*,
 	*--against-cert*, *--against-key* and *--cacert*, *--cert*, *--key* _FILE_ where
-	they are served over TLS.
+	they are served over TLS. *--ssh-url* and its options lead to *--against*.
 
 *version*, *--version*
 	Print moat's version.

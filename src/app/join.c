@@ -1,7 +1,9 @@
 #include "app/join.h"
 
+#include "app/others.h"
 #include "base/arena.h"
 #include "client/page.h"
+#include "tunnel/url.h"
 #include "wire/etcd.h"
 #include "wire/json_lex.h"
 
@@ -51,8 +53,10 @@ static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m
         json_fail_unexpected(l, l->at);
     while (json_more(l, '}', &first)) {
         struct slice key = json_name(l, &name);
-        if (slice_eq(key, SLICE_LIT("id"))) {
-            if (!json_number_whole(json_number(l), &negative, &m->id))
+        if (slice_eq_fold(key, SLICE_LIT("id"))) {
+            struct slice id = json_peek(l) == '"' ? json_string(l, &scratch) : json_number(l);
+            if (id.n == 0 || json_number_len(id) != id.n ||
+                !json_number_whole(id, &negative, &m->id))
                 json_fail_syntax(l, l->at, "an ID is no number");
         } else if (slice_eq(key, SLICE_LIT("peerURLs"))) {
             m->peer_urls = read_urls(l, a, &m->peer_urls_n);
@@ -66,12 +70,23 @@ static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m
     buf_fini(&scratch);
 }
 
+/* In the answer to a client the list is one field of several. */
+static void skip_to_members(struct json_lex *l)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    bool first = true;
+    while (json_more(l, '}', &first) && !slice_eq(json_name(l, &scratch), SLICE_LIT("members")))
+        json_skip(l, &scratch);
+}
+
 static bool read_members(struct slice page, struct found *out)
 {
     struct json_lex l = {.all = page};
     bool first = true;
     out->v = arena_zalloc(&out->arena, 64 * sizeof(*out->v));
     out->n = 0; /* another one may have said half of it */
+    if (json_take(&l, '{'))
+        skip_to_members(&l);
     if (!json_take(&l, '['))
         return false;
     while (json_more(&l, ']', &first) && out->n < 64)
@@ -87,13 +102,14 @@ struct asking {
     uint64_t deadline_ns;
 };
 
-static enum rc get(struct asking *a, const char *url, const char *path, struct buf *out,
+static enum rc get(struct asking *a, const char *url, struct client_page page, struct buf *out,
                    struct err *err)
 {
     struct client_endpoint at;
+    page.tls = a->tls;
+    buf_clear(out);
     client_endpoint_parse(slice_str(url), &at);
-    enum rc rc = client_page_get(&a->loop, &at, &(struct client_page){.path = path, .tls = a->tls},
-                                 a->deadline_ns, out, err);
+    enum rc rc = client_page_get(&a->loop, &at, &page, a->deadline_ns, out, err);
     client_endpoint_fini(&at);
     return rc;
 }
@@ -112,7 +128,7 @@ static enum rc ask_one(struct asking *a, const char *url, struct found *out, str
     AUTO(buf_fini) struct buf version = {0};
     AUTO(buf_fini) struct buf page = {0};
     a->deadline_ns = client_deadline(ASK_MS);
-    enum rc rc = get(a, url, "/version", &version, err);
+    enum rc rc = get(a, url, (struct client_page){"/version"}, &version, err);
     if (rc != RC_OK)
         return rc;
     out->cluster = cluster_in(&version);
@@ -122,31 +138,50 @@ static enum rc ask_one(struct asking *a, const char *url, struct found *out, str
             "%s is an etcd, and moat is no member of a cluster of etcd's: `moat import --from` "
             "copies that while it runs",
             url);
-    rc = get(a, url, "/members", &page, err);
+    rc = get(a, url, (struct client_page){"/members"}, &page, err);
+    if (rc != RC_OK || read_members(buf_slice(&page), out))
+        return rc;
+    /* A seed may be a URL for clients. */
+    rc = get(a, url, (struct client_page){"/v3/cluster/member/list", SLICE_INIT("{}")}, &page, err);
     if (rc == RC_OK && !read_members(buf_slice(&page), out))
         rc = err_set(err, RC_MALFORMED, "%s does not say who the members are", url);
     return rc;
 }
 
-/* Ask the others in turn, until one has said it. An etcd among them settles it, too. */
-static enum rc find_members(const struct conf *conf, struct tls *tls, struct found *out,
-                            struct err *why)
+/* Ask the seeds and the others in turn, until one has said it. An etcd settles it, too. */
+static enum rc ask_all(struct asking *a, const struct conf *conf, struct found *out,
+                       struct err *why)
 {
-    struct asking a = {.tls = tls};
-    enum rc rc = client_loop_init(&a.loop, why);
-    if (rc != RC_OK)
-        return rc;
-    rc = RC_NOT_FOUND;
+    enum rc rc = RC_NOT_FOUND;
+    for (size_t i = 0; i < conf->seeds.n && rc != RC_OK && rc != RC_FOREIGN; i++) {
+        const char *url;
+        *why = (struct err){0};
+        rc = tunnel_seed_url(conf->seeds.v[i], &out->arena, &url, why);
+        if (rc == RC_OK)
+            rc = ask_one(a, url, out, why);
+    }
     for (size_t i = 0; i < conf->member_count && rc != RC_OK && rc != RC_FOREIGN; i++) {
         const struct conf_member *m = &conf->members[i];
         bool self = strcmp(m->name, conf->name) == 0;
         for (size_t k = 0; !self && k < m->peer_urls.n && rc != RC_OK; k++) {
             *why = (struct err){0}; /* the last one counts */
-            rc = ask_one(&a, m->peer_urls.v[k].text, out, why);
+            rc = ask_one(a, m->peer_urls.v[k].text, out, why);
         }
     }
-    client_loop_fini(&a.loop);
     return rc == RC_OK ? rc : err_set(why, rc, "--initial-cluster names no other member");
+}
+
+static enum rc find_members(const struct conf *conf, struct tls *tls, struct found *out,
+                            struct err *why)
+{
+    struct asking a = {.tls = tls};
+    enum rc rc = client_loop_init(&a.loop, why);
+    if (rc == RC_OK)
+        rc = others_route(a.loop.io, conf, why);
+    if (rc == RC_OK)
+        rc = ask_all(&a, conf, out, why);
+    client_loop_fini(&a.loop);
+    return rc;
 }
 
 /* ---- Comparing ---- */

@@ -30,4 +30,4 @@ app_lib = static_library('app', files(
 ), include_directories: src, dependencies: [zlib])
 app = declare_dependency(link_with: app_lib, include_directories: src,
                          dependencies: [base, env, conf, store, state, wal, quorum, io, crypto, http, tls, peer, pki,
-                                        rpc, api, client, zlib])
+                                        rpc, api, tunnel, client, zlib])

@@ -5,8 +5,33 @@
 #include "peer/fork.h"
 #include "store/image.h"
 #include "tls/certificate.h"
+#include "tunnel/bastion.h"
 
 #include <stdlib.h>
+
+/* ---- The way to them ---- */
+
+enum rc others_route(struct io_loop *loop, const struct conf *conf, struct err *err)
+{
+    const struct bastion_options opt = {.url = {conf->ssh_url, conf->ssh_hostkey, conf->ssh_id},
+                                        .command = conf->ssh_command,
+                                        .try_names = conf->ssh_try_names,
+                                        .unattended = true};
+    bool wanted = *conf->ssh_url || *conf->ssh_hostkey || *conf->ssh_id || *conf->ssh_command;
+    return wanted ? bastion_open(loop, &opt, err) : RC_OK;
+}
+
+enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,
+                    struct err *err)
+{
+    struct tunnel_seed seed;
+    o->loop = loop;
+    o->conf = conf;
+    for (size_t i = 0; i < conf->seeds.n; i++)
+        if (tunnel_seed_parse(conf->seeds.v[i], &seed, err) != RC_OK)
+            return RC_INVALID;
+    return others_route(loop, conf, err);
+}
 
 /* ---- Connections to peer URLs ---- */
 

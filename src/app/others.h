@@ -27,6 +27,11 @@ struct others {
     uint64_t received_index; /* its last entry */
 };
 
+/* Have a loop dial the other members as the settings say: through an SSH host, or directly. */
+MUST_USE enum rc others_route(struct io_loop *loop, const struct conf *conf, struct err *err);
+/* Once, at the start: sets loop and conf, and the loop's route. */
+MUST_USE enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,
+                             struct err *err);
 /* Everything but peers and received is set. It stays where it is while peers is there. */
 void others_open(struct others *o);
 /* A connection to a peer URL: the layer above TLS. */

@@ -392,8 +392,6 @@ static enum rc find_data(struct server *s, struct err *err)
 
 static void open_others(struct server *s)
 {
-    s->others.loop = s->loop;
-    s->others.conf = s->conf;
     s->others.id = &s->id;
     s->others.dir = &s->dir;
     s->others.storage = s->storage;
@@ -433,6 +431,8 @@ static enum rc start(struct server *s, struct err *err)
         rc = secure_open(&s->clients, s->loop, s->conf, false, s->strict, err);
     if (rc == RC_OK)
         rc = secure_open(&s->peers, s->loop, s->conf, true, s->strict, err);
+    if (rc == RC_OK)
+        rc = others_init(&s->others, s->loop, s->conf, err);
     if (rc == RC_OK)
         rc = find_data(s, err);
     if (rc == RC_OK) /* before data are created: a failed first start leaves nothing behind */

@@ -54,6 +54,7 @@ int moat_pki_verify(struct cli *cli);
 int moat_recover_compare(struct cli *cli);
 int moat_recover_report(struct cli *cli);
 int moat_recover_take(struct cli *cli);
+int moat_relay(struct cli *cli);
 int moat_server(struct cli *cli);
 int moat_tunnel(struct cli *cli);
 int moat_verify(struct cli *cli);

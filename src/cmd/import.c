@@ -69,7 +69,8 @@ int moat_import(struct cli *cli)
         .who = {.user = flag_given(flags, "from-user"),
                 .tls = {.cacert = flag_given(flags, "from-cacert"),
                         .cert = flag_given(flags, "from-cert"),
-                        .key = flag_given(flags, "from-key")}},
+                        .key = flag_given(flags, "from-key")},
+                .ssh = bastion_options_of(flags)},
         .until_level = flag_bool(flags, "until-level"),
     };
     struct import_result r;

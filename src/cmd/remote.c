@@ -46,7 +46,8 @@ enum rc remote_open(struct remote *r, const char *urls, const struct remote_who 
         .endpoints = endpoints, .dial_timeout_ms = REMOTE_CALL_MS, .trouble = on_trouble, .arg = r};
     const char *user = who->user;
     *r = (struct remote){.url = urls};
-    if (client_loop_init(&r->loop, err) != RC_OK)
+    if (client_loop_init(&r->loop, err) != RC_OK ||
+        bastion_open(r->loop.io, &who->ssh, err) != RC_OK)
         return err->rc;
     for (const char *at = urls; *at && opt.endpoints_n < ENDPOINTS_MAX;) {
         size_t n = strcspn(at, ",");

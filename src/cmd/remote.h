@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "client/client.h"
+#include "tunnel/bastion.h"
 
 #define REMOTE_CALL_MS 10000u /* time limit of a call */
 
@@ -15,10 +16,11 @@ struct remote {
     struct err lost; /* why no server answers; empty while one does */
 };
 
-/* The user, and the files for a server with TLS. */
+/* The user, the files for a server with TLS, and the way there. */
 struct remote_who {
     const char *user; /* NAME:PASSWORD, or NULL */
     struct tls_options tls;
+    struct bastion_options ssh;
 };
 
 /* Connect to one or several URLs, separated by commas, of which one must answer. Call remote_close

@@ -23,6 +23,15 @@ static int fail(enum rc rc, const struct err *err)
     return conf_exit_status(rc);
 }
 
+/* mgmt has one command for servers and clients, and tells them apart by this flag. */
+static bool is_client_only(const struct cli *cli)
+{
+    for (size_t i = 0; i < cli->args.n; i++)
+        if (strcmp(cli->args.v[i], "--no-server") == 0)
+            return true;
+    return false;
+}
+
 int moat_server(struct cli *cli)
 {
     /* Under the name etcd it prints no messages for people. */
@@ -31,6 +40,8 @@ int moat_server(struct cli *cli)
     struct err err = {0};
     struct buf text = {0};
     enum conf_action action = CONF_RUN;
+    if (is_client_only(cli))
+        return moat_ctl(cli);
     enum rc rc = conf_load((int)cli->args.n, cli->args.v, environ, &conf, &action, &err);
     if (rc != RC_OK)
         return fail(rc, &err);

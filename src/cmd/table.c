@@ -1,6 +1,7 @@
 /* table - moat's own commands, with their options. */
 #include "cmd/cmd.h"
 #include "cmd/hub.h"
+#include "tunnel/bastion.h"
 
 static const char about[] =
     "moat - an etcd-compatible key-value store\n\n"
@@ -49,6 +50,7 @@ static const struct flag import_flags[] = {
     {"from-cert", FLAG_STRING, NULL, "certificate file to show there"},
     {"from-key", FLAG_STRING, NULL, "key file of --from-cert"},
     {"until-level", FLAG_BOOL, NULL, "end by itself, once nothing is missing"},
+    BASTION_FLAGS,
 };
 
 static const char about_pki[] =
@@ -223,6 +225,23 @@ static const struct flag tunnel_flags[] = {
     {"write-out", FLAG_STRING, "simple", "status: simple or json", 'w'},
 };
 
+static const char about_relay[] =
+    "Passes connections on. With --listen or --connect alone it is one end of a relay: the\n"
+    "other end is on standard input and output, or is started by the command behind --.\n\n"
+    "  moat relay --connect 127.0.0.1:8080 -- ssh -T proxy moat relay --listen test.sock\n"
+    "  moat relay --listen test.sock --connect 8080     both in one process, as socat\n"
+    "  moat relay --listen 8080 --each -- cat           a command for each, as tcpserver\n"
+    "  moat relay test.sock                             one connection on stdio, as nc -N\n\n"
+    "A place is HOST:PORT, a PORT of localhost, or a socket's path. See moat-relay(1).";
+
+static const struct flag relay_flags[] = {
+    {"listen", FLAG_STRING, NULL, "the place where connections come", 'l'},
+    {"connect", FLAG_STRING, NULL, "the place where they go", 'c'},
+    {"each", FLAG_BOOL, NULL, "run the command for each connection"},
+    {"mode", FLAG_STRING, "600", "permissions of the socket's file"},
+    {"verbose", FLAG_BOOL, NULL, "say when it listens, and what each connection has carried", 'v'},
+};
+
 static const char about_verify[] =
     "Compares the keys of two running servers, moat's or etcd's, at one revision.\n\n"
     "Exit status: 0 equal, 1 different, 2 it could not be told.";
@@ -236,6 +255,7 @@ static const struct flag verify_flags[] = {
     {"against-cacert", FLAG_STRING, NULL, "file with whom to trust there, for https"},
     {"against-cert", FLAG_STRING, NULL, "certificate file to show there"},
     {"against-key", FLAG_STRING, NULL, "key file of --against-cert"},
+    BASTION_FLAGS,
     {"cacert", FLAG_STRING, NULL, "file with whom to trust at --endpoint"},
     {"cert", FLAG_STRING, NULL, "certificate file to show there"},
     {"key", FLAG_STRING, NULL, "key file of --cert"},
@@ -372,6 +392,8 @@ static const struct cmd commands[] = {
      .run = moat_recover_report},
     {"recover take", "--data-dir DIR [<file>...]", "make a member the only one of a new cluster",
      .is.text = about_recover_take, COMMAND_FLAGS(recover_take_flags), .run = moat_recover_take},
+    {"relay", "[<place>] [-- <command>...]", "pass connections on, also through one pair of pipes",
+     .is.text = about_relay, COMMAND_FLAGS(relay_flags), .run = moat_relay},
     {"server", NULL,
      "run a server (flags, ETCD_* variables and files as etcd's; --help lists them)",
      .is.reads = READS_NOTHING, .run = moat_server},

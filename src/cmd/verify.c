@@ -180,7 +180,8 @@ int moat_verify(struct cli *cli)
     const struct remote_who theirs = {.user = flag_given(flags, "against-user"),
                                       .tls = {.cacert = flag_given(flags, "against-cacert"),
                                               .cert = flag_given(flags, "against-cert"),
-                                              .key = flag_given(flags, "against-key")}};
+                                              .key = flag_given(flags, "against-key")},
+                                      .ssh = bastion_options_of(flags)};
     struct verify v = {.revision = flag_int(flags, "rev")};
     if (cli->args.n > 0)
         return cli_refuse(cli, "accepts 0 arg(s), received %zu", cli->args.n);

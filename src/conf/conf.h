@@ -127,6 +127,12 @@ struct conf {
     size_t member_count;
     struct err cluster_err; /* why initial_cluster is invalid; only matters at a first start */
     int64_t max_learners;
+    struct conf_strings seeds;
+    char *ssh_url; /* "": other members are dialled directly */
+    char *ssh_hostkey;
+    char *ssh_id;
+    char *ssh_command;
+    bool ssh_try_names;
     bool strict_reconfig_check;
     bool force_new_cluster;
 

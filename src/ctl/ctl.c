@@ -7,6 +7,7 @@
 #include "cli/gotext.h"
 #include "ctl/inner.h"
 #include "ctl/words.h"
+#include "tunnel/bastion.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -93,6 +94,21 @@ static void take_endpoints(struct ctl *ctl)
         ctl->endpoints.v[i] = text_trim(slice_str(v->list[i]));
 }
 
+static int take_seeds(struct ctl *ctl, const struct flag_value *seeds)
+{
+    struct err err = {0};
+    if (flag_changed(ctl->flags, "endpoints"))
+        return cli_fail(EXIT_BAD_ARGS, "--seeds and --endpoints both name the servers: give one");
+    ctl->endpoints.v = arena_alloc(&ctl->arena, seeds->list_n * sizeof(struct slice));
+    for (size_t i = 0; i < seeds->list_n; i++) {
+        const char *url;
+        if (tunnel_seed_url(seeds->list[i], &ctl->arena, &url, &err) != RC_OK)
+            return cli_fail(EXIT_BAD_ARGS, "%s", err.text);
+        ctl->endpoints.v[ctl->endpoints.n++] = slice_str(url);
+    }
+    return EXIT_OK;
+}
+
 static void drop_insecure(struct client_endpoints *all)
 {
     size_t kept = 0;
@@ -111,6 +127,9 @@ static int settle_endpoints(struct ctl *ctl)
     const struct client_domain domain = {flag_string(ctl->flags, "discovery-srv"),
                                          flag_string(ctl->flags, "discovery-srv-name")};
     struct err err = {0};
+    const struct flag_value *seeds = flag_strings(ctl->flags, "seeds");
+    if (seeds->list_n > 0 && (seeds->changed || !flag_changed(ctl->flags, "endpoints")))
+        return take_seeds(ctl, seeds);
     if (*domain.name) {
         if (client_discover(&ctl->loop, &domain, &ctl->arena, &ctl->endpoints, &err) != RC_OK)
             return cli_fail(EXIT_ERROR, "%s", err.text);
@@ -138,6 +157,16 @@ static int settle_format(struct ctl *ctl)
     return cli_fail(EXIT_BAD_FEATURE, "unsupported output format");
 }
 
+static int settle_route(struct ctl *ctl)
+{
+    const struct bastion_options opt = bastion_options_of(ctl->flags);
+    struct err err = {0};
+    enum rc rc = bastion_open(ctl->loop.io, &opt, &err);
+    if (rc == RC_OK)
+        return EXIT_OK;
+    return cli_fail(rc == RC_INVALID ? EXIT_BAD_ARGS : EXIT_BAD_CONNECTION, "%s", err.text);
+}
+
 int ctl_setup(struct ctl *ctl)
 {
     int code = apply_environment(ctl);
@@ -147,7 +176,9 @@ int ctl_setup(struct ctl *ctl)
         code = settle_endpoints(ctl);
     if (code == EXIT_OK)
         code = refuse_missing(ctl);
-    return code == EXIT_OK ? settle_format(ctl) : code;
+    if (code == EXIT_OK)
+        code = settle_format(ctl);
+    return code == EXIT_OK ? settle_route(ctl) : code;
 }
 
 /* Clients */

@@ -191,6 +191,7 @@ int cmd_check_perf(struct ctl *ctl);
 int cmd_check_datascale(struct ctl *ctl);
 int cmd_make_mirror(struct ctl *ctl);
 int cmd_completion(struct ctl *ctl);
+int cmd_empty(struct ctl *ctl);
 int cmd_options(struct ctl *ctl);
 int cmd_version(struct ctl *ctl);
 int cmd_help(struct ctl *ctl);

@@ -7,4 +7,4 @@ ctl_lib = static_library('ctl', files(
   'screen.c', 'snapshot.c', 'table.c', 'txn.c', 'user.c', 'watch.c', 'words.c',
 ), include_directories: src, dependencies: [base], c_args: ['-fno-math-errno'])
 ctl = declare_dependency(link_with: ctl_lib, include_directories: src,
-                         dependencies: [base, wire, conf, client, cli, math])
+                         dependencies: [base, wire, conf, client, cli, tunnel, math])

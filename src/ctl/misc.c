@@ -1,4 +1,4 @@
-/* misc - version, options, help, completion. */
+/* misc - version, empty, options, help, completion. */
 #include "cli/help.h"
 #include "ctl/print.h"
 
@@ -9,6 +9,17 @@ int cmd_version(struct ctl *ctl)
     printf("etcdctl version: 3.7.0\nAPI version: 3.7\n");
     (void)ctl;
     return EXIT_OK;
+}
+
+int cmd_empty(struct ctl *ctl)
+{
+    struct pb_health_check_response answer;
+    if (ctl->args.n > 0)
+        return cli_fail(EXIT_BAD_ARGS, "empty command does not accept any arguments");
+    int code = ctl_connect(ctl);
+    if (code != EXIT_OK)
+        return code;
+    return ctl_call(ctl, METHOD_HEALTH_CHECK, &(struct pb_health_check_request){0}, &answer);
 }
 
 int cmd_options(struct ctl *ctl)

@@ -1,6 +1,7 @@
 /* table - every command of etcdctl 3.4 to 3.7, with its options. */
 #include "cli/completion.h"
 #include "ctl/inner.h"
+#include "tunnel/bastion.h"
 
 enum group { GROUP_KV, GROUP_CLUSTER, GROUP_CONCURRENCY, GROUP_AUTH, GROUP_UTILITY, GROUP_COUNT };
 
@@ -33,7 +34,11 @@ static const struct flag global_flags[] = {
     {"key", FLAG_STRING, NULL, "key file of --cert"},
     {"max-recv-bytes", FLAG_INT, NULL, "largest message to take (0: 2147483647 bytes)"},
     {"max-request-bytes", FLAG_INT, NULL, "largest message to send (0: 2097152 bytes)"},
+    {"no-magic", FLAG_BOOL, NULL, "mgmt's; changes nothing"},
+    {"no-server", FLAG_BOOL, NULL, "mgmt's; changes nothing"},
     {"password", FLAG_STRING, NULL, "password of --user"},
+    {"seeds", FLAG_STRINGS, NULL, "URLs in place of --endpoints; the port is 2379 if left out"},
+    BASTION_FLAGS,
     {"user", FLAG_STRING, NULL, "name[:password] to log in with; asks for a missing password"},
     {"write-out", FLAG_STRING, "simple", "output format: fields, json, protobuf, simple, table",
      'w'},
@@ -348,6 +353,8 @@ const struct ctl_command ctl_commands[] = {
      "clients do not read what is sent; the leases with the most keys. With authentication on it\n"
      "is for root.",
      COMMAND_FLAGS(top_flags), .is.own = true, .run = cmd_top},
+    {"empty", NULL, "Connects to a server, and does nothing there", GROUP_UTILITY, .is.own = true,
+     .run = cmd_empty},
     {"completion", "[bash|zsh|fish|powershell]", "Prints a completion script for a shell",
      GROUP_UTILITY, .is.choices = completion_shells, .run = cmd_completion},
     {"downgrade", NULL, "Prepares the way back to an older version", GROUP_CLUSTER},

@@ -85,8 +85,9 @@ static enum rc cannot_run(const char *program, int errnum, struct err *err)
                    strerror_r(errnum, why, sizeof(why)));
 }
 
-enum rc io_child_start(struct io_loop *loop, const char *const *argv, struct layer *layer,
-                       struct io_conn **out, struct err *err)
+enum rc io_child_start(struct io_loop *loop, const char *const *argv,
+                       struct layer *(*started)(void *arg, struct io_conn *c), void *arg,
+                       struct err *err)
 {
     int pair[2];
     pid_t pid = 0;
@@ -101,14 +102,17 @@ enum rc io_child_start(struct io_loop *loop, const char *const *argv, struct lay
     struct child *c = mem_alloc(sizeof(*c));
     *c = (struct child){.owner.gone = on_gone, .loop = loop, .look.fire = on_look, .pid = pid};
     list_add_tail(&loop->children, &c->item);
-    struct io_conn *conn = io_conn_adopt(loop, pair[0], layer);
+    struct io_conn *conn = conn_new(loop, pair[0], &(struct io_sockaddr){0}, &c->owner);
     if (!conn) {
+        close(pair[0]);
         on_look(&c->look);
         return cannot_run(argv[0], EMFILE, err);
     }
-    conn->owner = &c->owner;
-    if (out)
-        *out = conn;
+    struct layer *layer = started(arg, conn);
+    if (layer)
+        conn_start(conn, layer, 0);
+    else
+        conn_close(conn, RC_CANCELED);
     return RC_OK;
 }
 

@@ -10,10 +10,11 @@
 
 #define IO_CHILD_GRACE_MS 2000u
 
-/* argv ends with NULL; argv[0] is looked for in PATH. After a failure the layer is still the
- * caller's. out may be NULL. */
-MUST_USE enum rc io_child_start(struct io_loop *loop, const char *const *argv, struct layer *layer,
-                                struct io_conn **out, struct err *err);
+/* argv ends with NULL; argv[0] is looked for in PATH. Unless it fails, `started` is called within
+ * it, as a listener's on_accept. The program may read as slowly as it likes. */
+MUST_USE enum rc io_child_start(struct io_loop *loop, const char *const *argv,
+                                struct layer *(*started)(void *arg, struct io_conn *c), void *arg,
+                                struct err *err);
 
 void children_close(struct io_loop *loop); /* by the loop, at its end */
 

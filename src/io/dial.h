@@ -50,7 +50,7 @@ struct io_route {
     /* As io_dial, of whose options the place, arg and the last two count. Returns the attempt. */
     void *(*dial)(struct io_route *r, const struct io_dial_options *opt);
     void (*cancel)(void *attempt);
-    /* The loop is being drained: hang up once nothing uses the route any more. */
+    /* The loop is being drained: send what is left, and hang up. */
     void (*drain)(struct io_route *r);
     /* The loop ends; it has neither dials nor connections any more. */
     void (*free)(struct io_route *r);

@@ -31,7 +31,7 @@ struct outlet {
     bool gone; /* free it when the connection has ended */
     bool greeted;
     struct io_dial *dial;
-    struct layer_below *socket; /* once it is connected */
+    struct layer *bottom; /* once it is connected: TLS, or our own */
     struct frames in;
     struct timer timer; /* the next try, the end of this one, or the next ping */
     uint64_t rest_ms;
@@ -311,18 +311,25 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice addre
 {
     struct outlet *o = arg;
     const struct conf_url *url = url_of(o);
-    tell_address(o, url, address);
+    if (c) /* else an SSH host has looked the name up */
+        tell_address(o, url, address);
     o->dial = NULL;
-    o->socket = io_conn_below(c);
     start_timer(o, OUTLET_DIAL_MS);
     if (!conf_url_is_tls(url))
-        return speak(o);
-    return tls_layer_new(
-        &(struct tls_layer_options){.tls = o->peers->opt.tls,
-                                    .host = conf_url_is_socket(url) ? "" : url->host,
-                                    .arg = o,
-                                    .on_ready = on_secure,
-                                    .on_fail = on_insecure});
+        o->bottom = speak(o);
+    else
+        o->bottom = tls_layer_new(
+            &(struct tls_layer_options){.tls = o->peers->opt.tls,
+                                        .host = conf_url_is_socket(url) ? "" : url->host,
+                                        .arg = o,
+                                        .on_ready = on_secure,
+                                        .on_fail = on_insecure});
+    return o->bottom;
+}
+
+static void hang_up(struct outlet *o)
+{
+    o->bottom->below->finish(o->bottom->below);
 }
 
 static void on_no_connection(void *arg, enum rc rc, const char *why)
@@ -385,7 +392,7 @@ static void ping(struct outlet *o)
     struct buf message = {0};
     if (env_now_ns(env) - o->heard_ns > (uint64_t)OUTLET_SILENT_MS * NS_PER_MS) {
         complain(o, "it does not answer any more");
-        o->socket->finish(o->socket);
+        hang_up(o);
         return;
     }
     buf_append_u8(&message, PEER_PING);
@@ -405,7 +412,7 @@ static void on_timer(struct timer *t)
         ping(o);
     } else {
         complain(o, "it does not answer");
-        o->socket->finish(o->socket);
+        hang_up(o);
     }
 }
 
@@ -465,7 +472,7 @@ void outlet_close(struct outlet *o)
     if (o->state == OUTLET_RESTS)
         outlet_free(o);
     else
-        o->socket->finish(o->socket);
+        hang_up(o);
 }
 
 void outlet_wake(struct outlet *o)

@@ -104,11 +104,8 @@ static char *too_late(const struct link *l)
 static void on_timer(struct timer *t)
 {
     struct link *l = CONTAINER_OF(t, struct link, timer);
-    struct layer *layer = l->session ? ssh_session_layer(l->session) : NULL;
     if (!l->why) {
         give_up(l, RC_TIMEOUT, too_late(l));
-    } else if (layer && !layer->below) { /* its command could not be started */
-        layer->ops->close(layer, RC_CLOSED);
     } else if (l->session) {
         link_close(l);
     } else if (l->conn) {
@@ -369,13 +366,18 @@ static void jump(struct link *l)
 
 /* ---- By a command ---- */
 
+static struct layer *on_started(void *arg, struct io_conn *c)
+{
+    ((struct link *)arg)->conn = c;
+    return log_in(arg);
+}
+
 static void run_command(struct link *l)
 {
     AUTO(mem_free_at) char *line = mem_printf("exec %s", l->opt.host->proxy_command);
     const char *const argv[] = {"/bin/sh", "-c", line, NULL};
-    struct layer *layer = log_in(l);
     struct err err = {0};
-    if (io_child_start(l->opt.loop, argv, layer, &l->conn, &err) != RC_OK)
+    if (io_child_start(l->opt.loop, argv, on_started, l, &err) != RC_OK)
         give_up(l, RC_CLOSED, unreachable(l, err.text));
 }
 

@@ -1,6 +1,7 @@
 tunnel_needs = [base, env, wire, io, ssh, sshconf, cli]
 tunnel_lib = static_library('tunnel', files(
   'agent.c',
+  'bastion.c',
   'direct.c',
   'egress.c',
   'keyring.c',
@@ -9,6 +10,7 @@ tunnel_lib = static_library('tunnel', files(
   'forwarding.c',
   'passage.c',
   'program.c',
+  'relay.c',
   'report.c',
   'socks.c',
   'splice.c',

@@ -197,3 +197,18 @@ enum rc tunnel_seed_parse(const char *text, struct tunnel_seed *out, struct err 
     *out = seed;
     return RC_OK;
 }
+
+enum rc tunnel_seed_url(const char *text, struct arena *arena, const char **out, struct err *err)
+{
+    struct tunnel_seed seed = {0};
+    char place[SSH_PLACE_TEXT_MAX];
+    if (tunnel_seed_parse(text, &seed, err) != RC_OK)
+        return RC_INVALID;
+    const char *scheme = seed.tls ? "https://" : "http://";
+    AUTO(mem_free_at)
+    char *url = seed.place.is_path ? mem_strdup(text)
+                                   : mem_printf("%s%s", strstr(text, "://") ? scheme : "",
+                                                ssh_place_text(&seed.place, place));
+    *out = (const char *)arena_copy(arena, slice_of(url, strlen(url) + 1)).p;
+    return RC_OK;
+}

@@ -43,5 +43,8 @@ struct tunnel_seed {
 
 /* One of --seeds: [http[s]://]host[:port], 2379 by default, or unix[s]://path. */
 MUST_USE enum rc tunnel_seed_parse(const char *text, struct tunnel_seed *out, struct err *err);
+/* The same, written as an endpoint with its port, in the arena. */
+MUST_USE enum rc tunnel_seed_url(const char *text, struct arena *arena, const char **out,
+                                 struct err *err);
 
 #endif

@@ -16,6 +16,7 @@ INSTALLED = {
     "share/man/man1/moat-cfssl.1",
     "share/man/man1/moat-ctl.1",
     "share/man/man1/moat-pki.1",
+    "share/man/man1/moat-relay.1",
     "share/man/man1/moat.1",
     "share/man/man8/moat-hub.8",
     "share/man/man8/moat-server.8",

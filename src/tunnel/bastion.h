@@ -1,0 +1,44 @@
+/* bastion - an SSH host through which all dials of a loop go (io/dial.h), with no local port.
+ *
+ * Each dial becomes a channel, and names and addresses mean what they mean there. One session
+ * carries them all. It is made when a dial needs it, and so again after it was lost: whoever
+ * survives a lost connection survives a lost session. Notes for the user go to the loop's log, or
+ * without one to standard error. */
+#ifndef MOAT_TUNNEL_BASTION_H
+#define MOAT_TUNNEL_BASTION_H
+
+#include "cli/flags.h"
+#include "io/loop.h"
+#include "tunnel/url.h"
+
+/* After a key was refused, ours or the host's, dials fail at once for so long: servers shut out a
+ * client that keeps trying. */
+#define BASTION_REST_MS 10000u
+
+struct bastion_options {   /* their texts are borrowed for bastion_open */
+    struct tunnel_url url; /* url.url NULL: dials stay as they are */
+    const char *command;   /* such as "ssh": it is run with -W for each dial; NULL or "": none */
+    bool try_names;        /* the other names of the loopback interface (tunnel/direct.h) */
+    bool unattended;       /* nobody is asked for a passphrase */
+};
+
+/* clang-format off */
+#define BASTION_FLAGS                                                                              \
+    {"ssh-command", FLAG_STRING, NULL, "program for --ssh-url in place of moat's own client: ssh"},\
+    {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host; else known_hosts decides"},    \
+    {"ssh-id", FLAG_STRING, NULL, "private key's file; else the agent's keys and ~/.ssh/id_*"},    \
+    {"ssh-try-loopback-names", FLAG_BOOL, "true",                                                  \
+     "try localhost, 127.0.0.1 and ::1 where the SSH host refuses one"},                           \
+    {"ssh-url", FLAG_STRING, NULL, "SSH host to go through: [user@]host[:port][?hostkey=KEY]"}
+/* clang-format on */
+
+/* From a command that has these flags. */
+struct bastion_options bastion_options_of(const struct flag_values *flags);
+
+/* The loop owns the bastion. Unless it is unattended, the loop is a command's, and is run until
+ * the first login is through; what err has no room for is printed before. RC_INVALID: an option is
+ * wrong. */
+MUST_USE enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt,
+                              struct err *err);
+
+#endif
