@@ -221,6 +221,61 @@ static void hears_what_came_before_a_reset(void **state)
     assert_int_equal(r->closed_why, RC_CLOSED);
 }
 
+/* The peer hangs up with our bytes unread, which is an error of the socket, and we send on. */
+static void hang_up_on_paused(struct rig *r, enum io_address_kind kind)
+{
+    int fd;
+    rig_listen(r, kind, (struct io_limits){0});
+    r->half = true;
+    struct stack *s = rig_pair(r, &fd);
+    s->pause_at = 1;
+    say(fd, "a");
+    rig_until(r, has_heard, s);
+    rig_turns(r, 2);
+    s->pause_at = 0;
+    say(fd, "last");
+    close(fd);
+    s->endless = 1u << 20;
+    s->layer.below->wake(s->layer.below);
+    rig_turns(r, 10);
+    assert_int_equal(r->closed, 0);
+    s->layer.below->pause(s->layer.below, false);
+    rig_until(r, is_closed, r);
+    assert_int_equal(r->closed_fed, 5);
+    assert_int_equal(r->closed_why, RC_CLOSED);
+}
+
+static void a_paused_tunnel_loses_no_byte(void **state)
+{
+    hang_up_on_paused(*state, IO_ADDRESS_TCP);
+}
+
+static void a_paused_unix_tunnel_loses_none_either(void **state)
+{
+    hang_up_on_paused(*state, IO_ADDRESS_UNIX);
+}
+
+static bool is_stuck(void *arg)
+{
+    return ((struct stack *)arg)->conn->unsent.n > 0;
+}
+
+static void a_cut_waits_for_no_reader(void **state)
+{
+    struct rig *r = *state;
+    int fd;
+    rig_listen(r, IO_ADDRESS_UNIX, (struct io_limits){0});
+    struct stack *s = rig_pair(r, &fd);
+    s->endless = UINT64_MAX;
+    s->layer.below->wake(s->layer.below);
+    rig_until(r, is_stuck, s);
+    io_conn_cut(s->conn);
+    assert_int_equal(r->closed, 0);
+    rig_until(r, is_closed, r);
+    assert_int_equal(r->closed_why, RC_CANCELED);
+    close(fd);
+}
+
 static void cuts_off_a_peer_that_takes_nothing(void **state)
 {
     struct rig *r = *state;
@@ -620,6 +675,9 @@ int main(void)
         T(keeps_the_order_in_partial_writes),
         T(half_a_connection_learns_that_its_peer_is_gone),
         T(half_a_unix_connection_does_too),
+        T(a_paused_tunnel_loses_no_byte),
+        T(a_paused_unix_tunnel_loses_none_either),
+        T(a_cut_waits_for_no_reader),
         T(hears_what_came_before_a_reset),
         T(cuts_off_a_peer_that_takes_nothing),
         T(lets_a_slow_reader_go_on),

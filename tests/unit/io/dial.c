@@ -364,6 +364,38 @@ static void a_loops_end_leaves_nobody_behind(void **state)
     assert_int_equal(o.rc, RC_CLOSED);
 }
 
+static bool is_not_v4(void *arg, const struct io_sockaddr *at)
+{
+    (void)arg;
+    return at->any.sa_family != AF_INET;
+}
+
+static void only_the_addresses_that_are_wanted_are_used(void **state)
+{
+    struct rig *r = *state;
+    struct outcome o = {.rig = r};
+    char port[8];
+    char host[IO_PEER_TEXT_MAX];
+    rig_listen(r, IO_ADDRESS_TCP, IO_LIMITS_DEFAULT);
+    struct io_dial_options opt = options(&o, "::ffff:127.0.0.1", port_of(r, port));
+    opt.allows = is_not_v4;
+    refused(r, &opt, "Permission denied");
+    opt.allows = NULL;
+    opt.family = AF_INET6;
+    refused(r, &opt, "Address family not supported by protocol");
+    assert_int_equal(r->accepted, 0);
+    opt = options(&o, "LOCALHOST.", port);
+    opt.pin_localhost = true;
+    opt.from = "127.0.0.9";
+    dial(&o, &opt);
+    check_echo(&o);
+    const struct io_sockaddr local = io_conn_local(o.stack->conn);
+    const struct io_sockaddr remote = io_conn_remote(o.stack->conn);
+    io_sockaddr_host(&local, host);
+    assert_string_equal(host, "127.0.0.9");
+    assert_int_equal(io_sockaddr_port(&remote), r->address.port);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -377,6 +409,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_given_up_is_waited_for_by_nobody, rig_setup,
                                         rig_teardown),
         cmocka_unit_test_setup_teardown(a_loops_end_leaves_nobody_behind, rig_setup, rig_teardown),
+        cmocka_unit_test_setup_teardown(only_the_addresses_that_are_wanted_are_used, rig_setup, rig_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,83 @@
+/* fuzz: tunnel base */
+/* A line as each kind of URL, and the rest as the answer of the proxy that it names: what comes of
+ * that is the same whether it arrives at once or byte by byte. */
+#include "base/mem.h"
+#include "base/must.h"
+#include "tunnel/egress.h"
+#include "tunnel/url.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+struct outcome {
+    struct layer above;
+    size_t passed;
+    bool opened;
+    bool failed;
+};
+
+static enum rc above_feed(struct layer *l, struct slice in)
+{
+    CONTAINER_OF(l, struct outcome, above)->passed += in.n;
+    return RC_OK;
+}
+
+static void above_close(struct layer *l, enum rc why)
+{
+    (void)l;
+    (void)why;
+}
+
+static void wake(struct layer_below *b)
+{
+    (void)b;
+}
+
+static struct layer *on_opened(void *arg)
+{
+    struct outcome *o = arg;
+    o->opened = true;
+    return &o->above;
+}
+
+static void on_failed(void *arg, const char *why)
+{
+    ((struct outcome *)arg)->failed = *why;
+}
+
+static struct outcome answer(const struct egress_proxy *proxy, struct slice in, size_t piece)
+{
+    static const struct layer_ops ops = {above_feed, .close = above_close};
+    struct outcome o = {.above.ops = &ops};
+    struct layer_below below = {wake};
+    struct layer *l = egress_new(&(struct egress_options){*proxy, proxy->place, &o, on_opened, on_failed});
+    l->below = &below;
+    while (in.n > 0 && l->ops->feed(l, slice_of(in.p, piece)) == RC_OK)
+        in = slice_skip(in, piece);
+    l->ops->close(l, RC_END);
+    must(o.opened != o.failed);
+    return o;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const uint8_t *end = size > 0 ? memchr(data, '\n', size) : NULL;
+    if (!end || size > EGRESS_ANSWER_MAX)
+        return 0;
+    AUTO(mem_free_at) char *url = mem_printf("%.*s", (int)(end - data), (const char *)data);
+    AUTO(arena_fini) struct arena arena = {0};
+    struct slice rest = slice_skip(slice_of(data, size), (size_t)(end - data) + 1);
+    struct tunnel_url_parts parts;
+    struct tunnel_seed seed;
+    struct egress_proxy proxy;
+    const char *key;
+    if (tunnel_url_parse(&(struct tunnel_url){url}, &arena, &parts, &key, NULL) == RC_OK)
+        must(*parts.place.name && *parts.place.name != '-');
+    if (tunnel_seed_parse(url, &seed, NULL) == RC_OK)
+        must(seed.place.is_path || seed.place.port > 0);
+    if (egress_parse(url, &proxy, NULL) != RC_OK)
+        return 0;
+    struct outcome whole = answer(&proxy, rest, rest.n);
+    struct outcome split = answer(&proxy, rest, 1);
+    must(whole.opened == split.opened && whole.passed == split.passed);
+    return 0;
+}
