@@ -302,8 +302,11 @@ Every command takes these.
 *--max-request-bytes*=_N_
 	largest message to send (0: 2097152 bytes).
 
-*--no-magic*, *--no-server*
-	mgmt's; they change nothing. *moat server --no-server* is *moat ctl*.
+*--no-magic*
+	mgmt's; changes nothing.
+
+*--no-server*
+	mgmt's; changes nothing. *moat server --no-server* is *moat ctl*.
 
 *--password*=_TEXT_
 	password of --user.

@@ -226,7 +226,7 @@ stops the start; one that changes nothing is logged.
 *--pre-vote*=_true|false_
 	ask for votes before disturbing a leader. Default: true.
 
-*--seeds*=_LIST_
+*--seeds*=_TEXT,…_
 	client or peer URLs of members that a new member asks first who the members are.
 
 *--ssh-command*=_TEXT_
