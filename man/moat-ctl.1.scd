@@ -158,7 +158,7 @@ settings decide about host keys and about what the URL leaves open; no other nam
 	Ends it.
 
 *top* \[options] [--watch [seconds]]
-	Prints what keeps a moat server busy. Options: *--limit*: most lines of each list, up to 100; *--watch*: again every 2 seconds, or as many as follow, until stopped (q, Ctrl-C). On a terminal, size, connections and reads stand above. With *--cluster* (and *--once*) it is *member top*.
+	Prints what keeps a moat server busy. Options: *--limit*: most lines of each list, up to 100; *--watch*: again every 2 seconds, or as many as follow, until stopped (q, Ctrl-C). On a terminal, size, connections and reads stand above. *--cluster*: show how all members are instead, as member top does; *--once*: with --cluster: print it once, also on a terminal.
 
 ## Concurrency commands
 
@@ -321,7 +321,7 @@ Every command takes these.
 	public key of the SSH host; else known\_hosts decides.
 
 *--ssh-id*=_TEXT_
-	private key's file; else the agent's keys and ~/.ssh/id\_\*.
+	private key's file; else the agent's and those in ~/.ssh (id\_\* with a .pub).
 
 *--ssh-try-loopback-names*
 	try localhost, 127.0.0.1 and ::1 where the SSH host refuses one (default: true).

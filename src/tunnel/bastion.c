@@ -19,7 +19,7 @@ struct bastion {
     struct sshconf_host *host;
     struct keyring *keyring;
     struct link *link;
-    struct list waiting; /* passages, for the session */
+    struct list waiting; /* attempts, for the session */
     struct timer soon;   /* to look at them */
     struct err failure;  /* of the last link */
     uint64_t rested_ns;
@@ -28,7 +28,7 @@ struct bastion {
 };
 
 /* A dial. */
-struct passage {
+struct attempt {
     struct list item;
     struct bastion *bastion;
     struct io_dial_options opt;
@@ -54,15 +54,15 @@ static enum rc join_lines(struct err *err, enum rc rc, struct slice lines)
     return err_set(err, rc, "%s", text);
 }
 
-/* ---- Passages ---- */
+/* ---- Attempts ---- */
 
-static void fail(struct passage *p, enum rc rc, const char *why)
+static void fail(struct attempt *p, enum rc rc, const char *why)
 {
     p->opt.on_fail(p->opt.arg, rc, why);
     free(p);
 }
 
-static struct layer *arrive(struct passage *p)
+static struct layer *arrive(struct attempt *p)
 {
     struct layer *layer = p->opt.on_connect(p->opt.arg, NULL, SLICE_LIT("ssh"));
     free(p);
@@ -72,7 +72,7 @@ static struct layer *arrive(struct passage *p)
 static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
                                const char *note)
 {
-    struct bastion *b = ((struct passage *)arg)->bastion;
+    struct bastion *b = ((struct attempt *)arg)->bastion;
     (void)c;
     (void)accepted;
     if (note && !b->noted) {
@@ -95,7 +95,7 @@ static struct layer *on_started(void *arg, struct io_conn *c)
     return arrive(arg);
 }
 
-static void run_command(struct bastion *b, struct passage *p)
+static void run_command(struct bastion *b, struct attempt *p)
 {
     char place[SSH_PLACE_TEXT_MAX];
     struct err err = {0};
@@ -114,7 +114,7 @@ static void release(struct bastion *b)
     list_init(&all);
     list_move_all(&all, &b->waiting);
     for (struct list *item; (item = list_pop(&all));) {
-        struct passage *p = CONTAINER_OF(item, struct passage, item);
+        struct attempt *p = CONTAINER_OF(item, struct attempt, item);
         if (!p->possible)
             fail(p, RC_INVALID, "through SSH it takes a host, and a port as a number");
         else if (b->command.n > 0)
@@ -205,8 +205,8 @@ static bool place_of(const struct io_dial_options *opt, struct ssh_place *out)
 
 static void *route_dial(struct io_route *r, const struct io_dial_options *opt)
 {
-    struct passage *p = mem_alloc(sizeof(*p));
-    *p = (struct passage){.bastion = of(r), .opt = *opt};
+    struct attempt *p = mem_alloc(sizeof(*p));
+    *p = (struct attempt){.bastion = of(r), .opt = *opt};
     p->possible = place_of(opt, &p->place);
     list_add_tail(&of(r)->waiting, &p->item);
     env_after(of(r)->env, &of(r)->soon, 0);
@@ -215,7 +215,7 @@ static void *route_dial(struct io_route *r, const struct io_dial_options *opt)
 
 static void route_cancel(void *attempt)
 {
-    struct passage *p = attempt;
+    struct attempt *p = attempt;
     if (p->opening)
         direct_cancel(p->opening);
     list_remove(&p->item);

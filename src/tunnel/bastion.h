@@ -26,7 +26,7 @@ struct bastion_options {   /* their texts are borrowed for bastion_open */
 #define BASTION_FLAGS                                                                              \
     {"ssh-command", FLAG_STRING, NULL, "program for --ssh-url in place of moat's own client: ssh"},\
     {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host; else known_hosts decides"},    \
-    {"ssh-id", FLAG_STRING, NULL, "private key's file; else the agent's keys and ~/.ssh/id_*"},    \
+    {"ssh-id", FLAG_STRING, NULL, "private key's file; else the agent's and those in ~/.ssh"},    \
     {"ssh-try-loopback-names", FLAG_BOOL, "true",                                                  \
      "try localhost, 127.0.0.1 and ::1 where the SSH host refuses one"},                           \
     {"ssh-url", FLAG_STRING, NULL, "SSH host to go through: [user@]host[:port][?hostkey=KEY]"}
