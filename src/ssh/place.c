@@ -15,6 +15,8 @@ bool ssh_place_set(struct slice name, uint32_t port, bool is_path, struct ssh_pl
         return false;
     if (name.n > 0)
         memcpy(place.name, name.p, name.n);
+    if (strlen(place.name) != name.n)
+        return false;
     *out = place;
     return true;
 }

@@ -76,6 +76,7 @@ static void a_place_has_one_spelling(void **state)
         if (rows[i][1])
             assert_string_equal(ssh_place_text(&place, text), rows[i][1]);
     }
+    assert_false(ssh_place_set(SLICE_LIT("localhost\0.example"), 1, false, &(struct ssh_place){0}));
 }
 
 static void a_setting_picks_among_our_algorithms_and_adds_none(void **state)
