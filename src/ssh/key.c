@@ -174,6 +174,21 @@ bool ssh_key_is_on_token(const struct ssh_key *key)
     return strncmp(key->type->name, "sk-", 3) == 0;
 }
 
+bool ssh_key_same(const struct ssh_key *a, const struct ssh_key *b)
+{
+    return a->type && a->type == b->type && slice_eq(a->fields, b->fields);
+}
+
+unsigned ssh_key_bits(const struct ssh_key *key)
+{
+    struct rd r = {.in = key->fields};
+    (void)ssh_rd_string(&r);
+    struct slice n = ssh_rd_string(&r);
+    while (n.n > 0 && n.p[0] == 0)
+        n = slice_skip(n, 1);
+    return n.n > 0 ? (unsigned)(8 * (n.n - 1)) + 32 - (unsigned)__builtin_clz(n.p[0]) : 0;
+}
+
 static void write_number(const struct pki_key *key, const char *name, struct buf *out)
 {
     BIGNUM *number = NULL;

@@ -40,6 +40,8 @@ void ssh_key_blob(const struct ssh_key *key, struct buf *out);
 const char *ssh_key_fingerprint(const struct ssh_key *key, char out[SSH_FINGERPRINT_MAX]);
 const char *ssh_key_label(const struct ssh_key *key); /* "ED25519", "ECDSA-SK": as OpenSSH says */
 bool ssh_key_is_on_token(const struct ssh_key *key);
+bool ssh_key_same(const struct ssh_key *a, const struct ssh_key *b); /* {0} is like no key */
+unsigned ssh_key_bits(const struct ssh_key *key);                    /* of an RSA key's modulus */
 
 /* Append the blob of a key's public half. It is RSA, ECDSA or Ed25519. */
 void ssh_key_write(const struct pki_key *key, struct buf *out);

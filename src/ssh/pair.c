@@ -195,18 +195,3 @@ void ssh_pair_write(const struct pki_key *key, const char *comment, struct buf *
     secret_buf_reserve(out, 4 + strlen(comment));
     ssh_wr_string(out, slice_str(comment));
 }
-
-bool ssh_key_same(const struct ssh_key *a, const struct ssh_key *b)
-{
-    return a->type && a->type == b->type && slice_eq(a->fields, b->fields);
-}
-
-unsigned ssh_key_bits(const struct ssh_key *key)
-{
-    struct rd r = {.in = key->fields};
-    (void)ssh_rd_string(&r);
-    struct slice n = ssh_rd_string(&r);
-    while (n.n > 0 && n.p[0] == 0)
-        n = slice_skip(n, 1);
-    return n.n > 0 ? (unsigned)(8 * (n.n - 1)) + 32 - (unsigned)__builtin_clz(n.p[0]) : 0;
-}

@@ -15,7 +15,4 @@ MUST_USE enum rc ssh_pair_check(struct pki_key *key, struct err *err);
 /* Append it, and a comment. out is to be wiped (secret_buf_fini). */
 void ssh_pair_write(const struct pki_key *key, const char *comment, struct buf *out);
 
-bool ssh_key_same(const struct ssh_key *a, const struct ssh_key *b); /* {0} is like no key */
-unsigned ssh_key_bits(const struct ssh_key *key);                    /* of an RSA key's modulus */
-
 #endif

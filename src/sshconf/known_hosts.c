@@ -6,7 +6,6 @@
 #include "base/must.h"
 #include "pki/file.h"
 #include "ssh/cert.h"
-#include "ssh/pair.h"
 #include "ssh/pattern.h"
 #include "sshconf/files.h"
 

@@ -8,7 +8,6 @@
 #include "pki/file.h"
 #include "ssh/algorithms.h"
 #include "ssh/cert.h"
-#include "ssh/pair.h"
 #include "ssh/private.h"
 #include "ssh/sign.h"
 #include "ssh/wire.h"
@@ -267,6 +266,18 @@ static void add_file(struct keyring_offer *o, const char *path)
         add_certificate(o, cert, id->path);
 }
 
+/* A certificate may be named in the place of the key beside it. */
+static void add_named(struct keyring_offer *o, const char *path)
+{
+    const char *suffix = strrchr(path, '-');
+    if (suffix && strcmp(suffix, "-cert.pub") == 0) {
+        AUTO(mem_free_at) char *key = mem_printf("%.*s", (int)(suffix - path), path);
+        add_certificate(o, path, access(key, F_OK) == 0 ? keep(o, key) : NULL);
+    } else {
+        add_file(o, path);
+    }
+}
+
 static bool is_named(const struct sshconf_host *host, const char *path)
 {
     for (size_t i = 0; i < host->identity_files.n; i++)
@@ -319,7 +330,7 @@ struct keyring_offer *keyring_offer_new(struct keyring *k, const struct keyring_
     if (host->default_identities)
         add_the_agent_s(o);
     for (size_t i = 0; i < host->identity_files.n; i++)
-        add_file(o, host->identity_files.at[i]);
+        add_named(o, host->identity_files.at[i]);
     if (host->scan_identities)
         add_scanned(o);
     for (size_t i = 0; i < host->certificate_files.n; i++)

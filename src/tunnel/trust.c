@@ -92,6 +92,7 @@ static bool brings(const char *algorithm, const struct ssh_key_type *type)
 /* The first name under which something is known that this algorithm may bring; else TRUST_NAMES. */
 static enum trust_name rank(const struct trust *t, const char *algorithm)
 {
+    enum trust_name otherwise = TRUST_NAMES;
     bool certified = strcmp(algorithm, ssh_algorithm_plain(algorithm)) != 0;
     if (t->opt.host->pinned_host_key)
         return !certified && (!t->pin.type || brings(algorithm, t->pin.type)) ? TRUST_EXACT
@@ -101,11 +102,13 @@ static enum trust_name rank(const struct trust *t, const char *algorithm)
             const struct known_host *h = &t->known[name].at[i];
             if (h->kind == KNOWN_HOST_AUTHORITY && certified)
                 return name;
-            if (h->kind == KNOWN_HOST_KEY && brings(algorithm, h->key.type) &&
-                !trust_revocation(t, &h->key))
+            if (h->kind != KNOWN_HOST_KEY || !brings(algorithm, h->key.type))
+                continue;
+            if (!trust_revocation(t, &h->key) && !trust_is_too_short(t, &h->key))
                 return name;
+            otherwise = TRUST_MISTAKE; /* it will be refused, but for the true reason */
         }
-    return TRUST_NAMES;
+    return otherwise;
 }
 
 static char *order_algorithms(const struct trust *t)

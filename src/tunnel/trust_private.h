@@ -4,7 +4,6 @@
 
 #include "io/sshfp.h"
 #include "ssh/cert.h"
-#include "ssh/pair.h"
 #include "sshconf/client.h"
 #include "sshconf/known_hosts.h"
 #include "tunnel/pin.h"

@@ -1,10 +1,11 @@
 /* fuzz: io env base */
 /* Any bytes as a name server's answer: read, put in order, released; what is left can stand in a
- * URL. */
+ * URL. As SSHFP records they match only a fingerprint that is in them. */
 #include "io/srv.h"
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/sshfp.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -29,6 +30,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         size_t length = strlen(all[i].host);
         must(length > 1 && all[i].host[length - 1] == '.' && !strpbrk(all[i].host, ":/@%[] "));
     }
+    const struct sshfp_key key = {.algorithm = SSHFP_ED25519};
+    if (sshfp_compare(answer, &key) == SSHFP_MATCH)
+        must(memmem(answer->bytes, answer->n, key.sha1, sizeof(key.sha1)));
     free(all);
     free(answer);
     return 0;

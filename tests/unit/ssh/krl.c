@@ -1,4 +1,4 @@
-/* A list is, byte for byte, what ssh-keygen makes. */
+/* A list is, byte for byte, what ssh-keygen makes; one that is not understood lets nobody in. */
 #include "ssh/krl.h"
 
 #include "ssh/key.h"
@@ -37,8 +37,57 @@ static void it_is_ssh_keygen_s(void **state)
     buf_fini(&hex);
 }
 
+static enum rc check(struct slice file)
+{
+    AUTO(buf_fini) struct buf blob = {0};
+    assert_int_equal(ssh_line_read(slice_str(ca_line), &blob, NULL), RC_OK);
+    return ssh_krl_check(file, buf_slice(&blob), NULL);
+}
+
+static void a_list_that_is_cut_is_refused(void **state)
+{
+    AUTO(buf_fini) struct buf list = {0};
+    (void)state;
+    ssh_krl_begin(1, 1, &list);
+    size_t head = list.n;
+    ssh_krl_revoke((struct slice){0}, (const uint64_t[]){0, 7}, 2, &list);
+    for (size_t n = 1; n <= list.n; n++)
+        assert_int_equal(check(slice_of(list.p, n)),
+                         n == head || n == list.n ? RC_OK : RC_MALFORMED);
+    for (size_t n = 1; n <= strlen(ca_line); n++)
+        assert_int_equal(check(slice_of(ca_line, n)), ca_line[n] ? RC_MALFORMED : RC_PERMISSION);
+}
+
+static void only_what_is_optional_is_passed_over(void **state)
+{
+    static const struct {
+        struct slice section;
+        enum rc rc;
+    } cases[] = {
+        {SLICE_INIT("\377\0\0\0\12\0\0\0\1x\0\0\0\0\0"), RC_OK},        /* an extension */
+        {SLICE_INIT("\377\0\0\0\12\0\0\0\1x\1\0\0\0\0"), RC_MALFORMED}, /* a critical one */
+        {SLICE_INIT("\4\0\0\0\1k\0\0\0\1s"), RC_OK},                    /* a signature */
+        {SLICE_INIT("\5\0\0\0\5\0\0\0\1h"), RC_MALFORMED},              /* too short a hash */
+        {SLICE_INIT("\6\0\0\0\0"), RC_MALFORMED},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(buf_fini) struct buf list = {0};
+        ssh_krl_begin(1, 1, &list);
+        buf_append_slice(&list, cases[i].section);
+        assert_int_equal(check(buf_slice(&list)), cases[i].rc);
+    }
+    assert_int_equal(check(SLICE_LIT("\xef\xbb\xbf# x\r\n\r\nssh-dss AAAAB3NzaC1kc3M=")), RC_OK);
+    assert_int_equal(check(SLICE_LIT("# lost\rssh-ed25519 AAAA\r")), RC_MALFORMED);
+    assert_int_equal(check(SLICE_LIT("\0\0\0\0")), RC_MALFORMED);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(it_is_ssh_keygen_s)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_is_ssh_keygen_s),
+        cmocka_unit_test(a_list_that_is_cut_is_refused),
+        cmocka_unit_test(only_what_is_optional_is_passed_over),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

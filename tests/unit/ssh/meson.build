@@ -5,6 +5,7 @@ foreach name : [
   'key',
   'krl',
   'pattern',
+  'private',
   'session',
   'sign',
 ]

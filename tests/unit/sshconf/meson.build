@@ -1,5 +1,6 @@
 foreach name : [
   'lines',
+  'known_hosts',
 ]
   test('sshconf/' + name,
     executable('test_sshconf_' + name, files(name + '.c'), dependencies: [sshconf, cmocka]),
