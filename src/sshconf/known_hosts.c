@@ -103,7 +103,7 @@ enum rc known_hosts_collect(struct known_hosts *k, const char *name, const char 
         struct known_host h = {.at = lines.at};
         struct slice marker = *rest.p == '@' ? take_word(&rest) : (struct slice){0};
         h.names = take_word(&rest);
-        if (!names_match(h.names, slice_str(name)))
+        if (name && !names_match(h.names, slice_str(name)))
             continue;
         h.flaw = read_key(marker, rest, &k->arena, &h);
         if (h.flaw)

@@ -35,7 +35,8 @@ struct known_hosts { /* the lines for one name; {0} has none */
 
 char *known_hosts_name(const char *host, uint16_t port); /* to be freed */
 
-/* Add a file's lines for this name. They borrow file and text. RC_MALFORMED: it is no text. */
+/* Add a file's lines for this name; NULL: all. They borrow file and text. RC_MALFORMED: it is no
+ * text. */
 MUST_USE enum rc known_hosts_collect(struct known_hosts *k, const char *name, const char *file,
                                      struct slice text, struct err *err);
 void known_hosts_fini(struct known_hosts *k);
