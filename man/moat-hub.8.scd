@@ -107,7 +107,50 @@ fingerprint stands for its certificates.
 	*endpoints* and *sessions* it has at once. The first entry for the key that has a limit counts. Without *to* an
 	entry is for every key.
 
+# PROCESSES
+
+Started by root, the hub binds its ports and then runs as the user _moat-hub_, or as _nobody_ if there is none.
+The process _moat-keeper_ stays root, without a network, to read files and open Unix sockets with each account's
+own rights. Accounts of a directory service must therefore come through a local daemon, such as sssd or nslcd.
+Started by another user, the hub serves that account only.
+
+Only the process _moat-signer_ has the host's private keys. It reads *HostKey* and *HostCertificate* once, so new
+ones need a restart. As in sshd, a key that others can read is passed over.
+
+All three enter a sandbox, and the log's line _hub.sandbox_ says what is in force. SECURITY.md has the details.
+
+# UNIX SOCKETS
+
+The hub binds and connects with the account's user and groups, and follows no symbolic link but /var/run. A
+published socket has mode 0600 unless *StreamLocalBindMask* says otherwise, and is removed when the hub ends. It
+replaces a socket at which nobody listens; with *StreamLocalBindUnlink yes* also another program's live one; never
+a file of another kind. No second name, such as a hard link, leads into a published socket or the control socket.
+
+With *--strict-openssh* links are followed, and only *StreamLocalBindUnlink* replaces a socket.
+
+# PENALTIES
+
+Connections that end without a login earn their address seconds, by *PerSourcePenalties*,
+*PerSourcePenaltyExemptList* and *PerSourceNetBlockSize*. Unlike sshd, the hub does not shut such an address out,
+since many people may share it: an authorized key still logs in. A client whose key is refused is told the reason
+and the seconds that are left, and waits for each refusal. When there are too many addresses the oldest is
+forgiven, whatever *overflow* says.
+
+# AUDIT
+
+Logins, forwards with their bytes and duration, and denials are written to _audit.log_ in the state directory, as
+lines of JSON that are chained by hashes. Denials are rationed, so that strangers cannot fill the disk. If it is
+full all the same, the hub says so and serves on. Whatever is left out is counted in the next line. Rotate the file
+with logrotate's *copytruncate*.
+
 # COMMANDS
+
+*hub audit verify* [_FILE_]
+	Check the chain of the audit log, and print its last hash. Exits with 1 and names the lines where it is broken.
+	A torn last line is told of, but is no failure.
+
+*hub audit show* [_FILE_]
+	Check it likewise, and print its events, one a line.
 
 # SEE ALSO
 

@@ -10,6 +10,8 @@
 struct hub_options hub_options_of(const struct cli *cli);
 
 int moat_hub(struct cli *cli);
+int moat_hub_audit_show(struct cli *cli);
+int moat_hub_audit_verify(struct cli *cli);
 
 int moat_hub_connect(struct cli *cli);
 

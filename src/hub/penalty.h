@@ -10,8 +10,9 @@
 
 #include "base/rng.h"
 
-#define PENALTY_SOURCES_MAX 65536u /* of IPv4, and of IPv6; beyond these, the oldest is forgiven   \
-                                    */
+#define PENALTY_SOURCES_MAX                                                                        \
+    65536u /* of IPv4, and of IPv6; beyond these, the oldest is forgiven                           \
+            */
 #define PENALTY_DELAY_MS 250u
 #define PENALTY_TEXT_MAX 256
 

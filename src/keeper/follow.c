@@ -12,9 +12,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#define UNREST_LOOKS 3u  /* a file that does not come to rest is read all the same */
-#define REREAD_LOOKS 32u /* for what stat does not show: directory services, modes of directories  \
-                          */
+#define UNREST_LOOKS 3u /* a file that does not come to rest is read all the same */
+#define REREAD_LOOKS                                                                               \
+    32u /* for what stat does not show: directory services, modes of directories                   \
+         */
 #define PAUSE_MS 20
 
 struct followed {

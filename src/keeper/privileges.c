@@ -4,11 +4,13 @@
 #include "base/must.h"
 #include "permit/account.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
 #include <linux/capability.h>
 #include <pwd.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -41,6 +43,27 @@ struct privileges privileges_choose(void)
     return (struct privileges){NOBODY, NOBODY};
 }
 
+/* The hub may have run as another user before. That one could have linked others' files in. */
+static bool hand_over(const struct privileges *p, int dir)
+{
+    struct stat before;
+    struct dirent **entries = NULL;
+    if (fstat(dir, &before) != 0 || fchown(dir, p->uid, p->gid) != 0)
+        return false;
+    for (int i = scandirat(dir, ".", &entries, NULL, NULL) - 1; i >= 0; i--) {
+        struct stat st;
+        int file = openat(dir, entries[i]->d_name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+        free(entries[i]);
+        if (file < 0)
+            continue;
+        if (fstat(file, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == before.st_uid)
+            (void)!fchownat(file, "", p->uid, p->gid, AT_EMPTY_PATH); /* its reader will tell */
+        close(file);
+    }
+    free(entries);
+    return true;
+}
+
 enum rc privileges_open_state(const struct privileges *p, const char *state, int *fd,
                               struct err *err)
 {
@@ -52,7 +75,7 @@ enum rc privileges_open_state(const struct privileges *p, const char *state, int
     }
     made = made && (mkdir(own, 0700) == 0 || errno == EEXIST);
     int dir = made ? open(own, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
-    if (dir >= 0 && fchown(dir, p->uid, p->gid) == 0) {
+    if (dir >= 0 && hand_over(p, dir)) {
         *fd = dir;
         return RC_OK;
     }

@@ -188,7 +188,7 @@ struct sandbox sandbox_hub(int state_fd, struct log *log)
     for (size_t i = 0; i < ARRAY_LEN(readable); i++)
         grant(r, AT_FDCWD, readable[i], READ);
     if (resolver)
-        grant(r, AT_FDCWD, dirname(resolver), READ);
+        grant(r, AT_FDCWD, dirname(resolver), READ); /* NOLINT(concurrency-mt-unsafe) */
     grant(r, AT_FDCWD, "/dev/null", LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_WRITE_FILE);
     grant(r, state_fd, ".",
           READ | TRUNCATE | LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG |

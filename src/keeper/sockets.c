@@ -88,10 +88,15 @@ static int resolve(const struct sockets *s, const char *path)
     return (int)syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof(how));
 }
 
+static const char *name_of(const char *absolute)
+{
+    return strrchr(absolute, '/') + 1;
+}
+
 static int resolve_parent(const struct sockets *s, const char *path)
 {
     char parent[PATH_BYTES] = {0};
-    memcpy(parent, path, (size_t)(basename(path) - path));
+    memcpy(parent, path, (size_t)(name_of(path) - path));
     return resolve(s, parent);
 }
 
@@ -147,8 +152,8 @@ static void remove_bound(struct sockets *s, struct bound *b)
     if (permit_account_decode(buf_slice(&b->account), &a) == RC_OK &&
         privileges_borrow(&a, NULL) == RC_OK) {
         AUTO(close_at) int dir = resolve_parent(s, b->path);
-        if (same(socket_at(dir, basename(b->path)), b->inode))
-            unlinkat(dir, basename(b->path), 0);
+        if (same(socket_at(dir, name_of(b->path)), b->inode))
+            unlinkat(dir, name_of(b->path), 0);
     }
     privileges_return();
     s->count--;
@@ -174,7 +179,7 @@ void sockets_fini(struct sockets *s)
 static int bind_path(const struct sockets *s, const struct keeper_socket *asked,
                      struct inode control, struct inode *made)
 {
-    const char *name = basename(asked->path);
+    const char *name = name_of(asked->path);
     AUTO(close_at) int dir = resolve_parent(s, asked->path);
     if (dir < 0)
         return -1;

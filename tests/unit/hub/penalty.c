@@ -18,8 +18,12 @@ static int set_up(void **state)
 {
     (void)state;
     penalties = penalties_new(&(struct rng){{1, 2, 3, 4}});
-    conf.per_source_penalties = (struct sshconf_penalties){.enabled = true, .authfail_s = 5,
-        .min_s = 15, .max_s = 600, .max_sources4 = UINT32_MAX, .max_sources6 = 2};
+    conf.per_source_penalties = (struct sshconf_penalties){.enabled = true,
+                                                           .authfail_s = 5,
+                                                           .min_s = 15,
+                                                           .max_s = 600,
+                                                           .max_sources4 = UINT32_MAX,
+                                                           .max_sources6 = 2};
     conf.per_source_net_block_size = (struct sshconf_block_size){32, 60};
     return 0;
 }

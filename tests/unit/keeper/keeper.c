@@ -1,5 +1,5 @@
-/* The keeper and the signer do what a hub needs, and refuse the rest; so do the sandboxes. All of it
- * as one user: tests/integration/test_hub_keeper.py has several. */
+/* The keeper and the signer do what a hub needs, and refuse the rest; so do the sandboxes. All of
+ * it as one user: tests/integration/test_hub_keeper.py has several. */
 #include "keeper/keeper.h"
 
 #include "base/fd.h"
@@ -185,7 +185,8 @@ static int set_up(void **state)
     assert_int_equal(permit_account_find(NULL, &lab.me, NULL), RC_OK);
     assert_int_equal(keeper_open(&options, &config, &lab.keeper, NULL), RC_OK);
     sshconf_server_free(config.server);
-    assert_int_equal(io_loop_new(&(struct io_loop_options){.command = true}, &lab.loop, NULL), RC_OK);
+    assert_int_equal(io_loop_new(&(struct io_loop_options){.command = true}, &lab.loop, NULL),
+                     RC_OK);
     keeper_attach(lab.keeper, lab.loop,
                   &(struct keeper_events){on_config, on_account, on_settled, on_lost}, NULL);
     return (int)look_up(lab.me.name);
@@ -344,7 +345,8 @@ static void test_the_signer_signs_hashes_and_proofs_alone(void **state)
     assert_int_equal(ssh_verify(&key, hash, buf_slice(&lab.signature)), RC_OK);
     for (int times = 1; times <= 2; times++) {
         ssh_wr_string(&blobs, signer_key(s, 0));
-        assert_int_equal(signs(signer_prove(s, hash, "", buf_slice(&blobs), on_signed, NULL)), times == 1);
+        assert_int_equal(signs(signer_prove(s, hash, "", buf_slice(&blobs), on_signed, NULL)),
+                         times == 1);
     }
     signer_close(s);
 }
@@ -371,7 +373,8 @@ static bool hub_is_confined(pid_t parent)
     return getaddrinfo("localhost", NULL, NULL, &found) == 0 && has_sockets(AF_INET) &&
            opens("state/a", O_WRONLY | O_CREAT | O_TRUNC) &&
            renameat(AT_FDCWD, "state/a", AT_FDCWD, "state/b") == 0 &&
-           opens("key", O_RDONLY) != in.landlock && (!in.seccomp || (is_alone(parent) && fork() < 0));
+           opens("key", O_RDONLY) != in.landlock &&
+           (!in.seccomp || (is_alone(parent) && fork() < 0));
 }
 
 static bool keeper_is_confined(pid_t parent)
