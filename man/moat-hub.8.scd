@@ -15,6 +15,53 @@ moat-hub - an SSH server for tunnels, where keys do not reach each other unless 
 *moat hub* takes the place of *sshd*(8) where only forwards are wanted. It reads OpenSSH's files and serves
 OpenSSH's client, but has no shell, exec, sftp, agent or X11. Each refusal names the line that would allow it.
 
+It tells systemd when it is ready (*Type=notify*, with *-D*).
+
+# OPTIONS
+
+*-f*, *--config* _CONFIG_
+	An *sshd_config*(5); by default /etc/ssh/sshd_config.
+
+*-o* _OPTION_, *-p* _PORT_, *-h* _HOST_KEY_, *-c* _HOST_CERTIFICATE_, *-g* _SECONDS_, *-4*, *-6*, *-q*
+	As for *sshd*(8).
+
+*-D*
+	Stay in the foreground. Without it the command returns when the hub listens.
+
+*-e*, *-E* _FILE_
+	Log to standard error, or append to a file, instead of syslog (facility AUTH).
+
+*-d*
+	*-D* and *-e* with a full log. Unlike sshd, it goes on after the first connection.
+
+*-t*, *-T* [*-C* _user=U,addr=A,..._]
+	Only check the configuration, the policy and the host's keys. *-T* prints the settings, too.
+
+*--policy* _FILE_, *--strict-openssh*
+	See POLICY and REACH.
+
+*--state-dir* _DIR_, *--control* _SOCKET_
+	See FILES.
+
+*--metrics* [_ADDRESS_:]_PORT_
+	Serve /metrics for Prometheus, by default on localhost. It names no account, key or endpoint.
+
+The exit status is 0 after SIGTERM or SIGINT, 1 without a host key, 2 for a wrong command line, else 255.
+
+# SESSIONS
+
+A client that asks for a shell or a command gets one sentence and the status 1. If its forced command is
+_echo 'TEXT'_, with or without _; exit_, it gets TEXT and 0. Either way ssh then ends: tunnels need *-N*. Why a
+remote forward was refused, or how it is reached, shows with *ssh -v*.
+
+The hub notices when its configuration, its policy or an account's files change; SIGHUP has it read them at once. A
+bad configuration or policy leaves the old in force. Sessions go on, but those whose key would not get in any more end
+within a second. Each new connection is judged by the new rules, and open ones stay. A remote forward that is no longer
+allowed stops until its client asks again. A new *Port* below 1024 needs a restart.
+
+Beyond *MaxStartups* (its last number; 1024 if it is not written) or *PerSourceMaxStartups*, the hub does not turn the
+newcomer away. It closes the connections that have stalled for longest, so that they cannot keep a good login out.
+
 # ENDPOINTS
 
 A remote forward (*ssh -R*) makes an _endpoint_: a name in the account to which the client has logged in, owned by
@@ -22,10 +69,16 @@ the client's key. It is written _tun/localhost:8001_ or _tun/unix:/home/tun/web.
 whichever the client asked for. A path is absolute and has no "..". No other key gets the name, even while its owner
 is away.
 
+The name stays the key's, across restarts too, until the owner cancels the forward, the key (for a certificate: its
+CA) is removed or revoked, or *moat hub release* frees it. When the key asks for it again, the session that has it
+gets a second to answer: a silent one is replaced, a live one keeps it. The sessions of a *pool* take turns, and one
+that fails is passed over. *-R 0* gets a port that the key was given before and does not use, else a new one.
+
 An endpoint is _virtual_: the machine has no port or file for it. It is also _published_ as a real one, which local
 users can reach, where the policy says *publish*; a port also where the configuration has a *GatewayPorts* line,
 even "no". That line chooses the addresses as it does in sshd. Accounts share the published names, and only root
-publishes ports below 1024.
+publishes ports below 1024, where the system lets the unprivileged hub bind them. While its owner is away, a published
+port or socket stays bound, and hangs up on whoever comes.
 
 A key may listen where its *permitlisten* says, and anywhere if it has none. But a line with *restrict* or
 *command* that names places for one direction gets nothing by default in the other: with
@@ -145,12 +198,36 @@ with logrotate's *copytruncate*.
 
 # COMMANDS
 
+Commands find a running hub by the *-f*, *--state-dir* or *--control* that it was started with. An _ENDPOINT_ may
+leave out localhost, and its account if only one has the name: _8001_.
+
+*hub status*
+	List the sessions, and the endpoints with their owners.
+
+*hub connect* _ENDPOINT_
+	Join standard input and output to it, as *ssh -W* does. It serves as a *ProxyCommand*.
+
+*hub release* _ENDPOINT_
+	Take the name from its key, so that another can have it. The owner's sessions stay.
+
 *hub audit verify* [_FILE_]
 	Check the chain of the audit log, and print its last hash. Exits with 1 and names the lines where it is broken.
 	A torn last line is told of, but is no failure.
 
 *hub audit show* [_FILE_]
 	Check it likewise, and print its events, one a line.
+
+# FILES
+
+The state directory has the socket _control_ (mode 0600), _audit.log_, and the endpoints' owners in _own/names_. The
+log names it at the start. Without *--state-dir* it is
+
+- /var/lib/moat-hub for root with /etc/ssh/sshd_config,
+- _CONFIG_.state, if that can be written and is not below /etc or /usr,
+- else a directory for this _CONFIG_ below /var/lib/moat-hub (root), ~/.local/state/moat-hub or /var/tmp.
+
+A second hub with the same _CONFIG_ takes a directory within the first one's. Give such hubs a *--state-dir* each, so
+that each finds its own names again.
 
 # SEE ALSO
 

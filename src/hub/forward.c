@@ -88,7 +88,10 @@ static void stop_trying(struct forward *f)
 
 static void on_patience(struct timer *t)
 {
-    ask_next(CONTAINER_OF(t, struct forward, patience), "Connection timed out");
+    struct forward *f = CONTAINER_OF(t, struct forward, patience);
+    if (f->tries > 0)
+        guest_doubt(f->sides[FAR].guest);
+    ask_next(f, "Connection timed out");
 }
 
 static struct forward *forward_new(struct hub *hub, struct endpoint *e, const char *rule)
@@ -160,10 +163,11 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
 /* Either may be NULL. */
 static void make_splice(struct forward *f, struct tenant *near, struct tenant *far)
 {
-    struct tenant *slower =
-        near && (!far || near->limits.bandwidth - 1 < far->limits.bandwidth - 1) ? near : far;
     f->splice = splice_new(&(struct splice_options){
-        .env = f->hub->env, .rate = &slower->rate, .arg = f, .done = on_done});
+        .env = f->hub->env,
+        .rates = {near ? &near->rate : NULL, far && far != near ? &far->rate : NULL},
+        .arg = f,
+        .done = on_done});
 }
 
 /* The far end is there. Returns its layer. */

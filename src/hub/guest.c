@@ -1,5 +1,6 @@
 /* What all parts of the hub do with a guest: end it, and write down what it has done. */
 #include "hub/inner.h"
+#include "ssh/request.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -33,6 +34,30 @@ void guest_end(struct guest *g, enum ssh_reason reason, const char *fmt, ...)
     va_end(args);
     g->ending = true;
     ssh_session_end(g->session, reason, text);
+}
+
+static void on_silence(struct timer *t)
+{
+    struct guest *g = CONTAINER_OF(t, struct guest, doubt);
+    g->hub->counts.takeovers++;
+    guest_end(g, SSH_REASON_LOST,
+              "no answer for a second; another session of the same key takes over");
+}
+
+static void on_probed(void *arg, enum rc rc, struct slice body)
+{
+    (void)arg; /* any byte counts, since the answer may wait behind much data */
+    (void)rc;
+    (void)body;
+}
+
+void guest_doubt(struct guest *g)
+{
+    if (g->ending || timer_active(&g->doubt))
+        return;
+    g->doubt.fire = on_silence;
+    env_after(g->hub->env, &g->doubt, (uint64_t)HUB_PROBE_MS * NS_PER_MS);
+    ssh_request_send(g->session, &(struct ssh_request){SSH_REQUEST_PROBE}, on_probed, g);
 }
 
 void guest_audit(const struct guest *g, struct audit_event event)

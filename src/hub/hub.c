@@ -371,6 +371,7 @@ int hub_run(const struct hub_options *opt)
     int starter = STDERR_FILENO;
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
+    p.hub.serves_all = geteuid() == 0;
     p.hub.descriptors_max = io_raise_fd_limit();
     enum rc rc = opt->foreground ? RC_OK : daemon_begin(opt->log_to_stderr, &starter, &err);
     if (hub_log_open(&p.hub.log, opt, starter, &err) != RC_OK)

@@ -49,6 +49,7 @@ struct hub {
     struct list endpoints; /* the oldest first */
     struct map accounts, tenants, by_name;
     struct account *house; /* has the Banner for accounts that do not exist; may be NULL */
+    bool serves_all;       /* accounts */
     uint64_t descriptors_max;
     uint64_t endpoints_made;
     struct hub_counts counts;
@@ -131,6 +132,7 @@ struct guest {
     struct keeper_call *call;    /* for its login; later for a proof of the host's keys */
     struct timer delay;          /* of a refusal */
     struct timer linger;
+    struct timer doubt; /* runs until it is heard again */
 
     struct account *account; /* NULL: it has not named one */
     struct ssh_login key;    /* the one that it has tried last */
@@ -150,6 +152,8 @@ struct guest {
 void guest_drop(struct guest *g);
 struct sshconf_connection guest_way(const struct guest *g); /* its addresses and port */
 void guest_end(struct guest *g, enum ssh_reason reason, const char *fmt, ...) PRINTF(3, 4);
+/* End it unless it is heard within HUB_PROBE_MS: its key has another session that could serve. */
+void guest_doubt(struct guest *g);
 void guest_audit(const struct guest *g, struct audit_event event); /* fills in who it is */
 /* Record a refusal. headline: sshd's words for it. place may be NULL. */
 void guest_denied(struct guest *g, const char *headline, const struct ssh_place *place,

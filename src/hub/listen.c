@@ -19,8 +19,7 @@ struct wish {
     struct ssh_place asked;
     unsigned picks;            /* ports that the hub has tried for it */
     struct endpoint *endpoint; /* that is being published */
-    struct guest *holder;      /* who is being probed, … */
-    uint64_t heard;            /* … and the bytes that had come from there */
+    struct guest *holder;      /* who is being probed */
     struct timer timer;
 };
 
@@ -83,6 +82,9 @@ static void grant(struct wish *w, const struct permit_listening *l)
     uint8_t port[4];
     struct guest *g = w->guest;
     ssh_place_text(&l->name, name);
+    list_each (item, &w->endpoint->claims) /* of a pool: this may be one of them, come back */
+        if (CONTAINER_OF(item, struct claim, in_endpoint)->guest != g)
+            guest_doubt(CONTAINER_OF(item, struct claim, in_endpoint)->guest);
     endpoint_judged(w->endpoint, l, g->login.at);
     claim_add(w->endpoint, g, &w->asked, w->picks > 0);
     guest_audit(g, (struct audit_event){AUDIT_LISTEN, .place = name, .reason = l->verdict.rule});
@@ -111,7 +113,7 @@ static void on_probed(void *arg, enum rc rc, struct slice body)
 static void probe(struct wish *w, struct guest *holder)
 {
     w->holder = holder;
-    w->heard = ssh_session_facts(holder->session)->bytes_in;
+    guest_doubt(holder);
     ssh_request_send(holder->session, &(struct ssh_request){SSH_REQUEST_PROBE}, on_probed, w);
     env_after(holder->hub->env, &w->timer, (uint64_t)HUB_PROBE_MS * NS_PER_MS);
 }
@@ -206,17 +208,10 @@ static void pursue(struct wish *w)
 static void on_timer(struct timer *t)
 {
     struct wish *w = CONTAINER_OF(t, struct wish, timer);
-    struct guest *holder = w->holder;
-    if (!holder) {
+    if (!w->holder)
         pursue(w);
-    } else if (ssh_session_facts(holder->session)->bytes_in > w->heard) {
-        refuse_as_held(w, holder); /* its answer waits behind much data */
-    } else {
-        holder->hub->counts.takeovers += !holder->ending;
-        guest_end(holder, SSH_REASON_LOST,
-                  "no answer for a second; the same key takes over from %s port %u",
-                  w->guest->from.name, w->guest->from.port);
-    }
+    else if (!w->holder->ending)
+        refuse_as_held(w, w->holder);
 }
 
 void listen_request(struct guest *g, const struct ssh_place *asked)

@@ -102,6 +102,7 @@ void login_try(struct guest *g, const struct ssh_login *key)
         g->tenant = tenant_hold(g->hub, g->account->name, login.fingerprint);
         apply(g, &login);
         rc = tenant_has_room(g->tenant, TENANT_SESSION, &err);
+        g->tenant->sessions++;
     }
     if (rc == RC_OK) {
         ssh_server_admit(g->session, true);
@@ -133,8 +134,10 @@ static void on_looked_up(void *arg, int fd, const struct err *err)
     (void)fd;
     g->call = NULL;
     if (err->rc != RC_OK && hub_log_bears(&hub->log, &hub->noise))
-        hub_info(&hub->log, "Invalid user %s from %s port %u: %s", g->account->name, g->from.name,
-                 g->from.port, err->text);
+        hub_info(&hub->log, "Invalid user %s from %s port %u%s", g->account->name, g->from.name,
+                 g->from.port,
+                 hub->serves_all ? ""
+                                 : ": a hub that root has not started serves its own account only");
     lobby_step(&hub->lobby, &g->seat);
     show_banner(g, &rules);
     ssh_server_greeted(g->session, rules.max_auth_tries.value);
@@ -162,6 +165,7 @@ void login_failed(struct guest *g, enum rc rc, const char *why)
     struct hub *hub = g->hub;
     uint64_t now_ns = env_now_ns(hub->env);
     hub->counts.strangers++;
+    why = rc == RC_TIMEOUT ? "Timeout before authentication" : why;
     if (g->account)
         snprintf(who, sizeof(who), "%s user %s ", g->account->keys ? "authenticating" : "invalid",
                  g->account->name);

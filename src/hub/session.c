@@ -74,7 +74,6 @@ static void on_ready(void *arg)
     lobby_leave(&hub->lobby, &g->seat);
     g->ready = true;
     g->since_ns = g->used_ns = env_now_ns(hub->env);
-    g->tenant->sessions++;
     hub->counts.sessions++;
     hub->counts.logins++;
     hub_info(&hub->log, "Accepted publickey for %s from %s port %u ssh2: %s", g->account->name,
@@ -119,7 +118,6 @@ static void log_out(struct guest *g, const char *why)
     const struct ssh_facts *facts = ssh_session_facts(g->session);
     forwards_leave(g);
     listen_leave(g, why);
-    g->tenant->sessions--;
     g->hub->counts.sessions--;
     guest_audit(g, (struct audit_event){.kind = AUDIT_LOGOUT,
                                         .reason = why,
@@ -139,7 +137,10 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     keeper_cancel(g->signing);
     keeper_cancel(g->call);
     timer_stop(g->hub->env->timers, &g->delay);
+    timer_stop(g->hub->env->timers, &g->doubt);
     env_after(g->hub->env, &g->linger, LINGER_NS);
+    if (g->tenant)
+        g->tenant->sessions--;
     if (g->ready)
         log_out(g, why);
     else
@@ -163,6 +164,7 @@ static enum rc layer_feed(struct layer *l, struct slice in)
     struct guest *g = CONTAINER_OF(l, struct guest, layer);
     if (ssh_session_facts(g->session)->bytes_in == 0)
         lobby_step(&g->hub->lobby, &g->seat);
+    timer_stop(g->hub->env->timers, &g->doubt);
     return above(l)->ops->feed(above(l), in);
 }
 

@@ -14,6 +14,7 @@ struct end {
     struct buf waiting; /* to be emitted, … */
     size_t at;          /* … from here on */
     uint64_t fed;
+    struct timer ahead; /* of a rate, while this runs */
     bool paused;
     bool ended; /* nothing more will be fed */
     bool closed;
@@ -23,7 +24,6 @@ struct end {
 struct splice {
     struct splice_options opt;
     struct end ends[2];
-    struct timer ahead; /* of its rate, while this runs */
     struct timer left;
     bool cut;
     enum rc why;
@@ -50,7 +50,7 @@ static void steer(struct end *e)
 {
     const struct splice *s = e->splice;
     struct layer_below *below = e->layer.below;
-    bool pause = waiting(e->other) >= SPLICE_WAITING_MAX || timer_active(&s->ahead);
+    bool pause = waiting(e->other) >= SPLICE_WAITING_MAX || timer_active(&e->ahead);
     if (!below)
         return;
     if (pause != e->paused)
@@ -66,21 +66,25 @@ static void steer(struct end *e)
 
 static void on_even(struct timer *t)
 {
-    struct splice *s = CONTAINER_OF(t, struct splice, ahead);
-    steer(&s->ends[0]);
-    steer(&s->ends[1]);
+    steer(CONTAINER_OF(t, struct end, ahead));
 }
 
-static void charge(struct splice *s, size_t n)
+static void charge(struct end *e, size_t n)
 {
-    struct splice_rate *rate = s->opt.rate;
-    if (!rate || rate->bytes_per_s == 0)
-        return;
-    uint64_t now_ns = env_now_ns(s->opt.env);
-    rate->even_ns =
-        (rate->even_ns > now_ns ? rate->even_ns : now_ns) + n * NS_PER_S / rate->bytes_per_s;
-    if (rate->even_ns > now_ns + BURST_NS)
-        timer_start(s->opt.env->timers, &s->ahead, rate->even_ns - BURST_NS / 2);
+    const struct splice *s = e->splice;
+    uint64_t until_ns = 0;
+    for (size_t i = 0; i < 2; i++) {
+        struct splice_rate *rate = s->opt.rates[i];
+        if (!rate || rate->bytes_per_s == 0)
+            continue;
+        uint64_t now_ns = env_now_ns(s->opt.env);
+        uint64_t *even_ns = &rate->even_ns[e != &s->ends[i]];
+        *even_ns = (*even_ns > now_ns ? *even_ns : now_ns) + n * NS_PER_S / rate->bytes_per_s;
+        if (*even_ns > now_ns + BURST_NS && *even_ns > until_ns)
+            until_ns = *even_ns;
+    }
+    if (until_ns > 0)
+        timer_start(s->opt.env->timers, &e->ahead, until_ns - BURST_NS / 2);
 }
 
 static void on_left(struct timer *t)
@@ -117,7 +121,7 @@ static enum rc end_feed(struct layer *l, struct slice in)
     struct end *e = of(l);
     e->fed += in.n;
     put(e->other, in);
-    charge(e->splice, in.n);
+    charge(e, in.n);
     steer(e);
     return RC_OK;
 }
@@ -142,7 +146,8 @@ static enum rc end_emit(struct layer *l, struct buf *out, size_t max)
 static bool end_pending(const struct layer *l)
 {
     const struct end *e = (const void *)l;
-    return waiting(e) > 0 || (e->other->ended && !e->told);
+    return waiting(e) > 0 || (e->other->ended && !e->told) ||
+           (timer_active(&e->ahead) && !e->paused);
 }
 
 static void end_ended(struct layer *l)
@@ -158,6 +163,7 @@ static void end_close(struct layer *l, enum rc why)
     must(!e->closed);
     e->closed = e->ended = true;
     l->below = NULL;
+    timer_stop(s->opt.env->timers, &e->ahead);
     drop(e);
     if (!e->other->closed) {
         s->why = why;
@@ -167,7 +173,6 @@ static void end_close(struct layer *l, enum rc why)
     }
     if (s->opt.done)
         s->opt.done(s->opt.arg, s, s->why);
-    timer_stop(s->opt.env->timers, &s->ahead);
     timer_stop(s->opt.env->timers, &s->left);
     free(s);
 }
@@ -178,9 +183,12 @@ struct splice *splice_new(const struct splice_options *opt)
 {
     static const struct layer_ops ops = {end_feed, end_emit, end_pending, end_close, end_ended};
     struct splice *s = mem_alloc(sizeof(*s));
-    *s = (struct splice){.opt = *opt, .ahead.fire = on_even, .left.fire = on_left};
-    for (size_t i = 0; i < 2; i++)
-        s->ends[i] = (struct end){.layer.ops = &ops, .splice = s, .other = &s->ends[1 - i]};
+    *s = (struct splice){.opt = *opt, .left.fire = on_left};
+    for (size_t i = 0; i < 2; i++) {
+        s->ends[i] = (struct end){
+            .layer.ops = &ops, .splice = s, .other = &s->ends[1 - i], .ahead.fire = on_even};
+        charge(&s->ends[i], 0); /* a new splice waits for what those before it have used */
+    }
     return s;
 }
 

@@ -17,16 +17,16 @@
 
 struct splice;
 
-/* Bytes a second, shared by any number of splices, which it outlives. It holds them back by
- * pausing, and so a channel's peer by its window. */
+/* Bytes a second in each direction, shared by any number of splices, which it outlives. It holds
+ * them back by pausing, and so a channel's peer by its window. */
 struct splice_rate {
     uint64_t bytes_per_s; /* 0: any number */
-    uint64_t even_ns;     /* then the rate allows for all that has passed */
+    uint64_t even_ns[2];  /* then it allows for all that has come from its ends, and gone to them */
 };
 
 struct splice_options {
     struct env *env;
-    struct splice_rate *rate; /* NULL: none */
+    struct splice_rate *rates[2]; /* of each end; NULL: none */
     void *arg;
     /* Both ends are closed; the last call. why: of the end that was first. May be NULL. */
     void (*done)(void *arg, const struct splice *s, enum rc why);

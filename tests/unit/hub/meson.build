@@ -1,5 +1,6 @@
 foreach name : [
   'audit',
+  'lobby',
   'penalty',
 ]
   test('hub/' + name,

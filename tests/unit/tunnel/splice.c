@@ -17,7 +17,7 @@ struct bench {
     struct clock clock;
     struct timers timers;
     struct env env;
-    struct splice_rate rate;
+    struct splice_rate rate, far_rate;
     struct splice *splice; /* NULL: done */
     struct side a, b;
 };
@@ -63,7 +63,7 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
 static void bench_init(struct bench *t)
 {
     *t = (struct bench){.clock = {now}, .env = {&t->clock, &t->timers}};
-    t->splice = splice_new(&(struct splice_options){&t->env, &t->rate, t, on_done});
+    t->splice = splice_new(&(struct splice_options){&t->env, {&t->rate, &t->far_rate}, t, on_done});
     for (unsigned i = 0; i < 2; i++) {
         struct side *s = i ? &t->b : &t->a;
         *s = (struct side){{on_wake, on_pause, on_finish, on_end}, splice_end(t->splice, i)};
@@ -163,6 +163,24 @@ static void a_rate_is_kept(void **state)
     assert_in_range(t.b.taken, 100000, 101100);
 }
 
+static void the_slower_rate_counts_and_in_each_direction(void **state)
+{
+    (void)state;
+    AUTO(bench_fini) struct bench t;
+    bench_init(&t);
+    t.rate.bytes_per_s = 50000;
+    t.far_rate.bytes_per_s = 10000;
+    for (uint64_t ms = 0; ms < 10000; ms++) {
+        struct side *s = ms % 2 ? &t.a : &t.b;
+        timers_run(&t.timers, ms * NS_PER_MS);
+        if (!s->paused)
+            feed(s, 100);
+        (void)take(s, 100);
+    }
+    assert_in_range(t.a.taken, 100000, 101100);
+    assert_in_range(t.b.taken, 100000, 101100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -170,6 +188,7 @@ int main(void)
         cmocka_unit_test(a_half_close_is_passed_on_also_to_an_end_that_comes_late),
         cmocka_unit_test(the_rest_is_sent_after_a_close_unless_nobody_takes_it),
         cmocka_unit_test(a_rate_is_kept),
+        cmocka_unit_test(the_slower_rate_counts_and_in_each_direction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
