@@ -210,6 +210,9 @@ leave out localhost, and its account if only one has the name: _8001_.
 *hub release* _ENDPOINT_
 	Take the name from its key, so that another can have it. The owner's sessions stay.
 
+*hub audit* _COMMAND_
+	Read the audit log: that in the state directory, unless _FILE_ is given. The hub need not run.
+
 *hub audit verify* [_FILE_]
 	Check the chain of the audit log, and print its last hash. Exits with 1 and names the lines where it is broken.
 	A torn last line is told of, but is no failure.

@@ -128,7 +128,8 @@ def key_files(scratch):
     os.chmod("/etc/roots", 0o644)
     same(lab.sh(f"{SSH} -W localhost:80 eve@server", "ann"), "hello ")
     lab.sh(f"install -o tun -m 600 {HOST_KEY} /home/tun/key")
-    lab.start("moat hub -De -f /dev/null -p 23 -h key -o AuthorizedKeysFile=/etc/roots", "tun").logs("listening")
+    own = lab.start("moat hub -De -f /dev/null -p 23 -h key -o AuthorizedKeysFile=/etc/roots", "tun")
+    own.logs("listening")
     same(lab.sh(f"{SSH} -p 23 -W localhost:80 tun@server", "ann"), "hello ")
     has(lab.run(f"{SSH} -p 23 -W localhost:80 eve@server", "ann")[2], "Permission denied")
 
@@ -143,7 +144,7 @@ def published(scratch):
         has(lab.run(f"{SSH} -N -R {path}:localhost:80 tun@server", "ann")[2], "remote port forwarding failed")
     for path, host, mode in (("/home/tun/stale", "server", 0o600), ("/home/tun/live", "::1", 0o660)):
         for _ in range(2):
-            client = lab.start(f"{SSH} -v -N -R {path}:localhost:80 tun@{host}", "ann").logs("forward success")
+            client = lab.start(f"{SSH} -vN -R {path}:localhost:80 tun@{host}", "ann").logs("forward success")
             same(ask(path, b"you"), b"hello you")
             found = os.stat(path)
             same((found.st_uid, found.st_gid, stat.S_IMODE(found.st_mode)), (2000, 2000, mode))
