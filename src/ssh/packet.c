@@ -278,6 +278,7 @@ static const uint8_t *gather(struct ssh_packets *p, struct slice *in, size_t n)
         return in->p;
     size_t missing = n > p->partial.n ? n - p->partial.n : 0;
     size_t taken = missing < in->n ? missing : in->n;
+    buf_reserve(&p->partial, missing);
     buf_append(&p->partial, in->p, taken);
     *in = slice_skip(*in, taken);
     return taken == missing ? p->partial.p : NULL;

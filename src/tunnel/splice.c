@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #define BURST_NS (100ull * NS_PER_MS) /* so far a rate may be ahead of the clock */
+#define BULK     (16u << 10) /* more follows such a piece, and a buffer that grows is copied */
 
 struct end {
     struct layer layer; /* below is NULL before it has a stream, and after its close */
@@ -109,6 +110,8 @@ static void put(struct end *e, struct slice bytes)
         buf_consume(&e->waiting, e->at);
         e->at = 0;
     }
+    if (e->waiting.n == 0 && bytes.n >= BULK)
+        buf_reserve(&e->waiting, SPLICE_WAITING_MAX);
     buf_append_slice(&e->waiting, bytes);
     if (e->layer.below)
         e->layer.below->wake(e->layer.below);

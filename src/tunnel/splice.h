@@ -10,7 +10,9 @@
 #include "env/env.h"
 #include "env/layer.h"
 
-#define SPLICE_WAITING_MAX (128u << 10) /* bytes that wait in one direction before it pauses */
+/* Bytes that wait in one direction before it pauses. More than a socket feeds in a turn: else a
+ * channel's backlog would never shrink, and each byte be copied through it. */
+#define SPLICE_WAITING_MAX (256u << 10)
 /* A session that ends feeds all that it has, pause or not. So much is dropped when nobody has taken
  * any of it for so long. */
 #define SPLICE_LEFT_MS 60000u
