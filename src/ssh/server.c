@@ -16,7 +16,7 @@
 struct ssh_server {
     struct ssh_session session;
     const struct ssh_server_ops *ops;
-    char *user; /* NULL: there was no try yet */
+    char *user;       /* NULL: there was no try yet */
     struct buf first; /* try, while the owner is told of its user */
     unsigned tries_left;
     uint64_t messages_left;
@@ -131,7 +131,8 @@ static enum rc take_request(struct ssh_session *s, struct rd *r)
     struct slice user = ssh_rd_string(r);
     struct slice service = ssh_rd_string(r);
     struct slice method = ssh_rd_string(r);
-    if (r->failed || user.n == 0 || user.n >= SSH_USER_MAX || text_hidden(user))
+    if (r->failed || user.n == 0 || user.n >= SSH_USER_MAX || text_hidden(user) ||
+        memchr(user.p, 0, user.n))
         return RC_MALFORMED;
     bool is_first = !server->user;
     if (is_first)

@@ -73,7 +73,7 @@ struct end {
 
     struct timer thought; /* the owner's answer */
     struct buf signature;
-    bool yes;
+    bool greeting, yes;
     bool holds; /* the test answers for channels */
     unsigned logins, requests;
     struct ssh_place place; /* of the last request */
@@ -291,8 +291,12 @@ static inline void on_said(void *arg, const char *line, bool show)
 static inline void answer(struct timer *t)
 {
     struct end *e = CONTAINER_OF(t, struct end, thought);
+    bool greeting = e->greeting;
+    e->greeting = false;
     if (e == &e->lab->client)
         ssh_client_trust(e->session);
+    else if (greeting)
+        ssh_server_greeted(e->session, LAB_TRIES);
     else if (e->signature.n > 0)
         ssh_server_signed(e->session, buf_slice(&e->signature));
     else
@@ -329,6 +333,13 @@ static inline bool on_sign(void *arg, size_t number, const char *algorithm, stru
 static inline void on_prove(void *arg, size_t number, const char *algorithm, struct slice hash)
 {
     must(on_sign(arg, number, algorithm, hash, &((struct end *)arg)->signature));
+    think(arg);
+}
+
+static inline void on_user(void *arg, const char *name)
+{
+    (void)name;
+    ((struct end *)arg)->greeting = true;
     think(arg);
 }
 
@@ -497,7 +508,7 @@ static inline void end_start(struct end *e, bool bare)
     static const struct ssh_session_ops ops = {on_ready, on_closed, on_channel, on_request,
                                                on_said};
     static const struct ssh_client_ops client = {on_host_key, on_key, on_sign};
-    static const struct ssh_server_ops server = {on_key, on_prove, on_login};
+    static const struct ssh_server_ops server = {on_key, on_prove, on_login, on_user};
     struct ssh_session_options opt = {&e->lab->env, &ops, e, e->offer, LAB_LOGIN_MS, STREAMS};
     e->session = bare                   ? ssh_session_bare(&opt)
                  : e == &e->lab->client ? ssh_client_new(&opt, &client, "tun")

@@ -123,6 +123,20 @@ static void the_user_cannot_change_its_name(void **state)
     assert_ends(&lab.server, RC_PROTOCOL, "Change of username");
 }
 
+static void a_user_s_name_has_nothing_hidden_in_it(void **state)
+{
+    static const struct slice names[] = {SLICE_INIT("tun\0x"), SLICE_INIT("tun\n"), SLICE_INIT("")};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        AUTO(lab_fini) struct lab lab;
+        lab_init(&lab, 1);
+        lab_start(&lab, false);
+        LAB_UNTIL(&lab, lab.server.session->phase == PHASE_LOGIN);
+        FORGE(&lab.client, "bstt", MSG_USERAUTH_REQUEST, names[i], "ssh-connection", "none");
+        assert_ends(&lab.server, RC_PROTOCOL, "type 50 is malformed");
+    }
+}
+
 static void what_a_peer_says_cannot_steer_a_terminal(void **state)
 {
     (void)state;
@@ -212,7 +226,7 @@ static void a_login_has_a_deadline_however_much_is_said(void **state)
 static void an_owner_may_answer_while_it_hears_of_the_end(void **state)
 {
     (void)state;
-    for (unsigned question = 0; question < 4; question++) {
+    for (unsigned question = 0; question < 5; question++) {
         AUTO(lab_fini) struct lab lab;
         lab_init(&lab, 1);
         lab.think_ns = NS_PER_S;
@@ -454,6 +468,7 @@ int main(void)
         cmocka_unit_test(a_public_key_alone_proves_nobody),
         cmocka_unit_test(the_host_cannot_change_its_key_within_a_session),
         cmocka_unit_test(the_user_cannot_change_its_name),
+        cmocka_unit_test(a_user_s_name_has_nothing_hidden_in_it),
         cmocka_unit_test(what_a_peer_says_cannot_steer_a_terminal),
         cmocka_unit_test(nothing_but_a_login_comes_before_the_login),
         cmocka_unit_test(no_packet_can_be_slipped_into_the_first_exchange),
