@@ -143,11 +143,6 @@ void exchange_if_due(struct ssh_session *s)
         begin(s);
 }
 
-bool exchange_has_the_floor(const struct ssh_session *s)
-{
-    return s->exchange && s->exchange->step != AWAIT_KEXINIT;
-}
-
 /* ---- Algorithms ---- */
 
 static enum rc read_kexinit(struct slice payload, struct slice lists[LISTS], bool *guessed)

@@ -200,7 +200,6 @@ static inline bool ssh_is_over(const struct ssh_session *s)
 void exchange_init(struct ssh_session *s, const struct ssh_offer *offer); /* and begin the first */
 void exchange_fini(struct ssh_session *s);
 void exchange_if_due(struct ssh_session *s);
-bool exchange_has_the_floor(const struct ssh_session *s); /* the peer may send nothing else now */
 enum rc exchange_take(struct ssh_session *s, struct slice payload);
 void exchange_prove(struct ssh_session *s, struct slice signature);
 void exchange_trust(struct ssh_session *s);

@@ -123,7 +123,8 @@ static enum rc take_debug(struct ssh_session *s, struct rd *r)
 }
 
 /* Which message belongs where. The order of these questions is the guard: nothing but an exchange
- * during one (CVE-2023-48795), nothing but a login before one (CVE-2018-10933). */
+ * during the first (CVE-2023-48795), nothing but a login before one (CVE-2018-10933). Within later
+ * exchanges asyncssh and paramiko go on, against RFC 4253 7.1; the old keys vouch for that. */
 static enum rc dispatch(struct ssh_session *s, struct slice payload)
 {
     struct rd r = {.in = payload};
@@ -138,7 +139,7 @@ static enum rc dispatch(struct ssh_session *s, struct slice payload)
         return RC_OK;
     if (type == MSG_DEBUG)
         return take_debug(s, &r);
-    if (s->phase == PHASE_KEYS || exchange_has_the_floor(s))
+    if (s->phase == PHASE_KEYS)
         return RC_PROTOCOL;
     if (s->phase != PHASE_READY)
         return s->role->take(s, type, &r);

@@ -176,6 +176,7 @@ static inline enum rc stream_feed(struct layer *l, struct slice in)
 static inline enum rc stream_emit(struct layer *l, struct buf *out, size_t max)
 {
     struct stream *s = (void *)l;
+    must(!s->end->session->muted);
     size_t n = s->dozes ? rng_between(&s->end->lab->rng, 1, 2 * max) : max;
     struct slice bytes = noise(s, s->sent, least(n, s->to_send - s->sent));
     buf_append_slice(out, bytes);

@@ -194,7 +194,7 @@ static void no_packet_can_be_slipped_into_the_first_exchange(void **state)
     }
 }
 
-static void nothing_but_an_exchange_comes_within_one(void **state)
+static void nothing_else_is_sent_within_an_exchange_though_a_peer_goes_on(void **state)
 {
     (void)state;
     AUTO(lab_fini) struct lab lab;
@@ -202,8 +202,16 @@ static void nothing_but_an_exchange_comes_within_one(void **state)
     assert_true(lab_login(&lab));
     ssh_session_rekey_after(lab.client.session, 0, 1);
     LAB_UNTIL(&lab, lab.client.session->muted);
-    FORGE(&lab.client, "btb", MSG_GLOBAL_REQUEST, "keepalive@openssh.com", true);
-    assert_ends(&lab.server, RC_PROTOCOL, "type 80 has no place here");
+    lab.client.deaf = true;
+    uint32_t before = lab.server.session->out.sequence;
+    struct stream *s = lab_open(&lab.client, 0, 10, 10);
+    FORGE(&lab.client, "r", slice_skip(buf_slice(&lab.client.session->queued), 4));
+    buf_clear(&lab.client.session->queued);
+    lab_run(&lab, 100);
+    assert_non_null(far(s)->channel);
+    assert_int_equal(lab.server.session->out.sequence, before + 1); /* its KEXINIT */
+    lab.client.deaf = false;
+    LAB_UNTIL(&lab, is_whole(s) && is_whole(far(s)));
 }
 
 static void a_login_has_a_deadline_however_much_is_said(void **state)
@@ -472,7 +480,7 @@ int main(void)
         cmocka_unit_test(what_a_peer_says_cannot_steer_a_terminal),
         cmocka_unit_test(nothing_but_a_login_comes_before_the_login),
         cmocka_unit_test(no_packet_can_be_slipped_into_the_first_exchange),
-        cmocka_unit_test(nothing_but_an_exchange_comes_within_one),
+        cmocka_unit_test(nothing_else_is_sent_within_an_exchange_though_a_peer_goes_on),
         cmocka_unit_test(a_login_has_a_deadline_however_much_is_said),
         cmocka_unit_test(an_owner_may_answer_while_it_hears_of_the_end),
         cmocka_unit_test(a_silent_peer_is_noticed_and_an_idle_one_kept),
