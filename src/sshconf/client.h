@@ -21,6 +21,7 @@ struct sshconf_texts {
 };
 
 enum sshconf_choice { SSHCONF_NO, SSHCONF_YES, SSHCONF_ASK, SSHCONF_ACCEPT_NEW };
+enum sshconf_adding { SSHCONF_ADD_NO, SSHCONF_ADD_YES, SSHCONF_ADD_ASK, SSHCONF_ADD_CONFIRM };
 enum sshconf_family { SSHCONF_FAMILY_ANY, SSHCONF_FAMILY_INET, SSHCONF_FAMILY_INET6 };
 enum sshconf_log { SSHCONF_LOG_QUIET, SSHCONF_LOG_ERROR, SSHCONF_LOG_INFO, SSHCONF_LOG_DEBUG };
 
@@ -56,8 +57,9 @@ struct sshconf_host {
     bool identities_only;
     bool pubkey_authentication;
     const char *agent; /* its socket: IdentityAgent, or else $SSH_AUTH_SOCK */
-    bool add_keys_to_agent;
-    bool batch_mode; /* nobody is to be asked */
+    enum sshconf_adding add_keys_to_agent;
+    uint32_t agent_lifetime_s; /* of those keys; 0: for ever */
+    bool batch_mode;           /* nobody is to be asked */
 
     /* The host's keys. */
     const char *pinned_host_key; /* in base64: this one and no other; for the caller to set */

@@ -28,6 +28,7 @@ enum kind {
     FILES,
     PERMISSIONS,
     REKEY,
+    ADDING,
     FORWARD,
 };
 
@@ -48,7 +49,7 @@ static const struct keyword {
     {"User", WORD, AT(user)},
     {"Hostname", WORD, AT(hostname)},
     {"Port", PORT, AT(port), "22"},
-    {"AddKeysToAgent", FLAG, AT(add_keys_to_agent)},
+    {"AddKeysToAgent", ADDING, AT(add_keys_to_agent), NULL, NO_YES " ask confirm"},
     {"AddressFamily", CHOICE, AT(family), NULL, "any inet inet6"},
     {"BatchMode", FLAG, AT(batch_mode)},
     {"BindAddress", WORD, AT(bind_address)},
@@ -114,7 +115,7 @@ static const char *const old_names[][2] = {
 
 /* What moat has not. Whoever switches one of these on would miss it, and so is told … */
 static const char missed[] =
-    "AddKeysToAgent,BindInterface,CanonicalizeHostname,ChannelTimeout,CheckHostIP,ForwardAgent,"
+    "BindInterface,CanonicalizeHostname,ChannelTimeout,CheckHostIP,ForwardAgent,"
     "ForwardX11,KnownHostsCommand,LocalCommand,PKCS11Provider,ProxyUseFdpass,RequestTTY,SetEnv,"
     "SmartcardDevice,Tunnel";
 /* … and these make no difference to a tunnel, or to today's OpenSSH. */
@@ -224,7 +225,7 @@ static enum rc take_choice(struct client_draft *d, const struct keyword *k, cons
                 k->choices ? client_draft_printf(d, "one of: %s", k->choices) : "yes or no", err);
     if (k->kind == FLAG) {
         *(bool *)field = i == 1;
-    } else if (k->kind == CHOICE) {
+    } else if (k->kind != SESSION) {
         *(unsigned *)field = i;
     } else {
         d->host.no_session = i == 1;
@@ -246,6 +247,16 @@ static bool parse_number(const char *word, int base, uint32_t max, uint32_t *out
 static bool parse_seconds(const char *word, uint32_t *out)
 {
     return is_among("none", word) || (sshconf_seconds(word, out) && *out <= SECONDS_MAX);
+}
+
+/* A choice, a time, or both. */
+static enum rc take_adding(struct client_draft *d, const struct keyword *k,
+                           const struct sshconf_setting *s, struct err *err)
+{
+    bool timed = sshconf_seconds(s->words[s->n - 1], &d->host.agent_lifetime_s);
+    if (s->n > 1 && !timed)
+        return wants(k, s->words[1], "a time like 30 or 2m", err);
+    return take_choice(d, k, timed && s->n == 1 ? "yes" : s->words[0], err);
 }
 
 static enum rc take_algorithms(struct client_draft *d, const struct keyword *k, const char *word,
@@ -325,6 +336,8 @@ static enum rc take(struct client_draft *d, const struct keyword *k,
             (s->n == 1 || parse_seconds(s->words[1], &d->host.rekey_s)))
             return RC_OK;
         return wants(k, s->rest, "bytes and maybe a time, like 1G 1h", err);
+    case ADDING:
+        return take_adding(d, k, s, err);
     case FORWARD:
         return take_forward(d, k->name[0], s, err);
     case FILE_MORE:
@@ -386,9 +399,6 @@ enum rc client_draft_set(struct client_draft *d, const struct sshconf_setting *s
     applies = applies && (!(d->settled & bit_of(k)) || k->kind == FILE_MORE || k->kind == FORWARD);
     if (applies)
         d->settled |= bit_of(k);
-    /* A key that was to be added with a constraint is not added without. */
-    if (k->at == AT(add_keys_to_agent) && (s->n > 1 || !is_among("yes,true,no,false", s->words[0])))
-        return pass_over(d, s, applies, err);
     if (s->n > (k->kind < COMMAND ? 1 : k->kind >= REKEY ? 2 : SIZE_MAX))
         return err_set(
             err, RC_INVALID,
@@ -486,7 +496,7 @@ static void print_value(const struct sshconf_host *h, const struct keyword *k, c
         buf_printf(out, " %s", *(const char *const *)field);
     else if (k->kind == FLAG)
         print_choice(k, *(const bool *)field, out);
-    else if (k->kind == CHOICE)
+    else if (k->kind == CHOICE || k->kind == ADDING)
         print_choice(k, *(const unsigned *)field, out);
     else if (k->kind == SESSION)
         print_choice(k, h->subsystem ? 2 : h->no_session, out);

@@ -114,10 +114,14 @@ static enum rc ask_passphrase(const struct keyring_offer *o, const char *path, s
 static void give_to_agent(const struct keyring_offer *o, const char *path,
                           const struct pki_key *key)
 {
-    const struct agent_constraints constraints = {0};
+    enum sshconf_adding adding = o->agent >= 0 ? o->host->add_keys_to_agent : SSHCONF_ADD_NO;
+    const struct agent_constraints constraints = {o->host->agent_lifetime_s,
+                                                  adding == SSHCONF_ADD_CONFIRM};
+    AUTO(mem_free_at) char *question = mem_printf("Add key %s to agent? (yes/no): ", path);
     struct err err = {0};
-    if (o->host->add_keys_to_agent && o->agent >= 0 &&
-        agent_add(o->agent, key, path, constraints, &err) != RC_OK)
+    if (adding == SSHCONF_ADD_NO || (adding == SSHCONF_ADD_ASK && !user_agrees(&o->user, question)))
+        return;
+    if (agent_add(o->agent, key, path, constraints, &err) != RC_OK)
         user_tell(&o->user, true, "Could not add identity \"%s\": %s", path, err.text);
 }
 
@@ -442,7 +446,7 @@ void keyring_offer_explain(const struct keyring_offer *o, struct buf *out)
         refused |= id->flaw.rc == RC_OK && id->offered;
     }
     if (!usable)
-        buf_append_str(out, "no auth options available\n");
+        buf_append_str(out, "no auth options available:\n");
     for (const struct identity *id = o->identities; id; id = id->next) {
         if (id->flaw.rc != RC_OK)
             buf_printf(out, "  not usable: %s: %s\n", id->name, id->flaw.text);

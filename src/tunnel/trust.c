@@ -89,7 +89,7 @@ static bool brings(const char *algorithm, const struct ssh_key_type *type)
     return ssh_algorithm_fits(ssh_algorithm_plain(algorithm), buf_slice(&blob));
 }
 
-/* The first name under which something is known that this algorithm may bring; else TRUST_NAMES. */
+/* Lower is better: the first name under which something is known that this algorithm may bring. */
 static enum trust_name rank(const struct trust *t, const char *algorithm)
 {
     enum trust_name otherwise = TRUST_NAMES;

@@ -9,8 +9,6 @@
 #include "ssh/wire.h"
 #include "tunnel/trust_private.h"
 
-#include <strings.h>
-
 static bool is_among(struct slice blobs, const struct ssh_key *key)
 {
     for (struct rd r = {.in = blobs}; r.in.n > 0 && !r.failed;) {
@@ -72,7 +70,6 @@ static bool is_agreed(const struct trust *t)
     const struct known_hosts *known = &t->known[TRUST_EXACT];
     AUTO(buf_fini) struct buf text = {0};
     char fingerprint[SSH_FINGERPRINT_MAX];
-    char answer[USER_ANSWER_MAX];
     struct ssh_key key;
     for (struct rd r = {.in = buf_slice(&t->fresh)}; next_fresh(&r, &key);)
         buf_printf(&text, "Learned new hostkey: %s %s\n", ssh_key_label(&key),
@@ -90,8 +87,7 @@ static bool is_agreed(const struct trust *t)
     }
     buf_append_str(&text, "Accept updated hostkeys? (yes/no): ");
     buf_append_u8(&text, '\0');
-    return user_ask(&t->user, (const char *)text.p, false, answer) &&
-           strcasecmp(answer, "yes") == 0;
+    return user_agrees(&t->user, (const char *)text.p);
 }
 
 static void write_down(const struct trust *t)

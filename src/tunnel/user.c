@@ -77,3 +77,9 @@ bool user_ask(const struct user *u, const char *question, bool secret, char answ
     answer[strcspn(answer, "\r\n")] = '\0';
     return rc == RC_OK;
 }
+
+bool user_agrees(const struct user *u, const char *question)
+{
+    char answer[USER_ANSWER_MAX];
+    return user_ask(u, question, false, answer) && strcasecmp(answer, "yes") == 0;
+}

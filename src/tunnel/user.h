@@ -21,6 +21,7 @@ void user_tell(const struct user *u, bool show, const char *fmt, ...) PRINTF(3, 
 /* The answer has no line end. False: nobody can be asked, or the question was canceled. */
 MUST_USE bool user_ask(const struct user *u, const char *question, bool secret,
                        char answer[USER_ANSWER_MAX]);
+MUST_USE bool user_agrees(const struct user *u, const char *question); /* by "yes" */
 
 /* The frame of ssh's gravest warnings, around a title of 57 letters. */
 #define USER_ALARM_RULE   "@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@\n"

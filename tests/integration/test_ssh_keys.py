@@ -31,7 +31,7 @@ def formats(scratch):
     asking = lab.answering("sésame ouvre")
     for name, form in (*(("ed", "-Z " + cipher) for cipher in lab.sh("ssh -Q cipher").split()),
                        *((name, "-m " + form) for name in ("rsa", "p256") for form in ("PEM", "PKCS8"))):
-        lab.sh(f"cp .ssh/{name} key && ssh-keygen -p -a 2 -N 'sésame ouvre' {form} -f key", "ann")
+        lab.sh(f"cp .ssh/{name} key && ssh-keygen -p -a 1 -N 'sésame ouvre' {form} -f key", "ann")
         lab.works("-i key" + SMALL, **asking)
     for content in (text("/home/ann/key"), text("/home/ann/.ssh/ed")):
         save(lab, "\ufeff" + content.strip().replace("\n", " \r\n  "))
@@ -104,8 +104,11 @@ def agent(scratch):
     lab.fails("-o IdentityAgent=none", NO_KEY, **AGENT)
     lab.works("-o IdentityAgent=~/agent")
     lab.fails("-o IdentityAgent=~/gone", "the agent at /home/ann/gone: No such file")
-    lab.sh("ssh-add -c .ssh/ed", "ann", **AGENT)
-    lab.answering("no")
+    lab.sh("ssh-add -D", "ann", **AGENT)
+    lab.works("-i .ssh/ec -o AddKeysToAgent=ask", **AGENT, **lab.answering("no"))
+    lab.works("-i .ssh/ed -o AddKeysToAgent=1s", **AGENT)
+    wait_for(lambda: lab.run("ssh-add -l", "ann", **AGENT)[0] == 1, WAIT_S, "the key's end")
+    lab.works("-i .ssh/ed -o 'AddKeysToAgent confirm 1h'", **AGENT)
     lab.fails("-i .ssh/ed", "agent refused operation", **AGENT)
     running.process.send_signal(signal.SIGSTOP)
     lab.works("-v -i .ssh/ed", "communication with agent failed", **AGENT)
