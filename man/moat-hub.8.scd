@@ -96,7 +96,7 @@ A local forward (*-L*, *-W*, *-J*, *-D*) reaches an endpoint if the key
 . was named by the owner with *allow=* (see *owners* below).
 
 Nobody else does, and the refusal is the same whether the endpoint exists or not. Among several of one name, the
-earlier reason wins; a grant with a wildcard comes just before *allow=*.
+earlier reason wins; but grants with a wildcard, and ports that other accounts publish, come just before *allow=*.
 
 Real services, on the hub's machine or beyond, need *permitopen*, a grant, or, for keys without *permitopen*,
 *PermitOpen*. Wildcards count here, but never lead into what another key has published.
@@ -108,7 +108,7 @@ service is down, too, *reserve* it.
 localhost, LOCALHOST, localhost., 127.0.0.1 and ::1 are one name, which is never looked up. Sockets are written
 _unix:PATH_; \* and ? do not stand for a slash, and _unix:any_ is every path that the account itself may use.
 
-No right goes beyond *DisableForwarding*, *AllowTcpForwarding*, *AllowStreamLocalForwarding*,
+No right goes beyond *DisableForwarding*, *AllowTcpForwarding* (for sockets, too), *AllowStreamLocalForwarding*,
 *no-port-forwarding*, or a written *PermitOpen* or *PermitListen*. The last two limit sockets as well, unless they
 say "any" or there is a *PermitStreamLocalOpen* or *PermitStreamLocalListen*.
 
@@ -195,6 +195,32 @@ Logins, forwards with their bytes and duration, and denials are written to _audi
 lines of JSON that are chained by hashes. Denials are rationed, so that strangers cannot fill the disk. If it is
 full all the same, the hub says so and serves on. Whatever is left out is counted in the next line. Rotate the file
 with logrotate's *copytruncate*.
+
+# QUESTIONS
+
+These commands decide with the hub's own code. Give them the *-f*, *-o* (*--option*), *--policy* and
+*--strict-openssh* that the hub has. For root they read the keys of all accounts that the system lists, for others
+their own. They know the endpoints that a *permitlisten* or a grant names, and those of the hub, if it runs. Unless
+*--from* gives a client's address, *from=* lets it pass and *Match Address* does not apply; *Match LocalPort* sees
+the first port.
+
+A _PLACE_ is _HOST:PORT_ or _unix:PATH_, with _ACCOUNT/_ before it for that account's endpoint. Where an endpoint
+has the name, a wildcard's right to a real service there does not count.
+
+*hub check*
+	List lines that cannot be used (errors, exit status 1), and those that do harm or that another line undoes
+	(warnings).
+
+*hub explain* _KEY_ _PLACE_
+	Print "allowed" or "refused", FILE:LINE and the rule; then where the forward leads, or what to add. _KEY_ is a
+	fingerprint, a file, a key's line or its comment. There is an answer for each account of the key, unless *-l*
+	(*--user*) names one. The exit status is 0 if one allows it, 1 if none does, 2 for an error.
+
+*hub who-can* reach _PLACE_
+	Print one key a line: fingerprint, accounts, comment, FILE:LINE, rule. A CA stands for its certificates.
+
+*hub graph*
+	Print each place with the keys that reach it; with *--svg*, or *--format* svg, as a picture.
 
 # COMMANDS
 

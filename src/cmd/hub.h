@@ -13,6 +13,11 @@ int moat_hub(struct cli *cli);
 int moat_hub_audit_show(struct cli *cli);
 int moat_hub_audit_verify(struct cli *cli);
 
+int moat_hub_check(struct cli *cli);
+int moat_hub_explain(struct cli *cli);
+int moat_hub_graph(struct cli *cli);
+int moat_hub_who_can(struct cli *cli);
+
 int moat_hub_connect(struct cli *cli);
 
 int moat_hub_release(struct cli *cli);

@@ -316,6 +316,27 @@ static const char about_hub[] =
     "  -t, -T [-C SPEC]    only check the configuration; print it, too\n"
     "  --metrics ADDRESS   serve /metrics there";
 
+static const char help_from[] = "the clients' address, for from= and Match";
+static const char help_option[] = "a setting that goes before the file's";
+
+static const struct flag hub_ask_flags[] = {
+    {"from", FLAG_STRING, NULL, help_from},
+    {"option", FLAG_STRINGS, NULL, help_option, 'o'},
+};
+
+static const struct flag hub_explain_flags[] = {
+    {"from", FLAG_STRING, NULL, help_from},
+    {"option", FLAG_STRINGS, NULL, help_option, 'o'},
+    {"user", FLAG_STRING, NULL, "the account to which the key logs in (default: each)", 'l'},
+};
+
+static const struct flag hub_graph_flags[] = {
+    {"format", FLAG_STRING, "text", "text or svg"},
+    {"from", FLAG_STRING, NULL, help_from},
+    {"option", FLAG_STRINGS, NULL, help_option, 'o'},
+    {"svg", FLAG_BOOL, NULL, "the same as --format svg"},
+};
+
 static const struct flag hub_flags[] = {
     {"config", FLAG_STRING, NULL, "an sshd_config (default " SSHCONF_SERVER_FILE ")", 'f'},
     {"control", FLAG_STRING, NULL, "the hub's socket (default: in its state directory)"},
@@ -347,12 +368,20 @@ static const struct cmd commands[] = {
     {"hub audit show", "[file]", "print the events of the audit log", .run = moat_hub_audit_show},
     {"hub audit verify", "[file]", "check that no line of the audit log was changed",
      .run = moat_hub_audit_verify},
+    {"hub check", NULL, "find lines that are wrong, or have no effect",
+     COMMAND_FLAGS(hub_ask_flags), .run = moat_hub_check},
     {"hub connect", "<endpoint>", "join standard input and output to an endpoint",
      .run = moat_hub_connect},
+    {"hub explain", "<key> <host:port>", "say which line lets a key open a place, or refuses it",
+     COMMAND_FLAGS(hub_explain_flags), .run = moat_hub_explain},
+    {"hub graph", NULL, "show who can reach what", COMMAND_FLAGS(hub_graph_flags),
+     .run = moat_hub_graph},
     {"hub release", "<endpoint>", "take a name from its key, so that another can have it",
      .run = moat_hub_release},
     {"hub status", NULL, "list the sessions and endpoints of a running hub",
      .run = moat_hub_status},
+    {"hub who-can", "reach <endpoint>", "list the keys that reach a place",
+     COMMAND_FLAGS(hub_ask_flags), .run = moat_hub_who_can},
     {"import", "--snapshot FILE | --from URL", "make a data directory out of etcd's snapshot",
      .is.text = about_import, COMMAND_FLAGS(import_flags), .is.reads = READS_KNOWN,
      .run = moat_import},

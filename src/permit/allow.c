@@ -41,9 +41,10 @@ enum rc permit_allow(const struct permit_hub *hub, const struct permit_login *lo
             continue;
         word = without(SLICE_LIT("key:"), without(SLICE_LIT("allow="), word));
         if (!permit_is_fingerprint(word))
-            return err_set(err, RC_INVALID,
-                           "%s is no fingerprint: write allow=SHA256:..., as ssh-keygen -l shows it",
-                           text_quote(word, quoted));
+            return err_set(
+                err, RC_INVALID,
+                "%s is no fingerprint: write allow=SHA256:..., as ssh-keygen -l shows it",
+                text_quote(word, quoted));
         if (allowed.n == PERMIT_ALLOWED_MAX)
             return err_set(err, RC_LIMIT, "allow= takes %d keys at most: ask for a grant instead",
                            PERMIT_ALLOWED_MAX);

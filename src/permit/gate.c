@@ -112,9 +112,8 @@ static bool pass_switches(const struct permit_gate *g)
     if (g->asked.is_path &&
         !pass_direction(g, "AllowStreamLocalForwarding", &r->allow_stream_local_forwarding))
         return false;
-    /* As in sshd, this switch also stops connections to sockets, but no listeners on them. */
-    return (g->asked.is_path && listens(g)) ||
-           pass_direction(g, "AllowTcpForwarding", &r->allow_tcp_forwarding);
+    /* As in sshd, this switch is for sockets, too. */
+    return pass_direction(g, "AllowTcpForwarding", &r->allow_tcp_forwarding);
 }
 
 /* ---- Names ---- */

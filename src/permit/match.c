@@ -43,7 +43,8 @@ static bool is_same_host(const char *written, struct ssh_place asked)
     return ssh_place_eq(&place, &asked);
 }
 
-/* sshd(8): a host to listen on is a pattern; one to connect to is a star, or meant to the letter. */
+/* sshd(8): a host to listen on is a pattern; one to connect to is a star, or meant to the letter.
+ */
 static enum permit_fit port_fit(const struct sshconf_permit *p, enum sshconf_permit_use use,
                                 bool strict, const struct ssh_place *asked)
 {
@@ -90,6 +91,14 @@ struct permit_match permit_match_list(const struct sshconf_permits *list,
 bool permit_is_nowhere(const struct sshconf_permit *p)
 {
     return p->kind == SSHCONF_PERMIT_NONE || strcmp(p->name, "255.255.255.255") == 0;
+}
+
+bool permit_place_of(const struct sshconf_permit *p, struct ssh_place *out)
+{
+    bool is_path = p->kind == SSHCONF_PERMIT_PATH || p->kind == SSHCONF_PERMIT_ANY_PATH;
+    const char *any = is_path ? "any" : "*";
+    return !permit_is_nowhere(p) &&
+           ssh_place_set(slice_str(*p->name ? p->name : any), p->port, is_path, out);
 }
 
 enum permit_fit permit_match_rule(const struct permit_rule *r, const char *account,

@@ -22,6 +22,8 @@ struct permit_match permit_match_list(const struct sshconf_permits *list,
 
 /* Is it "none", or the broadcast address that people write because sshd has no such word? */
 bool permit_is_nowhere(const struct sshconf_permit *p);
+/* An entry as a pattern of the policy's kind, not normalized. False: it is nowhere. */
+MUST_USE bool permit_place_of(const struct sshconf_permit *p, struct ssh_place *out);
 
 /* The place is normalized. account: the endpoint's; NULL: whichever the rule has. */
 enum permit_fit permit_match_rule(const struct permit_rule *r, const char *account,

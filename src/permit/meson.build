@@ -3,6 +3,7 @@ permit_lib = static_library('permit', files(
   'account.c',
   'allow.c',
   'gate.c',
+  'graph.c',
   'keys.c',
   'listen.c',
   'login.c',
@@ -10,5 +11,7 @@ permit_lib = static_library('permit', files(
   'open.c',
   'policy.c',
   'reach.c',
+  'review.c',
+  'survey.c',
 ), include_directories: src, dependencies: permit_needs)
 permit = declare_dependency(link_with: permit_lib, include_directories: src, dependencies: permit_needs)

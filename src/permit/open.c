@@ -1,19 +1,20 @@
-/* Local forwards (permit/reach.h). One name can mean a real service and an endpoint in each account.
- * So the key's right to the real place is found first, from the files alone, and then its best claim
- * to an endpoint. An endpoint to which it has no claim leaves no trace in the verdict. */
+/* Local forwards (permit/reach.h). One name can mean a real service and an endpoint in each
+ * account. So the key's right to the real place is found first, from the files alone, and then its
+ * best claim to an endpoint. An endpoint to which it has no claim leaves no trace in the verdict.
+ */
 #include "permit/gate.h"
 
 /* Where several endpoints have the name, the later of these wins: a stranger cannot draw to itself
  * what the administrator meant for another. */
 enum claim {
     CLAIM_NONE,
-    CLAIM_ALLOWED,       /* by its owner's allow= */
-    CLAIM_COVERED_AFAR,  /* by a grant with a wildcard, in another account */
-    CLAIM_NAMED_AFAR,    /* by permitopen, as a port that another account has published */
-    CLAIM_COVERED,       /* by a grant with a wildcard */
-    CLAIM_INVITED,       /* by its owner's permitlisten */
-    CLAIM_NAMED,         /* by permitopen, or by a grant without an account */
-    CLAIM_GRANTED,       /* by a grant with its account and its name */
+    CLAIM_ALLOWED,      /* by its owner's allow= */
+    CLAIM_COVERED_AFAR, /* by a grant with a wildcard, in another account */
+    CLAIM_NAMED_AFAR,   /* by permitopen, as a port that another account has published */
+    CLAIM_COVERED,      /* by a grant with a wildcard */
+    CLAIM_INVITED,      /* by its owner's permitlisten */
+    CLAIM_NAMED,        /* by permitopen, or by a grant without an account */
+    CLAIM_GRANTED,      /* by a grant with its account and its name */
     CLAIM_OWN,
 };
 
@@ -117,7 +118,7 @@ static void lead_to(const struct search *s, struct candidate c, const struct per
     const struct permit_gate *g = &s->gate;
     bool invited = e->invites && strcmp(e->account, g->login->account) == 0;
     /* Unless a line says that this name is an endpoint's, a real service has it first. */
-    if (c.claim >= CLAIM_GRANTED || invited || e->published)
+    if (c.claim >= CLAIM_GRANTED || invited)
         out->dials = false;
     if (c.rule)
         cite_rule(s, c.rule);
@@ -171,15 +172,18 @@ void permit_open(const struct permit_hub *hub, const struct permit_login *login,
     out->shuns_published = s.real == PERMIT_COVERS;
 
     struct candidate best = {CLAIM_NONE};
+    bool published = false;
     for (const struct permit_endpoint *e = NULL; (e = hub->next(hub->arg, &s.name, e));) {
         struct candidate c = weigh(&s, e);
         if (c.claim > best.claim) {
             best = c;
             out->endpoint = e;
         }
-        if (e->published && out->shuns_published)
-            out->dials = false;
+        published = published || e->published;
     }
+    /* What is published is the hub's own listener, and no real service. */
+    if (published && (out->endpoint || out->shuns_published))
+        out->dials = false;
     if (out->endpoint) {
         lead_to(&s, best, out->endpoint, out);
     } else if (s.real != PERMIT_MISSES) {

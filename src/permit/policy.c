@@ -60,6 +60,8 @@ static const char *scalar(struct reader *r, const yaml_node_t *node)
         fail(r, node->start_mark, "one text belongs here: write it in 'quotes'");
     else if (node->data.scalar.length >= SSH_PLACE_NAME_MAX)
         fail(r, node->start_mark, "this is longer than %d bytes", SSH_PLACE_NAME_MAX - 1);
+    else if (memchr(node->data.scalar.value, 0, node->data.scalar.length))
+        fail(r, node->start_mark, "it has a zero byte in it: write it without");
     else if (text_check(slice_of(node->data.scalar.value, node->data.scalar.length), &why) != RC_OK)
         fail(r, node->start_mark, "%s", why.text);
     else
@@ -149,10 +151,11 @@ static void read_endpoint(struct reader *r, enum permit_section section, const y
     char *host = rule->place.name;
     rule->account = take_account(r, &text);
     if (!parse_place(text, &rule->place))
-        fail(r, node->start_mark,
-             "\"%s\" is no endpoint: write 'ACCOUNT/localhost:PORT' or 'ACCOUNT/unix:/PATH', with a "
-             "port from 1 to 65535 or *, or a whole path without ..",
-             whole);
+        fail(
+            r, node->start_mark,
+            "\"%s\" is no endpoint: write 'ACCOUNT/localhost:PORT' or 'ACCOUNT/unix:/PATH', with a "
+            "port from 1 to 65535 or *, or a whole path without ..",
+            whole);
     else if (behind("ACCOUNT/", whole))
         fail(r, node->start_mark, "for ACCOUNT, write the one to which the owner logs in");
     if (rule->place.is_path || ssh_host_is_localhost(host) ||
@@ -248,9 +251,10 @@ static void read_grant(struct reader *r, enum permit_section section, const yaml
     take_fields(r, node, names, fields);
     for (size_t i = 0; names[i]; i++)
         if (!item(r, fields[i], 0))
-            fail(r, node->start_mark,
-                 "\"%s\" is missing: write {endpoint: 'ACCOUNT/localhost:PORT', to: 'account:NAME'}",
-                 names[i]);
+            fail(
+                r, node->start_mark,
+                "\"%s\" is missing: write {endpoint: 'ACCOUNT/localhost:PORT', to: 'account:NAME'}",
+                names[i]);
     for (size_t i = 0; item(r, fields[0], i); i++)
         for (size_t j = 0; item(r, fields[1], j); j++)
             add(r, section, node->start_mark, item(r, fields[0], i), item(r, fields[1], j));
@@ -258,7 +262,8 @@ static void read_grant(struct reader *r, enum permit_section section, const yaml
 
 static void read_limits(struct reader *r, const yaml_node_t *node)
 {
-    static const char *const names[] = {"to", "bandwidth", "channels", "endpoints", "sessions", NULL};
+    static const char *const names[] = {"to",        "bandwidth", "channels",
+                                        "endpoints", "sessions",  NULL};
     const yaml_node_t *fields[ARRAY_LEN(names)] = {0};
     struct permit_limits limits;
     take_fields(r, node, names, fields);

@@ -15,7 +15,8 @@
 #include "sshconf/files.h"
 #include "sshconf/lines.h"
 
-#define PERMIT_POLICY_RULES_MAX 65536 /* in all sections, one for each pair of endpoint and `to` */
+#define PERMIT_POLICY_RULES_MAX 65536 /* in all sections, one for each pair of endpoint and `to`   \
+                                       */
 #define PERMIT_POLICY_DEPTH_MAX 8     /* lists and mappings in each other */
 
 enum permit_section {

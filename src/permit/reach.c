@@ -26,15 +26,17 @@ bool permit_name(const struct ssh_place *asked, struct ssh_place *out)
     return n > 0;
 }
 
-static const char *denied(const char *wish, const struct ssh_place *asked,
+static const char *denied(const char *wish, const char *quote, const struct ssh_place *asked,
                           const struct ssh_place *client, char out[PERMIT_TEXT_MAX])
 {
-    char port[16] = "";
-    if (!asked->is_path)
-        snprintf(port, sizeof(port), " port %u", asked->port);
+    char place[SSH_PLACE_NAME_MAX + sizeof("host  port 65535")];
+    if (asked->is_path)
+        snprintf(place, sizeof(place), "path %s%s%s", quote, asked->name, quote);
+    else
+        snprintf(place, sizeof(place), "host %s port %u", asked->name, asked->port);
     snprintf(out, PERMIT_TEXT_MAX,
-             "Received request from %s port %u to %s to %s %s%s, but the request was denied.",
-             client->name, client->port, wish, asked->is_path ? "path" : "host", asked->name, port);
+             "Received request from %s port %u to %s to %s, but the request was denied.",
+             client->name, client->port, wish, place);
     return out;
 }
 
@@ -43,7 +45,7 @@ const char *permit_open_log(const struct permit_verdict *v, const struct ssh_pla
                             char out[PERMIT_TEXT_MAX])
 {
     if (v->cause != PERMIT_SWITCHED_OFF)
-        return denied("connect", asked, client, out);
+        return denied("connect", "", asked, client, out);
     if (asked->is_path)
         snprintf(out, PERMIT_TEXT_MAX,
                  "refused streamlocal port forward: originator %s port %u, target %s",
@@ -58,5 +60,5 @@ const char *permit_open_log(const struct permit_verdict *v, const struct ssh_pla
 const char *permit_listen_log(const struct ssh_place *asked, const struct ssh_place *client,
                               char out[PERMIT_TEXT_MAX])
 {
-    return denied("remote forward", asked, client, out);
+    return denied("remote forward", "\"", asked, client, out);
 }

@@ -20,7 +20,8 @@ struct permit_allowed {
     size_t n;
 };
 
-/* What decisions need to know of an endpoint, whether its owner is there or away. To be embedded. */
+/* What decisions need to know of an endpoint, whether its owner is there or away. To be embedded.
+ */
 struct permit_endpoint {
     const char *account;
     const char *owner; /* the key's fingerprint */
@@ -90,15 +91,16 @@ MUST_USE enum rc permit_allow(const struct permit_hub *hub, const struct permit_
 /* ---- Opening ---- */
 
 /* If it is allowed: dial the place if `dials`; if not, or if nothing listens there, go to the
- * endpoint; if there is none, fail to the letter as a dial does where nothing listens. So a tenant's
- * endpoint cannot stand in for a real service. */
+ * endpoint; if there is none, fail to the letter as a dial does where nothing listens. So a
+ * tenant's endpoint cannot stand in for a real service. */
 struct permit_opening {
     struct permit_verdict verdict;
     bool dials;
     struct ssh_place place; /* "localhost" is 127.0.0.1 and ::1, and is never looked up */
     /* The right to dial does not cover what the hub publishes. A name can resolve to any address,
      * so the hub sees to it: where it has published this port, it takes each address of this
-     * machine (127.0.0.2, 0.0.0.0, ::ffff:127.0.0.1, an interface's) for one where nothing listens. */
+     * machine (127.0.0.2, 0.0.0.0, ::ffff:127.0.0.1, an interface's) for one where nothing listens.
+     */
     bool shuns_published;
     const struct permit_endpoint *endpoint;
 };

@@ -1,4 +1,5 @@
 foreach name : [
+  'reach',
 ]
   test('permit/' + name,
     executable('test_permit_' + name, files(name + '.c'), dependencies: [permit, cmocka]),

@@ -13,13 +13,13 @@
 #define OWNER "SHA256:ooooooooooooooooooooooooooooooooooooooooo/o"
 #define ASKER "SHA256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/+a"
 
-#define OPEN(place)         "permitopen=\"" place "\""
-#define LISTEN(place)       "permitlisten=\"" place "\""
-#define CONFINED            "restrict,port-forwarding,"
-#define GRANT(endpoint, to) "grants: [{endpoint: '" endpoint "', to: '" to "'}]\n"
+#define OPEN(place)          "permitopen=\"" place "\""
+#define LISTEN(place)        "permitlisten=\"" place "\""
+#define CONFINED             "restrict,port-forwarding,"
+#define GRANT(endpoint, to)  "grants: [{endpoint: '" endpoint "', to: '" to "'}]\n"
 #define OWNERS(endpoint, to) "owners: [{endpoint: '" endpoint "', to: '" to "'}]\n"
-#define PORT                "localhost:8001"
-#define SOCKET              "unix:/run/a.sock"
+#define PORT                 "localhost:8001"
+#define SOCKET               "unix:/run/a.sock"
 
 /* OWNER listens in the account tun; then ASKER wants something. */
 struct row {
@@ -53,8 +53,8 @@ static const struct permit_endpoint *next(void *arg, const struct ssh_place *nam
                                           const struct permit_endpoint *after)
 {
     const struct scene *s = arg;
-    for (const struct permit_endpoint *e = after ? after + 1 : s->endpoints; e < s->endpoints + s->n;
-         e++)
+    for (const struct permit_endpoint *e = after ? after + 1 : s->endpoints;
+         e < s->endpoints + s->n; e++)
         if (ssh_place_eq(&e->name, name))
             return e;
     return NULL;
@@ -286,7 +286,8 @@ static void real_places_need_a_right_below_the_ceiling(void **state)
         {"[real]", OPEN(SOCKET), SOCKET, .config = {"PermitOpen any"}},
         {"PermitStreamLocalOpen /run/a.sock", OPEN(SOCKET), SOCKET, .config = {"PermitOpen none"}},
         {"[refused]", OPEN(SOCKET), SOCKET, .config = {"PermitStreamLocalOpen none"}},
-        {"[real, wary]", .asks = SOCKET, .config = {"PermitOpen none", "PermitStreamLocalOpen any"}},
+        {"[real, wary]", .asks = SOCKET,
+         .config = {"PermitOpen none", "PermitStreamLocalOpen any"}},
     };
     (void)state;
     play(opening, rows, ARRAY_LEN(rows));
@@ -333,7 +334,8 @@ static void a_key_listens_where_its_line_says(void **state)
         {"[published 0.0.0.0 ::]", .asks = "[::1]:8001", .config = {"GatewayPorts yes"}},
         {"[published 0.0.0.0 ::]", .asks = "", .config = {"GatewayPorts clientspecified"}},
         {"[published 127.0.0.1 ::1]", .config = {"GatewayPorts clientspecified"}},
-        {"[published 192.0.2.1]", NULL, "192.0.2.1:8001", .config = {"GatewayPorts clientspecified"}},
+        {"[published 192.0.2.1]", NULL, "192.0.2.1:8001",
+         .config = {"GatewayPorts clientspecified"}},
         {"[virtual]", .asks = SOCKET, .config = {"GatewayPorts yes"}},
         {"[published]", .asks = SOCKET, .policy = "publish: ['tun/unix:/run/*.sock']"},
         {"[virtual]", .asks = "localhost:80"},
@@ -364,7 +366,8 @@ static void strictly_it_decides_as_sshd_does(void **state)
 
 static void a_granted_endpoint_comes_before_a_neighbours(void **state)
 {
-    static const struct row row = {.held = PORT, LISTEN("8001"), .policy = GRANT("ann/8001", "any")};
+    static const struct row row = {
+        .held = PORT, LISTEN("8001"), .policy = GRANT("ann/8001", "any")};
     AUTO(scene_fini) struct scene s;
     struct permit_opening o;
     (void)state;
@@ -372,6 +375,17 @@ static void a_granted_endpoint_comes_before_a_neighbours(void **state)
     s.endpoints[s.n++] = (struct permit_endpoint){"ann", OWNER, s.asked};
     permit_open(&s.hub, &s.asker, &s.asked, &o);
     assert_ptr_equal(o.endpoint, &s.endpoints[1]);
+}
+
+static void another_accounts_port_is_not_taken_for_a_real_service(void **state)
+{
+    AUTO(scene_fini) struct scene s;
+    struct permit_opening o;
+    (void)state;
+    scene_init(&s, &(struct row){.key = OPEN(PORT), .held = PORT});
+    s.endpoints[s.n++] = (struct permit_endpoint){"ann", OWNER, s.asked, .published = true};
+    permit_open(&s.hub, &s.asker, &s.asked, &o);
+    assert_true(!o.dials && o.endpoint == &s.endpoints[0]);
 }
 
 /* Counting through n takes every combination of choices. */
@@ -384,8 +398,8 @@ static const char *pick(size_t *n, const char *const *choices, size_t count)
 
 static void an_endpoint_out_of_reach_leaves_no_trace(void **state)
 {
-    static const char *const keys[] = {NULL, "restrict", CONFINED "pty", OPEN(PORT), OPEN("*:*"),
-                                       OPEN("none"), OPEN("unix:any")};
+    static const char *const keys[] = {NULL,        "restrict",   CONFINED "pty",  OPEN(PORT),
+                                       OPEN("*:*"), OPEN("none"), OPEN("unix:any")};
     static const char *const configs[] = {NULL, "PermitOpen any", "PermitOpen none",
                                           "AllowTcpForwarding remote"};
     static const char *const policies[] = {NULL, GRANT("ann/*", "any"), GRANT("*/*", OWNER),
@@ -439,12 +453,10 @@ static void an_owner_names_keys_as_far_as_the_policy_lets_it(void **state)
         const char *command;
         enum rc rc;
         size_t n;
-    } rows[] = {{"allow=" ASKER, RC_OK, 1},
-                {"allow=" ASKER "," ASKER "  allow=key:" ASKER, RC_OK, 3},
-                {"allow=" OWNER, RC_PERMISSION},
-                {"allow=" ASKER "a", RC_INVALID},
-                {"allow=", RC_INVALID},
-                {"id", RC_NOT_FOUND}};
+    } rows[] = {
+        {"allow=" ASKER, RC_OK, 1},      {"allow=" ASKER "," ASKER "  allow=key:" ASKER, RC_OK, 3},
+        {"allow=" OWNER, RC_PERMISSION}, {"allow=" ASKER "a", RC_INVALID},
+        {"allow=", RC_INVALID},          {"id", RC_NOT_FOUND}};
     AUTO(scene_fini) struct scene s;
     AUTO(buf_fini) struct buf many = {0};
     struct permit_allowed allowed;
@@ -507,8 +519,8 @@ static void a_slip_in_the_policy_is_told_with_its_place(void **state)
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct permit_policy p;
         struct err err = {0};
-        assert_int_equal(permit_policy_parse("p", slice_str(rows[i][0]), &p, &err), RC_INVALID);
-        if (!strstr(err.text, rows[i][1]))
+        enum rc rc = permit_policy_parse("p", slice_str(rows[i][0]), &p, &err);
+        if (rc != RC_INVALID || !strstr(err.text, rows[i][1]))
             fail_msg("%s: %s", rows[i][0], err.text);
     }
 }
@@ -523,6 +535,7 @@ int main(void)
         cmocka_unit_test(a_key_listens_where_its_line_says),
         cmocka_unit_test(strictly_it_decides_as_sshd_does),
         cmocka_unit_test(a_granted_endpoint_comes_before_a_neighbours),
+        cmocka_unit_test(another_accounts_port_is_not_taken_for_a_real_service),
         cmocka_unit_test(an_endpoint_out_of_reach_leaves_no_trace),
         cmocka_unit_test(a_refusal_is_one_line_with_the_fix_whatever_the_names),
         cmocka_unit_test(an_owner_names_keys_as_far_as_the_policy_lets_it),

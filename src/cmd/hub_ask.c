@@ -1,0 +1,348 @@
+/* moat hub check, explain, who-can and graph: questions to a hub's files (permit/survey.h). */
+#include "base/ip.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cmd/hub.h"
+#include "hub/admin.h"
+#include "io/clock.h"
+#include "permit/graph.h"
+#include "pki/file.h"
+#include "ssh/cert.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+enum { YES, NO, TROUBLE }; /* exit statuses, as grep's */
+
+struct inquiry {
+    struct hub_options opt;
+    struct sshconf_server *server;
+    struct permit_policy policy;
+    struct permit_survey survey;
+    struct err err;
+};
+
+static void inquiry_fini(struct inquiry *q)
+{
+    permit_survey_fini(&q->survey);
+    permit_policy_fini(&q->policy);
+    sshconf_server_free(q->server);
+    hub_options_fini(&q->opt);
+}
+
+static void add_account(struct inquiry *q, const char *name, const struct permit_attempt *attempt)
+{
+    AUTO(permit_account_fini) struct permit_account account = {0};
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    if (permit_account_find(name, &account, NULL) != RC_OK)
+        return;
+    struct permit_keys *keys = permit_keys_new(q->server, &account, &files);
+    permit_survey_add_keys(&q->survey, keys, attempt);
+    permit_keys_free(keys);
+}
+
+/* Those that a hub would serve if the same user started it. */
+static void add_accounts(struct inquiry *q, const char *address, struct slice certificate)
+{
+    AUTO(buf_fini) struct buf names = {0};
+    struct clock clock;
+    io_clock_init(&clock);
+    struct permit_attempt attempt = {.key.blob = certificate,
+                                     .address = address,
+                                     .local_port =
+                                         q->server->n_listens > 0 ? q->server->listens[0].port : 0,
+                                     .now_s = clock.wall_ns(&clock) / 1000000000};
+    if (geteuid() == 0)
+        permit_account_names(&names);
+    else
+        add_account(q, NULL, &attempt);
+    for (size_t at = 0; at < names.n; at += strlen((const char *)names.p + at) + 1)
+        add_account(q, (const char *)names.p + at, &attempt);
+}
+
+/* The table parts values at commas, also in "Ciphers=a,b": what is no setting by itself goes back.
+ */
+static void take_settings(const struct flag_value *given, struct hub_options *opt)
+{
+    const char **settings = arena_alloc(&opt->arena, (given->list_n + 1) * sizeof(*settings));
+    size_t n = 0;
+    for (size_t i = 0; i < given->list_n; i++) {
+        const char *part = given->list[i];
+        if (n > 0 && !strpbrk(part, "= ")) {
+            AUTO(mem_free_at) char *whole = mem_printf("%s,%s", settings[--n], part);
+            part = (const char *)arena_copy(&opt->arena, slice_of(whole, strlen(whole) + 1)).p;
+        }
+        settings[n++] = part;
+    }
+    opt->args.options = settings;
+    opt->args.n_options = n;
+}
+
+static void add_held(struct inquiry *q, bool hub_is_expected)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct permit_endpoint *all = NULL;
+    struct err err = {0};
+    size_t n = 0;
+    enum rc rc = hub_admin_endpoints(q->opt.control, &arena, &all, &n, &err);
+    if (rc != RC_OK && (rc != RC_NOT_FOUND || hub_is_expected))
+        fprintf(stderr, "The answer is from the files alone: %s\n", err.text);
+    for (size_t i = 0; i < n; i++)
+        permit_survey_add_held(&q->survey, &all[i]);
+}
+
+static enum rc load(const struct cli *cli, struct slice certificate, struct inquiry *q)
+{
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    const char *from = flag_given(&cli->flags, "from");
+    if (from && !ip_is_address(from))
+        return err_set(&q->err, RC_INVALID, "--from takes an IP address, and not \"%s\"", from);
+    q->opt = hub_options_of(cli);
+    take_settings(flag_strings(&cli->flags, "option"), &q->opt);
+    enum rc rc = sshconf_server_read(&q->opt.args, &files, &q->server, &q->err);
+    if (rc == RC_OK && q->opt.policy)
+        rc = permit_policy_read(&files, q->opt.policy, &q->policy, &q->err);
+    if (rc != RC_OK)
+        return rc;
+    permit_survey_init(&q->survey, &q->policy, q->opt.args.strict);
+    add_accounts(q, from, certificate);
+    add_held(q, flag_changed(&cli->flags, "control"));
+    permit_survey_foresee(&q->survey);
+    return RC_OK;
+}
+
+static void print(const struct buf *text)
+{
+    if (text->n > 0)
+        fwrite(text->p, 1, text->n, stdout);
+}
+
+/* ---- check ---- */
+
+static void print_notes(const struct sshconf_notes *notes, size_t counts[SSHCONF_WEIGHTS])
+{
+    static const char *const weights[] = {"note", "warning", "error"};
+    char where[SSHCONF_WHERE_MAX];
+    for (const struct sshconf_note *n = notes->first; n; n = n->next) {
+        printf("%s: %s: %s\n", sshconf_where(n->at, where), weights[n->weight], n->text);
+        counts[n->weight]++;
+    }
+}
+
+static void print_count(size_t n, const char *noun, const char *end)
+{
+    printf("%zu %s%s%s", n, noun, n == 1 ? "" : "s", end);
+}
+
+int moat_hub_check(struct cli *cli)
+{
+    AUTO(inquiry_fini) struct inquiry q = {0};
+    size_t counts[SSHCONF_WEIGHTS] = {0};
+    size_t keys = 0;
+    if (cli->args.n > 0)
+        return cli_refuse(cli, "name the files with -f and --policy");
+    if (load(cli, (struct slice){0}, &q) != RC_OK)
+        return cli_fail(NO, "%s", q.err.text);
+    permit_survey_review(&q.survey);
+    print_notes(&q.server->notes, counts);
+    print_notes(&q.survey.notes, counts);
+    for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
+        keys += !k->refusal;
+    print_count(keys, "key", ", ");
+    print_count(counts[SSHCONF_DEAD], "error", ", ");
+    print_count(counts[SSHCONF_WARNING], "warning", "\n");
+    return counts[SSHCONF_DEAD] > 0 ? NO : YES;
+}
+
+/* ---- What is asked about ---- */
+
+struct target {
+    char account[SSH_PLACE_NAME_MAX]; /* "": none was written */
+    struct ssh_place asked;
+    struct ssh_place name; /* normalized */
+};
+
+/* [ACCOUNT/]PLACE. With an account it is an endpoint, which is assumed if none is known. */
+static enum rc find_target(struct inquiry *q, const char *text, struct target *t)
+{
+    size_t n = strcspn(text, "/:~");
+    if (n > 0 && text[n] == '/') {
+        snprintf(t->account, sizeof(t->account), "%.*s", (int)n, text);
+        text += n + 1;
+    }
+    AUTO(mem_free_at)
+    char *whole = mem_printf("%s%s", text[strspn(text, "0123456789")] ? "" : "localhost:", text);
+    enum rc rc = ssh_place_parse(whole, &t->asked, &q->err);
+    if (rc != RC_OK)
+        return rc;
+    struct ssh_place endpoint;
+    t->name = t->asked;
+    ssh_place_normalize(&t->name);
+    if (permit_name(&t->name, &endpoint) && (endpoint.is_path || ssh_place_eq(&endpoint, &t->name)))
+        t->name = endpoint;
+    else if (t->account[0])
+        return err_set(&q->err, RC_INVALID,
+                       "an endpoint is ACCOUNT/localhost:PORT or ACCOUNT/unix:/PATH");
+    if (t->account[0])
+        permit_survey_place(&q->survey, t->account, &t->name);
+    return RC_OK;
+}
+
+/* The first of the target's endpoints, from this place on. */
+static const struct permit_survey_place *find_endpoint(const struct target *t,
+                                                       const struct permit_survey_place *p)
+{
+    while (p && !(p->is.account && ssh_place_eq(&p->is.name, &t->name) &&
+                  (!t->account[0] || strcmp(p->is.account, t->account) == 0)))
+        p = p->next;
+    return p;
+}
+
+/* Where the name is an endpoint's, the question is about that: the right to a real port of the same
+ * number is no yes. */
+static struct permit_verdict judge(const struct permit_survey *s,
+                                   const struct permit_survey_key *key, const struct target *t)
+{
+    const struct permit_survey_place *first = s->hub.strict ? NULL : find_endpoint(t, s->places);
+    struct permit_opening o;
+    struct permit_verdict v;
+    permit_survey_open(s, key, &t->asked, &o);
+    if (!first || !o.verdict.allowed || (o.endpoint && !t->account[0]))
+        return o.verdict;
+    for (const struct permit_survey_place *p = first; p; p = find_endpoint(t, p->next))
+        if (permit_survey_reaches(s, key, p, &v))
+            return v;
+    o.verdict.allowed = !t->account[0] && o.dials && !o.shuns_published;
+    snprintf(
+        o.verdict.text, sizeof(o.verdict.text),
+        "this %s the endpoint %s: for that, add grants: [{endpoint: '%s', to: 'key:%s'}] to the "
+        "policy",
+        o.dials ? "would lead to a real service there, but not to" : "does not open", first->label,
+        first->label, key->login.fingerprint);
+    return o.verdict;
+}
+
+/* ---- explain ---- */
+
+/* A key's line, or a file with one. For a private key, the .pub beside it is read. */
+static void read_key(const char *word, struct buf *blob)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(mem_free_at) char *beside = mem_printf("%s.pub", word);
+    if (pki_file_read(beside, &text, NULL) != RC_OK && pki_file_read(word, &text, NULL) != RC_OK)
+        buf_append_str(&text, word);
+    if (ssh_line_read(buf_slice(&text), blob, NULL) != RC_OK)
+        buf_clear(blob);
+}
+
+static bool is_meant(const struct cli *cli, const struct permit_survey_key *k, const char *word)
+{
+    const char *user = flag_given(&cli->flags, "user");
+    return (!user || strcmp(user, k->login.account) == 0) &&
+           (strcmp(word, k->login.fingerprint) == 0 || strcmp(word, k->name) == 0);
+}
+
+int moat_hub_explain(struct cli *cli)
+{
+    AUTO(inquiry_fini) struct inquiry q = {0};
+    AUTO(buf_fini) struct buf blob = {0};
+    AUTO(buf_fini) struct buf allowed = {0};
+    AUTO(buf_fini) struct buf refused = {0};
+    AUTO(buf_fini) struct buf shut_out = {0};
+    struct target target = {0};
+    struct ssh_key key;
+    char fingerprint[SSH_FINGERPRINT_MAX];
+    char where[SSHCONF_WHERE_MAX];
+    if (cli->args.n != 2)
+        return cli_refuse(cli, "name a key and a place, as in: id_ed25519.pub localhost:8001");
+    const char *word = cli->args.v[0];
+    word += strncmp(word, "key:", 4) == 0 ? 4 : 0;
+    read_key(word, &blob);
+    if (blob.n > 0 && ssh_key_within(buf_slice(&blob), &key, NULL) == RC_OK)
+        word = ssh_key_fingerprint(&key, fingerprint);
+    if (load(cli, slice_of(blob.p, ssh_is_cert(buf_slice(&blob)) ? blob.n : 0), &q) != RC_OK ||
+        find_target(&q, cli->args.v[1], &target) != RC_OK)
+        return cli_fail(TROUBLE, "%s", q.err.text);
+
+    for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next) {
+        if (!is_meant(cli, k, word))
+            continue;
+        struct permit_verdict v = judge(&q.survey, k, &target);
+        struct buf *out = v.allowed ? &allowed : k->refusal ? &shut_out : &refused;
+        buf_printf(out, "%s %s %s\n%s\nkey %s (%s) in account %s\n",
+                   v.allowed ? "allowed" : "refused", sshconf_where(v.at, where), v.rule, v.text,
+                   k->login.fingerprint, k->name, k->login.account);
+    }
+    if (allowed.n + refused.n + shut_out.n == 0) {
+        struct sshconf_at at = q.server->rules.authorized_keys_file.at;
+        const char *config = q.opt.args.file ? q.opt.args.file : SSHCONF_SERVER_FILE;
+        char quoted[TEXT_QUOTED_MAX];
+        printf(
+            "refused %s:%u AuthorizedKeysFile\nno line lets %s in. Name a key by its fingerprint, "
+            "file, line or comment; \"moat hub check\" shows lines that are dead\n",
+            at.line ? at.file : config, at.line, text_quote(slice_str(word), quoted));
+    }
+    print(&allowed);
+    print(&refused);
+    print(&shut_out);
+    return allowed.n > 0 ? YES : NO;
+}
+
+/* ---- who-can, graph ---- */
+
+/* One line, even if the key gets there from several accounts. */
+static void add_line(const struct permit_survey *s, const struct permit_survey_key *key,
+                     const struct target *t, struct buf *out)
+{
+    struct permit_verdict v = judge(s, key, t);
+    AUTO(buf_fini) struct buf accounts = {0};
+    char where[SSHCONF_WHERE_MAX];
+    for (const struct permit_survey_key *k = s->keys; v.allowed && k; k = k->next) {
+        if (strcmp(k->login.fingerprint, key->login.fingerprint) != 0 || !judge(s, k, t).allowed)
+            continue;
+        if (accounts.n == 0 && k != key)
+            return;
+        buf_printf(&accounts, "%c%s", accounts.n ? ',' : ' ', k->login.account);
+    }
+    if (accounts.n > 0)
+        buf_printf(out, "%s%.*s %s %s %s\n", key->login.fingerprint, (int)accounts.n,
+                   (const char *)accounts.p, key->name == key->login.fingerprint ? "-" : key->name,
+                   sshconf_where(v.at, where), v.rule);
+}
+
+int moat_hub_who_can(struct cli *cli)
+{
+    AUTO(inquiry_fini) struct inquiry q = {0};
+    AUTO(buf_fini) struct buf out = {0};
+    struct target target = {0};
+    if (cli->args.n != 2 || strcmp(cli->args.v[0], "reach") != 0)
+        return cli_refuse(cli, "ask as in: who-can reach tun/localhost:8001");
+    if (load(cli, (struct slice){0}, &q) != RC_OK ||
+        find_target(&q, cli->args.v[1], &target) != RC_OK)
+        return cli_fail(TROUBLE, "%s", q.err.text);
+    for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
+        add_line(&q.survey, k, &target, &out);
+    print(&out);
+    if (!target.account[0] && !q.opt.args.strict && find_endpoint(&target, q.survey.places))
+        fputs("This is an endpoint's name. For keys that reach a real service there by a wildcard "
+              "or PermitOpen, see \"moat hub graph\".\n",
+              stderr);
+    return YES;
+}
+
+int moat_hub_graph(struct cli *cli)
+{
+    AUTO(inquiry_fini) struct inquiry q = {0};
+    AUTO(buf_fini) struct buf out = {0};
+    const char *format = flag_bool(&cli->flags, "svg") ? "svg" : flag_string(&cli->flags, "format");
+    if (cli->args.n > 0 || (strcmp(format, "svg") != 0 && strcmp(format, "text") != 0))
+        return cli_refuse(cli, "the graph goes to standard output, with --format text or svg");
+    if (load(cli, (struct slice){0}, &q) != RC_OK)
+        return cli_fail(TROUBLE, "%s", q.err.text);
+    if (strcmp(format, "svg") == 0)
+        permit_graph_svg(&q.survey, &out);
+    else
+        permit_graph_text(&q.survey, &out);
+    print(&out);
+    return YES;
+}

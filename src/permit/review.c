@@ -1,0 +1,91 @@
+/* Lines that are right by themselves, and that another file undoes (permit/survey.h). */
+#include "permit/match.h"
+#include "permit/survey.h"
+
+static void review_rule(struct permit_survey *s, enum permit_section section,
+                        const struct permit_rule *r)
+{
+    const struct permit_survey_place *place =
+        section == PERMIT_GRANTS ? permit_survey_place(s, r->account, &r->place) : NULL;
+    bool literal = place && !strpbrk(place->label, "*?") && strcmp(r->place.name, "any") != 0;
+    bool has_account = !r->account;
+    bool works = !r->to_account && !r->to_key && !place;
+    struct permit_verdict v = {.text = "no key that is authorized here fits its \"to\""};
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
+        const struct permit_login *l = &k->login;
+        has_account = has_account || permit_match_rule(r, l->account, &r->place) != PERMIT_MISSES;
+        if (!works && permit_match_login(r, l))
+            works = !literal || permit_survey_reaches(s, k, place, &v) || v.allowed;
+        else if (l->options.cert_authority && r->to_key)
+            works = true; /* the key may come with a certificate */
+    }
+    if (!has_account || !works)
+        sshconf_note(&s->notes, SSHCONF_WARNING, r->at, "\"%s\" has no effect: %s", r->text,
+                     has_account ? v.text : "no key is authorized for the endpoint's account");
+}
+
+/* Another key of the account that could take the name, though no line means it to. */
+static const struct permit_survey_key *find_squatter(const struct permit_survey *s,
+                                                     const struct permit_survey_key *key,
+                                                     const struct ssh_place *name)
+{
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
+        struct permit_listening l;
+        if (k == key || k->refusal || strcmp(k->login.account, key->login.account) != 0)
+            continue;
+        permit_listen(&s->hub, &k->login, name, &l);
+        if (l.verdict.allowed && !l.invites && ssh_place_eq(&l.name, name))
+            return k;
+    }
+    return NULL;
+}
+
+static void review_permitopen(struct permit_survey *s, const struct permit_survey_key *key,
+                              const struct sshconf_permit *p)
+{
+    struct permit_opening o;
+    struct ssh_place place;
+    char where[SSHCONF_WHERE_MAX];
+    if (!p->literal || strcmp(p->name, "*") == 0 || !permit_place_of(p, &place))
+        return;
+    permit_survey_open(s, key, &place, &o);
+    const struct permit_survey_key *other = o.dials ? find_squatter(s, key, &o.place) : NULL;
+    if (!o.verdict.allowed)
+        sshconf_note(&s->notes, SSHCONF_WARNING, key->login.at,
+                     "permitopen=\"%s\" has no effect: %s", p->text, o.verdict.text);
+    else if (other && !s->hub.strict)
+        sshconf_note(&s->notes, SSHCONF_NOTE, key->login.at,
+                     "while no real service listens on %s, the key at %s can answer there. If it "
+                     "must not, add reserve: ['%s'] to the policy",
+                     p->text, sshconf_where(other->login.at, where), p->text);
+}
+
+static void review_place(struct permit_survey *s, const struct permit_survey_place *place)
+{
+    const struct permit_survey_place *first = s->places;
+    char where[SSHCONF_WHERE_MAX];
+    while (strcmp(first->label, place->label) != 0)
+        first = first->next;
+    if (first != place)
+        sshconf_note(&s->notes, SSHCONF_WARNING, place->is.at,
+                     "the key at %s is meant to listen on %s, too: whichever comes first keeps it",
+                     sshconf_where(first->is.at, where), place->label);
+}
+
+void permit_survey_review(struct permit_survey *s)
+{
+    for (const struct permit_survey_place *p = s->places; p; p = p->next)
+        review_place(s, p);
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next)
+        for (size_t i = 0; !k->refusal && i < k->login.options.open.n; i++)
+            review_permitopen(s, k, &k->login.options.open.entries[i]);
+    for (enum permit_section i = 0; i < PERMIT_SECTION_COUNT; i++) {
+        for (const struct permit_rule *r = s->hub.policy->rules[i]; r; r = r->next) {
+            if (s->hub.strict && i != PERMIT_LIMITS)
+                sshconf_note(&s->notes, SSHCONF_WARNING, r->at,
+                             "\"%s\" has no effect with --strict-openssh", r->text);
+            else
+                review_rule(s, i, r);
+        }
+    }
+}
