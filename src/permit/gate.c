@@ -66,9 +66,11 @@ bool permit_gate_refuse(const struct permit_gate *g, enum permit_cause cause, co
     va_start(args, fmt);
     vsnprintf(fix, sizeof(fix), fmt, args);
     va_end(args);
+    if (listens(g) && cause == PERMIT_SWITCHED_OFF)
+        buf_printf(&text, "Server has disabled %s forwarding. ",
+                   g->asked.is_path ? "streamlocal" : "port");
     /* The fix comes first, so that it is still there if long names have the line cut. */
-    buf_printf(&text, "%s failed: %s (%s: %s)", listens(g) ? "listen" : "open", fix,
-               sshconf_where(v->at, where), v->rule);
+    buf_printf(&text, "open failed: %s (%s: %s)", fix, sshconf_where(v->at, where), v->rule);
     text_show(buf_slice(&text), v->text, sizeof(v->text));
     v->allowed = false;
     v->cause = cause;

@@ -54,8 +54,8 @@ struct permit_verdict {
     enum permit_cause cause;    /* of a refusal */
     struct sshconf_at at;       /* the line that decided; borrowed from what was passed */
     char rule[PERMIT_RULE_MAX]; /* what it says */
-    /* One line for the client and the log. A refusal names the fix, and that of a channel begins
-     * with "open failed". For a listener that is allowed, it says who reaches it. */
+    /* One line for the client and the log. A refusal is "open failed: " and the fix, behind sshd's
+     * own sentence if listening is switched off. A listener is told who reaches it. */
     char text[PERMIT_TEXT_MAX];
 };
 
