@@ -62,6 +62,72 @@ allowed stops until its client asks again. A new *Port* below 1024 needs a resta
 Beyond *MaxStartups* (its last number; 1024 if it is not written) or *PerSourceMaxStartups*, the hub does not turn the
 newcomer away. It closes the connections that have stalled for longest, so that they cannot keep a good login out.
 
+# SETTINGS
+
+The configuration is an *sshd_config*(5), with *Include* and with *Match* on _User_, _Group_, _Address_,
+_LocalAddress_ and _LocalPort_. _Host_ is the address, too: clients' names are never looked up. These keywords are
+enforced:
+
+Listening
+	Port, ListenAddress, AddressFamily, HostKey, HostCertificate, KexAlgorithms, HostKeyAlgorithms, Ciphers, MACs,
+	PidFile, LogLevel
+
+Logging in
+	AuthorizedKeysFile, AuthorizedPrincipalsFile, TrustedUserCAKeys, RevokedKeys, StrictModes, AllowUsers, DenyUsers,
+	AllowGroups, DenyGroups, RefuseConnection, PermitRootLogin, PubkeyAuthentication, AuthenticationMethods,
+	PubkeyAcceptedAlgorithms, CASignatureAlgorithms, PubkeyAuthOptions, RequiredRSASize, Banner, ForceCommand
+
+Forwarding
+	DisableForwarding, AllowTcpForwarding, AllowStreamLocalForwarding, GatewayPorts, PermitOpen, PermitListen,
+	StreamLocalBindMask, StreamLocalBindUnlink; and the hub's own PermitStreamLocalOpen and PermitStreamLocalListen,
+	which take "none", "any", or absolute paths with wildcards
+
+Limits
+	LoginGraceTime, MaxAuthTries, MaxSessions, MaxStartups, PerSourceMaxStartups, PerSourceNetBlockSize,
+	PerSourcePenalties, PerSourcePenaltyExemptList, ChannelTimeout, UnusedConnectionTimeout, ClientAliveInterval,
+	ClientAliveCountMax, TCPKeepAlive, RekeyLimit
+
+Unlike in sshd, LoginGraceTime is 10 by default, RequiredRSASize is 3072 (and at least 2048), and there is no PidFile.
+While RevokedKeys cannot be read or understood, nobody logs in. An account that has expired cannot log in; its shell
+and its password do not matter.
+
+What concerns things that the hub does not have (UsePAM, X11Forwarding, Subsystem) is noted once. Lines that have no
+effect or do harm are warned of. These stop the start, with file and line:
+
+- an unknown keyword, or a bad value;
+- a wider way in: passwords, keyboard-interactive, host-based or Kerberos logins, PermitTunnel;
+- what the hub cannot honour: ChrootDirectory, AuthorizedKeysCommand, AuthorizedPrincipalsCommand, UseDNS,
+  HostKeyAgent, RDomain, or a global AuthenticationMethods that wants more than one key.
+
+To share such a file with sshd, turn the keyword off on the command line: _-o PasswordAuthentication=no_.
+
+# AUTHORIZED KEYS
+
+The format is that of *sshd*(8). A line that cannot be understood lets nobody in, and the log says why.
+
+*restrict*, *no-port-forwarding*, *port-forwarding*
+	The last of them decides whether the key forwards at all.
+
+*permitopen*="_HOST_:_PORT_", *permitlisten*="[_HOST_:]_PORT_"
+	See ENDPOINTS and REACH. Without *--strict-openssh* they also take "none", "any", "unix:_PATH_" and "unix:any".
+	A stock sshd skips a line with one of those.
+
+*command*="echo '_TEXT_'"
+	See SESSIONS. ForceCommand takes its place.
+
+*from*="_ADDRESSES_", *expiry-time*="_YYYYMMDD_[_HHMM_[_SS_]][Z]"
+	From where, and until when, the key is good. Without Z the time is local.
+
+*cert-authority*, *principals*="_NAMES_"
+	Certificates of this CA log in, if they are for one of these names or, without *principals*, for the account.
+	They may do what both the line and they themselves allow. One without principals, or with an unknown critical
+	option, is refused.
+
+*no-touch-required*, *verify-required*
+	For keys on FIDO tokens.
+
+The other options are accepted and change nothing: no key gets a terminal, an agent, X11 or an rc file.
+
 # ENDPOINTS
 
 A remote forward (*ssh -R*) makes an _endpoint_: a name in the account to which the client has logged in, owned by

@@ -30,7 +30,22 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 	Talk to a server, with etcdctl's commands. See *moat-ctl*(1).
 
 *doctor*
-	Find out why something does not work; it has one command so far:
+	Find out why something does not work:
+
+*doctor ssh* [*--user* _NAME_] [*--hub*] [_FILE_ ...] [-- ssh _ARGUMENT_ ...]
+	Find the lines of OpenSSH's files that cannot work: a _permitopen_ without a
+	host, a setting that another overrides, a misspelt keyword, _[host]:22_ among
+	the known hosts. A _FILE_ is known by its name, or stands behind
+	*--sshd-config* (*-f*), *--authorized-keys*, *--ssh-config* (*-F*) or
+	*--known-hosts*. Without files, the usual four are read. A command line of ssh
+	is checked, too, and its user compared with the configuration's.
+
+	For keys that are confined to tunnels it says what a stock sshd still allows
+	them: a shell, local forwards to anywhere, a neighbour's port, any socket.
+	They are taken to log in as *--user*, or else as their file's owner. With
+	*--hub* the server is *moat-hub*(8), and only the lines are judged.
+
+	*--write-out* and the exit status are those of *doctor tls*.
 
 *doctor tls* [*--endpoint* _URL_] [*--cert* _FILE_ *--key* _FILE_] [*--cacert* _FILE_] [*--crl* _FILE_]
 	Find out why TLS fails, or will soon. For each fault it says where it is (a

@@ -27,10 +27,15 @@ int cmd_run(const struct command *c, struct cli *cli);
 /* The same for what ctl hands over: etcdutl's command of the same path. */
 int etcdutl_offline(struct cli *cli);
 
+/* Print a doctor's findings as --write-out says; returns the exit status. */
+struct doctor_report;
+int moat_doctor_print(const struct cli *cli, const struct doctor_report *r);
+
 /* The commands. */
 int moat_cfssl(struct cli *cli);
 int moat_cfssljson(struct cli *cli);
 int moat_ctl(struct cli *cli);
+int moat_doctor_ssh(struct cli *cli);
 int moat_doctor_tls(struct cli *cli);
 int moat_etcd_ca(struct cli *cli);
 int moat_etcdutl(struct cli *cli);

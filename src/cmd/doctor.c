@@ -31,7 +31,7 @@ static void visit_all(struct client_loop *loop, const struct client_endpoint *to
     }
 }
 
-static int print(const struct cli *cli, const struct doctor_report *r)
+int moat_doctor_print(const struct cli *cli, const struct doctor_report *r)
 {
     struct buf out = {0};
     if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0)
@@ -124,7 +124,7 @@ static int examine(const struct cli *cli, const struct client_endpoint *to)
     }
     doctor_examine_tls(&c, &report);
     client_loop_fini(&loop); /* what is left of the visits ends here */
-    int status = print(cli, &report);
+    int status = moat_doctor_print(cli, &report);
     doctor_report_fini(&report);
     doctor_system_free(c.system);
     for (size_t i = 0; i < ARRAY_LEN(link.tries); i++)

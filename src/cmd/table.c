@@ -29,6 +29,23 @@ static const struct flag doctor_tls_flags[] = {
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
+static const char about_doctor_ssh[] =
+    "Finds lines in sshd_config, authorized_keys, ssh_config and known_hosts that cannot\n"
+    "work, and what a stock sshd still allows keys that are meant for one tunnel.\n\n"
+    "A FILE is known by its name; without files, the usual ones are read. A command\n"
+    "line of ssh is compared with ssh_config. Nothing is connected to.\n\n"
+    "Exit status: 0 nothing is wrong, 1 something is, 2 a wrong command line.";
+
+static const struct flag doctor_ssh_flags[] = {
+    {"sshd-config", FLAG_STRING, NULL, "configuration file of the server", 'f'},
+    {"authorized-keys", FLAG_STRING, NULL, "file with the keys of an account"},
+    {"ssh-config", FLAG_STRING, NULL, "configuration file of the client", 'F'},
+    {"known-hosts", FLAG_STRING, NULL, "file with the keys of hosts"},
+    {"user", FLAG_STRING, NULL, "account that the keys log in to, if not their owner's"},
+    {"hub", FLAG_BOOL, NULL, "the server is moat hub, not a stock sshd"},
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
+};
+
 static const char about_import[] =
     "Makes a data directory out of a snapshot of etcd 3.4 to 3.7 (etcdctl snapshot\n"
     "save), or of moat's own: keys with their revisions, leases, users, roles, alarms.\n\n"
@@ -353,6 +370,9 @@ static const struct cmd commands[] = {
     {"ctl", NULL, "talk to a server: etcdctl's commands (`moat ctl help` lists them)",
      .is.reads = READS_NOTHING, .run = moat_ctl},
     {"doctor", NULL, "find out why something does not work"},
+    {"doctor ssh", "[FILE ...] [-- ssh ARGUMENT ...]",
+     "find lines in OpenSSH's files that cannot work, and tunnels that leak",
+     .is.text = about_doctor_ssh, COMMAND_FLAGS(doctor_ssh_flags), .run = moat_doctor_ssh},
     {"doctor tls", "[--endpoint URL] [--cert FILE --key FILE] [--cacert FILE]",
      "find out what is wrong with certificates, keys, and a server's TLS", .is.text = about_doctor,
      COMMAND_FLAGS(doctor_tls_flags), .run = moat_doctor_tls},

@@ -11,8 +11,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define ENTRY_MAX (4u << 20) /* bytes of an entry of the system's: a group lists all its members   \
-                              */
+#define ENTRY_MAX                                                                                  \
+    (4u << 20) /* bytes of an entry of the system's: a group lists all its members                 \
+                */
 #define DAY_S 86400u
 
 /* ---- The system's ---- */

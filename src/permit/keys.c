@@ -52,6 +52,16 @@ size_t permit_file_search(const struct permit_file *f, const char *fingerprint, 
     return high - low;
 }
 
+bool permit_file_revokes(const struct permit_file *f, struct slice blob, const char *fingerprint,
+                         const char *ca_fingerprint)
+{
+    size_t first;
+    if (f->n_lines == 0)
+        return ssh_krl_check(f->text, blob, NULL) != RC_OK;
+    return permit_file_search(f, fingerprint, &first) > 0 ||
+           permit_file_search(f, ca_fingerprint, &first) > 0;
+}
+
 /* ---- Reading ---- */
 
 static void add_line(struct permit_keys *k, struct permit_file *f, struct permit_line line,
@@ -91,6 +101,16 @@ static int compare_lines(const void *x, const void *y)
     return order ? order : (a->number > b->number) - (a->number < b->number);
 }
 
+static void sort_lines(struct permit_keys *k, struct permit_file *f)
+{
+    if (f->n_lines == 0)
+        return;
+    f->sorted = arena_alloc(&k->arena, f->n_lines * sizeof(void *));
+    for (size_t i = 0; i < f->n_lines; i++)
+        f->sorted[i] = &f->lines[i];
+    qsort(f->sorted, f->n_lines, sizeof(void *), compare_lines);
+}
+
 /* Who adds a stricter line for a key, and forgets the old one, has restricted nothing. */
 static void review_repeat(struct permit_keys *k, const struct permit_file *f,
                           const struct permit_line *first, const struct permit_line *second)
@@ -119,14 +139,32 @@ static void index_lines(struct permit_keys *k, struct permit_file *f,
     if (sshconf_lines_next(&lines, &text))
         sshconf_note(&k->notes, SSHCONF_DEAD, lines.at, "lines beyond %u are not read",
                      PERMIT_LINES_MAX);
-    if (f->n_lines == 0)
-        return;
-    f->sorted = arena_alloc(&k->arena, f->n_lines * sizeof(void *));
-    for (size_t i = 0; i < f->n_lines; i++)
-        f->sorted[i] = &f->lines[i];
-    qsort(f->sorted, f->n_lines, sizeof(void *), compare_lines);
+    sort_lines(k, f);
     for (size_t i = 1; f->role == PERMIT_KEYS && i < f->n_lines; i++)
         review_repeat(k, f, f->sorted[i - 1], f->sorted[i]);
+}
+
+/* ssh_krl_check would decode each line for each key. So a list of plain keys, and nothing else,
+ * gets an index. */
+static void index_revoked(struct permit_keys *k, struct permit_file *f)
+{
+    struct sshconf_lines lines;
+    size_t n = 0;
+    if (ssh_krl_check(f->text, (struct slice){0}, &f->failure) != RC_OK ||
+        sshconf_lines_init(&lines, f->path, f->text, NULL) != RC_OK)
+        return;
+    for (struct permit_line line = {0}; sshconf_lines_next(&lines, &line.text); n++) {
+        AUTO(buf_fini) struct buf blob = {0};
+        struct ssh_key key;
+        if (ssh_line_read(line.text, &blob, NULL) != RC_OK ||
+            ssh_key_parse(buf_slice(&blob), &key, NULL) != RC_OK)
+            return;
+        ssh_key_fingerprint(&key, line.fingerprint);
+        f->lines = sshconf_grow(&k->arena, f->lines, n, sizeof(line));
+        f->lines[n] = line;
+    }
+    f->n_lines = n;
+    sort_lines(k, f);
 }
 
 static void parse_file(struct permit_keys *k, struct permit_file *f,
@@ -140,7 +178,7 @@ static void parse_file(struct permit_keys *k, struct permit_file *f,
         [PERMIT_BANNER] = "no Banner is shown",
     };
     if (f->failure.rc == RC_OK && f->role == PERMIT_REVOKED)
-        f->failure.rc = ssh_krl_check(f->text, (struct slice){0}, &f->failure);
+        index_revoked(k, f);
     else if (f->failure.rc == RC_OK && f->role != PERMIT_BANNER)
         index_lines(k, f, rules);
     bool optional = f->role == PERMIT_KEYS || f->role == PERMIT_PRINCIPALS;
@@ -187,10 +225,11 @@ const struct sshconf_notes *permit_keys_notes(const struct permit_keys *k)
     return &k->notes;
 }
 
-static bool is_revoked(const struct permit_keys *k, struct slice blob)
+static bool is_revoked(const struct permit_keys *k, const struct permit_line *line)
 {
     for (const struct permit_file *f = k->files; f; f = f->next)
-        if (f->role == PERMIT_REVOKED && ssh_krl_check(f->text, blob, NULL) == RC_PERMISSION)
+        if (f->role == PERMIT_REVOKED && f->failure.rc == RC_OK &&
+            permit_file_revokes(f, line->subject, line->fingerprint, ""))
             return true;
     return false;
 }
@@ -203,7 +242,7 @@ bool permit_keys_have(const struct permit_keys *k, const char *fingerprint)
         if (f->role != PERMIT_KEYS && f->role != PERMIT_CAS)
             continue;
         if (permit_file_search(f, fingerprint, &first) > 0)
-            return !is_revoked(k, f->sorted[first]->subject);
+            return !is_revoked(k, f->sorted[first]);
         unknown = unknown || (f->failure.rc != RC_OK && f->failure.rc != RC_NOT_FOUND);
     }
     return unknown;

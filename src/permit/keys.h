@@ -47,6 +47,9 @@ const struct permit_file *permit_file_find(const struct permit_file *from, enum 
 
 /* How many lines have this key, and where they stand in `sorted`. */
 size_t permit_file_search(const struct permit_file *f, const char *fingerprint, size_t *first);
+/* Of a file of RevokedKeys that has no failure. ca_fingerprint "": the blob is no certificate. */
+bool permit_file_revokes(const struct permit_file *f, struct slice blob, const char *fingerprint,
+                         const char *ca_fingerprint);
 MUST_USE enum rc permit_line_parse(const struct permit_keys *k, const struct permit_file *f,
                                    const struct permit_line *line, struct arena *arena,
                                    struct sshconf_authorized *out, struct err *err);

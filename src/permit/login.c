@@ -6,7 +6,6 @@
 #include "permit/keys.h"
 #include "ssh/algorithms.h"
 #include "ssh/cert.h"
-#include "ssh/krl.h"
 #include "ssh/pattern.h"
 #include "ssh/sign.h"
 #include "ssh/wire.h"
@@ -179,7 +178,7 @@ static bool is_not_revoked(struct trial *t)
         return refuse(t, setting->at,
                       "Error checking authentication key %s in revoked keys file %s: %s",
                       t->login.description, f->path, f->failure.text);
-    return !f || ssh_krl_check(f->text, t->blob, NULL) == RC_OK ||
+    return !f || !permit_file_revokes(f, t->blob, t->login.fingerprint, t->login.ca_fingerprint) ||
            refuse(t, setting->at, "Authentication key %s revoked by file %s", t->login.description,
                   f->path);
 }

@@ -102,13 +102,18 @@ static enum rc add_permit(struct parser *p, enum sshconf_permit_use use, const c
 {
     struct sshconf_permits *list = use == SSHCONF_TO_OPEN ? &p->options.open : &p->options.listen;
     const char *name = use == SSHCONF_TO_OPEN ? "permitopen" : "permitlisten";
-    struct err why = {0};
-    if (sshconf_permits_add(list, use, value, p->arena, &why) != RC_OK)
-        return err_set(&p->why, why.rc, "%s in place of %s=\"%.60s\"", why.text, name, value);
+    uint16_t port;
+    if (use == SSHCONF_TO_OPEN && sshconf_tcp_port(value, &port))
+        return err_set(&p->why, RC_INVALID,
+                       "invalid permission port: permitopen=\"%.20s\" has no host; write "
+                       "permitopen=\"localhost:%u\"",
+                       value, port);
+    if (sshconf_permits_add(list, use, value, p->arena, &p->why) != RC_OK)
+        return p->why.rc;
     if (p->strict && list->entries[list->n - 1].kind != SSHCONF_PERMIT_PORT)
         return err_set(&p->why, RC_INVALID,
-                       "invalid permission port: OpenSSH does not know %s=\"%s\"; to permit "
-                       "nothing there, write %s=\"255.255.255.255:9\"",
+                       "invalid permission port: OpenSSH does not know %s=\"%s\"; write "
+                       "%s=\"255.255.255.255:9\" to permit nothing",
                        name, value, name);
     return RC_OK;
 }
@@ -195,7 +200,7 @@ static enum rc take_key(char **rest, struct buf *blob, struct err *err)
     struct ssh_key key;
     const char *type = take_field(rest, BLANKS);
     if (base64_decode(slice_str(take_field(rest, BLANKS)), blob) != RC_OK)
-        return err_set(err, RC_MALFORMED, "the key is damaged: was it cut, or broken into lines?");
+        return err_set(err, RC_MALFORMED, "the key is damaged: put all of it on one line");
     if (ssh_is_cert(buf_slice(blob)))
         return err_set(
             err, RC_INVALID,

@@ -3,6 +3,7 @@ sshconf_lib = static_library('sshconf', files(
   'authorized_keys.c',
   'client.c',
   'client_keywords.c',
+  'client_review.c',
   'client_tokens.c',
   'files.c',
   'forward.c',

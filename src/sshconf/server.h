@@ -121,7 +121,7 @@ struct sshconf_server {                   /* read-only */
     struct sshconf_startups {
         uint32_t begin, percent, full;
         struct sshconf_at at;
-    } max_startups;
+    } max_startups;                                /* 1024 */
     struct sshconf_number per_source_max_startups; /* 0: none */
     struct sshconf_block_size {
         uint32_t bits4, bits6;

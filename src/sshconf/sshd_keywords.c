@@ -26,7 +26,7 @@ const struct sshd_keyword sshd_keywords[] = {
     {"LoginGraceTime", &sshd_time, GLOBAL(login_grace_time_s), "10"},
     {"StrictModes", &sshd_choice, GLOBAL(strict_modes), "yes", FLAG},
     {"TCPKeepAlive", &sshd_choice, GLOBAL(tcp_keep_alive), "yes", FLAG},
-    {"MaxStartups", &sshd_startups, GLOBAL(max_startups), "10:30:100"},
+    {"MaxStartups", &sshd_startups, GLOBAL(max_startups), "1024"},
     {"PerSourceMaxStartups", &sshd_count, GLOBAL(per_source_max_startups), "none", "none"},
     {"PerSourceNetBlockSize", &sshd_block_size, GLOBAL(per_source_net_block_size), "32:128"},
     {"PerSourcePenalties", &sshd_penalties, INNER(penalties)},

@@ -32,7 +32,8 @@ static void review_forwarding(struct sshd *s, const struct sshd_line *line,
         paths ? &rules->allow_stream_local_forwarding : &rules->allow_tcp_forwarding;
     if (rules->disable_forwarding.value)
         WARN(s, line->at,
-             "%s %.100s has no effect: DisableForwarding yes (%s) overrides it; remove that line",
+             "%s %.100s has no effect: DisableForwarding yes (%s) overrides it; remove "
+             "DisableForwarding",
              k->name, line->setting.rest, sshconf_where(rules->disable_forwarding.at, where));
     else if (k->type == &sshd_permits &&
              !(allowed->value & (opens ? SSHCONF_ALLOW_LOCAL : SSHCONF_ALLOW_REMOTE)))

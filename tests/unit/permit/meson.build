@@ -1,5 +1,6 @@
 foreach name : [
   'reach',
+  'login',
 ]
   test('permit/' + name,
     executable('test_permit_' + name, files(name + '.c'), dependencies: [permit, cmocka]),
