@@ -17,8 +17,8 @@ the known hosts of *ssh*(1), and talks to any SSH server, *moat-hub*(8) among th
 keys only, and has no terminal, no X11 and no agent forwarding.
 
 The destination may also be *ssh://*[_USER_@]_HOST_[:_PORT_]. Switches may follow it. Without *-N* or
-*-W*, the _COMMAND_ or else a shell runs there once the forwards stand; moat ends when that has, and
-the forwarded connections with it.
+*-W*, the _COMMAND_ or else a shell runs there once the forwards stand; moat ends when that and all
+forwarded connections have ended.
 
 Under the name *ssh* (by a link of that name) it differs in three things: *status* is a host, a host
 that cannot be reached at the start is a failure, and loopback names are sent as they are.
@@ -73,7 +73,8 @@ and *ServerAliveCountMax*, both 3). Connections end with their session; listener
 that was refused is asked for again, and one that has worked before never ends moat.
 
 A host is given up if the first login fails for its key or yours; or if it is not reached in
-*ConnectionAttempts* attempts, which with *-f* is one.
+*ConnectionAttempts* attempts, which with *-f*, *--seeds* or *ExitOnForwardFailure* is one, unless
+*--reconnect* or *--also* is given.
 
 *--reconnect*[=false]
 	False: end when the host is lost, as ssh does. True, with a _COMMAND_: run

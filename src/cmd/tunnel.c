@@ -109,9 +109,9 @@ static enum rc add_seeds(struct call *c, struct err *err)
         char *here =
             i < listens->list_n ? mem_strdup(listens->list[i]) : mem_printf("127.0.0.1:%u", port);
         AUTO(mem_free_at)
-        char *forward =
-            seed.place.is_path ? mem_printf("%s:[%s]", here, seed.place.name)
-                               : mem_printf("%s:%s", here, ssh_place_text(&seed.place, text));
+        char *forward = seed.place.is_path
+                            ? mem_printf("%s:[%s]", here, seed.place.name)
+                            : mem_printf("%s:%s", here, ssh_place_text(&seed.place, text));
         sshconf_switches_set(&c->switches, &c->arena, "LocalForward", forward);
         sshconf_switches_set(&c->switches, &c->arena, "ExitOnForwardFailure", "yes");
     }
@@ -197,9 +197,9 @@ static enum rc take_options(struct call *c, struct err *err)
                        "-W is one connection: it goes with neither --reconnect nor --also");
     if (opt->n_hosts > 1 && !opt->reconnect)
         return err_set(err, RC_INVALID, "--also does not go with --reconnect=false");
-    /* A script that calls ssh, or waits for -f, counts on hearing that there is no such host. */
-    bool is_awaited = (c->as_ssh || host->background) && opt->n_hosts == 1 &&
-                      !flag_changed(&c->flags, "reconnect");
+    /* Such a caller counts on hearing at once that the host cannot be reached. */
+    bool is_awaited = (c->as_ssh || host->background || host->exit_on_forward_failure) &&
+                      opt->n_hosts == 1 && !flag_changed(&c->flags, "reconnect");
     opt->first_attempts = host->attempts ? host->attempts : is_awaited || !opt->reconnect;
     if (flag_duration(&c->flags, "wait") < 0)
         return err_set(err, RC_INVALID, "--wait cannot be less than 0");

@@ -192,6 +192,7 @@ def forwards(scratch):
 def failures(scratch):
     lab = furnished(scratch)
     same(lab.run("./ssh -N tun@server", "ann"), (255, "", "ssh: connect to host server port 22: Connection refused\n"))
+    fails(lab, f"-N {STRICT} tun@server", "Connection refused")
     lab.sshd("PermitListen 90")
     tunnel(lab, "-N -g -L 127.0.0.1:81:localhost:80 -L 82:localhost:80 -L 0.0.0.0:83:localhost:80 tun@server")
     same([[bool(ask((host, port))) for host in ("127.0.0.1", "127.0.0.2", "::1")] for port in (81, 82, 83)],
@@ -268,7 +269,7 @@ def comes_back(scratch):
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
         systemd.bind("\0notify")
         systemd.settimeout(WAIT_S)
-        client = lab.start(f"moat tunnel -N {STRICT} -L 81:localhost:80 -R 82:localhost:80 --wait 1m tun@server", "ann",
+        client = lab.start("moat tunnel -N -L 81:localhost:80 -R 82:localhost:80 --wait 1m tun@server", "ann",
                            NOTIFY_SOCKET="@notify", WATCHDOG_USEC="600000").logs("Connection refused")
         same(systemd.recv(99), b"WATCHDOG=1")
         sshd = lab.sshd()

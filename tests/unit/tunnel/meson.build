@@ -1,4 +1,5 @@
 foreach name : [
+  'socks',
   'splice',
 ]
   test('tunnel/' + name,
