@@ -25,6 +25,10 @@ alone: with *--config-file* all other flags and variables are ignored. A flag wh
 too, is an error. All flags of etcd 3.4 to 3.7 are known. One that asks for what this version cannot do
 stops the start; one that changes nothing is logged.
 
+With *--ssh-url* the connections that this member makes go through an SSH host,
+as in *moat-ctl*(1). The others make their own to its peer URL: through an SSH
+host, too, or to a port that *moat tunnel -R* holds for it.
+
 # OPTIONS
 
 ## Member

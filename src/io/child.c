@@ -57,10 +57,8 @@ static void on_gone(struct conn_owner *owner, struct io_conn *conn)
 /* 0, or an errno. The signals that we block, or ignore for our own sake, work for the program. */
 static int spawn(const char *const *argv, int fd, pid_t *pid)
 {
-    const union {
-        const char *const *ours;
-        char *const *posix; /* which changes none of them */
-    } words = {argv};
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the cast only drops a const */
+    char *const *words = (char *const *)(uintptr_t)argv;
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attr;
     sigset_t signals;
@@ -72,7 +70,7 @@ static int spawn(const char *const *argv, int fd, pid_t *pid)
     sigaddset(&signals, SIGPIPE);
     posix_spawnattr_setsigdefault(&attr, &signals);
     posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    int errnum = posix_spawnp(pid, argv[0], &files, &attr, words.posix, environ);
+    int errnum = posix_spawnp(pid, argv[0], &files, &attr, words, environ);
     posix_spawnattr_destroy(&attr);
     posix_spawn_file_actions_destroy(&files);
     return errnum;

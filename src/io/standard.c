@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define PIPE_BYTES (64u << 10) /* what a pipe takes at once */
+
 /* Whatever happens leads to one step: a read, a write, and then a look at what to wait for. */
 struct io_stdio {
     struct layer_below below;
@@ -125,7 +127,7 @@ static void end_output(struct io_stdio *s)
 static enum rc write_some(struct io_stdio *s)
 {
     if (s->unsent.n == 0 && !s->emit_failed) {
-        enum rc rc = s->layer->ops->emit(s->layer, &s->unsent, IO_EMIT_MAX);
+        enum rc rc = s->layer->ops->emit(s->layer, &s->unsent, PIPE_BYTES);
         s->emit_failed = rc != RC_OK;
         if (rc != RC_OK)
             finish(s, rc);

@@ -48,10 +48,15 @@ static void tell(const struct bastion *b, const char *text)
 /* Several lines as one sentence. */
 static enum rc join_lines(struct err *err, enum rc rc, struct slice lines)
 {
-    AUTO(mem_free_at) char *text = mem_printf("%.*s", (int)lines.n, (const char *)lines.p);
-    for (char *at = text; (at = strchr(at, '\n'));)
-        *at = ' ';
-    return err_set(err, rc, "%s", text);
+    AUTO(buf_fini) struct buf text = {0};
+    for (size_t i = 0; i < lines.n; i++) {
+        uint8_t last = text.n > 0 ? text.p[text.n - 1] : ' ';
+        if (lines.p[i] == '\n')
+            buf_append_str(&text, last == '.' ? " " : "; ");
+        else if (lines.p[i] != ' ' || last != ' ')
+            buf_append_u8(&text, lines.p[i]);
+    }
+    return err_set(err, rc, "%.*s", (int)text.n, (const char *)text.p);
 }
 
 /* ---- Attempts ---- */

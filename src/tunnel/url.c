@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "tunnel/trust.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
 #define SSH_PORT  22u
@@ -68,7 +67,7 @@ enum rc tunnel_url_split(const char *text, struct arena *arena, struct tunnel_ur
     char *mark = strstr(rest, "://");
     if (mark) {
         for (parts.scheme = rest; rest < mark; rest++)
-            *rest = (char)tolower((uint8_t)*rest);
+            *rest = (char)(*rest >= 'A' && *rest <= 'Z' ? *rest - 'A' + 'a' : *rest);
         rest = cut(rest, mark) + 2;
     }
     mark = strrchr(rest, '@');

@@ -49,7 +49,8 @@ static struct outcome answer(const struct egress_proxy *proxy, struct slice in, 
     static const struct layer_ops ops = {above_feed, .close = above_close};
     struct outcome o = {.above.ops = &ops};
     struct layer_below below = {wake};
-    struct layer *l = egress_new(&(struct egress_options){*proxy, proxy->place, &o, on_opened, on_failed});
+    struct layer *l =
+        egress_new(&(struct egress_options){*proxy, proxy->place, &o, on_opened, on_failed});
     l->below = &below;
     while (in.n > 0 && l->ops->feed(l, slice_of(in.p, piece)) == RC_OK)
         in = slice_skip(in, piece);

@@ -409,7 +409,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_given_up_is_waited_for_by_nobody, rig_setup,
                                         rig_teardown),
         cmocka_unit_test_setup_teardown(a_loops_end_leaves_nobody_behind, rig_setup, rig_teardown),
-        cmocka_unit_test_setup_teardown(only_the_addresses_that_are_wanted_are_used, rig_setup, rig_teardown),
+        cmocka_unit_test_setup_teardown(only_the_addresses_that_are_wanted_are_used, rig_setup,
+                                        rig_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
