@@ -34,18 +34,21 @@ def fails(lab, line, status, *texts, user="ann"):
 def _(scratch):
     lab, _ = lab_with(scratch, LOCKDOWN)
     lab.start("moat server", "etcd").logs(READY)
-    words = "--ssh-url=etcd@etcdserver:22 --seeds=http://127.0.0.1:2379 --no-server --no-magic empty"
+    words = ("--ssh-url=etcd@etcdserver:22 --seeds=http://127.0.0.1:2379 "
+             "--no-server --no-magic empty")
     for program in ("moat ctl", "moat server"):
         fails(lab, f"{program} {words}", 0, "accepts localhost:2379 but not 127.0.0.1:2379")
     same(lab.run(f"{CTL} --seeds=http://localhost put a b", "ann"), (0, "OK\n", ""))
     found = lab.run("moat ctl get a", "ann", ETCDCTL_SSH_URL="etcd@server", ETCDCTL_SEEDS="[::1]")
     same(found[1], "a\nb\n")
     has(found[2], "but not [::1]:2379")
-    lab.start(f"{CTL} --ssh-try-loopback-names=false get a", "ann").logs(REFUSAL, "would accept localhost:2379")
+    lab.start(f"{CTL} --ssh-try-loopback-names=false get a", "ann").logs(
+        REFUSAL, "would accept localhost:2379")
     lab.start(f"{CTL} --seeds=server:2380 get a", "ann").logs(REFUSAL, 'permitopen="server:2380"')
     same(lab.sh(f"{CTL} --ssh-command='ssh -q' --seeds=localhost get a", "ann"), "a\nb\n")
     lab.start(f"{CTL} --ssh-command=ssh get a", "ann").logs("stdio forwarding failed")
-    fails(lab, "moat import --from 127.0.0.1:2379 --until-level --ssh-url etcd@server", 0, "using localhost")
+    fails(lab, "moat import --from 127.0.0.1:2379 --until-level --ssh-url etcd@server", 0,
+          "using localhost")
     fails(lab, "moat verify --against 127.0.0.1:2379 --ssh-url etcd@server", 0, "using localhost")
 
 
@@ -80,8 +83,8 @@ def _(scratch):
 @test("H9: a watch, with TLS within the channel and no local port, survives its session")
 def _(scratch):
     lab, sshd = lab_with(scratch)
-    lab.sh("openssl req -x509 -newkey ed25519 -nodes -subj /CN=x -addext subjectAltName=DNS:localhost "
-           "-keyout key -out cert", "etcd")
+    lab.sh("openssl req -x509 -newkey ed25519 -nodes -subj /CN=x "
+           "-addext subjectAltName=DNS:localhost -keyout key -out cert", "etcd")
     url = "https://localhost:2379"
     lab.start(f"moat server --cert-file cert --key-file key --listen-client-urls {url} "
               f"--advertise-client-urls {url}", "etcd").logs(READY)
@@ -111,13 +114,15 @@ def _(scratch):
         f"moat server --name b --ssh-url etcd@server:2222 --seeds http://127.0.0.1 "
         f"--listen-peer-urls {peers} --initial-advertise-peer-urls {peers} "
         f"--listen-client-urls {clients} --advertise-client-urls {clients} "
-        f"--initial-cluster default=http://localhost:2380,b={peers} --initial-cluster-state existing", "ann")
+        f"--initial-cluster default=http://localhost:2380,b={peers} "
+        "--initial-cluster-state existing", "ann")
     member.logs(READY)
     sshd.logs("target 127.0.0.1 port 2379", "target localhost port 2380")
     cable.kill()
     lab.start("moat relay -l 2222 -c 22")
     member_id = lab.sh("moat ctl member list | grep 3380").split(",")[0]
-    wait_for(lambda: lab.run(f"moat ctl member promote {member_id}")[0] == 0, WAIT_S, "its promotion")
+    wait_for(lambda: lab.run(f"moat ctl member promote {member_id}")[0] == 0, WAIT_S,
+             "its promotion")
     wait_for(lambda: lab.run(f"moat ctl --endpoints {clients} put a b")[0] == 0, WAIT_S, "a write")
     member.process.terminate()
     member.logs("server.stopped")
@@ -154,14 +159,17 @@ def _(scratch):
     request = b"CONNECT server:22 HTTP/1.1\r\nHost: server:22\r\n"
     login = request + b"Proxy-Authorization: Basic " + base64.b64encode(b"u:p@") + b"\r\n\r\n"
     http = proxy((login, b"HTTP/1.1 200 OK\r\nVia: x\r\n\r\n"))
-    socks = proxy((b"\5\2\0\2", b"\5\2"), (b"\1\1u\1p", b"\1\0"), (b"\5\1\0\3\6server\0\26", b"\5\0\0\3\1x\0\0"))
+    socks = proxy((b"\5\2\0\2", b"\5\2"), (b"\1\1u\1p", b"\1\0"),
+                  (b"\5\1\0\3\6server\0\26", b"\5\0\0\3\1x\0\0"))
     said = "0123456789" * 300_000
     for way in ("-J etcd@hub,etcd@etcdserver", "-o 'ProxyCommand moat relay %h %p'",
                 "-o ProxyURL=socks5://localhost", f"-o ProxyURL=socks5://u:p@127.0.0.1:{socks}",
                 f"-o ProxyURL=http://u:p%40@127.0.0.1:{http}"):
-        check(lab.sh(f"moat tunnel {way} -W localhost:80 etcd@server", "ann", said) == ">" + said, way)
+        heard = lab.sh(f"moat tunnel {way} -W localhost:80 etcd@server", "ann", said)
+        check(heard == ">" + said, way)
     http = proxy((request, b"HTTP/1.0 407 Who are you\r\n\r\n"))
-    fails(lab, f"moat tunnel -o ProxyURL=http://127.0.0.1:{http} -W localhost:80 server", 255, "407 Who are you")
+    fails(lab, f"moat tunnel -o ProxyURL=http://127.0.0.1:{http} -W localhost:80 server", 255,
+          "407 Who are you")
     fails(lab, "moat tunnel -o ProxyURL=ftp://hub -W localhost:80 server", 255, "Bad ProxyURL")
     with socket.create_server(("127.0.0.1", 24)):
         for way, text in (

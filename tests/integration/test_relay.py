@@ -14,7 +14,8 @@ from sshlab import WAIT_S, Lab, Service, ask, connect
 def _(scratch):
     lab = Lab(scratch, "ann", "tun")
     path = "/home/tun/test.sock"
-    lab.authorize("tun", lab.key("ann"), 'restrict,command="/run/lab/bin/moat relay --listen test.sock"')
+    lab.authorize("tun", lab.key("ann"),
+                  'restrict,command="/run/lab/bin/moat relay --listen test.sock"')
     lab.sshd()
     lab.service(8080, b">")
     relay = lab.start("moat relay --connect 127.0.0.1:8080 -- ssh -T tun@server", "ann")
@@ -45,7 +46,8 @@ def _(scratch):
 @test("the end that listens may start the other, and is told what fails there")
 def _(scratch):
     lab = Lab(scratch)
-    relay = lab.start("moat relay -v --listen 81 -- moat relay --connect /run/a.sock").logs("listening")
+    relay = lab.start("moat relay -v --listen 81 -- moat relay --connect /run/a.sock")
+    relay.logs("listening")
     same(ask(81), b"")
     relay.logs("cannot connect to unix:/run/a.sock: No such file")
     lab.service("/run/a.sock", b">")
