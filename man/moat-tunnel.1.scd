@@ -155,13 +155,14 @@ Your keys
 	*IdentityFile* (OpenSSH's format, PEM or PKCS#8), *CertificateFile*, *IdentitiesOnly*,
 	*IdentityAgent*, *AddKeysToAgent*, *PubkeyAuthentication*, *BatchMode*. A passphrase is
 	asked for once, on the terminal or by $SSH_ASKPASS. Files and agent are looked at
-	anew for each login.
+	anew for each login. Files that are named go before the agent's keys.
 
 The host's keys
 	*UserKnownHostsFile*, *GlobalKnownHostsFile*, *StrictHostKeyChecking*, *HostKeyAlias*,
 	*HashKnownHosts*, *UpdateHostKeys*, *RevokedHostKeys*,
 	*NoHostAuthenticationForLocalhost*, *VerifyHostKeyDNS* (a record is proof only if the
-	resolver has validated it: *options trust-ad* in *resolv.conf*(5)).
+	resolver has validated it: *options trust-ad* in *resolv.conf*(5)). A key that has
+	changed is refused, also with *StrictHostKeyChecking no*.
 
 Algorithms
 	*KexAlgorithms*, *Ciphers*, *MACs*, *HostKeyAlgorithms*, *PubkeyAcceptedAlgorithms*,
