@@ -115,6 +115,9 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 	*--ssh-hostkey*, *--ssh-id*, *--ssh-command* and *--ssh-try-loopback-names*, as
 	in *moat-ctl*(1), where it is behind an SSH host.
 
+*hub* [_COMMAND_]
+	Run an SSH server for tunnels only, or ask about one. See *moat-hub*(8).
+
 *pki* _COMMAND_
 	Keep a CA, and issue, renew and revoke certificates with it. See *moat-pki*(1).
 

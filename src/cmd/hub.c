@@ -113,6 +113,7 @@ static int parse(const struct cli *cli, struct line *l)
     argv[0] = (char[]){"hub"};
     memcpy(argv + 1, cli->args.v, cli->args.n * sizeof(*argv));
     optind = 0;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is no thread yet */
     for (int letter; (letter = getopt_long(argc, argv, SWITCHES, words, NULL)) != -1;) {
         if (letter == ':' && optopt != 'h')
             return cli_refuse(cli, "%s needs a value", argv[optind - 1]);

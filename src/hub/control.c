@@ -27,7 +27,8 @@ static struct endpoint *find(struct hub *hub, const char *text, struct err *err)
     AUTO(mem_free_at)
     char *whole = mem_printf("%s%s", strpbrk(rest, ":/") ? "" : "localhost:", rest);
     const struct permit_endpoint *found = NULL;
-    struct ssh_place asked, name;
+    struct ssh_place asked;
+    struct ssh_place name;
     bool is_name = ssh_place_parse(whole, &asked, NULL) == RC_OK && permit_name(&asked, &name);
     for (const struct permit_endpoint *e = NULL; is_name && (e = endpoints_next(hub, &name, e));) {
         if (account.n > 0 && !slice_eq(account, slice_str(e->account)))
@@ -100,7 +101,8 @@ static void serve_status(const struct hub *hub, struct buf *out)
 
 static void serve_endpoints(const struct hub *hub, struct buf *out)
 {
-    char place[SSH_PLACE_TEXT_MAX], file[SSHCONF_WHERE_MAX];
+    char place[SSH_PLACE_TEXT_MAX];
+    char file[SSHCONF_WHERE_MAX];
     list_each (item, &hub->endpoints) {
         const struct permit_endpoint *e = &CONTAINER_OF(item, struct endpoint, link)->is;
         text_show(slice_str(e->at.file ? e->at.file : ""), file, sizeof(file));

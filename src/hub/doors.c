@@ -31,7 +31,7 @@ static struct door *door_find(const struct list *doors, const struct io_address 
 
 static void complain(struct hub *hub, const struct io_address *a, const struct err *err)
 {
-    hub_error(&hub->log, "Bind to port %u on %s failed: %s%s", a->port, a->host,
+    HUB_ERROR(&hub->log, "Bind to port %u on %s failed: %s%s", a->port, a->host,
               err->rc == RC_ADDR_IN_USE ? "Address already in use: " : "", err->text);
 }
 
@@ -58,10 +58,11 @@ static void want(struct hub *hub, const struct io_address *a, struct list *wante
 static void want_all(struct hub *hub, const struct sshconf_listen *l, struct list *wanted)
 {
     char where[SSHCONF_WHERE_MAX];
-    struct addrinfo hints = {.ai_family = hub_family(hub), .ai_socktype = SOCK_STREAM}, *all;
+    struct addrinfo hints = {.ai_family = hub_family(hub), .ai_socktype = SOCK_STREAM};
+    struct addrinfo *all;
     int error = getaddrinfo(l->host, NULL, &hints, &all);
     if (error) {
-        hub_error(&hub->log, "%s: bad addr or host: %s (%s)", sshconf_where(l->at, where), l->host,
+        HUB_ERROR(&hub->log, "%s: bad addr or host: %s (%s)", sshconf_where(l->at, where), l->host,
                   gai_strerror(error));
         return;
     }
@@ -105,7 +106,7 @@ enum rc doors_begin(struct hub *hub, struct err *err)
     list_each (item, &hub->doors) { /* whoever waits for the first of these lines finds all open */
         struct door *d = CONTAINER_OF(item, struct door, link);
         if (!d->begun)
-            hub_info(&hub->log, "Server listening on %s port %u.", d->address.host,
+            HUB_INFO(&hub->log, "Server listening on %s port %u.", d->address.host,
                      io_listener_port(d->listener));
         d->begun = true;
     }

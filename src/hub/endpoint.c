@@ -18,18 +18,21 @@ static enum rc store_all(struct hub *hub)
     AUTO(buf_fini) struct buf lines = {0};
     list_each (item, &hub->endpoints)
         buf_append_slice(&lines, buf_slice(&CONTAINER_OF(item, struct endpoint, link)->line));
+    hub->rewritten_ns = env_now_ns(hub->env);
     return names_replace(hub->names, buf_slice(&lines), hub->by_name.n);
 }
 
-/* A full disk stops no tunnel. The next change tries to write all names again. */
+/* A full disk stops no tunnel. A later change tries to write all names again; that holds up the
+ * loop, so it is done once a second at most. */
 static void store(struct hub *hub, struct slice line)
 {
     if (!hub->names)
         return;
-    enum rc rc = names_are_stale(hub->names, hub->by_name.n) ? store_all(hub)
-                                                             : names_append(hub->names, line);
-    if (rc != RC_OK)
-        hub_error(&hub->log, "Cannot write the names in %s: %s; a restart would forget the latest",
+    bool due =
+        names_are_stale(hub->names, hub->by_name.n) && hub_ms_since(hub, hub->rewritten_ns) >= 1000;
+    enum rc rc = due ? store_all(hub) : names_append(hub->names, line);
+    if (rc != RC_OK && hub_log_bears(&hub->log, &hub->noise))
+        HUB_ERROR(&hub->log, "Cannot write the names in %s: %s; a restart would forget the latest",
                   hub->opt->state_dir, rc_text(rc));
 }
 
@@ -84,11 +87,13 @@ const struct permit_endpoint *endpoints_next(void *hub, const struct ssh_place *
 {
     const struct hub *h = hub;
     const struct endpoint *next = NULL;
-    uint64_t passed = after ? endpoint_of(after)->number : 0;
+    if (after) {
+        next = CONTAINER_OF(endpoint_of(after)->namesakes.next, struct endpoint, namesakes);
+        return next->number > endpoint_of(after)->number ? &next->is : NULL;
+    }
     for (struct map_node *n = map_find(&h->by_name, hash_of(h, name)); n; n = map_find_next(n)) {
         const struct endpoint *e = CONTAINER_OF(n, struct endpoint, node);
-        if (e->number > passed && (!next || e->number < next->number) &&
-            ssh_place_eq(&e->is.name, name))
+        if ((!next || e->number < next->number) && ssh_place_eq(&e->is.name, name))
             next = e;
     }
     return next ? &next->is : NULL;
@@ -118,6 +123,10 @@ struct endpoint *endpoint_new(struct tenant *owner, const struct ssh_place *name
     owner->names++;
     list_init(&e->claims);
     list_init(&e->in_spare);
+    list_init(&e->namesakes);
+    struct endpoint *oldest = endpoint_of(endpoints_next(hub, name, NULL));
+    if (oldest)
+        list_add_tail(&oldest->namesakes, &e->namesakes);
     list_add_tail(&hub->endpoints, &e->link);
     map_add(&hub->by_name, &e->node, hash_of(hub, name));
     return e;
@@ -137,6 +146,7 @@ void endpoint_remove(struct endpoint *e)
     AUTO(buf_fini) struct buf line = {0};
     must(list_empty(&e->claims) && !e->publication);
     list_remove(&e->link);
+    list_remove(&e->namesakes);
     list_remove(&e->in_spare);
     map_remove(&e->hub->by_name, &e->node);
     e->owner->names--;

@@ -135,7 +135,8 @@ static void count(struct forward *f)
 /* A stream that came by a socket is written down under the guest that serves it. */
 static void audit(const struct forward *f, enum audit_kind kind, const char *reason)
 {
-    char place[SSH_PLACE_TEXT_MAX], from[SSH_PLACE_TEXT_MAX];
+    char place[SSH_PLACE_TEXT_MAX];
+    char from[SSH_PLACE_TEXT_MAX];
     const struct guest *asker = f->sides[NEAR].guest;
     guest_audit(asker ? asker : f->sides[FAR].guest,
                 (struct audit_event){.kind = kind,
@@ -173,7 +174,8 @@ static void make_splice(struct forward *f, struct tenant *near, struct tenant *f
 /* The far end is there. Returns its layer. */
 static struct layer *join(struct forward *f)
 {
-    struct side *near = &f->sides[NEAR], *far = &f->sides[FAR];
+    struct side *near = &f->sides[NEAR];
+    struct side *far = &f->sides[FAR];
     timer_stop(f->hub->env->timers, &f->patience);
     if (near->guest) {
         make_splice(f, near->guest->tenant, far->guest ? far->guest->tenant : NULL);
@@ -206,7 +208,7 @@ static void fail(struct forward *f, enum ssh_refusal refusal, const char *why)
         forward_free(f);
         return;
     }
-    hub_verbose(&f->hub->log, "%s", text);
+    HUB_VERBOSE(&f->hub->log, "%s", text);
     if (f->for_admin)
         splice_say(f->splice, NEAR, slice_str(text));
     struct layer *far = splice_end(f->splice, FAR);

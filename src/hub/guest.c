@@ -78,7 +78,7 @@ void guest_denied(struct guest *g, const char *headline, const struct ssh_place 
     guest_audit(g, (struct audit_event){AUDIT_DENIED, .reason = text,
                                         .place = place ? ssh_place_text(place, shown) : NULL});
     if (hub_log_bears(&g->hub->log, &g->tenant->noise))
-        hub_info(&g->hub->log, "%s [%s %s] %s", headline, g->account->name, g->tenant->key, text);
+        HUB_INFO(&g->hub->log, "%s [%s %s] %s", headline, g->account->name, g->tenant->key, text);
 }
 
 bool guest_finds_idle(const struct guest *g, const char *type, uint64_t active_ns)
@@ -88,7 +88,7 @@ bool guest_finds_idle(const struct guest *g, const char *type, uint64_t active_n
     if ((own_s == 0 || hub_ms_since(g->hub, active_ns) < own_s * 1000) &&
         (all_s == 0 || hub_ms_since(g->hub, g->active_ns) < all_s * 1000))
         return false;
-    hub_info(&g->hub->log, "Closing an inactive %s channel of user %s %s port %u (ChannelTimeout)",
+    HUB_INFO(&g->hub->log, "Closing an inactive %s channel of user %s %s port %u (ChannelTimeout)",
              type, g->account->name, g->from.name, g->from.port);
     return true;
 }

@@ -99,18 +99,18 @@ static void on_config(void *arg, struct keeper_config *config, const struct err 
     struct err why = {0};
     if (!config) {
         hub->counts.reloads_failed++;
-        hub_error(&hub->log, "Reload failed, the old configuration stays in force: %s", err->text);
+        HUB_ERROR(&hub->log, "Reload failed, the old configuration stays in force: %s", err->text);
         return;
     }
     if (!same_strings(&old->host_keys, &config->server->host_keys) ||
         !same_strings(&old->host_certificates, &config->server->host_certificates))
-        hub_error(&hub->log, "HostKey and HostCertificate take effect at the next start.");
+        HUB_ERROR(&hub->log, "HostKey and HostCertificate take effect at the next start.");
     take_config(hub, config);
     apply_config(p);
     if (p->serving && (doors_bind(hub, &why) != RC_OK || doors_begin(hub, &why) != RC_OK))
-        hub_error(&hub->log, "%s Port and ListenAddress take effect at the next start.", why.text);
+        HUB_ERROR(&hub->log, "%s Port and ListenAddress take effect at the next start.", why.text);
     hub->counts.reloads++;
-    hub_info(&hub->log, "Configuration reloaded.");
+    HUB_INFO(&hub->log, "Configuration reloaded.");
 }
 
 static void on_account(void *arg, const char *name, struct permit_account *account,
@@ -142,7 +142,7 @@ static void on_lost(void *arg)
 {
     struct process *p = arg;
     if (!p->stopping)
-        hub_error(&p->hub.log, "A helper process has ended; the hub cannot go on without it.");
+        HUB_ERROR(&p->hub.log, "A helper process has ended; the hub cannot go on without it.");
     stop(p, HUB_EXIT_FAILED);
 }
 
@@ -150,10 +150,10 @@ static void on_signal(void *arg, int signum)
 {
     struct process *p = arg;
     if (signum == SIGHUP) {
-        hub_info(&p->hub.log, "Received SIGHUP; reloading.");
+        HUB_INFO(&p->hub.log, "Received SIGHUP; reloading.");
         keeper_reload(p->hub.keeper);
     } else {
-        hub_info(&p->hub.log, "Received signal %d; terminating.", signum);
+        HUB_INFO(&p->hub.log, "Received signal %d; terminating.", signum);
         stop(p, 0);
     }
 }
@@ -186,7 +186,7 @@ static enum rc open_helpers(struct process *p, struct err *err)
     rc = signer_open(&keys, &warnings, &hub->signer, err);
     buf_append_u8(&warnings, '\0');
     for (char *rest = (char *)warnings.p; rest && *rest;)
-        hub_error(&hub->log, "%s", strsep(&rest, "\n"));
+        HUB_ERROR(&hub->log, "%s", strsep(&rest, "\n"));
     if (rc == RC_NOT_FOUND)
         p->status = HUB_EXIT_NO_KEYS;
     return rc;
@@ -269,7 +269,7 @@ static void write_pid(struct hub *hub, const char *path)
     if (f)
         fprintf(f, "%d\n", getpid());
     if (!f || fclose(f) != 0)
-        hub_error(&hub->log, "Couldn't create pid file \"%s\": %s", path, strerror(errno));
+        HUB_ERROR(&hub->log, "Couldn't create pid file \"%s\": %s", path, strerror(errno));
 }
 
 static enum rc confine(struct process *p, struct err *err)
@@ -298,7 +298,7 @@ static enum rc restore(struct process *p, struct err *err)
         look_up(p, CONTAINER_OF(n, struct account, node));
     if (!is_restored(p))
         io_loop_run_until(hub->loop, RESTORE_MS, is_restored, p);
-    hub_info(&hub->log, "State in %s; endpoints remembered: %zu.", hub->opt->state_dir,
+    HUB_INFO(&hub->log, "State in %s; endpoints remembered: %zu.", hub->opt->state_dir,
              hub->by_name.n);
     return doors_begin(hub, err);
 }
@@ -389,7 +389,7 @@ int hub_run(const struct hub_options *opt)
     p.hub.log.starter = -1;
     p.serving = true;
     if (io_notify(IO_NOTIFY_READY) != RC_OK)
-        hub_error(&p.hub.log, "Cannot tell $NOTIFY_SOCKET that the hub is ready.");
+        HUB_ERROR(&p.hub.log, "Cannot tell $NOTIFY_SOCKET that the hub is ready.");
     on_tick(&p.tick);
     io_loop_run(p.hub.loop);
     (void)!io_notify(IO_NOTIFY_STOPPING);

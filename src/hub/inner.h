@@ -52,6 +52,7 @@ struct hub {
     bool serves_all;       /* accounts */
     uint64_t descriptors_max;
     uint64_t endpoints_made;
+    uint64_t rewritten_ns; /* when all names were last written */
     struct hub_counts counts;
 };
 
@@ -166,7 +167,8 @@ bool guest_finds_idle(const struct guest *g, const char *type, uint64_t active_n
 struct endpoint {
     struct permit_endpoint is;
     struct map_node node;
-    struct list link; /* empty: it was removed */
+    struct list link;      /* empty: it was removed */
+    struct list namesakes; /* a ring without a head, by number */
     struct list in_spare;
     struct hub *hub;
     size_t refs;

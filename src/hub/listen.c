@@ -88,7 +88,7 @@ static void grant(struct wish *w, const struct permit_listening *l)
     endpoint_judged(w->endpoint, l, g->login.at);
     claim_add(w->endpoint, g, &w->asked, w->picks > 0);
     guest_audit(g, (struct audit_event){AUDIT_LISTEN, .place = name, .reason = l->verdict.rule});
-    hub_info(&g->hub->log, "Endpoint %s/%s is served by %s from %s port %u%s", g->account->name,
+    HUB_INFO(&g->hub->log, "Endpoint %s/%s is served by %s from %s port %u%s", g->account->name,
              name, g->tenant->key, g->from.name, g->from.port,
              l->published ? ", and published" : "");
     if (l->verdict.text[0])
@@ -228,13 +228,16 @@ static struct claim *claim_at(const struct guest *g, const struct ssh_place *ask
 {
     struct claim *found = NULL;
     struct ssh_place name;
-    bool has_name = !g->hub->permit.strict && permit_name(asked, &name);
-    list_each (item, &g->claims) {
-        struct claim *c = CONTAINER_OF(item, struct claim, in_guest);
-        if (ssh_place_eq(&c->asked, asked))
-            return c;
-        if (has_name && ssh_place_eq(&c->endpoint->is.name, &name))
-            found = c;
+    if (!permit_name(asked, &name))
+        return NULL;
+    for (const struct permit_endpoint *e = NULL; (e = endpoints_next(g->hub, &name, e));) {
+        list_each (item, &endpoint_of(e)->claims) {
+            struct claim *c = CONTAINER_OF(item, struct claim, in_endpoint);
+            if (c->guest == g && ssh_place_eq(&c->asked, asked))
+                return c;
+            if (c->guest == g && !g->hub->permit.strict)
+                found = c;
+        }
     }
     return found;
 }
@@ -280,7 +283,7 @@ void listen_release(struct endpoint *e, const char *why)
     char name[SSH_PLACE_TEXT_MAX];
     list_each (item, &e->claims)
         dismiss(CONTAINER_OF(item, struct claim, in_endpoint), why);
-    hub_info(&e->hub->log, "Endpoint %s/%s is free: %s", e->is.account,
+    HUB_INFO(&e->hub->log, "Endpoint %s/%s is free: %s", e->is.account,
              ssh_place_text(&e->is.name, name), why);
     discard(e);
 }
@@ -299,7 +302,7 @@ static bool review(struct endpoint *e, const struct permit_login *login,
         return false;
     endpoint_judged(e, l, login->at);
     if (publish(e, l, &login->rules, from, &err) != RC_OK && err.rc != RC_OK)
-        hub_error(&e->hub->log, "Cannot publish %s: %s", ssh_place_text(&l->name, name), err.text);
+        HUB_ERROR(&e->hub->log, "Cannot publish %s: %s", ssh_place_text(&l->name, name), err.text);
     return true;
 }
 

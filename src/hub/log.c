@@ -67,7 +67,8 @@ static void to_syslog(const struct hub_log *l, bool is_error, const char *line)
 
 void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...)
 {
-    char text[HUB_LOG_LINE_MAX], line[HUB_LOG_LINE_MAX];
+    char text[HUB_LOG_LINE_MAX];
+    char line[HUB_LOG_LINE_MAX];
     bool is_error = level <= SSHCONF_LEVEL_ERROR;
     va_list args;
     if (level > l->level)
@@ -101,6 +102,6 @@ bool hub_log_bears(struct hub_log *l, struct hub_noise *noise)
     if (second != noise->second)
         *noise = (struct hub_noise){second};
     if (noise->lines == HUB_LOG_NOISE_PER_S)
-        hub_info(l, "More such lines are left out for the rest of this second.");
+        HUB_INFO(l, "More such lines are left out for the rest of this second.");
     return noise->lines++ < HUB_LOG_NOISE_PER_S;
 }

@@ -28,9 +28,9 @@ void hub_log_close(struct hub_log *l);
 
 /* What cannot be seen is escaped. */
 void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...) PRINTF(3, 4);
-#define hub_error(l, ...)   hub_log(l, SSHCONF_LEVEL_ERROR, __VA_ARGS__)
-#define hub_info(l, ...)    hub_log(l, SSHCONF_LEVEL_INFO, __VA_ARGS__)
-#define hub_verbose(l, ...) hub_log(l, SSHCONF_LEVEL_VERBOSE, __VA_ARGS__)
+#define HUB_ERROR(l, ...)   hub_log(l, SSHCONF_LEVEL_ERROR, __VA_ARGS__)
+#define HUB_INFO(l, ...)    hub_log(l, SSHCONF_LEVEL_INFO, __VA_ARGS__)
+#define HUB_VERBOSE(l, ...) hub_log(l, SSHCONF_LEVEL_VERBOSE, __VA_ARGS__)
 
 void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes);
 /* May one more such line be written? The log tells of those that were left out. */

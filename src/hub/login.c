@@ -108,6 +108,11 @@ void login_try(struct guest *g, const struct ssh_login *key)
         ssh_server_admit(g->session, true);
         return;
     }
+    list_each (item, &g->hub->guests) { /* dead ones make room for its next try */
+        struct guest *other = CONTAINER_OF(item, struct guest, link);
+        if (other->ready && other->tenant == g->tenant && g->tenant->limits.sessions > 0)
+            guest_doubt(other);
+    }
     guest_denied(g, "Refused a login.", NULL, err.text);
     guest_end(g, SSH_REASON_TOO_MANY, "%s", err.text);
 }
@@ -134,7 +139,7 @@ static void on_looked_up(void *arg, int fd, const struct err *err)
     (void)fd;
     g->call = NULL;
     if (err->rc != RC_OK && hub_log_bears(&hub->log, &hub->noise))
-        hub_info(&hub->log, "Invalid user %s from %s port %u%s", g->account->name, g->from.name,
+        HUB_INFO(&hub->log, "Invalid user %s from %s port %u%s", g->account->name, g->from.name,
                  g->from.port,
                  hub->serves_all ? ""
                                  : ": a hub that root has not started serves its own account only");
@@ -161,7 +166,8 @@ static enum penalty_offence offence_of(const struct guest *g, enum rc rc)
 
 void login_failed(struct guest *g, enum rc rc, const char *why)
 {
-    char text[PENALTY_TEXT_MAX], who[SSH_USER_MAX + 32] = "";
+    char text[PENALTY_TEXT_MAX];
+    char who[SSH_USER_MAX + 32] = "";
     struct hub *hub = g->hub;
     uint64_t now_ns = env_now_ns(hub->env);
     hub->counts.strangers++;
@@ -170,7 +176,7 @@ void login_failed(struct guest *g, enum rc rc, const char *why)
         snprintf(who, sizeof(who), "%s user %s ", g->account->keys ? "authenticating" : "invalid",
                  g->account->name);
     if (hub_log_bears(&hub->log, &hub->noise))
-        hub_info(&hub->log, "%s %s%s port %u%s%s [preauth]",
+        HUB_INFO(&hub->log, "%s %s%s port %u%s%s [preauth]",
                  rc == RC_CLOSED ? "Connection closed by" : "Disconnecting", who, g->from.name,
                  g->from.port, rc == RC_CLOSED ? "" : ": ", rc == RC_CLOSED ? "" : why);
     if (rc == RC_CANCELED ||
@@ -178,7 +184,7 @@ void login_failed(struct guest *g, enum rc rc, const char *why)
         return;
     hub->counts.penalties++;
     if (penalty_left_s(hub->penalties, hub->config.server, g->from.name, now_ns, text) > 0)
-        hub_info(&hub->log, "%s", text);
+        HUB_INFO(&hub->log, "%s", text);
 }
 
 /* ---- Staying ---- */

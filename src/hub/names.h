@@ -42,8 +42,8 @@ MUST_USE enum rc names_open(struct io_loop *loop, int dir, names_visit *visit, v
                             struct names **out, struct err *err);
 void names_close(struct names *f);
 
-/* Nothing can be appended to a stale file: it is to be replaced by the lines of all n names. A
- * failure to write leaves it stale. */
+/* A stale file is to be replaced by the lines of all n names. A
+ * failure to write leaves it stale, and appends fail until then. */
 bool names_are_stale(const struct names *f, size_t n);
 MUST_USE enum rc names_append(struct names *f, struct slice line);
 MUST_USE enum rc names_replace(struct names *f, struct slice lines, size_t n);

@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "pki/file.h"
 
-#include <libgen.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -23,11 +22,17 @@ static uint32_t hash_of(uint32_t before, const char *text)
     return (uint32_t)fnv_hash(before, slice_str(text));
 }
 
+static char *parent_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return mem_printf("%.*s.", slash ? (int)(slash + 1 - path) : 0, path);
+}
+
 /* Only the directory is resolved: the file may be a link that is turned to each new version. */
 static char *absolute(const char *path)
 {
-    AUTO(mem_free_at) char *copy = mem_strdup(path);
-    AUTO(mem_free_at) char *dir = realpath(dirname(copy), NULL);
+    AUTO(mem_free_at) char *parent = parent_of(path);
+    AUTO(mem_free_at) char *dir = realpath(parent, NULL);
     const char *slash = strrchr(path, '/');
     if (!dir || strcmp(path, "none") == 0)
         return mem_strdup(path);
@@ -45,8 +50,8 @@ static bool is_systems(const char *path)
 
 static bool can_have(const char *dir)
 {
-    AUTO(mem_free_at) char *copy = mem_strdup(dir);
-    return access(access(dir, F_OK) == 0 ? dir : dirname(copy), W_OK) == 0;
+    AUTO(mem_free_at) char *parent = parent_of(dir);
+    return access(access(dir, F_OK) == 0 ? dir : parent, W_OK) == 0;
 }
 
 static char *default_state(const char *file)
@@ -93,12 +98,13 @@ void hub_options_fini(struct hub_options *opt)
 
 enum rc hub_options_make_state(const struct hub_options *opt, struct err *err)
 {
-    AUTO(mem_free_at) char *copy = mem_strdup(opt->state_dir);
+    AUTO(mem_free_at) char *parent = parent_of(opt->state_dir);
     struct err why = {0};
-    struct stat own, above;
+    struct stat own;
+    struct stat above;
     if (pki_dir_make(opt->state_dir, &why) != RC_OK)
         return err_set(err, why.rc, "%s; --state-dir names another place", why.text);
-    if (lstat(opt->state_dir, &own) == 0 && stat(dirname(copy), &above) == 0 &&
+    if (lstat(opt->state_dir, &own) == 0 && stat(parent, &above) == 0 &&
         (own.st_uid == geteuid() || own.st_uid == 0 || !(above.st_mode & S_IWOTH)))
         return RC_OK;
     return err_set(err, RC_PERMISSION,

@@ -60,7 +60,7 @@ static void start(struct session_channel *p, struct slice command)
         claims_allow(g, &p->allowed);
         for (size_t i = 0; i < p->allowed.n; i++) {
             buf_printf(&p->output, "%s is allowed, until this session ends.\n", p->allowed.keys[i]);
-            hub_info(&g->hub->log, "User %s %s allows %s", g->account->name, g->tenant->key,
+            HUB_INFO(&g->hub->log, "User %s %s allows %s", g->account->name, g->tenant->key,
                      p->allowed.keys[i]);
         }
         return;

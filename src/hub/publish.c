@@ -70,7 +70,7 @@ static void on_bound(void *arg, int fd, const struct err *err)
         io_listener_adopt(e->hub->loop, &opt, fd, &p->listeners[0], &p->failure) != RC_OK)
         keeper_unbind(e->hub->keeper, e->is.name.name);
     if (p->failure.rc != RC_OK && e->line.n > 0) /* else a request waits to hear it */
-        hub_error(&e->hub->log, "Cannot publish %s: %s", e->is.name.name, p->failure.text);
+        HUB_ERROR(&e->hub->log, "Cannot publish %s: %s", e->is.name.name, p->failure.text);
 }
 
 static char *describe(const struct permit_listening *l, const struct sshconf_rules *rules)

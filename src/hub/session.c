@@ -76,7 +76,7 @@ static void on_ready(void *arg)
     g->since_ns = g->used_ns = env_now_ns(hub->env);
     hub->counts.sessions++;
     hub->counts.logins++;
-    hub_info(&hub->log, "Accepted publickey for %s from %s port %u ssh2: %s", g->account->name,
+    HUB_INFO(&hub->log, "Accepted publickey for %s from %s port %u ssh2: %s", g->account->name,
              g->from.name, g->from.port, g->login.description);
     guest_audit(g, (struct audit_event){AUDIT_LOGIN, .reason = sshconf_where(g->login.at, where)});
     announce_keys(g);
@@ -124,7 +124,7 @@ static void log_out(struct guest *g, const char *why)
                                         .bytes_in = facts->bytes_in,
                                         .bytes_out = facts->bytes_out,
                                         .duration_ms = hub_ms_since(g->hub, g->since_ns)});
-    hub_info(&g->hub->log, "Disconnected from user %s %s port %u: %s", g->account->name,
+    HUB_INFO(&g->hub->log, "Disconnected from user %s %s port %u: %s", g->account->name,
              g->from.name, g->from.port, why);
 }
 
@@ -205,7 +205,8 @@ static struct ssh_session *session_for(struct guest *g)
 struct layer *session_accept(void *hub, struct io_conn *conn, struct slice peer)
 {
     static const struct layer_ops ops = {layer_feed, layer_emit, layer_pending, layer_close};
-    struct io_sockaddr remote = io_conn_remote(conn), local = io_conn_local(conn);
+    struct io_sockaddr remote = io_conn_remote(conn);
+    struct io_sockaddr local = io_conn_local(conn);
     struct hub *h = hub;
     (void)peer;
     if (remote.any.sa_family == AF_UNSPEC || local.any.sa_family == AF_UNSPEC)
@@ -229,7 +230,7 @@ struct layer *session_accept(void *hub, struct io_conn *conn, struct slice peer)
         (void)setsockopt(io_conn_fd(conn), SOL_SOCKET, SO_KEEPALIVE, &(int){0}, sizeof(int));
     g->session = session_for(g);
     above(&g->layer)->below = io_conn_below(conn);
-    hub_verbose(&h->log, "Connection from %s port %u on %s port %u", g->from.name, g->from.port,
+    HUB_VERBOSE(&h->log, "Connection from %s port %u on %s port %u", g->from.name, g->from.port,
                 g->local_address, g->local_port);
     lobby_enter(&h->lobby, &g->seat, g->from.name);
     return &g->layer;

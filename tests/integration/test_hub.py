@@ -93,6 +93,10 @@ def virtual(scratch):
              "to connect to host localhost port 8001, but the request was denied.", before.split(": ", 3)[3][:200])
     wait_for(lambda: metric("forwarded_bytes_total") == 2 * len(much) + 4, WAIT_S, "the count of bytes")
     same([metric("forwards_total"), metric("denials_total")], [2, 3])
+    lab.authorize("bob", lab.keys["bob"])
+    lab.serve("bob", "8001:localhost:81", "-N bob@server")
+    same([lab.sh(f"moat hub connect {account}/8001") for account in ("tun", "bob")], ["a", "b"])
+    has(lab.run("moat hub release 8001")[2], "several accounts")
     stop(hub)
     ann.logs("the hub stops")
     has(Path("/var/lib/moat-hub/audit.log").read_text("utf-8"), lab.fingerprint("bob"), "3000001")
@@ -289,6 +293,8 @@ def limits(scratch):
     same(ask(90), b"")
     ann.logs("resource shortage: open failed", "limit of 1 channels")
     has(lab.through("ann", "localhost:80"), "limit of 2 sessions")
+    ann.process.send_signal(signal.SIGSTOP)
+    wait_for(lambda: "nothing runs" in lab.run("ssh tun@server", "ann")[1], WAIT_S, "the dead session's place")
     same(lab.through("bob", "localhost:80"), "a!")
 
 
