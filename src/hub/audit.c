@@ -36,10 +36,10 @@ struct audit {
     struct env *env;
     char *path;
     int fd;
-    char hash[RECORD_HASH_LEN + 1]; /* of the last line */
-    struct buf rest;                /* of that line: the disk has not taken it yet */
-    uint64_t spent_until_ms[ARRAY_LEN(kinds)];
-    uint64_t omitted, lost, torn_bytes; /* since that line */
+    char hash[RECORD_HASH_LEN + 1];             /* of the last line */
+    struct buf rest;                            /* of that line: the disk has not taken it yet */
+    uint64_t spent_until_ms[AUDIT_RATIONS + 1]; /* the last is the strangers' */
+    uint64_t omitted, lost, torn_bytes;         /* since that line */
     bool failing;
 };
 
@@ -106,18 +106,27 @@ enum rc audit_open(struct env *env, const char *path, struct audit **out, struct
     return rc;
 }
 
-static bool within_ration(struct audit *a, enum audit_kind kind)
+static size_t ration_of(const struct audit_event *e)
 {
-    uint64_t every_ms = kinds[kind].every_ms;
+    size_t sum = 0;
+    for (const char *c = e->key; c && *c; c++) /* a fingerprint is a hash already */
+        sum += (uint8_t)*c;
+    return e->kind == AUDIT_STRANGER ? AUDIT_RATIONS : sum % AUDIT_RATIONS;
+}
+
+static bool within_ration(struct audit *a, const struct audit_event *e)
+{
+    uint64_t every_ms = kinds[e->kind].every_ms;
     if (every_ms == 0)
         return true;
+    uint64_t *until_ms = &a->spent_until_ms[ration_of(e)];
     uint64_t now_ms = env_now_ns(a->env) / NS_PER_MS;
-    uint64_t spent_ms = a->spent_until_ms[kind] > now_ms ? a->spent_until_ms[kind] - now_ms : 0;
+    uint64_t spent_ms = *until_ms > now_ms ? *until_ms - now_ms : 0;
     if (spent_ms + every_ms > AUDIT_BURST * every_ms)
         return false;
-    a->spent_until_ms[kind] = now_ms + spent_ms + every_ms;
+    *until_ms = now_ms + spent_ms + every_ms;
     struct statvfs disk;
-    return kind != AUDIT_STRANGER || fstatvfs(a->fd, &disk) != 0 ||
+    return e->kind != AUDIT_STRANGER || fstatvfs(a->fd, &disk) != 0 ||
            disk.f_bavail >= disk.f_blocks / 10 || disk.f_bavail * disk.f_frsize >= AUDIT_RESERVE;
 }
 
@@ -204,7 +213,7 @@ static void append(struct audit *a, const struct kind *kind, const struct audit_
 
 void audit_write(struct audit *a, const struct audit_event *e)
 {
-    if (a && within_ration(a, e->kind))
+    if (a && within_ration(a, e))
         append(a, &kinds[e->kind], e);
     else if (a)
         a->omitted++;

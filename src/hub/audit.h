@@ -7,8 +7,11 @@
 #ifndef MOAT_HUB_AUDIT_H
 #define MOAT_HUB_AUDIT_H
 
+#include "authority/record.h"
 #include "base/err.h"
 #include "env/env.h"
+
+#include <stdio.h>
 
 #define AUDIT_FILE        "audit.log" /* in the state directory */
 #define AUDIT_TEXT_MAX    1024u       /* bytes; a longer one is cut */
@@ -17,6 +20,7 @@
 #define AUDIT_DENIED_MS   100u       /* … one in so long to clients that have logged in, */
 #define AUDIT_STRANGER_MS 10000u     /* and one to strangers, */
 #define AUDIT_RESERVE     (1u << 30) /* who leave so many bytes of the disk free, or a tenth */
+#define AUDIT_RATIONS     61u /* that keys are spread over, so that a flood hides few others */
 
 enum audit_kind {
     AUDIT_LOGIN,
@@ -47,5 +51,16 @@ struct audit;
 MUST_USE enum rc audit_open(struct env *env, const char *path, struct audit **out, struct err *err);
 void audit_write(struct audit *a, const struct audit_event *e); /* a NULL: nothing is recorded */
 void audit_close(struct audit *a);
+
+struct audit_reading {
+    const char *path;
+    FILE *shown;      /* gets each event as a line for people; may be NULL */
+    FILE *complaints; /* gets a sentence for each damaged line */
+    size_t lines, damaged;
+    char hash[RECORD_HASH_LEN + 1]; /* of the last line */
+};
+
+/* Check a log's chain, one line at a time. False: it cannot be read, and errno says why. */
+MUST_USE bool audit_read(struct audit_reading *r, FILE *file);
 
 #endif

@@ -196,6 +196,7 @@ static enum rc open_loop(struct process *p, struct err *err)
 {
     static const struct keeper_events events = {on_config, on_account, on_settled, on_lost};
     struct hub *hub = &p->hub;
+    sandbox_prepare();
     enum rc rc = io_loop_new(&(struct io_loop_options){.log = &hub->log.events, .command = true},
                              &hub->loop, err);
     if (rc != RC_OK)

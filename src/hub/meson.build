@@ -2,6 +2,7 @@ hub_needs = [base, io, http, ssh, sshconf, permit, authority, tunnel, keeper]
 hub_lib = static_library('hub', files(
   'admin.c',
   'audit.c',
+  'audit_read.c',
   'control.c',
   'daemon.c',
   'doors.c',

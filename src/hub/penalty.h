@@ -3,18 +3,15 @@
  *
  * Seconds accrue as in sshd. But many people may share an address, so a penalty turns nobody away
  * unheard: a good key logs in as ever. A client from that address whose key is refused is told the
- * sentence (as a banner) and waits PENALTY_DELAY_MS for each refusal, and connections from there
- * that have not logged in are the first to go when room is short. */
+ * sentence (as a banner) and waits PENALTY_DELAY_MS for each refusal. */
 #ifndef MOAT_HUB_PENALTY_H
 #define MOAT_HUB_PENALTY_H
 
 #include "base/rng.h"
 
-#define PENALTY_SOURCES_MAX                                                                        \
-    65536u /* of IPv4, and of IPv6; beyond these, the oldest is forgiven                           \
-            */
-#define PENALTY_DELAY_MS 250u
-#define PENALTY_TEXT_MAX 256
+#define PENALTY_SOURCES_MAX 65536u /* of IPv4, and of IPv6; then the oldest is forgiven */
+#define PENALTY_DELAY_MS    250u
+#define PENALTY_TEXT_MAX    256
 
 struct penalties;
 struct sshconf_server;

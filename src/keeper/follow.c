@@ -12,17 +12,19 @@
 #include <time.h>
 #include <unistd.h>
 
-#define UNREST_LOOKS 3u /* a file that does not come to rest is read all the same */
-#define REREAD_LOOKS                                                                               \
-    32u /* for what stat does not show: directory services, modes of directories                   \
-         */
-#define PAUSE_MS 20
+#define UNREST_LOOKS 3u  /* a file that does not come to rest is read all the same */
+#define REREAD_LOOKS 32u /* for what stat does not show: directory services, directories' modes */
+#define PAUSE_MS     20
+#define LARGE                                                                                      \
+    (256u << 10) /* bytes of an account's files that are not read again for each login             \
+                  */
 
 struct followed {
     struct list link;
     struct permit_account account;
     struct buf encoded;
     struct follow_files files;
+    size_t own_bytes;  /* the part of their record that was read with its rights */
     uint64_t read_at;  /* in looks */
     bool uses_sockets; /* some key was found to be allowed to, and nothing has changed since */
 };
@@ -41,12 +43,31 @@ static uint64_t stamp_of(struct slice paths, uint64_t stamp)
     return stamp;
 }
 
-/* The stamp is always older than the reading, so no change can fall between the two. */
-static bool is_due(struct follow_files *files, uint64_t seed)
+static uint64_t stamp_of_record(struct slice record, uint64_t stamp)
 {
     AUTO(buf_fini) struct buf paths = {0};
-    sshconf_files_paths(&files->read, &paths);
-    uint64_t stamp = stamp_of(buf_slice(&paths), seed);
+    sshconf_files_paths(record, &paths);
+    return stamp_of(buf_slice(&paths), stamp);
+}
+
+static uint64_t stamp_of_users(void)
+{
+    return stamp_of(SLICE_LIT("/etc/passwd\0/etc/group\0/etc/shadow\0"), 0);
+}
+
+/* Root must not follow a user's links, and cannot look into a home on NFS. */
+static uint64_t stamp_of_account(const struct followed *a, uint64_t stamp)
+{
+    struct slice record = buf_slice(&a->files.read.record);
+    if (privileges_borrow(&a->account, NULL) == RC_OK)
+        stamp = stamp_of_record(slice_of(record.p, a->own_bytes), stamp);
+    privileges_return();
+    return stamp_of_record(slice_skip(record, a->own_bytes), stamp);
+}
+
+/* The stamp is always older than the reading, so no change can fall between the two. */
+static bool is_due(struct follow_files *files, uint64_t stamp)
+{
     bool rests = stamp == files->stamp;
     bool due = rests ? files->unrest > 0 : files->unrest + 1 >= UNREST_LOOKS;
     files->stamp = stamp;
@@ -94,7 +115,8 @@ static enum rc find_account(const char *name, struct permit_account *out, struct
     return RC_OK;
 }
 
-static struct buf read_files(const struct follow *f, const struct permit_account *account)
+static struct buf read_files(const struct follow *f, const struct permit_account *account,
+                             size_t *own_bytes)
 {
     AUTO(sshconf_files_fini) struct sshconf_files roots = {0};
     struct sshconf_files own = {0};
@@ -102,6 +124,7 @@ static struct buf read_files(const struct follow *f, const struct permit_account
         permit_account_read(account, f->server, PERMIT_FILES_OWN, &own);
     privileges_return();
     permit_account_read(account, f->server, PERMIT_FILES_ROOT, &roots);
+    *own_bytes = own.record.n;
     buf_append_slice(&own.record, buf_slice(&roots.record));
     return own.record;
 }
@@ -109,12 +132,12 @@ static struct buf read_files(const struct follow *f, const struct permit_account
 static void read_account(struct follow *f, struct followed *a, bool tell_anyway)
 {
     struct buf encoded = {0};
-    struct buf record = read_files(f, &a->account);
+    struct buf record = read_files(f, &a->account, &a->own_bytes);
     /* A login does not wait for files to rest. One that has shrunk may be in the midst of it. */
     if (record.n < a->files.read.record.n && !f->has_paused) {
         f->has_paused = true;
         poll(NULL, 0, PAUSE_MS);
-        replace(&record, read_files(f, &a->account));
+        replace(&record, read_files(f, &a->account, &a->own_bytes));
     }
     permit_account_encode(&a->account, &encoded);
     bool changed = replace(&a->encoded, encoded);
@@ -182,6 +205,14 @@ void follow_init(struct follow *f, const struct keeper_options *opt)
     follow_reload(f);
 }
 
+void follow_fini(struct follow *f)
+{
+    list_each (link, &f->accounts)
+        drop(CONTAINER_OF(link, struct followed, link));
+    sshconf_server_free(f->server);
+    sshconf_files_fini(&f->files.read);
+}
+
 void follow_reload(struct follow *f)
 {
     read_config(f, true);
@@ -192,12 +223,12 @@ void follow_look(struct follow *f)
     struct followed *oldest = NULL;
     f->looks++;
     f->has_paused = false;
-    if (is_due(&f->files, 0))
+    if (is_due(&f->files, stamp_of_record(buf_slice(&f->files.read.record), 0)))
         read_config(f, false);
-    uint64_t users = stamp_of(SLICE_LIT("/etc/passwd\0/etc/group\0/etc/shadow\0"), 0);
+    uint64_t users = stamp_of_users();
     list_each (link, &f->accounts) {
         struct followed *a = CONTAINER_OF(link, struct followed, link);
-        if (is_due(&a->files, users))
+        if (is_due(&a->files, stamp_of_account(a, users)))
             refresh(f, a, false, NULL);
         else if (a->files.unrest == 0 && (!oldest || a->read_at < oldest->read_at))
             oldest = a;
@@ -216,11 +247,19 @@ static struct followed *find(const struct follow *f, const char *name)
     return NULL;
 }
 
+/* Any stranger can name an account, and all other logins wait while its files are read. */
+static bool is_fresh(const struct follow *f, const struct followed *a)
+{
+    return a->files.read.record.n >= LARGE && f->looks - a->read_at < REREAD_LOOKS &&
+           a->files.unrest == 0 && a->files.stamp == stamp_of_account(a, stamp_of_users());
+}
+
 void follow_look_up(struct follow *f, const char *name, struct err *err)
 {
     struct followed *a = find(f, name);
     if (a) {
-        refresh(f, a, false, err);
+        if (!is_fresh(f, a))
+            refresh(f, a, false, err);
         return;
     }
     a = mem_zalloc(sizeof(*a));

@@ -30,7 +30,8 @@ struct follow {
 MUST_USE enum rc follow_read_config(const struct keeper_options *opt, struct sshconf_files *files,
                                     struct keeper_config *out, struct err *err);
 
-void follow_init(struct follow *f, const struct keeper_options *opt); /* for the process's life */
+void follow_init(struct follow *f, const struct keeper_options *opt);
+void follow_fini(struct follow *f);
 void follow_reload(struct follow *f);
 void follow_look(struct follow *f); /* every KEEPER_LOOK_MS */
 

@@ -4,8 +4,9 @@
  * reads follows from the configuration alone, and it acts for an account with that account's
  * rights. Started by another user than root, it knows only that user's account.
  *
- * A hub starts in this order: go into the background, if it does; keeper_open; signer_open; make a
- * loop without workers; attach both; bind, and open its own files; privileges_drop; sandbox_hub. */
+ * A hub starts in this order: go into the background, if it does; keeper_open; signer_open;
+ * sandbox_prepare; make a loop without workers; attach both; bind, and open its own files;
+ * privileges_drop; sandbox_hub. */
 #ifndef MOAT_KEEPER_KEEPER_H
 #define MOAT_KEEPER_KEEPER_H
 

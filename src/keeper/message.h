@@ -8,18 +8,18 @@
 
 #define MESSAGE_REQUEST_MAX (64u << 10) /* bytes of one that the hub sends */
 
-enum message_kind { /* fields are as in SSH (ssh/wire.h); a name is a string that ends in a zero */
-                    MESSAGE_ANSWER, /* one for each request, in their order */
-                    MESSAGE_NEWS,   /* has a config; its record; for each account: name, account,
-                                       record */
-                    MESSAGE_RELOAD,
-                    MESSAGE_LOOK_UP, /* name */
-                    MESSAGE_FORGET,  /* name */
-                    MESSAGE_BIND,    /* as for a connect; mask, unlink, serial */
-                    MESSAGE_UNBIND,  /* path, serial of the bind or 0 */
-                    MESSAGE_CONNECT, /* account, path, address, local address, local port */
-                    MESSAGE_SIGN,    /* algorithm, hash, number of the key */
-                    MESSAGE_PROVE,   /* algorithm, session's ID, blobs */
+/* Fields are as in SSH (ssh/wire.h); a name is a string that ends in a zero. */
+enum message_kind {
+    MESSAGE_ANSWER, /* one for each request, in their order */
+    MESSAGE_NEWS,   /* has a config; its record; for each account: name, account, record */
+    MESSAGE_RELOAD,
+    MESSAGE_LOOK_UP, /* name */
+    MESSAGE_FORGET,  /* name */
+    MESSAGE_BIND,    /* as for a connect; mask, unlink, serial */
+    MESSAGE_UNBIND,  /* path, serial of the bind or 0 */
+    MESSAGE_CONNECT, /* account, path, address, local address, local port */
+    MESSAGE_SIGN,    /* algorithm, hash, number of the key */
+    MESSAGE_PROVE,   /* algorithm, session's ID, blobs */
 };
 
 struct message {

@@ -94,6 +94,22 @@ static void allow_if(struct buf *filter, uint32_t call, uint32_t argument, uint1
     step(filter, LOAD, offsetof(struct seccomp_data, nr), 0);
 }
 
+static bool install(const struct buf *f)
+{
+    struct sock_fprog program = {(unsigned short)(f->n / sizeof(struct sock_filter)), (void *)f->p};
+    return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &program) == 0;
+}
+
+static void forbid_rings(void)
+{
+    AUTO(buf_fini) struct buf f = {0};
+    step(&f, LOAD, offsetof(struct seccomp_data, nr), 0);
+    step(&f, EQUALS, SYS_io_uring_setup, 1);
+    step(&f, RETURN, SECCOMP_RET_ERRNO | ENOSYS, 0);
+    step(&f, RETURN, SECCOMP_RET_ALLOW, 0);
+    (void)install(&f); /* where this fails, so does the later filter */
+}
+
 static bool filter_calls(enum process process)
 {
     AUTO(buf_fini) struct buf f = {0};
@@ -121,11 +137,14 @@ static bool filter_calls(enum process process)
         allow_if(&f, SYS_clone, 0, HAS, CLONE_THREAD); /* the C library's resort without clone3 */
     }
     step(&f, RETURN, SECCOMP_RET_ERRNO | ENOSYS, 0);
-    struct sock_fprog program = {(unsigned short)(f.n / sizeof(struct sock_filter)), (void *)f.p};
-    return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &program) == 0;
+    return install(&f);
 }
 
 #else
+
+static void forbid_rings(void)
+{
+}
 
 static bool filter_calls(enum process process)
 {
@@ -177,6 +196,12 @@ static struct sandbox enter(enum process process, struct ruleset r)
     if (r.fd >= 0)
         close(r.fd);
     return m;
+}
+
+void sandbox_prepare(void)
+{
+    if (!sanitizer_hook && prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0)
+        forbid_rings();
 }
 
 struct sandbox sandbox_hub(int state_fd, struct log *log)

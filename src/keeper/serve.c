@@ -135,9 +135,11 @@ void keeper_serve(int socket, const void *options)
     send_news(&s);
     if (!s.follow.server)
         return;
-    const struct sshconf_server *first = sshconf_server_share(s.follow.server);
+    struct sshconf_server *first = sshconf_server_share(s.follow.server);
     sockets_init(&s.sockets, options, hub);
     run(&s);
     sockets_fini(&s.sockets);
     remove_pid_file(first->pid_file.value, hub);
+    sshconf_server_free(first);
+    follow_fini(&s.follow);
 }

@@ -184,7 +184,8 @@ static int bind_path(const struct sockets *s, const struct keeper_socket *asked,
     if (dir < 0)
         return -1;
     struct inode old = socket_at(dir, name);
-    bool anothers = old.number != 0 && !same(old, control) && !is_bound(s, old);
+    bool anothers =
+        old.number != 0 && !same(old, control) && (s->opt->args.strict || !is_bound(s, old));
     if ((anothers && asked->unlink) || (!s->opt->args.strict && is_stale(dir, name)))
         unlinkat(dir, name, 0);
     int fd = listen_at(dir, name, asked->mask);
@@ -231,8 +232,8 @@ static int connect_path(const struct sockets *s, const char *path, struct inode 
 {
     bool isolates = !s->opt->args.strict;
     AUTO(close_at) int file = resolve(s, path);
-    if (file < 0)
-        return -1;
+    if (file < 0) /* a name below a published socket must not show that it is there */
+        return fail(isolates && errno == ENOTDIR ? ENOENT : errno);
     struct inode inode = socket_at(file, "");
     if (same(inode, control) || (isolates && is_bound(s, inode)))
         return fail(ENOENT);

@@ -98,7 +98,11 @@ static void read_disk(struct sshconf_files *f, const char *path, const struct ss
     AUTO(buf_fini) struct buf text = {0};
     struct err err = {0};
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC); /* a FIFO must not hold us */
-    enum rc rc = read_open(fd, path, owner, &text, &err);
+    enum rc rc =
+        fd < 0 || f->record.n < SSHCONF_RECORD_MAX
+            ? read_open(fd, path, owner, &text, &err)
+            : err_set(&err, RC_LIMIT, "cannot read %s: the files before it have %u MiB already",
+                      path, SSHCONF_RECORD_MAX >> 20);
     remember(f, owner ? OWNED_FILE : ANY_FILE, path, rc,
              rc == RC_OK ? buf_slice(&text) : slice_str(err.text));
     if (fd >= 0)
@@ -144,9 +148,9 @@ void sshconf_files_glob(struct sshconf_files *f, const char *pattern, struct buf
     remember(f, GLOB, pattern, RC_OK, slice_skip(buf_slice(out), before));
 }
 
-void sshconf_files_paths(const struct sshconf_files *f, struct buf *out)
+void sshconf_files_paths(struct slice record, struct buf *out)
 {
-    for (struct rd r = {.in = buf_slice(&f->record)}; r.in.n > 0 && !r.failed;) {
+    for (struct rd r = {.in = record}; r.in.n > 0 && !r.failed;) {
         AUTO(sshconf_files_fini) struct sshconf_files disk = {0};
         AUTO(buf_fini) struct buf name = {0};
         enum kind kind = rd_u8(&r);

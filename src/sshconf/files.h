@@ -10,7 +10,8 @@
 
 #include <sys/types.h>
 
-#define SSHCONF_FILE_MAX (16u << 20) /* bytes */
+#define SSHCONF_FILE_MAX   (16u << 20) /* bytes */
+#define SSHCONF_RECORD_MAX (32u << 20) /* once it has so many, no more files are read */
 
 struct sshconf_files { /* {0}: reads the disk */
     struct buf record;
@@ -31,9 +32,9 @@ MUST_USE enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
                                     struct err *err);
 /* Append the paths that fit a pattern of glob(7), sorted, each with a zero behind it. */
 void sshconf_files_glob(struct sshconf_files *f, const char *pattern, struct buf *out);
-/* Likewise the paths that the record depends on: of its files, and those that fit its patterns now.
+/* Likewise the paths that a record depends on: of its files, and those that fit its patterns now.
  */
-void sshconf_files_paths(const struct sshconf_files *f, struct buf *out);
+void sshconf_files_paths(struct slice record, struct buf *out);
 void sshconf_files_fini(struct sshconf_files *f);
 
 #endif

@@ -67,11 +67,11 @@ def separation(scratch):
     same(lab.sh(f"{SSH} -W etcdserver:80 tun@server", "ann", "you"), "hello you")
     hub, keeper, signer = processes(server)
     filters = int(status_of("self")["Seccomp_filters"][0])
-    filters += b"__asan_init" not in (program := Path(MOAT).read_bytes()) and b"__tsan_init" not in program
-    for pid, uid in ((hub, "65534"), (keeper, "0"), (signer, "65534")):
+    sandbox = b"__asan_init" not in (program := Path(MOAT).read_bytes()) and b"__tsan_init" not in program
+    for pid, uid, own in ((hub, "65534", 2), (keeper, "0", 1), (signer, "65534", 1)):
         found = status_of(pid)
         same([found[name][0] for name in ("Uid", "Gid", "NoNewPrivs", "Seccomp_filters")],
-             [uid, uid, "1", str(filters)])
+             [uid, uid, "1", str(filters + sandbox * own)])
         check(uid == "0" or (found["Uid"], found["Groups"], found["CapPrm"]) == ([uid] * 4, [], ["0" * 16]))
         same(os.stat(f"/proc/{pid}/mem").st_uid, 0, "it is not dumpable")
     same(len(os.listdir(f"/proc/{signer}/fd")), 4)
@@ -132,6 +132,23 @@ def key_files(scratch):
     own.logs("listening")
     same(lab.sh(f"{SSH} -p 23 -W localhost:80 tun@server", "ann"), "hello ")
     has(lab.run(f"{SSH} -p 23 -W localhost:80 eve@server", "ann")[2], "Permission denied")
+
+
+@test("strangers do not make the keeper read a large file of keys each time; a new key counts at once")
+def large_file(scratch):
+    lab = tenant(scratch)
+    key = lab.key("eve")
+    lab.write(".ssh/authorized_keys", f"#{'-' * 998}\n" * 1000, "tun", mode="a")
+    counts = Path(f"/proc/{processes(lab.hub())[1]}/io")
+
+    def is_spared():
+        before = int(counts.read_text("ascii").split()[1])
+        has(lab.run(f"{SSH} -N tun@server", "eve")[2], "Permission denied")
+        return int(counts.read_text("ascii").split()[1]) - before < 500_000
+
+    wait_for(is_spared, WAIT_S, "a login without a reading")
+    lab.authorize("tun", key, 'permitopen="localhost:80"')
+    same(lab.sh(f"{SSH} -W localhost:80 tun@server", "eve"), "hello ")
 
 
 @test("J7, K11: a published socket is the account's, has its mask, replaces a stale one, and is removed")

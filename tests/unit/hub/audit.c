@@ -86,6 +86,15 @@ static void test_strangers_are_rationed_and_crowd_out_nobody(void **state)
     assert_chain(AUDIT_BURST + 3, "\"stop\",\"omitted\":4}");
 }
 
+static void test_one_key_does_not_use_up_the_ration_of_all(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < AUDIT_BURST + 5; i++)
+        audit_write(audit, &(struct audit_event){AUDIT_DENIED, .key = "loud"});
+    audit_write(audit, &(struct audit_event){AUDIT_DENIED, .key = "quiet"});
+    assert_chain(AUDIT_BURST + 1, "\"quiet\",\"omitted\":5}");
+}
+
 static void test_the_next_hub_goes_on_before_a_torn_line(void **state)
 {
     (void)state;
@@ -138,6 +147,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_an_event_is_one_line_whatever_it_holds),
         TEST(test_strangers_are_rationed_and_crowd_out_nobody),
+        TEST(test_one_key_does_not_use_up_the_ration_of_all),
         TEST(test_the_next_hub_goes_on_before_a_torn_line),
         TEST(test_what_a_full_disk_loses_is_counted),
         TEST(test_a_file_that_was_emptied_names_what_it_follows),

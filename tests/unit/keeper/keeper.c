@@ -8,6 +8,7 @@
 #include "keeper/sandbox.h"
 #include "keeper/serve.h"
 #include "keeper/signer.h"
+#include "keeper/sockets.h"
 #include "ssh/private.h"
 #include "ssh/sign.h"
 #include "ssh/wire.h"
@@ -36,6 +37,7 @@ static struct lab {
     struct keeper *keeper;
     bool happened;
     unsigned good_configs, bad_configs, accounts;
+    size_t record_bytes;
     enum rc rc;
     int fd;
     struct buf signature;
@@ -66,6 +68,7 @@ static void on_account(void *arg, const char *name, struct permit_account *accou
     (void)arg;
     assert_string_equal(name, account->name);
     assert_true(files->replays);
+    lab.record_bytes = files->record.n;
     lab.accounts++;
 }
 
@@ -230,6 +233,32 @@ static void test_each_change_is_told_once(void **state)
     assert_int_equal(lab.accounts, 3);
 }
 
+static void test_an_account_has_a_limit_however_many_files_it_has(void **state)
+{
+    (void)state;
+    AUTO(buf_fini) struct buf line = {0};
+    for (char name[] = "a.keys"; name[0] < 'i'; name[0]++) {
+        put(name, SLICE_LIT("#"));
+        assert_int_equal(truncate(name, SSHCONF_RECORD_MAX / 4), 0);
+    }
+    buf_printf(&line, "AuthorizedKeysFile %s/*.keys\n", lab.dir);
+    put("more.conf", buf_slice(&line));
+    await();
+    assert_in_range(lab.record_bytes, SSHCONF_RECORD_MAX, SSHCONF_RECORD_MAX + SSHCONF_FILE_MAX);
+}
+
+static void test_as_in_sshd_a_strict_hub_replaces_its_own_socket(void **state)
+{
+    (void)state;
+    static const struct keeper_options strict = {.args.strict = true};
+    AUTO(sockets_fini) struct sockets s;
+    sockets_init(&s, &strict, getpid());
+    assert_true(sockets_bind(&s, &lab.me, at("a", true), 1, NULL) >= 0);
+    assert_true(sockets_bind(&s, &lab.me, at("a", true), 2, NULL) >= 0);
+    sockets_unbind(&s, at("a", true)->path, 0);
+    assert_int_equal(access("a", F_OK), 0);
+}
+
 static void test_only_stale_sockets_are_replaced_unasked(void **state)
 {
     (void)state;
@@ -272,6 +301,7 @@ static void test_no_other_name_leads_anywhere(void **state)
     assert_int_equal(reach("the hub's"), RC_NOT_FOUND);
     assert_int_equal(reach("a"), RC_NOT_FOUND);
     assert_int_equal(reach("b"), RC_NOT_FOUND);
+    assert_int_equal(reach("published/below"), RC_NOT_FOUND);
     assert_int_equal(reach("c"), RC_PERMISSION);
     assert_int_equal(reach("d/service"), RC_PERMISSION);
     assert_int_equal(reach("e/../service"), RC_PERMISSION);
@@ -405,6 +435,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_each_change_is_told_once),
+        TEST(test_an_account_has_a_limit_however_many_files_it_has),
+        TEST(test_as_in_sshd_a_strict_hub_replaces_its_own_socket),
         TEST(test_only_stale_sockets_are_replaced_unasked),
         TEST(test_a_canceled_bind_takes_back_its_own_socket_alone),
         TEST(test_no_other_name_leads_anywhere),
