@@ -181,8 +181,12 @@ static void begin_tls(struct connection *c)
     SSL_set_connect_state(c->ssl);
     SSL_set_alpn_protos(c->ssl, h2, sizeof(h2));
     SSL_set_tlsext_host_name(c->ssl, "localhost");
-    if (c->load->client->tls_session)
-        SSL_set_session(c->ssl, c->load->client->tls_session);
+    c->resumes = c->load->client->tls_session != NULL;
+    if (c->resumes) { /* a copy: OpenSSL spoils a session that was used, or not shut down */
+        SSL_SESSION *copy = SSL_SESSION_dup(c->load->client->tls_session);
+        SSL_set_session(c->ssl, copy);
+        SSL_SESSION_free(copy);
+    }
 }
 
 static void begin_http(struct connection *c)
@@ -338,6 +342,10 @@ static bool establish(struct connection *c, uint32_t events)
         die("connect");
     }
     int r = c->ssl ? SSL_do_handshake(c->ssl) : 1;
+    if (r == 1 && c->resumes && !SSL_session_reused(c->ssl)) {
+        fprintf(stderr, "kvload: the server has not resumed a session\n");
+        exit(1);
+    }
     if (r != 1) {
         int why = SSL_get_error(c->ssl, r);
         if (why != SSL_ERROR_WANT_READ && why != SSL_ERROR_WANT_WRITE) {
@@ -390,8 +398,8 @@ static int on_session(SSL *ssl, SSL_SESSION *session)
 {
     struct client *c = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
     SSL_SESSION_free(c->tls_session);
-    c->tls_session = session;
-    return 1; /* it is ours now */
+    c->tls_session = SSL_SESSION_dup(session);
+    return 0;
 }
 
 static SSL_CTX *tls_new(struct client *c)

@@ -33,6 +33,7 @@ struct connection {
     int fd;
     uint32_t interest; /* epoll events asked for; 0: not yet added */
     SSL *ssl;
+    bool resumes;
     nghttp2_session *session;
     int in_flight;
     uint8_t *out;
