@@ -221,8 +221,9 @@ class Lab:
         self.write("/etc/group", "".join(f"{n}:*:{u}:\n" for n, u in users))
         self.write("/etc/hosts", f"127.0.0.1 {HOSTS}\n::1 localhost\n")
         for name, uid in users:
-            for folder, mode in ((f"/home/{name}", 0o755), (f"/home/{name}/.ssh", 0o700)):
-                os.mkdir(folder, mode)
+            for folder, mode in ((f"/home/{name}", 0o755), (f"/home/{name}/.ssh", 0o700),
+                                 (f"/run/user/{uid}", 0o700)):
+                os.makedirs(folder, mode)
                 os.chown(folder, uid, uid)
 
     def kill(self):
