@@ -2,7 +2,6 @@ cmd_parts = files('cmd.c', 'complete.c', 'doctor.c', 'etcdutl.c', 'import.c', 'l
                   'recover.c', 'relay.c', 'remote.c', 'server.c', 'table.c', 'tunnel.c', 'verify.c', 'visit.c')
 cmd_parts += files('hub.c')
 cmd_parts += files('hub_ask.c', 'hub_audit.c')
-cmd_parts += files('hub_audit.c')
 cmd_parts += files('doctor_ssh.c', 'leaks.c')
 cmd_files = cmd_parts + files('main.c')
 cmd_dependencies = [base, conf, io, kv, store, crypto, pki, ssh, authority, snapshot, doctor, tls, client, cli, tunnel, hub, cfssl, etcdca, ctl, app]

@@ -31,7 +31,7 @@ static enum rc dial(const char *control, int *out, struct err *err)
     struct timeval wait = {HUB_ADMIN_WAIT_S};
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return err_set(err, RC_NO_FDS, "cannot make a socket: %s", strerror(errno));
+        return err_set(err, RC_NO_FDS, "cannot make a socket: %s", strerrordesc_np(errno));
     int dir = hub_admin_address(control, &address);
     memcpy(to.un.sun_path, address.path, IO_PATH_MAX);
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait));
@@ -49,7 +49,7 @@ static enum rc dial(const char *control, int *out, struct err *err)
     return err_set(err, RC_NOT_FOUND,
                    "no hub answers at %s (%s); ask as the user who has started it, and with the "
                    "same -f, --state-dir or --control",
-                   control, strerror(errnum));
+                   control, strerrordesc_np(errnum));
 }
 
 /* Ask, and read the first line of the answer, but nothing behind it. */

@@ -23,6 +23,7 @@ static struct door *door_find(const struct list *doors, const struct io_address 
 {
     list_each (item, doors) {
         struct door *d = CONTAINER_OF(item, struct door, link);
+        /* NOLINTNEXTLINE(clang-analyzer-core.Undefined*): it takes the head for a door */
         if (d->address.port == a->port && strcmp(d->address.host, a->host) == 0)
             return d;
     }

@@ -71,7 +71,7 @@ static void apply_config(struct process *p)
 {
     struct hub *hub = &p->hub;
     const struct sshconf_server *s = hub->config.server;
-    uint32_t all = s->max_startups.at.file ? s->max_startups.full : LOBBY_DEFAULT;
+    uint32_t all = s->max_startups.full;
     uint64_t crowd = 2ull * all > LOBBY_CROWD_MAX ? 2ull * all : LOBBY_CROWD_MAX;
     hub->lobby.limits = (struct lobby_limits){
         .all = all,
@@ -270,7 +270,7 @@ static void write_pid(struct hub *hub, const char *path)
     if (f)
         fprintf(f, "%d\n", getpid());
     if (!f || fclose(f) != 0)
-        HUB_ERROR(&hub->log, "Couldn't create pid file \"%s\": %s", path, strerror(errno));
+        HUB_ERROR(&hub->log, "Couldn't create pid file \"%s\": %s", path, strerrordesc_np(errno));
 }
 
 static enum rc confine(struct process *p, struct err *err)

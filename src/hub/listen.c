@@ -135,10 +135,10 @@ static void pick(struct wish *w)
     w->asked.port = name.port;
 }
 
-/* Who stands in the way. A guest may have a name twice: for 127.0.0.1 and for ::1. */
+/* Who stands in the way. A guest may have a virtual name twice: for 127.0.0.1 and for ::1. */
 static struct guest *holder_of(const struct endpoint *e, const struct wish *w, bool pooled)
 {
-    unsigned own = 0;
+    unsigned own = e->is.published;
     list_each (item, &e->claims) {
         const struct claim *c = CONTAINER_OF(item, struct claim, in_endpoint);
         if (c->guest != w->guest ? !pooled : ++own == 2 || ssh_place_eq(&c->asked, &w->asked))
@@ -187,7 +187,7 @@ static bool pursue_at_port(struct wish *w)
     if (rc == RC_ADDR_IN_USE && may_pick)
         return false;
     if (holder == g)
-        refuse(w, "this session listens there already");
+        refuse(w, "this session listens there already (localhost stands for 127.0.0.1 and ::1)");
     else if (holder)
         probe(w, holder);
     else if (rc == RC_AGAIN)

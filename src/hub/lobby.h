@@ -11,7 +11,6 @@
 #include "base/map.h"
 #include "env/env.h"
 
-#define LOBBY_DEFAULT   1024u /* without a line of MaxStartups */
 #define LOBBY_CROWD_MAX 4096u
 #define LOBBY_SILENT_MS 200u  /* the moment for the first byte, … */
 #define LOBBY_STEP_MS   1000u /* … and for each further step */

@@ -46,7 +46,7 @@ enum rc hub_log_open(struct hub_log *l, const struct hub_options *opt, int start
     if (l->fd >= 0)
         return RC_OK;
     return err_set(err, rc_of_errno(errno), "Couldn't open logfile %s: %s",
-                   opt->log_file ? opt->log_file : SYSLOG_PATH, strerror(errno));
+                   opt->log_file ? opt->log_file : SYSLOG_PATH, strerrordesc_np(errno));
 }
 
 void hub_log_close(struct hub_log *l)

@@ -42,12 +42,30 @@ static enum rc bind_port(struct endpoint *e, const char *host, struct io_listene
     return rc;
 }
 
+static bool is_in_use(const struct endpoint *e, const char *host)
+{
+    struct io_listener *l;
+    struct io_listener_options opt = {.address = {.port = e->is.name.port, .exact = true},
+                                      .on_accept = on_accept};
+    snprintf(opt.address.host, sizeof(opt.address.host), "%s", host);
+    enum rc rc = io_listener_bind(e->hub->loop, &opt, &l, NULL);
+    if (rc == RC_OK)
+        io_listener_close(l);
+    return rc == RC_ADDR_IN_USE;
+}
+
 /* One family is enough, as for sshd. But not if a program has the other: the endpoint would get a
  * part of that program's visitors. */
 static enum rc bind_ports(struct endpoint *e, const struct permit_listening *l, struct err *err)
 {
     struct io_listener **listeners = e->publication->listeners;
     struct err why = {0};
+    /* Whichever address it binds, keys that open localhost would be led to it. */
+    if (l->bind_count == 1 && !e->hub->permit.strict &&
+        (is_in_use(e, "127.0.0.1") || is_in_use(e, "::1")))
+        return err_set(err, RC_ADDR_IN_USE,
+                       "bind [localhost]:%u: Address already in use; choose another port",
+                       l->name.port);
     for (size_t i = 0; i < l->bind_count; i++)
         if (bind_port(e, l->binds[i], &listeners[i], &why) == RC_ADDR_IN_USE &&
             !e->hub->permit.strict)

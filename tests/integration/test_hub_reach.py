@@ -186,6 +186,19 @@ def shadow(scratch):
     wait_for(lambda: "connect failed" in opens(lab, client, "127.0.0.1:2379")[1], WAIT_S, "the reservation")
 
 
+@test("a port that is published on another address does not draw a real service's visitors")
+def beside(scratch):
+    lab = Lab(scratch, "tun", "etcd")
+    client, other = tenant(lab, "client", 'permitopen="127.0.0.1:2379"', "etcd"), tenant(lab, "other")
+    lab.hub("GatewayPorts clientspecified")
+    lab.service(("127.0.0.1", 2379), b"real")
+    lab.service(80, b"tenant")
+    for host in ("[::1]", "127.0.0.2"):
+        ssh = listens(lab, other, f"'{host}:2379:localhost:80'")
+        same(opens(lab, client, "127.0.0.1:2379")[0], "real", host)
+        has(ssh.log(), "Address already in use")
+
+
 @test("a pattern for sockets holds against slashes, .. and symbolic links")
 def sockets(scratch):
     lab = Lab(scratch, "tun")
