@@ -25,14 +25,7 @@ enum rc permit_line_parse(const struct permit_keys *k, const struct permit_file 
 
 unsigned permit_rsa_bits(const struct ssh_key *key)
 {
-    struct rd r = {.in = key->fields};
-    if (key->type->kind != PKI_RSA)
-        return UINT_MAX;
-    (void)ssh_rd_string(&r); /* the exponent */
-    struct slice n = ssh_rd_string(&r);
-    while (n.n > 0 && n.p[0] == 0)
-        n = slice_skip(n, 1);
-    return n.n == 0 ? 0 : 8 * (unsigned)n.n + 24 - (unsigned)__builtin_clz(n.p[0]);
+    return key->type->kind == PKI_RSA ? ssh_key_bits(key) : UINT_MAX;
 }
 
 size_t permit_file_search(const struct permit_file *f, const char *fingerprint, size_t *first)

@@ -112,12 +112,21 @@ enum ssh_match ssh_patterns_match_address(struct slice list, const char *address
     return found;
 }
 
+/* OpenSSH takes 127.1 and 127.000.000.001 for addresses. As patterns they would exclude nobody. */
+static bool looks_like_network(struct slice pattern)
+{
+    size_t n = 0;
+    while (n < pattern.n && strchr("0123456789.", pattern.p[n]))
+        n++;
+    return n == pattern.n || memchr(pattern.p, '/', pattern.n);
+}
+
 bool ssh_patterns_have_bad_network(struct slice list)
 {
     for (struct slice one; ssh_names_next(&list, &one);) {
         struct network net;
         (void)take_negation(&one);
-        if (memchr(one.p, '/', one.n) && !parse_network(one, &net))
+        if (looks_like_network(one) && !parse_network(one, &net))
             return true;
     }
     return false;

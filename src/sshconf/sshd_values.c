@@ -297,6 +297,8 @@ static enum rc add_permit(struct sshd_line *line, const char *word, struct err *
     if (use != SSHCONF_FOR_PATHS && (*word == '/' || strncmp(word, "unix:", 5) == 0))
         return err_set(err, RC_INVALID, "sockets belong in PermitStreamLocal%s",
                        use == SSHCONF_TO_OPEN ? "Open" : "Listen");
+    if (use != SSHCONF_FOR_PATHS && strchr(word, '/')) /* only a key's line may have HOST/PORT */
+        return err_set(err, RC_INVALID, "it takes no networks: write HOST:PORT for each host");
     if (line->setting.n > 1 && (is(word, "none") || is(word, "any")))
         return err_set(err, RC_INVALID, "\"%s\" must appear alone", word);
     list->at = line->at;
