@@ -199,7 +199,8 @@ limits:
   - {to: 'account:tun', bandwidth: 10M, channels: 64}
 ```
 
-Accounts and paths may have wildcards, and a port may be \*. *to* is _account:NAME_ (all of its keys, restricted
+Accounts, hosts and paths may have wildcards, and a port may be \*; 10.0.0.\* fits addresses only, no names.
+*to* is _account:NAME_ (all of its keys, restricted
 ones too), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ (in that account only) or _any_. In a grant, a CA's
 fingerprint stands for its certificates.
 

@@ -86,11 +86,11 @@ static bool pass_direction(const struct permit_gate *g, const char *keyword,
         return true;
     const char *other = listens(g) ? "local" : "remote";
     permit_gate_cite(g, allow->at, "%s %s", keyword, allow->value ? other : "no");
-    return permit_gate_refuse(g, PERMIT_SWITCHED_OFF,
-                              "%s forwards are off: for %s, write \"%s yes\" in the hub's "
-                              "configuration, maybe below \"Match User %s\"",
-                              listens(g) ? "remote" : "local", g->shown, keyword,
-                              g->login->account);
+    return permit_gate_refuse(
+        g, PERMIT_SWITCHED_OFF,
+        "%s forwards are off: for %s, change the hub's line to \"%s yes\", or "
+        "write that below a first \"Match User %s\"",
+        listens(g) ? "remote" : "local", g->shown, keyword, g->login->account);
 }
 
 static bool pass_switches(const struct permit_gate *g)
@@ -100,8 +100,8 @@ static bool pass_switches(const struct permit_gate *g)
     if (r->disable_forwarding.value) {
         permit_gate_cite(g, r->disable_forwarding.at, "DisableForwarding yes");
         return permit_gate_refuse(g, PERMIT_SWITCHED_OFF,
-                                  "all forwards are off, whatever other lines allow: write "
-                                  "\"DisableForwarding no\" in the hub's configuration");
+                                  "all forwards are off, whatever other lines allow: change the "
+                                  "hub's line to \"DisableForwarding no\"");
     }
     if (l->options.no_port_forwarding) {
         permit_gate_cite(g, l->at, "%s", l->options.restricted ? "restrict" : "no-port-forwarding");
@@ -190,10 +190,11 @@ static bool pass_ceiling(struct permit_gate *g)
     permit_gate_cite(g, list->at, "%s %s%s", g->keyword, list->entries[0].text,
                      list->n > 1 ? " ..." : "");
     const char *entry = path ? g->asked.name : g->asked.is_path ? "any" : g->shown;
+    const char *quote = strchr(entry, ' ') ? "'" : ""; /* or it would be two places */
     return permit_gate_refuse(g, PERMIT_BY_RULE,
                               "the hub's configuration limits all keys and grants: it needs \"%s "
-                              "%s\", with all places in one line",
-                              path ? for_paths : g->keyword, entry);
+                              "%s%s%s\"; only the first such line counts, so put all places there",
+                              path ? for_paths : g->keyword, quote, entry, quote);
 }
 
 bool permit_gate_pass(struct permit_gate *g)

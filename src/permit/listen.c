@@ -36,6 +36,12 @@ static bool pass_reserved(const struct permit_gate *g, const struct permit_liste
     return permit_gate_refuse(g, PERMIT_BY_RULE, "%s is reserved: choose another", g->shown);
 }
 
+/* A tenant chooses the path, and an administrator may copy it into a shell. */
+static const char *quote(const struct ssh_place *name)
+{
+    return name->is_path ? "'" : "";
+}
+
 /* Each account has its own names, but the machine has each port and path only once. */
 static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
 {
@@ -49,9 +55,10 @@ static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
             permit_gate_cite(g, g->login->at, "a name stays its key's");
             return permit_gate_refuse(g, PERMIT_TAKEN,
                                       "another key has this name: choose another, or have the "
-                                      "administrator run \"moat hub release %s/%s\"",
-                                      same_account ? e->account : "ACCOUNT",
-                                      ssh_place_text(&l->name, name));
+                                      "administrator run \"moat hub release %s%s%s%s%s\"",
+                                      quote(&l->name), same_account ? e->account : "",
+                                      same_account ? "/" : "", ssh_place_text(&l->name, name),
+                                      quote(&l->name));
         }
     }
     return true;
@@ -96,9 +103,9 @@ static void announce(const struct permit_gate *g, const struct permit_listening 
         permit_gate_allow(g,
                           "%s/%s is virtual: -L, -W and -J reach it with this key, %swith "
                           "permitopen=\"%s\" or with a grant; on the hub, \"moat hub connect "
-                          "%s/%s\" does. To make it real, add publish: ['%s/%s'] to the policy",
+                          "%s%s/%s%s\" does. To make it real, add publish: ['%s/%s'] to the policy",
                           account, name, l->invites ? "with the account's plain keys, " : "", name,
-                          account, name, account, name);
+                          quote(&l->name), account, name, quote(&l->name), account, name);
 }
 
 void permit_listen(const struct permit_hub *hub, const struct permit_login *login,

@@ -1,5 +1,6 @@
 #include "permit/match.h"
 
+#include "base/ip.h"
 #include "ssh/pattern.h"
 
 static enum permit_fit fit_of(bool fits, bool literal)
@@ -15,6 +16,14 @@ static bool is_literal(const char *pattern)
 static bool name_fits(const char *pattern, const char *name)
 {
     return ssh_pattern_matches(slice_str(pattern), slice_str(name), false);
+}
+
+/* 10.0.0.* means addresses. A name such as 10.0.0.example.com leads wherever its owner likes. */
+static bool host_fits(const char *pattern, const char *host)
+{
+    bool numeric = strchr(pattern, ':') ||
+                   (strpbrk(pattern, "0123456789") && !pattern[strspn(pattern, "0123456789.*?")]);
+    return name_fits(pattern, host) && (!numeric || is_literal(pattern) || ip_is_address(host));
 }
 
 /* Part by part, so that no wildcard stands for a slash. */
@@ -110,7 +119,7 @@ enum permit_fit permit_match_rule(const struct permit_rule *r, const char *accou
         return PERMIT_MISSES;
     bool literal = is_literal(p->name) && (!r->account || is_literal(r->account));
     if (!p->is_path)
-        return fit_of(name_fits(p->name, place->name), literal && p->port);
+        return fit_of(host_fits(p->name, place->name), literal && p->port);
     if (strcmp(p->name, "any") == 0)
         return PERMIT_COVERS;
     return fit_of(path_fits(p->name, place->name), literal);

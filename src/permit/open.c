@@ -131,15 +131,18 @@ static void lead_to(const struct search *s, struct candidate c, const struct per
                       out->dials ? ", unless a real service listens there" : "");
 }
 
+/* The grant must work as it stands, and must not tell which account has the name. */
 static void refuse(const struct search *s)
 {
     const struct permit_gate *g = &s->gate;
     bool may_be_endpoint = s->name.is_path || ssh_host_is_localhost(s->name.name);
     permit_gate_refuse(g, PERMIT_BY_RULE,
-                       "this key may not open that: add permitopen=\"%s\" to its line, or%s "
-                       "grants: [{endpoint: '%s%s', to: 'key:%s'}] to the hub's policy",
-                       g->shown, may_be_endpoint ? ", for an endpoint of any ACCOUNT," : "",
-                       may_be_endpoint ? "ACCOUNT/" : "", g->shown, g->login->fingerprint);
+                       "this key may not open that: add permitopen=\"%s\" to its line, or "
+                       "grants: [{endpoint: '%s%s', to: 'key:%s'}] to the hub's policy%s",
+                       g->shown, may_be_endpoint ? "*/" : "", g->shown, g->login->fingerprint,
+                       may_be_endpoint ? "; another account's endpoint needs the grant, which is "
+                                         "safer with that account's name for the *"
+                                       : "");
 }
 
 static bool sshd_opens(const struct permit_gate *g)

@@ -14,6 +14,10 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         const struct permit_login *l = &k->login;
         has_account = has_account || permit_match_rule(r, l->account, &r->place) != PERMIT_MISSES;
+        if (section == PERMIT_LIMITS && r->to_key && strcmp(r->to_key, l->ca_fingerprint) == 0)
+            sshconf_note(&s->notes, SSHCONF_WARNING, r->at,
+                         "\"%s\" does not limit this CA's certificates: write to: 'account:%s'",
+                         r->text, l->account);
         if (!works && permit_match_login(r, l))
             works = !literal || permit_survey_reaches(s, k, place, &v) || v.allowed;
         else if (l->options.cert_authority && r->to_key)
@@ -24,17 +28,18 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
                      has_account ? v.text : "no key is authorized for the endpoint's account");
 }
 
-/* Another key of the account that could take the name, though no line means it to. */
+/* Another key that could take the name, though no line means it to. */
 static const struct permit_survey_key *find_squatter(const struct permit_survey *s,
                                                      const struct permit_survey_key *key,
                                                      const struct ssh_place *name)
 {
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         struct permit_listening l;
-        if (k == key || k->refusal || strcmp(k->login.account, key->login.account) != 0)
+        if (k == key || k->refusal)
             continue;
         permit_listen(&s->hub, &k->login, name, &l);
-        if (l.verdict.allowed && !l.invites && ssh_place_eq(&l.name, name))
+        bool near = strcmp(k->login.account, key->login.account) == 0 || l.bind_count > 0;
+        if (l.verdict.allowed && near && !l.invites && ssh_place_eq(&l.name, name))
             return k;
     }
     return NULL;

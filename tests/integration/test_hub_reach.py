@@ -149,7 +149,7 @@ def neighbours(scratch):
     has(listens(lab, two, "127.0.0.2:8001:localhost:80").log(), "failed for listen port 8001", "moat hub release")
     same(opens(lab, two, "localhost:8001"), before)
     listens(lab, one, "8001:localhost:80")
-    lab.write("/etc/ssh/policy.yaml", re.search(r"grants: \[.*\]", before[1])[0].replace("ACCOUNT", "tun"))
+    lab.write("/etc/ssh/policy.yaml", re.search(r"grants: \[.*\]", before[1])[0])
     wait_for(lambda: opens(lab, two, "[::1]:8001")[0] == "one's", WAIT_S, "the grant")
 
 
@@ -259,6 +259,8 @@ def offline(scratch):
         check(found[0] == status and found[1].startswith(answer), question, found)
     has(lab.sh(hub("check -o PermitOpen=none -o PermitListen=2222")), 'keys/etcd:1: warning: permitopen=',
         'keys/tun:1: warning: permitlisten="8001" has no effect', 'warning: "grants: tun/localhost:8002')
+    has(lab.sh("moat hub check -f /etc/moat/hub/sshd_config -o GatewayPorts=no"),
+        "keys/etcd:1: note: while no real service listens")
     key = lab.key("root")
     lab.write("/etc/moat/hub/keys/tun", f'permitopen="5900" {key}\npermitlisten="8001" {key} <b>&é\n', mode="a")
     lab.write("/etc/moat/hub/policy.yaml", "pool: [tnu/8001]\n", mode="a")
@@ -269,5 +271,8 @@ def offline(scratch):
     lab.sh("ssh-keygen -q -s /etc/ssh/ssh_host_ed25519_key -I ann -n etcd .ssh/id_ed25519.pub")
     lab.write("/etc/moat/hub/keys/etcd", f'cert-authority,permitopen="db:1" {lab.host_key}\n', mode="a")
     has(lab.sh(hub("explain .ssh/id_ed25519-cert.pub db:1")), "allowed /etc/moat/hub/keys/etcd:3")
+    ca = lab.sh("ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub").split()[1]
+    lab.write("/etc/moat/hub/policy.yaml", f"limits: [{{to: 'key:{ca}', sessions: 1}}]\n")
+    has(lab.run(hub("check"))[1], "does not limit this CA's certificates")
     lab.write("/etc/moat/hub/policy.yaml", "grant: []\n")
     has(lab.run(hub("check") + " || echo failed >&2")[2], "policy.yaml:1:1: ", "failed")

@@ -166,7 +166,9 @@ static void an_endpoint_is_reached_only_where_a_line_says_so(void **state)
     static const struct row rows[] = {
         {"[refused] keys:2 no permitopen", .held = PORT},
         {"add " OPEN(PORT), .asks = "127.0.0.1:8001"},
-        {"{endpoint: 'ACCOUNT/" PORT "', to: 'key:" ASKER "'}"},
+        {"{endpoint: '*/" PORT "', to: 'key:" ASKER "'}"},
+        {"[endpoint]", .account = "ann", .held = SOCKET,
+         .policy = GRANT("*/" SOCKET, "key:" ASKER)},
         {"[endpoint] keys:1 its own", .held = PORT, .own = true},
         {"[endpoint]", OPEN("none"), .held = SOCKET, .own = true},
         {"[refused]", .held = PORT, .own = true, .account = "ann"},
@@ -273,7 +275,12 @@ static void real_places_need_a_right_below_the_ceiling(void **state)
         {"[real]", OPEN(PORT), .config = {"AllowStreamLocalForwarding no"}},
         {"\"DisableForwarding no\"", OPEN(PORT), .config = {"DisableForwarding yes"}},
         {"[refused] keys:2 restrict", "restrict," OPEN(PORT), .policy = GRANT(PORT, "any")},
+        {"[real, wary]", .asks = "192.0.2.7:1", .policy = GRANT("192.0.2.*:1", "any")},
+        {"[refused]", .asks = "192.0.2.example.com:1", .policy = GRANT("192.0.2.*:1", "any")},
+        {"[refused]", .asks = "[fd00::.example.com]:1", .policy = GRANT("[fd00::*]:1", "any")},
+        {"[real, wary]", .asks = "a.example.com:1", .policy = GRANT("*.example.com:1", "any")},
         /* Sockets */
+        {"PermitStreamLocalOpen '/a /b'", .asks = "/a /b", .config = {"PermitOpen none"}},
         {"[real, wary]", OPEN("unix:/run/*.sock"), SOCKET},
         {"[refused]", OPEN("unix:/run/*.sock"), "/run/b/a.sock"},
         {"[refused]", OPEN("unix:/run?a.sock"), SOCKET},
@@ -327,6 +334,9 @@ static void a_key_listens_where_its_line_says(void **state)
         {"[virtual pooled held]", .held = PORT, .own = true, .policy = "pool: [tun/8001]"},
         {"[virtual]", .held = PORT, .account = "ann", .policy = "publish: [tun/8001]"},
         {"[taken]", .held = PORT, .account = "ann", .config = {"GatewayPorts no"}},
+        {"release " PORT, .held = PORT, .account = "ann", .config = {"GatewayPorts no"}},
+        {"release 'tun/unix:/a;b'", .held = "/a;b"},
+        {"connect 'tun/unix:/a;b'", .asks = "/a;b"},
         /* Publishing */
         {"[published 127.0.0.1 ::1]", .asks = "", .config = {"GatewayPorts no"}},
         {"[published 127.0.0.1 ::1]", .asks = "0.0.0.0:8001", .policy = "publish: [tun/8001]"},
