@@ -235,7 +235,7 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
 static void ask_next(struct forward *f, const char *why)
 {
     static const struct ssh_opener opener = {on_opened, on_refused};
-    struct list *item = f->tries > 0 ? list_pop(&f->endpoint->claims) : NULL;
+    struct list *item = f->endpoint && f->tries > 0 ? list_pop(&f->endpoint->claims) : NULL;
     if (!item) {
         fail(f, SSH_REFUSAL_CONNECT_FAILED, why);
         return;

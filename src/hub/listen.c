@@ -83,7 +83,7 @@ static void grant(struct wish *w, const struct permit_listening *l)
     struct guest *g = w->guest;
     ssh_place_text(&l->name, name);
     list_each (item, &w->endpoint->claims) /* of a pool: this may be one of them, come back */
-        if (CONTAINER_OF(item, struct claim, in_endpoint)->guest != g)
+        if (CONTAINER_OF(item, struct claim, in_endpoint)->guest->number != g->number)
             guest_doubt(CONTAINER_OF(item, struct claim, in_endpoint)->guest);
     endpoint_judged(w->endpoint, l, g->login.at);
     claim_add(w->endpoint, g, &w->asked, w->picks > 0);
@@ -186,7 +186,7 @@ static bool pursue_at_port(struct wish *w)
     enum rc rc = holder ? RC_EXISTS : prepare(w, e, &l, &err);
     if (rc == RC_ADDR_IN_USE && may_pick)
         return false;
-    if (holder == g)
+    if (holder && holder == g)
         refuse(w, "this session listens there already (localhost stands for 127.0.0.1 and ::1)");
     else if (holder)
         probe(w, holder);

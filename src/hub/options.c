@@ -58,7 +58,7 @@ static char *default_state(const char *file)
 {
     AUTO(mem_free_at) char *config = absolute(file ? file : SSHCONF_SERVER_FILE);
     AUTO(mem_free_at) char *beside = mem_printf("%s.state", config);
-    const char *home = getenv("HOME");
+    const char *home = getenv("HOME"); /* NOLINT(concurrency-mt-unsafe): nobody sets any */
     uint32_t hash = hash_of(0, config);
     if (!is_systems(config) && can_have(beside))
         return mem_strdup(beside);
