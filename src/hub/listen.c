@@ -3,6 +3,7 @@
  * A request may have to wait, for the session that has the name or for the keeper. Anything can
  * change meanwhile, so it is judged from the beginning after each wait. */
 #include "base/mem.h"
+#include "base/must.h"
 #include "base/wr.h"
 #include "hub/inner.h"
 #include "ssh/request.h"
@@ -83,7 +84,7 @@ static void grant(struct wish *w, const struct permit_listening *l)
     struct guest *g = w->guest;
     ssh_place_text(&l->name, name);
     list_each (item, &w->endpoint->claims) /* of a pool: this may be one of them, come back */
-        if (CONTAINER_OF(item, struct claim, in_endpoint)->guest->number != g->number)
+        if (CONTAINER_OF(item, struct claim, in_endpoint)->guest != g)
             guest_doubt(CONTAINER_OF(item, struct claim, in_endpoint)->guest);
     endpoint_judged(w->endpoint, l, g->login.at);
     claim_add(w->endpoint, g, &w->asked, w->picks > 0);
@@ -171,6 +172,7 @@ static bool pursue_at_port(struct wish *w)
     struct permit_listening l;
     struct err err = {0};
     bool may_pick = w->picks > 0 && w->picks < PICKS_MAX;
+    must(g && g->wish == w);
     if (w->endpoint && list_empty(&w->endpoint->link))
         let_go(w);
     permit_listen(&g->hub->permit, &g->login, &w->asked, &l);
@@ -186,7 +188,7 @@ static bool pursue_at_port(struct wish *w)
     enum rc rc = holder ? RC_EXISTS : prepare(w, e, &l, &err);
     if (rc == RC_ADDR_IN_USE && may_pick)
         return false;
-    if (holder && holder == g)
+    if (holder == g)
         refuse(w, "this session listens there already (localhost stands for 127.0.0.1 and ::1)");
     else if (holder)
         probe(w, holder);
