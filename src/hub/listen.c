@@ -3,7 +3,6 @@
  * A request may have to wait, for the session that has the name or for the keeper. Anything can
  * change meanwhile, so it is judged from the beginning after each wait. */
 #include "base/mem.h"
-#include "base/must.h"
 #include "base/wr.h"
 #include "hub/inner.h"
 #include "ssh/request.h"
@@ -137,13 +136,13 @@ static void pick(struct wish *w)
 }
 
 /* Who stands in the way. A guest may have a virtual name twice: for 127.0.0.1 and for ::1. */
-static struct guest *holder_of(const struct endpoint *e, const struct wish *w, bool pooled)
+static const struct claim *rival_of(const struct endpoint *e, const struct wish *w, bool pooled)
 {
     unsigned own = e->is.published;
     list_each (item, &e->claims) {
         const struct claim *c = CONTAINER_OF(item, struct claim, in_endpoint);
         if (c->guest != w->guest ? !pooled : ++own == 2 || ssh_place_eq(&c->asked, &w->asked))
-            return c->guest;
+            return c;
     }
     return NULL;
 }
@@ -172,7 +171,6 @@ static bool pursue_at_port(struct wish *w)
     struct permit_listening l;
     struct err err = {0};
     bool may_pick = w->picks > 0 && w->picks < PICKS_MAX;
-    must(g && g->wish == w);
     if (w->endpoint && list_empty(&w->endpoint->link))
         let_go(w);
     permit_listen(&g->hub->permit, &g->login, &w->asked, &l);
@@ -184,14 +182,14 @@ static bool pursue_at_port(struct wish *w)
     }
     /* To OpenSSH nobody owns a name: the kernel says whether it is free. */
     struct endpoint *e = g->hub->permit.strict ? w->endpoint : endpoint_of(l.held);
-    struct guest *holder = e ? holder_of(e, w, l.pooled) : NULL;
-    enum rc rc = holder ? RC_EXISTS : prepare(w, e, &l, &err);
+    const struct claim *rival = e ? rival_of(e, w, l.pooled) : NULL;
+    enum rc rc = rival ? RC_EXISTS : prepare(w, e, &l, &err);
     if (rc == RC_ADDR_IN_USE && may_pick)
         return false;
-    if (holder == g)
+    if (rival && rival->guest == g)
         refuse(w, "this session listens there already (localhost stands for 127.0.0.1 and ::1)");
-    else if (holder)
-        probe(w, holder);
+    else if (rival)
+        probe(w, rival->guest);
     else if (rc == RC_AGAIN)
         env_after(g->hub->env, &w->timer, RETRY_NS);
     else if (rc == RC_OK)
