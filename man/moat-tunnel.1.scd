@@ -49,7 +49,8 @@ that cannot be reached at the start is a failure, and loopback names are sent as
 	loopback names count as one.
 
 *-W* _HOST_:_PORT_
-	Join standard input and output to that place.
+	Join standard input and output to that place. Unlike with ssh, input that is no
+	terminal is still sent after that place has ended its own direction.
 
 *--proxy-protocol*
 	Begin each connection to a target of *-L* or *-R* with a header of the PROXY
@@ -147,7 +148,8 @@ a note where you would miss them. Beside those above, these work:
 The way there
 	*Hostname*, *Port*, *User*, *AddressFamily*, *BindAddress*, *ConnectTimeout* (15 s),
 	*RefuseConnection*, *ProxyCommand*, *ProxyJump* (all in one process; *-i* and *-o* are
-	not for the jump hosts). Moat's own is *ProxyURL*, for the first host on the way:
+	not for the jump hosts, but *ConnectTimeout* is).
+	Moat's own is *ProxyURL*, for the first host on the way:
 	*http://* or *socks5://*, then [_USER_:_PASSWORD_@]_HOST_[:_PORT_]. In a file that ssh
 	reads too, write *IgnoreUnknown ProxyURL* before it.
 

@@ -341,6 +341,8 @@ enum rc sshconf_host_resolve(const struct sshconf_query *query, struct arena *ar
         if (rc != RC_OK)
             return rc;
         d->host.log_level = way->host.log_level;
+        if (d->host.connect_timeout_s == 0) /* ssh's runs while its jumps are made, too */
+            d->host.connect_timeout_s = way->host.connect_timeout_s;
         if (!d->host.jumps)
             break;
         if (d == way + SSHCONF_JUMPS_MAX)

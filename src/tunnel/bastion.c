@@ -1,8 +1,11 @@
 #include "tunnel/bastion.h"
 
 #include "base/mem.h"
+#include "base/secret.h"
 #include "io/child.h"
 #include "io/dial.h"
+#include "pki/file.h"
+#include "ssh/private.h"
 #include "tunnel/direct.h"
 #include "tunnel/link.h"
 
@@ -288,6 +291,16 @@ static enum rc prepare_command(struct bastion *b, struct err *err)
     return RC_OK;
 }
 
+static bool is_unlocked(const char *path)
+{
+    AUTO(secret_buf_fini) struct buf text = {0};
+    struct pki_key *key = NULL;
+    bool usable = pki_file_read(path, &text, NULL) == RC_OK &&
+                  ssh_private_read(buf_slice(&text), NULL, &key, NULL) == RC_OK;
+    pki_key_free(key);
+    return usable;
+}
+
 /* Without any key no server need be troubled. */
 static enum rc prepare_client(struct bastion *b, struct err *err)
 {
@@ -295,6 +308,9 @@ static enum rc prepare_client(struct bastion *b, struct err *err)
     if (tunnel_url_resolve(&b->opt.url, NULL, &b->arena, &b->host, err) != RC_OK)
         return RC_INVALID;
     b->host->batch_mode = b->opt.unattended;
+    /* The loop stands still while an agent is asked, so a server asks none without need. */
+    if (b->opt.unattended && b->host->identities_only && is_unlocked(b->host->identity_files.at[0]))
+        b->host->agent = NULL;
     b->keyring = keyring_new();
     struct keyring_offer *offer =
         keyring_offer_new(b->keyring, &(struct keyring_options){.host = b->host});

@@ -34,7 +34,8 @@ static void refuse(struct direct *d, enum ssh_refusal refusal, const char *text,
     int n = (int)strlen(explained ? NO_REASON : text);
     char *why = mem_printf("ssh: rejected: %s (%.*s)%s%s%s", ssh_refusal_text(refusal), n, text,
                            text + n, cause ? ": " : "", cause ? cause : "");
-    d->opt.refused(d->opt.arg, refusal, text, refusal == SSH_REFUSAL_LOST ? text : why);
+    d->opt.refused(d->opt.arg, refusal, explained ? NO_REASON : text,
+                   refusal == SSH_REFUSAL_LOST ? text : why);
     free(why);
     free(cause);
     let_go(d);

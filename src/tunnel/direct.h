@@ -25,8 +25,8 @@ struct direct_options { /* copied */
      * worked; `note` a sentence for the user if that is another name, else NULL. */
     struct layer *(*opened)(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
                             const char *note);
-    /* `text` is the server's. `why` is one line for the user: "ssh: rejected: administratively
-     * prohibited (open failed)", as Go says it, then the cause and what to do. */
+    /* `text` is the server's, less what a hub adds. `why` is one line for the user: "ssh: rejected:
+     * administratively prohibited (open failed)", as Go says it, then the cause and what to do. */
     void (*refused)(void *arg, enum ssh_refusal refusal, const char *text, const char *why);
 };
 

@@ -69,9 +69,11 @@ static enum rc http_answer(struct egress *e, struct rd *r)
     struct slice status = slice_skip(first, status_at);
     if (status.p[0] == '2')
         e->expect = NULL;
+    else if (slice_has_prefix(status, SLICE_LIT("407")))
+        return err_set(&e->err, RC_PERMISSION, "%.*s; " LOGIN_HINT, (int)status.n,
+                       (const char *)status.p);
     else if (status.p[0] != '1') /* RFC 9110 15.2: the real answer follows */
-        return err_set(&e->err, RC_PERMISSION, "%.*s%s", (int)status.n, (const char *)status.p,
-                       slice_has_prefix(status, SLICE_LIT("407")) ? "; " LOGIN_HINT : "");
+        return err_set(&e->err, RC_CLOSED, "%.*s", (int)status.n, (const char *)status.p);
     return RC_OK;
 }
 
@@ -109,7 +111,7 @@ static enum rc socks_reply(struct egress *e, struct rd *r)
     (void)rd_u8(r);
     uint8_t code = rd_u8(r);
     if (code != 0)
-        return err_set(&e->err, RC_PERMISSION, "%s",
+        return err_set(&e->err, RC_CLOSED, "%s",
                        failures[code <= ARRAY_LEN(failures) ? code - 1 : 0]);
     (void)rd_u8(r);
     uint8_t type = rd_u8(r);
@@ -219,8 +221,10 @@ static void layer_close(struct layer *l, enum rc why)
     struct egress *e = of(l);
     if (e->above)
         e->above->ops->close(e->above, why);
+    else if (e->err.rc != RC_OK)
+        e->opt.failed(e->opt.arg, e->err.rc, e->err.text);
     else
-        e->opt.failed(e->opt.arg, *e->err.text ? e->err.text : "it has hung up");
+        e->opt.failed(e->opt.arg, RC_CLOSED, "it has hung up");
     buf_fini(&e->in);
     secret_buf_fini(&e->out);
     free(e);

@@ -25,7 +25,8 @@ struct egress_options { /* copied */
     void *arg;
     /* One of the two is called, once: within feed, or within close. */
     struct layer *(*opened)(void *arg); /* one that knows of no half connections */
-    void (*failed)(void *arg, const char *why);
+    /* RC_PERMISSION: the proxy does not let us log in. */
+    void (*failed)(void *arg, enum rc rc, const char *why);
 };
 
 struct layer *egress_new(const struct egress_options *opt);

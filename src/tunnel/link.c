@@ -205,10 +205,11 @@ static void on_request(void *arg, const struct ssh_request *request)
     ssh_request_answer(l->session, false, (struct slice){0});
 }
 
-static char *denied(const struct link *l, const char *why)
+static char *with_keys(const struct link *l, char *why)
 {
     struct buf text = {0};
-    buf_printf(&text, "%s@%s: %s.\n", l->opt.host->user, l->place.name, why);
+    buf_printf(&text, "%s\n", why);
+    free(why);
     keyring_offer_explain(l->offer, &text);
     buf_append_u8(&text, '\0');
     return (char *)text.p;
@@ -221,8 +222,8 @@ static char *in_words(const struct link *l, enum rc rc, const char *why)
     unsigned port = l->place.port;
     const char *detail = strstr(why, ": ");
     bool greeted = *ssh_session_facts(l->session)->version;
-    if (rc == RC_PERMISSION && l->offer)
-        return denied(l, why);
+    if (rc == RC_PERMISSION)
+        return mem_printf("%s@%s: %s.", l->opt.host->user, name, why);
     if (rc == RC_UNSUPPORTED)
         return mem_printf("Unable to negotiate with %s port %u: %s", name, port, why);
     if (rc == RC_END && detail)
@@ -242,12 +243,21 @@ static char *in_words(const struct link *l, enum rc rc, const char *why)
                       port);
 }
 
+/* At MaxAuthTries sshd hangs up as for a protocol error: only its words tell the difference. */
+static bool is_denial(enum rc rc, const char *why)
+{
+    return rc == RC_PERMISSION || (rc == RC_END && strstr(why, "Too many authentication failures"));
+}
+
 static void on_closed(void *arg, enum rc rc, const char *why)
 {
     struct link *l = arg;
     if (l->conn && (rc == RC_TIMEOUT || l->rc == RC_TIMEOUT)) /* nobody would take the rest */
         io_conn_cut(l->conn);
-    finish(l, rc, l->why ? NULL : in_words(l, rc, why));
+    if (l->offer && is_denial(rc, why))
+        finish(l, RC_PERMISSION, with_keys(l, in_words(l, rc, why)));
+    else
+        finish(l, rc, l->why ? NULL : in_words(l, rc, why));
 }
 
 static struct layer *log_in(void *arg)
@@ -271,9 +281,9 @@ static struct layer *log_in(void *arg)
 
 /* ---- By a socket, to the host or a proxy ---- */
 
-static void on_no_way_out(void *arg, const char *why)
+static void on_no_way_out(void *arg, enum rc rc, const char *why)
 {
-    finish(arg, RC_CLOSED, unreachable(arg, why));
+    finish(arg, rc, unreachable(arg, why));
 }
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
@@ -293,7 +303,7 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
     if (rc == RC_NOT_FOUND && !l->opt.host->proxy_url)
         finish(l, rc, mem_printf("ssh: Could not resolve hostname %s: %s", l->place.name, why));
     else
-        on_no_way_out(l, why);
+        on_no_way_out(l, RC_CLOSED, why);
 }
 
 static void dial(struct link *l, const struct ssh_place *to)
@@ -333,7 +343,7 @@ static struct layer *on_jumped(void *arg, struct ssh_channel *c, const struct ss
 static void on_jump_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
 {
     struct link *l = arg;
-    finish(l, RC_CLOSED,
+    finish(l, refusal == SSH_REFUSAL_PROHIBITED ? RC_PERMISSION : RC_CLOSED,
            mem_printf(
                "channel 0: open failed: %s: %s\nstdio forwarding failed\nAt the jump host %s: %s",
                ssh_refusal_text(refusal), text, l->jump->place.name, why));

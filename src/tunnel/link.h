@@ -21,8 +21,9 @@ struct link_options {
     struct keyring *keyring;         /* likewise */
     /* As a session's, but `request` is not called. `closed` is the link's last call, also where
      * there never was a session, and never within link_open. It says RC_FOREIGN if a host's key is
-     * not trusted, RC_PERMISSION if none of the user's is taken, RC_INVALID for a setting that
-     * cannot work. Its text is ready to be printed, and may have several lines, OpenSSH's first. */
+     * not trusted, RC_PERMISSION if none of the user's is taken or the way is prohibited,
+     * RC_INVALID for a setting that cannot work. Its text is ready to be printed, and may have
+     * several lines, OpenSSH's first. */
     const struct ssh_session_ops *ops;
     void *arg;
 };

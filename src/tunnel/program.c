@@ -103,6 +103,9 @@ static void program_ended(struct layer *l)
     of(l)->has_ended = true;
     if (of(l)->above)
         of(l)->above->ops->ended(of(l)->above);
+    /* ssh -W ends here. A program's input is seen to its end, but a person's is not waited for. */
+    if (of(l)->uplink->tunnel->opt.stdio && isatty(STDIN_FILENO))
+        l->below->finish(l->below);
 }
 
 static void program_close(struct layer *l, enum rc why)

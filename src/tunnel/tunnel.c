@@ -9,7 +9,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define STEADY_NS (2ull * NS_PER_S) /* a session that ends sooner does not end the backing off */
+#define STEADY_NS (2ull * NS_PER_S)  /* a session that ends sooner does not end the backing off */
+#define LOOK_NS   (5ull * NS_PER_MS) /* between two looks at channels that are closing */
 
 static void notify(const struct tunnel *t, const char *state)
 {
@@ -122,13 +123,19 @@ static void on_changed(struct timer *soon)
 {
     struct tunnel *t = CONTAINER_OF(soon, struct tunnel, soon);
     bool has_hope = false;
+    bool has_channels = false;
     for (struct uplink *u = t->uplinks; u < t->uplinks + t->opt.n_hosts; u++) {
         if (uplink_session(u) && u->asked == 0 && !u->has_begun)
             begin(u);
         has_hope |= u->link || timer_active(&u->again);
+        has_channels |= uplink_session(u) && ssh_session_facts(uplink_session(u))->channels > 0;
     }
     /* As with ssh, connections that have come while the command ran are seen to their end. */
-    if (t->n_programs == 0 && (!has_hope || (t->is_done && t->n_passages == 0)))
+    bool is_through = t->n_programs == 0 && (!has_hope || (t->is_done && t->n_passages == 0));
+    /* Until a host has closed a channel, too, it may hold bytes that our leaving would drop. */
+    if (is_through && has_channels)
+        env_after(t->env, soon, LOOK_NS);
+    else if (is_through)
         t->is_over = true;
     passages_resume(t);
 }

@@ -153,7 +153,7 @@ enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_qu
     if (rc != RC_OK)
         return rc;
     (*out)->pinned_host_key = hostkey;
-    (*out)->scan_identities = !is_given(url->id);
+    (*out)->scan_identities = !is_given(url->id) && (*out)->default_identities;
     if (is_given(url->id))
         take_identity(*out, arena, url->id);
     return RC_OK;

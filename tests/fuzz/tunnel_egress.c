@@ -39,8 +39,9 @@ static struct layer *on_opened(void *arg)
     return &o->above;
 }
 
-static void on_failed(void *arg, const char *why)
+static void on_failed(void *arg, enum rc rc, const char *why)
 {
+    must(rc != RC_OK);
     ((struct outcome *)arg)->failed = *why;
 }
 

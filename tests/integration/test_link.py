@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import socket
+import subprocess
 import threading
 import urllib.parse
 
@@ -168,8 +169,7 @@ def _(scratch):
         heard = lab.sh(f"moat tunnel {way} -W localhost:80 etcd@server", "ann", said)
         check(heard == ">" + said, way)
     http = proxy((request, b"HTTP/1.0 407 Who are you\r\n\r\n"))
-    fails(lab, f"moat tunnel -o ProxyURL=http://127.0.0.1:{http} -W localhost:80 server", 255,
-          "407 Who are you")
+    fails(lab, f"moat tunnel -o ProxyURL=http://127.0.0.1:{http} -N server", 255, "407 Who are you")
     fails(lab, "moat tunnel -o ProxyURL=ftp://hub -W localhost:80 server", 255, "Bad ProxyURL")
     with socket.create_server(("127.0.0.1", 24)):
         for way, text in (
@@ -181,3 +181,66 @@ def _(scratch):
                 ("-p 24 -o ConnectTimeout=1", "Connection timed out during banner exchange")):
             for program in ("ssh", "moat tunnel"):
                 fails(lab, f"{program} {way} -W localhost:80 server", 255, text)
+
+
+@test("a tunnel that is refused at its start ends, and gives the reason once")
+def _(scratch):
+    lab, _ = lab_with(scratch, LOCKDOWN)
+    lab.hub(port=23)
+    for way in ("-N -J etcd@hub:23", "-p 23 -W server:22"):
+        client = lab.start(f"moat tunnel {way} etcd@server", "ann")
+        same(client.ends(), 255, way)
+        has(client.log(), "open failed: administratively prohibited: open failed", REFUSAL)
+        same(client.log().count('permitopen="server:22"'), 1, client.log())
+
+
+@test("a server that hangs up after too many keys is not asked again, and the keys are named")
+def _(scratch):
+    lab, _ = lab_with(scratch)
+    lab.sshd("MaxAuthTries 1", port=23)
+    lab.key("ann", "other")
+    client = lab.start("moat tunnel -N -p 23 -i .ssh/other -i .ssh/id_ed25519 etcd@server", "ann")
+    same(client.ends(), 255)
+    has(client.log(), "Too many authentication failures", "not tried: .ssh/id_ed25519")
+
+
+@test("beside a key that is named, --ssh-url looks for no others, and a server asks no agent")
+def _(scratch):
+    lab, sshd = lab_with(scratch)
+    lab.key("ann", "other")
+    lab.service(80)
+    agent = lab.service("/run/agent")
+    lab.start("moat server --ssh-url etcd@server --ssh-id .ssh/id_ed25519", "ann",
+              SSH_AUTH_SOCK="/run/agent").logs(READY)
+    status, _, _ = lab.run("moat tunnel --ssh-url etcd@server -i .ssh/other -W localhost:80", "ann")
+    same((status, agent.visits, "Accepted publickey" in sshd.log()), (255, 0, False))
+
+
+@test("-W delivers all to a slow target that has ended its own direction first")
+def _(scratch):
+    lab, _ = lab_with(scratch)
+    size = 1 << 20  # less than sshd's window, more than a Unix socket holds
+    lab.write("much", "x" * size, "ann")
+    with socket.create_server("/run/slow", family=socket.AF_UNIX) as listener:
+        listener.settimeout(WAIT_S)
+        lab.sh("chmod 666 /run/slow")
+        client = lab.start("moat tunnel -W /run/slow etcd@server < much", "ann")
+        with listener.accept()[0] as target:
+            target.shutdown(socket.SHUT_WR)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                client.process.wait(0.5)  # its chance to leave too early
+            same(len(target.recv(size + 1, socket.MSG_WAITALL)), size)
+    same(client.ends(), 0)
+
+
+@test("-W on a terminal ends with its target, as with ssh")
+def _(scratch):
+    lab, _ = lab_with(scratch)
+    lab.needs("script")
+    with socket.create_server(("127.0.0.1", 80)) as listener:
+        listener.settimeout(WAIT_S)
+        for program in ("ssh", "moat tunnel"):
+            client = lab.start(f"script -qec '{program} -W 127.0.0.1:80 etcd@server' log", "ann")
+            with listener.accept()[0] as target:
+                target.sendall(b"goodbye")
+            same(client.logs("goodbye").ends(), 0, program)
