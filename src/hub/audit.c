@@ -27,6 +27,7 @@ static const struct kind {
     [AUDIT_UNLISTEN] = {"unlisten", true},
     [AUDIT_FORWARD] = {"forward"},
     [AUDIT_CLOSE] = {"close", true},
+    [AUDIT_ALLOW] = {"allow"},
     [AUDIT_RELEASE] = {"release"},
     [AUDIT_DENIED] = {"denied", .every_ms = AUDIT_DENIED_MS},
     [AUDIT_STRANGER] = {"login-denied", .every_ms = AUDIT_STRANGER_MS},

@@ -29,6 +29,7 @@ enum audit_kind {
     AUDIT_UNLISTEN, /* with totals */
     AUDIT_FORWARD,  /* a connection is let through */
     AUDIT_CLOSE,    /* with totals */
+    AUDIT_ALLOW,    /* an owner lets in the key that is the reason */
     AUDIT_RELEASE,  /* an administrator has freed a name */
     AUDIT_DENIED,   /* to a client that has logged in */
     AUDIT_STRANGER, /* a login is denied */

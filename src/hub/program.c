@@ -60,8 +60,10 @@ static void start(struct session_channel *p, struct slice command)
         claims_allow(g, &p->allowed);
         for (size_t i = 0; i < p->allowed.n; i++) {
             buf_printf(&p->output, "%s is allowed, until this session ends.\n", p->allowed.keys[i]);
-            HUB_INFO(&g->hub->log, "User %s %s allows %s", g->account->name, g->tenant->key,
-                     p->allowed.keys[i]);
+            guest_audit(g, (struct audit_event){AUDIT_ALLOW, .reason = p->allowed.keys[i]});
+            if (hub_log_bears(&g->hub->log, &g->tenant->noise))
+                HUB_INFO(&g->hub->log, "User %s %s allows %s", g->account->name, g->tenant->key,
+                         p->allowed.keys[i]);
         }
         return;
     }

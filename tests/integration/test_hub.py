@@ -223,6 +223,7 @@ def sessions(scratch):
         same(lab.run(f"ssh -N {account}@server")[2],
              f"Keep\n\nout.\n{account}@server: Permission denied (publickey).\n")
     ann = lab.serve("ann", "8001:localhost:80", f"-n tun@server allow={lab.fingerprint('bob')}").logs("is allowed")
+    has(lab.sh("moat hub audit show"), " allow ", f"reason={lab.fingerprint('bob')}")
     same(lab.through("bob", "localhost:8001"), "a!")
     ann.kill()
     lab.serve("ann", "8001:localhost:80")
