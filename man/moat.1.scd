@@ -208,4 +208,5 @@ moat ctl get greeting
 
 # SEE ALSO
 
-*moat-cfssl*(1), *moat-ctl*(1), *moat-pki*(1), *moat-server*(8), *etcdctl*(1)
+*moat-cfssl*(1), *moat-ctl*(1), *moat-hub*(8), *moat-pki*(1), *moat-relay*(1), *moat-server*(8), *moat-tunnel*(1),
+*etcdctl*(1)

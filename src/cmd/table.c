@@ -4,12 +4,12 @@
 #include "tunnel/bastion.h"
 
 static const char about[] =
-    "moat - an etcd-compatible key-value store\n\n"
+    "moat - an etcd-compatible key-value store, with its certificates and tunnels\n\n"
     "Run under the name etcd, it takes the flags of `moat server` without a command;\n"
-    "under the names etcdctl, etcdutl, etcd-ca, cfssl and cfssljson, what the commands\n"
-    "ctl, etcdutl, etcd-ca, cfssl and cfssljson take. The manuals moat(1), moat-ctl(1),\n"
-    "moat-cfssl(1), moat-pki(1) and moat-server(8) say more, once `make install` or\n"
-    "the package has put them where man looks.";
+    "under the names etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, what the\n"
+    "commands ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel take. The manual\n"
+    "moat(1) says more, and names those of the commands, once `make install` or the\n"
+    "package has put them where man looks.";
 
 static const char about_doctor[] =
     "Finds out why TLS fails, or will: says for each fault the cause, the rule, and the fix.\n\n"
