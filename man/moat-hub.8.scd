@@ -227,6 +227,9 @@ fingerprint stands for its certificates.
 	*endpoints* and *sessions* it has at once. The first entry for the key that has a limit counts. Without *to* an
 	entry is for every key.
 
+	*memory* (512M) is what may wait in the hub for slow readers, in the streams that the key has opened and those
+	that come to what it publishes. The hub looks twice a second, and cuts such streams until the rest fits.
+
 # PROCESSES
 
 Started by root, the hub binds its ports and then runs as the user _moat-hub_, or as _nobody_ if there is none.

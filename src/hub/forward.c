@@ -19,7 +19,7 @@ struct side {
     struct list link;
     struct forward *forward;
     struct guest *guest;         /* NULL: it is a socket */
-    struct ssh_channel *channel; /* until it is open */
+    struct ssh_channel *channel; /* once it is open: while its end of the splice has a stream */
     uint64_t fed;                /* as far as it is counted */
 };
 
@@ -36,7 +36,9 @@ struct forward {
     struct timer patience; /* with the guest that was asked */
     size_t tries;          /* that are left, among the guests of a pool */
     struct splice *splice;
-    bool joined, cut;
+    bool joined;
+    const char *cut; /* why; NULL: it was not */
+    size_t held;     /* its part of its holder's */
     uint64_t since_ns, active_ns;
 };
 
@@ -77,7 +79,7 @@ static void stop_trying(struct forward *f)
 {
     if (f->dial)
         io_dial_cancel(f->dial);
-    if (f->sides[FAR].channel)
+    if (f->sides[FAR].channel && !f->joined)
         ssh_channel_cancel(f->sides[FAR].channel);
     keeper_cancel(f->call);
     f->dial = NULL;
@@ -132,13 +134,48 @@ static void count(struct forward *f)
             f->sides[i].guest->active_ns = f->active_ns;
 }
 
-/* A stream that came by a socket is written down under the guest that serves it. */
+/* Who answers for it. A stream that came by a socket is that of the guest that serves it. */
+static struct guest *holder(const struct forward *f)
+{
+    return f->sides[f->sides[NEAR].guest ? NEAR : FAR].guest;
+}
+
+static void hold(struct forward *f, size_t bytes)
+{
+    struct tenant *t = holder(f)->tenant;
+    t->held = t->held - f->held + bytes;
+    f->held = bytes;
+}
+
+static void cut(struct forward *f, const char *why)
+{
+    f->cut = why;
+    hold(f, 0);
+    splice_cut(f->splice);
+}
+
+/* Windows bound each stream, but a key may have thousands. */
+static void limit_memory(struct forward *f)
+{
+    const struct tenant *t = holder(f)->tenant;
+    size_t bytes = splice_waiting(f->splice);
+    for (unsigned i = NEAR; i <= FAR; i++)
+        if (f->sides[i].channel && splice_end(f->splice, i)->below)
+            bytes += ssh_channel_backlog(f->sides[i].channel);
+    hold(f, bytes);
+    if (bytes == 0 || t->held <= (t->limits.memory ? t->limits.memory : HUB_MEMORY_MAX))
+        return;
+    guest_denied(holder(f), "A stream is cut.", &f->place,
+                 "too much waits for slow readers in the streams of this key; raise \"memory:\" "
+                 "under \"limits:\" in the hub's policy");
+    cut(f, "the limit of memory");
+}
+
 static void audit(const struct forward *f, enum audit_kind kind, const char *reason)
 {
     char place[SSH_PLACE_TEXT_MAX];
     char from[SSH_PLACE_TEXT_MAX];
-    const struct guest *asker = f->sides[NEAR].guest;
-    guest_audit(asker ? asker : f->sides[FAR].guest,
+    guest_audit(holder(f),
                 (struct audit_event){.kind = kind,
                                      .from = f->origin.port > 0 ? ssh_place_text(&f->origin, from)
                                                                 : "local",
@@ -156,7 +193,8 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
     count(f);
     if (f->joined) {
         f->hub->counts.channels--;
-        audit(f, AUDIT_CLOSE, f->cut ? "ChannelTimeout" : rc_text(why));
+        audit(f, AUDIT_CLOSE, f->cut ? f->cut : rc_text(why));
+        hold(f, 0);
     }
     forward_free(f);
 }
@@ -183,7 +221,6 @@ static struct layer *join(struct forward *f)
     }
     if (f->for_admin)
         splice_say(f->splice, NEAR, SLICE_LIT("ok\n"));
-    near->channel = far->channel = NULL;
     f->joined = true;
     f->since_ns = f->active_ns = env_now_ns(f->hub->env);
     f->hub->counts.forwards++;
@@ -398,16 +435,16 @@ void forwards_tick(struct guest *g)
         [FAR] = {"forwarded-tcpip", "forwarded-streamlocal@openssh.com"}};
     list_each (item, &g->sides)
         count(CONTAINER_OF(item, struct side, link)->forward);
-    if (g->login.rules.channel_timeout.n == 0)
-        return;
     list_each (item, &g->sides) {
         const struct side *s = CONTAINER_OF(item, struct side, link);
         struct forward *f = s->forward;
-        if (f->joined && !f->cut &&
-            guest_finds_idle(g, types[s - f->sides][f->place.is_path], f->active_ns)) {
-            f->cut = true;
-            splice_cut(f->splice);
-        }
+        if (!f->joined || f->cut)
+            continue;
+        if (g->login.rules.channel_timeout.n > 0 &&
+            guest_finds_idle(g, types[s - f->sides][f->place.is_path], f->active_ns))
+            cut(f, "ChannelTimeout");
+        else
+            limit_memory(f);
     }
 }
 

@@ -10,11 +10,12 @@
 #define HUB_EXIT_NO_KEYS 1
 #define HUB_EXIT_FAILED  255
 
-#define HUB_TICK_MS      500u   /* how often it looks for what has expired, or is idle */
-#define HUB_PROBE_MS     1000u  /* for a session to show that it is alive */
-#define HUB_CONNECT_MS   30000u /* for a target, or an endpoint's owner, to answer */
-#define HUB_NAMES_MAX    16384u /* of one key, unless the policy has a limit */
-#define HUB_SOCKETS_PART 75u    /* per cent of the hub's descriptors that one key may have */
+#define HUB_TICK_MS      500u         /* how often it looks for what has expired, or is idle */
+#define HUB_PROBE_MS     1000u        /* for a session to show that it is alive */
+#define HUB_CONNECT_MS   30000u       /* for a target, or an endpoint's owner, to answer */
+#define HUB_NAMES_MAX    16384u       /* of one key, unless the policy has a limit */
+#define HUB_MEMORY_MAX   (512u << 20) /* likewise: bytes that wait in its streams */
+#define HUB_SOCKETS_PART 75u          /* per cent of the hub's descriptors that one key may have */
 
 /* Serve until a signal says to stop. */
 int hub_run(const struct hub_options *opt);

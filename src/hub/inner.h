@@ -91,6 +91,7 @@ struct tenant {
     char key[SSH_FINGERPRINT_MAX];
     struct permit_limits limits;
     uint32_t sessions, channels, names, sockets;
+    uint64_t held;     /* bytes that wait in its streams, as of the last tick */
     struct list spare; /* its endpoints on picked ports that nobody serves */
     struct splice_rate rate;
     struct hub_noise noise;

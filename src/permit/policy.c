@@ -200,7 +200,7 @@ static uint32_t read_count(struct reader *r, const yaml_node_t *node)
     return (uint32_t)n;
 }
 
-static uint64_t read_bandwidth(struct reader *r, const yaml_node_t *node)
+static uint64_t read_bytes(struct reader *r, const yaml_node_t *node, bool a_second)
 {
     if (!node)
         return 0;
@@ -212,9 +212,9 @@ static uint64_t read_bandwidth(struct reader *r, const yaml_node_t *node)
     if (power > 0)
         unit += unit[1] == 'i' ? 2 : 1;
     unit += *unit == 'B';
-    if (n == 0 || n > UINT32_MAX || (*unit && strcmp(unit, "/s") != 0))
-        fail(r, node->start_mark, "\"%s\" is no bandwidth: write bytes a second, as 512K or 10M",
-             text);
+    if (n == 0 || n > UINT32_MAX || (*unit && (!a_second || strcmp(unit, "/s") != 0)))
+        fail(r, node->start_mark, "\"%s\" is no %s, as 512K or 10M", text,
+             a_second ? "bandwidth: write bytes a second" : "size: write bytes");
     return n << 10 * power;
 }
 
@@ -262,15 +262,16 @@ static void read_grant(struct reader *r, enum permit_section section, const yaml
 
 static void read_limits(struct reader *r, const yaml_node_t *node)
 {
-    static const char *const names[] = {"to",        "bandwidth", "channels",
-                                        "endpoints", "sessions",  NULL};
+    static const char *const names[] = {"to",       "bandwidth", "channels", "endpoints",
+                                        "sessions", "memory",    NULL};
     const yaml_node_t *fields[ARRAY_LEN(names)] = {0};
     struct permit_limits limits;
     take_fields(r, node, names, fields);
-    limits.bandwidth = read_bandwidth(r, fields[1]);
+    limits.bandwidth = read_bytes(r, fields[1], true);
     limits.channels = read_count(r, fields[2]);
     limits.endpoints = read_count(r, fields[3]);
     limits.sessions = read_count(r, fields[4]);
+    limits.memory = read_bytes(r, fields[5], false);
     if (!fields[0])
         add(r, PERMIT_LIMITS, node->start_mark, NULL, NULL)->limits = limits;
     else if (!item(r, fields[0], 0))
@@ -396,6 +397,7 @@ struct permit_limits permit_policy_limits(const struct permit_policy *p, const c
         l.channels = l.channels ? l.channels : r->limits.channels;
         l.endpoints = l.endpoints ? l.endpoints : r->limits.endpoints;
         l.sessions = l.sessions ? l.sessions : r->limits.sessions;
+        l.memory = l.memory ? l.memory : r->limits.memory;
     }
     return l;
 }

@@ -15,8 +15,7 @@
 #include "sshconf/files.h"
 #include "sshconf/lines.h"
 
-#define PERMIT_POLICY_RULES_MAX 65536 /* in all sections, one for each pair of endpoint and `to`   \
-                                       */
+#define PERMIT_POLICY_RULES_MAX 65536 /* in all sections: each pair of endpoint and `to` */
 #define PERMIT_POLICY_DEPTH_MAX 8     /* lists and mappings in each other */
 
 enum permit_section {
@@ -34,6 +33,7 @@ struct permit_limits {  /* of one key in one account, over all its sessions. 0: 
     uint32_t channels;
     uint32_t endpoints;
     uint32_t sessions;
+    uint64_t memory; /* bytes that wait in the hub for slow readers */
 };
 
 struct permit_rule {

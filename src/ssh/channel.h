@@ -66,6 +66,8 @@ void ssh_channel_refuse(struct ssh_channel *c, enum ssh_refusal refusal, const c
 
 /* ---- Either, once it is open ---- */
 
+size_t ssh_channel_backlog(const struct ssh_channel *c); /* bytes that its layer has not taken */
+
 /* End it without waiting for the peer or the layer; what is under way is lost. why is static. */
 void ssh_channel_cut(struct ssh_channel *c, const char *why);
 

@@ -99,9 +99,14 @@ static uint32_t grow(struct ssh_channel *c, uint32_t passed)
     return more;
 }
 
+size_t ssh_channel_backlog(const struct ssh_channel *c)
+{
+    return c->backlog.n - c->backlog_at;
+}
+
 static void give_credit(struct ssh_channel *c)
 {
-    size_t backlog = c->backlog.n - c->backlog_at;
+    size_t backlog = ssh_channel_backlog(c);
     must(c->credit + backlog <= c->window);
     uint32_t passed = c->window - c->credit - (uint32_t)backlog;
     if (passed < c->window / 4 || c->close_out || c->close_in)

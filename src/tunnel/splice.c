@@ -218,3 +218,8 @@ uint64_t splice_fed(const struct splice *s, unsigned end)
 {
     return s->ends[end].fed;
 }
+
+size_t splice_waiting(const struct splice *s)
+{
+    return waiting(&s->ends[0]) + waiting(&s->ends[1]);
+}

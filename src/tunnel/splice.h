@@ -43,5 +43,6 @@ void splice_say(struct splice *s, unsigned end, struct slice bytes);
 void splice_cut(struct splice *s);
 
 uint64_t splice_fed(const struct splice *s, unsigned end); /* bytes */
+size_t splice_waiting(const struct splice *s);             /* bytes, in both directions */
 
 #endif

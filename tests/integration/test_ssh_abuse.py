@@ -14,11 +14,11 @@ from sshlab import WAIT_S, Lab, ask, connect
 class Crowded(Lab):
     """A hub with two tenants. The good one's echo goes to and fro until `served`."""
 
-    def __init__(self, scratch):
+    def __init__(self, scratch, policy="{}"):
         super().__init__(scratch, "tun", "good", "other")
         for user in ("good", "other"):
             self.authorize("tun", self.key(user), 'permitopen="localhost:7",permitopen="localhost:9"')
-        self.server = self.hub()
+        self.server = self.hub(options="--policy " + self.write("policy", policy))
         self.service(7)
         self.start("ssh -N -L 1007:localhost:7 tun@hub", "good")
         self.reaches(1007, b"?")
@@ -81,6 +81,13 @@ def fill(s):
     return sent
 
 
+def drain(s):
+    """Half-close, and read to the end; how much that was."""
+    s.settimeout(WAIT_S)
+    s.shutdown(socket.SHUT_WR)
+    return sum(map(len, iter(lambda: s.recv(1 << 20), b"")))
+
+
 @test("a reader that stops holds back its writer, costs the hub little, and loses nothing")
 def slow_reader(scratch):
     lab = Crowded(scratch)
@@ -92,10 +99,24 @@ def slow_reader(scratch):
         check(sent < 200 << 20, sent, "bytes were taken, and none read")
         check(lab.server.rss_kb() - before < 40000, "the hub has grown to", lab.server.rss_kb(), "kB")
         same(ask(2007, b"beside it"), b"beside it")
-        s.settimeout(WAIT_S)
-        s.shutdown(socket.SHUT_WR)
-        same(sum(map(len, iter(lambda: s.recv(1 << 20), b""))), sent)
+        same(drain(s), sent)
     return lab.served()
+
+
+@test("a key whose readers stall in many sessions meets one limit of memory, and has it back afterwards")
+def memory(scratch):
+    lab = Crowded(scratch, "limits: [{memory: 20M}]")
+    lab.start("ssh -N -L 2007:localhost:7 tun@hub", "other")
+    with socket.create_server(("127.0.0.1", 9)):
+        hoarders = [lab.start("moat tunnel -W localhost:9 tun@hub </dev/zero", "other") for _ in range(16)]
+        lab.server.logs('raise "memory:"')
+        said = lab.served()
+    for hoarder in hoarders:
+        hoarder.ends()
+    with connect(2007) as s:
+        sent = fill(s)
+        same(drain(s), sent)
+    return said
 
 
 @test("a flood of channels, allowed or not, meets a limit and leaves nothing behind")
