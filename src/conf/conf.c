@@ -154,6 +154,11 @@ void conf_fini(struct conf *conf)
     free(conf->tls_min_version);
     free(conf->tls_max_version);
     free(conf->pki);
+    conf_strings_fini(&conf->seeds);
+    free(conf->ssh_url);
+    free(conf->ssh_hostkey);
+    free(conf->ssh_id);
+    free(conf->ssh_command);
     free(conf->log_rotation_json);
     free(conf->auth_token);
     conf_jwt_fini(&conf->jwt);
