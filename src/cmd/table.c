@@ -4,12 +4,13 @@
 #include "tunnel/bastion.h"
 
 static const char about[] =
-    "moat - an etcd-compatible key-value store, with its certificates and tunnels\n\n"
+    "moat - an etcd-compatible key-value store\n\n"
     "Run under the name etcd, it takes the flags of `moat server` without a command;\n"
     "under the names etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, what the\n"
-    "commands ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel take. The manual\n"
-    "moat(1) says more, and names those of the commands, once `make install` or the\n"
-    "package has put them where man looks.";
+    "commands ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel take. The manuals\n"
+    "moat(1), moat-ctl(1), moat-cfssl(1), moat-pki(1), moat-relay(1), moat-tunnel(1),\n"
+    "moat-hub(8) and moat-server(8) say more, once `make install` or the package has\n"
+    "put them where man looks.";
 
 static const char about_doctor[] =
     "Finds out why TLS fails, or will: says for each fault the cause, the rule, and the fix.\n\n"
