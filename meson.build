@@ -71,10 +71,9 @@ foreach folder : ['base', 'env', 'wire', 'crypto', 'doctor', 'conf', 'authz', 'k
   subdir('src' / folder)
 endforeach
 
-executable('sshload', 'bench/sshload.c', dependencies: [ssh, io], build_by_default: false)
-
 if get_option('tests')
   subdir('tests')
+  executable('sshload', 'bench/sshload.c', dependencies: [ssh, io], build_by_default: false)
 endif
 if get_option('fuzz')
   subdir('tests/fuzz')
