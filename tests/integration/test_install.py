@@ -17,6 +17,7 @@ INSTALLED = {
     "share/man/man1/moat-ctl.1",
     "share/man/man1/moat-pki.1",
     "share/man/man1/moat-relay.1",
+    "share/man/man1/moat-tunnel.1",
     "share/man/man1/moat.1",
     "share/man/man8/moat-hub.8",
     "share/man/man8/moat-server.8",
