@@ -55,7 +55,7 @@ static enum rc join_lines(struct err *err, enum rc rc, struct slice lines)
     for (size_t i = 0; i < lines.n; i++) {
         uint8_t last = text.n > 0 ? text.p[text.n - 1] : ' ';
         if (lines.p[i] == '\n')
-            buf_append_str(&text, last == '.' ? " " : "; ");
+            buf_append_str(&text, last == '.' || last == ':' ? " " : "; ");
         else if (lines.p[i] != ' ' || last != ' ')
             buf_append_u8(&text, lines.p[i]);
     }

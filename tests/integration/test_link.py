@@ -62,7 +62,8 @@ def _(scratch):
     fails(lab, "moat ctl --ssh-url=server empty", 2, "root@server: Permission denied (publickey).")
     sshd.logs("user root")
     fails(lab, f"{CTL} --ssh-id=~/.ssh/other empty", 2, "Permission denied", "/home/ann/.ssh/other")
-    fails(lab, f"{CTL} empty", 2, "no auth options available", user="etcd")
+    fails(lab, f"{CTL} empty", 2, "no auth options available: There is no key", user="etcd")
+    fails(lab, f"{CTL} --ssh-id=lost empty", 2, "no auth options available: not usable: lost")
     lab.sh("cd .ssh; mv id_ed25519 id_mine; mv id_ed25519.pub id_mine.pub", "ann")
     lab.write("/etc/ssh/ssh_known_hosts", "")
     for rest in (key, urllib.parse.quote(key, safe=""), f"{other} --ssh-hostkey={key}"):
