@@ -193,6 +193,11 @@ def sockets(scratch):
     lab.start(f"ssh -N -L 91:{SOCKET} -L 92:/run/real.sock tun@server", "bob")
     same((lab.reaches(92), ask(91)), (b"c", b""))
     has(lab.refused("ann", "'~/x.sock:localhost:80'"), "absolute")
+    lab.serve("ann", "/home/tun/brief:localhost:80", "-MN -S master tun@server")
+    lab.shows("unix:/home/tun/brief")
+    wait_for(Path("/home/ann/master").exists, WAIT_S, "ssh's socket")
+    lab.sh("ssh -S master -O cancel -R /home/tun/brief:localhost:80 tun@server", "ann")
+    lab.shows("unix:/home/tun/brief", False)
     stop(hub)
     check(not os.path.exists(SOCKET), "the socket is left")
 

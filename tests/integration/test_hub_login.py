@@ -1,6 +1,12 @@
 """moat hub reads sshd's files, and lets in whom sshd does; moat doctor ssh finds their faults."""
 
+import base64
+import contextlib
+import hashlib
 import json
+import socket
+import struct
+import threading
 from pathlib import Path
 
 from harness import check, has, same, test
@@ -66,6 +72,70 @@ def key_options(scratch):
     for i, row in enumerate(rows):
         lab.authorize(f"u{i}", key, row[0].replace("KEY", key))
     compare(lab, both(lab), rows)
+
+
+def strings(*fields):
+    """RFC 4251 5."""
+    return b"".join(struct.pack(">I", len(field)) + field for field in fields)
+
+
+class Token:
+    """An agent with one key on a FIDO token (OpenSSH's PROTOCOL.u2f), whose signatures carry `flags`."""
+
+    KIND, APPLICATION = b"sk-ssh-ed25519@openssh.com", b"ssh:"
+    TOUCHED, VERIFIED = 1, 4
+
+    def __init__(self, lab, path):
+        self.lab = lab
+        self.flags = 0
+        lab.sh("openssl genpkey -algorithm ed25519 -out token && "
+               "openssl pkey -in token -pubout -outform DER -out token.der")
+        self.blob = strings(self.KIND, Path("/home/root/token.der").read_bytes()[-32:], self.APPLICATION)
+        self.line = f"{self.KIND.decode()} {base64.b64encode(self.blob).decode()}"
+        self.listener = socket.create_server(path, family=socket.AF_UNIX)
+        lab.services.append(self)
+        threading.Thread(target=self._serve, daemon=True).start()
+
+    def _answer(self, request):
+        if request[0] == 11:  # SSH_AGENTC_REQUEST_IDENTITIES
+            return struct.pack(">BI", 12, 1) + strings(self.blob, b"token")
+        if request[0] != 13:  # SSH_AGENTC_SIGN_REQUEST: the key, the data, flags
+            return b"\5"
+        data = request[1 + len(strings(self.blob)) + 4:-4]
+        state = struct.pack(">BI", self.flags, 1)
+        Path("/home/root/signed").write_bytes(
+            hashlib.sha256(self.APPLICATION).digest() + state + hashlib.sha256(data).digest())
+        self.lab.sh("openssl pkeyutl -sign -rawin -inkey token -in signed -out signature")
+        return b"\16" + strings(strings(self.KIND, Path("/home/root/signature").read_bytes()) + state)
+
+    def _serve(self):
+        with contextlib.suppress(OSError):
+            while True:
+                with self.listener.accept()[0] as client, client.makefile("rb") as requests:
+                    while size := requests.read(4):
+                        client.sendall(strings(self._answer(requests.read(int.from_bytes(size, "big")))))
+
+    def close(self):
+        """Answer no more."""
+        with self.listener:
+            self.listener.shutdown(socket.SHUT_RDWR)
+
+
+@test("a key on a token logs in if it was touched, or verified, as its line wants; as with sshd")
+def tokens(scratch):
+    rows = [("", Token.TOUCHED, IN),
+            ("", 0, OUT),
+            ("no-touch-required", 0, IN),
+            ("verify-required", Token.TOUCHED, OUT),
+            ("verify-required", Token.TOUCHED | Token.VERIFIED, IN)]
+    lab = Lab(scratch, *(f"u{i}" for i in range(len(rows))))
+    token = Token(lab, "/run/agent")
+    public = lab.write("token.pub", token.line + "\n")
+    both(lab)
+    for i, (options, token.flags, expected) in enumerate(rows):
+        lab.authorize(f"u{i}", token.line, options)
+        same([outcome(lab, f"u{i}", port, f"-o IdentityAgent=/run/agent -i {public}") for port in (22, 23)],
+             [expected] * 2, f"{options}, flags {token.flags}")
 
 
 @test("I7: a certificate has the strictest of its own rights and its line's, as with sshd")
