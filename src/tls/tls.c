@@ -27,6 +27,15 @@ static int judge_server(int ok, X509_STORE_CTX *chain)
     return names_judge_use(ok, chain, XKU_SSL_SERVER);
 }
 
+static bool has_certificate(const X509_STORE *store)
+{
+    const STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(store);
+    for (int i = 0; i < sk_X509_OBJECT_num(all); i++)
+        if (X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i)))
+            return true;
+    return false;
+}
+
 static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
 {
     if (!opt->server)
@@ -38,9 +47,13 @@ static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct 
         SSL_CTX_set_default_verify_paths(ctx); /* none there: nobody is trusted, which is told */
         return RC_OK;
     }
-    return SSL_CTX_load_verify_file(ctx, opt->cacert) == 1
-               ? RC_OK
-               : files_bad(opt->cacert, "certificate", err);
+    if (SSL_CTX_load_verify_file(ctx, opt->cacert) != 1)
+        return files_bad(opt->cacert, "certificate", err);
+    if (!has_certificate(SSL_CTX_get_cert_store(ctx)))
+        return err_set(err, RC_INVALID,
+                       "%s holds no certificate, only a revocation list: name the CA's file",
+                       opt->cacert);
+    return RC_OK;
 }
 
 void tls_guard_keys(void)

@@ -4,6 +4,7 @@ import os
 import re
 import resource
 import select
+import shutil
 import signal
 import socket
 import ssl
@@ -187,6 +188,34 @@ def reloaded(scratch):
     count = server.log().count("tls.reloaded")
     server.process.send_signal(signal.SIGHUP)
     wait_for(lambda: server.log().count("tls.reloaded") > count, 10, "SIGHUP to be heard")
+
+
+@test("a file that cannot be used is named, with the cause")
+def unusable(scratch):
+    made = Certificates(scratch)
+    made.revoke()
+    made.sign("weak", "IP:127.0.0.1", kind="rsa:1024")
+    cert, key, sealed, der = map(made.file, ("server.pem", "server.key", "sealed.key", "server.der"))
+    made.openssl("pkey", "-in", key, "-aes128", "-passout", "pass:secret", "-out", sealed)
+    made.openssl("x509", "-in", cert, "-outform", "DER", "-out", der)
+    for files, words in (
+        ((cert, sealed), [sealed + " has a passphrase", "openssl pkey -in " + sealed]),
+        ((der, key), [der + " holds no certificate", "not in PEM"]),
+        ((cert, made.file("client.key")), ["tls: private key does not match public key"]),
+        (made.pair("weak")[1::2], [made.file("weak.pem") + " has a certificate that is too weak"]),
+    ):
+        has(scratch.server("--cert-file", files[0], "--key-file", files[1]).sentence(), *words)
+    # A list of revoked ones in the place of the CAs would lock everybody out.
+    trusted, why = made.file("trusted.pem"), "trusted.pem holds no certificate, only a revocation"
+    shutil.copy(made.file("crl.pem"), trusted)
+    server = scratch.server(*made.pair(), "--trusted-ca-file", trusted)
+    has(server.sentence(), why)
+    shutil.copy(made.file("ca.pem"), trusted)
+    server.start()
+    shutil.copy(made.file("crl.pem"), trusted)
+    server.process.send_signal(signal.SIGHUP)
+    server.logs("tls.reload_failed", why)
+    same(curl(*made.own(), server.url + "/health")[0], 0)
 
 
 def shown(port, version, host, signatures):
