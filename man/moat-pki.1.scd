@@ -115,7 +115,8 @@ is missing is completed. Several at once wait for each other.
 	Between the steps, however long that takes, all certificates are good.
 	*--endpoints* are the client and peer URLs of all servers, etcd's too: each
 	is asked whom it trusts, which takes no password. *--status* only does that, and names those
-	that are not ready. Clients cannot be asked, and
+	that are not ready. The second step also waits for each member (see MEMBERS) that is not
+	heard of there; of other servers the directory does not know. Clients cannot be asked, and
 	what an adopted CA has issued elsewhere is not known here. After the second step the key
 	of _tls-1_ can be put away; it is needed to revoke what that has issued.
 	*--again* replaces a CA that is less than 30 days old itself.

@@ -24,9 +24,24 @@ struct round {
 
 /* ---- What servers say ---- */
 
-/* Is this server ready for the next step? A member's client URL cannot tell whom it trusts as a
- * member, only what it shows. */
-static bool judge(const struct round *w, const struct probe *seen, const char **words)
+/* Does this URL ask for certificates of the other role? Then it cannot tell whom its server trusts
+ * in this one, only what it shows. */
+static bool is_apart(const struct pki *p, const struct round *w, const struct probe *seen)
+{
+    const struct rotation *r = &w->r;
+    const struct authority_ca *before = r->next ? r->signer : r->old;
+    if (trust_in(seen, slice_str(r->next ? r->next->pem : r->signer->pem)) != TRUST_NO ||
+        (before && trust_in(seen, slice_str(before->pem)) == TRUST_YES))
+        return false;
+    for (size_t i = 0; i < p->a.cas_n; i++)
+        if (p->a.cas[i].role == AUTHORITY_MEMBERS &&
+            trust_in(seen, slice_str(p->a.cas[i].pem)) == TRUST_YES)
+            return true;
+    return w->role == AUTHORITY_MEMBERS; /* clients' CAs may be anybody's */
+}
+
+/* Is this server ready for the next step? */
+static bool judge(const struct round *w, const struct probe *seen, bool apart, const char **words)
 {
     static const char *const trusts[] = {[TRUST_YES] = "trusts it",
                                          [TRUST_NO] = "does not trust it yet",
@@ -34,15 +49,11 @@ static bool judge(const struct round *w, const struct probe *seen, const char **
                                          [TRUST_NOBODY] = "asks nobody for a certificate",
                                          [TRUST_NO_TLS] = "gives no answer over TLS"};
     const struct rotation *r = &w->r;
-    const struct authority_ca *before = r->next ? r->signer : r->old;
+    const char *others = w->role == AUTHORITY_MEMBERS ? "is for clients" : "is for members";
     enum trust trust = trust_in(seen, slice_str(r->next ? r->next->pem : r->signer->pem));
-    bool clients = w->role == AUTHORITY_MEMBERS && trust == TRUST_NO &&
-                   !(before && trust_in(seen, slice_str(before->pem)) == TRUST_YES);
     bool old = r->old && trust_is_issuer(seen, slice_str(r->old->pem));
-    *words = old       ? "still shows a certificate of the old CA"
-             : clients ? "is for clients"
-                       : trusts[trust];
-    return !old && (clients || trust == TRUST_YES || trust == TRUST_NOBODY);
+    *words = old ? "still shows a certificate of the old CA" : apart ? others : trusts[trust];
+    return !old && (apart || trust == TRUST_YES || trust == TRUST_NOBODY);
 }
 
 /* With a loop of its own, at whose end nothing is written to `seen` any more. */
@@ -68,7 +79,7 @@ static enum rc ask(const struct pki *p, struct round *w, const char *url, bool *
     enum rc rc = look(url, PROBE_TLS, &seen, err);
     if (rc == RC_OK && !seen.agreed)
         rc = look(url, PROBE_PLAIN, &plain, err);
-    *ready = judge(w, &seen, words);
+    *ready = judge(w, &seen, is_apart(p, w, &seen), words);
     if (plain.answered && !plain.foreign && !plain.complains) {
         *ready = true;
         *words = "is served without TLS";
@@ -106,17 +117,23 @@ static bool has(const struct pki_list *list, const char *text)
 }
 
 /* The directory knows all members: name those that have not been heard. Until the next CA signs,
- * those that speak among themselves without TLS cannot be. */
-static void miss(const struct pki *p, struct round *w)
+ * those that speak without TLS where it is to be trusted cannot be. */
+static void miss(const struct pki *p, struct round *w, size_t urls)
 {
     struct pki_list missing = {0};
+    size_t members = 0;
     for (size_t i = 0; i < p->a.issued.n; i++) {
         const struct issued *is = &p->a.issued.v[i];
-        if (is->name && !is->replaced && !is->revoked_s && is->until_s > p->now_s &&
-            authority_ca_of(&p->a, is)->role == AUTHORITY_MEMBERS && !has(&w->ready, is->name))
+        if (!is->name || is->replaced || is->revoked_s || is->until_s <= p->now_s ||
+            authority_ca_of(&p->a, is)->role != AUTHORITY_MEMBERS)
+            continue;
+        members++;
+        if (!has(&w->ready, is->name))
             pki_list_add(&missing, 0, slice_str(is->name));
     }
-    bool excused = w->r.next && missing.n <= w->plain;
+    /* Peer URLs often are plain. They excuse nobody until two URLs are named for each member. */
+    bool all_named = w->role == AUTHORITY_MEMBERS || urls >= 2 * members;
+    bool excused = w->r.next && all_named && missing.n <= w->plain;
     for (size_t i = 0; i < missing.n && !excused; i++)
         print_state(p, w, "member", missing.v[i].text,
                     "is not heard of: name its client and peer URLs", false);
@@ -133,8 +150,8 @@ static enum rc ask_all(struct pki *p, struct round *w)
         rc = ask(p, w, urls->list[i], &ready, &words, &p->err);
         print_state(p, w, "endpoint", urls->list[i], words, ready);
     }
-    if (w->role == AUTHORITY_MEMBERS && urls->list_n > 0)
-        miss(p, w);
+    if ((w->role == AUTHORITY_MEMBERS || w->r.next) && urls->list_n > 0)
+        miss(p, w, urls->list_n);
     return rc;
 }
 

@@ -8,6 +8,7 @@ import shutil
 import stat
 import subprocess
 import termios
+import threading
 import time
 
 import etcd
@@ -216,6 +217,43 @@ def rotated(scratch):
     ca("verify")
 
 
+@test("a CA is replaced under load, and no request fails")
+def rotated_busy(scratch):
+    ca = Pki(scratch)
+    ca("init")
+    ca("issue", "etcd-1", "--profile", "peer", "--host", "127.0.0.1")
+    ca("issue", "root", "--profile", "client")
+    server = scratch.server(*ca.pair("etcd-1"), "--client-crl-file", ca.file("crl.pem"))
+    server.start()
+    put = [*ca.own("root"), "--fail", server.url + "/v3/kv/put", "-d", '{"key":"YQ=="}']
+    answers, done = ([], []), threading.Event()
+
+    def load(own):
+        while not done.is_set():
+            own.append(curl(*put))
+
+    def some_more():
+        """Of each client, so that none still has files from before the last step."""
+        before = [len(own) for own in answers]
+        wait_for(lambda: all(len(own) >= n + 5 for own, n in zip(answers, before)), 60, "answers")
+
+    clients = [threading.Thread(target=load, args=(own,)) for own in answers]
+    for client in clients:
+        client.start()
+    try:
+        step = ["rotate-ca", "--endpoints", server.url]
+        for words in (step, step, ["renew", "--all"], step):
+            some_more()
+            said = ca(*words)
+        some_more()
+    finally:
+        done.set()
+        for client in clients:
+            client.join()
+    has(said, "tls-2 alone is trusted")
+    same([err for own in answers for status, _, err in own if status != 0], [])
+
+
 def member(scratch, ca, *flags, **options):
     """A server that makes its own certificates."""
     server = scratch.server("--pki", ca.file("issued/etcd-1"), *flags, **options)
@@ -306,6 +344,38 @@ def members_rotated(scratch):
     answers()
     has(rotate()[2].decode(), "members-2 is new, and the rotation is over")
     ca("verify")
+
+
+@test("the next CA of clients signs nothing until each member has said that it trusts it")
+def members_heard(scratch):
+    ca = Pki(scratch)
+    ca("init")
+    servers = []
+    for name, scheme in (("etcd-1", "http:"), ("etcd-2", "https:")):
+        ca("issue", name, "--profile", "member", "--host", "127.0.0.1")
+        shutil.copytree(ca.file("issued/" + name), scratch.sub(name))
+        server = scratch.server("--pki", scratch.sub(name), data=name + ".data", log=name + ".log")
+        server.secure = True
+        server.peer_url = server.peer_url.replace("http:", scheme)
+        server.start()
+        servers.append(server)
+    own, late = [[s.url, s.peer_url] for s in servers]
+    ca("rotate-ca")
+    shutil.copy(ca.file("ca.pem"), scratch.sub("etcd-1"))
+
+    def waits(urls, *words):
+        for flags in (["--status"], []):
+            status, out, _ = ca.run("rotate-ca", *flags, "--endpoints", ",".join(urls))
+            same(status, 1, out.decode())
+            has(out.decode(), own[0] + " trusts it", "signs nothing yet", *words)
+
+    waits(own, "etcd-2 is not heard of")
+    waits([*own, late[1]], "etcd-2 is not heard of")
+    waits([*own, *late], late[0] + " does not trust it yet")
+    shutil.copy(ca.file("ca.pem"), scratch.sub("etcd-2"))
+    everybody = ["--endpoints", ",".join([*own, *late])]
+    has(ca("rotate-ca", *everybody), late[1] + " is for members", "tls-2 signs now")
+    has(ca("rotate-ca", *everybody), "tls-2 alone is trusted")
 
 
 @test("the CA of a member that has no TLS among members is replaced, too")
