@@ -49,6 +49,7 @@ struct member {
     bool left;             /* this member was removed, and on_removed was called */
     uint64_t trimmed;
     uint64_t log_kept_ns; /* until then nothing more is */
+    uint64_t stored_ns;   /* when storage last answered, or had nothing to do */
     bool log_full, storage_full;
     bool filled;     /* the disk did, since the last turn */
     bool holds_back; /* what is durable is not confirmed yet */

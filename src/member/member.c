@@ -11,6 +11,8 @@
 #include <stdlib.h>
 
 #define NOBODY_TOLD UINT64_MAX
+/* The other half of its time is left to a write that waits, for the next leader. */
+#define STORAGE_HANGS_NS ((uint64_t)MEMBER_WAIT_MS_MAX / 2 * NS_PER_MS)
 
 /* ---- Time limits ---- */
 
@@ -138,6 +140,7 @@ static void on_flushed(void *arg, uint64_t safe_index)
         m->trimmed = safe_index;
     }
     propose_swept(m);
+    m->stored_ns = env_now_ns(m->env);
 }
 
 static void on_storage(void *arg, enum rc rc)
@@ -332,6 +335,7 @@ static void mind_leases(struct member *m)
 
 static void begin(struct member *m)
 {
+    m->stored_ns = env_now_ns(m->env);
     m->members_seen = state_members(m->state)->changes - 1; /* also entries from before the start */
     voters_follow(m);
     background_compactor(m);
@@ -383,6 +387,19 @@ void member_observe(struct member *m, struct member_observer *o)
         o->led(o, m->leader);
 }
 
+/* Storage can hang while the log works (--wal-dir), which is all that consensus sees. Then a leader
+ * would keep everybody's writes waiting. A large batch takes its time on a sound disk, too. */
+static void leave_lead_if_storage_hangs(struct member *m)
+{
+    uint64_t now = env_now_ns(m->env);
+    if (state_unflushed_bytes(m->state) == 0)
+        m->stored_ns = now;
+    if (!waiting_empty(&m->waiting) && now - m->stored_ns >= STORAGE_HANGS_NS) {
+        enum rc rc = quorum_transfer(m->quorum, 0); /* tried again in the next turn */
+        (void)rc;
+    }
+}
+
 /* The end of a turn: first start the disk's next batch, then continue a long entry, then sweep. */
 bool member_turn(struct member *m)
 {
@@ -395,6 +412,7 @@ bool member_turn(struct member *m)
     publish_step(m);
     propose_waiting(m);
     quorum_flush(m->quorum);
+    leave_lead_if_storage_hangs(m);
     return state_turn(m->state);
 }
 

@@ -20,6 +20,7 @@ from test_disk import fill_disk
 SEEDS = 2
 SECONDS = 8
 BALLAST_MB = 80  # more than the log and the store keep in hand
+UNSTORED_MB = 48  # WAITING_STORE_LARGE
 
 
 class Apart(Server):
@@ -226,16 +227,26 @@ def judge_judged(_):
 
 SLOW_DISK = """
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+/* All files are, unless $ONLY names one. */
+static int is_meant(int fd)
+{
+    char link[64], path[4096] = "";
+    sprintf(link, "/proc/self/fd/%d", fd);
+    return !getenv("ONLY") || (readlink(link, path, sizeof(path) - 1) > 0 && !strcmp(path, getenv("ONLY")));
+}
 
 /* While there is a file $TROUBLE, syncs wait; or fail, if something is in it. */
 static int sync_with(long call, int fd)
 {
     struct stat st;
-    while (stat(getenv("TROUBLE"), &st) == 0) {
+    while (stat(getenv("TROUBLE"), &st) == 0 && is_meant(fd)) {
         if (st.st_size > 0) {
             errno = EIO;
             return -1;
@@ -296,6 +307,21 @@ def disk_hangs(scratch):
         call.result()
         cluster.leader()
         cluster.same_data()
+
+
+@test("a leader whose database hangs, while its log works, gives up the lead when writes have to wait for it")
+def database_hangs(scratch):
+    cluster = Cluster(scratch)
+    disk = Disk(scratch, cluster)
+    for member in cluster.members:
+        member.environment["ONLY"] = os.path.realpath(member.data + "/moat/db")
+    leader, other = cluster.start().leader(), cluster.client(cluster.follower())
+    disk.hangs(leader)
+    for _ in range(UNSTORED_MB + 2):
+        other.put(b"a", bytes(1 << 20), timeout=30)
+    check(cluster.leader() is not leader, "it leads")
+    disk.works(leader)
+    cluster.same_data()
 
 
 @test("a member whose disk fails ends with a sentence, the others go on, and its next start is fine")
