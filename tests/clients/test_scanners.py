@@ -1,5 +1,6 @@
 """Scanners of TLS find nothing to complain about, but that they do not know the tests' own CA."""
 
+import glob
 import json
 import os
 
@@ -48,9 +49,11 @@ def sslscan(scratch):
 def testssl(scratch):
     server = served(scratch, "rsa:2048")
     path = scratch.sub("found.json")
-    command = ["bash", TESTSSL, "--quiet", "--color", "0", "--warnings", "batch", "--nodns", "min"]
+    command = ["bash", TESTSSL, "--quiet", "--color", "0", "--warnings", "batch", "--nodns", "none"]
     command += ["--jsonfile", path, "-p", "-s", "-S", "-U", server.address]
     environment = harness.plain_environment()
+    environment["PATH"] += ":" + os.path.join(DEBIAN, "usr/bin")  # it does not start without dig
+    environment["LD_LIBRARY_PATH"] = ":".join(glob.glob(os.path.join(DEBIAN, "usr/lib/*-linux-*")))
     home = os.path.join(DEBIAN, "etc/testssl")
     if os.path.isdir(home):  # else it is installed
         environment["TESTSSL_INSTALL_DIR"] = home

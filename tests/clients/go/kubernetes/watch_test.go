@@ -3,7 +3,11 @@ package kubernetes_test
 import (
 	"os"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/require"
+	"k8s.io/apiserver/pkg/storage"
+	"k8s.io/apiserver/pkg/storage/feature"
 	storagetesting "k8s.io/apiserver/pkg/storage/testing"
 )
 
@@ -79,6 +83,10 @@ func TestCacheListsConsistentlyByRequestProgress(t *testing.T) {
 		t.Skip("SKIP etcd-3.4 before 3.4.31 has progress that Kubernetes does not trust")
 	}
 	s := newCached(t)
+	// Kubernetes asks for the server's version in the background, and passes the cache until it knows.
+	require.Eventually(t, func() bool {
+		return feature.DefaultFeatureSupportChecker.Supports(storage.RequestWatchProgress)
+	}, testMax, 10*time.Millisecond)
 	storagetesting.RunTestConsistentList(s.ctx, t, s, s.write, true, true, true)
 }
 
