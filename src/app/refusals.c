@@ -12,7 +12,8 @@ static const struct {
     [TLS_FAULT_SLOW] = {NULL, "it sent nothing, or too little; a health check that only connects "
                               "does so, too"},
     [TLS_FAULT_PLAINTEXT] = {NULL, "write https:// where this address is used"},
-    [TLS_FAULT_VERSION] = {NULL, "update the client: TLS 1.2 or later is spoken here"},
+    [TLS_FAULT_VERSION] = {"tls-min-version", "the client has no version of TLS that this flag and "
+                                              "--tls-max-version allow; below 1.2 none is spoken"},
     [TLS_FAULT_CIPHER] = {"cipher-suites", "allow a suite that the client offers, and that is for "
                                            "this server's kind of key"},
     [TLS_FAULT_DISTRUST] = {"cert-file", "the client does not trust this server's certificate: "
@@ -40,8 +41,11 @@ static void name_flag(const struct refusals *r, enum tls_fault fault, char out[6
     const char *end = fault != TLS_FAULT_NOT_ALLOWED ? ""
                       : r->conf->names.n > 0         ? "-cn"
                                                      : "-hostname";
-    if (fault == TLS_FAULT_CIPHER)
+    bool by_ca = fault == TLS_FAULT_NO_CERTIFICATE && !r->conf->ask; /* a CA asks for one, too */
+    if (fault == TLS_FAULT_CIPHER || fault == TLS_FAULT_VERSION)
         snprintf(out, 64, "--%s", rules[fault].flag);
+    else if (by_ca)
+        snprintf(out, 64, "%strusted-ca-file", r->flags);
     else
         snprintf(out, 64, "%s%s%s%s", r->flags, longer ? "client-" : "", rules[fault].flag, end);
 }

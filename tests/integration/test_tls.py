@@ -77,6 +77,7 @@ def refusals(scratch):
         wait_for(lambda s=server: "first record does not look like a TLS" in s.log(), 10, "HTTP")
     # Ours says whose it was, which rule that is, and what to do.
     has(servers[0].log(), 'subject="CN=foreign"', "rule=--trusted-ca-file", "help=")
+    has(servers[0].log(), "rule=--client-cert-auth", "rule=--tls-min-version")
 
 
 @test("revoked certificates, and those that are not allowed, are refused")
@@ -94,6 +95,8 @@ def revoked(scratch):
     for server in (listed, picky):
         server.start()
         same(curl(*made.own(), server.url + "/health")[0], 0)
+    check(curl("--cacert", made.file("ca.pem"), listed.url + "/health")[0] != 0)
+    listed.logs("didn't provide a certificate", "rule=--trusted-ca-file")
     check(curl(*made.own(name="gone"), listed.url + "/health")[0] != 0)
     listed.logs("transport: certificate serial ", " revoked", "rule=--client-crl-file")
     check(curl(*made.own(name="elsewhere"), picky.url + "/health")[0] != 0)
