@@ -120,7 +120,10 @@ static enum rc look(struct ctl *ctl, struct room *r)
     const struct pb_alarm_request alarms = {.action = PB_ALARM_ACTION_GET};
     struct pb_member_list_response members;
     arena_fini(&r->arena);
-    enum rc rc = call(ctl, ctl->client, &r->arena, METHOD_MEMBER_LIST, &list, &members);
+    /* With the time that it takes to pass over a silent endpoint. */
+    enum rc rc = client_unary(
+        ctl->client, &(struct client_request){METHOD_MEMBER_LIST, &list, ctl_deadline(ctl)},
+        &r->arena, &members, &ctl->status);
     if (rc != RC_OK)
         return rc;
     for (size_t i = 0; i < r->n; i++)

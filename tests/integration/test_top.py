@@ -2,6 +2,7 @@
 
 import json
 import re
+import signal
 
 from certificates import Certificates
 from cluster import Cluster, Etcd
@@ -45,6 +46,14 @@ def each_member(scratch):
         same(roles(cluster), {**wanted, away.name: "no answer"}, "roles without one")
         has(top(cluster), "FSYNC P99", "leader", "no answer", away.url)
         cluster.kill()
+
+
+@test("member top passes over a first endpoint that is silent")
+def silent_endpoint(scratch):
+    cluster = Cluster(scratch).start()
+    first = cluster.members[0]
+    first.process.send_signal(signal.SIGSTOP)
+    same(roles(cluster)[first.name], "no answer")
 
 
 @test("member top tells the same over https, to who shows a certificate")
