@@ -19,8 +19,9 @@ cut short where that leaves no doubt.
 
 Options and arguments may be mixed; *--* ends the options. *--some-option* can also be given as the
 variable *ETCDCTL\_SOME\_OPTION*; both at once is an error, and a wrong
-value is left out with a warning. *ETCDCTL\_API=2* is refused: there
-is only 3.
+value is left out with a warning.
+
+The v2 API has commands and options of its own: see *API 2*.
 
 Of several endpoints the first one that answers is used, and the next one when it is lost. Reads,
 and what no server has seen, are made again; a write that may have happened is not. A watch goes on
@@ -411,6 +412,108 @@ moat ctl top --watch 5
 moat ctl --ssh-url=etcd@etcdserver --seeds=http://127.0.0.1:2379 get greeting
 moat ctl --endpoints=a:2379,b:2379 endpoint status --cluster -w table
 ```
+
+# API 2
+
+With *ETCDCTL\_API=2*, commands, options, output and exit codes are those of etcdctl 3.4 with that
+variable. Without the variable, a command or an option that only API 2 has selects it: *ls* does, and
+so does *get --quorum*; *get* alone is API 3's. The two APIs have separate keys, users and roles.
+
+An option has one dash or two. Those for all commands stand before the command; behind it they count
+where they cannot be an argument. The first request asks the cluster for the URLs of its members,
+and these are used. An endpoint that fails is passed over; a change that a server may have seen is
+not sent again. An endpoint without a scheme is https if there are files for TLS, else http.
+
+## Keys
+
+*get* <key>
+	Prints a value. Options: *--quorum* (*-q*): ask the majority, so that the answer is not stale; *--sort*.
+
+*ls* \[key]
+	Lists a directory, without names that begin with \_. Options: *--recursive* (*-r*); *-p*: a slash behind each directory; *--sort*; *--quorum* (*-q*).
+
+*set*, *mk*, *update* <key> \[value]
+	Write a key: in any case; if it is not there; if it is. A missing value is read from standard input. Options: *--ttl*: seconds after which it is removed; for *set*, *--swap-with-value* and *--swap-with-index*: only if it has this value, or was last changed at this index; for *mk*, *--in-order*: make a key with the next number in the directory <key>.
+
+*setdir*, *mkdir*, *updatedir* <key>
+	Make a directory, also in the place of a key; make one where nothing is; set its *--ttl*.
+
+*rm*, *rmdir* <key>
+	Remove a key; *rmdir*, or *rm --dir*, an empty directory too. Options of *rm*: *--dir*; *--recursive* (*-r*); *--with-value* and *--with-index*: only if it has this value, or was last changed at this index.
+
+*watch* <key>
+	Prints the next change. Options: *--forever* (*-f*): go on until SIGINT; *--recursive* (*-r*); *--after-index*: begin with the first change after this index.
+
+*exec-watch* <key> -- <command> \[args...]
+	Starts the command for each change, and does not wait for it. It finds the change in *ETCD\_WATCH\_ACTION*, *ETCD\_WATCH\_KEY*, *ETCD\_WATCH\_VALUE* and *ETCD\_WATCH\_MODIFIED\_INDEX*. Options: *--recursive* (*-r*), *--after-index*.
+
+## The cluster
+
+*cluster-health*
+	Asks each member at its own client URLs. Options: *--forever* (*-f*): every 10 seconds, until SIGINT.
+
+*member list*, *member add* <name> <peerURL>, *member remove* <ID>, *member update* <ID> <peerURLs>
+	List and change the members.
+
+*backup* *--data-dir* DIR *--backup-dir* NEW
+	Makes NEW a data directory with the data of both APIs (*--with-v3* changes nothing). A server starts on it, with or without *--force-new-cluster*, as the only member of a new cluster; *member update* sets its peer URLs. If a server runs on DIR, it is asked for a snapshot: *--endpoints* must be given, and lead to it, and with API 3's authentication on *--username* is that root's. *--wal-dir* and *--backup-wal-dir* name logs that are elsewhere. What a failure leaves is in NEW/backup.part.
+
+## Users and roles
+
+*user add* <user>\[:<password>], *user passwd*, *user get*, *user remove* <user>, *user list*
+	A missing password is asked for, or is the next line of standard input.
+
+*user grant*, *user revoke* <user>
+	Give and take the *--roles*, by commas.
+
+*role add*, *role get*, *role remove* <role>, *role list*
+	A new role has no rights.
+
+*role grant*, *role revoke* <role>
+	Give and take *--read*, *--write* or *--readwrite* (*--rw*) on *--path*: a key, or a prefix with \* behind it.
+
+*auth enable*, *auth disable*
+	Turn authentication on, which needs a user root, and off.
+
+## Options for all commands
+
+Those of the first five entries are also variables, such as *ETCDCTL\_CA\_FILE*; the option wins.
+
+*--endpoints*, or its old names *--endpoint* and *--peers* (*-C*)
+	URLs by commas. Default: http://127.0.0.1:2379,http://127.0.0.1:4001.
+
+*--ca-file*, *--cert-file*, *--key-file*
+	Whom to trust, and the certificate to show with its key.
+
+*--discovery-srv* (*-D*), *--discovery-srv-name*, *--insecure-discovery*
+	Endpoints from SRV records, as above. Unless *--insecure-discovery* is given, only https ones count, and their certificates must be for the domain.
+
+*--username* (*-u*)
+	name\[:password] to log in with; a missing password is asked for.
+
+*--ssh-url*, *--ssh-id*, *--ssh-hostkey*, *--ssh-command*, *--ssh-try-loopback-names*
+	See *THROUGH SSH*.
+
+*--no-sync*
+	Use the endpoints as given: for a proxy, or where the members' own URLs cannot be reached.
+
+*--output* (*-o*)
+	simple, extended or json.
+
+*--timeout*, *--total-timeout*
+	The time for an endpoint to begin its answer (2s), and for a command that does not watch (5s).
+
+*--debug*
+	Print a curl command for each request.
+
+*--version* (*-v*)
+	Print the version.
+
+## Exit status
+
+1: a wrong command line, or a failure about members, users, roles or a backup. 2: no connection for the
+first request. 3: an unknown command. 4: a request about keys failed, or *cluster-health* got no list of
+members. 5: not every member is healthy.
 
 # SEE ALSO
 

@@ -14,15 +14,44 @@ struct completion_node {
 
 void completion_path(struct completion *s, const char *root, const char *path)
 {
+    char *whole = mem_printf("%s%s%s", root, *root && *path ? " " : "", path);
+    for (size_t i = 0; i < s->n; i++) {
+        struct completion_node node = s->v[i];
+        if (strcmp(node.path, whole) != 0)
+            continue;
+        memmove(&s->v[i], &s->v[i + 1], (s->n - i - 1) * sizeof(node));
+        s->v[s->n - 1] = node;
+        free(whole);
+        return;
+    }
     s->v = mem_realloc(s->v, (s->n + 1) * sizeof(*s->v));
-    s->v[s->n++] =
-        (struct completion_node){mem_printf("%s%s%s", root, *root && *path ? " " : "", path), {0}};
+    s->v[s->n++] = (struct completion_node){whole, {0}};
+}
+
+/* Take the next line: a word and its help. */
+static bool next_word(struct slice *lines, struct slice *word, struct slice *help)
+{
+    const uint8_t *tab = lines->n ? memchr(lines->p, '\t', lines->n) : NULL;
+    const uint8_t *end = tab ? memchr(tab, '\n', lines->n - (size_t)(tab - lines->p)) : NULL;
+    if (!end)
+        return false;
+    *word = slice_of(lines->p, (size_t)(tab - lines->p));
+    *help = slice_of(tab + 1, (size_t)(end - tab) - 1);
+    *lines = slice_skip(*lines, (size_t)(end - lines->p) + 1);
+    return true;
 }
 
 void completion_word(struct completion *s, const char *word, const char *help)
 {
     must(s->n > 0);
-    buf_printf(&s->v[s->n - 1].words, "%s\t%s\n", word, help ? help : "");
+    struct buf *all = &s->v[s->n - 1].words;
+    struct slice lines = buf_slice(all);
+    struct slice known;
+    struct slice its_help;
+    while (next_word(&lines, &known, &its_help))
+        if (slice_eq(known, slice_str(word)))
+            return;
+    buf_printf(all, "%s\t%s\n", word, help ? help : "");
 }
 
 void completion_flag(struct completion *s, const char *name, const char *help)
@@ -72,19 +101,6 @@ static void quote(struct slice text, const char *apostrophe, struct buf *out)
             buf_append_u8(out, text.p[i]);
     }
     buf_append_u8(out, '\'');
-}
-
-/* Take the next line: a word and its help. */
-static bool next_word(struct slice *lines, struct slice *word, struct slice *help)
-{
-    const uint8_t *tab = lines->n ? memchr(lines->p, '\t', lines->n) : NULL;
-    const uint8_t *end = tab ? memchr(tab, '\n', lines->n - (size_t)(tab - lines->p)) : NULL;
-    if (!end)
-        return false;
-    *word = slice_of(lines->p, (size_t)(tab - lines->p));
-    *help = slice_of(tab + 1, (size_t)(end - tab) - 1);
-    *lines = slice_skip(*lines, (size_t)(end - lines->p) + 1);
-    return true;
 }
 
 /* The words of a path alone: before each but the first, and behind each but the last, these. */

@@ -20,7 +20,7 @@ struct completion_name {
     const char *path;
 };
 
-/* Add a path, in two parts. */
+/* Add a path, in two parts. Of a path or a word that is added twice there is one. */
 void completion_path(struct completion *s, const char *root, const char *path);
 /* Add words to the path that was added last. help may be NULL. */
 void completion_word(struct completion *s, const char *word, const char *help);

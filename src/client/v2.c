@@ -107,6 +107,11 @@ void client_v2_changed(struct client_v2 *c)
         c->opt.changed(c->opt.arg);
 }
 
+void client_v2_set_tls(struct client_v2 *c, struct tls *tls)
+{
+    c->opt.tls = tls;
+}
+
 void client_v2_set_endpoints(struct client_v2 *c, const struct slice *urls, size_t n)
 {
     struct client_endpoint *all = n ? mem_calloc(n, sizeof(*all)) : NULL;

@@ -75,6 +75,7 @@ struct client_v2 *client_v2_new(struct client_loop *loop, const struct client_v2
 void client_v2_free(struct client_v2 *c); /* its calls must be freed before; NULL is fine */
 struct client_loop *client_v2_loop(struct client_v2 *c);
 void client_v2_changed(struct client_v2 *c); /* calls opt.changed, after a timer of its user */
+void client_v2_set_tls(struct client_v2 *c, struct tls *tls); /* opt.tls, once it is needed */
 
 /* Replace the endpoints (client/endpoint.h; here a path counts), while there is no call. The one in
  * use stays in use if it is among them. */

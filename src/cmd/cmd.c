@@ -1,8 +1,10 @@
 #include "cmd/cmd.h"
 
 #include "cfssl/cfssl.h"
+#include "cmd/backup.h"
 #include "cmd/complete.h"
 #include "ctl/ctl.h"
+#include "ctl2/ctl2.h"
 #include "etcdca/etcdca.h"
 
 #include <stdio.h>
@@ -10,6 +12,8 @@
 int moat_ctl(struct cli *cli)
 {
     const char *name = cli->program ? "moat ctl" : cli->name;
+    if (ctl2_is_meant((int)cli->args.n, cli->args.v))
+        return ctl2_main((int)cli->args.n, cli->args.v, &(struct ctl2_caller){name, backup_make});
     return ctl_main((int)cli->args.n, cli->args.v,
                     &(struct ctl_caller){name, etcdutl_offline, complete_script});
 }

@@ -5,6 +5,7 @@
 #include "cmd/cmd.h"
 #include "conf/table.h"
 #include "ctl/ctl.h"
+#include "ctl2/ctl2.h"
 #include "etcdca/etcdca.h"
 
 /* What works; the rest is known for old command lines, and nobody's to type. */
@@ -24,6 +25,7 @@ void complete_script(const char *shell, struct buf *out)
     completion_program(&all, "cfssl", &cfssl_program);
     completion_program(&all, "cfssljson", &cfssljson_program);
     completion_program(&all, "ctl", &ctl_program);
+    completion_program(&all, "ctl", &ctl2_program);
     completion_program(&all, "etcd-ca", &etcdca_program);
     completion_program(&all, "etcdutl", &etcdutl_program);
     /* Not the last name: ssh keeps OpenSSH's completion, which knows the user's hosts. */

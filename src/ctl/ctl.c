@@ -40,10 +40,6 @@ struct slice ctl_arg(const struct ctl *ctl, size_t i)
 
 static int apply_environment(struct ctl *ctl)
 {
-    const char *api = environment_get("ETCDCTL_API");
-    if (api && strcmp(api, "2") == 0)
-        return cli_fail(EXIT_ERROR, "ETCDCTL_API=2 does not work in this version of moat yet: it "
-                                    "has version 3 of the API only");
     struct buf warnings = {0};
     struct err err = {0};
     enum rc rc = environment_apply(&ctl_program, ctl->flags, environ, &warnings, &err);
@@ -109,7 +105,7 @@ static int take_seeds(struct ctl *ctl, const struct flag_value *seeds)
     return EXIT_OK;
 }
 
-static void drop_insecure(struct client_endpoints *all)
+void ctl_drop_insecure(struct client_endpoints *all)
 {
     size_t kept = 0;
     for (size_t i = 0; i < all->n; i++) {
@@ -134,7 +130,7 @@ static int settle_endpoints(struct ctl *ctl)
         if (client_discover(&ctl->loop, &domain, &ctl->arena, &ctl->endpoints, &err) != RC_OK)
             return cli_fail(EXIT_ERROR, "%s", err.text);
         if (!flag_bool(ctl->flags, "insecure-discovery"))
-            drop_insecure(&ctl->endpoints);
+            ctl_drop_insecure(&ctl->endpoints);
     }
     if (ctl->endpoints.n == 0)
         take_endpoints(ctl);

@@ -22,4 +22,8 @@ struct ctl_caller {
 /* Run the command line behind the program's name. Returns the exit status. */
 int ctl_main(int argc, char **argv, const struct ctl_caller *caller);
 
+/* Leave out what SRV records name without TLS, and say so. */
+struct client_endpoints;
+void ctl_drop_insecure(struct client_endpoints *all);
+
 #endif

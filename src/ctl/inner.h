@@ -7,6 +7,7 @@
 #include "client/discover.h"
 #include "ctl/ctl.h"
 #include "ctl/input.h"
+#include "ctl/process.h"
 
 /* etcdctl's exit codes (pkg/cobrautl/error.go). */
 enum ctl_exit {
@@ -135,7 +136,6 @@ MUST_USE enum rc ctl_exec(struct ctl *ctl, char *const *argv, char *const *more,
 int ctl_catch_stop(struct ctl *ctl);
 /* Has a signal arrived? This resets it: calls work again until the next one. */
 bool ctl_take_stop(struct ctl *ctl);
-int ctl_signals_fd(const int *numbers, size_t n); /* the same for these */
 
 /* The commands. */
 int cmd_get(struct ctl *ctl);

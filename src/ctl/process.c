@@ -1,10 +1,12 @@
-/* process - programs that etcdctl runs, and signals. */
+#include "ctl/process.h"
+
 #include "base/mem.h"
 #include "cli/gotext.h"
 #include "ctl/inner.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
@@ -58,15 +60,20 @@ static char **environment(char *const *more)
 }
 
 /* The program gets the signals that we block for ourselves. */
-static int start(char *const *argv, char **env, pid_t *pid)
+static int start(char *const *argv, char **env, bool input, pid_t *pid)
 {
+    posix_spawn_file_actions_t files;
     posix_spawnattr_t attr;
     sigset_t none;
     sigemptyset(&none);
     posix_spawnattr_init(&attr);
     posix_spawnattr_setsigmask(&attr, &none);
     posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK);
-    int failed = posix_spawnp(pid, argv[0], NULL, &attr, argv, env);
+    posix_spawn_file_actions_init(&files);
+    if (!input)
+        posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    int failed = posix_spawnp(pid, argv[0], &files, &attr, argv, env);
+    posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&attr);
     return failed;
 }
@@ -98,6 +105,15 @@ static enum rc not_started(const char *program, int failed, struct err *err)
     return rc;
 }
 
+enum rc ctl_spawn(char *const *argv, char *const *more, bool input, pid_t *pid, struct err *err)
+{
+    char **env = environment(more);
+    fflush(stdout);
+    int failed = start(argv, env, input, pid);
+    free(env);
+    return failed ? not_started(argv[0], failed, err) : RC_OK;
+}
+
 enum rc ctl_exec(struct ctl *ctl, char *const *argv, char *const *more, int *status,
                  struct err *err)
 {
@@ -105,13 +121,10 @@ enum rc ctl_exec(struct ctl *ctl, char *const *argv, char *const *more, int *sta
     int stop_fd = ctl->loop.stop_fd;
     pid_t pid = 0;
     int ended = 0;
-    fflush(stdout);
     int fd = ctl_signals_fd(child, ARRAY_LEN(child));
-    char **env = environment(more);
-    int failed = start(argv, env, &pid);
-    free(env);
+    enum rc rc = ctl_spawn(argv, more, true, &pid, err);
     ctl->loop.stop_fd = -1; /* what is held for the program is held until it has ended */
-    while (!failed && waitpid(pid, &ended, WNOHANG) == 0) {
+    while (rc == RC_OK && waitpid(pid, &ended, WNOHANG) == 0) {
         struct signalfd_siginfo info;
         if (client_loop_wait(&ctl->loop, CLIENT_FOREVER, fd) && read(fd, &info, sizeof(info)) < 0)
             break;
@@ -121,5 +134,5 @@ enum rc ctl_exec(struct ctl *ctl, char *const *argv, char *const *more, int *sta
     ctl->loop.stop_fd = stop_fd;
     close(fd);
     *status = EXIT_ERROR;
-    return failed ? not_started(argv[0], failed, err) : ended_with(ended, status, err);
+    return rc == RC_OK ? ended_with(ended, status, err) : rc;
 }

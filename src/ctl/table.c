@@ -373,7 +373,9 @@ static const char *const variables_read[] = {"ETCDCTL_API", "ETCDCTL_WATCH_KEY",
                                              "ETCDCTL_WATCH_RANGE_END", NULL};
 
 const struct program ctl_program = {
-    .about = "A command line client for etcd's v3 API.",
+    .about =
+        "A command line client for etcd's v3 API.\n"
+        "With ETCDCTL_API=2, or with a command that only version 2 has, it is one for the v2 API.",
     .commands = &ctl_commands[0].is,
     .commands_n = ARRAY_LEN(ctl_commands),
     .row_size = sizeof(ctl_commands[0]),

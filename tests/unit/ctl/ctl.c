@@ -71,15 +71,9 @@ static void variables_count(void **state)
          ",\"kvs\":[{\"key\":\"awo=\",\"value\":\"dg==\"}],\"count\":1}\n"},
         {{"get", "k", "-w", "simple"}, 1, NULL, "\"ETCDCTL_WRITE_OUT\" is shadowed"},
     };
-    static const struct lab_case two[] = {
-        {{"get", "k"}, 1, NULL, "ETCDCTL_API=2 does not work in this version"},
-    };
     setenv("ETCDCTL_WRITE_OUT", "json", 1);
     lab_run(serve, json, ARRAY_LEN(json));
     unsetenv("ETCDCTL_WRITE_OUT");
-    setenv("ETCDCTL_API", "2", 1);
-    lab_run(serve, two, ARRAY_LEN(two));
-    unsetenv("ETCDCTL_API");
 }
 
 int main(void)
