@@ -115,6 +115,12 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 	*--ssh-hostkey*, *--ssh-id*, *--ssh-command* and *--ssh-try-loopback-names*, as
 	in *moat-ctl*(1), where it is behind an SSH host.
 
+*import* *--from* _URL_ *--v2* [*--v2-hidden* _KEY_,...] [*--to* _URL_ | _FLAG_ ...]
+	Copy the keys and directories of the v2 API, with the time that each has left,
+	into the data directory, or to the running server of *--to* (with *--to-user*,
+	*--to-cacert*, *--to-cert*, *--to-key*). Names that begin with \_ come only if
+	*--v2-hidden* has them; users, roles and indexes do not. Nothing is overwritten.
+
 *hub* [_COMMAND_]
 	Run an SSH server for tunnels only, or ask about one. See *moat-hub*(8).
 

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "cmd/cmd.h"
+#include "cmd/import_v2.h"
 #include "cmd/live.h"
 
 #include <inttypes.h>
@@ -59,8 +60,20 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
     return rc;
 }
 
+/* The first of these flags that is given; NULL: none. */
+static const char *first_given(const struct flag_values *flags, const char *const *names)
+{
+    while (*names && !flag_changed(flags, *names))
+        names++;
+    return *names;
+}
+
 int moat_import(struct cli *cli)
 {
+    static const char *const only_v2[] = {"v2-hidden", "to",     "to-user", "to-cacert",
+                                          "to-cert",   "to-key", NULL};
+    static const char *const only_v3[] = {"snapshot", "skip-hash-check", "bump-revision",
+                                          "mark-compacted", NULL};
     const struct flag_values *flags = &cli->flags;
     struct restore_options opt = {.path = flag_given(flags, "snapshot"),
                                   .skip_hash_check = flag_bool(flags, "skip-hash-check")};
@@ -77,6 +90,12 @@ int moat_import(struct cli *cli)
     struct err err = {0};
     if (!opt.path == !live.from)
         return cli_refuse(cli, "either --snapshot FILE or --from URL is needed");
+    bool v2 = flag_bool(flags, "v2");
+    const char *stray = first_given(flags, v2 ? only_v3 : only_v2);
+    if (stray)
+        return cli_refuse(cli, "--%s %s --v2", stray, v2 ? "cannot be used with" : "belongs to");
+    if (v2)
+        return import_v2(cli);
     enum rc rc = import_bump(flags, &opt, &err);
     if (rc == RC_OK)
         rc = opt.path ? import_with_flags((int)cli->args.n, cli->args.v, &opt, &r, &err)

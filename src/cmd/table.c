@@ -52,6 +52,7 @@ static const char about_import[] =
     "save), or of moat's own: keys with their revisions, leases, users, roles, alarms.\n\n"
     "With --from the snapshot is a running server's, whose changes are then followed,\n"
     "until SIGINT or SIGTERM says that it is time to switch: stop its writers before.\n\n"
+    "With --from and --v2 the keys of the v2 API are copied instead, once, over HTTP.\n\n"
     "All other flags are the server's: give it the same ones then (--data-dir, --name,\n"
     "--initial-cluster, --initial-cluster-token, --initial-advertise-peer-urls).";
 
@@ -68,6 +69,13 @@ static const struct flag import_flags[] = {
     {"from-cert", FLAG_STRING, NULL, "certificate file to show there"},
     {"from-key", FLAG_STRING, NULL, "key file of --from-cert"},
     {"until-level", FLAG_BOOL, NULL, "end by itself, once nothing is missing"},
+    {"v2", FLAG_BOOL, NULL, "copy the v2 store of --from, with directories and TTLs"},
+    {"v2-hidden", FLAG_STRINGS, NULL, "keys and directories with _ to copy too, by commas"},
+    {"to", FLAG_STRING, NULL, "URL of a running server to take the v2 store, for a cluster"},
+    {"to-user", FLAG_STRING, NULL, "NAME:PASSWORD there, if the v2 API has authentication on"},
+    {"to-cacert", FLAG_STRING, NULL, "file with whom to trust, where --to is served over TLS"},
+    {"to-cert", FLAG_STRING, NULL, "certificate file to show there"},
+    {"to-key", FLAG_STRING, NULL, "key file of --to-cert"},
     BASTION_FLAGS,
 };
 

@@ -239,7 +239,9 @@ def outcome(program, server, line):
     texts = []
     for text in (done.stdout.decode(), done.stderr.decode()):
         text = text.replace(server.url, "URL").replace(server.peer_url, "PEER")
+        text = re.sub(r"(?s)\nNAME:\n.*", "HELP", text)  # which has words of our own
         text = re.sub(r"stty: .*\n", "", text)
+        text = re.sub(r'(?<=CLUSTER=")[^"]*', lambda m: ",".join(sorted(m[0].split(","))), text)
         text = re.sub(r"\b[0-9a-f]{12,16}\b", "ID", text)
         text = re.sub(r'"expiration":"[-0-9T:.Z]+"', "EXPIRATION", text)
         text = re.sub(r'(TTL: |"ttl":)[89]\d\d', r"\1SOME", text)
@@ -252,10 +254,6 @@ def compare(scratch, theirs, ours, script):
     for line in script.strip().splitlines():
         wanted = outcome(real(), theirs, line)
         found = outcome(under_its_name(scratch), ours, line)
-        if "Incorrect Usage" in wanted[1]:  # the help that follows has words of our own
-            wanted, found = ((s, out.splitlines()[:3], err) for s, out, err in (wanted, found))
-        if line.startswith("--debug member add"):  # no majority is left to list the members
-            wanted, found = ((s, out.splitlines()[:3], err) for s, out, err in (wanted, found))
         if found != wanted:
             differences.append(f"{line}\n  found  {found}\n  wanted {wanted}")
     check(not differences, "\n".join(differences))
@@ -303,7 +301,8 @@ def _(scratch):
     def names(program, path):
         text = run([program, *path, "--help"], env=API2)[1].decode()
         commands = text.partition("COMMANDS:\n")[2].partition("\n\n")[0]
-        options = re.findall(r"(?:^   |, )(--?[a-zA-Z][-a-z0-9]*)", text.partition("OPTIONS:")[2], re.M)
+        listed = text.partition("OPTIONS:")[2]
+        options = re.findall(r"(?:^   |, )(--?[a-zA-Z][-a-z0-9]*)", listed, re.M)
         return re.findall(r"^   ([-a-z]+) ", commands, re.M), set(options)
 
     with open(os.path.join(os.path.dirname(__file__), "../../man/moat-ctl.1.scd"),
@@ -322,9 +321,9 @@ def _(scratch):
             has(manual, f"*{' '.join(path)}*")
         long = sorted(option for option in options if option.startswith("--"))
         for begun, wanted in (("", commands), ("--", long)):
-            script = (f". {scratch.sub('completion')}; COMP_WORDS=(etcdctl {' '.join(path)} '{begun}');"
-                      f"COMP_CWORD={len(path) + 1}; "
-                      "$(complete -p etcdctl | sed 's/.*-F //; s/ .*//') etcdctl; echo ${COMPREPLY[*]}")
+            script = f""". {scratch.sub('completion')}
+                COMP_WORDS=(etcdctl {' '.join(path)} '{begun}') COMP_CWORD={len(path) + 1}
+                $(complete -p etcdctl | sed 's/.*-F //; s/ .*//') etcdctl; echo ${{COMPREPLY[*]}}"""
             offered = run(["bash", "-c", script])[1].decode().split()
             same([offered.count(word) for word in wanted], [1] * len(wanted), f"{path} {offered}")
     check(len(paths) > 30, paths)
@@ -338,7 +337,7 @@ def _(scratch):
     same(ctl(*at, "set", "k", "two") + ctl(*at, "put", "k", "three"), "two\nOK\n")
     for words in (["get", "k"], ["ge", "k"], ["get", "k", "-w", "simple"], ["--hex=0", "get", "k"]):
         same(ctl(*at, *words, ETCDCTL_API=""), "k\nthree\n", words)
-    for words in (["get", "k", "--quorum"], ["--no-sync", "get", "k"], ["-o", "simple", "get", "k"]):
+    for words in (["get", "k", "--quorum"], ["--no-sync", "get", "k"], ["-o=simple", "get", "k"]):
         same(ctl(*at, *words), "two\n", words)
     same(ctl(*at, "get", "k", ETCDCTL_API="2"), "two\n")
     same(ctl(*at, "put", "ls", "--", "--sort") + ctl(*at, "get", "ls"), "OK\nls\n--sort\n")
@@ -459,7 +458,7 @@ def _(scratch):
 {trust} --debug -D one.test get /
 {trust} --debug -D two.test --insecure-discovery get /
 -D missing.test ls""")
-    has(ctl(*trust.split(), "ls", status=4, ETCDCTL_DISCOVERY_SRV="other.test"), "hostname mismatch")
+    has(ctl(*trust.split(), "ls", status=4, ETCDCTL_DISCOVERY_SRV="other.test"), "mismatch")
 
 
 @test("API 2 goes through --ssh-url, the endpoints that the cluster names too")

@@ -1,0 +1,89 @@
+"""moat import --v2: the v2 store of a real etcd 3.4 arrives with its directories and times."""
+
+import json
+import os
+import urllib.parse
+import urllib.request
+
+from harness import MOAT, check, has, plain_environment, run, same, test
+from test_moatctl2 import Nobody, ctl, start_etcd
+
+HIDDEN = ["/_top", "/empty/_lock"]
+
+
+def ask(server, method, key, **fields):
+    form = urllib.parse.urlencode(fields)
+    request = urllib.request.Request(f"{server.url}/v2/keys{urllib.parse.quote(key)}?{form}",
+                                     method=method)
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as answer:
+        return json.load(answer)["node"]
+
+
+def contents(server, roots=("/", *HIDDEN)):
+    """Each node's value, and its time to live in thousands of seconds."""
+    found = {}
+    nodes = [ask(server, "GET", root, recursive="true") for root in roots]
+    for node in nodes:
+        nodes += node.get("nodes", [])
+        found[node.get("key")] = (node.get("value"), round(node.get("ttl", 0), -3))
+    return found
+
+
+def source_of(scratch):
+    source = start_etcd(scratch, "source")
+    for i in range(100):
+        ask(source, "PUT", f"/many/{i % 7}/{i}", value=i)
+    for _ in range(150):
+        ask(source, "PUT", "/busy", value="x")
+    ask(source, "POST", "/queue", value="first")
+    ask(source, "PUT", "/ü ?#%41/+", value="a\0\n&=\"<ü", ttl=9000)
+    ask(source, "PUT", "/blank", value="")
+    ask(source, "PUT", "/empty", dir="true")
+    ask(source, "PUT", "/timed", dir="true", ttl=5000)
+    ask(source, "PUT", "/timed/inner", dir="true", ttl=3000)
+    ask(source, "PUT", "/timed/key", value=b"\xff")
+    for key in ("/_top/a", "/empty/_lock", "/_unnamed"):
+        ask(source, "PUT", key, value="hidden")
+    return source
+
+
+def imported(source, *words, status=0):
+    found, out, err = run([MOAT, "import", "--from", source.url, "--v2", *words],
+                          env=plain_environment(), timeout=120)
+    same(found, status, err.decode())
+    return out.decode() + err.decode()
+
+
+@test("--to a running server: all arrives, what cannot is said, and nothing is overwritten")
+def _(scratch):
+    source = source_of(scratch)
+    target = start_etcd(scratch, "target")
+    words = ["--to", target.url, "--v2-hidden", ",".join([*HIDDEN, "/blank"])]
+    ask(target, "PUT", "/blank", value="mine")
+    has(imported(source, *words, status=1), '"/blank"', "other content", "nothing was copied")
+    same(list(contents(target, ["/"])), [None, "/blank"])
+    ask(target, "PUT", "/blank", value="")
+    said = imported(source, *words)
+    has(said, "107 keys, 14 directories; 3 with a TTL", "begin with _", '"/queue/000', "U+FFFD")
+    check("changed meanwhile" not in said, said)
+    same(contents(target), contents(source))
+    ask(target, "DELETE", "/many/3", recursive="true")
+    imported(source, *words)
+    same(contents(target), contents(source))
+    has(imported(source, "--to", target.url, "--v2-hidden=/_lost", status=1), "Key not found")
+    has(imported(source, "--to", Nobody().url, status=1), "connection refused")
+    has(imported(source, *words, "--data-dir=x", status=2), "--to names a running server")
+    has(imported(source, *words, "--skip-hash-check", status=2), "cannot be used with --v2")
+    for line in ("user add root:pw", "auth enable", "-u root:pw role remove guest"):
+        ctl("--endpoints", source.url, "--timeout=60s", "--total-timeout=60s", *line.split())
+    has(imported(source, *words, status=1), "give --from-user")
+    imported(source, *words, "--from-user=root:pw")
+
+
+@test("a source that fails leaves no data directory")
+def _(scratch):
+    data = ["--data-dir", scratch.sub("data")]
+    has(imported(Nobody(), *data, status=1), "connection refused")
+    has(imported(start_etcd(scratch, "v3", "--enable-v2=false"), *data, status=1), "--enable-v2?")
+    has(imported(Nobody(), *data, "--initial-cluster-state=existing", status=1), "--to URL")
+    check(not os.path.exists(data[1]))
