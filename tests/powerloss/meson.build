@@ -1,9 +1,9 @@
 # The server as it is, but for segments so small that they fill and are used again within seconds:
 # the log's objects are compiled anew, and so the linker leaves those of its library alone.
 powerloss_moat = executable('moat-powerloss',
-  cmd_files, files('../../src/wal/segment.c'),
+  cmd_main, files('../../src/wal/segment.c'),
   c_args: '-DWAL_SEGMENT_BYTES=(1u<<20)', include_directories: src,
-  dependencies: cmd_dependencies)
+  dependencies: cmd)
 powerloss_shim = shared_library('powerloss-shim', files('shim.c'), name_prefix: '',
   c_args: ['-U_FILE_OFFSET_BITS', '-U_FORTIFY_SOURCE'], # each name is a function of its own here
   gnu_symbol_visibility: 'hidden', dependencies: threads, override_options: ['b_sanitize=none'])
