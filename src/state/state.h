@@ -1,9 +1,9 @@
 /* state - the replicated state machine.
  *
  * Only committed entries (etcd's InternalRaftRequest, wire/raft_request.h) change keys, leases,
- * users, roles, alarms and members, and they do so deterministically. Changes go to storage in
- * batches. One transaction has the changes, the applied index with its term, the configuration and
- * the revision, always as of the end of an entry (docs/ARCHITECTURE.md, Storage).
+ * the v2 store, users, roles, alarms and members, and they do so deterministically. Changes go to
+ * storage in batches. One transaction has the changes, the applied index with its term, the
+ * configuration and the revision, always as of the end of an entry (docs/ARCHITECTURE.md, Storage).
  *
  * Before an entry is proposed, its request and the quota are checked (state/check.h). Conditions
  * that earlier entries may have changed are checked again in state_apply. */
@@ -13,6 +13,7 @@
 #include "kv/kv.h"
 #include "kv/range.h"
 #include "state/auth.h"
+#include "v2/error.h"
 
 #define STATE_FLUSH_MS      100u        /* the longest time that a change waits for its batch */
 #define STATE_FLUSH_OPS     20000u      /* … or until this many wait (ITS#9155), … */
@@ -31,10 +32,13 @@
 #define STATE_COMPACTION_BYTES (4u << 20)   /* what storage needs to sweep */
 /* Bytes that etcd counts for each pair in addition to key and value. */
 #define STATE_QUOTA_OVERHEAD 256u
+/* Of the v2 history while the alarm NOSPACE stands, so that deletes give room back. */
+#define STATE_V2_HISTORY_TIGHT (64u << 10)
 
 struct leases;
 struct lessor;
 struct state;
+struct v2_store;
 
 struct state_options {
     struct env *env;
@@ -83,8 +87,9 @@ struct state_reply {
     enum etcd_error error;
     struct auth_denial denial; /* to ETCD_PERMISSION_DENIED; borrows from the entry or request */
     struct buf body;           /* the encoded response message, when error is ETCD_OK */
-    int64_t sweep; /* not 0: answer only when this revision is swept (state_swept, physical
-                      compaction) */
+    int64_t sweep;        /* not 0: answer only when this revision is swept (state_swept, physical
+                             compaction) */
+    struct v2_outcome v2; /* of a write of the v2 store, whose body is JSON */
 };
 
 /* Apply the entry of that index; body is empty for entries without a request (barriers,
@@ -115,6 +120,9 @@ size_t state_unflushed_bytes(const struct state *s);
 /* Does so much wait for storage that nothing should be proposed now? */
 bool state_congested(const struct state *s);
 bool state_swept(const struct state *s, int64_t revision);
+/* Does storage durably say that there are v2 data, if there are any? Until then a program that does
+ * not know them would open it, and skip their entries in the log; so none may be acknowledged. */
+bool state_v2_is_declared(const struct state *s);
 
 /* Call once per turn of the loop: sweeps a slice, and starts a flush when one is due. True: call it
  * again soon. */
@@ -137,6 +145,7 @@ MUST_USE enum rc state_sync(struct state *s);
 struct kv *state_kv(struct state *s);
 struct leases *state_leases(struct state *s);
 struct lessor *state_lessor(struct state *s);
+struct v2_store *state_v2(struct state *s); /* to read, and to wait: v2/store.h, v2/wait.h */
 uint64_t state_applied(const struct state *s);
 uint64_t state_flushed(const struct state *s); /* the last entry that storage has */
 /* The header of a response made now. */

@@ -1,0 +1,81 @@
+/* store - etcd's v2 key space: a tree of directories and values in memory, with one index that
+ * counts its changes.
+ *
+ * Deterministic: the same requests give the same store and the same answers. It has no clock; a
+ * node whose time is up stays until a request V2_EXPIRE removes it. Operations, indexes, errors and
+ * JSON are those of etcd 3.4 (etcdserver/api/v2store). Bodies are appended to `json`, each with its
+ * line feed. No function recurses, however deep the tree is.
+ *
+ * A server's store is state_v2; it is written by member/v2.h alone. Waits: v2/wait.h. */
+#ifndef MOAT_V2_STORE_H
+#define MOAT_V2_STORE_H
+
+#include "base/rng.h"
+#include "v2/error.h"
+#include "v2/request.h"
+
+/* Of a new store. etcd has used so many for itself when its first client comes. */
+#define V2_FIRST_INDEX       3u
+#define V2_HISTORY_EVENTS    1000u        /* that waits can look back, as in etcd, … */
+#define V2_HISTORY_BYTES_MAX (16u << 20)  /* … unless they are larger together; the last stays */
+#define V2_EXPIRE_MAX        500u         /* nodes that one request lets expire */
+#define V2_REPLY_BYTES_MAX   (128u << 20) /* of a listing */
+
+struct v2_store;
+
+struct v2_store *v2_store_new(struct rng *rng); /* rng: for the keys of hash tables */
+void v2_store_free(struct v2_store *s);
+
+/* Carry out a decoded request, and tell the waiters. json may be NULL; V2_EXPIRE has no body. */
+void v2_apply(struct v2_store *s, const struct v2_request *r, struct v2_outcome *out,
+              struct buf *json);
+
+/* ---- Reads. Paths need not be clean. ---- */
+
+struct v2_query {
+    struct slice path; /* in V2_KEYS */
+    bool recursive;
+    int64_t now_ns; /* the wall clock, for ttl */
+    size_t room;    /* bytes; a longer listing is V2_RAFT_INTERNAL. 0: V2_REPLY_BYTES_MAX */
+};
+
+/* Answer a GET. Listings are always sorted, and lack hidden nodes (names that begin with "_"). */
+void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out, struct buf *json);
+
+/* Slices are valid until the next change. */
+struct v2_node {
+    struct slice name;
+    struct slice value;
+    bool dir;
+    uint64_t created;
+    uint64_t modified;
+    int64_t expiration_ns; /* 0: never */
+};
+
+/* False: there is none. These two do not count in the statistics. */
+bool v2_find(const struct v2_store *s, enum v2_root root, struct slice path, struct v2_node *out);
+/* The children of a directory by name, hidden ones too, until fn returns false. fn may read the
+ * store. */
+void v2_each(struct v2_store *s, enum v2_root root, struct slice path,
+             bool (*fn)(void *arg, const struct v2_node *child), void *arg);
+
+uint64_t v2_index(const struct v2_store *s);
+/* The index of the last change in V2_ADMIN; never 0. What was derived from that tree holds as long
+ * as this stays. */
+uint64_t v2_admin_index(const struct v2_store *s);
+/* How many nodes the request would remove now. */
+uint64_t v2_deletes(const struct v2_store *s, const struct v2_request *r);
+/* When the next node expires; false: none does. */
+bool v2_next_expiration(const struct v2_store *s, int64_t *out_ns);
+/* A digest of all nodes as they were at that index, to compare members. False: the history does not
+ * reach there. */
+bool v2_digest(const struct v2_store *s, uint64_t index, uint64_t *out);
+
+/* The body of /v2/stats/store, without a line feed: what this store has done since it was loaded.
+ */
+void v2_stats_json(const struct v2_store *s, struct buf *json);
+
+/* Forget old events until the others take no more than this; the last one stays. */
+void v2_shorten_history(struct v2_store *s, size_t bytes);
+
+#endif
