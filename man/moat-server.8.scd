@@ -343,6 +343,9 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 *--trusted-ca-file*=_TEXT_
 	CA that clients' certificates must come from.
 
+*--trusted-proxy*=_TEXT,…_
+	users, as their certificates name them, that are proxies: they may ask in the name of any client, so that its rights hold behind them; needs --client-cert-auth.
+
 ## Auth
 
 *--auth-member-list*=_full|client-urls|none_

@@ -1,6 +1,7 @@
 /* The plain HTTP routes of each port, and /version, /members and /debug/vars: etcd 3.7's, byte for
  * byte where tools parse them. */
 #include "api/inner.h"
+#include "http/behalf.h"
 #include "snapshot/member_json.h"
 
 #include <inttypes.h>
@@ -17,8 +18,9 @@ static void serve_version(void *arg, struct rpc_http_request *req)
      * own. */
     buf_printf(&out.body,
                "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%s\",\"storage\":\"%s\",\"moat\":\"%s\","
-               "\"moat_cluster\":\"%" PRIx64 "\"}",
-               v, cluster, cluster, MOAT_VERSION, a->opt.cluster_id);
+               "\"moat_cluster\":\"%" PRIx64 "\"%s}",
+               v, cluster, cluster, MOAT_VERSION, a->opt.cluster_id,
+               rpc_http_trusts(req) ? "," BEHALF_BELIEVED : "");
     rpc_http_answer(req, &out);
 }
 

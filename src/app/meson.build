@@ -24,6 +24,7 @@ app_lib = static_library('app', files(
   'secure.c',
   'selfcert.c',
   'server.c',
+  'services.c',
   'shell.c',
   'signals.c',
   'volume.c',

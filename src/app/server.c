@@ -16,6 +16,7 @@
 #include "app/others.h"
 #include "app/received.h"
 #include "app/resident.h"
+#include "app/services.h"
 #include "app/signals.h"
 #include "base/mem.h"
 #include "env/metrics.h"
@@ -298,45 +299,25 @@ static void make_api(struct server *s)
     s->http_limits.keepalive_ms = durations_ms(c->grpc_keepalive_interval_ns);
     s->http_limits.keepalive_timeout_ms = durations_ms(c->grpc_keepalive_timeout_ns);
     s->http_limits.ping_min_ms = durations_ms(c->grpc_keepalive_min_time_ns);
-    s->api = api_new(&(struct api_options){
-        .env = s->env,
-        .member = s->member,
-        .cluster_id = s->id.cluster_id,
-        .storage = s->storage,
-        .self = {.id = s->id.member_id,
-                 .name = c->name,
-                 .peer_urls = (const char *const *)s->id.peer_urls,
-                 .peer_url_count = s->id.peer_url_count,
-                 .client_urls = s->client_urls,
-                 .client_url_count = c->advertise_client_urls.n},
-        .request_bytes_max = c->max_request_bytes,
-        .txn_ops_max = (unsigned)c->max_txn_ops,
-        .quota_bytes = c->quota_backend_bytes,
-        .lease_ttl_min = durations_lease_ttl_min(c),
-        .etcd_version = CONF_ETCD_VERSION,
-        .watch_progress_ns = (uint64_t)c->watch_progress_ns,
-        .budget = &s->budget,
-        .spool_path = s->dir.spool,
-        .json = c->enable_grpc_gateway,
-        .v3alpha = c->enable_v3alpha,
-        .access = {.cors = true,
-                   .origins = (const char *const *)c->cors.v,
-                   .origin_count = c->cors.n,
-                   .hosts = (const char *const *)c->host_whitelist.v,
-                   .host_count = c->host_whitelist.n},
-        .apply_warn_ns = (uint64_t)(c->warning_apply_ns > 0 ? c->warning_apply_ns : 0),
-        .request_warn_ns = (uint64_t)(c->warning_request_ns > 0 ? c->warning_request_ns : 0),
-        .method_seconds = c->metrics == CONF_METRICS_EXTENSIVE,
-        .more_metrics = write_metrics,
-        .trouble = tell_trouble,
-        .around = s,
-        .jwt = s->jwt,
-        .bcrypt_cost = (unsigned)c->bcrypt_cost,
-        .member_list = (enum api_member_list)c->auth_member_list,
-        .election_ms = (uint32_t)c->election_timeout_ms,
-        .strict_reconfig = c->strict_reconfig_check,
-        .max_learners = (uint64_t)(c->max_learners > 0 ? c->max_learners : 0),
-        .random = io_random});
+    struct api_options opt = {.env = s->env,
+                              .member = s->member,
+                              .cluster_id = s->id.cluster_id,
+                              .storage = s->storage,
+                              .self = {.id = s->id.member_id,
+                                       .name = c->name,
+                                       .peer_urls = (const char *const *)s->id.peer_urls,
+                                       .peer_url_count = s->id.peer_url_count,
+                                       .client_urls = s->client_urls,
+                                       .client_url_count = c->advertise_client_urls.n},
+                              .budget = &s->budget,
+                              .spool_path = s->dir.spool,
+                              .more_metrics = write_metrics,
+                              .trouble = tell_trouble,
+                              .around = s,
+                              .jwt = s->jwt,
+                              .random = io_random};
+    services_configure(c, &opt);
+    s->api = api_new(&opt);
 }
 
 static enum rc take_addresses(struct server *s, struct err *err)

@@ -173,6 +173,7 @@ struct conf {
     char *pki; /* a directory with an issuer of the member's own; "": none */
     bool allow_loose_keys;
     enum conf_cert_user client_cert_user;
+    struct conf_strings trusted_proxies; /* users */
 
     bool enable_grpc_gateway;
     bool enable_v3alpha;

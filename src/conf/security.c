@@ -169,6 +169,10 @@ enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, s
 {
     const struct kind client = {&conf->client_tls, "cert-file", "client-cert-auth"};
     const struct kind peer = {&conf->peer_tls, "peer-cert-file", "peer-client-cert-auth"};
+    if (conf->trusted_proxies.n > 0 && !conf->client_tls.ask)
+        conf_note(notes, LOG_WARN,
+                  "--trusted-proxy has no effect: certificates name users only with "
+                  "--client-cert-auth");
     enum rc rc = check_versions(conf, err);
     if (rc == RC_OK)
         rc = check_automatic(conf, notes, err);

@@ -285,6 +285,9 @@ const struct conf_flag conf_flags[] = {
      "oldest TLS to speak: TLS1.2 or TLS1.3", .since = "3.5"},
     {"trusted-ca-file", CONF_SECURITY, CONF_STRING, CONF_WORKS, "", FIELD(client_tls.ca),
      "CA that clients' certificates must come from", .yaml = CLIENT_TLS "trusted-ca-file", .since = "3.4"},
+    {"trusted-proxy", CONF_SECURITY, CONF_STRINGS, CONF_WORKS, "", FIELD(trusted_proxies),
+     "users, as their certificates name them, that are proxies: they may ask in the name of any "
+     "client, so that its rights hold behind them; needs --client-cert-auth", .since = "moat"},
 
     {"auth-member-list", CONF_AUTH, CONF_CHOICE, CONF_WORKS, "client-urls",
      FIELD(auth_member_list), "what MemberList tells before login, while authentication is on",

@@ -1,5 +1,7 @@
 #include "rpc/access.h"
 
+#include "http/behalf.h"
+
 #include "wire/utf8.h"
 
 /* The host without its port, as Go's net.SplitHostPort; if that fails, everything, as in etcd. */
@@ -84,4 +86,19 @@ bool access_origin_may_act(const struct rpc_access *a, const struct http_request
     size_t n = (size_t)(host - origin.p);
     bool https = slice_eq_fold(slice_of(origin.p, n), SLICE_LIT("https"));
     return http_same_authority(slice_skip(origin, n + 3), request->authority, https);
+}
+
+bool access_trusts(const struct rpc_access *a, const struct http_peer *peer)
+{
+    for (size_t i = 0; peer->name.n > 0 && i < a->proxy_count; i++)
+        if (slice_eq(peer->name, slice_str(a->proxies[i])))
+            return true;
+    return false;
+}
+
+struct slice access_user(const struct rpc_access *a, const struct http_peer *peer,
+                         const struct http_request *request, struct buf *scratch)
+{
+    return access_trusts(a, peer) && behalf_decode(request, scratch) ? buf_slice(scratch)
+                                                                     : peer->name;
 }

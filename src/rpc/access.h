@@ -22,4 +22,11 @@ void access_explain_host(struct slice host, struct buf *out);
  * origins are allowed (CVE-2018-1098). */
 bool access_origin_may_act(const struct rpc_access *a, const struct http_request *request);
 
+/* Does the peer's certificate name one of the trusted proxies? */
+bool access_trusts(const struct rpc_access *a, const struct http_peer *peer);
+/* The user that a certificate names for this request: the peer's, or its client's if the peer is a
+ * trusted proxy and says so (http/behalf.h). Borrows from the peer, or from scratch. */
+struct slice access_user(const struct rpc_access *a, const struct http_peer *peer,
+                         const struct http_request *request, struct buf *scratch);
+
 #endif

@@ -2,6 +2,7 @@
  * parts. */
 #include "base/mem.h"
 #include "base/must.h"
+#include "rpc/access.h"
 #include "rpc/inner.h"
 
 #include <stdio.h>
@@ -118,6 +119,24 @@ size_t rpc_http_queued(struct rpc_http_request *req)
 }
 
 /* ---- The request ---- */
+
+static const struct http_peer *peer_of(const struct plain *p)
+{
+    return http_conn_peer(http_stream_conn(p->exchange.stream));
+}
+
+bool rpc_http_trusts(struct rpc_http_request *req)
+{
+    return access_trusts(&of(req)->server->opt.access, peer_of(of(req)));
+}
+
+struct slice rpc_http_user(struct rpc_http_request *req)
+{
+    struct plain *p = of(req);
+    AUTO(buf_fini) struct buf scratch = {0};
+    struct slice name = access_user(&p->server->opt.access, peer_of(p), req->head, &scratch);
+    return scratch.p ? arena_copy(&p->arena, name) : name;
+}
 
 /* Is it one of "GET, PUT"? */
 static bool allows(const char *methods, struct slice method)

@@ -3,6 +3,7 @@
 #include "base/must.h"
 #include "base/secret.h"
 #include "base/wr.h"
+#include "rpc/access.h"
 #include "rpc/grpc.h"
 #include "rpc/gzip.h"
 
@@ -184,9 +185,12 @@ static void tell_taken(struct credit *c, size_t n)
 
 /* The user that the client's certificate names. A proxy that turns JSON into gRPC, and says so, has
  * one, too, but calls for others, who must log in. */
-static struct slice name_of(const struct http_peer *peer, const struct http_request *request)
+static struct slice name_of(const struct rpc_options *opt, const struct http_peer *peer,
+                            const struct http_request *request, struct buf *scratch)
 {
-    return http_request_header(request, "grpcgateway-accept").p ? (struct slice){0} : peer->name;
+    if (http_request_header(request, "grpcgateway-accept").p)
+        return (struct slice){0};
+    return access_user(&opt->access, peer, request, scratch);
 }
 
 static void open_call(struct grpc *g, const struct http_request *request)
@@ -195,15 +199,17 @@ static void open_call(struct grpc *g, const struct http_request *request)
     const struct rpc_options *opt = &g->server->opt;
     const struct http_peer *peer = http_conn_peer(http_stream_conn(stream));
     bool leader = slice_eq(http_request_header(request, "hasleader"), SLICE_LIT("true"));
+    struct buf name = {0};
     void *call = opt->dispatch->open(
         opt->dispatch_arg, &(struct rpc_opening){.method = g->method,
                                                  .ops = &grpc_transport,
                                                  .transport = g,
                                                  .token = token_of(request),
                                                  .peer = peer->address,
-                                                 .name = name_of(peer, request),
+                                                 .name = name_of(opt, peer, request, &name),
                                                  .origin = (uintptr_t)http_stream_conn(stream),
                                                  .needs_leader = leader});
+    buf_fini(&name);
     g->call = call;
     if (g->answered) /* at once */
         grpc_hang_up(g, GRPC_OK);

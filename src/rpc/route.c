@@ -119,7 +119,9 @@ static bool redirect(const struct rpc_server *s, struct http_stream *stream,
 static bool names_in_vain(const struct rpc_server *s, const struct http_peer *peer,
                           const struct http_request *request)
 {
-    return peer->name.n > 0 && s->opt.json && s->opt.has_users && s->opt.has_users(s->opt.arg) &&
+    AUTO(buf_fini) struct buf name = {0};
+    return access_user(&s->opt.access, peer, request, &name).n > 0 && s->opt.json &&
+           s->opt.has_users && s->opt.has_users(s->opt.arg) &&
            (slice_has_prefix(request->path, SLICE_LIT("/v3/")) ||
             slice_has_prefix(request->path, SLICE_LIT("/v3beta/")));
 }

@@ -225,7 +225,17 @@ struct rpc_access {
     size_t origin_count;
     const char *const *hosts;
     size_t host_count;
+    /* Users whose word counts on whose behalf they ask (--trusted-proxy), in gRPC, too. An empty
+     * list has nobody, and "*" is a name like any other. */
+    const char *const *proxies;
+    size_t proxy_count;
 };
+
+/* Is the request from one of these proxies? */
+bool rpc_http_trusts(struct rpc_http_request *req);
+/* The user that the client's certificate names, also behind such a proxy; empty: nobody. As long as
+ * the request. */
+struct slice rpc_http_user(struct rpc_http_request *req);
 
 struct rpc_options {
     struct env *env;
