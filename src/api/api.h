@@ -42,6 +42,13 @@ enum api_member_list {
     API_MEMBERS_NONE
 };
 
+/* Where the v2 API is served: a set of these. */
+enum api_v2_where {
+    API_V2_LOCAL = 1, /* on listeners on loopback, and on Unix sockets */
+    API_V2_TLS = 2,   /* on the others that speak TLS, … */
+    API_V2_PLAIN = 4  /* … and that do not */
+};
+
 /* This member as it was started. Strings borrow for the life of the api. */
 struct api_member {
     uint64_t id;
@@ -73,6 +80,7 @@ struct api_options {
     bool json;                /* serve the gateway, … */
     bool v3alpha;             /* … also below /v3alpha/ */
     struct rpc_access access; /* on the client port */
+    unsigned v2;              /* enum api_v2_where */
     bool method_seconds;      /* --metrics=extensive */
     /* Appends metrics of what is around the services; may be NULL. */
     void (*more_metrics)(void *arg, struct buf *out);

@@ -57,6 +57,7 @@ struct api {
     } health[HEALTH_TYPES][HEALTH_CHECKS];
     /* Durations of failed and of successful entries. */
     struct metric_histogram applies[APPLY_KINDS][2];
+    struct v2_keys *v2_keys;
     bool damaged; /* a read has found damaged data in storage */
 };
 

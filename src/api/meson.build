@@ -26,6 +26,8 @@ api_lib = static_library('api', files(
   'spool.c',
   'token_cache.c',
   'user_queue.c',
+  'v2_call.c',
+  'v2_gate.c',
   'voters.c',
   'watch.c',
   'write.c',

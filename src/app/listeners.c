@@ -75,9 +75,19 @@ static enum rc join_two(struct wish *a, struct wish *b, bool apart, struct err *
 static struct layer *on_accept(void *arg, struct io_conn *c, struct slice address)
 {
     const struct listening *at = arg;
+    const struct http_peer peer = {.address = address, .local = at->local};
     (void)c;
-    return at->secure ? secure_accept(at->secure, address, at->serve, at->arg)
-                      : at->serve(at->arg, &(struct http_peer){.address = address});
+    return at->secure ? secure_accept_peer(at->secure, &peer, at->serve, at->arg)
+                      : at->serve(at->arg, &peer);
+}
+
+static bool is_local(const struct io_address *a)
+{
+    struct io_sockaddr sa[IO_SOCKADDRS_MAX];
+    size_t n;
+    return a->kind == IO_ADDRESS_UNIX ||
+           (io_address_resolve(a, sa, &n, &(struct err){0}) == RC_OK &&
+            io_sockaddr_is_loopback(sa));
 }
 
 static enum rc open_wish(struct listeners *l, const struct listeners_options *opt,
@@ -86,6 +96,7 @@ static enum rc open_wish(struct listeners *l, const struct listeners_options *op
     struct listening *to = &l->v[l->n];
     *to = (struct listening){
         .role = w->role, .address = w->address, .serve = opt->serve[w->role], .arg = opt->arg};
+    to->local = is_local(&w->address);
     if (conf_url_is_tls(w->url))
         to->secure = w->role == LISTENERS_PEER ? opt->peers : opt->clients;
     enum rc rc =

@@ -12,6 +12,7 @@
 struct arrival {
     struct secure *secure;
     struct slice address;
+    bool local;
     secure_serve *serve;
     void *arg;
 };
@@ -22,7 +23,8 @@ struct arrival {
 static struct layer *on_ready(void *arg, const struct tls_peer *peer)
 {
     struct arrival a = *(struct arrival *)arg;
-    struct http_peer who = {.address = a.address, .tls = true, .certificate = peer->certificate};
+    struct http_peer who = {
+        .address = a.address, .tls = true, .local = a.local, .certificate = peer->certificate};
     if (a.secure->conf->ask)
         who.name = peer->name;
     free(arg);
@@ -46,6 +48,12 @@ static void on_fail(void *arg, const struct tls_failure *f)
 
 struct layer *secure_accept(struct secure *s, struct slice address, secure_serve *serve, void *arg)
 {
+    return secure_accept_peer(s, &(struct http_peer){.address = address}, serve, arg);
+}
+
+struct layer *secure_accept_peer(struct secure *s, const struct http_peer *peer,
+                                 secure_serve *serve, void *arg)
+{
     uint64_t now_ns = env_now_ns(s->env);
     if (now_ns >= s->fresh_ns) {
         s->fresh_ns = now_ns + (uint64_t)SECURE_FRESH_MS * NS_PER_MS;
@@ -53,7 +61,7 @@ struct layer *secure_accept(struct secure *s, struct slice address, secure_serve
             secure_reload(s);
     }
     struct arrival *a = mem_alloc(sizeof(*a));
-    *a = (struct arrival){s, address, serve, arg};
+    *a = (struct arrival){s, peer->address, peer->local, serve, arg};
     return tls_layer_new(&(struct tls_layer_options){
         .tls = s->tls, .arg = a, .on_ready = on_ready, .on_fail = on_fail, .env = s->env});
 }

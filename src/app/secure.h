@@ -54,5 +54,8 @@ void secure_close(struct secure *s); /* connections go on */
 
 /* The bottom layer of a connection from address, which must live as long as that. */
 struct layer *secure_accept(struct secure *s, struct slice address, secure_serve *serve, void *arg);
+/* The same where more than the address is known before the handshake. */
+struct layer *secure_accept_peer(struct secure *s, const struct http_peer *peer,
+                                 secure_serve *serve, void *arg);
 
 #endif

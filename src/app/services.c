@@ -2,6 +2,10 @@
 
 #include "app/durations.h"
 
+_Static_assert((int)CONF_V2_LOCAL == API_V2_LOCAL && (int)CONF_V2_TLS == API_V2_TLS &&
+                   (int)CONF_V2_PLAIN == API_V2_PLAIN,
+               "a set of the one is a set of the other");
+
 void services_configure(const struct conf *c, struct api_options *opt)
 {
     opt->request_bytes_max = c->max_request_bytes;
@@ -12,6 +16,7 @@ void services_configure(const struct conf *c, struct api_options *opt)
     opt->watch_progress_ns = (uint64_t)c->watch_progress_ns;
     opt->json = c->enable_grpc_gateway;
     opt->v3alpha = c->enable_v3alpha;
+    opt->v2 = c->v2;
     opt->access = (struct rpc_access){.cors = true,
                                       .origins = (const char *const *)c->cors.v,
                                       .origin_count = c->cors.n,

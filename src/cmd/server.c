@@ -53,6 +53,8 @@ int moat_server(struct cli *cli)
         print(&text, stdout);
         return 0;
     }
+    if (!called)
+        conf_as_etcd(&conf);
     rc = server_run(&conf, called, &err);
     conf_fini(&conf);
     if (rc == RC_OK)

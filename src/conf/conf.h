@@ -34,6 +34,9 @@ enum conf_log_format { CONF_LOG_JSON, CONF_LOG_CONSOLE };
 enum conf_metrics { CONF_METRICS_BASIC, CONF_METRICS_EXTENSIVE };
 enum conf_logger { CONF_LOGGER_ZAP, CONF_LOGGER_CAPNSLOG };
 
+/* Listeners that serve the v2 API: on loopback or a Unix socket; others with TLS, and without. */
+enum conf_v2 { CONF_V2_LOCAL = 1, CONF_V2_TLS = 2, CONF_V2_PLAIN = 4 };
+
 struct conf_strings {
     char **v;
     size_t n;
@@ -177,6 +180,8 @@ struct conf {
 
     bool enable_grpc_gateway;
     bool enable_v3alpha;
+    bool enable_v2;                     /* as given; with its default: */
+    unsigned v2;                        /* a set of enum conf_v2 */
     struct conf_strings cors;           /* origins; "*": all */
     struct conf_strings host_whitelist; /* names; "*": all */
     enum conf_metrics metrics;
@@ -210,6 +215,11 @@ struct conf {
 MUST_USE enum rc conf_load(int argc, char *const *argv, char *const *envp, struct conf *out,
                            enum conf_action *action, struct err *err);
 void conf_fini(struct conf *conf);
+/* The program runs under the name etcd. Guides from the time when etcd served v2 unasked say
+ * nothing of --enable-v2: so without it v2 is also served wherever a client must show a certificate
+ * of
+ * --trusted-ca-file. */
+void conf_as_etcd(struct conf *conf);
 
 /* Check what etcd checks only for a new member, so that an outdated flag does not prevent a restart
  * (etcd server/config VerifyBootstrap): --initial-cluster has the member's own name, with the URLs

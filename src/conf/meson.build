@@ -11,6 +11,7 @@ conf_lib = static_library('conf', files(
   'source.c',
   'table.c',
   'url.c',
+  'v2.c',
   'value.c',
   'yaml.c',
 ), include_directories: src, dependencies: [base, yaml])

@@ -8,6 +8,7 @@
 #include "conf/gates.h"
 #include "conf/rotation.h"
 #include "conf/security.h"
+#include "conf/v2.h"
 #include "conf/value.h"
 
 #include <stdio.h>
@@ -543,6 +544,7 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
     store_all(values, out);
     resolve_pki(values, out);
     prefer_tls(values, out);
+    conf_resolve_v2(values, out);
     rc = resolve_log(values, out, err);
     if (rc == RC_OK)
         rc = resolve_rotation(values, out, err);

@@ -12,7 +12,6 @@
 
 /* Why a flag does not work yet, or changes nothing. Ends a sentence after a colon. */
 static const char no_discovery[] = "it does not look for other members, name them yourself";
-static const char no_v2[] = "the v2 API comes with a later one";
 static const char no_proxy[] = "the v2 proxy comes with a later one";
 static const char always_checkpointed[] = "what is left of a lease is always stored";
 static const char no_tracing[] = "it sends no traces";
@@ -380,10 +379,13 @@ const struct conf_flag conf_flags[] = {
      "how often a quiet watch that asks for it is told the revision; at least 100ms",
      .since = "3.4"},
 
-    {"enable-v2", CONF_V2, CONF_BOOL, CONF_LATER, "false", NONE, "serve the v2 API", .why = no_v2,
-     .since = "3.4"},
+    {"enable-v2", CONF_V2, CONF_BOOL, CONF_WORKS, "false", FIELD(enable_v2),
+     "serve the v2 API on all client URLs; if false is given, on none; if nothing is given, on "
+     "those on loopback and Unix sockets, and under the name etcd also on those that want a "
+     "certificate of --trusted-ca-file", .since = "3.4"},
     {"experimental-enable-v2v3", CONF_V2, CONF_STRING, CONF_LATER, "", NONE,
-     "serve v2 from v3 keys under this prefix", .why = no_v2, .since = "3.4"},
+     "serve v2 from v3 keys under this prefix", .since = "3.4",
+     .why = "the keys of v2 are apart from those of v3, and --enable-v2 serves them"},
     {"proxy", CONF_V2, CONF_CHOICE, CONF_LATER, "off", NONE, "run as a v2 proxy",
      .choices = "off|readonly|on", .why = no_proxy, .since = "3.4"},
     {"proxy-dial-timeout", CONF_V2, CONF_UINT, CONF_NO_EFFECT, "1000", NONE,
@@ -402,8 +404,8 @@ const struct conf_flag conf_flags[] = {
      "milliseconds to wait for a member to take bytes", .why = unused_proxy,
      .since = "3.4", .unit = VALUE_MS},
     {"v2-deprecation", CONF_V2, CONF_STRING, CONF_NO_EFFECT, "write-only", NONE,
-     "how far etcd has dropped its v2 store", .why = "there is no v2 store to drop",
-     .since = "3.5"},
+     "how far etcd has dropped its v2 store", .since = "3.5",
+     .why = "the v2 store is always kept, and --enable-v2 says where it is served"},
 
     {"force-new-cluster", CONF_UNSAFE, CONF_BOOL, CONF_WORKS, "false", FIELD(force_new_cluster),
      "drop all other members at the start, and go on alone with the data", .since = "3.4"},

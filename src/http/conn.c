@@ -131,6 +131,7 @@ static void keep_peer(struct http_conn *c, const struct http_peer *peer)
     if (n > 0)
         memcpy(c->address, peer->address.p, n);
     c->peer.tls = peer->tls;
+    c->peer.local = peer->local;
     c->peer.address = slice_of((const uint8_t *)c->address, n);
     if (peer->name.n == 0)
         return;

@@ -6,27 +6,30 @@
 #define H1_CHUNK_DIGITS  15u /* of a chunk's size: below 2^60 */
 
 enum {
-    IN_TOKEN = 1,  /* RFC 9110 5.6.2: methods, field names */
-    IN_TARGET = 2, /* visible US-ASCII without '#' */
-    IN_HOST = 4,   /* RFC 3986 3.2.2 and a port; no userinfo */
-    IN_VALUE = 8,  /* RFC 9110 5.5: visible, space, tab and the upper half */
+    IN_TOKEN = 1, /* RFC 9110 5.6.2: methods, field names */
+    IN_TARGET =
+        2, /* visible US-ASCII, and the upper half: clients send keys of the v2 API unescaped */
+    IN_HOST = 4,  /* RFC 3986 3.2.2 and a port; no userinfo */
+    IN_VALUE = 8, /* RFC 9110 5.5: visible, space, tab and the upper half */
 };
 
 /* What each byte may stand in. */
 static unsigned byte_class(uint8_t c)
 {
-    if ((c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z'))
-        return IN_TOKEN | IN_TARGET | IN_HOST | IN_VALUE;
-    unsigned set = 0;
-    if (c != 0 && strchr("!#$%&'*+-.^_`|~", c))
-        set |= IN_TOKEN;
-    if (c > ' ' && c < 0x7f && c != '#')
-        set |= IN_TARGET;
-    if (c != 0 && strchr("-._~%!$&'()*+,;=:[]", c))
-        set |= IN_HOST;
-    if (c == '\t' || (c >= ' ' && c != 0x7f))
-        set |= IN_VALUE;
-    return set;
+    enum { BOTH = IN_TOKEN | IN_HOST };
+    /* clang-format off */
+    __extension__ static const uint8_t words[256] = {
+        ['a' ... 'z'] = BOTH, ['A' ... 'Z'] = BOTH, ['0' ... '9'] = BOTH,
+        ['!'] = BOTH, ['$'] = BOTH, ['%'] = BOTH, ['&'] = BOTH, ['\''] = BOTH, ['*'] = BOTH,
+        ['+'] = BOTH, ['-'] = BOTH, ['.'] = BOTH, ['_'] = BOTH, ['~'] = BOTH,
+        ['#'] = IN_TOKEN, ['^'] = IN_TOKEN, ['`'] = IN_TOKEN, ['|'] = IN_TOKEN,
+        ['('] = IN_HOST, [')'] = IN_HOST, [','] = IN_HOST, [';'] = IN_HOST, ['='] = IN_HOST,
+        [':'] = IN_HOST, ['['] = IN_HOST, [']'] = IN_HOST,
+    };
+    /* clang-format on */
+    if (c > ' ' && c != 0x7f)
+        return words[c] | (unsigned)(IN_TARGET | IN_VALUE);
+    return c == ' ' || c == '\t' ? IN_VALUE : 0;
 }
 
 static bool all_in(struct slice s, unsigned set)

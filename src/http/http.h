@@ -43,6 +43,7 @@ struct http_peer {
     struct slice address; /* "127.0.0.1:54321", for logs */
     struct slice name;    /* the common name of its certificate, if it has shown one; verified */
     bool tls;             /* what it sends and gets is encrypted */
+    bool local;           /* it came to a listener on loopback, or on a Unix socket */
     const struct x509_st *certificate; /* that it has shown, verified; for the call; NULL: none */
 };
 

@@ -77,6 +77,10 @@ bool route_refuse(const struct rpc_server *s, struct http_stream *stream,
                   const struct http_request *request);
 /* The path with its escapes resolved (RFC 3986 2.1), and its query as it is. False: malformed. */
 MUST_USE bool route_unescape(struct slice path, struct buf *out);
+/* The same for a path without a query, which may then have a '?'. out has room for path.n bytes. */
+struct slice route_decode(struct slice path, uint8_t *out);
+/* The path up to its query; *query is what follows the '?', p NULL without one. */
+struct slice route_split(struct slice target, struct slice *query);
 void route_bad_path(struct rpc_server *s, struct http_stream *stream,
                     const struct http_request *request);
 void route_not_found(struct rpc_server *s, struct http_stream *stream,
@@ -95,7 +99,8 @@ void route_head(const struct rpc_server *s, struct http_stream *stream,
 
 /* ---- plain.c: a request to a route ---- */
 
-/* NULL: it was answered at once. request borrows until the end. */
+/* NULL: it was answered at once. request is as it came, its escapes well formed; it borrows until
+ * the end. */
 struct exchange *plain_begin(struct rpc_server *s, struct http_stream *stream,
                              const struct http_request *request);
 

@@ -2,6 +2,7 @@
  * parts. */
 #include "base/mem.h"
 #include "base/must.h"
+#include "base/secret.h"
 #include "rpc/access.h"
 #include "rpc/inner.h"
 
@@ -13,11 +14,13 @@ struct plain {
     struct rpc_http_request request;
     struct rpc_server *server;
     const struct rpc_route *route;
-    struct arena arena; /* of the form */
+    struct arena arena; /* of path and form */
     struct buf body;
     size_t charged; /* bytes of the body and of parts, counted in the budget */
     struct http_source parts;
-    struct buf waiting; /* parts that the client has not taken */
+    struct buf waiting; /* parts: … */
+    size_t taken;       /* … the client has so many bytes of them */
+    struct credit credit;
     bool served;
     bool answered; /* all of the answer is given, or refused */
 };
@@ -62,11 +65,17 @@ void rpc_http_answer(struct rpc_http_request *req, struct rpc_http_reply *reply)
 static enum http_pull pull(struct http_source *src, struct buf *out, size_t max)
 {
     struct plain *p = CONTAINER_OF(src, struct plain, parts);
-    size_t n = p->waiting.n < max ? p->waiting.n : max;
-    buf_append(out, p->waiting.p, n);
-    buf_consume(&p->waiting, n);
-    if (p->waiting.n > 0)
+    struct slice rest = slice_skip(buf_slice(&p->waiting), p->taken);
+    size_t n = rest.n < max ? rest.n : max;
+    buf_append(out, rest.p, n);
+    p->taken += n;
+    if (p->route->drained && !p->answered && n > 0)
+        credit_add(&p->server->credits, &p->credit, n);
+    if (n < rest.n)
         return HTTP_PULL_MORE;
+    buf_fini(&p->waiting);
+    p->taken = 0;
+    charge(p);
     return p->answered ? HTTP_PULL_END : HTTP_PULL_WAIT;
 }
 
@@ -80,7 +89,15 @@ static size_t whole(const struct http_source *src)
 {
     const struct plain *p =
         (const struct plain *)(const void *)((const char *)src - offsetof(struct plain, parts));
-    return p->waiting.n;
+    return p->waiting.n - p->taken;
+}
+
+static void tell_taken(struct credit *c, size_t bytes)
+{
+    struct plain *p = CONTAINER_OF(c, struct plain, credit);
+    (void)bytes;
+    if (!p->answered && rpc_http_queued(&p->request) <= RPC_QUEUED_LOW)
+        p->route->drained(p->server->opt.arg, &p->request);
 }
 
 void rpc_http_begin(struct rpc_http_request *req, struct rpc_http_reply *reply)
@@ -89,6 +106,7 @@ void rpc_http_begin(struct rpc_http_request *req, struct rpc_http_reply *reply)
     struct plain *p = of(req);
     must(!p->parts.ops && !p->answered);
     p->parts.ops = &ops;
+    p->credit.tell = tell_taken;
     p->waiting = reply->body;
     reply->body = (struct buf){0};
     charge(p);
@@ -100,6 +118,10 @@ void rpc_http_send(struct rpc_http_request *req, struct slice part)
 {
     struct plain *p = of(req);
     must(p->parts.ops && !p->answered);
+    if (p->taken > p->waiting.n / 2) {
+        buf_consume(&p->waiting, p->taken);
+        p->taken = 0;
+    }
     buf_append_slice(&p->waiting, part);
     charge(p);
     http_stream_resume(p->exchange.stream);
@@ -113,28 +135,31 @@ void rpc_http_end(struct rpc_http_request *req)
     http_stream_resume(p->exchange.stream);
 }
 
+void rpc_http_break(struct rpc_http_request *req)
+{
+    struct plain *p = of(req);
+    must(!p->answered);
+    p->answered = true;
+    http_stream_reset(p->exchange.stream, HTTP_RESET_INTERNAL);
+}
+
 size_t rpc_http_queued(struct rpc_http_request *req)
 {
-    return of(req)->waiting.n;
+    return of(req)->waiting.n - of(req)->taken;
 }
 
 /* ---- The request ---- */
 
-static const struct http_peer *peer_of(const struct plain *p)
-{
-    return http_conn_peer(http_stream_conn(p->exchange.stream));
-}
-
 bool rpc_http_trusts(struct rpc_http_request *req)
 {
-    return access_trusts(&of(req)->server->opt.access, peer_of(of(req)));
+    return access_trusts(&of(req)->server->opt.access, req->peer);
 }
 
 struct slice rpc_http_user(struct rpc_http_request *req)
 {
     struct plain *p = of(req);
     AUTO(buf_fini) struct buf scratch = {0};
-    struct slice name = access_user(&p->server->opt.access, peer_of(p), req->head, &scratch);
+    struct slice name = access_user(&p->server->opt.access, req->peer, req->head, &scratch);
     return scratch.p ? arena_copy(&p->arena, name) : name;
 }
 
@@ -154,11 +179,13 @@ static bool allows(const char *methods, struct slice method)
 static void serve(struct plain *p)
 {
     struct rpc_http_request *req = &p->request;
-    struct slice type = http_request_header(req->head, "content-type");
-    req->body = buf_slice(&p->body);
-    if (slice_has_prefix_fold(type, SLICE_LIT("application/x-www-form-urlencoded")))
-        form_parse(&req->form, req->body, &p->arena);
-    form_parse(&req->form, req->query, &p->arena);
+    req->body = req->too_large ? (struct slice){0} : buf_slice(&p->body);
+    req->foreign = !access_origin_may_act(&p->server->opt.access, req->head);
+    if (!p->route->classic) {
+        struct slice type = http_request_header(req->head, "content-type");
+        form_parse_body(&req->form, type, req->body, &p->arena);
+        form_parse(&req->form, req->query, &p->arena);
+    }
     p->served = true;
     p->route->serve(p->server->opt.arg, req);
 }
@@ -170,7 +197,10 @@ static void on_data(struct exchange *x, struct slice piece)
     if (!p->served) {
         buf_append_slice(&p->body, piece);
         charge(p);
-        if (p->body.n > p->route->body_max)
+        p->request.too_large = p->body.n > p->route->body_max;
+        if (p->request.too_large && p->route->classic)
+            serve(p);
+        else if (p->request.too_large)
             refuse(p, 413, "Request Entity Too Large\n", NULL);
         else if (budget && budget->used > budget->max)
             refuse(p, 503, "too many requests wait here: try again later\n", NULL);
@@ -190,7 +220,8 @@ static void on_close(struct exchange *x)
     struct plain *p = CONTAINER_OF(x, struct plain, exchange);
     if (p->served && !p->answered && p->route->closed)
         p->route->closed(p->server->opt.arg, &p->request);
-    buf_fini(&p->body);
+    credit_drop(&p->server->credits, &p->credit);
+    secret_buf_fini(&p->body); /* a password may have come in it */
     buf_fini(&p->waiting);
     charge(p);
     arena_fini(&p->arena);
@@ -201,20 +232,24 @@ struct exchange *plain_begin(struct rpc_server *s, struct http_stream *stream,
                              const struct http_request *request)
 {
     static const struct exchange_ops ops = {on_data, on_end, on_close};
-    struct rpc_http_request req = {
-        .method = request->method, .path = request->path, .head = request};
-    const uint8_t *mark = memchr(req.path.p, '?', req.path.n);
-    if (mark) {
-        req.path.n = (size_t)(mark - request->path.p);
-        req.query = slice_skip(request->path, req.path.n + 1);
-    }
+    struct http_conn *conn = http_stream_conn(stream);
+    struct rpc_http_request req = {.method = request->method,
+                                   .head = request,
+                                   .peer = http_conn_peer(conn),
+                                   .origin = (uintptr_t)conn};
+    struct arena arena = {0};
+    req.path = route_split(request->path, &req.query);
+    if (memchr(req.path.p, '%', req.path.n))
+        req.path = route_decode(req.path, arena_alloc(&arena, req.path.n));
     const struct rpc_route *route = route_find(s, req.path);
     if (!route) {
         route_not_found(s, stream, request);
+        arena_fini(&arena);
         return NULL;
     }
-    struct plain *p = mem_zalloc(sizeof(*p));
-    *p = (struct plain){.exchange = {&ops, stream}, .request = req, .server = s, .route = route};
+    struct plain *p = mem_alloc(sizeof(*p));
+    *p = (struct plain){
+        .exchange = {&ops, stream}, .request = req, .server = s, .route = route, .arena = arena};
     if (!allows(route->methods, req.method))
         refuse(p, 405, "Method Not Allowed\n", route->methods);
     else if (route->body_max == 0)

@@ -1,11 +1,13 @@
 /* Plain HTTP: what is not a gRPC call. Headers and texts are those of etcd's Go server. */
+#include "base/must.h"
 #include "rpc/access.h"
 #include "rpc/gzip.h"
 #include "rpc/inner.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
-#define HEADERS_MAX (ACCESS_HEADERS_MAX + 4)
+#define HEADERS_MAX (ACCESS_HEADERS_MAX + RPC_HTTP_HEADERS_MAX + 4)
 #define ZIP_MIN     1400u /* bytes: what fits one packet gains nothing */
 
 /* How many; at most HEADERS_MAX. They borrow. */
@@ -18,7 +20,10 @@ static size_t headers_of(const struct rpc_server *s, const struct http_request *
     if (reply->extra_name)
         out[n++] =
             (struct http_header){slice_str(reply->extra_name), slice_str(reply->extra_value)};
-    if (reply->status >= 400 || reply->nosniff)
+    must(reply->header_count <= RPC_HTTP_HEADERS_MAX);
+    for (size_t i = 0; i < reply->header_count; i++)
+        out[n++] = reply->headers[i];
+    if ((reply->status >= 400 && !reply->verbatim) || reply->nosniff)
         out[n++] = (struct http_header){SLICE_LIT("x-content-type-options"), SLICE_LIT("nosniff")};
     return n;
 }
@@ -38,7 +43,8 @@ void route_respond(const struct rpc_server *s, struct http_stream *stream,
     size_t n = headers_of(s, request, reply, headers);
     struct buf zipped = {0};
     struct slice body = buf_slice(&reply->body);
-    if (body.n >= ZIP_MIN && gzip_is_accepted(http_request_header(request, "accept-encoding"))) {
+    if (body.n >= ZIP_MIN && !reply->verbatim &&
+        gzip_is_accepted(http_request_header(request, "accept-encoding"))) {
         headers[n++] = (struct http_header){SLICE_LIT("content-encoding"), SLICE_LIT("gzip")};
         gzip_pack(body, &zipped);
         body = buf_slice(&zipped);
@@ -59,11 +65,10 @@ static void respond_text(const struct rpc_server *s, struct http_stream *stream,
 
 /* ---- What no route has a say in ---- */
 
-/* Clean the path as Go's mux does: no empty, "." or ".." element; the query stays. */
+/* Clean the path as Go's mux does: no empty, "." or ".." element. */
 static void clean_path(struct slice path, struct buf *out)
 {
-    const uint8_t *mark = memchr(path.p, '?', path.n);
-    size_t n = mark ? (size_t)(mark - path.p) : path.n;
+    size_t n = path.n;
     for (size_t at = 0; at < n;) {
         const uint8_t *slash = at + 1 < n ? memchr(path.p + at + 1, '/', n - at - 1) : NULL;
         size_t end = slash ? (size_t)(slash - path.p) : n;
@@ -78,7 +83,6 @@ static void clean_path(struct slice path, struct buf *out)
             buf_append_u8(out, '/');
         at = end;
     }
-    buf_append(out, path.p + n, path.n - n);
 }
 
 /* Escape what a URL may not contain (RFC 3986 2): a browser takes "/\host" for "//host". */
@@ -93,14 +97,83 @@ static void append_escaped(struct slice url, struct buf *out)
     }
 }
 
+/* Answer as Go's http.Redirect does, to a path whose escapes are resolved. */
+static void move(const struct rpc_server *s, struct http_stream *stream,
+                 const struct http_request *request, struct slice path, struct slice query)
+{
+    AUTO(buf_fini) struct buf to = {0};
+    for (size_t i = 0; i < path.n; i++) {
+        uint8_t c = path.p[i];
+        if (c < 0x80 && (isalnum(c) || (c && strchr("-_.~$&+,/:;=@", c))))
+            buf_append_u8(&to, c);
+        else
+            buf_printf(&to, "%%%02X", c);
+    }
+    if (query.n > 0)
+        buf_append_u8(&to, '?');
+    append_escaped(query, &to);
+    struct http_header location = {SLICE_LIT("location"), buf_slice(&to)};
+    struct rpc_http_reply reply = {
+        .status = 301, .headers = &location, .header_count = 1, .verbatim = true};
+    if (slice_eq(request->method, SLICE_LIT("GET"))) {
+        reply.content_type = "text/html; charset=utf-8";
+        buf_append_str(&reply.body, "<a href=\"");
+        for (size_t i = 0; i < to.n; i++)
+            if (to.p[i] == '&' || to.p[i] == '\'')
+                buf_append_str(&reply.body, to.p[i] == '&' ? "&amp;" : "&#39;");
+            else
+                buf_append_u8(&reply.body, to.p[i]);
+        buf_append_str(&reply.body, "\">Moved Permanently</a>.\n\n");
+    }
+    route_respond(s, stream, request, &reply);
+    buf_fini(&reply.body);
+}
+
+static bool is_classic(const struct rpc_server *s, struct slice path)
+{
+    const struct rpc_route *route = route_find(s, path);
+    return route && route->classic;
+}
+
+static bool redirect_classic(const struct rpc_server *s, struct http_stream *stream,
+                             const struct http_request *request)
+{
+    AUTO(buf_fini) struct buf room = {0};
+    AUTO(buf_fini) struct buf clean = {0};
+    struct slice query;
+    struct slice path = route_split(request->path, &query);
+    path = route_decode(path, buf_extend(&room, path.n));
+    clean_path(path, &clean);
+    if (slice_eq(path, buf_slice(&clean)) ||
+        !(is_classic(s, path) || is_classic(s, buf_slice(&clean))))
+        return false;
+    move(s, stream, request, buf_slice(&clean), query);
+    return true;
+}
+
+/* Most paths are clean at a glance. */
+static bool may_be_unclean(struct slice path)
+{
+    for (size_t i = 1; i < path.n; i++)
+        if (path.p[i] == '%' || (path.p[i - 1] == '/' && (path.p[i] == '/' || path.p[i] == '.')))
+            return true;
+    return false;
+}
+
 static bool redirect(const struct rpc_server *s, struct http_stream *stream,
                      const struct http_request *request)
 {
     struct buf to = {0};
-    if (slice_eq(request->path, SLICE_LIT("/v3")) && s->opt.json)
+    struct slice query;
+    struct slice path = route_split(request->path, &query);
+    if (slice_eq(request->path, SLICE_LIT("/v3")) && s->opt.json) {
         buf_append_str(&to, "/v3/");
-    else if (request->path.p[0] == '/')
-        clean_path(request->path, &to);
+    } else if (request->path.p[0] == '/' && may_be_unclean(path)) {
+        if (redirect_classic(s, stream, request))
+            return true;
+        clean_path(path, &to);
+        buf_append_slice(&to, slice_skip(request->path, path.n));
+    }
     bool moved = to.n > 0 && !slice_eq(buf_slice(&to), request->path);
     if (moved) {
         struct http_header headers[ACCESS_HEADERS_MAX + 1];
@@ -170,7 +243,7 @@ bool route_unescape(struct slice path, struct buf *out)
         if (high < 0 || low < 0)
             return false;
         uint8_t c = (uint8_t)(high << 4 | low);
-        if (c == '?') /* an escaped '?' begins no query, and none of our paths has one */
+        if (c == '?') /* an escaped '?' begins no query, and no method's path has one */
             buf_append_str(out, "%3F");
         else
             buf_append_u8(out, c);
@@ -178,6 +251,26 @@ bool route_unescape(struct slice path, struct buf *out)
     }
     buf_append_slice(out, slice_skip(path, end));
     return true;
+}
+
+struct slice route_decode(struct slice path, uint8_t *out)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < path.n; i++) {
+        int high = path.p[i] == '%' && i + 2 < path.n ? hex_digit(path.p[i + 1]) : -1;
+        int low = high >= 0 ? hex_digit(path.p[i + 2]) : -1;
+        out[n++] = low < 0 ? path.p[i] : (uint8_t)(high << 4 | low);
+        i += low < 0 ? 0 : 2;
+    }
+    return slice_of(out, n);
+}
+
+struct slice route_split(struct slice target, struct slice *query)
+{
+    const uint8_t *mark = memchr(target.p, '?', target.n);
+    size_t n = mark ? (size_t)(mark - target.p) : target.n;
+    *query = mark ? slice_skip(target, n + 1) : (struct slice){0};
+    return slice_of(target.p, n);
 }
 
 void route_bad_path(struct rpc_server *s, struct http_stream *stream,

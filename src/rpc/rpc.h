@@ -183,8 +183,14 @@ struct rpc_http_request {
     struct slice body;               /* where the route takes one */
     struct form form;                /* values of a form in the body, then those of the query */
     const struct http_request *head; /* for http_request_header */
-    void *user;                      /* the route's own; NULL at first */
+    const struct http_peer *peer;
+    uint64_t origin; /* a number for its connection, to be fair between connections */
+    bool too_large;  /* of a classic route: the body is beyond body_max, and left out */
+    bool foreign;    /* a page sent it whose Origin may cause no changes (CVE-2018-1098) */
+    void *user;      /* the route's own; NULL at first */
 };
+
+#define RPC_HTTP_HEADERS_MAX 8u
 
 struct rpc_http_reply {
     unsigned status; /* 0: 200 */
@@ -193,6 +199,9 @@ struct rpc_http_reply {
     const char *content_type;
     const char *extra_name; /* one more header, lower case; NULL: none */
     char extra_value[32];
+    const struct http_header *headers; /* yet more, at most RPC_HTTP_HEADERS_MAX; they borrow */
+    size_t header_count;
+    bool verbatim; /* the body is never compressed, and an error has no nosniff of itself */
     struct buf body;
 };
 
@@ -204,6 +213,11 @@ struct rpc_route {
     /* The client has gone before the answer was complete, and the request ends here. NULL: serve
      * answers at once. */
     void (*closed)(void *arg, struct rpc_http_request *req);
+    /* The client has taken parts, and at most RPC_QUEUED_LOW bytes wait. May be NULL. */
+    void (*drained)(void *arg, struct rpc_http_request *req);
+    /* As etcd 3.4 serves it: a path is cleaned after its escapes are resolved, and moves with 301.
+     * The route itself reads the form, and refuses a body that is too large. */
+    bool classic;
 };
 
 /* The whole answer; its body is taken over. */
@@ -213,6 +227,8 @@ void rpc_http_answer(struct rpc_http_request *req, struct rpc_http_reply *reply)
 void rpc_http_begin(struct rpc_http_request *req, struct rpc_http_reply *reply);
 void rpc_http_send(struct rpc_http_request *req, struct slice part);
 void rpc_http_end(struct rpc_http_request *req);
+void rpc_http_break(
+    struct rpc_http_request *req); /* the client sees that the answer is incomplete */
 size_t rpc_http_queued(struct rpc_http_request *req); /* bytes that the client has not taken */
 
 /* ---- The server ---- */

@@ -79,12 +79,19 @@ static void serve_http(struct rpc_server *s, struct http_exchange *h,
     else if (gateway_owns(s, &h->meant))
         h->inner = gateway_begin(s, stream, &h->meant);
     else
-        h->inner = plain_begin(s, stream, &h->meant);
+        h->inner = plain_begin(s, stream, request);
+}
+
+static bool takes_body(const struct rpc_server *s, const struct http_request *meant)
+{
+    struct slice query;
+    const struct rpc_route *route = route_find(s, route_split(meant->path, &query));
+    return gateway_owns(s, meant) || (route && route->body_max > 0);
 }
 
 /* gRPC needs HTTP/2. There every request with gRPC's content type is a call. A POST with another
- * type is refused in grpc-go's words, unless it is for the gateway. The rest is plain HTTP, in
- * either version. */
+ * type is refused in grpc-go's words, unless it is for the gateway or a route that takes a body.
+ * The rest is plain HTTP, in either version. */
 static void *on_request(struct http_handler *handler, struct http_stream *stream,
                         const struct http_request *request)
 {
@@ -99,9 +106,9 @@ static void *on_request(struct http_handler *handler, struct http_stream *stream
     struct http_exchange *h = new_http(stream, request);
     bool good = unescape(h);
     bool claims = slice_has_prefix_fold(type, SLICE_LIT("application/grpc"));
-    bool gateways = good && gateway_owns(s, &h->meant);
     if (h2 && serves(own, RPC_PROTOCOLS_GRPC) &&
-        (claims || (slice_eq(request->method, SLICE_LIT("POST")) && !gateways))) {
+        (claims ||
+         (slice_eq(request->method, SLICE_LIT("POST")) && !(good && takes_body(s, &h->meant))))) {
         char text[160];
         snprintf(text, sizeof(text), "invalid gRPC request content-type \"%.*s\"",
                  (int)(type.n < 64 ? type.n : 64), type.n ? (const char *)type.p : "");

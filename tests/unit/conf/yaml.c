@@ -210,9 +210,9 @@ static void test_the_line_to_blame_is_named(void **state)
 static void test_what_does_not_work_yet_is_named_with_its_line(void **state)
 {
     (void)state;
-    refused("name: a\nenable-v2: true\n", RC_UNSUPPORTED,
-            "conf-test.yml:2: key enable-v2 does not work in this version of moat yet: the v2 API "
-            "comes with a later one");
+    refused("name: a\nexperimental-enable-v2v3: /v2\n", RC_UNSUPPORTED,
+            "conf-test.yml:2: key experimental-enable-v2v3 does not work in this version of moat "
+            "yet: the keys of v2 are apart from those of v3, and --enable-v2 serves them");
 }
 
 static void test_durations_are_nanoseconds_or_text(void **state)

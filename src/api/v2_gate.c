@@ -1,0 +1,104 @@
+#include "api/v2_gate.h"
+
+#include "api/access.h"
+
+struct v2_route {
+    const char *path;
+    bool below;          /* what is below the path belongs to it, too */
+    const char *methods; /* as the header Allow has them */
+    void (*serve)(struct v2_call *call);
+};
+
+static const struct v2_route routes[] = {
+    {NULL},
+};
+
+static const struct v2_route *find_route(struct slice path)
+{
+    for (const struct v2_route *route = routes; route->path; route++) {
+        struct slice own = slice_str(route->path);
+        if (slice_has_prefix(path, own) &&
+            (path.n == own.n || (route->below && path.p[own.n] == '/')))
+            return route;
+    }
+    return NULL;
+}
+
+static bool find_method(const struct v2_route *route, struct slice name, enum v2_call_method *out)
+{
+    static const char *const names[] = {[V2_CALL_HEAD] = "HEAD",
+                                        [V2_CALL_GET] = "GET",
+                                        [V2_CALL_PUT] = "PUT",
+                                        [V2_CALL_POST] = "POST",
+                                        [V2_CALL_DELETE] = "DELETE"};
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        if (slice_eq_fold(name, slice_str(names[i])) && strstr(route->methods, names[i])) {
+            *out = (enum v2_call_method)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_on(const struct api *a, const struct http_peer *peer)
+{
+    return a->opt.v2 & (peer->local ? API_V2_LOCAL : peer->tls ? API_V2_TLS : API_V2_PLAIN);
+}
+
+/* The status and the first line are those of an etcd without v2: clients fall back to v3 on them.
+ */
+static void refuse_off(struct v2_call *call)
+{
+    v2_call_refuse_text(call, 404,
+                        call->api->opt.v2
+                            ? "404 page not found\nthe v2 API is off at this address, which is not "
+                              "loopback: start the server with --enable-v2"
+                            : "404 page not found\nthe v2 API is off: start the server with "
+                              "--enable-v2 instead of --enable-v2=false",
+                        NULL);
+}
+
+/* v3's permissions do not reach v2's keys, and v2 can change the members. */
+static void admit(struct v2_call *call, const struct v2_route *route)
+{
+    if (access_has_users(call->api))
+        v2_call_refuse(call, 401, "Insufficient credentials",
+                       "the v2 API is closed while v3's authentication is on", true);
+    else
+        route->serve(call);
+}
+
+void v2_gate_serve(void *arg, struct rpc_http_request *req)
+{
+    struct v2_call *call = v2_call_new(arg, req);
+    const struct v2_route *route = find_route(req->path);
+    if (!is_on(call->api, req->peer)) {
+        refuse_off(call);
+    } else if (!route) {
+        v2_call_refuse_text(call, 404, "404 page not found", NULL);
+    } else if (!find_method(route, req->method, &call->method)) {
+        v2_call_refuse_text(call, 405, "Method Not Allowed", route->methods);
+    } else if (req->foreign && call->method != V2_CALL_GET && call->method != V2_CALL_HEAD) {
+        v2_call_refuse(call, 403, "this origin is not among those of --cors", NULL, false);
+    } else {
+        call->path = arena_copy(&call->arena, slice_skip(req->path, strlen(route->path)));
+        admit(call, route);
+    }
+}
+
+void v2_gate_closed(void *arg, struct rpc_http_request *req)
+{
+    struct v2_call *call = req->user;
+    (void)arg;
+    call->http = NULL;
+    if (call->closed)
+        call->closed(call);
+}
+
+void v2_gate_drained(void *arg, struct rpc_http_request *req)
+{
+    struct v2_call *call = req->user;
+    (void)arg;
+    if (call->drained)
+        call->drained(call);
+}

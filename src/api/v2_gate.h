@@ -1,0 +1,16 @@
+/* v2_gate - what every request below /v2/ passes before it is served.
+ *
+ * In this order: is the v2 API on at this listener, is there such a path, does it take the method,
+ * may the page that sent it cause changes, does v3's authentication let it pass. A method may be
+ * written in any case, since etcd's own guide writes -Xput. */
+#ifndef MOAT_API_V2_GATE_H
+#define MOAT_API_V2_GATE_H
+
+#include "api/v2_call.h"
+
+/* rpc_route's serve, closed and drained. */
+void v2_gate_serve(void *arg, struct rpc_http_request *req);
+void v2_gate_closed(void *arg, struct rpc_http_request *req);
+void v2_gate_drained(void *arg, struct rpc_http_request *req);
+
+#endif
