@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "base/value.h"
 #include "conf/auth_token.h"
+#include "conf/cluster.h"
 #include "conf/resolve.h"
 #include "conf/source.h"
 #include "conf/value.h"
@@ -140,11 +141,8 @@ void conf_fini(struct conf *conf)
     free(conf->auto_compaction_retention);
     free(conf->initial_cluster);
     free(conf->initial_cluster_token);
-    for (size_t i = 0; i < conf->member_count; i++) {
-        free(conf->members[i].name);
-        conf_urls_fini(&conf->members[i].peer_urls);
-    }
-    free(conf->members);
+    conf_members_free(conf->members, conf->member_count);
+    conf_discovery_fini(&conf->discovery);
     conf_strings_fini(&conf->cors);
     conf_strings_fini(&conf->host_whitelist);
     conf_urls_fini(&conf->listen_client_http_urls);

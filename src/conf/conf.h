@@ -48,6 +48,31 @@ struct conf_member {
     struct conf_urls peer_urls;
 };
 
+enum conf_fallback { CONF_FALLBACK_EXIT, CONF_FALLBACK_PROXY };
+
+/* How the first members find each other without --initial-cluster: by url, by token and endpoints,
+ * or by domain. "": not given. Durations of 0 or less: no limit. */
+struct conf_discovery {
+    char *url;
+    char *proxy;
+    char *token;
+    struct conf_strings endpoints;
+    char *domain;
+    char *service;
+    enum conf_fallback fallback;
+    char *ca;
+    char *cert;
+    char *key;
+    char *user;
+    char *password;
+    bool skip_verify;
+    bool plaintext;
+    int64_t dial_ns;
+    int64_t request_ns;
+    int64_t keepalive_ns;
+    int64_t keepalive_timeout_ns;
+};
+
 /* The options of --auth-token=jwt,…; sign_method NULL: tokens are simple ones. */
 struct conf_jwt {
     char *sign_method; /* "RS256" … */
@@ -129,6 +154,7 @@ struct conf {
     struct conf_member *members; /* initial_cluster, parsed, sorted by name */
     size_t member_count;
     struct err cluster_err; /* why initial_cluster is invalid; only matters at a first start */
+    struct conf_discovery discovery; /* conf/cluster.h */
     int64_t max_learners;
     struct conf_strings seeds;
     char *ssh_url; /* "": other members are dialled directly */

@@ -1,6 +1,7 @@
 conf_lib = static_library('conf', files(
   'args.c',
   'auth_token.c',
+  'cluster.c',
   'conf.c',
   'gates.c',
   'help.c',

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "base/value.h"
 #include "conf/auth_token.h"
+#include "conf/cluster.h"
 #include "conf/gates.h"
 #include "conf/rotation.h"
 #include "conf/security.h"
@@ -28,7 +29,6 @@
 #define TOKEN_TTL_S_DEFAULT     300
 #define TOKEN_TTL_S_MAX         (10ull * 365 * 86400) /* in nanoseconds it is below 2^63 */
 #define TXN_OPS_MAX             UINT32_MAX
-#define MEMBERS_MAX             CONF_URLS_MAX
 #define HOUR_NS                 (3600LL * 1000000000LL)
 /* A larger number was probably not meant as hours. */
 #define RETENTION_HOURS_WARN   (10LL * 365 * 24)
@@ -224,22 +224,6 @@ static bool has_text(const struct conf_values *values, const char *name)
     return *conf_values_text(values, name) != '\0';
 }
 
-/* One way of finding the other members, not two. */
-static enum rc check_bootstrap_flags(const struct conf_values *values, struct err *err)
-{
-    int ways = has_text(values, "initial-cluster") + has_text(values, "discovery") +
-               has_text(values, "discovery-endpoints") + has_text(values, "discovery-srv");
-    if (ways > 1)
-        return err_set(err, RC_INVALID,
-                       "multiple discovery or bootstrap flags are set. Choose one of "
-                       "\"initial-cluster\", \"discovery\", \"discovery-endpoints\" or "
-                       "\"discovery-srv\"");
-    if (has_text(values, "discovery-token") != has_text(values, "discovery-endpoints"))
-        return err_set(err, RC_INVALID,
-                       "both --discovery-token and --discovery-endpoints must be set");
-    return RC_OK;
-}
-
 /* What a member would show others: a certificate and its key, or neither. */
 static enum rc check_outgoing(const struct conf_values *values, struct err *err)
 {
@@ -416,83 +400,6 @@ static enum rc resolve_compaction(struct conf_values *values, struct conf *conf,
     return RC_OK;
 }
 
-static struct conf_member *find_member(struct conf *conf, struct slice name)
-{
-    size_t at = 0;
-    int order = 1;
-    while (at < conf->member_count &&
-           (order = slice_cmp(slice_str(conf->members[at].name), name)) < 0)
-        at++;
-    if (at < conf->member_count && order == 0)
-        return &conf->members[at];
-    conf->members = mem_realloc(conf->members, (conf->member_count + 1) * sizeof(*conf->members));
-    memmove(&conf->members[at + 1], &conf->members[at],
-            (conf->member_count - at) * sizeof(*conf->members));
-    conf->member_count++;
-    conf->members[at] = (struct conf_member){
-        .name = mem_printf("%.*s", (int)name.n, (const char *)name.p),
-    };
-    return &conf->members[at];
-}
-
-/* NAME=URL, added to the URLs that the name has. */
-static enum rc add_member(struct conf *conf, struct slice pair, struct err *err)
-{
-    const uint8_t *equals = memchr(pair.p, '=', pair.n);
-    size_t name_n = equals ? (size_t)(equals - pair.p) : pair.n;
-    struct slice name = text_trim(slice_of(pair.p, name_n));
-    struct slice url = equals ? slice_skip(pair, name_n + 1) : slice_of(pair.p, 0);
-    struct conf_urls one = {0};
-    struct err why = {0};
-    if (conf_urls_parse(url, &one, &why) != RC_OK)
-        return err_set(err, why.rc, "error setting up initial cluster: %s", why.text);
-    if (conf->member_count == MEMBERS_MAX) {
-        conf_urls_fini(&one);
-        return err_set(err, RC_LIMIT, "--initial-cluster has more than %d members", MEMBERS_MAX);
-    }
-    struct conf_member *member = find_member(conf, name);
-    enum rc rc = conf_urls_merge(&member->peer_urls, &one);
-    if (rc != RC_OK)
-        return err_set(err, rc, "--initial-cluster has more than %d URLs for %s", CONF_URLS_MAX,
-                       member->name);
-    return RC_OK;
-}
-
-/* The member's own URLs are always those of --initial-advertise-peer-urls. etcd leaves them out
- * unless --name is set, too, and then refuses to start. */
-static void derive_cluster(struct conf *conf)
-{
-    struct buf text = {0};
-    if (*conf->initial_cluster)
-        return;
-    for (size_t i = 0; i < conf->initial_advertise_peer_urls.n; i++)
-        buf_printf(&text, "%s%s=%s", i ? "," : "", *conf->name ? conf->name : "default",
-                   conf->initial_advertise_peer_urls.v[i].text);
-    buf_append_u8(&text, '\0');
-    free(conf->initial_cluster);
-    conf->initial_cluster = (char *)text.p;
-}
-
-static enum rc resolve_cluster(struct conf_values *values, struct conf *conf, struct err *err)
-{
-    const struct conf_value *token = conf_values_given(values, "initial-cluster-token");
-    struct err why = {0};
-    /* Clusters were made with such tokens, and are known by them. */
-    if (token && text_check(slice_str(token->text), &why) != RC_OK)
-        conf_note(&values->notes, LOG_WARN, "%s is taken as it stands, but %s", token->where,
-                  why.text);
-    derive_cluster(conf);
-    for (const char *s = conf->initial_cluster; *s;) {
-        size_t n = strcspn(s, ",");
-        struct slice pair = text_trim(slice_of(s, n));
-        enum rc rc = pair.n ? add_member(conf, pair, err) : RC_OK;
-        if (rc != RC_OK)
-            return rc;
-        s += n + (s[n] == ',');
-    }
-    return RC_OK;
-}
-
 /* Refuse flags that ask for something that this version does not support. */
 static enum rc check_states(struct conf_values *values, struct err *err)
 {
@@ -555,7 +462,7 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
     if (rc == RC_OK)
         rc = check_urls(out, err);
     if (rc == RC_OK)
-        rc = check_bootstrap_flags(values, err);
+        rc = conf_check_discovery(values, out, err);
     if (rc == RC_OK)
         rc = check_outgoing(values, err);
     if (rc == RC_OK)
@@ -571,7 +478,7 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
     if (rc == RC_OK)
         rc = check_states(values, err);
     if (rc == RC_OK)
-        (void)resolve_cluster(values, out, &out->cluster_err);
+        conf_resolve_cluster(values, out);
     if (rc == RC_OK)
         rc = conf_check_security(out, &values->notes, err);
     if (out->gates.on[CONF_GATE_INITIAL_CORRUPT_CHECK])

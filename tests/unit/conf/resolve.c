@@ -178,9 +178,34 @@ static void test_one_way_to_find_members(void **state)
     check_refused("--discovery http://h/t --discovery-srv x", RC_INVALID, several);
     check_refused("--discovery-token t", RC_INVALID,
                   "both --discovery-token and --discovery-endpoints must be set");
-    check_refused("--discovery-srv x", RC_UNSUPPORTED,
-                  "flag --discovery-srv does not work in this version of moat yet: it does not "
-                  "look for other members, name them yourself");
+    check_refused("--discovery-token t --discovery-endpoints a:1,,b:1", RC_INVALID,
+                  "--discovery-endpoints must not contain empty endpoints");
+}
+
+static void test_flags_of_a_discovery_that_is_not_in_use_are_noted(void **state)
+{
+    static const struct {
+        const char *line;
+        const char *note; /* NULL: none */
+    } all[] = {
+        {"--discovery-srv-name blue", "flag --discovery-srv-name changes nothing without "
+                                      "--discovery-srv"},
+        {"--discovery-srv x --discovery-proxy p:1",
+         "flag --discovery-proxy changes nothing without --discovery"},
+        {"--discovery http://h/t --initial-cluster-token t",
+         "flag --initial-cluster-token changes nothing: IDs depend on the token of discovery"},
+        {"--discovery http://h/t --discovery-proxy p:1 --discovery-user u:p", NULL},
+        {"--discovery-srv x --discovery-srv-name blue --initial-cluster-token t", NULL},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        struct check check;
+        check_load(&check, all[i].line, (char *const[]){NULL});
+        check_ok(&check);
+        assert_int_equal(check.conf.notes.n, all[i].note != NULL);
+        assert_true(!all[i].note || check_noted(&check.conf, LOG_WARN, all[i].note));
+        check_fini(&check);
+    }
 }
 
 static void test_urls_that_are_listened_on(void **state)
@@ -380,8 +405,6 @@ static void test_no_flag_is_ignored_in_silence(void **state)
         check_ok(&check);
         assert_int_equal(check.conf.notes.n, 0);
         check_fini(&check);
-        if (strncmp(flag->name, "discovery-", 10) == 0)
-            continue; /* etcd's own rule speaks first: test_one_way_to_find_members */
         load_one(&check, flag, other_value(flag));
         snprintf(sentence, sizeof(sentence),
                  "flag --%s does not work in this version of moat yet: %s", flag->name, flag->why);
@@ -429,6 +452,7 @@ int main(void)
         cmocka_unit_test(test_retention_is_hours_a_duration_or_revisions),
         cmocka_unit_test(test_wrong_clusters),
         cmocka_unit_test(test_one_way_to_find_members),
+        cmocka_unit_test(test_flags_of_a_discovery_that_is_not_in_use_are_noted),
         cmocka_unit_test(test_urls_that_are_listened_on),
         cmocka_unit_test(test_urls_that_are_advertised),
         cmocka_unit_test(test_ticks),
