@@ -7,6 +7,7 @@
 #include "base/value.h"
 #include "client/exchange.h"
 #include "http/http.h"
+#include "wire/json_lex.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -21,6 +22,7 @@ struct client_v2 {
     struct client_endpoint *endpoints;
     size_t count;
     size_t at; /* the endpoint in use */
+    struct err explanation;
 };
 
 struct client_v2_call {
@@ -134,7 +136,31 @@ const char *client_v2_endpoint(const struct client_v2 *c, size_t i)
     return i < c->count ? c->endpoints[(c->at + i) % c->count].text : NULL;
 }
 
+const char *client_v2_explanation(const struct client_v2 *c)
+{
+    return c->explanation.text;
+}
+
 /* ---- one try ---- */
+
+/* It is a member of the JSON of a refusal. */
+static void note_explanation(struct client_v2 *c, const struct client_exchange *x)
+{
+    struct json_lex lex = {.all = buf_slice(&x->body)};
+    AUTO(buf_fini) struct buf scratch = {0};
+    c->explanation = (struct err){0};
+    if (x->status < 400 || !json_take(&lex, '{'))
+        return;
+    for (bool first = true; lex.failed == RC_OK && json_more(&lex, '}', &first);) {
+        if (slice_eq(json_name(&lex, &scratch), SLICE_LIT("explain")) && json_peek(&lex) == '"') {
+            struct slice text = json_string(&lex, &scratch);
+            err_set(&c->explanation, RC_INVALID, "%.*s", (int)text.n,
+                    text.n ? (const char *)text.p : "");
+            return;
+        }
+        json_skip(&lex, &scratch);
+    }
+}
 
 /* How much of an endpoint's text names the server; its path follows. */
 static size_t origin_len(const struct client_endpoint *e)
@@ -243,6 +269,7 @@ static enum rc judge(struct client_v2_call *call, struct err *why)
 {
     const struct client_exchange *x = call->exchange;
     const char *url = call->client->endpoints[call->at].text;
+    note_explanation(call->client, x);
     if (x->status / 100 == 3)
         return redirect(call, why);
     if (x->status == 500 || x->status == 503)

@@ -82,6 +82,8 @@ void client_v2_set_tls(struct client_v2 *c, struct tls *tls); /* opt.tls, once i
 void client_v2_set_endpoints(struct client_v2 *c, const struct slice *urls, size_t n);
 /* The i-th in the order in which they would be tried now; NULL after the last. */
 const char *client_v2_endpoint(const struct client_v2 *c, size_t i);
+/* What a moat server has explained beside its last answer, for people; "" if nothing. */
+const char *client_v2_explanation(const struct client_v2 *c);
 
 /* Make a call, and wait for it. RC_OK: a server has answered, with a status below 500. Else see *f:
  * RC_TIMEOUT, RC_CLOSED, RC_LIMIT, or RC_CANCELED (the loop's stop_fd). */

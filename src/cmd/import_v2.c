@@ -96,7 +96,10 @@ static enum rc failed(struct copying *c, const struct side *s, enum rc rc, struc
     bool ours = s == &c->to && c->server.url;
     const char *advice = "";
     char quoted[TEXT_QUOTED_MAX];
-    if (rc == RC_MALFORMED)
+    AUTO(mem_free_at) char *explained = mem_printf("; %s", client_v2_explanation(s->client));
+    if (*client_v2_explanation(s->client))
+        advice = explained;
+    else if (rc == RC_MALFORMED)
         advice = "; does it run with --enable-v2?";
     else if (f->code == CLIENT_V2_UNAUTHORIZED)
         advice =

@@ -34,6 +34,7 @@ static enum rc hide(const struct stand_in *s, struct conf *conf, struct err *err
     }
     conf_urls_fini(&conf->listen_client_http_urls);
     conf_urls_fini(&conf->listen_metrics_urls);
+    conf->v2 = CONF_V2_LOCAL;
     conf->log_level = LOG_ERROR;
     return rc;
 }

@@ -23,6 +23,8 @@ static void explain(const struct ctl2 *c)
     if (f->unsure)
         ctl2_say(0, "moat: a server may have made the change all the same, so it was not sent "
                     "again: look before you repeat it");
+    else if (*client_v2_explanation(c->client))
+        ctl2_say(0, "moat: %s", client_v2_explanation(c->client));
     else if (f->tried == 0 && f->last.text[0])
         ctl2_say(0, "moat: the server says: %s", f->last.text);
     else if (strstr((const char *)f->text.p, "invalid json") ||

@@ -293,6 +293,9 @@ def _(scratch):
     without = start_etcd(scratch, "etcd", "--enable-v2=false")
     compare(scratch, without, without, "ls\nset a 1\nmember list\ncluster-health")
     has(ctl("--endpoints", without.url, "ls", status=4), "moat: ", "--enable-v2")
+    ours = scratch.server("--enable-v2=false")
+    ours.start()
+    has(ctl("--endpoints", ours.url, "ls", status=4), "moat: ", "--enable-v2")
     has(ctl("--endpoints", "ftp://127.0.0.1", "ls", status=1), 'protocol scheme "ftp"')
 
 

@@ -233,7 +233,8 @@ static void an_answer_is_whole_or_refused(void **state)
     for (size_t i = 0; i < sizeof(whole); i++)
         replies[i] = (struct reply){200, text};
     replies[sizeof(whole)] = (struct reply){
-        404, "{\"errorCode\":100,\"message\":\"Key not found\",\"cause\":\"/k\",\"index\":9}"};
+        404, "{\"errorCode\":100,\"message\":\"Key not found\",\"cause\":\"/k\",\"index\":9,"
+             "\"explain\":\"why\"}"};
     open_lab(&l, replies, NULL, NULL);
     for (size_t i = 0; whole[i]; i++) {
         assert_int_equal(run(&l, CLIENT_V2_GET, "k"), RC_MALFORMED);
@@ -246,6 +247,7 @@ static void an_answer_is_whole_or_refused(void **state)
     assert_int_equal(run(&l, CLIENT_V2_GET, "k"), RC_INVALID);
     assert_int_equal(l.failure.code, CLIENT_V2_KEY_NOT_FOUND);
     assert_string_equal(l.failure.text.p, "100: Key not found (/k) [9]");
+    assert_string_equal(client_v2_explanation(l.client), "why");
     close_lab(&l, NULL, "");
 }
 
