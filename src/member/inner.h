@@ -8,6 +8,8 @@
 #include "wire/raft_request.h"
 
 #define MEMBER_OVERDUE_LOOK_MS 500u
+/* The wall clock may jump: while v2 nodes wait to expire, the leader looks at it this often. */
+#define EXPIRY_LOOK_NS (500ull * NS_PER_MS)
 
 struct member {
     struct member_options opt;
@@ -27,7 +29,7 @@ struct member {
     struct waiting waiting; /* proposals that wait for room */
     struct list proposed;   /* proposals in the log, by time limit */
     struct list late;       /* proposals whose time limit has passed; they may still be applied */
-    struct list sweeping;   /* applied compactions whose sweep is not finished */
+    struct list sweeping;   /* applied, and waiting for storage: a sweep, the first v2 data */
     struct list reads;      /* oldest first */
     struct timer overdue;
     struct map away; /* proposals that the leader has, by ID */
@@ -47,6 +49,12 @@ struct member {
     uint64_t publish_ns;   /* not before */
     uint64_t members_seen; /* members.changes when consensus was last told who votes */
     bool left;             /* this member was removed, and on_removed was called */
+    struct {
+        struct member_proposal proposal;
+        bool out;
+        struct timer look;
+        uint64_t again_ns; /* after one that did not get through */
+    } expiry;              /* of v2 nodes */
     uint64_t trimmed;
     uint64_t log_kept_ns; /* until then nothing more is */
     uint64_t stored_ns;   /* when storage last answered, or had nothing to do */
@@ -126,6 +134,9 @@ void read_refuse_all(struct member *m);
 
 /* publish.c: tell the others our name and client URLs, if they do not know them. */
 void publish_step(struct member *m);
+
+/* v2.c: on the leader, propose to remove the v2 nodes whose time is up. */
+void expiry_step(struct member *m);
 
 /* voters.c */
 void voters_follow(struct member *m);

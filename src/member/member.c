@@ -410,6 +410,7 @@ bool member_turn(struct member *m)
     voters_leave(m);
     asks_step(m);
     publish_step(m);
+    expiry_step(m);
     propose_waiting(m);
     quorum_flush(m->quorum);
     leave_lead_if_storage_hangs(m);
@@ -451,6 +452,7 @@ void member_free(struct member *m)
     worker_drain(m->env->workers, QUEUE_STORE);
     member_refuse_all(m);
     timer_stop(m->env->timers, &m->overdue);
+    timer_stop(m->env->timers, &m->expiry.look);
     compactor_free(m->compactor);
     compare_free(m->compare);
     quorum_free(m->quorum);

@@ -260,11 +260,19 @@ void propose_waiting(struct member *m)
 
 /* ---- Out of the log ---- */
 
+/* Must the answer to an applied entry wait for storage? */
+static bool is_early(const struct member *m, const struct state_reply *reply)
+{
+    if (reply->v2.index != 0)
+        return !state_v2_is_declared(m->state);
+    return reply->sweep != 0 && !state_swept(m->state, reply->sweep);
+}
+
 static void tell(struct member *m, struct member_proposal *p, struct state_reply *reply)
 {
     list_remove(&p->link);
     forward_forget(m, p);
-    if (reply->error == ETCD_OK && reply->sweep != 0 && !state_swept(m->state, reply->sweep)) {
+    if (reply->error == ETCD_OK && is_early(m, reply)) {
         p->reply = *reply;
         list_add_tail(&m->sweeping, &p->link);
         return;
@@ -357,10 +365,11 @@ void propose_swept(struct member *m)
     list_each (item, &m->sweeping) {
         struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
         struct state_reply reply = p->reply;
-        if (!damaged && !state_swept(m->state, reply.sweep))
+        bool in_vain = damaged && reply.sweep != 0;
+        if (!in_vain && is_early(m, &reply))
             continue;
         list_remove(&p->link);
-        if (damaged) {
+        if (in_vain) {
             buf_fini(&reply.body);
             reply = (struct state_reply){.error = ETCD_CORRUPT};
         }

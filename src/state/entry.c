@@ -1,12 +1,13 @@
 #include "state/entry.h"
 
 #include "state/auth_inner.h"
+#include "v2/request.h"
 #include "wire/kv_codec.h"
 
 static const struct kind {
     uint32_t field;
-    unsigned since; /* the cluster's version from which on it may be proposed */
-    const struct wire_message *message;
+    unsigned since;                     /* the cluster's version from which on it may be proposed */
+    const struct wire_message *message; /* NULL: not protobuf */
 } kinds[] = {
     {RAFT_REQUEST_PUT, 1, &wire_put_request},
     {RAFT_REQUEST_DELETE_RANGE, 1, &wire_delete_range_request},
@@ -25,6 +26,7 @@ static const struct kind {
     {RAFT_REQUEST_MEMBER_BEGIN, 2, &wire_member_begin_request},
     {RAFT_REQUEST_MEMBER_PROMOTE, 2, &wire_member_change_request},
     {RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET, 2, &wire_cluster_member_attr_set_request},
+    {RAFT_REQUEST_V2, 3, NULL},
 };
 
 static struct kind kind_of(uint32_t field)
@@ -68,6 +70,13 @@ static bool is_whole(const struct raft_request *r, const void *message)
     return true;
 }
 
+static enum rc check_v2(struct slice body, struct err *err)
+{
+    struct v2_request request;
+    enum rc rc = v2_request_decode(body, &request);
+    return rc == RC_OK ? rc : err_set(err, rc, "holds no v2 request that can be read");
+}
+
 enum rc entry_check(struct slice body, unsigned version, struct err *err)
 {
     struct raft_request r;
@@ -75,13 +84,15 @@ enum rc entry_check(struct slice body, unsigned version, struct err *err)
     if (raft_request_parse(body, &r) != RC_OK)
         return err_set(err, RC_MALFORMED, "holds no request");
     const struct kind kind = kind_of(r.field);
-    if (!kind.message)
+    if (!kind.message && r.field != RAFT_REQUEST_V2)
         return err_set(err, RC_VERSION, "is of a kind (%u) that this version of moat does not know",
                        r.field);
     if (kind.since > version)
         return err_set(err, RC_VERSION,
                        "is of a kind (%u) that is not for clusters of version %u, but from %u on",
                        r.field, version, kind.since);
+    if (!kind.message)
+        return check_v2(r.body, err);
     void *message = arena_alloc(&arena, wire_size(kind.message));
     enum rc rc = wire_decode(kind.message, r.body, &arena, message);
     if (rc == RC_OK && !is_whole(&r, message))

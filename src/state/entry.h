@@ -12,7 +12,7 @@
 
 /* The version that the newest kind of entry needs. Increase it with each new kind (entry.c,
  * kinds). */
-#define ENTRY_VERSION 2u
+#define ENTRY_VERSION 3u
 
 /* Check the body of a command. version: the cluster's. err completes "entry 12 ". */
 MUST_USE enum rc entry_check(struct slice body, unsigned version, struct err *err);

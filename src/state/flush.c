@@ -4,6 +4,7 @@
 #include "kv/hash.h"
 #include "state/inner.h"
 #include "state/meta.h"
+#include "v2/rows.h"
 
 /* Together with a batch, give some free pages back to the disk, as many as are quick to free. If
  * the batch had no room, that may provide it. */
@@ -51,6 +52,7 @@ static void begin(struct state *s)
     must(!s->flush.out && !s->flush.retry);
     s->flush.batch.n = 0;
     kv_flush_begin(s->kv, &s->flush.batch);
+    state_v2_save(s);
     pending_take(&s->pending, &s->flush.batch);
     kv_marks(s->kv, &meta.marks);
     s->opt.configuration(s->opt.arg, &meta.conf_index, &conf);
@@ -232,6 +234,13 @@ void flush_note(struct state *s)
         env_after(s->env, &s->flush.timer, next_ms(s) * NS_PER_MS);
 }
 
+void flush_hurry(struct state *s)
+{
+    s->flush.settle = true;
+    if (!s->flush.out && !s->flush.retry)
+        env_after(s->env, &s->flush.timer, 0);
+}
+
 void state_settle(struct state *s)
 {
     s->flush.settle = true;
@@ -264,7 +273,8 @@ bool state_is_tight(const struct state *s)
 static bool is_much(const struct state *s)
 {
     return kv_flush_urgent(s->kv) ||
-           kv_unflushed_ops(s->kv) + pending_count(&s->pending) >= STATE_FLUSH_OPS ||
+           kv_unflushed_ops(s->kv) + pending_count(&s->pending) + v2_unsaved_rows(s->v2) >=
+               STATE_FLUSH_OPS ||
            state_unflushed_bytes(s) >= STATE_FLUSH_BYTES;
 }
 

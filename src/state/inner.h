@@ -27,6 +27,8 @@ struct state {
     struct alarms alarms;
     struct members members;
     char downgrade[DOWNGRADE_VERSION_MAX];
+    struct v2_store *v2;
+    uint64_t v2_since; /* the entry that wrote it first, unless that was before the start */
 
     struct flush {
         struct timer timer; /* a batch is due, or must be repeated */
@@ -106,8 +108,16 @@ MUST_USE enum rc members_restore(struct state *s, struct err *err);
 void members_fini(struct state *s);
 MUST_USE enum rc downgrade_restore(struct state *s, struct err *err);
 
+MUST_USE enum rc state_v2_dispatch(struct state *s, const struct raft_request *r,
+                                   struct state_reply *reply);
+/* Add its changed rows to what is pending. */
+void state_v2_save(struct state *s);
+MUST_USE enum rc state_v2_restore(struct state *s, struct err *err);
+
 /* Something was applied: a batch is due within STATE_FLUSH_MS. */
 void flush_note(struct state *s);
+/* Make it safe from a power loss as soon as storage can. */
+void flush_hurry(struct state *s);
 void flush_init(struct state *s);
 void flush_fini(struct state *s);
 

@@ -17,7 +17,8 @@ state_lib = static_library('state', files(
   'report.c',
   'state.c',
   'txn.c',
+  'v2.c',
   'work.c',
 ), include_directories: src, dependencies: [base, crypt])
 state = declare_dependency(link_with: state_lib, include_directories: src,
-                           dependencies: [base, env, wire, authz, kv])
+                           dependencies: [base, env, wire, authz, kv, v2])

@@ -1,5 +1,6 @@
 /* Queries about the state, for the files that apply entries and for the folders above. */
 #include "state/inner.h"
+#include "v2/rows.h"
 
 struct auth *state_auth(struct state *s)
 {
@@ -8,7 +9,7 @@ struct auth *state_auth(struct state *s)
 
 size_t state_unflushed_bytes(const struct state *s)
 {
-    return kv_unflushed_bytes(s->kv) + pending_bytes(&s->pending);
+    return kv_unflushed_bytes(s->kv) + pending_bytes(&s->pending) + v2_unsaved_bytes(s->v2);
 }
 
 bool state_over_quota(const struct state *s, size_t new_bytes)

@@ -6,6 +6,7 @@
 #include "state/auth_inner.h"
 #include "state/check.h"
 #include "state/meta.h"
+#include "v2/store.h"
 #include "wire/kv_codec.h"
 #include "wire/raft_request.h"
 
@@ -20,6 +21,7 @@ struct state *state_new(const struct state_options *opt)
     s->auth = auth_new(opt->env, &s->pending, opt->token_ttl_ns);
     s->quota = opt->quota_bytes;
     lease_init(s);
+    s->v2 = v2_store_new(opt->env->rng);
     flush_init(s);
     return s;
 }
@@ -32,6 +34,7 @@ void state_free(struct state *s)
     auth_free(s->auth);
     lease_fini(s);
     kv_free(s->kv);
+    v2_store_free(s->v2);
     alarms_fini(s);
     members_fini(s);
     pending_fini(&s->pending);
@@ -62,6 +65,8 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
         rc = members_restore(s, err);
     if (rc == RC_OK)
         rc = downgrade_restore(s, err);
+    if (rc == RC_OK)
+        rc = state_v2_restore(s, err);
     if (rc == RC_OK)
         rc = auth_restore(s->auth, s->opt.storage, err);
     if (rc != RC_OK)
@@ -151,6 +156,9 @@ static void dispatch(struct state *s, const struct raft_request *r, struct state
         if (rc == RC_OK)
             apply_downgrade(s, &m.downgrade, reply);
         break;
+    case RAFT_REQUEST_V2:
+        rc = state_v2_dispatch(s, r, reply);
+        break;
     default:
         if (auth_apply(s, r, reply))
             break;
@@ -234,6 +242,9 @@ uint64_t state_hash(struct state *s)
     h ^= (uint64_t)kv_revision(s->kv) * 31 + (uint64_t)kv_compacted(s->kv);
     h ^= leases_hash(&s->leases);
     h = members_hash(&s->members, h);
+    uint64_t digest = 0;
+    (void)v2_digest(s->v2, v2_index(s->v2), &digest);
+    h = fnv_add(fnv_add(fnv_add(h, v2_index(s->v2)), v2_admin_index(s->v2)), digest);
     enum rc rc = kv_each(s->kv, SLICE_LIT("\0"), SLICE_LIT("\0"), hash_one, &h);
     return rc == RC_OK ? auth_hash(s->auth, h) : 0;
 }

@@ -101,14 +101,16 @@ enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops,
 {
     struct run run = {0};
     enum rc rc = RC_OK;
+    bool has_v2 = false;
     for (size_t i = 0; i < n && rc == RC_OK; i++) {
+        has_v2 = has_v2 || ops[i].table == TABLE_V2;
         must(ops[i].table < TABLE_COUNT);
         must(ops[i].key.n > 0 && ops[i].key.n <= STORAGE_KEY_MAX);
         must(ops[i].value.n <= UINT32_MAX);
         rc = apply(s, txn, &run, &ops[i]);
     }
     run_end(&run);
-    return rc;
+    return rc == RC_OK && has_v2 ? store_declare_v2(s, txn) : rc;
 }
 
 bool batch_rewrites(const struct storage_op *ops, size_t n)

@@ -14,6 +14,9 @@
 #include <threads.h>
 
 #define STORE_FORMAT 2u
+/* With its first row in TABLE_V2 a file gets this one, so that programs which would ignore that
+ * table refuse it. */
+#define STORE_FORMAT_V2 3u
 
 struct log;
 
@@ -97,6 +100,9 @@ extern const char *const store_tables[TABLE_COUNT];
 enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops, size_t n);
 bool batch_rewrites(const struct storage_op *ops, size_t n); /* more than appends to table key? */
 uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t n);
+
+/* open.c: give the file STORE_FORMAT_V2, unless it has that. */
+enum rc store_declare_v2(struct store *s, MDB_txn *txn);
 
 /* open.c: close env and everything that was opened with it. */
 void store_close_env(struct store *s);

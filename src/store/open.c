@@ -177,10 +177,10 @@ static int put_row(MDB_txn *txn, MDB_dbi table, const char *key, struct slice st
     return mdb_put(txn, table, &k, &v, 0);
 }
 
-static int put_format(MDB_txn *txn, MDB_dbi table)
+static int put_format(MDB_txn *txn, MDB_dbi table, uint32_t format)
 {
     uint8_t bytes[4];
-    store_u32(bytes, STORE_FORMAT);
+    store_u32(bytes, format);
     return put_row(txn, table, KEY_FORMAT, slice_of(bytes, sizeof(bytes)));
 }
 
@@ -196,6 +196,15 @@ static int get_format(MDB_txn *txn, MDB_dbi table, uint32_t *format)
         return MDB_CORRUPTED;
     *format = load_u32(v.mv_data);
     return 0;
+}
+
+enum rc store_declare_v2(struct store *s, MDB_txn *txn)
+{
+    uint32_t format = 0;
+    int code = get_format(txn, s->identity, &format);
+    if (!code && format < STORE_FORMAT_V2)
+        code = put_format(txn, s->identity, STORE_FORMAT_V2);
+    return store_rc(code);
 }
 
 static int put_id(MDB_txn *txn, MDB_dbi table, const char *key, uint64_t id)
@@ -239,7 +248,7 @@ static enum rc make_tables(struct store *s, MDB_txn *txn, const struct store_opt
     for (size_t t = 0; t < TABLE_COUNT && !code; t++)
         code = mdb_dbi_open(txn, store_tables[t], MDB_CREATE, &s->tables[t]);
     if (!code)
-        code = put_format(txn, s->identity);
+        code = put_format(txn, s->identity, STORE_FORMAT);
     return code ? fail(s, code, err, "make its tables") : put_owner(s, txn, opt, err);
 }
 
@@ -314,14 +323,15 @@ static enum rc find_tables(struct store *s, MDB_txn *txn, const struct store_opt
     if (code || format == 0)
         return err_set(err, RC_CORRUPT, "%s: cannot read its format version: %s", s->path,
                        code ? mdb_strerror(code) : "it is 0, which none is");
-    if (format > STORE_FORMAT)
+    if (format > STORE_FORMAT_V2)
         return err_set(err, RC_VERSION,
                        "%s has store format %" PRIu32 ", and this moat knows formats up to %u: run "
                        "the version that wrote it, or a newer one",
-                       s->path, format, STORE_FORMAT);
+                       s->path, format, STORE_FORMAT_V2);
     if (format < STORE_FORMAT)
         return err_set(err, RC_VERSION,
-                       "%s has store format %" PRIu32 ", and this moat reads format %u only: let "
+                       "%s has store format %" PRIu32
+                       ", and this moat reads formats from %u on: let "
                        "the version that wrote it save a snapshot (moat ctl snapshot save), and "
                        "begin a new data directory from that (moat import --snapshot)",
                        s->path, format, STORE_FORMAT);

@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 
+bool v2_path_is_name(struct slice name);
 bool v2_path_is_clean(struct slice path);
 /* Any path as a clean one, as by Go's path.Clean; ".." ends at the root. Returns path itself, or
  * the bytes of scratch, which it overwrites. */

@@ -104,10 +104,10 @@ static void a_newer_format_is_left_alone(void **state)
     place_reopen(p);
     place_close(p);
     uint8_t format[4];
-    store_u32(format, 3);
+    store_u32(format, 4);
     with_lmdb(p->path, "file", 0, "format", slice_of(format, 4));
     assert_int_equal(place_open(p), RC_VERSION);
-    says(p, "has store format 3, and this moat knows formats up to 2");
+    says(p, "has store format 4, and this moat knows formats up to 3");
     store_u32(format, 0);
     with_lmdb(p->path, "file", 0, "format", slice_of(format, 4));
     assert_int_equal(place_open(p), RC_CORRUPT);
@@ -127,8 +127,9 @@ static void an_older_format_is_left_alone(void **state)
     with_lmdb(p->path, "file", 0, "format", slice_of(one, 4));
     with_lmdb(p->path, "file", 0, "cluster_id", slice_str("8 bytes!")); /* as format 1 has it */
     assert_int_equal(place_open(p), RC_VERSION);
-    says(p, "has store format 1, and this moat reads format 2 only: let the version that wrote it "
-            "save a snapshot (moat ctl snapshot save)");
+    says(p,
+         "has store format 1, and this moat reads formats from 2 on: let the version that wrote it "
+         "save a snapshot (moat ctl snapshot save)");
 }
 
 static void one_row(void **state, enum table t, const char *key, const char *value)

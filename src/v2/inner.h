@@ -1,0 +1,161 @@
+/* inner - the parts of a v2 store, for the files of this folder only. */
+#ifndef MOAT_V2_INNER_H
+#define MOAT_V2_INNER_H
+
+#include "base/list.h"
+#include "base/map.h"
+#include "base/timers.h"
+#include "v2/store.h"
+
+/* What a node is, beside its place in the tree. */
+struct content {
+    struct slice value; /* empty for a directory */
+    bool dir;
+    uint64_t created;
+    uint64_t modified;
+    int64_t expiration_ns;
+};
+
+struct node {
+    struct map_node by_path; /* tree_hash */
+    struct node *parent;     /* NULL: a root */
+    struct list sibling;
+    struct list children;
+    struct list unsaved;
+    struct timer expiry;
+    struct content is; /* its value is in `bytes` */
+    uint8_t *bytes;
+    uint64_t id; /* the key of its row; greater than its parent's, and the same on all members */
+    uint64_t digest;
+    uint32_t name_n;
+    bool saved;    /* storage has a row of it */
+    bool unsorted; /* its children */
+    uint8_t name[];
+};
+
+/* The numbers are stored. */
+enum action {
+    ACTION_SILENT, /* in the history: a refresh, or a change in V2_ADMIN */
+    ACTION_SET,
+    ACTION_CREATE,
+    ACTION_UPDATE,
+    ACTION_COMPARE_AND_SWAP,
+    ACTION_DELETE, /* this and the rest remove a node */
+    ACTION_COMPARE_AND_DELETE,
+    ACTION_EXPIRE,
+    ACTION_COUNT
+};
+
+struct event {
+    enum action action;
+    int64_t now_ns;
+    uint64_t digest; /* of the store after it */
+    struct slice path;
+    struct content node; /* node.modified is the event's index */
+    struct content prev; /* prev.created 0: there was none */
+};
+
+/* Each that is counted twice has its failures behind its successes. In the order of etcd's JSON. */
+enum count {
+    COUNT_GET = 0,
+    COUNT_SET = 2,
+    COUNT_DELETE = 4,
+    COUNT_UPDATE = 6,
+    COUNT_CREATE = 8,
+    COUNT_COMPARE_AND_SWAP = 10,
+    COUNT_COMPARE_AND_DELETE = 12,
+    COUNT_EXPIRE = 14,
+    COUNT_WATCHERS,
+    COUNT_COUNT
+};
+
+struct v2_store {
+    uint64_t index;
+    uint64_t admin_index;
+    uint64_t counts[COUNT_COUNT];
+
+    struct node *roots[V2_ROOT_COUNT];
+    struct map nodes;
+    struct timers expiries;
+    uint64_t next_id;
+    uint64_t digest; /* the sum of the nodes' */
+
+    struct event *history[V2_HISTORY_EVENTS]; /* by index, modulo its length */
+    uint64_t oldest;                          /* it has these up to index */
+    size_t history_bytes;
+
+    struct map waiters; /* struct v2_waiters, by the hash that a node at their path has */
+    size_t waiter_bytes;
+    struct list due; /* waiters who are to be told of the change at hand */
+
+    /* What storage lacks. */
+    struct list unsaved;
+    struct buf removed; /* IDs */
+    size_t unsaved_bytes;
+    size_t unsaved_rows;
+    uint64_t saved_oldest; /* it has the events from here … */
+    uint64_t saved_index;  /* … to here */
+};
+
+static inline struct slice node_name(const struct node *n)
+{
+    return slice_of(n->name, n->name_n);
+}
+
+/* ---- tree.c ---- */
+
+void tree_init(struct v2_store *s, struct rng *rng);
+void tree_fini(struct v2_store *s);
+/* A path's hash comes from its parent's and its last name, so a walk hashes each name once. */
+uint64_t tree_hash(const struct v2_store *s, uint64_t parent, struct slice name);
+struct node *tree_child(const struct v2_store *s, const struct node *dir, struct slice name);
+/* Follow a clean path as far as it goes, and return the last node; *rest is what is left of it. */
+struct node *tree_walk(const struct v2_store *s, enum v2_root root, struct slice path,
+                       struct slice *rest);
+/* The same to its end. Else NULL, with etcd's error and its cause, which is a part of path. */
+struct node *tree_find(const struct v2_store *s, enum v2_root root, struct slice path,
+                       enum v2_code *code, struct slice *cause);
+/* Append its path, and return its root. */
+enum v2_root tree_path(const struct node *n, struct buf *out);
+void tree_sort(struct node *dir);
+/* The nodes from top downwards, parents first: the one after n, or NULL. */
+struct node *tree_next(const struct node *top, const struct node *n);
+
+struct node *tree_add(struct v2_store *s, struct node *dir, struct slice name, uint64_t id,
+                      const struct content *is);
+/* The value is copied; it may be the node's own. */
+void tree_change(struct v2_store *s, struct node *n, const struct content *is);
+void tree_remove(struct v2_store *s, struct node *top); /* with all below it */
+/* The node that expires first, if it has by then. It must be removed. */
+struct node *tree_take_expired(struct v2_store *s, int64_t now_ns);
+
+/* ---- event.c ---- */
+
+/* A node's JSON in two halves, each field with a comma behind it; its children go between. */
+void node_json_begin(struct buf *out, struct slice path, const struct content *is, bool has_value,
+                     int64_t now_ns);
+void node_json_end(struct buf *out, const struct content *is);
+/* Put c in the place of the last comma. */
+void json_close(struct buf *out, uint8_t c);
+void event_json(struct buf *out, const struct event *e, bool with_nodes);
+/* With its bytes, in one piece of memory, for free(). */
+struct event *event_copy(const struct event *e);
+
+/* Take over the event of s->index. */
+void history_add(struct v2_store *s, struct event *e);
+void history_fini(struct v2_store *s);
+
+static inline const struct event *history_at(const struct v2_store *s, uint64_t index)
+{
+    return s->history[index % V2_HISTORY_EVENTS];
+}
+
+/* ---- wait.c ---- */
+
+/* Note who waits for a node that the event removes: top, and all below it. */
+void waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top);
+/* Tell those, and who waits at the event's path or above it. */
+void waiters_tell(struct v2_store *s, const struct event *e);
+void waiters_fini(struct v2_store *s);
+
+#endif
