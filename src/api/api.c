@@ -3,6 +3,8 @@
 #include "api/access.h"
 #include "api/inner.h"
 #include "api/token_cache.h"
+#include "api/v2_keys.h"
+#include "api/v2_stream.h"
 #include "base/mem.h"
 
 #include <stdlib.h>
@@ -54,6 +56,7 @@ struct api *api_new(const struct api_options *opt)
         .method_seconds = opt->method_seconds,
     });
     routes_open(a);
+    v2_keys_open(a);
     a->observer = (struct member_observer){.applied = applied, .led = api_led};
     member_observe(a->member, &a->observer);
     return a;
@@ -79,6 +82,7 @@ void api_turn(struct api *a)
 void api_end_streams(struct api *a)
 {
     rpc_end_streams(a->rpc, ETCD_STOPPED);
+    v2_streams_end(a);
 }
 
 void api_free(struct api *a)
@@ -97,6 +101,7 @@ void api_free(struct api *a)
     range_cursors_fini(&a->cursors);
     rpc_server_free(a->rpc);
     routes_close(a);
+    v2_keys_close(a);
     buf_fini(&a->space.text);
     buf_fini(&a->missing);
     token_cache_free(a);

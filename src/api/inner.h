@@ -105,6 +105,10 @@ void api_propose_deletes(struct api *a, struct rpc_call *call, uint32_t field, s
 void api_propose_then(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
                       void (*then)(void *arg, struct state_reply *reply), void *arg);
 
+/* A sentence for people on why a write was refused, or is late; may be NULL. call may be NULL. */
+const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum member_why why);
+const char *api_explain_late(struct api *a, enum member_why why);
+
 /* Run fn when a linearizable read is allowed; it answers the call. */
 void api_read(struct api *a, struct rpc_call *call, bool serializable,
               void (*fn)(struct api *a, struct rpc_call *call, void *request), void *request);

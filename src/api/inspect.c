@@ -210,7 +210,7 @@ static bool may_see_all(struct api *a, struct rpc_call *call)
 
 const char *api_explain_space(struct api *a, struct rpc_call *call)
 {
-    if (!may_see_all(a, call))
+    if (!call || !may_see_all(a, call))
         return QUOTA_USED_UP;
     uint64_t now = env_now_ns(a->opt.env);
     if (a->space.text.n > 0 && now - a->space.told_ns < EXPLAIN_NS)

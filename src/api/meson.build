@@ -27,10 +27,14 @@ api_lib = static_library('api', files(
   'token_cache.c',
   'user_queue.c',
   'v2_call.c',
+  'v2_counts.c',
+  'v2_form.c',
   'v2_gate.c',
+  'v2_keys.c',
+  'v2_stream.c',
   'voters.c',
   'watch.c',
   'write.c',
 ), include_directories: src, dependencies: [base, crypt])
 api = declare_dependency(link_with: api_lib, include_directories: src,
-                         dependencies: [base, env, wire, authz, kv, state, quorum, member, crypto, snapshot, rpc])
+                         dependencies: [base, env, wire, authz, kv, v2, state, quorum, member, crypto, snapshot, rpc])

@@ -2,6 +2,7 @@
 #include "env/metrics.h"
 
 #include "api/inner.h"
+#include "api/v2_keys.h"
 #include "kv/watch.h"
 #include "state/auth.h"
 #include "state/lessor.h"
@@ -168,6 +169,7 @@ void serve_metrics(void *arg, struct rpc_http_request *req)
     write_words(a, &out.body);
     write_applies(a, &out.body);
     health_metrics(a, &out.body);
+    v2_counts_write(&a->v2_keys->counts, &out.body);
     rpc_server_metrics(a->rpc, &out.body);
     if (a->opt.more_metrics)
         a->opt.more_metrics(a->opt.around, &out.body);

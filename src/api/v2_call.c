@@ -72,16 +72,22 @@ static void answer(struct v2_call *call, struct rpc_http_reply *out)
         rpc_http_answer(call->http, out);
     else
         buf_fini(&out->body);
-    free_call(call);
+    call->http = NULL;
 }
 
-void v2_call_answer(struct v2_call *call, struct v2_reply *reply)
+void v2_call_answer_early(struct v2_call *call, struct v2_reply *reply)
 {
     struct numbers numbers;
     struct rpc_http_reply out = http_reply(call->api, reply, &numbers);
     if (out.body.n == 0)
         out.content_type = NULL;
     answer(call, &out);
+}
+
+void v2_call_answer(struct v2_call *call, struct v2_reply *reply)
+{
+    v2_call_answer_early(call, reply);
+    free_call(call);
 }
 
 void v2_call_refuse(struct v2_call *call, unsigned status, const char *message, const char *explain,
@@ -107,6 +113,7 @@ void v2_call_refuse_text(struct v2_call *call, unsigned status, const char *text
                                  .header_count = allow != NULL};
     buf_printf(&out.body, "%s\n", text);
     answer(call, &out);
+    free_call(call);
 }
 
 void v2_call_begin(struct v2_call *call, struct v2_reply *reply)

@@ -9,7 +9,7 @@
 #include "api/inner.h"
 
 #define V2_CALL_BODY_MAX (10u << 20) /* bytes: as much as etcd reads of a form */
-#define V2_CALL_ARENA    512         /* bytes of a call's first arena block, inside the call */
+#define V2_CALL_ARENA    768         /* bytes of a call's first arena block, inside the call */
 
 enum v2_call_method { V2_CALL_HEAD, V2_CALL_GET, V2_CALL_PUT, V2_CALL_POST, V2_CALL_DELETE };
 
@@ -38,6 +38,10 @@ struct v2_reply {
 };
 
 struct v2_call *v2_call_new(struct api *a, struct rpc_http_request *http);
+
+/* Send the answer now, but keep the call, as if its client had gone. For a request that is late,
+ * but cannot be taken back. */
+void v2_call_answer_early(struct v2_call *call, struct v2_reply *reply);
 
 /* ---- Each of these ends the call ---- */
 

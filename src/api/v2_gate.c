@@ -1,6 +1,7 @@
 #include "api/v2_gate.h"
 
 #include "api/access.h"
+#include "api/v2_keys.h"
 
 struct v2_route {
     const char *path;
@@ -10,6 +11,7 @@ struct v2_route {
 };
 
 static const struct v2_route routes[] = {
+    {"/v2/keys", true, "HEAD,GET,PUT,POST,DELETE", v2_keys_serve},
     {NULL},
 };
 

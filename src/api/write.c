@@ -10,7 +10,7 @@ struct write { /* in its call's arena */
     void *arg;
 };
 
-static const char *explain(struct write *w, enum member_why why)
+const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum member_why why)
 {
     switch (why) {
     case MEMBER_WHY_ERROR:
@@ -18,22 +18,29 @@ static const char *explain(struct write *w, enum member_why why)
     case MEMBER_WHY_TOO_LARGE:
         return "larger than --max-request-bytes";
     case MEMBER_WHY_STOPPED:
-        return member_stopped(w->api->member);
+        return member_stopped(a->member);
     case MEMBER_WHY_DISK_FULL:
         return "the disk is full: free some space; compaction and deletes are still taken";
     case MEMBER_WHY_DELETES:
         return "there is too little disk space to delete so many keys: compact, or delete fewer at "
                "once";
     case MEMBER_WHY_QUOTA:
-        return api_explain_space(w->api, w->call);
+        return api_explain_space(a, call);
     case MEMBER_WHY_SLOW_DISK:
         return "it was not written: the disk does not keep up with the writes";
     case MEMBER_WHY_MANY_KEYS:
         return "a request that deletes very many keys is not done yet";
     case MEMBER_WHY_VOTERS:
-        return api_explain_voters(w->api);
+        return api_explain_voters(a);
     }
     return NULL;
+}
+
+const char *api_explain_late(struct api *a, enum member_why why)
+{
+    return why == MEMBER_WHY_DISK_FULL ? "the disk is full; the request stays in the log and may "
+                                         "still take effect when there is room"
+                                       : api_explain_refusal(a, NULL, why);
 }
 
 static void write_begin(struct member_proposal *p, struct state_reply *reply)
@@ -47,11 +54,7 @@ static void write_begin(struct member_proposal *p, struct state_reply *reply)
 static void write_late(struct member_proposal *p, enum member_why why)
 {
     struct write *w = CONTAINER_OF(p, struct write, proposal);
-    rpc_fail_early(w->call, ETCD_TIMEOUT,
-                   why == MEMBER_WHY_DISK_FULL
-                       ? "the disk is full; the request stays in the log and may still take effect "
-                         "when there is room"
-                       : explain(w, why));
+    rpc_fail_early(w->call, ETCD_TIMEOUT, api_explain_late(w->api, why));
 }
 
 static void write_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
@@ -60,7 +63,7 @@ static void write_done(struct member_proposal *p, struct state_reply *reply, enu
     if (w->then)
         w->then(w->arg, reply);
     else if (why != MEMBER_WHY_ERROR)
-        rpc_fail_etcd(w->call, reply->error, explain(w, why));
+        rpc_fail_etcd(w->call, reply->error, api_explain_refusal(w->api, w->call, why));
     else if (reply->error != ETCD_OK || reply->too_large)
         api_refuse_reply(w->api, w->call, reply);
     else

@@ -1,0 +1,24 @@
+/* v2_keys - serves /v2/keys: reads from the v2 store, writes through the log.
+ *
+ * A read is answered from what this member has, unless it asks for the quorum. Whatever the member
+ * refuses (no leader, no space) is error 300 with etcd's text as its cause. */
+#ifndef MOAT_API_V2_KEYS_H
+#define MOAT_API_V2_KEYS_H
+
+#include "api/v2_counts.h"
+#include "api/v2_form.h"
+
+struct v2_keys {
+    struct list streams; /* of api/v2_stream.h */
+    struct v2_counts counts;
+};
+
+void v2_keys_open(struct api *a);
+void v2_keys_close(struct api *a); /* no call may be open */
+
+void v2_keys_serve(struct v2_call *call);
+
+/* End the call with an error of the keys API. */
+void v2_keys_refuse(struct v2_call *call, struct v2_refusal no);
+
+#endif
