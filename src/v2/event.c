@@ -134,7 +134,7 @@ void v2_shorten_history(struct v2_store *s, size_t bytes)
         forget_oldest(s);
 }
 
-void history_add(struct v2_store *s, struct event *e)
+void v2_history_add(struct v2_store *s, struct event *e)
 {
     if (s->index - s->oldest == V2_HISTORY_EVENTS)
         forget_oldest(s);
@@ -143,7 +143,7 @@ void history_add(struct v2_store *s, struct event *e)
     v2_shorten_history(s, V2_HISTORY_BYTES_MAX);
 }
 
-void history_fini(struct v2_store *s)
+void v2_history_fini(struct v2_store *s)
 {
     for (size_t i = 0; i < V2_HISTORY_EVENTS; i++)
         free(s->history[i]);

@@ -17,7 +17,7 @@ struct content {
 };
 
 struct node {
-    struct map_node by_path; /* tree_hash */
+    struct map_node by_path; /* v2_tree_hash */
     struct node *parent;     /* NULL: a root */
     struct list sibling;
     struct list children;
@@ -104,30 +104,30 @@ static inline struct slice node_name(const struct node *n)
 
 /* ---- tree.c ---- */
 
-void tree_init(struct v2_store *s, struct rng *rng);
-void tree_fini(struct v2_store *s);
+void v2_tree_init(struct v2_store *s, struct rng *rng);
+void v2_tree_fini(struct v2_store *s);
 /* A path's hash comes from its parent's and its last name, so a walk hashes each name once. */
-uint64_t tree_hash(const struct v2_store *s, uint64_t parent, struct slice name);
-struct node *tree_child(const struct v2_store *s, const struct node *dir, struct slice name);
+uint64_t v2_tree_hash(const struct v2_store *s, uint64_t parent, struct slice name);
+struct node *v2_tree_child(const struct v2_store *s, const struct node *dir, struct slice name);
 /* Follow a clean path as far as it goes, and return the last node; *rest is what is left of it. */
-struct node *tree_walk(const struct v2_store *s, enum v2_root root, struct slice path,
-                       struct slice *rest);
+struct node *v2_tree_walk(const struct v2_store *s, enum v2_root root, struct slice path,
+                          struct slice *rest);
 /* The same to its end. Else NULL, with etcd's error and its cause, which is a part of path. */
-struct node *tree_find(const struct v2_store *s, enum v2_root root, struct slice path,
-                       enum v2_code *code, struct slice *cause);
+struct node *v2_tree_find(const struct v2_store *s, enum v2_root root, struct slice path,
+                          enum v2_code *code, struct slice *cause);
 /* Append its path, and return its root. */
-enum v2_root tree_path(const struct node *n, struct buf *out);
-void tree_sort(struct node *dir);
+enum v2_root v2_tree_path(const struct node *n, struct buf *out);
+void v2_tree_sort(struct node *dir);
 /* The nodes from top downwards, parents first: the one after n, or NULL. */
-struct node *tree_next(const struct node *top, const struct node *n);
+struct node *v2_tree_next(const struct node *top, const struct node *n);
 
-struct node *tree_add(struct v2_store *s, struct node *dir, struct slice name, uint64_t id,
-                      const struct content *is);
+struct node *v2_tree_add(struct v2_store *s, struct node *dir, struct slice name, uint64_t id,
+                         const struct content *is);
 /* The value is copied; it may be the node's own. */
-void tree_change(struct v2_store *s, struct node *n, const struct content *is);
-void tree_remove(struct v2_store *s, struct node *top); /* with all below it */
+void v2_tree_change(struct v2_store *s, struct node *n, const struct content *is);
+void v2_tree_remove(struct v2_store *s, struct node *top); /* with all below it */
 /* The node that expires first, if it has by then. It must be removed. */
-struct node *tree_take_expired(struct v2_store *s, int64_t now_ns);
+struct node *v2_tree_take_expired(struct v2_store *s, int64_t now_ns);
 
 /* ---- event.c ---- */
 
@@ -142,10 +142,10 @@ void event_json(struct buf *out, const struct event *e, bool with_nodes);
 struct event *event_copy(const struct event *e);
 
 /* Take over the event of s->index. */
-void history_add(struct v2_store *s, struct event *e);
-void history_fini(struct v2_store *s);
+void v2_history_add(struct v2_store *s, struct event *e);
+void v2_history_fini(struct v2_store *s);
 
-static inline const struct event *history_at(const struct v2_store *s, uint64_t index)
+static inline const struct event *v2_history_at(const struct v2_store *s, uint64_t index)
 {
     return s->history[index % V2_HISTORY_EVENTS];
 }

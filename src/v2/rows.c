@@ -52,7 +52,7 @@ static void save_history(struct v2_store *s, const struct v2_sink *sink, struct 
         remove_row(sink, ROW_EVENT, i);
     for (uint64_t i = s->oldest > s->saved_index ? s->oldest : s->saved_index + 1; i <= s->index;
          i++) {
-        const struct event *e = history_at(s, i);
+        const struct event *e = v2_history_at(s, i);
         buf_append_u8(row, (uint8_t)e->action);
         buf_append_u64(row, (uint64_t)e->now_ns);
         buf_append_u64(row, e->digest);
@@ -153,7 +153,7 @@ static bool load_event(struct v2_loader *l, uint64_t index, struct rd *r)
         return false;
     e.action = (enum action)action;
     l->store->index = index;
-    history_add(l->store, event_copy(&e));
+    v2_history_add(l->store, event_copy(&e));
     return true;
 }
 
@@ -183,9 +183,9 @@ static bool load_node(struct v2_loader *l, uint64_t id, struct rd *r)
     struct content is = read_content(r);
     if (rd_done(r) != RC_OK || !dir || !dir->is.dir || id < V2_ROOT_COUNT ||
         id >= l->store->next_id || is.created == 0 || is.modified > l->index ||
-        name.n > V2_PATH_MAX || !v2_path_is_name(name) || tree_child(l->store, dir, name))
+        name.n > V2_PATH_MAX || !v2_path_is_name(name) || v2_tree_child(l->store, dir, name))
         return false;
-    struct node *n = tree_add(l->store, dir, name, id, &is);
+    struct node *n = v2_tree_add(l->store, dir, name, id, &is);
     buf_append(&l->nodes, &n, sizeof(struct node *));
     return true;
 }
@@ -217,6 +217,6 @@ enum rc v2_load_end(struct v2_loader *l)
         return RC_CORRUPT;
     /* The last event knows what all nodes must add up to. */
     bool whole =
-        l->index == 0 || (s->index == l->index && history_at(s, s->index)->digest == s->digest);
+        l->index == 0 || (s->index == l->index && v2_history_at(s, s->index)->digest == s->digest);
     return whole ? RC_OK : RC_CORRUPT;
 }

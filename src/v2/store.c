@@ -12,7 +12,7 @@ struct v2_store *v2_store_new(struct rng *rng)
     struct v2_store *s = mem_zalloc(sizeof(*s));
     s->index = s->admin_index = s->saved_index = V2_FIRST_INDEX;
     s->oldest = s->saved_oldest = V2_FIRST_INDEX + 1;
-    tree_init(s, rng);
+    v2_tree_init(s, rng);
     map_init(&s->waiters, rng);
     list_init(&s->due);
     return s;
@@ -23,8 +23,8 @@ void v2_store_free(struct v2_store *s)
     if (!s)
         return;
     waiters_fini(s);
-    history_fini(s);
-    tree_fini(s);
+    v2_history_fini(s);
+    v2_tree_fini(s);
     free(s);
 }
 
@@ -72,7 +72,7 @@ static bool list_dir(struct node *top, struct slice top_path, const struct v2_qu
         }
         node_json_begin(json, buf_slice(&path), &n->is, true, q->now_ns);
         if (n == top || q->recursive) {
-            tree_sort(n);
+            v2_tree_sort(n);
             child = shown_after(n, &n->children);
         }
         if (child)
@@ -106,7 +106,7 @@ void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out
     struct slice path = v2_path_clean(q->path, &scratch);
     struct slice cause = {0};
     *out = (struct v2_outcome){.index = s->index};
-    struct node *n = tree_find(s, V2_KEYS, path, &out->code, &cause);
+    struct node *n = v2_tree_find(s, V2_KEYS, path, &out->code, &cause);
     if (n && !get_json(n, path, q, json)) {
         out->code = V2_RAFT_INTERNAL;
         cause = SLICE_LIT("the listing is too large: ask for a directory further down, or without "
@@ -123,7 +123,7 @@ static struct node *find(const struct v2_store *s, enum v2_root root, struct sli
 {
     AUTO(buf_fini) struct buf scratch = {0};
     struct slice rest;
-    struct node *n = tree_walk(s, root, v2_path_clean(path, &scratch), &rest);
+    struct node *n = v2_tree_walk(s, root, v2_path_clean(path, &scratch), &rest);
     return rest.n == 0 ? n : NULL;
 }
 
@@ -151,7 +151,7 @@ void v2_each(struct v2_store *s, enum v2_root root, struct slice path,
     struct node *dir = find(s, root, path);
     if (!dir)
         return;
-    tree_sort(dir);
+    v2_tree_sort(dir);
     list_each (item, &dir->children) {
         const struct v2_node child = view_of(CONTAINER_OF(item, struct node, sibling));
         if (!fn(arg, &child))
@@ -175,7 +175,7 @@ uint64_t v2_deletes(const struct v2_store *s, const struct v2_request *r)
     uint64_t count = 0;
     if (!top || !top->parent)
         return 0;
-    for (const struct node *n = top; n; n = r->recursive ? tree_next(top, n) : NULL)
+    for (const struct node *n = top; n; n = r->recursive ? v2_tree_next(top, n) : NULL)
         count++;
     return count;
 }
@@ -185,7 +185,7 @@ bool v2_digest(const struct v2_store *s, uint64_t index, uint64_t *out)
     if (index == s->index)
         *out = s->digest;
     else if (index >= s->oldest && index < s->index)
-        *out = history_at(s, index)->digest;
+        *out = v2_history_at(s, index)->digest;
     else
         return false;
     return true;

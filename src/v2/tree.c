@@ -23,7 +23,7 @@ static struct node *node_new(struct slice name, uint64_t id)
     return n;
 }
 
-void tree_init(struct v2_store *s, struct rng *rng)
+void v2_tree_init(struct v2_store *s, struct rng *rng)
 {
     map_init(&s->nodes, rng);
     list_init(&s->unsaved);
@@ -35,7 +35,7 @@ void tree_init(struct v2_store *s, struct rng *rng)
     s->next_id = V2_ROOT_COUNT;
 }
 
-void tree_fini(struct v2_store *s)
+void v2_tree_fini(struct v2_store *s)
 {
     timers_fini(&s->expiries);
     for (struct map_node *i = map_after(&s->nodes, NULL), *next; i; i = next) {
@@ -52,15 +52,15 @@ void tree_fini(struct v2_store *s)
 
 /* ---- Finding ---- */
 
-uint64_t tree_hash(const struct v2_store *s, uint64_t parent, struct slice name)
+uint64_t v2_tree_hash(const struct v2_store *s, uint64_t parent, struct slice name)
 {
     const uint64_t both[] = {parent, map_hash(&s->nodes, name)};
     return map_hash(&s->nodes, slice_of(both, sizeof(both)));
 }
 
-struct node *tree_child(const struct v2_store *s, const struct node *dir, struct slice name)
+struct node *v2_tree_child(const struct v2_store *s, const struct node *dir, struct slice name)
 {
-    uint64_t hash = tree_hash(s, dir->by_path.hash, name);
+    uint64_t hash = v2_tree_hash(s, dir->by_path.hash, name);
     for (struct map_node *i = map_find(&s->nodes, hash); i; i = map_find_next(i)) {
         struct node *n = CONTAINER_OF(i, struct node, by_path);
         if (n->parent == dir && slice_eq(node_name(n), name))
@@ -69,12 +69,12 @@ struct node *tree_child(const struct v2_store *s, const struct node *dir, struct
     return NULL;
 }
 
-struct node *tree_walk(const struct v2_store *s, enum v2_root root, struct slice path,
-                       struct slice *rest)
+struct node *v2_tree_walk(const struct v2_store *s, enum v2_root root, struct slice path,
+                          struct slice *rest)
 {
     struct node *n = s->roots[root];
     for (*rest = path; path.n > 0; *rest = path) {
-        struct node *child = tree_child(s, n, v2_path_take(&path));
+        struct node *child = v2_tree_child(s, n, v2_path_take(&path));
         if (!child)
             break;
         n = child;
@@ -82,11 +82,11 @@ struct node *tree_walk(const struct v2_store *s, enum v2_root root, struct slice
     return n;
 }
 
-struct node *tree_find(const struct v2_store *s, enum v2_root root, struct slice path,
-                       enum v2_code *code, struct slice *cause)
+struct node *v2_tree_find(const struct v2_store *s, enum v2_root root, struct slice path,
+                          enum v2_code *code, struct slice *cause)
 {
     struct slice rest;
-    struct node *n = tree_walk(s, root, path, &rest);
+    struct node *n = v2_tree_walk(s, root, path, &rest);
     if (rest.n == 0)
         return n;
     *code = n->is.dir ? V2_KEY_NOT_FOUND : V2_NOT_DIR;
@@ -96,7 +96,7 @@ struct node *tree_find(const struct v2_store *s, enum v2_root root, struct slice
     return NULL;
 }
 
-enum v2_root tree_path(const struct node *n, struct buf *out)
+enum v2_root v2_tree_path(const struct node *n, struct buf *out)
 {
     size_t length = 0;
     for (const struct node *i = n; i->parent; i = i->parent)
@@ -121,7 +121,7 @@ static int by_name(const void *a, const void *b)
                      node_name(node_of(*(struct list *const *)b)));
 }
 
-void tree_sort(struct node *dir)
+void v2_tree_sort(struct node *dir)
 {
     size_t n = 0;
     if (!dir->unsorted)
@@ -138,7 +138,7 @@ void tree_sort(struct node *dir)
     dir->unsorted = false;
 }
 
-struct node *tree_next(const struct node *top, const struct node *n)
+struct node *v2_tree_next(const struct node *top, const struct node *n)
 {
     if (!list_empty(&n->children))
         return node_of(n->children.next);
@@ -163,8 +163,8 @@ static uint64_t digest_of(const struct node *n)
     return fnv_hash(FNV_SEED, slice_of(words, sizeof(words)));
 }
 
-struct node *tree_add(struct v2_store *s, struct node *dir, struct slice name, uint64_t id,
-                      const struct content *is)
+struct node *v2_tree_add(struct v2_store *s, struct node *dir, struct slice name, uint64_t id,
+                         const struct content *is)
 {
     struct node *n = node_new(name, id);
     must(dir->is.dir);
@@ -172,8 +172,8 @@ struct node *tree_add(struct v2_store *s, struct node *dir, struct slice name, u
     if (!list_empty(&dir->children) && slice_cmp(node_name(node_of(dir->children.prev)), name) > 0)
         dir->unsorted = true;
     list_add_tail(&dir->children, &n->sibling);
-    map_add(&s->nodes, &n->by_path, tree_hash(s, dir->by_path.hash, name));
-    tree_change(s, n, is);
+    map_add(&s->nodes, &n->by_path, v2_tree_hash(s, dir->by_path.hash, name));
+    v2_tree_change(s, n, is);
     return n;
 }
 
@@ -187,7 +187,7 @@ static void keep_value(struct node *n, struct slice value)
         memmove(n->bytes, value.p, value.n);
 }
 
-void tree_change(struct v2_store *s, struct node *n, const struct content *is)
+void v2_tree_change(struct v2_store *s, struct node *n, const struct content *is)
 {
     keep_value(n, is->value);
     n->is = *is;
@@ -223,7 +223,7 @@ static void remove_leaf(struct v2_store *s, struct node *n)
     free(n);
 }
 
-void tree_remove(struct v2_store *s, struct node *top)
+void v2_tree_remove(struct v2_store *s, struct node *top)
 {
     const struct node *above = top->parent;
     must(above);
@@ -238,7 +238,7 @@ void tree_remove(struct v2_store *s, struct node *top)
     }
 }
 
-struct node *tree_take_expired(struct v2_store *s, int64_t now_ns)
+struct node *v2_tree_take_expired(struct v2_store *s, int64_t now_ns)
 {
     struct timer *t = timers_take(&s->expiries, (uint64_t)now_ns ^ SIGN);
     return t ? CONTAINER_OF(t, struct node, expiry) : NULL;

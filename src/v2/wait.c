@@ -52,7 +52,7 @@ static void join(struct v2_store *s, struct v2_waiter *w, struct slice path)
 {
     uint64_t hash = s->roots[V2_KEYS]->by_path.hash;
     for (struct slice rest = path; rest.n > 0;)
-        hash = tree_hash(s, hash, v2_path_take(&rest));
+        hash = v2_tree_hash(s, hash, v2_path_take(&rest));
     struct v2_waiters *g = group_at(s, hash, path);
     if (!g) {
         g = mem_alloc(sizeof(*g) + path.n);
@@ -181,7 +181,7 @@ bool v2_wait_resume(struct v2_waiter *w)
     }
     w->paused = false;
     for (uint64_t i = w->since < s->oldest ? s->oldest : w->since; i <= s->index; i++) {
-        const struct event *e = history_at(s, i);
+        const struct event *e = v2_history_at(s, i);
         if (!has_missed(w, e))
             continue;
         buf_clear(&json);
@@ -210,11 +210,11 @@ static void note(struct v2_store *s, struct v2_waiters *g, const struct event *e
 void waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top)
 {
     AUTO(buf_fini) struct buf path = {0};
-    for (const struct node *n = top; n && s->waiters.n > 0; n = tree_next(top, n)) {
+    for (const struct node *n = top; n && s->waiters.n > 0; n = v2_tree_next(top, n)) {
         if (!map_find(&s->waiters, n->by_path.hash))
             continue;
         buf_clear(&path);
-        (void)tree_path(n, &path);
+        (void)v2_tree_path(n, &path);
         struct v2_waiters *g = group_at(s, n->by_path.hash, buf_slice(&path));
         if (g)
             note(s, g, e, true);
@@ -224,7 +224,7 @@ void waiters_note_removal(struct v2_store *s, const struct event *e, const struc
 static void note_path(struct v2_store *s, const struct event *e)
 {
     uint64_t hash = s->roots[V2_KEYS]->by_path.hash;
-    for (struct slice rest = e->path;; hash = tree_hash(s, hash, v2_path_take(&rest))) {
+    for (struct slice rest = e->path;; hash = v2_tree_hash(s, hash, v2_path_take(&rest))) {
         struct slice path = slice_of(e->path.p, e->path.n - rest.n);
         struct v2_waiters *g = group_at(s, hash, path);
         if (g && !is_hidden(e->path, path.n))

@@ -38,7 +38,7 @@ static struct node *find(struct write *w)
 {
     enum v2_code code = V2_OK;
     struct slice cause = {0};
-    struct node *n = tree_find(w->s, w->r->root, w->path, &code, &cause);
+    struct node *n = v2_tree_find(w->s, w->r->root, w->path, &code, &cause);
     if (!n)
         refuse(w, code, cause);
     return n;
@@ -99,7 +99,7 @@ static void publish(struct write *w, struct event *e)
         e = event_copy(&(struct event){.node.modified = s->index});
     }
     e->digest = s->digest;
-    history_add(s, e);
+    v2_history_add(s, e);
     if (!silent)
         waiters_tell(s, e);
 }
@@ -123,7 +123,7 @@ static void add_node(struct write *w, enum action action, struct node *dir, stru
     const struct content between = {.dir = true, .created = is.created, .modified = is.modified};
     while (rest.n > 0) {
         struct slice name = v2_path_take(&rest);
-        dir = tree_add(s, dir, name, s->next_id++, rest.n > 0 ? &between : &is);
+        dir = v2_tree_add(s, dir, name, s->next_id++, rest.n > 0 ? &between : &is);
     }
     publish(w, event_of(w, action, NULL, is));
 }
@@ -131,7 +131,7 @@ static void add_node(struct write *w, enum action action, struct node *dir, stru
 static void change_node(struct write *w, enum action action, struct node *n, struct content is)
 {
     struct event *e = event_of(w, action, n, is);
-    tree_change(w->s, n, &is);
+    v2_tree_change(w->s, n, &is);
     publish(w, e);
 }
 
@@ -153,7 +153,7 @@ static void remove_node(struct write *w, enum action action, struct node *n)
         event_of(w, action, n, (struct content){.dir = n->is.dir, .created = n->is.created});
     if (w->r->root == V2_KEYS)
         waiters_note_removal(w->s, e, n);
-    tree_remove(w->s, n);
+    v2_tree_remove(w->s, n);
     publish(w, e);
 }
 
@@ -163,7 +163,7 @@ static void remove_node(struct write *w, enum action action, struct node *n)
 static bool set(struct write *w)
 {
     struct slice rest;
-    struct node *n = tree_walk(w->s, w->r->root, w->path, &rest);
+    struct node *n = v2_tree_walk(w->s, w->r->root, w->path, &rest);
     if (rest.n > 0 && (w->r->refresh || !n->is.dir))
         return find(w) != NULL; /* it says why not */
     if (refuses_root(w))
@@ -182,7 +182,7 @@ static bool create(struct write *w)
     struct slice rest;
     if (refuses_root(w))
         return false;
-    struct node *n = tree_walk(w->s, w->r->root, w->path, &rest);
+    struct node *n = v2_tree_walk(w->s, w->r->root, w->path, &rest);
     if (rest.n == 0)
         return refuse(w, V2_NODE_EXIST, w->path);
     if (!n->is.dir) {
@@ -253,11 +253,11 @@ static void expire(struct v2_store *s, int64_t now_ns, struct v2_outcome *out)
 {
     AUTO(buf_fini) struct buf path = {0};
     for (unsigned i = 0; i < V2_EXPIRE_MAX; i++) {
-        struct node *n = tree_take_expired(s, now_ns);
+        struct node *n = v2_tree_take_expired(s, now_ns);
         if (!n)
             break;
         buf_clear(&path);
-        const struct v2_request r = {.root = tree_path(n, &path), .now_ns = now_ns};
+        const struct v2_request r = {.root = v2_tree_path(n, &path), .now_ns = now_ns};
         s->counts[COUNT_EXPIRE]++;
         remove_node(&(struct write){s, &r, buf_slice(&path), out, NULL}, ACTION_EXPIRE, n);
     }
