@@ -87,3 +87,22 @@ def _(scratch):
     has(imported(start_etcd(scratch, "v3", "--enable-v2=false"), *data, status=1), "--enable-v2?")
     has(imported(Nobody(), *data, "--initial-cluster-state=existing", status=1), "--to URL")
     check(not os.path.exists(data[1]))
+
+
+@test("into a data directory, beside the keys of API 3; backup has both")
+def _(scratch):
+    source = source_of(scratch)
+    ctl("--endpoints", source.url, "put", "three", "3")
+    server = scratch.server()
+    three = [MOAT, "import", "--from", source.url, "--until-level", "--data-dir", server.data]
+    same(run(three)[0], 0)
+    has(imported(source, "--data-dir", server.data, "--v2-hidden", ",".join(HIDDEN)), "107 keys")
+    server.start()
+    same(contents(server), contents(source))
+    same(ctl("--endpoints", server.url, "get", "three"), "three\n3\n")
+    has(imported(source, "--data-dir", server.data, status=1), "--to URL")
+    server.kill()
+    ctl("backup", "--data-dir", server.data, "--backup-dir", scratch.sub("cold"))
+    copy = scratch.server("--force-new-cluster", data="cold")
+    copy.start()
+    same(contents(copy), contents(source))

@@ -286,6 +286,19 @@ def _(scratch):
     compare(scratch, *servers, ADMINISTRATION)
 
 
+def start_moat(scratch):
+    server = scratch.server()
+    server.flags += ["--initial-advertise-peer-urls", server.peer_url]
+    server.start()
+    server.logs("ready to serve client requests")
+    return server
+
+
+@test("the lines about keys do the same against moat as etcdctl's against etcd")
+def _(scratch):
+    compare(scratch, start_etcd(scratch, "theirs"), start_moat(scratch), KEYS)
+
+
 @test("wrong options, a server that is not there or has no API 2: as etcdctl, and moat says more")
 def _(scratch):
     nobody = Nobody()
