@@ -27,8 +27,8 @@ static int64_t ttl_of(int64_t expiration_ns, int64_t now_ns)
     return left / NS_A_SECOND + (left % NS_A_SECOND > 0);
 }
 
-void node_json_begin(struct buf *out, struct slice path, const struct content *is, bool has_value,
-                     int64_t now_ns)
+void v2_node_json_begin(struct buf *out, struct slice path, const struct content *is,
+                        bool has_value, int64_t now_ns)
 {
     buf_append_u8(out, '{');
     if (path.n > 0) {
@@ -52,20 +52,20 @@ void node_json_begin(struct buf *out, struct slice path, const struct content *i
     number_field(out, ttl < 0 ? "\"ttl\":-" : "\"ttl\":", (uint64_t)(ttl < 0 ? -ttl : ttl));
 }
 
-void json_close(struct buf *out, uint8_t c)
+void v2_json_close(struct buf *out, uint8_t c)
 {
     out->p[out->n - 1] = c;
     buf_append_u8(out, ',');
 }
 
-void node_json_end(struct buf *out, const struct content *is)
+void v2_node_json_end(struct buf *out, const struct content *is)
 {
     number_field(out, "\"modifiedIndex\":", is->modified);
     number_field(out, "\"createdIndex\":", is->created);
-    json_close(out, '}');
+    v2_json_close(out, '}');
 }
 
-void event_json(struct buf *out, const struct event *e, bool with_nodes)
+void v2_event_json(struct buf *out, const struct event *e, bool with_nodes)
 {
     static const char *const names[ACTION_COUNT] = {
         [ACTION_SILENT] = "",
@@ -83,13 +83,13 @@ void event_json(struct buf *out, const struct event *e, bool with_nodes)
     buf_append_str(out, "\",");
     if (with_nodes) {
         buf_append_str(out, "\"node\":");
-        node_json_begin(out, e->path, &e->node, e->action < ACTION_DELETE, e->now_ns);
-        node_json_end(out, &e->node);
+        v2_node_json_begin(out, e->path, &e->node, e->action < ACTION_DELETE, e->now_ns);
+        v2_node_json_end(out, &e->node);
     }
     if (with_nodes && e->prev.created != 0) {
         buf_append_str(out, "\"prevNode\":");
-        node_json_begin(out, e->path, &e->prev, true, e->now_ns);
-        node_json_end(out, &e->prev);
+        v2_node_json_begin(out, e->path, &e->prev, true, e->now_ns);
+        v2_node_json_end(out, &e->prev);
     }
     out->n--;
     buf_append_str(out, "}\n");
@@ -111,7 +111,7 @@ static uint8_t *move_to(uint8_t *at, struct slice *s)
     return at + s->n;
 }
 
-struct event *event_copy(const struct event *e)
+struct event *v2_event_copy(const struct event *e)
 {
     struct event *copy = mem_alloc(sizeof(*copy) + e->path.n + e->node.value.n + e->prev.value.n);
     *copy = *e;

@@ -132,14 +132,14 @@ struct node *v2_tree_take_expired(struct v2_store *s, int64_t now_ns);
 /* ---- event.c ---- */
 
 /* A node's JSON in two halves, each field with a comma behind it; its children go between. */
-void node_json_begin(struct buf *out, struct slice path, const struct content *is, bool has_value,
-                     int64_t now_ns);
-void node_json_end(struct buf *out, const struct content *is);
+void v2_node_json_begin(struct buf *out, struct slice path, const struct content *is,
+                        bool has_value, int64_t now_ns);
+void v2_node_json_end(struct buf *out, const struct content *is);
 /* Put c in the place of the last comma. */
-void json_close(struct buf *out, uint8_t c);
-void event_json(struct buf *out, const struct event *e, bool with_nodes);
+void v2_json_close(struct buf *out, uint8_t c);
+void v2_event_json(struct buf *out, const struct event *e, bool with_nodes);
 /* With its bytes, in one piece of memory, for free(). */
-struct event *event_copy(const struct event *e);
+struct event *v2_event_copy(const struct event *e);
 
 /* Take over the event of s->index. */
 void v2_history_add(struct v2_store *s, struct event *e);
@@ -153,9 +153,9 @@ static inline const struct event *v2_history_at(const struct v2_store *s, uint64
 /* ---- wait.c ---- */
 
 /* Note who waits for a node that the event removes: top, and all below it. */
-void waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top);
+void v2_waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top);
 /* Tell those, and who waits at the event's path or above it. */
-void waiters_tell(struct v2_store *s, const struct event *e);
-void waiters_fini(struct v2_store *s);
+void v2_waiters_tell(struct v2_store *s, const struct event *e);
+void v2_waiters_fini(struct v2_store *s);
 
 #endif

@@ -153,7 +153,7 @@ static bool load_event(struct v2_loader *l, uint64_t index, struct rd *r)
         return false;
     e.action = (enum action)action;
     l->store->index = index;
-    v2_history_add(l->store, event_copy(&e));
+    v2_history_add(l->store, v2_event_copy(&e));
     return true;
 }
 

@@ -22,7 +22,7 @@ void v2_store_free(struct v2_store *s)
 {
     if (!s)
         return;
-    waiters_fini(s);
+    v2_waiters_fini(s);
     v2_history_fini(s);
     v2_tree_fini(s);
     free(s);
@@ -47,14 +47,14 @@ static struct node *end_nodes(const struct node *top, struct node *n, struct buf
                               struct buf *json)
 {
     for (;; n = n->parent) {
-        node_json_end(json, &n->is);
+        v2_node_json_end(json, &n->is);
         if (n == top)
             return NULL;
         path->n -= 1 + n->name_n;
         struct node *next = shown_after(n->parent, &n->sibling);
         if (next)
             return next;
-        json_close(json, ']');
+        v2_json_close(json, ']');
     }
 }
 
@@ -70,7 +70,7 @@ static bool list_dir(struct node *top, struct slice top_path, const struct v2_qu
             buf_append_u8(&path, '/');
             buf_append_slice(&path, node_name(n));
         }
-        node_json_begin(json, buf_slice(&path), &n->is, true, q->now_ns);
+        v2_node_json_begin(json, buf_slice(&path), &n->is, true, q->now_ns);
         if (n == top || q->recursive) {
             v2_tree_sort(n);
             child = shown_after(n, &n->children);
@@ -89,8 +89,8 @@ static bool get_json(struct node *n, struct slice path, const struct v2_query *q
     buf_reserve(json, 128 + path.n + n->is.value.n);
     buf_append_str(json, "{\"action\":\"get\",\"node\":");
     if (!n->is.dir) {
-        node_json_begin(json, path, &n->is, true, q->now_ns);
-        node_json_end(json, &n->is);
+        v2_node_json_begin(json, path, &n->is, true, q->now_ns);
+        v2_node_json_end(json, &n->is);
     } else if (!list_dir(n, path, q, begin + room, json)) {
         json->n = begin;
         return false;

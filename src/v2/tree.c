@@ -160,7 +160,9 @@ static uint64_t digest_of(const struct node *n)
                               (uint64_t)n->is.expiration_ns,
                               crc32c(0, node_name(n)),
                               crc32c(0, n->is.value)};
-    return fnv_hash(FNV_SEED, slice_of(words, sizeof(words)));
+    uint8_t bytes[sizeof(words)];
+    memcpy(bytes, words, sizeof(words));
+    return fnv_hash(FNV_SEED, slice_of(bytes, sizeof(bytes)));
 }
 
 struct node *v2_tree_add(struct v2_store *s, struct node *dir, struct slice name, uint64_t id,

@@ -111,7 +111,7 @@ void v2_wait_cancel(struct v2_waiter *w)
     }
 }
 
-void waiters_fini(struct v2_store *s)
+void v2_waiters_fini(struct v2_store *s)
 {
     for (struct map_node *i = map_after(&s->waiters, NULL), *next; i; i = next) {
         next = map_after(&s->waiters, i);
@@ -185,7 +185,7 @@ bool v2_wait_resume(struct v2_waiter *w)
         if (!has_missed(w, e))
             continue;
         buf_clear(&json);
-        event_json(&json, e, true);
+        v2_event_json(&json, e, true);
         if (!tell(w, e, buf_slice(&json)))
             break;
     }
@@ -207,7 +207,7 @@ static void note(struct v2_store *s, struct v2_waiters *g, const struct event *e
     }
 }
 
-void waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top)
+void v2_waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top)
 {
     AUTO(buf_fini) struct buf path = {0};
     for (const struct node *n = top; n && s->waiters.n > 0; n = v2_tree_next(top, n)) {
@@ -234,13 +234,13 @@ static void note_path(struct v2_store *s, const struct event *e)
     }
 }
 
-void waiters_tell(struct v2_store *s, const struct event *e)
+void v2_waiters_tell(struct v2_store *s, const struct event *e)
 {
     AUTO(buf_fini) struct buf json = {0};
     if (s->waiters.n > 0)
         note_path(s, e);
     if (!list_empty(&s->due))
-        event_json(&json, e, true);
+        v2_event_json(&json, e, true);
     for (struct list *item; (item = list_pop(&s->due));) {
         struct v2_waiter *w = CONTAINER_OF(item, struct v2_waiter, due);
         for (unsigned left = w->times; left > 0 && tell(w, e, buf_slice(&json));)

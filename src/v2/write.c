@@ -75,11 +75,11 @@ static struct event *event_of(const struct write *w, enum action action, const s
                               struct content after)
 {
     after.modified = w->s->index + 1;
-    return event_copy(&(struct event){.action = action,
-                                      .now_ns = w->r->now_ns,
-                                      .path = w->path,
-                                      .node = after,
-                                      .prev = before ? before->is : (struct content){0}});
+    return v2_event_copy(&(struct event){.action = action,
+                                         .now_ns = w->r->now_ns,
+                                         .path = w->path,
+                                         .node = after,
+                                         .prev = before ? before->is : (struct content){0}});
 }
 
 /* The tree has changed: answer, and tell the waiters. */
@@ -93,15 +93,15 @@ static void publish(struct write *w, struct event *e)
     if (r->root == V2_ADMIN)
         s->admin_index = s->index;
     if (w->json)
-        event_json(w->json, e, removes || !r->no_value);
+        v2_event_json(w->json, e, removes || !r->no_value);
     if (silent) {
         free(e);
-        e = event_copy(&(struct event){.node.modified = s->index});
+        e = v2_event_copy(&(struct event){.node.modified = s->index});
     }
     e->digest = s->digest;
     v2_history_add(s, e);
     if (!silent)
-        waiters_tell(s, e);
+        v2_waiters_tell(s, e);
 }
 
 static struct content new_content(const struct write *w, struct slice value)
@@ -152,7 +152,7 @@ static void remove_node(struct write *w, enum action action, struct node *n)
     struct event *e =
         event_of(w, action, n, (struct content){.dir = n->is.dir, .created = n->is.created});
     if (w->r->root == V2_KEYS)
-        waiters_note_removal(w->s, e, n);
+        v2_waiters_note_removal(w->s, e, n);
     v2_tree_remove(w->s, n);
     publish(w, e);
 }
