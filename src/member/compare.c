@@ -6,6 +6,7 @@
 #include "kv/hash.h"
 #include "state/alarm.h"
 #include "state/members.h"
+#include "v2/store.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,6 +19,8 @@
 struct answer {
     uint64_t id;
     struct kv_hash_value hash;
+    bool has_v2; /* its history reached back to the index that was asked for */
+    uint64_t v2;
 };
 
 struct compare {
@@ -33,6 +36,7 @@ struct compare {
     unsigned rounds;  /* in which it was asked */
     size_t members;   /* that were asked, and this one */
     struct kv_hash ours;
+    uint64_t v2_index; /* of the question */
     bool hashing;
     struct answer answers[MEMBERS_MAX];
     size_t n;
@@ -47,17 +51,22 @@ struct question {
     struct kv_hash hash;
     uint64_t from;
     uint64_t number;
+    bool has_v2;
+    uint64_t v2;
 };
 
-static void say_hash(struct member *m, uint64_t to, uint64_t number, const struct kv_hash_value *v)
+static void say_hash(const struct question *q)
 {
+    const struct kv_hash_value *v = &q->hash.value;
     struct buf message = {0};
     buf_append_u8(&message, MEMBER_MESSAGE_HASHED);
-    buf_append_u64(&message, number);
+    buf_append_u64(&message, q->number);
     buf_append_u32(&message, v->hash);
     buf_append_u64(&message, (uint64_t)v->compacted);
     buf_append_u64(&message, (uint64_t)v->revision);
-    quorum_say(m->quorum, to, buf_slice(&message));
+    buf_append_u8(&message, q->has_v2);
+    buf_append_u64(&message, q->v2);
+    quorum_say(q->of->member->quorum, q->from, buf_slice(&message));
     buf_fini(&message);
 }
 
@@ -65,20 +74,24 @@ static void question_done(struct kv_hash *hash, enum rc rc)
 {
     struct question *q = CONTAINER_OF(hash, struct question, hash);
     if (rc == RC_OK)
-        say_hash(q->of->member, q->from, q->number, &hash->value);
+        say_hash(q);
     list_remove(&q->link);
     free(q);
 }
 
-/* Who is behind that revision, or has compacted it, says nothing. */
+/* Who is behind that revision or v2 index, or has compacted the revision, says nothing. */
 static enum rc asked(struct compare *c, uint64_t from, struct rd *r)
 {
     struct kv *kv = state_kv(c->member->state);
     bool known;
     uint64_t number = rd_u64(r);
     int64_t revision = (int64_t)rd_u64(r);
+    uint64_t index = rd_u64(r);
+    const struct v2_store *v2 = state_v2(c->member->state);
     if (rd_done(r) != RC_OK || revision <= 0)
         return RC_MALFORMED;
+    if (index > v2_index(v2))
+        return RC_OK;
     list_each (item, &c->foreign) {
         const struct question *begun = CONTAINER_OF(item, struct question, link);
         if (begun->from == from && begun->number == number)
@@ -87,6 +100,7 @@ static enum rc asked(struct compare *c, uint64_t from, struct rd *r)
     struct question *q = mem_zalloc(sizeof(*q));
     *q =
         (struct question){.of = c, .hash = {.done = question_done}, .from = from, .number = number};
+    q->has_v2 = v2_digest(v2, index, &q->v2);
     list_add_tail(&c->foreign, &q->link);
     enum etcd_error e = kv_hash_begin(kv, revision, &q->hash, &known);
     if (e != ETCD_OK || known)
@@ -121,16 +135,28 @@ static bool are_comparable(const struct answer *a, const struct answer *b)
 
 static bool differ(const struct answer *a, const struct answer *b)
 {
-    return are_comparable(a, b) && a->hash.hash != b->hash.hash;
+    return (are_comparable(a, b) && a->hash.hash != b->hash.hash) ||
+           (a->has_v2 && b->has_v2 && a->v2 != b->v2);
+}
+
+/* Who says nothing of v2 cannot settle a dispute about it. */
+static bool is_v2_disputed(const struct compare *c)
+{
+    for (size_t i = 1; i < c->n; i++)
+        if (c->answers[i].has_v2 && c->answers[i].v2 != c->answers[0].v2)
+            return true;
+    return false;
 }
 
 /* What more than half of all members say; NULL: there is no such answer. */
 static const struct answer *majority_answer(const struct compare *c)
 {
+    bool disputed = is_v2_disputed(c);
     for (const struct answer *a = c->answers; a < c->answers + c->n; a++) {
         size_t same = 0;
-        for (size_t i = 0; i < c->n; i++)
-            same += are_comparable(a, &c->answers[i]) && !differ(a, &c->answers[i]);
+        for (const struct answer *b = c->answers; b < c->answers + c->n; b++)
+            same +=
+                are_comparable(a, b) && !differ(a, b) && (!disputed || (a->has_v2 && b->has_v2));
         if (same > c->members / 2)
             return a;
     }
@@ -189,6 +215,7 @@ static bool ask_the_silent(struct compare *c)
     buf_append_u8(&message, MEMBER_MESSAGE_HASH);
     buf_append_u64(&message, c->number);
     buf_append_u64(&message, (uint64_t)c->ours.value.revision);
+    buf_append_u64(&message, c->v2_index);
     for (size_t i = 0; i < c->members; i++)
         if (!has_answered(c, all[i].id)) {
             quorum_say(m->quorum, all[i].id, buf_slice(&message));
@@ -221,7 +248,9 @@ static void ours_done(struct kv_hash *hash, enum rc rc)
         return;
     }
     c->number = ++c->member->next_id;
-    c->answers[0] = (struct answer){c->member->id.member, c->ours.value};
+    c->answers[0] = (struct answer){.id = c->member->id.member, .hash = c->ours.value};
+    c->v2_index = v2_index(state_v2(c->member->state));
+    c->answers[0].has_v2 = v2_digest(state_v2(c->member->state), c->v2_index, &c->answers[0].v2);
     c->n = 1;
     c->rounds = 0;
     on_round(&c->round);
@@ -275,6 +304,8 @@ static enum rc answered(struct compare *c, uint64_t from, struct rd *r)
     a.hash.hash = rd_u32(r);
     a.hash.compacted = (int64_t)rd_u64(r);
     a.hash.revision = (int64_t)rd_u64(r);
+    a.has_v2 = rd_u8(r) != 0;
+    a.v2 = rd_u64(r);
     if (rd_done(r) != RC_OK)
         return RC_MALFORMED;
     if (number == c->number && number != 0 && c->n < MEMBERS_MAX && !has_answered(c, from))

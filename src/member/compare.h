@@ -5,6 +5,8 @@
  * (--compact-hash-check-enabled). Who differs from most is named by the alarm CORRUPT, on which
  * every member refuses writes, as in etcd. If no majority agrees, the alarm names member 0.
  *
+ * Each question also asks for the digest of the v2 store at the asker's index.
+ *
  * With --initial-corrupt-check every member asks so about its own data, soon after its start.
  * Private to this folder. */
 #ifndef MOAT_MEMBER_COMPARE_H

@@ -220,6 +220,9 @@ static const char *lacking(struct cluster *c, size_t *at)
         *at = s->at;
         if (r->n > 0 && !roster_has(r, s->links.id))
             return "a removed member is still there";
+        if (s->up && quorum_is_leader(s->node.quorum) &&
+            v2_model_is_overdue(&c->judge.v2, node_wall_ns(&s->node)))
+            return "a v2 node whose time is up is still there";
     }
     const char *lack = lacking_service(c, at);
     return lack ? lack : admin_disagreement(c);
@@ -330,6 +333,7 @@ void cluster_free(struct cluster *c)
     }
     c->out->sim_ns = c->now_ns;
     net_free(c);
+    c->out->v2_expired = c->judge.v2.expired;
     judge_fini(&c->judge);
     arena_fini(&c->arena);
     buf_fini(&c->scratch);

@@ -53,12 +53,13 @@ struct cluster_result {
     uint64_t snapshots;       /* installed */
     uint64_t broken_installs; /* by a crash */
     uint64_t restores;
-    uint64_t stranded; /* voters that stayed down while the others had to serve */
-    uint64_t changes;  /* of members */
-    uint64_t left;     /* members that were told that they are removed */
-    uint64_t forced;   /* starts with --force-new-cluster */
-    uint64_t renewals; /* of leases */
-    uint64_t watched;  /* batches of events */
+    uint64_t stranded;   /* voters that stayed down while the others had to serve */
+    uint64_t changes;    /* of members */
+    uint64_t left;       /* members that were told that they are removed */
+    uint64_t forced;     /* starts with --force-new-cluster */
+    uint64_t renewals;   /* of leases */
+    uint64_t v2_expired; /* nodes */
+    uint64_t watched;    /* batches of events */
     uint64_t messages;
     uint64_t bytes; /* of the messages */
     uint64_t sim_ns;

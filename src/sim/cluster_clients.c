@@ -70,8 +70,13 @@ static void write_once(struct site *s)
     if (!f)
         return;
     buf_clear(&c->scratch);
-    uint32_t field = client_write(&c->rng, ++c->next_id, kv_revision(kv), kv_compacted(kv),
-                                  &c->arena, &c->scratch);
+    uint32_t field = RAFT_REQUEST_V2;
+    size_t cost = 0;
+    if (rng_chance(&c->rng, V2_MODEL_PPM))
+        cost = v2_model_write(&c->judge.v2, &c->rng, node_wall_ns(&s->node), &c->scratch);
+    else
+        field = client_write(&c->rng, ++c->next_id, kv_revision(kv), kv_compacted(kv), &c->arena,
+                             &c->scratch);
     struct slice body = buf_slice(&c->scratch);
     bool adds = field == RAFT_REQUEST_PUT || field == RAFT_REQUEST_TXN;
     *f = (struct flight){.proposal.ops = &ops,
@@ -84,7 +89,7 @@ static void write_once(struct site *s)
     (void)member_propose(s->node.member, &f->proposal,
                          &(struct member_request){.field = field,
                                                   .body = body,
-                                                  .new_bytes = adds ? body.n : 0,
+                                                  .new_bytes = adds ? body.n : cost,
                                                   .origin = rng_below(&c->rng, 8)});
     arena_fini(&c->arena);
 }

@@ -54,7 +54,7 @@ static struct storage *back_up(struct storage *from)
 /* Entries and terms are counted anew. What clients were told, and promised, still holds. */
 static void forget_log(struct cluster *c)
 {
-    c->judge.applied = c->judge.acknowledged = 0;
+    c->judge.applied = c->judge.acknowledged = c->judge.v2_entry = 0;
     c->judge.roster.n = c->voter_n = 0;
     for (size_t i = 0; i < MODEL_LEASES_MAX; i++)
         c->judge.model.leases[i].granted = 0;

@@ -66,6 +66,8 @@ static void applied(struct member_observer *o, struct state *state, const struct
     bool first = e->index > c->judge.applied;
     (void)took_ns;
     const char *wrong = judge_entry(&c->judge, e->index, body, reply, state_hash(state));
+    if (!wrong)
+        wrong = judge_v2(&c->judge, e->index, state);
     if (!wrong && first)
         wrong = promises_judge(&c->promises, e, reply, false);
     if (wrong)
@@ -179,6 +181,7 @@ void site_start(struct site *s)
     s->known_seen = UINT64_MAX;
     s->before = (struct consensus){0};
     s->schedule.steady = c->calm_delay_ns != 0;
+    s->node.wall_ns = V2_MODEL_WALL_NS + s->at * 300 * (uint64_t)NS_PER_MS; /* clocks differ */
     check_start(s);
     watchers_begin(&s->watchers, state_kv(s->node.state));
 }

@@ -20,6 +20,7 @@ void judge_init(struct judge *j)
 void judge_fini(struct judge *j)
 {
     model_fini(&j->model);
+    v2_model_fini(&j->v2);
     free(j->ids);
     free(j->hashes);
     map_fini(&j->seen);
@@ -166,6 +167,10 @@ static const char *judge_first(struct judge *j, const struct raft_request *r,
     struct pb_response_header *header = NULL;
     if (applied_before(j, r->id))
         return "a request was applied twice";
+    if (r->field == RAFT_REQUEST_V2) {
+        j->v2_entry = j->applied + 1;
+        return v2_model_judge(&j->v2, r->body, &reply->v2);
+    }
     if (is_unanswered(r->field))
         return judge_unanswered(j, r, reply);
     enum etcd_error may = rights_judge(&j->auth, &j->model, r);
@@ -216,6 +221,11 @@ const char *judge_entry(struct judge *j, uint64_t index, struct slice body,
     j->ids[index] = r.id;
     j->hashes[index] = hash;
     return wrong;
+}
+
+const char *judge_v2(const struct judge *j, uint64_t index, struct state *s)
+{
+    return index == j->v2_entry ? v2_model_check(&j->v2, state_v2(s)) : NULL;
 }
 
 void judge_acknowledge(struct judge *j, uint64_t index, int64_t revision)

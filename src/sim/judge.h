@@ -6,12 +6,15 @@
 #include "sim/auth_model.h"
 #include "sim/model.h"
 #include "sim/roster.h"
+#include "sim/v2_model.h"
 #include "state/state.h"
 
 struct judge {
     struct model model;
     struct auth_model auth;
     struct roster roster;
+    struct v2_model v2;
+    uint64_t v2_entry;     /* the last that the model of the v2 store has seen */
     uint64_t applied;      /* the last entry the model has seen */
     uint64_t acknowledged; /* the last entry a client was told of */
     int64_t acknowledged_revision;
@@ -34,6 +37,8 @@ void judge_fini(struct judge *j);
  * state. */
 const char *judge_entry(struct judge *j, uint64_t index, struct slice body,
                         const struct state_reply *reply, uint64_t hash);
+/* Right after judge_entry: compare the nodes of the v2 store, if that entry was about them. */
+const char *judge_v2(const struct judge *j, uint64_t index, struct state *s);
 /* A client was told that the entry is applied, and the revision after it. */
 void judge_acknowledge(struct judge *j, uint64_t index, int64_t revision);
 /* Check the state that storage held when the node started. */

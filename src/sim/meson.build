@@ -8,7 +8,7 @@ sim_lib = static_library('sim', files('auth_model.c', 'calm.c', 'client.c', 'clu
                                 'cluster_admin.c', 'cluster_log.c', 'cluster_net.c', 'cluster_restore.c',
                                 'cluster_site.c', 'cluster_trouble.c', 'judge.c', 'lazy.c', 'majority.c',
                                 'model.c', 'node.c', 'promises.c', 'rights.c', 'roster.c', 'rounds.c',
-                                'schedule.c', 'watchers.c', 'world.c', 'world_clients.c', 'world_flights.c'),
+                                'schedule.c', 'v2_model.c', 'watchers.c', 'world.c', 'world_clients.c', 'world_flights.c'),
                          include_directories: src)
 sim = declare_dependency(link_with: sim_lib, include_directories: src,
                          dependencies: [sim_disk, wire, kv, state, wal, quorum, member])

@@ -68,4 +68,10 @@ bool node_turn(struct node *n);
 void node_stop(struct node *n);
 void node_crash(struct node *n);
 
+/* What its wall clock shows, as v2 counts time. */
+static inline int64_t node_wall_ns(const struct node *n)
+{
+    return (int64_t)(n->now_ns + n->wall_ns);
+}
+
 #endif

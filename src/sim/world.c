@@ -68,6 +68,8 @@ static void applied(struct member_observer *o, struct state *s, const struct wal
         world_fail(w, "entry %llu is replayed after a clean stop", (unsigned long long)e->index);
     const char *wrong = judge_entry(&w->judge, e->index, body, reply, hash);
     if (!wrong)
+        wrong = judge_v2(&w->judge, e->index, s);
+    if (!wrong)
         wrong = promises_judge(&w->promises, e, reply, world_is_flight(p));
     if (wrong)
         world_fail(w, "entry %llu: %s", (unsigned long long)e->index, wrong);
@@ -80,7 +82,7 @@ static void applied(struct member_observer *o, struct state *s, const struct wal
     if (!world_is_flight(p))
         return;
     w->out->refused += reply->error == ETCD_PERMISSION_DENIED;
-    world_landed(p, e->index, kv_revision(state_kv(s)), reply->sweep);
+    world_landed(p, e->index, s, reply);
 }
 
 /* ---- Life and death ---- */
@@ -149,6 +151,7 @@ static void after_start(struct world *w)
     uint64_t applied = state_applied(w->node.state);
     uint64_t term = quorum_term(w->node.quorum);
     bool leads = quorum_is_leader(w->node.quorum);
+    w->node.wall_ns = V2_MODEL_WALL_NS;
     note_majority(w);
     if (!leads && !w->majority.lost)
         world_fail(w, "the only voter does not lead");
@@ -320,7 +323,7 @@ static void turn(struct world *w)
     }
 }
 
-/* Without clients every lease must end. */
+/* Without clients every lease must end, and every v2 node whose time is up. */
 static void outlive_leases(struct world *w)
 {
     uint64_t until = w->now_ns + QUIET_S * (uint64_t)NS_PER_S;
@@ -339,6 +342,8 @@ static void outlive_leases(struct world *w)
     }
     if (!w->out->failed && leases_count(state_leases(w->node.state)) > 0)
         world_fail(w, "a lease whose time is up is still there");
+    if (v2_model_is_overdue(&w->judge.v2, node_wall_ns(&w->node)))
+        world_fail(w, "a v2 node whose time is up is still there");
 }
 
 static uint64_t crashes(const struct world_result *r)
@@ -398,6 +403,7 @@ void world_run(const struct world_options *opt, struct world_result *out)
     out->sim_ns = w->now_ns;
     out->majorities = w->majority.times;
     out->renewals = w->promises.renewed;
+    out->v2_expired = w->judge.v2.expired;
     judge_fini(&w->judge);
     storage_close(w->storage);
     sim_disk_free(w->disk);

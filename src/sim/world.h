@@ -7,6 +7,7 @@
  *     before it began;
  *   - no lease ends before the time that its client was promised, whatever the clocks and the
  *     crashes do, and each ends in the end, its keys with it;
+ *   - the v2 store is its model's, and its nodes expire when their time is up;
  *   - every watch sees what watchers.h says;
  *   - nothing is read or written that the permissions in force do not allow (rights.h), no token
  *     outlives what revokes it, and the auth revision never goes back;
@@ -46,7 +47,8 @@ struct world_result {
     uint64_t undone_commits;
     uint64_t replayed; /* entries applied again after a start */
     uint64_t compactions;
-    uint64_t renewals; /* of leases, answered */
+    uint64_t renewals;   /* of leases, answered */
+    uint64_t v2_expired; /* nodes */
     uint64_t pauses;
     uint64_t majorities; /* that were lost */
     uint64_t slices;     /* turns of the loop that ended within an entry */

@@ -95,8 +95,22 @@ static uint32_t make_write(struct world *w, uint64_t id)
     return client_write(&w->rng, id, kv_revision(kv), kv_compacted(kv), &w->arena, &w->scratch);
 }
 
+static void write_v2(struct world *w)
+{
+    buf_clear(&w->scratch);
+    size_t cost = v2_model_write(&w->judge.v2, &w->rng, node_wall_ns(&w->node), &w->scratch);
+    w->out->writes++;
+    world_propose(w, &(struct member_request){.field = RAFT_REQUEST_V2,
+                                              .body = buf_slice(&w->scratch),
+                                              .new_bytes = cost});
+}
+
 static void write_once(struct world *w)
 {
+    if (rng_chance(&w->rng, V2_MODEL_PPM)) {
+        write_v2(w);
+        return;
+    }
     struct raft_request r = {.field = make_write(w, ++w->next_id)};
     struct auth_who who = somebody(w, auth_model_knows(r.field));
     r.body = buf_slice(&w->scratch);

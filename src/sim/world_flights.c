@@ -17,6 +17,8 @@ static void done(struct member_proposal *p, struct state_reply *reply, enum memb
         world_fail(w, "a write is acknowledged that was not applied");
     if (f->entry == 0 || (refused && f->sweep != 0)) /* it stops while a compaction is swept */
         return;
+    if (refused && f->held)
+        return;
     if (refused)
         world_fail(w, "entry %llu is refused after it was applied", (unsigned long long)f->entry);
     if (f->sweep != 0 && !state_swept(w->node.state, f->sweep))
@@ -62,15 +64,17 @@ void world_propose(struct world *w, const struct member_request *r)
     (void)member_propose(w->node.member, &f->proposal, r);
 }
 
-void world_landed(struct member_proposal *p, uint64_t entry, int64_t revision, int64_t sweep)
+void world_landed(struct member_proposal *p, uint64_t entry, struct state *s,
+                  const struct state_reply *reply)
 {
     struct flight *f = CONTAINER_OF(p, struct flight, proposal);
     if (entry <= f->after)
         world_fail(f->w, "entry %llu goes before one that was acknowledged when it began",
                    (unsigned long long)entry);
     f->entry = entry;
-    f->revision = revision;
-    f->sweep = sweep;
+    f->revision = kv_revision(state_kv(s));
+    f->sweep = reply->sweep;
+    f->held = reply->v2.index != 0 && !state_v2_is_declared(s);
 }
 
 void world_flights_check(struct world *w)
@@ -83,8 +87,8 @@ void world_flights_check(struct world *w)
             continue;
         if (!w->node.member)
             world_fail(w, "a client waits for a node that has stopped");
-        else if (!f->late && f->sweep == 0 /* which may wait for a reader */ && !w->node.stopped &&
-                 w->now_ns > f->begun_ns + TOLD_NS)
+        else if (!f->late && !f->held && f->sweep == 0 /* which may wait for a reader */ &&
+                 !w->node.stopped && w->now_ns > f->begun_ns + TOLD_NS)
             world_fail(w, "a client has waited for %llu ms, and was told nothing",
                        (unsigned long long)((w->now_ns - f->begun_ns) / NS_PER_MS));
     }

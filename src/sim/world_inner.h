@@ -22,6 +22,7 @@ struct flight {
     struct world *w;
     bool busy;
     bool late; /* its client was told that it timed out */
+    bool held; /* its answer waits until storage has the first v2 data */
     uint64_t begun_ns;
     uint64_t after;   /* the last acknowledged entry when it began */
     uint64_t entry;   /* the index of its entry; 0: none yet */
@@ -81,7 +82,8 @@ void world_propose(struct world *w, const struct member_request *r);
 /* Is it a client's? p may be NULL. */
 bool world_is_flight(const struct member_proposal *p);
 /* A client's entry was applied. */
-void world_landed(struct member_proposal *p, uint64_t entry, int64_t revision, int64_t sweep);
+void world_landed(struct member_proposal *p, uint64_t entry, struct state *s,
+                  const struct state_reply *reply);
 /* Check that every client is answered in time, and that nobody waits for a node that has
  * stopped. */
 void world_flights_check(struct world *w);

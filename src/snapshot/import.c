@@ -4,7 +4,9 @@
 #include "base/mem.h"
 #include "base/wr.h"
 #include "kv/kv.h"
+#include "snapshot/rows.h"
 #include "state/meta.h"
+#include "v2/rows.h"
 #include "wire/kv_codec.h"
 
 #include <stdlib.h>
@@ -23,6 +25,7 @@ struct import {
     size_t bytes;   /* of the batch */
     uint64_t total; /* of all */
     int64_t swept;
+    struct v2_loader v2; /* judges those rows as a start would */
 };
 
 static bool commit(struct import *im)
@@ -186,6 +189,14 @@ static bool import_meta(void *arg, struct slice key, struct slice value)
     return true;
 }
 
+static bool import_v2(void *arg, struct slice key, struct slice value)
+{
+    struct import *im = arg;
+    if (!v2_load_row(&im->v2, key, value))
+        return damaged(im, "a row is none of a v2 store");
+    return add(im, TABLE_V2, key, value);
+}
+
 /* The key space first: bbolt's order does not matter here. */
 static const struct {
     const char *name;
@@ -195,7 +206,7 @@ static const struct {
     {"key", import_key, true},         {"meta", import_meta, true},
     {"lease", import_lease, false},    {"alarm", import_alarm, false},
     {"auth", import_auth, false},      {"authUsers", import_user, false},
-    {"authRoles", import_role, false},
+    {"authRoles", import_role, false}, {SNAPSHOT_V2, import_v2, false},
 };
 
 static enum rc import_bucket(struct import *im, size_t which)
@@ -266,9 +277,14 @@ enum rc snapshot_import(const struct bbolt *file, const struct import_options *o
     im->to = to;
     im->err = err;
     im->result.compacted = im->swept = -1;
+    im->v2.store = v2_store_new(env->rng);
     enum rc rc = RC_OK;
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == RC_OK; i++)
         rc = import_bucket(im, i);
+    if (v2_load_end(&im->v2) != RC_OK && rc == RC_OK)
+        rc = err_set(err, RC_CORRUPT, "the snapshot is damaged: its bucket \"%s\" is not whole",
+                     SNAPSHOT_V2);
+    v2_store_free(im->v2.store);
     if (rc == RC_OK && !import_marks(im))
         rc = im->rc;
     if (rc == RC_OK)

@@ -1,9 +1,10 @@
 /* import - imports a snapshot of etcd 3.4 to 3.7 into an empty storage, in the state machine's
  * format.
  *
- * Revisions, compaction, leases, users, roles and alarms are kept. Members, cluster and raft state
- * are not: a server that starts on the storage begins a log of its own. Nothing is trusted: each
- * row is decoded, and finally the key space is restored from what was written. */
+ * Revisions, compaction, leases, users, roles, alarms and moat's v2 store are kept. Members,
+ * cluster and raft state are not: a server that starts on the storage begins a log of its own.
+ * Nothing is trusted: each row is decoded, and finally the key space is restored from what was
+ * written. */
 #ifndef MOAT_SNAPSHOT_IMPORT_H
 #define MOAT_SNAPSHOT_IMPORT_H
 

@@ -350,6 +350,27 @@ static const struct {
     {"meta", put_meta},
 };
 
+static bool note_row(void *any, struct slice key, struct slice value)
+{
+    (void)key;
+    (void)value;
+    *(bool *)any = true;
+    return false;
+}
+
+/* The last bucket by name. Without v2 data it is left out: the file and its hash are etcd's. */
+static void put_v2(struct walk *w)
+{
+    bool any = false;
+    if (w->rc == RC_OK)
+        w->rc = w->src->ops->view_scan(w->src->view, TABLE_V2, (struct slice){0}, note_row, &any);
+    if (!any)
+        return;
+    w->sink->begin(w->sink->arg, SLICE_LIT(SNAPSHOT_V2));
+    scan(w, TABLE_V2, copy_row);
+    w->sink->end(w->sink->arg);
+}
+
 static enum rc walk_buckets(const struct snapshot_source *src, const struct snapshot_sink *sink,
                             bool keys)
 {
@@ -360,6 +381,7 @@ static enum rc walk_buckets(const struct snapshot_source *src, const struct snap
             buckets[i].rows(&w);
         sink->end(sink->arg);
     }
+    put_v2(&w);
     return w.rc;
 }
 

@@ -9,8 +9,9 @@
 
 #include "kv/storage.h"
 
-#define SNAPSHOT_KEYS      "key"    /* the bucket of revisions: their keys, and pairs */
-#define SNAPSHOT_USERS_MAX 1000000u /* rows that are sorted by name in memory */
+#define SNAPSHOT_KEYS      "key"     /* the bucket of revisions: their keys, and pairs */
+#define SNAPSHOT_V2        "moat_v2" /* the rows of TABLE_V2, if there are any; etcd ignores it */
+#define SNAPSHOT_USERS_MAX 1000000u  /* rows that are sorted by name in memory */
 
 /* This member as it was started. Its stored row, if there is one, has newer peer URLs. Strings
  * borrow. */

@@ -4,6 +4,7 @@
 #include "base/crc32c.h"
 #include "base/wr.h"
 #include "state/alarm.h"
+#include "v2/store.h"
 
 #include "group.h"
 
@@ -98,6 +99,22 @@ static void who_differs_is_named(void **state)
     }
 }
 
+static void who_has_other_v2_nodes_is_named(void **state)
+{
+    (void)state;
+    for (size_t odd = 0; odd <= GROUP_N; odd++) {
+        struct group *g = opened();
+        for (size_t i = 0; i < GROUP_N; i++) {
+            const struct v2_request r = {.path = SLICE_LIT("/a"),
+                                         .value = slice_str(i == odd ? "1" : "2")};
+            v2_apply(state_v2(g->m[i].node.state), &r, &(struct v2_outcome){0}, NULL);
+        }
+        group_pass_ms(g, 20000);
+        expect_accused(g, odd);
+        group_close(g);
+    }
+}
+
 static void without_a_majority_nobody_is_named(void **state)
 {
     (void)state;
@@ -167,6 +184,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_differs_is_named),
+        cmocka_unit_test(who_has_other_v2_nodes_is_named),
         cmocka_unit_test(without_a_majority_nobody_is_named),
         cmocka_unit_test(also_by_compactions),
         cmocka_unit_test(a_member_judges_itself_at_its_start),

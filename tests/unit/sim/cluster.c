@@ -46,13 +46,14 @@ static void much_happens(void **state)
         sum.left += r.left;
         sum.forced += r.forced;
         sum.renewals += r.renewals;
+        sum.v2_expired += r.v2_expired;
         sum.watched += r.watched;
     }
     assert_true(sum.crashes > 30 && sum.cuts > 10 && sum.pauses > 5);
     assert_true(sum.disk_errors > 5 && sum.full_disks > 5 && sum.snapshots > 20);
     assert_true(sum.changes > 20 && sum.left > 5 && sum.forced > 0);
     assert_true(sum.broken_installs > 5 && sum.restores > 0 && sum.stranded > 10);
-    assert_true(sum.renewals > 100 && sum.watched > 1000);
+    assert_true(sum.renewals > 100 && sum.watched > 1000 && sum.v2_expired > 100);
 }
 
 /* Consensus rests on what is said to be on disk. */

@@ -5,6 +5,7 @@
 #include "kv/map_storage.h"
 #include "lab.h"
 #include "state/meta.h"
+#include "v2/rows.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -35,6 +36,39 @@ static char *rows_of(struct lab *l)
     assert_int_equal(lab_rows(l, &out), RC_OK);
     buf_append_u8(&out, 0);
     return (char *)out.p;
+}
+
+static void store_v2_row(void *l, struct slice key, struct slice value)
+{
+    lab_store(l, TABLE_V2, key, value);
+}
+
+static void the_v2_store_travels_whole_or_not_at_all(void **state)
+{
+    (void)state;
+    struct lab l;
+    struct import_result r;
+    lab_open(&l);
+    struct v2_store *v2 = v2_store_new(&l.rng);
+    v2_apply(v2, &(struct v2_request){.path = SLICE_LIT("/dir/key"), .value = SLICE_LIT("of v2")},
+             &(struct v2_outcome){0}, NULL);
+    v2_save(v2, &(struct v2_sink){.arg = &l, .put = store_v2_row});
+    v2_store_free(v2);
+    char *before = rows_of(&l);
+    struct buf file = lab_snapshot(&l);
+    assert_int_equal(import(&l, buf_slice(&file), &plain, &r), RC_OK);
+    char *after = rows_of(&l);
+    assert_non_null(strstr(before, "of v2"));
+    assert_string_equal(strstr(after, SNAPSHOT_V2), strstr(before, SNAPSHOT_V2));
+    uint8_t *name = memmem(file.p, file.n, "\3key", 4);
+    assert_non_null(name);
+    name[1] = 'K';
+    assert_int_equal(import(&l, buf_slice(&file), &plain, &r), RC_CORRUPT);
+    assert_non_null(strstr(l.err.text, SNAPSHOT_V2));
+    free(before);
+    free(after);
+    buf_fini(&file);
+    lab_close(&l);
 }
 
 static void there_and_back_is_the_same(void **state)
@@ -193,6 +227,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(there_and_back_is_the_same),
+        cmocka_unit_test(the_v2_store_travels_whole_or_not_at_all),
         cmocka_unit_test(no_entry_of_the_new_log_has_granted_a_lease),
         cmocka_unit_test(revisions_can_be_raised),
         cmocka_unit_test(what_a_row_must_be_is_checked),

@@ -86,7 +86,8 @@ void lab_open(struct lab *l)
     *l = (struct lab){.clock = {now_ns, now_ns}, .log.level = LOG_FATAL};
     rng_seed(&l->rng, 1);
     l->disk = sim_disk_new(&l->rng);
-    l->env = (struct env){.clock = &l->clock, .log = &l->log, .disk = sim_disk_env(l->disk)};
+    l->env = (struct env){
+        .clock = &l->clock, .log = &l->log, .rng = &l->rng, .disk = sim_disk_env(l->disk)};
     l->storage = map_storage_new();
     l->kv = kv_new(&l->env, l->storage);
     fill(l);

@@ -132,6 +132,39 @@ static void an_older_format_is_left_alone(void **state)
          "save a snapshot (moat ctl snapshot save)");
 }
 
+static uint32_t format_of(struct place *p)
+{
+    MDB_env *env;
+    MDB_txn *txn;
+    MDB_dbi dbi;
+    char name[] = "format";
+    MDB_val k = {strlen(name), name};
+    MDB_val v;
+    place_close(p);
+    assert_int_equal(mdb_env_create(&env), 0);
+    assert_int_equal(mdb_env_set_maxdbs(env, 1), 0);
+    assert_int_equal(mdb_env_open(env, p->path, MDB_NOSUBDIR | MDB_RDONLY, 0600), 0);
+    assert_int_equal(mdb_txn_begin(env, NULL, MDB_RDONLY, &txn), 0);
+    assert_int_equal(mdb_dbi_open(txn, "file", 0, &dbi), 0);
+    assert_int_equal(mdb_get(txn, dbi, &k, &v), 0);
+    uint32_t format = load_u32(v.mv_data);
+    mdb_txn_abort(txn);
+    mdb_env_close(env);
+    return format;
+}
+
+static void the_first_v2_row_brings_the_next_format(void **state)
+{
+    struct place *p = *state;
+    static const enum table tables[] = {TABLE_META, TABLE_V2, TABLE_META};
+    for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
+        const struct storage_op op = op_put(tables[i], "k", "v");
+        place_reopen(p);
+        assert_int_equal(storage_commit(p->s, &op, 1), RC_OK);
+        assert_int_equal(format_of(p), i == 0 ? 2 : 3);
+    }
+}
+
 static void one_row(void **state, enum table t, const char *key, const char *value)
 {
     struct place *p = *state;
@@ -417,6 +450,7 @@ int main(void)
         TEST(what_nobody_served_belongs_to_who_comes_first),
         TEST(a_newer_format_is_left_alone),
         TEST(an_older_format_is_left_alone),
+        TEST(the_first_v2_row_brings_the_next_format),
         TEST(a_damaged_row_is_refused),
         TEST(a_row_in_anothers_place_is_refused),
         TEST(what_it_lacks_is_named),
