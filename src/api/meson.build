@@ -31,6 +31,7 @@ api_lib = static_library('api', files(
   'v2_form.c',
   'v2_gate.c',
   'v2_keys.c',
+  'v2_list.c',
   'v2_stream.c',
   'voters.c',
   'watch.c',

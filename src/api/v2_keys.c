@@ -1,5 +1,6 @@
 #include "api/v2_keys.h"
 
+#include "api/v2_list.h"
 #include "api/v2_stream.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -55,9 +56,8 @@ void v2_keys_refuse(struct v2_call *call, struct v2_refusal no)
     v2_call_answer(call, &reply);
 }
 
-static void count_end(const struct asked *q, unsigned status)
+static void count_end(struct api *a, const struct asked *q, unsigned status)
 {
-    struct api *a = q->call->api;
     v2_counts_end(&a->v2_keys->counts, q->kind, status, env_now_ns(a->opt.env) - q->begun_ns);
 }
 
@@ -70,7 +70,7 @@ static void answer(struct asked *q, const struct v2_outcome *outcome, struct buf
                              .index = outcome->index,
                              .body = *body};
     *body = (struct buf){0};
-    count_end(q, reply.status);
+    count_end(q->call->api, q, reply.status);
     v2_call_answer(q->call, &reply);
 }
 
@@ -87,7 +87,7 @@ static struct v2_refusal of_member(enum etcd_error e, const char *explain)
 static void fail(struct asked *q, enum etcd_error e, const char *explain)
 {
     struct v2_reply reply = refusal(of_member(e, explain));
-    count_end(q, reply.status);
+    count_end(q->call->api, q, reply.status);
     v2_call_answer(q->call, &reply);
 }
 
@@ -103,10 +103,14 @@ static void get(struct asked *q)
     struct api *a = q->call->api;
     struct v2_outcome outcome;
     struct buf body = {0};
-    const struct v2_query query = {.path = q->call->path,
-                                   .recursive = q->form.request.recursive,
-                                   .now_ns = wall_ns(a),
-                                   .room = api_reply_room(a)};
+    const struct v2_query query = {
+        .path = q->call->path, .recursive = q->form.request.recursive, .now_ns = wall_ns(a)};
+    struct v2_listing *listing = v2_listing_new(state_v2(a->state), &query);
+    if (listing) {
+        const struct asked copy = *q; /* the call may end */
+        count_end(a, &copy, v2_list_answer(q->call, listing));
+        return;
+    }
     v2_get(state_v2(a->state), &query, &outcome, &body);
     answer(q, &outcome, &body);
 }

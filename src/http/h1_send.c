@@ -4,35 +4,55 @@
 
 #define H1_CHUNK_HEAD 10u /* bytes of a chunk's size line: up to 8 hex digits, CRLF */
 
+/* Every answer has a few; printf would take as long as all the rest of its head. */
+static void append_number(struct buf *out, uint64_t v)
+{
+    uint8_t digits[20];
+    size_t at = sizeof(digits);
+    do
+        digits[--at] = (uint8_t)('0' + v % 10);
+    while ((v /= 10) > 0);
+    buf_append(out, digits + at, sizeof(digits) - at);
+}
+
 static void append_status(struct buf *out, unsigned minor, unsigned status)
 {
     const char *reason = http_reason(status);
+    buf_append_str(out, minor ? "HTTP/1.1 " : "HTTP/1.0 ");
+    append_number(out, status);
+    buf_append_u8(out, ' ');
     if (*reason)
-        buf_printf(out, "HTTP/1.%u %u %s\r\n", minor, status, reason);
+        buf_append_str(out, reason);
     else
-        buf_printf(out, "HTTP/1.%u %u status code %u\r\n", minor, status, status);
+        buf_printf(out, "status code %u", status);
+    buf_append_str(out, "\r\n");
 }
 
 static void append_date(struct buf *out, const struct env *env)
 {
     char date[HTTP_DATE_SIZE];
     http_date(env->clock->wall_ns(env->clock), date);
-    buf_printf(out, "Date: %s\r\n", date);
+    h1_append_header(out, &(struct http_header){SLICE_LIT("date"), slice_str(date)});
 }
 
 /* Names as people (and Go's servers) write them: Content-Type. */
 void h1_append_header(struct buf *out, const struct http_header *h)
 {
-    uint8_t *p = buf_extend(out, h->name.n);
-    bool first = true;
-    for (size_t i = 0; i < h->name.n; i++) {
-        uint8_t c = h->name.p[i];
-        p[i] = first && c >= 'a' && c <= 'z' ? (uint8_t)(c & ~0x20) : c;
-        first = c == '-';
+    size_t n = h->name.n;
+    uint8_t *p = buf_extend(out, n + 2 + h->value.n + 2);
+    memcpy(p, h->name.p, n);
+    for (uint8_t *word = p; word && word < p + n;) {
+        if (*word >= 'a' && *word <= 'z')
+            *word &= (uint8_t)~0x20;
+        word = memchr(word, '-', (size_t)(p + n - word));
+        word = word ? word + 1 : NULL;
     }
-    buf_append_str(out, ": ");
-    buf_append_slice(out, h->value);
-    buf_append_str(out, "\r\n");
+    p[n++] = ':';
+    p[n++] = ' ';
+    if (h->value.n > 0)
+        memcpy(p + n, h->value.p, h->value.n);
+    p[n + h->value.n] = '\r';
+    p[n + h->value.n + 1] = '\n';
 }
 
 void h1_queue_refusal(struct h1 *h, struct h1_refusal no)
@@ -54,7 +74,9 @@ static void append_framing(struct h1 *h, struct buf *out)
     bool empty = s->status == 204 || s->status == 304;
     h->out_chunked = false;
     if (s->length >= 0 && !empty) {
-        buf_printf(out, "Content-Length: %lld\r\n", (long long)s->length);
+        buf_append_str(out, "Content-Length: ");
+        append_number(out, (uint64_t)s->length);
+        buf_append_str(out, "\r\n");
         h->out_left = (uint64_t)s->length;
     } else if (!s->bodiless && h->head.minor == 1) {
         buf_append_str(out, "Transfer-Encoding: chunked\r\n");

@@ -88,6 +88,9 @@ struct v2_store {
     size_t waiter_bytes;
     struct list due; /* waiters who are to be told of the change at hand */
 
+    struct list listings; /* that are under way (v2/listing.h) */
+    size_t listings_n;
+
     /* What storage lacks. */
     struct list unsaved;
     struct buf removed; /* IDs */
@@ -149,6 +152,15 @@ static inline const struct event *v2_history_at(const struct v2_store *s, uint64
 {
     return s->history[index % V2_HISTORY_EVENTS];
 }
+
+/* ---- listing.c ---- */
+
+#define GET_JSON_BEGIN "{\"action\":\"get\",\"node\":"
+
+/* As v2_listing_new, but it is not counted. */
+struct v2_listing *v2_listing_make(struct v2_store *s, const struct v2_query *q);
+/* The node of V2_KEYS at that path is about to change, or to go with all below it. */
+void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, bool goes);
 
 /* ---- wait.c ---- */
 

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "v2/inner.h"
+#include "v2/listing.h"
 #include "v2/path.h"
 #include "v2/text.h"
 
@@ -15,6 +16,7 @@ struct v2_store *v2_store_new(struct rng *rng)
     v2_tree_init(s, rng);
     map_init(&s->waiters, rng);
     list_init(&s->due);
+    list_init(&s->listings);
     return s;
 }
 
@@ -30,74 +32,27 @@ void v2_store_free(struct v2_store *s)
 
 /* ---- GET ---- */
 
-/* The first child of dir behind `item` that is not hidden; NULL: there is none. */
-static struct node *shown_after(struct node *dir, const struct list *item)
-{
-    for (struct list *i = item->next; i != &dir->children; i = i->next) {
-        struct node *n = CONTAINER_OF(i, struct node, sibling);
-        if (n->name[0] != '_')
-            return n;
-    }
-    return NULL;
-}
-
-/* End n, and each directory that ends with it. Returns the node to begin next; NULL: top has
- * ended. */
-static struct node *end_nodes(const struct node *top, struct node *n, struct buf *path,
-                              struct buf *json)
-{
-    for (;; n = n->parent) {
-        v2_node_json_end(json, &n->is);
-        if (n == top)
-            return NULL;
-        path->n -= 1 + n->name_n;
-        struct node *next = shown_after(n->parent, &n->sibling);
-        if (next)
-            return next;
-        v2_json_close(json, ']');
-    }
-}
-
-/* False: json has grown beyond `end`. */
-static bool list_dir(struct node *top, struct slice top_path, const struct v2_query *q, size_t end,
-                     struct buf *json)
-{
-    AUTO(buf_fini) struct buf path = {0};
-    buf_append_slice(&path, top_path);
-    for (struct node *n = top; n && json->n <= end;) {
-        struct node *child = NULL;
-        if (n != top) {
-            buf_append_u8(&path, '/');
-            buf_append_slice(&path, node_name(n));
-        }
-        v2_node_json_begin(json, buf_slice(&path), &n->is, true, q->now_ns);
-        if (n == top || q->recursive) {
-            v2_tree_sort(n);
-            child = shown_after(n, &n->children);
-        }
-        if (child)
-            buf_append_str(json, "\"nodes\":[");
-        n = child ? child : end_nodes(top, n, &path, json);
-    }
-    return json->n <= end;
-}
-
-static bool get_json(struct node *n, struct slice path, const struct v2_query *q, struct buf *json)
+/* False: it is longer than the query has room for, and nothing is appended. */
+static bool list_dir(struct v2_store *s, const struct v2_query *q, struct buf *json)
 {
     size_t begin = json->n;
     size_t room = q->room > 0 && q->room < V2_REPLY_BYTES_MAX ? q->room : V2_REPLY_BYTES_MAX;
-    buf_reserve(json, 128 + path.n + n->is.value.n);
-    buf_append_str(json, "{\"action\":\"get\",\"node\":");
-    if (!n->is.dir) {
-        v2_node_json_begin(json, path, &n->is, true, q->now_ns);
-        v2_node_json_end(json, &n->is);
-    } else if (!list_dir(n, path, q, begin + room, json)) {
+    struct v2_listing *l = v2_listing_make(s, q);
+    bool fits = v2_listing_read(l, room, json) == RC_END && json->n - begin <= room;
+    v2_listing_free(l);
+    if (!fits)
         json->n = begin;
-        return false;
-    }
+    return fits;
+}
+
+static void get_value(const struct node *n, struct slice path, int64_t now_ns, struct buf *json)
+{
+    buf_reserve(json, 128 + path.n + n->is.value.n);
+    buf_append_str(json, GET_JSON_BEGIN);
+    v2_node_json_begin(json, path, &n->is, true, now_ns);
+    v2_node_json_end(json, &n->is);
     json->n--;
     buf_append_str(json, "}\n");
-    return true;
 }
 
 void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out, struct buf *json)
@@ -107,7 +62,9 @@ void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out
     struct slice cause = {0};
     *out = (struct v2_outcome){.index = s->index};
     struct node *n = v2_tree_find(s, V2_KEYS, path, &out->code, &cause);
-    if (n && !get_json(n, path, q, json)) {
+    if (n && !n->is.dir) {
+        get_value(n, path, q->now_ns, json);
+    } else if (n && !list_dir(s, q, json)) {
         out->code = V2_RAFT_INTERNAL;
         cause = SLICE_LIT("the listing is too large: ask for a directory further down, or without "
                           "recursive");

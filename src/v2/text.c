@@ -1,5 +1,6 @@
 #include "v2/text.h"
 
+#include "base/wr.h"
 #include "wire/utf8.h"
 
 #define NS_A_SECOND   1000000000
@@ -10,6 +11,19 @@ static bool is_plain(uint8_t c)
     return c >= ' ' && c < 0x80 && c != '"' && c != '\\' && c != '<' && c != '>' && c != '&';
 }
 
+#define EACH(byte) (UINT64_MAX / 255 * (byte)) /* eight of them */
+
+/* Subtracting sets the high bit of a byte that is below a space, or that the xor has made zero. */
+static bool are_eight_plain(const uint8_t *p)
+{
+    uint64_t v = load_u64(p);
+    uint64_t quote_or_and = (v | EACH('"' ^ '&')) ^ EACH('&');
+    uint64_t less_or_more = (v | EACH('<' ^ '>')) ^ EACH('>');
+    return !((v | (v - EACH(' ')) | (quote_or_and - EACH(1)) | (less_or_more - EACH(1)) |
+              ((v ^ EACH('\\')) - EACH(1))) &
+             EACH(128));
+}
+
 /* The character that s begins with is not plain. Returns its length. */
 static size_t append_special(struct buf *out, struct slice s)
 {
@@ -18,7 +32,7 @@ static size_t append_special(struct buf *out, struct slice s)
     if (n == 0)
         buf_append_str(out, "\\ufffd");
     else if (c == '"' || c == '\\')
-        buf_printf(out, "\\%c", c);
+        buf_append(out, (const uint8_t[]){'\\', c}, 2);
     else if (c == '\n')
         buf_append_str(out, "\\n");
     else if (c == '\r')
@@ -39,6 +53,8 @@ void v2_text_string(struct buf *out, struct slice s)
     buf_append_u8(out, '"');
     while (s.n > 0) {
         size_t n = 0;
+        while (n + 8 <= s.n && are_eight_plain(s.p + n))
+            n += 8;
         while (n < s.n && is_plain(s.p[n]))
             n++;
         if (n > 0)

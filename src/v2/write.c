@@ -131,6 +131,8 @@ static void add_node(struct write *w, enum action action, struct node *dir, stru
 static void change_node(struct write *w, enum action action, struct node *n, struct content is)
 {
     struct event *e = event_of(w, action, n, is);
+    if (w->r->root == V2_KEYS)
+        v2_listings_prepare(w->s, n, w->path, false);
     v2_tree_change(w->s, n, &is);
     publish(w, e);
 }
@@ -151,8 +153,10 @@ static void remove_node(struct write *w, enum action action, struct node *n)
 {
     struct event *e =
         event_of(w, action, n, (struct content){.dir = n->is.dir, .created = n->is.created});
-    if (w->r->root == V2_KEYS)
+    if (w->r->root == V2_KEYS) {
+        v2_listings_prepare(w->s, n, w->path, true);
         v2_waiters_note_removal(w->s, e, n);
+    }
     v2_tree_remove(w->s, n);
     publish(w, e);
 }

@@ -316,6 +316,28 @@ def slow_reader(scratch):
     same((status, error["errorCode"]), (400, 401))
 
 
+@test("a long listing waits for its reader, and shows one moment whatever is written meanwhile")
+def long_listing(scratch):
+    server = serve(scratch)
+    keys = Keys(server)
+    for i in range(400):
+        keys.put(f"/d/{i % 7}/{i}", "x" * 50000)
+    url = server.url + "/v2/keys/d?recursive=true"
+    whole = curl(url)[1]
+    same(sum(len(d["nodes"]) for d in json.loads(whole)["node"]["nodes"]), 400)
+    for version in ("--http1.0", "--http2-prior-knowledge"):
+        check(curl(url, version)[1] == whole, version)
+    same(curl(url, "--head")[0], 200)
+    slow, leaves = (Keys(server, 4096).begin("GET", "/d?recursive=true") for _ in range(2))
+    check(metric(server, "moat_connection_buffers_bytes") < 2 << 20, "it is not held in memory")
+    keys.put("/d/6/6", "changed")
+    keys.put("/d/6/new", "1")
+    keys.ask("DELETE", "/d/5?recursive=true")
+    leaves.close()
+    check(slow.read().decode() == whole, "it is as before the changes")
+    server.stop()
+
+
 # ---- What is kept ----
 
 

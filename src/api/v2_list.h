@@ -1,0 +1,15 @@
+/* v2_list - answers a GET of a directory. A long answer is made in parts, each when its client has
+ * taken the one before; if it cannot be completed (v2/listing.h), the client sees that. */
+#ifndef MOAT_API_V2_LIST_H
+#define MOAT_API_V2_LIST_H
+
+#include "api/v2_call.h"
+#include "v2/listing.h"
+
+#define V2_LIST_PART_BYTES (128u << 10) /* about a quarter of a millisecond's work */
+
+/* Takes over the listing, which is new, and the call with its user, closed and drained. The client
+ * must be there. Returns the status. */
+unsigned v2_list_answer(struct v2_call *call, struct v2_listing *listing);
+
+#endif

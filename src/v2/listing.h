@@ -1,0 +1,25 @@
+/* listing - the answer to a GET of a directory, made in parts while the store goes on changing.
+ *
+ * All parts show the store as it was at the beginning. Nothing is copied for that in advance: only
+ * when a node that is still to be listed changes or goes, its JSON is kept for the listing. */
+#ifndef MOAT_V2_LISTING_H
+#define MOAT_V2_LISTING_H
+
+#include "v2/store.h"
+
+#define V2_LISTINGS_MAX           1024u       /* that are incomplete after their first part */
+#define V2_LISTING_KEPT_BYTES_MAX (64u << 20) /* for all of them; beyond it the largest is lost */
+
+struct v2_listing;
+
+/* NULL: there is no such directory, and v2_get has the answer. q->room does not count. Free it
+ * before the store. */
+struct v2_listing *v2_listing_new(struct v2_store *s, const struct v2_query *q);
+void v2_listing_free(struct v2_listing *l); /* takes NULL */
+
+/* Append the next part: about so many bytes, and one node more. The first one must be read before
+ * the store changes. RC_OK: there is more. RC_END: that was the last. RC_LIMIT: one of the limits
+ * above was met, and there is no more. */
+MUST_USE enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out);
+
+#endif
