@@ -2,6 +2,7 @@
 
 #include "app/ids.h"
 #include "base/mem.h"
+#include "discovery/discovery.h"
 #include "member/address.h"
 #include "wire/raft_request.h"
 
@@ -15,7 +16,7 @@ static uint64_t id_of(const struct conf *conf, const struct conf_member *m)
     const char **urls = mem_calloc(m->peer_urls.n, sizeof(*urls));
     for (size_t i = 0; i < m->peer_urls.n; i++)
         urls[i] = m->peer_urls.v[i].text;
-    uint64_t id = ids_member(urls, m->peer_urls.n, conf->initial_cluster_token);
+    uint64_t id = ids_member(urls, m->peer_urls.n, conf_cluster_token(conf));
     free(urls);
     return id;
 }
@@ -86,4 +87,21 @@ void bootstrap_fini(struct bootstrap *b)
     free(b->servers);
     buf_fini(&b->command);
     *b = (struct bootstrap){0};
+}
+
+enum rc bootstrap_discover(struct conf *conf, struct log *log, struct err *err)
+{
+    uint64_t member = 0;
+    uint64_t cluster = 0;
+    if (conf_discovery_token(conf) && conf->initial_cluster_state == CONF_CLUSTER_EXISTING)
+        return err_set(err, RC_INVALID,
+                       "a token of discovery begins a new cluster, and %s has no data: if it had, "
+                       "is its volume mounted? To join one (--initial-cluster-state=existing), "
+                       "start with what `member add` prints, and without the token",
+                       conf->data_dir);
+    enum rc rc = conf_check_bootstrap(conf, err); /* so far it names this member alone */
+    if (rc != RC_OK)
+        return rc;
+    bootstrap_ids(conf, &member, &cluster);
+    return discovery_join(conf, member, log, err);
 }

@@ -1,7 +1,7 @@
 /* bootstrap - how a member begins that has no data yet: alone, with others, or by joining them.
  *
- * --initial-cluster names all members of a new cluster. Each computes the same IDs from it, and
- * begins its log with the same entries. */
+ * --initial-cluster names all members of a new cluster, or discovery finds them. Each computes the
+ * same IDs from that, and begins its log with the same entries. */
 #ifndef MOAT_APP_BOOTSTRAP_H
 #define MOAT_APP_BOOTSTRAP_H
 
@@ -20,6 +20,10 @@ struct bootstrap {
 /* The members that --initial-cluster names, by rising ID: without names, which each tells itself.
  */
 struct pb_member *bootstrap_members(const struct conf *conf, struct arena *arena);
+
+/* If conf_discovers: go on as if --initial-cluster named the members that discovery finds. Blocks,
+ * and fails, as discovery_join does. */
+MUST_USE enum rc bootstrap_discover(struct conf *conf, struct log *log, struct err *err);
 
 void bootstrap_plan(const struct conf *conf, struct bootstrap *out);
 void bootstrap_fini(struct bootstrap *b);

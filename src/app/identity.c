@@ -3,6 +3,7 @@
 #include "app/bootstrap.h"
 #include "app/ids.h"
 #include "base/mem.h"
+#include "conf/cluster.h"
 #include "conf/table.h"
 #include "member/address.h"
 #include "wal/wal.h"
@@ -38,7 +39,7 @@ void identity_of_flags(const struct conf *conf, struct identity *out)
         bootstrap_ids(conf, &out->member_id, &out->cluster_id);
         return;
     }
-    out->member_id = id_with_token(out, conf->initial_cluster_token);
+    out->member_id = id_with_token(out, conf_cluster_token(conf));
     uint64_t members[1] = {out->member_id};
     out->cluster_id = ids_cluster(members, 1);
 }
@@ -122,12 +123,13 @@ void identity_compare(const struct identity *id, const char *first, size_t membe
     AUTO(mem_free_at) char *given = flags_address(conf);
     AUTO(mem_free_at) char *why = NULL;
     const char *token = conf->initial_cluster_token;
-    if (!is_default(URLS, given) && strcmp(given, id->address) != 0) {
+    /* With SRV records a member has its record's URL, and may advertise its address. */
+    if (!*conf->discovery.domain && !is_default(URLS, given) && strcmp(given, id->address) != 0) {
         why = mem_printf(ONCE "; this member keeps %s, until `member update` changes it",
                          id->address);
         warn(log, "--" URLS, given, why);
     }
-    if (!is_default(TOKEN, token) && !is_of_token(id, first, token))
+    if (!conf_discovery_token(conf) && !is_default(TOKEN, token) && !is_of_token(id, first, token))
         warn(log, "--" TOKEN, token, ONCE "; this member keeps its IDs");
     if (conf->cluster_err.rc != RC_OK)
         warn(log, "--initial-cluster", conf->initial_cluster,

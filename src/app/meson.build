@@ -5,6 +5,7 @@ app_lib = static_library('app', files(
   'datadir.c',
   'doorman.c',
   'durations.c',
+  'first.c',
   'gzip.c',
   'identity.c',
   'ids.c',
@@ -31,4 +32,4 @@ app_lib = static_library('app', files(
 ), include_directories: src, dependencies: [zlib])
 app = declare_dependency(link_with: app_lib, include_directories: src,
                          dependencies: [base, env, conf, store, state, wal, quorum, io, crypto, http, tls, peer, pki,
-                                        rpc, api, tunnel, client, zlib])
+                                        rpc, api, tunnel, client, discovery, zlib])

@@ -33,6 +33,12 @@ enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *c
     return others_route(loop, conf, err);
 }
 
+enum rc others_secure(struct others *o, struct secure *peers, struct err *err)
+{
+    enum rc rc = secure_begin(peers, err);
+    return rc == RC_OK && !o->tls ? secure_outgoing(peers, &o->tls, err) : rc;
+}
+
 /* ---- Connections to peer URLs ---- */
 
 /* Who has connected, until it is known whether it is a member. */

@@ -5,6 +5,7 @@
 
 #include "app/datadir.h"
 #include "app/identity.h"
+#include "app/secure.h"
 #include "http/http.h"
 #include "peer/peers.h"
 
@@ -32,6 +33,8 @@ MUST_USE enum rc others_route(struct io_loop *loop, const struct conf *conf, str
 /* Once, at the start: sets loop and conf, and the loop's route. */
 MUST_USE enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,
                              struct err *err);
+/* Make the member's certificate if none was given, and set tls. May be repeated. */
+MUST_USE enum rc others_secure(struct others *o, struct secure *peers, struct err *err);
 /* Everything but peers and received is set. It stays where it is while peers is there. */
 void others_open(struct others *o);
 /* A connection to a peer URL: the layer above TLS. */

@@ -312,6 +312,7 @@ enum rc secure_outgoing(const struct secure *peers, struct tls **out, struct err
                                          .key = own ? c->client_key : peers->key,
                                          .skip_verify = !*c->ca && peers->own.cert,
                                          .clients.crl = c->crl,
+                                         .domain = conf->discovery.domain,
                                          .min = version_of(conf->tls_min_version),
                                          .max = version_of(conf->tls_max_version)},
                    err);

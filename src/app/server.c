@@ -7,9 +7,9 @@
 #include "app/bootstrap.h"
 #include "app/datadir.h"
 #include "app/durations.h"
+#include "app/first.h"
 #include "app/identity.h"
 #include "app/interim.h"
-#include "app/join.h"
 #include "app/jwt_load.h"
 #include "app/listeners.h"
 #include "app/logger.h"
@@ -32,12 +32,13 @@
 #define HTTP_BUDGET (512ull << 20) /* bytes that may wait in connections */
 
 struct server {
-    const struct conf *conf;
+    struct conf *conf;
     struct logger logger;
     struct io_loop *loop;
     struct env *env;
     struct datadir dir;
     struct identity id;
+    struct first first;
     struct storage *storage;
     struct member *member;
     struct others others;
@@ -221,8 +222,8 @@ static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
 static enum rc open_member(struct server *s, struct err *err)
 {
     const struct conf *c = s->conf;
-    struct bootstrap first;
-    bootstrap_plan(c, &first);
+    struct bootstrap plan;
+    bootstrap_plan(c, &plan);
     enum rc rc = member_open(
         &(struct member_options){
             .env = s->env,
@@ -248,8 +249,8 @@ static enum rc open_member(struct server *s, struct err *err)
             .name = c->name,
             .client_urls = s->client_urls,
             .client_url_count = c->advertise_client_urls.n,
-            .beginning = first.servers ? &first.beginning : NULL,
-            .joins = first.joins,
+            .beginning = plan.servers ? &plan.beginning : NULL,
+            .joins = plan.joins || s->first.undiscovered,
             .arg = s,
             .open_storage = open_storage,
             .loaded = loaded,
@@ -258,7 +259,7 @@ static enum rc open_member(struct server *s, struct err *err)
             .on_removed = on_removed,
             .on_stop = on_stop},
         &s->member, err);
-    bootstrap_fini(&first);
+    bootstrap_fini(&plan);
     return rc;
 }
 
@@ -337,38 +338,13 @@ static enum rc take_addresses(struct server *s, struct err *err)
                           err);
 }
 
-static enum rc open_peer_tls(struct server *s, struct err *err)
+static enum rc open_member_anew(struct server *s, struct err *err)
 {
-    enum rc rc = secure_begin(&s->peers, err);
-    return rc == RC_OK && !s->others.tls ? secure_outgoing(&s->peers, &s->others.tls, err) : rc;
-}
-
-/* Check what a new member needs, before data are created. */
-static enum rc check_first_start(struct server *s, struct err *err)
-{
-    const struct conf *conf = s->conf;
-    enum rc rc = conf_check_bootstrap(conf, err);
-    bool joins = conf->initial_cluster_state == CONF_CLUSTER_EXISTING;
-    if (rc != RC_OK || (!joins && conf->member_count < 2))
-        return rc;
-    rc = open_peer_tls(s, err);
-    if (rc != RC_OK)
-        return rc;
-    return joins ? join_ask(conf, s->others.tls, &s->id.cluster_id, &s->id.member_id, err)
-                 : join_check_new(conf, s->others.tls, s->id.member_id, err);
-}
-
-/* Changes nothing. */
-static enum rc find_data(struct server *s, struct err *err)
-{
-    enum rc rc = datadir_find(s->conf->data_dir, s->conf->wal_dir, &s->dir, err);
-    identity_of_flags(s->conf, &s->id);
-    if (rc == RC_OK)
-        rc = datadir_check(&s->dir, s->env->disk, err);
-    if (rc == RC_OK && s->dir.fresh)
-        rc = datadir_has_log(&s->dir, s->env->disk) ? identity_of_log(&s->id, s->env, &s->dir, err)
-                                                    : check_first_start(s, err);
-    return rc;
+    struct member_identity was = member_identity(s->member);
+    member_free(s->member);
+    s->member = NULL;
+    enum rc rc = first_resume(&s->first, was, err);
+    return rc == RC_OK ? open_member(s, err) : rc;
 }
 
 static void open_others(struct server *s)
@@ -388,13 +364,15 @@ static enum rc open_data(struct server *s, struct err *err)
     enum rc rc = datadir_make(&s->dir, s->env->disk, err);
     if (rc == RC_OK)
         rc = open_member(s, err);
+    if (rc == RC_OK && first_was_cut(&s->first, s->member))
+        rc = open_member_anew(s, err);
     if (rc != RC_OK) {
         datadir_advise(err);
         return rc;
     }
     settle_identity(s);
     make_api(s);
-    rc = open_peer_tls(s, err);
+    rc = others_secure(&s->others, &s->peers, err);
     if (rc != RC_OK)
         return rc;
     open_others(s);
@@ -407,6 +385,7 @@ static enum rc open_data(struct server *s, struct err *err)
 static enum rc start(struct server *s, struct err *err)
 {
     enum rc rc = jwt_load(&s->conf->jwt, &s->jwt, err);
+    s->first = (struct first){s->conf, s->env, &s->dir, &s->id, &s->others, &s->peers};
     s->client_urls = url_texts(&s->conf->advertise_client_urls);
     if (rc == RC_OK)
         rc = secure_open(&s->clients, s->loop, s->conf, false, s->strict, err);
@@ -415,9 +394,11 @@ static enum rc start(struct server *s, struct err *err)
     if (rc == RC_OK)
         rc = others_init(&s->others, s->loop, s->conf, err);
     if (rc == RC_OK)
-        rc = find_data(s, err);
+        rc = first_look(&s->first, err);
     if (rc == RC_OK) /* before data are created: a failed first start leaves nothing behind */
         rc = take_addresses(s, err);
+    if (rc == RC_OK) /* only a member that can listen takes a place */
+        rc = first_discover(&s->first, err);
     if (rc == RC_OK)
         rc = open_data(s, err);
     if (rc == RC_OK)
@@ -536,7 +517,7 @@ static void finish(struct server *s)
     free(s->client_urls);
 }
 
-enum rc server_run(const struct conf *conf, const char *program, struct err *err)
+enum rc server_run(struct conf *conf, const char *program, struct err *err)
 {
     struct server s = {.conf = conf, .err = err, .budget.max = HTTP_BUDGET};
     /* Under the name etcd keys are taken as Kubernetes mounts them. */
@@ -568,6 +549,7 @@ enum rc server_run(const struct conf *conf, const char *program, struct err *err
             rc = run(&s, err);
             announce_state(IO_NOTIFY_STOPPING, s.env->log);
         }
+        rc = rc == RC_CANCELED ? RC_OK : rc; /* by a signal, while it waited for the others */
         logger_workers(&s.logger, NULL);
         finish(&s);
         if (rc == RC_OK) /* finishing what is in flight may fail, too */

@@ -7,6 +7,6 @@
 
 /* Run until a signal ends it (RC_OK), or until something makes going on impossible: err then has
  * the sentence. program: as announce_ready has it. */
-MUST_USE enum rc server_run(const struct conf *conf, const char *program, struct err *err);
+MUST_USE enum rc server_run(struct conf *conf, const char *program, struct err *err);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/secret.h"
 #include "client/loop.h"
+#include "client/via.h"
 #include "http/client.h"
 #include "io/dial.h"
 #include "tls/layer.h"
@@ -20,6 +21,7 @@ struct exchange {
     struct io_loop *loop;
     struct client_endpoint at;
     char *authority;
+    char *proxy; /* its authority; NULL: there is none */
     struct buf texts;
     struct io_dial *dial; /* one of the three stages, or none */
     struct layer *shaking;
@@ -32,6 +34,7 @@ static void destroy(struct exchange *x)
 {
     client_endpoint_fini(&x->at);
     free(x->authority);
+    free(x->proxy);
     secret_buf_fini(&x->texts); /* passwords are among them */
     buf_fini(&x->is.head);
     buf_fini(&x->is.body);
@@ -144,7 +147,7 @@ static struct layer *send_request(struct exchange *x)
     static const struct http_handler_ops ops = {
         .on_data = on_data, .on_end = on_end, .on_close = on_close, .client = &client};
     static const struct http_source_ops source = {.pull = pull, .release = release};
-    struct http_header headers[4] = {{SLICE_LIT("connection"), SLICE_LIT("close")}};
+    struct http_header headers[5] = {{SLICE_LIT("connection"), SLICE_LIT("close")}};
     struct http_request r = {.method = slice_str(x->opt.method),
                              .path = x->opt.target,
                              .authority = slice_str(x->authority),
@@ -155,6 +158,14 @@ static struct layer *send_request(struct exchange *x)
     if (x->opt.authorization.n > 0)
         headers[r.header_count++] =
             (struct http_header){SLICE_LIT("authorization"), x->opt.authorization};
+    AUTO(mem_free_at) char *whole = NULL;
+    if (x->proxy && !x->at.tls) { /* RFC 9112 3.2.2 */
+        whole = mem_printf("http://%s%s", x->authority, (const char *)x->opt.target.p);
+        r.path = slice_str(whole);
+    }
+    if (whole && x->opt.proxy_authorization.n > 0)
+        headers[r.header_count++] =
+            (struct http_header){SLICE_LIT("proxy-authorization"), x->opt.proxy_authorization};
     if (x->opt.content_type)
         headers[r.header_count++] =
             (struct http_header){SLICE_LIT("content-type"), slice_str(x->opt.content_type)};
@@ -193,6 +204,23 @@ static void on_insecure(void *arg, const struct tls_failure *failure)
         destroy(x);
 }
 
+static void on_proxy_fail(void *arg, const char *why)
+{
+    on_insecure(arg, &(struct tls_failure){.why = why});
+}
+
+static struct layer *begin_tls(void *arg)
+{
+    struct exchange *x = arg;
+    x->shaking = tls_layer_new(
+        &(struct tls_layer_options){.tls = x->opt.tls,
+                                    .host = x->opt.server_name ? x->opt.server_name : x->at.host,
+                                    .arg = x,
+                                    .on_ready = on_secured,
+                                    .on_fail = on_insecure});
+    return x->shaking;
+}
+
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 {
     struct exchange *x = arg;
@@ -201,12 +229,11 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
     x->dial = NULL;
     if (!x->at.tls)
         return send_request(x);
-    x->shaking = tls_layer_new(
-        &(struct tls_layer_options){.tls = x->opt.tls,
-                                    .host = x->opt.server_name ? x->opt.server_name : x->at.host,
-                                    .arg = x,
-                                    .on_ready = on_secured,
-                                    .on_fail = on_insecure});
+    if (!x->proxy)
+        return begin_tls(x);
+    AUTO(mem_free_at) char *authority = mem_printf("%s%s", x->authority, *x->at.port ? "" : ":443");
+    x->shaking = client_via_new(&(struct client_via_options){authority, x->opt.proxy_authorization,
+                                                             x, begin_tls, on_proxy_fail});
     return x->shaking;
 }
 
@@ -217,7 +244,9 @@ static void on_fail(void *arg, enum rc rc, const char *why)
     AUTO(mem_free_at) char *before = NULL;
     if (words[0] && islower((unsigned char)words[1]))
         words[0] = (char)tolower((unsigned char)words[0]);
-    if (x->at.path)
+    if (x->proxy)
+        before = mem_printf("proxyconnect tcp: dial tcp %s: ", x->proxy);
+    else if (x->at.path)
         before = mem_printf("dial unix %s: connect: ", x->at.path);
     else if (rc == RC_NOT_FOUND)
         before = mem_printf("dial tcp: lookup %s: ", x->at.host);
@@ -242,10 +271,11 @@ static void keep_options(struct exchange *x)
 {
     const char **strings[] = {&x->opt.method, &x->opt.content_type, &x->opt.server_name};
     struct slice *slices[] = {&x->opt.target, &x->opt.body, &x->opt.authorization};
-    size_t bytes = 0;
+    size_t bytes = x->opt.proxy_authorization.n + 1;
     for (size_t i = 0; i < ARRAY_LEN(strings); i++)
         bytes += (*strings[i] ? strlen(*strings[i]) : 0) + slices[i]->n + 2;
     buf_reserve(&x->texts, bytes);
+    x->opt.proxy_authorization = keep(x, x->opt.proxy_authorization);
     for (size_t i = 0; i < ARRAY_LEN(strings); i++) {
         if (*strings[i])
             *strings[i] = (const char *)keep(x, slice_str(*strings[i])).p;
@@ -271,12 +301,14 @@ struct client_exchange *client_exchange_new(struct io_loop *loop, const struct c
     client_endpoint_parse(slice_str(at->text), &x->at);
     x->at.tls = at->tls;
     x->authority = authority_of(at);
-    const char *port = !at->port || *at->port ? at->port : at->tls ? "443" : "80";
+    const struct client_endpoint *to = opt->proxy && at->host ? opt->proxy : at;
+    x->proxy = to == at ? NULL : authority_of(to);
+    const char *port = !to->port || *to->port ? to->port : to->tls ? "443" : "80";
     if (at->tls && !opt->tls)
         fail(x, RC_INVALID, at->text, ": there are no settings for TLS");
     else
-        x->dial = io_dial(loop, &(struct io_dial_options){.path = at->path,
-                                                          .host = at->host,
+        x->dial = io_dial(loop, &(struct io_dial_options){.path = to->path,
+                                                          .host = to->host,
                                                           .port = port,
                                                           .keepalive = true,
                                                           .arg = x,

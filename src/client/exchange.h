@@ -22,6 +22,8 @@ struct client_exchange_options { /* copied, but for tls */
     size_t answer_max;          /* bytes of the answer's body that wait here */
     struct tls *tls;            /* for an endpoint that has TLS; it outlives the exchange */
     const char *server_name;    /* what the certificate must be for; NULL: the endpoint's host */
+    const struct client_endpoint *proxy; /* an HTTP proxy to go through; NULL: none */
+    struct slice proxy_authorization;
     /* There is news. Called from a timer, so it may free the exchange. NULL: the owner waits on the
      * loop instead. */
     void (*changed)(void *arg);

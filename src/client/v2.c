@@ -19,6 +19,8 @@ struct client_v2 {
     struct client_v2_options opt;
     char *server_name;
     struct buf authorization;
+    struct client_endpoint proxy; /* text NULL: none */
+    struct buf proxy_authorization;
     struct client_endpoint *endpoints;
     size_t count;
     size_t at; /* the endpoint in use */
@@ -67,6 +69,21 @@ enum rc client_v2_fail(struct client_v2_failure *f, enum rc rc, const char *fmt,
 
 /* ---- the client ---- */
 
+/* RFC 7617 */
+static void append_login(struct slice user, struct slice password, struct buf *out)
+{
+    struct buf pair = {0};
+    if (user.n == 0)
+        return;
+    buf_reserve(&pair, user.n + 1 + password.n);
+    buf_append_slice(&pair, user);
+    buf_append_u8(&pair, ':');
+    buf_append_slice(&pair, password);
+    buf_append_str(out, "Basic ");
+    base64_encode(buf_slice(&pair), out);
+    secret_buf_fini(&pair);
+}
+
 struct client_v2 *client_v2_new(struct client_loop *loop, const struct client_v2_options *opt)
 {
     struct client_v2 *c = mem_zalloc(sizeof(*c));
@@ -75,16 +92,10 @@ struct client_v2 *client_v2_new(struct client_loop *loop, const struct client_v2
     c->server_name = opt->server_name ? mem_strdup(opt->server_name) : NULL;
     if (c->opt.answer_max == 0)
         c->opt.answer_max = CLIENT_V2_ANSWER_MAX;
-    if (opt->user.n > 0) { /* RFC 7617 */
-        struct buf pair = {0};
-        buf_reserve(&pair, opt->user.n + 1 + opt->password.n);
-        buf_append_slice(&pair, opt->user);
-        buf_append_u8(&pair, ':');
-        buf_append_slice(&pair, opt->password);
-        buf_append_str(&c->authorization, "Basic ");
-        base64_encode(buf_slice(&pair), &c->authorization);
-        secret_buf_fini(&pair);
-    }
+    append_login(opt->user, opt->password, &c->authorization);
+    append_login(opt->proxy.user, opt->proxy.password, &c->proxy_authorization);
+    if (opt->proxy.url.n > 0)
+        client_endpoint_parse(opt->proxy.url, &c->proxy);
     return c;
 }
 
@@ -94,6 +105,8 @@ void client_v2_free(struct client_v2 *c)
         return;
     client_v2_set_endpoints(c, NULL, 0);
     secret_buf_fini(&c->authorization);
+    secret_buf_fini(&c->proxy_authorization);
+    client_endpoint_fini(&c->proxy);
     free(c->server_name);
     free(c);
 }
@@ -190,17 +203,19 @@ static void send_to(struct client_v2_call *call, struct slice target)
 {
     const struct client_v2 *c = call->client;
     bool home = is_same_server(&call->place, &c->endpoints[call->at]);
-    const struct client_exchange_options opt = {.method = call->request.method,
-                                                .target = target,
-                                                .content_type = call->request.content_type,
-                                                .body = call->request.body,
-                                                .authorization = home ? buf_slice(&c->authorization)
-                                                                      : SLICE_LIT(""),
-                                                .answer_max = c->opt.answer_max,
-                                                .tls = c->opt.tls,
-                                                .server_name = c->server_name,
-                                                .changed = on_news,
-                                                .arg = call};
+    const struct client_exchange_options opt = {
+        .method = call->request.method,
+        .target = target,
+        .content_type = call->request.content_type,
+        .body = call->request.body,
+        .authorization = home ? buf_slice(&c->authorization) : SLICE_LIT(""),
+        .answer_max = c->opt.answer_max,
+        .tls = c->opt.tls,
+        .server_name = c->server_name,
+        .proxy = c->proxy.text ? &c->proxy : NULL,
+        .proxy_authorization = buf_slice(&c->proxy_authorization),
+        .changed = on_news,
+        .arg = call};
     if (c->opt.trace) {
         char *url = mem_printf("%.*s%.*s", (int)origin_len(&call->place), call->place.text,
                                (int)target.n, (const char *)target.p);
@@ -272,6 +287,8 @@ static enum rc judge(struct client_v2_call *call, struct err *why)
     note_explanation(call->client, x);
     if (x->status / 100 == 3)
         return redirect(call, why);
+    if (x->status == 407)
+        return err_set(why, RC_CLOSED, "the proxy refuses: 407 Proxy Authentication Required");
     if (x->status == 500 || x->status == 503)
         return err_set(why, RC_CLOSED, "client: etcd member %s has no leader", url);
     if (x->status >= 500)

@@ -41,6 +41,11 @@ struct client_v2_options {
     const char *server_name;  /* what certificates must be for; NULL: each endpoint's host */
     uint64_t head_timeout_ms; /* for an endpoint to begin its answer; 0: none */
     size_t answer_max;        /* 0: CLIENT_V2_ANSWER_MAX */
+    struct client_v2_proxy {
+        struct slice url;  /* of an HTTP proxy, without TLS; empty: there is none */
+        struct slice user; /* empty: no login */
+        struct slice password;
+    } proxy;
     /* Called before each request is sent, with its whole URL. May be NULL. */
     void (*trace)(void *arg, const struct client_v2_request *request, const char *url);
     /* A call has news: ask client_v2_next. NULL if the caller blocks. */

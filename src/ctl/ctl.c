@@ -276,7 +276,8 @@ static struct credentials who_is(const struct ctl *ctl)
         .tls = {.cacert = flag_string(ctl->flags, "cacert"),
                 .cert = flag_string(ctl->flags, "cert"),
                 .key = flag_string(ctl->flags, "key"),
-                .skip_verify = flag_bool(ctl->flags, "insecure-skip-tls-verify")},
+                .skip_verify = flag_bool(ctl->flags, "insecure-skip-tls-verify"),
+                .domain = flag_string(ctl->flags, "discovery-srv")},
         .secure = is_secure(ctl),
     };
 }

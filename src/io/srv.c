@@ -58,6 +58,7 @@ const char *srv_read(const struct dns_answer *a, struct srv **all, size_t *n)
         if (!*srv->host)
             continue; /* RFC 2782, Target: the service is decidedly not available */
         memcpy(srv->host + strlen(srv->host), ".", 2); /* read_record has left room for it */
+        srv->validated = a->validated;
         ++*n;
     }
     return *n ? NULL : DNS_NO_SUCH_HOST;
@@ -114,8 +115,8 @@ static void on_ask(struct lookup *l)
     s->ask(s->name, answer);
     const char *why = srv_read(answer, &s->all, &s->n);
     if (why)
-        err_set(&s->err, RC_NOT_FOUND, "lookup %s%s%s: %s", s->name, *answer->servers ? " on " : "",
-                answer->servers, why);
+        err_set(&s->err, strcmp(why, DNS_NO_SUCH_HOST) == 0 ? RC_NOT_FOUND : RC_IO,
+                "lookup %s%s%s: %s", s->name, *answer->servers ? " on " : "", answer->servers, why);
     else
         srv_order(s->all, s->n, &s->rng);
     free(answer);

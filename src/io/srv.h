@@ -20,6 +20,7 @@ struct srv {
     uint16_t weight;
     uint16_t port;
     char host[SRV_HOST_MAX]; /* "etcd1.example.org.", with the dot */
+    bool validated;          /* by DNSSEC, as in struct dns_answer */
 };
 
 /* Get the SRV records of name; out is zeroed. srv_ask, or a test's own. */
@@ -29,8 +30,8 @@ srv_ask_fn srv_ask;
 /* Take an answer apart. NULL, or why there is nothing in it; *all is to be freed either way. */
 const char *srv_read(const struct dns_answer *a, struct srv **all, size_t *n);
 
-/* found has the records, in the order in which to try them; or none, and the sentence why. Copies
- * name. */
+/* found has the records, in the order in which to try them; or none, and the sentence why:
+ * RC_NOT_FOUND if there are none, RC_IO if that is not known. Copies name. */
 struct lookup *lookup_srv(struct io_loop *loop, srv_ask_fn *ask, const char *name,
                           void (*found)(void *arg, const struct srv *all, size_t n,
                                         const struct err *why),

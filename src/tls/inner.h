@@ -12,6 +12,9 @@
 #define TLS_FILES   4u  /* cacert, cert, key, crl */
 #define HELLO_LISTS 32u /* versions, or ciphers, that a failure names at most */
 
+/* A client's verdict on a certificate that is not for tls_options.domain. */
+#define TLS_NOT_OF_DOMAIN X509_V_ERR_APPLICATION_VERIFICATION
+
 /* A client's offer. */
 struct hello {
     uint16_t versions[HELLO_LISTS];
@@ -52,7 +55,7 @@ struct shake {
 
 struct tls {
     struct tls_options opt;
-    char *words[TLS_FILES + 1];  /* the strings that opt points to: the files' first */
+    char *words[TLS_FILES + 2];  /* the strings that opt points to: the files' first */
     uint64_t stamp;              /* of the files as last read */
     unsigned char protocols[64]; /* as ALPN has them */
     unsigned protocols_n;

@@ -149,7 +149,14 @@ static enum rc handshake_failed(struct tls_layer *t)
     if (t->opt.tls->opt.server)
         return client_failed(t);
     bool wrong = ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER;
-    if (verdict != X509_V_OK && SSL_get_verify_mode(t->ssl) != SSL_VERIFY_NONE)
+    if (SSL_get_verify_mode(t->ssl) == SSL_VERIFY_NONE)
+        verdict = X509_V_OK;
+    if (verdict == TLS_NOT_OF_DOMAIN)
+        snprintf(why, sizeof(why),
+                 "the server's certificate is not for %s: with --discovery-srv each must have that "
+                 "domain among its hosts",
+                 t->opt.tls->opt.domain);
+    else if (verdict != X509_V_OK)
         snprintf(why, sizeof(why), "the server's certificate is not trusted: %s",
                  X509_verify_cert_error_string(verdict));
     else

@@ -1,6 +1,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/secret.h"
+#include "crypto/x509.h"
 #include "tls/inner.h"
 
 #include <errno.h>
@@ -24,7 +25,14 @@ static bool given(const char *word)
 
 static int judge_server(int ok, X509_STORE_CTX *chain)
 {
-    return names_judge_use(ok, chain, XKU_SSL_SERVER);
+    const SSL *ssl = X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx());
+    const struct shake *s = SSL_get_app_data(ssl);
+    if (!names_judge_use(ok, chain, XKU_SSL_SERVER))
+        return 0;
+    if (!*s->opt->domain || x509_is_for(X509_STORE_CTX_get0_cert(chain), s->opt->domain))
+        return 1;
+    X509_STORE_CTX_set_error(chain, TLS_NOT_OF_DOMAIN);
+    return 0;
 }
 
 static bool has_certificate(const X509_STORE *store)
@@ -218,8 +226,8 @@ enum rc tls_reload(struct tls *t, struct err *err)
 struct tls *tls_new(const struct tls_options *opt, struct err *err)
 {
     struct tls *t = mem_zalloc(sizeof(*t));
-    const char *const words[] = {opt->cacert, opt->cert, opt->key, opt->clients.crl,
-                                 opt->protocols};
+    const char *const words[] = {opt->cacert,      opt->cert,      opt->key,
+                                 opt->clients.crl, opt->protocols, opt->domain};
     for (size_t i = 0; i < ARRAY_LEN(words); i++)
         t->words[i] = mem_strdup(words[i] ? words[i] : "");
     t->opt = *opt;
@@ -228,6 +236,10 @@ struct tls *tls_new(const struct tls_options *opt, struct err *err)
     t->opt.key = t->words[2];
     t->opt.clients.crl = t->words[3];
     t->opt.protocols = t->words[4];
+    t->opt.domain = t->words[5];
+    size_t n = strlen(t->opt.domain);
+    if (n > 1 && t->opt.domain[n - 1] == '.') /* which is not part of a certificate's name */
+        t->words[5][n - 1] = '\0';
     encode_protocols(t);
     t->method = tls_bio_method();
     t->refs = 1;

@@ -51,6 +51,9 @@ struct tls_options {    /* copied; files are of PEM, NULL or "" for none */
     const char *const
         *ciphers;        /* of TLS 1.2, best first, in Go's names; they outlive the settings */
     size_t cipher_count; /* 0: OpenSSL's */
+    /* A client's: servers were found by this domain's SRV records, and their certificates must be
+     * for it, beside their hosts. Forged records can name any host. NULL or "": none. */
+    const char *domain;
 };
 
 struct tls;

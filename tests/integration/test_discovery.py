@@ -73,10 +73,10 @@ def discovered(scratch):
     check(status == 0 and out.startswith(f"http://etcd1.one.test.:{port} is healthy".encode()), out)
 
 
-@test("a server that was discovered by its https record shows a certificate for its own name")
+@test("a server that was discovered by its https record shows a certificate for its name and domain")
 def secured(scratch):
     made = Certificates(scratch)
-    made.sign("server", "DNS:etcd1.secure.test")
+    made.sign("server", "DNS:etcd1.secure.test,DNS:secure.test,DNS:other.test")
     server = Secured(scratch, made, "secured")
     server.start()
     port = int(server.url.rsplit(":", 1)[1])
@@ -86,6 +86,7 @@ def secured(scratch):
     records = {
         SECURE + "secure.test": {"SRV": [(10, 0, port, "etcd1.secure.test")]},
         SECURE + "other.test": {"SRV": [(10, 0, port, "etcd2.secure.test")]},
+        SECURE + "forged.test": {"SRV": [(10, 0, port, "etcd1.secure.test")]},
         PLAIN + "plain.test": {"SRV": [(10, 0, port, "etcd1.secure.test")]},
         "etcd1.secure.test": address,
         "etcd2.secure.test": address,
@@ -95,5 +96,9 @@ def secured(scratch):
     trust = ["--cacert", made.file("ca.pem"), "--command-timeout=5s"]
     same(both(names, *words, *trust, "-d", "secure.test", "put", "a", "1")[:2], (0, "OK\n"))
     same(both(names, *words, *trust, "-d", "other.test", "get", "a", "--command-timeout=1s")[0], 1)
+    # etcdctl believes a record that names the server of another domain.
+    status, _, err = run([MOAT, "ctl", *words[:2], *trust, "-d", "forged.test", "get", "a"])
+    same(status, 1)
+    has(err.decode(), "the server's certificate is not for forged.test")
     # Without a secure one they turn to --endpoints, and want TLS there.
     same(both(names, *words, "--command-timeout=1s", "-d", "plain.test", "get", "a")[0], 1)

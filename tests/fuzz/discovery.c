@@ -1,0 +1,69 @@
+/* fuzz: discovery */
+/* Any bytes as a token's URL, as a proxy's answer to CONNECT, and, line by line, as a token's size
+ * and entries. What counts as complete can stand for --initial-cluster. */
+#include "base/mem.h"
+#include "base/must.h"
+#include "client/via.h"
+#include "conf/cluster.h"
+#include "discovery/link.h"
+#include "discovery/roster.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static struct layer *on_ready(void *arg)
+{
+    ++*(unsigned *)arg;
+    return NULL;
+}
+
+static void on_fail(void *arg, const char *why)
+{
+    must(*why);
+    ++*(unsigned *)arg;
+}
+
+static void as_answer(struct slice bytes)
+{
+    unsigned told = 0;
+    struct layer *l = client_via_new(&(struct client_via_options){
+        .authority = "a:1", .arg = &told, .on_ready = on_ready, .on_fail = on_fail});
+    (void)l->ops->feed(l, bytes);
+    l->ops->close(l, RC_END);
+    must(told == 1);
+}
+
+static void as_roster(struct slice bytes)
+{
+    struct roster_entry v[2 * CONF_MEMBERS_MAX];
+    struct roster r = {.size = slice_of(bytes.p, bytes.n > 0), .v = v};
+    struct roster_view view;
+    AUTO(buf_fini) struct buf text = {0};
+    struct conf_member *members;
+    size_t n;
+    for (bytes = slice_skip(bytes, r.size.n); bytes.n > 1 && r.n < ARRAY_LEN(v); r.n++) {
+        const uint8_t *end = memchr(bytes.p + 1, '\n', bytes.n - 1);
+        size_t length = end ? (size_t)(end - bytes.p) : bytes.n;
+        v[r.n] =
+            (struct roster_entry){slice_of(bytes.p, 1), slice_of(bytes.p + 1, length - 1), r.n};
+        bytes = slice_skip(bytes, length + (end != NULL));
+    }
+    if (roster_judge(&r, NULL, &view, NULL) != RC_OK || view.verdict != ROSTER_COMPLETE)
+        return;
+    roster_write(&r, view.found, &text);
+    if (conf_members_parse(slice_str((const char *)text.p), &members, &n, NULL) != RC_OK)
+        return;
+    must(n == view.size);
+    conf_members_free(members, n);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const struct slice bytes = slice_of(data, size);
+    AUTO(arena_fini) struct arena arena = {0};
+    struct link link;
+    if (link_parse(bytes, true, &arena, &link, NULL) == RC_OK)
+        must(!strpbrk((const char *)link.origin.p, " \r\n@"));
+    as_answer(bytes);
+    as_roster(bytes);
+    return 0;
+}

@@ -1,0 +1,294 @@
+"""Members that find each other by a token: at a URL, or in a v3 store; beside the real etcd."""
+
+import base64
+import hashlib
+import json
+import os
+import select
+import shutil
+import signal
+import socket
+import socketserver
+import threading
+
+import etcd
+from certificates import Certificates
+from cluster import Cluster, Etcd
+from harness import MOAT, Server, check, free_port, has, peer, run, same, test, wait_for
+from test_tls_client import Secured
+
+WAITS = "found peers from discovery server; waiting for more"
+RETRIES = "retry connecting to discovery service"
+
+
+class Seekers(Cluster):
+    """Members that are told only where they are themselves."""
+
+    @staticmethod
+    def introduce(member, members, state="new"):
+        member.flags = ["--name", member.name, "--initial-advertise-peer-urls", member.peer_url]
+        member.flags += member.own_flags
+
+    def ids(self):
+        """The cluster's, and each member's."""
+        headers = [self.status(member).header for member in self.members]
+        return [(header.cluster_id % 2**64, header.member_id % 2**64) for header in headers]
+
+
+class Etcd34(Server):
+    """A member of a cluster of real etcds that have discovery by URL."""
+
+    def command(self):
+        return [peer("etcd-3.4/etcd"), *super().command()[2:]]
+
+    def listens(self):
+        return run(["curl", "-sfm5", self.url + "/health"])[0] == 0
+
+
+def says(member, *parts):
+    """Wait for these in its log, while it runs."""
+    wait_for(lambda: all(p in member.log() for p in parts) or not member.alive(), 60, parts)
+    has(member.log(), *parts)
+
+
+def curl(*words):
+    """The answer to a request that must work."""
+    status, out, err = run(["curl", "-sSf", *words])
+    same(status, 0, f"{words}: {err.decode()}")
+    return out.decode()
+
+
+def v2_service(scratch):
+    """An etcd 3.4 with its v2 API."""
+    service = etcd.Etcd(scratch, "3.4", "service", f"http://127.0.0.1:{free_port()}")
+    service.flags = ["--enable-v2"]
+    service.start()
+    return service
+
+
+def v2_token(service, name, size, *words):
+    """The URL of a token that is made by hand, as etcd's guide says."""
+    url = f"{service.url}/v2/keys/_etcd/registry/{name}"
+    curl(*words, "-XPUT", url + "/_config/size", "-d", f"value={size}")
+    return url
+
+
+def entries(url):
+    """Who has registered: {ID: value}."""
+    nodes = json.loads(curl(url))["node"].get("nodes", [])
+    return {node["key"].rsplit("/", 1)[1]: node["value"] for node in nodes}
+
+
+@test("members begin by a token at an etcd 3.4, with the entries and IDs of etcd's own (D3)")
+def by_url(scratch):
+    service = v2_service(scratch)
+    url = v2_token(service, "token", 3)
+    real = Seekers(scratch, 3, "--discovery", url, kind=Etcd34).start()
+    wanted = real.ids(), entries(url)
+    real.kill()
+    curl("-XDELETE", url + "?recursive=true")
+    v2_token(service, "token", 3)
+    ours = Seekers(scratch, 3, "--discovery", url, places=real).start()
+    same((ours.ids(), entries(url)), wanted)
+    ours.client(ours.members[0]).put(b"a", b"1")
+    has(Seekers(scratch, 1, "--discovery", url).members[0].sentence(), "discovery: cluster is full")
+
+    first, second, _ = ours.members
+    ours.lose_data(first)
+    has(first.sentence(), "has already been bootstrapped")
+    service.kill()  # it counts at a first start only
+    second.stop()
+    os.truncate(second.log_path, 0)
+    second.start()
+    same(ours.client(second).value(b"a"), b"1")
+    check(not any(word in second.log() for word in ("discovery.", "without_effect")), second.log())
+
+
+@test("who waits for the others outlasts its service, a signal and a crash, and then goes on")
+def patience(scratch):
+    service = v2_service(scratch)
+    url = v2_token(service, "token", 2)
+    cluster = Seekers(scratch, 2, "--discovery", url)
+    first, second = cluster.members
+    service.kill()
+    says(first.spawn(), RETRIES, "connection refused")
+    first.stop(signal.SIGINT)
+    first.spawn()
+    service.start()
+    says(first, "found self from discovery server", WAITS, "needed-peers=1")
+    first.stop()
+    check(not os.path.exists(first.data) and "registry/token" not in first.log(), first.log())
+    for end in (first.kill, service.kill):
+        os.truncate(first.log_path, 0)
+        says(first.spawn(), WAITS)
+        end()
+    says(first, RETRIES)
+    service.start()
+    second.spawn()
+    cluster.leader()
+    same(len(entries(url)), 2)
+
+
+@test("a first start that was cut off between its files does not begin a cluster of one")
+def cut_off(scratch):
+    service = v2_service(scratch)
+    cluster = Seekers(scratch, 2, "--discovery", v2_token(service, "token", 2))
+    first, second = cluster.members
+    says(second.spawn(), WAITS)
+    second.kill()
+    first.start()  # without the other nothing is agreed on, so its data are as they were made
+    first.kill()
+    shutil.rmtree(first.data + "/moat/wal")
+    own = first.flags
+    first.flags = [*own[:-1], v2_token(service, "other", 1)]
+    has(first.sentence(), "a first start that did not end")
+    first.flags = own
+    cluster.start()
+    same(len({cluster_id for cluster_id, _ in cluster.ids()}), 1)
+    same(len(cluster.ctl().json("member", "list")["members"]), 2)
+
+
+@test("a token that cannot be used is refused in etcd's words, and is not spoiled (D3, D7)")
+def refusals(scratch):
+    service = v2_service(scratch)
+    url = v2_token(service, "token", 3)
+    first = Seekers(scratch, 1, "--discovery", url).members[0]
+    says(first.spawn(), WAITS)
+    same_urls = ["--name", "m2", "--initial-advertise-peer-urls", first.peer_url]
+    for flags, said in (
+        ([url], "discovery: found duplicate name"),
+        ([url, *same_urls], "discovery: found duplicate id"),
+        ([url + "x"], "discovery: size key not found"),
+        ([v2_token(service, "bad", "three")], "discovery: size key is bad"),
+        ([service.url + "/token"], "discovery: bad discovery endpoint"),
+        ([service.url], "discovery: invalid URL"),
+        ([url, "--discovery-proxy", "socks5://127.0.0.1:1"], "invalid proxy address"),
+        ([url, "--initial-cluster-state", "existing"], "`member add`"),
+        ([url, "--discovery-srv", "x.test"], "multiple discovery or bootstrap flags are set"),
+        ([url, "--name", "m3", "--listen-peer-urls", service.url], "cannot listen on"),
+    ):
+        member = Seekers(scratch, 1, "--discovery", *flags).members[0]
+        has(member.sentence(), said)
+        check(not os.path.exists(member.data), said)
+    same(list(entries(url).values()), [f"m1={first.peer_url}"])
+    curl("-XDELETE", url + "?recursive=true")
+    same(first.process.wait(60), 1)
+    has(first.log(), "discovery: size key not found")
+
+
+class Forwarder(socketserver.StreamRequestHandler):
+    """An HTTP proxy for ann, which knows one server, by whatever name it is asked for."""
+
+    rbufsize = 0
+
+    def handle(self):
+        head = [self.rfile.readline()]
+        while head[-1].strip():
+            head.append(self.rfile.readline())
+        login = b"Basic " + base64.b64encode(b"ann:p@ss")
+        if not any(line.lower().startswith(b"proxy-auth") and login in line for line in head):
+            self.wfile.write(b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n")
+            return
+        self.server.asked.append(head[0].decode())
+        with socket.create_connection(self.server.target) as onward:
+            if head[0].startswith(b"CONNECT"):
+                self.wfile.write(b"HTTP/1.1 200 Connection established\r\n\r\n")
+            else:
+                onward.sendall(b"".join(head))
+            other = {onward: self.request, self.request: onward}
+            while True:
+                ready = select.select(list(other), [], [])[0][0]
+                if not (piece := ready.recv(65536)):
+                    return
+                other[ready].sendall(piece)
+
+
+@test("--discovery-proxy is the way to a token, with TLS and without")
+def through_proxy(scratch):
+    made = Certificates(scratch)
+    made.sign("server", "DNS:localhost,IP:127.0.0.1")
+    secure = Secured(scratch, made, "secure", "--enable-v2")
+    secure.start()
+    nowhere = f"localhost:{free_port()}"
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Forwarder) as proxy:
+        proxy.daemon_threads = True
+        proxy.handle_error = lambda *_: None  # members hang up
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        at = f"127.0.0.1:{proxy.server_address[1]}"
+        for service, asked in ((v2_service(scratch), f"GET http://{nowhere}/v2/keys/"),
+                               (secure, f"CONNECT {nowhere} ")):
+            proxy.asked = []
+            proxy.target = ("127.0.0.1", int(service.url.rsplit(":", 1)[1]))
+            url = v2_token(service, "token", 1, "--cacert", made.file("ca.pem"))
+            flags = ["--discovery", url.replace(service.url.split("//")[1], nowhere)]
+            trust = ["--discovery-cacert", made.file("ca.pem")]
+            member = Seekers(scratch, 1, *flags, *trust, "--discovery-proxy", at).members[0]
+            says(member.spawn(), RETRIES, "407 Proxy Authentication Required")
+            member.kill()
+            flags += ["--discovery-proxy", "http://ann:p%40ss@" + at]
+            if service is secure:
+                member = Seekers(scratch, 1, *flags).members[0]
+                says(member.spawn(), RETRIES, "certificate is not trusted")
+                member.kill()
+            member = Seekers(scratch, 1, *flags, *trust).start().members[0]
+            has(proxy.asked[0], asked)
+            check("p%40ss" not in member.log(), member.log())
+        proxy.shutdown()
+
+
+@test("members begin by v3 discovery at an etcd 3.7, with the entries and IDs of etcd's own")
+def by_endpoints(scratch):
+    service = etcd.Etcd(scratch, "3.7", "service", f"http://127.0.0.1:{free_port()}")
+    service.start()
+    ctl = etcd.Ctl(service.url)
+    members = "/_etcd/registry/blue/members"
+    flags = ["--discovery-token", "blue", "--discovery-endpoints", service.url]
+    has(Seekers(scratch, 1, *flags).members[0].sentence(), "discovery: size key not found")
+    ctl("put", "/_etcd/registry/blue/_config/size", "2")
+    real = Seekers(scratch, 2, *flags, kind=Etcd).start()
+    wanted = real.ids(), ctl("get", "--prefix", members)
+    real.kill()
+    ctl("del", "--prefix", members)
+    flags[-1] = f"127.0.0.1:{free_port()},{service.url}"
+    ours = Seekers(scratch, 2, *flags, places=real)
+    first, second = ours.members
+    says(first.spawn(), WAITS)
+    first.stop()
+    os.truncate(first.log_path, 0)
+    says(first.spawn(), WAITS)
+    service.kill()
+    says(first, RETRIES)
+    service.start()
+    second.spawn()
+    ours.leader()
+    same((ours.ids(), ctl("get", "--prefix", members)), wanted)
+    has(Seekers(scratch, 1, *flags).members[0].sentence(), "discovery: cluster is full")
+
+
+@test("v3 discovery takes its certificates and its login from etcd's keys in a file")
+def from_file(scratch):
+    made = Certificates(scratch)
+    service = scratch.server(*made.pair(), "--trusted-ca-file", made.file("ca.pem"))
+    service.start()
+    for words in (["put", "/_etcd/registry/blue/_config/size", "1"], ["user", "add", "root:right"],
+                  ["user", "grant-role", "root", "root"], ["auth", "enable"]):
+        same(run([MOAT, "ctl", "--endpoints", service.url, *made.own(), *words])[0], 0, words)
+    member = scratch.server("--config-file", scratch.sub("member.yaml"), data="m", log="m.log")
+    secure = {"cacert": made.file("ca.pem"), "cert": made.file("client.pem"),
+              "key": made.file("client.key"), "insecure-transport": False}
+
+    def configure(password):
+        client = {"endpoints": [service.address], "secure": secure, "dial-timeout": 30 * 10**9,
+                  "request-timeout": "30s", "auth": {"username": "root", "password": password}}
+        with open(scratch.sub("member.yaml"), "w", encoding="ascii") as f:
+            json.dump({"data-dir": member.data, "listen-client-urls": member.url,
+                       "advertise-client-urls": member.url, "listen-peer-urls": member.peer_url,
+                       "initial-advertise-peer-urls": member.peer_url,
+                       "discovery-config": {"token": "blue", "client": client}}, f)
+
+    configure("wrong")
+    has(member.sentence(), "--discovery-user", "invalid user ID or password")
+    configure("right")
+    member.start()
+    own = hashlib.sha1((member.peer_url + "blue").encode()).digest()[:8]
+    same(member.client().status().header.member_id % 2**64, int.from_bytes(own, "big"))
