@@ -101,8 +101,10 @@ def _(scratch):
     same(contents(server), contents(source))
     same(ctl("--endpoints", server.url, "get", "three"), "three\n3\n")
     has(imported(source, "--data-dir", server.data, status=1), "--to URL")
-    server.kill()
-    ctl("backup", "--data-dir", server.data, "--backup-dir", scratch.sub("cold"))
-    copy = scratch.server("--force-new-cluster", data="cold")
-    copy.start()
-    same(contents(copy), contents(source))
+    for name in ("hot", "cold"):
+        ctl("--endpoints", server.url, "backup", "--data-dir", server.data, "--backup-dir",
+            scratch.sub(name))
+        server.kill()
+        copy = scratch.server("--force-new-cluster", data=name)
+        copy.start()
+        same(contents(copy), contents(source), name)
