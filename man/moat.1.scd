@@ -121,6 +121,9 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 	*--to-cacert*, *--to-cert*, *--to-key*). Names that begin with \_ come only if
 	*--v2-hidden* has them; users, roles and indexes do not. Nothing is overwritten.
 
+*gateway* *start* [_OPTION_ ...]
+	Pass TCP connections on to the members of a cluster. See *moat-gateway*(1).
+
 *hub* [_COMMAND_]
 	Run an SSH server for tunnels only, or ask about one. See *moat-hub*(8).
 
@@ -131,6 +134,9 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 	Go on when a cluster has lost its majority for good: the machines that are
 	left report, the reports are compared, and the newest member goes on as a new
 	cluster. The servers must be stopped.
+
+*proxy* [_FLAG_ ...]
+	Pass requests of the v2 API on to a cluster. See *moat-proxy*(1).
 
 *recover report* *--data-dir* _DIR_ [*--wal-dir* _DIR_] [*-w* json]
 	Print what a stopped member has: who it is, who the members are, how far its
@@ -214,5 +220,6 @@ moat ctl get greeting
 
 # SEE ALSO
 
-*moat-cfssl*(1), *moat-ctl*(1), *moat-hub*(8), *moat-pki*(1), *moat-relay*(1), *moat-server*(8), *moat-tunnel*(1),
+*moat-cfssl*(1), *moat-ctl*(1), *moat-gateway*(1), *moat-hub*(8), *moat-pki*(1), *moat-proxy*(1),
+*moat-relay*(1), *moat-server*(8), *moat-tunnel*(1),
 *etcdctl*(1)

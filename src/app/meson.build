@@ -6,6 +6,7 @@ app_lib = static_library('app', files(
   'doorman.c',
   'durations.c',
   'first.c',
+  'gateway.c',
   'gzip.c',
   'identity.c',
   'ids.c',
@@ -15,6 +16,7 @@ app_lib = static_library('app', files(
   'listeners.c',
   'logger.c',
   'others.c',
+  'proxy.c',
   'received.c',
   'recover.c',
   'refusals.c',
@@ -32,4 +34,4 @@ app_lib = static_library('app', files(
 ), include_directories: src, dependencies: [zlib])
 app = declare_dependency(link_with: app_lib, include_directories: src,
                          dependencies: [base, env, conf, store, state, wal, quorum, io, crypto, http, tls, peer, pki,
-                                        rpc, api, tunnel, client, discovery, zlib])
+                                        rpc, api, tunnel, client, proxy, discovery, zlib])

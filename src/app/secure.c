@@ -19,13 +19,14 @@ struct arrival {
 
 /* ---- Connections ---- */
 
-/* Certificates name users only where all must have one, as in etcd. */
+/* Certificates name users only where all must have one, as in etcd. A proxy passes every verified
+ * name on: the members decide what it counts. */
 static struct layer *on_ready(void *arg, const struct tls_peer *peer)
 {
     struct arrival a = *(struct arrival *)arg;
     struct http_peer who = {
         .address = a.address, .tls = true, .local = a.local, .certificate = peer->certificate};
-    if (a.secure->conf->ask)
+    if (a.secure->conf->ask || a.secure->proxy)
         who.name = peer->name;
     free(arg);
     struct secure *s = a.secure;
@@ -132,7 +133,7 @@ void secure_reload(struct secure *s)
     look_at_ends(s);
 }
 
-static enum tls_version version_of(const char *text)
+enum tls_version secure_version(const char *text)
 {
     return *text == '\0'                 ? TLS_VERSION_ANY
            : strcmp(text, "TLS1.3") == 0 ? TLS_VERSION_13
@@ -223,8 +224,8 @@ static enum rc load(struct secure *s, struct err *err)
                                                   .name_count = c->names.n,
                                                   .hosts = (const char *const *)c->hostnames.v,
                                                   .host_count = c->hostnames.n},
-                                      .min = version_of(conf->tls_min_version),
-                                      .max = version_of(conf->tls_max_version),
+                                      .min = secure_version(conf->tls_min_version),
+                                      .max = secure_version(conf->tls_max_version),
                                       .ciphers = (const char *const *)conf->cipher_suites.v,
                                       .cipher_count = conf->cipher_suites.n},
                 err);
@@ -313,8 +314,8 @@ enum rc secure_outgoing(const struct secure *peers, struct tls **out, struct err
                                          .skip_verify = !*c->ca && peers->own.cert,
                                          .clients.crl = c->crl,
                                          .domain = conf->discovery.domain,
-                                         .min = version_of(conf->tls_min_version),
-                                         .max = version_of(conf->tls_max_version)},
+                                         .min = secure_version(conf->tls_min_version),
+                                         .max = secure_version(conf->tls_max_version)},
                    err);
     return *out ? RC_OK : err->rc;
 }

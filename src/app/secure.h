@@ -34,6 +34,7 @@ struct secure {
     } files[TLS_ENDS_MAX];
     size_t file_count;
     struct refusals refusals;
+    bool proxy; /* set by a proxy, after secure_open */
 };
 
 /* Read the files for the client URLs, or the peers'. A key that all users can read is refused if
@@ -50,7 +51,8 @@ MUST_USE enum rc secure_outgoing(const struct secure *peers, struct tls **out, s
 void secure_reload(struct secure *s);
 /* Append the metrics of both kinds, each of which may be without TLS. */
 void secure_metrics(const struct secure *clients, const struct secure *peers, struct buf *out);
-void secure_close(struct secure *s); /* connections go on */
+enum tls_version secure_version(const char *text); /* of --tls-min-version, and its like */
+void secure_close(struct secure *s);               /* connections go on */
 
 /* The bottom layer of a connection from address, which must live as long as that. */
 struct layer *secure_accept(struct secure *s, struct slice address, secure_serve *serve, void *arg);

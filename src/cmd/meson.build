@@ -8,6 +8,7 @@ cmd_lib = static_library('cmd', files(
   'doctor.c',
   'doctor_ssh.c',
   'etcdutl.c',
+  'gateway.c',
   'hub.c',
   'hub_ask.c',
   'hub_audit.c',

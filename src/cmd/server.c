@@ -1,7 +1,8 @@
 #include "cmd/cmd.h"
 
+#include "app/proxy.h"
 #include "app/server.h"
-#include "conf/conf.h"
+#include "conf/source.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -32,7 +33,37 @@ static bool is_client_only(const struct cli *cli)
     return false;
 }
 
-int moat_server(struct cli *cli)
+/* As in etcd, a data directory that was used before decides what is run. */
+static enum rc run(struct conf *conf, const char *called, bool only_proxy, struct err *err)
+{
+    enum proxy_dir dir = PROXY_DIR_NEW;
+    bool asked = conf->proxy.mode != CONF_PROXY_OFF;
+    enum rc rc = proxy_look_at_dir(conf, &dir, err);
+    if (rc != RC_OK)
+        return rc;
+    if (dir == PROXY_DIR_MEMBER && only_proxy)
+        return err_set(
+            err, RC_FOREIGN,
+            "%s is the data directory of a member: give the proxy a --data-dir of its own",
+            conf->data_dir);
+    if (dir == (asked ? PROXY_DIR_MEMBER : PROXY_DIR_PROXY))
+        conf_note(&conf->notes, LOG_WARN,
+                  "the server is already initialized as %s before, starting as etcd %s, whatever "
+                  "--proxy says: for the other role give another --data-dir than %s",
+                  asked ? "member" : "proxy", asked ? "member" : "proxy", conf->data_dir);
+    if (dir == PROXY_DIR_PROXY || (asked && dir == PROXY_DIR_NEW))
+        return proxy_run(conf, called, err);
+    rc = server_run(conf, called, err);
+    if (rc != RC_EXISTS || dir != PROXY_DIR_NEW || !*conf->discovery.url ||
+        conf->discovery.fallback != CONF_FALLBACK_PROXY)
+        return rc;
+    conf_notes_fini(&conf->notes); /* the server has logged them */
+    conf_note(&conf->notes, LOG_WARN, "discovery cluster is full, falling back to proxy");
+    *err = (struct err){0};
+    return proxy_run(conf, called, err);
+}
+
+static int serve(struct cli *cli, bool proxy)
 {
     /* Under the name etcd it prints no messages for people. */
     const char *called = cli->program ? program_invocation_name : NULL;
@@ -40,14 +71,15 @@ int moat_server(struct cli *cli)
     struct err err = {0};
     struct buf text = {0};
     enum conf_action action = CONF_RUN;
-    if (is_client_only(cli))
-        return moat_ctl(cli);
-    enum rc rc = conf_load((int)cli->args.n, cli->args.v, environ, &conf, &action, &err);
+    enum rc rc = (proxy ? conf_load_proxy : conf_load)((int)cli->args.n, cli->args.v, environ,
+                                                       &conf, &action, &err);
     if (rc != RC_OK)
         return fail(rc, &err);
     if (action != CONF_RUN) {
         if (action == CONF_VERSION)
             conf_version(&text);
+        else if (proxy)
+            conf_help_proxy(&text);
         else
             conf_help(&text);
         print(&text, stdout);
@@ -55,10 +87,30 @@ int moat_server(struct cli *cli)
     }
     if (!called)
         conf_as_etcd(&conf);
-    rc = server_run(&conf, called, &err);
+    rc = run(&conf, called, proxy, &err);
     conf_fini(&conf);
     if (rc == RC_OK)
         return 0;
     fprintf(stderr, "moat: %s\n", err.text[0] ? err.text : rc_text(rc));
     return 1;
+}
+
+/* etcd has two commands of its own, which are moat's, too. */
+static bool names_command(const struct cli *cli)
+{
+    const char *word = cli->args.n > 0 ? cli->args.v[0] : "";
+    return (strcmp(word, "gateway") == 0 || strcmp(word, "grpc-proxy") == 0) &&
+           command_at(&moat_program, word);
+}
+
+int moat_server(struct cli *cli)
+{
+    if (names_command(cli))
+        return cmd_main(&moat_program, cli->name, (int)cli->args.n, cli->args.v);
+    return is_client_only(cli) ? moat_ctl(cli) : serve(cli, false);
+}
+
+int moat_proxy(struct cli *cli)
+{
+    return serve(cli, true);
 }

@@ -9,6 +9,7 @@ static const char about[] =
     "under the names etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, what the\n"
     "commands ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel take. The manuals\n"
     "moat(1), moat-ctl(1), moat-cfssl(1), moat-pki(1), moat-relay(1), moat-tunnel(1),\n"
+    "moat-proxy(1), moat-gateway(1),\n"
     "moat-hub(8) and moat-server(8) say more, once `make install` or the package has\n"
     "put them where man looks.";
 
@@ -371,6 +372,21 @@ static const struct flag hub_flags[] = {
     {"strict-openssh", FLAG_BOOL, NULL, "match and forward exactly as sshd does"},
 };
 
+static const char about_gateway[] =
+    "Passes each TCP connection on to one of the endpoints, unread: clients know one address,\n"
+    "and TLS is between them and the members. An endpoint that takes no connection is left\n"
+    "out until it does again. See moat-gateway(1).";
+
+static const struct flag gateway_flags[] = {
+    {"discovery-srv", FLAG_STRING, NULL, "domain whose SRV records name the endpoints"},
+    {"discovery-srv-name", FLAG_STRING, NULL, "suffix of the SRV service's name"},
+    {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "HOST:PORT of members, by commas"},
+    {"insecure-discovery", FLAG_BOOL, NULL, "take what SRV records name without a certificate"},
+    {"listen-addr", FLAG_STRING, "127.0.0.1:23790", "where clients connect"},
+    {"retry-delay", FLAG_DURATION, "1m0s", "time until an endpoint that failed is tried again"},
+    {"trusted-ca-file", FLAG_STRING, NULL, "CA of the endpoints that SRV records name"},
+};
+
 static const struct cmd commands[] = {
     {"cfssl", NULL, "make keys and certificates, as cfssl does", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
@@ -389,6 +405,9 @@ static const struct cmd commands[] = {
      .run = moat_etcd_ca},
     {"etcdutl", NULL, "work on snapshots and stopped data, as etcdutl does",
      .is.reads = READS_NOTHING, .run = moat_etcdutl},
+    {"gateway", NULL, "pass TCP connections on to the members, as etcd's gateway does"},
+    {"gateway start", NULL, "start the gateway", .is.text = about_gateway,
+     COMMAND_FLAGS(gateway_flags), .run = moat_gateway_start},
     {"help", "[command]", "print the help of a command", .is.reads = READS_NOTHING,
      .run = moat_help},
     {"hub", NULL, "run an SSH server for tunnels only", .is.text = about_hub,
@@ -444,6 +463,8 @@ static const struct cmd commands[] = {
      .is.text = about_pki_ssh_user, COMMAND_FLAGS(pki_ssh_user_flags), .run = moat_pki_ssh_user},
     {"pki verify", NULL, "check that record and files are as they were written",
      .is.text = about_pki_verify, COMMAND_FLAGS(pki_verify_flags), .run = moat_pki_verify},
+    {"proxy", NULL, "pass requests of the v2 API on to a cluster: `server --proxy=on`",
+     .is.reads = READS_NOTHING, .run = moat_proxy},
     {"recover", NULL, "go on when a cluster has lost its majority for good",
      .is.text = about_recover},
     {"recover compare", "<file>...", "say which member is the newest",

@@ -63,9 +63,8 @@ static enum rc refuse_word(const char *word, struct err *err)
                        "'%s' is not a valid flag: it begins with a long dash, write two short ones",
                        word);
     if (strcmp(word, "gateway") == 0 || strcmp(word, "grpc-proxy") == 0)
-        return err_set(err, RC_UNSUPPORTED,
-                       "etcd's %s does not work in this version of moat yet: let clients name the "
-                       "endpoints themselves, or put a TCP proxy before them",
+        return err_set(err, RC_INVALID,
+                       "'%s' is not a valid flag: it is a command, and stands before its flags",
                        word);
     return err_set(err, RC_INVALID, "'%s' is not a valid flag", word);
 }

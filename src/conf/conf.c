@@ -44,6 +44,7 @@ static enum rc read_file_alone(const char *path, char *const *envp, struct conf_
               path);
     conf_values_set(&fresh, conf_flag_find(SLICE_LIT("config-file")), CONF_FROM_FLAG, path,
                     mem_strdup("flag --config-file"));
+    fresh.proxy = values->proxy;
     conf_values_fini(values);
     *values = fresh;
     return rc;
@@ -89,15 +90,23 @@ static enum rc load(struct conf_values *values, char *const *envp, struct conf *
     return RC_OK;
 }
 
-enum rc conf_load(int argc, char *const *argv, char *const *envp, struct conf *out,
-                  enum conf_action *action, struct err *err)
+struct command_line {
+    int argc;
+    char *const *argv;
+    char *const *envp;
+    bool proxy;
+};
+
+static enum rc load_line(const struct command_line *line, struct conf *out,
+                         enum conf_action *action, struct err *err)
 {
     struct conf_values *values = mem_zalloc(sizeof(*values));
     struct conf conf = {0};
     enum conf_action what = CONF_RUN;
     bool help = false;
     bool version = false;
-    enum rc rc = conf_read_args(argc, argv, values, &help, err);
+    values->proxy = line->proxy;
+    enum rc rc = conf_read_args(line->argc, line->argv, values, &help, err);
     if (rc == RC_OK && help) {
         what = CONF_HELP;
     } else if (rc == RC_OK) {
@@ -105,7 +114,7 @@ enum rc conf_load(int argc, char *const *argv, char *const *envp, struct conf *o
         what = version ? CONF_VERSION : CONF_RUN;
     }
     if (rc == RC_OK && what == CONF_RUN)
-        rc = load(values, envp, &conf, err);
+        rc = load(values, line->envp, &conf, err);
     conf_values_fini(values);
     free(values);
     if (rc != RC_OK)
@@ -113,6 +122,18 @@ enum rc conf_load(int argc, char *const *argv, char *const *envp, struct conf *o
     *out = conf;
     *action = what;
     return RC_OK;
+}
+
+enum rc conf_load(int argc, char *const *argv, char *const *envp, struct conf *out,
+                  enum conf_action *action, struct err *err)
+{
+    return load_line(&(struct command_line){argc, argv, envp, false}, out, action, err);
+}
+
+enum rc conf_load_proxy(int argc, char *const *argv, char *const *envp, struct conf *out,
+                        enum conf_action *action, struct err *err)
+{
+    return load_line(&(struct command_line){argc, argv, envp, true}, out, action, err);
 }
 
 static void tls_fini(struct conf_tls *tls)

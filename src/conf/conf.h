@@ -32,6 +32,7 @@ enum conf_cert_user { CONF_USER_CN, CONF_USER_URI, CONF_USER_EMAIL, CONF_USER_DN
 enum conf_peer_identity { CONF_PEER_AUTO, CONF_PEER_OFF, CONF_PEER_TOFU, CONF_PEER_SAN };
 enum conf_log_format { CONF_LOG_JSON, CONF_LOG_CONSOLE };
 enum conf_metrics { CONF_METRICS_BASIC, CONF_METRICS_EXTENSIVE };
+enum conf_proxy_mode { CONF_PROXY_OFF, CONF_PROXY_READONLY, CONF_PROXY_ON };
 enum conf_logger { CONF_LOGGER_ZAP, CONF_LOGGER_CAPNSLOG };
 
 /* Listeners that serve the v2 API: on loopback or a Unix socket; others with TLS, and without. */
@@ -85,7 +86,7 @@ struct conf_jwt {
 struct conf_tls {
     char *cert; /* shown to who connects */
     char *key;
-    char *client_cert; /* shown when we connect to others; peers' only; NULL or "": the same */
+    char *client_cert; /* shown when we connect to others; NULL or "": the same */
     char *client_key;
     char *ca; /* whose certificates are taken; if given, everybody must show one */
     char *crl;
@@ -121,6 +122,16 @@ struct conf_rotation {
     uint32_t backups_max; /* more are deleted; 0: none is */
     bool local_time;      /* in their names; else UTC */
     bool compress;        /* with gzip */
+};
+
+/* The v2 proxy. A timeout of 0 is none. */
+struct conf_proxy {
+    enum conf_proxy_mode mode;
+    uint64_t failure_wait_ms;
+    uint64_t refresh_ms;
+    uint64_t dial_ms;
+    uint64_t write_ms;
+    uint64_t read_ms;
 };
 
 /* A message to log once there is a log. */
@@ -192,6 +203,8 @@ struct conf {
     bool pre_vote;
     struct conf_gates gates;
 
+    struct conf_proxy proxy;
+
     struct conf_tls client_tls; /* also of metrics */
     struct conf_tls peer_tls;
     struct conf_strings cipher_suites; /* of TLS 1.2, in Go's names */
@@ -240,6 +253,9 @@ struct conf {
  * conf_exit_status gives the process status that etcd uses for each. */
 MUST_USE enum rc conf_load(int argc, char *const *argv, char *const *envp, struct conf *out,
                            enum conf_action *action, struct err *err);
+/* The same for `moat proxy`: --proxy is on, unless it is readonly. */
+MUST_USE enum rc conf_load_proxy(int argc, char *const *argv, char *const *envp, struct conf *out,
+                                 enum conf_action *action, struct err *err);
 void conf_fini(struct conf *conf);
 /* The program runs under the name etcd. Guides from the time when etcd served v2 unasked say
  * nothing of --enable-v2: so without it v2 is also served wherever a client must show a certificate
@@ -254,10 +270,11 @@ MUST_USE enum rc conf_check_bootstrap(const struct conf *conf, struct err *err);
 
 int conf_exit_status(enum rc rc); /* 0, 2 for RC_MALFORMED, else 1 */
 
-void conf_version(struct buf *out);   /* --version: etcd's lines, then ours */
-void conf_usage(struct buf *out);     /* the short text, for stderr after a wrong command line */
-void conf_help(struct buf *out);      /* --help: the usage and every flag that works */
-void conf_reference(struct buf *out); /* every flag, as a Markdown page */
-void conf_manual(struct buf *out);    /* the OPTIONS section of the man page, as scdoc */
+void conf_version(struct buf *out);    /* --version: etcd's lines, then ours */
+void conf_usage(struct buf *out);      /* the short text, for stderr after a wrong command line */
+void conf_help(struct buf *out);       /* --help: the usage and every flag that works */
+void conf_help_proxy(struct buf *out); /* the same of `moat proxy` */
+void conf_reference(struct buf *out);  /* every flag, as a Markdown page */
+void conf_manual(struct buf *out);     /* the OPTIONS section of the man page, as scdoc */
 
 #endif

@@ -154,6 +154,22 @@ void conf_help(struct buf *out)
                    "version or changes nothing in it: see moat-server(8).\n");
 }
 
+void conf_help_proxy(struct buf *out)
+{
+    static const char *const beginnings[] = {
+        "listen-client-urls", "data-dir",        "discovery-srv",        "cert-file",
+        "key-file",           "trusted-ca-file", "client-cert-file",     "client-key-file",
+        "peer-cert-file",     "peer-key-file",   "peer-trusted-ca-file", "proxy"};
+    buf_append_str(out, "Usage:\n\n  moat proxy --initial-cluster NAME=PEER-URL,... [flags]\n"
+                        "    Pass requests of the v2 API on to that cluster.\n\nFlags:\n");
+    for (size_t k = 0; k < ARRAY_LEN(beginnings); k++)
+        for (size_t i = 0; i < conf_flag_count; i++)
+            if (slice_has_prefix(slice_str(conf_flags[i].name), slice_str(beginnings[k])))
+                flag_help(&conf_flags[i], out);
+    buf_append_str(out, "\nFlags, ETCD_* variables and files are those of `moat server`; "
+                        "moat-proxy(1)\nnames all that count here.\n");
+}
+
 static void reference_row(struct buf *out, const struct conf_flag *flag)
 {
     static const char *const states[] = {

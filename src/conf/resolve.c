@@ -7,6 +7,7 @@
 #include "conf/auth_token.h"
 #include "conf/cluster.h"
 #include "conf/gates.h"
+#include "conf/proxy.h"
 #include "conf/rotation.h"
 #include "conf/security.h"
 #include "conf/v2.h"
@@ -449,6 +450,7 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
     if (rc != RC_OK)
         return rc;
     store_all(values, out);
+    conf_proxy_resolve(values, out);
     resolve_pki(values, out);
     prefer_tls(values, out);
     conf_resolve_v2(values, out);
@@ -467,7 +469,7 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
         rc = check_outgoing(values, err);
     if (rc == RC_OK)
         rc = check_ticks(out, err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && !conf_may_be_proxy(out))
         rc = check_advertise(values, err);
     if (rc == RC_OK)
         rc = check_limits(values, out, err);

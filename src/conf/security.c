@@ -176,7 +176,7 @@ enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, s
     enum rc rc = check_versions(conf, err);
     if (rc == RC_OK)
         rc = check_automatic(conf, notes, err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && conf->proxy.mode == CONF_PROXY_OFF) /* no peer calls a proxy */
         rc = check_kind(conf, notes, &peer, &conf->listen_peer_urls, err);
     if (rc == RC_OK)
         rc = check_identity(conf, err);

@@ -11,12 +11,9 @@
 #define PEER_TLS   "peer-transport-security."
 
 /* Why a flag does not work yet, or changes nothing. Ends a sentence after a colon. */
-static const char no_proxy[] = "the v2 proxy comes with a later one";
 static const char always_checkpointed[] = "what is left of a lease is always stored";
 static const char no_tracing[] = "it sends no traces";
 static const char own_pings[] = "members ping each other, and connect anew after 5 s of silence";
-static const char no_self_dial[] = "the JSON gateway is inside the server, and connects to nothing";
-static const char unused_proxy[] = "it only shapes the v2 proxy, which is not in use";
 static const char unused_tracing[] = "it only shapes tracing, which is not in use";
 static const char own_store[] = "applied state is one LMDB file, not bbolt and snapshot files";
 static const char own_sweep[] = "compaction always works in slices of about a millisecond";
@@ -220,17 +217,16 @@ const struct conf_flag conf_flags[] = {
     {"client-cert-auth", CONF_SECURITY, CONF_BOOL, CONF_WORKS, "false", FIELD(client_tls.ask),
      "ask clients for a certificate", .yaml = CLIENT_TLS "client-cert-auth",
      .since = "3.4"},
-    {"client-cert-file", CONF_SECURITY, CONF_STRING, CONF_NO_EFFECT, "", NONE,
-     "certificate for connections to client URLs", .yaml = CLIENT_TLS "client-cert-file",
-     .why = no_self_dial, .since = "3.5"},
+    {"client-cert-file", CONF_SECURITY, CONF_STRING, CONF_WORKS, "", FIELD(client_tls.client_cert),
+     "certificate that a proxy shows at the client URLs of members; else that of --cert-file",
+     .yaml = CLIENT_TLS "client-cert-file", .since = "3.5"},
     {"client-cert-user", CONF_SECURITY, CONF_CHOICE, CONF_WORKS, "cn", FIELD(client_cert_user),
      "what of a client's certificate is its user: the common name, or an alternative name",
      .choices = "cn|san-uri|san-email|san-dns", .since = "moat"},
     {"client-crl-file", CONF_SECURITY, CONF_STRING, CONF_WORKS, "", FIELD(client_tls.crl),
      "revoked client certificates", .yaml = "", .since = "3.4"},
-    {"client-key-file", CONF_SECURITY, CONF_STRING, CONF_NO_EFFECT, "", NONE,
-     "key of --client-cert-file", .yaml = CLIENT_TLS "client-key-file", .why = no_self_dial,
-     .since = "3.5"},
+    {"client-key-file", CONF_SECURITY, CONF_STRING, CONF_WORKS, "", FIELD(client_tls.client_key),
+     "key of --client-cert-file", .yaml = CLIENT_TLS "client-key-file", .since = "3.5"},
     {"cors", CONF_SECURITY, CONF_STRINGS, CONF_WORKS, "*", FIELD(cors),
      "origins whose scripts may call", .since = "3.4"},
     {"host-whitelist", CONF_SECURITY, CONF_STRINGS, CONF_WORKS, "*", FIELD(host_whitelist),
@@ -381,23 +377,19 @@ const struct conf_flag conf_flags[] = {
     {"experimental-enable-v2v3", CONF_V2, CONF_STRING, CONF_LATER, "", NONE,
      "serve v2 from v3 keys under this prefix", .since = "3.4",
      .why = "the keys of v2 are apart from those of v3, and --enable-v2 serves them"},
-    {"proxy", CONF_V2, CONF_CHOICE, CONF_LATER, "off", NONE, "run as a v2 proxy",
-     .choices = "off|readonly|on", .why = no_proxy, .since = "3.4"},
-    {"proxy-dial-timeout", CONF_V2, CONF_UINT, CONF_NO_EFFECT, "1000", NONE,
-     "milliseconds to wait for a connection", .why = unused_proxy,
-     .since = "3.4", .unit = VALUE_MS},
-    {"proxy-failure-wait", CONF_V2, CONF_UINT, CONF_NO_EFFECT, "5000", NONE,
-     "milliseconds that a failed endpoint is left alone", .why = unused_proxy,
-     .since = "3.4", .unit = VALUE_MS},
-    {"proxy-read-timeout", CONF_V2, CONF_UINT, CONF_NO_EFFECT, "0", NONE,
-     "milliseconds to wait for bytes of a member", .why = unused_proxy,
-     .since = "3.4", .unit = VALUE_MS},
-    {"proxy-refresh-interval", CONF_V2, CONF_UINT, CONF_NO_EFFECT, "30000", NONE,
-     "milliseconds between looks at the member list", .why = unused_proxy,
-     .since = "3.4", .unit = VALUE_MS},
-    {"proxy-write-timeout", CONF_V2, CONF_UINT, CONF_NO_EFFECT, "5000", NONE,
-     "milliseconds to wait for a member to take bytes", .why = unused_proxy,
-     .since = "3.4", .unit = VALUE_MS},
+    {"proxy", CONF_V2, CONF_CHOICE, CONF_WORKS, "off", FIELD(proxy.mode),
+     "be no member, and pass HTTP requests on to the cluster: see moat-proxy(1)",
+     .choices = "off|readonly|on", .since = "3.4"},
+    {"proxy-dial-timeout", CONF_V2, CONF_UINT, CONF_WORKS, "1000", FIELD(proxy.dial_ms),
+     "milliseconds to wait for a connection", .since = "3.4", .unit = VALUE_MS},
+    {"proxy-failure-wait", CONF_V2, CONF_UINT, CONF_WORKS, "5000", FIELD(proxy.failure_wait_ms),
+     "milliseconds that a failed endpoint is left alone", .since = "3.4", .unit = VALUE_MS},
+    {"proxy-read-timeout", CONF_V2, CONF_UINT, CONF_WORKS, "0", FIELD(proxy.read_ms),
+     "milliseconds to wait for bytes of a member", .since = "3.4", .unit = VALUE_MS},
+    {"proxy-refresh-interval", CONF_V2, CONF_UINT, CONF_WORKS, "30000", FIELD(proxy.refresh_ms),
+     "milliseconds between looks at the member list", .since = "3.4", .unit = VALUE_MS},
+    {"proxy-write-timeout", CONF_V2, CONF_UINT, CONF_WORKS, "5000", FIELD(proxy.write_ms),
+     "milliseconds to wait for a member to take bytes", .since = "3.4", .unit = VALUE_MS},
     {"v2-deprecation", CONF_V2, CONF_STRING, CONF_NO_EFFECT, "write-only", NONE,
      "how far etcd has dropped its v2 store", .since = "3.5",
      .why = "the v2 store is always kept, and --enable-v2 says where it is served"},

@@ -27,7 +27,7 @@ struct http_stream *http_client_request(struct layer *l, const struct http_reque
                                         struct http_source *body, void *ctx)
 {
     struct http_conn *c = CONTAINER_OF(l, struct http_conn, layer);
-    must(!c->closed && r->header_count <= HTTP_RESPONSE_HEADERS);
+    must(!c->closed && (c->h1 || r->header_count <= HTTP_RESPONSE_HEADERS));
     struct http_stream *s = http_stream_new(c);
     s->ctx = ctx;
     s->opened = true;

@@ -38,7 +38,7 @@ struct layer *http_client_new(const struct http_options *opt, unsigned version, 
  * answer is complete. */
 bool http_client_takes_request(const struct layer *l);
 /* Send a request. r is copied, except its version. body (NULL: none) is taken over; a
- * content-length among the headers must be a number, and correct. */
+ * content-length among the headers must be a number, and correct. HTTP/2: at most 32 headers. */
 struct http_stream *http_client_request(struct layer *l, const struct http_request *r,
                                         struct http_source *body, void *ctx);
 
@@ -46,7 +46,7 @@ struct http_stream *http_client_request(struct layer *l, const struct http_reque
  * or NULL. */
 const char *http_stream_reset_name(const struct http_stream *s);
 /* … and whether the server surely has not processed the request, so that it may be repeated
- * (8.7). */
+ * (8.7). In HTTP/1 that is so until its first byte leaves; there it may be asked at any time. */
 bool http_stream_is_unseen(const struct http_stream *s);
 
 #endif

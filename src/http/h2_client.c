@@ -106,7 +106,7 @@ const char *http_stream_reset_name(const struct http_stream *s)
 
 bool http_stream_is_unseen(const struct http_stream *s)
 {
-    return s->error == NGHTTP2_REFUSED_STREAM && !s->heard;
+    return s->conn->h1 ? !s->submitted : s->error == NGHTTP2_REFUSED_STREAM && !s->heard;
 }
 
 static void on_silence(struct h2 *h)

@@ -102,17 +102,15 @@ static void test_lines_that_cannot_be_read(void **state)
     assert_int_equal(conf_exit_status(RC_MALFORMED), 2);
 }
 
-#define NO_PROXY                                                                                   \
-    " does not work in this version of moat yet: let clients name the endpoints themselves, or "   \
-    "put a TCP proxy before them"
+#define COMMAND " is not a valid flag: it is a command, and stands before its flags"
 
 static void test_words_that_are_no_flags(void **state)
 {
     (void)state;
     check_refused("foo", RC_INVALID, "'foo' is not a valid flag");
     check_refused("--name a foo bar", RC_INVALID, "'foo' is not a valid flag");
-    check_refused("gateway start", RC_UNSUPPORTED, "etcd's gateway" NO_PROXY);
-    check_refused("grpc-proxy start", RC_UNSUPPORTED, "etcd's grpc-proxy" NO_PROXY);
+    check_refused("--name a gateway start", RC_INVALID, "'gateway'" COMMAND);
+    check_refused("--name a grpc-proxy start", RC_INVALID, "'grpc-proxy'" COMMAND);
     check_refused("-", RC_INVALID, "'-' is not a valid flag");
     check_refused("-- foo", RC_INVALID, "'foo' is not a valid flag");
     check_refused("--pre-vote false", RC_INVALID, "'false' is not a valid flag");

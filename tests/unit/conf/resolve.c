@@ -399,7 +399,7 @@ static void test_no_flag_is_ignored_in_silence(void **state)
         const struct conf_flag *flag = &conf_flags[i];
         struct check check;
         char sentence[ERR_TEXT_MAX];
-        if (flag->state != CONF_LATER || strcmp(flag->name, "proxy") == 0)
+        if (flag->state != CONF_LATER)
             continue;
         load_one(&check, flag, flag->initial);
         check_ok(&check);
@@ -410,9 +410,6 @@ static void test_no_flag_is_ignored_in_silence(void **state)
                  "flag --%s does not work in this version of moat yet: %s", flag->name, flag->why);
         check_fails(&check, RC_UNSUPPORTED, sentence);
     }
-    check_refused("--proxy on", RC_UNSUPPORTED,
-                  "flag --proxy does not work in this version of moat yet: the v2 proxy comes with "
-                  "a later one");
 }
 
 static void test_what_changes_nothing_says_so(void **state)

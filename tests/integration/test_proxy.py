@@ -1,0 +1,364 @@
+"""The v2 proxy: before clusters of moat and of etcd 3.4, and before members that fail."""
+
+import base64
+import http.client
+import json
+import os
+import pathlib
+import socket
+import ssl
+import threading
+import time
+
+from certificates import Certificates
+from cluster import Cluster
+from harness import MOAT, Server, check, free_port, has, peer, run, same, test, wait_for
+from names import Names
+from proxies import Mock, OldEtcd, Proxy, ask, mocks, running_cluster
+
+NONE = '{"message":"httpproxy: zero endpoints currently available"}'
+
+
+def unable(count):
+    return f'{{"message":"httpproxy: unable to get response from {count} endpoint(s)"}}'
+
+
+def nowhere():
+    return f"http://127.0.0.1:{free_port()}"
+
+
+def real_proxy(scratch, peers, mode):
+    return Proxy(scratch, peers, f"--proxy={mode}", program=[peer("etcd-3.4/etcd")]).up()
+
+
+def serve_and_fail_over(scratch, kind):
+    cluster = running_cluster(scratch, 3, kind)
+    peers = sorted(member.peer_url for member in cluster.members)
+    proxy = Proxy(scratch, peers[:1], "--proxy=on", program=[MOAT, "server"]).up()
+    wait_for(lambda: sorted(proxy.endpoints()) == sorted(m.url for m in cluster.members), 30, "all")
+    proxy.logs("proxy: this proxy supports v2 API only!", "endpoints found [")
+    same(proxy.stored(), json.dumps({"PeerURLs": peers}, separators=(",", ":")))
+    made = proxy.ask("/v2/keys/a", "PUT", "value=1")
+    same((made.status, json.loads(made.body)["node"]["value"]), (201, "1"))
+    check(made.headers["X-Etcd-Index"] and len(made.headers.get_all("Date")) == 1, made.headers)
+    waiter = http.client.HTTPConnection("127.0.0.1", proxy.port, timeout=30)
+    waiter.request("GET", "/v2/keys/a?wait=true&stream=true")
+    events = waiter.getresponse()
+    for value in "23":
+        proxy.ask("/v2/keys/a", "PUT", "value=" + value)
+        same(json.loads(events.readline())["node"]["value"], value)
+    waiter.close()
+    first = proxy.endpoints()[0]
+    next(member for member in cluster.members if member.url == first).kill()
+    wait_for(lambda: '"value":"3"' in proxy.ask("/v2/keys/a").body, 30, "the others to have it")
+    check(proxy.endpoints()[0] != first)
+    has(proxy.ask("/metrics").body, 'etcd_proxy_requests_total{method="PUT"} 3',
+        'etcd_proxy_handled_total{code="201",method="PUT"} 1', "process_cpu_seconds_total",
+        'etcd_proxy_handling_duration_seconds_count{method="PUT"} 3')
+    proxy.stop()
+
+
+@test("it finds all members of moat by one, passes on writes and streams, and outlives a member")
+def before_moat(scratch):
+    serve_and_fail_over(scratch, Server)
+
+
+@test("it does the same before a cluster of etcd 3.4")
+def before_etcd(scratch):
+    serve_and_fail_over(scratch, OldEtcd)
+
+
+@test("its answers and its file are those of etcd 3.4's proxy")
+def beside_etcd(scratch):
+    real = real_proxy(scratch, [nowhere()], "on")
+    same(real.ask("/v2/keys/a")[::2], (503, NONE))
+    cluster = running_cluster(scratch, 1, OldEtcd)
+    peers = [cluster.members[0].peer_url]
+    for mode in ("on", "readonly"):
+        pair = real_proxy(scratch, peers, mode), Proxy(scratch, peers, "--proxy", mode).up()
+        wait_for(pair[1].endpoints, 30, "endpoints")
+        for words in (["/v2/config/local/proxy"], ["/v2/config/local/proxy", "PUT"], ["/version"],
+                      ["/v2/keys/none"], ["/v2/keys/none", "DELETE"], ["/v2/keys", "OPTIONS"],
+                      ["/v2/keys/none", "HEAD"], ["/v2/members"], ["/nothing"]):
+            found = [proxy.ask(*words) for proxy in pair]
+            seen = [(a.status, a.body, a.headers["Content-Type"], a.headers["Allow"]) for a in found]
+            same(seen[1], seen[0], (mode, words))
+        same(pair[1].stored(), pair[0].stored())
+    same(pair[1].ask("/v2/keys/a", "PUT", "value=1").status, 501)
+    cluster.kill()
+    for proxy in pair:
+        same(proxy.ask("/v2/keys/a")[::2], (502, unable(1)))
+    has(pair[1].ask("/v2/keys/a").headers["Moat-Explain"], "Connection refused")
+
+
+@test("members get X-Forwarded-For and nothing that concerns one hop, on one kept connection")
+def headers(scratch):
+    proxy, (member,) = mocks(scratch, 1)
+    member.act = lambda r: r.answer("x", Keep_Alive="timeout=1", X_Etcd_Index="7")
+    many = {f"X-{n}": "y" for n in range(60)}
+    sent = {"X-Forwarded-For": "192.0.2.1", "Moat-Client": "root", "Connection": "X-Hop", "X-Hop": "1",
+            "Authorization": "Basic eDp5", "Proxy-Authorization": "secret", **many}
+    answer = proxy.ask("/v2/keys/%C3%A4?x=1", "PUT", iter([b"val", b"ue=1"]), sent)
+    same((answer.headers["X-Etcd-Index"], answer.headers["Keep-Alive"]), ("7", None))
+    method, path, got, body, _ = member.seen[0]
+    same((method, path, body), ("PUT", "/v2/keys/%C3%A4?x=1", b"value=1"))
+    same((got["X-Forwarded-For"], got.get_all("Moat-Client")), ("192.0.2.1, 127.0.0.1", [""]))
+    same([got[name] for name in ("Authorization", "X-59", "X-Hop", "Proxy-Authorization")],
+         ["Basic eDp5", "y", None, None])
+    for _ in range(20):
+        proxy.ask("/v2/keys/a", "PUT", "value=1")
+    check(len({seen[4] for seen in member.seen}) <= 2, "one may have been busy with /health")
+    status, out, _ = run(["curl", "-s", "--http2-prior-knowledge", proxy.url + "/v2/keys/a", "-d", "b"])
+    same((status, out, member.seen[-1][3]), (0, b"x", b"b"))
+    with proxy.client() as client:
+        has(client.refused(client.status)[1], "this proxy supports v2 API only!")
+    same(proxy.ask("/v2/keys/a", "PUT", "v" * (16 * 2**20 + 1)).status, 413)
+
+
+@test("--cors and --host-whitelist hold at the proxy, too")
+def pages(scratch):
+    proxy, (member,) = mocks(scratch, 1, "--cors=http://a.test", "--host-whitelist=127.0.0.1")
+    member.act = lambda r: r.answer("x", Access_Control_Allow_Origin="*")
+    for origin, allowed, status in (("http://a.test", ["*"], 200), ("http://b.test", None, 403)):
+        found = proxy.ask("/v2/keys/a", headers={"Origin": origin})
+        same(found.headers.get_all("Access-Control-Allow-Origin"), allowed)
+        same(proxy.ask("/v2/keys/a", "PUT", "value=1", {"Origin": origin}).status, status)
+    same(proxy.ask("/v2/keys/a", headers={"Host": "b.test"}).status, 421)
+
+
+@test("a write that was not sent goes to the next member; one that may have been is not repeated")
+def once(scratch):
+    proxy, (dead, losing, good) = mocks(scratch, 3, "--proxy-failure-wait=0")
+    dead.kill()
+    losing.act = lambda request: request.hang_up()
+    lost = proxy.ask("/v2/keys/a", "POST", "value=1")
+    same(lost[::2], (502, unable(2)))
+    has(lost.headers["Moat-Explain"], losing.url, "may have been carried out")
+    same((len(losing.seen), good.seen), (1, []))
+    for _ in range(5):  # it has closed the kept connection, which is nobody's failure
+        same(proxy.ask("/v2/keys/a", "POST", "value=2")[::2], (200, good.url))
+        good.hang_up()
+    same(len(good.seen), 5)
+    same(proxy.ask("/v2/keys/a").status, 200)
+    good.act, losing.act = losing.act, lambda request: request.answer("next")
+    same(proxy.ask("/v2/keys/a", "DELETE").status, 502, "on a kept connection")
+    same([seen[0] for seen in good.seen + losing.seen].count("DELETE"), 1)
+    same(proxy.ask("/v2/keys/a")[::2], (200, "next"), "a read may be repeated")
+
+
+@test("an endpoint that has failed is held off for --proxy-failure-wait, and then used again")
+def hold_off(scratch):
+    for wait, flags in ((False, ["--proxy-failure-wait=600000"]), (True, ["--proxy-failure-wait=200"])):
+        proxy, (member,) = mocks(scratch, 1, *flags)
+        member.kill()
+        same(proxy.ask("/v2/keys/a")[::2], (502, unable(1)))
+        member.start()
+        if wait:
+            wait_for(lambda p=proxy: p.ask("/v2/keys/a").status == 200, 30, "the end of the hold")
+            continue
+        same((proxy.ask("/v2/keys/a")[::2], proxy.endpoints()), ((503, NONE), []))
+        has(proxy.ask("/metrics").body, 'moat_proxy_endpoints{state="held"} 1',
+            'etcd_proxy_dropped_total{method="GET",proxying_error="zero_endpoints"} 1')
+
+
+@test("a member that is silent, reads nothing, or breaks off its answer, is not waited for")
+def timeouts(scratch):
+    over = threading.Event()
+    proxy, (member,) = mocks(scratch, 1, "--proxy-failure-wait=0")
+    member.act = lambda r: (r.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
+                                          b"2\r\nab\r\n"), r.hang_up())
+    same(run(["curl", "-s", proxy.url + "/v2/keys/a"])[:2], (18, b"ab"), "it must not look whole")
+    member.act = lambda _: over.wait(60)
+    proxy = Proxy(scratch, [member.url], "--proxy-read-timeout=1000").up()
+    wait_for(proxy.endpoints, 30, "endpoints")
+    has(proxy.ask("/v2/keys/a").headers["Moat-Explain"], "--proxy-read-timeout")
+    over.set()
+    with socket.create_server(("127.0.0.1", free_port())) as deaf:
+        member.members = [f"http://127.0.0.1:{deaf.getsockname()[1]}"]
+        proxy = Proxy(scratch, [member.url], "--proxy-write-timeout=200").up()
+        wait_for(proxy.endpoints, 30, "endpoints")
+        has(proxy.ask("/v2/keys/a", "PUT", "v" * 15000000).headers["Moat-Explain"],
+            "--proxy-write-timeout")
+
+
+@test("a client that does not read holds up its member, not memory; one that goes ends its wait")
+def back_pressure(scratch):
+    proxy, (member,) = mocks(scratch, 1)
+    piece, count, sent, gone = os.urandom(2**20), 128, [], threading.Event()
+
+    def flood(request):
+        request.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % (count << 20))
+        for _ in range(count):
+            sent.append(request.wfile.write(piece))
+
+    def stands_still():
+        before = len(sent)
+        time.sleep(0.3)
+        return 0 < before == len(sent)
+
+    member.act = flood
+    before_kb = proxy.anon_kb()
+    client = http.client.HTTPConnection("127.0.0.1", proxy.port, timeout=30)
+    client.request("GET", "/v2/keys/large")
+    wait_for(stands_still, 30, "the member to be held up")
+    check(len(sent) < count and proxy.anon_kb() < before_kb + 16384, len(sent), proxy.anon_kb())
+    answer = client.getresponse()
+    check(all(answer.read(len(piece)) == piece for _ in range(count)), "the bytes differ")
+    member.act = lambda r: (r.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"),
+                            r.rfile.read(1), gone.set(), r.hang_up())
+    client.request("GET", "/v2/keys/a?wait=true")
+    client.getresponse().close()
+    client.close()
+    check(gone.wait(30), "the member still waits")
+
+
+@test("members that come and go are followed, the file outlives the flags, and the sick go last")
+def follows(scratch):
+    old, new = Mock(scratch), Mock(scratch)
+    proxy = Proxy(scratch, [old.url], "--proxy-refresh-interval=50").up()
+    same(wait_for(proxy.endpoints, 30, "endpoints"), [old.url])
+    listed = [{"peerURLs": [new.url], "clientURLs": [new.url]},
+              {"peerURLs": [new.url], "clientURLs": [nowhere()], "isLearner": True}]
+    old.pages["/members"] = json.dumps(listed)
+    wait_for(lambda: proxy.endpoints() == [new.url], 30, "the new member")
+    new.pages["/members"] = "<html>"
+    proxy.logs("answers /members with HTML")
+    same(proxy.ask("/v2/keys/a")[::2], (200, new.url), "what was known stays")
+    proxy.stop()
+    del new.pages["/members"]
+    new.members = [new.url, old.url]
+    proxy.program = [MOAT, "server", "--advertise-client-urls", proxy.url]
+    proxy.peers = [nowhere()]
+    proxy.start()
+    proxy.logs("already initialized as proxy before", "which goes before the flags")
+    first, second = wait_for(proxy.endpoints, 30, "endpoints")
+    (old if first == old.url else new).pages["/health"] = "<html>"
+    wait_for(lambda: proxy.endpoints() == [second, first], 30, "the other one to go first")
+    proxy.logs("does not answer /health with JSON")
+
+
+@test("a peer URL that is dead, a web server's or a client URL is named, with what is wrong")
+def no_cluster(scratch):
+    web, other, large, server = Mock(scratch), Mock(scratch), Mock(scratch), scratch.server()
+    web.pages["/members"] = "\n<!DOCTYPE html><title>Log in</title>"
+    other.pages["/members"] = '[{"peerURLs": 3}]'
+    large.pages["/members"] = "[" + " " * 2**20
+    server.start()
+    for url, cause in ((nowhere(), "Connection refused"), (web.url, "a web server is there"),
+                       (other.url, "no list of members"), (large.url, "too large"),
+                       (server.url, "is it a client URL")):
+        proxy = Proxy(scratch, [url]).up()
+        proxy.logs("failed to get cluster from remote peers", cause)
+        answer = proxy.ask("/v2/keys/a")
+        same(answer[::2], (503, NONE))
+        has(answer.headers["Moat-Explain"], url, cause)
+    proxy = Proxy(scratch, [web.url]).up()
+    del web.pages["/members"]
+    wait_for(proxy.endpoints, 25, "a cluster that comes late, before the usual interval is over")
+
+
+@test("an endpoint that leads back to the proxy, also through another one, is passed over")
+def loops(scratch):
+    member = Mock(scratch)
+    one, two = Proxy(scratch, [member.url]), Proxy(scratch, [member.url])
+    member.members = [one.url]
+    wait_for(one.up().endpoints, 30, "endpoints")
+    answer = one.ask("/v2/keys/a", "PUT", "value=1")
+    same(answer[::2], (502, unable(1)))
+    has(answer.headers["Moat-Explain"], "leads back to this proxy")
+    member.members = [two.url]
+    three = Proxy(scratch, [])
+    three.peers = [three.url]
+    three.up().logs("failed to get cluster from remote peers")
+    wait_for(lambda: "leads back" in three.ask("/").headers["Moat-Explain"], 30, "the cause")
+    one.stop()
+    wait_for(one.up().endpoints, 30, "endpoints")
+    member.members = [one.url]
+    wait_for(two.up().endpoints, 30, "endpoints")
+    has(one.ask("/v2/keys/a", "PUT", "value=1").headers["Moat-Explain"], "leads back to this proxy")
+    same(member.seen, [])
+
+
+@test("a broken file is refused with the way out; a member's directory stays a member's")
+def directories(scratch):
+    member = Mock(scratch)
+    proxy = Proxy(scratch, [nowhere()])
+    os.makedirs(os.path.dirname(proxy.file))
+    for text in ("", '{"PeerURLs":["http://a:1"', '{"PeerURLs":[]}', '{"PeerURLs":["a:1"]}', "\0" * 9):
+        pathlib.Path(proxy.file).write_text(text, encoding="utf-8")
+        has(proxy.sentence(), proxy.file, "Remove it")
+    pathlib.Path(proxy.file).write_bytes(f'\ufeff{{"PeerURLs":\r\n["{member.url}"]}}\r\n'.encode())
+    same(wait_for(proxy.up().endpoints, 30, "endpoints"), [member.url])
+    second = Proxy(scratch, [member.url])
+    second.port = proxy.port
+    has(second.sentence(), "another program listens there")
+    check(not os.path.exists(second.data), "a start that failed has left a directory")
+    server = scratch.server()
+    server.start()
+    server.stop()
+    has(Proxy(scratch, [member.url], data=server.data).sentence(), "data directory of a member")
+    server.flags = ["--proxy=on"]
+    server.start()
+    server.logs("already initialized as member before", "ready to serve client requests")
+    server.stop()
+    os.mkdir(os.path.join(server.data, "proxy"))
+    has(server.sentence(), "invalid datadir. Both member and proxy directories exist.")
+    same(run([MOAT, "proxy", "--help"])[1].count(b"--proxy-"), 5)
+
+
+@test("a full disk keeps the proxy from writing its file, not from serving")
+def full_disk(scratch):
+    member, disk = Mock(scratch), scratch.tmpfs("disk", "size=64k")
+    pathlib.Path(disk, "filler").write_bytes(bytes(65536))
+    proxy = Proxy(scratch, [member.url], "--proxy-refresh-interval=50", data=disk).up()
+    proxy.logs("proxy failed to write cluster file", "no space left")
+    same(proxy.ask("/v2/keys/a").status, 200)
+    os.remove(os.path.join(disk, "filler"))
+    wait_for(lambda: os.path.exists(proxy.file), 30, "the file")
+
+
+@test("its listener explains refusals, and both sides take new certificates without a start")
+def certificates(scratch):
+    made = Certificates(scratch)
+    made.authority("stranger")
+    made.sign("front", "IP:127.0.0.1", authority="stranger")
+    trust = ["--trusted-ca-file", made.file("ca.pem")]
+    server = Cluster(scratch, 1, *made.pair(), *trust).members[0]
+    server.start()
+    proxy = Proxy(scratch, [server.peer_url], *made.pair("front"), *trust, "--proxy-failure-wait=0")
+    proxy.up().logs("endpoints found")
+    curl = ["curl", "-s", "-D-", proxy.url + "/version"]
+    own = ["--cert", made.file("client.pem"), "--key", made.file("client.key")]
+    check(run([*curl, "--cacert", made.file("stranger.pem")])[0] != 0, "let in without a certificate")
+    proxy.logs("rejected connection", "--trusted-ca-file")
+    has(run([*curl, *own, "--cacert", made.file("stranger.pem")])[1].decode(), " 502", server.url)
+    made.sign("front", "IP:127.0.0.1")
+    wait_for(lambda: b"etcdserver" in run([*curl, *own, "--cacert", made.file("ca.pem")])[1], 30,
+             "the new certificate")
+
+
+@test("it finds its cluster by a domain's SRV records")
+def by_records(scratch):
+    member = Mock(scratch)
+    Names(scratch, {"_etcd-server._tcp.one.test": {"SRV": [(0, 0, member.port, "m.one.test")]},
+                    "m.one.test": {"A": ["127.0.0.1"]}})
+    proxy = Proxy(scratch, [], "--discovery-srv=one.test").up()
+    same(wait_for(proxy.endpoints, 30, "endpoints"), [member.url])
+    has(Proxy(scratch, [], "--discovery-srv=none.test").sentence(), "none.test")
+
+
+@test("a server for which a token has no place becomes a proxy with --discovery-fallback=proxy")
+def fallback(scratch):
+    service, member = scratch.server(), Mock(scratch)
+    service.start()
+    ask(service.port, "/v2/keys/token/_config/size", "PUT", "value=1")
+    ask(service.port, "/v2/keys/token/1", "PUT", f"value=one%3D{member.url}")
+    own = nowhere()
+    flags = ["--discovery", service.url + "/v2/keys/token", "--discovery-fallback=proxy"]
+    flags += ["--listen-peer-urls", own, "--initial-advertise-peer-urls", own]
+    late = Proxy(scratch, [], *flags, program=[MOAT, "server"]).up()
+    late.logs("falling back to proxy")
+    same(wait_for(late.endpoints, 30, "endpoints"), [member.url])
+    late.stop()
+    service.stop()
+    same(wait_for(late.up().endpoints, 30, "endpoints"), [member.url], "by its file")
