@@ -50,23 +50,33 @@ enum rc egress_parse(const char *url, struct egress_proxy *out, struct err *err)
 
 /* ---- HTTP ---- */
 
+/* What a status line says, as far as a terminal may be shown it. Empty: it is none. */
+static struct slice status_of(struct slice line)
+{
+    if (line.n < sizeof("HTTP/1.1") || !slice_has_prefix(line, SLICE_LIT("HTTP/1.")))
+        return (struct slice){0};
+    struct slice status = slice_skip(line, sizeof("HTTP/1.1"));
+    size_t n = 0;
+    while (n < status.n && status.p[n] >= ' ' && status.p[n] <= '~')
+        n++;
+    return slice_of(status.p, n);
+}
+
 static enum rc http_answer(struct egress *e, struct rd *r)
 {
-    static const size_t status_at = sizeof("HTTP/1.1");
-    struct slice first = {0};
+    struct slice status = {0};
     for (;;) {
         const uint8_t *end = r->in.n > 0 ? memchr(r->in.p, '\n', r->in.n) : NULL;
         if (!end)
             return RC_AGAIN;
         struct slice line = rd_bytes(r, (size_t)(end - r->in.p) + 1);
         line.n -= line.n > 1 && end[-1] == '\r' ? 2 : 1;
-        first = first.p ? first : line;
-        if (first.n <= status_at || !slice_has_prefix(first, SLICE_LIT("HTTP/1.")))
+        status = status.n > 0 ? status : status_of(line);
+        if (status.n == 0)
             return err_set(&e->err, RC_PROTOCOL, "it does not speak HTTP");
         if (line.n == 0)
             break;
     }
-    struct slice status = slice_skip(first, status_at);
     if (status.p[0] == '2')
         e->expect = NULL;
     else if (slice_has_prefix(status, SLICE_LIT("407")))
