@@ -62,9 +62,10 @@ soak: setup ## the long runs: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, 
 	@ln -sf $(program) build/moat
 	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-20000} MOAT_SSH_BITS=all tools/test --timeout-multiplier 100
 	@build/tests/sim/moat-cluster --once --seeds $${MOAT_CLUSTER_SEEDS:-5000} --resume build/soak.seed
+	@tests/powerloss/run 5000
 	@tests/powerloss/run prove
 	@tests/planted/run
-	@MOAT_DISKS=3 MOAT_CERTS=100 tests/integration/run space "field by field"
+	@MOAT_DISKS=3 MOAT_CERTS=200 tests/integration/run space "field by field"
 	@MOAT_CHURN_ROUNDS=20 tests/integration/run "1,000 tunnels"
 	@MOAT_CLUSTER_SEEDS=10 MOAT_CLUSTER_S=300 tests/integration/run "by seed"
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-1800} tools/fuzz
