@@ -19,7 +19,7 @@ HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "data")
 SUFFIX = ".tar.xz"
 EVERYTHING = {"key": "AA==", "range_end": "AA=="}
 PASSWORD = {"name": "root", "password": "secret"}
-VOLATILE = ("raft_term", "TTL", "client_urls", "clientURLs")  # of each life its own
+VOLATILE = ("raft_term", "TTL", "ttl", "client_urls", "clientURLs")  # of each life its own
 
 
 def names():
@@ -27,9 +27,11 @@ def names():
 
 
 def ask(url, path, body, token=None):
-    """The gateway's answer, with its status if it is a refusal."""
+    """The gateway's answer, with its status if it is a refusal. Without a body: a GET of that path."""
     headers = {"Authorization": token} if token else {}
     request = urllib.request.Request(f"{url}/v3/{path}", json.dumps(body).encode(), headers)
+    if body is None:
+        request = url + path
     try:
         with urllib.request.urlopen(request, timeout=20) as reply:
             return json.load(reply)
@@ -70,6 +72,9 @@ def questions(url, token):
     yield from (("auth/role/get", {"role": name}) for name in listed("auth/role/list", "roles"))
     yield "cluster/member/list", {}
     yield "maintenance/alarm", {"action": "GET"}
+    if "node" in ask(url, "/v2/keys/dir", None):
+        yield from ((f"/v2/keys/{path}", None) for path in ("?recursive=true", "dir/_hidden", "none"))
+        yield from ((f"/v2/keys/?wait=true&recursive=true&waitIndex={n}", None) for n in range(4, 24))
 
 
 def unpack(scratch, name):
@@ -182,6 +187,33 @@ def killed(scratch, flags):
     return server
 
 
+def v2(scratch, flags):
+    """The v2 store, too: each kind of write once in storage, and once in the log alone."""
+    server = scratch.server(*flags)
+
+    def write(method, path):
+        with urllib.request.urlopen(urllib.request.Request(f"{server.url}/v2/keys/{path}", method=method), timeout=20):
+            pass
+
+    server.start()
+    fill(server.url)
+    server.stop()
+    for top, end in (("dir", server.stop), ("later", server.kill)):
+        server.start()
+        write("PUT", f"{top}/brief?ttl=0")
+        harness.wait_for(lambda t=top: "status" in ask(server.url, f"/v2/keys/{t}/brief", None), 20, "expiry")
+        write("PUT", f"{top}/_hidden?value=%00%FF")
+        write("PUT", f"{top}/timed?value=1&ttl=3000000000")
+        write("PUT", f"{top}/timed?refresh=true&ttl=4000000000&prevExist=true")
+        write("POST", f"{top}/queue?value=2")
+        write("PUT", f"{top}/gone/key?value=3")
+        write("PUT", f"{top}/gone/key?value=4&prevValue=3")
+        write("DELETE", f"{top}/gone/key?prevValue=4")
+        write("DELETE", f"{top}/gone?dir=true")
+        end()
+    return server
+
+
 def answers(server):
     """All that is stored, asked for and answered."""
     token = login(server.url)
@@ -191,13 +223,13 @@ def answers(server):
     ]
 
 
-def record(version):
+def record(version, makers=(stopped, killed, v2)):
     """Make the samples, with the program that is tested. They are packed before it opens them again;
     what was a hole stays one."""
     flags = ["--name", "one", "--initial-cluster-token", "released"]
     flags += ["--initial-advertise-peer-urls", "http://10.0.0.1:2380"]
     flags += ["--initial-cluster", "one=http://10.0.0.1:2380"]
-    for make in (stopped, killed):
+    for make in makers:
         with harness.Scratch() as scratch:
             server = make(scratch, flags)
             archive = scratch.sub("sample.tar")
