@@ -123,8 +123,8 @@ static void ask(struct cluster *c, struct site *s)
 
 void admin_step(struct cluster *c)
 {
-    struct site *s = cluster_pick(c, true);
     struct errand *e = &c->errand;
+    struct site *s = e->via ? e->via : cluster_pick(c, true);
     if (e->field == 0 && !c->healing && c->changes)
         choose(c);
     bool there = s && !site_is_still(s) && !s->node.stopped &&

@@ -111,6 +111,7 @@ struct errand {
     uint32_t field; /* 0: nothing */
     uint64_t id;
     bool learner;
+    struct site *via; /* the member that is asked; NULL: any */
     bool busy;
 };
 

@@ -97,6 +97,7 @@ static uint64_t add_learner(void)
     c->errand.field = RAFT_REQUEST_MEMBER_ADD;
     c->errand.id = c->next_member++;
     c->errand.learner = true;
+    c->errand.via = stage.leader; /* a member that hangs would not answer */
     c->admin_ns = c->now_ns;
     for (unsigned ms = 0; ms < 5000 && stage.follower->configured == before; ms++)
         pass_ms(1);
