@@ -67,7 +67,7 @@ src = include_directories('src')
 # Bottom up: a folder may use only those before it (tools/layers.txt has the full rule).
 foreach folder : ['base', 'env', 'wire', 'crypto', 'doctor', 'conf', 'authz', 'kv', 'v2', 'store', 'bbolt', 'state', 'wal', 'quorum',
                   'member', 'io', 'pki', 'ssh', 'sshconf', 'permit', 'authority', 'snapshot', 'tls', 'peer', 'http',
-                  'rpc', 'api', 'cli', 'tunnel', 'keeper', 'hub', 'client', 'proxy', 'discovery', 'sim', 'cfssl', 'etcdca', 'ctl', 'ctl2', 'app', 'cmd']
+                  'rpc', 'api', 'cli', 'tunnel', 'keeper', 'hub', 'client', 'proxy', 'discovery', 'sim', 'grpcproxy', 'cfssl', 'etcdca', 'ctl', 'ctl2', 'app', 'cmd']
   subdir('src' / folder)
 endforeach
 

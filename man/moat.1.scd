@@ -124,6 +124,9 @@ without a command; under the name *etcdctl* it is *moat ctl*, and likewise for *
 *gateway* *start* [_OPTION_ ...]
 	Pass TCP connections on to the members of a cluster. See *moat-gateway*(1).
 
+*grpc-proxy* *start* [_OPTION_ ...]
+	Serve the v3 API on behalf of a cluster, as etcd's gRPC proxy does. See *moat-grpc-proxy*(1).
+
 *hub* [_COMMAND_]
 	Run an SSH server for tunnels only, or ask about one. See *moat-hub*(8).
 
@@ -220,6 +223,6 @@ moat ctl get greeting
 
 # SEE ALSO
 
-*moat-cfssl*(1), *moat-ctl*(1), *moat-gateway*(1), *moat-hub*(8), *moat-pki*(1), *moat-proxy*(1),
+*moat-cfssl*(1), *moat-ctl*(1), *moat-gateway*(1), *moat-grpc-proxy*(1), *moat-hub*(8), *moat-pki*(1), *moat-proxy*(1),
 *moat-relay*(1), *moat-server*(8), *moat-tunnel*(1),
 *etcdctl*(1)

@@ -7,6 +7,7 @@ app_lib = static_library('app', files(
   'durations.c',
   'first.c',
   'gateway.c',
+  'grpc_proxy.c',
   'gzip.c',
   'identity.c',
   'ids.c',
@@ -34,4 +35,4 @@ app_lib = static_library('app', files(
 ), include_directories: src, dependencies: [zlib])
 app = declare_dependency(link_with: app_lib, include_directories: src,
                          dependencies: [base, env, conf, store, state, wal, quorum, io, crypto, http, tls, peer, pki,
-                                        rpc, api, tunnel, client, proxy, discovery, zlib])
+                                        rpc, api, grpcproxy, tunnel, client, proxy, discovery, zlib])

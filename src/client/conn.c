@@ -46,8 +46,11 @@ struct client_call {
     bool unseen;
     bool served;
     bool status_set;
-    bool foreign; /* what answers is no gRPC */
     bool freed;   /* by its owner; it is freed with its stream */
+    bool foreign; /* what answers is no gRPC */
+    bool page;    /* nor was that asked for */
+    void (*news)(void *arg);
+    void *news_arg;
     unsigned http_status;
     struct buf content_type;
     size_t recv_max;
@@ -85,9 +88,11 @@ static void settle_conn(struct client_conn *c)
         conn_free(c);
 }
 
-/* Something is new of a call. */
-static void tell_of_call(struct client_conn *c)
+/* Something is new of a call; NULL: of one that is gone. */
+static void tell_of_call(struct client_conn *c, const struct client_call *call)
 {
+    if (call && call->news && !call->freed)
+        call->news(call->news_arg);
     tell(c);
     settle_conn(c);
 }
@@ -141,8 +146,8 @@ static void on_trailers(struct http_handler *h, void *ctx, const struct http_hea
     (void)h;
     for (size_t i = 0; i < n; i++)
         take_header(call, t[i].name, t[i].value);
-    call->foreign =
-        !call->status_set && !foreign_is_grpc(call->http_status, buf_slice(&call->content_type));
+    call->foreign = !call->page && !call->status_set &&
+                    !foreign_is_grpc(call->http_status, buf_slice(&call->content_type));
 }
 
 static void on_response(struct http_handler *h, void *ctx, const struct http_response *r)
@@ -152,7 +157,7 @@ static void on_response(struct http_handler *h, void *ctx, const struct http_res
     on_trailers(h, ctx, r->headers, r->header_count);
 }
 
-static struct slice unread(const struct client_call *call)
+struct slice client_call_unread(const struct client_call *call)
 {
     return slice_skip(buf_slice(&call->in), call->taken);
 }
@@ -163,8 +168,9 @@ static void settle_window(struct client_call *call)
 {
     struct slice message;
     size_t announced;
-    if (!call->conn || call->held == 0 ||
-        message_first(unread(call), call->conn->opt.recv_max, &message, &announced) != RC_AGAIN)
+    if (!call->conn || call->held == 0 || call->page ||
+        message_first(client_call_unread(call), call->conn->opt.recv_max, &message, &announced) !=
+            RC_AGAIN)
         return;
     size_t held = call->held;
     call->held = 0;
@@ -203,7 +209,7 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
         abandon(call);
     else
         settle_window(call);
-    tell_of_call(conn_of(h));
+    tell_of_call(conn_of(h), call);
 }
 
 /* The server has ended the call; reset is the name of the code if it was a reset, or NULL. */
@@ -228,7 +234,7 @@ static void on_end(struct http_handler *h, void *ctx)
     struct client_call *call = ctx;
     if (call->conn)
         call_ended(call, NULL);
-    tell_of_call(conn_of(h));
+    tell_of_call(conn_of(h), call);
 }
 
 static void call_free(struct client_call *call)
@@ -250,9 +256,10 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
     else if (call->conn)
         call_ended(call, http_stream_reset_name(call->stream));
     call->stream = NULL;
-    if (call->freed)
+    bool freed = call->freed;
+    if (freed)
         call_free(call);
-    tell_of_call(conn_of(h));
+    tell_of_call(conn_of(h), freed ? NULL : call);
 }
 
 static enum http_pull pull(struct http_source *src, struct buf *out, size_t max)
@@ -441,8 +448,8 @@ enum rc client_conn_state(const struct client_conn *c, struct err *err)
 
 /* Calls again */
 
-struct client_call *client_call_new(struct client_conn *c, const char *path,
-                                    const struct client_header *headers, size_t headers_n)
+static struct client_call *begin(struct client_conn *c, bool page, const char *path,
+                                 const struct client_header *headers, size_t headers_n)
 {
     static const struct http_source_ops ops = {pull, release};
     must(headers_n <= CLIENT_HEADERS_MAX);
@@ -451,6 +458,7 @@ struct client_call *client_call_new(struct client_conn *c, const char *path,
     call->source.ops = &ops;
     call->recv_max = c->opt.recv_max;
     call->turn = c->opt.turn;
+    call->page = page;
     if (!c->http) {
         client_status_set(&call->status, GRPC_UNAVAILABLE, "%s", c->why.text);
         call->status_set = call->unseen = true;
@@ -463,15 +471,32 @@ struct client_call *client_call_new(struct client_conn *c, const char *path,
     };
     for (size_t i = 0; i < headers_n; i++)
         all[3 + i] = (struct http_header){slice_str(headers[i].name), headers[i].value};
-    const struct http_request r = {.method = SLICE_LIT("POST"),
+    const struct http_request r = {.method = slice_str(page ? "GET" : "POST"),
                                    .path = slice_str(path),
                                    .authority = slice_str(c->authority),
                                    .headers = all,
-                                   .header_count = 3 + headers_n};
+                                   .header_count = page ? 0 : 3 + headers_n};
     call->conn = c;
     list_add_tail(&c->calls, &call->item);
-    call->stream = http_client_request(c->http, &r, &call->source, call);
+    call->stream = http_client_request(c->http, &r, page ? NULL : &call->source, call);
     return call;
+}
+
+struct client_call *client_call_new(struct client_conn *c, const char *path,
+                                    const struct client_header *headers, size_t headers_n)
+{
+    return begin(c, false, path, headers, headers_n);
+}
+
+struct client_call *client_call_get(struct client_conn *c, const char *path)
+{
+    return begin(c, true, path, NULL, 0);
+}
+
+void client_call_notify(struct client_call *call, void (*news)(void *arg), void *arg)
+{
+    call->news = news;
+    call->news_arg = arg;
 }
 
 void client_call_send(struct client_call *call, struct slice message)
@@ -515,7 +540,7 @@ enum rc client_call_next(struct client_call *call, struct buf *out)
 {
     struct slice message = {0};
     size_t announced = 0;
-    enum rc rc = message_first(unread(call), call->recv_max, &message, &announced);
+    enum rc rc = message_first(client_call_unread(call), call->recv_max, &message, &announced);
     if (rc == RC_OK) {
         buf_clear(out);
         buf_append_slice(out, message);

@@ -66,6 +66,13 @@ const char *client_conn_missing(const struct client_conn *c);
  * be connected. */
 struct client_call *client_call_new(struct client_conn *c, const char *path,
                                     const struct client_header *headers, size_t headers_n);
+/* Ask for a page on the same connection. When the call is over, client_call_unread has the body, of
+ * at most CLIENT_WINDOW bytes; its status means nothing. */
+struct client_call *client_call_get(struct client_conn *c, const char *path);
+struct slice client_call_unread(const struct client_call *call); /* what has come, and waits */
+/* Call it before `changed` whenever this call has news, for an owner of many. It may use nothing of
+ * the connection. */
+void client_call_notify(struct client_call *call, void (*news)(void *arg), void *arg);
 void client_call_send(struct client_call *call, struct slice message);
 void client_call_finish(struct client_call *call); /* no more messages from us */
 

@@ -9,6 +9,7 @@ cmd_lib = static_library('cmd', files(
   'doctor_ssh.c',
   'etcdutl.c',
   'gateway.c',
+  'grpc_proxy.c',
   'hub.c',
   'hub_ask.c',
   'hub_audit.c',

@@ -1,5 +1,6 @@
 /* table - moat's own commands, with their options. */
 #include "cmd/cmd.h"
+#include "cmd/grpc_proxy.h"
 #include "cmd/hub.h"
 #include "tunnel/bastion.h"
 
@@ -9,7 +10,7 @@ static const char about[] =
     "under the names etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, what the\n"
     "commands ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel take. The manuals\n"
     "moat(1), moat-ctl(1), moat-cfssl(1), moat-pki(1), moat-relay(1), moat-tunnel(1),\n"
-    "moat-proxy(1), moat-gateway(1),\n"
+    "moat-proxy(1), moat-gateway(1), moat-grpc-proxy(1),\n"
     "moat-hub(8) and moat-server(8) say more, once `make install` or the package has\n"
     "put them where man looks.";
 
@@ -408,6 +409,9 @@ static const struct cmd commands[] = {
     {"gateway", NULL, "pass TCP connections on to the members, as etcd's gateway does"},
     {"gateway start", NULL, "start the gateway", .is.text = about_gateway,
      COMMAND_FLAGS(gateway_flags), .run = moat_gateway_start},
+    {"grpc-proxy", NULL, "serve the v3 API on behalf of a cluster, as etcd's grpc-proxy does"},
+    {"grpc-proxy start", NULL, "start the gRPC proxy", .is.text = grpc_proxy_about,
+     COMMAND_FLAGS(grpc_proxy_flags), .run = moat_grpc_proxy},
     {"help", "[command]", "print the help of a command", .is.reads = READS_NOTHING,
      .run = moat_help},
     {"hub", NULL, "run an SSH server for tunnels only", .is.text = about_hub,

@@ -16,6 +16,7 @@ INSTALLED = {
     "share/man/man1/moat-cfssl.1",
     "share/man/man1/moat-ctl.1",
     "share/man/man1/moat-gateway.1",
+    "share/man/man1/moat-grpc-proxy.1",
     "share/man/man1/moat-pki.1",
     "share/man/man1/moat-proxy.1",
     "share/man/man1/moat-relay.1",

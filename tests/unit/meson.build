@@ -2,6 +2,6 @@
 # a file of its own beside this one; a program links only what its folder may use.
 foreach folder : ['base', 'env', 'wire', 'doctor', 'conf', 'authz', 'kv', 'v2', 'store', 'bbolt', 'state', 'wal',
                   'quorum', 'member', 'io', 'crypto', 'pki', 'ssh', 'authority', 'snapshot', 'tls', 'peer', 'http', 'rpc', 'api',
-                  'sshconf', 'permit', 'tunnel', 'keeper', 'hub', 'client', 'proxy', 'discovery', 'sim', 'cli', 'cfssl', 'etcdca', 'ctl', 'app', 'cmd']
+                  'sshconf', 'permit', 'tunnel', 'keeper', 'hub', 'client', 'proxy', 'discovery', 'sim', 'grpcproxy', 'cli', 'cfssl', 'etcdca', 'ctl', 'app', 'cmd']
   subdir(folder)
 endforeach
