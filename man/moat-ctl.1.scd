@@ -35,7 +35,8 @@ address.
 *--discovery-srv*=example.org takes the endpoints from DNS: https ones from the SRV records of
 \_etcd-client-ssl.\_tcp.example.org, then http ones from those of \_etcd-client.\_tcp.example.org, unless
 *--insecure-discovery=false* leaves these out. With *--discovery-srv-name*=blue the records are those of
-\_etcd-client-ssl-blue and \_etcd-client-blue. If none are left, *--endpoints* counts.
+\_etcd-client-ssl-blue and \_etcd-client-blue. If none are left, *--endpoints* counts. Records can be forged, so a
+server's certificate must then be for example.org, too.
 
 # THROUGH SSH
 

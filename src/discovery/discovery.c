@@ -62,7 +62,7 @@ enum rc discovery_find(const struct conf *conf, struct log *log, struct conf_url
     struct conf_urls urls = {0};
     enum rc rc = search(&s, &text, err);
     if (rc == RC_OK)
-        rc = conf_members_parse(slice_str((const char *)text.p), &members, &n, err);
+        rc = conf_members_parse(slice_of(text.p, text.n - 1), &members, &n, err);
     /* Any member tells who the others are, so URLs beyond the limit are not missed. */
     for (size_t i = 0; i < n && conf_urls_merge(&urls, &members[i].peer_urls) == RC_OK; i++)
         ;
