@@ -159,58 +159,58 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 	hours, a duration, or revisions of history to keep; 0 keeps all. Default: 0.
 
 *--discovery*=_TEXT_
-	URL of a v2 discovery token. In this version only the default is taken: it does not look for other members, name them yourself.
+	URL of a token at which the first members find each other.
 
 *--discovery-cacert*=_TEXT_
-	CA file that discovery servers must match. In this version it changes nothing: it only shapes discovery, which is not in use.
+	CA file that discovery servers must match.
 
 *--discovery-cert*=_TEXT_
-	certificate shown to discovery servers. In this version it changes nothing: it only shapes discovery, which is not in use.
+	certificate shown to discovery servers.
 
 *--discovery-dial-timeout*=_DURATION_
-	longest wait for a connection to discovery. Default: 2s. In this version it changes nothing: it only shapes discovery, which is not in use.
+	longest wait for a connection to --discovery-endpoints. Default: 2s.
 
 *--discovery-endpoints*=_TEXT,…_
-	servers of v3 discovery. In this version only the default is taken: it does not look for other members, name them yourself.
+	servers that have --discovery-token (v3 discovery).
 
 *--discovery-fallback*=_exit|proxy_
-	what to do when discovery fails. Default: exit. In this version it changes nothing: it only shapes discovery, which is not in use.
+	what to do if the token's cluster is full. Default: exit.
 
 *--discovery-insecure-skip-tls-verify*=_true|false_
-	take any certificate of discovery servers. Default: false. In this version it changes nothing: it only shapes discovery, which is not in use.
+	take any certificate of discovery servers. Default: false.
 
 *--discovery-insecure-transport*=_true|false_
-	talk to discovery servers without TLS. Default: true. In this version it changes nothing: it only shapes discovery, which is not in use.
+	no TLS for --discovery-endpoints without a scheme. Default: true.
 
 *--discovery-keepalive-time*=_DURATION_
-	time between pings to discovery. Default: 2s. In this version it changes nothing: it only shapes discovery, which is not in use.
+	time between pings to --discovery-endpoints; 10s if less. Default: 2s.
 
 *--discovery-keepalive-timeout*=_DURATION_
-	longest wait for a ping's answer. Default: 6s. In this version it changes nothing: it only shapes discovery, which is not in use.
+	longest wait for a ping's answer. Default: 6s.
 
 *--discovery-key*=_TEXT_
-	key of --discovery-cert. In this version it changes nothing: it only shapes discovery, which is not in use.
+	key of --discovery-cert.
 
 *--discovery-password*=_TEXT_
-	password at discovery. In this version it changes nothing: it only shapes discovery, which is not in use.
+	password at discovery servers.
 
 *--discovery-proxy*=_TEXT_
-	HTTP proxy on the way to v2 discovery. In this version it changes nothing: it only shapes discovery, which is not in use.
+	HTTP proxy on the way to --discovery: [user:password@]host:port.
 
 *--discovery-request-timeout*=_DURATION_
-	longest wait for an answer of discovery. Default: 5s. In this version it changes nothing: it only shapes discovery, which is not in use.
+	longest wait for an answer of discovery servers. Default: 5s.
 
 *--discovery-srv*=_TEXT_
-	domain whose SRV records name the members. In this version only the default is taken: it does not look for other members, name them yourself.
+	domain whose SRV records name the first members.
 
 *--discovery-srv-name*=_TEXT_
-	suffix of the SRV service's name. In this version it changes nothing: it only shapes discovery, which is not in use.
+	suffix of the SRV service's name.
 
 *--discovery-token*=_TEXT_
-	token of v3 discovery. In this version only the default is taken: it does not look for other members, name them yourself.
+	token at which the first members find each other (v3 discovery).
 
 *--discovery-user*=_TEXT_
-	user, or user:password, at discovery. In this version it changes nothing: it only shapes discovery, which is not in use.
+	user, or user:password, at discovery servers.
 
 *--initial-advertise-peer-urls*=_URL,…_
 	URLs that other members are told. Default: http://localhost:2380.
@@ -464,10 +464,10 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 ## v2 API and proxy
 
 *--enable-v2*=_true|false_
-	serve the v2 API. Default: false. In this version only the default is taken: the v2 API comes with a later one.
+	serve the v2 API on all client URLs; if false is given, on none; if nothing is given, on those on loopback and Unix sockets, and under the name etcd also on those that want a certificate of --trusted-ca-file. Default: false.
 
 *--experimental-enable-v2v3*=_TEXT_
-	serve v2 from v3 keys under this prefix. In this version only the default is taken: the v2 API comes with a later one.
+	serve v2 from v3 keys under this prefix. In this version only the default is taken: the keys of v2 are apart from those of v3, and --enable-v2 serves them.
 
 *--proxy*=_off|readonly|on_
 	run as a v2 proxy. Default: off. In this version only the default is taken: the v2 proxy comes with a later one.
@@ -488,7 +488,7 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 	milliseconds to wait for a member to take bytes. Default: 5000. In this version it changes nothing: it only shapes the v2 proxy, which is not in use.
 
 *--v2-deprecation*=_TEXT_
-	how far etcd has dropped its v2 store. Default: write-only. In this version it changes nothing: there is no v2 store to drop.
+	how far etcd has dropped its v2 store. Default: write-only. In this version it changes nothing: the v2 store is always kept, and --enable-v2 says where it is served.
 
 ## Unsafe
 
