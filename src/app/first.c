@@ -47,7 +47,6 @@ enum rc first_discover(struct first *f, struct err *err)
     if (!f->undiscovered || !f->dir->fresh || datadir_has_log(f->dir, f->env->disk))
         return RC_OK;
     enum rc rc = discover(f, err);
-    f->full = rc == RC_EXISTS;
     return rc == RC_OK ? check(f, err) : rc;
 }
 

@@ -16,12 +16,12 @@ struct first { /* all are the server's */
     struct others *others;
     struct secure *peers;
     bool undiscovered; /* discovery is to name the members, and was not asked */
-    bool full;         /* it was, and the cluster has no place for this member */
 };
 
 /* Set dir and id, and check what a new member needs. Changes nothing. */
 MUST_USE enum rc first_look(struct first *f, struct err *err);
-/* Discovery, if it is asked for and there are no data. RC_CANCELED: a signal has ended the wait. */
+/* Discovery, if it is asked for and there are no data. RC_CANCELED: a signal has ended the wait.
+ * RC_EXISTS: the cluster is full. */
 MUST_USE enum rc first_discover(struct first *f, struct err *err);
 
 /* Was a first start by discovery cut off after it had made its files, and before it had noted the

@@ -132,7 +132,7 @@ const struct conf_flag conf_flags[] = {
      "servers that have --discovery-token (v3 discovery)",
      .yaml = "discovery-config.client.endpoints", .since = "3.6"},
     {"discovery-fallback", CONF_CLUSTER, CONF_CHOICE, CONF_WORKS, "exit", FIELD(discovery.fallback),
-     "what to do if the token's cluster is full", .since = "3.4", .choices = "exit|proxy"},
+     "what to do if --discovery finds it full", .since = "3.4", .choices = "exit|proxy"},
     {"discovery-insecure-skip-tls-verify", CONF_CLUSTER, CONF_BOOL, CONF_WORKS, "false",
      FIELD(discovery.skip_verify), "take any certificate of discovery servers",
      .yaml = "discovery-config.client.secure.insecure-skip-tls-verify", .since = "3.6"},

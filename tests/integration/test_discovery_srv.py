@@ -6,6 +6,7 @@ from certificates import Certificates
 from cluster import Etcd
 from harness import check, has, same, test, wait_for
 from names import Names
+from proxies import Proxy
 from sshlab import Lab
 from test_discovery_token import Seekers, says
 from test_ssh_trust import UNBOUND
@@ -40,6 +41,9 @@ def by_records(scratch):
     ours.client(ours.members[0]).put(b"a", b"1")
     same(ours.ids(), wanted[0])
     has(ours.ctl()("member", "list"), *(line.split(", ")[3] for line in wanted[1].splitlines()))
+
+    proxy = Proxy(scratch, [], *flags).up()
+    wait_for(lambda: len(proxy.endpoints()) == 2, 60, "a proxy to find them")
 
     ctl = ours.ctl()
     ours.places = []

@@ -15,6 +15,7 @@ import etcd
 from certificates import Certificates
 from cluster import Cluster, Etcd
 from harness import MOAT, Server, check, free_port, has, peer, run, same, test, wait_for
+from proxies import Proxy
 from test_tls_client import Secured
 
 WAITS = "found peers from discovery server; waiting for more"
@@ -174,6 +175,27 @@ def refusals(scratch):
     curl("-XDELETE", url + "?recursive=true")
     same(first.process.wait(60), 1)
     has(first.log(), "discovery: size key not found")
+
+
+@test("a proxy waits for a token's cluster without taking a place, and one too many becomes one (D6)")
+def proxies(scratch):
+    service = scratch.server()
+    service.start()
+    service.client().put(b"/_etcd/registry/blue/_config/size", b"1")
+    by_token = ["--discovery-token", "blue", "--discovery-endpoints", service.url]
+    by_url = ["--discovery", v2_token(service, "token", 1)]
+    for flags in (by_token, by_url):
+        proxy = Proxy(scratch, [], *flags)
+        says(proxy.spawn(), WAITS)
+        member = Seekers(scratch, 1, *flags).start().members[0]
+        wait_for(proxy.listens, 60, "the proxy")
+        wait_for(lambda p=proxy, m=member: p.endpoints() == [m.url], 60, "its endpoint")
+    late = Seekers(scratch, 1, *by_url, "--discovery-fallback", "proxy").members[0]
+    late.start()
+    has(late.log(), "discovery cluster is full, falling back to proxy")
+    curl("-XPUT", late.url + "/v2/keys/a", "-d", "value=1")
+    has(curl(member.url + "/v2/keys/a"), '"value":"1"')
+    same(len(entries(by_url[1])), 1)
 
 
 class Forwarder(socketserver.StreamRequestHandler):
