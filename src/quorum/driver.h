@@ -8,6 +8,7 @@
 #include "quorum/configuration.h"
 #include "quorum/quorum.h"
 #include "quorum/tail.h"
+#include "quorum/traffic.h"
 
 #include <raft.h>
 
@@ -62,6 +63,7 @@ struct quorum {
     size_t link_n;
     size_t link_cap;
     struct timer timeout;
+    struct traffic traffic;
 };
 
 /* Feed one event to the core and carry out the update, in the order of R1. */

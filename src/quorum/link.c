@@ -88,8 +88,11 @@ void link_queue(struct quorum *q, const struct raft_message *m)
 {
     struct link *l = find(q, m->server_id);
     const struct raft_append_entries *a = &m->append_entries;
-    if (!l || !l->up)
+    if (!l || !l->up) {
+        if (m->type == RAFT_APPEND_ENTRIES)
+            traffic_lost(&q->traffic, m->server_id, env_now_ns(q->env));
         return;
+    }
     if (m->type == RAFT_APPEND_ENTRIES && a->n_entries > 0) {
         queue_append(l, a);
         if (l->term != a->term)
@@ -146,6 +149,8 @@ void link_confirmed(struct quorum *q, uint64_t from, const struct raft_append_en
     if (!l)
         return;
     bool waits = l->append_n > 0;
+    if (r->rejected == 0)
+        traffic_confirmed(&q->traffic, from, r->last_log_index, env_now_ns(q->env));
     if (r->rejected > 0) { /* what follows is sent again */
         l->older = l->newer = (struct load){0};
         l->fed = 0;
@@ -257,6 +262,7 @@ static void put_entries(struct link *l, struct append *a, struct buf *out)
     note_sent(l, a->term, a->prev, a->prev_term);
     l->fed = a->prev;
     count_sent(l, a->prev, bytes);
+    traffic_sent(&l->quorum->traffic, l->id, a->prev, out->n - begun, env_now_ns(l->quorum->env));
 }
 
 /* The core sends all again that is not confirmed by the next heartbeat. Here nothing gets lost on

@@ -328,6 +328,8 @@ enum rc quorum_receive(struct quorum *q, uint64_t from, struct slice message, st
         struct raft_entry *entries =
             m.type == RAFT_APPEND_ENTRIES ? m.append_entries.entries : NULL;
         if (rc == RC_OK) {
+            if (m.type == RAFT_APPEND_ENTRIES && m.append_entries.n_entries > 0)
+                traffic_received(&q->traffic, message.n, env_now_ns(q->env));
             rc = receive_core(q, &m, kind != MESSAGE_COMMITTED, err);
             free(entries);
             if (rc != RC_OK)
