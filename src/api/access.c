@@ -11,20 +11,25 @@ static const struct slice none = {0};
 
 /* ---- Who ---- */
 
-enum etcd_error access_who(struct api *a, struct rpc_call *call, struct auth_who *out)
+enum etcd_error access_identify(struct api *a, struct slice token, struct slice name,
+                                struct auth_who *out)
 {
     struct auth *auth = state_auth(a->state);
     *out = (struct auth_who){0};
     if (!auth_is_enabled(auth))
         return ETCD_OK;
-    if (!call->token.p) {
-        if (call->name.n > 0)
-            *out = (struct auth_who){.user = call->name, .revision = auth_revision(auth)};
+    if (!token.p) {
+        if (name.n > 0)
+            *out = (struct auth_who){.user = name, .revision = auth_revision(auth)};
         return ETCD_OK;
     }
-    bool known = a->opt.jwt ? token_cache_verify(a, call->token, out)
-                            : auth_find_token(auth, call->token, out);
+    bool known = a->opt.jwt ? token_cache_verify(a, token, out) : auth_find_token(auth, token, out);
     return known ? ETCD_OK : ETCD_INVALID_AUTH_TOKEN;
+}
+
+enum etcd_error access_who(struct api *a, struct rpc_call *call, struct auth_who *out)
+{
+    return access_identify(a, call->token, call->name, out);
 }
 
 bool access_has_users(void *arg)

@@ -9,8 +9,12 @@
 
 #include "api/inner.h"
 
-/* Identify the caller: nobody without a token, ETCD_INVALID_AUTH_TOKEN with an unknown one. The
- * name borrows until the next entry is applied. */
+/* Identify a caller by its token (p NULL: none) and the name in its certificate: nobody without
+ * either, ETCD_INVALID_AUTH_TOKEN with an unknown token. The user's name borrows until the next
+ * entry is applied. */
+MUST_USE enum etcd_error access_identify(struct api *a, struct slice token, struct slice name,
+                                         struct auth_who *out);
+/* The same for a call. */
 MUST_USE enum etcd_error access_who(struct api *a, struct rpc_call *call, struct auth_who *out);
 
 /* rpc_options.has_users: is authentication on? */

@@ -4,6 +4,7 @@
 #include "api/inner.h"
 #include "api/token_cache.h"
 #include "api/v2_keys.h"
+#include "api/v2_rights.h"
 #include "api/v2_stream.h"
 #include "base/mem.h"
 
@@ -12,10 +13,25 @@
 static void applied(struct member_observer *o, struct state *s, const struct wal_entry *e,
                     struct member_proposal *p, const struct state_reply *reply, uint64_t took_ns)
 {
+    struct api *a = CONTAINER_OF(o, struct api, observer);
     (void)s;
     if (api_is_write(p))
-        metrics_applied(CONTAINER_OF(o, struct api, observer), e->body, took_ns,
-                        reply->error == ETCD_OK);
+        metrics_applied(a, e->body, took_ns, reply->error == ETCD_OK);
+    if (v2_rights_changed(a)) /* before the next entry tells a waiter anything */
+        v2_streams_judge(a);
+}
+
+static struct api_moment now(const struct api *a)
+{
+    struct clock *clock = a->opt.env->clock;
+    return (struct api_moment){clock->mono_ns(clock), clock->wall_ns(clock)};
+}
+
+static void led(struct member_observer *o, uint64_t leader)
+{
+    struct api *a = CONTAINER_OF(o, struct api, observer);
+    a->led = now(a);
+    api_led(o, leader);
 }
 
 struct api *api_new(const struct api_options *opt)
@@ -57,7 +73,9 @@ struct api *api_new(const struct api_options *opt)
     });
     routes_open(a);
     v2_keys_open(a);
-    a->observer = (struct member_observer){.applied = applied, .led = api_led};
+    list_init(&a->v2_changes.waiting);
+    a->started = now(a);
+    a->observer = (struct member_observer){.applied = applied, .led = led};
     member_observe(a->member, &a->observer);
     return a;
 }
@@ -102,6 +120,7 @@ void api_free(struct api *a)
     rpc_server_free(a->rpc);
     routes_close(a);
     v2_keys_close(a);
+    v2_logins_free(a);
     buf_fini(&a->space.text);
     buf_fini(&a->missing);
     token_cache_free(a);

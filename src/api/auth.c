@@ -1,10 +1,10 @@
 /* The Auth service (etcd's rpc.proto, service Auth).
  *
- * Workers hash passwords, and compare them with hashes: a few at once, the others wait in a
- * user_queue. So wrong passwords for one user do not keep others from logging in. A password exists
- * in its request and in the copy that waits for a worker; both are wiped. The log has hashes
- * only. */
+ * Passwords take turns in the pool (api/passwords.h). A password exists in its request and in the
+ * copy that waits for a worker; both are wiped. The log has hashes only. */
 #include "api/access.h"
+#include "api/passwords.h"
+#include "api/v2_rights.h"
 #include "authz/password.h"
 #include "authz/simple_token.h"
 #include "base/base64.h"
@@ -13,9 +13,9 @@
 #include "base/secret.h"
 #include "base/wr.h"
 #include "crypto/jwt.h"
+#include "member/v2.h"
 #include "wire/raft_request.h"
 
-#include <stdatomic.h>
 #include <stdlib.h>
 
 /* ---- What needs no password ---- */
@@ -61,11 +61,58 @@ static bool has_room(struct api *a, struct rpc_call *call, uint32_t field)
     return false;
 }
 
+/* AuthEnable closes the v2 API even if that was opened under an earlier one. In its call's arena.
+ */
+struct enabling {
+    struct member_proposal proposal;
+    struct api *api;
+    struct rpc_call *call;
+    struct slice request;
+};
+
+static void enable_now(struct api *a, struct rpc_call *call, void *request);
+
+static void v2_closed(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct enabling *e = CONTAINER_OF(p, struct enabling, proposal);
+    buf_fini(&reply->body);
+    if (reply->error == ETCD_OK)
+        enable_now(e->api, e->call, e);
+    else
+        rpc_fail_etcd(e->call, reply->error, api_explain_refusal(e->api, e->call, why));
+}
+
+static void v2_closes_late(struct member_proposal *p, enum member_why why)
+{
+    struct enabling *e = CONTAINER_OF(p, struct enabling, proposal);
+    rpc_fail_early(e->call, ETCD_TIMEOUT, api_explain_late(e->api, why));
+}
+
+static void enable_now(struct api *a, struct rpc_call *call, void *request)
+{
+    static const struct member_proposal_ops ops = {.done = v2_closed, .late = v2_closes_late};
+    struct enabling *e = request;
+    struct v2_request closing;
+    e->proposal.ops = &ops;
+    if (rpc_gone(call))
+        rpc_fail_etcd(call, ETCD_CANCELED, NULL);
+    else if (v2_rights_lapsed(a, &closing))
+        (void)member_propose_v2(a->member, &e->proposal, &closing, rpc_call_origin(call));
+    else
+        api_propose(a, call, RAFT_REQUEST_AUTH_ENABLE, e->request, 0);
+}
+
 void serve_auth(void *arg, struct rpc_call *call, struct slice message)
 {
     const struct wire_method *m = call->method->spec;
     if (!api_decode(call, m->request, message, arena_alloc(&call->arena, wire_size(m->request))))
         return;
+    if (m->entry == RAFT_REQUEST_AUTH_ENABLE) {
+        struct enabling *e = arena_alloc(&call->arena, sizeof(*e));
+        *e = (struct enabling){.api = arg, .call = call, .request = message};
+        api_read(arg, call, false, enable_now, e);
+        return;
+    }
     if (!m->repeatable) {
         if (has_room(arg, call, m->entry))
             api_propose(arg, call, m->entry, message, 0);
@@ -81,13 +128,8 @@ void serve_auth(void *arg, struct rpc_call *call, struct slice message)
 /* A job: a password to hash or compare, or a token to sign. It has its own memory, because that of
  * the call is not wiped. */
 struct pool_work {
-    struct job job;
-    struct user_queue_item item;
-    bool hashes; /* now, in the pool */
-    struct api *api;
+    struct password_job job;
     struct rpc_call *call;
-    void (*work)(struct pool_work *w); /* in the pool */
-    void (*then)(struct pool_work *w); /* on the loop; frees */
     struct secret name;
     struct secret password;
     uint32_t field;
@@ -101,9 +143,14 @@ struct pool_work {
     struct buf body; /* an answer that waits for its token */
 };
 
+static struct pool_work *of(struct password_job *j)
+{
+    return CONTAINER_OF(j, struct pool_work, job);
+}
+
 static void pool_work_free(struct pool_work *w)
 {
-    w->api->pool_jobs--;
+    password_job_fini(&w->job);
     secret_fini(&w->name);
     secret_fini(&w->password);
     secret_fini(&w->hash);
@@ -112,106 +159,28 @@ static void pool_work_free(struct pool_work *w)
     free(w);
 }
 
-static void pool_run(struct job *job)
-{
-    struct pool_work *w = CONTAINER_OF(job, struct pool_work, job);
-    if (!atomic_load(&w->api->closing)) /* nobody waits for what may take minutes */
-        w->work(w);
-}
-
 static void pool_refuse(struct pool_work *w, enum etcd_error e, const char *explain)
 {
     rpc_fail_etcd(w->call, e, explain);
     pool_work_free(w);
 }
 
-static void hash_next(struct api *a);
-
-static void pool_done(struct job *job)
+static void job_refused(struct password_job *j, enum etcd_error e, const char *explain)
 {
-    struct pool_work *w = CONTAINER_OF(job, struct pool_work, job);
-    struct api *a = w->api;
-    if (w->hashes)
-        a->passwords_now--;
-    w->hashes = false;
-    if (atomic_load(&a->closing)) {
-        pool_refuse(w, ETCD_STOPPED, NULL);
-        return;
-    }
-    w->then(w);
-    hash_next(a);
+    pool_refuse(of(j), e, explain);
 }
 
-static void pool_submit(struct pool_work *w, void (*work)(struct pool_work *w),
-                        void (*then)(struct pool_work *w))
+static bool job_is_gone(struct password_job *j)
 {
-    w->work = work;
-    w->then = then;
-    w->job = (struct job){.run = pool_run, .done = pool_done};
-    worker_submit(w->api->opt.env->workers, QUEUE_POOL, &w->job);
-}
-
-static void hash_next(struct api *a)
-{
-    while (a->passwords_now < API_PASSWORDS_NOW) {
-        struct user_queue_item *item = user_queue_next(&a->passwords);
-        if (!item)
-            return;
-        struct pool_work *w = CONTAINER_OF(item, struct pool_work, item);
-        if (rpc_gone(w->call)) { /* nobody waits for what it costs */
-            pool_refuse(w, ETCD_CANCELED, NULL);
-            continue;
-        }
-        a->passwords_now++;
-        w->hashes = true;
-        pool_submit(w, w->work, w->then);
-    }
-}
-
-/* Drop jobs whose client is gone, to make room for others. */
-static void drop_gone(struct api *a)
-{
-    list_each (at, &a->passwords.waiting) {
-        struct user_queue_item *item = CONTAINER_OF(at, struct user_queue_item, link);
-        struct pool_work *w = CONTAINER_OF(item, struct pool_work, item);
-        if (!rpc_gone(w->call))
-            continue;
-        user_queue_remove(&a->passwords, item);
-        pool_refuse(w, ETCD_CANCELED, NULL);
-    }
-}
-
-/* Queue the job for this user. If too many wait, the user with the most loses one, which may be
- * this one: do not use w afterwards. */
-static void pool_wait(struct pool_work *w, struct slice user, void (*work)(struct pool_work *w),
-                      void (*then)(struct pool_work *w))
-{
-    struct api *a = w->api;
-    w->work = work;
-    w->then = then;
-    user_queue_add(&a->passwords, &w->item, user, rpc_call_origin(w->call));
-    if (a->pool_jobs > API_PASSWORDS_MAX)
-        drop_gone(a);
-    struct user_queue_item *excess =
-        a->pool_jobs > API_PASSWORDS_MAX ? user_queue_excess(&a->passwords) : NULL;
-    if (excess)
-        pool_refuse(CONTAINER_OF(excess, struct pool_work, item), ETCD_REQUEST_TOO_MANY_REQUESTS,
-                    "too many passwords wait to be checked: try again");
-    hash_next(a);
-}
-
-void api_stop_passwords(struct api *a)
-{
-    for (struct user_queue_item *item; (item = user_queue_next(&a->passwords));)
-        pool_refuse(CONTAINER_OF(item, struct pool_work, item), ETCD_STOPPED, NULL);
+    return rpc_gone(of(j)->call);
 }
 
 static struct pool_work *pool_work_new(struct api *a, struct rpc_call *call, struct slice name,
                                        struct slice password)
 {
-    a->pool_jobs++;
+    static const struct password_job_ops ops = {.gone = job_is_gone, .refuse = job_refused};
     struct pool_work *w = mem_zalloc(sizeof(*w));
-    w->api = a;
+    password_job_init(&w->job, a, &ops);
     w->call = call;
     w->name = secret_copy(name);
     w->password = secret_copy(password);
@@ -221,9 +190,11 @@ static struct pool_work *pool_work_new(struct api *a, struct rpc_call *call, str
 
 /* ---- New passwords ---- */
 
-static void hash_password(struct pool_work *w)
+static void hash_password(struct password_job *j)
 {
-    w->rc = password_hash(secret_slice(&w->password), w->api->opt.bcrypt_cost, w->salt, w->made);
+    struct pool_work *w = of(j);
+    w->rc =
+        password_hash(secret_slice(&w->password), w->job.api->opt.bcrypt_cost, w->salt, w->made);
 }
 
 /* The request for the log: with a hash, in base64, instead of the password. */
@@ -243,14 +214,15 @@ static void propose_hashed(struct pool_work *w)
                                                          .hashed_password = buf_slice(&hash)};
         wire_encode(&wire_auth_user_change_password_request, &r, &request);
     }
-    api_propose(w->api, w->call, w->field, buf_slice(&request), 0);
+    api_propose(w->job.api, w->call, w->field, buf_slice(&request), 0);
     secret_buf_fini(&hash);
     secret_buf_fini(&request);
     pool_work_free(w);
 }
 
-static void password_hashed(struct pool_work *w)
+static void password_hashed(struct password_job *j)
 {
+    struct pool_work *w = of(j);
     if (w->rc == RC_OK) {
         propose_hashed(w);
         return;
@@ -293,7 +265,8 @@ static void take_password(struct api *a, struct rpc_call *call, uint32_t field, 
     a->opt.random(w->salt, sizeof(w->salt));
     /* All of them count as one user: an administrator could otherwise take turns under any number
      * of names. */
-    pool_wait(w, (struct slice){0}, hash_password, password_hashed);
+    password_job_wait(&w->job, (struct slice){0}, rpc_call_origin(call), hash_password,
+                      password_hashed);
 }
 
 void serve_user_add(void *arg, struct rpc_call *call, struct slice message)
@@ -328,26 +301,29 @@ void serve_user_change_password(void *arg, struct rpc_call *call, struct slice m
 /* ---- Login. The password is checked against the hash of one moment; if the auth revision is
  * another when the entry is applied, that is done again (etcd's Authenticate). ---- */
 
-static void compare_password(struct pool_work *w)
+static void compare_password(struct password_job *j)
 {
+    struct pool_work *w = of(j);
     bool ok = password_matches(secret_slice(&w->password), secret_slice(&w->hash));
     w->rc = ok ? RC_OK : RC_PERMISSION;
 }
 
 static void check_password(struct pool_work *w);
 
-static void sign_token(struct pool_work *w)
+static void sign_token(struct password_job *j)
 {
+    struct pool_work *w = of(j);
     struct buf token = {0};
-    w->rc = jwt_sign(w->api->opt.jwt, secret_slice(&w->name), w->revision, w->now_s, &token);
+    w->rc = jwt_sign(w->job.api->opt.jwt, secret_slice(&w->name), w->revision, w->now_s, &token);
     buf_append_varint(&w->body, 2 << 3 | 2); /* AuthenticateResponse.token */
     buf_append_varint(&w->body, token.n);
     buf_append_slice(&w->body, buf_slice(&token));
     secret_buf_fini(&token);
 }
 
-static void token_signed(struct pool_work *w)
+static void token_signed(struct password_job *j)
 {
+    struct pool_work *w = of(j);
     if (w->rc == RC_OK)
         rpc_reply(w->call, &w->body);
     else
@@ -358,7 +334,7 @@ static void token_signed(struct pool_work *w)
 static void logged_in(void *arg, struct state_reply *reply)
 {
     struct pool_work *w = arg;
-    struct api *a = w->api;
+    struct api *a = w->job.api;
     struct clock *clock = a->opt.env->clock;
     if (reply->error != ETCD_OK) {
         buf_fini(&reply->body);
@@ -378,31 +354,34 @@ static void logged_in(void *arg, struct state_reply *reply)
     w->body = reply->body;
     w->now_s = clock->wall_ns(clock) / NS_PER_S;
     if (jwt_may_sign(a->opt.jwt))
-        pool_submit(w, sign_token, token_signed);
+        password_job_run(&w->job, sign_token, token_signed);
     else
         pool_refuse(w, ETCD_TOKEN_VERIFY_ONLY, NULL);
 }
 
-static void password_checked(struct pool_work *w)
+static void password_checked(struct password_job *j)
 {
+    struct pool_work *w = of(j);
     uint8_t random[SIMPLE_TOKEN_LETTERS];
     char letters[SIMPLE_TOKEN_LETTERS + 1] = "";
     if (w->rc != RC_OK) {
-        struct log_limit *failed = &w->api->failed_logins;
+        struct log_limit *failed = &w->job.api->failed_logins;
         if (log_limit_first(failed, secret_slice(&w->name), w->call->method->spec->path))
-            log_warn(w->api->opt.env->log, failed->event, "user", BYTES(secret_slice(&w->name)));
+            log_warn(w->job.api->opt.env->log, failed->event, "user",
+                     BYTES(secret_slice(&w->name)));
         pool_refuse(w, ETCD_AUTH_FAILED, NULL);
         return;
     }
-    if (!w->api->opt.jwt) {
-        w->api->opt.random(random, sizeof(random));
+    if (!w->job.api->opt.jwt) {
+        w->job.api->opt.random(random, sizeof(random));
         simple_token_letters(random, letters);
     }
     struct pb_internal_authenticate_request r = {.name = secret_slice(&w->name),
                                                  .simple_token = slice_str(letters)};
     struct buf request = {0};
     wire_encode(&wire_internal_authenticate_request, &r, &request);
-    api_propose_then(w->api, w->call, RAFT_REQUEST_AUTHENTICATE, buf_slice(&request), logged_in, w);
+    api_propose_then(w->job.api, w->call, RAFT_REQUEST_AUTHENTICATE, buf_slice(&request), logged_in,
+                     w);
     secret_buf_fini(&request);
     secret_wipe(letters, sizeof(letters));
     secret_wipe(random, sizeof(random));
@@ -410,7 +389,7 @@ static void password_checked(struct pool_work *w)
 
 static void check_password(struct pool_work *w)
 {
-    struct auth *auth = state_auth(w->api->state);
+    struct auth *auth = state_auth(w->job.api->state);
     struct slice hash;
     enum etcd_error e = auth_password_of(auth, secret_slice(&w->name), &hash);
     if (e != ETCD_OK) {
@@ -420,7 +399,8 @@ static void check_password(struct pool_work *w)
     secret_fini(&w->hash);
     w->hash = secret_copy(hash);
     w->revision = auth_revision(auth);
-    pool_wait(w, secret_slice(&w->name), compare_password, password_checked);
+    password_job_wait(&w->job, secret_slice(&w->name), rpc_call_origin(w->call), compare_password,
+                      password_checked);
 }
 
 static void login_now(struct api *a, struct rpc_call *call, void *request)

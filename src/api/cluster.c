@@ -1,6 +1,7 @@
 /* The Cluster service: etcd's rules for who may come and go. */
+#include "api/cluster.h"
+
 #include "api/access.h"
-#include "api/inner.h"
 #include "api/peer_url.h"
 #include "base/wr.h"
 #include "crypto/digest.h"
@@ -140,29 +141,40 @@ static void changed(void *arg, struct state_reply *reply)
     }
 }
 
-/* The limit is a flag of this server, so it is part of the entry. */
-static void propose(struct api *a, struct rpc_call *call, uint32_t field, struct pb_member *member)
+static void refuse(struct rpc_call *call, const struct cluster_refusal *why)
 {
-    struct pb_member self = own_member(a, &call->arena);
-    struct pb_member_change_request r = {
-        .self = &self, .member = member, .max_learners = a->opt.max_learners};
-    struct change *c = arena_alloc(&call->arena, sizeof(*c));
-    struct buf request = {0};
-    *c = (struct change){.api = a, .call = call, .id = member->id, .field = field};
-    wire_encode(&wire_member_change_request, &r, &request);
-    api_propose_then(a, call, field, buf_slice(&request), changed, c);
-    buf_fini(&request);
+    if (why->error == ETCD_ERROR_COUNT)
+        rpc_fail(call, GRPC_FAILED_PRECONDITION, why->explain, NULL);
+    else
+        rpc_fail_etcd(call, why->error, why->explain);
 }
 
-static bool fits(struct rpc_call *call, const struct slice *urls, size_t n)
+static void propose(struct api *a, struct rpc_call *call, uint32_t field, struct pb_member *member)
+{
+    AUTO(buf_fini) struct buf request = {0};
+    struct cluster_refusal why;
+    if (!cluster_change(a, field, member, &request, &why)) {
+        refuse(call, &why);
+        return;
+    }
+    struct change *c = arena_alloc(&call->arena, sizeof(*c));
+    *c = (struct change){.api = a, .call = call, .id = member->id, .field = field};
+    api_propose_then(a, call, field, buf_slice(&request), changed, c);
+}
+
+static bool refused(struct cluster_refusal *why, enum etcd_error e, const char *explain)
+{
+    *why = (struct cluster_refusal){e, explain};
+    return false;
+}
+
+static bool fits(const struct slice *urls, size_t n, struct cluster_refusal *why)
 {
     size_t bytes = 0;
     for (size_t i = 0; i < n; i++)
         bytes += urls[i].n;
-    if (n <= MEMBER_URLS_MAX && bytes <= MEMBER_URL_BYTES_MAX)
-        return true;
-    rpc_fail_etcd(call, ETCD_MEMBER_BAD_URLS, "too many peer URLs, or too long ones");
-    return false;
+    return (n <= MEMBER_URLS_MAX && bytes <= MEMBER_URL_BYTES_MAX) ||
+           refused(why, ETCD_MEMBER_BAD_URLS, "too many peer URLs, or too long ones");
 }
 
 static int compare_urls(const void *a, const void *b)
@@ -172,21 +184,19 @@ static int compare_urls(const void *a, const void *b)
     return slice_cmp(*x, *y);
 }
 
-/* Check and sort the URLs, in place. */
-static bool read_urls(struct rpc_call *call, struct slice *urls, size_t n)
+bool cluster_read_urls(struct slice *urls, size_t n, struct arena *arena,
+                       struct cluster_refusal *why)
 {
     bool good = n > 0;
-    if (!fits(call, urls, n))
+    if (!fits(urls, n, why))
         return false;
     for (size_t i = 0; good && i < n; i++) {
-        urls[i] = peer_url_parse(urls[i], &call->arena);
+        urls[i] = peer_url_parse(urls[i], arena);
         good = urls[i].p;
     }
     if (good)
         qsort(urls, n, sizeof(*urls), compare_urls);
-    else
-        rpc_fail_etcd(call, ETCD_MEMBER_BAD_URLS, NULL);
-    return good;
+    return good || refused(why, ETCD_MEMBER_BAD_URLS, NULL);
 }
 
 /* etcd's: the first 8 bytes of SHA-1 over the peer URLs and the second. */
@@ -233,8 +243,7 @@ static size_t majority_of(size_t voters)
 }
 
 /* Say what the change would leave. */
-static void refuse_change(struct api *a, struct rpc_call *call, enum etcd_error e, size_t voters,
-                          size_t left)
+static const char *explain_loss(struct api *a, size_t voters, size_t left)
 {
     buf_clear(&a->missing);
     buf_printf(&a->missing,
@@ -242,94 +251,101 @@ static void refuse_change(struct api *a, struct rpc_call *call, enum etcd_error 
                "what is missing first",
                majority_of(voters), voters, left);
     buf_append_u8(&a->missing, 0);
-    rpc_fail_etcd(call, e, (const char *)a->missing.p);
+    return (const char *)a->missing.p;
 }
 
-static bool has_room(struct api *a, struct rpc_call *call)
+static bool has_room(struct api *a, struct cluster_refusal *why)
 {
     if (state_members(a->state)->n < MEMBERS_MAX)
         return true;
     buf_clear(&a->missing);
     buf_printf(&a->missing, "moat: a cluster has at most %u members", MEMBERS_MAX);
     buf_append_u8(&a->missing, 0);
-    rpc_fail(call, GRPC_FAILED_PRECONDITION, (const char *)a->missing.p, NULL);
-    return false;
+    return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
 }
 
 /* One voter may become two, although nothing commits until the second one is started: that is how a
  * cluster grows from one member. */
-static bool may_add(struct api *a, struct rpc_call *call, bool learner)
+static bool may_add(struct api *a, struct arena *arena, bool learner, struct cluster_refusal *why)
 {
     size_t n;
-    const struct pb_member *members = api_members(a, &call->arena, &n);
+    const struct pb_member *members = api_members(a, arena, &n);
     struct electorate e = electorate(a, members, n, 0);
     bool first = e.voters == 1 && e.started == 1;
     if (!a->opt.strict_reconfig || first)
         return true;
-    if (!learner && e.started < majority_of(e.voters + 1)) {
-        refuse_change(a, call, ETCD_MEMBER_NOT_ENOUGH_STARTED, e.voters + 1, e.started);
-        return false;
-    }
+    if (!learner && e.started < majority_of(e.voters + 1))
+        return refused(why, ETCD_MEMBER_NOT_ENOUGH_STARTED,
+                       explain_loss(a, e.voters + 1, e.started));
     if (e.connected >= majority_of(e.voters + !learner)) /* etcd#21667: not all are needed */
         return true;
-    if (e.connected >= majority_of(e.voters))
-        refuse_change(a, call, ETCD_UNHEALTHY, e.voters + 1, e.connected);
-    else
-        rpc_fail_etcd(call, ETCD_UNHEALTHY, api_explain_voters(a));
-    return false;
+    return refused(why, ETCD_UNHEALTHY,
+                   e.connected >= majority_of(e.voters) ? explain_loss(a, e.voters + 1, e.connected)
+                                                        : api_explain_voters(a));
 }
 
 /* Who is not there can always go. */
-static bool may_remove(struct api *a, struct rpc_call *call, uint64_t id)
+static bool may_remove(struct api *a, struct arena *arena, uint64_t id, struct cluster_refusal *why)
 {
     size_t n;
-    struct pb_member *members = api_members(a, &call->arena, &n);
+    struct pb_member *members = api_members(a, arena, &n);
     const struct pb_member *m = find(members, n, id);
     struct electorate e = electorate(a, members, n, id);
     if (!a->opt.strict_reconfig || (m && m->is_learner))
         return true;
-    if (e.started < majority_of(e.voters)) {
-        refuse_change(a, call, ETCD_MEMBER_NOT_ENOUGH_STARTED, e.voters, e.started);
+    if (e.started < majority_of(e.voters))
+        return refused(why, ETCD_MEMBER_NOT_ENOUGH_STARTED, explain_loss(a, e.voters, e.started));
+    return !member_reaches(a->member, id) || e.connected >= majority_of(e.voters) ||
+           refused(why, ETCD_UNHEALTHY, explain_loss(a, e.voters, e.connected));
+}
+
+/* The limit of learners is a flag of this server, so it is part of the entry. */
+bool cluster_change(struct api *a, uint32_t field, struct pb_member *member, struct buf *request,
+                    struct cluster_refusal *why)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    if (field == RAFT_REQUEST_MEMBER_REMOVE && !may_remove(a, &arena, member->id, why))
         return false;
+    if (field == RAFT_REQUEST_MEMBER_UPDATE && !fits(member->peer_urls, member->peer_urls_n, why))
+        return false;
+    if (field == RAFT_REQUEST_MEMBER_ADD) {
+        if (!has_room(a, why) || !may_add(a, &arena, member->is_learner, why))
+            return false;
+        member->id = new_id(a, member->peer_urls, member->peer_urls_n);
     }
-    if (!member_reaches(a->member, id) || e.connected >= majority_of(e.voters))
-        return true;
-    refuse_change(a, call, ETCD_UNHEALTHY, e.voters, e.connected);
-    return false;
+    struct pb_member self = own_member(a, &arena);
+    struct pb_member_change_request r = {
+        .self = &self, .member = member, .max_learners = a->opt.max_learners};
+    wire_encode(&wire_member_change_request, &r, request);
+    return true;
 }
 
 void serve_member_add(void *arg, struct rpc_call *call, struct slice message)
 {
-    struct api *a = arg;
     struct pb_member_add_request r;
-    if (!api_decode(call, &wire_member_add_request, message, &r) ||
-        !read_urls(call, r.peer_urls, r.peer_urls_n))
+    struct cluster_refusal why;
+    if (!api_decode(call, &wire_member_add_request, message, &r))
         return;
-    if (!has_room(a, call) || !may_add(a, call, r.is_learner))
-        return;
-    struct pb_member member = {.id = new_id(a, r.peer_urls, r.peer_urls_n),
-                               .peer_urls = r.peer_urls,
-                               .peer_urls_n = r.peer_urls_n,
-                               .is_learner = r.is_learner};
-    propose(a, call, RAFT_REQUEST_MEMBER_ADD, &member);
+    struct pb_member member = {
+        .peer_urls = r.peer_urls, .peer_urls_n = r.peer_urls_n, .is_learner = r.is_learner};
+    if (cluster_read_urls(r.peer_urls, r.peer_urls_n, &call->arena, &why))
+        propose(arg, call, RAFT_REQUEST_MEMBER_ADD, &member);
+    else
+        refuse(call, &why);
 }
 
 void serve_member_remove(void *arg, struct rpc_call *call, struct slice message)
 {
     struct pb_member_remove_request r;
-    if (!api_decode(call, &wire_member_remove_request, message, &r))
-        return;
-    struct pb_member member = {.id = r.id};
-    if (may_remove(arg, call, r.id))
-        propose(arg, call, RAFT_REQUEST_MEMBER_REMOVE, &member);
+    if (api_decode(call, &wire_member_remove_request, message, &r))
+        propose(arg, call, RAFT_REQUEST_MEMBER_REMOVE, &(struct pb_member){.id = r.id});
 }
 
 /* The URLs are taken as they come, as etcd does. */
 void serve_member_update(void *arg, struct rpc_call *call, struct slice message)
 {
     struct pb_member_update_request r;
-    if (!api_decode(call, &wire_member_update_request, message, &r) ||
-        !fits(call, r.peer_urls, r.peer_urls_n))
+    if (!api_decode(call, &wire_member_update_request, message, &r))
         return;
     struct pb_member member = {.id = r.id, .peer_urls = r.peer_urls, .peer_urls_n = r.peer_urls_n};
     propose(arg, call, RAFT_REQUEST_MEMBER_UPDATE, &member);

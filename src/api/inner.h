@@ -37,7 +37,7 @@ struct api {
     size_t lazy_ranges;
     struct range_cursors cursors; /* cursors of lazy_ranges and range_streams */
     struct list range_streams;
-    size_t pool_jobs;                   /* password jobs of auth.c: all, … */
+    size_t pool_jobs;                   /* jobs of passwords.c: all, … */
     struct user_queue passwords;        /* … those that wait for a worker, … */
     unsigned passwords_now;             /* … and the number being hashed */
     atomic_bool closing;                /* tells the jobs in progress to give up */
@@ -49,6 +49,19 @@ struct api {
         uint64_t told_ns;
     } space;            /* for api_explain_space */
     struct buf missing; /* for api_explain_voters, zero-terminated */
+    struct api_moment {
+        uint64_t mono_ns, wall_ns;
+    } started, led;              /* … and when the leader last changed */
+    struct v2_logins *v2_logins; /* NULL until the first password comes */
+    struct {
+        struct list waiting;
+        size_t n;
+        bool busy;  /* one is proposed */
+        bool going; /* further up the stack they are given their turns */
+    } v2_changes;
+    struct {
+        uint64_t v2, v3;
+    } v2_judged; /* for v2_rights_changed */
     struct timer leaderless;
     bool met_etcd; /* one that wants to be a member, too */
     struct health_count {
@@ -126,6 +139,8 @@ bool api_lacks_space(const struct api *a);
 /* Explain why the quota is exhausted, and by which prefixes if the caller may read everything.
  * Valid until the next call. */
 const char *api_explain_space(struct api *a, struct rpc_call *call);
+/* "StateLeader", "StateFollower" or "StateCandidate", as etcd's raft calls them. */
+const char *api_raft_state(const struct api *a);
 /* The cluster's version: "3.7.0", or the target of a downgrade. */
 const char *api_cluster_version(const struct api *a);
 

@@ -43,20 +43,24 @@ static void serve_members(void *arg, struct rpc_http_request *req)
     rpc_http_answer(req, &out);
 }
 
+const char *api_raft_state(const struct api *a)
+{
+    return quorum_is_leader(a->quorum) ? "StateLeader"
+           : quorum_leader(a->quorum)  ? "StateFollower"
+                                       : "StateCandidate";
+}
+
 /* Of what Go's expvar shows there, the part that etcd's users look for: the state of raft. */
 static void serve_vars(void *arg, struct rpc_http_request *req)
 {
     const struct api *a = arg;
-    const char *state = quorum_is_leader(a->quorum) ? "Leader"
-                        : quorum_leader(a->quorum)  ? "Follower"
-                                                    : "Candidate";
     struct rpc_http_reply out = {.content_type = "application/json; charset=utf-8"};
     buf_printf(&out.body,
                "{\n\"raft.status\": {\"id\":\"%" PRIx64 "\",\"term\":%" PRIu64
                ",\"commit\":%" PRIu64 ",\"lead\":\"%" PRIx64
-               "\",\"raftState\":\"State%s\",\"applied\":%" PRIu64 "}\n}\n",
+               "\",\"raftState\":\"%s\",\"applied\":%" PRIu64 "}\n}\n",
                a->opt.self.id, quorum_term(a->quorum), quorum_committed(a->quorum),
-               quorum_leader(a->quorum), state, quorum_applied(a->quorum));
+               quorum_leader(a->quorum), api_raft_state(a), quorum_applied(a->quorum));
     rpc_http_answer(req, &out);
 }
 

@@ -1,7 +1,7 @@
 #include "api/v2_call.h"
 
 #include "base/mem.h"
-#include "wire/json_encode.h"
+#include "v2/text.h"
 
 #include <stdlib.h>
 
@@ -60,7 +60,7 @@ static struct rpc_http_reply http_reply(const struct api *a, struct v2_reply *re
                                  .content_type = reply->type ? reply->type : "application/json",
                                  .headers = numbers->headers,
                                  .header_count = numbers->n,
-                                 .verbatim = true,
+                                 .verbatim = reply->status != 405, /* that is Go's http.Error */
                                  .body = reply->body};
     reply->body = (struct buf){0};
     return out;
@@ -79,7 +79,7 @@ void v2_call_answer_early(struct v2_call *call, struct v2_reply *reply)
 {
     struct numbers numbers;
     struct rpc_http_reply out = http_reply(call->api, reply, &numbers);
-    if (out.body.n == 0)
+    if (out.body.n == 0 && !reply->type)
         out.content_type = NULL;
     answer(call, &out);
 }
@@ -95,10 +95,10 @@ void v2_call_refuse(struct v2_call *call, unsigned status, const char *message, 
 {
     struct v2_reply reply = {.status = status, .cluster = cluster};
     buf_append_str(&reply.body, "{\"message\":");
-    json_append_string(&reply.body, slice_str(message));
+    v2_text_string(&reply.body, slice_str(message));
     if (explain) {
         buf_append_str(&reply.body, ",\"explain\":");
-        json_append_string(&reply.body, slice_str(explain));
+        v2_text_string(&reply.body, slice_str(explain));
     }
     buf_append_u8(&reply.body, '}');
     v2_call_answer(call, &reply);

@@ -7,6 +7,7 @@
 #define MOAT_API_V2_CALL_H
 
 #include "api/inner.h"
+#include "api/v2_login.h"
 
 #define V2_CALL_BODY_MAX (10u << 20) /* bytes: as much as etcd reads of a form */
 #define V2_CALL_ARENA    768         /* bytes of a call's first arena block, inside the call */
@@ -17,6 +18,8 @@ struct v2_call {
     struct api *api;
     /* Headers, body and peer. NULL: the client has gone, and all that was borrowed from here. */
     struct rpc_http_request *http;
+    const struct v2_route *route; /* the gate's own */
+    struct v2_who who;
     enum v2_call_method method;
     struct slice path;  /* what follows its route's, "" or "/…", unescaped; as long as the call */
     uint64_t origin;    /* for member_request */
@@ -34,7 +37,7 @@ struct v2_reply {
     bool indexed;     /* … with X-Etcd-Index, which is `index`, … */
     bool raft;        /* … with X-Raft-Index and X-Raft-Term */
     uint64_t index;
-    struct buf body; /* taken over; an empty one has no type */
+    struct buf body; /* taken over; an empty one has no type unless that is given */
 };
 
 struct v2_call *v2_call_new(struct api *a, struct rpc_http_request *http);

@@ -1,7 +1,10 @@
 #include "api/v2_gate.h"
 
-#include "api/access.h"
+#include "api/v2_auth.h"
 #include "api/v2_keys.h"
+#include "api/v2_members.h"
+#include "api/v2_rights.h"
+#include "api/v2_stats.h"
 
 struct v2_route {
     const char *path;
@@ -12,6 +15,22 @@ struct v2_route {
 
 static const struct v2_route routes[] = {
     {"/v2/keys", true, "HEAD,GET,PUT,POST,DELETE", v2_keys_serve},
+    {"/v2/machines", false, "GET,HEAD", v2_members_machines},
+    {"/v2/members", true, "GET,POST,DELETE,PUT", v2_members_serve},
+    {"/v2/stats/leader", false, "GET", v2_stats_leader},
+    {"/v2/stats/self", false, "GET", v2_stats_self},
+    {"/v2/stats/store", false, "GET", v2_stats_store},
+    {"/v2/auth/enable", false, "GET,PUT,DELETE", v2_auth_enable},
+    {"/v2/auth/roles", false, "GET", v2_auth_roles},
+    {"/v2/auth/roles", true, "GET,PUT,DELETE", v2_auth_roles},
+    {"/v2/auth/users", false, "GET", v2_auth_users},
+    {"/v2/auth/users", true, "GET,PUT,DELETE", v2_auth_users},
+    /* What auth was called before etcd 2.1. */
+    {"/v2/security/enable", false, "GET,PUT,DELETE", v2_auth_enable},
+    {"/v2/security/roles", false, "GET", v2_auth_roles},
+    {"/v2/security/roles", true, "GET,PUT,DELETE", v2_auth_roles},
+    {"/v2/security/users", false, "GET", v2_auth_users},
+    {"/v2/security/users", true, "GET,PUT,DELETE", v2_auth_users},
     {NULL},
 };
 
@@ -60,14 +79,23 @@ static void refuse_off(struct v2_call *call)
                         NULL);
 }
 
-/* v3's permissions do not reach v2's keys, and v2 can change the members. */
+/* The one request that a closed v2 API takes, from a root of v3. */
+static bool opens(const struct v2_call *call)
+{
+    return call->route->serve == v2_auth_enable && call->method == V2_CALL_PUT;
+}
+
+static void logged_in(struct v2_call *call)
+{
+    if (v2_rights_admit(call, opens(call)))
+        call->route->serve(call);
+}
+
 static void admit(struct v2_call *call, const struct v2_route *route)
 {
-    if (access_has_users(call->api))
-        v2_call_refuse(call, 401, "Insufficient credentials",
-                       "the v2 API is closed while v3's authentication is on", true);
-    else
-        route->serve(call);
+    call->route = route;
+    v2_login(call, v2_rights_is_closed(call->api) ? opens(call) : v2_rights_apply(call->api),
+             logged_in);
 }
 
 void v2_gate_serve(void *arg, struct rpc_http_request *req)

@@ -1,6 +1,7 @@
 #include "api/v2_keys.h"
 
 #include "api/v2_list.h"
+#include "api/v2_rights.h"
 #include "api/v2_stream.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -54,6 +55,16 @@ void v2_keys_refuse(struct v2_call *call, struct v2_refusal no)
 {
     struct v2_reply reply = refusal(no);
     v2_call_answer(call, &reply);
+}
+
+/* False: the call has ended. */
+static bool is_allowed(const struct asked *q)
+{
+    if (v2_rights_key(q->call, q->form.request.recursive))
+        return true;
+    v2_rights_log_key(q->call);
+    v2_keys_refuse(q->call, (struct v2_refusal){V2_UNAUTHORIZED, "Insufficient credentials"});
+    return false;
 }
 
 static void count_end(struct api *a, const struct asked *q, unsigned status)
@@ -118,6 +129,8 @@ static void get(struct asked *q)
 static void read_done(struct member_read *read, enum rc rc)
 {
     struct asked *q = CONTAINER_OF(read, struct asked, read);
+    if (rc == RC_OK && !is_allowed(q)) /* by what this member has learned meanwhile */
+        return;
     if (rc == RC_OK)
         get(q);
     else if (rc == RC_TIMEOUT)
@@ -224,6 +237,6 @@ void v2_keys_serve(struct v2_call *call)
     struct v2_refusal no = v2_form_read(call->http, call->method, &call->arena, &q->form);
     if (no.code != V2_OK)
         v2_keys_refuse(call, no);
-    else
+    else if (is_allowed(q))
         carry_out(call);
 }

@@ -1,6 +1,7 @@
 #include "api/v2_stream.h"
 
 #include "api/v2_keys.h"
+#include "api/v2_rights.h"
 #include "v2/wait.h"
 
 struct stream { /* in its call's arena */
@@ -85,4 +86,13 @@ void v2_streams_end(struct api *a)
 {
     list_each (item, &a->v2_keys->streams)
         end(CONTAINER_OF(item, struct stream, link), true);
+}
+
+void v2_streams_judge(struct api *a)
+{
+    list_each (item, &a->v2_keys->streams) {
+        struct stream *s = CONTAINER_OF(item, struct stream, link);
+        if (!v2_rights_key(s->call, s->waiter.recursive))
+            end(s, true);
+    }
 }

@@ -12,5 +12,7 @@
 void v2_stream_begin(struct v2_call *call, const struct v2_form *form);
 /* End all that wait, without an event: clients then ask again. */
 void v2_streams_end(struct api *a);
+/* The same for those whose caller may no longer read what it waits for. */
+void v2_streams_judge(struct api *a);
 
 #endif

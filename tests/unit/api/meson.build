@@ -30,6 +30,8 @@ foreach name : [
   'spool',
   'token_cache',
   'user_queue',
+  'v2_login',
+  'v2_record',
   'voters',
   'watch',
   'write',
