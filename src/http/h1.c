@@ -248,6 +248,8 @@ static void settle_waiting(struct h1 *h)
         buf_consume(&h->in, h->in_at);
         h->in_at = 0;
     }
+    if (h->in_held == h->in.cap)
+        return;
     http_conn_charge(h->conn, h->in.cap);
     http_conn_uncharge(h->conn, h->in_held);
     h->in_held = h->in.cap;

@@ -4,6 +4,7 @@
 
 #define H1_LENGTH_DIGITS 18u /* of Content-Length: below 2^63 */
 #define H1_CHUNK_DIGITS  15u /* of a chunk's size: below 2^60 */
+#define H1_NAME_USUAL    32u /* bytes that a field's name seldom exceeds */
 
 enum {
     IN_TOKEN = 1, /* RFC 9110 5.6.2: methods, field names */
@@ -79,7 +80,9 @@ static struct h1_refusal bad(const char *why)
 static bool cut(struct slice *in, const char *sep, struct slice *out)
 {
     size_t n = strlen(sep);
-    const uint8_t *at = in->n ? memmem(in->p, in->n, sep, n) : NULL;
+    const uint8_t *at = in->n ? memchr(in->p, sep[0], in->n) : NULL;
+    if (at && n > 1 && !slice_has_prefix(slice_skip(*in, (size_t)(at - in->p)), slice_of(sep, n)))
+        at = memmem(in->p, in->n, sep, n);
     if (!at)
         return false;
     *out = slice_of(in->p, (size_t)(at - in->p));
@@ -182,9 +185,10 @@ static struct h1_refusal parse_field(struct slice line, struct http_stream *s)
         return bad("folded header line");
     if (!cut(&line, ":", &name) || name.n == 0 || !all_in(name, IN_TOKEN))
         return bad("malformed header name"); /* also white space before the colon: 5.1 */
-    if (!all_in(line, IN_VALUE))
+    if (!http_value_is_fine(line))
         return bad("control character in header value");
-    uint8_t *lower = arena_alloc(&s->arena, name.n);
+    uint8_t usual[H1_NAME_USUAL];
+    uint8_t *lower = name.n <= sizeof(usual) ? usual : arena_alloc(&s->arena, name.n);
     for (size_t i = 0; i < name.n; i++)
         lower[i] = name.p[i] >= 'A' && name.p[i] <= 'Z' ? name.p[i] | 0x20 : name.p[i];
     if (!http_stream_add(s, slice_of(lower, name.n), trim(line)))
@@ -204,11 +208,12 @@ struct fields {
 
 bool h1_has_token(const struct http_request *r, const char *name, const char *token)
 {
+    const struct slice wanted = slice_str(name);
     bool found = false;
     for (size_t i = 0; i < r->header_count; i++) {
         struct slice list = r->headers[i].value;
         struct slice item;
-        if (!slice_eq(r->headers[i].name, slice_str(name)))
+        if (!slice_eq(r->headers[i].name, wanted))
             continue;
         while (cut(&list, ",", &item))
             found |= equal_fold(trim(item), token);
@@ -220,14 +225,14 @@ bool h1_has_token(const struct http_request *r, const char *name, const char *to
 static struct h1_refusal collect(const struct http_request *r, struct fields *f)
 {
     static const struct {
-        const char *name;
+        struct slice name;
         const char *twice;
         size_t at;
     } single[] = {
-        {"content-length", "more than one Content-Length", offsetof(struct fields, length)},
-        {"transfer-encoding", "more than one Transfer-Encoding", offsetof(struct fields, coding)},
-        {"host", "more than one Host header", offsetof(struct fields, host)},
-        {"expect", "more than one Expect header", offsetof(struct fields, expect)},
+        {SLICE_INIT("content-length"), "more than one Content-Length", offsetof(struct fields, length)},
+        {SLICE_INIT("transfer-encoding"), "more than one Transfer-Encoding", offsetof(struct fields, coding)},
+        {SLICE_INIT("host"), "more than one Host header", offsetof(struct fields, host)},
+        {SLICE_INIT("expect"), "more than one Expect header", offsetof(struct fields, expect)},
     };
     f->close = h1_has_token(r, "connection", "close");
     f->keep_alive = h1_has_token(r, "connection", "keep-alive");
@@ -235,7 +240,7 @@ static struct h1_refusal collect(const struct http_request *r, struct fields *f)
         struct slice name = r->headers[i].name;
         for (size_t k = 0; k < ARRAY_LEN(single); k++) {
             struct slice *slot = (struct slice *)(void *)((char *)f + single[k].at);
-            if (!slice_eq(name, slice_str(single[k].name)))
+            if (!slice_eq(name, single[k].name))
                 continue;
             if (slot->p)
                 return bad(single[k].twice);

@@ -56,7 +56,7 @@ static bool any_control(const uint8_t *p)
 }
 
 /* Most values have no control byte, not even a tab: check eight bytes at a time. */
-static bool value_is_fine(struct slice s)
+bool http_value_is_fine(struct slice s)
 {
     bool look = s.n < 8;
     for (size_t i = 0; i + 8 <= s.n && !look; i += 8)
@@ -179,7 +179,7 @@ static const char *judge_framing(struct h2_head *head, struct slice name, struct
 
 enum h2_field h2_head_field(struct h2_head *head, struct slice name, struct slice *value)
 {
-    if (!value_is_fine(*value)) {
+    if (!http_value_is_fine(*value)) {
         head->why = "control byte in a value";
         return H2_BAD;
     }
@@ -233,7 +233,7 @@ bool h2_head_body_complete(struct h2_head *head)
 bool h2_head_trailer(struct h2_head *head, struct slice name, struct slice value)
 {
     head->why =
-        value_is_fine(value) ? judge_regular(name, trim(value)) : "control byte in a trailer";
+        http_value_is_fine(value) ? judge_regular(name, trim(value)) : "control byte in a trailer";
     return !head->why;
 }
 

@@ -42,4 +42,7 @@ MUST_USE bool h2_head_trailer(struct h2_head *head, struct slice name, struct sl
 /* The trailers are complete, and their frame was, or was not, the stream's last. */
 MUST_USE bool h2_head_trailers_complete(struct h2_head *head, bool ended);
 
+/* RFC 9110 5.5, in either version of HTTP: it has no control byte but the tab. */
+bool http_value_is_fine(struct slice s);
+
 #endif

@@ -109,6 +109,7 @@ void http_stream_headers(struct http_stream *s, unsigned status, const struct ht
 void http_stream_source(struct http_stream *s, struct http_source *src); /* takes it over */
 /* The whole body at once, copied; may be empty. Ends the response. */
 void http_stream_send(struct http_stream *s, struct slice body);
+void http_stream_give(struct http_stream *s, struct buf *body); /* the same, taken over */
 /* gRPC's hot answer in one call: status 200, `content-type: application/grpc`, body taken over
  * from *body (emptied), trailers grpc-status 0 and an empty grpc-message. */
 void http_stream_grpc_reply(struct http_stream *s, struct buf *body);

@@ -8,6 +8,8 @@
 
 static void stream_charge(struct http_stream *s, size_t n)
 {
+    if (n == 0) /* the budget is atomic */
+        return;
     s->held += n;
     http_conn_charge(s->conn, n);
 }
@@ -166,12 +168,23 @@ struct slice http_request_header(const struct http_request *r, const char *name)
 
 /* Replace control characters in a value, which may come from a key or an error text. CR and LF
  * would let an attacker add headers (response splitting); RFC 9110 5.5 allows spaces instead. */
-static struct slice copy_value(struct arena *a, struct slice in)
+static void clean_value(uint8_t *p, size_t n)
 {
-    uint8_t *p = arena_alloc(a, in.n);
-    for (size_t i = 0; i < in.n; i++)
-        p[i] = (in.p[i] < ' ' && in.p[i] != '\t') || in.p[i] == 0x7f ? ' ' : in.p[i];
-    return (struct slice){p, in.n};
+    if (http_value_is_fine(slice_of(p, n)))
+        return;
+    for (size_t i = 0; i < n; i++)
+        if ((p[i] < ' ' && p[i] != '\t') || p[i] == 0x7f)
+            p[i] = ' ';
+}
+
+/* Returns the copy, and moves *to behind it. */
+static struct slice copy_to(uint8_t **to, struct slice in)
+{
+    uint8_t *p = *to;
+    if (in.n > 0)
+        memcpy(p, in.p, in.n);
+    *to += in.n;
+    return slice_of(p, in.n);
 }
 
 static struct http_header *copy_headers(struct http_stream *s, const struct http_header *h,
@@ -179,10 +192,15 @@ static struct http_header *copy_headers(struct http_stream *s, const struct http
 {
     must(n <= HTTP_RESPONSE_HEADERS);
     size_t before = s->arena.total;
-    struct http_header *copy = arena_alloc(&s->arena, n * sizeof(*copy));
+    size_t bytes = n * sizeof(*h);
+    for (size_t i = 0; i < n; i++)
+        bytes += h[i].name.n + h[i].value.n;
+    struct http_header *copy = arena_alloc(&s->arena, bytes);
+    uint8_t *to = (uint8_t *)(copy + n);
     for (size_t i = 0; i < n; i++) {
-        copy[i].name = arena_copy(&s->arena, h[i].name);
-        copy[i].value = copy_value(&s->arena, h[i].value);
+        copy[i].name = copy_to(&to, h[i].name);
+        copy[i].value = copy_to(&to, h[i].value);
+        clean_value(to - h[i].value.n, h[i].value.n);
     }
     stream_charge(s, s->arena.total - before);
     return copy;
@@ -219,19 +237,36 @@ void http_stream_source(struct http_stream *s, struct http_source *src)
     s->conn->proto->respond(s);
 }
 
-void http_stream_send(struct http_stream *s, struct slice body)
+/* Note the length of the whole body. False: no body is sent. */
+static bool takes_body(struct http_stream *s, size_t n)
 {
     if (s->dead)
-        return;
+        return false;
     must(s->status != 0 && !s->source);
     /* Known after all; also what HEAD announces. */
     if (s->length < 0 && !s->submitted)
-        s->length = (int64_t)body.n;
-    must(s->length < 0 || s->bodiless || (size_t)s->length == body.n);
-    must(!s->body_set || body.n == 0);
-    if (s->bodiless)
+        s->length = (int64_t)n;
+    must(s->length < 0 || s->bodiless || (size_t)s->length == n);
+    must(!s->body_set || n == 0);
+    return !s->bodiless;
+}
+
+void http_stream_send(struct http_stream *s, struct slice body)
+{
+    struct buf copy = {0};
+    buf_append_slice(&copy, body);
+    http_stream_give(s, &copy);
+}
+
+void http_stream_give(struct http_stream *s, struct buf *body)
+{
+    if (!takes_body(s, body->n)) {
+        buf_fini(body);
         return;
-    buf_append_slice(&s->body, body);
+    }
+    buf_fini(&s->body);
+    s->body = *body;
+    *body = (struct buf){0};
     stream_charge(s, s->body.cap);
     s->body_set = true;
     s->conn->proto->respond(s);

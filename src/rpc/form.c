@@ -194,8 +194,9 @@ void form_parse_body(struct form *f, struct slice type, struct slice body, struc
 
 struct slice form_value(const struct form *f, const char *name)
 {
+    const struct slice wanted = slice_str(name);
     for (size_t i = 0; i < f->n; i++)
-        if (slice_eq(f->v[i].name, slice_str(name)))
+        if (slice_eq(f->v[i].name, wanted))
             return f->v[i].value;
     return (struct slice){0};
 }

@@ -90,9 +90,9 @@ void route_refuse_handshake(const struct rpc_server *s, struct http_stream *stre
                             const struct http_request *request, unsigned status);
 /* The route of a path without its query; NULL: there is none. */
 const struct rpc_route *route_find(const struct rpc_server *s, struct slice path);
-/* The answer; its body stays the caller's. */
+/* The answer; its body is taken over. */
 void route_respond(const struct rpc_server *s, struct http_stream *stream,
-                   const struct http_request *request, const struct rpc_http_reply *reply);
+                   const struct http_request *request, struct rpc_http_reply *reply);
 /* Its headers alone: a source follows. */
 void route_head(const struct rpc_server *s, struct http_stream *stream,
                 const struct http_request *request, const struct rpc_http_reply *reply);

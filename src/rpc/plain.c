@@ -36,7 +36,7 @@ static void charge(struct plain *p)
 {
     struct http_budget *budget = p->server->opt.budget;
     size_t n = p->body.cap + p->waiting.cap;
-    if (budget)
+    if (budget && n != p->charged)
         budget->used += n - p->charged;
     p->charged = n;
 }
@@ -59,7 +59,6 @@ void rpc_http_answer(struct rpc_http_request *req, struct rpc_http_reply *reply)
     must(!p->answered);
     p->answered = true;
     route_respond(p->server, p->exchange.stream, req->head, reply);
-    buf_fini(&reply->body);
 }
 
 static enum http_pull pull(struct http_source *src, struct buf *out, size_t max)

@@ -37,21 +37,21 @@ void route_head(const struct rpc_server *s, struct http_stream *stream,
 }
 
 void route_respond(const struct rpc_server *s, struct http_stream *stream,
-                   const struct http_request *request, const struct rpc_http_reply *reply)
+                   const struct http_request *request, struct rpc_http_reply *reply)
 {
     struct http_header headers[HEADERS_MAX];
     size_t n = headers_of(s, request, reply, headers);
-    struct buf zipped = {0};
-    struct slice body = buf_slice(&reply->body);
-    if (body.n >= ZIP_MIN && !reply->verbatim &&
+    struct buf *body = &reply->body;
+    if (body->n >= ZIP_MIN && !reply->verbatim &&
         gzip_is_accepted(http_request_header(request, "accept-encoding"))) {
+        struct buf zipped = {0};
         headers[n++] = (struct http_header){SLICE_LIT("content-encoding"), SLICE_LIT("gzip")};
-        gzip_pack(body, &zipped);
-        body = buf_slice(&zipped);
+        gzip_pack(buf_slice(body), &zipped);
+        buf_fini(body);
+        *body = zipped;
     }
-    http_stream_headers(stream, reply->status ? reply->status : 200, headers, n, (int64_t)body.n);
-    http_stream_send(stream, body);
-    buf_fini(&zipped);
+    http_stream_headers(stream, reply->status ? reply->status : 200, headers, n, (int64_t)body->n);
+    http_stream_give(stream, body);
 }
 
 static void respond_text(const struct rpc_server *s, struct http_stream *stream,
@@ -60,7 +60,6 @@ static void respond_text(const struct rpc_server *s, struct http_stream *stream,
     struct rpc_http_reply reply = {.status = status, .content_type = "text/plain; charset=utf-8"};
     buf_append_str(&reply.body, text);
     route_respond(s, stream, request, &reply);
-    buf_fini(&reply.body);
 }
 
 /* ---- What no route has a say in ---- */
@@ -126,7 +125,6 @@ static void move(const struct rpc_server *s, struct http_stream *stream,
         buf_append_str(&reply.body, "\">Moved Permanently</a>.\n\n");
     }
     route_respond(s, stream, request, &reply);
-    buf_fini(&reply.body);
 }
 
 static bool is_classic(const struct rpc_server *s, struct slice path)
@@ -223,7 +221,6 @@ bool route_refuse(const struct rpc_server *s, struct http_stream *stream,
         return redirect(s, stream, request);
     }
     route_respond(s, stream, request, &reply);
-    buf_fini(&reply.body);
     return true;
 }
 
@@ -308,5 +305,4 @@ void route_refuse_handshake(const struct rpc_server *s, struct http_stream *stre
                                    .extra_value = "13"};
     buf_printf(&reply.body, "%s\n", http_reason(status));
     route_respond(s, stream, request, &reply);
-    buf_fini(&reply.body);
 }
