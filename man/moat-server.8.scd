@@ -272,7 +272,7 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 	ask clients for a certificate. Default: false.
 
 *--client-cert-file*=_TEXT_
-	certificate for connections to client URLs. In this version it changes nothing: the JSON gateway is inside the server, and connects to nothing.
+	certificate that a proxy shows at the client URLs of members; else that of --cert-file.
 
 *--client-cert-user*=_cn|san-uri|san-email|san-dns_
 	what of a client's certificate is its user: the common name, or an alternative name. Default: cn.
@@ -281,7 +281,7 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 	revoked client certificates.
 
 *--client-key-file*=_TEXT_
-	key of --client-cert-file. In this version it changes nothing: the JSON gateway is inside the server, and connects to nothing.
+	key of --client-cert-file.
 
 *--cors*=_TEXT,…_
 	origins whose scripts may call. Default: \*.
@@ -470,22 +470,22 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 	serve v2 from v3 keys under this prefix. In this version only the default is taken: the keys of v2 are apart from those of v3, and --enable-v2 serves them.
 
 *--proxy*=_off|readonly|on_
-	run as a v2 proxy. Default: off. In this version only the default is taken: the v2 proxy comes with a later one.
+	be no member, and pass HTTP requests on to the cluster: see moat-proxy(1). Default: off.
 
 *--proxy-dial-timeout*=_N_
-	milliseconds to wait for a connection. Default: 1000. In this version it changes nothing: it only shapes the v2 proxy, which is not in use.
+	milliseconds to wait for a connection. Default: 1000.
 
 *--proxy-failure-wait*=_N_
-	milliseconds that a failed endpoint is left alone. Default: 5000. In this version it changes nothing: it only shapes the v2 proxy, which is not in use.
+	milliseconds that a failed endpoint is left alone. Default: 5000.
 
 *--proxy-read-timeout*=_N_
-	milliseconds to wait for bytes of a member. Default: 0. In this version it changes nothing: it only shapes the v2 proxy, which is not in use.
+	milliseconds to wait for bytes of a member. Default: 0.
 
 *--proxy-refresh-interval*=_N_
-	milliseconds between looks at the member list. Default: 30000. In this version it changes nothing: it only shapes the v2 proxy, which is not in use.
+	milliseconds between looks at the member list. Default: 30000.
 
 *--proxy-write-timeout*=_N_
-	milliseconds to wait for a member to take bytes. Default: 5000. In this version it changes nothing: it only shapes the v2 proxy, which is not in use.
+	milliseconds to wait for a member to take bytes. Default: 5000.
 
 *--v2-deprecation*=_TEXT_
 	how far etcd has dropped its v2 store. Default: write-only. In this version it changes nothing: the v2 store is always kept, and --enable-v2 says where it is served.

@@ -169,7 +169,7 @@ void serve_metrics(void *arg, struct rpc_http_request *req)
     write_words(a, &out.body);
     write_applies(a, &out.body);
     health_metrics(a, &out.body);
-    v2_counts_write(&a->v2_keys->counts, &out.body);
+    v2_counts_write(&a->v2_keys->counts, state_v2(a->state), &out.body);
     rpc_server_metrics(a->rpc, &out.body);
     if (a->opt.more_metrics)
         a->opt.more_metrics(a->opt.around, &out.body);

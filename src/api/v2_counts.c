@@ -68,9 +68,29 @@ static void write_requests(const struct v2_counts *c, struct buf *out)
             metric_sample_histogram(out, name, label(kind, labels), &c->seconds[kind]);
 }
 
-void v2_counts_write(const struct v2_counts *c, struct buf *out)
+static void write_store(const struct v2_counts *c, const struct v2_tally *tally, struct buf *out)
 {
+    char labels[LABELS_MAX];
+    const char *name = "etcd_debugging_store_reads_total";
+    metric_family(out, name, METRIC_COUNTER, "Reads of v2 keys at this member.");
+    metric_sample(out, name, "action=\"get\"", c->reads[false]);
+    metric_sample(out, name, "action=\"getRecursive\"", c->reads[true]);
+    name = "etcd_debugging_store_writes_total";
+    metric_family(out, name, METRIC_COUNTER, "Writes of the v2 store that this member has seen.");
+    for (size_t i = 0; i < V2_WRITE_KINDS; i++) {
+        snprintf(labels, sizeof(labels), "action=\"%s\"", tally->writes[i].action);
+        metric_sample(out, name, labels, tally->writes[i].n);
+    }
+    name = "etcd_debugging_store_expires_total";
+    metric_family(out, name, METRIC_COUNTER, "Keys of v2 that have expired.");
+    metric_sample(out, name, "", tally->expired);
+}
+
+void v2_counts_write(const struct v2_counts *c, const struct v2_store *store, struct buf *out)
+{
+    const struct v2_tally tally = v2_tally(store);
     write_requests(c, out);
+    write_store(c, &tally, out);
     const char *name = "etcd_debugging_store_watch_requests_total";
     metric_family(out, name, METRIC_COUNTER, "Requests to /v2/keys that asked to wait.");
     metric_sample(out, name, "", c->waits);

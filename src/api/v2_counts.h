@@ -3,6 +3,7 @@
 #define MOAT_API_V2_COUNTS_H
 
 #include "base/metric.h"
+#include "v2/store.h"
 
 enum v2_counted {
     V2_COUNTED_DELETE,
@@ -20,6 +21,7 @@ struct v2_counts { /* {0} begins */
     uint64_t received[V2_COUNTED_KINDS];
     uint64_t failed[V2_COUNTED_KINDS][V2_COUNTED_STATUSES];
     struct metric_histogram seconds[V2_COUNTED_KINDS]; /* of those that succeeded */
+    uint64_t reads[2];                                 /* without recursive, and with it */
     uint64_t waits;                                    /* that were asked for, … */
     uint64_t waiting;                                  /* … and that wait now */
 };
@@ -27,6 +29,6 @@ struct v2_counts { /* {0} begins */
 void v2_counts_begin(struct v2_counts *c, enum v2_counted kind);
 void v2_counts_end(struct v2_counts *c, enum v2_counted kind, unsigned status, uint64_t took_ns);
 /* Append them as text for Prometheus. */
-void v2_counts_write(const struct v2_counts *c, struct buf *out);
+void v2_counts_write(const struct v2_counts *c, const struct v2_store *store, struct buf *out);
 
 #endif

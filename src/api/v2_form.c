@@ -19,7 +19,9 @@ static uint64_t number(struct reader *r, const char *name, enum v2_code code, co
 {
     struct slice text = form_value(&r->form, name);
     uint64_t v = 0;
-    bool good = !text.p || text.n > 0;
+    if (!text.p)
+        return 0;
+    bool good = text.n > 0;
     for (size_t i = 0; good && i < text.n; i++) {
         unsigned digit = (uint8_t)(text.p[i] - '0');
         good = digit <= 9 && v <= (UINT64_MAX - digit) / 10;

@@ -116,6 +116,7 @@ static void get(struct asked *q)
     struct buf body = {0};
     const struct v2_query query = {
         .path = q->call->path, .recursive = q->form.request.recursive, .now_ns = wall_ns(a)};
+    a->v2_keys->counts.reads[query.recursive]++;
     struct v2_listing *listing = v2_listing_new(state_v2(a->state), &query);
     if (listing) {
         const struct asked copy = *q; /* the call may end */

@@ -229,8 +229,10 @@ static struct h1_refusal collect(const struct http_request *r, struct fields *f)
         const char *twice;
         size_t at;
     } single[] = {
-        {SLICE_INIT("content-length"), "more than one Content-Length", offsetof(struct fields, length)},
-        {SLICE_INIT("transfer-encoding"), "more than one Transfer-Encoding", offsetof(struct fields, coding)},
+        {SLICE_INIT("content-length"), "more than one Content-Length",
+         offsetof(struct fields, length)},
+        {SLICE_INIT("transfer-encoding"), "more than one Transfer-Encoding",
+         offsetof(struct fields, coding)},
         {SLICE_INIT("host"), "more than one Host header", offsetof(struct fields, host)},
         {SLICE_INIT("expect"), "more than one Expect header", offsetof(struct fields, expect)},
     };

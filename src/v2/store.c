@@ -148,6 +148,18 @@ bool v2_digest(const struct v2_store *s, uint64_t index, uint64_t *out)
     return true;
 }
 
+struct v2_tally v2_tally(const struct v2_store *s)
+{
+    static const char *const actions[V2_WRITE_KINDS] = {
+        "set", "delete", "update", "create", "compareAndSwap", "compareAndDelete"};
+    struct v2_tally t = {.expired = s->counts[COUNT_EXPIRE]};
+    for (size_t i = 0; i < V2_WRITE_KINDS; i++) {
+        t.writes[i].action = actions[i];
+        t.writes[i].n = s->counts[COUNT_SET + 2 * i] + s->counts[COUNT_SET + 2 * i + 1];
+    }
+    return t;
+}
+
 void v2_stats_json(const struct v2_store *s, struct buf *json)
 {
     static const char *const kinds[] = {"gets",   "sets",           "delete",          "update",

@@ -71,6 +71,17 @@ bool v2_next_expiration(const struct v2_store *s, int64_t *out_ns);
  * reach there. */
 bool v2_digest(const struct v2_store *s, uint64_t index, uint64_t *out);
 
+/* For metrics: writes since it was loaded, refused ones too, by etcd's names for them. */
+#define V2_WRITE_KINDS 6
+struct v2_tally {
+    struct {
+        const char *action;
+        uint64_t n;
+    } writes[V2_WRITE_KINDS];
+    uint64_t expired;
+};
+struct v2_tally v2_tally(const struct v2_store *s);
+
 /* The body of /v2/stats/store, without a line feed: what this store has done since it was loaded.
  */
 void v2_stats_json(const struct v2_store *s, struct buf *json);

@@ -225,6 +225,7 @@ def forms(scratch):
     same(metric(server, 'etcd_http_received_total{method="POST"}'), 2)
     same(metric(server, 'etcd_http_failed_total{code="412",method="PUT"}'), 2)
     same(metric(server, 'etcd_http_successful_duration_seconds_count{method="PUT"}'), 2)
+    same(metric(server, 'etcd_debugging_store_writes_total{action="compareAndSwap"}'), 2)
 
 
 # ---- Who is served ----
@@ -294,6 +295,7 @@ def waits(scratch):
     keys.put("/d/a", "1", ttl=1)
     same(json.loads(once.read())["node"]["value"], "1")
     same([json.loads(stream.readline())["action"] for _ in range(2)], ["set", "expire"])
+    same(metric(server, "etcd_debugging_store_expires_total"), 1)
     server.stop()
     same(stream.read(), b"")
 
@@ -328,6 +330,7 @@ def long_listing(scratch):
     for version in ("--http1.0", "--http2-prior-knowledge"):
         check(curl(url, version)[1] == whole, version)
     same(curl(url, "--head")[0], 200)
+    same(metric(server, 'etcd_debugging_store_reads_total{action="getRecursive"}'), 4)
     slow, leaves = (Keys(server, 4096).begin("GET", "/d?recursive=true") for _ in range(2))
     check(metric(server, "moat_connection_buffers_bytes") < 2 << 20, "it is not held in memory")
     keys.put("/d/6/6", "changed")

@@ -1,6 +1,7 @@
 /* Values of a form are read as Go's url.ParseQuery reads them. */
 #include "rpc/form.h"
 
+#include "base/buf.h"
 #include "base/cc.h"
 
 #include <setjmp.h>
@@ -49,11 +50,80 @@ static void what_was_there_comes_first(void **state)
     arena_fini(&arena);
 }
 
+static void what_is_left_out_is_noted(void **state)
+{
+    static const char *const cases[][2] = {
+        {"a=%zz&b=%yy", "invalid URL escape \"%zz\""},
+        {"a=%\n\xc3\xa9", "invalid URL escape \"%\\n\\xc3\""},
+        {"a=%&b;", "invalid semicolon separator in query"},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(arena_fini) struct arena arena = {0};
+        struct form f = {0};
+        form_parse(&f, slice_str(cases[i][0]), &arena);
+        assert_string_equal(f.error, cases[i][1]);
+        assert_non_null(f.explain);
+    }
+}
+
+static void pairs_are_limited(void **state)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    struct form f = {0};
+    (void)state;
+    for (size_t i = 0; i <= FORM_PAIRS_MAX; i++)
+        buf_append_str(&text, i ? "&a" : "a");
+    form_parse(&f, slice_of(text.p, text.n - 2), &arena);
+    assert_null(f.error);
+    form_parse(&f, buf_slice(&text), &arena);
+    assert_non_null(f.error);
+    assert_int_equal(f.n, FORM_PAIRS_MAX);
+}
+
+#define PARTS_TYPE SLICE_LIT("Multipart/Form-Data; charset=x; boundary=\"b;1\"")
+#define PARTS                                                                                      \
+    SLICE_LIT(                                                                                     \
+        "preamble\r\n--b;1\r\nContent-Disposition: form-data; name=ttl\r\n\r\n\r\n--b;1 \r\n"      \
+        "content-disposition: form-data; filename=\"a\\\"b\"; name=\"value\"\r\n"                  \
+        "Content-Type: text/plain\r\n\r\nx--b;1%\r\n\r\n--b;1--")
+
+static void a_body_may_have_parts(void **state)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct form f = {0};
+    (void)state;
+    form_parse_body(
+        &f, PARTS_TYPE,
+        SLICE_LIT("--b;1\r\nContent-Disposition: form-data; name=a\r\n\r\n1\r\n--b;1--"), &arena);
+    form_parse_body(&f, PARTS_TYPE, PARTS, &arena);
+    assert_null(f.error);
+    expect(&f, "a", "1");
+    expect(&f, "ttl", "");
+    expect(&f, "value", "x--b;1%\r\n");
+}
+
+static void parts_that_are_cut_short_are_an_error(void **state)
+{
+    (void)state;
+    for (size_t n = 1; n < PARTS.n; n++) {
+        AUTO(arena_fini) struct arena arena = {0};
+        struct form f = {0};
+        form_parse_body(&f, PARTS_TYPE, slice_of(PARTS.p, n), &arena);
+        assert_non_null(f.error);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_are_decoded),
         cmocka_unit_test(what_was_there_comes_first),
+        cmocka_unit_test(what_is_left_out_is_noted),
+        cmocka_unit_test(pairs_are_limited),
+        cmocka_unit_test(a_body_may_have_parts),
+        cmocka_unit_test(parts_that_are_cut_short_are_an_error),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
