@@ -174,7 +174,7 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 	servers that have --discovery-token (v3 discovery).
 
 *--discovery-fallback*=_exit|proxy_
-	what to do if the token's cluster is full. Default: exit.
+	what to do if --discovery finds it full. Default: exit.
 
 *--discovery-insecure-skip-tls-verify*=_true|false_
 	take any certificate of discovery servers. Default: false.

@@ -42,6 +42,7 @@ api_lib = static_library('api', files(
   'v2_rights.c',
   'v2_stats.c',
   'v2_stream.c',
+  'v2_token.c',
   'voters.c',
   'watch.c',
   'write.c',

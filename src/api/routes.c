@@ -2,6 +2,7 @@
  * byte where tools parse them. */
 #include "api/inner.h"
 #include "api/v2_gate.h"
+#include "api/v2_token.h"
 #include "http/behalf.h"
 #include "snapshot/member_json.h"
 
@@ -89,7 +90,7 @@ const struct rpc_route api_peer_routes[] = {
 };
 const size_t api_peer_route_count = ARRAY_LEN(api_peer_routes);
 
-/* --listen-metrics-urls serves all but the last three, as in etcd. */
+/* --listen-metrics-urls serves all but the last four, as in etcd. */
 const struct rpc_route api_routes[] = {
     {"/health", serve_health, "GET"},
     {"/livez", serve_livez, "GET"},
@@ -101,12 +102,14 @@ const struct rpc_route api_routes[] = {
     {"/readyz/non_learner", serve_one_check, "GET"},
     {"/readyz/serializable_read", serve_one_check, "GET"},
     {"/debug/vars", serve_vars},
+    {"/new", v2_gate_serve, .body_max = V2_TOKEN_BODY_MAX, .closed = v2_gate_closed,
+     .classic = true},
     {"/v2/", v2_gate_serve, .body_max = V2_CALL_BODY_MAX, .closed = v2_gate_closed,
      .drained = v2_gate_drained, .classic = true},
     {"/version", serve_version, "GET"},
 };
 const size_t api_route_count = ARRAY_LEN(api_routes);
-const size_t api_metrics_route_count = ARRAY_LEN(api_routes) - 3;
+const size_t api_metrics_route_count = ARRAY_LEN(api_routes) - 4;
 
 /* ---- Ports that have routes and nothing else ---- */
 

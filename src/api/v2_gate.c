@@ -5,6 +5,7 @@
 #include "api/v2_members.h"
 #include "api/v2_rights.h"
 #include "api/v2_stats.h"
+#include "api/v2_token.h"
 
 struct v2_route {
     const char *path;
@@ -14,6 +15,7 @@ struct v2_route {
 };
 
 static const struct v2_route routes[] = {
+    {"/new", false, "GET,PUT,POST", v2_token_serve},
     {"/v2/keys", true, "HEAD,GET,PUT,POST,DELETE", v2_keys_serve},
     {"/v2/machines", false, "GET,HEAD", v2_members_machines},
     {"/v2/members", true, "GET,POST,DELETE,PUT", v2_members_serve},
