@@ -298,6 +298,7 @@ static ssize_t receive(struct io_conn *c)
     ssize_t n = recv(c->fd, c->loop->in, IO_READ_MAX, 0);
     if (n <= 0)
         return n;
+    c->last_read = (size_t)n;
     c->loop->stats.recv_bytes += (uint64_t)n;
     admit_heard(&c->silent);
     return n;
@@ -325,6 +326,8 @@ static void on_readable(struct io_conn *c)
             update_interest(c);
             return;
         }
+        if (conn_pour(c))
+            return;
         ssize_t n = receive(c);
         if (n < 0) {
             if (errno != EAGAIN && errno != EINTR)
@@ -457,6 +460,8 @@ void conn_close(struct io_conn *c, enum rc why)
     timer_stop(&c->loop->timers, &c->timer);
     list_remove(&c->in_dirty);
     list_remove(&c->in_conns);
+    if (c->twin)
+        c->twin->twin = NULL;
     admit_heard(&c->silent);
     buf_fini(&c->unsent);
     uv_close((uv_handle_t *)&c->poll, on_closed);

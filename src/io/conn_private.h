@@ -46,6 +46,9 @@ struct io_conn {
     size_t emit_max;
     uint64_t pace;    /* bytes a second; 0: any number */
     uint64_t even_ns; /* then pace allows for all that was sent */
+    struct io_conn *twin;       /* to which bulk is poured (io/pour.h); NULL: none */
+    const struct io_pipe *pipe; /* … through this */
+    size_t last_read;           /* bytes */
     int fd;
     int interest; /* libuv's events that we wait for */
     enum conn_state state;
@@ -71,6 +74,8 @@ void conn_start(struct io_conn *c, struct layer *layer, uint32_t write_stall_ms)
 void conn_close(struct io_conn *c, enum rc why);
 /* Send what the layer has; by the loop, at the end of a turn. */
 void conn_flush(struct io_conn *c);
+/* In the place of a read (io/pour.h). False: nothing was done. */
+bool conn_pour(struct io_conn *c);
 /* No pacing on the way to a peer on this host. */
 void conn_unpace(int fd, const struct io_sockaddr *peer);
 

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "io/dial.h"
 #include "io/listener.h"
+#include "io/pour.h"
 #include "tls/layer.h"
 #include "tunnel/splice.h"
 
@@ -31,6 +32,7 @@ struct tcp_gateway {
     struct tcp_gateway_options opt;
     struct env *env;
     struct io_listener *listener;
+    struct io_pipe pipe;
     struct balance balance;
     struct remote remotes[BALANCE_MAX];
     uint64_t proven; /* sets of them */
@@ -43,6 +45,7 @@ struct tcp_gateway {
 struct passenger {
     struct tcp_gateway *gateway;
     struct splice *splice;
+    struct io_conn *client; /* for as long as its end of the splice is open */
     struct remote *remote; /* the one that is tried */
     uint64_t tried;
 };
@@ -212,6 +215,8 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
     if (!p->remote->asked)
         activate(p->remote);
     keep_alive(c);
+    if (splice_end(p->splice, CLIENT)->below)
+        io_pour_between(p->client, c, &p->gateway->pipe);
     return splice_end(p->splice, SERVER);
 }
 
@@ -282,13 +287,14 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
     struct passenger *p = mem_zalloc(sizeof(*p));
     (void)peer;
     p->gateway = arg;
+    p->client = c;
     if (!choose(p)) {
         free(p);
         return NULL;
     }
     keep_alive(c);
     p->splice =
-        splice_new(&(struct splice_options){.env = p->gateway->env, .arg = p, .done = on_done});
+        splice_new(&(struct splice_options){.env = p->gateway->env, .lean = true, .arg = p, .done = on_done});
     dial_for(p);
     return splice_end(p->splice, CLIENT);
 }
@@ -331,6 +337,7 @@ enum rc tcp_gateway_open(const struct tcp_gateway_options *opt, struct tcp_gatew
         free(g);
         return rc;
     }
+    io_pipe_open(&g->pipe);
     g->opt.address.port = io_listener_port(g->listener);
     for (size_t i = 0; i < opt->endpoint_count; i++)
         add_remote(g, &opt->endpoints[i]);
@@ -375,6 +382,7 @@ void tcp_gateway_close(struct tcp_gateway *g)
     g->closing = true;
     io_listener_close(g->listener);
     io_loop_close_conns(g->opt.loop);
+    io_pipe_close(&g->pipe);
     for (size_t i = 0; i < g->balance.n; i++)
         timer_stop(g->env->timers, &g->remotes[i].timer);
     free(g);

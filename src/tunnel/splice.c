@@ -51,7 +51,8 @@ static void steer(struct end *e)
 {
     const struct splice *s = e->splice;
     struct layer_below *below = e->layer.below;
-    bool pause = waiting(e->other) >= SPLICE_WAITING_MAX || timer_active(&e->ahead);
+    size_t max = s->opt.lean ? 1 : SPLICE_WAITING_MAX;
+    bool pause = waiting(e->other) >= max || timer_active(&e->ahead);
     if (!below)
         return;
     if (pause != e->paused)

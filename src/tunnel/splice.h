@@ -32,6 +32,7 @@ struct splice_options {
     void *arg;
     /* Both ends are closed; the last call. why: of the end that was first. May be NULL. */
     void (*done)(void *arg, const struct splice *s, enum rc why);
+    bool lean; /* pause as soon as a byte waits: between sockets, which have buffers of their own */
 };
 
 struct splice *splice_new(const struct splice_options *opt);
