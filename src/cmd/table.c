@@ -10,9 +10,9 @@ static const char about[] =
     "under the names etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, what the\n"
     "commands ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel take. The manuals\n"
     "moat(1), moat-ctl(1), moat-cfssl(1), moat-pki(1), moat-relay(1), moat-tunnel(1),\n"
-    "moat-proxy(1), moat-gateway(1), moat-grpc-proxy(1),\n"
-    "moat-hub(8) and moat-server(8) say more, once `make install` or the package has\n"
-    "put them where man looks.";
+    "moat-proxy(1), moat-gateway(1), moat-grpc-proxy(1), moat-hub(8) and\n"
+    "moat-server(8) say more, once `make install` or the package has put them\n"
+    "where man looks.";
 
 static const char about_doctor[] =
     "Finds out why TLS fails, or will: says for each fault the cause, the rule, and the fix.\n\n"

@@ -44,8 +44,8 @@ struct io_conn {
     struct buf unsent; /* what the kernel did not take; emit waits until it is empty */
     size_t unsent_at;  /* bytes of it sent since */
     size_t emit_max;
-    uint64_t pace;    /* bytes a second; 0: any number */
-    uint64_t even_ns; /* then pace allows for all that was sent */
+    uint64_t pace;              /* bytes a second; 0: any number */
+    uint64_t even_ns;           /* then pace allows for all that was sent */
     struct io_conn *twin;       /* to which bulk is poured (io/pour.h); NULL: none */
     const struct io_pipe *pipe; /* … through this */
     size_t last_read;           /* bytes */

@@ -27,7 +27,7 @@ size_t balance_pick(struct balance *b, uint64_t candidates, struct rng *rng)
     uint64_t best = of_best_priority(b, candidates);
     uint64_t weightless = 0;
     uint64_t sum = 0;
-    must(best != 0);
+    must(b->n > 0 && best != 0);
     for (size_t i = 0; i < b->n; i++) {
         if (!is_in(best, i))
             continue;

@@ -46,7 +46,7 @@ struct passenger {
     struct tcp_gateway *gateway;
     struct splice *splice;
     struct io_conn *client; /* for as long as its end of the splice is open */
-    struct remote *remote; /* the one that is tried */
+    struct remote *remote;  /* the one that is tried */
     uint64_t tried;
 };
 
@@ -293,8 +293,8 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
         return NULL;
     }
     keep_alive(c);
-    p->splice =
-        splice_new(&(struct splice_options){.env = p->gateway->env, .lean = true, .arg = p, .done = on_done});
+    p->splice = splice_new(
+        &(struct splice_options){.env = p->gateway->env, .lean = true, .arg = p, .done = on_done});
     dial_for(p);
     return splice_end(p->splice, CLIENT);
 }

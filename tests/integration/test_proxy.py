@@ -317,6 +317,47 @@ def full_disk(scratch):
     wait_for(lambda: os.path.exists(proxy.file), 30, "the file")
 
 
+def context(made, name=None):
+    tls = ssl.create_default_context(cafile=made.file("ca.pem"))
+    if name:
+        tls.load_cert_chain(made.file(name + ".pem"), made.file(name + ".key"))
+    return tls
+
+
+@test("each client keeps its own rights behind a proxy that is trusted; one that is not says so")
+def identity(scratch):
+    made = Certificates(scratch)
+    for name in ("front", "other", "root", "ann"):
+        made.sign(name, "IP:127.0.0.1")
+    trust = ["--trusted-ca-file", made.file("ca.pem")]
+    cluster = Cluster(scratch, 1, *made.pair(), *trust, "--client-cert-auth", "--bcrypt-cost=4",
+                      "--trusted-proxy=front")
+    server = cluster.members[0]
+    server.start()
+    root = context(made, "root")
+    role = {"role": "a", "permissions": {"kv": {"read": ["/a*"], "write": ["/a*"]}}}
+    for path, body in (("users/root", {"user": "root", "password": "r"}), ("roles/a", role),
+                       ("users/ann", {"user": "ann", "password": "p", "roles": ["a"]}),
+                       ("users/front", {"user": "front", "password": "p", "roles": ["root"]}),
+                       ("roles/guest", {"role": "guest"}), ("enable", {})):
+        done = ask(server.port, "/v2/auth/" + path, "PUT", json.dumps(body), tls=root)
+        check(done.status < 300, path, done)
+    proxy = Proxy(scratch, [server.peer_url], *made.pair("front"), *trust).up()
+    proxy.logs("proxy.trusted")
+    login = {"Authorization": "Basic " + base64.b64encode(b"root:r").decode()}
+    for name, key, sent, status in (("ann", "a", {}, 201), ("ann", "b", {}, 401),
+                                    ("ann", "b", {"Moat-Client": "root"}, 401),
+                                    ("client", "a", {}, 401), ("root", "b", {}, 201),
+                                    ("ann", "c", login, 201)):
+        found = proxy.ask("/v2/keys/" + key, "PUT", "value=1", sent, context(made, name))
+        same(found.status, status, (name, key, sent, found.body))
+    plain = Proxy(scratch, [server.peer_url], "--client-cert-file", made.file("front.pem"),
+                  "--client-key-file", made.file("front.key"), *trust).up()
+    plain.logs("proxy.trusted")
+    same(plain.ask("/v2/keys/b").status, 401, "nobody does not get the proxy's rights")
+    Proxy(scratch, [server.peer_url], *made.pair("other"), *trust).up().logs("proxy.not_trusted")
+
+
 @test("its listener explains refusals, and both sides take new certificates without a start")
 def certificates(scratch):
     made = Certificates(scratch)
