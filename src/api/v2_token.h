@@ -9,10 +9,10 @@
 
 #include "api/v2_call.h"
 
-#define V2_TOKEN_SIZE     3u            /* members, where no size is asked for */
-#define V2_TOKEN_TTL_S    (7u * 86400u) /* then it is removed, with its entries */
-#define V2_TOKENS_MAX     10000u        /* with so many in the registry no more are made */
-#define V2_TOKEN_BODY_MAX (4u << 10)    /* bytes of a form */
+#define V2_TOKEN_SIZE     3u             /* members, where no size is asked for */
+#define V2_TOKEN_TTL_S    (7ull * 86400) /* then it is removed, with its entries */
+#define V2_TOKENS_MAX     10000u         /* with so many in the registry no more are made */
+#define V2_TOKEN_BODY_MAX (4u << 10)     /* bytes of a form */
 
 void v2_token_serve(struct v2_call *call);
 
