@@ -72,17 +72,19 @@ static void write_store(const struct v2_counts *c, const struct v2_tally *tally,
 {
     char labels[LABELS_MAX];
     const char *name = "etcd_debugging_store_reads_total";
-    metric_family(out, name, METRIC_COUNTER, "Reads of v2 keys at this member.");
+    metric_family(out, name, METRIC_COUNTER,
+                  "Total number of reads action by (get/getRecursive), local to this member.");
     metric_sample(out, name, "action=\"get\"", c->reads[false]);
     metric_sample(out, name, "action=\"getRecursive\"", c->reads[true]);
     name = "etcd_debugging_store_writes_total";
-    metric_family(out, name, METRIC_COUNTER, "Writes of the v2 store that this member has seen.");
+    metric_family(out, name, METRIC_COUNTER,
+                  "Total number of writes (e.g. set/compareAndDelete) seen by this member.");
     for (size_t i = 0; i < V2_WRITE_KINDS; i++) {
         snprintf(labels, sizeof(labels), "action=\"%s\"", tally->writes[i].action);
         metric_sample(out, name, labels, tally->writes[i].n);
     }
     name = "etcd_debugging_store_expires_total";
-    metric_family(out, name, METRIC_COUNTER, "Keys of v2 that have expired.");
+    metric_family(out, name, METRIC_COUNTER, "Total number of expired keys.");
     metric_sample(out, name, "", tally->expired);
 }
 
@@ -92,9 +94,10 @@ void v2_counts_write(const struct v2_counts *c, const struct v2_store *store, st
     write_requests(c, out);
     write_store(c, &tally, out);
     const char *name = "etcd_debugging_store_watch_requests_total";
-    metric_family(out, name, METRIC_COUNTER, "Requests to /v2/keys that asked to wait.");
+    metric_family(out, name, METRIC_COUNTER,
+                  "Total number of incoming watch requests (new or reestablished).");
     metric_sample(out, name, "", c->waits);
     name = "etcd_debugging_store_watchers";
-    metric_family(out, name, METRIC_GAUGE, "Requests to /v2/keys that wait now.");
+    metric_family(out, name, METRIC_GAUGE, "Count of currently active watchers.");
     metric_sample(out, name, "", c->waiting);
 }

@@ -296,8 +296,10 @@ def waits(scratch):
     same(json.loads(once.read())["node"]["value"], "1")
     same([json.loads(stream.readline())["action"] for _ in range(2)], ["set", "expire"])
     same(metric(server, "etcd_debugging_store_expires_total"), 1)
+    past = Keys(server).begin("GET", "/d/a?wait=true&stream=true&waitIndex=4")
+    same([json.loads(past.readline())["action"] for _ in range(2)], ["set", "expire"])
     server.stop()
-    same(stream.read(), b"")
+    same((stream.read(), past.read()), (b"", b""))
 
 
 @test("a slow reader misses nothing that the history has, and beyond it its stream ends")
@@ -322,11 +324,11 @@ def slow_reader(scratch):
 def long_listing(scratch):
     server = serve(scratch)
     keys = Keys(server)
-    for i in range(400):
-        keys.put(f"/d/{i % 7}/{i}", "x" * 50000)
+    for i in range(50):
+        keys.put(f"/d/{i % 7}/{i}", "<" * 50000)  # six times as long in JSON
     url = server.url + "/v2/keys/d?recursive=true"
     whole = curl(url)[1]
-    same(sum(len(d["nodes"]) for d in json.loads(whole)["node"]["nodes"]), 400)
+    same(sum(len(d["nodes"]) for d in json.loads(whole)["node"]["nodes"]), 50)
     for version in ("--http1.0", "--http2-prior-knowledge"):
         check(curl(url, version)[1] == whole, version)
     same(curl(url, "--head")[0], 200)
@@ -406,3 +408,31 @@ def members(scratch):
         same((answer.status, error["errorCode"]), (500, 300))
         has(error["cause"], "etcdserver: request timed out")
         check(error["explain"], error)
+
+
+@test("a member that takes over the leader's state cuts its waits and listings off, and serves on")
+def install(scratch):
+    cluster = Cluster(scratch, 1, "--snapshot-count", "10", "--snapshot-catchup-entries", "5")
+    first = cluster.start().leader()
+    member = cluster.add(cluster.ctl(), "--learner")
+    for i in range(8):
+        Keys(first).put(f"/d/{i}", "<" * 250000)  # six times as long in JSON
+    same(len(Keys(member).value("/d/7?quorum=true")), 250000)
+    open_ones = [Keys(member, 4096).begin("GET", path) for path in ("/k?wait=true", "/d")]
+    installs = member.log().count("server.state_installed")
+    member.process.send_signal(signal.SIGSTOP)
+    first.stop()  # so that nothing waits in the member's socket
+    first.start()
+    keys = Keys(first)
+    index = [keys.put("/k", "x" * 200000) for _ in range(40)][-1]["modifiedIndex"]
+    first.stop()  # the log's first segment is full, and goes
+    first.start()
+    member.process.send_signal(signal.SIGCONT)
+    wait_for(lambda: member.log().count("server.state_installed") > installs, 30, "its state")
+    for answer in open_ones:
+        try:
+            check(False, "it looks complete:", answer.read()[-100:])
+        except (OSError, http.client.IncompleteRead):
+            pass
+    event = Keys(member).ask("GET", f"/k?wait=true&waitIndex={index}")[1]
+    same(event["node"]["modifiedIndex"], index)
