@@ -174,7 +174,8 @@ def accounts(scratch):
         user("a", grant=["r"], roles=["r"]), user("a", grant=["z", "r"]), user("a", grant=["r"]),
         user("a", grant=["x", "x"]), user("a", revoke=["x"]), user("a", grant=["x"], revoke=["x"]),
         user("b", password="p" * 72, roles=["z", "r", "z"]), ("GET", users + "/b"), *lists,
-        user("b", revoke=["r"]), user("_hidden", password="p", roles=[]), ("DELETE", users + "/_hidden"),
+        user("b", revoke=["r"]), user("_hidden", password="p", roles=[]),
+        ("GET", users + "/_hidden"), ("DELETE", users + "/_hidden"),
         ("PUT", users + "/%3C%C3%BC%3E", '{"USER":"<\\u00fc>","Password":"\\n","x":[{}]} more'),
         role("root"), role("root", grant=kv(["/a"])), ("DELETE", roles + "/root"),
         role("r", grant=kv(["/a"])), role("r"), role("r"), role("r", revoke=kv(["/a"])),
@@ -463,7 +464,9 @@ def membership(scratch):
     wait_for(lambda: len(must(asked, "GET", "/v2/machines").split()) == 3, 30, "all to publish")
     same(must(asked, "GET", "/v2/machines"), ", ".join(sorted(m.url for m in cluster.members)))
     same(must(asked, "GET", "/v2/members/leader")["name"], cluster.leader().name)
-    path = "/v2/members/" + must(asked, "POST", "/v2/members", new)["id"]
+    wait_for(lambda: ask(asked, "POST", "/v2/members", new)[0] == 201, 30, "all to be connected")
+    listed = must(asked, "GET", "/v2/members")["members"]
+    path = "/v2/members/" + next(m["id"] for m in listed if m["peerURLs"] == new["peerURLs"])
     has(ctl(asked, "member", "list"), new["peerURLs"][0])
     same(ask(asked, "PUT", path, {"peerURLs": [asked.peer_url]})[0], 409)
     same([ask(asked, "DELETE", path)[0] for _ in range(2)], [204, 410])
