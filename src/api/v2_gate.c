@@ -89,7 +89,10 @@ static bool opens(const struct v2_call *call)
 
 static void logged_in(struct v2_call *call)
 {
-    if (v2_rights_admit(call, opens(call)))
+    if (call->route->serve == v2_keys_serve && v2_rights_is_closed(call->api))
+        v2_keys_refuse(call, (struct v2_refusal){V2_UNAUTHORIZED, "Insufficient credentials",
+                                                 V2_RIGHTS_CLOSED});
+    else if (v2_rights_admit(call, opens(call)))
         call->route->serve(call);
 }
 

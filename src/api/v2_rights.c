@@ -157,11 +157,7 @@ bool v2_rights_admit(struct v2_call *call, bool opens)
 {
     if (!v2_rights_is_closed(call->api) || (opens && is_v3_root(call)))
         return true;
-    v2_call_refuse(call, 401, NO_RIGHTS,
-                   "the v2 API is closed while v3's authentication is on. v3's root opens it: "
-                   "ETCDCTL_API=2 etcdctl --username root auth enable, or curl -u root -X PUT "
-                   "URL/v2/auth/enable",
-                   true);
+    v2_call_refuse(call, 401, NO_RIGHTS, V2_RIGHTS_CLOSED, true);
     return false;
 }
 

@@ -210,7 +210,8 @@ def rights(scratch):
     keys += [("PUT", "/v2/keys/" + key, "value=2") for key in ("r/k", "w/k", "exact", "open/k")]
     keys += [("DELETE", "/v2/keys/exact?recursive=true"), ("HEAD", "/v2/keys/r/k")]
     admin = [("GET", "/v2/auth/users"), ("GET", "/v2/auth/roles/r"), role("x"),
-             ("DELETE", "/v2/auth/enable"), ("POST", "/v2/members", {}), ("DELETE", "/v2/members/1")]
+             ("DELETE", "/v2/auth/enable"), ("POST", "/v2/members", {}),
+             ("DELETE", "/v2/members/1")]
     for who in (None, "a:a:pw"):
         compare(servers, keys + admin, who=who)
     for who in ("a:wrong", "nobody:x", "root:", "a"):
@@ -263,7 +264,7 @@ def certificate_users(scratch):
     real = Rival(scratch, "3.4", [*ours.flags[:7], "--enable-v2"])
     real.start()
 
-    def status(server, name, method, path, body=None, *words):
+    def status(server, name, method, path, body=None, words=()):
         data = ["-d", json.dumps(body)] if body else []
         words = [*made.own(name=name), "-X", method, *data, *words, server.url + path]
         return int(curl("-o", os.devnull, "-w", "%{http_code}", *words)[1])
@@ -282,13 +283,13 @@ def certificate_users(scratch):
              [401, 404])
         same([status(server, name, "GET", "/v2/auth/users") for name in ("proxy", "client")],
              [200, 401])
-        same(status(server, "proxy", *read, "-u", "client:wrong"), 401)
+        same(status(server, "proxy", *read, ["-u", "client:wrong"]), 401)
     for name, header, wanted in (
         ("proxy", "moat-client: client", 404), ("proxy", "moat-client;", 401),
         ("proxy", "moat-client: x%2F..%2Froot", 401), ("elsewhere", "moat-client: client", 401),
     ):
-        same(status(ours, name, *read, "-H", header), wanted, header)
-    same(status(ours, "proxy", "GET", "/v2/auth/users", None, "-H", "moat-client: client"), 401)
+        same(status(ours, name, *read, ["-H", header]), wanted, header)
+    same(status(ours, "proxy", "GET", "/v2/auth/users", None, ["-H", "moat-client: client"]), 401)
     v3_root(ours, *made.own())
     ctl(ours, *made.own(), "user", "add", "elsewhere", "--no-password")
     ctl(ours, *made.own(), "user", "grant-role", "elsewhere", "root")
@@ -364,12 +365,13 @@ def is_closed(server, who=None):
         status, body = ask(server, method, "/v2/" + path, who=who)
         same(status, 401, path)
         has(body, "closed while v3's authentication is on", "/v2/auth/enable")
+        same(json.loads(body).get("errorCode"), 110 if path == "keys/k" else None, path)
 
 
 @test("v3's authentication closes v2 until its root opens it, and keeps the members")
 def gate(scratch):
     cluster = Cluster(scratch, 3, *CHEAP).start()
-    server, other, _ = cluster.members
+    server, other = cluster.members[0], cluster.members[1]
     enable = ("PUT", "/v2/auth/enable")
     must(server, "PUT", "/v2/keys/k", "value=1")
     must(server, *user("root", password="root-pw"))
@@ -457,7 +459,7 @@ def membership(scratch):
         text = repr([seen(server, request) for request in requests])
         text = text.replace(own["peerURLs"][0], "PEER").replace(server.url, "CLIENT")
         told.append(re.sub('"id":"[0-9a-f]+"', "ID", text))
-    same(*told)
+    same(told[0], told[1])
 
     cluster = Cluster(scratch, 3).start()
     asked = cluster.follower()
