@@ -96,6 +96,19 @@ static enum rc read_name(struct front *f, const char *file, struct err *err)
     return rc == RC_OK ? RC_OK : err_set(err, rc, "--cert %s: %s", file, why.text);
 }
 
+/* Without --cacert it takes a while to read the system's CAs. */
+static bool needs_tls(const struct grpcproxy_options *opt)
+{
+    bool needed = opt->cluster.secure || opt->sync_ns > 0;
+    for (size_t i = 0; i < opt->cluster.endpoints_n; i++) {
+        struct client_endpoint at;
+        client_endpoint_parse(opt->cluster.endpoints[i], &at);
+        needed = needed || at.tls;
+        client_endpoint_fini(&at);
+    }
+    return needed;
+}
+
 static enum rc open_outgoing(struct front *f, const struct tls_options *to, struct err *err)
 {
     struct tls_options page = *to;
@@ -115,7 +128,7 @@ static enum rc start(struct front *f, const struct grpc_proxy_setup *setup, stru
 {
     enum rc rc = secure_open(&f->clients, f->loop, f->conf, false, setup->strict, err);
     f->clients.refusals.endpoint = "proxy"; /* also the folder of --auto-tls, as in etcd */
-    if (rc == RC_OK)
+    if (rc == RC_OK && needs_tls(&f->opt))
         rc = open_outgoing(f, &setup->to, err);
     if (rc == RC_OK)
         rc = listeners_open(

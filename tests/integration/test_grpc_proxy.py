@@ -288,6 +288,21 @@ def fail_over(scratch):
     proxy.stop()
 
 
+@test("who wants a leader is told that there is none, as by a member")
+def leaderless(scratch):
+    cluster = Cluster(scratch, 2, "--election-timeout", "500").start()
+    proxy = started(Proxy(scratch, cluster.members[:1]))
+    with proxy.client() as client, Stream(client) as patient:
+        with Stream(client, metadata=[("hasleader", "true")]) as strict:
+            patient.create(b"k")
+            strict.create(b"k")
+            cluster.members[1].kill()
+            same(strict.raw(60), None)
+            same(strict.error.details(), "etcdserver: no leader")
+        same(patient.create(b"other"), 1)
+    proxy.stop()
+
+
 @test("keep-alives of one lease share renewals, and a revoke is seen at once")
 def keep_alives(scratch):
     server = started(scratch.server())
@@ -378,6 +393,12 @@ def users(scratch):
             for stream in (streams[2], streams[0]):
                 stream.send(create={"key": b"a"})
                 has(stream.next().cancel_reason, "permission denied")
+            change = pb.AUTH["UserChangePassword"][0].encode(name="root", password="other")
+            direct.raw(AUTH + "UserChangePassword", change, metadata=root)
+            server.stop()
+            server.start()
+            same(streams[1].raw(), None)  # so that its client logs in again
+            same(streams[1].error.code().name, "UNAVAILABLE")
         wait_for(lambda: page(proxy.url + "/health")[0] == 200, 30, "health")
     proxy.stop()
 
@@ -402,9 +423,15 @@ def namespace(scratch):
         held = client.call("/v3lockpb.Lock/Lock", name=b"l", lease=6).key
         client.call("/v3electionpb.Election/Campaign", name=b"e", lease=6, value=b"me")
         same((held, client.call("/v3electionpb.Election/Leader", name=b"e").kv.key), (b"l/6", b"e/6"))
+        same(stream.events(2), ["+l/6@7", "+e/6@8"])
+        lock = pb.METHODS["/v3lockpb.Lock/Lock"][0].encode(name=b"l", lease=5)
+        second = client.method("/v3lockpb.Lock/Lock").future(lock)
+        same(stream.events(1), ["+l/5@9"])
+        second.cancel()
+        same(stream.events(1), ["-l/5@10"])
         client.call("/v3lockpb.Lock/Unlock", key=held)
         client.call(LEASE + "Revoke", id=6)
-        same(stream.events(4), ["+l/6@7", "+e/6@8", "-l/6@9", "-e/6@10"])
+        same(stream.events(2), ["-l/6@11", "-e/6@12"])
         inner = {"success": [{"delete_range": {**everything, "prev_kv": True}}]}
         done = client.txn(compare=[{"key": b"z", "version": 0}], success=[{"txn": inner}])
         same([kv.key for kv in done.responses[0].txn.responses[0].delete_range.prev_kvs], [b"a"])
