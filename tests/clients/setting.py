@@ -21,17 +21,25 @@ class Scratch(harness.Scratch):
         super().__init__()
         self.kind = kind
 
-    def server(self, *flags, kind=None, **options):
-        """Start a server that answers, of another kind if one is given."""
+    def unstarted(self, *flags, kind=None, **options):
+        """A server, of another kind if one is given."""
         kind = kind or self.kind
         if kind == "moat":
             made = harness.Server(self, *flags, **options)
         else:
             made = Etcd(self, kind, *flags, **options)
         self.servers.append(made)
-        made.start()
-        harness.wait_for(lambda: healthy(made), harness.START_S_MAX, "a healthy server")
         return made
+
+    def server(self, *flags, asker=(), **options):
+        """Start one that answers. asker: the options that curl needs to ask it."""
+        made = self.unstarted(*flags, **options)
+        made.start()
+        harness.wait_for(lambda: healthy(made, *asker), harness.START_S_MAX, "a healthy server")
+        return made
+
+    def v2_server(self, *flags, **options):
+        return self.server(*v2_flags(self.kind), *flags, **options)
 
     def not_on(self, kind, why):
         """Leave the check out where an etcd of this kind is known to answer otherwise."""
@@ -50,10 +58,17 @@ class Etcd(harness.Server):
         return [self.program, *super().command()[2:]]
 
 
-def healthy(server):
+def v2_flags(kind):
+    """What a server of this kind is started with for clients of the v2 API."""
+    if kind == "etcd-3.7":
+        raise harness.LeftOut(f"{kind} has no v2 API")
+    return ["--enable-v2=true"]
+
+
+def healthy(server, *asker):
     """Does /health say so? The port alone takes connections before there is a leader."""
     server.must_live()
-    status, _, _ = harness.run(["curl", "-fs", "-o", os.devnull, server.url + "/health"])
+    status, _, _ = harness.run(["curl", "-fs", *asker, "-o", os.devnull, server.url + "/health"])
     return status == 0
 
 
@@ -65,6 +80,14 @@ def python_module(name):
         return importlib.import_module(name)
     except ImportError as error:
         raise harness.LeftOut(f"{error}; see tools/clients") from None
+
+
+def python_etcd():
+    """python3-etcd, whose name a module of the integration tests has as well."""
+    shared = os.path.dirname(harness.__file__)
+    sys.path[:] = [*(place for place in sys.path if place != shared), PACKAGES, shared]
+    python_module("etcd.auth")
+    return python_module("etcd")
 
 
 def program(*places):
@@ -115,6 +138,17 @@ def go_checks(client, **options):
         lambda name: ["-test.v", "-test.run", f"^{name}$"],
         **options,
     )
+
+
+def node_checks(client, package, script, **options):
+    """Register the checks of a script in node/, which uses this package of npm's."""
+    node = program("usr/bin/node", "usr/local/bin/node")
+    modules = os.path.join(CLIENTS, "node", "node_modules")
+    if not os.path.isdir(os.path.join(modules, package)):
+        raise harness.LeftOut(f"npm did not bring {package}; see tools/clients")
+    os.environ["NODE_PATH"] = modules
+    path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "node", script)
+    own_program_checks(client, [node, path], [], lambda name: [name], **options)
 
 
 def sentence(name):

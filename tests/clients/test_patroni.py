@@ -1,4 +1,4 @@
-"""Patroni keeps two PostgreSQL servers one: bootstrap on etcd3, failover, and with a password."""
+"""Patroni keeps two PostgreSQL servers one: bootstrap on etcd3, failover, a password, and on v2."""
 
 import json
 import os
@@ -36,7 +36,7 @@ CONFIGURATION = """
 scope: test
 name: {name}
 restapi: {{listen: "127.0.0.1:{rest}", connect_address: "127.0.0.1:{rest}"}}
-etcd3: {{hosts: "{etcd}"{login}}}
+{api}: {{hosts: "{etcd}"{login}}}
 bootstrap:
   dcs: {{ttl: 20, loop_wait: 1, retry_timeout: 5, postgresql: {{use_pg_rewind: true}}}}
   initdb: [encoding: UTF8, locale: C, data-checksums]
@@ -67,7 +67,7 @@ def environment():
 class Node:
     """Patroni and the PostgreSQL that it runs."""
 
-    def __init__(self, scratch, etcd, name, login=""):
+    def __init__(self, scratch, etcd, name, login="", api="etcd3"):
         self.folder = scratch.sub(name)
         self.port, self.rest = free_port(), free_port()
         self.name = name
@@ -79,6 +79,7 @@ class Node:
                 CONFIGURATION.format(
                     name=name,
                     rest=self.rest,
+                    api=api,
                     etcd=etcd,
                     login=login,
                     port=self.port,
@@ -285,3 +286,22 @@ def with_password(scratch):
     with Node(scratch, etcd.address, "one", ", username: patroni, password: pw") as one:
         one.wait_for_role("master", "primary")
         has(ctl(one, "list", "-f", "json"), '"Role": "Leader"')
+
+
+@test("on the v2 API: bootstrap, a replica, a change of settings, and a switchover")
+def on_v2(scratch):
+    can_run()
+    etcd = scratch.v2_server()
+    with Node(scratch, etcd.address, "one", api="etcd") as one:
+        one.wait_for_role("master", "primary")
+        with Node(scratch, etcd.address, "two", api="etcd") as two:
+            ctl(one, "edit-config", "--force", "--pg", "work_mem=7MB")
+            two.wait_for_role("replica")
+            wait_for(lambda: two.sql("show work_mem") == "7MB", START_S_MAX, "the new setting")
+            wait_for(
+                lambda: ctl(one, "list", "-f", "json").count('"running"') == 2, START_S_MAX, "both"
+            )
+            ctl(one, "switchover", "--master", "one", "--candidate", "two", "--force")
+            two.wait_for_role("master", "primary")
+            _, out, _ = run(["curl", "-s", etcd.url + "/v2/keys/service/test/leader"])
+            same(json.loads(out)["node"]["value"], "two")
