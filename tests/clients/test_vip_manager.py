@@ -17,7 +17,9 @@ def manager(host, name, url):
     return Live(host.inside([MANAGER, *flags]))
 
 
-@test("the address follows the leader's key, and is given up when that expires or the server is gone")
+@test(
+    "the address follows the leader's key, and is given up when that expires or the server is gone"
+)
 def follows(scratch):
     store, one, two = Switch(scratch, 3).hosts
     url = f"http://{store.address}:2379"
