@@ -114,8 +114,10 @@ static void move(const struct rpc_server *s, struct http_stream *stream,
     struct http_header location = {SLICE_LIT("location"), buf_slice(&to)};
     struct rpc_http_reply reply = {
         .status = 301, .headers = &location, .header_count = 1, .verbatim = true};
-    if (slice_eq(request->method, SLICE_LIT("GET"))) {
+    bool get = slice_eq(request->method, SLICE_LIT("GET"));
+    if (get || slice_eq(request->method, SLICE_LIT("HEAD")))
         reply.content_type = "text/html; charset=utf-8";
+    if (get) {
         buf_append_str(&reply.body, "<a href=\"");
         for (size_t i = 0; i < to.n; i++)
             if (to.p[i] == '&' || to.p[i] == '\'')
