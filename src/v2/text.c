@@ -27,6 +27,7 @@ static bool are_eight_plain(const uint8_t *p)
 /* The character that s begins with is not plain. Returns its length. */
 static size_t append_special(struct buf *out, struct slice s)
 {
+    static const char hex[] = "0123456789abcdef";
     size_t n = utf8_len(s);
     uint8_t c = s.p[0];
     if (n == 0)
@@ -40,7 +41,7 @@ static size_t append_special(struct buf *out, struct slice s)
     else if (c == '\t')
         buf_append_str(out, "\\t");
     else if (n == 1)
-        buf_printf(out, "\\u%04x", c);
+        buf_append(out, (const char[]){'\\', 'u', '0', '0', hex[c >> 4], hex[c & 15]}, 6);
     else if (c == 0xe2 && s.p[1] == 0x80 && (s.p[2] | 1) == 0xa9)
         buf_append_str(out, s.p[2] & 1 ? "\\u2029" : "\\u2028");
     else

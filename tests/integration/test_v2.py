@@ -1,4 +1,4 @@
-"""The keys of the v2 API: what curl and plain HTTP clients get, beside etcd 3.4 where it can tell."""
+"""The keys of the v2 API: what curl and plain HTTP clients get, also beside etcd 3.4."""
 
 import http.client
 import json
@@ -237,7 +237,7 @@ def where(scratch):
         """Its URL on a wildcard, the one on loopback, and its socket."""
         port, own, path = free_port(), free_port(), scratch.sub(f"{len(scratch.servers)}.sock")
         urls = f"{scheme}://0.0.0.0:{port},http://localhost:{own},unix://{path}"
-        listen = ["--listen-client-urls", urls, "--advertise-client-urls", f"http://localhost:{own}"]
+        listen = ["--listen-client-urls", urls, f"--advertise-client-urls=http://localhost:{own}"]
         server = kind(scratch, *listen, *flags, data=path + ".data", log=f"{own}.log")
         server.port = own
         scratch.servers.append(server)
@@ -275,7 +275,8 @@ def pages(scratch):
     answer = keys.begin("GET", "/a", {"Origin": "https://other.example"})
     same((answer.status, answer.headers["Access-Control-Allow-Origin"]), (404, None))
     answer = Keys(server).begin("PUT", "/a", {"Origin": "https://app.example"}, value="1")
-    same((answer.status, answer.headers["Access-Control-Allow-Origin"]), (201, "https://app.example"))
+    same(answer.status, 201)
+    same(answer.headers["Access-Control-Allow-Origin"], "https://app.example")
 
 
 # ---- Waits ----
