@@ -121,6 +121,7 @@ class Mock:
             """One connection."""
 
             protocol_version = "HTTP/1.1"
+            close_connection = False
 
             def setup(self):
                 super().setup()

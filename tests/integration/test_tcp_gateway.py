@@ -127,7 +127,7 @@ def health(scratch):
 
 
 @test("an endpoint that is the gateway itself, or no address, is refused in etcd's words")
-def refusals(scratch):
+def refusals(_):
     port = free_port()
     for flags in ([f"--endpoints=127.0.0.1:{port}"], ["--endpoints=127.0.0.1"],
                   ["--listen-addr=nothing", f"--endpoints=127.0.0.1:{free_port()}"]):
