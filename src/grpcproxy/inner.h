@@ -20,6 +20,7 @@ struct grpcproxy {
     size_t relay_count;
     struct map lines; /* of watches, by caller */
     struct map lanes; /* of renewals */
+    uint64_t keepers; /* streams of keep-alives so far */
     struct resolver *resolver;
     int64_t revision; /* the highest that a read has had, with opt.ordering */
     size_t scrapes;

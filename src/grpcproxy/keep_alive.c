@@ -31,9 +31,9 @@ struct renewal {
     struct lane *lane;
     int64_t id;
     struct list sent;
-    struct list served;        /* wishes that the renewal under way answers, … */
-    struct list waiting;       /* … and those for the next */
-    const struct keeper *sole; /* who alone has asked for the last one; only compared */
+    struct list served;  /* wishes that the renewal under way answers, … */
+    struct list waiting; /* … and those for the next */
+    uint64_t sole;       /* the keeper who alone has asked for the last one; 0: several have */
     struct timer gather;
     size_t charged;
 };
@@ -42,6 +42,7 @@ struct renewal {
 struct keeper {
     struct grpcproxy *proxy;
     struct rpc_call *call;
+    uint64_t number; /* from 1 */
     struct list wishes;
     size_t open;
     size_t charged;
@@ -145,7 +146,7 @@ static void renew_if_alone(struct renewal *r)
     if (!list_empty(&r->sent) || list_empty(&r->waiting))
         return;
     const struct wish *first = CONTAINER_OF(r->waiting.next, struct wish, link);
-    if (!timer_active(&r->gather) || first->keeper == r->sole)
+    if (!timer_active(&r->gather) || first->keeper->number == r->sole)
         renew(r);
 }
 
@@ -160,7 +161,8 @@ static void on_renewed(struct renewal *r, const struct pb_lease_keep_alive_respo
     for (struct list *item; (item = list_pop(&r->served)); served++) {
         struct wish *w = CONTAINER_OF(item, struct wish, link);
         struct keeper *k = w->keeper;
-        r->sole = served == 0 || r->sole == k ? k : NULL;
+        bool alone = served == 0 || r->sole == k->number;
+        r->sole = alone ? k->number : 0;
         p->counts.renewals_shared += served > 0;
         wish_free(k, w);
         grpcproxy_send(k->call, answer);
@@ -326,6 +328,7 @@ static void on_open(void *arg, struct rpc_call *call)
 {
     struct keeper *k = mem_alloc(sizeof(*k));
     *k = (struct keeper){.proxy = arg, .call = call};
+    k->number = ++k->proxy->keepers;
     list_init(&k->wishes);
     call->user = k;
 }
