@@ -46,8 +46,8 @@ NO_SWITCH = ["", "yes", "tRUE", "2", " true"]
 NO_NUMBER = ["", "x", "-1", "+1000", "1.5", "0x10", "1_000", " 1", str(2**64)]
 USERS = ["root", "ann", "bob", "ann", "bob", "_cy", raw("zoë")]
 ROLES = ["guest", "guest", "one", "two", "one", "two", "root", "_r", "<r>"]
-# The guest gets only these: etcd lets it read and delete all below a key that it has a right to, and
-# moat does not, which would leave the two with different keys.
+# The guest gets only these: etcd lets it read and delete all below a key that it has a right to,
+# and moat does not, which would leave the two with different keys.
 PREFIXES = ["/*", "*", "/a*", "/a/*", "/b/*", "/_h*", "a*"]
 PATTERNS = PREFIXES + ["/a", "/b", "/", "/*/b"]
 MULTIPART = '--b\r\nContent-Disposition: form-data; name="value"\r\n\r\n1\r\n--b--\r\n'
