@@ -84,9 +84,7 @@ static void request(struct feed *f, int64_t start)
         leg_open(&l->leg);
     if (l->leg.call && wire_decode(&wire_watch_create_request, buf_slice(&f->what.key), &arena,
                                    &create) == RC_OK) {
-        const struct subscriber *first = subscriber_at(f->subscribers.next);
-        /* What a negative revision means differs among versions of etcd. */
-        create.start_revision = f->start = first->start < 0 ? first->start : start;
+        create.start_revision = f->start = start;
         create.progress_notify = true;
         send_request(l, &(struct pb_watch_request){.request_union_case = PB_WATCH_CREATE,
                                                    .create_request = &create});

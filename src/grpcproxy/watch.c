@@ -225,6 +225,11 @@ static void create(struct audience *a, const struct pb_watch_create_request *r)
 {
     struct grpcproxy *p = a->line->proxy;
     struct buf what = {0};
+    /* As etcd 3.7 does. 3.4 takes -1, for no certain revision: no feed could go on from there. */
+    if (r->start_revision < 0) {
+        send_refusal(a, &a->line->header, slice_str(etcd_error_text(ETCD_COMPACTED)));
+        return;
+    }
     describe(a, r, &what);
     /* The cluster would end the line for too large a request, and with it the others' watches. */
     bool large = what.n > p->opt.send_max;

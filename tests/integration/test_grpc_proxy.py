@@ -288,6 +288,19 @@ def fail_over(scratch):
     proxy.stop()
 
 
+@test("a watch from revision -1 is refused as by etcd's proxy, also before an etcd that takes it")
+def negative_start(scratch):
+    server = started(Etcd(scratch, "3.4"))
+    said = []
+    for program in (MOAT, peer("etcd-3.7/etcd")):
+        with started(Proxy(scratch, [server], program=program)).client() as client:
+            with Stream(client) as stream:
+                stream.send(create={"key": b"k", "start_revision": -1})
+                found = stream.next()
+                said.append((found.watch_id, found.created, found.canceled, found.cancel_reason))
+    same(said[0], said[1])
+
+
 @test("who wants a leader is told that there is none, as by a member")
 def leaderless(scratch):
     cluster = Cluster(scratch, 2, "--election-timeout", "500").start()
