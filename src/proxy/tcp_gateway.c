@@ -157,8 +157,10 @@ static struct layer *on_proved(void *arg, const struct tls_peer *peer)
 static void on_unproved(void *arg, const struct tls_failure *failure)
 {
     struct remote *r = arg;
-    if (failure->fault != TLS_FAULT_GONE)
+    if (failure->fault != TLS_FAULT_GONE) {
         err_set(&r->distrusted, RC_PERMISSION, "%s: %s", r->address, failure->why);
+        r->gateway->proven &= ~r->bit; /* another server may have its address now */
+    }
     end_asking(r, failure->why);
 }
 
@@ -212,7 +214,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 {
     struct passenger *p = arg;
     (void)peer;
-    if (!p->remote->asked)
+    if (!p->remote->asked && (p->gateway->proven & p->remote->bit))
         activate(p->remote);
     keep_alive(c);
     if (splice_end(p->splice, CLIENT)->below)

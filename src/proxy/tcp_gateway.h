@@ -5,7 +5,7 @@
  * active one is left. Half-closes are passed on (tunnel/splice.h).
  *
  * An endpoint that only DNS vouches for gets no client before it has shown a certificate for the
- * domain. */
+ * domain, nor after it has shown another one. */
 #ifndef MOAT_PROXY_TCP_GATEWAY_H
 #define MOAT_PROXY_TCP_GATEWAY_H
 

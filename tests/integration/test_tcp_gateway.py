@@ -3,6 +3,7 @@
 import collections
 import hashlib
 import os
+import re
 import socket
 import socketserver
 import threading
@@ -181,3 +182,13 @@ def proven(scratch):
     good.start()
     wait_for(lambda: run([*ctl, "https://" + gateway.address, "put", "a", "1"])[0] == 0, 30, "a put")
     same([run([*ctl, server.url, "get", "a"])[1] for server in (good, bad)], [b"a\n1\n", b""])
+    again = Gateway(scratch, "--discovery-srv=a.test", "--retry-delay=50ms", *trust).up()
+    again.logs('"activated"')
+    good.kill()
+    bad.kill()
+    same(again.talk(), b"")
+    bad.port = good.port
+    bad.start()
+    wait_for(lambda: re.search(rf":{good.port}\b.*certificate", again.log()), 30, "its refusal")
+    put = [*ctl, "https://" + again.address, "--dial-timeout=1s", "--command-timeout=1s", "put", "a", "2"]
+    check(run(put)[0] != 0, "who has taken over the address gets clients")
