@@ -57,7 +57,8 @@ Flags, *ETCD\_* variables and files are those of *moat-server*(8). Beside those 
 Clients see *--cert-file*, and are checked by *--trusted-ca-file* (*--ca-file*), as by a server. At
 peer URLs the proxy shows *--peer-cert-file* and trusts *--peer-trusted-ca-file*. At client URLs it shows
 *--client-cert-file*, or else *--cert-file*, and trusts *--trusted-ca-file*; without these it does as at
-peer URLs. All files are read again when they change.
+peer URLs. All files are read again when they change. With *--auto-tls* or *--peer-auto-tls* and no CA
+for that side, any certificate of a member is taken; the log warns of it (*proxy.unverified*).
 
 The proxy tells the member whom each client's certificate names. A member of moat's with
 *--client-cert-auth* believes that if *--trusted-proxy* names the user of the proxy's certificate: then each

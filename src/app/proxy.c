@@ -141,6 +141,11 @@ struct outgoing {
 };
 
 /* Where certificates are made by their owners and no CA is named, any is taken, as in etcd. */
+static bool is_unverified(const struct conf_tls *trust)
+{
+    return trust->automatic && !*trust->ca;
+}
+
 static enum rc open_outgoing(const struct conf *conf, struct outgoing way, struct tls **out,
                              struct err *err)
 {
@@ -153,7 +158,7 @@ static enum rc open_outgoing(const struct conf *conf, struct outgoing way, struc
     *out = tls_new(&(struct tls_options){.cacert = trust->ca,
                                          .cert = cert,
                                          .key = key,
-                                         .skip_verify = trust->automatic && !*trust->ca,
+                                         .skip_verify = is_unverified(trust),
                                          .clients.crl = trust->crl,
                                          .domain = way.domain,
                                          .min = secure_version(conf->tls_min_version),
@@ -184,6 +189,12 @@ static enum rc open_tls(struct front *f, bool strict, struct err *err)
         rc = open_outgoing(&f->conf, (struct outgoing){own, trust}, &f->to_endpoints, err);
     if (rc == RC_OK && (own != peer || trust != peer || *domain))
         rc = open_outgoing(&f->conf, (struct outgoing){peer, peer, domain}, &f->to_peers, err);
+    if (rc == RC_OK && (is_unverified(trust) || is_unverified(peer)))
+        log_warn(f->env->log, "proxy.unverified", "why",
+                 STR("with --auto-tls or --peer-auto-tls, and no CA, the certificates of members "
+                     "are not checked: anybody can pose as one, and read what clients send"),
+                 "help",
+                 STR("give the proxy --cert-file, --trusted-ca-file and their --peer- forms"));
     return rc;
 }
 

@@ -378,6 +378,15 @@ def certificates(scratch):
              "the new certificate")
 
 
+@test("it warns when it takes any certificate of a member")
+def unverified(scratch):
+    member = Mock(scratch)
+    for flags in ([], ["--auto-tls"], ["--peer-auto-tls"]):
+        proxy = Proxy(scratch, [member.url], *flags).up()
+        proxy.logs("v2 proxy started listening")
+        same("proxy.unverified" in proxy.log(), bool(flags), flags)
+
+
 @test("it finds its cluster by a domain's SRV records")
 def by_records(scratch):
     member = Mock(scratch)
