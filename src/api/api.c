@@ -31,6 +31,7 @@ static void led(struct member_observer *o, uint64_t leader)
 {
     struct api *a = CONTAINER_OF(o, struct api, observer);
     a->led = now(a);
+    a->v2_keys->caught_up = false;
     api_led(o, leader);
 }
 

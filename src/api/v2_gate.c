@@ -137,3 +137,45 @@ void v2_gate_drained(void *arg, struct rpc_http_request *req)
     if (call->drained)
         call->drained(call);
 }
+
+/* ---- A member that may lag ---- */
+
+struct catch_up { /* in its call's arena */
+    struct member_read read;
+    struct v2_call *call;
+    void *user; /* the call's own */
+    void (*fail)(struct v2_call *call, enum etcd_error e, const char *explain);
+};
+
+static void caught_up(struct member_read *read, enum rc rc)
+{
+    const struct catch_up *c = CONTAINER_OF(read, struct catch_up, read);
+    struct v2_call *call = c->call;
+    call->closed = NULL;
+    call->user = c->user;
+    if (rc == RC_OK) {
+        call->api->v2_keys->caught_up = true;
+        admit(call, call->route);
+    } else if (rc == RC_TIMEOUT) {
+        c->fail(call, ETCD_TIMEOUT, api_explain_voters(call->api));
+    } else {
+        c->fail(call, ETCD_STOPPED, NULL);
+    }
+}
+
+static void catch_up_closed(struct v2_call *call)
+{
+    struct catch_up *c = call->user;
+    member_read_cancel(&c->read);
+    v2_call_end(call, false);
+}
+
+void v2_gate_catch_up(struct v2_call *call,
+                      void (*fail)(struct v2_call *call, enum etcd_error e, const char *explain))
+{
+    struct catch_up *c = arena_alloc(&call->arena, sizeof(*c));
+    *c = (struct catch_up){.read.done = caught_up, .call = call, .user = call->user, .fail = fail};
+    call->user = c;
+    call->closed = catch_up_closed;
+    member_read(call->api->member, &c->read);
+}

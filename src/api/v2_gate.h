@@ -13,4 +13,11 @@ void v2_gate_serve(void *arg, struct rpc_http_request *req);
 void v2_gate_closed(void *arg, struct rpc_http_request *req);
 void v2_gate_drained(void *arg, struct rpc_http_request *req);
 
+/* Rights are judged by what this member has applied, and nobody judges a write again. One that is
+ * new, or was cut off, may not know yet that authentication is on. So while v2_keys.caught_up is
+ * false, call this first: once the member has caught up, the call passes the gate anew. Else `fail`
+ * must end it. */
+void v2_gate_catch_up(struct v2_call *call,
+                      void (*fail)(struct v2_call *call, enum etcd_error e, const char *explain));
+
 #endif

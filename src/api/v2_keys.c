@@ -1,5 +1,6 @@
 #include "api/v2_keys.h"
 
+#include "api/v2_gate.h"
 #include "api/v2_list.h"
 #include "api/v2_rights.h"
 #include "api/v2_stream.h"
@@ -199,6 +200,27 @@ static enum v2_counted kind_of(const struct asked *q)
     return q->form.quorum ? V2_COUNTED_QUORUM_GET : kinds[q->call->method];
 }
 
+static void count_begin(struct api *a, struct asked *q)
+{
+    q->kind = kind_of(q);
+    q->begun_ns = env_now_ns(a->opt.env);
+    v2_counts_begin(&a->v2_keys->counts, q->kind);
+}
+
+/* A member that has just joined would also tell a reader that there are no keys. */
+static bool must_catch_up(const struct v2_call *call)
+{
+    bool reads = call->method == V2_CALL_GET || call->method == V2_CALL_HEAD;
+    return !call->api->v2_keys->caught_up &&
+           (!reads || v2_index(state_v2(call->api->state)) == V2_FIRST_INDEX);
+}
+
+static void not_caught_up(struct v2_call *call, enum etcd_error e, const char *explain)
+{
+    count_begin(call->api, call->user);
+    fail(call->user, e, explain);
+}
+
 /* The caller may do what it asks for. */
 static void carry_out(struct v2_call *call)
 {
@@ -208,13 +230,15 @@ static void carry_out(struct v2_call *call)
         v2_call_end(call, false);
         return;
     }
+    if (must_catch_up(call)) {
+        v2_gate_catch_up(call, not_caught_up);
+        return;
+    }
     if (q->form.wait) {
         v2_stream_begin(call, &q->form);
         return;
     }
-    q->kind = kind_of(q);
-    q->begun_ns = env_now_ns(a->opt.env);
-    v2_counts_begin(&a->v2_keys->counts, q->kind);
+    count_begin(a, q);
     if (call->method == V2_CALL_PUT) {
         propose(q, V2_PUT);
     } else if (call->method == V2_CALL_POST) {

@@ -1,7 +1,8 @@
 /* v2_keys - serves /v2/keys: reads from the v2 store, writes through the log.
  *
- * A read is answered from what this member has, unless it asks for the quorum. Whatever the member
- * refuses (no leader, no space) is error 300 with etcd's text as its cause. */
+ * A read is answered from what this member has, unless it asks for the quorum, or the member has
+ * nothing yet. Whatever the member refuses (no leader, no space) is error 300 with etcd's text as
+ * its cause. */
 #ifndef MOAT_API_V2_KEYS_H
 #define MOAT_API_V2_KEYS_H
 
@@ -11,6 +12,7 @@
 struct v2_keys {
     struct list streams; /* of api/v2_stream.h */
     struct v2_counts counts;
+    bool caught_up; /* a linearizable read has ended since the leader last changed */
 };
 
 void v2_keys_open(struct api *a);

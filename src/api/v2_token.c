@@ -1,5 +1,7 @@
 #include "api/v2_token.h"
 
+#include "api/v2_gate.h"
+#include "api/v2_keys.h"
 #include "api/v2_rights.h"
 #include "base/mem.h"
 #include "base/value.h"
@@ -158,9 +160,19 @@ static void choose_path(struct v2_call *call)
     call->path = arena_copy(&call->arena, slice_str(path));
 }
 
+static void not_caught_up(struct v2_call *call, enum etcd_error e, const char *explain)
+{
+    (void)explain;
+    refuse(call, 500, etcd_error_text(e));
+}
+
 void v2_token_serve(struct v2_call *call)
 {
     static const struct member_proposal_ops ops = {.done = on_directory, .late = on_directory_late};
+    if (!call->api->v2_keys->caught_up) {
+        v2_gate_catch_up(call, not_caught_up);
+        return;
+    }
     struct token *t = arena_zalloc(&call->arena, sizeof(*t));
     t->call = call;
     t->steps[0].ops = &ops;

@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import re
+import signal
 
 import etcd
 from certificates import Certificates
@@ -417,6 +418,39 @@ def gate(scratch):
          [401, 401, 200])
     v3_on(server)
     is_closed(server, ROOT)
+
+
+@test("a member that has missed the start of authentication lets nobody past it")
+def lagging(scratch):
+    cluster = Cluster(scratch, 3, *CHEAP).start()
+    late = cluster.follower()
+    others = [m for m in cluster.members if m is not late]
+    late.stop()
+    must(others[0], "PUT", "/v2/keys/k", "value=1")
+    v3_root(others[0])
+    v3_on(others[0])
+    must(others[0], "PUT", "/v2/auth/enable", who=V3_ROOT)
+    for member in others:
+        member.process.send_signal(signal.SIGSTOP)
+    late.start()
+    basic = {"authorization": "Basic " + base64.b64encode(V3_ROOT.encode()).decode()}
+    asked = []
+    for method, path, headers, wanted in (
+        ("DELETE", "/v2/keys/k", {}, 401), ("GET", "/new", {}, 401), ("GET", "/v2/keys/k", {}, 401),
+        ("GET", "/v2/keys/k", basic, 200), ("PUT", "/v2/keys/own", basic, 201),
+    ):
+        connection = http.client.HTTPConnection(late.url.split("/")[2], timeout=60)
+        connection.request(method, path, headers=headers)
+        asked.append((connection, (method, path), wanted))
+    must(late, "GET", "/version")  # it has read those before
+    for member in others:
+        member.process.send_signal(signal.SIGCONT)
+    for connection, request, wanted in asked:
+        answer = connection.getresponse()
+        body = answer.read().decode()
+        check(answer.status == wanted or "request timed out" in body, request, answer.status, body)
+        connection.close()
+    wait_for(lambda: ask(late, "GET", "/v2/keys/k?quorum=true", who=V3_ROOT)[0] == 200, 30, "/k")
 
 
 @test("without a root of its own, v2's authentication ends with v3's")
