@@ -251,6 +251,12 @@ static bool is_url(struct slice text)
            slice_has_prefix(text, SLICE_LIT("https://")) || slice_has_prefix(text, SLICE_LIT("/"));
 }
 
+/* Of a URL with http://. Its path stays out of messages: it may have a token of discovery. */
+static int host_len(struct slice url)
+{
+    return (int)strcspn((const char *)url.p + strlen("http://"), "/?");
+}
+
 /* RC_AGAIN: the request is on its way again. */
 static enum rc redirect(struct client_v2_call *call, struct err *why)
 {
@@ -260,8 +266,8 @@ static enum rc redirect(struct client_v2_call *call, struct err *why)
     if (!is_url(to))
         return err_set(why, RC_PROTOCOL, "location header not valid URL: %s", (const char *)to.p);
     if (call->place.tls && slice_has_prefix(to, SLICE_LIT("http://")))
-        return err_set(why, RC_PROTOCOL, "client: %s redirects to %s, which has no TLS",
-                       call->place.text, (const char *)to.p);
+        return err_set(why, RC_PROTOCOL, "client: %s redirects to http://%.*s, which has no TLS",
+                       call->place.text, host_len(to), (const char *)to.p + strlen("http://"));
     if (++call->redirects > CLIENT_V2_REDIRECTS_MAX)
         return err_set(why, RC_PROTOCOL, "client: too many redirects");
     if (to.p[0] != '/') {

@@ -70,7 +70,8 @@ struct conf_flag {
     enum value_unit unit; /* CONF_INT, CONF_UINT: what a bare number counts */
     bool place; /* decides where the data are: the server does not start if a misspelt name may mean
                    it */
-    bool secret; /* its value stays out of the log */
+    bool secret;   /* its value stays out of the log */
+    bool verbatim; /* blanks at the ends of its value count */
 };
 
 /* Another name of a flag. */

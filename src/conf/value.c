@@ -60,7 +60,7 @@ void conf_strings_fini(struct conf_strings *strings)
 char *conf_value_trim(const struct conf_flag *flag, const char *text)
 {
     struct slice s = slice_str(text);
-    if (flag->type != CONF_NAME && flag->type != CONF_PATH && !flag->secret)
+    if (flag->type != CONF_NAME && flag->type != CONF_PATH && !flag->verbatim)
         s = text_trim(s);
     return mem_printf("%.*s", (int)s.n, (const char *)s.p);
 }

@@ -16,8 +16,8 @@ MUST_USE enum rc conf_parse_choice(const char *choices, const char *text, unsign
 void conf_parse_strings(const char *text, struct conf_strings *out);
 void conf_strings_fini(struct conf_strings *strings);
 
-/* A copy of text without blanks and quotation marks around it. Names, paths and secrets stay
- * unchanged, and are checked later. */
+/* A copy of text without blanks and quotation marks around it. Names, paths and what is verbatim
+ * stay unchanged, and are checked later. */
 MUST_USE char *conf_value_trim(const struct conf_flag *flag, const char *text);
 
 /* RC_INVALID for a path with invisible characters, or one that a shell should have expanded. err

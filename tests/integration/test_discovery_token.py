@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import http.server
 import json
 import os
 import select
@@ -9,6 +10,7 @@ import shutil
 import signal
 import socket
 import socketserver
+import ssl
 import threading
 
 import etcd
@@ -256,6 +258,37 @@ def through_proxy(scratch):
             has(proxy.asked[0], asked)
             check("p%40ss" not in member.log(), member.log())
         proxy.shutdown()
+
+
+@test("neither a token nor a password gets into the log, from a variable or from a redirection")
+def secrets(scratch):
+    class ToPlaintext(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(301)
+            self.send_header("Location", nowhere + self.path)
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+
+        def log_message(self, *_):
+            pass
+
+    nowhere = f"http://127.0.0.1:{free_port()}"
+    made = Certificates(scratch)
+    made.sign("server", "IP:127.0.0.1")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(made.file("server.pem"), made.file("server.key"))
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), ToPlaintext) as site:
+        site.socket = tls.wrap_socket(site.socket, server_side=True)
+        threading.Thread(target=site.serve_forever, daemon=True).start()
+        url = {"ETCD_DISCOVERY": f"https://ann:hush@127.0.0.1:{site.server_port}/hush\r"}
+        proxy = {"ETCD_DISCOVERY_PROXY": nowhere.replace("//", "//ann:hush@")}
+        for variables, said in ((url, f"redirects to {nowhere}, which has no TLS"),
+                                ({**url, **proxy}, "proxyconnect")):
+            member = scratch.server("--discovery-cacert", made.file("ca.pem"), environment=variables)
+            says(member.spawn(), said, *variables)
+            member.kill()
+            check("hush" not in member.log(), member.log())
+        site.shutdown()
 
 
 @test("members begin by v3 discovery at an etcd 3.7, with the entries and IDs of etcd's own")
