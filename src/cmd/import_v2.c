@@ -207,7 +207,16 @@ static uint64_t ttl_left(const struct copying *c, const struct client_v2_node *n
     return node->ttl_s > gone_s ? node->ttl_s - gone_s : 0;
 }
 
-/* Keys and empty directories, which bring the directories above them into being. */
+/* Will what is in a directory bring it into being? A key with a time may be gone by its turn. */
+static bool is_implied(const struct client_v2_node *dir)
+{
+    for (size_t i = 0; i < dir->nodes_n; i++)
+        if (dir->nodes[i].dir || dir->nodes[i].expiration.n == 0)
+            return true;
+    return false;
+}
+
+/* Keys, and the directories that nothing else makes. */
 static struct client_v2_call *write_leaf(struct copying *c, const struct client_v2_node *node)
 {
     const struct client_v2_op op = {.verb = CLIENT_V2_SET,
@@ -217,7 +226,7 @@ static struct client_v2_call *write_leaf(struct copying *c, const struct client_
                                     .ttl_s = node->dir ? 0 : ttl_left(c, node),
                                     .exists = CLIENT_V2_IF_MISSING,
                                     .deadline_ns = client_deadline(IMPORT_V2_CALL_MS)};
-    if (node->nodes_n > 0 || find(&c->to, node))
+    if (is_implied(node) || find(&c->to, node))
         return NULL;
     if (!node->dir && node->expiration.n > 0 && op.ttl_s == 0) {
         c->expired++;
@@ -254,7 +263,7 @@ static enum rc settle(struct copying *c, struct slot *slot)
         return rc;
     client_v2_call_free(slot->call);
     slot->call = NULL;
-    /* A hidden key has made the directory first; or it has gone with one above it. */
+    /* A key has made the directory first; or it has gone with one above it. */
     unsigned code = rc == RC_INVALID && slot->node->dir ? c->to.failure.code : 0;
     if (rc == RC_OK || code == CLIENT_V2_NODE_EXISTS || code == CLIENT_V2_KEY_NOT_FOUND)
         return RC_OK;

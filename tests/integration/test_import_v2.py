@@ -1,12 +1,15 @@
 """moat import --v2: the v2 store of a real etcd 3.4 arrives with its directories and times."""
 
+import http.server
 import json
 import os
+import threading
+import types
 import urllib.parse
 import urllib.request
 
 from harness import MOAT, check, has, plain_environment, run, same, test
-from test_moatctl2 import Nobody, ctl, start_etcd
+from test_moatctl2 import Nobody, ctl, start_etcd, start_moat
 
 HIDDEN = ["/_top", "/empty/_lock"]
 
@@ -78,6 +81,31 @@ def _(scratch):
         ctl("--endpoints", source.url, "--timeout=60s", "--total-timeout=60s", *line.split())
     has(imported(source, *words, status=1), "give --from-user")
     imported(source, *words, "--from-user=root:pw")
+
+
+@test("a directory arrives also if all its keys expire on the way")
+def _(scratch):
+    key = {"key": "/alive/a", "value": "1", "expiration": "2020-01-01T00:00:00Z", "ttl": 0}
+    root = {"dir": True, "nodes": [{"key": "/alive", "dir": True, "nodes": [key]}]}
+
+    class Source(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = json.dumps({"action": "get", "node": root}).encode()
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, *_):
+            pass
+
+    target = start_moat(scratch)
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Source) as site:
+        threading.Thread(target=site.serve_forever, daemon=True).start()
+        source = types.SimpleNamespace(url=f"http://127.0.0.1:{site.server_port}")
+        has(imported(source, "--to", target.url), "0 keys, 1 directories")
+        site.shutdown()
+    same(list(contents(target, ["/"])), [None, "/alive"])
 
 
 @test("a source that fails leaves no data directory")
