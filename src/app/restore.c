@@ -6,6 +6,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/wr.h"
+#include "conf/cluster.h"
 #include "crypto/digest.h"
 #include "io/loop.h"
 #include "snapshot/stream.h"
@@ -273,13 +274,24 @@ static enum rc check_empty(const struct conf *conf, const struct datadir *dir, s
     return RC_OK;
 }
 
+/* Discovery is not asked, so the flags would name this member alone. */
+static enum rc check_members(const struct conf *conf, struct err *err)
+{
+    if (conf_discovers(conf))
+        return err_set(
+            err, RC_INVALID,
+            "with --discovery, --discovery-token or --discovery-srv each restored member "
+            "would be a cluster of its own: name the members with --initial-cluster");
+    return conf_check_bootstrap(conf, err);
+}
+
 enum rc restore_snapshot(const struct conf *conf, const struct restore_options *opt,
                          struct import_result *out, struct err *err)
 {
     struct log quiet = {.level = LOG_FATAL};
     struct filling f = {.conf = conf, .opt = opt};
     struct io_loop *loop = NULL;
-    enum rc rc = conf_check_bootstrap(conf, err);
+    enum rc rc = check_members(conf, err);
     bool own = is_store(opt->path);
     if (rc == RC_OK && !own)
         rc = restore_open(opt->path, !opt->skip_hash_check, &f.file, err);

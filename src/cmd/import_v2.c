@@ -6,6 +6,7 @@
 #include "client/v2_keys.h"
 #include "cmd/import.h"
 #include "cmd/stand_in.h"
+#include "conf/cluster.h"
 #include "tunnel/bastion.h"
 
 #include <inttypes.h>
@@ -305,8 +306,9 @@ static enum rc prepare_server(struct copying *c, const struct flag_args *args)
     enum rc rc = conf_load((int)args->n, args->v, environ, &c->conf, &action, c->err);
     if (rc == RC_OK && action != CONF_RUN)
         return err_set(c->err, RC_MALFORMED, "that flag is not for importing");
-    if (rc == RC_OK && (c->conf.member_count > 1 || c->conf.seeds.n > 0 ||
-                        c->conf.initial_cluster_state == CONF_CLUSTER_EXISTING))
+    if (rc == RC_OK &&
+        (c->conf.member_count > 1 || c->conf.seeds.n > 0 || conf_discovers(&c->conf) ||
+         c->conf.initial_cluster_state == CONF_CLUSTER_EXISTING))
         return err_set(c->err, RC_INVALID,
                        "one member of several cannot take keys alone: start the cluster, and name "
                        "it with --to URL");

@@ -291,6 +291,22 @@ def secrets(scratch):
         site.shutdown()
 
 
+@test("a snapshot is not restored for members that discovery is to name: each would be alone")
+def restored(scratch):
+    source = scratch.server()
+    source.start()
+    file = scratch.sub("snapshot.db")
+    same(run([MOAT, "ctl", "--endpoints", source.url, "snapshot", "save", file])[0], 0)
+    for words, advice in ((["--snapshot", file], "--initial-cluster"),
+                          (["--from", source.url, "--until-level"], "--initial-cluster"),
+                          (["--from", source.url, "--v2"], "--to URL")):
+        status, _, err = run([MOAT, "import", *words, "--data-dir", scratch.sub("new"),
+                              "--discovery", source.url + "/v2/keys/token"])
+        same(status, 1, words)
+        has(err.decode(), advice)
+        check(not os.path.exists(scratch.sub("new/moat/db")), words)
+
+
 @test("members begin by v3 discovery at an etcd 3.7, with the entries and IDs of etcd's own")
 def by_endpoints(scratch):
     service = etcd.Etcd(scratch, "3.7", "service", f"http://127.0.0.1:{free_port()}")
