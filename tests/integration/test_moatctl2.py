@@ -299,6 +299,11 @@ def _(scratch):
     compare(scratch, start_etcd(scratch, "theirs"), start_moat(scratch), KEYS)
 
 
+@test("the lines about members, users and roles do the same against moat as etcdctl's against etcd")
+def _(scratch):
+    compare(scratch, start_etcd(scratch, "theirs"), start_moat(scratch), ADMINISTRATION)
+
+
 @test("wrong options, a server that is not there or has no API 2: as etcdctl, and moat says more")
 def _(scratch):
     nobody = Nobody()
