@@ -161,8 +161,8 @@ static enum rc read_refusal(const struct client_v2_answer *a, struct client_v2_f
     return RC_INVALID;
 }
 
-static enum rc read_event(const struct client_v2_answer *a, struct arena *arena,
-                          struct client_v2_event *out, struct client_v2_failure *f)
+enum rc client_v2_keys_read(const struct client_v2_answer *a, struct arena *arena,
+                            struct client_v2_event *out, struct client_v2_failure *f)
 {
     struct client_v2_json j = {.lex.all = a->body, .arena = arena};
     struct client_v2_event e = {.action = SLICE_LIT(""), .index = a->index};
@@ -194,7 +194,7 @@ enum rc client_v2_keys_next(struct client_v2_call *call, struct arena *arena,
 {
     struct client_v2_answer a;
     enum rc rc = client_v2_next(call, &a, f);
-    return rc == RC_OK ? read_event(&a, arena, out, f) : rc;
+    return rc == RC_OK ? client_v2_keys_read(&a, arena, out, f) : rc;
 }
 
 enum rc client_v2_keys(struct client_v2 *c, const struct client_v2_op *op, struct arena *arena,
@@ -204,7 +204,7 @@ enum rc client_v2_keys(struct client_v2 *c, const struct client_v2_op *op, struc
     struct client_v2_answer a;
     enum rc rc = client_v2_await(call, &a, f);
     if (rc == RC_OK)
-        rc = read_event(&a, arena, out, f);
+        rc = client_v2_keys_read(&a, arena, out, f);
     client_v2_call_free(call);
     return rc;
 }
@@ -284,7 +284,7 @@ enum rc client_v2_watch_next(struct client_v2_watch *w, struct arena *arena,
         ask(w);
     enum rc rc = client_v2_next(w->call, &a, f);
     if (rc == RC_OK)
-        rc = read_event(&a, arena, out, f);
+        rc = client_v2_keys_read(&a, arena, out, f);
     if (rc == RC_OK) {
         w->wait_index = out->node->modified_index + 1;
         w->inferred = false;

@@ -62,6 +62,9 @@ MUST_USE enum rc client_v2_keys(struct client_v2 *c, const struct client_v2_op *
 struct client_v2_call *client_v2_keys_begin(struct client_v2 *c, const struct client_v2_op *op);
 MUST_USE enum rc client_v2_keys_next(struct client_v2_call *call, struct arena *arena,
                                      struct client_v2_event *out, struct client_v2_failure *f);
+/* What both make of a server's answer. */
+MUST_USE enum rc client_v2_keys_read(const struct client_v2_answer *a, struct arena *arena,
+                                     struct client_v2_event *out, struct client_v2_failure *f);
 
 struct client_v2_watch_options { /* copied */
     const char *prefix;          /* as above */
