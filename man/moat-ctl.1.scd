@@ -487,7 +487,7 @@ Those of the first five entries are also variables, such as *ETCDCTL\_CA\_FILE*;
 	Whom to trust, and the certificate to show with its key.
 
 *--discovery-srv* (*-D*), *--discovery-srv-name*, *--insecure-discovery*
-	Endpoints from SRV records, as above. Unless *--insecure-discovery* is given, only https ones count, and their certificates must be for the domain.
+	Endpoints from SRV records, as above. Certificates must be for the domain. Unless *--insecure-discovery* is given, only https endpoints count, and the domain stands in the place of their hosts.
 
 *--username* (*-u*)
 	name\[:password] to log in with; a missing password is asked for.

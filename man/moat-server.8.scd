@@ -15,10 +15,9 @@ moat-server - serve etcd's v3 API
 *moat server* serves keys and values to etcd's clients, over gRPC, as
 JSON over HTTP, and for health, metrics and version, all on each URL of *--listen-client-urls*. A write is acknowledged when it is on disk.
 
-This version serves etcd's v3 API complete, and asks nobody who they are before authentication is
-enabled, or certificates are asked for (*--client-cert-auth*): put it on an address that only those can
-reach who may. Nothing is sent
-to other members yet: a second voter takes the majority away, until *--force-new-cluster*.
+It serves etcd's v3 API, and the v2 API where *--enable-v2* says. It asks nobody who they are before
+authentication is enabled, or certificates are asked for (*--client-cert-auth*): put it on an address
+that only those can reach who may. With *--proxy* it is no member: see *moat-proxy*(1).
 
 Settings come from flags, from variables (*--some-flag* is *ETCD\_SOME\_FLAG*), or from a YAML file
 alone: with *--config-file* all other flags and variables are ignored. A flag whose variable is set,
