@@ -30,7 +30,7 @@ Flags, *ETCD\_* variables and files are those of *moat-server*(8). Beside those 
 *--host-whitelist*, *--listen-metrics-urls* and those for SSH, these count:
 
 *--proxy* *on*|*readonly*
-	With *readonly*, every method but GET is answered 501.
+	With *readonly*, every method but GET is answered 501, and so is _/new_.
 
 *--listen-client-urls* _URL_,...
 	Where clients connect. Default: http://localhost:2379.

@@ -103,6 +103,13 @@ static bool has_path(const struct http_request *r, const char *path)
     return slice_has_prefix(r->path, want) && (r->path.n == want.n || r->path.p[want.n] == '?');
 }
 
+/* GET /new writes: a token for discovery. Escapes in a path's first letters may spell it, too. */
+static bool may_be_new(const struct http_request *r)
+{
+    size_t n = strlen("/new");
+    return has_path(r, "/new") || (r->path.n >= n && memchr(r->path.p, '%', n));
+}
+
 /* In the order of etcd's handlers. False: the request is for a member. */
 static bool answer_here(struct proxy *p, struct http_stream *s, const struct http_request *r)
 {
@@ -118,6 +125,8 @@ static bool answer_here(struct proxy *p, struct http_stream *s, const struct htt
         write_metrics(p, &a);
     } else if (p->opt.readonly && !get) {
         a = (struct answer){501, NULL, explain("this proxy takes only GET: --proxy=readonly")};
+    } else if (p->opt.readonly && may_be_new(r)) {
+        a = (struct answer){501, NULL, explain("this proxy makes no tokens: --proxy=readonly")};
     } else if (slice_eq(r->method, SLICE_LIT("OPTIONS"))) {
         /* the headers of --cors are all */
     } else if (has_path(r, "/v2/config/local/proxy")) {

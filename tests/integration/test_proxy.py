@@ -85,6 +85,8 @@ def beside_etcd(scratch):
             same(seen[1], seen[0], (mode, words))
         same(pair[1].stored(), pair[0].stored())
     same(pair[1].ask("/v2/keys/a", "PUT", "value=1").status, 501)
+    for path in ("/new?size=3", "/ne%77"):
+        same(pair[1].ask(path).status, 501, path)
     cluster.kill()
     for proxy in pair:
         same(proxy.ask("/v2/keys/a")[::2], (502, unable(1)))
