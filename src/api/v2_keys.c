@@ -103,6 +103,12 @@ static void fail(struct asked *q, enum etcd_error e, const char *explain)
     v2_call_answer(q->call, &reply);
 }
 
+/* Requests that came while there was memory can fall due all at once, each for a large value. */
+static bool is_short_of_memory(const struct api *a)
+{
+    return api_reply_room(a) < API_WHOLE_BYTES_MAX;
+}
+
 static int64_t wall_ns(const struct api *a)
 {
     return (int64_t)a->opt.env->clock->wall_ns(a->opt.env->clock);
@@ -117,6 +123,11 @@ static void get(struct asked *q)
     struct buf body = {0};
     const struct v2_query query = {
         .path = q->call->path, .recursive = q->form.request.recursive, .now_ns = wall_ns(a)};
+    if (is_short_of_memory(a)) {
+        fail(q, ETCD_REQUEST_TOO_MANY_REQUESTS,
+             "answers that clients have not read fill the memory for them; try again");
+        return;
+    }
     a->v2_keys->counts.reads[query.recursive]++;
     struct v2_listing *listing = v2_listing_new(state_v2(a->state), &query);
     if (listing) {
@@ -153,6 +164,12 @@ static void read_closed(struct v2_call *call)
 static void write_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
 {
     struct asked *q = CONTAINER_OF(p, struct asked, proposal);
+    if (reply->body.n > API_WHOLE_BYTES_MAX && is_short_of_memory(q->call->api)) {
+        buf_fini(&reply->body);
+        count_end(q->call->api, q, v2_status(&reply->v2));
+        v2_call_end(q->call, false); /* an error would deny what has happened */
+        return;
+    }
     if (reply->error == ETCD_OK) {
         answer(q, &reply->v2, &reply->body);
         return;

@@ -344,6 +344,33 @@ def long_listing(scratch):
     server.stop()
 
 
+@test("many large answers that fall due at once, and are not read, take no more than the budget")
+def due_at_once(scratch):
+    cluster = Cluster(scratch).start()
+    server = cluster.leader()
+    others = [member for member in cluster.members if member is not server]
+    Keys(server).put("/k", "<" * 1400000)  # six times as long in JSON
+    for method, query, served, refused in (
+        ("GET", "quorum=true", b"200", b"500"), ("PUT", "prevValue=other", b"412", b""),
+    ):
+        clients = [Keys(server, 4096).connection for _ in range(70)]
+        for member in others:
+            member.process.send_signal(signal.SIGSTOP)
+        for client in clients:
+            client.request(method, "/v2/keys/k?" + query)
+        curl(server.url + "/version")  # it has taken those before
+        for member in others:
+            member.process.send_signal(signal.SIGCONT)
+        statuses = [client.sock.recv(12, socket.MSG_WAITALL)[9:] for client in clients]
+        check(statuses.count(served) <= 64, statuses)  # fill 512 MiB
+        check(set(statuses) <= {served, refused, b"500"}, statuses)
+        for client in clients:
+            client.close()
+        wait_for(lambda: (metric(server, "moat_connection_buffers_bytes") or 0) in range(1, 1 << 20),
+                 30, "the memory to be free")
+        same(len(Keys(server).value("/k")), 1400000)
+
+
 # ---- What is kept ----
 
 
