@@ -34,7 +34,7 @@ struct grpcproxy {
     } counts;
 };
 
-/* ---- grpcproxy.c ---- */
+/* ---- answer.c ---- */
 
 /* Count n bytes in the budget in the place of *charged. */
 void grpcproxy_charge(struct grpcproxy *p, size_t *charged, size_t n);
