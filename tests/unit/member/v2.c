@@ -65,7 +65,7 @@ static struct v2_request lock_for(struct lab *l, uint64_t seconds)
                                .expiration_ns = v2_expiration(now_ns, seconds)};
 }
 
-static void set_alarm(struct lab *l, enum pb_alarm_action action, enum pb_alarm_type type)
+static void set_alarm(struct lab *l, int32_t action, int32_t type)
 {
     struct asker a;
     const struct pb_alarm_request r = {.action = action, .member_id = 1, .alarm = type};
