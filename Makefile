@@ -65,6 +65,7 @@ soak: setup ## the long runs: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, 
 	@tests/powerloss/run 5000
 	@tests/powerloss/run prove
 	@tests/planted/run
+	@TIDY_NODES=225000 tools/check tidy
 	@MOAT_DISKS=3 MOAT_CERTS=200 tests/integration/run space "field by field"
 	@MOAT_CHURN_ROUNDS=20 tests/integration/run "1,000 tunnels"
 	@MOAT_CLUSTER_SEEDS=10 MOAT_CLUSTER_S=300 tests/integration/run "by seed"
