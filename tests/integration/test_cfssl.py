@@ -7,6 +7,7 @@ import os
 import pty
 import random
 import re
+import signal
 import socket
 import stat
 import subprocess
@@ -373,6 +374,7 @@ def beside_cfssl(scratch):
     shop.write("ca.json", {"CN": "Root", "key": {"algo": "ecdsa", "size": 256}})
     same(shop.shell("cfssl gencert -initca ca.json | cfssljson -bare ca")[0], 0)
     for i in range(count):
+        signal.alarm(120)  # for each one, instead of the runner's for all
         request, profile = maker.request(), maker.profile()
         what = f"certificate {i}: {json.dumps(request)} by {json.dumps(profile)}"
         shop.write("a.json", request)
