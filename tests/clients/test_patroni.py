@@ -295,8 +295,9 @@ def on_v2(scratch):
     with Node(scratch, etcd.address, "one", api="etcd") as one:
         one.wait_for_role("master", "primary")
         with Node(scratch, etcd.address, "two", api="etcd") as two:
-            ctl(one, "edit-config", "--force", "--pg", "work_mem=7MB")
+            # Patroni drops a change of settings that it sees while its PostgreSQL is starting.
             two.wait_for_role("replica")
+            ctl(one, "edit-config", "--force", "--pg", "work_mem=7MB")
             wait_for(lambda: two.sql("show work_mem") == "7MB", START_S_MAX, "the new setting")
             wait_for(
                 lambda: ctl(one, "list", "-f", "json").count('"running"') == 2, START_S_MAX, "both"
