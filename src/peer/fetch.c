@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define SYNC_BYTES (TRANSFER_WINDOW_BYTES / 4) /* fewer are not worth a sync */
+#define PORTION_BYTES_MAX (TRANSFER_WINDOW_BYTES / 4)
 
 /* Something that a worker does. */
 struct step {
@@ -18,6 +18,8 @@ struct step {
     bool busy;
     uint64_t goal;    /* the offset that it works towards, … */
     uint64_t reached; /* … and that of the last time */
+    bool full;        /* a whole portion lies between the two */
+    uint64_t began_ns;
     struct err err;
 };
 
@@ -35,11 +37,15 @@ struct fetch {
     bool here; /* the file is on_state's, and this member about to begin anew */
     struct step writing;
     struct step syncing;
+    unsigned syncs_timed;
+    uint64_t quickest_ns;
 
     /* The workers'. */
     char *path;
     struct file *file;
     struct buf parts;
+    struct slice unwritten; /* of these */
+    size_t portion_bytes;
     uint32_t crc;   /* of all that were written */
     uint64_t index; /* the last entry in the state */
 };
@@ -74,6 +80,7 @@ static void write_part(struct step *s, struct slice part)
     uint32_t crc = rd_u32(&r);
     f->crc = crc32c(f->crc, r.in);
     uint64_t at = rd_u64(&r);
+    s->goal = at + transfer_part_bytes(f->size, at);
     if (crc != f->crc)
         err_set(&s->err, RC_CORRUPT,
                 "it was damaged on its way: the checksum is another from byte %" PRIu64 " on", at);
@@ -81,14 +88,18 @@ static void write_part(struct step *s, struct slice part)
         note(s, file_pwrite(f->file, r.in.p, r.in.n, at));
 }
 
-static void write_parts(struct job *job)
+static void write_portion(struct job *job)
 {
     struct step *s = step_of(job);
-    struct rd r = {.in = buf_slice(&s->fetch->parts)};
-    if (!s->fetch->file)
-        note(s, make_file(s->fetch));
-    while (s->err.rc == RC_OK && r.in.n > 0)
+    struct fetch *f = s->fetch;
+    struct rd r = {.in = f->unwritten};
+    if (!f->file)
+        note(s, make_file(f));
+    for (s->full = false; s->err.rc == RC_OK && r.in.n > 0 && !s->full;) {
         write_part(s, rd_bytes(&r, rd_u32(&r)));
+        s->full = f->unwritten.n - r.in.n >= f->portion_bytes;
+    }
+    f->unwritten = r.in;
 }
 
 static void sync_file(struct job *job)
@@ -122,6 +133,7 @@ static void go_on(struct fetch *f);
 static void submit(struct step *s, void (*run)(struct job *job), void (*done)(struct job *job))
 {
     s->busy = true;
+    s->began_ns = env_now_ns(s->fetch->peers->env);
     s->job = (struct job){.run = run, .done = done};
     worker_submit(s->fetch->peers->env->workers, QUEUE_POOL, &s->job);
 }
@@ -200,11 +212,28 @@ static void on_written(struct job *job)
         go_on(step_of(job)->fetch);
 }
 
+static void time_sync(struct fetch *f)
+{
+    uint64_t took_ns = env_now_ns(f->peers->env) - f->syncing.began_ns;
+    if (f->syncs_timed++ == 0 || took_ns < f->quickest_ns)
+        f->quickest_ns = took_ns;
+}
+
+static size_t portion_bytes(const struct fetch *f)
+{
+    uint64_t bytes = f->quickest_ns / NS_PER_MS * FETCH_PORTION_BYTES;
+    if (f->syncs_timed < FETCH_SYNCS_TIMED || bytes == 0)
+        return FETCH_PORTION_BYTES;
+    return bytes < PORTION_BYTES_MAX ? (size_t)bytes : PORTION_BYTES_MAX;
+}
+
 static void on_synced(struct job *job)
 {
     struct fetch *f = step_of(job)->fetch;
     if (!end_step(step_of(job)))
         return;
+    if (f->syncing.full && f->syncs_timed < FETCH_SYNCS_TIMED)
+        time_sync(f);
     tell_progress(f);
     go_on(f);
 }
@@ -235,21 +264,39 @@ static void on_removed(struct job *job)
     free(f);
 }
 
-static void store_more(struct fetch *f)
+/* Parts without bytes do not fill a portion, but they do fill the window. */
+static bool has_portion(const struct fetch *f)
 {
-    uint64_t written = f->writing.reached;
-    if (!f->writing.busy && f->waiting.n > 0) {
+    return f->waiting.n >= f->portion_bytes || f->received.at == f->size ||
+           f->received.at - f->writing.reached >= PORTION_BYTES_MAX;
+}
+
+static void write_more(struct fetch *f)
+{
+    f->portion_bytes = portion_bytes(f);
+    if (f->unwritten.n == 0 && has_portion(f)) {
         struct buf spare = f->parts;
         f->parts = f->waiting;
         f->waiting = spare;
         buf_clear(&f->waiting);
-        f->writing.goal = f->received.at;
-        submit(&f->writing, write_parts, on_written);
+        f->unwritten = buf_slice(&f->parts);
     }
-    if (!f->syncing.busy && (written == f->size || written >= f->syncing.reached + SYNC_BYTES)) {
-        f->syncing.goal = written;
+    if (f->unwritten.n > 0)
+        submit(&f->writing, write_portion, on_written);
+}
+
+/* Writing stays one portion ahead: a sync takes along all that it finds. */
+static void store_more(struct fetch *f)
+{
+    if (f->writing.busy)
+        return;
+    if (!f->syncing.busy && f->syncing.goal < f->writing.reached) {
+        f->syncing.goal = f->writing.reached;
+        f->syncing.full = f->writing.full;
         submit(&f->syncing, sync_file, on_synced);
     }
+    if (f->syncing.goal == f->writing.reached)
+        write_more(f);
 }
 
 static void go_on(struct fetch *f)

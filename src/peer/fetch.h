@@ -1,7 +1,7 @@
 /* fetch - the leader's state on its way into a file of this member's (transfer.h).
  *
- * One worker checks and writes what has come while another one syncs what is written: so the disk
- * is busy all the time, and has little left to do at the end. The loop never touches the file.
+ * One worker checks and writes a portion of what has come while another one syncs the portion
+ * before it: so the disk is busy all the time, and never for long. The loop never touches the file.
  * Private to this folder. */
 #ifndef MOAT_PEER_FETCH_H
 #define MOAT_PEER_FETCH_H
@@ -11,6 +11,12 @@
 
 #define FETCH_LOOK_MS 3000u  /* then it is asked for again, if it is still needed */
 #define FETCH_REST_MS 60000u /* at most, after one that was of no use here, as on a full disk */
+
+/* Whoever else syncs on that disk waits for a portion, so it is small. But where a sync takes long
+ * by itself, small ones would never end: the first syncs are timed, and later portions have so many
+ * bytes for each millisecond that the quickest took. */
+#define FETCH_PORTION_BYTES (256u << 10)
+#define FETCH_SYNCS_TIMED   8u
 
 struct fetch;
 struct inlet;

@@ -10,6 +10,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -85,6 +86,68 @@ static void zeros_do_not_travel(void **state)
     lab_until(l, is_here);
     expect_whole(l);
     assert_true(tally_of(&l->sides[1].peers->tallies, LAB_FIRST)->received < STATE_BYTES / 10);
+    lab_close(l);
+}
+
+/* The receiver's file, watched; the two workers share it. */
+static struct {
+    struct disk disk;
+    struct disk_ops disk_ops;
+    struct file_ops file_ops;
+    struct disk *real_disk;
+    const struct file_ops *real;
+    unsigned sync_ms;
+    _Atomic size_t unsynced;
+    size_t found[STATE_BYTES / TRANSFER_PART_BYTES + 1]; /* by each sync */
+    size_t syncs;
+} watched;
+
+static enum rc watched_pwrite(struct file *f, const void *p, size_t n, uint64_t at)
+{
+    watched.unsynced += n;
+    return watched.real->pwrite(f, p, n, at);
+}
+
+static enum rc watched_sync(struct file *f)
+{
+    watched.found[watched.syncs++] = atomic_exchange(&watched.unsynced, 0);
+    usleep(watched.sync_ms * 1000);
+    return watched.real->sync(f);
+}
+
+static enum rc watched_open(struct disk *d, const char *path, unsigned flags, struct file **out,
+                            struct err *err)
+{
+    (void)d;
+    enum rc rc = disk_open(watched.real_disk, path, flags, out, err);
+    if (rc != RC_OK)
+        return rc;
+    watched.real = (*out)->ops;
+    watched.file_ops = *watched.real;
+    watched.file_ops.pwrite = watched_pwrite;
+    watched.file_ops.sync = watched_sync;
+    (*out)->ops = &watched.file_ops;
+    return RC_OK;
+}
+
+static void syncs_are_small_unless_they_are_slow(void **state)
+{
+    (void)state;
+    struct lab *l = opened();
+    struct env *env = &l->sides[1].outside;
+    watched.real_disk = env->disk;
+    watched.disk_ops = *env->disk->ops;
+    watched.disk_ops.open = watched_open;
+    watched.disk.ops = &watched.disk_ops;
+    watched.sync_ms = 8;
+    env->disk = &watched.disk;
+    peers_fetch(l->sides[1].peers, LAB_FIRST, LACKS);
+    lab_until(l, is_here);
+    env->disk = watched.real_disk;
+    expect_whole(l);
+    for (size_t i = 0; i < FETCH_SYNCS_TIMED; i++)
+        assert_true(watched.found[i] <= 2 * FETCH_PORTION_BYTES);
+    assert_true(watched.syncs < STATE_BYTES / FETCH_PORTION_BYTES * 3 / 4);
     lab_close(l);
 }
 
@@ -334,6 +397,7 @@ int main(void)
         cmocka_unit_test(who_has_caught_up_needs_none),
         cmocka_unit_test(an_image_goes_when_nobody_wants_it),
         cmocka_unit_test(zeros_do_not_travel),
+        cmocka_unit_test(syncs_are_small_unless_they_are_slow),
         cmocka_unit_test(what_cannot_be_adopted_is_removed),
         cmocka_unit_test(what_is_declined_is_removed),
         cmocka_unit_test(a_part_of_another_whole_is_found),
