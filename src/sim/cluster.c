@@ -81,7 +81,7 @@ static uint64_t site_due(struct site *s, enum worker_queue *queue)
     struct cluster *c = s->c;
     *queue = QUEUE_COUNT;
     if (!s->up)
-        return s->exists ? s->start_ns : UINT64_MAX;
+        return s->start_ns;
     uint64_t due = timers_next(&s->node.timers);
     uint64_t timer = due;
     enum worker_queue next =

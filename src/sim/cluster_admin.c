@@ -141,7 +141,7 @@ void admin_step(struct cluster *c)
 static void settle(struct cluster *c, uint64_t id)
 {
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
-        if (!c->sites[i].exists) {
+        if (!(c->existing >> i & 1)) {
             site_make(&c->sites[i], id, NULL, true);
             return;
         }

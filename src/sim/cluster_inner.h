@@ -36,8 +36,7 @@ struct pipe {
 /* A machine with at most one member. */
 struct site {
     struct cluster *c;
-    size_t at;   /* among the sites */
-    bool exists; /* there is a member */
+    size_t at; /* among the sites */
     bool up;
     bool busy;     /* something has happened to it in this turn */
     bool lost;     /* the disk is gone for good */
@@ -122,6 +121,7 @@ struct cluster {
     struct judge judge;
     struct promises promises;
     struct site sites[CLUSTER_MEMBERS_MAX];
+    unsigned existing; /* sites that have a member, as bits */
     struct pipe pipes[CLUSTER_MEMBERS_MAX][CLUSTER_MEMBERS_MAX]; /* [from][to] */
     struct quorum_server servers[CLUSTER_MEMBERS_MAX];
     struct quorum_beginning beginning;
@@ -173,7 +173,13 @@ void site_endanger_start(struct site *s); /* it may lose power during the next o
 void site_install(struct site *s);
 struct site *site_of(struct cluster *c, uint64_t member); /* NULL: it is gone */
 bool site_is_still(const struct site *s);
-struct site *site_after(struct cluster *c, struct site *s); /* the next one; NULL: the first */
+
+/* The next one that has a member; after NULL, the first. Each step asks dozens of times. */
+static inline struct site *site_after(struct cluster *c, const struct site *s)
+{
+    unsigned rest = s ? c->existing & (~1u << s->at) : c->existing;
+    return rest ? &c->sites[__builtin_ctz(rest)] : NULL;
+}
 
 /* cluster_net.c */
 void net_wake(void *arg, uint64_t to);

@@ -198,23 +198,31 @@ static uint64_t pipe_due(const struct site *from, const struct site *to)
         return !p->cut && may_connect(from, to) ? p->due_ns : UINT64_MAX;
     if (p->cut)
         return p->due_ns;
-    if (p->chunk_n == 0 || site_is_still(to))
+    if (site_is_still(to))
         return UINT64_MAX;
     if (is_stalled(to) && quorum_leader(to->node.quorum) == from->links.id)
         return UINT64_MAX;
     return p->chunks[0].due_ns;
 }
 
+static bool is_idle(const struct pipe *p)
+{
+    return p->up && !p->cut && p->chunk_n == 0;
+}
+
 uint64_t net_due(struct cluster *c, struct pipe **which)
 {
     uint64_t due = UINT64_MAX;
     for (struct site *from = site_after(c, NULL); from; from = site_after(c, from))
-        for (struct site *to = site_after(c, NULL); to && from->up; to = site_after(c, to)) {
-            uint64_t at = pipe_due(from, to);
+        for (unsigned rest = from->up ? c->existing & ~(1u << from->at) : 0; rest;
+             rest &= rest - 1) {
+            size_t to = (size_t)__builtin_ctz(rest);
+            struct pipe *p = pipe_of(c, from->at, to);
+            uint64_t at = is_idle(p) ? UINT64_MAX : pipe_due(from, &c->sites[to]);
             if (at >= due)
                 continue;
             due = at;
-            *which = pipe_of(c, from->at, to->at);
+            *which = p;
         }
     return due;
 }

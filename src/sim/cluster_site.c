@@ -18,15 +18,6 @@ struct site *site_of(struct cluster *c, uint64_t member)
     return NULL;
 }
 
-struct site *site_after(struct cluster *c, struct site *s)
-{
-    struct site *end = c->sites + CLUSTER_MEMBERS_MAX;
-    s = s ? s + 1 : c->sites;
-    while (s < end && !s->exists)
-        s++;
-    return s < end ? s : NULL;
-}
-
 struct site *cluster_pick(struct cluster *c, bool up)
 {
     struct site *found[CLUSTER_MEMBERS_MAX];
@@ -248,7 +239,8 @@ void site_make(struct site *s, uint64_t id, const struct quorum_beginning *begin
         c->sites[i].guests &= ~(1u << s->at);
         c->sites[i].known_seen = UINT64_MAX;
     }
-    *s = (struct site){.c = c, .at = s->at, .exists = true};
+    *s = (struct site){.c = c, .at = s->at};
+    c->existing |= 1u << s->at;
     snprintf(s->address, sizeof(s->address), "http://10.0.0.%llu:2380", (unsigned long long)id);
     s->links = (struct node_links){.id = id,
                                    .address = s->address,
@@ -282,5 +274,6 @@ void site_free(struct site *s)
         end(s);
     storage_close(s->storage);
     sim_disk_free(s->disk);
-    s->exists = s->up = false;
+    s->up = false;
+    s->c->existing &= ~(1u << s->at);
 }

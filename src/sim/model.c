@@ -38,10 +38,10 @@ static struct model_key *find_or_add(struct model *m, struct slice name)
 
 const struct model_version *model_alive(const struct model_key *k, int64_t at)
 {
-    const struct model_version *last = NULL;
-    for (size_t i = 0; i < k->n && k->v[i].main <= at; i++)
-        last = &k->v[i];
-    return last && !last->dead ? last : NULL;
+    size_t n = k->n;
+    while (n > 0 && k->v[n - 1].main > at)
+        n--;
+    return n > 0 && !k->v[n - 1].dead ? &k->v[n - 1] : NULL;
 }
 
 bool model_in_range(struct slice name, struct slice key, struct slice end)

@@ -32,11 +32,6 @@ void sim_workers_init(struct sim_workers *w)
     *w = (struct sim_workers){.workers.ops = &ops};
 }
 
-bool sim_workers_idle(const struct sim_workers *w, enum worker_queue queue)
-{
-    return !w->queues[queue].first && !w->queues[queue].ran;
-}
-
 bool sim_workers_begin(struct sim_workers *w, enum worker_queue queue)
 {
     struct sim_queue *l = &w->queues[queue];

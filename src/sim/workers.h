@@ -24,7 +24,10 @@ struct sim_workers {
 
 void sim_workers_init(struct sim_workers *w);
 
-bool sim_workers_idle(const struct sim_workers *w, enum worker_queue queue);
+static inline bool sim_workers_idle(const struct sim_workers *w, enum worker_queue queue)
+{
+    return !w->queues[queue].first && !w->queues[queue].ran;
+}
 
 /* Call run of the queue's next job; false when there is none, or one waits for its done. */
 bool sim_workers_begin(struct sim_workers *w, enum worker_queue queue);

@@ -1,5 +1,6 @@
 #include "state/state.h"
 
+#include "base/crc32c.h"
 #include "base/fnv.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -232,7 +233,7 @@ static bool hash_one(void *arg, const struct index_hit *hit, struct slice encode
 {
     uint64_t *h = arg;
     uint64_t sub = (uint64_t)hit->mod.sub;
-    *h = fnv_hash(*h ^ sub, encoded);
+    *h = fnv_add(*h ^ sub, crc32c(0, encoded));
     return true;
 }
 
