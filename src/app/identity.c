@@ -125,7 +125,7 @@ void identity_compare(const struct identity *id, const char *first, size_t membe
     const char *token = conf->initial_cluster_token;
     /* With SRV records a member has its record's URL, and may advertise its address. */
     if (!*conf->discovery.domain && !is_default(URLS, given) && strcmp(given, id->address) != 0) {
-        why = mem_printf(ONCE "; this member keeps %s, until `member update` changes it",
+        why = mem_printf(ONCE "; this member's data say %s, until it hears of a `member update`",
                          id->address);
         warn(log, "--" URLS, given, why);
     }
