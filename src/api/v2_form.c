@@ -41,7 +41,7 @@ static bool truth(struct reader *r, const char *name, const char *cause)
     if (!text.p)
         return false;
     for (size_t i = 0; i < ARRAY_LEN(words); i++)
-        if (slice_eq(text, slice_str(words[i])))
+        if (slice_is(text, words[i]))
             return i % 2 == 1;
     refuse(r, V2_INVALID_FIELD, cause, "it takes true or false");
     return false;

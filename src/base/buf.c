@@ -11,20 +11,26 @@
 
 void buf_fini(struct buf *b)
 {
-    free(b->p);
+    if (b->p) /* most that are there for a rare case stay empty */
+        free(b->p);
     *b = (struct buf){0};
 }
 
-void buf_reserve(struct buf *b, size_t more)
+/* Apart, so that what has room needs no call. */
+static NOINLINE void grow(struct buf *b, size_t more)
 {
     must(more <= SIZE_MAX / 2 - b->n);
-    if (b->cap - b->n >= more)
-        return;
     size_t cap = b->cap ? b->cap : BUF_CAP_MIN;
     while (cap < b->n + more)
         cap *= 2;
     b->p = mem_realloc(b->p, cap);
     b->cap = cap;
+}
+
+void buf_reserve(struct buf *b, size_t more)
+{
+    if (b->cap - b->n < more)
+        grow(b, more);
 }
 
 uint8_t *buf_extend(struct buf *b, size_t n)
@@ -44,11 +50,6 @@ void buf_append(struct buf *b, const void *p, size_t n)
 void buf_append_slice(struct buf *b, struct slice s)
 {
     buf_append(b, s.p, s.n);
-}
-
-void buf_append_str(struct buf *b, const char *s)
-{
-    buf_append(b, s, strlen(s));
 }
 
 void buf_append_u8(struct buf *b, uint8_t v)

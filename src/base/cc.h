@@ -5,6 +5,7 @@
 #define MUST_USE         __attribute__((warn_unused_result))
 #define PRINTF(fmt, arg) __attribute__((format(printf, fmt, arg)))
 #define NORETURN         __attribute__((noreturn))
+#define NOINLINE         __attribute__((noinline))
 
 /* Run fini(&x) when x leaves its scope. For short functions; long ones use one fail ladder. */
 #define AUTO(fini) __attribute__((cleanup(fini)))

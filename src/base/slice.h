@@ -34,6 +34,16 @@ static inline bool slice_eq(struct slice a, struct slice b)
     return a.n == b.n && (a.n == 0 || memcmp(a.p, b.p, a.n) == 0);
 }
 
+/* For looking through tables of short words: most differ early, and are never measured. */
+static inline bool slice_is(struct slice s, const char *word)
+{
+    size_t i = 0;
+    for (; word[i]; i++)
+        if (i == s.n || s.p[i] != (uint8_t)word[i])
+            return false;
+    return i == s.n;
+}
+
 /* Equal but for the case of ASCII's letters. */
 static inline bool slice_eq_fold(struct slice a, struct slice b)
 {

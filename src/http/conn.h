@@ -12,8 +12,13 @@
 #include "http/h2_head.h"
 #include "http/http.h"
 
-#define HTTP_PEER_MAX           64u  /* bytes kept of the peer's address */
-#define HTTP_STREAM_FIRST       512u /* bytes of arena inside a stream: a gRPC request's headers */
+#include <stdalign.h>
+
+#define HTTP_PEER_MAX     64u  /* bytes kept of the peer's address */
+#define HTTP_STREAM_FIRST 512u /* bytes of arena inside a stream: a gRPC request's headers */
+#define HTTP_STREAM_FIRST_H1                                                                       \
+    1536u /* … and both heads of HTTP/1, which has one stream at a time                          \
+           */
 #define HTTP_HEADER_COUNT_FIRST 8u
 #define HTTP_HEADER_OVERHEAD    32u /* RFC 9113 6.5.2: added to each header's name and value */
 #define HTTP_RESPONSE_HEADERS   32u /* headers, or trailers, of one response */
@@ -62,7 +67,7 @@ struct http_stream {
     bool heard;     /* a client's: a part of the answer came */
     bool answered;  /* … its final head */
     uint32_t error; /* HTTP/2, a client's: why it was reset */
-    uint8_t first[HTTP_STREAM_FIRST];
+    alignas(max_align_t) uint8_t first[];
 };
 
 /* One version of HTTP on a connection. State is in conn->h1 or conn->h2. */

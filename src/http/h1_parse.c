@@ -33,7 +33,7 @@ static unsigned byte_class(uint8_t c)
     return c == ' ' || c == '\t' ? IN_VALUE : 0;
 }
 
-static bool all_in(struct slice s, unsigned set)
+static inline bool all_in(struct slice s, unsigned set)
 {
     for (size_t i = 0; i < s.n; i++)
         if (!(byte_class(s.p[i]) & set))
@@ -77,7 +77,7 @@ static struct h1_refusal bad(const char *why)
 }
 
 /* Cut the part of *in before the first sep, and sep. False: there is none. */
-static bool cut(struct slice *in, const char *sep, struct slice *out)
+static inline bool cut(struct slice *in, const char *sep, struct slice *out)
 {
     size_t n = strlen(sep);
     const uint8_t *at = in->n ? memchr(in->p, sep[0], in->n) : NULL;
@@ -208,12 +208,11 @@ struct fields {
 
 bool h1_has_token(const struct http_request *r, const char *name, const char *token)
 {
-    const struct slice wanted = slice_str(name);
     bool found = false;
     for (size_t i = 0; i < r->header_count; i++) {
         struct slice list = r->headers[i].value;
         struct slice item;
-        if (!slice_eq(r->headers[i].name, wanted))
+        if (!slice_is(r->headers[i].name, name))
             continue;
         while (cut(&list, ",", &item))
             found |= equal_fold(trim(item), token);

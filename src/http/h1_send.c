@@ -40,12 +40,11 @@ void h1_append_header(struct buf *out, const struct http_header *h)
 {
     size_t n = h->name.n;
     uint8_t *p = buf_extend(out, n + 2 + h->value.n + 2);
-    memcpy(p, h->name.p, n);
-    for (uint8_t *word = p; word && word < p + n;) {
-        if (*word >= 'a' && *word <= 'z')
-            *word &= (uint8_t)~0x20;
-        word = memchr(word, '-', (size_t)(p + n - word));
-        word = word ? word + 1 : NULL;
+    uint8_t before = '-';
+    for (size_t i = 0; i < n; i++) {
+        uint8_t c = h->name.p[i];
+        p[i] = before == '-' && c >= 'a' && c <= 'z' ? c & (uint8_t)~0x20 : c;
+        before = c;
     }
     p[n++] = ':';
     p[n++] = ' ';

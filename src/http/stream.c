@@ -14,18 +14,23 @@ static void stream_charge(struct http_stream *s, size_t n)
     http_conn_charge(s->conn, n);
 }
 
+static size_t first_bytes(const struct http_conn *c)
+{
+    return c->h1 ? HTTP_STREAM_FIRST_H1 : HTTP_STREAM_FIRST;
+}
+
 struct http_stream *http_stream_new(struct http_conn *c)
 {
-    struct http_stream *s = mem_alloc(sizeof(*s));
-    memset(s, 0, offsetof(struct http_stream, first));
+    struct http_stream *s = mem_alloc(sizeof(*s) + first_bytes(c));
+    memset(s, 0, sizeof(*s));
     s->conn = c;
     s->length = -1;
     list_init(&s->link);
     list_init(&s->ready);
     list_add_tail(&c->streams, &s->link);
     c->stream_count++;
-    arena_init(&s->arena, s->first, sizeof(s->first));
-    stream_charge(s, sizeof(*s));
+    arena_init(&s->arena, s->first, first_bytes(s->conn));
+    stream_charge(s, sizeof(*s) + first_bytes(c));
     return s;
 }
 
@@ -82,7 +87,7 @@ void http_stream_respond(struct http_stream *s)
     s->answered |= s->status >= 200;
     /* Reset for the next head: interim answers may come without a limit. */
     arena_fini(&s->arena);
-    arena_init(&s->arena, s->first, sizeof(s->first));
+    arena_init(&s->arena, s->first, first_bytes(s->conn));
     s->headers = NULL;
     s->header_cap = s->request.header_count = s->list_size = 0;
 }
@@ -159,9 +164,8 @@ bool http_stream_headers_only(const struct http_stream *s)
 
 struct slice http_request_header(const struct http_request *r, const char *name)
 {
-    struct slice want = slice_str(name);
     for (size_t i = 0; i < r->header_count; i++)
-        if (slice_eq(r->headers[i].name, want))
+        if (slice_is(r->headers[i].name, name))
             return r->headers[i].value;
     return (struct slice){0};
 }

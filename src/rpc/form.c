@@ -15,6 +15,11 @@ static struct slice cut(struct slice s, uint8_t c, struct slice *rest)
     return slice_of(s.p, n);
 }
 
+static bool has(struct slice s, uint8_t c)
+{
+    return s.n > 0 && memchr(s.p, c, s.n);
+}
+
 static void note(struct form *f, const char *error, const char *explain)
 {
     if (f->error)
@@ -51,7 +56,7 @@ static void note_escape(struct form *f, struct slice rest, struct arena *arena)
 static bool unescape(struct form *f, struct slice in, struct arena *arena, struct slice *out)
 {
     *out = in;
-    if (in.n == 0 || (!memchr(in.p, '%', in.n) && !memchr(in.p, '+', in.n)))
+    if (!has(in, '%') && !has(in, '+'))
         return true;
     uint8_t *p = arena_alloc(arena, in.n);
     *out = slice_of(p, 0);
@@ -100,12 +105,15 @@ void form_parse(struct form *f, struct slice text, struct arena *arena)
     bool first = !f->error;
     if (text.n == 0 || !make_room(f, text, SLICE_LIT("&"), arena))
         return;
+    bool plain = !has(text, '%') && !has(text, '+') && !has(text, ';'); /* as most are */
     while (text.n > 0) {
         struct slice value;
         struct slice pair = cut(text, '&', &text);
         struct slice name = cut(pair, '=', &value);
         struct form_pair *next = &f->v[f->n];
-        if (pair.n > 0 && memchr(pair.p, ';', pair.n)) {
+        if (pair.n > 0 && plain) {
+            f->v[f->n++] = (struct form_pair){name, value};
+        } else if (has(pair, ';')) {
             if (first) /* Go names this rather than an escape of the same text */
                 f->error = NULL;
             note(f, "invalid semicolon separator in query",
@@ -194,9 +202,8 @@ void form_parse_body(struct form *f, struct slice type, struct slice body, struc
 
 struct slice form_value(const struct form *f, const char *name)
 {
-    const struct slice wanted = slice_str(name);
     for (size_t i = 0; i < f->n; i++)
-        if (slice_eq(f->v[i].name, wanted))
+        if (slice_is(f->v[i].name, name))
             return f->v[i].value;
     return (struct slice){0};
 }
@@ -204,7 +211,7 @@ struct slice form_value(const struct form *f, const char *name)
 bool form_has(const struct form *f, const char *name, struct slice value)
 {
     for (size_t i = 0; i < f->n; i++)
-        if (slice_eq(f->v[i].name, slice_str(name)) && slice_eq(f->v[i].value, value))
+        if (slice_is(f->v[i].name, name) && slice_eq(f->v[i].value, value))
             return true;
     return false;
 }

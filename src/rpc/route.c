@@ -283,10 +283,13 @@ const struct rpc_route *route_find(const struct rpc_server *s, struct slice path
 {
     const struct rpc_route *above = NULL;
     for (size_t i = 0; i < s->opt.route_count; i++) {
-        struct slice at = slice_str(s->opt.routes[i].path);
-        if (slice_eq(at, path))
+        const char *at = s->opt.routes[i].path;
+        size_t n = 0;
+        while (n < path.n && at[n] && path.p[n] == (uint8_t)at[n])
+            n++;
+        if (!at[n] && n == path.n)
             return &s->opt.routes[i];
-        if (at.p[at.n - 1] == '/' && slice_has_prefix(path, at))
+        if (!at[n] && at[n - 1] == '/')
             above = &s->opt.routes[i];
     }
     return above;

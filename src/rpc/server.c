@@ -51,9 +51,8 @@ static struct http_exchange *new_http(struct http_stream *stream,
                                       const struct http_request *request)
 {
     static const struct exchange_ops ops = {http_data, http_end, http_close};
-    struct http_exchange *h = mem_zalloc(sizeof(*h));
-    h->exchange = (struct exchange){&ops, stream};
-    h->meant = *request;
+    struct http_exchange *h = mem_alloc(sizeof(*h));
+    *h = (struct http_exchange){.exchange = {&ops, stream}, .meant = *request};
     return h;
 }
 

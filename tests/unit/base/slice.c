@@ -46,6 +46,17 @@ static void case_is_asciis(void **state)
     assert_false(slice_has_prefix_fold(SLICE_LIT("Bear"), SLICE_LIT("bearer ")));
 }
 
+static void words_are_compared_to_their_end(void **state)
+{
+    (void)state;
+    assert_true(slice_is(SLICE_LIT("ab"), "ab"));
+    assert_true(slice_is((struct slice){0}, ""));
+    assert_false(slice_is(SLICE_LIT("a"), "ab"));
+    assert_false(slice_is(SLICE_LIT("abc"), "ab"));
+    assert_false(slice_is(SLICE_LIT("ab\0"), "ab"));
+    assert_false(slice_is(SLICE_LIT("aB"), "ab"));
+}
+
 static void prefixes(void **state)
 {
     (void)state;
@@ -73,7 +84,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(order_is_bytewise),  cmocka_unit_test(an_empty_slice_needs_no_bytes),
         cmocka_unit_test(case_is_asciis),     cmocka_unit_test(prefixes),
-        cmocka_unit_test(hexadecimal_digits),
+        cmocka_unit_test(hexadecimal_digits), cmocka_unit_test(words_are_compared_to_their_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
