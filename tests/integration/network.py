@@ -58,6 +58,8 @@ class Switch:
     """Namespaces with an address each, 10.77.0.1, …, between which packets can get lost."""
 
     def __init__(self, scratch, size):
+        if not shutil.which("nft"):
+            raise LeftOut("there is no nft")
         hub = Namespace(scratch)
         hub("ip", "link", "add", "bridge", "type", "bridge")
         hub("ip", "link", "set", "bridge", "up")
@@ -71,12 +73,12 @@ class Switch:
             host.address = f"10.77.0.{number}"
             host("ip", "address", "add", host.address + "/24", "dev", "eth")
             host("ip", "link", "set", "eth", "up")
+            host("nft", "add table cuts; add chain cuts in { type filter hook input priority 0; }")
             self.hosts.append(host)
 
     def cut(self, sender, receiver):
-        """Nothing more comes from one to the other: it goes to an address that nobody has."""
-        self.hosts[sender]("ip", "neighbor", "replace", self.hosts[receiver].address,
-                           "lladdr", "02:00:00:00:00:99", "nud", "permanent", "dev", "eth")
+        """Nothing more comes from one to the other, and the sender is not told."""
+        self.hosts[receiver]("nft", f"add rule cuts in ip saddr {self.hosts[sender].address} drop")
 
     def isolate(self, number):
         for other in range(len(self.hosts)):
@@ -86,4 +88,4 @@ class Switch:
 
     def heal(self):
         for host in self.hosts:
-            host("ip", "neighbor", "flush", "nud", "permanent", "dev", "eth")
+            host("nft", "flush chain cuts in")
