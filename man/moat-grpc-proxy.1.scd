@@ -19,6 +19,11 @@ It uses one endpoint at a time. When that fails, reads, watches and keep-alives 
 write is repeated only if no member can have seen it; else the client gets *Unavailable*. So does a call
 that has waited 7 seconds for any endpoint.
 
+Calls that end by themselves share one connection, and are never canceled there. Watches, keep-alives,
+locks, elections and other streams have up to 64 further ones, which are opened as the member's
+*--max-concurrent-streams* and clients' cancels require. When all are full, a new stream waits 7 seconds
+for room.
+
 Among clients with the same token and the same certificate's name, and only among those, it saves the
 cluster work:
 
@@ -70,8 +75,8 @@ cluster work:
 
 *--namespace* _PREFIX_
 	Put this before every key: in ranges, transactions, watches, locks and elections. A lease shows only
-	its keys within it, and is not revoked while it has others. Snapshots are refused. Revisions,
-	compaction, lease IDs, members, users and roles stay those of the whole cluster.
+	its keys within it, and is not revoked if it has others (but see SECURITY.md). Snapshots are refused.
+	Revisions, compaction, lease IDs, members, users and roles stay those of the whole cluster.
 
 *--cert-file* _FILE_, *--key-file* _FILE_, *--allow-loose-key-permissions*
 	Serve TLS. A key that all users can read is refused without the last option, except under the name
@@ -115,10 +120,10 @@ proxy refuses such a certificate. This one takes it where the cluster is a moat 
 *--client-cert-auth* whose *--trusted-proxy* lists that name. Each call is then that of the user whom the
 client's own certificate names, or nobody's.
 
-It asks each member at */version*, on the connection that it is going to use; so that port must serve
-HTTP, too. If the first member that answers does not believe it, the proxy ends with
-"cert has non empty Common Name". Later such a member is left out, and the log says so. The same holds for
-an endpoint that leads back to the proxy.
+It asks at */version*, on each connection that it is going to use; so the member must run without
+*--listen-client-http-urls*, which takes HTTP away from that port. If the first member that answers does not believe it,
+the proxy ends with "cert has non empty Common Name". Later such a member is left out, and the log says so.
+The same holds for an endpoint that leads back to the proxy.
 
 With a certificate without a common name, clients must log in.
 

@@ -128,6 +128,8 @@ static enum rc start(struct front *f, const struct grpc_proxy_setup *setup, stru
 {
     enum rc rc = secure_open(&f->clients, f->loop, f->conf, false, setup->strict, err);
     f->clients.refusals.endpoint = "proxy"; /* also the folder of --auto-tls, as in etcd */
+    f->clients.refusals.suites = "--listen-cipher-suites";
+    f->clients.proxy = true;
     if (rc == RC_OK && needs_tls(&f->opt))
         rc = open_outgoing(f, &setup->to, err);
     if (rc == RC_OK)

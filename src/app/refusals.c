@@ -42,7 +42,9 @@ static void name_flag(const struct refusals *r, enum tls_fault fault, char out[6
                       : r->conf->names.n > 0         ? "-cn"
                                                      : "-hostname";
     bool by_ca = fault == TLS_FAULT_NO_CERTIFICATE && !r->conf->ask; /* a CA asks for one, too */
-    if (fault == TLS_FAULT_CIPHER || fault == TLS_FAULT_VERSION)
+    if (fault == TLS_FAULT_CIPHER && r->suites)
+        snprintf(out, 64, "%s", r->suites);
+    else if (fault == TLS_FAULT_CIPHER || fault == TLS_FAULT_VERSION)
         snprintf(out, 64, "--%s", rules[fault].flag);
     else if (by_ca)
         snprintf(out, 64, "%strusted-ca-file", r->flags);

@@ -14,6 +14,7 @@ struct refusals {
     const struct conf_tls *conf;
     const char *endpoint; /* "client" or "peer" */
     const char *flags;    /* "--" or "--peer-": how the names of its flags begin */
+    const char *suites;   /* the flag for cipher suites; NULL: the server's */
     uint64_t second;      /* the last one that had any, … */
     uint64_t lines;       /* … and how many */
     uint64_t counts[TLS_FAULT_COUNT];

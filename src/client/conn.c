@@ -446,6 +446,11 @@ enum rc client_conn_state(const struct client_conn *c, struct err *err)
     return c->state == RC_OK && !c->greeted ? RC_AGAIN : c->state;
 }
 
+size_t client_conn_calls_max(const struct client_conn *c)
+{
+    return c->http ? http_client_streams_max(c->http) : 0;
+}
+
 /* Calls again */
 
 static struct client_call *begin(struct client_conn *c, bool page, const char *path,

@@ -62,6 +62,9 @@ enum rc client_conn_state(const struct client_conn *c, struct err *err);
 /* What is missing while the state is RC_AGAIN, for an error text: "no answer", for example. */
 const char *client_conn_missing(const struct client_conn *c);
 
+/* How many calls the server takes at once; further ones wait for the end of these. */
+size_t client_conn_calls_max(const struct client_conn *c);
+
 /* Begin a call. path and headers are copied; path is "/package.Service/Method". The connection must
  * be connected. */
 struct client_call *client_call_new(struct client_conn *c, const char *path,

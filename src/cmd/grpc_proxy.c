@@ -152,8 +152,6 @@ static size_t translate(const struct flag_values *flags, const char *url, char *
     for (size_t i = 0; i < ARRAY_LEN(switches); i++)
         if (flag_bool(flags, switches[i]))
             words[n++] = mem_printf("--%s", switches[i]);
-    if (has(flags, "trusted-ca-file"))
-        words[n++] = mem_strdup("--client-cert-auth");
     if (has(flags, "metrics-addr"))
         words[n++] = mem_printf("--listen-metrics-urls=%s", flag_string(flags, "metrics-addr"));
     if (flag_strings(flags, "listen-cipher-suites")->list_n > 0)
@@ -162,6 +160,24 @@ static size_t translate(const struct flag_values *flags, const char *url, char *
     words[n++] = mem_printf("--listen-client-urls=%s", url);
     words[n++] = mem_strdup("--advertise-client-urls=http://localhost:23790"); /* of no use */
     return n;
+}
+
+/* The way back: print what was said of a server's flags with the proxy's. */
+static void complain(const char *text)
+{
+    static const char *const names[][2] = {{"--cipher-suites", "--listen-cipher-suites"},
+                                           {"--listen-client-urls", "--listen-addr"},
+                                           {"--listen-metrics-urls", "--metrics-addr"}};
+    AUTO(buf_fini) struct buf out = {0};
+    while (*text) {
+        size_t i = 0;
+        while (i < ARRAY_LEN(names) && strncmp(text, names[i][0], strlen(names[i][0])) != 0)
+            i++;
+        bool found = i < ARRAY_LEN(names);
+        buf_append_slice(&out, found ? slice_str(names[i][1]) : slice_of(text, 1));
+        text += found ? strlen(names[i][0]) : 1;
+    }
+    fprintf(stderr, "moat: %.*s\n", (int)out.n, (const char *)out.p);
 }
 
 static enum rc load_conf(const struct flag_values *flags, struct conf *out, struct err *err)
@@ -299,6 +315,6 @@ int moat_grpc_proxy(struct cli *cli)
         rc = grpc_proxy_run(&setup, &err);
     }
     if (rc != RC_OK)
-        fprintf(stderr, "moat: %s\n", err.text[0] ? err.text : rc_text(rc));
+        complain(err.text[0] ? err.text : rc_text(rc));
     return rc == RC_OK ? 0 : 1;
 }

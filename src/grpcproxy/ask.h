@@ -6,7 +6,7 @@
 #include "grpcproxy/uplink.h"
 
 struct ask {
-    struct leg leg;       /* its owner sets up, method, who, and client or probe */
+    struct leg leg;       /* its owner sets up, method, who, lasts, and client or probe */
     struct slice request; /* borrowed until the end */
     /* One of several answers has come. False: it is of no use, which ends the ask. NULL: there is
      * only one. */

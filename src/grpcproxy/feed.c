@@ -461,6 +461,7 @@ static struct line *line_new(struct grpcproxy *p, struct slice key)
     l->proxy = p;
     l->leg = (struct leg){.up = &p->up,
                           .ops = &ops,
+                          .lasts = true,
                           .method = &wire_methods[METHOD_WATCH],
                           .who = caller_read(buf_slice(&l->name.key))};
     map_init(&l->by_id, p->env->rng);

@@ -28,6 +28,7 @@ struct grpcproxy *grpcproxy_new(const struct grpcproxy_options *opt)
     uplink_init(&p->up, &opt->cluster);
     cache_init(&p->cache, p->env->rng);
     list_init(&p->relays);
+    list_init(&p->health_errands);
     map_init(&p->lines, p->env->rng);
     map_init(&p->lanes, p->env->rng);
     make_methods(p);
@@ -72,6 +73,7 @@ void grpcproxy_free(struct grpcproxy *p)
     if (!p)
         return;
     resolver_free(p->resolver);
+    ask_fini(&p->health);
     relays_fini(p);
     lines_fini(p);
     lanes_fini(p);

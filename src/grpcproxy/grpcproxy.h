@@ -1,6 +1,6 @@
 /* grpcproxy - serves etcd's v3 API on behalf of a cluster, as `etcd grpc-proxy` does.
  *
- * Every call is passed on over one connection, with its client's token and name, and the cluster's
+ * Every call is passed on to one member, with its client's token and name, and the cluster's
  * answer or error comes back as it is. Three things save the cluster work, each only among calls of
  * one identity: equal watches share one (grpcproxy/feed.h), renewals of one lease are gathered
  * (keep_alive.c), and serializable ranges are remembered for a moment (grpcproxy/cache.h). */

@@ -24,6 +24,8 @@ struct grpcproxy {
     struct resolver *resolver;
     int64_t revision; /* the highest that a read has had, with opt.ordering */
     size_t scrapes;
+    struct ask health;
+    struct list health_errands; /* that wait for it */
     struct grpcproxy_counts {
         uint64_t watchers; /* of clients, that a feed serves */
         uint64_t feeds;

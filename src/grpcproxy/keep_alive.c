@@ -287,6 +287,7 @@ static struct lane *lane_for(struct keeper *k, int64_t id)
                        .proxy = p,
                        .leg = {.up = &p->up,
                                .ops = &ops,
+                               .lasts = true,
                                .method = &wire_methods[METHOD_LEASE_KEEP_ALIVE],
                                .who = caller_read(buf_slice(&key))},
                        .linger.fire = on_linger};

@@ -1,8 +1,7 @@
 /* Passes on a call that has one request.
  *
  * A call that ends by itself is not canceled when its client goes: the end of a write is needed for
- * the cache, and a server closes a connection on which too much is canceled, which is everybody's
- * here. */
+ * the cache, and its connection must bear no cancels (grpcproxy/uplink.h). */
 #include "base/mem.h"
 #include "grpcproxy/inner.h"
 #include "grpcproxy/namespace.h"
@@ -330,7 +329,10 @@ void relay_serve(void *arg, struct rpc_call *call, struct slice message)
         return;
     }
     struct relay *r = mem_alloc(sizeof(*r));
-    *r = (struct relay){.ask = {.leg = {.up = &p->up, .who = caller_of(call), .client = call},
+    *r = (struct relay){.ask = {.leg = {.up = &p->up,
+                                        .who = caller_of(call),
+                                        .client = call,
+                                        .lasts = call->method->stream != NULL},
                                 .part = rpc_method_streams(call->method) ? on_part : NULL},
                         .proxy = p,
                         .call = call,

@@ -14,7 +14,7 @@ struct errand {
     struct grpcproxy *proxy;
     struct rpc_http_request *req;
     struct timer limit;
-    struct ask ask;                   /* for health, … */
+    struct list link;                 /* among those for health, … */
     struct client_exchange *exchange; /* … or for metrics */
 };
 
@@ -23,6 +23,7 @@ static struct errand *errand_new(struct grpcproxy *p, struct rpc_http_request *r
 {
     struct errand *e = mem_alloc(sizeof(*e));
     *e = (struct errand){.proxy = p, .req = req, .limit.fire = late};
+    list_init(&e->link);
     req->user = e;
     env_after(p->env, &e->limit, ms * NS_PER_MS);
     return e;
@@ -32,7 +33,7 @@ static void errand_free(struct errand *e)
 {
     e->proxy->scrapes -= e->exchange != NULL;
     timer_stop(e->proxy->env->timers, &e->limit);
-    ask_fini(&e->ask);
+    list_remove(&e->link);
     client_exchange_free(e->exchange);
     free(e);
 }
@@ -52,7 +53,7 @@ static void on_closed(void *arg, struct rpc_http_request *req)
 
 /* ---- Health: does a linearizable read get an answer, if only that we may not read? ---- */
 
-static void on_health(struct ask *a, const struct client_status *status)
+static void tell_health(struct errand *e, const struct client_status *status)
 {
     struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8"};
     AUTO(buf_fini) struct buf reason = {0};
@@ -67,25 +68,38 @@ static void on_health(struct ask *a, const struct client_status *status)
         json_append_string(&out.body, buf_slice(&reason));
         buf_append_str(&out.body, "}\n");
     }
-    errand_answer(CONTAINER_OF(a, struct errand, ask), &out);
+    errand_answer(e, &out);
+}
+
+static void on_health(struct ask *a, const struct client_status *status)
+{
+    struct grpcproxy *p = CONTAINER_OF(a, struct grpcproxy, health);
+    while (!list_empty(&p->health_errands))
+        tell_health(CONTAINER_OF(p->health_errands.next, struct errand, link), status);
 }
 
 static void on_health_late(struct timer *t)
 {
     AUTO(client_status_fini) struct client_status status = {0};
     client_status_set(&status, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
-    on_health(&CONTAINER_OF(t, struct errand, limit)->ask, &status);
+    tell_health(CONTAINER_OF(t, struct errand, limit), &status);
 }
 
+/* One read serves all who ask meanwhile, and is not canceled when they go. */
 static void serve_health(void *arg, struct rpc_http_request *req)
 {
     struct grpcproxy *p = arg;
     struct errand *e = errand_new(p, req, on_health_late, GRPCPROXY_HEALTH_MS);
     AUTO(arena_fini) struct arena arena = {0};
     struct pb_range_request range = {.key = SLICE_LIT("a"), .count_only = true};
+    list_add_tail(&p->health_errands, &e->link);
+    if (p->health.leg.call && client_call_turn(p->health.leg.call) != p->up.turn)
+        leg_close(&p->health.leg); /* it waits for a member that was left */
+    if (p->health.leg.active)
+        return;
     namespace_enter(p->opt.prefix, &arena, &range.key, NULL);
-    e->ask.done = on_health;
-    ask_own(&e->ask, &p->up, METHOD_RANGE, &range);
+    p->health.done = on_health;
+    ask_own(&p->health, &p->up, METHOD_RANGE, &range);
 }
 
 /* ---- The cluster's metrics: those of the endpoint in use ---- */

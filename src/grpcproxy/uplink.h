@@ -1,9 +1,14 @@
-/* uplink - the connection to the cluster, and the calls on it, which are called legs.
+/* uplink - the connections to the cluster, and the calls on them, which are called legs.
  *
- * One endpoint is used at a time (client/connector.h). Before any client's call goes there, it is
- * greeted: does it lead back to this proxy, and does it believe whom the proxy speaks for?
+ * One endpoint is used at a time (client/connector.h). Before any client's call goes on a
+ * connection, that is greeted: does it lead back to this proxy, and does it believe whom the proxy
+ * speaks for?
  *
- * A leg waits until there is such an endpoint. All its callbacks run within uplink_turn, or from
+ * The first connection carries the legs that end by themselves. Legs that may last, or be canceled,
+ * go on further ones to the same endpoint, called sides. A server limits both the open streams and
+ * the cancels of a connection: no side gets more than it bears, and none of this holds up a write.
+ *
+ * A leg waits until there is a connection for it. All its callbacks run within uplink_turn, or from
  * a timer; never within a call of a function of this header. */
 #ifndef MOAT_GRPCPROXY_UPLINK_H
 #define MOAT_GRPCPROXY_UPLINK_H
@@ -16,6 +21,11 @@
 #define UPLINK_GREETING_MS   5000u
 #define UPLINK_WAIT_MS       7000u /* of a call, for any endpoint */
 #define UPLINK_REST_MS       250u  /* after a greeting that has failed */
+#define UPLINK_SIDES_MAX     64u
+/* A side's open legs and its recent cancels together. A member that stands still later reads all
+ * cancels at once: after half a minute these are still below its HTTP_RESETS_MAX. */
+#define UPLINK_SIDE_LEGS_MAX 2000u
+#define UPLINK_CANCEL_MS     4u /* so often one of a side's cancels stops counting */
 /* The greeting is a health check of a service with this name, to which each proxy on its way adds
  * its own ID. */
 #define UPLINK_PROBE "moat.grpc-proxy"
@@ -39,6 +49,12 @@ struct uplink_options {
 
 enum uplink_state { UPLINK_DOWN, UPLINK_GREETING, UPLINK_READY };
 
+struct greeting {
+    struct client_call *probe; /* NULL: it is not under way */
+    struct client_call *version;
+    bool believed; /* the server takes our word for who the client is */
+};
+
 struct uplink {
     struct uplink_options opt;
     struct env *env;
@@ -47,17 +63,20 @@ struct uplink {
     enum uplink_state state;
     char id[18];   /* a comma, and random digits */
     unsigned turn; /* the connector's, of which state speaks */
-    struct client_call *probe;
-    struct client_call *version;
+    struct greeting greeting;
     struct timer limit; /* of the greeting, or of the rest after it */
     struct timer patience;
-    struct list waiting; /* legs, the oldest first */
-    struct list probes;  /* legs that do not wait for the greeting */
+    struct list sides;
+    struct side *next_side;  /* is being connected or greeted; NULL: none */
+    struct timer side_limit; /* of that, or of the rest after it has failed */
+    struct timer side_retry; /* while legs wait for room on a side */
+    struct list waiting;     /* legs, the oldest first */
+    struct list lasting;     /* … those for a side */
+    struct list probes;      /* legs that do not wait for the greeting */
     struct list open;
     struct list due; /* open ones with news */
     struct err trouble;
-    bool believed; /* the endpoint takes our word for who the client is */
-    bool served;   /* some endpoint has been ready */
+    bool served; /* some endpoint has been ready */
     bool stirred;
 };
 
@@ -86,7 +105,9 @@ struct leg {
     struct caller who;
     const struct rpc_call *client; /* nothing is sent once it has gone; may be NULL */
     bool probe;                    /* another proxy's greeting, which may be part of our own */
+    bool lasts;                    /* it may wait for ever, or be closed before its end */
     struct client_call *call;      /* NULL: not open */
+    struct side *side;             /* of that call; NULL: the first connection */
     unsigned failures;             /* in a row; its owner clears them */
     bool active;                   /* from leg_open to leg_close */
     struct list link;
@@ -95,7 +116,7 @@ struct leg {
     uint64_t since_ns;
 };
 
-/* The first six fields are set, and the others zero at the first time. */
+/* The first seven fields are set, and the others zero at the first time. */
 void leg_open(struct leg *l);
 void leg_close(struct leg *l); /* cancels its call; harmless if it is not active */
 void leg_wake(struct leg *l);  /* have news called */

@@ -37,6 +37,8 @@ struct layer *http_client_new(const struct http_options *opt, unsigned version, 
 /* Does the server accept another request? Not after its GOAWAY; with HTTP/1 not before the last
  * answer is complete. */
 bool http_client_takes_request(const struct layer *l);
+/* HTTP/2: how many it takes at once, as it has said last. Further ones wait unsent. */
+uint32_t http_client_streams_max(const struct layer *l);
 /* Send a request. r is copied, except its version. body (NULL: none) is taken over; a
  * content-length among the headers must be a number, and correct. HTTP/2: at most 32 headers. */
 struct http_stream *http_client_request(struct layer *l, const struct http_request *r,

@@ -170,6 +170,13 @@ static bool client_takes_request(const struct http_conn *c)
     return nghttp2_session_check_request_allowed(c->h2->session);
 }
 
+uint32_t http_client_streams_max(const struct layer *l)
+{
+    const struct http_conn *c = (const void *)((const char *)l - offsetof(struct http_conn, layer));
+    return nghttp2_session_get_remote_settings(c->h2->session,
+                                               NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
+}
+
 static const struct http_proto h2_client_proto = {
     .feed = client_feed,
     .emit = client_emit,

@@ -1,6 +1,7 @@
 """moat grpc-proxy before moat and before the real etcd, with etcdctl and Google's gRPC library."""
 
 import contextlib
+import itertools
 import json
 import os
 import queue
@@ -11,6 +12,7 @@ import threading
 import urllib.error
 import urllib.request
 
+import h2
 import pb
 from certificates import Certificates
 from cluster import Cluster
@@ -526,4 +528,202 @@ def automatic(scratch):
     proxy = started(Proxy(scratch, [started(scratch.server())], "--auto-tls"))
     made = os.path.join(proxy.data, "fixtures/proxy/cert.pem")
     same(Ctl("https://" + proxy.address)("--cacert", made, "put", "a", "b"), "OK\n")
+    proxy.stop()
+
+
+LOCK = "/v3lockpb.Lock/Lock"
+OBSERVE = "/v3electionpb.Election/Observe"
+
+
+def count_of(server, what, method):
+    """Of one of gRPC's counters at a server, or a proxy."""
+    path = "/proxy/metrics" if isinstance(server, Proxy) else "/metrics"
+    line = rf'^grpc_server_{what}_total{{.*grpc_method="{method}".*}} (\S+)$'
+    return sum(map(float, re.findall(line, page(server.url + path)[1], re.M)))
+
+
+def cancel_many(proxy, frames, count):
+    """Begin so many calls, a hundred at a time, and cancel each once the proxy has passed it on."""
+    with h2.Wire(proxy.address, timeout=60).settle() as wire:
+        for first in range(1, 2 * count, 200):
+            streams = range(first, first + 200, 2)
+            for out in (
+                [frames(s) for s in streams],
+                [h2.frame(h2.RST_STREAM, 0, s, h2.CANCEL.to_bytes(4, "big")) for s in streams],
+            ):
+                # A ping would be one too many: settings are acknowledged, too.
+                wire.send(b"".join(out) + h2.frame(h2.SETTINGS, 0, 0))
+                check(wire.until(h2.SETTINGS, seconds=60))
+
+
+@test("however many calls one client cancels, those of others go on")
+def cancels(scratch):
+    server = started(scratch.server())
+    proxy = started(Proxy(scratch, [server]))
+    get = h2.header_block(
+        (b":method", b"GET"), (b":scheme", b"http"), (b":path", b"/health"), (b":authority", b"p")
+    )
+    with proxy.client() as client:
+        for lease in (5, 6):
+            client.call(LEASE + "Grant", ttl=600, id=lease)
+        held = client.call(LOCK, name=b"l", lease=5).key
+        lock = client.method(LOCK).future(pb.METHODS[LOCK][0].encode(name=b"l", lease=6))
+        wait_for(lambda: client.prefix(b"l/").count == 2, 30, "the second in line")
+        server.process.send_signal(signal.SIGSTOP)  # it then reads requests and cancels at once
+        for _ in range(2):
+            cancel_many(proxy, lambda s: h2.request(s, OBSERVE, b"\x0a\x01e"), 7000)
+            cancel_many(proxy, lambda s: h2.frame(h2.HEADERS, h2.END_HEADERS | 1, s, get), 7000)
+        put = client.method("/etcdserverpb.KV/Put").future(pb.PUT.encode(key=b"k"))
+        wait_for(lambda: count_of(proxy, "msg_received", "Put") == 1, 30, "the put")
+        server.process.send_signal(signal.SIGCONT)
+        put.result(30)
+        client.call("/v3lockpb.Lock/Unlock", key=held)
+        same(lock.result(30).key, b"l/6")
+    proxy.stop()
+
+
+@test("streams beyond a member's --max-concurrent-streams get connections, and starve no write")
+def few_streams(scratch):
+    server = started(scratch.server("--max-concurrent-streams", "2"))
+    proxy = started(Proxy(scratch, [server], "--namespace", "n/"))
+    with proxy.client() as client:
+        observe = client.channel.unary_stream(OBSERVE)
+        calls = [observe(b"\x0a\x01e", timeout=60) for _ in range(2 * 64)]  # UPLINK_SIDES_MAX
+        client.call(LEASE + "Grant", ttl=600, id=5)
+        client.put(b"e/5", b"me", lease=5)
+        leader = pb.METHODS["/v3electionpb.Election/Leader"][1]
+        same({leader.decode(next(call)).kv.key for call in calls}, {b"e/5"})
+        waiting = observe(b"\x0a\x01e", timeout=60)
+        wait_for(lambda: count_of(proxy, "msg_received", "Observe") == 129, 30, "one more")
+        same(page(proxy.url + "/health")[0], 200)
+        calls[0].cancel()
+        same(leader.decode(next(waiting)).kv.value, b"me")
+        code, text = client.refused(next, observe(b"\x0a\x01e", timeout=60))
+        same(code, "UNAVAILABLE")
+        has(text, "64 connections", "--max-concurrent-streams")
+    proxy.stop()
+
+
+@test("a range comes through it in parts, within --namespace; messages have limits")
+def range_stream(scratch):
+    server = started(scratch.server())
+    proxy = started(Proxy(scratch, [server], "--namespace", "n/"))
+    small = started(Proxy(scratch, [server], "--max-recv-bytes", "1000"))
+    path = "/etcdserverpb.KV/RangeStream"
+    request, reply = pb.METHODS[path]
+    keys = [b"%02d" % i for i in range(20)]
+    with proxy.client() as client, small.client() as other:
+        other.put(b"outside")
+        for key in keys:
+            client.put(key, bytes(300000))
+        call = client.channel.unary_stream(path, response_deserializer=reply.decode)
+        parts = list(call(request.encode(key=b"\0", range_end=b"\0"), timeout=60))
+        check(len(parts) > 1)
+        same([kv.key for part in parts for kv in part.reply.kvs], keys)
+        has(other.refused(other.range, b"n/00")[1], "larger than max", "vs. 1000")
+        has(client.refused(client.put, b"k", bytes(5 << 20))[1], "larger than max", "vs. 4194304")
+        wishes = [{"id": i} for i in range(1, 3001)]  # beyond KEEP_ALIVE_OPEN_MAX
+        answers = stream_of(client, LEASE + "KeepAlive", wishes)
+        same(sorted(answer.id for answer in answers), list(range(1, 3001)))
+    proxy.stop()
+
+
+@test("no write that it has acknowledged is lost when its member, or it, is killed amid writes")
+def killed(scratch):
+    cluster = Cluster(scratch).start()
+    first = cluster.leader()
+    proxy = started(Proxy(scratch, [first] + [m for m in cluster.members if m is not first]))
+    acknowledged, done = [], threading.Event()
+
+    def write(client, name):
+        for i in itertools.takewhile(lambda _: not done.is_set(), itertools.count()):
+            try:
+                key = b"k/%d/%d" % (name, i)
+                client.raw("/etcdserverpb.KV/Put", pb.PUT.encode(key=key), wait_for_ready=True)
+                acknowledged.append(key)
+            except client.grpc.RpcError:
+                done.wait(0.02)
+
+    with proxy.client() as client:
+        writers = [threading.Thread(target=write, args=(client, name)) for name in range(4)]
+        for writer in writers:
+            writer.start()
+        try:
+            for step in (first.kill, lambda: (proxy.kill(), proxy.start()), done.set):
+                wanted = len(acknowledged) + 100
+                wait_for(lambda n=wanted: len(acknowledged) >= n, 60, "more writes")
+                step()
+        finally:
+            done.set()
+            for writer in writers:
+                writer.join()
+        kvs = client.prefix(b"k/").kvs
+        same(set(acknowledged) - {kv.key for kv in kvs}, set())
+        same({kv.version for kv in kvs}, {1})
+    proxy.stop()
+
+
+@test("what it refuses names its own flags, not a server's")
+def own_flags(scratch):
+    certs = Certificates(scratch)
+    server = started(scratch.server())
+    secured = [*certs.pair(), "--trusted-ca-file", certs.file("ca.pem")]
+    suite = ["--listen-cipher-suites", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"]
+    proxy = started(Proxy(scratch, [server], *secured, *suite))
+    curl = ["curl", "-s", "--cacert", certs.file("ca.pem"), proxy.url + "/health"]
+    run(curl)
+    run([*curl, "--tls-max", "1.2", "--ciphers", "ECDHE-ECDSA-AES256-GCM-SHA384"])
+    proxy.logs("--trusted-ca-file", "--listen-cipher-suites")
+    proxy.stop()
+    said = proxy.log()
+    for flags in (
+        [*secured, "--listen-cipher-suites", "NONE"],
+        [*secured, *suite, "--tls-min-version", "TLS1.3"],
+        ["--trusted-ca-file", certs.file("ca.pem")],
+        ["--metrics-addr", "https://127.0.0.1:0"],
+        [*secured, "--metrics-addr", f"http://{server.address}", "--listen-addr", server.address],
+        ["--listen-addr", server.address],
+    ):
+        said += Proxy(scratch, [server], *flags).refused()
+    known = run([MOAT, "grpc-proxy", "start", "--help"])[1].decode()
+    same(set(re.findall(r"--[a-z-]+", said)) - set(re.findall(r"--[a-z-]+", known)), set(), said)
+
+
+@test("it says why a certificate with a common name cannot be used at a port without HTTP")
+def without_http(scratch):
+    certs = Certificates(scratch)
+    flags = [*certs.pair(), "--trusted-ca-file", certs.file("ca.pem"), "--client-cert-auth"]
+    flags += ["--listen-client-http-urls", f"https://127.0.0.1:{free_port()}"]
+    server = started(scratch.server(*flags, "--trusted-proxy", "client"))
+    said = Proxy(scratch, [server], *certs.own()).sentence()
+    has(said, "cert has non empty Common Name (client): ", "without --listen-client-http-urls")
+
+
+@test("it finds members with TLS by SRV, and takes new certificates and revocations as it runs")
+def renewals(scratch):
+    certs = Certificates(scratch)
+    certs.sign("member", "DNS:m.one.test,DNS:one.test")
+    certs.sign("other", "DNS:client.example")
+    certs.revoke()
+    ca = ["--trusted-ca-file", certs.file("ca.pem")]
+    trusting = [*ca, "--client-cert-auth", "--trusted-proxy", "client"]
+    server = started(scratch.server(*certs.pair("member"), *trusting))
+    record = {"SRV": [(0, 0, server.port, "m.one.test")]}
+    names = {"_etcd-client-ssl._tcp.one.test": record, "m.one.test": {"A": ["127.0.0.1"]}}
+    Names(scratch, names)
+    flags = [*certs.pair(), *ca, "--client-crl-file", certs.file("crl.pem"), *certs.own()]
+    proxy = started(Proxy(scratch, [scratch.server()], *flags, "--discovery-srv", "one.test"))
+    ctl = Ctl(proxy.url)
+    ctl(*certs.own(name="other"), "lock", "l", "true")
+    certs.authority("new")
+    for name, hosts in (("server", "IP:127.0.0.1"), ("client", "DNS:client.example")):
+        certs.sign(name, hosts, authority="new")
+    server.stop()
+    server.flags[server.flags.index(certs.file("ca.pem"))] = certs.file("new.pem")
+    server.start()
+    anew = [*certs.own(name="other"), "--cacert", certs.file("new.pem")]
+    ctl(*anew, "lock", "l", "true")
+    certs.revoke("other")
+    ctl.refused(*anew, "--command-timeout", "300ms", "--dial-timeout", "300ms", "get", "a")
+    proxy.logs("--client-crl-file")
     proxy.stop()
