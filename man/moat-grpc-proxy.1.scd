@@ -121,9 +121,9 @@ proxy refuses such a certificate. This one takes it where the cluster is a moat 
 client's own certificate names, or nobody's.
 
 It asks at */version*, on each connection that it is going to use; so the member must run without
-*--listen-client-http-urls*, which takes HTTP away from that port. If the first member that answers does not believe it,
-the proxy ends with "cert has non empty Common Name". Later such a member is left out, and the log says so.
-The same holds for an endpoint that leads back to the proxy.
+*--listen-client-http-urls*, which takes HTTP away from that port. If the first member that answers does
+not believe it, the proxy ends with "cert has non empty Common Name". Later such a member is left out, and
+the log says so. The same holds for an endpoint that leads back to the proxy.
 
 With a certificate without a common name, clients must log in.
 
