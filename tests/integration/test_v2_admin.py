@@ -394,6 +394,7 @@ def gate(scratch):
     same([ask(other, "GET", "/v2/keys/k", who=who)[0] for who in (None, "plain:p", ROOT, V3_ROOT)],
          [401, 401, 200, 200])
 
+    wait_for(lambda: ask(other, "GET", "/v2/members/leader")[0] == 200, 30, "a leader")
     for who in (None, ROOT):
         for member in must(other, "GET", "/v2/members", who=who)["members"]:
             same((member["name"], member["peerURLs"], len(member["clientURLs"])), ("", [], 1))
