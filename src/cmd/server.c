@@ -54,8 +54,7 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
     if (dir == PROXY_DIR_PROXY || (asked && dir == PROXY_DIR_NEW))
         return proxy_run(conf, called, err);
     rc = server_run(conf, called, err);
-    if (rc != RC_EXISTS || dir != PROXY_DIR_NEW || !*conf->discovery.url ||
-        conf->discovery.fallback != CONF_FALLBACK_PROXY)
+    if (dir != PROXY_DIR_NEW || conf->proxy.mode == CONF_PROXY_OFF) /* see discovery_join */
         return rc;
     conf_notes_fini(&conf->notes); /* the server has logged them */
     conf_note(&conf->notes, LOG_WARN, "discovery cluster is full, falling back to proxy");

@@ -47,6 +47,8 @@ enum rc discovery_join(struct conf *conf, uint64_t self, struct log *log, struct
     struct search s = {.conf = conf, .log = log, .joins = true, .self = self};
     AUTO(buf_fini) struct buf members = {0};
     enum rc rc = search(&s, &members, err);
+    if (rc == RC_EXISTS && *conf->discovery.url && conf->discovery.fallback == CONF_FALLBACK_PROXY)
+        conf->proxy.mode = CONF_PROXY_ON;
     if (rc == RC_OK)
         rc = conf_set_cluster(conf, (const char *)members.p, err);
     return rc == RC_OK && *conf->discovery.domain ? take_own_urls(conf, err) : rc;

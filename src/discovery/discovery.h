@@ -14,7 +14,8 @@
 
 /* For a member, whose ID is self if it has a token: take a place in the cluster, and put the
  * members into conf. With SRV records its own peer URLs become those that the records have.
- * RC_EXISTS: the token's cluster is full without it. */
+ * RC_EXISTS: the token's cluster is full without it; if --discovery-fallback says so, conf is then
+ * that of a proxy. */
 MUST_USE enum rc discovery_join(struct conf *conf, uint64_t self, struct log *log, struct err *err);
 
 /* For a proxy, if conf_discovers: the members' peer URLs. */
