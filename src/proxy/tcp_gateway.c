@@ -7,6 +7,7 @@
 #include "tls/layer.h"
 #include "tunnel/splice.h"
 
+#include <inttypes.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +27,9 @@ struct remote {
     bool asked;            /* it is being tried, by no client */
     struct io_conn *conn;  /* of the handshake */
     struct err distrusted; /* it has answered, and not proved itself */
+    char probe[64];        /* a request that nobody else makes */
+    uint32_t unanswered;   /* connections to it, since it has last begun an answer */
+    uint64_t probe_ns;     /* not before then */
 };
 
 struct tcp_gateway {
@@ -37,13 +41,24 @@ struct tcp_gateway {
     struct remote remotes[BALANCE_MAX];
     uint64_t proven; /* sets of them */
     uint64_t active;
+    uint64_t probed;
+    uint64_t looping; /* they lead back here, and get no client even as the last */
     struct log_sparse dropped;
     bool closing;
+};
+
+/* Stands before an end of a splice, and shows its first bytes. */
+struct tap {
+    struct layer layer;
+    struct layer *end;
+    struct passenger *passenger;
+    void (*first)(struct passenger *p, struct slice bytes); /* NULL: they have come */
 };
 
 /* A client's connection. */
 struct passenger {
     struct tcp_gateway *gateway;
+    struct tap taps[2];
     struct splice *splice;
     struct io_conn *client; /* for as long as its end of the splice is open */
     struct remote *remote;  /* the one that is tried */
@@ -117,6 +132,7 @@ static void activate(struct remote *r)
         log_info(g->env->log, "activated", "address", STR(r->address));
     g->active |= r->bit;
     g->proven |= r->bit;
+    g->looping &= ~r->bit;
     timer_stop(g->env->timers, &r->timer);
 }
 
@@ -200,6 +216,106 @@ static void on_timer(struct timer *t)
              .arg = r, .allows = remote_allows, .on_connect = on_reached, .on_fail = on_unreached});
 }
 
+/* ---- Taps ---- */
+
+static struct layer *end_of(const struct layer *l)
+{
+    const struct tap *t = (const void *)l;
+    return t->end;
+}
+
+static enum rc tap_feed(struct layer *l, struct slice in)
+{
+    struct tap *t = CONTAINER_OF(l, struct tap, layer);
+    if (t->first)
+        t->first(t->passenger, in);
+    t->first = NULL;
+    return t->end->ops->feed(t->end, in);
+}
+
+static enum rc tap_emit(struct layer *l, struct buf *out, size_t max)
+{
+    return end_of(l)->ops->emit(end_of(l), out, max);
+}
+
+static bool tap_pending(const struct layer *l)
+{
+    return end_of(l)->ops->pending(end_of(l));
+}
+
+static void tap_close(struct layer *l, enum rc why)
+{
+    end_of(l)->ops->close(end_of(l), why);
+}
+
+static void tap_ended(struct layer *l)
+{
+    end_of(l)->ops->ended(end_of(l));
+}
+
+static struct layer *tap(struct passenger *p, unsigned end, struct io_conn *c,
+                         void (*first)(struct passenger *p, struct slice bytes))
+{
+    static const struct layer_ops ops = {tap_feed, tap_emit, tap_pending, tap_close, tap_ended};
+    p->taps[end] = (struct tap){{.ops = &ops}, splice_end(p->splice, end), p, first};
+    p->taps[end].end->below = io_conn_below(c);
+    return &p->taps[end].layer;
+}
+
+/* ---- Loops ---- */
+
+/* It says the probe, and hangs up. */
+static struct layer *on_probing(void *arg, struct io_conn *c, struct slice peer)
+{
+    const struct remote *r = arg;
+    struct splice *s = splice_new(&(struct splice_options){.env = r->gateway->env});
+    (void)c;
+    (void)peer;
+    splice_say(s, SERVER, slice_str(r->probe));
+    splice_end(s, CLIENT)->ops->close(splice_end(s, CLIENT), RC_END);
+    return splice_end(s, SERVER);
+}
+
+static void on_unprobed(void *arg, enum rc rc, const char *why)
+{
+    struct remote *r = arg;
+    (void)rc;
+    (void)why;
+    r->probe_ns = 0;
+}
+
+static void count_connection(struct remote *r)
+{
+    struct tcp_gateway *g = r->gateway;
+    if (++r->unanswered < GATEWAY_UNANSWERED_MAX || env_now_ns(g->env) < r->probe_ns)
+        return;
+    r->unanswered = 0;
+    r->probe_ns = env_now_ns(g->env) + (uint64_t)GATEWAY_PROBE_MS * NS_PER_MS;
+    g->probed |= r->bit;
+    dial(r,
+         (struct io_dial_options){
+             .arg = r, .allows = remote_allows, .on_connect = on_probing, .on_fail = on_unprobed});
+}
+
+static void on_answer(struct passenger *p, struct slice bytes)
+{
+    (void)bytes;
+    p->remote->unanswered = 0;
+}
+
+static void on_request(struct passenger *p, struct slice bytes)
+{
+    struct tcp_gateway *g = p->gateway;
+    for (struct remote *r = g->remotes; g->probed && r < g->remotes + g->balance.n; r++) {
+        if (!slice_eq(bytes, slice_str(r->probe)))
+            continue;
+        deactivate(r, "it leads back to this gateway, and connections would go round for ever: "
+                      "give each gateway the addresses of members");
+        g->looping |= r->bit;
+        r->probe_ns = 0;
+    }
+}
+
 /* ---- Clients ---- */
 
 static void try_next(struct passenger *p);
@@ -214,12 +330,13 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 {
     struct passenger *p = arg;
     (void)peer;
-    if (!p->remote->asked && (p->gateway->proven & p->remote->bit))
+    if (!p->remote->asked && (p->gateway->proven & ~p->gateway->looping & p->remote->bit))
         activate(p->remote);
+    count_connection(p->remote);
     keep_alive(c);
     if (splice_end(p->splice, CLIENT)->below)
         io_pour_between(p->client, c, &p->gateway->pipe);
-    return splice_end(p->splice, SERVER);
+    return tap(p, SERVER, c, on_answer);
 }
 
 static void drop(struct passenger *p)
@@ -244,7 +361,7 @@ static void on_fail(void *arg, enum rc rc, const char *why)
 static bool choose(struct passenger *p)
 {
     struct tcp_gateway *g = p->gateway;
-    uint64_t left = g->proven & ~p->tried;
+    uint64_t left = g->proven & ~g->looping & ~p->tried;
     if (left) {
         uint64_t candidates = left & g->active ? left & g->active : left;
         p->remote = &g->remotes[balance_pick(&g->balance, candidates, g->env->rng)];
@@ -298,7 +415,7 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
     p->splice = splice_new(
         &(struct splice_options){.env = p->gateway->env, .lean = true, .arg = p, .done = on_done});
     dial_for(p);
-    return splice_end(p->splice, CLIENT);
+    return tap(p, CLIENT, c, on_request);
 }
 
 /* ---- From outside ---- */
@@ -311,6 +428,8 @@ static void add_remote(struct tcp_gateway *g, const struct tcp_gateway_endpoint 
     snprintf(r->port, sizeof(r->port), "%u", at->port);
     snprintf(r->address, sizeof(r->address), strchr(at->host, ':') ? "[%s]:%u" : "%s:%u", at->host,
              at->port);
+    snprintf(r->probe, sizeof(r->probe),
+             "GET /version?moat-gateway=%016" PRIx64 " HTTP/1.0\r\n\r\n", rng_u64(g->env->rng));
     g->balance.v[i].priority = at->priority;
     g->balance.v[i].weight = at->weight;
     g->balance.last = i; /* so the first one begins */

@@ -5,7 +5,11 @@
  * active one is left. Half-closes are passed on (tunnel/splice.h).
  *
  * An endpoint that only DNS vouches for gets no client before it has shown a certificate for the
- * domain, nor after it has shown another one. */
+ * domain, nor after it has shown another one.
+ *
+ * Gateways that lead to each other make connections without end, on which nobody answers. Nothing
+ * can be added to a client's bytes, so an endpoint that looks like this gets a probe, on a
+ * connection of its own. If the probe comes in at the listener, the endpoint is deactivated. */
 #ifndef MOAT_PROXY_TCP_GATEWAY_H
 #define MOAT_PROXY_TCP_GATEWAY_H
 
@@ -16,6 +20,9 @@
 
 #define GATEWAY_DIAL_MS     5000u /* for a connection to an endpoint; again for its handshake */
 #define GATEWAY_KEEPALIVE_S 15    /* a quiet connection is probed by TCP this often, as by Go */
+
+#define GATEWAY_UNANSWERED_MAX 64u /* connections to an endpoint in a row: then it is probed, … */
+#define GATEWAY_PROBE_MS       1000u /* … at most this often */
 
 struct tcp_gateway_endpoint {
     char host[IO_HOST_MAX];

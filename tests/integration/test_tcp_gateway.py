@@ -1,6 +1,7 @@
 """`gateway start`: TCP to one of several endpoints, which flags or SRV records name."""
 
 import collections
+import contextlib
 import hashlib
 import os
 import re
@@ -20,8 +21,8 @@ HERE = {"A": ["127.0.0.1"]}
 class Gateway(Server):
     """It is ready when it says so: a look at its port would be a client."""
 
-    def __init__(self, scratch, *flags, program=MOAT):
-        super().__init__(scratch, *flags, log=f"gateway{len(scratch.servers)}.log")
+    def __init__(self, scratch, *flags, program=MOAT, fds=None):
+        super().__init__(scratch, *flags, fds=fds, log=f"gateway{len(scratch.servers)}.log")
         self.program = program
         scratch.servers.append(self)
 
@@ -48,8 +49,8 @@ class Endpoint:
 
     process = None
 
-    def __init__(self, scratch, act=None):
-        self.port = free_port()
+    def __init__(self, scratch, act=None, port=None):
+        self.port = port or free_port()
         self.address = f"127.0.0.1:{self.port}"
         self.name = str(self.port).encode()
         self.act = act or (lambda s: (s.makefile("rb").read(), s.sendall(self.name)))
@@ -62,6 +63,7 @@ class Endpoint:
             """One for each connection."""
 
             allow_reuse_address = daemon_threads = True
+            request_queue_size = 256
 
         self.server = Threads(("127.0.0.1", self.port), lambda s, *_: self.act(s))
         self.server.handle_error = lambda *_: None  # a look at its health hangs up at once
@@ -125,6 +127,45 @@ def health(scratch):
     one.kill()
     same(patient.talk(), b"")
     patient.logs("no endpoint takes connections")
+
+
+@test("gateways that lead to each other say so, end the connections, and serve when that is mended")
+def loop(scratch):
+    def descriptors():
+        return [len(os.listdir(f"/proc/{g.process.pid}/fd")) for g in (one, two)]
+
+    def pair(*flags):
+        a, b = Gateway(scratch, fds=1024), Gateway(scratch, fds=1024)
+        a.flags, b.flags = ["--endpoints", b.address, *flags], ["--endpoints", a.address, *flags]
+        return a.up(), b.up()
+
+    one, two = pair()
+    idle = descriptors()
+    same(one.talk(), b"")
+    wait_for(lambda: descriptors() == idle, 30, "all connections to end")
+    has(one.log() + two.log(), "leads back to this gateway")
+    check("descriptor" not in one.log() + two.log(), one.log(), two.log())
+    one, two = pair("--retry-delay=50ms")
+    wait_for(lambda: one.talk() == b"" and (one.log() + two.log()).count("leads back") > 4, 30,
+             "the loop to be noticed after each retry")
+    two.stop()
+    member = Endpoint(scratch, port=two.port)
+    wait_for(lambda: one.talk() == member.name, 30, "the member")
+
+
+@test("an endpoint that is only slow to answer keeps its clients, however many wait")
+def quiet(scratch):
+    heard = []
+    member = Endpoint(scratch, lambda s: (heard.append(s.makefile("rb").read()), s.sendall(b"!")))
+    gateway = Gateway(scratch, "--endpoints", member.address).up()
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(socket.create_connection(("127.0.0.1", gateway.port), 30))
+                   for _ in range(70)]
+        has(wait_for(lambda: heard, 30, "the probe")[0], b"GET /version?moat-gateway=")
+        for client in clients:
+            client.shutdown(socket.SHUT_WR)
+        same([client.recv(9) for client in clients], [b"!"] * 70)
+    check("deactivated" not in gateway.log(), gateway.log())
 
 
 @test("an endpoint that is the gateway itself, or no address, is refused in etcd's words")
