@@ -27,17 +27,24 @@ struct exchange {
     struct layer *shaking;
     struct layer *http;
     struct http_stream *stream;
+    struct list in_kept;
     bool freed; /* by its owner; it goes with its connection */
 };
 
-static void destroy(struct exchange *x)
+static void forget_request(struct exchange *x)
 {
-    client_endpoint_fini(&x->at);
-    free(x->authority);
-    free(x->proxy);
     secret_buf_fini(&x->texts); /* passwords are among them */
     buf_fini(&x->is.head);
     buf_fini(&x->is.body);
+}
+
+static void destroy(struct exchange *x)
+{
+    list_remove(&x->in_kept);
+    client_endpoint_fini(&x->at);
+    free(x->authority);
+    free(x->proxy);
+    forget_request(x);
     free(x);
 }
 
@@ -74,10 +81,12 @@ static void on_response(struct http_handler *h, void *ctx, const struct http_res
     struct exchange *x = exchange_of(h);
     (void)ctx;
     x->is.status = r->status;
-    for (size_t i = 0; i < r->header_count; i++)
-        buf_printf(&x->is.head, "%.*s%c%.*s%c", (int)r->headers[i].name.n,
-                   (const char *)r->headers[i].name.p, 0, (int)r->headers[i].value.n,
-                   r->headers[i].value.n ? (const char *)r->headers[i].value.p : "", 0);
+    for (size_t i = 0; i < r->header_count; i++) {
+        buf_append_slice(&x->is.head, r->headers[i].name);
+        buf_append_u8(&x->is.head, 0);
+        buf_append_slice(&x->is.head, r->headers[i].value);
+        buf_append_u8(&x->is.head, 0);
+    }
     tell(x);
 }
 
@@ -147,12 +156,13 @@ static struct layer *send_request(struct exchange *x)
     static const struct http_handler_ops ops = {
         .on_data = on_data, .on_end = on_end, .on_close = on_close, .client = &client};
     static const struct http_source_ops source = {.pull = pull, .release = release};
+    const struct http_options http = {.env = io_loop_env(x->loop), .handler = &x->handler};
     struct http_header headers[5] = {{SLICE_LIT("connection"), SLICE_LIT("close")}};
     struct http_request r = {.method = slice_str(x->opt.method),
                              .path = x->opt.target,
                              .authority = slice_str(x->authority),
                              .headers = headers,
-                             .header_count = 1};
+                             .header_count = x->opt.kept ? 0 : 1};
     char length[24];
     snprintf(length, sizeof(length), "%zu", x->opt.body.n);
     if (x->opt.authorization.n > 0)
@@ -174,8 +184,8 @@ static struct layer *send_request(struct exchange *x)
             (struct http_header){SLICE_LIT("content-length"), slice_str(length)};
     x->handler.ops = &ops;
     x->source.ops = &source;
-    x->http = http_client_new(
-        &(struct http_options){.env = io_loop_env(x->loop), .handler = &x->handler}, 1, x->at.tls);
+    if (!x->http)
+        x->http = http_client_new(&http, 1, x->at.tls);
     x->stream = http_client_request(x->http, &r, x->opt.body.n ? &x->source : NULL, NULL);
     x->is.sent = true;
     tell(x);
@@ -292,11 +302,33 @@ static char *authority_of(const struct client_endpoint *at)
                       *at->port ? ":" : "", at->port);
 }
 
+/* NULL: none is left that goes there. */
+static struct exchange *take_kept(struct list *kept, const struct client_endpoint *at)
+{
+    for (struct list *item; kept && (item = list_pop(kept));) {
+        struct exchange *x = CONTAINER_OF(item, struct exchange, in_kept);
+        if (at && strcmp(x->at.text, at->text) == 0 && http_client_takes_request(x->http))
+            return x;
+        http_conn_shutdown(x->http);
+    }
+    return NULL;
+}
+
 struct client_exchange *client_exchange_new(struct io_loop *loop, const struct client_endpoint *at,
                                             const struct client_exchange_options *opt)
 {
-    struct exchange *x = mem_zalloc(sizeof(*x));
+    struct exchange *x = take_kept(opt->kept, at);
+    if (x) {
+        x->is = (struct client_exchange){.rc = RC_AGAIN};
+        x->opt = *opt;
+        x->freed = false;
+        keep_options(x);
+        (void)send_request(x);
+        return &x->is;
+    }
+    x = mem_zalloc(sizeof(*x));
     *x = (struct exchange){.is.rc = RC_AGAIN, .opt = *opt, .news.fire = on_news, .loop = loop};
+    list_init(&x->in_kept);
     keep_options(x);
     client_endpoint_parse(slice_str(at->text), &x->at);
     x->at.tls = at->tls;
@@ -327,12 +359,21 @@ void client_exchange_free(struct client_exchange *exchange)
     x->is.rc = RC_CANCELED;
     if (x->dial)
         io_dial_cancel(x->dial);
-    if (x->shaking)
+    if (x->shaking) {
         x->shaking->below->finish(x->shaking->below);
-    else if (x->http)
-        http_conn_shutdown(x->http);
-    else
+    } else if (!x->http) {
         destroy(x);
+    } else if (x->opt.kept && http_client_takes_request(x->http)) {
+        forget_request(x);
+        list_add_tail(x->opt.kept, &x->in_kept);
+    } else {
+        http_conn_shutdown(x->http);
+    }
+}
+
+void client_exchange_hang_up(struct list *kept)
+{
+    (void)take_kept(kept, NULL);
 }
 
 struct slice client_exchange_header(const struct client_exchange *x, const char *name)

@@ -1,7 +1,7 @@
-/* exchange - one request and its answer over HTTP/1.1, on a connection of their own.
+/* exchange - one request and its answer over HTTP/1.1.
  *
- * No connection is used twice. So it is always known whether a server may have seen a request: on
- * a kept connection that the server has just closed, nobody could tell.
+ * Unless the caller asks for it, no connection is used twice. So it is known whether a server may
+ * have seen a request: on a kept connection that the server has just closed, nobody can tell.
  *
  * Nothing here blocks, and deadlines are the caller's. Errors are in the words of Go's HTTP client,
  * which etcd's users search for. */
@@ -9,6 +9,7 @@
 #define MOAT_CLIENT_EXCHANGE_H
 
 #include "base/buf.h"
+#include "base/list.h"
 #include "client/endpoint.h"
 #include "io/loop.h"
 #include "tls/tls.h"
@@ -24,6 +25,9 @@ struct client_exchange_options { /* copied, but for tls */
     const char *server_name;    /* what the certificate must be for; NULL: the endpoint's host */
     const struct client_endpoint *proxy; /* an HTTP proxy to go through; NULL: none */
     struct slice proxy_authorization;
+    /* Connections wait here for the next exchange, which differs only in its request or endpoint.
+     * They are never more than were in use at once. NULL: none is kept. */
+    struct list *kept;
     /* There is news. Called from a timer, so it may free the exchange. NULL: the owner waits on the
      * loop instead. */
     void (*changed)(void *arg);
@@ -45,7 +49,9 @@ struct client_exchange {
 /* An endpoint without a port has its scheme's. */
 struct client_exchange *client_exchange_new(struct io_loop *loop, const struct client_endpoint *at,
                                             const struct client_exchange_options *opt);
-void client_exchange_free(struct client_exchange *exchange); /* hangs up; NULL is fine */
+/* Hangs up, unless the connection is kept. NULL is fine. */
+void client_exchange_free(struct client_exchange *exchange);
+void client_exchange_hang_up(struct list *kept); /* after the last exchange is freed */
 
 /* A header of the answer, by its name in lower case; empty: there is none. Borrowed from x. */
 struct slice client_exchange_header(const struct client_exchange *x, const char *name);

@@ -14,8 +14,8 @@ struct client_page {
     struct tls *tls;   /* for an https endpoint */
 };
 
-/* Append the answer to out, whatever its status, and wait for it until the deadline. RC_TIMEOUT,
- * RC_LIMIT, RC_PROTOCOL, or RC_CLOSED; err has a sentence where nobody answers. */
+/* Append the answer to out, whatever its status, and wait for it until the deadline. RC_TIMEOUT;
+ * or with a sentence RC_LIMIT, RC_PROTOCOL, RC_CLOSED. */
 MUST_USE enum rc client_page_get(struct client_loop *loop, const struct client_endpoint *at,
                                  const struct client_page *page, uint64_t deadline_ns,
                                  struct buf *out, struct err *err);

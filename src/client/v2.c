@@ -23,7 +23,8 @@ struct client_v2 {
     struct buf proxy_authorization;
     struct client_endpoint *endpoints;
     size_t count;
-    size_t at; /* the endpoint in use */
+    size_t at;        /* the endpoint in use */
+    struct list kept; /* connections */
     struct err explanation;
 };
 
@@ -89,6 +90,7 @@ struct client_v2 *client_v2_new(struct client_loop *loop, const struct client_v2
     struct client_v2 *c = mem_zalloc(sizeof(*c));
     c->loop = loop;
     c->opt = *opt;
+    list_init(&c->kept);
     c->server_name = opt->server_name ? mem_strdup(opt->server_name) : NULL;
     if (c->opt.answer_max == 0)
         c->opt.answer_max = CLIENT_V2_ANSWER_MAX;
@@ -103,6 +105,7 @@ void client_v2_free(struct client_v2 *c)
 {
     if (!c)
         return;
+    client_exchange_hang_up(&c->kept);
     client_v2_set_endpoints(c, NULL, 0);
     secret_buf_fini(&c->authorization);
     secret_buf_fini(&c->proxy_authorization);
@@ -162,6 +165,11 @@ static void note_explanation(struct client_v2 *c, const struct client_exchange *
     struct json_lex lex = {.all = buf_slice(&x->body)};
     AUTO(buf_fini) struct buf scratch = {0};
     c->explanation = (struct err){0};
+    if (json_peek(&lex) == '<')
+        err_set(&c->explanation, RC_MALFORMED,
+                "the answer is HTML (status %u): a web server or a load balancer has given it, not "
+                "a member; check the endpoint's address and port",
+                x->status);
     if (x->status < 400 || !json_take(&lex, '{'))
         return;
     for (bool first = true; lex.failed == RC_OK && json_more(&lex, '}', &first);) {
@@ -201,7 +209,7 @@ static void on_timer(struct timer *t)
 /* Send the request to call->place. */
 static void send_to(struct client_v2_call *call, struct slice target)
 {
-    const struct client_v2 *c = call->client;
+    struct client_v2 *c = call->client;
     bool home = is_same_server(&call->place, &c->endpoints[call->at]);
     const struct client_exchange_options opt = {
         .method = call->request.method,
@@ -214,6 +222,7 @@ static void send_to(struct client_v2_call *call, struct slice target)
         .server_name = c->server_name,
         .proxy = c->proxy.text ? &c->proxy : NULL,
         .proxy_authorization = buf_slice(&c->proxy_authorization),
+        .kept = c->opt.keeps_connections ? &c->kept : NULL,
         .changed = on_news,
         .arg = call};
     if (c->opt.trace) {

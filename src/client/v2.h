@@ -41,6 +41,9 @@ struct client_v2_options {
     const char *server_name;  /* what certificates must be for; NULL: each endpoint's host */
     uint64_t head_timeout_ms; /* for an endpoint to begin its answer; 0: none */
     size_t answer_max;        /* 0: CLIENT_V2_ANSWER_MAX */
+    /* Use connections again, for many calls without a pause. A write fails if it meets one that
+     * the server is just closing. */
+    bool keeps_connections;
     struct client_v2_proxy {
         struct slice url;  /* of an HTTP proxy, without TLS; empty: there is none */
         struct slice user; /* empty: no login */
@@ -87,7 +90,8 @@ void client_v2_set_tls(struct client_v2 *c, struct tls *tls); /* opt.tls, once i
 void client_v2_set_endpoints(struct client_v2 *c, const struct slice *urls, size_t n);
 /* The i-th in the order in which they would be tried now; NULL after the last. */
 const char *client_v2_endpoint(const struct client_v2 *c, size_t i);
-/* What a moat server has explained beside its last answer, for people; "" if nothing. */
+/* For people: what a moat server has explained beside its last answer, or that this was a web page;
+ * else "". */
 const char *client_v2_explanation(const struct client_v2 *c);
 
 /* Make a call, and wait for it. RC_OK: a server has answered, with a status below 500. Else see *f:

@@ -91,6 +91,11 @@ void *client_v2_json_keep(struct client_v2_json *j, struct buf *elements)
     return kept;
 }
 
+static bool is_html(struct slice body)
+{
+    return json_peek(&(struct json_lex){.all = body}) == '<';
+}
+
 enum rc client_v2_json_end(struct client_v2_json *j, struct client_v2_failure *f)
 {
     (void)json_peek(&j->lex); /* steps over white space */
@@ -99,6 +104,9 @@ enum rc client_v2_json_end(struct client_v2_json *j, struct client_v2_failure *f
         return RC_OK;
     if (j->lex.failed == RC_LIMIT)
         return client_v2_fail(f, RC_LIMIT, "client: response is nested too deeply");
+    if (!j->of_keys && is_html(j->lex.all))
+        return client_v2_fail(f, RC_MALFORMED,
+                              "invalid character '<' looking for beginning of value");
     return client_v2_fail(f, RC_MALFORMED,
                           "client: response is invalid json. The endpoint is probably not valid "
                           "etcd cluster endpoint");
@@ -116,7 +124,10 @@ enum rc client_v2_json_refusal(const struct client_v2_answer *a, struct client_v
         else
             client_v2_json_skip(&j);
     }
-    if (client_v2_json_end(&j, f) != RC_OK || message.n == 0)
+    enum rc rc = client_v2_json_end(&j, f);
+    if (is_html(a->body))
+        return RC_PROTOCOL;
+    if (rc != RC_OK || message.n == 0)
         return client_v2_fail(f, RC_PROTOCOL, "unexpected status code %u", a->status);
     return client_v2_fail(f, RC_INVALID, "%s", (const char *)message.p);
 }

@@ -16,6 +16,7 @@ struct client_v2_json { /* {.lex.all = text, .arena = arena} is at the beginning
     struct json_lex lex;
     struct arena *arena; /* takes what is read */
     struct buf scratch;
+    bool of_keys; /* there etcd's client has one text for all that is no JSON */
 };
 
 struct client_v2_texts {

@@ -135,7 +135,7 @@ static struct client_v2_node *new_node(struct client_v2_json *j)
 static enum rc read_refusal(const struct client_v2_answer *a, struct client_v2_failure *f)
 {
     AUTO(arena_fini) struct arena arena = {0};
-    struct client_v2_json j = {.lex.all = a->body, .arena = &arena};
+    struct client_v2_json j = {.lex.all = a->body, .arena = &arena, .of_keys = true};
     struct slice message = SLICE_LIT("");
     struct slice cause = SLICE_LIT("");
     struct slice name;
@@ -164,7 +164,7 @@ static enum rc read_refusal(const struct client_v2_answer *a, struct client_v2_f
 enum rc client_v2_keys_read(const struct client_v2_answer *a, struct arena *arena,
                             struct client_v2_event *out, struct client_v2_failure *f)
 {
-    struct client_v2_json j = {.lex.all = a->body, .arena = arena};
+    struct client_v2_json j = {.lex.all = a->body, .arena = arena, .of_keys = true};
     struct client_v2_event e = {.action = SLICE_LIT(""), .index = a->index};
     struct slice name;
     if (a->status != 200 && a->status != 201)

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #define POLL_MS         20u /* between looks at a server that starts */
+#define PROGRESS_MS     200u
 #define IN_ORDER_DIGITS 20u
 
 /* A server, and the nodes that it has. */
@@ -37,7 +38,8 @@ struct copying {
     struct side to;
     struct conf conf;
     struct stand_in server;
-    size_t expired; /* keys whose time was over before they were written */
+    size_t expired;       /* keys whose time was over before they were written */
+    uint64_t progress_ns; /* when it is shown next; CLIENT_FOREVER: there is no terminal */
     struct err *err;
 };
 
@@ -66,7 +68,8 @@ static enum rc open_side(struct copying *c, struct side *s, const char *name, co
     s->client = client_v2_new(
         &s->loop, &(struct client_v2_options){.user = slice_of(user, colon),
                                               .password = slice_str(user + colon + !!user[colon]),
-                                              .tls = s->tls});
+                                              .tls = s->tls,
+                                              .keeps_connections = s == &c->to});
     for (const char *at = urls; *at;) {
         size_t n = strcspn(at, ",");
         struct slice text = text_trim(slice_of(at, n));
@@ -271,6 +274,14 @@ static enum rc settle(struct copying *c, struct slot *slot)
     return failed(c, &c->to, rc, slot->node->key);
 }
 
+static void show_progress(struct copying *c, size_t done)
+{
+    if (client_now_ns() < c->progress_ns)
+        return;
+    fprintf(stderr, "\r%3zu %% of %zu keys and directories", 100 * done / c->from.n, c->from.n);
+    c->progress_ns = client_deadline(PROGRESS_MS);
+}
+
 /* Many at once, so that they share the server's syncs. */
 static enum rc write_all(struct copying *c,
                          struct client_v2_call *(*write)(struct copying *c,
@@ -290,8 +301,10 @@ static enum rc write_all(struct copying *c,
             rc = rc == RC_AGAIN ? RC_OK : rc;
             busy |= s->call != NULL;
         }
-        if (busy && rc == RC_OK)
+        if (busy && rc == RC_OK) {
+            show_progress(c, next);
             (void)client_loop_wait(&c->to.loop, CLIENT_FOREVER, -1);
+        }
     }
     for (size_t i = 0; i < ARRAY_LEN(slots); i++)
         client_v2_call_free(slots[i].call);
@@ -419,7 +432,12 @@ static enum rc write_copy(struct copying *c, const char *urls)
         rc = check_destination(c);
     if (rc != RC_OK)
         return rc;
+    bool talk = isatty(STDERR_FILENO);
+    c->progress_ns = talk ? 0 : CLIENT_FOREVER;
     rc = write_all(c, write_leaf);
+    c->progress_ns = CLIENT_FOREVER;
+    if (talk)
+        fprintf(stderr, "\r%*s\r", 50, "");
     if (rc == RC_OK)
         rc = write_all(c, write_time);
     if (rc != RC_OK)

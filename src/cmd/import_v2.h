@@ -9,7 +9,7 @@
 
 #include "cli/cli.h"
 
-#define IMPORT_V2_WRITES_MAX 32u     /* under way at once */
+#define IMPORT_V2_WRITES_MAX 32u     /* under way at once, each on a connection that is kept */
 #define IMPORT_V2_CALL_MS    300000u /* for a request; one has the whole store */
 #define IMPORT_V2_START_MS   30000u  /* for a server that listens to have a leader */
 

@@ -3,12 +3,15 @@
 import http.server
 import json
 import os
+import pty
+import subprocess
 import threading
 import types
 import urllib.parse
 import urllib.request
 
 from harness import MOAT, check, has, plain_environment, run, same, test
+from proxies import Mock
 from test_moatctl2 import Nobody, ctl, start_etcd, start_moat
 
 HIDDEN = ["/_top", "/empty/_lock"]
@@ -106,6 +109,27 @@ def _(scratch):
         has(imported(source, "--to", target.url), "0 keys, 1 directories")
         site.shutdown()
     same(list(contents(target, ["/"])), [None, "/alive"])
+
+
+@test("the keys share a few connections, also if those are closed now and then; a terminal sees progress")
+def _(scratch):
+    def act(request):
+        last = len(target.seen) % 100 == 0
+        request.answer('{"node":{"dir":true}}', **({"Connection": "close"} if last else {}))
+
+    source, target = Mock(scratch), Mock(scratch, act)
+    target.server.socket.listen(64)
+    keys = [{"key": f"/{i}", "value": "v"} for i in range(400)]
+    source.act = lambda request: request.answer(json.dumps({"node": {"dir": True, "nodes": keys}}))
+    screen, terminal = pty.openpty()
+    subprocess.run([MOAT, "import", "--from", source.url, "--v2", "--to", target.url], check=True,
+                   env=plain_environment(), stdout=subprocess.DEVNULL, stderr=terminal, timeout=120)
+    os.close(terminal)
+    with open(screen, "rb", buffering=0) as shown:
+        has(shown.read(4096), b" % of 400 keys and directories")
+    same(sorted(path for method, path, *_ in target.seen if method == "PUT"),
+         sorted(f"/v2/keys{key['key']}?prevExist=false" for key in keys))
+    check(len(target.connections) < 100, len(target.connections))
 
 
 @test("a source that fails leaves no data directory")

@@ -11,6 +11,7 @@ import etcd
 from certificates import Certificates
 from harness import MOAT, check, free_port, has, peer, plain_environment, run, same, test, wait_for
 from names import Names
+from proxies import Mock
 from sshlab import Lab
 
 API2 = {**plain_environment(), "ETCDCTL_API": "2"}
@@ -315,6 +316,16 @@ def _(scratch):
     ours.start()
     has(ctl("--endpoints", ours.url, "ls", status=4), "moat: ", "--enable-v2")
     has(ctl("--endpoints", "ftp://127.0.0.1", "ls", status=1), 'protocol scheme "ftp"')
+
+
+@test("a web server in the place of a member: as etcdctl, and moat says what it is")
+def _(scratch):
+    web = Mock(scratch)
+    web.peer_url = web.url
+    for status in (200, 404, 502):
+        web.act = lambda request, s=status: request.answer("\n<html>hello</html>", s)
+        compare(scratch, web, web, "--debug set a 1\nmember list\ncluster-health\nuser list\nauth enable")
+        has(ctl("--endpoints", web.url, "ls", status=4), f"moat: the answer is HTML (status {status})")
 
 
 @test("help, completion and the manual name every command and option that etcdctl's help does")

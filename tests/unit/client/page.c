@@ -103,7 +103,7 @@ static void a_page_comes_or_its_time_is_over(void **state)
                                      &page, &err),
                      RC_CLOSED);
     assert_non_null(strstr(err.text, l.at.text));
-    assert_non_null(strstr(err.text, ": Connection refused"));
+    assert_non_null(strstr(err.text, ": connect: connection refused"));
     client_endpoint_fini(&l.at);
     client_loop_fini(&l.loop);
 }
