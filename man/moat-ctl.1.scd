@@ -36,7 +36,8 @@ address.
 \_etcd-client-ssl.\_tcp.example.org, then http ones from those of \_etcd-client.\_tcp.example.org, unless
 *--insecure-discovery=false* leaves these out. With *--discovery-srv-name*=blue the records are those of
 \_etcd-client-ssl-blue and \_etcd-client-blue. If none are left, *--endpoints* counts. Records can be forged, so a
-server's certificate must then be for example.org, too.
+server's certificate must then be for example.org, too. *--debug* says whether the resolver has validated them by
+DNSSEC, which takes *options trust-ad* in _/etc/resolv.conf_.
 
 # THROUGH SSH
 
@@ -505,7 +506,7 @@ Those of the first five entries are also variables, such as *ETCDCTL\_CA\_FILE*;
 	The time for an endpoint to begin its answer (2s), and for a command that does not watch (5s).
 
 *--debug*
-	Print a curl command for each request.
+	Print a curl command for each request; and, unless the program is called *etcdctl*, whether SRV records are validated.
 
 *--version* (*-v*)
 	Print the version.

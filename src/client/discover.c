@@ -24,6 +24,7 @@ static void on_found(void *arg, const struct srv *all, size_t n, const struct er
         const struct srv *at = &all[k->found.n];
         char *text = mem_printf("%s://%s:%u", k->scheme, at->host, at->port);
         k->found.v[k->found.n] = arena_copy(k->arena, slice_str(text));
+        k->found.validated = at->validated; /* they are of one answer */
         free(text);
     }
 }
@@ -42,11 +43,14 @@ static enum rc gather(const struct kind kinds[2], struct arena *arena, struct cl
     if (kinds[0].err.rc != RC_OK && kinds[1].err.rc != RC_OK)
         return err_set(err, RC_NOT_FOUND, "dns lookup errors: %s and %s", kinds[0].err.text,
                        kinds[1].err.text);
-    *out = (struct client_endpoints){0};
+    *out = (struct client_endpoints){.validated = true};
     out->v = arena_alloc(arena, (kinds[0].found.n + kinds[1].found.n) * sizeof(struct slice));
-    for (size_t i = 0; i < 2; i++)
-        for (size_t k = 0; k < kinds[i].found.n; k++)
+    for (size_t i = 0; i < 2; i++) {
+        for (size_t k = 0; k < kinds[i].found.n; k++) {
             out->v[out->n++] = kinds[i].found.v[k];
+            out->validated &= kinds[i].found.validated;
+        }
+    }
     return RC_OK;
 }
 

@@ -19,6 +19,7 @@ struct client_domain {
 struct client_endpoints {
     struct slice *v; /* "https://etcd1.example.org.:2379", in the order in which to try them */
     size_t n;
+    bool validated; /* all their records, by DNSSEC (io/dns.h) */
 };
 
 /* Blocks. On failure err says what was looked up, and where. */

@@ -118,6 +118,12 @@ void ctl_drop_insecure(struct client_endpoints *all)
     all->n = kept;
 }
 
+void ctl_tell_verdict(const char *domain, const struct client_endpoints *all)
+{
+    fprintf(stderr, "moat: the SRV records of %s are %svalidated by DNSSEC\n", domain,
+            all->validated ? "" : "not ");
+}
+
 static int settle_endpoints(struct ctl *ctl)
 {
     const struct client_domain domain = {flag_string(ctl->flags, "discovery-srv"),
@@ -129,6 +135,8 @@ static int settle_endpoints(struct ctl *ctl)
     if (*domain.name) {
         if (client_discover(&ctl->loop, &domain, &ctl->arena, &ctl->endpoints, &err) != RC_OK)
             return cli_fail(EXIT_ERROR, "%s", err.text);
+        if (flag_bool(ctl->flags, "debug"))
+            ctl_tell_verdict(domain.name, &ctl->endpoints);
         if (!flag_bool(ctl->flags, "insecure-discovery"))
             ctl_drop_insecure(&ctl->endpoints);
     }

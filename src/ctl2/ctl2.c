@@ -89,6 +89,8 @@ static int find_endpoints(struct ctl2 *c, struct client_endpoints *all)
     int code = EXIT2_OK;
     if (*domain.name && client_discover(&c->loop, &domain, &c->arena, all, &err) != RC_OK)
         return ctl2_say(EXIT2_ERROR, "%s", err.text);
+    if (*domain.name && flag_bool(c->flags, "debug") && !ctl2_is_etcdctl(c))
+        ctl_tell_verdict(domain.name, all);
     if (*domain.name && !flag_bool(c->flags, "insecure-discovery")) {
         ctl_drop_insecure(all);
         c->options.server_name = domain.name; /* whoever forges the records has no such name */

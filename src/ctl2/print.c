@@ -15,10 +15,15 @@ int ctl2_say(int code, const char *fmt, ...)
     return code;
 }
 
+bool ctl2_is_etcdctl(const struct ctl2 *c)
+{
+    return strcmp(c->caller->name, "etcdctl") == 0;
+}
+
 static void explain(const struct ctl2 *c)
 {
     const struct client_v2_failure *f = &c->failure;
-    if (strcmp(c->caller->name, "etcdctl") == 0)
+    if (ctl2_is_etcdctl(c))
         return;
     if (f->unsure)
         ctl2_say(0, "moat: a server may have made the change all the same, so it was not sent "

@@ -117,7 +117,7 @@ def domain_rule(scratch):
     cluster.start()
 
 
-@test("the log says whether unbound has validated the records, and forged ones begin nothing")
+@test("the log and ctl --debug say whether unbound has validated the records, and forged ones begin nothing")
 def dnssec(scratch):
     lab = Lab(scratch)
     lab.needs("unbound", "ldns-signzone")
@@ -127,6 +127,7 @@ def dnssec(scratch):
         # From a file unbound proves that a name is missing only below a name that has records.
         return head + "".join(f"_tcp.{domain}. IN TXT x\n"
                               f"{PLAIN}{domain}. IN SRV 0 0 2380 one.{domain}.\n"
+                              f"_etcd-client._tcp.{domain}. IN SRV 0 0 2379 one.{domain}.\n"
                               f"one.{domain}. IN A 127.0.0.1\n" for domain in domains)
 
     lab.write("root", zone(".", "good.example", "forged.example"))
@@ -142,6 +143,12 @@ def dnssec(scratch):
         lab.write("/etc/resolv.conf", f"nameserver 127.0.0.1\noptions {options}\n")
         member = lab.start(f"{line}{domain} --data-dir {domain}-{options}")
         member.logs(f"dnssec={verdict}", f"default=http://one.{domain}:2380", "ready to serve")
+        said = f"moat: the SRV records of {domain} are {verdict.strip(chr(34))} by DNSSEC\n"
+        for words in ("get a", "ls"):  # of API 3, and of API 2
+            ctl = f"moat ctl --discovery-srv {domain} --insecure-discovery "
+            same(lab.run(ctl + words), (0, "", ""))
+            status, out, err = lab.run(ctl + "--debug " + words)
+            check((status, out) == (0, "") and said in err, status, out, err)
         member.kill()
     status, _, said = lab.run(line + "forged.example")
     same(status, 1)
