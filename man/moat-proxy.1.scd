@@ -22,7 +22,8 @@ is never sent again: the client gets 502. GET and HEAD are, until their answer h
 *X-Forwarded-For*, and a *Via* by which the proxy knows a request that comes back to it.
 
 The proxy itself answers */metrics*, and */v2/config/local/proxy* with the endpoints that get requests,
-the one in use first.
+the one in use first. At *--listen-metrics-urls* it answers only */metrics*, and */health*: 503 while no
+endpoint gets requests.
 
 # OPTIONS
 

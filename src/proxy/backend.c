@@ -266,7 +266,8 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 
 static void on_fail(void *arg, enum rc rc, const char *why)
 {
-    report(arg, rc != RC_NO_FDS, why);
+    report(arg, rc != RC_NO_FDS,
+           rc == RC_TIMEOUT ? "no connection within --proxy-dial-timeout" : why);
     link_free(arg);
 }
 

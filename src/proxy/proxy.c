@@ -194,7 +194,13 @@ static void *on_metrics(struct http_handler *h, struct http_stream *s, const str
     struct answer a = {404, PLAIN_TEXT};
     if (has_path(r, "/metrics") && answer_here(p, s, r))
         return NULL;
-    buf_append_str(&a.body, "404 page not found\n");
+    if (has_path(r, "/health")) {
+        bool well = list_endpoints(p, NULL) > 0;
+        a = (struct answer){well ? 200 : 503, "application/json"};
+        buf_printf(&a.body, "{\"health\":\"%s\"}", well ? "true" : "false");
+    } else {
+        buf_append_str(&a.body, "404 page not found\n");
+    }
     send_answer(p, s, r, &a);
     return NULL;
 }

@@ -204,6 +204,9 @@ static enum rc read_members(struct scout *s, const char *why, struct lineup *out
                        "%s answers /members with HTML (status %u): a web server is there, not a "
                        "member",
                        url, s->status);
+    if (slice_has_prefix(buf_slice(&s->answer), SLICE_LIT("{\"message\":\"httpproxy: ")))
+        return err_set(&s->why, RC_MALFORMED,
+                       "%s is another proxy: give each proxy the peer URLs of members", url);
     if (s->status != 200)
         return err_set(&s->why, RC_MALFORMED, "%s answers /members with status %u%s", url,
                        s->status, s->status == 404 ? ": is it a client URL, not a peer URL?" : "");

@@ -15,6 +15,7 @@ from cluster import Cluster
 from harness import MOAT, Server, check, free_port, has, peer, run, same, test, wait_for
 from names import Names
 from proxies import Mock, OldEtcd, Proxy, ask, mocks, running_cluster
+from sshlab import Lab
 
 NONE = '{"message":"httpproxy: zero endpoints currently available"}'
 
@@ -183,6 +184,60 @@ def timeouts(scratch):
             "--proxy-write-timeout")
 
 
+@test("a member that takes no connection within --proxy-dial-timeout costs no write")
+def dial_timeout(scratch):
+    member = Mock(scratch)
+    # The kernel answers nobody while the one place in this queue is taken.
+    with socket.create_server(("127.0.0.1", free_port()), backlog=0) as full, \
+            socket.create_connection(full.getsockname()):
+        member.members = [f"http://127.0.0.1:{full.getsockname()[1]}"]
+        proxy = Proxy(scratch, [member.url], "--proxy-dial-timeout=200", "--proxy-failure-wait=0").up()
+        wait_for(proxy.endpoints, 30, "endpoints")
+        answer = proxy.ask("/v2/keys/a", "PUT", "value=1")
+    same(answer[::2], (502, unable(1)))
+    has(answer.headers["Moat-Explain"], member.members[0], "--proxy-dial-timeout")
+    check("carried out" not in answer.headers["Moat-Explain"], answer.headers)
+
+
+@test("a body that is too large for a proxy is refused, and reaches no member")
+def large(scratch):
+    proxy, (member,) = mocks(scratch, 1)
+    pathlib.Path(scratch.sub("body")).write_bytes(b"v" * ((16 << 20) + 1))
+    said = run(["curl", "-si", "-XPUT", "--data-binary", "@" + scratch.sub("body"), proxy.url + "/v2/keys/a"])
+    has(said[1].decode(), " 413 ", "at most 16 MiB")
+    same(member.seen, [])
+
+
+@test("--listen-metrics-urls has a proxy's metrics and health, and passes nothing on")
+def metrics(scratch):
+    port = free_port()
+    proxy, (member,) = mocks(scratch, 1, f"--listen-metrics-urls=http://127.0.0.1:{port}",
+                             "--proxy-failure-wait=600000")
+    same(proxy.ask("/v2/keys/a").status, 200)
+    has(ask(port, "/metrics").body, 'etcd_proxy_requests_total{method="GET"} 1')
+    same((ask(port, "/v2/keys/a").status, len(member.seen)), (404, 1))
+    same(ask(port, "/health")[::2], (200, '{"health":"true"}'))
+    member.kill()
+    same(proxy.ask("/v2/keys/a").status, 502)
+    same(ask(port, "/health")[::2], (503, '{"health":"false"}'))
+
+
+@test("with --ssh-url a proxy reaches peers and endpoints through that host, also after its restart")
+def bastion(scratch):
+    lab = Lab(scratch, "ann", "etcd")
+    lab.authorize("etcd", lab.key("ann"), 'permitopen="localhost:2379",permitopen="localhost:2380"')
+    sshd = lab.hub()
+    lab.start("moat server", "etcd").logs("ready to serve client requests")
+    lab.start("moat proxy --initial-cluster m=http://localhost:2380 --ssh-url etcd@etcdserver "
+              "--listen-client-urls http://127.0.0.1:8080 --proxy-failure-wait 0 "
+              "--proxy-dial-timeout 30000", "ann").logs("v2 proxy started listening", "endpoints found")
+    same(ask(8080, "/v2/keys/a", "PUT", "value=1").status, 201)
+    sshd.kill()
+    wait_for(lambda: ask(8080, "/v2/keys/a").status == 502, 30, "the only way to be cut")
+    lab.hub()
+    wait_for(lambda: '"value":"1"' in ask(8080, "/v2/keys/a").body, 30, "the way to be back")
+
+
 @test("a client that does not read holds up its member, not memory; one that goes ends its wait")
 def back_pressure(scratch):
     proxy, (member,) = mocks(scratch, 1)
@@ -273,6 +328,10 @@ def loops(scratch):
     three.peers = [three.url]
     three.up().logs("failed to get cluster from remote peers")
     wait_for(lambda: "leads back" in three.ask("/").headers["Moat-Explain"], 30, "the cause")
+    four, five = Proxy(scratch, []), Proxy(scratch, [])
+    four.peers, five.peers = [five.url], [four.url]
+    four.up()
+    five.up().logs("is another proxy: give each proxy the peer URLs of members")
     one.stop()
     wait_for(one.up().endpoints, 30, "endpoints")
     member.members = [one.url]
@@ -412,5 +471,12 @@ def fallback(scratch):
     late.logs("falling back to proxy")
     same(wait_for(late.endpoints, 30, "endpoints"), [member.url])
     late.stop()
+    ask(service.port, "/v2/keys/free/_config/size", "PUT", "value=1")
+    pathlib.Path(scratch.sub("taken")).touch()
+    flags = [*flags, "--discovery", service.url + "/v2/keys/free"]
+    blocked = Proxy(scratch, [], *flags, "--listen-peer-urls", "unix://" + scratch.sub("taken"),
+                    program=[MOAT, "server"])
+    has(blocked.sentence(), "a file that is not a socket is there")
+    check("falling back" not in blocked.log(), "only a full cluster makes a proxy")
     service.stop()
     same(wait_for(late.up().endpoints, 30, "endpoints"), [member.url], "by its file")
