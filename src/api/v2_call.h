@@ -24,6 +24,8 @@ struct v2_call {
     struct slice path;  /* what follows its route's, "" or "/…", unescaped; as long as the call */
     uint64_t origin;    /* for member_request */
     struct arena arena; /* as long as the call */
+    unsigned returns;   /* to the gate (v2_gate_again), … */
+    void *earlier;      /* … and what its server had made of it then; NULL at first */
     void *user;         /* for whoever serves it; NULL at first, as the next two */
     void (*closed)(struct v2_call *call);  /* the client has gone; the call is still to be ended */
     void (*drained)(struct v2_call *call); /* as rpc_route.drained */

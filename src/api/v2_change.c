@@ -2,7 +2,7 @@
 
 #include "api/v2_rights.h"
 #include "member/v2.h"
-#include "v2/store.h"
+#include "state/v2.h"
 #include "v2/text.h"
 
 /* ---- Failures ---- */
@@ -110,7 +110,7 @@ static void take_turn(struct api *a, struct v2_change *c)
 {
     static const struct member_proposal_ops ops = {.done = written, .late = late, .gone = is_gone};
     AUTO(arena_fini) struct arena scratch = {0};
-    struct v2_request write = {.root = V2_ADMIN, .admin_index = v2_admin_index(state_v2(a->state))};
+    struct v2_request write = {.root = V2_ADMIN};
     if (!c->call->http || env_now_ns(a->opt.env) > c->due_ns) {
         v2_change_fail(c->call, ETCD_TIMEOUT,
                        "nothing was changed: too many others change users and roles; try again");
@@ -120,6 +120,7 @@ static void take_turn(struct api *a, struct v2_change *c)
     if (!v2_rights_need_root(c->call) ||
         (!v2_rights_lapsed(a, &write) && !c->plan(c, &scratch, &write)))
         return;
+    state_v2_note_rights(a->state, &write);
     a->v2_changes.busy = true;
     c->proposal.ops = &ops;
     (void)member_propose_v2(a->member, &c->proposal, &write, c->call->origin);

@@ -1,7 +1,7 @@
 /* v2_change - changes v2's users, roles and switch so that no change undoes another.
  *
  * A change is worked out from the store as it is, and its entry takes effect only if nothing there
- * was changed meanwhile (v2_request.admin_index). Else it is worked out again, and so is the
+ * was changed meanwhile (state/v2.h). Else it is worked out again, and so is the
  * caller's right to it. The changes of one member go one after another, so only members compete. */
 #ifndef MOAT_API_V2_CHANGE_H
 #define MOAT_API_V2_CHANGE_H

@@ -179,3 +179,12 @@ void v2_gate_catch_up(struct v2_call *call,
     call->closed = catch_up_closed;
     member_read(call->api->member, &c->read);
 }
+
+bool v2_gate_again(struct v2_call *call, void *earlier)
+{
+    if (!call->http || call->returns++ == V2_GATE_RETURNS_MAX)
+        return false;
+    call->earlier = earlier;
+    admit(call, call->route);
+    return true;
+}

@@ -13,11 +13,19 @@ void v2_gate_serve(void *arg, struct rpc_http_request *req);
 void v2_gate_closed(void *arg, struct rpc_http_request *req);
 void v2_gate_drained(void *arg, struct rpc_http_request *req);
 
-/* Rights are judged by what this member has applied, and nobody judges a write again. One that is
- * new, or was cut off, may not know yet that authentication is on. So while v2_keys.caught_up is
- * false, call this first: once the member has caught up, the call passes the gate anew. Else `fail`
- * must end it. */
+/* Rights are judged by what this member has applied. One that is new, or was cut off, may not know
+ * yet that authentication is on, or who the users are. So while v2_keys.caught_up is false, call
+ * this first: once the member has caught up, the call passes the gate anew. Else `fail` must end
+ * it. */
 void v2_gate_catch_up(struct v2_call *call,
                       void (*fail)(struct v2_call *call, enum etcd_error e, const char *explain));
+
+#define V2_GATE_RETURNS_MAX 32u /* of one call */
+#define V2_GATE_RESTLESS    "nothing was changed: users or roles change all the time; try again"
+
+/* The call's write was not made, since rights had changed (state/v2.h). It is let in and served
+ * anew, with `earlier` set. False: its client has gone, or it came back too often; the caller ends
+ * it. */
+MUST_USE bool v2_gate_again(struct v2_call *call, void *earlier);
 
 #endif

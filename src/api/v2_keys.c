@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "member/v2.h"
+#include "state/v2.h"
 #include "v2/store.h"
 #include "v2/text.h"
 
@@ -116,6 +117,28 @@ static int64_t wall_ns(const struct api *a)
 
 /* ---- Reads ---- */
 
+/* Its JSON would be made for nobody. As in etcd, the head of a long answer has no length. */
+static bool answers_long_head(struct asked *q, const struct v2_query *query)
+{
+    struct v2_call *call = q->call;
+    struct v2_store *store = state_v2(call->api->state);
+    struct v2_outcome outcome;
+    struct v2_node node;
+    if (call->method != V2_CALL_HEAD || !v2_find(store, V2_KEYS, query->path, &node) ||
+        node.value.n <= API_WHOLE_BYTES_MAX)
+        return false;
+    v2_get(store, query, &outcome, NULL);
+    count_end(call->api, q, v2_status(&outcome));
+    call->closed = NULL;
+    v2_call_begin(call, &(struct v2_reply){.status = v2_status(&outcome),
+                                           .cluster = true,
+                                           .indexed = true,
+                                           .raft = true,
+                                           .index = outcome.index});
+    v2_call_end(call, true);
+    return true;
+}
+
 static void get(struct asked *q)
 {
     struct api *a = q->call->api;
@@ -129,10 +152,12 @@ static void get(struct asked *q)
         return;
     }
     a->v2_keys->counts.reads[query.recursive]++;
+    if (answers_long_head(q, &query))
+        return;
     struct v2_listing *listing = v2_listing_new(state_v2(a->state), &query);
     if (listing) {
-        const struct asked copy = *q; /* the call may end */
-        count_end(a, &copy, v2_list_answer(q->call, listing));
+        count_end(a, q, 200);
+        v2_list_answer(q->call, listing);
         return;
     }
     v2_get(state_v2(a->state), &query, &outcome, &body);
@@ -161,10 +186,25 @@ static void read_closed(struct v2_call *call)
 
 /* ---- Writes ---- */
 
+static void write_begin(struct member_proposal *p, struct state_reply *reply)
+{
+    const struct v2_call *call = CONTAINER_OF(p, struct asked, proposal)->call;
+    reply->skip_body = !call->http;
+    reply->room = is_short_of_memory(call->api) ? API_WHOLE_BYTES_MAX : 0;
+}
+
 static void write_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
 {
     struct asked *q = CONTAINER_OF(p, struct asked, proposal);
-    if (reply->body.n > API_WHOLE_BYTES_MAX && is_short_of_memory(q->call->api)) {
+    if (reply->v2.code == V2_TEST_FAILED &&
+        state_v2_is_outdated(q->call->api->state, &q->form.request)) {
+        buf_fini(&reply->body);
+        if (!v2_gate_again(q->call, q))
+            fail(q, ETCD_REQUEST_TOO_MANY_REQUESTS, V2_GATE_RESTLESS);
+        return;
+    }
+    if (reply->too_large ||
+        (reply->body.n > API_WHOLE_BYTES_MAX && is_short_of_memory(q->call->api))) {
         buf_fini(&reply->body);
         count_end(q->call->api, q, v2_status(&reply->v2));
         v2_call_end(q->call, false); /* an error would deny what has happened */
@@ -193,7 +233,7 @@ static bool write_gone(struct member_proposal *p)
 static void propose(struct asked *q, enum v2_method method)
 {
     static const struct member_proposal_ops ops = {
-        .done = write_done, .late = write_late, .gone = write_gone};
+        .done = write_done, .late = write_late, .begin = write_begin, .gone = write_gone};
     struct v2_call *call = q->call;
     struct v2_request *r = &q->form.request;
     r->method = method;
@@ -201,6 +241,7 @@ static void propose(struct asked *q, enum v2_method method)
     r->now_ns = wall_ns(call->api);
     if (q->form.has_ttl)
         r->expiration_ns = v2_expiration(r->now_ns, q->form.ttl_s);
+    state_v2_note_rights(call->api->state, r);
     q->proposal.ops = &ops;
     (void)member_propose_v2(call->api->member, &q->proposal, r, call->origin);
 }
@@ -219,6 +260,8 @@ static enum v2_counted kind_of(const struct asked *q)
 
 static void count_begin(struct api *a, struct asked *q)
 {
+    if (q->call->earlier)
+        return;
     q->kind = kind_of(q);
     q->begun_ns = env_now_ns(a->opt.env);
     v2_counts_begin(&a->v2_keys->counts, q->kind);
@@ -273,10 +316,14 @@ static void carry_out(struct v2_call *call)
 
 void v2_keys_serve(struct v2_call *call)
 {
-    struct asked *q = arena_alloc(&call->arena, sizeof(*q));
-    q->call = call;
+    struct asked *q = call->earlier;
+    struct v2_refusal no = {V2_OK};
+    if (!q) {
+        q = arena_alloc(&call->arena, sizeof(*q));
+        q->call = call;
+        no = v2_form_read(call->http, call->method, &call->arena, &q->form);
+    }
     call->user = q;
-    struct v2_refusal no = v2_form_read(call->http, call->method, &call->arena, &q->form);
     if (no.code != V2_OK)
         v2_keys_refuse(call, no);
     else if (is_allowed(q))

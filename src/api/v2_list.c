@@ -1,48 +1,65 @@
 #include "api/v2_list.h"
 
-static void end(struct v2_call *call, bool complete)
+struct lister { /* in its call's arena */
+    struct v2_call *call;
+    struct v2_listing *listing;
+    struct timer soon; /* go on, although the client has not taken anything */
+};
+
+static void end(struct lister *l, bool complete)
 {
-    v2_listing_free(call->user);
-    v2_call_end(call, complete);
+    timer_stop(l->call->api->opt.env->timers, &l->soon);
+    v2_listing_free(l->listing);
+    v2_call_end(l->call, complete);
 }
 
 static void on_closed(struct v2_call *call)
 {
-    end(call, false);
+    end(call->user, false);
+}
+
+static void go_on_soon(void *lister)
+{
+    struct lister *l = lister;
+    env_after(l->call->api->opt.env, &l->soon, 0);
 }
 
 static void go_on(struct v2_call *call)
 {
     AUTO(buf_fini) struct buf part = {0};
-    enum rc rc = v2_listing_read(call->user, V2_LIST_PART_BYTES, &part);
-    rpc_http_send(call->http, buf_slice(&part));
+    struct lister *l = call->user;
+    timer_stop(call->api->opt.env->timers, &l->soon);
+    enum rc rc = v2_listing_read(l->listing, V2_LIST_PART_BYTES, &part);
+    if (part.n > 0)
+        rpc_http_send(call->http, buf_slice(&part));
     if (rc != RC_OK)
-        end(call, rc == RC_END);
+        end(l, rc == RC_END);
+    else if (part.n == 0)
+        go_on_soon(l);
 }
 
-unsigned v2_list_answer(struct v2_call *call, struct v2_listing *listing)
+static void on_soon(struct timer *t)
+{
+    go_on(CONTAINER_OF(t, struct lister, soon)->call);
+}
+
+void v2_list_answer(struct v2_call *call, struct v2_listing *listing)
 {
     struct v2_reply reply = {.status = 200,
                              .cluster = true,
                              .indexed = true,
                              .raft = true,
                              .index = v2_index(state_v2(call->api->state))};
-    enum rc rc = v2_listing_read(listing, V2_LIST_PART_BYTES, &reply.body);
-    if (rc == RC_OK) {
-        call->user = listing;
-        call->closed = on_closed;
-        call->drained = go_on;
-        v2_call_begin(call, &reply);
-        return reply.status;
+    if (v2_listing_read(listing, V2_LIST_PART_BYTES, &reply.body) == RC_END) {
+        v2_listing_free(listing);
+        v2_call_answer(call, &reply);
+        return;
     }
-    v2_listing_free(listing);
-    if (rc != RC_END) {
-        reply.status = v2_status(&(struct v2_outcome){.code = V2_RAFT_INTERNAL});
-        reply.raft = false;
-        buf_clear(&reply.body);
-        v2_error_json(&reply.body, V2_RAFT_INTERNAL,
-                      slice_str(etcd_error_text(ETCD_REQUEST_TOO_MANY_REQUESTS)), reply.index);
-    }
-    v2_call_answer(call, &reply);
-    return reply.status;
+    struct lister *l = arena_alloc(&call->arena, sizeof(*l));
+    *l = (struct lister){.call = call, .listing = listing, .soon.fire = on_soon};
+    v2_listing_on_lost(listing, go_on_soon, l); /* what waits for its client is given back */
+    call->user = l;
+    call->closed = on_closed;
+    call->drained = go_on;
+    v2_call_begin(call, &reply);
 }

@@ -9,7 +9,7 @@
 #define V2_LIST_PART_BYTES (128u << 10) /* about a quarter of a millisecond's work */
 
 /* Takes over the listing, which is new, and the call with its user, closed and drained. The client
- * must be there. Returns the status. */
-unsigned v2_list_answer(struct v2_call *call, struct v2_listing *listing);
+ * must be there. */
+void v2_list_answer(struct v2_call *call, struct v2_listing *listing);
 
 #endif

@@ -49,6 +49,7 @@ struct v2_logins {
     struct map all;
     struct list known; /* used longest ago first */
     size_t known_n;
+    size_t known_max;
 };
 
 /* ---- What is remembered ---- */
@@ -60,6 +61,7 @@ static struct v2_logins *logins_of(struct api *a)
         a->opt.random(a->v2_logins->secret, sizeof(a->v2_logins->secret));
         map_init(&a->v2_logins->all, a->opt.env->rng);
         list_init(&a->v2_logins->known);
+        a->v2_logins->known_max = V2_LOGINS_MAX;
     }
     return a->v2_logins;
 }
@@ -90,6 +92,11 @@ static void keep_no_more_than(struct v2_logins *all, size_t n)
 {
     for (; all->known_n > n; all->known_n--)
         forget(all, CONTAINER_OF(list_pop(&all->known), struct login, link));
+}
+
+void v2_logins_limit(struct api *a, size_t n)
+{
+    logins_of(a)->known_max = n;
 }
 
 void v2_logins_free(struct api *a)
@@ -162,7 +169,7 @@ static void compared(struct password_job *j)
         c->login->check = NULL;
         list_add_tail(&all->known, &c->login->link);
         all->known_n++;
-        keep_no_more_than(all, V2_LOGINS_MAX);
+        keep_no_more_than(all, all->known_max);
     } else {
         forget(all, c->login);
         log_failure(j->api, buf_slice(&c->user));

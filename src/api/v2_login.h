@@ -29,6 +29,7 @@ struct v2_who {
  */
 void v2_login(struct v2_call *call, bool verify, void (*then)(struct v2_call *call));
 
-void v2_logins_free(struct api *a); /* after api_stop_passwords */
+void v2_logins_limit(struct api *a, size_t n); /* for tests: instead of V2_LOGINS_MAX */
+void v2_logins_free(struct api *a);            /* after api_stop_passwords */
 
 #endif

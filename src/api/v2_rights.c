@@ -29,8 +29,7 @@ bool v2_rights_lapsed(struct api *a, struct v2_request *out)
     *out = (struct v2_request){.method = stays ? V2_PUT : V2_DELETE,
                                .root = V2_ADMIN,
                                .path = SLICE_LIT(V2_ACCOUNTS_SWITCH),
-                               .value = slice_str(stays ? V2_ACCOUNTS_ON : ""),
-                               .admin_index = v2_admin_index(store)};
+                               .value = slice_str(stays ? V2_ACCOUNTS_ON : "")};
     return true;
 }
 

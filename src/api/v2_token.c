@@ -4,9 +4,11 @@
 #include "api/v2_keys.h"
 #include "api/v2_rights.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/value.h"
 #include "member/v2.h"
 #include "state/members.h"
+#include "state/v2.h"
 #include "v2/store.h"
 
 #include <inttypes.h>
@@ -49,6 +51,8 @@ static void propose(struct token *t, struct member_proposal *p, struct v2_reques
     r.prev_exist = V2_EXIST_NO;
     r.now_ns = (int64_t)a->opt.env->clock->wall_ns(a->opt.env->clock);
     r.expiration_ns = r.dir ? v2_expiration(r.now_ns, V2_TOKEN_TTL_S) : 0;
+    if (r.dir) /* the size belongs to what was allowed then */
+        state_v2_note_rights(a->state, &r);
     (void)member_propose_v2(a->member, p, &r, t->call->origin);
 }
 
@@ -90,6 +94,12 @@ static void on_directory(struct member_proposal *p, struct state_reply *reply, e
     struct token *t = CONTAINER_OF(p, struct token, steps[0]);
     AUTO(buf_fini) struct buf path = {0};
     (void)why;
+    if (reply->v2.code == V2_TEST_FAILED) {
+        buf_fini(&reply->body);
+        if (!v2_gate_again(t->call, t))
+            refuse(t->call, 500, V2_GATE_RESTLESS);
+        return;
+    }
     if (!is_done(t, reply))
         return;
     if (!t->call->http) { /* nobody will hear of it */
@@ -110,7 +120,7 @@ static bool read_size(struct v2_call *call, struct token *t)
     const struct rpc_http_request *http = call->http;
     struct form form = {0};
     uint64_t size = V2_TOKEN_SIZE;
-    if (call->method != V2_CALL_GET)
+    if (!slice_eq_fold(http->method, SLICE_LIT("GET")))
         form_parse_body(&form, http_request_header(http->head, "content-type"), http->body,
                         &call->arena);
     form_parse(&form, http->query, &call->arena);
@@ -120,6 +130,29 @@ static bool read_size(struct v2_call *call, struct token *t)
         return false;
     snprintf(t->size, sizeof(t->size), "%u", (unsigned)size);
     return size > 0;
+}
+
+/* A browser sends no Origin for an image or a link, but says whose page has caused the request
+ * (Fetch Metadata; over plain HTTP only for loopback, so elsewhere a Referer must do). */
+static bool is_of_another_page(const struct http_request *head)
+{
+    struct slice site = http_request_header(head, "sec-fetch-site");
+    if (http_request_header(head, "origin").p)
+        return false; /* --cors decides */
+    if (site.p)
+        return !slice_eq(site, SLICE_LIT("none")) && !slice_eq(site, SLICE_LIT("same-origin"));
+    return http_request_header(head, "referer").p;
+}
+
+/* Anybody is believed that it came by https: it changes no more than its own answer, and never to
+ * less. Of several proxies the first has met the client. */
+static bool came_by_https(const struct rpc_http_request *http)
+{
+    struct slice said = http_request_header(http->head, "x-forwarded-proto");
+    const uint8_t *comma = said.n > 0 ? memchr(said.p, ',', said.n) : NULL;
+    if (comma)
+        said.n = (size_t)(comma - said.p);
+    return http->peer->tls || slice_eq_fold(text_trim_blanks(said), SLICE_LIT("https"));
 }
 
 /* The answer is pasted into command lines: so nothing but a host and a port is repeated. */
@@ -132,7 +165,7 @@ static bool read_origin(struct v2_call *call, struct token *t)
         if (!memchr(allowed, host.p[i] >= 'A' && host.p[i] <= 'Z' ? 'a' : host.p[i],
                     sizeof(allowed) - 1))
             return false;
-    buf_append_str(&text, call->http->peer->tls ? "https://" : "http://");
+    buf_append_str(&text, came_by_https(call->http) ? "https://" : "http://");
     buf_append_slice(&text, host);
     t->origin = arena_copy(&call->arena, buf_slice(&text));
     return host.n > 0;
@@ -181,6 +214,8 @@ void v2_token_serve(struct v2_call *call)
     call->method = V2_CALL_PUT; /* for the rights: a GET writes, too */
     if (call->http->foreign) {
         refuse(call, 403, "this origin is not among those of --cors");
+    } else if (is_of_another_page(call->http->head)) {
+        refuse(call, 403, "another site's page has asked for it; enter the URL, or use curl");
     } else if (!v2_rights_key(call, true)) {
         v2_rights_log_key(call);
         refuse(call, 401, "Insufficient credentials: it takes the right to write " REGISTRY "/*");

@@ -87,7 +87,7 @@ static enum rc asked(struct compare *c, uint64_t from, struct rd *r)
     uint64_t number = rd_u64(r);
     int64_t revision = (int64_t)rd_u64(r);
     uint64_t index = rd_u64(r);
-    const struct v2_store *v2 = state_v2(c->member->state);
+    struct v2_store *v2 = state_v2(c->member->state);
     if (rd_done(r) != RC_OK || revision <= 0)
         return RC_MALFORMED;
     if (index > v2_index(v2))

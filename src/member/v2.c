@@ -6,6 +6,18 @@
 #include "state/alarm.h"
 #include "v2/store.h"
 
+/* Counting a large directory takes long, and is needless while there is room to delete all nodes.
+ */
+static uint64_t deletes_of(struct member *m, const struct v2_request *r)
+{
+    const struct v2_store *s = state_v2(m->state);
+    uint64_t n = v2_deletes(s, r, STATE_DELETES_FREE + 1);
+    if (n <= STATE_DELETES_FREE)
+        return n;
+    return state_can_delete(m->state, m->deletes + v2_nodes(s)) ? v2_nodes(s)
+                                                                : v2_deletes(s, r, UINT64_MAX);
+}
+
 bool member_propose_v2(struct member *m, struct member_proposal *p, const struct v2_request *r,
                        uint64_t origin)
 {
@@ -21,7 +33,7 @@ bool member_propose_v2(struct member *m, struct member_proposal *p, const struct
                           &(struct member_request){.field = RAFT_REQUEST_V2,
                                                    .body = buf_slice(&body),
                                                    .new_bytes = v2_request_cost(r),
-                                                   .deletes = v2_deletes(state_v2(m->state), r),
+                                                   .deletes = deletes_of(m, r),
                                                    .origin = origin});
 }
 

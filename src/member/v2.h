@@ -5,7 +5,8 @@
 #include "member/member.h"
 #include "v2/request.h"
 
-/* As member_propose; r is borrowed for the call, and its permission was checked by the caller.
+/* As member_propose; r is borrowed for the call, and its permission was checked by the caller
+ * (state/v2.h).
  *
  * When done has reply->error ETCD_OK, the request was applied: reply->v2 says how it ended, and
  * reply->body has the JSON of the event or of the error. Any other error is the member's (size,

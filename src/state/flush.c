@@ -205,6 +205,8 @@ static void due(struct timer *t)
         again(s);
     else if (s->flush.settle && is_settled(s))
         tell_settled(s);
+    else if (!v2_is_tidy(s->v2)) /* a batch has all rows of a removal, or none */
+        env_after(s->env, t, NS_PER_MS);
     else
         begin(s);
 }
@@ -284,11 +286,11 @@ bool state_turn(struct state *s)
     more = kv_tidy(s->kv) || more;
     more = kv_sweep(s->kv) || more;
     more = kv_hash_turn(s->kv) || more;
-    bool applying = state_is_applying(s);
+    bool applying = state_v2_turn(s) || state_is_applying(s);
     /* The job's end brings the next turn. */
     if (s->flush.out || s->flush.retry || s->flush.broken)
         return applying;
-    if (is_much(s))
+    if (is_much(s) && v2_is_tidy(s->v2))
         begin(s);
     return more || applying;
 }

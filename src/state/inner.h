@@ -29,6 +29,8 @@ struct state {
     char downgrade[DOWNGRADE_VERSION_MAX];
     struct v2_store *v2;
     uint64_t v2_since; /* the entry that wrote it first, unless that was before the start */
+    uint64_t v2_work;  /* v2_work when this turn began */
+    bool v2_waits;     /* the entry at hand does, for the next turn */
 
     struct flush {
         struct timer timer; /* a batch is due, or must be repeated */
@@ -111,6 +113,7 @@ MUST_USE enum rc downgrade_restore(struct state *s, struct err *err);
 MUST_USE enum rc state_v2_dispatch(struct state *s, const struct raft_request *r,
                                    struct state_reply *reply);
 /* Add its changed rows to what is pending. */
+bool state_v2_turn(struct state *s); /* as state_turn */
 void state_v2_save(struct state *s);
 MUST_USE enum rc state_v2_restore(struct state *s, struct err *err);
 

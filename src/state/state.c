@@ -200,7 +200,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
             dispatch(s, &r, answer);
         buf_fini(&unused.body);
     }
-    if (kv_is_planned(s->kv)) { /* nothing has happened yet */
+    if (kv_is_planned(s->kv) || s->v2_waits) { /* nothing has happened yet */
         s->applied = index - 1;
         s->applied_term = term_before;
         return false;

@@ -93,9 +93,9 @@ struct state_reply {
 };
 
 /* Apply the entry of that index; body is empty for entries without a request (barriers,
- * configurations). reply may be NULL. False: the entry deletes more than keys_at_once keys and is
- * not complete. Then call it again with the same arguments once per turn until it is; meanwhile
- * state and reply are as before the entry. */
+ * configurations). reply may be NULL. False: the entry is not complete, since it deletes more than
+ * keys_at_once keys, or is one of v2 after as much work as that. Then call it again with the same
+ * arguments once per turn until it is; meanwhile state and reply are as before the entry. */
 bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice body,
                  struct state_reply *reply);
 /* Is an entry being applied that is not complete yet? */

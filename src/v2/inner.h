@@ -20,16 +20,19 @@ struct node {
     struct map_node by_path; /* v2_tree_hash */
     struct node *parent;     /* NULL: a root */
     struct list sibling;
-    struct list children;
+    struct list children;  /* those that are sorted; then the others, by ID */
+    struct node *unsorted; /* the first of the others; NULL: none */
+    struct node *treap;    /* of those that are sorted */
     struct list unsaved;
     struct timer expiry;
     struct content is; /* its value is in `bytes` */
     uint8_t *bytes;
     uint64_t id; /* the key of its row; greater than its parent's, and the same on all members */
     uint64_t digest;
+    struct node *side[2]; /* in its parent's treap: smaller names, and greater ones */
     uint32_t name_n;
-    bool saved;    /* storage has a row of it */
-    bool unsorted; /* its children */
+    bool saved;  /* storage has a row of it */
+    bool sorted; /* among its siblings */
     uint8_t name[];
 };
 
@@ -78,7 +81,9 @@ struct v2_store {
     struct map nodes;
     struct timers expiries;
     uint64_t next_id;
-    uint64_t digest; /* the sum of the nodes' */
+    uint64_t digest;     /* the sum of the nodes' */
+    struct node *doomed; /* where v2_tidy goes on; NULL: the store is tidy */
+    uint64_t work;
 
     struct event *history[V2_HISTORY_EVENTS]; /* by index, modulo its length */
     uint64_t oldest;                          /* it has these up to index */
@@ -88,7 +93,7 @@ struct v2_store {
     size_t waiter_bytes;
     struct list due; /* waiters who are to be told of the change at hand */
 
-    struct list listings; /* that are under way (v2/listing.h) */
+    struct list listings; /* that are under way (v2/listing.h); read longest ago first */
     size_t listings_n;
 
     /* What storage lacks. */
@@ -120,15 +125,19 @@ struct node *v2_tree_find(const struct v2_store *s, enum v2_root root, struct sl
                           enum v2_code *code, struct slice *cause);
 /* Append its path, and return its root. */
 enum v2_root v2_tree_path(const struct node *n, struct buf *out);
-void v2_tree_sort(struct node *dir);
+/* Put one more child in its place. False: all with IDs below `young` are in theirs. */
+bool v2_tree_sort_one(struct node *dir, uint64_t young);
 /* The nodes from top downwards, parents first: the one after n, or NULL. */
 struct node *v2_tree_next(const struct node *top, const struct node *n);
+/* How many those are, but at most max. */
+uint64_t v2_tree_count(const struct node *top, uint64_t max);
 
 struct node *v2_tree_add(struct v2_store *s, struct node *dir, struct slice name, uint64_t id,
                          const struct content *is);
 /* The value is copied; it may be the node's own. */
 void v2_tree_change(struct v2_store *s, struct node *n, const struct content *is);
-void v2_tree_remove(struct v2_store *s, struct node *top); /* with all below it */
+/* With all below it. Beyond V2_REMOVE_AT_ONCE nodes the rest is left to v2_tidy. */
+void v2_tree_remove(struct v2_store *s, struct node *top);
 /* The node that expires first, if it has by then. It must be removed. */
 struct node *v2_tree_take_expired(struct v2_store *s, int64_t now_ns);
 

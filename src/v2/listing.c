@@ -23,6 +23,8 @@ struct walk {
     struct buf path;   /* of the last node that was begun, or ended; … */
     size_t dir_n;      /* … so many bytes of it are dir's */
     bool childless;    /* dir, so far */
+    bool sorting;      /* dir; next is not known yet */
+    size_t sorted;     /* nodes, in the go at hand */
     size_t at;         /* the first that was kept, and is not listed yet */
 };
 
@@ -33,6 +35,8 @@ struct v2_listing {
     int64_t now_ns;
     bool recursive;
     bool lost;
+    void (*on_lost)(void *arg);
+    void *arg;
     size_t top_n; /* bytes of the top's path */
     struct walk walk;
     struct kept **kept; /* by path */
@@ -103,6 +107,8 @@ static struct node *shown_after(const struct v2_listing *l, struct node *dir,
 {
     for (struct list *i = item->next; i != &dir->children; i = i->next) {
         struct node *n = CONTAINER_OF(i, struct node, sibling);
+        if (!n->sorted) /* it is young, as all behind it */
+            break;
         if (n->name[0] != '_' && n->id < l->young)
             return n;
     }
@@ -126,16 +132,34 @@ static void begin_node(const struct v2_listing *l, struct walk *w, struct node *
         end_node(l, w, n, out);
         return;
     }
-    v2_tree_sort(n);
     w->dir = n;
     w->dir_n = w->path.n;
     w->childless = true;
-    w->next = shown_after(l, n, &n->children);
+    w->sorting = true;
+    w->next = NULL;
 }
 
-/* List one more child of w->dir, or end it. */
+static void sort_step(const struct v2_listing *l, struct walk *w)
+{
+    w->sorting = v2_tree_sort_one(w->dir, l->young);
+    w->sorted += w->sorting;
+    if (!w->sorting)
+        w->next = shown_after(l, w->dir, &w->dir->children);
+}
+
+/* May a walk go on that has made so many bytes? */
+static bool fits(const struct walk *w, size_t made, size_t room)
+{
+    return made + w->sorted * V2_NODE_WORK <= room;
+}
+
+/* Sort or list one more child of w->dir, or end it. */
 static void step(struct v2_listing *l, struct walk *w, struct buf *out)
 {
+    if (w->sorting) {
+        sort_step(l, w);
+        return;
+    }
     struct kept *k = w->at < l->kept_n ? l->kept[w->at] : NULL;
     if (k && k->parent != w->dir->id)
         k = NULL;
@@ -197,7 +221,7 @@ struct v2_listing *v2_listing_new(struct v2_store *s, const struct v2_query *q)
     return l;
 }
 
-static void lose(struct v2_listing *l)
+static void clear(struct v2_listing *l)
 {
     l->store->listings_n -= !list_empty(&l->link);
     list_remove(&l->link);
@@ -210,11 +234,24 @@ static void lose(struct v2_listing *l)
     list_init(&l->link);
 }
 
+static void lose(struct v2_listing *l)
+{
+    if (l->on_lost)
+        l->on_lost(l->arg);
+    clear(l);
+}
+
 void v2_listing_free(struct v2_listing *l)
 {
     if (l)
-        lose(l);
+        clear(l);
     free(l);
+}
+
+void v2_listing_on_lost(struct v2_listing *l, void (*fn)(void *arg), void *arg)
+{
+    l->on_lost = fn;
+    l->arg = arg;
 }
 
 enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out)
@@ -222,7 +259,8 @@ enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out)
     struct v2_store *s = l->store;
     if (l->lost)
         return RC_LIMIT;
-    while (l->walk.dir && l->text.n - l->text_at <= bytes)
+    l->walk.sorted = 0;
+    while (l->walk.dir && fits(&l->walk, l->text.n - l->text_at, bytes))
         step(l, &l->walk, &l->text);
     size_t left = l->text.n - l->text_at - 1;
     size_t n = left / 2 > bytes ? bytes : left;
@@ -236,12 +274,11 @@ enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out)
         buf_append_str(out, "}\n");
         return RC_END;
     }
-    if (!list_empty(&l->link))
-        return RC_OK;
-    if (s->listings_n == V2_LISTINGS_MAX)
-        return RC_LIMIT;
+    s->listings_n += list_empty(&l->link);
+    list_remove(&l->link);
     list_add_tail(&s->listings, &l->link);
-    s->listings_n++;
+    if (s->listings_n > V2_LISTINGS_MAX) /* readers that stall keep nobody out */
+        lose(CONTAINER_OF(s->listings.next, struct v2_listing, link));
     return RC_OK;
 }
 
@@ -273,7 +310,7 @@ static void keep(struct v2_listing *l, struct node *n, struct slice path, size_t
     AUTO(buf_fini) struct buf json = {0};
     struct walk w = {.top = n, .at = place};
     buf_append_slice(&w.path, path);
-    for (begin_node(l, &w, n, &json); w.dir && json.n <= room;)
+    for (begin_node(l, &w, n, &json); w.dir && fits(&w, json.n, room);)
         step(l, &w, &json);
     buf_fini(&w.path);
     struct kept *k = mem_alloc(sizeof(*k) + path.n + json.n);
@@ -296,7 +333,8 @@ static void prepare(struct v2_listing *l, struct node *n, struct slice path, boo
     if (!w->dir || n->id >= l->young)
         return;
     /* A directory that was begun needs nothing but its indexes, and those never change. */
-    while (goes && is_open(w, path) && l->text.n - l->text_at <= room)
+    w->sorted = 0;
+    while (goes && is_open(w, path) && fits(w, l->text.n - l->text_at, room))
         step(l, w, &l->text);
     if (goes && is_open(w, path))
         lose(l);
@@ -334,5 +372,6 @@ void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, 
         size_t made = l->lost ? room : bytes_of(l) > before ? bytes_of(l) - before : 0;
         room -= made < room ? made : room;
     }
+    s->work += V2_LISTING_KEPT_BYTES_MAX - room;
     make_room(s);
 }

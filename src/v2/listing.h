@@ -7,19 +7,21 @@
 
 #include "v2/store.h"
 
-#define V2_LISTINGS_MAX           1024u       /* that are incomplete after their first part */
+#define V2_LISTINGS_MAX           1024u /* under way; beyond it the one read longest ago is lost */
 #define V2_LISTING_KEPT_BYTES_MAX (64u << 20) /* for all of them; beyond it the largest is lost */
 
 struct v2_listing;
 
-/* NULL: there is no such directory, and v2_get has the answer. q->room does not count. Free it
- * before the store. */
+/* NULL: there is no such directory, and v2_get has the answer. Free it before the store. */
 struct v2_listing *v2_listing_new(struct v2_store *s, const struct v2_query *q);
 void v2_listing_free(struct v2_listing *l); /* takes NULL */
+/* Be told when it is lost, for one of the limits above. That is from within a change or another
+ * listing's read: so fn must leave the store and all listings alone. */
+void v2_listing_on_lost(struct v2_listing *l, void (*fn)(void *arg), void *arg);
 
-/* Append the next part: about so many bytes, and one node more. The first one must be read before
- * the store changes. RC_OK: there is more. RC_END: that was the last. RC_LIMIT: one of the limits
- * above was met, and there is no more. */
+/* Append the next part: about so many bytes, and one node more. Sorting a node takes the place of
+ * V2_NODE_WORK bytes, so any part but the first may be empty. The first one must be read before the
+ * store changes. RC_OK: there is more. RC_END: that was the last. RC_LIMIT: it was lost. */
 MUST_USE enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out);
 
 #endif

@@ -4,7 +4,14 @@
 #include "base/wr.h"
 #include "v2/path.h"
 
-enum { FLAG_DIR = 1, FLAG_RECURSIVE = 2, FLAG_REFRESH = 4, FLAG_NO_VALUE = 8, FLAGS_ALL = 15 };
+enum {
+    FLAG_DIR = 1,
+    FLAG_RECURSIVE = 2,
+    FLAG_REFRESH = 4,
+    FLAG_NO_VALUE = 8,
+    FLAG_V3_RIGHTS = 16,
+    FLAGS_ALL = 31,
+};
 
 int64_t v2_expiration(int64_t now_ns, uint64_t ttl_s)
 {
@@ -38,13 +45,16 @@ enum rc v2_request_encode(const struct v2_request *r, struct buf *out)
         return RC_LIMIT;
     const uint8_t head[] = {(uint8_t)r->method, (uint8_t)r->root, (uint8_t)r->prev_exist,
                             (uint8_t)(r->dir * FLAG_DIR | r->recursive * FLAG_RECURSIVE |
-                                      r->refresh * FLAG_REFRESH | r->no_value * FLAG_NO_VALUE)};
+                                      r->refresh * FLAG_REFRESH | r->no_value * FLAG_NO_VALUE |
+                                      (r->v3_rights != 0) * FLAG_V3_RIGHTS)};
     buf_reserve(out, 64 + path.n + r->prev_value.n + r->value.n);
     buf_append(out, head, sizeof(head));
     buf_append_u64(out, (uint64_t)r->now_ns);
     buf_append_u64(out, (uint64_t)r->expiration_ns);
     buf_append_varint(out, r->prev_index);
     buf_append_varint(out, r->admin_index);
+    if (r->v3_rights != 0)
+        buf_append_varint(out, r->v3_rights);
     append_bytes(out, path);
     append_bytes(out, r->prev_value);
     append_bytes(out, r->value);
@@ -72,6 +82,10 @@ enum rc v2_request_decode(struct slice in, struct v2_request *out)
     r.expiration_ns = (int64_t)rd_u64(&rd);
     r.prev_index = rd_varint(&rd);
     r.admin_index = rd_varint(&rd);
+    if (flags & FLAG_V3_RIGHTS) {
+        r.v3_rights = rd_varint(&rd);
+        rd.failed = rd.failed || r.v3_rights == 0;
+    }
     r.path = rd_bytes(&rd, rd_varint(&rd));
     r.prev_value = rd_bytes(&rd, rd_varint(&rd));
     r.value = rd_bytes(&rd, rd_varint(&rd));

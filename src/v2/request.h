@@ -51,8 +51,11 @@ struct v2_request {
     int64_t now_ns; /* the proposer's wall clock, since 1970: ttl in answers counts from it */
     int64_t expiration_ns; /* by the same clock (v2_expiration); 0: never */
     /* Not 0: V2_TEST_FAILED unless this is still v2_admin_index. For a write that depends on
-     * several nodes of V2_ADMIN: read them, note the index, and begin again if it fails. */
+     * nodes of V2_ADMIN, if only for its right: read them, note the index, and begin again if it
+     * fails. */
     uint64_t admin_index;
+    uint64_t v3_rights; /* the same for v3's users and roles; state/v2.h sets and judges it */
+    size_t room; /* not encoded. Not 0: no answer is made that would quote more bytes of values */
 };
 
 /* now_ns and so many seconds; it wraps around as etcd's does. */

@@ -63,10 +63,18 @@ static void save_history(struct v2_store *s, const struct v2_sink *sink, struct 
     }
 }
 
-static void save_nodes(struct v2_store *s, const struct v2_sink *sink, struct buf *row)
+void v2_save_removals(struct v2_store *s, const struct v2_sink *sink)
 {
     for (size_t at = 0; at < s->removed.n; at += sizeof(uint64_t))
         remove_row(sink, ROW_NODE, load_u64(s->removed.p + at));
+    s->unsaved_bytes -= s->removed.n;
+    s->unsaved_rows -= s->removed.n / sizeof(uint64_t);
+    buf_clear(&s->removed);
+}
+
+static void save_nodes(struct v2_store *s, const struct v2_sink *sink, struct buf *row)
+{
+    v2_save_removals(s, sink);
     list_each (item, &s->unsaved) {
         const struct node *n = CONTAINER_OF(item, struct node, unsaved);
         buf_append_varint(row, n->parent->id);
@@ -89,6 +97,7 @@ static void note_saved(struct v2_store *s)
 void v2_save(struct v2_store *s, const struct v2_sink *sink)
 {
     AUTO(buf_fini) struct buf row = {0};
+    v2_tidy(s, SIZE_MAX);
     if (s->saved_index == s->index && s->saved_oldest == s->oldest)
         return;
     buf_append_varint(&row, s->index);

@@ -15,6 +15,8 @@ struct v2_sink {
 /* Give the sink the rows that have changed since the last call, each once. The cost depends on
  * those alone. */
 void v2_save(struct v2_store *s, const struct v2_sink *sink);
+/* Give it a part in advance, for the same transaction: the rows of nodes that were freed. */
+void v2_save_removals(struct v2_store *s, const struct v2_sink *sink);
 /* About how much that is, without the history, which has a bound of its own. */
 size_t v2_unsaved_bytes(const struct v2_store *s);
 size_t v2_unsaved_rows(const struct v2_store *s);

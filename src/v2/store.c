@@ -1,6 +1,7 @@
 #include "v2/store.h"
 
 #include "base/mem.h"
+#include "base/must.h"
 #include "v2/inner.h"
 #include "v2/listing.h"
 #include "v2/path.h"
@@ -32,17 +33,12 @@ void v2_store_free(struct v2_store *s)
 
 /* ---- GET ---- */
 
-/* False: it is longer than the query has room for, and nothing is appended. */
-static bool list_dir(struct v2_store *s, const struct v2_query *q, struct buf *json)
+static void list_dir(struct v2_store *s, const struct v2_query *q, struct buf *json)
 {
-    size_t begin = json->n;
-    size_t room = q->room > 0 && q->room < V2_REPLY_BYTES_MAX ? q->room : V2_REPLY_BYTES_MAX;
     struct v2_listing *l = v2_listing_make(s, q);
-    bool fits = v2_listing_read(l, room, json) == RC_END && json->n - begin <= room;
+    enum rc rc = v2_listing_read(l, SIZE_MAX, json);
+    must(rc == RC_END);
     v2_listing_free(l);
-    if (!fits)
-        json->n = begin;
-    return fits;
 }
 
 static void get_value(const struct node *n, struct slice path, int64_t now_ns, struct buf *json)
@@ -62,16 +58,15 @@ void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out
     struct slice cause = {0};
     *out = (struct v2_outcome){.index = s->index};
     struct node *n = v2_tree_find(s, V2_KEYS, path, &out->code, &cause);
-    if (n && !n->is.dir) {
-        get_value(n, path, q->now_ns, json);
-    } else if (n && !list_dir(s, q, json)) {
-        out->code = V2_RAFT_INTERNAL;
-        cause = SLICE_LIT("the listing is too large: ask for a directory further down, or without "
-                          "recursive");
-    }
-    if (out->code != V2_OK)
+    s->counts[COUNT_GET + !n]++;
+    if (!json)
+        return;
+    if (!n)
         v2_error_json(json, out->code, cause, s->index);
-    s->counts[COUNT_GET + (out->code != V2_OK)]++;
+    else if (n->is.dir)
+        list_dir(s, q, json);
+    else
+        get_value(n, path, q->now_ns, json);
 }
 
 /* ---- For the server itself ---- */
@@ -108,7 +103,8 @@ void v2_each(struct v2_store *s, enum v2_root root, struct slice path,
     struct node *dir = find(s, root, path);
     if (!dir)
         return;
-    v2_tree_sort(dir);
+    while (v2_tree_sort_one(dir, UINT64_MAX))
+        continue;
     list_each (item, &dir->children) {
         const struct v2_node child = view_of(CONTAINER_OF(item, struct node, sibling));
         if (!fn(arg, &child))
@@ -126,19 +122,25 @@ uint64_t v2_admin_index(const struct v2_store *s)
     return s->admin_index;
 }
 
-uint64_t v2_deletes(const struct v2_store *s, const struct v2_request *r)
+uint64_t v2_work(const struct v2_store *s)
 {
-    const struct node *top = r->method == V2_DELETE ? find(s, r->root, r->path) : NULL;
-    uint64_t count = 0;
-    if (!top || !top->parent)
-        return 0;
-    for (const struct node *n = top; n; n = r->recursive ? v2_tree_next(top, n) : NULL)
-        count++;
-    return count;
+    return s->work;
 }
 
-bool v2_digest(const struct v2_store *s, uint64_t index, uint64_t *out)
+uint64_t v2_deletes(const struct v2_store *s, const struct v2_request *r, uint64_t max)
 {
+    const struct node *top = r->method == V2_DELETE ? find(s, r->root, r->path) : NULL;
+    return top && top->parent ? v2_tree_count(top, r->recursive ? max : 1) : 0;
+}
+
+uint64_t v2_nodes(const struct v2_store *s)
+{
+    return s->nodes.n;
+}
+
+bool v2_digest(struct v2_store *s, uint64_t index, uint64_t *out)
+{
+    v2_tidy(s, SIZE_MAX);
     if (index == s->index)
         *out = s->digest;
     else if (index >= s->oldest && index < s->index)

@@ -16,10 +16,12 @@
 
 /* Of a new store. etcd has used so many for itself when its first client comes. */
 #define V2_FIRST_INDEX       3u
-#define V2_HISTORY_EVENTS    1000u        /* that waits can look back, as in etcd, … */
-#define V2_HISTORY_BYTES_MAX (16u << 20)  /* … unless they are larger together; the last stays */
-#define V2_EXPIRE_MAX        500u         /* nodes that one request lets expire */
-#define V2_REPLY_BYTES_MAX   (128u << 20) /* of a listing */
+#define V2_HISTORY_EVENTS    1000u       /* that waits can look back, as in etcd, … */
+#define V2_HISTORY_BYTES_MAX (16u << 20) /* … unless they are larger together; the last stays */
+#define V2_EXPIRE_MAX        500u        /* nodes that one request lets expire */
+#define V2_REMOVE_AT_ONCE    2000u /* nodes that one removal frees; after so many none expires */
+/* Bytes that are copied in the time that it takes to free or to sort a node. */
+#define V2_NODE_WORK 512u
 
 struct v2_store;
 
@@ -29,6 +31,14 @@ void v2_store_free(struct v2_store *s);
 /* Carry out a decoded request, and tell the waiters. json may be NULL; V2_EXPIRE has no body. */
 void v2_apply(struct v2_store *s, const struct v2_request *r, struct v2_outcome *out,
               struct buf *json);
+/* Grows by the bytes that requests have made the store copy, and V2_NODE_WORK for a freed node. */
+uint64_t v2_work(const struct v2_store *s);
+
+/* A large directory is gone at once, but its nodes are freed later: so many by each v2_tidy. The
+ * next v2_apply, v2_digest or v2_save frees all that are left, so whoever can should wait with
+ * those. */
+bool v2_is_tidy(const struct v2_store *s);
+void v2_tidy(struct v2_store *s, size_t nodes);
 
 /* ---- Reads. Paths need not be clean. ---- */
 
@@ -36,10 +46,10 @@ struct v2_query {
     struct slice path; /* in V2_KEYS */
     bool recursive;
     int64_t now_ns; /* the wall clock, for ttl */
-    size_t room;    /* bytes; a longer listing is V2_RAFT_INTERNAL. 0: V2_REPLY_BYTES_MAX */
 };
 
-/* Answer a GET. Listings are always sorted, and lack hidden nodes (names that begin with "_"). */
+/* Answer a GET. Listings are always sorted, and lack hidden nodes (names that begin with "_").
+ * They are made in one go: a server takes v2/listing.h. json may be NULL. */
 void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out, struct buf *json);
 
 /* Slices are valid until the next change. */
@@ -63,13 +73,14 @@ uint64_t v2_index(const struct v2_store *s);
 /* The index of the last change in V2_ADMIN; never 0. What was derived from that tree holds as long
  * as this stays. */
 uint64_t v2_admin_index(const struct v2_store *s);
-/* How many nodes the request would remove now. */
-uint64_t v2_deletes(const struct v2_store *s, const struct v2_request *r);
+/* How many nodes the request would remove now, but at most max. */
+uint64_t v2_deletes(const struct v2_store *s, const struct v2_request *r, uint64_t max);
+uint64_t v2_nodes(const struct v2_store *s); /* all that are in memory */
 /* When the next node expires; false: none does. */
 bool v2_next_expiration(const struct v2_store *s, int64_t *out_ns);
 /* A digest of all nodes as they were at that index, to compare members. False: the history does not
  * reach there. */
-bool v2_digest(const struct v2_store *s, uint64_t index, uint64_t *out);
+bool v2_digest(struct v2_store *s, uint64_t index, uint64_t *out);
 
 /* For metrics: writes since it was loaded, refused ones too, by etcd's names for them. */
 #define V2_WRITE_KINDS 6

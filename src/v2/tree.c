@@ -1,5 +1,7 @@
-/* The nodes. One hash table finds a child by its parent and name; a directory's list of children is
- * sorted only when it is listed. */
+/* The nodes. One hash table finds a child by its parent and name. A new child is put at the end of
+ * its directory's list, and gets its place only when that is listed. The place is found in a treap
+ * (R. Seidel and C. Aragon, 1996) whose priorities are the keyed hashes, so no names unbalance it.
+ */
 #include "base/crc32c.h"
 #include "base/fnv.h"
 #include "base/mem.h"
@@ -115,29 +117,6 @@ static struct node *node_of(struct list *sibling)
     return CONTAINER_OF(sibling, struct node, sibling);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return slice_cmp(node_name(node_of(*(struct list *const *)a)),
-                     node_name(node_of(*(struct list *const *)b)));
-}
-
-void v2_tree_sort(struct node *dir)
-{
-    size_t n = 0;
-    if (!dir->unsorted)
-        return;
-    list_each (item, &dir->children)
-        n++;
-    struct list **all = mem_calloc(n + 1, sizeof(struct list *));
-    for (size_t i = 0; i < n; i++)
-        all[i] = list_pop(&dir->children);
-    qsort(all, n, sizeof(struct list *), by_name);
-    for (size_t i = 0; i < n; i++)
-        list_add_tail(&dir->children, all[i]);
-    free(all);
-    dir->unsorted = false;
-}
-
 struct node *v2_tree_next(const struct node *top, const struct node *n)
 {
     if (!list_empty(&n->children))
@@ -145,6 +124,75 @@ struct node *v2_tree_next(const struct node *top, const struct node *n)
     while (n != top && n->sibling.next == &n->parent->children)
         n = n->parent;
     return n == top ? NULL : node_of(n->sibling.next);
+}
+
+uint64_t v2_tree_count(const struct node *top, uint64_t max)
+{
+    uint64_t count = 0;
+    for (const struct node *n = top; n && count < max; n = v2_tree_next(top, n))
+        count++;
+    return count;
+}
+
+/* ---- Sorting ---- */
+
+static bool is_after(const struct node *a, const struct node *b)
+{
+    return slice_cmp(node_name(a), node_name(b)) > 0;
+}
+
+static struct node *next_sibling(const struct node *n)
+{
+    return n->sibling.next == &n->parent->children ? NULL : node_of(n->sibling.next);
+}
+
+/* Returns the node before it; NULL: none. */
+static struct node *treap_add(struct node **at, struct node *n)
+{
+    struct node *before = NULL;
+    while (*at && (*at)->by_path.hash > n->by_path.hash) {
+        bool after = is_after(n, *at);
+        before = after ? *at : before;
+        at = &(*at)->side[after];
+    }
+    struct node **ends[2] = {&n->side[0], &n->side[1]}; /* what is there is split between them */
+    for (struct node *rest = *at; rest;) {
+        bool after = is_after(n, rest);
+        before = after ? rest : before;
+        *ends[!after] = rest;
+        ends[!after] = &rest->side[after];
+        rest = rest->side[after];
+    }
+    *ends[0] = *ends[1] = NULL;
+    *at = n;
+    return before;
+}
+
+static void treap_remove(struct node **at, const struct node *n)
+{
+    struct node *rest[2] = {n->side[0], n->side[1]};
+    while (*at != n)
+        at = &(*at)->side[is_after(n, *at)];
+    while (rest[0] && rest[1]) {
+        bool higher = rest[1]->by_path.hash > rest[0]->by_path.hash;
+        *at = rest[higher];
+        at = &rest[higher]->side[!higher];
+        rest[higher] = *at;
+    }
+    *at = rest[0] ? rest[0] : rest[1];
+}
+
+bool v2_tree_sort_one(struct node *dir, uint64_t young)
+{
+    struct node *n = dir->unsorted;
+    if (!n || n->id >= young)
+        return false;
+    dir->unsorted = next_sibling(n);
+    struct node *before = treap_add(&dir->treap, n);
+    list_remove(&n->sibling);
+    list_add_tail(before ? before->sibling.next : dir->children.next, &n->sibling);
+    n->sorted = true;
+    return true;
 }
 
 /* ---- Changing ---- */
@@ -171,8 +219,8 @@ struct node *v2_tree_add(struct v2_store *s, struct node *dir, struct slice name
     struct node *n = node_new(name, id);
     must(dir->is.dir);
     n->parent = dir;
-    if (!list_empty(&dir->children) && slice_cmp(node_name(node_of(dir->children.prev)), name) > 0)
-        dir->unsorted = true;
+    if (!dir->unsorted)
+        dir->unsorted = n;
     list_add_tail(&dir->children, &n->sibling);
     map_add(&s->nodes, &n->by_path, v2_tree_hash(s, dir->by_path.hash, name));
     v2_tree_change(s, n, is);
@@ -225,19 +273,47 @@ static void remove_leaf(struct v2_store *s, struct node *n)
     free(n);
 }
 
-void v2_tree_remove(struct v2_store *s, struct node *top)
+/* Children go before their parent. So no node is found that waits here: its parent is not. */
+static void free_doomed(struct v2_store *s, size_t nodes)
 {
-    const struct node *above = top->parent;
-    must(above);
-    for (struct node *n = top; n != above;) {
-        struct node *parent = n->parent;
+    while (s->doomed && nodes > 0) {
+        struct node *n = s->doomed;
         if (list_empty(&n->children)) {
+            s->doomed = n->parent;
             remove_leaf(s, n);
-            n = parent;
+            s->work += V2_NODE_WORK;
+            nodes--;
         } else {
-            n = node_of(n->children.next);
+            s->doomed = node_of(n->children.next);
         }
     }
+}
+
+void v2_tree_remove(struct v2_store *s, struct node *top)
+{
+    struct node *dir = top->parent;
+    must(dir && !s->doomed);
+    if (top->sorted)
+        treap_remove(&dir->treap, top);
+    else if (top == dir->unsorted)
+        dir->unsorted = next_sibling(top);
+    list_remove(&top->sibling);
+    top->parent = NULL;
+    s->doomed = top;
+    free_doomed(s, V2_REMOVE_AT_ONCE);
+}
+
+bool v2_is_tidy(const struct v2_store *s)
+{
+    return !s->doomed;
+}
+
+void v2_tidy(struct v2_store *s, size_t nodes)
+{
+    if (!s->doomed)
+        return;
+    free_doomed(s, nodes);
+    s->history[s->index % V2_HISTORY_EVENTS]->digest = s->digest; /* of the removal's event */
 }
 
 struct node *v2_tree_take_expired(struct v2_store *s, int64_t now_ns)

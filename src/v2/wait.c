@@ -128,6 +128,7 @@ void v2_waiters_fini(struct v2_store *s)
 static bool tell(struct v2_waiter *w, const struct event *e, struct slice json)
 {
     struct list alive; /* a cancel takes w off it */
+    w->store->work += json.n;
     if (!w->stream) {
         v2_wait_cancel(w);
         (void)w->event(w, json);
@@ -207,9 +208,27 @@ static void note(struct v2_store *s, struct v2_waiters *g, const struct event *e
     }
 }
 
+/* For a large directory, the waiters are gone through instead of its nodes. */
+static void note_all_within(struct v2_store *s, const struct event *e)
+{
+    for (struct map_node *i = map_after(&s->waiters, NULL); i; i = map_after(&s->waiters, i)) {
+        struct slice path = path_of(group_of(i));
+        struct slice rest;
+        if (!slice_eq(path, e->path) && !v2_path_is_below(path, e->path))
+            continue;
+        (void)v2_tree_walk(s, V2_KEYS, path, &rest);
+        if (rest.n == 0)
+            note(s, group_of(i), e, true);
+    }
+}
+
 void v2_waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top)
 {
     AUTO(buf_fini) struct buf path = {0};
+    if (s->waiters.n > 0 && v2_tree_count(top, V2_REMOVE_AT_ONCE) == V2_REMOVE_AT_ONCE) {
+        note_all_within(s, e);
+        return;
+    }
     for (const struct node *n = top; n && s->waiters.n > 0; n = v2_tree_next(top, n)) {
         if (!map_find(&s->waiters, n->by_path.hash))
             continue;

@@ -16,6 +16,13 @@ struct write {
     struct buf *json;
 };
 
+/* The answer is going to quote so many bytes of values. */
+static void quote(struct write *w, size_t bytes)
+{
+    if (w->r->room > 0 && bytes > w->r->room)
+        w->json = NULL;
+}
+
 /* Returns false. */
 static bool refuse(struct write *w, enum v2_code code, struct slice cause)
 {
@@ -55,17 +62,21 @@ static bool compare(struct write *w, const struct node *n)
     AUTO(buf_fini) struct buf cause = {0};
     if (n->is.dir)
         return refuse(w, V2_NOT_FILE, w->path);
-    if (r->prev_value.n > 0 && !slice_eq(r->prev_value, n->is.value)) {
+    bool other_value = r->prev_value.n > 0 && !slice_eq(r->prev_value, n->is.value);
+    bool other_index = r->prev_index != 0 && r->prev_index != n->is.modified;
+    if (other_value)
+        quote(w, r->prev_value.n + n->is.value.n);
+    if (other_value && w->json) {
         buf_append_u8(&cause, '[');
         buf_append_slice(&cause, r->prev_value);
         buf_append_str(&cause, " != ");
         buf_append_slice(&cause, n->is.value);
         buf_append_u8(&cause, ']');
     }
-    if (r->prev_index != 0 && r->prev_index != n->is.modified)
+    if (other_index)
         buf_printf(&cause, "%s[%" PRIu64 " != %" PRIu64 "]", cause.n > 0 ? " " : "", r->prev_index,
                    n->is.modified);
-    return cause.n == 0 || refuse(w, V2_TEST_FAILED, buf_slice(&cause));
+    return !(other_value || other_index) || refuse(w, V2_TEST_FAILED, buf_slice(&cause));
 }
 
 /* ---- Changes ---- */
@@ -92,8 +103,12 @@ static void publish(struct write *w, struct event *e)
     *w->out = (struct v2_outcome){.index = ++s->index, .created = e->prev.created == 0};
     if (r->root == V2_ADMIN)
         s->admin_index = s->index;
+    bool with_nodes = removes || !r->no_value;
+    size_t values = e->node.value.n + e->prev.value.n;
+    s->work += values;
+    quote(w, with_nodes ? values : 0);
     if (w->json)
-        v2_event_json(w->json, e, removes || !r->no_value);
+        v2_event_json(w->json, e, with_nodes);
     if (silent) {
         free(e);
         e = v2_event_copy(&(struct event){.node.modified = s->index});
@@ -256,7 +271,8 @@ static bool compare_and_delete(struct write *w)
 static void expire(struct v2_store *s, int64_t now_ns, struct v2_outcome *out)
 {
     AUTO(buf_fini) struct buf path = {0};
-    for (unsigned i = 0; i < V2_EXPIRE_MAX; i++) {
+    size_t before = s->nodes.n;
+    for (unsigned i = 0; i < V2_EXPIRE_MAX && before - s->nodes.n < V2_REMOVE_AT_ONCE; i++) {
         struct node *n = v2_tree_take_expired(s, now_ns);
         if (!n)
             break;
@@ -277,6 +293,8 @@ void v2_apply(struct v2_store *s, const struct v2_request *r, struct v2_outcome 
               struct buf *json)
 {
     struct write w = {s, r, r->path, out, json};
+    size_t begin = json ? json->n : 0;
+    v2_tidy(s, SIZE_MAX);
     if (r->method == V2_EXPIRE)
         expire(s, r->now_ns, out);
     else if (r->admin_index != 0 && r->admin_index != s->admin_index)
@@ -295,4 +313,5 @@ void v2_apply(struct v2_store *s, const struct v2_request *r, struct v2_outcome 
         count(s, COUNT_UPDATE, update(&w));
     else
         count(s, COUNT_SET, set(&w));
+    s->work += json ? json->n - begin : 0;
 }

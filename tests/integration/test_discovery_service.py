@@ -44,9 +44,16 @@ def new_tokens(scratch):
     for status, *words in (
         (400, new + "?size=0"), (400, new + "?size=65"), (400, new + "?size=three"),
         (400, new, "-H", "Host: $(x)"), (405, "-XDELETE", new),
+        (403, new, "-H", "Sec-Fetch-Site: cross-site"), (403, new, "-H", "Sec-Fetch-Site: same-site"),
+        (403, new, "-H", "Referer: http://other.example/"),
     ):
         same(answer(*words)[0], status, words)
     same(len(entries_of_registry(service)), 3)
+    for header, scheme in (
+        ("Sec-Fetch-Site: none", "http"), ("X-Forwarded-Proto: HTTPS, http", "https"),
+        ("X-Forwarded-Proto: http, https", "http"), ("X-Forwarded-Proto: $(x)", "http"),
+    ):
+        same(curl(new, "-H", header).split("://")[0], scheme, header)
 
 
 def entries_of_registry(service):

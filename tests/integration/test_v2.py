@@ -333,6 +333,10 @@ def long_listing(scratch):
     for version in ("--http1.0", "--http2-prior-knowledge"):
         check(curl(url, version)[1] == whole, version)
     same(curl(url, "--head")[0], 200)
+    for version in ("--http1.1", "--http2-prior-knowledge"):
+        status, head = curl(server.url + "/v2/keys/d/0/0", "--head", version)
+        check(status == 200 and "x-etcd-index: 53" in head.lower(), head)
+        check("content-length" not in head.lower(), "a long answer is not made for its length")
     same(metric(server, 'etcd_debugging_store_reads_total{action="getRecursive"}'), 4)
     slow, leaves = (Keys(server, 4096).begin("GET", "/d?recursive=true") for _ in range(2))
     check(metric(server, "moat_connection_buffers_bytes") < 2 << 20, "it is not held in memory")
@@ -342,6 +346,20 @@ def long_listing(scratch):
     leaves.close()
     check(slow.read().decode() == whole, "it is as before the changes")
     server.stop()
+
+
+@test("a directory of many names is listed in order, and after its removal stays gone")
+def large_directory(scratch):
+    server = serve(scratch)
+    run(["curl", "-s", "--parallel", "-XPUT", server.url + "/v2/keys/d/[1-5000]"])
+    keys = Keys(server)
+    listed = [node["key"] for node in keys.ask("GET", "/d")[1]["node"]["nodes"]]
+    check(listed == sorted(f"/d/{i}" for i in range(1, 5001)))
+    same(keys.ask("DELETE", "/d?recursive=true")[0], 200)
+    keys.put("/d/new", "1")
+    server.kill()
+    server.start()
+    same([node["key"] for node in Keys(server).ask("GET", "/d")[1]["node"]["nodes"]], ["/d/new"])
 
 
 @test("many large answers that fall due at once, and are not read, take no more than the budget")
@@ -427,6 +445,7 @@ def members(scratch):
         if member is not leader:
             member.process.send_signal(signal.SIGSTOP)
     same(Keys(leader).value("/k"), "last")
+    waits = Keys(leader).begin("GET", "/later?wait=true")
     asking = [Keys(leader), Keys(leader)]
     asking[0].connection.request("GET", "/v2/keys/k?quorum=true")
     asking[1].connection.request("PUT", "/v2/keys/k?value=alone")
@@ -436,6 +455,10 @@ def members(scratch):
         same((answer.status, error["errorCode"]), (500, 300))
         has(error["cause"], "etcdserver: request timed out")
         check(error["explain"], error)
+    for member in cluster.members:
+        member.process.send_signal(signal.SIGCONT)
+    wait_for(lambda: asking[0].ask("PUT", "/later", value="back")[0] < 300, 60, "a leader")
+    same(json.loads(waits.read())["node"]["value"], "back", "a wait goes on, as in etcd")
 
 
 @test("a member that takes over the leader's state cuts its waits and listings off, and serves on")

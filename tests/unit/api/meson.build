@@ -30,6 +30,7 @@ foreach name : [
   'spool',
   'token_cache',
   'user_queue',
+  'v2_keys',
   'v2_login',
   'v2_record',
   'voters',

@@ -2,75 +2,12 @@
  * log when their clients go, or the server does. */
 #include "api/v2_login.h"
 
-#include "api/inner.h"
-#include "base/base64.h"
-#include "users.h"
+#include "api/v2_change.h"
+#include "v2_asker.h"
 
 #include <stdio.h>
 
-/* A request on a connection of its own. */
-struct asker {
-    struct layer_below below;
-    struct layer *layer;
-};
-
-static void on_wake(struct layer_below *below)
-{
-    (void)below;
-}
-
-static void on_pause(struct layer_below *below, bool paused)
-{
-    (void)below;
-    (void)paused;
-}
-
-static void ask(struct lab *l, struct asker *a, const char *line, const char *who, const char *body)
-{
-    struct buf text = {0};
-    buf_printf(&text, "%s HTTP/1.1\r\nHost: a\r\nContent-Length: %zu\r\nAuthorization: Basic ",
-               line, strlen(body));
-    base64_encode(slice_str(who), &text);
-    buf_printf(&text, "\r\n\r\n%s", body);
-    a->below = (struct layer_below){on_wake, on_pause, on_wake};
-    a->layer = http_conn_new(
-        &(struct http_options){.env = &l->env, .handler = api_handler(l->api, RPC_PROTOCOLS_ALL)});
-    a->layer->below = &a->below;
-    assert_int_equal(a->layer->ops->feed(a->layer, buf_slice(&text)), RC_OK);
-    buf_fini(&text);
-    lab_run(l);
-}
-
-/* Hang up. Returns the status of the answer; 0: none has come. */
-static unsigned long leave(struct asker *a)
-{
-    struct buf out = {0};
-    (void)!a->layer->ops->emit(a->layer, &out, 4096);
-    buf_append_u8(&out, 0);
-    unsigned long status = out.n > 12 ? strtoul((const char *)out.p + 9, NULL, 10) : 0;
-    buf_fini(&out);
-    a->layer->ops->close(a->layer, RC_END);
-    return status;
-}
-
-static unsigned long status_of(struct lab *l, const char *line, const char *who, const char *body)
-{
-    struct asker a;
-    ask(l, &a, line, who, body);
-    lab_pass_ms(l, 500); /* the first write of v2 waits for storage */
-    return leave(&a);
-}
-
-#define LIST     "GET /v2/auth/users"
-#define PUT_ROOT "PUT /v2/auth/users/root"
-
-static void open_with_root(struct lab *l)
-{
-    lab_open(l, NULL);
-    l->api->opt.v2 = API_V2_LOCAL | API_V2_PLAIN;
-    assert_int_equal(status_of(l, PUT_ROOT, "", "{\"user\":\"root\",\"password\":\"pw\"}"), 201);
-    assert_int_equal(status_of(l, "PUT /v2/auth/enable", "", ""), 200);
-}
+#define LIST "GET /v2/auth/users"
 
 static void a_right_password_is_compared_once(void **state)
 {
@@ -158,6 +95,67 @@ static void changes_behind_a_log_that_stands_still_are_refused_in_time(void **st
     lab_close(&l);
 }
 
+static void the_password_not_used_for_longest_is_forgotten(void **state)
+{
+    struct lab l;
+    (void)state;
+    open_with_root(&l);
+    v2_logins_limit(l.api, 2);
+    assert_int_equal(
+        status_of(&l, "PUT /v2/auth/users/a", "root:pw", "{\"user\":\"a\",\"password\":\"p\"}"),
+        201);
+    assert_int_equal(
+        status_of(&l, "PUT /v2/auth/users/b", "root:pw", "{\"user\":\"b\",\"password\":\"q\"}"),
+        201);
+    assert_int_equal(status_of(&l, LIST, "a:p", ""), 401);
+    assert_int_equal(status_of(&l, LIST, "root:pw", ""), 200);
+    assert_int_equal(status_of(&l, LIST, "b:q", ""), 401);
+    l.pool_idle = true;
+    assert_int_equal(status_of(&l, LIST, "root:pw", ""), 200);
+    assert_int_equal(status_of(&l, LIST, "b:q", ""), 401);
+    assert_int_equal(status_of(&l, LIST, "a:p", ""), 0);
+    lab_close(&l);
+}
+
+static void a_change_beyond_those_that_may_wait_is_refused(void **state)
+{
+    static struct asker a[1 + V2_CHANGES_MAX + 1]; /* the first is proposed */
+    struct lab l;
+    (void)state;
+    open_with_root(&l);
+    l.halted = true;
+    for (size_t i = 0; i < ARRAY_LEN(a); i++)
+        ask(&l, &a[i], "PUT /v2/auth/roles/a", "root:pw", "{\"role\":\"a\"}");
+    assert_int_equal(leave_with(&a[V2_CHANGES_MAX + 1], "too many changes"), 500);
+    l.halted = false;
+    lab_run(&l);
+    assert_int_equal(leave(&a[0]), 201);
+    for (size_t i = 1; i <= V2_CHANGES_MAX; i++)
+        assert_in_range(leave(&a[i]), 400, 409); /* each had its turn, and found the role */
+    lab_close(&l);
+}
+
+static void a_change_that_gets_its_turn_too_late_is_not_made(void **state)
+{
+    struct lab l;
+    struct asker a[3];
+    (void)state;
+    open_with_root(&l);
+    l.halted = true;
+    ask(&l, &a[0], "PUT /v2/auth/roles/a", "root:pw", "{\"role\":\"a\"}");
+    ask(&l, &a[1], "PUT /v2/auth/roles/b", "root:pw", "{\"role\":\"b\"}");
+    l.now_ns++;
+    ask(&l, &a[2], "PUT /v2/auth/roles/c", "root:pw", "{\"role\":\"c\"}");
+    l.now_ns += (uint64_t)V2_CHANGE_MS_MAX * NS_PER_MS; /* no timer runs, so no proposal is late */
+    l.halted = false;
+    lab_run(&l);
+    assert_int_equal(leave(&a[0]), 201);
+    assert_int_equal(leave_with(&a[1], "too many others change"), 500);
+    assert_int_equal(leave(&a[2]), 201);
+    assert_int_equal(status_of(&l, "GET /v2/auth/roles/b", "root:pw", ""), 404);
+    lab_close(&l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +163,9 @@ int main(void)
         cmocka_unit_test(too_many_wrong_passwords_do_not_keep_a_known_one_out),
         cmocka_unit_test(changes_whose_clients_go_leave_nothing_behind),
         cmocka_unit_test(changes_behind_a_log_that_stands_still_are_refused_in_time),
+        cmocka_unit_test(the_password_not_used_for_longest_is_forgotten),
+        cmocka_unit_test(a_change_beyond_those_that_may_wait_is_refused),
+        cmocka_unit_test(a_change_that_gets_its_turn_too_late_is_not_made),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 struct v2_store *lab_new_store(void)
@@ -51,6 +52,15 @@ const char *lab_write(struct lab *l, struct v2_request r)
 const char *lab_set(struct lab *l, const char *path, const char *value)
 {
     return WRITE(l, path, .value = S(value));
+}
+
+void lab_fill(struct lab *l, const char *dir, unsigned nodes)
+{
+    for (unsigned i = 0; i < nodes; i++) {
+        char path[64];
+        snprintf(path, sizeof(path), "%s/%08x", dir, i * 2654435761u);
+        lab_set(l, path, "");
+    }
 }
 
 const char *lab_get(struct lab *l, const char *path, bool recursive)

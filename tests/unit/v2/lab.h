@@ -31,6 +31,8 @@ const char *lab_text(struct lab *l);
 const char *lab_write(struct lab *l, struct v2_request r);
 #define WRITE(l, path_, ...) lab_write(l, (struct v2_request){.path = S(path_), __VA_ARGS__})
 const char *lab_set(struct lab *l, const char *path, const char *value);
+/* So many nodes in a directory, not in the order of their names. */
+void lab_fill(struct lab *l, const char *dir, unsigned nodes);
 const char *lab_get(struct lab *l, const char *path, bool recursive);
 void lab_expire(struct lab *l, int64_t now_ns);
 

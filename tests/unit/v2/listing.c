@@ -71,7 +71,12 @@ static bool read_some(struct v2_store *s, struct rng *rng, struct reading *r)
         v2_get(s, &q, &(struct v2_outcome){0}, &r->wanted);
         r->listing = v2_listing_new(s, &q);
     }
-    enum rc rc = r->listing ? v2_listing_read(r->listing, 1 + rng_below(rng, 150), &r->got) : RC_OK;
+    enum rc rc =
+        r->listing
+            ? v2_listing_read(r->listing,
+                              1 + rng_below(rng, 150) + (rng_below(rng, 8) ? 0 : 2 * V2_NODE_WORK),
+                              &r->got)
+            : RC_OK;
     if (rc == RC_OK)
         return false;
     assert_int_equal(rc, RC_END);
@@ -108,17 +113,41 @@ static struct v2_listing *begin(struct lab *l, const char *path, enum rc wanted)
     return listing;
 }
 
-static void test_too_many_at_once_are_refused(void **state)
+static void test_of_too_many_the_one_read_longest_ago_is_lost(void **state)
 {
-    static struct v2_listing *all[V2_LISTINGS_MAX];
+    static struct v2_listing *all[V2_LISTINGS_MAX + 1];
     struct lab *l = *state;
     lab_set(l, "/d/a", "1");
     for (size_t i = 0; i < V2_LISTINGS_MAX; i++)
         all[i] = begin(l, "/d", RC_OK);
-    v2_listing_free(begin(l, "/d", RC_LIMIT));
-    for (size_t i = 0; i < V2_LISTINGS_MAX; i++)
+    assert_int_equal(v2_listing_read(all[0], 1, &l->json), RC_OK);
+    all[V2_LISTINGS_MAX] = begin(l, "/d", RC_OK);
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        assert_int_equal(v2_listing_read(all[i], 4096, &l->json), i == 1 ? RC_LIMIT : RC_END);
         v2_listing_free(all[i]);
-    v2_listing_free(begin(l, "/d", RC_OK));
+    }
+}
+
+/* Of a listing of /d, those that are empty. */
+static unsigned empty_parts(struct lab *l)
+{
+    struct v2_listing *listing = v2_listing_new(l->store, &(struct v2_query){.path = S("/d")});
+    unsigned n = 0;
+    for (enum rc rc = RC_OK; rc == RC_OK; buf_clear(&l->json)) {
+        rc = v2_listing_read(listing, 10 * V2_NODE_WORK, &l->json);
+        n += l->json.n == 0;
+    }
+    v2_listing_free(listing);
+    return n;
+}
+
+static void test_a_directory_is_sorted_in_parts_and_each_node_once(void **state)
+{
+    struct lab *l = *state;
+    lab_fill(l, "/d", 1000);
+    assert_in_range(empty_parts(l), 98, 100);
+    lab_set(l, "/d/8", "");
+    assert_int_equal(empty_parts(l), 0);
 }
 
 static void fill(struct lab *l, struct slice value)
@@ -155,7 +184,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         LAB_TEST(test_writes_between_parts_do_not_show),
-        LAB_TEST(test_too_many_at_once_are_refused),
+        LAB_TEST(test_of_too_many_the_one_read_longest_ago_is_lost),
+        LAB_TEST(test_a_directory_is_sorted_in_parts_and_each_node_once),
         LAB_TEST(test_one_that_needs_too_much_kept_is_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -48,10 +48,25 @@ static void test_the_bytes_are_those_of_the_format(void **state)
     assert_true(slice_eq(buf_slice(&b), SLICE_LIT(STORED)));
 }
 
+static void test_the_rights_of_v3_follow_those_of_v2(void **state)
+{
+    (void)state;
+    AUTO(buf_fini) struct buf b = {0};
+    struct v2_request r = {.admin_index = 7, .v3_rights = 9};
+    assert_int_equal(v2_request_encode(&r, &b), RC_OK);
+    assert_int_equal(b.p[3], 16);
+    assert_true(slice_eq(slice_skip(buf_slice(&b), 20), SLICE_LIT("\0\7\x09\0\0\0")));
+    r.v3_rights = 0;
+    assert_int_equal(v2_request_decode(buf_slice(&b), &r), RC_OK);
+    assert_int_equal(r.v3_rights, 9);
+    b.p[22] = 0;
+    assert_int_equal(v2_request_decode(buf_slice(&b), &r), RC_MALFORMED);
+}
+
 static void test_what_is_cut_or_unknown_is_refused(void **state)
 {
     (void)state;
-    static const uint8_t changes[][2] = {{0, 4}, {1, 2}, {2, 3}, {3, 16}, {24, 'x'}, {25, '.'}};
+    static const uint8_t changes[][2] = {{0, 4}, {1, 2}, {2, 3}, {3, 32}, {24, 'x'}, {25, '.'}};
     struct v2_request r;
     for (size_t n = 0; n <= sizeof(STORED); n++)
         assert_int_equal(v2_request_decode(slice_of(STORED, n), &r),
@@ -94,6 +109,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_paths_are_made_clean),
         cmocka_unit_test(test_the_bytes_are_those_of_the_format),
+        cmocka_unit_test(test_the_rights_of_v3_follow_those_of_v2),
         cmocka_unit_test(test_what_is_cut_or_unknown_is_refused),
         cmocka_unit_test(test_a_path_has_a_limit),
         cmocka_unit_test(test_only_what_adds_keys_has_a_cost),

@@ -163,6 +163,23 @@ static void test_waiters_have_a_limit_and_outlive_their_store(void **state)
     v2_wait_cancel(&d->w);
 }
 
+static void test_a_large_directory_tells_those_who_wait_within_it(void **state)
+{
+    struct lab *l = *state;
+    lab_fill(l, "/d", V2_REMOVE_AT_ONCE);
+    lab_set(l, "/d/e/_f", "");
+    lab_set(l, "/de", "");
+    WAIT(a, "/d/e/_f", .stream = true);
+    WAIT(b, "/d/never", .stream = true);
+    WAIT(c, "/de", .stream = true);
+    WAIT(d, "/d", .stream = true);
+    WRITE(l, "/d", .method = V2_DELETE, .recursive = true);
+    assert_string_equal(a->seen, "/d");
+    assert_string_equal(b->seen, "");
+    assert_string_equal(c->seen, "");
+    assert_string_equal(d->seen, "/d/d");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +190,7 @@ int main(void)
         LAB_TEST(test_a_stream_that_is_full_goes_on_from_the_history),
         LAB_TEST(test_a_waiter_may_free_itself_or_the_next),
         LAB_TEST(test_waiters_have_a_limit_and_outlive_their_store),
+        LAB_TEST(test_a_large_directory_tells_those_who_wait_within_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -94,7 +94,8 @@ static void test_a_directory_keeps_its_index_and_goes_with_all_in_it(void **stat
         ":4},'prevNode':{'key':'/d','dir':true,'modifiedIndex':4,'createdIndex':4}}");
     assert_int_equal(
         v2_deletes(l->store,
-                   &(struct v2_request){.method = V2_DELETE, .path = S("/d"), .recursive = true}),
+                   &(struct v2_request){.method = V2_DELETE, .path = S("/d"), .recursive = true},
+                   UINT64_MAX),
         3);
     assert_string_equal(WRITE(l, "/d", .method = V2_DELETE, .recursive = true),
                         "{'action':'delete','node':{'key':'/"
