@@ -86,7 +86,9 @@ static void on_deadline(struct timer *t)
 static void nobody_answers(struct io_dial *d)
 {
     char why[128];
-    if (d->name_error)
+    if (d->name_error == EAI_SERVICE)
+        fail(d, RC_NOT_FOUND, "Invalid port");
+    else if (d->name_error)
         fail(d, RC_NOT_FOUND, gai_strerror(d->name_error));
     else
         fail(d, rc_of_errno(d->errnum), strerror_r(d->errnum, why, sizeof(why)));
@@ -267,7 +269,9 @@ static void find(struct io_dial *d)
     bool here = !*d->opt.host || (d->opt.pin_localhost && io_host_is_localhost(d->opt.host));
     const char *host = here ? NULL : d->opt.host;
     resolve_fn *resolve = d->opt.resolve ? d->opt.resolve : getaddrinfo;
-    if (!d->opt.resolve && getaddrinfo(host, d->opt.port, &hints, &all) == 0)
+    if (strtoul(d->opt.port, NULL, 10) > UINT16_MAX) /* glibc would take it modulo 65536 */
+        on_found(d, EAI_SERVICE, NULL);
+    else if (!d->opt.resolve && getaddrinfo(host, d->opt.port, &hints, &all) == 0)
         on_found(d, 0, all);
     else
         d->lookup = lookup_host(d->loop, resolve, host, d->opt.port, on_found, d);

@@ -121,6 +121,11 @@ static void who_is_not_there_is_told_in_the_systems_words(void **state)
     r->listener = NULL;
     struct io_dial_options opt = options(NULL, "127.0.0.1", port);
     refused(r, &opt, "Connection refused");
+    char beyond[8];
+    snprintf(beyond, sizeof(beyond), "%lu", strtoul(port, NULL, 10) % 65536 + 65536);
+    opt.port = beyond;
+    refused(r, &opt, "Invalid port");
+    opt.port = port;
     opt.host = "127.0.0.1 ";
     refused(r, &opt, "Name or service not known");
     opt.path = "/proc/nonexistent/socket";
