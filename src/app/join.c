@@ -132,6 +132,10 @@ static enum rc ask_one(struct asking *a, const char *url, struct found *out, str
     if (rc != RC_OK)
         return rc;
     out->cluster = cluster_in(&version);
+    if (out->cluster == 0 && !strstr((const char *)version.p, "\"etcdserver\""))
+        return err_set(err, RC_MALFORMED,
+                       "%s is no member: its /version is neither moat's nor etcd's; check the port",
+                       url);
     if (out->cluster == 0)
         return err_set(
             err, RC_FOREIGN,

@@ -160,6 +160,9 @@ static void an_etcd_is_not_joined(void **state)
     w.version = "{\"etcdserver\":\"3.4.23\",\"etcdcluster\":\"3.4.0\"}";
     struct joined j = join_with(&w, "");
     expect_refused(&j, RC_FOREIGN, "is an etcd");
+    w.version = "<html>It works!</html>";
+    j = join_with(&w, "");
+    expect_refused(&j, RC_MALFORMED, "is no member");
     close_web(&w);
 }
 
