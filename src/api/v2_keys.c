@@ -154,14 +154,12 @@ static void get(struct asked *q)
     a->v2_keys->counts.reads[query.recursive]++;
     if (answers_long_head(q, &query))
         return;
-    struct v2_listing *listing = v2_listing_new(state_v2(a->state), &query);
-    if (listing) {
-        count_end(a, q, 200);
-        v2_list_answer(q->call, listing);
+    if (v2_get_value(state_v2(a->state), &query, &outcome, &body)) {
+        answer(q, &outcome, &body);
         return;
     }
-    v2_get(state_v2(a->state), &query, &outcome, &body);
-    answer(q, &outcome, &body);
+    count_end(a, q, 200);
+    v2_list_answer(q->call, v2_listing_new(state_v2(a->state), &query));
 }
 
 static void read_done(struct member_read *read, enum rc rc)

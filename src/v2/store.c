@@ -51,22 +51,31 @@ static void get_value(const struct node *n, struct slice path, int64_t now_ns, s
     buf_append_str(json, "}\n");
 }
 
-void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out, struct buf *json)
+bool v2_get_value(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out,
+                  struct buf *json)
 {
     AUTO(buf_fini) struct buf scratch = {0};
     struct slice path = v2_path_clean(q->path, &scratch);
     struct slice cause = {0};
     *out = (struct v2_outcome){.index = s->index};
     struct node *n = v2_tree_find(s, V2_KEYS, path, &out->code, &cause);
+    if (n && n->is.dir)
+        return false;
     s->counts[COUNT_GET + !n]++;
-    if (!json)
-        return;
-    if (!n)
-        v2_error_json(json, out->code, cause, s->index);
-    else if (n->is.dir)
-        list_dir(s, q, json);
-    else
+    if (json && n)
         get_value(n, path, q->now_ns, json);
+    else if (json)
+        v2_error_json(json, out->code, cause, s->index);
+    return true;
+}
+
+void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out, struct buf *json)
+{
+    if (v2_get_value(s, q, out, json))
+        return;
+    s->counts[COUNT_GET]++;
+    if (json)
+        list_dir(s, q, json);
 }
 
 /* ---- For the server itself ---- */

@@ -51,6 +51,9 @@ struct v2_query {
 /* Answer a GET. Listings are always sorted, and lack hidden nodes (names that begin with "_").
  * They are made in one go: a server takes v2/listing.h. json may be NULL. */
 void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out, struct buf *json);
+/* The same, unless the path is a directory's: then false, and nothing is counted or appended. */
+bool v2_get_value(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out,
+                  struct buf *json);
 
 /* Slices are valid until the next change. */
 struct v2_node {
