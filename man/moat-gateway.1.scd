@@ -20,9 +20,9 @@ to another. It is tried again after *--retry-delay*, or as soon as a client find
 gateway does not ask who the members are, nor whether they have a leader.
 
 An endpoint that resolves to the gateway's own address is refused at the start, and deactivated if it
-does so later. One that leads back through other gateways is deactivated, too. To find that out, an endpoint that has said
-nothing on 64 connections in a row is sent *GET /version?moat-gateway=*_NUMBER_, without TLS, on a connection of
-its own; a member with TLS may log that as a failed handshake.
+does so later. One that leads back through other gateways is deactivated, too. To find that out, an
+endpoint that has said nothing on 64 connections in a row is sent *GET /version?moat-gateway=*_NUMBER_,
+without TLS, on a connection of its own; a member with TLS may log that as a failed handshake.
 
 The log goes to standard error.
 

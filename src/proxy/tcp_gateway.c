@@ -4,6 +4,7 @@
 #include "io/dial.h"
 #include "io/listener.h"
 #include "io/pour.h"
+#include "io/random.h"
 #include "tls/layer.h"
 #include "tunnel/splice.h"
 
@@ -41,7 +42,7 @@ struct tcp_gateway {
     struct remote remotes[BALANCE_MAX];
     uint64_t proven; /* sets of them */
     uint64_t active;
-    uint64_t probed;
+    uint64_t probed;  /* their probe counts: they have not answered since it was made */
     uint64_t looping; /* they lead back here, and get no client even as the last */
     struct log_sparse dropped;
     bool closing;
@@ -284,6 +285,16 @@ static void on_unprobed(void *arg, enum rc rc, const char *why)
     r->probe_ns = 0;
 }
 
+/* Who knows it can deactivate the endpoint, so it is a secret, and is not used again. */
+static void make_probe(struct remote *r)
+{
+    uint64_t number = 0;
+    io_random(&number, sizeof(number));
+    snprintf(r->probe, sizeof(r->probe),
+             "GET /version?moat-gateway=%016" PRIx64 " HTTP/1.0\r\n\r\n", number);
+    r->gateway->probed |= r->bit;
+}
+
 static void count_connection(struct remote *r)
 {
     struct tcp_gateway *g = r->gateway;
@@ -291,7 +302,8 @@ static void count_connection(struct remote *r)
         return;
     r->unanswered = 0;
     r->probe_ns = env_now_ns(g->env) + (uint64_t)GATEWAY_PROBE_MS * NS_PER_MS;
-    g->probed |= r->bit;
+    if (!(g->probed & r->bit))
+        make_probe(r);
     dial(r,
          (struct io_dial_options){
              .arg = r, .allows = remote_allows, .on_connect = on_probing, .on_fail = on_unprobed});
@@ -301,17 +313,19 @@ static void on_answer(struct passenger *p, struct slice bytes)
 {
     (void)bytes;
     p->remote->unanswered = 0;
+    p->gateway->probed &= ~p->remote->bit;
 }
 
 static void on_request(struct passenger *p, struct slice bytes)
 {
     struct tcp_gateway *g = p->gateway;
     for (struct remote *r = g->remotes; g->probed && r < g->remotes + g->balance.n; r++) {
-        if (!slice_eq(bytes, slice_str(r->probe)))
+        if (!(g->probed & r->bit) || !slice_is(bytes, r->probe))
             continue;
         deactivate(r, "it leads back to this gateway, and connections would go round for ever: "
                       "give each gateway the addresses of members");
         g->looping |= r->bit;
+        g->probed &= ~r->bit;
         r->probe_ns = 0;
     }
 }
@@ -428,8 +442,6 @@ static void add_remote(struct tcp_gateway *g, const struct tcp_gateway_endpoint 
     snprintf(r->port, sizeof(r->port), "%u", at->port);
     snprintf(r->address, sizeof(r->address), strchr(at->host, ':') ? "[%s]:%u" : "%s:%u", at->host,
              at->port);
-    snprintf(r->probe, sizeof(r->probe),
-             "GET /version?moat-gateway=%016" PRIx64 " HTTP/1.0\r\n\r\n", rng_u64(g->env->rng));
     g->balance.v[i].priority = at->priority;
     g->balance.v[i].weight = at->weight;
     g->balance.last = i; /* so the first one begins */

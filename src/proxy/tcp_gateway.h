@@ -9,7 +9,8 @@
  *
  * Gateways that lead to each other make connections without end, on which nobody answers. Nothing
  * can be added to a client's bytes, so an endpoint that looks like this gets a probe, on a
- * connection of its own. If the probe comes in at the listener, the endpoint is deactivated. */
+ * connection of its own. If the probe comes in at the listener before the endpoint has
+ * answered any client, the endpoint is deactivated. */
 #ifndef MOAT_PROXY_TCP_GATEWAY_H
 #define MOAT_PROXY_TCP_GATEWAY_H
 

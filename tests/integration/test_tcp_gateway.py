@@ -165,6 +165,7 @@ def quiet(scratch):
         for client in clients:
             client.shutdown(socket.SHUT_WR)
         same([client.recv(9) for client in clients], [b"!"] * 70)
+    same([gateway.talk(heard[0]), gateway.talk()], [b"!"] * 2, "who has seen the probe has no power")
     check("deactivated" not in gateway.log(), gateway.log())
 
 
