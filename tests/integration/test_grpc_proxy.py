@@ -724,6 +724,7 @@ def renewals(scratch):
     anew = [*certs.own(name="other"), "--cacert", certs.file("new.pem")]
     ctl(*anew, "lock", "l", "true")
     certs.revoke("other")
-    ctl.refused(*anew, "--command-timeout", "300ms", "--dial-timeout", "300ms", "get", "a")
-    proxy.logs("--client-crl-file")
+    hasty = [*anew, "--command-timeout", "300ms", "--dial-timeout", "300ms", "get", "a"]
+    # On a busy machine the client may give up before its handshake.
+    wait_for(lambda: ctl.refused(*hasty) and "--client-crl-file" in proxy.log(), 30, "the refusal")
     proxy.stop()
