@@ -2,6 +2,7 @@
 
 #include "api/access.h"
 #include "api/v2_accounts.h"
+#include "state/v2.h"
 #include "v2/path.h"
 
 #define NO_RIGHTS     "Insufficient credentials"
@@ -30,6 +31,7 @@ bool v2_rights_lapsed(struct api *a, struct v2_request *out)
                                .root = V2_ADMIN,
                                .path = SLICE_LIT(V2_ACCOUNTS_SWITCH),
                                .value = slice_str(stays ? V2_ACCOUNTS_ON : "")};
+    state_v2_note_rights(a->state, out);
     return true;
 }
 

@@ -1,6 +1,7 @@
 /* What happens between a request for v2 keys and its answer: rights change, clients go or stall. */
 #include "api/v2_keys.h"
 
+#include "api/v2_accounts.h"
 #include "member/v2.h"
 #include "v2/listing.h"
 #include "v2_asker.h"
@@ -63,6 +64,36 @@ static void ignore(struct member_proposal *p, struct state_reply *reply, enum me
     (void)p;
     (void)why;
     buf_fini(&reply->body);
+}
+
+static void propose_switch(struct lab *l, struct member_proposal *p, const char *to)
+{
+    static const struct member_proposal_ops ops = {.done = ignore};
+    const struct v2_request r = {
+        .root = V2_ADMIN, .path = SLICE_LIT(V2_ACCOUNTS_SWITCH), .value = slice_str(to)};
+    p->ops = &ops;
+    assert_true(member_propose_v2(l->member, p, &r, 0));
+    lab_run(l);
+}
+
+/* AuthEnable first ends an earlier opening of v2, also if it fails then, as here for lack of root.
+ */
+static void the_end_of_an_opening_does_not_undo_a_later_change(void **state)
+{
+    struct lab l;
+    struct member_proposal p;
+    (void)state;
+    lab_open(&l, NULL);
+    propose_switch(&l, &p, V2_ACCOUNTS_OPENED);
+    lab_pass_ms(&l, 500);
+    l.halted = true;
+    propose_switch(&l, &p, V2_ACCOUNTS_ON);
+    (void)lab_call(&l, AUTH "AuthEnable", &wire_auth_enable_request,
+                   &(struct pb_auth_enable_request){0});
+    l.halted = false;
+    lab_pass_ms(&l, 500);
+    assert_int_equal(v2_accounts_switch(state_v2(l.state)), V2_SWITCH_ON);
+    lab_close(&l);
 }
 
 static void put(struct lab *l, const char *path, size_t bytes)
@@ -131,6 +162,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_write_is_judged_by_the_rights_at_its_place_in_the_log),
         cmocka_unit_test(v3s_authentication_stops_the_writes_behind_it),
+        cmocka_unit_test(the_end_of_an_opening_does_not_undo_a_later_change),
         cmocka_unit_test(no_answer_is_made_that_nobody_gets),
         cmocka_unit_test(a_stalled_listing_makes_way_and_is_broken_off),
     };
