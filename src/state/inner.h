@@ -112,8 +112,8 @@ MUST_USE enum rc downgrade_restore(struct state *s, struct err *err);
 
 MUST_USE enum rc state_v2_dispatch(struct state *s, const struct raft_request *r,
                                    struct state_reply *reply);
-/* Add its changed rows to what is pending. */
 bool state_v2_turn(struct state *s); /* as state_turn */
+/* Add its changed rows to what is pending. */
 void state_v2_save(struct state *s);
 MUST_USE enum rc state_v2_restore(struct state *s, struct err *err);
 

@@ -20,7 +20,7 @@
 #define V2_HISTORY_BYTES_MAX (16u << 20) /* … unless they are larger together; the last stays */
 #define V2_EXPIRE_MAX        500u        /* nodes that one request lets expire */
 #define V2_REMOVE_AT_ONCE    2000u /* nodes that one removal frees; after so many none expires */
-/* Bytes that are copied in the time that it takes to free or to sort a node. */
+/* Bytes that are copied in the time that it takes to make, free or sort a node. */
 #define V2_NODE_WORK 512u
 
 struct v2_store;
@@ -31,7 +31,7 @@ void v2_store_free(struct v2_store *s);
 /* Carry out a decoded request, and tell the waiters. json may be NULL; V2_EXPIRE has no body. */
 void v2_apply(struct v2_store *s, const struct v2_request *r, struct v2_outcome *out,
               struct buf *json);
-/* Grows by the bytes that requests have made the store copy, and V2_NODE_WORK for a freed node. */
+/* Grows by the bytes that requests have made it copy, and V2_NODE_WORK for a node made or freed. */
 uint64_t v2_work(const struct v2_store *s);
 
 /* A large directory is gone at once, but its nodes are freed later: so many by each v2_tidy. The

@@ -139,6 +139,7 @@ static void add_node(struct write *w, enum action action, struct node *dir, stru
     while (rest.n > 0) {
         struct slice name = v2_path_take(&rest);
         dir = v2_tree_add(s, dir, name, s->next_id++, rest.n > 0 ? &between : &is);
+        s->work += V2_NODE_WORK;
     }
     publish(w, event_of(w, action, NULL, is));
 }

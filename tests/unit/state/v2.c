@@ -135,6 +135,19 @@ static void small_entries_with_large_answers_leave_others_a_turn(void **state)
     lab_close(&l);
 }
 
+static void short_entries_that_make_many_nodes_leave_others_a_turn(void **state)
+{
+    (void)state;
+    struct lab l;
+    AUTO(buf_fini) struct buf path = {0};
+    open_with_turns(&l);
+    for (size_t i = 0; i < l.keys_at_once; i++)
+        buf_append_str(&path, "/a");
+    assert_int_equal(turns_for(&l, (struct v2_request){.path = buf_slice(&path)}), 0);
+    assert_int_equal(turns_for(&l, (struct v2_request){.path = SLICE_LIT("/b")}), 1);
+    lab_close(&l);
+}
+
 static void remove_large_directory(struct lab *l)
 {
     for (size_t i = 0; i < V2_REMOVE_AT_ONCE + 20 * l->keys_at_once; i++) {
@@ -171,6 +184,7 @@ int main(void)
         cmocka_unit_test(values_count_for_the_quota_until_they_are_deleted),
         cmocka_unit_test(a_start_finds_the_same_or_refuses),
         cmocka_unit_test(small_entries_with_large_answers_leave_others_a_turn),
+        cmocka_unit_test(short_entries_that_make_many_nodes_leave_others_a_turn),
         cmocka_unit_test(entries_and_batches_wait_until_a_directory_is_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
