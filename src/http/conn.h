@@ -14,11 +14,9 @@
 
 #include <stdalign.h>
 
-#define HTTP_PEER_MAX     64u  /* bytes kept of the peer's address */
-#define HTTP_STREAM_FIRST 512u /* bytes of arena inside a stream: a gRPC request's headers */
-#define HTTP_STREAM_FIRST_H1                                                                       \
-    1536u /* … and both heads of HTTP/1, which has one stream at a time                          \
-           */
+#define HTTP_PEER_MAX           64u   /* bytes kept of the peer's address */
+#define HTTP_STREAM_FIRST       512u  /* bytes of arena inside a stream: a gRPC request's headers */
+#define HTTP_STREAM_FIRST_H1    1536u /* … both heads of HTTP/1, which has one stream at a time */
 #define HTTP_HEADER_COUNT_FIRST 8u
 #define HTTP_HEADER_OVERHEAD    32u /* RFC 9113 6.5.2: added to each header's name and value */
 #define HTTP_RESPONSE_HEADERS   32u /* headers, or trailers, of one response */

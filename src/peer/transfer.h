@@ -10,11 +10,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define TRANSFER_PART_BYTES (32u << 10)
-#define TRANSFER_WINDOW_BYTES                                                                      \
-    (8u << 20) /* sent, and not known to be on the other member's disk                             \
-                */
-#define TRANSFER_BYTES_MAX (1ull << 40)
+#define TRANSFER_PART_BYTES   (32u << 10)
+#define TRANSFER_WINDOW_BYTES (8u << 20) /* sent, and not known to be on the other's disk */
+#define TRANSFER_BYTES_MAX    (1ull << 40)
 
 #define TRANSFER_CHECKED_AT 5u /* in a part: what follows its kind and its checksum */
 
