@@ -140,7 +140,8 @@ void expiry_step(struct member *m);
 
 /* voters.c */
 void voters_follow(struct member *m);
-void voters_leave(struct member *m); /* tell once if this member was removed */
+bool voters_removed_by(struct slice command); /* may some be? */
+void voters_leave(struct member *m);          /* tell once if this member was removed */
 /* Propose to remove all other members, if there are any, and log each. */
 void voters_forget_others(struct member *m);
 

@@ -249,6 +249,7 @@ static struct quorum *make_quorum(struct member *m)
                                                .on_apply = on_apply,
                                                .on_drop = on_drop,
                                                .check = check_entry,
+                                               .removes = voters_removed_by,
                                                .wake = on_wake,
                                                .on_snapshot = on_snapshot,
                                                .on_fatal = on_fatal});

@@ -21,6 +21,13 @@ void voters_follow(struct member *m)
     quorum_members(m->quorum, all, ms->n);
 }
 
+bool voters_removed_by(struct slice command)
+{
+    struct raft_request r;
+    return raft_request_parse(command, &r) == RC_OK &&
+           (r.field == RAFT_REQUEST_MEMBER_REMOVE || r.field == RAFT_REQUEST_MEMBER_ALONE);
+}
+
 void voters_leave(struct member *m)
 {
     if (m->left || !member_has_left(m, m->id.member))

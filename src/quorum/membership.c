@@ -152,6 +152,18 @@ static bool may_change(const struct quorum *q)
            (driver_sole_voter(q) || q->applied_term == raft_current_term(&q->raft));
 }
 
+/* Who is removed, and in no configuration up to there, ends for good. So no configuration behind
+ * that entry may bring it in: its vote would be needed, and never come. */
+static bool removal_is_under_way(const struct quorum *q)
+{
+    for (uint64_t i = q->applied + 1; q->opt.removes && i < tail_next(&q->tail); i++) {
+        const struct tail_entry *e = tail_at(&q->tail, i);
+        if (e->kind == WAL_COMMAND && q->opt.removes(buf_slice(&e->body)))
+            return true;
+    }
+    return false;
+}
+
 void membership_follow(struct quorum *q)
 {
     struct buf body = {0};
@@ -159,7 +171,7 @@ void membership_follow(struct quorum *q)
     if (q->wanted_n == 0 || q->unfinished || !may_change(q))
         return;
     raft_id id = first_difference(q);
-    if (id == 0)
+    if (id == 0 || (!find_configured(&q->raft.configuration, id) && removal_is_under_way(q)))
         return;
     change(q, id, &body);
     driver_submit(q, WAL_CHANGE, &body);

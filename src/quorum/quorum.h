@@ -63,6 +63,8 @@ struct quorum_options {
     /* Can this member apply a command that a peer, or an earlier run, has written? err completes
      * "entry 12 ". NULL: always. */
     enum rc (*check)(void *arg, struct slice body, struct err *err);
+    /* May this command, once it is applied, take a member away? NULL: none does. */
+    bool (*removes)(struct slice body);
     /* There is something to send to that member: quorum_emit gives it. Not needed by a member that
      * is never connected to any. */
     void (*wake)(void *arg, uint64_t to);

@@ -114,6 +114,11 @@ static void on_fatal(void *arg, const char *sentence)
 }
 
 /* What says "unknown" is of a later version. */
+static bool removes(struct slice body)
+{
+    return slice_has_prefix(body, SLICE_LIT("remove"));
+}
+
 static enum rc check(void *arg, struct slice body, struct err *err)
 {
     (void)arg;
@@ -134,6 +139,7 @@ enum rc lab_start(struct lab *l)
                                                     .on_apply = on_apply,
                                                     .on_drop = on_drop,
                                                     .check = check,
+                                                    .removes = removes,
                                                     .wake = wake,
                                                     .on_snapshot = on_snapshot,
                                                     .on_fatal = on_fatal});

@@ -101,6 +101,28 @@ static void what_is_on_its_way_waits_for_the_new_majority(void **state)
     lab_fini(l);
 }
 
+static void shrink_within(struct lab *l)
+{
+    if (strcmp(l->seen[l->seen_n - 1].text, "remove") == 0)
+        quorum_members(l->quorum, alone, 1);
+}
+
+/* It would learn of its removal first, and end: no majority would be left. */
+static void who_is_removed_at_once_never_votes(void **state)
+{
+    (void)state;
+    struct lab *l = member(1);
+    l->on_apply = shrink_within;
+    lab_propose(l, "remove", l);
+    quorum_flush(l->quorum);
+    quorum_members(l->quorum, both, 2);
+    assert_int_equal(quorum_majority(l->quorum).voters, 1);
+    lab_propose(l, "after", l);
+    lab_run(l);
+    assert_int_equal(applied(l, "after"), 1);
+    lab_fini(l);
+}
+
 /* Storage lags, and nobody is there to say what is committed: the log says it. */
 static void a_restart_takes_nothing_back(void **state)
 {
@@ -342,6 +364,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(with_a_second_voter_nothing_commits_alone),
         cmocka_unit_test(what_is_on_its_way_waits_for_the_new_majority),
+        cmocka_unit_test(who_is_removed_at_once_never_votes),
         cmocka_unit_test(a_restart_takes_nothing_back),
         cmocka_unit_test(a_change_that_was_lost_is_made_again),
         cmocka_unit_test(what_was_committed_together_is_applied_first),
