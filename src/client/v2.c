@@ -289,8 +289,11 @@ static enum rc redirect(struct client_v2_call *call, struct err *why)
     return RC_AGAIN;
 }
 
+/* A server's error counts with its body, which says why and may come later. */
 static bool awaits_head(const struct client_v2_call *call)
 {
+    if (call->exchange->status >= 500)
+        return call->exchange->rc == RC_AGAIN;
     return call->request.waits ? !call->exchange->sent : call->exchange->status == 0;
 }
 
@@ -304,6 +307,8 @@ static enum rc judge(struct client_v2_call *call, struct err *why)
         return redirect(call, why);
     if (x->status == 407)
         return err_set(why, RC_CLOSED, "the proxy refuses: 407 Proxy Authentication Required");
+    if (x->status >= 500 && awaits_head(call) && client_now_ns() < call->head_deadline_ns)
+        return RC_AGAIN;
     if (x->status == 500 || x->status == 503)
         return err_set(why, RC_CLOSED, "client: etcd member %s has no leader", url);
     if (x->status >= 500)

@@ -6,6 +6,7 @@ import re
 import signal
 import socket
 import subprocess
+import time
 
 import etcd
 from certificates import Certificates
@@ -326,6 +327,15 @@ def _(scratch):
         web.act = lambda request, s=status: request.answer("\n<html>hello</html>", s)
         compare(scratch, web, web, "--debug set a 1\nmember list\ncluster-health\nuser list\nauth enable")
         has(ctl("--endpoints", web.url, "ls", status=4), f"moat: the answer is HTML (status {status})")
+
+    def late_body(request):
+        request.answer("", 502, **{"Content-Length": 6})
+        time.sleep(0.1)
+        request.wfile.write(b"<html>")
+
+    web.act = late_body
+    has(ctl("--endpoints", web.url, "--timeout", "30s", "--total-timeout", "60s", "ls", status=4),
+        "moat: the answer is HTML")
 
 
 @test("help, completion and the manual name every command and option that etcdctl's help does")
