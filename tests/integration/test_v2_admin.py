@@ -390,11 +390,11 @@ def gate(scratch):
     same(ask(other, *enable, who=V3_ROOT), (409, '{"message":"auth: already enabled"}'))
     other.kill()
     other.start()
-    wait_for(lambda: ask(other, "GET", "/v2/auth/enable")[0] == 200, 30, "it to be open")
+    wait_for(lambda: ask(other, "GET", "/v2/keys/k?quorum=true", who=ROOT)[0] == 200, 30,
+             "it to have caught up")
     same([ask(other, "GET", "/v2/keys/k", who=who)[0] for who in (None, "plain:p", ROOT, V3_ROOT)],
          [401, 401, 200, 200])
 
-    wait_for(lambda: ask(other, "GET", "/v2/members/leader")[0] == 200, 30, "a leader")
     for who in (None, ROOT):
         for member in must(other, "GET", "/v2/members", who=who)["members"]:
             same((member["name"], member["peerURLs"], len(member["clientURLs"])), ("", [], 1))
