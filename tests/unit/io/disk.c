@@ -180,7 +180,7 @@ static void allocates_where_fallocate_is_not(void **state)
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFEXITED(status));
     if (WEXITSTATUS(status) == SKIPPED)
-        skip();
+        skip(); /* this kernel cannot forbid a system call */
     assert_int_equal(WEXITSTATUS(status), 0);
 }
 
@@ -251,7 +251,7 @@ static void permission_is_told(void **state)
     assert_int_equal(chmod(p->dir, 0700), 0);
     assert_true(WIFEXITED(status));
     if (WEXITSTATUS(status) == SKIPPED)
-        skip();
+        skip(); /* root cannot become nobody here, and is refused nothing */
     assert_int_equal(WEXITSTATUS(status), 0);
 }
 

@@ -76,7 +76,7 @@ static void a_key_is_not_for_another_group_than_before(void **state)
     struct stat st;
     (void)state;
     if (geteuid() != 0)
-        skip();
+        skip(); /* needs root */
     assert_int_equal(pki_file_write("a", SLICE_LIT("old"), PKI_FILE_SECRET, NULL), RC_OK);
     assert_int_equal(chmod("a", 0640), 0);
     assert_int_equal(chown("a", 65534, 4711) + chown(".", 65534, 65534), 0);
