@@ -222,7 +222,7 @@ static void on_ready(void *arg)
     ssh_session_say(r->session, part(r));
     ssh_session_keep_alive(r->session, RELAY_PROBE_MS, RELAY_PROBES);
     if (r->opt.listen && listen_at(r, *r->opt.listen) != RC_OK)
-        ssh_session_end(r->session, SSH_REASON_APPLICATION, "it cannot listen");
+        ssh_session_end(r->session, SSH_REASON_APPLICATION, r->err.text);
 }
 
 static void on_said(void *arg, const char *line, bool show)
