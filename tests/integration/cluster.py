@@ -85,6 +85,11 @@ class Cluster:
         wait_for(lambda: member.listens() or not member.alive(), LEAD_S_MAX, f"{member.name} to start")
         member.must_live()
 
+    def trims(self, member):
+        """After a start its whole log is on offer, until the first batch; a snapshot waits for that."""
+        self.client(member).put(b"later", b"")
+        self.ctl(member)("snapshot", "save", self.scratch.sub("trimmed.db"))
+
     # ---- Who is who ----
 
     def alive(self):

@@ -69,9 +69,13 @@ class Grown(Cluster):
         self.first = self.start().leader()
         for n in range(KEYS):
             self.client(self.first).put(b"k%d" % n, os.urandom(VALUE_BYTES))
+        self.shorten_log()
+
+    def shorten_log(self):
         self.client(self.first).channel.close()
-        self.first.stop()  # all is stored, and the log trimmed
+        self.first.stop()  # all is stored
         self.start()
+        self.trims(self.first)
 
     def join(self, member, url=None, **steps):
         """Start it as a learner; steps: what becomes of its install."""
@@ -178,6 +182,7 @@ def forced(scratch):
         member.stop()
         member.start()
     cluster.first = cluster.leader(but=first)
+    cluster.trims(cluster.first)
     first.process.send_signal(signal.SIGCONT)
     first.logs("server.state_installed")
     cluster.catches_up(first)

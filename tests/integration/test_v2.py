@@ -476,8 +476,9 @@ def install(scratch):
     first.start()
     keys = Keys(first)
     index = [keys.put("/k", "x" * 200000) for _ in range(40)][-1]["modifiedIndex"]
-    first.stop()  # the log's first segment is full, and goes
+    first.stop()
     first.start()
+    cluster.trims(first)
     member.process.send_signal(signal.SIGCONT)
     wait_for(lambda: member.log().count("server.state_installed") > installs, 30, "its state")
     for answer in open_ones:

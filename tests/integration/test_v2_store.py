@@ -81,9 +81,7 @@ def learner(scratch):
     wanted = fill(cluster.first)
     for n in range(40):
         cluster.client(cluster.first).put(b"later", b"%d" % n)
-    cluster.client(cluster.first).channel.close()
-    cluster.first.stop()  # the log is trimmed
-    cluster.start()
+    cluster.shorten_log()
     member = cluster.make()
     cluster.join(member)
     cluster.catches_up(member)
