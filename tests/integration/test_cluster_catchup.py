@@ -97,9 +97,11 @@ class Grown(Cluster):
         def has_all():
             member.must_live()
             client = self.client(member)
-            with contextlib.suppress(client.grpc.RpcError):
+            try:
                 return [(kv.key, kv.value) for kv in client.prefix(b"k", serializable=True).kvs] == wanted
-            return False
+            except client.grpc.RpcError:  # an install has cut it off; gRPC's library may never try again
+                self.clients.pop(member.process.pid).channel.close()
+                return False
 
         wait_for(has_all, LEAD_S_MAX, f"{member.name} to catch up")
 
