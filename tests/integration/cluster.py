@@ -72,13 +72,47 @@ class Cluster:
         return member
 
     def start(self):
-        """Start all at once, and wait until they have a leader."""
+        """Start all at once, and wait until they have a leader and each has caught up."""
         for member in self.members:
             member.spawn()
         for member in self.members:
             self.comes_up(member)
         self.leader()
+        self.caught_up(*self.members)
         return self
+
+    def start_member(self, *members):
+        """Start members that are new or have been stopped, and wait until they have caught up."""
+        for member in members:
+            member.spawn()
+        self.caught_up(*members)
+
+    def caught_up(self, *members):
+        """The barrier after a start: wait until each member has all that was committed before.
+
+        An open port does not show that, and neither does a known leader. A linearizable read does.
+        It goes through a new client, because an old one may still be waiting to reconnect."""
+        for member in members:
+            self.comes_up(member)
+        for member in members:
+            wait_for(lambda m=member: self._reads(m), LEAD_S_MAX, f"{member.name} to catch up")
+
+    def _reads(self, member):
+        member.must_live()
+        with member.client() as client:
+            try:
+                client.range(b"caught up", timeout=5)
+                return True
+            except client.grpc.RpcError as error:
+                if error.code().name in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
+                    return False
+        # A learner refuses the read, and so does a member with an alarm or one that wants a login.
+        return self._applied_all(member)
+
+    def _applied_all(self, member):
+        committed = self.status(self.leader())
+        own = self.status(member)
+        return committed and own and own.raft_applied_index >= committed.raft_index
 
     @staticmethod
     def comes_up(member):
