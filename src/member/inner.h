@@ -55,6 +55,12 @@ struct member {
         struct timer look;
         uint64_t again_ns; /* after one that did not get through */
     } expiry;              /* of v2 nodes */
+    struct {
+        struct read_waiter read; /* the first linearizable read since the start */
+        bool confirmed;          /* that read has succeeded */
+        bool all;                /* MEMBER_SERVES_ALL */
+        uint64_t leaderless_ns;  /* the start, or the last turn with a leader */
+    } serving;
     uint64_t trimmed;
     uint64_t log_kept_ns; /* until then nothing more is */
     uint64_t stored_ns;   /* when storage last answered, or had nothing to do */
@@ -134,6 +140,11 @@ void read_refuse_all(struct member *m);
 
 /* publish.c: tell the others our name and client URLs, if they do not know them. */
 void publish_step(struct member *m);
+bool publish_is_known(const struct member *m, const struct pb_member *noted);
+
+/* serving.c */
+void serving_begin(struct member *m);
+bool serving_step(struct member *m); /* true: the member has just begun to serve everything */
 
 /* v2.c: on the leader, propose to remove the v2 nodes whose time is up. */
 void expiry_step(struct member *m);

@@ -343,6 +343,7 @@ static void begin(struct member *m)
     m->compare = compare_new(m, on_fatal);
     note_leader(m);
     mind_leases(m);
+    serving_begin(m);
 }
 
 enum rc member_open(const struct member_options *opt, struct member **out, struct err *err)
@@ -415,7 +416,8 @@ bool member_turn(struct member *m)
     propose_waiting(m);
     quorum_flush(m->quorum);
     leave_lead_if_storage_hangs(m);
-    return state_turn(m->state);
+    bool began_serving = serving_step(m);
+    return state_turn(m->state) || began_serving;
 }
 
 /* ---- Stop ---- */

@@ -6,7 +6,7 @@
 
 #define AGAIN_MS 1000u /* after one that did not get through */
 
-static bool is_known(const struct member *m, const struct pb_member *noted)
+bool publish_is_known(const struct member *m, const struct pb_member *noted)
 {
     const struct member_options *opt = &m->opt;
     bool same = slice_eq(noted->name, slice_str(opt->name)) &&
@@ -53,6 +53,6 @@ void publish_step(struct member *m)
 {
     const struct pb_member *noted = members_find(state_members(m->state), m->id.member);
     if (m->opt.name && noted && !m->publishing && quorum_route(m->quorum) != 0 &&
-        env_now_ns(m->env) >= m->publish_ns && !is_known(m, noted))
+        env_now_ns(m->env) >= m->publish_ns && !publish_is_known(m, noted))
         publish(m);
 }
