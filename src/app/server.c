@@ -239,6 +239,7 @@ static enum rc open_member(struct server *s, struct err *err)
             .heartbeat_ms = (uint32_t)c->heartbeat_interval_ms,
             .alone = c->force_new_cluster && !s->others.received, /* not at an install */
             .no_pre_vote = !c->pre_vote,
+            .raises_new_cluster = true,
             .patient = !c->initial_election_tick_advance,
             .compare_ns = durations_positive(c->corrupt_check_ns),
             .compare_compactions_ns =

@@ -152,7 +152,7 @@ static enum rc forwarded(struct member *m, uint64_t from, struct rd *r, struct e
     struct slice entry = r->in;
     if (r->failed || entry.n > WAL_ENTRY_BYTES_MAX || raft_request_parse(entry, &request) != RC_OK)
         return RC_MALFORMED;
-    enum rc rc = entry_check(entry, ENTRY_VERSION, err);
+    enum rc rc = entry_check(entry, m->opt.level_max, err);
     if (rc != RC_OK || !quorum_is_leader(m->quorum) || term != quorum_term(m->quorum))
         return rc;
     struct foreign *f = mem_zalloc(sizeof(*f));
@@ -161,6 +161,8 @@ static enum rc forwarded(struct member *m, uint64_t from, struct rd *r, struct e
                                            .member = m,
                                            .id = request.id,
                                            .origin = origin ^ from,
+                                           .field = request.field,
+                                           .forwarded = true,
                                            .stays = true,
                                            .term = term,
                                            .new_bytes = (size_t)new_bytes,

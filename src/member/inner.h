@@ -4,7 +4,9 @@
 
 #include "base/err.h"
 #include "member/compactor.h"
+#include "member/level.h"
 #include "member/member.h"
+#include "state/members.h"
 #include "wire/raft_request.h"
 
 #define MEMBER_OVERDUE_LOOK_MS 500u
@@ -61,6 +63,17 @@ struct member {
         bool all;                /* MEMBER_SERVES_ALL */
         uint64_t leaderless_ns;  /* the start, or the last turn with a leader */
     } serving;
+    struct {
+        struct level_peer {
+            uint64_t id;
+            struct member_support support;
+        } peers[MEMBERS_MAX + 1];
+        size_t peer_n;
+        unsigned logged;                 /* the highest raise that was on its way into this log */
+        struct member_proposal proposal; /* the automatic raise of a new cluster */
+        bool proposing;
+        uint64_t retry_ns;
+    } level;
     uint64_t trimmed;
     uint64_t log_kept_ns; /* until then nothing more is */
     uint64_t stored_ns;   /* when storage last answered, or had nothing to do */
@@ -133,6 +146,12 @@ enum member_message {
     MEMBER_MESSAGE_HASH, /* compare.h */
     MEMBER_MESSAGE_HASHED
 };
+
+/* level.c */
+void level_note_entry(struct member *m, struct slice entry); /* before it goes into the log */
+/* Does the cluster level allow this proposal now? */
+bool level_allows(const struct member *m, const struct member_proposal *p);
+void level_step(struct member *m); /* on the leader of a new cluster, propose the raise */
 
 /* read.c */
 void read_give_up(struct member *m, uint64_t now);

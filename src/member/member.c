@@ -206,14 +206,23 @@ static enum rc open_state(struct member *m, struct state_restored *restored, str
                                                  .on_flushed = on_flushed,
                                                  .on_storage = on_storage});
     rc = state_restore(m->state, restored, err);
+    if (rc == RC_OK && state_level(m->state) > m->opt.level_max)
+        rc = err_set(err, RC_VERSION,
+                     "%s is at cluster level %u, but this moat supports only level %u; run the "
+                     "version that wrote it, or a newer one",
+                     m->opt.storage_name, state_level(m->state), m->opt.level_max);
     return m->opt.loaded ? m->opt.loaded(m->opt.arg, rc, restored->index, err) : rc;
 }
 
-/* Check an entry that others wrote. A cluster of this member alone has its version. */
+/* Check an entry that a peer or an earlier run wrote. member/level.h explains the level used. */
 static enum rc check_entry(void *arg, struct slice body, struct err *err)
 {
-    (void)arg;
-    return entry_check(body, ENTRY_VERSION, err);
+    struct member *m = arg;
+    enum rc rc = entry_check(body, m->opt.level_max, err);
+    if (rc == RC_OK && m->level.logged < m->opt.level_max &&
+        state_level(m->state) < m->opt.level_max)
+        level_note_entry(m, body);
+    return rc;
 }
 
 /* Restored data know with whom their new cluster begins. */
@@ -291,6 +300,10 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
     if (rc == RC_OK && found.torn)
         log_info(m->env->log, "wal.torn_tail", "note",
                  STR("the end of the log was cut: an unfinished write, never acknowledged"));
+    /* Term 1 is the term of the founding entries: the cluster has never had a leader. */
+    if (rc == RC_OK && m->opt.raises_new_cluster && !m->opt.joins &&
+        (restored->restored || found.hard.term <= 1))
+        state_set_founding_level(m->state, m->opt.level_max);
     if (rc == RC_OK)
         rc = quorum_start(m->quorum, m->wal, &found,
                           &(struct quorum_snapshot){.index = restored->index,
@@ -351,6 +364,7 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     struct member *m = mem_zalloc(sizeof(*m));
     struct state_restored restored = {0};
     *m = (struct member){.opt = *opt, .env = opt->env, .leader = NOBODY_TOLD};
+    m->opt.level_max = opt->level_max ? opt->level_max : LEVEL_NEWEST;
     take_address(m, mem_strdup(opt->address));
     m->overdue.fire = look_for_overdue;
     m->next_id = rng_u64(opt->env->rng);
@@ -411,6 +425,7 @@ bool member_turn(struct member *m)
     mind_leases(m);
     voters_leave(m);
     asks_step(m);
+    level_step(m);
     publish_step(m);
     expiry_step(m);
     propose_waiting(m);

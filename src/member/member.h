@@ -43,12 +43,14 @@ struct member_options {
     uint32_t heartbeat_ms;                /* 0: QUORUM_HEARTBEAT_MS */
     bool alone;                           /* drop all other members (--force-new-cluster) */
     bool compact_by_revision;
-    int64_t compact_retention;        /* revisions, or ns; 0: never by itself */
-    uint64_t lease_checkpoint_ns;     /* 0: LESSOR_CHECKPOINT_S */
-    uint64_t compare_ns;              /* between looks whether members differ; 0: none */
-    uint64_t compare_compactions_ns;  /* the same, at their last compaction */
-    bool no_pre_vote;                 /* --pre-vote=false */
-    bool patient;                     /* --initial-election-tick-advance=false */
+    int64_t compact_retention;       /* revisions, or ns; 0: never by itself */
+    uint64_t lease_checkpoint_ns;    /* 0: LESSOR_CHECKPOINT_S */
+    uint64_t compare_ns;             /* between looks whether members differ; 0: none */
+    uint64_t compare_compactions_ns; /* the same, at their last compaction */
+    bool no_pre_vote;                /* --pre-vote=false */
+    bool patient;                    /* --initial-election-tick-advance=false */
+    unsigned level_max;      /* the highest cluster level that it supports; 0: LEVEL_NEWEST */
+    bool raises_new_cluster; /* to the lowest level of its founders, if this member is one */
     struct member_observer *observer; /* observes from the first entry on; may be NULL */
 
     const char *storage_name; /* what error texts call the storage */
@@ -121,10 +123,12 @@ struct member_proposal {
     size_t new_bytes;
     uint64_t deletes;
     struct member *member;
-    bool away;     /* others may have put it into the log */
-    bool stays;    /* it is only for this member to propose, while it leads, … */
-    uint64_t term; /* … or only in this term; of one that is away: in which it may be */
-    bool late;     /* its time limit has passed */
+    uint32_t field; /* RAFT_REQUEST_… */
+    bool forwarded; /* another member has sent it here */
+    bool away;      /* others may have put it into the log */
+    bool stays;     /* it is only for this member to propose, while it leads, … */
+    uint64_t term;  /* … or only in this term; of one that is away: in which it may be */
+    bool late;      /* its time limit has passed */
     struct state_reply reply; /* kept while its compaction is being swept */
 };
 

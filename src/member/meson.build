@@ -1,6 +1,6 @@
 member_lib = static_library('member', files(
-  'address.c', 'ask.c', 'background.c', 'compactor.c', 'compare.c', 'forward.c', 'member.c', 'propose.c', 'publish.c',
-  'read.c', 'serving.c', 'talk.c', 'v2.c', 'voters.c', 'waiting.c',
+  'address.c', 'ask.c', 'background.c', 'compactor.c', 'compare.c', 'forward.c', 'level.c', 'member.c',
+  'propose.c', 'publish.c', 'read.c', 'serving.c', 'talk.c', 'v2.c', 'voters.c', 'waiting.c',
 ), include_directories: src)
 member = declare_dependency(link_with: member_lib, include_directories: src,
                             dependencies: [base, env, wire, kv, v2, state, wal, quorum])

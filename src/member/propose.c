@@ -85,12 +85,18 @@ bool member_has_room(const struct member *m)
 }
 
 /* Why a request cannot be proposed now. */
-static enum etcd_error refusal(struct member *m, size_t new_bytes, uint64_t deletes,
+static enum etcd_error refusal(struct member *m, const struct member_proposal *p,
                                enum member_why *why)
 {
+    size_t new_bytes = p->new_bytes;
+    uint64_t deletes = p->deletes;
     if (m->stopped[0]) {
         *why = MEMBER_WHY_STOPPED;
         return ETCD_STOPPED;
+    }
+    if (!level_allows(m, p)) {
+        *why = MEMBER_WHY_ERROR;
+        return ETCD_NOT_CAPABLE;
     }
     if (new_bytes > 0 && !member_has_room(m)) {
         *why = MEMBER_WHY_DISK_FULL;
@@ -144,6 +150,8 @@ static void propose(struct member *m, struct member_proposal *p)
         after = after->prev;
     list_add_tail(after->next, &p->link);
     m->deletes += p->deletes;
+    if (p->field == RAFT_REQUEST_LEVEL_RAISE)
+        level_note_entry(m, buf_slice(&p->waiter.entry));
     if (quorum_is_leader(m->quorum))
         quorum_propose(m->quorum, &p->waiter.entry, p);
     else
@@ -164,7 +172,7 @@ static void make_entry(struct member *m, struct member_proposal *p, const struct
                        uint32_t field, struct slice body)
 {
     struct buf *entry = &p->waiter.entry;
-    *p = (struct member_proposal){.ops = p->ops, .member = m, .id = ++m->next_id};
+    *p = (struct member_proposal){.ops = p->ops, .member = m, .id = ++m->next_id, .field = field};
     list_init(&p->link);
     buf_reserve(entry, body.n + who->user.n + 48);
     raft_request_begin_as(entry, p->id, who->user, who->revision);
@@ -180,11 +188,13 @@ bool member_propose(struct member *m, struct member_proposal *p, const struct me
     struct state_reply reply = {0};
     enum member_why why = MEMBER_WHY_ERROR;
     make_entry(m, p, r->who ? r->who : &nobody, r->field, r->body);
+    p->new_bytes = r->new_bytes;
+    p->deletes = r->deletes;
     if (p->waiter.entry.n > m->opt.entry_bytes_max) {
         reply.error = ETCD_REQUEST_TOO_LARGE;
         why = MEMBER_WHY_TOO_LARGE;
     } else {
-        reply.error = refusal(m, r->new_bytes, r->deletes, &why);
+        reply.error = refusal(m, p, &why);
     }
     /* As in etcd, whoever asks. */
     if (reply.error == ETCD_OK && r->who)
@@ -195,8 +205,6 @@ bool member_propose(struct member *m, struct member_proposal *p, const struct me
         refuse(p, &reply, why);
         return false;
     }
-    p->new_bytes = r->new_bytes;
-    p->deletes = r->deletes;
     p->origin = r->origin;
     send_off(m, p);
     return true;
@@ -205,7 +213,7 @@ bool member_propose(struct member *m, struct member_proposal *p, const struct me
 void propose_entry(struct member *m, struct member_proposal *p)
 {
     enum member_why why = MEMBER_WHY_ERROR;
-    enum etcd_error e = refusal(m, p->new_bytes, p->deletes, &why);
+    enum etcd_error e = refusal(m, p, &why);
     if (e == ETCD_OK)
         send_off(m, p);
     else
@@ -219,7 +227,7 @@ bool propose_now(struct member *m, struct member_proposal *p, uint32_t field, st
     make_entry(m, p, &nobody, field, body);
     p->stays = true;
     p->term = quorum_term(m->quorum);
-    if (!quorum_is_leader(m->quorum) || refusal(m, 0, 0, &why) != ETCD_OK ||
+    if (!quorum_is_leader(m->quorum) || refusal(m, p, &why) != ETCD_OK ||
         !may_pass(m, p->waiter.entry.n)) {
         buf_fini(&p->waiter.entry);
         return false;
@@ -246,7 +254,7 @@ void propose_waiting(struct member *m)
          quorum_route(m->quorum) != 0 && (next = waiting_next(&m->waiting, load_of(m)));) {
         struct member_proposal *p = of(next);
         enum member_why why = MEMBER_WHY_ERROR;
-        enum etcd_error e = refusal(m, p->new_bytes, p->deletes, &why);
+        enum etcd_error e = refusal(m, p, &why);
         if (e == ETCD_OK && p->ops->gone && p->ops->gone(p))
             e = ETCD_CANCELED;
         if (p->stays && p->term != quorum_term(m->quorum))

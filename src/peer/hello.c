@@ -16,6 +16,13 @@ static struct slice take_text(struct rd *r)
     return rd_bytes(r, rd_u16(r));
 }
 
+/* moat 0.2 and older end their hello and their answer before these fields. */
+static void take_levels(struct rd *r, unsigned *level, unsigned *founding_level)
+{
+    *level = r->in.n > 0 ? rd_u8(r) : LEVEL_BASE;
+    *founding_level = r->in.n > 0 ? rd_u8(r) : 0;
+}
+
 void peer_hello_encode(const struct peer_hello *h, struct buf *out)
 {
     size_t begun = frame_begin(out);
@@ -26,6 +33,8 @@ void peer_hello_encode(const struct peer_hello *h, struct buf *out)
     buf_append_u64(out, h->to);
     put_text(out, h->urls);
     buf_append_u8(out, h->for_state);
+    buf_append_u8(out, (uint8_t)h->level);
+    buf_append_u8(out, (uint8_t)h->founding_level);
     frame_end(out, begun);
 }
 
@@ -39,6 +48,7 @@ enum rc peer_hello_decode(struct slice in, struct peer_hello *out)
     out->to = rd_u64(&r);
     out->urls = take_text(&r);
     out->for_state = rd_u8(&r) != 0;
+    take_levels(&r, &out->level, &out->founding_level);
     return r.failed ? RC_MALFORMED : RC_OK;
 }
 
@@ -48,6 +58,8 @@ void peer_answer_encode(const struct peer_answer *a, struct buf *out)
     buf_append_u8(out, (uint8_t)a->refusal);
     buf_append_u8(out, (uint8_t)a->version);
     put_text(out, a->why);
+    buf_append_u8(out, (uint8_t)a->level);
+    buf_append_u8(out, (uint8_t)a->founding_level);
     frame_end(out, begun);
 }
 
@@ -58,6 +70,7 @@ enum rc peer_answer_decode(struct slice in, struct peer_answer *out)
     out->refusal = refusal > PEER_REMOVED ? PEER_REFUSED : (enum peer_refusal)refusal;
     out->version = rd_u8(&r);
     out->why = take_text(&r);
+    take_levels(&r, &out->level, &out->founding_level);
     return r.failed ? RC_MALFORMED : RC_OK;
 }
 

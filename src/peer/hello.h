@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/rc.h"
+#include "state/level.h"
 
 #define PEER_PREFACE       "MOAT"
 #define PEER_PREFACE_BYTES 4u
@@ -26,6 +27,8 @@ struct peer_hello {
     uint64_t to;
     struct slice urls; /* the sender's peer URLs, with commas between, for who does not know it */
     bool for_state;    /* the connection is for a whole state (transfer.h), and for nothing else */
+    unsigned level;    /* the highest cluster level that the sender supports */
+    unsigned founding_level; /* the sender's (state/level.h) */
 };
 
 enum peer_refusal {
@@ -36,8 +39,9 @@ enum peer_refusal {
 
 struct peer_answer {
     enum peer_refusal refusal;
-    unsigned version; /* to use */
-    struct slice why; /* a sentence, when it is refused */
+    unsigned version;               /* to use */
+    struct slice why;               /* a sentence, when it is refused */
+    unsigned level, founding_level; /* of the member that answers, as in the hello */
 };
 
 /* Append the whole message. Slices borrow when decoded. */

@@ -1,6 +1,7 @@
 #include "peer/inlet.h"
 
 #include "base/mem.h"
+#include "member/level.h"
 #include "peer/identity.h"
 #include "state/members.h"
 
@@ -69,7 +70,8 @@ static enum peer_refusal judge(const struct inlet *i, const struct peer_hello *h
         err_set(why, RC_FOREIGN, "it says that it is member %" PRIx64 ", as this one is", h->from);
     if (removed)
         return PEER_REMOVED;
-    return why->rc == RC_OK && identity_judge(p, h->from, i->certificate, why) == RC_OK
+    return why->rc == RC_OK && identity_judge(p, h->from, i->certificate, why) == RC_OK &&
+                   member_check_support(opt->member, h->from, h->level, why) == RC_OK
                ? PEER_TAKEN
                : PEER_REFUSED;
 }
@@ -108,7 +110,10 @@ static enum rc take_hello(struct inlet *i, struct slice message)
     if (peer_hello_decode(message, &h) != RC_OK)
         return RC_MALFORMED;
     struct peer_answer a = {.refusal = judge(i, &h, &why), .version = peer_version(&h)};
+    const struct member_support own = member_support(p->opt.member, p->opt.self);
     a.why = slice_str(why.text);
+    a.level = own.level;
+    a.founding_level = own.founding;
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
     if (a.refusal != PEER_TAKEN) {
@@ -124,6 +129,8 @@ static enum rc take_hello(struct inlet *i, struct slice message)
     if (i->for_state)
         return RC_OK;
     peers_note_guest(p, h.from, h.urls);
+    member_set_support(p->opt.member, h.from,
+                       (struct member_support){a.version, h.level, h.founding_level});
     member_accepted(p->opt.member, h.from);
     return RC_OK;
 }

@@ -8,6 +8,7 @@
 #include "io/address.h"
 #include "io/dial.h"
 #include "member/address.h"
+#include "member/level.h"
 #include "peer/inner.h"
 #include "state/members.h"
 #include "tls/layer.h"
@@ -121,6 +122,7 @@ static void greet(struct outlet *o, struct buf *out)
         members_find(state_members(member_state(opt->member)), opt->self);
     AUTO(mem_free_at)
     char *urls = noted ? address_join(noted->peer_urls, noted->peer_urls_n) : mem_strdup(opt->urls);
+    const struct member_support own = member_support(opt->member, opt->self);
     o->greeted = true;
     buf_append_str(out, PEER_PREFACE);
     peer_hello_encode(&(struct peer_hello){.oldest = PEER_VERSION_OLDEST,
@@ -129,7 +131,9 @@ static void greet(struct outlet *o, struct buf *out)
                                            .from = opt->self,
                                            .to = o->id,
                                            .urls = slice_str(urls),
-                                           .for_state = o->source},
+                                           .for_state = o->source,
+                                           .level = own.level,
+                                           .founding_level = own.founding},
                       out);
 }
 
@@ -191,16 +195,31 @@ static void begin_speech(struct outlet *o)
     fetch_again(p->fetch, o->id);
 }
 
+/* An older member accepts the connection, because it does not know the cluster's level. */
+static enum rc take_welcome(struct outlet *o, const struct peer_answer *a)
+{
+    struct member *m = o->peers->opt.member;
+    struct err why = {0};
+    member_set_support(m, o->id, (struct member_support){a->version, a->level, a->founding_level});
+    if (a->version < PEER_VERSION_OLDEST || a->version > PEER_VERSION_NEWEST)
+        err_set(&why, RC_VERSION,
+                "the member chose peer protocol version %u, which was not offered", a->version);
+    if (why.rc != RC_OK || member_check_support(m, o->id, a->level, &why) != RC_OK) {
+        complain(o, why.text);
+        return RC_CLOSED;
+    }
+    begin_speech(o);
+    return RC_OK;
+}
+
 static enum rc take_answer(struct outlet *o, struct slice message)
 {
     struct peer_answer a;
     char why[ERR_TEXT_MAX];
     if (peer_answer_decode(message, &a) != RC_OK)
         return RC_MALFORMED;
-    if (a.refusal == PEER_TAKEN) {
-        begin_speech(o);
-        return RC_OK;
-    }
+    if (a.refusal == PEER_TAKEN)
+        return take_welcome(o, &a);
     snprintf(why, sizeof(why), "it refuses us: %.*s", (int)a.why.n, (const char *)a.why.p);
     complain(o, why);
     if (a.refusal == PEER_REMOVED)

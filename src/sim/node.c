@@ -93,6 +93,8 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
                                  .address = links ? links->address : NODE_URL,
                                  .beginning = links ? links->beginning : NULL,
                                  .joins = links && links->joins,
+                                 .level_max = links ? links->level_max : 0,
+                                 .raises_new_cluster = links && links->raises_new_cluster,
                                  .wake = on_wake,
                                  .on_snapshot = on_snapshot,
                                  .on_removed = on_removed,

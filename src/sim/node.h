@@ -21,6 +21,8 @@ struct node_links {
     const char *address;
     const struct quorum_beginning *beginning; /* NULL: it begins alone, or joins */
     bool joins;
+    unsigned level_max; /* as in member_options */
+    bool raises_new_cluster;
     void *arg;
     void (*wake)(void *arg, uint64_t to);
     void (*on_snapshot)(void *arg, uint64_t leader, uint64_t index);

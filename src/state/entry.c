@@ -6,7 +6,7 @@
 
 static const struct kind {
     uint32_t field;
-    unsigned since;                     /* the cluster's version from which on it may be proposed */
+    unsigned since;                     /* the cluster level that it needs */
     const struct wire_message *message; /* NULL: not protobuf */
 } kinds[] = {
     {RAFT_REQUEST_PUT, 1, &wire_put_request},
@@ -27,6 +27,9 @@ static const struct kind {
     {RAFT_REQUEST_MEMBER_PROMOTE, 2, &wire_member_change_request},
     {RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET, 2, &wire_cluster_member_attr_set_request},
     {RAFT_REQUEST_V2, 3, NULL},
+    {RAFT_REQUEST_LEVEL_RAISE, LEVEL_BASE, NULL}, /* the level in its body is checked instead */
+    /* As in etcd, this kind changes nothing. Tests use it to check the gate. */
+    {RAFT_REQUEST_DOWNGRADE_VERSION_TEST, LEVEL_NEWEST, NULL},
 };
 
 static struct kind kind_of(uint32_t field)
@@ -77,22 +80,39 @@ static enum rc check_v2(struct slice body, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "holds no v2 request that can be read");
 }
 
-enum rc entry_check(struct slice body, unsigned version, struct err *err)
+static enum rc check_raise(struct slice body, unsigned level, struct err *err)
+{
+    struct level_raise raise;
+    if (level_raise_decode(body, &raise) != RC_OK)
+        return err_set(err, RC_MALFORMED, "holds a malformed raise of the cluster level");
+    if (raise.level > level)
+        return err_set(err, RC_VERSION,
+                       "raises the cluster level to %u, but this member supports only level %u",
+                       raise.level, level);
+    return RC_OK;
+}
+
+enum rc entry_check(struct slice body, unsigned level, struct err *err)
 {
     struct raft_request r;
     struct arena arena = {0};
     if (raft_request_parse(body, &r) != RC_OK)
         return err_set(err, RC_MALFORMED, "holds no request");
     const struct kind kind = kind_of(r.field);
-    if (!kind.message && r.field != RAFT_REQUEST_V2)
+    if (kind.since > level)
+        return err_set(err, RC_VERSION,
+                       "is of a kind (%u) that needs cluster level %u, but this member supports "
+                       "only level %u",
+                       r.field, kind.since, level);
+    if (r.field == RAFT_REQUEST_V2)
+        return check_v2(r.body, err);
+    if (r.field == RAFT_REQUEST_LEVEL_RAISE)
+        return check_raise(r.body, level, err);
+    if (r.field == RAFT_REQUEST_DOWNGRADE_VERSION_TEST)
+        return RC_OK;
+    if (!kind.message)
         return err_set(err, RC_VERSION, "is of a kind (%u) that this version of moat does not know",
                        r.field);
-    if (kind.since > version)
-        return err_set(err, RC_VERSION,
-                       "is of a kind (%u) that is not for clusters of version %u, but from %u on",
-                       r.field, version, kind.since);
-    if (!kind.message)
-        return check_v2(r.body, err);
     void *message = arena_alloc(&arena, wire_size(kind.message));
     enum rc rc = wire_decode(kind.message, r.body, &arena, message);
     if (rc == RC_OK && !is_whole(&r, message))
@@ -101,4 +121,18 @@ enum rc entry_check(struct slice body, unsigned version, struct err *err)
     return rc == RC_OK ? rc
                        : err_set(err, rc, "holds no %s that can be read: %s",
                                  wire_name(kind.message), rc_text(rc));
+}
+
+unsigned entry_level(uint32_t field)
+{
+    return kind_of(field).since;
+}
+
+unsigned entry_raises_to(struct slice body)
+{
+    struct raft_request r;
+    struct level_raise raise;
+    bool raises = raft_request_parse(body, &r) == RC_OK && r.field == RAFT_REQUEST_LEVEL_RAISE &&
+                  level_raise_decode(r.body, &raise) == RC_OK;
+    return raises ? raise.level : 0;
 }

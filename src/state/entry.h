@@ -2,19 +2,21 @@
  *
  * It is called for every entry that a peer or an earlier run has written, before state_apply, which
  * is too late to refuse anything. An entry that one member cannot apply must not be in the log at
- * all. So a new kind of entry is used only once the cluster's version says that all members know
- * it. */
+ * all. So a new kind of entry is proposed only from its cluster level on (state/level.h). */
 #ifndef MOAT_STATE_ENTRY_H
 #define MOAT_STATE_ENTRY_H
 
 #include "base/err.h"
-#include "base/slice.h"
+#include "state/level.h"
 
-/* The version that the newest kind of entry needs. Increase it with each new kind (entry.c,
- * kinds). */
-#define ENTRY_VERSION 3u
+/* Check the body of a command for a member that supports levels up to `level`. err completes
+ * "entry 12 ". */
+MUST_USE enum rc entry_check(struct slice body, unsigned level, struct err *err);
 
-/* Check the body of a command. version: the cluster's. err completes "entry 12 ". */
-MUST_USE enum rc entry_check(struct slice body, unsigned version, struct err *err);
+/* The cluster level that a kind of entry (RAFT_REQUEST_…) needs. */
+unsigned entry_level(uint32_t field);
+
+/* The level that a command raises the cluster to; 0: the command is not a raise. */
+unsigned entry_raises_to(struct slice body);
 
 #endif

@@ -6,6 +6,7 @@
 #include "state/alarm.h"
 #include "state/downgrade.h"
 #include "state/lessor.h"
+#include "state/level.h"
 #include "state/members.h"
 #include "state/pending.h"
 #include "state/plan.h"
@@ -27,6 +28,11 @@ struct state {
     struct alarms alarms;
     struct members members;
     char downgrade[DOWNGRADE_VERSION_MAX];
+    struct {
+        unsigned current; /* 0: never raised */
+        struct level_mark first;
+        unsigned founding;
+    } level;
     struct v2_store *v2;
     uint64_t v2_since; /* the entry that wrote it first, unless that was before the start */
     uint64_t v2_work;  /* v2_work when this turn began */
@@ -109,6 +115,8 @@ MUST_USE enum rc member_dispatch(struct state *s, const struct raft_request *r,
 MUST_USE enum rc members_restore(struct state *s, struct err *err);
 void members_fini(struct state *s);
 MUST_USE enum rc downgrade_restore(struct state *s, struct err *err);
+MUST_USE enum rc level_dispatch(struct state *s, const struct raft_request *r);
+MUST_USE enum rc level_restore(struct state *s, struct err *err);
 
 MUST_USE enum rc state_v2_dispatch(struct state *s, const struct raft_request *r,
                                    struct state_reply *reply);

@@ -10,6 +10,7 @@ state_lib = static_library('state', files(
   'lease.c',
   'leases.c',
   'lessor.c',
+  'level.c',
   'members.c',
   'meta.c',
   'pending.c',

@@ -21,6 +21,10 @@
 /* u64: the cluster that `moat recover take` has left, whose log these data have until it is done.
  */
 #define META_RECOVERED "recovered"
+/* u32 cluster level, u64 mark and u64 index of the first raise. Absent until that raise. */
+#define META_LEVEL "level"
+/* u32 state_founding_level, u64 ID of the member that it belongs to. */
+#define META_FOUNDING_LEVEL "foundingLevel"
 
 #define AUTH_ROW_KEY_LEN 8 /* of a stored user or role: a number, big-endian */
 

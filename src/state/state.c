@@ -6,6 +6,7 @@
 #include "base/must.h"
 #include "state/auth_inner.h"
 #include "state/check.h"
+#include "state/entry.h"
 #include "state/meta.h"
 #include "v2/store.h"
 #include "wire/kv_codec.h"
@@ -56,6 +57,8 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
             err_set(err, RC_INVALID,
                     "moat import --from did not end here: leases are missing, and perhaps changes; "
                     "begin it again with an empty data directory");
+    if (rc == RC_OK)
+        rc = level_restore(s, err);
     if (rc == RC_OK)
         rc = lease_restore(s, err);
     if (rc == RC_OK)
@@ -160,6 +163,9 @@ static void dispatch(struct state *s, const struct raft_request *r, struct state
     case RAFT_REQUEST_V2:
         rc = state_v2_dispatch(s, r, reply);
         break;
+    case RAFT_REQUEST_LEVEL_RAISE:
+        rc = level_dispatch(s, r);
+        break;
     default:
         if (auth_apply(s, r, reply))
             break;
@@ -193,7 +199,9 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         enum rc rc = raft_request_parse(body, &r);
         must(rc == RC_OK);
         const struct auth_who who = {r.username, r.auth_revision};
-        answer->error = alarm_refusal(s, r.field, 0); /* whoever asks */
+        answer->error = entry_level(r.field) > state_level(s)
+                            ? ETCD_NOT_CAPABLE
+                            : alarm_refusal(s, r.field, 0); /* whoever asks */
         if (answer->error == ETCD_OK)
             answer->error = auth_judge(s, &who, r.field, r.body, &answer->denial);
         if (answer->error == ETCD_OK)
@@ -243,6 +251,8 @@ uint64_t state_hash(struct state *s)
     h ^= (uint64_t)kv_revision(s->kv) * 31 + (uint64_t)kv_compacted(s->kv);
     h ^= leases_hash(&s->leases);
     h = members_hash(&s->members, h);
+    if (state_level(s) > LEVEL_BASE)
+        h = fnv_add(fnv_add(h, state_level(s)), s->level.first.mark);
     uint64_t digest = 0;
     (void)v2_digest(s->v2, v2_index(s->v2), &digest);
     h = fnv_add(fnv_add(fnv_add(h, v2_index(s->v2)), v2_admin_index(s->v2)), digest);

@@ -1,4 +1,5 @@
 #include "base/must.h"
+#include "base/wr.h"
 #include "store/impl.h"
 
 /* LMDB's overhead for each pair: a header, and an entry in the page's table */
@@ -97,20 +98,30 @@ static enum rc apply(struct store *s, MDB_txn *txn, struct run *run, const struc
     return rc;
 }
 
+/* The oldest format that may contain the result of this operation; 0: any. */
+static uint32_t format_needed(const struct storage_op *op)
+{
+    if (op->table == TABLE_META && op->change != STORAGE_DELETE &&
+        slice_eq(op->key, SLICE_LIT(STORE_KEY_LEVEL)) && op->value.n >= sizeof(uint32_t))
+        return load_u32(op->value.p);
+    return op->table == TABLE_V2 ? STORE_FORMAT_V2 : 0;
+}
+
 enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops, size_t n)
 {
     struct run run = {0};
     enum rc rc = RC_OK;
-    bool has_v2 = false;
+    uint32_t format = 0;
     for (size_t i = 0; i < n && rc == RC_OK; i++) {
-        has_v2 = has_v2 || ops[i].table == TABLE_V2;
+        uint32_t needed = format_needed(&ops[i]);
+        format = needed > format ? needed : format;
         must(ops[i].table < TABLE_COUNT);
         must(ops[i].key.n > 0 && ops[i].key.n <= STORAGE_KEY_MAX);
         must(ops[i].value.n <= UINT32_MAX);
         rc = apply(s, txn, &run, &ops[i]);
     }
     run_end(&run);
-    return rc == RC_OK && has_v2 ? store_declare_v2(s, txn) : rc;
+    return rc == RC_OK && format > 0 ? store_raise_format(s, txn, format) : rc;
 }
 
 bool batch_rewrites(const struct storage_op *ops, size_t n)

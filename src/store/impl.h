@@ -17,6 +17,9 @@
 /* With its first row in TABLE_V2 a file gets this one, so that programs which would ignore that
  * table refuse it. */
 #define STORE_FORMAT_V2 3u
+/* From 4 on, the format is the cluster level: the first u32 of this row of TABLE_META. */
+#define STORE_KEY_LEVEL     "level"
+#define STORE_FORMAT_NEWEST 4u
 
 struct log;
 
@@ -101,8 +104,8 @@ enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops,
 bool batch_rewrites(const struct storage_op *ops, size_t n); /* more than appends to table key? */
 uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t n);
 
-/* open.c: give the file STORE_FORMAT_V2, unless it has that. */
-enum rc store_declare_v2(struct store *s, MDB_txn *txn);
+/* open.c: give the file this format, unless it has a newer one. */
+enum rc store_raise_format(struct store *s, MDB_txn *txn, uint32_t needed);
 
 /* open.c: close env and everything that was opened with it. */
 void store_close_env(struct store *s);

@@ -198,12 +198,12 @@ static int get_format(MDB_txn *txn, MDB_dbi table, uint32_t *format)
     return 0;
 }
 
-enum rc store_declare_v2(struct store *s, MDB_txn *txn)
+enum rc store_raise_format(struct store *s, MDB_txn *txn, uint32_t needed)
 {
     uint32_t format = 0;
     int code = get_format(txn, s->identity, &format);
-    if (!code && format < STORE_FORMAT_V2)
-        code = put_format(txn, s->identity, STORE_FORMAT_V2);
+    if (!code && format < needed)
+        code = put_format(txn, s->identity, needed);
     return store_rc(code);
 }
 
@@ -323,11 +323,11 @@ static enum rc find_tables(struct store *s, MDB_txn *txn, const struct store_opt
     if (code || format == 0)
         return err_set(err, RC_CORRUPT, "%s: cannot read its format version: %s", s->path,
                        code ? mdb_strerror(code) : "it is 0, which none is");
-    if (format > STORE_FORMAT_V2)
+    if (format > STORE_FORMAT_NEWEST)
         return err_set(err, RC_VERSION,
                        "%s has store format %" PRIu32 ", and this moat knows formats up to %u: run "
                        "the version that wrote it, or a newer one",
-                       s->path, format, STORE_FORMAT_V2);
+                       s->path, format, STORE_FORMAT_NEWEST);
     if (format < STORE_FORMAT)
         return err_set(err, RC_VERSION,
                        "%s has store format %" PRIu32

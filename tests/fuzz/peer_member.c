@@ -8,6 +8,7 @@
 #include "peer/inlet.h"
 #include "quorum/message.h"
 #include "sim/node.h"
+#include "state/level.h"
 #include "wire/raft_request.h"
 
 #include <stdlib.h>
@@ -144,7 +145,8 @@ static void connect_other(struct bench *b, size_t i)
     o->layer->below = &o->below;
     peer_hello_encode(&(struct peer_hello){PEER_VERSION_OLDEST, PEER_VERSION_NEWEST, NODE_CLUSTER,
                                            FIRST + 1 + i % OTHERS, FIRST,
-                                           SLICE_LIT("http://127.0.0.1:1"), i >= OTHERS},
+                                           SLICE_LIT("http://127.0.0.1:1"), i >= OTHERS,
+                                           LEVEL_NEWEST, 0},
                       &hello);
     must(o->layer->ops->feed(o->layer, buf_slice(&hello)) == RC_OK);
     buf_fini(&hello);

@@ -1,6 +1,7 @@
 #include "group.h"
 
 #include "base/frames.h"
+#include "member/level.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -45,12 +46,20 @@ static void carry(struct group *g, size_t from, size_t to)
     buf_fini(&bytes);
 }
 
+static void greet(struct group *g, size_t from, size_t to)
+{
+    member_set_support(g->m[to].node.member, GROUP_FIRST + from,
+                       member_support(g->m[from].node.member, GROUP_FIRST + from));
+}
+
 void group_connect(struct group *g, size_t i, bool up)
 {
     for (size_t k = 0; k < GROUP_N; k++) {
         if (k == i || g->up[i][k] == up)
             continue;
         g->up[i][k] = g->up[k][i] = up;
+        greet(g, i, k);
+        greet(g, k, i);
         member_connected(g->m[i].node.member, GROUP_FIRST + k, up);
         member_connected(g->m[k].node.member, GROUP_FIRST + i, up);
         if (!up)
@@ -138,8 +147,8 @@ static void make_beginning(struct group *g)
     g->beginning = (struct quorum_beginning){g->servers, GROUP_N, buf_slice(&g->command)};
 }
 
-void group_open_named(struct group *g, const char *const names[GROUP_N],
-                      const char *const client_urls[GROUP_N])
+static void open_members(struct group *g, const char *const names[GROUP_N],
+                         const char *const client_urls[GROUP_N], const unsigned levels[GROUP_N])
 {
     *g = (struct group){0};
     make_beginning(g);
@@ -147,12 +156,25 @@ void group_open_named(struct group *g, const char *const names[GROUP_N],
         g->links[i] = (struct node_links){.id = GROUP_FIRST + i,
                                           .address = g->urls[i],
                                           .beginning = &g->beginning,
+                                          .level_max = levels ? levels[i] : 0,
+                                          .raises_new_cluster = levels,
                                           .wake = on_wake,
                                           .on_snapshot = on_snapshot};
         g->m[i].name = names ? names[i] : NULL;
         g->m[i].client_url = names ? client_urls[i] : NULL;
         lab_open_among(&g->m[i], &g->links[i]);
     }
+}
+
+void group_found(struct group *g, const unsigned levels[GROUP_N])
+{
+    open_members(g, NULL, NULL, levels);
+}
+
+void group_open_named(struct group *g, const char *const names[GROUP_N],
+                      const char *const client_urls[GROUP_N])
+{
+    open_members(g, names, client_urls, NULL);
     for (size_t i = 0; i < GROUP_N; i++)
         group_connect(g, i, true);
     (void)group_elect(g, 0, GROUP_N);

@@ -23,6 +23,8 @@ struct group {
 void group_open(struct group *g);
 void group_open_named(struct group *g, const char *const names[GROUP_N],
                       const char *const client_urls[GROUP_N]);
+/* Start founders that support these levels and raise a new cluster. They are not connected yet. */
+void group_found(struct group *g, const unsigned levels[GROUP_N]);
 void group_close(struct group *g);
 
 void group_run(struct group *g); /* until nothing is left to do */

@@ -311,6 +311,7 @@ static struct layer *called(struct lab *l)
     c->below = &below;
     peer_hello_encode(&(struct peer_hello){.oldest = PEER_VERSION_OLDEST,
                                            .newest = PEER_VERSION_NEWEST,
+                                           .level = LEVEL_NEWEST,
                                            .cluster = LAB_CLUSTER,
                                            .from = LAB_FIRST,
                                            .to = LAB_FIRST + 1,

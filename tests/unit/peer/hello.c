@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#define LEVEL_BYTES 2u /* at the end; moat 0.2 does not send them */
+
 static const char urls[] = "https://10.0.0.1:2380,https://[::1]:2380";
 
 static struct peer_hello example(void)
@@ -61,16 +63,16 @@ static void an_answer_survives_the_way(void **state)
 /* They must be the same in all versions: docs/formats/peer.md. */
 static void the_bytes_are_those_of_the_format(void **state)
 {
-    static const uint8_t hello[] = {30, 0, 0, 0, 1, 1, 5, 0, 0, 0, 0, 0, 0, 0, 6, 0,   0,
-                                    0,  0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 1, 0, 'u', 1};
-    static const uint8_t answer[] = {5, 0, 0, 0, 1, 1, 1, 0, 'w'};
+    static const uint8_t hello[] = {32, 0, 0, 0, 1, 1, 5, 0, 0, 0, 0, 0, 0, 0, 6,   0, 0, 0,
+                                    0,  0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 1, 0, 'u', 1, 4, 3};
+    static const uint8_t answer[] = {7, 0, 0, 0, 1, 1, 1, 0, 'w', 4, 3};
     struct buf bytes = {0};
     (void)state;
-    peer_hello_encode(&(struct peer_hello){1, 1, 5, 6, 7, SLICE_LIT("u"), true}, &bytes);
+    peer_hello_encode(&(struct peer_hello){1, 1, 5, 6, 7, SLICE_LIT("u"), true, 4, 3}, &bytes);
     assert_int_equal(bytes.n, sizeof(hello));
     assert_memory_equal(bytes.p, hello, sizeof(hello));
     buf_clear(&bytes);
-    peer_answer_encode(&(struct peer_answer){PEER_REFUSED, 1, SLICE_LIT("w")}, &bytes);
+    peer_answer_encode(&(struct peer_answer){PEER_REFUSED, 1, SLICE_LIT("w"), 4, 3}, &bytes);
     assert_int_equal(bytes.n, sizeof(answer));
     assert_memory_equal(bytes.p, answer, sizeof(answer));
     buf_fini(&bytes);
@@ -86,9 +88,9 @@ static void what_is_cut_is_refused_and_what_is_added_ignored(void **state)
     struct buf a = {0};
     peer_hello_encode(&said, &h);
     peer_answer_encode(&(struct peer_answer){PEER_REFUSED, 1, SLICE_LIT("why")}, &a);
-    for (size_t n = 0; n < body_of(&h).n; n++)
+    for (size_t n = 0; n < body_of(&h).n - LEVEL_BYTES; n++)
         assert_int_equal(peer_hello_decode(slice_of(body_of(&h).p, n), &hello), RC_MALFORMED);
-    for (size_t n = 0; n < body_of(&a).n; n++)
+    for (size_t n = 0; n < body_of(&a).n - LEVEL_BYTES; n++)
         assert_int_equal(peer_answer_decode(slice_of(body_of(&a).p, n), &answer), RC_MALFORMED);
     buf_append_str(&h, "of a later version");
     buf_append_str(&a, "of a later version");
@@ -99,6 +101,22 @@ static void what_is_cut_is_refused_and_what_is_added_ignored(void **state)
     assert_int_equal(answer.refusal, PEER_REFUSED);
     buf_fini(&h);
     buf_fini(&a);
+}
+
+static void a_member_that_names_no_level_supports_level_3(void **state)
+{
+    static const uint8_t old_hello[] = {1, 1, 5, 0, 0, 0, 0, 0, 0, 0, 6, 0, 0, 0,   0,
+                                        0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 1, 0, 'u', 0};
+    static const uint8_t old_answer[] = {0, 1, 0, 0};
+    struct peer_hello hello;
+    struct peer_answer answer;
+    (void)state;
+    assert_int_equal(peer_hello_decode(slice_of(old_hello, sizeof(old_hello)), &hello), RC_OK);
+    assert_int_equal(hello.level, 3);
+    assert_int_equal(hello.founding_level, 0);
+    assert_int_equal(peer_answer_decode(slice_of(old_answer, sizeof(old_answer)), &answer), RC_OK);
+    assert_int_equal(answer.level, 3);
+    assert_int_equal(answer.founding_level, 0);
 }
 
 static void the_newest_version_that_both_speak_is_used(void **state)
@@ -127,6 +145,7 @@ int main(void)
         cmocka_unit_test(an_answer_survives_the_way),
         cmocka_unit_test(the_bytes_are_those_of_the_format),
         cmocka_unit_test(what_is_cut_is_refused_and_what_is_added_ignored),
+        cmocka_unit_test(a_member_that_names_no_level_supports_level_3),
         cmocka_unit_test(the_newest_version_that_both_speak_is_used),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -96,6 +96,7 @@ static struct peer_hello hello(void)
 {
     return (struct peer_hello){.oldest = PEER_VERSION_OLDEST,
                                .newest = PEER_VERSION_NEWEST,
+                               .level = LEVEL_NEWEST,
                                .cluster = LAB_CLUSTER,
                                .from = LAB_FIRST + 1,
                                .to = LAB_FIRST,

@@ -91,8 +91,9 @@ static void end(struct lab *l)
 
 static void answer(enum peer_refusal refusal, const char *why)
 {
-    peer_answer_encode(&(struct peer_answer){refusal, PEER_VERSION_NEWEST, slice_str(why)},
-                       &other.out);
+    peer_answer_encode(
+        &(struct peer_answer){refusal, PEER_VERSION_NEWEST, slice_str(why), LEVEL_NEWEST},
+        &other.out);
     other.layer->below->wake(other.layer->below);
 }
 

@@ -19,7 +19,7 @@ static enum rc check(uint32_t field, struct slice body)
     raft_request_begin(&entry, 1);
     raft_request_embed(&entry, field, body);
     err = (struct err){0};
-    enum rc rc = entry_check(buf_slice(&entry), ENTRY_VERSION, &err);
+    enum rc rc = entry_check(buf_slice(&entry), LEVEL_NEWEST, &err);
     buf_fini(&entry);
     return rc;
 }
@@ -27,7 +27,7 @@ static enum rc check(uint32_t field, struct slice body)
 static void what_is_not_a_request_is_refused(void **state)
 {
     (void)state;
-    assert_int_equal(entry_check(SLICE_LIT("\xff"), ENTRY_VERSION, &err), RC_MALFORMED);
+    assert_int_equal(entry_check(SLICE_LIT("\xff"), LEVEL_NEWEST, &err), RC_MALFORMED);
     assert_string_equal(err.text, "holds no request");
     assert_int_equal(check(4711, SLICE_LIT("")), RC_VERSION);
     assert_string_equal(err.text, "is of a kind (4711) that this version of moat does not know");
@@ -45,8 +45,9 @@ static void a_kind_waits_for_the_cluster(void **state)
     err = (struct err){0};
     assert_int_equal(entry_check(buf_slice(&entry), 1, &err), RC_OK);
     assert_int_equal(entry_check(buf_slice(&entry), 0, &err), RC_VERSION);
-    assert_string_equal(err.text,
-                        "is of a kind (4) that is not for clusters of version 0, but from 1 on");
+    assert_string_equal(
+        err.text,
+        "is of a kind (4) that needs cluster level 1, but this member supports only level 0");
     buf_fini(&entry);
 }
 
@@ -104,7 +105,7 @@ static void what_is_let_through_can_be_carried_out(void **state)
         any_message(&rng, 4, &body);
         raft_request_begin(&entry, 1);
         raft_request_embed(&entry, any_field(&rng), buf_slice(&body));
-        if (entry_check(buf_slice(&entry), ENTRY_VERSION, &err) == RC_OK) {
+        if (entry_check(buf_slice(&entry), LEVEL_NEWEST, &err) == RC_OK) {
             struct state_reply reply = {.raft_term = 1};
             state_apply(l.state, ++l.index, 1, buf_slice(&entry), &reply);
             buf_fini(&reply.body);

@@ -38,9 +38,9 @@ static void an_entry_must_be_whole_and_known_to_the_cluster(void **state)
     AUTO(buf_fini) struct buf cut = {0};
     entry_of((struct v2_request){0}, 0, &whole);
     entry_of((struct v2_request){0}, 1, &cut);
-    assert_int_equal(entry_check(buf_slice(&whole), ENTRY_VERSION, NULL), RC_OK);
+    assert_int_equal(entry_check(buf_slice(&whole), LEVEL_NEWEST, NULL), RC_OK);
     assert_int_equal(entry_check(buf_slice(&whole), 2, NULL), RC_VERSION);
-    assert_int_equal(entry_check(buf_slice(&cut), ENTRY_VERSION, NULL), RC_MALFORMED);
+    assert_int_equal(entry_check(buf_slice(&cut), LEVEL_NEWEST, NULL), RC_MALFORMED);
 }
 
 static void values_count_for_the_quota_until_they_are_deleted(void **state)
