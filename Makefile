@@ -19,7 +19,7 @@ configure = mkdir -p build; \
 ninja = ninja -C build -n $(1) | grep -q 'no work to do' || \
 	ninja -C build $$(test -t 1 || echo --quiet) $(1)
 
-.PHONY: build run test test-clients test-deb bench check fuzz soak install uninstall deb setup \
+.PHONY: build run quick test test-clients test-deb bench check fuzz soak install uninstall deb setup \
 	unsetup format clean help
 
 build: setup ## build build/moat and install what that takes
@@ -30,13 +30,20 @@ build: setup ## build build/moat and install what that takes
 run: build ## build, then run a server here: make run ARGS='--name one'
 	@exec build/moat server $(ARGS)
 
+quick: packages := test
+quick: setup ## build, then check the layers and run the unit tests with a few simulation seeds
+	@$(configure)
+	@$(call ninja,all)
+	@tools/check layers
+	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-5} MOAT_CLUSTER_SEEDS=$${MOAT_CLUSTER_SEEDS:-5} tools/test unit
+
 test: packages := test
-test: setup ## build and run all tests; closes with "N passed, N failed"
+test: setup ## build and run all tests, or those with a word in their name: make test ONLY=lease
 	@$(configure)
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
 	@tools/peers
-	@tools/test
+	@tools/test $(ONLY)
 
 test-clients: packages := test
 test-clients: build ## run real clients against it, unpacked below build/: etcdctl, Patroni, Kubernetes' ...
@@ -60,15 +67,16 @@ soak: setup ## the long runs: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, 
 	@$(configure)
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
-	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-20000} MOAT_SSH_BITS=all tools/test --timeout-multiplier 100
+	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-20000} MOAT_SSH_BITS=all MOAT_TIMEOUT_FACTOR=100 tools/test
 	@build/tests/sim/moat-cluster --once --seeds $${MOAT_CLUSTER_SEEDS:-5000} --resume build/soak.seed
-	@tests/powerloss/run 5000
-	@tests/powerloss/run prove
+	@tools/isolated tests/powerloss/run 5000
+	@tools/isolated tests/powerloss/run prove
 	@tests/planted/run
 	@TIDY_NODES=225000 tools/check tidy
 	@MOAT_DISKS=3 MOAT_CERTS=200 tests/integration/run space "field by field"
 	@MOAT_CHURN_ROUNDS=20 tests/integration/run "1,000 tunnels"
 	@MOAT_CLUSTER_SEEDS=10 MOAT_CLUSTER_S=300 tests/integration/run "by seed"
+	@tests/integration/run --under-load 10
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-1800} tools/fuzz
 
 install: build ## install program, man pages, completions: make install PREFIX=/usr DESTDIR=/tmp/x

@@ -6,12 +6,31 @@ import re
 import signal
 import subprocess
 import sys
+import threading
 import time
 import traceback
 
 import harness
 
 TEST_S_MAX = 240
+ISOLATED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tools/isolated")
+CLOSING_LINE = re.compile(r"(\d+) passed, (\d+) failed, (\d+) skipped\n")
+_printing = threading.Lock()
+
+
+def isolate(wrapper=list):
+    """Start this program again in a network namespace of its own, unless that has been done.
+
+    wrapper returns a command that adds other namespaces."""
+    if os.environ.pop("MOAT_TESTS_RESTARTED", None) is None:
+        os.environ["MOAT_TESTS_RESTARTED"] = "1"
+        os.execv(ISOLATED, [ISOLATED, *wrapper(), sys.executable, *sys.argv])
+
+
+def close(passed, failed, skipped):
+    """Print the closing line, and return the exit status that agrees with it."""
+    print(f"{passed} passed, {failed} failed, {skipped} skipped")
+    return 1 if failed or not passed else 0
 
 
 def _out_of_time(*_):
@@ -45,11 +64,11 @@ def _run_one(function, make_scratch):
 
 def run_tests(wanted, make_scratch=harness.Scratch):
     """Run every test for whose "name: sentence" wanted says yes; return the exit status that agrees
-    with the closing line, "N passed, N failed"."""
+    with the closing line, "N passed, N failed, N skipped"."""
     signal.signal(signal.SIGALRM, _out_of_time)
     # A shell that runs us in the background ignores it, and what we start would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    passed = failed = 0
+    passed = failed = skipped = 0
     for name, sentence, function in harness.TESTS:
         if not wanted(f"{name}: {sentence}"):
             continue
@@ -58,36 +77,52 @@ def run_tests(wanted, make_scratch=harness.Scratch):
         took = time.monotonic() - begun
         passed += verdict == "ok"
         failed += verdict == "FAILED"
+        skipped += verdict == "left out"
         line = f"{verdict:8} {name}: {sentence} ({took:.1f} s"
         first, *rest = str(note or "").splitlines() or [""]
         print(line + (f"; {first})" if first and verdict != "FAILED" else ")"))
         if verdict == "FAILED":
             print("\n".join("    " + text for text in [first, *rest]))
         sys.stdout.flush()
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed or not passed else 0
+    return close(passed, failed, skipped)
+
+
+def _show(text):
+    with _printing:
+        print(text, end="", flush=True)
 
 
 def _run_in_process(command):
-    """Run what calls run_tests in a process of its own; return what it printed."""
-    options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
-    return subprocess.run([sys.executable, *command], check=False, **options).stdout
+    """Run a program that calls run_tests, and show each result as it comes. Return the numbers of
+    its closing line; None if it has none."""
+    options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "errors": "replace"}
+    closing = None
+    failure = ""  # is shown in one piece, so that no line of another process lands inside it
+    with subprocess.Popen([sys.executable, *command], text=True, **options) as process:
+        for line in process.stdout:
+            if failure and line.startswith("    "):
+                failure += line
+                continue
+            _show(failure)
+            failure = line if line.startswith("FAILED") else ""
+            closing = CLOSING_LINE.fullmatch(line)
+            if not failure and not closing:
+                _show(line)
+    _show(failure)
+    return [int(number) for number in closing.groups()] if closing else None
 
 
 def run_side_by_side(commands, jobs, judge=True):
-    """Run some of these at a time, by their names, the first ones first, and print what each said,
-    with one closing line for all. judge: each must have one. Return (passed, failed)."""
-    passed = failed = 0
+    """Run some of these at a time, by their names, the first ones first, and print what each says.
+    judge: each must have a closing line. Return the sums, [passed, failed, skipped]."""
+    sums = [0, 0, 0]
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         tasks = {pool.submit(_run_in_process, c): name for name, c in commands.items()}
-        for task in concurrent.futures.as_completed(tasks):
-            said = task.result()
-            closing = re.search(r"^(\d+) passed, (\d+) failed\n\Z", said, re.M)
-            if closing:
-                said = said[: closing.start()]
-                passed, failed = passed + int(closing[1]), failed + int(closing[2])
-            elif judge:
-                said += f"FAILED   {tasks[task]} broke off\n"
-                failed += 1
-            print(said, end="", flush=True)
-    return passed, failed
+        for done, task in enumerate(concurrent.futures.as_completed(tasks), 1):
+            if not judge:
+                continue
+            if not task.result():
+                _show(f"FAILED   {tasks[task]} broke off\n")
+            sums = [a + b for a, b in zip(sums, task.result() or [0, 1, 0])]
+            _show(f"-- {done} of {len(tasks)} files done; failed tests so far: {sums[1]}\n")
+    return sums

@@ -174,7 +174,7 @@ static int run_all(const struct options *o)
                    " --seed %" PRIu64 "\n",
                    result.first_failed, result.why, result.first_failed, o->seed);
     }
-    printf("%" PRIu64 " passed, %" PRIu64 " failed\n", passed, failed);
+    printf("%" PRIu64 " passed, %" PRIu64 " failed, 0 skipped\n", passed, failed);
     return failed ? 1 : 0;
 }
 
@@ -267,7 +267,7 @@ static int prove_all(const struct options *o)
     }
     for (size_t i = 0; i < ARRAY_LEN(layouts); i++)
         unload(&l[i]);
-    printf("%" PRIu64 " passed, %" PRIu64 " failed\n", passed, failed);
+    printf("%" PRIu64 " passed, %" PRIu64 " failed, 0 skipped\n", passed, failed);
     return failed > 0 || passed == 0 ? 1 : 0;
 }
 
