@@ -93,7 +93,8 @@ static enum rc check_member(const struct member *m, uint64_t id, unsigned level,
     return RC_OK;
 }
 
-/* The configuration is checked, too: the state of a member that lags may not list everybody. */
+/* The state of a member that lags may not list everybody, so the configuration and the leader are
+ * checked, too. */
 enum rc member_check_raise(const struct member *m, unsigned level, struct err *err)
 {
     const struct members *ms = state_members(m->state);
@@ -104,6 +105,8 @@ enum rc member_check_raise(const struct member *m, unsigned level, struct err *e
         rc = check_member(m, ms->v[i]->m.id, level, err);
     for (size_t i = 0; rc == RC_OK && i < server_n; i++)
         rc = check_member(m, servers[i].id, level, err);
+    if (rc == RC_OK && quorum_leader(m->quorum) != 0)
+        rc = check_member(m, quorum_leader(m->quorum), level, err);
     return rc;
 }
 

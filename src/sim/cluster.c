@@ -154,6 +154,8 @@ static uint64_t *first_outside(struct cluster *c)
     uint64_t *first = &c->client_ns;
     if (c->admin_ns < *first)
         first = &c->admin_ns;
+    if (c->levels.due_ns < *first)
+        first = &c->levels.due_ns;
     return c->trouble_ns < *first ? &c->trouble_ns : first;
 }
 
@@ -185,6 +187,8 @@ void cluster_step(struct cluster *c, uint64_t until_ns)
         clients_step(c);
     else if (outside == &c->admin_ns)
         admin_step(c);
+    else if (outside == &c->levels.due_ns)
+        levels_step(c);
     else
         trouble_step(c);
     cluster_end_turns(c);
@@ -299,6 +303,7 @@ static void begin(struct cluster *c)
     c->changes = rng_chance(&c->rng, 600000);
     c->client_ns = c->admin_ns = c->now_ns;
     c->trouble_ns = c->now_ns + 3 * (uint64_t)NS_PER_S;
+    levels_begin(c);
     if (kind == 0) { /* one that was always alone, and grows */
         c->changes = true;
         site_make(&c->sites[0], c->next_member++, NULL, false);
@@ -318,7 +323,7 @@ struct cluster *cluster_new(const struct cluster_options *opt, struct cluster_re
     c->next_member = FIRST_ID;
     c->promises.now_ns = &c->now_ns;
     rng_seed(&c->rng, opt->seed);
-    c->client_ns = c->admin_ns = c->trouble_ns = UINT64_MAX;
+    c->client_ns = c->admin_ns = c->trouble_ns = c->levels.due_ns = UINT64_MAX;
     judge_init(&c->judge);
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
         c->sites[i] = (struct site){.c = c, .at = i};

@@ -13,6 +13,8 @@
  *     before all that is asked for later; and what a read shows is what the model has there;
  *   - a lease lasts as long as its client was promised (promises.h), and a watch misses nothing
  *     (watchers.h), on every member;
+ *   - the cluster level is not raised while a member is too old for it, and no entry of a newer
+ *     level is committed before the raise (cluster_level.c);
  *   - nobody is told that it was removed who was not.
  *
  * In the end the trouble stops, but as many voters stay down as the cluster can do without: within
@@ -32,9 +34,10 @@
 
 struct cluster_options {
     uint64_t seed;
-    uint64_t seconds; /* simulated, until everything is healed */
-    uint64_t lies;    /* of a million syncs, so many report success and do nothing */
-    bool verbose;     /* say on standard error what happens */
+    uint64_t seconds;  /* simulated, until everything is healed */
+    uint64_t lies;     /* of a million syncs, so many report success and do nothing */
+    bool mixed_levels; /* members run different releases; otherwise the seed decides that */
+    bool verbose;      /* say on standard error what happens */
 };
 
 struct cluster_result {
@@ -53,13 +56,18 @@ struct cluster_result {
     uint64_t snapshots;       /* installed */
     uint64_t broken_installs; /* by a crash */
     uint64_t restores;
-    uint64_t stranded;   /* voters that stayed down while the others had to serve */
-    uint64_t changes;    /* of members */
-    uint64_t left;       /* members that were told that they are removed */
-    uint64_t forced;     /* starts with --force-new-cluster */
-    uint64_t renewals;   /* of leases */
-    uint64_t v2_expired; /* nodes */
-    uint64_t watched;    /* batches of events */
+    uint64_t stranded;             /* voters that stayed down while the others had to serve */
+    uint64_t changes;              /* of members */
+    uint64_t left;                 /* members that were told that they are removed */
+    uint64_t forced;               /* starts with --force-new-cluster */
+    uint64_t renewals;             /* of leases */
+    uint64_t v2_expired;           /* nodes */
+    uint64_t watched;              /* batches of events */
+    uint64_t upgrades, downgrades; /* of members */
+    uint64_t raises;               /* of the cluster level */
+    uint64_t not_capable;          /* proposals that the level did not allow */
+    uint64_t newer_entries;        /* entries that needed the raise */
+    uint64_t shut_out;             /* old members that met a raised cluster */
     uint64_t messages;
     uint64_t bytes; /* of the messages */
     uint64_t sim_ns;

@@ -38,12 +38,13 @@ struct site {
     struct cluster *c;
     size_t at; /* among the sites */
     bool up;
-    bool busy;     /* something has happened to it in this turn */
-    bool lost;     /* the disk is gone for good */
-    bool fails;    /* one of the next writes to it will */
-    bool alone;    /* the next start is with --force-new-cluster */
-    bool installs; /* the next start is the first on the leader's snapshot */
-    bool stranded; /* it stays down while the others are healed */
+    bool busy;        /* something has happened to it in this turn */
+    bool lost;        /* the disk is gone for good */
+    bool fails;       /* one of the next writes to it will */
+    bool alone;       /* the next start is with --force-new-cluster */
+    bool installs;    /* the next start is the first on the leader's snapshot */
+    bool stranded;    /* it stays down while the others are healed */
+    bool holds_level; /* it is old, and no raise can be under way (cluster_level.c) */
     char address[32];
     struct node_links links; /* .id: the member's */
     struct node node;
@@ -140,6 +141,14 @@ struct cluster {
     uint64_t voters[CLUSTER_MEMBERS_MAX]; /* … and who votes by it */
     size_t voter_n;
     struct errand errand;
+    struct levels {
+        struct rng rng;
+        bool mixed; /* members run different releases */
+        bool raised;
+        uint64_t due_ns;
+        struct member_proposal proposal;
+        bool busy;
+    } levels;
     struct flight flights[CLUSTER_FLIGHTS];
     struct {
         uint64_t term;
@@ -213,6 +222,16 @@ void trouble_pass(struct site *s);        /* time passes: perhaps its disk has r
 void trouble_change(struct site *leader); /* it has a new configuration, not yet sent or written */
 void trouble_end(struct cluster *c);
 void trouble_strand_minority(struct cluster *c); /* until trouble_end */
+
+/* cluster_level.c */
+void levels_begin(struct cluster *c);
+void levels_choose(struct site *s); /* the release of a new member */
+void levels_step(struct cluster *c);
+/* Exchange the levels of a hello. False: one member is too old, and has been stopped. */
+bool levels_greet(struct site *from, struct site *to);
+/* Is this failure that of an old member which missed a raise? Then it is stopped and upgraded. */
+bool levels_excuse(struct site *s, enum rc rc);
+void levels_applied(struct site *s, const struct state *state, struct slice body, bool first);
 
 /* cluster_restore.c */
 /* All members are gone, and others begin with this one's data; nothing happens if it is behind. */

@@ -137,7 +137,10 @@ static void receive(struct site *s, const struct site *from, struct slice messag
     c->out->messages++;
     c->out->bytes += FRAME_HEAD_BYTES + message.n;
     cluster_trace(c, 2, from->at << 8 ^ s->at ^ message.n << 16);
-    if (member_receive(s->node.member, from->links.id, message, &err) != RC_OK)
+    enum rc rc = member_receive(s->node.member, from->links.id, message, &err);
+    if (levels_excuse(s, rc))
+        return;
+    if (rc != RC_OK)
         cluster_fail(c, "a message is refused: %s", err.text);
     if (late_vote && quorum_term(q) > term && quorum_term(q) > from->said) /* R12 */
         cluster_fail(c, "member %zu has a leader, and begins a term because of a late vote", s->at);
@@ -235,6 +238,8 @@ static void connect(struct site *from, struct site *to)
         site_leave(from);
         return;
     }
+    if (!levels_greet(from, to))
+        return;
     to->guests |= 1u << from->at;
     to->known_seen = UINT64_MAX;
     from->busy = to->busy = true;

@@ -37,14 +37,16 @@ static bool copy_lease(void *to, struct slice key, struct slice value)
 static struct storage *back_up(struct storage *from)
 {
     static const uint8_t nowhere[24];
-    const struct storage_op unmark = {
-        .table = TABLE_META, .change = STORAGE_DELETE, .key = SLICE_LIT(META_INSTALLED)};
+    const struct storage_op unmark[] = {
+        {TABLE_META, STORAGE_DELETE, SLICE_LIT(META_INSTALLED)},
+        {TABLE_META, STORAGE_DELETE, SLICE_LIT(META_LEVEL)},
+        {TABLE_META, STORAGE_DELETE, SLICE_LIT(META_FOUNDING_LEVEL)}};
     struct storage *to = map_storage_copy(from);
     enum rc rc = storage_scan(from, TABLE_MEMBER, (struct slice){0}, drop_member, to);
     if (rc == RC_OK)
         rc = storage_scan(from, TABLE_LEASE, (struct slice){0}, copy_lease, to);
     if (rc == RC_OK)
-        rc = storage_commit(to, &unmark, 1);
+        rc = storage_commit(to, unmark, ARRAY_LEN(unmark));
     must(rc == RC_OK);
     put(to, TABLE_META, SLICE_LIT(META_APPLIED), slice_of(nowhere, sizeof(nowhere)));
     put(to, TABLE_META, SLICE_LIT(META_CONF), SLICE_LIT(""));
@@ -62,6 +64,7 @@ static void forget_log(struct cluster *c)
         c->promises.v[i].granted = 0;
     c->configured = 0;
     c->errand.field = 0;
+    c->levels.raised = false;
     memset(c->led, 0, sizeof(c->led));
 }
 

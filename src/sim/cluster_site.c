@@ -56,6 +56,7 @@ static void applied(struct member_observer *o, struct state *state, const struct
     struct slice body = e->kind == WAL_COMMAND ? e->body : (struct slice){0};
     bool first = e->index > c->judge.applied;
     (void)took_ns;
+    levels_applied(s, state, body, first);
     const char *wrong = judge_entry(&c->judge, e->index, body, reply, state_hash(state));
     if (!wrong)
         wrong = judge_v2(&c->judge, e->index, state);
@@ -158,7 +159,8 @@ void site_start(struct site *s)
     enum rc rc = node_start(&s->node, &place, &err);
     c->out->broken_installs += s->installs && rc != RC_OK;
     s->installs = false;
-    if (rc != RC_OK && (sim_disk_dead(s->disk) || s->fails || s->full_until_ns != 0)) {
+    if (rc != RC_OK &&
+        (sim_disk_dead(s->disk) || s->fails || s->full_until_ns != 0 || levels_excuse(s, rc))) {
         lose_disk(s, sim_disk_dead(s->disk)); /* again */
         return;
     }
@@ -249,6 +251,7 @@ void site_make(struct site *s, uint64_t id, const struct quorum_beginning *begin
                                    .arg = s,
                                    .wake = net_wake,
                                    .on_snapshot = on_snapshot};
+    levels_choose(s);
     s->observer = (struct member_observer){.applied = applied, .answers = true};
     watchers_init(&s->watchers, &c->judge.model);
     rng_seed(&s->disk_rng, rng_u64(&c->rng));
