@@ -113,9 +113,10 @@ bool kv_sweep(struct kv *kv)
     return p.more || p.damaged; /* those who wait for the sweep are told in the next turn */
 }
 
+/* A compaction to revision 0 is valid, as in etcd. It removes nothing and starts no sweep. */
 bool kv_swept(const struct kv *kv, int64_t rev)
 {
-    return kv->swept >= rev;
+    return rev <= 0 || kv->swept >= rev;
 }
 
 void kv_hold_sweep(struct kv *kv, struct kv_hold *h)

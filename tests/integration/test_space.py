@@ -215,3 +215,17 @@ def too_small(scratch):
     server.start()
     with server.client() as c:
         same(c.value(b"k"), b"v")
+
+
+@test("defrag answers after a compaction to revision 0, also after a restart")
+def defrag_after_compact_zero(scratch):
+    server = scratch.server()
+    server.start()
+    with server.client() as client:
+        client.put(b"k")
+        client.compact(0)
+        client.raw("/etcdserverpb.Maintenance/Defragment", b"")
+    server.stop()
+    server.start()
+    with server.client() as client:
+        client.raw("/etcdserverpb.Maintenance/Defragment", b"")
