@@ -348,11 +348,14 @@ static void fail_for(struct h2 *h, int error)
 }
 
 /* Limits the frames that a peer makes us queue without reading them: acknowledgements
- * (CVE-2019-9512, -9515), and a few frames for each open stream. */
-static bool queue_full(const struct h2 *h)
+ * (CVE-2019-9512, -9515), and a few frames for each open stream. The frames of a canceled stream
+ * stay in the queue, so their allowance lasts until the queue is empty. */
+static bool queue_full(struct h2 *h)
 {
-    return nghttp2_session_get_outbound_queue_size(h->session) >
-           (size_t)2 * HTTP_CONTROL_QUEUE_MAX + 4 * h->conn->stream_count;
+    size_t queued = nghttp2_session_get_outbound_queue_size(h->session);
+    if (queued == 0 || h->conn->stream_count > h->streams_peak)
+        h->streams_peak = h->conn->stream_count;
+    return queued > (size_t)2 * HTTP_CONTROL_QUEUE_MAX + 4 * h->streams_peak;
 }
 
 /* A peer that sends requests without reading the answers: stop reading from it until it has read
@@ -374,7 +377,12 @@ static enum rc h2_feed(struct http_conn *c, struct slice in)
     if (h->failed)
         return RC_CLOSED;
     h2_alive_heard(&h->alive);
-    ssize_t n = nghttp2_session_mem_recv(h->session, in.p, in.n);
+    ssize_t n = 0;
+    for (struct slice rest = in; rest.n > 0 && n >= 0;) {
+        struct slice part = h2_idle_reset_next(&h->idle_reset, &rest);
+        if (part.n > 0)
+            n = nghttp2_session_mem_recv(h->session, part.p, part.n);
+    }
     if (n < 0 && h->error == 0)
         fail_for(h, (int)n);
     if (h->error == 0 && queue_full(h))
@@ -498,6 +506,7 @@ void h2_attach(struct http_conn *c)
     struct h2 *h = mem_zalloc(sizeof(*h));
     h->conn = c;
     list_init(&h->ready);
+    h2_idle_reset_init(&h->idle_reset);
     nghttp2_session_callbacks *cb = make_callbacks();
     nghttp2_option *opt = make_options();
     must(nghttp2_session_server_new2(&h->session, cb, h, opt) == 0);

@@ -8,6 +8,7 @@
 
 #include "http/conn.h"
 #include "http/h2_alive.h"
+#include "http/h2_idle_reset.h"
 
 #include <nghttp2/nghttp2.h>
 
@@ -31,6 +32,8 @@ struct h2 {
     bool failed;            /* the last GOAWAY is queued */
     bool going_away;        /* asked to shut down */
     uint64_t waste_ns;      /* when the count of wasted requests is back at 0 */
+    size_t streams_peak;    /* the most open streams since the outbound queue was last empty */
+    struct h2_idle_reset idle_reset;
     struct h2_alive alive;
 };
 

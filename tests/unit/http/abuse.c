@@ -143,6 +143,48 @@ static void test_resets_that_cost_nothing_are_free(void **state)
     assert_ended_with(NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
+/* gRPC's C core resets calls whose HEADERS it never sent, and may open a lower stream next. */
+static void test_a_reset_of_an_unopened_stream_is_ignored(void **state)
+{
+    (void)state;
+    for (size_t piece = 1; piece < 100; piece++) {
+        set_up_with(NULL);
+        reset(1);
+        raw_get(&raw, 3, "/hold");
+        reset(7);
+        reset(9);
+        raw_get(&raw, 5, "/hold");
+        reset(3);
+        for (size_t at = 0; at < raw.n; at += piece)
+            lab_feed(&lab, slice_of(raw.p + at, raw.n - at < piece ? raw.n - at : piece));
+        lab_flush(&lab);
+        assert_false(lab.finished);
+        assert_int_equal(lab.requests, 2);
+        assert_int_equal(lab.live, 1);
+    }
+    buf_clear(&raw); /* no frame may interrupt a header block (RFC 9113 6.10) */
+    raw_frame(&raw, NGHTTP2_HEADERS, 0, 11, slice_of("\x82\x86\x84", 3));
+    reset(13);
+    raw_send(&lab, &raw);
+    assert_ended_with(NGHTTP2_PROTOCOL_ERROR);
+}
+
+/* The client cannot read for a moment, and all its calls time out while their answers wait. */
+static void test_calls_may_be_canceled_with_their_answers_queued(void **state)
+{
+    (void)state;
+    const int32_t end = 2 * 4000;
+    for (int32_t id = 1; id < end; id += 2)
+        raw_get(&raw, id, "/grpc");
+    raw_send(&lab, &raw);
+    for (int32_t id = 1; id < end; id += 2)
+        reset(id);
+    raw_send(&lab, &raw);
+    lab_flush(&lab);
+    assert_false(lab.finished);
+    assert_int_equal(lab.live, 0);
+}
+
 /* What a stream can be sent to make the server reset it (CVE-2025-8671). */
 static void made_overflow(int32_t id)
 {
@@ -299,7 +341,7 @@ static void test_connection_errors(void **state)
     } cases[] = {
         {NGHTTP2_DATA, 1, NGHTTP2_STREAM_CLOSED},
         {NGHTTP2_DATA, 9, NGHTTP2_PROTOCOL_ERROR},
-        {NGHTTP2_RST_STREAM, 9, NGHTTP2_PROTOCOL_ERROR},
+        {NGHTTP2_RST_STREAM, 8, NGHTTP2_PROTOCOL_ERROR},
         {NGHTTP2_WINDOW_UPDATE, 9, NGHTTP2_PROTOCOL_ERROR},
         {NGHTTP2_WINDOW_UPDATE, 1, NGHTTP2_PROTOCOL_ERROR}, /* by nothing */
         {NGHTTP2_PUSH_PROMISE, 1, NGHTTP2_PROTOCOL_ERROR},
@@ -585,6 +627,8 @@ int main(void)
         TEST(test_rapid_reset),
         TEST(test_steady_resets_are_fine),
         TEST(test_resets_that_cost_nothing_are_free),
+        TEST(test_a_reset_of_an_unopened_stream_is_ignored),
+        TEST(test_calls_may_be_canceled_with_their_answers_queued),
         TEST(test_made_you_reset),
         TEST(test_made_you_reset_unread),
         TEST(test_malformed_body),
