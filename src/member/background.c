@@ -76,11 +76,15 @@ static bool propose_lease_entry(void *arg, struct lessor_proposal *of, uint32_t 
     return proposed;
 }
 
-/* Leases expire only on the leader: start or stop the lessor. */
+/* Leases expire only on the leader: start or stop the lessor. As in etcd, a new leader extends
+ * every lease by one election timeout. */
 void background_lead(struct member *m, bool leads)
 {
-    const struct lessor_ops ops = {
-        .propose = propose_lease_entry, .arg = m, .checkpoint_ns = m->opt.lease_checkpoint_ns};
+    uint64_t election_ms = m->opt.election_ms ? m->opt.election_ms : QUORUM_ELECTION_MS;
+    const struct lessor_ops ops = {.propose = propose_lease_entry,
+                                   .arg = m,
+                                   .checkpoint_ns = m->opt.lease_checkpoint_ns,
+                                   .extension_ns = election_ms * NS_PER_MS};
     if (leads)
         lessor_lead(state_lessor(m->state), &ops);
     else

@@ -68,9 +68,9 @@ static void schedule(struct lessor *l, struct lease *lease)
     timer_start(&l->terms, &lease->term.timer, due);
 }
 
-static void begin_term(struct lessor *l, struct lease *lease, int64_t seconds)
+static void begin_term(struct lessor *l, struct lease *lease, int64_t seconds, uint64_t extra_ns)
 {
-    lease->term.deadline_ns = env_now_ns(l->env) + (uint64_t)seconds * NS_PER_S;
+    lease->term.deadline_ns = env_now_ns(l->env) + (uint64_t)seconds * NS_PER_S + extra_ns;
     schedule(l, lease);
     arm(l);
 }
@@ -83,13 +83,13 @@ void lessor_lead(struct lessor *l, const struct lessor_ops *ops)
         l->ops.checkpoint_ns = (uint64_t)LESSOR_CHECKPOINT_S * NS_PER_S;
     l->leading = true;
     for (struct lease *i = leases_after(l->leases, NULL); i; i = leases_after(l->leases, i))
-        begin_term(l, i, i->remaining > 0 ? i->remaining : i->ttl);
+        begin_term(l, i, i->remaining > 0 ? i->remaining : i->ttl, ops->extension_ns);
 }
 
 void lessor_granted(struct lessor *l, struct lease *lease)
 {
     if (l->leading)
-        begin_term(l, lease, lease->ttl);
+        begin_term(l, lease, lease->ttl, 0);
 }
 
 uint64_t lessor_left_ns(const struct lessor *l, const struct lease *lease)
@@ -115,7 +115,7 @@ static void tell(struct lease *lease, enum rc rc, int64_t ttl)
 
 static void renew_now(struct lessor *l, struct lease *lease)
 {
-    begin_term(l, lease, lease->ttl);
+    begin_term(l, lease, lease->ttl, 0);
     l->counts.renewed++;
 }
 
@@ -274,6 +274,8 @@ static bool propose_checkpoint(struct lessor *l)
     for (size_t i = 0; i < request.checkpoints_n; i++) {
         const struct lease *lease = leases_find(l->leases, ids[i]);
         uint64_t left = (lessor_left_ns(l, lease) + NS_PER_S - 1) / NS_PER_S;
+        if (left > (uint64_t)lease->ttl) /* else extensions would add up over changes of leader */
+            left = (uint64_t)lease->ttl;
         request.checkpoints[i] =
             (struct pb_lease_checkpoint){.id = ids[i], .remaining_ttl = (int64_t)left};
     }

@@ -39,6 +39,7 @@ struct lessor_ops {
     bool (*propose)(void *arg, struct lessor_proposal *p, uint32_t field, struct slice request);
     void *arg;
     uint64_t checkpoint_ns; /* 0: LESSOR_CHECKPOINT_S */
+    uint64_t extension_ns;  /* lessor_lead adds this to every lease */
 };
 
 struct lessor {
@@ -76,7 +77,7 @@ void lessor_init(struct lessor *l, struct env *env, struct leases *leases);
 void lessor_fini(struct lessor *l);
 
 /* This member leads from now on. Every lease has its whole time, or what its checkpoint left of
- * it. */
+ * it, plus ops->extension_ns, because clients need time to find the new leader. */
 void lessor_lead(struct lessor *l, const struct lessor_ops *ops);
 
 /* This member no longer leads: deadlines are off, and waiting renewals get RC_NOT_LEADER. */

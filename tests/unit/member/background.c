@@ -36,6 +36,19 @@ static void a_lease_ends_when_its_time_is_up(void **state)
     lab_close(&l);
 }
 
+static void a_new_leader_extends_leases_by_an_election_timeout(void **state)
+{
+    (void)state;
+    struct lab l;
+    lab_open(&l);
+    grant(&l);
+    lab_restart(&l, false);
+    const struct lease *lease = leases_find(state_leases(l.node.state), 5);
+    assert_int_equal(lessor_left_ns(state_lessor(l.node.state), lease),
+                     2ull * NS_PER_S + (uint64_t)QUORUM_ELECTION_MS * NS_PER_MS);
+    lab_close(&l);
+}
+
 static void it_does_not_where_nobody_leads(void **state)
 {
     (void)state;
@@ -52,6 +65,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lease_ends_when_its_time_is_up),
+        cmocka_unit_test(a_new_leader_extends_leases_by_an_election_timeout),
         cmocka_unit_test(it_does_not_where_nobody_leads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

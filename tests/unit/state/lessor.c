@@ -387,6 +387,26 @@ static void test_a_new_leader_begins_with_what_was_left(void **state)
     close(&r);
 }
 
+/* Otherwise a lease would grow by the extension with every change of leader. */
+static void test_a_checkpoint_records_no_more_than_the_ttl(void **state)
+{
+    (void)state;
+    struct rig r;
+    open(&r);
+    struct lease *l = grant(&r, 1, 10);
+    lessor_follow(&r.lessor);
+    lessor_lead(&r.lessor, &(struct lessor_ops){.propose = propose,
+                                                .arg = &r,
+                                                .checkpoint_ns = NS_PER_S,
+                                                .extension_ns = 5ull * NS_PER_S});
+    assert_int_equal(lessor_left_ns(&r.lessor, l) / NS_PER_S, 15);
+    pass_ms(&r, 1000);
+    assert_int_equal(r.n, 1);
+    apply_body(&r, &r.log[0]);
+    assert_int_equal(l->remaining, 10);
+    close(&r);
+}
+
 /* The renewal is answered only when no crash can bring the checkpoint back. */
 static void test_a_renewal_takes_the_checkpoint_back_first(void **state)
 {
@@ -567,6 +587,7 @@ int main(void)
         cmocka_unit_test(test_what_is_left_of_long_leases_is_recorded),
         cmocka_unit_test(test_a_lease_that_is_renewed_all_the_time_needs_no_checkpoint),
         cmocka_unit_test(test_a_new_leader_begins_with_what_was_left),
+        cmocka_unit_test(test_a_checkpoint_records_no_more_than_the_ttl),
         cmocka_unit_test(test_a_renewal_takes_the_checkpoint_back_first),
         cmocka_unit_test(test_a_renewal_outlives_a_checkpoint_that_is_on_its_way),
         cmocka_unit_test(test_no_checkpoint_is_made_while_a_renewal_is_on_its_way),
