@@ -277,7 +277,9 @@ static bool may_add(struct api *a, struct arena *arena, bool learner, struct clu
     if (!learner && e.started < majority_of(e.voters + 1))
         return refused(why, ETCD_MEMBER_NOT_ENOUGH_STARTED,
                        explain_loss(a, e.voters + 1, e.started));
-    if (e.connected >= majority_of(e.voters + !learner)) /* etcd#21667: not all are needed */
+    /* Not all voters are needed (etcd#21667). As in etcd 3.7, a learner counts as the voter that it
+     * is going to be. */
+    if (e.connected >= majority_of(e.voters + 1) || (learner && e.voters == 1))
         return true;
     return refused(why, ETCD_UNHEALTHY,
                    e.connected >= majority_of(e.voters) ? explain_loss(a, e.voters + 1, e.connected)
