@@ -39,6 +39,16 @@ static void tell_progress(struct member *m, struct member_ask *a)
     end(a, there ? RC_OK : RC_NOT_FOUND, last > 0 ? (int64_t)(has * 1000 / last) : 0);
 }
 
+static bool asks_for_forwards(const struct member_ask *a)
+{
+    return a->question == MEMBER_PROGRESS && a->id == MEMBER_FORWARDS_DONE;
+}
+
+static bool can_answer(const struct member *m, const struct member_ask *a)
+{
+    return m->minds_leases && !(asks_for_forwards(a) && forward_pending_before(m, a->number));
+}
+
 static void answer_here(struct member *m, struct member_ask *a)
 {
     switch (a->question) {
@@ -49,7 +59,10 @@ static void answer_here(struct member *m, struct member_ask *a)
         tell_time_left(m, a);
         return;
     case MEMBER_PROGRESS:
-        tell_progress(m, a);
+        if (asks_for_forwards(a))
+            end(a, RC_OK, (int64_t)state_applied(m->state));
+        else
+            tell_progress(m, a);
         return;
     }
 }
@@ -71,7 +84,7 @@ static void put_question(struct member *m, const struct member_ask *a)
 static void step(struct member *m, struct member_ask *a)
 {
     uint64_t leader = quorum_route(m->quorum);
-    bool early = leader == m->id.member && !m->minds_leases;
+    bool early = leader == m->id.member && !can_answer(m, a);
     if (leader == 0 || a->asked == leader || early)
         return;
     a->asked = leader;

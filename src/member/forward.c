@@ -6,6 +6,12 @@
  * is in the log in that term or not at all. The terms of the log only rise. So once an entry of a
  * later term is applied, a write that was not applied before it never will be, and may be sent
  * again. The same holds for what a leader had in its own log, when another has replaced it there.
+ *
+ * A connection can also break while the leader stays. The member then asks the leader to finish all
+ * forwarded writes that have arrived, and to report its applied index (MEMBER_FORWARDS_DONE). The
+ * question travels on the new connection, so no earlier write can arrive after it. A write that is
+ * not applied by that index was lost, and is sent again. moat 0.2 answers that it has no such
+ * index; the write is then not sent again in this term.
  */
 #include "base/mem.h"
 #include "base/rd.h"
@@ -109,14 +115,76 @@ static enum rc refused(struct member *m, struct rd *r)
     return RC_OK;
 }
 
+/* ---- After a broken connection ---- */
+
+/* A proposal that was away when the question was put. With a later term it was sent again since. */
+struct doubted {
+    uint64_t id;
+    uint64_t term;
+};
+
+void forward_resend_lost(struct member *m)
+{
+    if (m->doubt.index == 0 || state_applied(m->state) < m->doubt.index)
+        return;
+    const struct doubted *all = (const void *)m->doubt.proposals.p;
+    for (size_t i = 0; i < m->doubt.proposals.n / sizeof(*all); i++) {
+        struct member_proposal *p = find(m, all[i].id);
+        if (!p || p->term != all[i].term)
+            continue;
+        take_back(m, p);
+        propose_again(m, p);
+    }
+    m->doubt.index = 0;
+    buf_fini(&m->doubt.proposals);
+}
+
+static void forwards_done(struct member_ask *a, enum rc rc, int64_t index)
+{
+    struct member *m = CONTAINER_OF(a, struct member, doubt.ask);
+    if (rc == RC_OK) {
+        m->doubt.index = (uint64_t)index;
+        forward_resend_lost(m);
+    } else {
+        buf_fini(&m->doubt.proposals);
+    }
+}
+
+void forward_doubt(struct member *m)
+{
+    member_ask_cancel(&m->doubt.ask);
+    m->doubt.index = 0;
+    buf_fini(&m->doubt.proposals);
+    if (m->away.n == 0)
+        return;
+    list_each (item, &m->proposed) {
+        const struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
+        if (p->away)
+            buf_append(&m->doubt.proposals, &(struct doubted){p->id, p->term},
+                       sizeof(struct doubted));
+    }
+    m->doubt.ask.done = forwards_done;
+    member_ask(m, MEMBER_PROGRESS, MEMBER_FORWARDS_DONE, &m->doubt.ask);
+}
+
 /* ---- Of others ---- */
 
 /* A proposal that another member waits for. */
 struct foreign {
     struct member_proposal proposal;
+    struct list link; /* in member.forwarded */
+    uint64_t number;  /* from member.next_id, as that of a question */
     uint64_t from;
     bool applied;
 };
+
+bool forward_pending_before(const struct member *m, uint64_t number)
+{
+    if (list_empty(&m->forwarded))
+        return false;
+    const struct foreign *oldest = CONTAINER_OF(m->forwarded.next, struct foreign, link);
+    return (int64_t)(number - oldest->number) > 0; /* the counter may wrap around */
+}
 
 static void foreign_begin(struct member_proposal *p, struct state_reply *reply)
 {
@@ -138,6 +206,7 @@ static void foreign_done(struct member_proposal *p, struct state_reply *reply, e
         quorum_say(p->member->quorum, f->from, buf_slice(&message));
         buf_fini(&message);
     }
+    list_remove(&f->link);
     free(f);
 }
 
@@ -156,7 +225,8 @@ static enum rc forwarded(struct member *m, uint64_t from, struct rd *r, struct e
     if (rc != RC_OK || !quorum_is_leader(m->quorum) || term != quorum_term(m->quorum))
         return rc;
     struct foreign *f = mem_zalloc(sizeof(*f));
-    *f = (struct foreign){.from = from};
+    *f = (struct foreign){.number = ++m->next_id, .from = from};
+    list_add_tail(&m->forwarded, &f->link);
     f->proposal = (struct member_proposal){.ops = &ops,
                                            .member = m,
                                            .id = request.id,

@@ -37,6 +37,12 @@ struct member {
     struct map away; /* proposals that the leader has, by ID */
     size_t away_bytes;
     uint64_t settled_term;
+    struct list forwarded; /* other members' proposals that are not done, oldest first */
+    struct {
+        struct member_ask ask;
+        struct buf proposals; /* that may have been lost with a connection */
+        uint64_t index;       /* the leader's answer; 0: none yet */
+    } doubt;
     struct list asks; /* struct member_ask, oldest first */
     uint64_t deletes; /* keys that proposals in the log are going to delete */
     uint64_t next_id; /* of requests */
@@ -125,12 +131,21 @@ void forward_forget(struct member *m, struct member_proposal *p);
 void forward_keep(struct member *m, struct member_proposal *p, uint64_t term);
 /* An entry of this term was applied: nothing older will be committed any more. */
 void forward_settle(struct member *m, uint64_t term);
+/* There is a new connection: find out whether proposals were lost with the old one. */
+void forward_doubt(struct member *m);
+/* Call after each applied entry. Proposes again what is known to be lost. */
+void forward_resend_lost(struct member *m);
+/* Is a proposal of another member unfinished that arrived before the question with this number? */
+bool forward_pending_before(const struct member *m, uint64_t number);
 /* The proposal of ours that the leader has put into this entry; NULL: there is none. */
 struct member_proposal *forward_find(struct member *m, const struct wal_entry *e);
 MUST_USE enum rc forward_receive(struct member *m, uint64_t from, unsigned kind, struct slice body,
                                  struct err *err);
 
 /* ask.c */
+/* MEMBER_PROGRESS of this ID, which no member has, asks for the leader's applied index once every
+ * forwarded proposal that arrived before is applied or dropped. moat 0.2 answers RC_NOT_FOUND. */
+#define MEMBER_FORWARDS_DONE 0
 void asks_step(struct member *m);                   /* put questions that are still to be put */
 void asks_repeat(struct member *m, uint64_t asked); /* its answers may have been lost */
 void asks_give_up(struct member *m, uint64_t now);

@@ -375,6 +375,7 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     list_init(&m->sweeping);
     list_init(&m->reads);
     list_init(&m->asks);
+    list_init(&m->forwarded);
     map_init(&m->away, opt->env->rng);
     if (opt->observer)
         list_add_tail(&m->observers, &opt->observer->link);
@@ -478,6 +479,7 @@ void member_free(struct member *m)
         wal_close(m->wal);
     state_free(m->state);
     map_fini(&m->away);
+    buf_fini(&m->doubt.proposals);
     free(m->address);
     arena_fini(&m->arena);
     free(m);

@@ -333,6 +333,7 @@ bool propose_applied(struct member *m, const struct wal_entry *e, struct member_
         buf_fini(&reply.body);
     }
     forward_settle(m, e->term);
+    forward_resend_lost(m);
     return true;
 }
 

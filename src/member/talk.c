@@ -29,12 +29,15 @@ void member_connected(struct member *m, uint64_t to, bool up)
 {
     asks_repeat(m, to);
     quorum_connected(m->quorum, to, up);
+    if (up)
+        forward_doubt(m);
 }
 
 void member_accepted(struct member *m, uint64_t from)
 {
     asks_repeat(m, from);
     quorum_accepted(m->quorum, from);
+    forward_doubt(m); /* a refusal may have been lost */
 }
 
 bool member_reaches(const struct member *m, uint64_t id)

@@ -219,6 +219,98 @@ static void without_an_answer_the_client_is_told_in_time(void **state)
     group_close(g);
 }
 
+/* The connection breaks, with all that is in it, and is made again. */
+static void reconnect(struct group *g, size_t from, size_t to)
+{
+    member_connected(g->m[from].node.member, GROUP_FIRST + to, false);
+    member_connected(g->m[from].node.member, GROUP_FIRST + to, true);
+    member_accepted(g->m[to].node.member, GROUP_FIRST + from);
+    g->silent[from][to] = false;
+}
+
+static void a_write_lost_with_its_connection_is_sent_again(void **state)
+{
+    (void)state;
+    struct group *g = opened();
+    struct asker lost;
+    struct asker later;
+    int64_t before = group_revision(g);
+    uint64_t term = term_of(g, 0);
+    g->silent[1][0] = true;
+    assert_true(lab_put(&g->m[1], &lost, "lost", 1));
+    group_run(g);
+    reconnect(g, 1, 0);
+    assert_true(lab_put(&g->m[1], &later, "later", 1));
+    group_run(g);
+    expect_done(&lost);
+    expect_done(&later);
+    group_pass_ms(g, 500);
+    assert_int_equal(group_revision(g), before + 2);
+    assert_int_equal(term_of(g, 0), term);
+    group_close(g);
+}
+
+/* The question overtakes a write that waits at the leader for room. */
+static void a_write_that_arrived_is_not_sent_again(void **state)
+{
+    (void)state;
+    struct group *g = opened();
+    struct waiting *queue = &g->m[0].node.member->waiting;
+    const struct waiting_limits *usual = queue->limits;
+    struct waiting_limits no_room = *usual;
+    struct asker a;
+    int64_t before = group_revision(g);
+    no_room.log_small = 0;
+    queue->limits = &no_room;
+    assert_true(lab_put(&g->m[1], &a, "k", 1));
+    group_run(g);
+    assert_false(waiting_empty(queue));
+    reconnect(g, 1, 0);
+    group_pass_ms(g, 500);
+    queue->limits = usual;
+    group_pass_ms(g, 500);
+    expect_done(&a);
+    assert_int_equal(group_revision(g), before + 1);
+    group_close(g);
+}
+
+/* Deliver the leader's answer to the pending question; code as in docs/formats/peer.md. */
+static void answer_question(struct group *g, uint8_t code, uint64_t value)
+{
+    struct member *m = g->m[1].node.member;
+    struct buf message = {0};
+    struct err err = {0};
+    buf_append_u8(&message, MEMBER_MESSAGE_ANSWER);
+    buf_append_u64(&message, m->doubt.ask.number);
+    buf_append_u8(&message, code);
+    buf_append_u64(&message, value);
+    assert_int_equal(member_receive(m, GROUP_FIRST, buf_slice(&message), &err), RC_OK);
+    assert_true(list_empty(&m->asks));
+    buf_fini(&message);
+}
+
+/* The answer overtakes the entries; or it is that of moat 0.2, which does not know the question. */
+static void an_answer_alone_does_not_repeat_a_write(void **state)
+{
+    (void)state;
+    for (uint8_t is_old = 0; is_old < 2; is_old++) {
+        struct group *g = opened();
+        struct asker a;
+        int64_t before = group_revision(g);
+        g->silent[0][1] = true;
+        assert_true(lab_put(&g->m[1], &a, "k", 1));
+        group_run(g);
+        reconnect(g, 1, 0);
+        answer_question(g, is_old, is_old ? 0 : state_applied(g->m[0].node.state));
+        group_run(g);
+        g->silent[0][1] = false;
+        group_pass_ms(g, 500);
+        expect_done(&a);
+        assert_int_equal(group_revision(g), before + 1);
+        group_close(g);
+    }
+}
+
 static void who_stops_answers_everybody(void **state)
 {
     (void)state;
@@ -288,6 +380,9 @@ int main(void)
         cmocka_unit_test(the_leaders_refusal_reaches_the_client),
         cmocka_unit_test(a_refusal_counts_in_its_own_term_only),
         cmocka_unit_test(without_an_answer_the_client_is_told_in_time),
+        cmocka_unit_test(a_write_lost_with_its_connection_is_sent_again),
+        cmocka_unit_test(a_write_that_arrived_is_not_sent_again),
+        cmocka_unit_test(an_answer_alone_does_not_repeat_a_write),
         cmocka_unit_test(who_stops_answers_everybody),
         cmocka_unit_test(what_cannot_be_read_never_gets_into_the_log),
     };
