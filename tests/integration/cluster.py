@@ -3,11 +3,15 @@
 import re
 import shutil
 
+import pb
 from etcd import Ctl
 from harness import Server, peer, run, wait_for
 
 LEAD_S_MAX = 30
 TOKEN = "test-token"
+AUTHENTICATE = "/etcdserverpb.Auth/Authenticate"
+MEMBER_LIST = "/etcdserverpb.Cluster/MemberList"
+RANGE = "/etcdserverpb.KV/Range"
 
 
 class Etcd(Server):
@@ -64,11 +68,13 @@ class Cluster:
         member.flags += ["--initial-cluster-token", TOKEN, *member.own_flags]
 
     def add(self, ctl, *options):
-        """A member that joins: `member add`, and a start with what that prints."""
+        """A member that joins: `member add`, and a start with what that prints. Waits until the
+        member has caught up."""
         member = self.make()
         said = ctl("member", "add", member.name, "--peer-urls", member.peer_url, *options)
         member.environment = dict(re.findall(r'^(ETCD_\w+)="(.*)"$', said, re.M))
         member.start()
+        self.caught_up(member)
         return member
 
     def start(self):
@@ -81,38 +87,55 @@ class Cluster:
         self.caught_up(*self.members)
         return self
 
-    def start_member(self, *members):
+    def start_member(self, *members, login=None):
         """Start members that are new or have been stopped, and wait until they have caught up."""
         for member in members:
             member.spawn()
-        self.caught_up(*members)
+        self.caught_up(*members, login=login)
 
-    def caught_up(self, *members):
+    def caught_up(self, *members, login=None):
         """The barrier after a start: wait until each member has all that was committed before.
 
         An open port does not show that, and neither does a known leader. A linearizable read does.
-        It goes through a new client, because an old one may still be waiting to reconnect."""
+        It goes through a new client, because an old one may still be waiting to reconnect.
+        login is (user, password), and is needed while authentication is on."""
         for member in members:
             self.comes_up(member)
-        for member in members:
-            wait_for(lambda m=member: self._reads(m), LEAD_S_MAX, f"{member.name} to catch up")
+        # Each member publishes its name and client URLs after its first start. The second pass lets
+        # the earlier members apply what the later ones have published.
+        for member in members + members[:-1]:
+            wait_for(lambda m=member: self._reads(m, login), LEAD_S_MAX, f"{member.name} to catch up")
 
-    def _reads(self, member):
+    def _reads(self, member, login):
+        """Does the member answer a linearizable read, and has it published itself?"""
         member.must_live()
         with member.client() as client:
             try:
-                client.range(b"caught up", timeout=5)
-                return True
+                token = []
+                if login:
+                    reply = client.call(AUTHENTICATE, timeout=5, name=login[0], password=login[1])
+                    token = [("token", reply.token)]
+                client.raw(RANGE, pb.RANGE.encode(key=b"caught up"), 5, metadata=token)
+                listed = client.raw(MEMBER_LIST, b"", 5, metadata=token)
+                return any(m.id == listed.header.member_id and m.client_urls for m in listed.members)
             except client.grpc.RpcError as error:
-                if error.code().name in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
-                    return False
-        # A learner refuses the read, and so does a member with an alarm or one that wants a login.
-        return self._applied_all(member)
+                if "not supported for learner" in error.details() or "corrupt cluster" in error.details():
+                    return self._applied_all(member)
+                if login or error.code().name in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
+                    return False  # a member that lags may not know the user yet, either
+                raise
 
     def _applied_all(self, member):
-        committed = self.status(self.leader())
-        own = self.status(member)
-        return committed and own and own.raft_applied_index >= committed.raft_index
+        """For a member that refuses all linearizable reads: has it applied what the leader has?"""
+        leader = self.leader()
+        with leader.client() as client:
+            try:
+                client.range(b"caught up", timeout=5)  # a new leader may not know yet what is committed
+            except client.grpc.RpcError as error:
+                if "corrupt cluster" not in error.details():
+                    return False
+        wanted, own = self.status(leader), self.status(member)
+        return wanted and own and own.raft_applied_index >= wanted.raft_index
 
     @staticmethod
     def comes_up(member):
@@ -171,7 +194,7 @@ class Cluster:
 
     def ctl(self, *members):
         """etcdctl for these members, or all."""
-        return Ctl(",".join(m.url for m in members) if members else self.endpoints, "3.7")
+        return Ctl(",".join(m.url for m in members) if members else self.endpoints)
 
     # ---- What they have ----
 

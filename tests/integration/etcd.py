@@ -50,8 +50,11 @@ class Etcd:
 
 
 class Ctl:
-    def __init__(self, url, version="3.7"):
-        self.command = [peer(f"etcd-{version}/etcdctl"), "--endpoints", url]
+    """etcdctl of that version. Without a version: 3.7's, or 3.4's on a machine that lacks it."""
+
+    def __init__(self, url, version=None):
+        versions = [version] if version else ["3.7", "3.4"]
+        self.command = [peer(*(f"etcd-{v}/etcdctl" for v in versions)), "--endpoints", url]
 
     def run(self, *words):
         return run([*self.command, *words], env=ENVIRONMENT)

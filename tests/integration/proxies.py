@@ -104,6 +104,7 @@ class Mock:
         self.pages = {"/health": '{"health":"true"}'}
         self.act = act or (lambda request: request.answer(self.url))
         self.seen = []
+        self.served = []  # the paths of pages that it has answered
         self.connections = []
         self.server = None
         scratch.servers.append(self)
@@ -140,6 +141,7 @@ class Mock:
             def serve(self):
                 if mock.page(self.path) is not None:
                     self.answer(mock.page(self.path))
+                    mock.served.append(self.path)
                     return
                 body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 mock.seen.append((self.command, self.path, self.headers, body, self.client_address))
@@ -176,4 +178,7 @@ def mocks(scratch, count, *flags):
     proxy = Proxy(scratch, [made[0].url], *flags).up()
     order = wait_for(proxy.endpoints, 30, "endpoints")
     check(len(order) == count, order)
-    return proxy, sorted(made, key=lambda mock: order.index(mock.url))
+    made.sort(key=lambda mock: order.index(mock.url))
+    # The proxy checks its first endpoint at once. If a test killed that one now, the order would change.
+    wait_for(lambda: "/health" in made[0].served, 30, "the proxy's first health check")
+    return proxy, made

@@ -55,7 +55,7 @@ def promoted(scratch):
     its = number(cluster, cluster.add(ctl, "--learner"))
     wait_for(lambda: ctl.run("member", "promote", its)[0] == 0, 30, "the learner to be level")
     for _ in restarts(cluster):
-        wait_for(lambda: not cluster.status(cluster.members[1]).is_learner, 20, "its log to be applied")
+        same(cluster.status(cluster.members[1]).is_learner, False)
         same([listed(cluster, member)[its] for member in cluster.members], [False] * 2)
     has(cluster.ctl()("move-leader", its), "Leadership transferred")
 
@@ -86,7 +86,6 @@ def updated(scratch):
 def one_down(scratch):
     cluster = Cluster(scratch, 5).start()
     ctl = cluster.ctl(cluster.leader())
-    wait_for(lambda: "unstarted" not in ctl("member", "list"), 20, "all to tell their names")
     cluster.follower().kill()
     ctl("member", "add", "x", nowhere())
     ctl("put", "a", "1")

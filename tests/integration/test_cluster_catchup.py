@@ -182,7 +182,7 @@ def forced(scratch):
         for n in range(50):
             cluster.client(leader).put(b"k%d" % n)
         member.stop()
-        member.start()
+        cluster.start_member(member)
     cluster.first = cluster.leader(but=first)
     cluster.trims(cluster.first)
     first.process.send_signal(signal.SIGCONT)

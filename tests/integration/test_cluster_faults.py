@@ -336,8 +336,7 @@ def disk_fails(scratch):
     has(member.log(), "server.stopping")
     cluster.client(cluster.leader()).put(b"a", b"2")
     disk.works(member)
-    member.start()
-    cluster.leader()
+    cluster.start_member(member)
     same(cluster.client(member).value(b"a"), b"2")
     cluster.same_data()
 

@@ -96,8 +96,7 @@ def leader_killed(scratch):
             pauses.append(writer.longest)
         dying.end()
         writers += [*through, dying]
-        leader.start()
-        cluster.leader()
+        cluster.start_member(leader)
         written_once(cluster, writers)
     return f"{sum(len(w.done) for w in writers)} puts; they waited for {max(pauses):.2f} s at most"
 
@@ -118,7 +117,7 @@ def etcdctl_rides(scratch):
                     ctl("put", "k", value, "--command-timeout", "30s", "--dial-timeout", "30s")
                     wanted += f"PUT\nk\n{value}\n"
                     wait_for(lambda w=wanted: seen.read_text("ascii") == w, 30, f"the watch to tell {value}")
-                cluster.leader()
+                cluster.caught_up(member)
         finally:
             watch.kill()
     cluster.same_data()
@@ -138,7 +137,7 @@ def elections(scratch):
     wait_for(lambda: term(eager) >= first + 3, 30, "elections")
     same(term(polite), first)
     for cluster in (polite, eager):
-        cluster.members[1].start()
+        cluster.start_member(cluster.members[1])
         cluster.client(cluster.follower()).put(b"a", b"1")
 
 
@@ -153,8 +152,7 @@ def stopped_in_turn(scratch):
         member.stop()
         for writer in writers:
             writer.wrote()
-        member.start()
-        cluster.leader()
+        cluster.start_member(member)
     for writer in writers:
         writer.end()
         same(writer.errors, [], writer.name)
@@ -196,10 +194,11 @@ def long_away(scratch):
         calls = [client.method(PUT).future(PUT_MESSAGE.encode(key=b"k%d" % n), timeout=60) for n in range(1000)]
         for call in calls:
             call.result()
-        away.start()
+        for member in cluster.alive():  # until the entries are stored, the log still has them all
+            cluster.trims(member)
+        cluster.start_member(away)
         # The second time the log reaches back: it is kept for those who have just got a state.
         away.logs("server.state_installed")
-        cluster.leader()
         cluster.same_data()
     same(cluster.ctl(away)("user", "list"), "ann\n")
     same(len(cluster.ctl(away).json("lease", "list")["leases"]), 1)
@@ -226,11 +225,12 @@ def grows(scratch):
     ctl = cluster.ctl()
     ctl("put", "a", "1")
     learner = cluster.add(ctl, "--learner")
-    wait_for(lambda: cluster.status(learner).is_learner, 20, "it to know what it is")
+    check(cluster.status(learner).is_learner, "it does not know that it is a learner")
     has(cluster.ctl(learner).refused("put", "a", "2"), "rpc not supported for learner")
     promotion = ("member", "promote", number(cluster, learner))
     wait_for(lambda: ctl.run(*promotion)[0] == 0, 30, "the learner to have the log")
     has(ctl.refused(*promotion), "can only promote a learner member")
+    cluster.caught_up(learner)
     cluster.add(ctl)
     for member in cluster.members * 2:
         cluster.leader()
@@ -249,8 +249,7 @@ def moves(scratch):
     cluster.ctl()("member", "update", number(cluster, member), "--peer-urls", new)
     member.stop()
     member.peer_url = new
-    member.start()
-    cluster.leader()
+    cluster.start_member(member)
     cluster.client(cluster.leader()).put(b"a", b"1")
     same(cluster.client(member).value(b"a"), b"1")
     cluster.same_data()

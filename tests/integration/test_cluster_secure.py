@@ -194,7 +194,7 @@ def strangers(scratch):
                 pairs.give(member, member.name, *rules)
             for member in others:
                 member.spawn()
-            pairs.cluster.leader()
+            pairs.cluster.caught_up(*others)
         said = [(member, len(member.log()), theirs) for member in others]
         said.append((third, len(third.log()) if third.process else 0, its))
         pairs.give(third, name, *more)
@@ -203,8 +203,7 @@ def strangers(scratch):
             wait_for(lambda m=member, a=at, t=text: t in m.log()[a:], 20, f"{name}: {text}")
         pairs.cluster.lose_data(third)
     pairs.give(third, "m3")
-    third.start()
-    pairs.cluster.leader()
+    pairs.cluster.start_member(third)
     return f"{len(STRANGERS)} of them"
 
 
@@ -227,8 +226,7 @@ def bound(scratch):
         third.logs("it refuses us: " + why)
     third.kill()
     pairs.give(third, "m3")
-    third.start()
-    cluster.leader()
+    cluster.start_member(third)
     cluster.client(third).put(b"a", b"b")
     # Removed and added anew, it has another ID, and may keep its key.
     ctl = cluster.ctl(first)
@@ -255,8 +253,7 @@ def unknown_leader(scratch):
     its = f"{cluster.member_id(new):x}"
     wait_for(lambda: ctl.run("member", "promote", its)[0] == 0, 30, "the learner to be level")
     wait_for(lambda: ctl.run("move-leader", its)[0] == 0, 30, "it to lead")
-    away.start()
-    cluster.leader()
+    cluster.start_member(away)
     cluster.client(away).put(b"a", b"b")
 
 

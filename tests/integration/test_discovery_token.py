@@ -102,7 +102,7 @@ def by_url(scratch):
     service.kill()  # it counts at a first start only
     second.stop()
     os.truncate(second.log_path, 0)
-    second.start()
+    ours.start_member(second)
     same(ours.client(second).value(b"a"), b"1")
     check(not any(word in second.log() for word in ("discovery.", "without_effect")), second.log())
 
@@ -128,7 +128,7 @@ def patience(scratch):
     says(first, RETRIES)
     service.start()
     second.spawn()
-    cluster.leader()
+    cluster.caught_up(first, second)
     same(len(entries(url)), 2)
 
 
@@ -331,7 +331,7 @@ def by_endpoints(scratch):
     says(first, RETRIES)
     service.start()
     second.spawn()
-    ours.leader()
+    ours.caught_up(first, second)
     same((ours.ids(), ctl("get", "--prefix", members)), wanted)
     has(Seekers(scratch, 1, *flags).members[0].sentence(), "discovery: cluster is full")
 

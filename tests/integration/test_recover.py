@@ -53,8 +53,7 @@ def grow(cluster, member):
     there = [m for m in cluster.members if m.alive()]
     cluster.ctl(*there)("member", "add", member.name, "--peer-urls", member.peer_url)
     cluster.introduce(member, [*there, member], "existing")
-    member.start()
-    wait_for(lambda: "unstarted" not in cluster.ctl(*there)("member", "list"), 10, "its name")
+    cluster.start_member(member)
 
 
 @test("of three members two are lost: the third goes on, nothing is lost, and they become three again")
@@ -86,7 +85,7 @@ def two_are_lost(scratch):
     after = report(scratch, left)[1]
     check(after["cluster_id"] != before["cluster_id"], "the cluster's ID is another")
     same(after["voters"], [before["member_id"]], "voters")
-    left.start()
+    cluster.start_member(left)
     same(values(cluster, left), WANTED, "what it has")
 
     # The old ones are a majority of the old cluster.
@@ -132,7 +131,7 @@ def cut_off(scratch):
             has(left.sentence(), "repeat it")
         if found["cluster_id"] == old or "left_cluster_id" in found:
             recover(*words)
-        left.start()
+        cluster.start_member(left)
         same(values(cluster, left), WANTED, f"what it has after call {n}")
         left.kill()
     check(halves > 0, "none was cut off in the middle")

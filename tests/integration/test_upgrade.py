@@ -27,7 +27,7 @@ def ctl(program, *words):
 def install(cluster, member, program):
     member.stop()
     member.program = program
-    member.start()
+    cluster.start_member(member)
     health = [MOAT, "ctl", "--endpoints", cluster.endpoints, "endpoint", "health", "--cluster"]
     wait_for(lambda: run(health)[0] == 0, 30, "healthy members")
 

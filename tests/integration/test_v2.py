@@ -439,7 +439,7 @@ def members(scratch):
     leader.kill()
     event = Keys(learner).ask("GET", f"/lock?wait=true&waitIndex={index}")[1]
     same((event["action"], event["prevNode"]["value"]), ("expire", "held"))
-    leader.start()
+    cluster.start_member(leader)
     same(Keys(leader).value("/k?quorum=true"), "last")
     for member in cluster.members:
         if member is not leader:
@@ -473,11 +473,11 @@ def install(scratch):
     installs = member.log().count("server.state_installed")
     member.process.send_signal(signal.SIGSTOP)
     first.stop()  # so that nothing waits in the member's socket
-    first.start()
+    cluster.start_member(first)
     keys = Keys(first)
     index = [keys.put("/k", "x" * 200000) for _ in range(40)][-1]["modifiedIndex"]
     first.stop()
-    first.start()
+    cluster.start_member(first)
     cluster.trims(first)
     member.process.send_signal(signal.SIGCONT)
     wait_for(lambda: member.log().count("server.state_installed") > installs, 30, "its state")

@@ -389,9 +389,7 @@ def gate(scratch):
     same(said[:2], (0, b"Authentication Enabled\n"), said[2])
     same(ask(other, *enable, who=V3_ROOT), (409, '{"message":"auth: already enabled"}'))
     other.kill()
-    other.start()
-    wait_for(lambda: ask(other, "GET", "/v2/keys/k?quorum=true", who=ROOT)[0] == 200, 30,
-             "it to have caught up")
+    cluster.start_member(other, login=V3_ROOT.split(":"))
     same([ask(other, "GET", "/v2/keys/k", who=who)[0] for who in (None, "plain:p", ROOT, V3_ROOT)],
          [401, 401, 200, 200])
 

@@ -98,6 +98,6 @@ def recovered(scratch):
     wanted = fill(left)
     cluster.kill()
     recover("take", "--data-dir", left.data, input=b"yes\n")
-    left.start()
+    cluster.start_member(left)
     same(contents(left), wanted)
     goes_on(left)
