@@ -301,6 +301,19 @@ static bool may_remove(struct api *a, struct arena *arena, uint64_t id, struct c
            refused(why, ETCD_UNHEALTHY, explain_loss(a, e.voters, e.connected));
 }
 
+/* This member would never dial such a peer, so the change could only cost the quorum. */
+static bool is_dialable(const struct api *a, const struct pb_member *m, struct cluster_refusal *why)
+{
+    for (size_t i = 0; i < m->peer_urls_n; i++)
+        if (slice_has_prefix(m->peer_urls[i], SLICE_LIT("https://")) ||
+            slice_has_prefix(m->peer_urls[i], SLICE_LIT("unixs:")))
+            return true;
+    return !a->opt.peers_tls_only ||
+           refused(why, ETCD_MEMBER_BAD_URLS,
+                   "this member requires certificates of its peers, and never connects to one "
+                   "without TLS: give an https peer URL");
+}
+
 /* The limit of learners is a flag of this server, so it is part of the entry. */
 bool cluster_change(struct api *a, uint32_t field, struct pb_member *member, struct buf *request,
                     struct cluster_refusal *why)
@@ -309,6 +322,9 @@ bool cluster_change(struct api *a, uint32_t field, struct pb_member *member, str
     if (field == RAFT_REQUEST_MEMBER_REMOVE && !may_remove(a, &arena, member->id, why))
         return false;
     if (field == RAFT_REQUEST_MEMBER_UPDATE && !fits(member->peer_urls, member->peer_urls_n, why))
+        return false;
+    if ((field == RAFT_REQUEST_MEMBER_ADD || field == RAFT_REQUEST_MEMBER_UPDATE) &&
+        !is_dialable(a, member, why))
         return false;
     if (field == RAFT_REQUEST_MEMBER_ADD) {
         if (!has_room(a, why) || !may_add(a, &arena, member->is_learner, why))

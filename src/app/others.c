@@ -2,6 +2,8 @@
 
 #include "app/received.h"
 #include "base/mem.h"
+#include "conf/peers.h"
+#include "io/origin.h"
 #include "peer/fork.h"
 #include "store/image.h"
 #include "tls/certificate.h"
@@ -18,7 +20,19 @@ enum rc others_route(struct io_loop *loop, const struct conf *conf, struct err *
                                         .try_names = conf->ssh_try_names,
                                         .unattended = true};
     bool wanted = *conf->ssh_url || *conf->ssh_hostkey || *conf->ssh_id || *conf->ssh_command;
+    if (!wanted && conf_peers_source_address(conf))
+        io_dial_from(loop, conf_peers_source_address(conf));
     return wanted ? bastion_open(loop, &opt, err) : RC_OK;
+}
+
+static enum peers_identity identity_kind(const struct conf *c)
+{
+    static const enum peers_identity kinds[] = {[CONF_PEER_OFF] = PEERS_IDENTITY_OFF,
+                                                [CONF_PEER_TOFU] = PEERS_IDENTITY_FIRST_KEY,
+                                                [CONF_PEER_SAN] = PEERS_IDENTITY_HOSTS};
+    if (c->peer_identity == CONF_PEER_AUTO)
+        return *c->pki ? PEERS_IDENTITY_HOSTS : PEERS_IDENTITY_OFF;
+    return kinds[c->peer_identity];
 }
 
 enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,
@@ -77,16 +91,6 @@ struct layer *others_accept(struct others *o, const struct http_peer *peer)
 
 /* ---- The links ---- */
 
-static enum peers_identity identity_kind(const struct conf *c)
-{
-    static const enum peers_identity kinds[] = {[CONF_PEER_OFF] = PEERS_IDENTITY_OFF,
-                                                [CONF_PEER_TOFU] = PEERS_IDENTITY_FIRST_KEY,
-                                                [CONF_PEER_SAN] = PEERS_IDENTITY_HOSTS};
-    if (c->peer_identity == CONF_PEER_AUTO)
-        return *c->pki ? PEERS_IDENTITY_HOSTS : PEERS_IDENTITY_OFF;
-    return kinds[c->peer_identity];
-}
-
 static enum rc adopt(void *arg, const char *path, uint64_t *index, struct err *err)
 {
     const struct others *o = arg;
@@ -108,6 +112,14 @@ static void on_removed(void *arg)
     o->on_removed(o->arg);
 }
 
+static void on_stop(void *arg, enum rc rc, const char *sentence)
+{
+    const struct others *o = arg;
+    (void)rc;
+    log_error(io_loop_env(o->loop)->log, "server.stopping", "why", STR(sentence));
+    o->on_removed(o->arg);
+}
+
 void others_open(struct others *o)
 {
     static const struct peers_images images = {image_open, image_read, image_close};
@@ -118,6 +130,7 @@ void others_open(struct others *o)
                                                  .self = o->id->member_id,
                                                  .urls = o->id->address,
                                                  .tls = o->tls,
+                                                 .tls_only = conf_peers_need_certificates(o->conf),
                                                  .identity = identity_kind(o->conf),
                                                  .keys = o->dir->keys,
                                                  .spool = o->dir->spool,
@@ -127,5 +140,6 @@ void others_open(struct others *o)
                                                  .arg = o,
                                                  .adopt = adopt,
                                                  .on_state = on_state,
-                                                 .on_removed = on_removed});
+                                                 .on_removed = on_removed,
+                                                 .on_stop = on_stop});
 }

@@ -22,13 +22,15 @@ struct others {
     /* HTTP on a peer URL. */
     struct layer *(*serve)(void *arg, const struct http_peer *peer);
     void (*on_removed)(void *arg); /* as in struct peers_options */
+    void (*on_stop)(void *arg, enum rc rc, const char *sentence);
     /* When the leader's state is here, the loop is stopped, for the server to begin anew with it.
      */
     char *received;          /* its file, for the server to free; NULL: none */
     uint64_t received_index; /* its last entry */
 };
 
-/* Have a loop dial the other members as the settings say: through an SSH host, or directly. */
+/* Have a loop dial the other members as the settings say: through an SSH host, from its
+ * advertised address, or directly. */
 MUST_USE enum rc others_route(struct io_loop *loop, const struct conf *conf, struct err *err);
 /* Once, at the start: sets loop and conf, and the loop's route. */
 MUST_USE enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,

@@ -6,6 +6,7 @@ conf_lib = static_library('conf', files(
   'gates.c',
   'help.c',
   'names.c',
+  'peers.c',
   'proxy.c',
   'resolve.c',
   'rotation.c',

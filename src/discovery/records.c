@@ -1,6 +1,7 @@
 #include "discovery/records.h"
 
 #include "base/mem.h"
+#include "conf/peers.h"
 #include "io/address.h"
 
 #include <stdio.h>
@@ -135,7 +136,7 @@ static bool wants_proof(const struct search *s)
     bool secure = *s->conf->peer_tls.ca != '\0';
     for (size_t i = 0; s->joins && i < own->n; i++)
         secure &= conf_url_is_tls(&own->v[i]);
-    return secure;
+    return secure || conf_peers_need_certificates(s->conf);
 }
 
 static void tell_answer(const struct records *r, const struct kind *k)

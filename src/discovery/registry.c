@@ -1,5 +1,7 @@
 #include "discovery/registry.h"
 
+#include "conf/peers.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -73,6 +75,7 @@ static enum rc take_turn(struct meeting *m, struct buf *out, struct err *err)
     struct roster roster = {0};
     struct roster_view view = {0};
     enum rc rc = m->registry->ops->read(m->registry, &roster, err);
+    roster.tls_only = m->self && conf_peers_need_certificates(m->registry->search->conf);
     if (rc == RC_OK)
         rc = roster_judge(&roster, m->self, &view, err);
     if (rc == RC_OK) {

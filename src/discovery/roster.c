@@ -69,6 +69,20 @@ static enum rc check_apart(const struct conf_member *a, const struct conf_member
     return RC_OK;
 }
 
+/* Anybody who knows the token can register, and a plaintext peer shows no certificate. */
+static enum rc check_tls(const struct roster_entry *e, const struct conf_member *m, struct err *err)
+{
+    char quoted[2][TEXT_QUOTED_MAX];
+    for (size_t i = 0; i < m->peer_urls.n; i++)
+        if (conf_url_is_tls(&m->peer_urls.v[i]))
+            return RC_OK;
+    return err_set(err, RC_INVALID,
+                   "discovery: scheme mismatch: the token's entry %s is %s, without TLS, and this "
+                   "member requires certificates of its peers; make a new token, and give every "
+                   "member an https peer URL",
+                   text_quote(e->id, quoted[0]), text_quote(e->value, quoted[1]));
+}
+
 /* The first n entries, and one more if that is not NULL, can be members of one cluster. */
 static enum rc check_entries(const struct roster *r, size_t n, const struct roster_entry *more,
                              struct err *err)
@@ -76,7 +90,10 @@ static enum rc check_entries(const struct roster *r, size_t n, const struct rost
     struct conf_member *all[CONF_MEMBERS_MAX + 1] = {0};
     enum rc rc = RC_OK;
     for (size_t i = 0; i < n + (more != NULL) && rc == RC_OK; i++) {
-        rc = read_entry(i < n ? &r->v[i] : more, &all[i], err);
+        const struct roster_entry *e = i < n ? &r->v[i] : more;
+        rc = read_entry(e, &all[i], err);
+        if (all[i] && r->tls_only)
+            rc = check_tls(e, all[i], err);
         for (size_t k = 0; k < i && all[i] && rc == RC_OK; k++)
             rc = check_apart(all[k], all[i], err);
     }

@@ -22,6 +22,7 @@ struct roster { /* {0} is empty */
     struct roster_entry *v;
     size_t n;
     uint64_t index; /* of the store, when it was read */
+    bool tls_only;  /* refuse an entry without an https URL */
 };
 
 enum roster_verdict {

@@ -1,24 +1,48 @@
-/* identity - is whoever connects the member that it says it is?
+/* identity - checks that the other end of a peer connection is the member that it claims to be. The
+ * checks apply to incoming and outgoing connections. Private to this folder.
  *
- * The CA alone vouches that somebody is a member, not which one: with a stolen key one member could
- * speak for another (etcd-io/etcd#22026). So a member's certificate is bound to it: either it must
- * be valid for a host of the member's peer URLs, or its key must be the one with which the member
- * came first, which a file remembers.
+ * The CA says that a certificate may be a member's, but not which member's: with a stolen key one
+ * member could speak for another (etcd-io/etcd#22026). With --peer-identity the certificate must be
+ * valid for a host of the member's peer URLs, or its key must be the first one seen (pins.h).
  *
- * An ID that this member has not heard of, a stranger's, is bound to nothing. But it may be that of
- * a leader that was added while this member was away. So a stranger is let in only while no known
- * member leads. Private to this folder. */
+ * A stranger is an ID that this member has not heard of. It may be a leader that was added while
+ * this member was away, so it cannot always be refused. Where peers show certificates, a stranger
+ * is accepted only while no known member leads, and only after a server at its peer URL has
+ * answered to that ID. The owner of a client certificate cannot run such a server. */
 #ifndef MOAT_PEER_IDENTITY_H
 #define MOAT_PEER_IDENTITY_H
 
 #include "peer/peers.h"
 #include "tls/certificate.h"
 
+/* A leader that has sent no entries or heartbeats for this long no longer counts as one. */
+#define IDENTITY_LEADER_SILENT_MS 5000u
+
+/* Who the other end of one connection claims to be. */
+struct identity_claim {
+    uint64_t member;
+    struct x509_st *certificate; /* borrowed; NULL: none was verified, and nothing is checked */
+    bool dialled;                /* the connection is an outgoing one */
+
+    /* Progress of the checks; zero at first. */
+    bool bound;       /* it has passed them for a member that the state has */
+    bool called_back; /* the stranger's URLs are being dialled */
+    uint64_t reading; /* of the key files, which it waits for */
+};
+
 /* Neither the state nor consensus has this ID. */
 bool identity_is_stranger(const struct peers *p, uint64_t member);
+/* This member leads, or a known member does and is still heard from. */
+bool identity_has_known_leader(const struct peers *p);
 
-/* certificate NULL: the connection has none. Not RC_OK: why is a sentence. */
-MUST_USE enum rc identity_judge(const struct peers *p, uint64_t member, struct x509_st *certificate,
+/* Unless the result is RC_OK, why has a sentence. RC_AGAIN: ask again after peers_review; why is
+ * for a caller that gives up. */
+MUST_USE enum rc identity_judge(struct peers *p, struct identity_claim *claim, struct err *why);
+/* The same for an incoming hello, which names the sender's peer URLs. */
+MUST_USE enum rc identity_admit(struct peers *p, struct identity_claim *claim, struct slice urls,
                                 struct err *why);
+/* May an accepted connection stay, by what is known now? A bound one outlasts a change of its
+ * member's URLs, because `member update` comes before the move. */
+bool identity_holds(struct peers *p, struct identity_claim *claim);
 
 #endif

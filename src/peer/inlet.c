@@ -3,7 +3,6 @@
 #include "base/mem.h"
 #include "member/level.h"
 #include "peer/identity.h"
-#include "state/members.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,12 +13,14 @@ struct inlet {
     struct list link; /* in peers.inlets */
     struct peers *peers;
     struct slice address;
-    struct x509_st *certificate; /* NULL: none was shown */
-    uint64_t from;               /* 0: it has not said who it is */
-    bool bound;                  /* its certificate was judged by its member's record */
-    bool for_state;              /* as its hello says */
-    bool over;                   /* refused, or replaced: nothing of it counts any more */
-    struct timer deadline;       /* for its hello */
+    struct identity_claim claim;
+    struct buf hello; /* while its answer waits for the checks */
+    uint64_t from;    /* 0: no hello has been accepted */
+    bool postponed;   /* the deadline is that of the checks */
+    bool for_state;   /* as its hello says */
+    bool feeding;
+    bool over;             /* refused, or replaced: nothing of it counts any more */
+    struct timer deadline; /* for its hello */
     struct frames in;
     struct buf out;
 };
@@ -32,16 +33,18 @@ static struct inlet *of(struct layer *l)
 static void end(struct inlet *i)
 {
     i->over = true;
+    if (!i->feeding) /* else the message that is being read may lie in this buffer */
+        frames_fini(&i->in);
     fetch_disconnected(i->peers->fetch, i);
     i->layer.below->finish(i->layer.below);
 }
 
 /* ---- Hello ---- */
 
-/* Why we cannot talk; why is a sentence then. */
-static enum peer_refusal judge(const struct inlet *i, const struct peer_hello *h, struct err *why)
+/* Why we cannot talk; why is a sentence then, with RC_AGAIN if that may change soon. */
+static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, struct err *why)
 {
-    const struct peers *p = i->peers;
+    struct peers *p = i->peers;
     const struct peers_options *opt = &p->opt;
     bool removed = member_has_left(opt->member, h->from);
     if (peer_version(h) == 0)
@@ -52,7 +55,7 @@ static enum peer_refusal judge(const struct inlet *i, const struct peer_hello *h
     else if (removed && h->cluster != opt->cluster)
         err_set(why, RC_FOREIGN,
                 "member %" PRIx64 " belongs to a cluster that lost its majority; this one, %" PRIx64
-                ", has gone on without it (moat recover)",
+                ", has gone on without it " REMOVAL_BY_RECOVERY,
                 h->from, opt->cluster);
     else if (removed)
         err_set(why, RC_FOREIGN, "member %" PRIx64 " was removed from the cluster", h->from);
@@ -70,7 +73,7 @@ static enum peer_refusal judge(const struct inlet *i, const struct peer_hello *h
         err_set(why, RC_FOREIGN, "it says that it is member %" PRIx64 ", as this one is", h->from);
     if (removed)
         return PEER_REMOVED;
-    return why->rc == RC_OK && identity_judge(p, h->from, i->certificate, why) == RC_OK &&
+    return why->rc == RC_OK && identity_admit(p, &i->claim, h->urls, why) == RC_OK &&
                    member_check_support(opt->member, h->from, h->level, why) == RC_OK
                ? PEER_TAKEN
                : PEER_REFUSED;
@@ -97,19 +100,27 @@ static void log_refusal(struct inlet *i, uint64_t from, const char *why)
              BYTES(i->address), "why", STR(why));
 }
 
-static bool is_recorded(const struct inlet *i)
+static void postpone(struct inlet *i, struct slice message)
 {
-    return members_find(state_members(member_state(i->peers->opt.member)), i->from);
+    buf_append_slice(&i->hello, message);
+    if (!i->postponed)
+        env_after(i->peers->env, &i->deadline, INLET_CHECK_MS * (uint64_t)NS_PER_MS);
+    i->postponed = true;
 }
 
-static enum rc take_hello(struct inlet *i, struct slice message)
+static enum rc take_hello(struct inlet *i, struct slice message, bool may_wait)
 {
     struct peers *p = i->peers;
     struct peer_hello h;
     struct err why = {0};
     if (peer_hello_decode(message, &h) != RC_OK)
         return RC_MALFORMED;
+    i->claim.member = h.from;
     struct peer_answer a = {.refusal = judge(i, &h, &why), .version = peer_version(&h)};
+    if (why.rc == RC_AGAIN && may_wait) {
+        postpone(i, message);
+        return RC_OK;
+    }
     const struct member_support own = member_support(p->opt.member, p->opt.self);
     a.why = slice_str(why.text);
     a.level = own.level;
@@ -123,7 +134,6 @@ static enum rc take_hello(struct inlet *i, struct slice message)
     }
     timer_stop(p->env->timers, &i->deadline);
     i->from = h.from;
-    i->bound = is_recorded(i);
     i->for_state = h.for_state;
     replace(i);
     if (i->for_state)
@@ -133,6 +143,14 @@ static enum rc take_hello(struct inlet *i, struct slice message)
                        (struct member_support){a.version, h.level, h.founding_level});
     member_accepted(p->opt.member, h.from);
     return RC_OK;
+}
+
+static void resume_hello(struct inlet *i, bool may_wait)
+{
+    AUTO(buf_fini) struct buf hello = i->hello;
+    i->hello = (struct buf){0};
+    if (take_hello(i, buf_slice(&hello), may_wait) != RC_OK)
+        end(i);
 }
 
 /* ---- The layer ---- */
@@ -153,24 +171,26 @@ static bool is_for_members(struct slice message)
     return message.n > 0 && memchr(kinds, message.p[0], sizeof(kinds));
 }
 
-/* By what is known now; if not, it hears why when it connects again. A connection that is bound
- * outlasts a change of its member's URLs: `member update` comes before the move. */
+/* By what is known now; if not, it hears why when it connects again. */
 static bool may_stay(struct inlet *i)
 {
-    struct err unused = {0};
-    if (member_has_left(i->peers->opt.member, i->from))
-        return false;
-    if (i->bound)
-        return true;
-    i->bound = is_recorded(i);
-    return identity_judge(i->peers, i->from, i->certificate, &unused) == RC_OK;
+    return !member_has_left(i->peers->opt.member, i->from) && identity_holds(i->peers, &i->claim);
+}
+
+static void note_leader(struct inlet *i, struct slice message)
+{
+    enum { APPEND = 1 };
+    struct peers *p = i->peers;
+    if (message.n > 0 && message.p[0] == APPEND &&
+        i->from == quorum_leader(member_quorum(p->opt.member)))
+        p->led_ns = env_now_ns(p->env);
 }
 
 static enum rc take(struct inlet *i, struct slice message)
 {
     struct err err = {0};
-    if (i->from == 0)
-        return take_hello(i, message);
+    if (i->from == 0) /* a member says nothing more until its hello is answered */
+        return i->postponed ? RC_MALFORMED : take_hello(i, message, true);
     if (message.n > 0 && message.p[0] == PEER_PING)
         return answer_ping(i, message);
     if (identity_is_stranger(i->peers, i->from)) {
@@ -187,7 +207,35 @@ static enum rc take(struct inlet *i, struct slice message)
     if (rc != RC_OK)
         log_error(i->peers->env->log, "peer.not_understood", "remote-peer-id", HEX64(i->from),
                   "why", STR(err.text));
+    else
+        note_leader(i, message);
     return rc;
+}
+
+static size_t stranger_bytes(const struct inlet *i)
+{
+    bool counts = !i->over && i->from != 0 && identity_is_stranger(i->peers, i->from);
+    return counts ? i->in.part.n + i->out.n : 0;
+}
+
+/* IDs can be invented without limit. The connection that is sending stays, so that one which has
+ * stalled in mid-message cannot keep a real leader out. */
+static void limit_strangers(struct inlet *sending)
+{
+    size_t bytes = stranger_bytes(sending);
+    if (bytes == 0)
+        return;
+    list_each (item, &sending->peers->inlets) {
+        struct inlet *i = CONTAINER_OF(item, struct inlet, link);
+        size_t held = i == sending ? 0 : stranger_bytes(i);
+        if (held == 0 || bytes + held <= INLET_STRANGERS_BYTES_MAX) {
+            bytes += held;
+            continue;
+        }
+        log_refusal(i, i->from, "unknown members hold too many bytes of unfinished messages");
+        end(i);
+        buf_fini(&i->out);
+    }
 }
 
 static enum rc inlet_feed(struct layer *l, struct slice in)
@@ -197,6 +245,7 @@ static enum rc inlet_feed(struct layer *l, struct slice in)
     if (i->from != 0)
         tally_of(&i->peers->tallies, i->from)->received += in.n;
     enum rc rc = RC_OK;
+    i->feeding = true;
     while (!i->over) {
         i->in.max = i->from == 0 ? PEER_WORD_MAX : INLET_MESSAGE_MAX;
         rc = frames_next(&i->in, &in, &message);
@@ -205,6 +254,10 @@ static enum rc inlet_feed(struct layer *l, struct slice in)
         if (rc != RC_OK)
             break;
     }
+    i->feeding = false;
+    if (rc != RC_AGAIN) /* the connection ends, but its last answer may wait long to be read */
+        frames_fini(&i->in);
+    limit_strangers(i);
     return rc == RC_AGAIN ? RC_OK : rc;
 }
 
@@ -233,12 +286,17 @@ static void inlet_closed(struct layer *l, enum rc why)
     list_remove(&i->link);
     frames_fini(&i->in);
     buf_fini(&i->out);
+    buf_fini(&i->hello);
     free(i);
 }
 
 static void on_deadline(struct timer *t)
 {
-    end(CONTAINER_OF(t, struct inlet, deadline));
+    struct inlet *i = CONTAINER_OF(t, struct inlet, deadline);
+    if (i->hello.n > 0 && !i->over)
+        resume_hello(i, false);
+    else
+        end(i);
 }
 
 struct layer *inlet_new(struct peers *p, struct slice address, struct x509_st *certificate)
@@ -246,7 +304,7 @@ struct layer *inlet_new(struct peers *p, struct slice address, struct x509_st *c
     static const struct layer_ops ops = {inlet_feed, inlet_emit, inlet_pending, inlet_closed, NULL};
     struct inlet *i = mem_zalloc(sizeof(*i));
     *i = (struct inlet){
-        .layer.ops = &ops, .peers = p, .address = address, .certificate = certificate};
+        .layer.ops = &ops, .peers = p, .address = address, .claim.certificate = certificate};
     i->deadline.fire = on_deadline;
     env_after(p->env, &i->deadline, PEER_SILENT_MS * (uint64_t)NS_PER_MS);
     list_add_tail(&p->inlets, &i->link);
@@ -265,7 +323,9 @@ void inlets_part(struct peers *p)
 {
     list_each (item, &p->inlets) {
         struct inlet *i = CONTAINER_OF(item, struct inlet, link);
-        if (!i->over && i->from != 0 && !may_stay(i))
+        if (!i->over && i->hello.n > 0)
+            resume_hello(i, true);
+        else if (!i->over && i->from != 0 && !may_stay(i))
             end(i);
     }
 }

@@ -7,6 +7,7 @@
 #include "peer/hello.h"
 #include "peer/outlet.h"
 #include "peer/peers.h"
+#include "peer/removal.h"
 #include "peer/source.h"
 #include "peer/tally.h"
 #include "peer/transfer.h"
@@ -36,10 +37,17 @@ struct peers {
     uint64_t rest_ns;    /* none begins until then */
     uint64_t rest_ms;    /* the last such pause */
     struct tallies tallies;
+    struct pins *pins; /* NULL until a key is checked */
+    struct removal removal;
+    uint64_t led_ns;            /* when the leader's last entries or heartbeat arrived */
     char refusal[ERR_TEXT_MAX]; /* of who connected last and was refused: said once */
 };
 
 /* Remember where a member says that it is. */
 void peers_note_guest(struct peers *p, uint64_t id, struct slice urls);
+/* Has that member accepted our connection? */
+bool peers_is_connected(const struct peers *p, uint64_t id);
+/* Check all connections again at the end of this turn: what some wait for has happened. */
+void peers_review(struct peers *p);
 
 #endif

@@ -9,6 +9,7 @@
 #include "io/dial.h"
 #include "member/address.h"
 #include "member/level.h"
+#include "peer/identity.h"
 #include "peer/inner.h"
 #include "state/members.h"
 #include "tls/layer.h"
@@ -17,6 +18,9 @@
 #include <stdlib.h>
 
 enum outlet_state { OUTLET_RESTS, OUTLET_DIALS, OUTLET_GREETS, OUTLET_SPEAKS };
+
+/* Nothing is sent to, or believed from, a server that is not trusted. */
+enum outlet_trust { TRUST_PENDING, TRUST_GRANTED, TRUST_DENIED };
 
 #define FAILURES_TOLD 4u
 
@@ -31,6 +35,8 @@ struct outlet {
     enum outlet_state state;
     bool gone; /* free it when the connection has ended */
     bool greeted;
+    enum outlet_trust trust;
+    struct identity_claim claim; /* owns its certificate */
     struct io_dial *dial;
     struct layer *bottom; /* once it is connected: TLS, or our own */
     struct frames in;
@@ -154,6 +160,8 @@ static enum rc outlet_emit(struct layer *l, struct buf *out, size_t max)
 {
     struct outlet *o = of(l);
     size_t before = out->n;
+    if (o->trust != TRUST_GRANTED)
+        return RC_OK;
     if (!o->greeted)
         greet(o, out);
     else if (o->source)
@@ -167,6 +175,8 @@ static enum rc outlet_emit(struct layer *l, struct buf *out, size_t max)
 static bool outlet_pending(const struct layer *l)
 {
     const struct outlet *o = (const void *)((const char *)l - offsetof(struct outlet, layer));
+    if (o->trust != TRUST_GRANTED)
+        return false;
     if (o->source)
         return !o->greeted || o->out.n > 0 || has_parts(o);
     return !o->greeted ||
@@ -193,6 +203,8 @@ static void begin_speech(struct outlet *o)
     tally_of(&p->tallies, o->id)->connected = true;
     member_connected(p->opt.member, o->id, true);
     fetch_again(p->fetch, o->id);
+    if (identity_is_stranger(p, o->id)) /* its hello waits for this */
+        peers_review(p);
 }
 
 /* An older member accepts the connection, because it does not know the cluster's level. */
@@ -223,7 +235,7 @@ static enum rc take_answer(struct outlet *o, struct slice message)
     snprintf(why, sizeof(why), "it refuses us: %.*s", (int)a.why.n, (const char *)a.why.p);
     complain(o, why);
     if (a.refusal == PEER_REMOVED)
-        o->peers->opt.on_removed(o->peers->opt.arg);
+        removal_reported(o->peers, o->id, o->claim.certificate, why);
     return RC_CLOSED;
 }
 
@@ -253,6 +265,8 @@ static enum rc outlet_feed(struct layer *l, struct slice in)
     struct outlet *o = of(l);
     struct slice message;
     enum rc rc;
+    if (o->trust != TRUST_GRANTED)
+        return RC_CLOSED;
     o->in.max = PEER_WORD_MAX;
     while ((rc = frames_next(&o->in, &in, &message)) == RC_OK) {
         if (o->gone)
@@ -288,25 +302,48 @@ static void outlet_closed(struct layer *l, enum rc why)
     else
         snprintf(text, sizeof(text), "the connection has ended: %s", known ? known : rc_text(why));
     frames_fini(&o->in);
+    tls_certificate_drop(o->claim.certificate);
+    o->claim.certificate = NULL;
     rest(o, text);
 }
 
 /* ---- Connecting ---- */
 
-static struct layer *speak(struct outlet *o)
+static void hang_up(struct outlet *o)
+{
+    o->bottom->below->finish(o->bottom->below);
+}
+
+static void check_identity(struct outlet *o)
+{
+    struct err why = {0};
+    enum rc rc = identity_judge(o->peers, &o->claim, &why);
+    if (rc == RC_OK) {
+        o->trust = TRUST_GRANTED;
+    } else if (rc != RC_AGAIN || o->trust == TRUST_GRANTED) {
+        o->trust = TRUST_DENIED;
+        complain(o, why.text);
+        hang_up(o);
+    }
+}
+
+static struct layer *speak(struct outlet *o, const struct x509_st *certificate)
 {
     static const struct layer_ops ops = {outlet_feed, outlet_emit, outlet_pending, outlet_closed,
                                          NULL};
     o->layer = (struct layer){.ops = &ops};
     o->state = OUTLET_GREETS;
     o->greeted = false;
+    o->trust = TRUST_PENDING;
+    o->claim = (struct identity_claim){
+        .member = o->id, .certificate = tls_certificate_keep(certificate), .dialled = true};
+    check_identity(o);
     return &o->layer;
 }
 
 static struct layer *on_secure(void *arg, const struct tls_peer *peer)
 {
-    (void)peer;
-    return speak(arg);
+    return speak(arg, peer->certificate);
 }
 
 static void on_insecure(void *arg, const struct tls_failure *failure)
@@ -335,7 +372,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice addre
     o->dial = NULL;
     start_timer(o, OUTLET_DIAL_MS);
     if (!conf_url_is_tls(url))
-        o->bottom = speak(o);
+        o->bottom = speak(o, NULL);
     else
         o->bottom = tls_layer_new(
             &(struct tls_layer_options){.tls = o->peers->opt.tls,
@@ -344,11 +381,6 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice addre
                                         .on_ready = on_secure,
                                         .on_fail = on_insecure});
     return o->bottom;
-}
-
-static void hang_up(struct outlet *o)
-{
-    o->bottom->below->finish(o->bottom->below);
 }
 
 static void on_no_connection(void *arg, enum rc rc, const char *why)
@@ -367,6 +399,7 @@ static void dial(struct outlet *o)
     snprintf(port, sizeof(port), "%u", url->port);
     o->state = OUTLET_DIALS;
     o->explained = false;
+    o->trust = TRUST_PENDING;
     o->dial =
         io_dial(o->peers->opt.loop, &(struct io_dial_options){.path = socket ? url->path : NULL,
                                                               .host = url->host,
@@ -392,10 +425,22 @@ static void look_at_files(const struct outlet *o)
                  STR(err.text), "effect", STR("what was read before stays in force"));
 }
 
+static bool is_forbidden(const struct outlet *o)
+{
+    return o->peers->opt.tls_only && !conf_url_is_tls(url_of(o));
+}
+
 static void try_next(struct outlet *o)
 {
     if (o->urls.n == 0)
         return; /* until outlet_move */
+    for (size_t i = 1; i < o->urls.n && is_forbidden(o); i++)
+        o->next++;
+    if (is_forbidden(o)) {
+        rest(o, "the peer URL has no TLS, and this member requires certificates of its peers: give "
+                "that member an https URL with `moat ctl member update`, or remove it");
+        return;
+    }
     if (conf_url_is_tls(url_of(o)) && !o->peers->opt.tls) {
         rest(o, "its URL is https, and this member has no TLS for peers: give it "
                 "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file");
@@ -430,7 +475,9 @@ static void on_timer(struct timer *t)
     } else if (o->state == OUTLET_SPEAKS) {
         ping(o);
     } else {
-        complain(o, "it does not answer");
+        complain(o, o->state == OUTLET_GREETS && o->trust == TRUST_PENDING
+                        ? "timed out waiting for the file of members' keys (--peer-identity=tofu)"
+                        : "it does not answer");
         hang_up(o);
     }
 }
@@ -454,17 +501,29 @@ static bool are_same(const struct conf_urls *a, const struct conf_urls *b)
     return same;
 }
 
+static void review(struct outlet *o)
+{
+    if (!o->claim.certificate || o->claim.bound || o->trust == TRUST_DENIED)
+        return;
+    check_identity(o);
+    if (o->trust == TRUST_GRANTED)
+        o->layer.below->wake(o->layer.below);
+}
+
 void outlet_move(struct outlet *o, const char *urls)
 {
     struct err err = {0};
     struct conf_urls next = {0};
+    review(o);
     if (conf_urls_parse(slice_str(urls), &next, &err) != RC_OK)
         return; /* it was checked when the member was added */
-    if (!are_same(&o->urls, &next))
+    bool moved = !are_same(&o->urls, &next);
+    if (moved)
         stop_dialling(o);
     conf_urls_fini(&o->urls);
     o->urls = next;
-    if (o->state == OUTLET_RESTS)
+    /* Checks of a refused key end in a review, which must not cut the pause short each time. */
+    if (o->state == OUTLET_RESTS && (moved || o->trust != TRUST_DENIED))
         start_timer(o, 0);
 }
 
@@ -515,6 +574,11 @@ void outlet_say(struct outlet *o, struct slice message)
 uint64_t outlet_id(const struct outlet *o)
 {
     return o->id;
+}
+
+bool outlet_is_up(const struct outlet *o)
+{
+    return o->state == OUTLET_SPEAKS && o->trust == TRUST_GRANTED;
 }
 
 uint64_t outlet_rtt_ns(const struct outlet *o)

@@ -9,6 +9,7 @@
 
 #include "base/slice.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define OUTLET_PING_MS      1000u
@@ -27,11 +28,13 @@ struct outlet *outlet_for_state(struct peers *p, uint64_t id, const char *urls, 
 /* Close it; it frees itself when its connection has ended. */
 void outlet_close(struct outlet *o);
 
-void outlet_move(struct outlet *o, const char *urls); /* the member is elsewhere now */
+/* Set the member's URLs, and check the present connection again. */
+void outlet_move(struct outlet *o, const char *urls);
 void outlet_wake(struct outlet *o);
 void outlet_say(struct outlet *o, struct slice message); /* without a connection it is lost */
 
 uint64_t outlet_id(const struct outlet *o);
+bool outlet_is_up(const struct outlet *o); /* the member has accepted our hello */
 uint64_t outlet_rtt_ns(const struct outlet *o);
 const char *outlet_trouble(const struct outlet *o);
 

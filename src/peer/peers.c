@@ -5,6 +5,7 @@
 #include "member/address.h"
 #include "peer/inlet.h"
 #include "peer/inner.h"
+#include "peer/pins.h"
 #include "state/members.h"
 
 #include <stdlib.h>
@@ -37,6 +38,7 @@ void peers_free(struct peers *p)
     inlets_close(p);
     io_loop_close_conns(p->opt.loop);
     worker_drain(p->env->workers, QUEUE_POOL);
+    pins_free(p->pins);
     for (size_t i = 0; i < p->guest_n; i++)
         free(p->guests[i].urls);
     free(p);
@@ -71,7 +73,18 @@ void peers_note_guest(struct peers *p, uint64_t id, struct slice urls)
         p->guests[p->guest_n++] = (struct guest){.id = id};
     free(p->guests[i].urls);
     p->guests[i].urls = mem_printf("%.*s", (int)urls.n, (const char *)urls.p);
-    p->seen = UINT64_MAX; /* look again */
+    peers_review(p);
+}
+
+bool peers_is_connected(const struct peers *p, uint64_t id)
+{
+    size_t at = find(p, id);
+    return at < p->n && outlet_is_up(p->outlets[at]);
+}
+
+void peers_review(struct peers *p)
+{
+    p->seen = UINT64_MAX;
 }
 
 struct wanted {

@@ -33,6 +33,7 @@ struct peers_options {
     uint64_t self;
     const char *urls; /* our own peer URLs, with commas between, until the state has them */
     struct tls *tls;  /* for https; NULL: there is none */
+    bool tls_only;    /* never dial a URL without TLS */
     enum peers_identity identity;
     const char *keys; /* file for the first keys */
     /* The state on its way to a member that lacks too much of the log. */
@@ -45,8 +46,10 @@ struct peers_options {
     enum rc (*adopt)(void *arg, const char *path, uint64_t *index, struct err *err);
     /* That is done. The file is the callee's, and no other is fetched, unless peers_decline. */
     void (*on_state)(void *arg, const char *path, uint64_t index);
-    /* Another member says that this one was removed from the cluster. */
+    /* Other members have confirmed that this one was removed from the cluster (removal.h). */
     void (*on_removed)(void *arg);
+    /* The member must stop with an error. */
+    void (*on_stop)(void *arg, enum rc rc, const char *sentence);
 };
 
 struct peers *peers_new(const struct peers_options *opt);

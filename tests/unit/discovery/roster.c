@@ -81,12 +81,28 @@ static void test_what_cannot_be_a_cluster_is_refused(void **state)
     }
 }
 
+static void test_a_plaintext_entry_is_refused_where_certificates_are_required(void **state)
+{
+    const struct roster_entry self = ENTRY("s", "sam=https://s:1", 1);
+    struct roster_entry v[] = {self, ENTRY("t", "tom=http://t:1,tom=https://t:2", 2), cid};
+    struct roster r = {.size = SLICE_LIT("3"), .v = v, .n = 2, .tls_only = true};
+    struct roster_view view;
+    struct err err = {0};
+    (void)state;
+    assert_int_equal(roster_judge(&r, &self, &view, NULL), RC_OK);
+    r.n = 3;
+    assert_int_equal(roster_judge(&r, &self, &view, &err), RC_INVALID);
+    assert_non_null(strstr(err.text, "scheme mismatch"));
+    assert_non_null(strstr(err.text, "cid=http://c:1"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_oldest_entries_are_the_cluster),
         cmocka_unit_test(test_a_member_enters_once_and_waits),
         cmocka_unit_test(test_what_cannot_be_a_cluster_is_refused),
+        cmocka_unit_test(test_a_plaintext_entry_is_refused_where_certificates_are_required),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

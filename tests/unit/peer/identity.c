@@ -1,6 +1,7 @@
 /* A member's certificate is good for that member: by its hosts, or since its key came first. */
 #include "peer/identity.h"
 
+#include "peer/pins.h"
 #include "state/members.h"
 
 #include "lab.h"
@@ -48,12 +49,27 @@ static struct peers *opened(enum peers_identity identity)
     return lab.sides[0].peers;
 }
 
-static enum rc judge(const struct peers *p, uint64_t member, X509 *x, struct err *why)
+static enum rc settle(struct peers *p, struct identity_claim claim, struct err *why)
 {
-    *why = (struct err){0};
-    enum rc rc = identity_judge(p, member, x, why);
+    enum rc rc;
+    do {
+        worker_drain(p->env->workers, QUEUE_POOL);
+        *why = (struct err){0};
+        rc = identity_judge(p, &claim, why);
+    } while (rc == RC_AGAIN);
     assert_int_equal(rc != RC_OK, why->text[0] != '\0');
     return rc;
+}
+
+static enum rc judge(struct peers *p, uint64_t member, X509 *x, struct err *why)
+{
+    return settle(p, (struct identity_claim){.member = member, .certificate = x}, why);
+}
+
+static enum rc judge_dialled(struct peers *p, uint64_t member, X509 *x, struct err *why)
+{
+    return settle(p, (struct identity_claim){.member = member, .certificate = x, .dialled = true},
+                  why);
 }
 
 static void a_certificate_is_for_the_members_hosts(void **state)
@@ -67,6 +83,8 @@ static void a_certificate_is_for_the_members_hosts(void **state)
     assert_int_equal(judge(p, SECOND, other, &why), RC_FOREIGN);
     assert_non_null(strstr(why.text, "not valid for a host of member 51's peer URLs (http://127."));
     assert_int_equal(judge(p, SECOND, NULL, &why), RC_OK); /* the CA was not asked either */
+    assert_int_equal(judge_dialled(p, SECOND, own, &why), RC_OK);
+    assert_int_equal(judge_dialled(p, SECOND, other, &why), RC_FOREIGN);
     p->opt.identity = PEERS_IDENTITY_OFF;
     assert_int_equal(judge(p, SECOND, other, &why), RC_OK);
     X509_free(own);
@@ -95,6 +113,8 @@ static void the_first_key_of_a_member_is_its_key(void **state)
     assert_int_equal(unlink(keys), 0);
     assert_int_equal(judge(p, SECOND, third, &why), RC_OK);
     assert_int_equal(unlink(keys), 0);
+    pins_free(p->pins);
+    p->pins = NULL;
     p->opt.keys = "/nowhere/keys"; /* what cannot be remembered is not believed */
     assert_int_not_equal(judge(p, SECOND, second, &why), RC_OK);
     X509_free(second);
@@ -102,9 +122,42 @@ static void the_first_key_of_a_member_is_its_key(void **state)
     lab_close(&lab);
 }
 
+static void a_server_key_is_pinned_too(void **state)
+{
+    (void)state;
+    struct peers *p = opened(PEERS_IDENTITY_FIRST_KEY);
+    struct err why;
+    char keys[128];
+    char server_keys[128];
+    X509 *client = certificate("DNS:m1.example");
+    X509 *server = certificate("DNS:m1.example");
+    X509 *renewed = certificate("DNS:m1.example");
+    snprintf(keys, sizeof(keys), "%s/keys", lab.dir);
+    snprintf(server_keys, sizeof(server_keys), "%s/keys-server", lab.dir);
+    p->opt.keys = keys;
+    struct identity_claim first = {.member = SECOND, .certificate = client};
+    why = (struct err){0};
+    assert_int_equal(identity_judge(p, &first, &why), RC_AGAIN); /* a worker reads the file */
+    assert_int_equal(settle(p, first, &why), RC_OK);
+    assert_int_equal(judge_dialled(p, SECOND, server, &why), RC_OK); /* --peer-client-cert-file */
+    assert_int_equal(judge_dialled(p, SECOND, renewed, &why), RC_FOREIGN);
+    assert_non_null(strstr(why.text, server_keys));
+    assert_int_equal(judge_dialled(p, THIRD, client, &why), RC_FOREIGN);
+    assert_int_equal(unlink(keys), 0); /* one edit allows a new key in both directions */
+    assert_int_equal(judge(p, SECOND, renewed, &why), RC_OK);
+    assert_int_equal(judge_dialled(p, SECOND, renewed, &why), RC_OK);
+    assert_int_equal(judge_dialled(p, SECOND, server, &why), RC_FOREIGN);
+    assert_int_equal(unlink(keys), 0);
+    assert_int_equal(unlink(server_keys), 0);
+    X509_free(client);
+    X509_free(server);
+    X509_free(renewed);
+    lab_close(&lab);
+}
+
 static bool is_led(struct lab *l)
 {
-    return quorum_leader(member_quorum(l->sides[0].member)) != 0;
+    return identity_has_known_leader(l->sides[0].peers);
 }
 
 static bool is_not_led(struct lab *l)
@@ -125,6 +178,9 @@ static void an_unknown_id_is_heard_only_for_want_of_a_leader(void **state)
     lab_until(&lab, is_led);
     assert_int_equal(judge(p, 0x99, second, &why), RC_FOREIGN);
     assert_non_null(strstr(why.text, "99 is not known here as a member"));
+    p->opt.identity = PEERS_IDENTITY_OFF;
+    assert_int_equal(judge(p, 0x99, second, &why), RC_FOREIGN);
+    p->opt.identity = PEERS_IDENTITY_HOSTS;
     lab_stop(&lab, 1);
     lab_stop(&lab, 2);
     lab_until(&lab, is_not_led);
@@ -178,6 +234,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_certificate_is_for_the_members_hosts),
         cmocka_unit_test(the_first_key_of_a_member_is_its_key),
+        cmocka_unit_test(a_server_key_is_pinned_too),
         cmocka_unit_test(an_unknown_id_is_heard_only_for_want_of_a_leader),
         cmocka_unit_test(a_key_that_cannot_be_read_is_not_replaced),
     };

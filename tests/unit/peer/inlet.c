@@ -266,6 +266,38 @@ static void who_is_no_member_may_lead_but_ask_for_nothing(void **state)
     lab_close(l);
 }
 
+/* Announce the largest message, and send two thirds of it. */
+static void send_half(struct caller *c)
+{
+    static const uint8_t piece[1u << 20];
+    uint8_t head[FRAME_HEAD_BYTES];
+    store_u32(head, INLET_MESSAGE_MAX);
+    assert_int_equal(c->layer->ops->feed(c->layer, slice_of(head, sizeof(head))), RC_OK);
+    for (size_t sent = 0; sent < INLET_MESSAGE_MAX / 3 * 2; sent += sizeof(piece))
+        assert_int_equal(c->layer->ops->feed(c->layer, slice_of(piece, sizeof(piece))), RC_OK);
+}
+
+static void unknown_ids_share_one_budget_for_unfinished_messages(void **state)
+{
+    static const uint64_t ids[] = {LAB_FIRST + 1, 0x98, 0x99};
+    (void)state;
+    struct lab *l = opened();
+    struct caller callers[ARRAY_LEN(ids)];
+    for (size_t i = 0; i < ARRAY_LEN(ids); i++) {
+        struct peer_hello h = hello();
+        h.from = ids[i];
+        call(l, &callers[i]);
+        assert_int_equal(greet(&callers[i], &h), RC_OK);
+        send_half(&callers[i]);
+    }
+    assert_false(callers[0].finished); /* a member */
+    assert_true(callers[1].finished);
+    assert_false(callers[2].finished); /* the one that is sending may be the leader */
+    for (size_t i = 0; i < ARRAY_LEN(ids); i++)
+        hang_up(&callers[i]);
+    lab_close(l);
+}
+
 static struct caller silent;
 
 static bool is_hung_up_on(struct lab *l)
@@ -320,6 +352,7 @@ int main(void)
         cmocka_unit_test(only_the_newest_connection_counts),
         cmocka_unit_test(what_cannot_be_understood_ends_the_connection),
         cmocka_unit_test(who_is_no_member_may_lead_but_ask_for_nothing),
+        cmocka_unit_test(unknown_ids_share_one_budget_for_unfinished_messages),
         cmocka_unit_test(who_does_not_say_who_it_is_is_hung_up_on),
         cmocka_unit_test(answers_that_nobody_reads_come_to_an_end),
     };

@@ -165,6 +165,14 @@ static void on_removed(void *arg)
     s->removed++;
 }
 
+static void on_unconfirmed(void *arg, enum rc rc, const char *sentence)
+{
+    struct side *s = arg;
+    (void)sentence;
+    assert_int_not_equal(rc, RC_OK);
+    s->stopped++;
+}
+
 /* ---- Connections ---- */
 
 struct visitor {
@@ -251,7 +259,8 @@ void lab_start(struct lab *l, size_t i)
                                                  .images = &images,
                                                  .adopt = adopt,
                                                  .on_state = on_state,
-                                                 .on_removed = on_removed});
+                                                 .on_removed = on_removed,
+                                                 .on_stop = on_unconfirmed});
     s->peers->env = &s->outside; /* so that its time jumps, too */
     lab_listen(l, i);
 }

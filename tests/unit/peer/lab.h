@@ -38,6 +38,7 @@ struct side {
     bool rejects;            /* a state that it gets */
     char *received;          /* the file that came from another one */
     unsigned removed;        /* times that it was told so */
+    unsigned stopped;        /* times that it was to stop with an error instead */
     uint64_t lacks;          /* on_snapshot's */
     /* Who takes its connections instead of the member; may be NULL. */
     struct layer *(*instead)(struct side *s);

@@ -243,15 +243,20 @@ static void a_refusal_is_told_once(void **state)
 
 static bool is_told(struct lab *l)
 {
-    return l->sides[0].removed > 0;
+    if (has_greeted(l)) {
+        buf_clear(&other.in);
+        answer(PEER_REMOVED, "you were removed");
+    }
+    lab_skip_ms(l, 20);
+    return l->sides[0].stopped > 0;
 }
 
-static void who_was_removed_learns_it(void **state)
+static void an_unverified_removal_ends_in_an_error(void **state)
 {
     (void)state;
     struct lab *l = greeted();
-    answer(PEER_REMOVED, "you were removed");
     lab_until(l, is_told);
+    assert_int_equal(l->sides[0].removed, 0);
     end(l);
 }
 
@@ -366,7 +371,7 @@ int main(void)
         cmocka_unit_test(silence_ends_a_connection),
         cmocka_unit_test(who_does_not_answer_the_hello_is_left),
         cmocka_unit_test(a_refusal_is_told_once),
-        cmocka_unit_test(who_was_removed_learns_it),
+        cmocka_unit_test(an_unverified_removal_ends_in_an_error),
         cmocka_unit_test(another_program_is_recognized),
         cmocka_unit_test(the_reason_is_that_of_the_last_try),
         cmocka_unit_test(answers_without_a_meaning_do_no_harm),

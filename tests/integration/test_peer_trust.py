@@ -1,0 +1,193 @@
+"""Who is trusted as a peer: on incoming and outgoing connections, and whose word ends a member."""
+
+import pathlib
+import socket
+import ssl
+import struct
+import threading
+
+from certificates import Certificates
+from cluster import Cluster
+from harness import MOAT, check, has, run, same, test, wait_for
+from network import Inside, Namespace
+from test_cluster_secure import Pairs
+
+WELCOME, REFUSED, REMOVED = range(3)
+
+
+def frame(body):
+    return struct.pack("<I", len(body)) + body
+
+
+def text(words):
+    return struct.pack("<H", len(words)) + words.encode()
+
+
+def port_of(member):
+    return int(member.peer_url.rsplit(":", 1)[1])
+
+
+class Standin:
+    """Listens at a stopped member's peer URL, and gives every hello the same answer."""
+
+    process = None
+
+    def __init__(self, scratch, member, answer, pair=None):
+        self.answer = frame(struct.pack("<BB", answer, 1) + text("as the test says"))
+        self.context = None
+        if pair:
+            self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            self.context.load_cert_chain(pair + ".pem", pair + ".key")
+        self.hellos = []  # the IDs of their senders
+        self.listener = socket.create_server(("127.0.0.1", port_of(member)))
+        scratch.servers.append(self)
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        while True:
+            try:
+                connection, _ = self.listener.accept()
+            except OSError:
+                return
+            try:
+                connection.settimeout(10)
+                if self.context:
+                    connection = self.context.wrap_socket(connection, server_side=True)
+                hello = connection.recv(4096)
+                if hello.startswith(b"MOAT"):
+                    self.hellos.append(struct.unpack_from("<Q", hello, 18)[0])
+                    connection.sendall(self.answer)
+            except OSError:
+                pass  # the member has refused the certificate
+            finally:
+                connection.close()
+
+    def kill(self):
+        if self.listener.fileno() >= 0:
+            self.listener.shutdown(socket.SHUT_RDWR)
+            self.listener.close()
+
+
+@test('one peer port that answers "removed" does not stop a cluster that has a leader')
+def false_removal(scratch):
+    cluster = Cluster(scratch).start()
+    gone = cluster.follower()
+    gone.kill()
+    others = cluster.alive()
+    ids = [cluster.member_id(member) for member in others]
+    standin = Standin(scratch, gone, REMOVED)
+
+    def asked_often():
+        for member in others:
+            member.must_live()
+        return all(standin.hellos.count(its) >= 5 for its in ids)
+
+    wait_for(asked_often, 30, "five answers to each member")
+    cluster.client(cluster.leader()).put(b"a", b"b")
+    same(cluster.alive(), others)
+
+
+@test("a member that was removed while it was down ends with status 0 when the others agree")
+def true_removal(scratch):
+    cluster = Cluster(scratch).start()
+    gone = cluster.follower()
+    its = f"{cluster.member_id(gone):x}"
+    cluster.client(gone).put(b"a", b"b")
+    gone.stop()
+    ctl = cluster.ctl(*cluster.alive())
+    wait_for(lambda: ctl.run("member", "remove", its)[0] == 0, 30, "its removal")
+    gone.spawn()
+    same(gone.process.wait(30), 0)
+    has(gone.log(), "permanently removed from the cluster")
+
+
+@test("with --peer-identity a server with another key at a member's URL is sent nothing")
+def outgoing_identity(scratch):
+    pairs = Pairs(scratch)
+    cluster = pairs.cluster
+    for member in cluster.members:
+        pairs.give(member, member.name, "--peer-identity", "tofu")
+    gone = cluster.start().follower()
+    others = [member for member in cluster.members if member is not gone]
+    for member in others:
+        keys = pathlib.Path(member.data, "moat/peer-keys-server")
+        wait_for(lambda k=keys: k.exists() and k.read_text("ascii").count("\n") == 2, 20, "the others' keys")
+    gone.kill()
+    standin = Standin(scratch, gone, WELCOME, pairs.certificates.file("guest"))
+    for member in others:
+        member.logs("peer.unreachable", "its key is not the one")
+    same(standin.hellos, [])
+
+
+def say_hello(certificates, member, status, url):
+    """Connect to the peer port as an unknown ID, with a client's certificate; the answer."""
+    context = ssl.create_default_context(cafile=certificates.file("ca.pem"))
+    context.load_cert_chain(certificates.file("user.pem"), certificates.file("user.key"))
+    ids = [number & (1 << 64) - 1 for number in (status.header.cluster_id, 0x99, status.header.member_id)]
+    with socket.create_connection(("127.0.0.1", port_of(member)), 30) as plain:
+        with context.wrap_socket(plain, server_hostname="127.0.0.1") as connection:
+            connection.sendall(b"MOAT" + frame(struct.pack("<BBQQQ", 1, 1, *ids) + text(url) + b"\0"))
+            return connection.recv(4096)[4:]
+
+
+@test("by default a client's certificate of the peers' CA is refused under an unknown ID")
+def unknown_id(scratch):
+    pairs = Pairs(scratch)
+    certificates, cluster = pairs.certificates, pairs.cluster
+    certificates.sign("user", "IP:127.0.0.1", usage="clientAuth")
+    for member in cluster.members:
+        pairs.give(member, member.name)
+    first, second, third = cluster.start().members
+    cluster.client(first).put(b"a", b"b")
+    status = cluster.status(first)
+    answer = say_hello(certificates, first, status, third.peer_url)
+    same(answer[0], REFUSED, answer)
+    second.kill()
+    third.kill()
+    wait_for(lambda: cluster.status(first).leader == 0, 30, "the loss of the leader")
+    Standin(scratch, third, WELCOME, certificates.file("user"))
+    answer = say_hello(certificates, first, status, third.peer_url)
+    same(answer[0], REFUSED, answer)
+    has(answer.decode("latin-1"), "could not be verified at its peer URL")
+
+
+@test("with separate certificates for connecting, a member follows a leader that was added while it was down")
+def lagging(scratch):
+    pairs = Pairs(scratch)
+    certificates, cluster = pairs.certificates, pairs.cluster
+    certificates.sign("caller", "IP:127.0.0.1", usage="clientAuth")
+    own = ["--strict-reconfig-check=false", "--peer-client-cert-file", certificates.file("caller.pem")]
+    own += ["--peer-client-key-file", certificates.file("caller.key")]
+    for member in cluster.members:
+        pairs.give(member, member.name, *own)
+    away = cluster.start().follower()
+    cluster.own_flags = away.flags[len(pairs.begun[away]) :]
+    cluster.client(away).put(b"a", b"old")
+    away.stop()
+    ctl = cluster.ctl(*cluster.alive())
+    new = cluster.add(ctl, "--learner")
+    its = f"{cluster.member_id(new):x}"
+    wait_for(lambda: ctl.run("member", "promote", its)[0] == 0, 30, "the learner to catch up")
+    wait_for(lambda: ctl.run("move-leader", its)[0] == 0, 30, "the new member to lead")
+    away.start()
+    check(cluster.leader() is new, "the new member still leads")
+    cluster.client(away).put(b"a", b"new")
+
+
+@test("with SetMemberLocalAddr, members on one host connect from their advertised addresses")
+def source_address(scratch):
+    namespace = Namespace(scratch)
+    certificates = Certificates(scratch)
+    cluster = Cluster(scratch, 2, "--feature-gates", "SetMemberLocalAddr=true", kind=Inside, scheme="https")
+    for number, member in enumerate(cluster.members, 1):
+        namespace("ip", "address", "add", f"10.0.0.{number}/32", "dev", "lo")
+        certificates.sign(member.name, f"IP:10.0.0.{number}")
+        member.namespace = namespace
+        member.peer_url = f"https://10.0.0.{number}:2380"
+        for flag, name in (("cert", member.name + ".pem"), ("key", member.name + ".key"), ("trusted-ca", "ca.pem")):
+            member.own_flags += [f"--peer-{flag}-file", certificates.file(name)]
+    for member in cluster.members:
+        cluster.introduce(member, cluster.members)
+        member.spawn()
+    put = namespace.inside([MOAT, "ctl", "--endpoints", cluster.members[0].url, "put", "a", "b"])
+    wait_for(lambda: run(put)[0] == 0, 30, "a write")
