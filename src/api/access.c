@@ -227,6 +227,8 @@ bool access_admit(void *arg, struct rpc_call *call, struct slice message)
     }
     call->needs_leader = false; /* checked when a stream opens, as in etcd; later the leader may be
                                    missing for some time */
+    if (!readiness_admit(a, call, message))
+        return false;
     if (api_is_learner(a) && !is_for_learners(call, message)) {
         rpc_fail_etcd(call, ETCD_NOT_SUPPORTED_FOR_LEARNER, NULL);
         return false;

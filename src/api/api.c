@@ -54,6 +54,8 @@ struct api *api_new(const struct api_options *opt)
     range_cursors_init(&a->cursors, opt->env, opt->budget, opt->spool_path, opt->storage);
     a->cursors.kv = state_kv(a->state);
     a->leaderless.fire = api_leaderless;
+    readiness_init(a);
+    probes_init(a);
     a->rpc = rpc_server_new(&(struct rpc_options){
         .env = opt->env,
         .methods = api_methods,
@@ -65,6 +67,7 @@ struct api *api_new(const struct api_options *opt)
         .access = opt->access,
         .arg = a,
         .has_users = access_has_users,
+        .defers = readiness_defers,
         .admit = access_admit,
         .message_max = opt->request_bytes_max + RPC_MESSAGE_OVERHEAD,
         .budget = opt->budget,
@@ -93,6 +96,8 @@ size_t api_open_calls(const struct api *a)
 
 void api_turn(struct api *a)
 {
+    readiness_turn(a);
+    probes_turn(a);
     rpc_server_turn(a->rpc);
     api_begin_views(a);
     api_end_defrags(a, false);
@@ -100,6 +105,8 @@ void api_turn(struct api *a)
 
 void api_end_streams(struct api *a)
 {
+    readiness_stop(a);
+    probes_stop(a);
     rpc_end_streams(a->rpc, ETCD_STOPPED);
     v2_streams_end(a);
 }
@@ -110,6 +117,8 @@ void api_free(struct api *a)
         return;
     list_remove(&a->observer.link);
     timer_stop(a->opt.env->timers, &a->leaderless);
+    readiness_stop(a);
+    probes_stop(a);
     atomic_store(&a->closing, true);
     worker_drain(a->opt.env->workers, QUEUE_POOL);
     api_stop_passwords(a);

@@ -1,6 +1,7 @@
 /* /health, /livez, /readyz: etcd 3.7's, byte for byte where tools parse them. */
 #include "api/inner.h"
 #include "env/metrics.h"
+#include "wire/json_encode.h"
 
 #include <stdio.h>
 
@@ -27,87 +28,142 @@ static const char *trouble(const struct api *a)
     return a->opt.trouble ? a->opt.trouble(a->opt.around) : NULL;
 }
 
-void serve_health(void *arg, struct rpc_http_request *req)
+/* ---- /health ---- */
+
+static bool is_serializable(const struct rpc_http_request *req)
 {
-    const struct api *a = arg;
-    struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8"};
-    bool serializable = form_has(&req->form, "serializable", SLICE_LIT("true"));
-    const char *other = serializable ? NULL : trouble(a);
-    const char *reason = "";
+    return form_has(&req->form, "serializable", SLICE_LIT("true"));
+}
+
+/* Why /health fails, whatever a read would say. NULL: there is no such reason. */
+static const char *known_reason(const struct api *a, const struct rpc_http_request *req)
+{
     if (api_lacks_space(a) && !form_has(&req->form, "exclude", SLICE_LIT("NOSPACE")))
-        reason = "ALARM NOSPACE";
-    else if (is_corrupt(a) && !form_has(&req->form, "exclude", SLICE_LIT("CORRUPT")))
-        reason = "ALARM CORRUPT";
-    else if (!serializable && !has_leader(a))
-        reason = "RAFT NO LEADER";
-    else if (other)
-        reason = other;
-    out.status = reason[0] ? 503 : 200;
-    buf_printf(&out.body, "{\"health\":\"%s\",\"reason\":\"%s\"}", reason[0] ? "false" : "true",
-               reason);
-    if (reason[0]) {
-        env_count(a->opt.env, health_failures, 1);
-        buf_append_str(&out.body, "\n"); /* Go's http.Error ends in one */
-    } else {
+        return "ALARM NOSPACE";
+    if (is_corrupt(a) && !form_has(&req->form, "exclude", SLICE_LIT("CORRUPT")))
+        return "ALARM CORRUPT";
+    if (is_serializable(req))
+        return NULL;
+    return has_leader(a) ? trouble(a) : "RAFT NO LEADER";
+}
+
+static void answer_health(struct api *a, struct rpc_http_request *req, enum etcd_error read)
+{
+    struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8"};
+    AUTO(buf_fini) struct buf reason = {0};
+    const char *known = known_reason(a, req);
+    if (known)
+        buf_append_str(&reason, known);
+    else if (read != ETCD_OK)
+        buf_printf(&reason, "RANGE ERROR:%s", etcd_error_text(read));
+    bool healthy = reason.n == 0;
+    out.status = healthy ? 200 : 503;
+    buf_printf(&out.body, "{\"health\":\"%s\",\"reason\":", healthy ? "true" : "false");
+    json_append_string(&out.body, buf_slice(&reason));
+    buf_append_str(&out.body, healthy ? "}" : "}\n"); /* Go's http.Error ends in a newline */
+    if (healthy)
         env_count(a->opt.env, health_success, 1);
-    }
+    else
+        env_count(a->opt.env, health_failures, 1);
     rpc_http_answer(req, &out);
 }
+
+/* serializable=true is for liveness probes, so it passes while the member catches up. */
+void serve_health(void *arg, struct rpc_http_request *req)
+{
+    if (is_serializable(req) || known_reason(arg, req))
+        answer_health(arg, req, ETCD_OK);
+    else
+        probe_begin(arg, req, answer_health);
+}
+
+/* ---- /livez and /readyz ---- */
+
+/* The checks that a path runs. */
+struct asked {
+    enum health_type type;
+    size_t first;
+    size_t n;
+    bool all;             /* of the type: some may be excluded */
+    enum etcd_error read; /* the outcome of the linearizable read, if there was one */
+};
 
 /* Run a named check: NULL when it passes, else the reason. */
 struct check {
     const char *name;
-    const char *(*run)(const struct api *a);
+    const char *(*run)(const struct api *a, const struct asked *asked);
 };
 
-static const char *check_pass(const struct api *a)
-{
-    (void)a; /* reading here needs nobody else */
-    return NULL;
-}
+#define NOT_CAUGHT_UP "the member has not caught up with the cluster yet"
 
-static const char *check_corruption(const struct api *a)
+static const char *check_corruption(const struct api *a, const struct asked *asked)
 {
+    (void)asked;
     return is_corrupt(a) ? "alarm activated: CORRUPT" : NULL;
 }
 
-static const char *check_learner(const struct api *a)
+static const char *check_linearizable(const struct api *a, const struct asked *asked)
 {
-    return api_is_learner(a) ? "not supported for learner" : NULL;
+    const char *known = has_leader(a) ? trouble(a) : etcd_error_text(ETCD_NO_LEADER);
+    return known || asked->read == ETCD_OK ? known : etcd_error_text(asked->read);
 }
 
-static const char *check_linearizable(const struct api *a)
+static const char *check_learner(const struct api *a, const struct asked *asked)
 {
-    return has_leader(a) ? trouble(a) : etcd_error_text(ETCD_NO_LEADER);
+    (void)asked;
+    if (api_is_learner(a))
+        return "not supported for learner";
+    return member_has_joined(a->member) || readiness_is_founding(a) ? NULL : NOT_CAUGHT_UP;
+}
+
+/* /livez passes while the member catches up: a restart would only make that take longer. */
+static const char *check_serializable(const struct api *a, const struct asked *asked)
+{
+    return asked->type == HEALTH_LIVEZ || readiness_allows(a, true) ? NULL : NOT_CAUGHT_UP;
 }
 
 static const struct check checks[] = {
     {"data_corruption", check_corruption},
     {"linearizable_read", check_linearizable},
     {"non_learner", check_learner},
-    {"serializable_read", check_pass},
+    {"serializable_read", check_serializable},
 };
 _Static_assert(ARRAY_LEN(checks) == HEALTH_CHECKS, "struct api counts each");
 
-#define LIVEZ_FIRST 3u /* /livez has those from here on */
+#define LINEARIZABLE_CHECK 1u
+#define LIVEZ_FIRST        3u /* /livez has those from here on */
 
-/* The checks, the paths that run them, and what they test. */
-struct asked {
-    enum health_type type;
-    size_t first;
-    size_t n;
-    bool all; /* of the type: some may be excluded */
-};
+/* "/readyz", "/livez", or a path of its own for each check, such as "/readyz/non_learner". */
+static struct asked asked_by(struct slice path)
+{
+    bool live = slice_has_prefix(path, SLICE_LIT("/livez"));
+    enum health_type type = live ? HEALTH_LIVEZ : HEALTH_READYZ;
+    const uint8_t *slash = memrchr(path.p, '/', path.n);
+    struct slice name = slice_skip(path, (size_t)(slash - path.p) + 1);
+    size_t first = live ? LIVEZ_FIRST : 0;
+    for (size_t i = first; i < HEALTH_CHECKS; i++)
+        if (slice_eq(slice_str(checks[i].name), name))
+            return (struct asked){.type = type, .first = i, .n = 1};
+    return (struct asked){.type = type, .first = first, .n = HEALTH_CHECKS - first, .all = true};
+}
 
-static void run_checks(struct api *a, struct asked asked, struct rpc_http_request *req)
+static bool includes(const struct asked *asked, const struct rpc_http_request *req, size_t i)
+{
+    return i >= asked->first && i < asked->first + asked->n &&
+           !(asked->all && form_has(&req->form, "exclude", slice_str(checks[i].name)));
+}
+
+static void answer_checks(struct api *a, struct rpc_http_request *req, enum etcd_error read)
 {
     struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8", .nosniff = true};
+    struct asked asked = asked_by(req->path);
     struct buf report = {0};
     bool ok = true;
-    for (size_t i = asked.first; i < asked.first + asked.n; i++) {
-        if (asked.all && form_has(&req->form, "exclude", slice_str(checks[i].name)))
+    asked.read = read;
+    for (size_t i = 0; i < HEALTH_CHECKS; i++) {
+        if (!includes(&asked, req, i))
             continue;
-        const char *why = checks[i].run(a);
+        const char *why = checks[i].run(a, &asked);
         struct health_count *count = &a->health[asked.type][i];
         ok = ok && !why;
         count->passed = !why;
@@ -127,28 +183,13 @@ static void run_checks(struct api *a, struct asked asked, struct rpc_http_reques
     rpc_http_answer(req, &out);
 }
 
-void serve_readyz(void *arg, struct rpc_http_request *req)
+void serve_checks(void *arg, struct rpc_http_request *req)
 {
-    run_checks(arg, (struct asked){HEALTH_READYZ, 0, HEALTH_CHECKS, true}, req);
-}
-
-void serve_livez(void *arg, struct rpc_http_request *req)
-{
-    run_checks(arg, (struct asked){HEALTH_LIVEZ, LIVEZ_FIRST, HEALTH_CHECKS - LIVEZ_FIRST, true},
-               req);
-}
-
-/* A path of its own for each check: /readyz/linearizable_read … */
-void serve_one_check(void *arg, struct rpc_http_request *req)
-{
-    const uint8_t *slash = memrchr(req->path.p, '/', req->path.n);
-    struct slice name = slice_skip(req->path, (size_t)(slash - req->path.p) + 1);
-    enum health_type type =
-        slice_has_prefix(req->path, SLICE_LIT("/livez/")) ? HEALTH_LIVEZ : HEALTH_READYZ;
-    size_t i = 0;
-    while (!slice_eq(slice_str(checks[i].name), name)) /* api_routes names no other */
-        i++;
-    run_checks(arg, (struct asked){type, i, 1, false}, req);
+    const struct asked asked = asked_by(req->path);
+    if (includes(&asked, req, LINEARIZABLE_CHECK) && !check_linearizable(arg, &asked))
+        probe_begin(arg, req, answer_checks);
+    else
+        answer_checks(arg, req, ETCD_OK);
 }
 
 /* ---- Counted ---- */

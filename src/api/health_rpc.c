@@ -1,7 +1,7 @@
 /* gRPC's own health service, as etcd has it from grpc-go. It knows only the whole server, under the
  * empty name, which is SERVING while the process runs. That is so even without a leader:
  * serializable reads still work, and a liveness probe that restarted the member would interrupt
- * them. /readyz tells whether there is a leader. */
+ * them. /readyz tells whether a linearizable read succeeds. */
 #include "api/inner.h"
 
 void serve_health_check(void *arg, struct rpc_call *call, struct slice message)

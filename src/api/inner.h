@@ -4,7 +4,9 @@
 
 #include "api/api.h"
 #include "api/log_limit.h"
+#include "api/probe.h"
 #include "api/range_cursor.h"
+#include "api/readiness.h"
 #include "api/user_queue.h"
 #include "base/metric.h"
 #include "state/alarm.h"
@@ -63,6 +65,8 @@ struct api {
         uint64_t v2, v3;
     } v2_judged; /* for v2_rights_changed */
     struct timer leaderless;
+    struct readiness readiness;
+    struct probes probes;
     bool met_etcd; /* one that wants to be a member, too */
     struct health_count {
         uint64_t success, error;
@@ -219,10 +223,8 @@ extern const struct rpc_method api_methods[METHOD_COUNT];
 
 /* routes (rpc_route.serve) */
 void serve_health(void *arg, struct rpc_http_request *req);
-void serve_livez(void *arg, struct rpc_http_request *req);
+void serve_checks(void *arg, struct rpc_http_request *req); /* /livez, /readyz, and below them */
 void serve_metrics(void *arg, struct rpc_http_request *req);
-void serve_one_check(void *arg, struct rpc_http_request *req);
-void serve_readyz(void *arg, struct rpc_http_request *req);
 
 void routes_open(struct api *a); /* the servers of the peer and metrics URLs */
 void routes_close(struct api *a);

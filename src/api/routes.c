@@ -5,6 +5,7 @@
 #include "api/v2_token.h"
 #include "http/behalf.h"
 #include "snapshot/member_json.h"
+#include "state/members.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,9 +27,22 @@ static void serve_version(void *arg, struct rpc_http_request *req)
     rpc_http_answer(req, &out);
 }
 
+/* A list from before this member was added would mislead a member that joins by it. */
+static bool knows_members(const struct api *a)
+{
+    return member_has_joined(a->member) || readiness_is_founding(a) ||
+           members_find(state_members(a->state), a->opt.self.id);
+}
+
 static void serve_members(void *arg, struct rpc_http_request *req)
 {
     const struct api *a = arg;
+    if (!knows_members(a)) {
+        struct rpc_http_reply no = {.status = 503, .content_type = "text/plain; charset=utf-8"};
+        buf_append_str(&no.body, "this member is still joining the cluster; ask another member\n");
+        rpc_http_answer(req, &no);
+        return;
+    }
     struct arena arena = {0};
     size_t n;
     const struct pb_member *members = api_members(a, &arena, &n);
@@ -92,15 +106,15 @@ const size_t api_peer_route_count = ARRAY_LEN(api_peer_routes);
 
 /* --listen-metrics-urls serves all but the last four, as in etcd. */
 const struct rpc_route api_routes[] = {
-    {"/health", serve_health, "GET"},
-    {"/livez", serve_livez, "GET"},
-    {"/livez/serializable_read", serve_one_check, "GET"},
+    {"/health", serve_health, "GET", .closed = probe_closed},
+    {"/livez", serve_checks, "GET"},
+    {"/livez/serializable_read", serve_checks, "GET"},
     {"/metrics", serve_metrics},
-    {"/readyz", serve_readyz, "GET"},
-    {"/readyz/data_corruption", serve_one_check, "GET"},
-    {"/readyz/linearizable_read", serve_one_check, "GET"},
-    {"/readyz/non_learner", serve_one_check, "GET"},
-    {"/readyz/serializable_read", serve_one_check, "GET"},
+    {"/readyz", serve_checks, "GET", .closed = probe_closed},
+    {"/readyz/data_corruption", serve_checks, "GET"},
+    {"/readyz/linearizable_read", serve_checks, "GET", .closed = probe_closed},
+    {"/readyz/non_learner", serve_checks, "GET"},
+    {"/readyz/serializable_read", serve_checks, "GET"},
     {"/debug/vars", serve_vars},
     {"/new", v2_gate_serve, .body_max = V2_TOKEN_BODY_MAX, .closed = v2_gate_closed,
      .classic = true},

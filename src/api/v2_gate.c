@@ -103,6 +103,52 @@ static void admit(struct v2_call *call, const struct v2_route *route)
              logged_in);
 }
 
+/* ---- A member that has just started ---- */
+
+struct held { /* in its call's arena */
+    struct readiness_waiter waiter;
+    struct v2_call *call;
+};
+
+static void released(struct readiness_waiter *w, enum etcd_error e)
+{
+    struct v2_call *call = CONTAINER_OF(w, struct held, waiter)->call;
+    const char *explain = e == ETCD_TIMEOUT ? readiness_explain(call->api) : NULL;
+    call->closed = NULL;
+    call->user = NULL;
+    if (e == ETCD_OK)
+        admit(call, call->route);
+    else if (call->route->serve == v2_keys_serve)
+        v2_keys_refuse(call, (struct v2_refusal){V2_RAFT_INTERNAL, etcd_error_text(e), explain});
+    else
+        v2_call_refuse(call, 500, etcd_error_text(e), explain, true);
+}
+
+static void held_closed(struct v2_call *call)
+{
+    struct held *h = call->user;
+    readiness_cancel(&h->waiter);
+    v2_call_end(call, false);
+}
+
+/* Waits and quorum reads count as local, because they are authorized again when rights change. */
+static void admit_when_ready(struct v2_call *call, const struct v2_route *route)
+{
+    bool local = call->method == V2_CALL_GET || call->method == V2_CALL_HEAD;
+    if (readiness_allows(call->api, local)) {
+        admit(call, route);
+        return;
+    }
+    struct held *h = arena_alloc(&call->arena, sizeof(*h));
+    *h = (struct held){.waiter = {.done = released, .local = local}, .call = call};
+    call->route = route;
+    call->user = h;
+    call->closed = held_closed;
+    readiness_wait(call->api, &h->waiter);
+}
+
+/* ---- The way in ---- */
+
 void v2_gate_serve(void *arg, struct rpc_http_request *req)
 {
     struct v2_call *call = v2_call_new(arg, req);
@@ -117,7 +163,7 @@ void v2_gate_serve(void *arg, struct rpc_http_request *req)
         v2_call_refuse(call, 403, "this origin is not among those of --cors", NULL, false);
     } else {
         call->path = arena_copy(&call->arena, slice_skip(req->path, strlen(route->path)));
-        admit(call, route);
+        admit_when_ready(call, route);
     }
 }
 

@@ -1,8 +1,9 @@
 /* v2_gate - what every request below /v2/ passes before it is served.
  *
  * In this order: is the v2 API on at this listener, is there such a path, does it take the method,
- * may the page that sent it cause changes, does v3's authentication let it pass. A method may be
- * written in any case, since etcd's own guide writes -Xput. */
+ * may the page that sent it cause changes, may the member serve it yet (api/readiness.h), does v3's
+ * authentication let it pass. A method may be written in any case, since etcd's own guide writes
+ * -Xput. */
 #ifndef MOAT_API_V2_GATE_H
 #define MOAT_API_V2_GATE_H
 

@@ -52,7 +52,7 @@ static void announce_to_people(const struct announce *a)
 
 /* Events are etcd 3.7's; "what" has the words of its older logs, for scripts that wait for those.
  */
-static void announce_member(const struct announce *a, struct log *log)
+void announce_published(const struct announce *a, struct log *log)
 {
     const struct conf_urls *urls = &a->conf->advertise_client_urls;
     AUTO(buf_fini) struct buf what = {0};
@@ -81,7 +81,6 @@ static void announce_listener(const struct listening *at, struct log *log)
 
 void announce_ready(const struct announce *a, struct log *log)
 {
-    announce_member(a, log);
     log_info(log, "ready to serve client requests");
     for (size_t i = 0; i < a->listeners->n; i++)
         if (a->listeners->v[i].role == LISTENERS_CLIENT)

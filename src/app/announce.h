@@ -7,9 +7,9 @@
 /* Log what the configuration noted before there was a log. */
 void announce_notes(const struct conf *conf, struct log *log);
 
-/* The server is ready: log the lines that scripts wait for. Then print, on standard output, where
- * the data are, what is served, and what to try. program is the name that moat was called by; NULL:
- * print none of that. */
+/* The member serves clients: log the lines that scripts wait for. Then print, on standard output,
+ * where the data are, what is served, and what to try. program is the name that moat was called by;
+ * NULL: print none of that. */
 struct announce {
     const struct conf *conf;
     uint64_t member_id;
@@ -19,6 +19,8 @@ struct announce {
     const char *program;
 };
 void announce_ready(const struct announce *a, struct log *log);
+/* The cluster knows this member's name and client URLs. */
+void announce_published(const struct announce *a, struct log *log);
 
 /* Tell systemd (io/notify.h): the unit's Type=notify waits for IO_NOTIFY_READY. */
 void announce_state(const char *state, struct log *log);

@@ -23,6 +23,7 @@
 #include "io/notify.h"
 #include "io/process.h"
 #include "io/random.h"
+#include "member/serving.h"
 #include "state/members.h"
 #include "store/store.h"
 
@@ -57,6 +58,9 @@ struct server {
     const char **client_urls; /* texts, for the member list */
     struct signals signals;
     struct resident resident;
+    const char *program; /* server_run's */
+    bool published;      /* the log says so */
+    bool ready;          /* likewise */
     enum rc fatal;
     struct err *err; /* server_run's */
 };
@@ -80,6 +84,22 @@ static void on_hangup(void *arg)
 
 /* ---- The loop ---- */
 
+/* Programs wait for these lines, so each is logged when it has become true, and only once. */
+static void announce_progress(struct server *s)
+{
+    if ((s->published && s->ready) || member_service(s->member) != MEMBER_SERVES_ALL)
+        return;
+    const struct announce a = {s->conf,       s->id.member_id, s->id.cluster_id,
+                               &s->listeners, s->dir.root,     s->program};
+    if (!s->published && member_is_published(s->member)) {
+        s->published = true;
+        announce_published(&a, s->env->log);
+    }
+    if (!s->ready)
+        announce_ready(&a, s->env->log);
+    s->ready = true;
+}
+
 /* After this io flushes every connection that has something to send, once. */
 static void on_turn(void *arg)
 {
@@ -88,6 +108,7 @@ static void on_turn(void *arg)
     if (member_turn(s->member))
         io_loop_again(s->loop);
     peers_turn(s->others.peers);
+    announce_progress(s);
 }
 
 static struct layer *serve(struct server *s, struct http_handler *handler,
@@ -520,7 +541,7 @@ static void finish(struct server *s)
 
 enum rc server_run(struct conf *conf, const char *program, struct err *err)
 {
-    struct server s = {.conf = conf, .err = err, .budget.max = HTTP_BUDGET};
+    struct server s = {.conf = conf, .program = program, .err = err, .budget.max = HTTP_BUDGET};
     /* Under the name etcd keys are taken as Kubernetes mounts them. */
     s.strict = program && !conf->allow_loose_keys;
     enum rc rc = logger_open(&s.logger, conf, err);
@@ -543,9 +564,8 @@ enum rc server_run(struct conf *conf, const char *program, struct err *err)
         announce_notes(conf, s.env->log);
         rc = start(&s, err);
         if (rc == RC_OK) {
-            announce_ready(&(struct announce){conf, s.id.member_id, s.id.cluster_id, &s.listeners,
-                                              s.dir.root, program},
-                           s.env->log);
+            announce_progress(&s);
+            /* Without waiting for a quorum: `systemctl start` of a first member must return. */
             announce_state(IO_NOTIFY_READY, s.env->log);
             rc = run(&s, err);
             announce_state(IO_NOTIFY_STOPPING, s.env->log);

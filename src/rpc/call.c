@@ -3,14 +3,10 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/secret.h"
+#include "rpc/inbox.h"
 #include "rpc/inner.h"
 
 #include <stdlib.h>
-
-struct inbox_item { /* in the inbox */
-    struct list link;
-    struct buf message;
-};
 
 /* ---- Calls come from a free list: a call is made and ended for every put ---- */
 
@@ -98,10 +94,9 @@ static void drop(struct rpc_call *call, struct buf *message)
 
 static void drop_inbox(struct rpc_call *call)
 {
-    for (struct list *item = list_pop(&call->in.inbox); item; item = list_pop(&call->in.inbox)) {
-        struct inbox_item *h = CONTAINER_OF(item, struct inbox_item, link);
-        drop(call, &h->message);
-        free(h);
+    while (!list_empty(&call->in.inbox)) {
+        struct buf message = inbox_take(call);
+        drop(call, &message);
     }
 }
 
@@ -376,13 +371,14 @@ void rpc_end(struct rpc_call *call)
 static bool ignores_input(const struct rpc_call *call)
 {
     const struct call_inner *in = &call->in;
-    return in->answered || in->finished || (in->served && call_takes_one(call));
+    return in->answered || in->finished || ((in->served || in->deferred) && call_takes_one(call));
 }
 
-/* Messages wait while the method holds them, or while the client does not read its answers. */
+/* Messages wait while the method holds them, while an earlier one is deferred, or while the client
+ * does not read its answers. */
 static bool is_holding(const struct rpc_call *call)
 {
-    return call->in.held || rpc_queued(call) > RPC_QUEUED_MAX;
+    return call->in.held || call->in.deferred || rpc_queued(call) > RPC_QUEUED_MAX;
 }
 
 static void deliver(struct rpc_call *call, struct buf *message)
@@ -414,6 +410,27 @@ static void deliver(struct rpc_call *call, struct buf *message)
         in->ops->consumed(in->transport, n + RPC_MESSAGE_COST);
 }
 
+static void deliver_or_defer(struct rpc_call *call, struct buf *message)
+{
+    if (inbox_defer(call, message))
+        charge(call, call->in.unread + call->in.message.cap);
+    else
+        deliver(call, message);
+}
+
+static void deliver_deferred(struct rpc_call *call)
+{
+    struct buf message = inbox_take(call);
+    enter(call);
+    deliver(call, &message);
+    leave(call);
+}
+
+void rpc_retry_deferred(struct rpc_server *s)
+{
+    inbox_retry(s, deliver_deferred);
+}
+
 /* Do the next thing for a streaming method: drained, message or half_close. False: there is nothing
  * to do. */
 static bool go_on(struct rpc_call *call)
@@ -429,13 +446,9 @@ static bool go_on(struct rpc_call *call)
     }
     if (call_takes_one(call) || is_holding(call))
         return false;
-    struct list *item = list_pop(&in->inbox);
-    if (item) {
-        struct inbox_item *h = CONTAINER_OF(item, struct inbox_item, link);
-        struct buf message = h->message;
-        free(h);
-        in->unread -= message.n + RPC_MESSAGE_COST;
-        deliver(call, &message);
+    if (!list_empty(&in->inbox)) {
+        struct buf message = inbox_take(call);
+        deliver_or_defer(call, &message);
         return true;
     }
     if (!in->ended || in->half_closed)
@@ -464,16 +477,12 @@ static void call_message(void *arg, struct buf *message)
         return;
     }
     if (in->busy > 0 || is_holding(call) || !list_empty(&in->inbox)) {
-        struct inbox_item *h = mem_zalloc(sizeof(*h));
-        h->message = *message;
-        *message = (struct buf){0};
-        list_add_tail(&in->inbox, &h->link);
-        in->unread += h->message.n + RPC_MESSAGE_COST;
+        inbox_append(call, message);
         charge(call, in->unread + in->message.cap);
         return;
     }
     enter(call);
-    deliver(call, message);
+    deliver_or_defer(call, message);
     leave(call);
 }
 

@@ -34,7 +34,8 @@ struct rpc_server {
     struct rpc_options opt;
     struct rpc_call *free_calls;
     size_t free_count;
-    struct list streams; /* calls of methods that have stream ops: they may last long */
+    struct list streams;  /* calls of methods that have stream ops: they may last long */
+    struct list deferred; /* messages that wait (rpc_options.defers) */
     struct grpc *free_grpc;
     size_t free_grpc_n;
     struct credits credits;

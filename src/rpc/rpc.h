@@ -75,6 +75,7 @@ struct rpc_call {
         bool finished;             /* the method is done with it */
         bool closed;               /* the client's side is, too */
         bool held;                 /* rpc_hold */
+        bool deferred;             /* the first message of the inbox waits (rpc_options.defers) */
         bool high;                 /* call drained once few bytes wait */
         bool ended;                /* the client sends no more, … */
         bool half_closed;          /* … and the method knows */
@@ -266,6 +267,9 @@ struct rpc_options {
     /* Do callers need a user? Then JSON calls are refused whose certificate names one, as nobody
      * would listen to it. NULL: they do not. */
     bool (*has_users)(void *arg);
+    /* Must the message wait before it goes to admit? Asked again in each rpc_retry_deferred, with
+     * the time that it has waited. NULL: no message waits. */
+    bool (*defers)(void *arg, struct rpc_call *call, struct slice message, uint64_t waited_ns);
     /* Called before a method gets a message. False: the call was refused. NULL: all may pass. */
     bool (*admit)(void *arg, struct rpc_call *call, struct slice message);
     size_t message_max;         /* bytes of one request message; 0: 2 MiB */
@@ -292,6 +296,8 @@ enum rpc_protocols {
  * turn, so that more of large answers is made. */
 void rpc_server_turn(struct rpc_server *s);
 struct http_handler *rpc_server_handler(struct rpc_server *s, enum rpc_protocols protocols);
+/* Offer each deferred message again, oldest first. */
+void rpc_retry_deferred(struct rpc_server *s);
 /* End calls that may wait for ever, with an error: at a stop their clients could not tell it from a
  * broken connection. A call that is making its one answer still gives it. */
 void rpc_end_streams(struct rpc_server *s, enum etcd_error error);

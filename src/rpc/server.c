@@ -151,6 +151,7 @@ struct rpc_server *rpc_server_new(const struct rpc_options *opt)
         s->handlers[i] = (struct protocols_handler){{&handler_ops}, s};
     s->opt = *opt;
     list_init(&s->streams);
+    list_init(&s->deferred);
     admission_init(&s->admission, opt->env);
     credits_init(&s->credits, opt->env);
     if (!opt->dispatch) {

@@ -386,13 +386,13 @@ def way_back(scratch):
     moat, etcd = pair(scratch, "3.4")
     pending = Voters(moat, "3.4").learner
     Voters(etcd, "3.4")
-    moat.kill()
-    moat.start()  # etcd answers nobody now; reads that need no majority go on here
     ctl = Ctl(moat.url, "3.4")
-    same(ctl("get", "a", "--consistency=s"), "a\n1\n")
-    same(ctl.json("endpoint", "status")[0]["Status"]["errors"], ["etcdserver: no leader"])
     refused = ctl.refused("member", "add", "three", "--peer-urls", C)
     has(refused, "not enough started members")
+    moat.kill()
+    moat.start()  # etcd answers nobody now; reads that need no majority go on here
+    same(ctl("get", "a", "--consistency=s"), "a\n1\n")
+    same(ctl.json("endpoint", "status")[0]["Status"]["errors"], ["etcdserver: no leader"])
     moat.logs("cluster.no_leader", pending)
     for flags in (["--force-new-cluster"], ["--force-new-cluster"], []):
         for server in (moat, etcd):

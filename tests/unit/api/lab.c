@@ -167,6 +167,8 @@ void lab_open(struct lab *l, const struct lab_options *opt)
     if (opt->members > 1)
         grow_cluster(l, opt->members);
     start_member(l, opt);
+    if (opt->members > 1 && !opt->starting) /* as if the others had gone after its start */
+        l->member->serving.all = true;
     start_api(l, opt);
     caller_open(&l->caller, &l->env, api_handler(l->api, RPC_PROTOCOLS_ALL), &l->budget,
                 opt->stream_window);

@@ -51,6 +51,7 @@ struct lab_options {
     size_t request_bytes;   /* 0: LAB_REQUEST_BYTES */
     bool lax;               /* --strict-reconfig-check=false */
     unsigned members;       /* of the cluster that storage names; 0: a new one of one */
+    bool starting;          /* with members: it has not caught up since its start */
     uint64_t max_learners;  /* 0: 1 */
 };
 

@@ -51,7 +51,8 @@ static void test_scripts_find_etcds_lines(void **state)
     assert_string_equal(text, "");
     free(text);
     buf_append_u8(&said, 0);
-    assert_non_null(strstr((const char *)said.p, "\nready to serve client requests\n"));
+    assert_non_null(strstr((const char *)said.p, "ready to serve client requests\n"));
+    assert_null(strstr((const char *)said.p, "published")); /* that has a time of its own */
     assert_non_null(strstr((const char *)said.p, "\nserving client traffic insecurely"));
     buf_fini(&said);
 }
