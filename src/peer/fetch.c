@@ -188,6 +188,17 @@ static bool awaits(const struct fetch *f, uint64_t member)
     return f && f->from == member && !f->over && !is_whole(f);
 }
 
+/* Only an upgrade helps, and that restarts this member. */
+static void give_up_for_good(struct fetch *f, const char *why)
+{
+    struct peers *p = f->peers;
+    p->rest_ns = UINT64_MAX;
+    log_error(p->env->log, "peer.state_not_received", "remote-peer-id", HEX64(f->from), "why",
+              STR(why), "effect",
+              STR("this member cannot catch up and does not fetch the state again; upgrade it"));
+    fetch_close(f);
+}
+
 /* False: it has failed. That may happen again, and each time the leader would send all: so the
  * pauses grow. */
 static bool end_step(struct step *s)
@@ -197,6 +208,10 @@ static bool end_step(struct step *s)
     if (s->err.rc == RC_OK) {
         s->reached = s->goal;
         return true;
+    }
+    if (s->err.rc == RC_VERSION) {
+        give_up_for_good(s->fetch, s->err.text);
+        return false;
     }
     p->rest_ms = p->rest_ms ? 2 * p->rest_ms : FETCH_LOOK_MS;
     if (p->rest_ms > FETCH_REST_MS)

@@ -1,6 +1,6 @@
 #include "base/must.h"
 #include "base/wr.h"
-#include "store/impl.h"
+#include "store/tables.h"
 
 /* LMDB's overhead for each pair: a header, and an entry in the page's table */
 #define NODE_BYTES   10
@@ -104,7 +104,7 @@ static uint32_t format_needed(const struct storage_op *op)
     if (op->table == TABLE_META && op->change != STORAGE_DELETE &&
         slice_eq(op->key, SLICE_LIT(STORE_KEY_LEVEL)) && op->value.n >= sizeof(uint32_t))
         return load_u32(op->value.p);
-    return op->table == TABLE_V2 ? STORE_FORMAT_V2 : 0;
+    return store_table_formats[op->table];
 }
 
 enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops, size_t n)
@@ -113,9 +113,9 @@ enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops,
     enum rc rc = RC_OK;
     uint32_t format = 0;
     for (size_t i = 0; i < n && rc == RC_OK; i++) {
+        must(ops[i].table < TABLE_COUNT);
         uint32_t needed = format_needed(&ops[i]);
         format = needed > format ? needed : format;
-        must(ops[i].table < TABLE_COUNT);
         must(ops[i].key.n > 0 && ops[i].key.n <= STORAGE_KEY_MAX);
         must(ops[i].value.n <= UINT32_MAX);
         rc = apply(s, txn, &run, &ops[i]);

@@ -96,7 +96,7 @@ static inline MDB_val val_of(struct slice s)
     return (MDB_val){s.n, p.theirs};
 }
 
-/* open.c: the tables' names. */
+/* tables.c: the tables' names. */
 extern const char *const store_tables[TABLE_COUNT];
 
 /* batch.c: apply ops in an open transaction, and estimate by how many bytes the file may grow. */

@@ -8,6 +8,7 @@
 #include "store/impl.h"
 #include "store/readers.h"
 #include "store/store.h"
+#include "store/tables.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,19 +23,6 @@
 #define AHEAD_BYTES (512u << 10) /* asked for at once: of more the kernel would drop some */
 #define AHEAD_PAGES 16u          /* read in a row take as long as one by itself */
 
-const char *const store_tables[TABLE_COUNT] = {
-    [TABLE_KEY] = "key",
-    [TABLE_META] = "meta",
-    [TABLE_LEASE] = "lease",
-    [TABLE_AUTH_USER] = "auth_user",
-    [TABLE_AUTH_ROLE] = "auth_role",
-    [TABLE_ALARM] = "alarm",
-    [TABLE_MEMBER] = "member",
-    [TABLE_V2] = "v2",
-};
-
-/* A table outside the storage contract, so that no applied entry can change the file's owner. */
-#define TABLE_OWN   "file"
 #define KEY_FORMAT  "format" /* alone without a checksum: to be read in every format */
 #define KEY_CLUSTER "cluster_id"
 #define KEY_MEMBER  "member_id"
@@ -119,7 +107,7 @@ static int try_map(struct store *s, const char *path, uint64_t bytes)
         return code;
     code = mdb_env_set_mapsize(s->env, bytes);
     if (!code)
-        code = mdb_env_set_maxdbs(s->env, TABLE_COUNT + 1);
+        code = mdb_env_set_maxdbs(s->env, TABLE_COUNT + 2); /* TABLE_OWN, and an unknown one */
     /* And the tally. */
     if (!code)
         code = mdb_env_set_maxreaders(s->env, STORE_VIEWS_MAX + 1);
@@ -335,13 +323,9 @@ static enum rc find_tables(struct store *s, MDB_txn *txn, const struct store_opt
                        "the version that wrote it save a snapshot (moat ctl snapshot save), and "
                        "begin a new data directory from that (moat import --snapshot)",
                        s->path, format, STORE_FORMAT);
-    for (size_t t = 0; t < TABLE_COUNT; t++) {
-        code = mdb_dbi_open(txn, store_tables[t], 0, &s->tables[t]);
-        if (code)
-            return err_set(err, RC_CORRUPT, "%s: cannot open its table %s: %s", s->path,
-                           store_tables[t], mdb_strerror(code));
-    }
-    enum rc rc = find_owner(s, txn, opt, err);
+    enum rc rc = tables_open(s, txn, format, err);
+    if (rc == RC_OK)
+        rc = find_owner(s, txn, opt, err);
     return rc == RC_OK ? check_rows(s, txn, err) : rc;
 }
 

@@ -277,6 +277,28 @@ static void what_cannot_be_adopted_is_removed(void **state)
     lab_close(l);
 }
 
+static enum rc adopt_newer_format(void *arg, const char *path, uint64_t *index, struct err *err)
+{
+    (void)arg;
+    *index = 0;
+    return err_set(err, RC_VERSION, "a newer format is in %s", path);
+}
+
+static void a_state_of_a_newer_format_is_fetched_only_once(void **state)
+{
+    (void)state;
+    struct lab *l = opened();
+    struct peers *p = l->sides[1].peers;
+    p->opt.adopt = adopt_newer_format;
+    peers_fetch(p, LAB_FIRST, LACKS);
+    lab_until(l, has_ended);
+    assert_non_null(strstr(l->logged, "peer.state_not_received a newer format is in"));
+    lab_skip_ms(l, 2 * (uint64_t)FETCH_REST_MS);
+    peers_fetch(p, LAB_FIRST, LACKS);
+    assert_null(p->fetch);
+    lab_close(l);
+}
+
 static void what_is_declined_is_removed(void **state)
 {
     (void)state;
@@ -400,6 +422,7 @@ int main(void)
         cmocka_unit_test(zeros_do_not_travel),
         cmocka_unit_test(syncs_are_small_unless_they_are_slow),
         cmocka_unit_test(what_cannot_be_adopted_is_removed),
+        cmocka_unit_test(a_state_of_a_newer_format_is_fetched_only_once),
         cmocka_unit_test(what_is_declined_is_removed),
         cmocka_unit_test(a_part_of_another_whole_is_found),
         cmocka_unit_test(nonsense_is_refused),

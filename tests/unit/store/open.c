@@ -83,7 +83,7 @@ static void with_lmdb(const char *path, const char *table, unsigned flags, const
     MDB_env *env;
     MDB_txn *txn;
     MDB_dbi dbi;
-    MDB_val k = {strlen(key), (void *)(uintptr_t)key};
+    MDB_val k = {key ? strlen(key) : 0, (void *)(uintptr_t)key};
     MDB_val v = {value.n, (void *)(uintptr_t)value.p};
     assert_int_equal(mdb_env_create(&env), 0);
     assert_int_equal(mdb_env_set_maxdbs(env, 20), 0);
@@ -92,7 +92,7 @@ static void with_lmdb(const char *path, const char *table, unsigned flags, const
     assert_int_equal(mdb_dbi_open(txn, table, flags, &dbi), 0);
     if (value.p)
         assert_int_equal(mdb_put(txn, dbi, &k, &v, 0), 0);
-    else
+    else if (key)
         assert_int_equal(mdb_drop(txn, dbi, 1), 0);
     assert_int_equal(mdb_txn_commit(txn), 0);
     mdb_env_close(env);
@@ -104,10 +104,10 @@ static void a_newer_format_is_left_alone(void **state)
     place_reopen(p);
     place_close(p);
     uint8_t format[4];
-    store_u32(format, 4);
+    store_u32(format, 5);
     with_lmdb(p->path, "file", 0, "format", slice_of(format, 4));
     assert_int_equal(place_open(p), RC_VERSION);
-    says(p, "has store format 4, and this moat knows formats up to 3");
+    says(p, "has store format 5, and this moat knows formats up to 4");
     store_u32(format, 0);
     with_lmdb(p->path, "file", 0, "format", slice_of(format, 4));
     assert_int_equal(place_open(p), RC_CORRUPT);
@@ -163,6 +163,48 @@ static void the_first_v2_row_brings_the_next_format(void **state)
         assert_int_equal(storage_commit(p->s, &op, 1), RC_OK);
         assert_int_equal(format_of(p), i == 0 ? 2 : 3);
     }
+}
+
+static void the_cluster_level_becomes_the_format(void **state)
+{
+    struct place *p = *state;
+    const struct storage_op ops[] = {
+        {TABLE_META, STORAGE_PUT, SLICE_LIT("level"), SLICE_LIT("\4\0\0\0")},
+        op_put(TABLE_V2, "k", "v")};
+    for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
+        place_reopen(p);
+        assert_int_equal(storage_commit(p->s, &ops[i], 1), RC_OK);
+        assert_int_equal(format_of(p), 4);
+    }
+}
+
+static void a_missing_table_of_a_later_format_is_created(void **state)
+{
+    struct place *p = *state;
+    const struct storage_op op = op_put(TABLE_V2, "k", "v");
+    place_reopen(p);
+    place_close(p);
+    with_lmdb(p->path, "v2", 0, "", (struct slice){0});
+    place_reopen(p);
+    assert_int_equal(storage_commit(p->s, &op, 1), RC_OK);
+    place_close(p);
+    with_lmdb(p->path, "v2", 0, "", (struct slice){0});
+    assert_int_equal(place_open(p), RC_CORRUPT);
+    says(p, "cannot open its table v2");
+}
+
+static void an_unknown_table_is_accepted_only_while_it_is_empty(void **state)
+{
+    struct place *p = *state;
+    place_reopen(p);
+    place_close(p);
+    with_lmdb(p->path, "later", MDB_CREATE, NULL, (struct slice){0});
+    with_lmdb(p->path, "quotas", MDB_CREATE, NULL, (struct slice){0});
+    place_reopen(p);
+    place_close(p);
+    with_lmdb(p->path, "quotas", 0, "k", SLICE_LIT("v"));
+    assert_int_equal(place_open(p), RC_VERSION);
+    says(p, "has data in table quotas, which this moat does not know");
 }
 
 static void one_row(void **state, enum table t, const char *key, const char *value)
@@ -451,6 +493,9 @@ int main(void)
         TEST(a_newer_format_is_left_alone),
         TEST(an_older_format_is_left_alone),
         TEST(the_first_v2_row_brings_the_next_format),
+        TEST(the_cluster_level_becomes_the_format),
+        TEST(a_missing_table_of_a_later_format_is_created),
+        TEST(an_unknown_table_is_accepted_only_while_it_is_empty),
         TEST(a_damaged_row_is_refused),
         TEST(a_row_in_anothers_place_is_refused),
         TEST(what_it_lacks_is_named),
