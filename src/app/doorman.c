@@ -146,7 +146,7 @@ static struct layer *ask_names(const struct doorman_options *opt, struct tls_san
                                                      .names = (const char *const *)sans->dns,
                                                      .name_count = sans->dns_n,
                                                      .resolve = getaddrinfo,
-                                                     .name_of = named_name_of,
+                                                     .names_of = named_names_of,
                                                      .found = on_found,
                                                      .arg = d});
     return &d->layer;

@@ -1,10 +1,15 @@
 #include "io/named.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
+#include "io/dns.h"
 
 #include <arpa/inet.h>
+#include <arpa/nameser.h>
+#include <resolv.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct named {
     struct lookup is;
@@ -25,7 +30,61 @@ static void note(struct named *n, const char *what, int error)
     snprintf(n->why, sizeof(n->why), "lookup %s: %s", what, gai_strerror(error));
 }
 
-int named_name_of(const char *address, char *out, size_t cap)
+/* ---- The names of an address. The C library returns only the first. ---- */
+
+static void append_name(struct buf *out, const char *name)
+{
+    buf_append(out, name, strlen(name) + 1);
+}
+
+static void append_from_hosts(struct slice ip, struct buf *out)
+{
+    static const char spaces[] = " \t\r\n";
+    FILE *file = fopen(_PATH_HOSTS, "re");
+    char *line = NULL;
+    size_t cap = 0;
+    if (!file)
+        return;
+    while (getline(&line, &cap, file) > 0) {
+        uint8_t bytes[16];
+        char *rest;
+        line[strcspn(line, "#")] = '\0';
+        const char *word = strtok_r(line, spaces, &rest);
+        if (!word || !slice_eq(slice_of(bytes, ip_parse(word, bytes)), ip))
+            continue;
+        while ((word = strtok_r(NULL, spaces, &rest)))
+            append_name(out, word);
+    }
+    free(line);
+    fclose(file);
+}
+
+/* RFC 1035 3.5, RFC 3596 2.5 */
+static void append_from_dns(struct slice ip, struct buf *out)
+{
+    AUTO(buf_fini) struct buf question = {0};
+    ns_msg message;
+    ns_rr record;
+    char name[NS_MAXDNAME];
+    for (size_t i = ip.n; i-- > 0;)
+        if (ip.n == NS_INADDRSZ)
+            buf_printf(&question, "%d.", ip.p[i]);
+        else
+            buf_printf(&question, "%x.%x.", ip.p[i] & 15u, (unsigned)ip.p[i] >> 4);
+    append_name(&question, ip.n == NS_INADDRSZ ? "in-addr.arpa" : "ip6.arpa");
+    struct dns_answer *answer = mem_zalloc(sizeof(*answer));
+    dns_ask((const char *)question.p, ns_t_ptr, false, answer);
+    bool usable = !answer->why && answer->n <= sizeof(answer->bytes) &&
+                  ns_initparse(answer->bytes, (int)answer->n, &message) == 0;
+    for (int i = 0; usable && ns_parserr(&message, ns_s_an, i, &record) == 0; i++)
+        if (ns_rr_type(record) == ns_t_ptr &&
+            dn_expand(ns_msg_base(message), ns_msg_end(message), ns_rr_rdata(record), name,
+                      sizeof(name)) > 0)
+            append_name(out, name);
+    free(answer);
+}
+
+static int first_name_of(const char *address, char *out, size_t cap)
 {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST};
     struct addrinfo *one;
@@ -36,6 +95,27 @@ int named_name_of(const char *address, char *out, size_t cap)
     freeaddrinfo(one);
     return error;
 }
+
+int named_names_of(const char *address, struct buf *out)
+{
+    uint8_t bytes[16];
+    char first[NI_MAXHOST];
+    size_t before = out->n;
+    struct slice ip = slice_of(bytes, ip_parse(address, bytes));
+    if (ip.n > 0)
+        append_from_hosts(ip, out);
+    if (out->n > before)
+        return 0;
+    int error = first_name_of(address, first, sizeof(first));
+    if (error)
+        return error;
+    append_name(out, first);
+    if (ip.n > 0)
+        append_from_dns(ip, out);
+    return 0;
+}
+
+/* ---- The comparison ---- */
 
 static bool is_wildcard(const char *name)
 {
@@ -53,17 +133,20 @@ static bool covers(const char *name, struct slice own)
 
 static bool has_name(struct named *n)
 {
-    char own[NI_MAXHOST];
-    int error = n->opt.name_of(n->address, own, sizeof(own));
+    AUTO(buf_fini) struct buf own = {0};
+    int error = n->opt.names_of(n->address, &own);
     if (error) {
         note(n, n->address, error);
         return false;
     }
-    struct slice name = slice_str(own);
-    name.n -= name.n > 0 && name.p[name.n - 1] == '.';
-    for (size_t i = 0; i < n->opt.name_count; i++)
-        if (covers(n->names[i], name))
-            return true;
+    for (size_t at = 0; at < own.n;) {
+        struct slice name = slice_str((const char *)own.p + at);
+        at += name.n + 1;
+        name.n -= name.n > 0 && name.p[name.n - 1] == '.';
+        for (size_t i = 0; i < n->opt.name_count; i++)
+            if (covers(n->names[i], name))
+                return true;
+    }
     return false;
 }
 

@@ -3,7 +3,7 @@
 #ifndef MOAT_IO_NAMED_H
 #define MOAT_IO_NAMED_H
 
-#include "base/slice.h"
+#include "base/buf.h"
 #include "io/resolve.h"
 
 struct named_options {
@@ -11,14 +11,17 @@ struct named_options {
     const char *const *names; /* "b.com", "*.example.org" */
     size_t name_count;
     resolve_fn *resolve; /* getaddrinfo, or a test's own */
-    /* The name of an address, as getnameinfo has it, or a test's own: 0, or its error. */
-    int (*name_of)(const char *address, char *out, size_t cap);
+    /* named_names_of, or a test's own. */
+    int (*names_of)(const char *address, struct buf *out);
     /* why: the last lookup that failed, for people; "": none did. */
     void (*found)(void *arg, bool named, const char *why);
     void *arg;
 };
 
 struct lookup *named_ask(struct io_loop *loop, const struct named_options *opt); /* copied */
-int named_name_of(const char *address, char *out, size_t cap);                   /* getnameinfo */
+
+/* Append every name of an address, each with a terminating zero: those in /etc/hosts, or else those
+ * that the system's resolver and DNS have. It blocks. Returns 0, or an error of getnameinfo. */
+int named_names_of(const char *address, struct buf *out);
 
 #endif

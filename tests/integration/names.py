@@ -8,7 +8,7 @@ import threading
 
 from harness import LeftOut, run
 
-TYPES = {1: "A", 33: "SRV"}
+TYPES = {1: "A", 12: "PTR", 33: "SRV"}
 FAILED = 2  # what a server answers that cannot tell (RFC 1035 4.1.1)
 UNKNOWN = 3
 
@@ -21,6 +21,8 @@ def encoded(name):
 def data(kind, value):
     if kind == "A":
         return socket.inet_aton(value)
+    if kind == "PTR":
+        return encoded(value)
     priority, weight, port, target = value
     return struct.pack(">HHH", priority, weight, port) + encoded(target)
 

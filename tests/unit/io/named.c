@@ -12,11 +12,12 @@ struct verdict {
     char why[256];
 };
 
-static int name_of(const char *address, char *out, size_t cap)
+static int names_of(const char *address, struct buf *out)
 {
+    static const char names[] = "m1\0m1.example.org.";
     if (strcmp(address, "10.0.0.1") != 0)
         return EAI_NONAME;
-    snprintf(out, cap, "m1.example.org.");
+    buf_append(out, names, sizeof(names));
     return 0;
 }
 
@@ -50,7 +51,7 @@ static struct verdict judge(struct rig *r, const char *address, const char *cons
                                                .names = names,
                                                .name_count = names[1] ? 2 : 1,
                                                .resolve = resolve,
-                                               .name_of = name_of,
+                                               .names_of = names_of,
                                                .found = on_found,
                                                .arg = &v});
     rig_until(r, has_come, &v);
