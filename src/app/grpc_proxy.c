@@ -118,6 +118,8 @@ static enum rc open_outgoing(struct front *f, const struct tls_options *to, stru
     f->opt.page_tls = f->opt.cluster.tls ? client_tls_new(&page, err) : NULL;
     if (!f->opt.page_tls)
         return err->rc;
+    secure_watch(&f->clients, f->opt.cluster.tls);
+    secure_watch(&f->clients, f->opt.page_tls);
     if (to->skip_verify)
         log_warn(f->env->log, "grpc_proxy.unverified", "why",
                  STR("with --insecure-skip-tls-verify anybody can pose as the cluster"));

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
+#include "base/must.h"
 #include "tls/layer.h"
 
 #include <limits.h>
@@ -115,17 +116,44 @@ static void look_at_ends(struct secure *s)
             tell_end(s, &s->files[i]); /* what signs itself is renewed without anybody's help */
 }
 
-void secure_reload(struct secure *s)
+static bool reload(struct secure *s, struct tls *tls)
 {
     struct err err = {0};
+    if (tls_reload(tls, &err) == RC_OK)
+        return true;
+    log_warn(s->env->log, "tls.reload_failed", "endpoint", STR(s->refusals.endpoint), "why",
+             STR(err.text), "effect", STR("what was read before stays in force"));
+    return false;
+}
+
+static void end_untrusted(struct secure *s, struct tls *tls)
+{
+    size_t ended = tls_end_revoked(tls);
+    if (ended > 0)
+        log_warn(s->env->log, "tls.connections_ended", "endpoint", STR(s->refusals.endpoint),
+                 "direction", STR(tls == s->tls ? "incoming" : "outgoing"), "count", U64(ended),
+                 "why",
+                 STR("the other end's certificate, or a CA above it, has expired, is "
+                     "revoked, or is not in the CA file any more"));
+}
+
+static void look_at_outgoing(struct secure *s)
+{
+    for (size_t i = 0; i < s->outgoing_count; i++) {
+        if (tls_is_stale(s->outgoing[i]))
+            (void)reload(s, s->outgoing[i]);
+        end_untrusted(s, s->outgoing[i]);
+    }
+}
+
+void secure_reload(struct secure *s)
+{
+    look_at_outgoing(s);
     if (!s->tls)
         return;
     s->renew_ns = env_now_ns(s->env) + SECURE_RENEW_H * 3600ull * NS_PER_S;
-    if (tls_reload(s->tls, &err) != RC_OK) {
-        log_warn(s->env->log, "tls.reload_failed", "endpoint", STR(s->refusals.endpoint), "why",
-                 STR(err.text), "effect", STR("what was read before stays in force"));
+    if (!reload(s, s->tls))
         return;
-    }
     size_t ended = tls_end_revoked(s->tls);
     log_info(s->env->log, "tls.reloaded", "endpoint", STR(s->refusals.endpoint), "certificate",
              STR(s->cert), "revoked-connections", U64(ended));
@@ -198,10 +226,29 @@ static void on_look(struct timer *t)
     bool due = env_now_ns(s->env) >= s->renew_ns;
     if (s->own.cert)
         renew_own(s, due);
-    if (due || tls_is_stale(s->tls))
+    if (s->tls && (due || tls_is_stale(s->tls)))
         secure_reload(s);
+    if (s->tls)
+        end_untrusted(s, s->tls); /* certificates expire without a change of any file */
+    look_at_outgoing(s);
     look_at_ends(s);
     env_after(s->env, t, SECURE_LOOK_S * (uint64_t)NS_PER_S);
+}
+
+void secure_watch(struct secure *s, struct tls *outgoing)
+{
+    must(s->outgoing_count < SECURE_OUTGOING_MAX);
+    s->outgoing[s->outgoing_count++] = outgoing;
+    env_after(s->env, &s->look, SECURE_LOOK_S * (uint64_t)NS_PER_S);
+}
+
+struct tls_clients secure_rules(const struct conf_tls *conf)
+{
+    return (struct tls_clients){.crl = conf->crl,
+                                .names = (const char *const *)conf->names.v,
+                                .name_count = conf->names.n,
+                                .hosts = (const char *const *)conf->hostnames.v,
+                                .host_count = conf->hostnames.n};
 }
 
 _Static_assert((int)TLS_USER_DNS == (int)CONF_USER_DNS, "the flag's choices are tls's, in order");
@@ -210,25 +257,21 @@ static enum rc load(struct secure *s, struct err *err)
 {
     const struct conf *conf = s->all;
     const struct conf_tls *c = s->conf;
+    struct tls_clients clients = secure_rules(c);
+    clients.ask = c->ask;
+    clients.user = (enum tls_user)conf->client_cert_user;
     tls_guard_keys();
-    s->tls =
-        tls_new(&(struct tls_options){.cacert = c->ca,
-                                      .cert = s->cert,
-                                      .key = s->key,
-                                      .server = true,
-                                      .protocols = "h2,http/1.1",
-                                      .clients = {.ask = c->ask,
-                                                  .crl = c->crl,
-                                                  .user = (enum tls_user)conf->client_cert_user,
-                                                  .names = (const char *const *)c->names.v,
-                                                  .name_count = c->names.n,
-                                                  .hosts = (const char *const *)c->hostnames.v,
-                                                  .host_count = c->hostnames.n},
-                                      .min = secure_version(conf->tls_min_version),
-                                      .max = secure_version(conf->tls_max_version),
-                                      .ciphers = (const char *const *)conf->cipher_suites.v,
-                                      .cipher_count = conf->cipher_suites.n},
-                err);
+    s->tls = tls_new(&(struct tls_options){.cacert = c->ca,
+                                           .cert = s->cert,
+                                           .key = s->key,
+                                           .server = true,
+                                           .protocols = "h2,http/1.1",
+                                           .clients = clients,
+                                           .min = secure_version(conf->tls_min_version),
+                                           .max = secure_version(conf->tls_max_version),
+                                           .ciphers = (const char *const *)conf->cipher_suites.v,
+                                           .cipher_count = conf->cipher_suites.n},
+                     err);
     if (!s->tls)
         return err->rc;
     s->renew_ns = env_now_ns(s->env) + SECURE_RENEW_H * 3600ull * NS_PER_S;
@@ -300,7 +343,7 @@ enum rc secure_begin(struct secure *s, struct err *err)
     return load(s, err);
 }
 
-enum rc secure_outgoing(const struct secure *peers, struct tls **out, struct err *err)
+enum rc secure_outgoing(struct secure *peers, struct tls **out, struct err *err)
 {
     const struct conf *conf = peers->all;
     const struct conf_tls *c = peers->conf;
@@ -312,12 +355,15 @@ enum rc secure_outgoing(const struct secure *peers, struct tls **out, struct err
                                          .cert = own ? c->client_cert : peers->cert,
                                          .key = own ? c->client_key : peers->key,
                                          .skip_verify = !*c->ca && peers->own.cert,
-                                         .clients.crl = c->crl,
+                                         .clients = secure_rules(c),
                                          .domain = conf->discovery.domain,
                                          .min = secure_version(conf->tls_min_version),
                                          .max = secure_version(conf->tls_max_version)},
                    err);
-    return *out ? RC_OK : err->rc;
+    if (!*out)
+        return err->rc;
+    secure_watch(peers, *out);
+    return RC_OK;
 }
 
 void secure_close(struct secure *s)
@@ -325,9 +371,9 @@ void secure_close(struct secure *s)
     selfcert_fini(&s->own);
     free(s->issuer);
     s->issuer = NULL;
-    if (!s->tls)
-        return;
-    timer_stop(s->env->timers, &s->look);
+    if (s->env)
+        timer_stop(s->env->timers, &s->look);
+    s->outgoing_count = 0;
     tls_free(s->tls);
     s->tls = NULL;
 }

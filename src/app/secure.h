@@ -10,9 +10,10 @@
 #include "http/http.h"
 #include "tls/tls.h"
 
-#define SECURE_LOOK_S   10u /* between looks at the files, also when nobody connects */
-#define SECURE_FRESH_MS 10u /* … and when somebody connects: with many files that takes a while */
-#define SECURE_RENEW_H  12u /* then sessions are sealed with new keys */
+#define SECURE_LOOK_S       10u /* between looks at the files, also when nobody connects */
+#define SECURE_FRESH_MS     10u /* … and when somebody connects: with many files that takes a while */
+#define SECURE_RENEW_H      12u /* then sessions are sealed with new keys */
+#define SECURE_OUTGOING_MAX 2u  /* settings that secure_watch accepts */
 
 struct secure {
     struct io_loop *loop;
@@ -21,8 +22,10 @@ struct secure {
     const struct conf_tls *conf;
     const char *cert; /* the files in use, … */
     const char *key;
-    struct selfcert own; /* … if we made them */
-    struct tls *tls;     /* NULL: no URL needs it */
+    struct selfcert own;                       /* … if we made them */
+    struct tls *tls;                           /* NULL: no URL needs it */
+    struct tls *outgoing[SECURE_OUTGOING_MAX]; /* borrowed: see secure_watch */
+    size_t outgoing_count;
     struct timer look;
     uint64_t renew_ns; /* when keys are due */
     uint64_t fresh_ns; /* until then the files need no look */
@@ -44,8 +47,14 @@ MUST_USE enum rc secure_open(struct secure *s, struct io_loop *loop, const struc
 /* Once there is a data directory: make a certificate if none was given. */
 MUST_USE enum rc secure_begin(struct secure *s, struct err *err);
 /* TLS towards other members, with the pair that is for that (--peer-client-cert-file), or the one
- * that we show them when they connect. *out is NULL where there is neither pair nor CA. */
-MUST_USE enum rc secure_outgoing(const struct secure *peers, struct tls **out, struct err *err);
+ * that we show them when they connect. *out is NULL where there is neither pair nor CA. It is
+ * watched as by secure_watch. */
+MUST_USE enum rc secure_outgoing(struct secure *peers, struct tls **out, struct err *err);
+/* The revocation list and the allowed names of these flags, for either direction. */
+struct tls_clients secure_rules(const struct conf_tls *conf);
+/* Reload these settings for outgoing connections when their files change, and end the connections
+ * that they would refuse now. Free them after secure_close. */
+void secure_watch(struct secure *s, struct tls *outgoing);
 /* Read them again, whether or not they seem to have changed. What does not work changes nothing,
  * and the log says why. */
 void secure_reload(struct secure *s);

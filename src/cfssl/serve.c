@@ -140,8 +140,11 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice add
     (void)conn;
     if (!s->tls)
         return talk(s, address);
-    if (tls_is_stale(s->tls) && tls_reload(s->tls, &err) != RC_OK)
-        cfssl_log(s->c, CFSSL_WARNING, "%s; what was read before stays in force", err.text);
+    if (tls_is_stale(s->tls)) {
+        if (tls_reload(s->tls, &err) != RC_OK)
+            cfssl_log(s->c, CFSSL_WARNING, "%s; what was read before stays in force", err.text);
+        (void)tls_end_revoked(s->tls);
+    }
     struct guest *g = mem_alloc(sizeof(*g));
     *g = (struct guest){s, address};
     return tls_layer_new(&(struct tls_layer_options){.tls = s->tls,

@@ -92,45 +92,112 @@ static void append_serial(struct buf *out, const X509 *x)
         buf_printf(out, "%02x", serial->data[i]);
 }
 
-static enum tls_fault certificate_fault(const X509 *x, long verdict, struct buf *text)
+static X509 *culprit_of(const struct verdict *v)
 {
-    switch (verdict) {
-    case X509_V_ERR_CERT_REVOKED:
+    return sk_X509_value(v->path, v->depth);
+}
+
+static enum tls_fault certificate_fault(const struct verdict *v, struct buf *text)
+{
+    const X509 *x = culprit_of(v);
+    bool early = v->cause == TLS_CAUSE_NOT_YET_VALID;
+    if (v->cause == TLS_CAUSE_REVOKED) {
         buf_append_str(text, "transport: certificate serial ");
         append_serial(text, x);
         buf_append_str(text, " revoked");
         return TLS_FAULT_REVOKED;
-    case X509_V_ERR_HOSTNAME_MISMATCH:
+    }
+    if (v->cause == TLS_CAUSE_NOT_ALLOWED) {
         buf_append_str(text, "client certificate authentication failed");
         return TLS_FAULT_NOT_ALLOWED;
-    default:
-        break;
     }
     buf_append_str(text, "tls: failed to verify certificate: x509: ");
-    switch (verdict) {
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+    if (v->cause == TLS_CAUSE_UNKNOWN_CA || v->cause == TLS_CAUSE_OTHER_CA_KEY) {
         buf_append_str(text, "certificate signed by unknown authority");
         return TLS_FAULT_UNKNOWN_CA;
-    case X509_V_ERR_INVALID_PURPOSE:
+    }
+    if (v->cause == TLS_CAUSE_USAGE) {
         buf_append_str(text, "certificate specifies an incompatible key usage");
         return TLS_FAULT_USAGE;
-    case X509_V_ERR_CERT_HAS_EXPIRED: {
-        bool early = X509_cmp_current_time(X509_get0_notBefore(x)) > 0;
+    }
+    if (v->cause == TLS_CAUSE_EXPIRED || early) {
         buf_append_str(text, "certificate has expired or is not yet valid: current time ");
         append_now(text);
         buf_append_str(text, early ? " is before " : " is after ");
         append_time(text, early ? X509_get0_notBefore(x) : X509_get0_notAfter(x));
         return TLS_FAULT_EXPIRED;
     }
-    default:
-        buf_append_str(text, X509_verify_cert_error_string(verdict));
-        return TLS_FAULT_CERTIFICATE;
-    }
+    buf_append_str(text, X509_verify_cert_error_string(v->error));
+    return TLS_FAULT_CERTIFICATE;
+}
+
+/* A client's words for its server's certificate. */
+static void explain_server(const struct shake *s, const struct tls_shown *shown, struct buf *text)
+{
+    const struct verdict *v = &s->verdict;
+    buf_append_str(text, "the server's certificate is not ");
+    if (v->cause == TLS_CAUSE_DOMAIN)
+        buf_printf(text, "for %s: with --discovery-srv each must have that domain among its hosts",
+                   s->opt->domain);
+    else if (v->cause == TLS_CAUSE_NOT_ALLOWED && s->opt->clients.name_count > 0)
+        buf_printf(text, "allowed by --peer-cert-allowed-cn: its subject is %s", shown->subject);
+    else if (v->cause == TLS_CAUSE_NOT_ALLOWED)
+        buf_printf(text, "allowed by --peer-cert-allowed-hostname: it is valid for [%s]",
+                   shown->hosts);
+    else
+        buf_printf(text, "trusted: %s", X509_verify_cert_error_string(v->error));
+    if (v->cause == TLS_CAUSE_OTHER_CA_KEY)
+        buf_append_str(text, " (a trusted CA has the right name, but another key)");
+    if (v->depth > 0)
+        buf_printf(text, " (the certificate at fault is that of the CA %s)", shown->subject);
+}
+
+const char *failure_of_open(enum tls_cause cause, bool server)
+{
+    if (cause == TLS_CAUSE_REVOKED)
+        return server ? "the client's certificate is revoked"
+                      : "the server's certificate is revoked";
+    if (cause == TLS_CAUSE_EXPIRED)
+        return server ? "the client's certificate has expired"
+                      : "the server's certificate has expired";
+    return server ? "the CA of the client's certificate is not trusted any more"
+                  : "the CA of the server's certificate is not trusted any more";
+}
+
+/* ---- Why a client refuses our certificate ---- */
+
+static enum tls_cause cause_by_dates(const X509 *x)
+{
+    if (X509_cmp_current_time(X509_get0_notAfter(x)) < 0)
+        return TLS_CAUSE_EXPIRED;
+    return X509_cmp_current_time(X509_get0_notBefore(x)) > 0 ? TLS_CAUSE_NOT_YET_VALID
+                                                             : TLS_CAUSE_NONE;
+}
+
+/* Go's clients send "bad certificate" whatever is wrong, so look at what they were shown. */
+static enum tls_cause cause_of_alert(const struct shake *s, const SSL *ssl)
+{
+    int alert = ERR_GET_REASON(ERR_peek_error()) - SSL_AD_REASON_OFFSET;
+    const char *host = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+    const struct pair *own = &s->loaded->pairs.v[0];
+    for (size_t i = 1; i < s->loaded->pairs.n; i++)
+        if (s->loaded->pairs.v[i].cert == SSL_get_certificate(ssl))
+            own = &s->loaded->pairs.v[i];
+    if (alert == TLS1_AD_UNKNOWN_CA)
+        return TLS_CAUSE_UNKNOWN_CA;
+    if (alert == SSL3_AD_CERTIFICATE_REVOKED)
+        return TLS_CAUSE_REVOKED;
+    enum tls_cause cause = cause_by_dates(own->cert);
+    for (int i = 0; !cause && i < sk_X509_num(own->chain); i++)
+        cause = cause_by_dates(sk_X509_value(own->chain, i));
+    if (cause)
+        return cause;
+    if (alert == SSL3_AD_CERTIFICATE_EXPIRED)
+        return TLS_CAUSE_CLOCK;
+    if (alert == SSL3_AD_UNSUPPORTED_CERTIFICATE ||
+        !(X509_get_extended_key_usage(own->cert) & (XKU_SSL_SERVER | XKU_ANYEKU)))
+        return TLS_CAUSE_USAGE;
+    return host && !x509_is_for(own->cert, host) ? TLS_CAUSE_HOST : TLS_CAUSE_NONE;
 }
 
 /* ---- Everything else ---- */
@@ -170,23 +237,39 @@ static enum tls_fault protocol_fault(const struct hello *h, struct buf *text)
     if (reason > SSL_AD_REASON_OFFSET && reason < SSL_AD_REASON_OFFSET + 256) {
         int alert = reason - SSL_AD_REASON_OFFSET;
         buf_printf(text, "remote error: tls: %s", SSL_alert_desc_string_long(alert));
-        return alert == SSL3_AD_BAD_CERTIFICATE || alert == TLS1_AD_UNKNOWN_CA ||
-                       alert == SSL3_AD_CERTIFICATE_UNKNOWN || alert == SSL3_AD_CERTIFICATE_EXPIRED
-                   ? TLS_FAULT_DISTRUST
-                   : TLS_FAULT_OTHER;
+        /* RFC 8446 6: the alerts from bad_certificate to certificate_unknown are adjacent. */
+        bool distrust = alert == TLS1_AD_UNKNOWN_CA ||
+                        (alert >= SSL3_AD_BAD_CERTIFICATE && alert <= SSL3_AD_CERTIFICATE_UNKNOWN);
+        return distrust ? TLS_FAULT_DISTRUST : TLS_FAULT_OTHER;
     }
     buf_printf(text, "tls: %s", tls_reason());
     return TLS_FAULT_OTHER;
 }
 
-enum tls_fault failure_of(const struct shake *s, const SSL *ssl, struct buf *text)
+struct tls_failure failure_of(const struct shake *s, const SSL *ssl, struct buf *text,
+                              struct tls_shown *shown)
 {
-    long verdict = SSL_get_verify_result(ssl);
-    enum tls_fault fault = s->refused && verdict != X509_V_OK
-                               ? certificate_fault(s->refused, verdict, text)
-                               : protocol_fault(&s->hello, text);
+    const struct verdict *v = &s->verdict;
+    const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+    bool plaintext = ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER;
+    struct tls_failure f = {.server_name = name ? name : "",
+                            .shown = v->cause ? shown : NULL,
+                            .cause = v->cause,
+                            .of_ca = v->depth > 0};
+    if (v->cause)
+        failure_show(culprit_of(v), shown);
+    if (s->opt->server)
+        f.fault = v->cause ? certificate_fault(v, text) : protocol_fault(&s->hello, text);
+    else if (v->cause)
+        explain_server(s, shown, text);
+    else
+        buf_printf(text, "the TLS handshake failed: %s%s", tls_reason(),
+                   plaintext ? " (where the server speaks plaintext, write http://)" : "");
+    if (f.fault == TLS_FAULT_DISTRUST)
+        f.cause = cause_of_alert(s, ssl);
     buf_append_u8(text, '\0');
-    return fault;
+    f.why = (const char *)text->p;
+    return f;
 }
 
 /* ---- Who it was ---- */

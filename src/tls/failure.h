@@ -2,6 +2,8 @@
 #ifndef MOAT_TLS_FAILURE_H
 #define MOAT_TLS_FAILURE_H
 
+#include <stdbool.h>
+
 /* What a server found wrong with a client. */
 enum tls_fault {
     TLS_FAULT_OTHER,
@@ -22,6 +24,27 @@ enum tls_fault {
     TLS_FAULT_COUNT
 };
 
+/* What exactly is wrong with a certificate. A fault is what is counted; advice follows the cause.
+ */
+enum tls_cause {
+    TLS_CAUSE_NONE,
+    TLS_CAUSE_UNKNOWN_CA,   /* no trusted CA has the name of its issuer */
+    TLS_CAUSE_OTHER_CA_KEY, /* a trusted CA has that name, but has not signed it */
+    TLS_CAUSE_WEAK,         /* its key or its digest */
+    TLS_CAUSE_NOT_A_CA,     /* it has signed another one, and is not permitted to */
+    TLS_CAUSE_NAME_CONSTRAINTS,
+    TLS_CAUSE_MALFORMED,
+    TLS_CAUSE_EXPIRED,
+    TLS_CAUSE_NOT_YET_VALID,
+    TLS_CAUSE_USAGE,
+    TLS_CAUSE_REVOKED,
+    TLS_CAUSE_HOST,   /* it is not for the host that was dialed */
+    TLS_CAUSE_DOMAIN, /* it is not for tls_options.domain */
+    TLS_CAUSE_NOT_ALLOWED,
+    TLS_CAUSE_CLOCK, /* the client finds it expired, and by our clock it is valid */
+    TLS_CAUSE_COUNT
+};
+
 /* The certificate that was shown, as text. */
 struct tls_shown {
     char subject[256]; /* "O=etcd,CN=ann", as Go has it */
@@ -36,6 +59,8 @@ struct tls_failure {
     enum tls_fault fault;
     const char *server_name;       /* that a client asked for; "": none */
     const struct tls_shown *shown; /* NULL: no certificate was judged */
+    enum tls_cause cause; /* with TLS_FAULT_DISTRUST it concerns the server's own certificate */
+    bool of_ca;           /* shown is that of a CA above the client's certificate */
 };
 
 #endif

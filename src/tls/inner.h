@@ -12,8 +12,8 @@
 #define TLS_FILES   4u  /* cacert, cert, key, crl */
 #define HELLO_LISTS 32u /* versions, or ciphers, that a failure names at most */
 
-/* A client's verdict on a certificate that is not for tls_options.domain. */
-#define TLS_NOT_OF_DOMAIN X509_V_ERR_APPLICATION_VERIFICATION
+/* Distinct lists of CAs above clients' certificates for which sessions can be resumed. */
+#define TLS_ISSUERS_MAX 256u
 
 /* A client's offer. */
 struct hello {
@@ -34,11 +34,30 @@ struct pairs {
     size_t n;
 };
 
+/* The result of verifying the other end's certificate. */
+struct verdict {
+    STACK_OF(X509) *path; /* from that certificate up to the trusted one; NULL: it has shown none */
+    enum tls_cause cause; /* TLS_CAUSE_NONE: accepted */
+    int error;            /* OpenSSL's number for it */
+    int depth;            /* of the certificate at fault in path */
+    int64_t expires_s;    /* when the first certificate of path expires, since 1970 */
+    uint64_t generation;  /* of the files that it was last checked against */
+};
+
+/* The paths that session tickets refer to. Their first certificates do not count. */
+struct issuers {
+    CRYPTO_RWLOCK *lock; /* handshakes run on workers, too */
+    STACK_OF(X509) *paths[TLS_ISSUERS_MAX];
+    uint32_t n;
+};
+
 /* What the files said when they were read. */
 struct loaded {
     SSL_CTX *ctx;
     struct pairs pairs;
     X509_STORE *revoked; /* the revocation lists; NULL: none */
+    struct issuers issuers;
+    uint64_t generation; /* counts the reloads */
     unsigned refs;       /* the settings', and one for each handshake */
 };
 
@@ -48,7 +67,8 @@ struct shake {
     const struct tls_options *opt;
     struct loaded *loaded; /* when it began */
     struct hello hello;
-    X509 *refused;       /* the certificate that is at fault; NULL: none */
+    char *host; /* a client's: the certificate must be for it; NULL: any */
+    struct verdict verdict;
     int result;          /* of its last step: SSL_ERROR_NONE if that was the last of all … */
     unsigned long error; /* … and OpenSSL's, which it keeps by thread */
 };
@@ -78,13 +98,20 @@ MUST_USE enum rc ciphers_list(const char *const *names, size_t n, struct buf *ou
 void ciphers_order(SSL_CTX *ctx);
 
 /* clients.c */
-/* The certificate of the client's, or of an authority's between it and the CA, that is revoked by
- * now; NULL: none. Of a resumed session only the client's own is known. */
-X509 *clients_revoked(const struct tls *t, const SSL *ssl);
-/* Was one revoked since they were judged, perhaps for an earlier session? Then that is noted. */
-bool clients_must_go(const struct tls *t, SSL *ssl, struct shake *s);
-/* Read the revocation lists, and make a server's settings for its clients' certificates. */
+/* Read the revocation lists, and the names of the CAs that a server asks for. */
 MUST_USE enum rc clients_load(const struct tls *t, struct loaded *to, struct err *err);
+
+/* verify.c */
+void verify_install(SSL_CTX *ctx, const struct tls_options *opt);
+/* May a session with this path be resumed? If so, the handshake has its verdict. */
+bool verify_resumed(struct shake *s, STACK_OF(X509) *path);
+/* Update a verdict for the present time and the files as last read. True: it is still accepted. */
+bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v);
+void verdict_fini(struct verdict *v);
+
+/* sessions.c: a server's tickets. */
+void sessions_install(struct loaded *l);
+void sessions_fini(struct issuers *known);
 
 /* files.c */
 uint64_t files_stamp(const struct tls *t); /* another one: something has changed */
@@ -99,15 +126,15 @@ void pairs_on_hello(const struct pairs *p, SSL *ssl);
 
 /* names.c: append the user that a certificate names, if any. */
 void names_user(const X509 *x, enum tls_user user, struct buf *out);
-/* For OpenSSL's callback. Go, and so etcd, takes a peer's certificate for any use as one for this
- * (XKU_…), and looks at no usage of its key; OpenSSL finds fault with both. */
-int names_judge_use(int ok, X509_STORE_CTX *chain, uint32_t use);
 
 /* failure.c: what OpenSSL found wrong first; static. */
 const char *tls_reason(void);
 void hello_listen(SSL_CTX *ctx);
-/* Why did a server's handshake fail? text has the words. */
-enum tls_fault failure_of(const struct shake *s, const SSL *ssl, struct buf *text);
+/* Why did a handshake fail? The result borrows from text and shown. */
+struct tls_failure failure_of(const struct shake *s, const SSL *ssl, struct buf *text,
+                              struct tls_shown *shown);
+/* Why an open connection is ended; static. */
+const char *failure_of_open(enum tls_cause cause, bool server);
 void failure_show(const X509 *x, struct tls_shown *out);
 
 #endif

@@ -1,11 +1,11 @@
 #include "tls/layer.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/secret.h"
 #include "tls/inner.h"
 
-#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdatomic.h>
@@ -17,26 +17,27 @@ struct tls_layer {
     struct layer_below below; /* of the layer above */
     struct layer *above;      /* NULL: the handshake is not complete, or has failed */
     struct tls_layer_options opt;
-    SSL *ssl;              /* NULL: a server's, whose client has not yet spoken */
-    struct shake *shake;   /* NULL: not begun, or over */
-    struct slice in;       /* while it is fed */
-    struct buf out;        /* encrypted, to be emitted */
-    struct list in_tls;    /* tls->layers */
-    struct timer deadline; /* of a server's handshake */
-    struct job step;       /* of the handshake, … */
-    bool away;             /* … which a worker takes: all from ssl to out is the worker's */
-    atomic_bool gone;      /* the connection ended meanwhile: the step need not be taken */
-    struct buf held;       /* the bytes that the worker is given … */
-    struct buf early;      /* … and those that come meanwhile */
-    uint64_t left_ns;      /* of the deadline: what a worker takes is not the client's time */
-    enum rc failed;        /* what the layer below could not be told within feed */
-    unsigned key_updates;  /* of the peer, since its last data */
-    bool told;             /* one of opt's functions was called */
-    bool in_over;          /* nothing is fed any more */
-    bool ending;           /* our close_notify follows what there is to emit … */
-    bool out_over;         /* … and was sent, or cannot be */
-    bool heard_end;        /* the peer's last word */
-    bool cut;              /* the connection ended without it */
+    SSL *ssl;               /* NULL: a server's, whose client has not yet spoken */
+    struct shake *shake;    /* NULL: not begun, or over */
+    struct verdict verdict; /* on the other end's certificate, once the handshake is over */
+    struct slice in;        /* while it is fed */
+    struct buf out;         /* encrypted, to be emitted */
+    struct list in_tls;     /* tls->layers */
+    struct timer deadline;  /* of a server's handshake */
+    struct job step;        /* of the handshake, … */
+    bool away;              /* … which a worker takes: all from ssl to out is the worker's */
+    atomic_bool gone;       /* the connection ended meanwhile: the step need not be taken */
+    struct buf held;        /* the bytes that the worker is given … */
+    struct buf early;       /* … and those that come meanwhile */
+    uint64_t left_ns;       /* of the deadline: what a worker takes is not the client's time */
+    enum rc failed;         /* what the layer below could not be told within feed */
+    unsigned key_updates;   /* of the peer, since its last data */
+    bool told;              /* one of opt's functions was called */
+    bool in_over;           /* nothing is fed any more */
+    bool ending;            /* our close_notify follows what there is to emit … */
+    bool out_over;          /* … and was sent, or cannot be */
+    bool heard_end;         /* the peer's last word */
+    bool cut;               /* the connection ended without it */
 };
 
 static struct tls_layer *of(struct layer *l)
@@ -124,45 +125,14 @@ static void answer_plaintext(struct tls_layer *t)
                    "server.\n");
 }
 
-static enum rc client_failed(struct tls_layer *t)
-{
-    struct buf why = {0};
-    struct tls_shown shown;
-    const X509 *refused = t->shake->refused;
-    const char *name = SSL_get_servername(t->ssl, TLSEXT_NAMETYPE_host_name);
-    struct tls_failure f = {.fault = failure_of(t->shake, t->ssl, &why),
-                            .server_name = name ? name : "",
-                            .shown = refused ? &shown : NULL};
-    f.why = (const char *)why.p;
-    if (refused)
-        failure_show(refused, &shown);
-    answer_plaintext(t);
-    fail(t, &f);
-    buf_fini(&why);
-    return RC_CLOSED;
-}
-
 static enum rc handshake_failed(struct tls_layer *t)
 {
-    char why[256];
-    long verdict = SSL_get_verify_result(t->ssl);
+    AUTO(buf_fini) struct buf why = {0};
+    struct tls_shown shown;
+    struct tls_failure failure = failure_of(t->shake, t->ssl, &why, &shown);
     if (t->opt.tls->opt.server)
-        return client_failed(t);
-    bool wrong = ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER;
-    if (SSL_get_verify_mode(t->ssl) == SSL_VERIFY_NONE)
-        verdict = X509_V_OK;
-    if (verdict == TLS_NOT_OF_DOMAIN)
-        snprintf(why, sizeof(why),
-                 "the server's certificate is not for %s: with --discovery-srv each must have that "
-                 "domain among its hosts",
-                 t->opt.tls->opt.domain);
-    else if (verdict != X509_V_OK)
-        snprintf(why, sizeof(why), "the server's certificate is not trusted: %s",
-                 X509_verify_cert_error_string(verdict));
-    else
-        snprintf(why, sizeof(why), "the TLS handshake failed: %s%s", tls_reason(),
-                 wrong ? " (where the server speaks plaintext, write http://)" : "");
-    fail(t, &(struct tls_failure){.why = why});
+        answer_plaintext(t);
+    fail(t, &failure);
     return RC_CLOSED;
 }
 
@@ -189,6 +159,8 @@ static enum rc ready(struct tls_layer *t)
     SSL_get0_alpn_selected(t->ssl, &protocol, &protocol_n);
     const struct tls_peer peer = {
         .protocol = slice_of(protocol, protocol_n), .name = buf_slice(&name), .certificate = x};
+    t->verdict = t->shake->verdict;
+    t->shake->verdict = (struct verdict){0};
     tell(t);
     t->above = t->opt.on_ready(t->opt.arg, &peer);
     if (!t->above)
@@ -203,24 +175,15 @@ static enum rc ready(struct tls_layer *t)
     return RC_OK;
 }
 
-static void expect_host(SSL *ssl, const char *host)
+static void expect_host(struct tls_layer *t, const char *host)
 {
-    struct in6_addr any;
     size_t n = strlen(host);
     n -= n > 1 && host[n - 1] == '.'; /* which is not part of a certificate's name */
-    char *name = n ? mem_printf("%.*s", (int)n, host) : mem_strdup("localhost");
-    X509_VERIFY_PARAM *param = SSL_get0_param(ssl);
-    X509_VERIFY_PARAM_set_hostflags(param, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
-                                               X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-    int rv = 1;
-    if (inet_pton(AF_INET, name, &any) == 1 || inet_pton(AF_INET6, name, &any) == 1) {
-        rv = X509_VERIFY_PARAM_set1_ip_asc(param, name);
-    } else {
-        rv = X509_VERIFY_PARAM_set1_host(param, name, 0);
-        SSL_set_tlsext_host_name(ssl, name);
-    }
-    must(rv == 1); /* only memory can be missing */
-    free(name);
+    if (strchr(host, ':'))
+        n = strcspn(host, "%"); /* nor is the zone of an IPv6 address */
+    t->shake->host = n ? mem_printf("%.*s", (int)n, host) : mem_strdup("localhost");
+    if (!ip_is_address(t->shake->host))
+        SSL_set_tlsext_host_name(t->ssl, t->shake->host);
 }
 
 /* With the settings as they are now. */
@@ -243,7 +206,7 @@ static void begin(struct tls_layer *t)
     else
         SSL_set_connect_state(t->ssl);
     if (t->opt.host)
-        expect_host(t->ssl, t->opt.host);
+        expect_host(t, t->opt.host);
 }
 
 static void end_shake(struct tls_layer *t)
@@ -253,7 +216,8 @@ static void end_shake(struct tls_layer *t)
         return;
     t->shake = NULL;
     SSL_set_app_data(t->ssl, NULL);
-    X509_free(s->refused);
+    verdict_fini(&s->verdict);
+    free(s->host);
     loaded_unref(s->loaded);
     free(s);
 }
@@ -276,10 +240,9 @@ static enum rc judge_step(struct tls_layer *t)
     enum rc rc = RC_AGAIN;
     if (s->result == SSL_ERROR_WANT_READ)
         return rc;
-    if (s->result != SSL_ERROR_NONE)
-        rc = handshake_failed(t);
-    else
-        rc = clients_must_go(t->opt.tls, t->ssl, s) ? handshake_failed(t) : ready(t);
+    /* The files may have been read again since the handshake began. */
+    bool accepted = s->result == SSL_ERROR_NONE && verify_again(t->opt.tls, t->ssl, &s->verdict);
+    rc = accepted ? ready(t) : handshake_failed(t);
     end_shake(t);
     return rc;
 }
@@ -385,6 +348,7 @@ static enum rc read_on(struct tls_layer *t, enum rc rc)
 static void layer_free(struct tls_layer *t)
 {
     end_shake(t);
+    verdict_fini(&t->verdict);
     list_remove(&t->in_tls);
     SSL_free(t->ssl);
     tls_unref(t->opt.tls);
@@ -502,7 +466,8 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
     }
     if (t->above && t->out.n < max) {
         secret_buf_reserve(plain, 2 * max); /* it may be more than max, by a frame */
-        rc = t->above->ops->emit(t->above, plain, max - t->out.n);
+        if (!t->verdict.cause)              /* else a busy watch would keep the connection open */
+            rc = t->above->ops->emit(t->above, plain, max - t->out.n);
         if (plain->n == 0 && t->ending && !t->out_over)
             say_goodbye(t);
     }
@@ -557,10 +522,9 @@ size_t tls_end_revoked(struct tls *tls)
     size_t n = 0;
     list_each (item, &tls->layers) {
         struct tls_layer *t = CONTAINER_OF(item, struct tls_layer, in_tls);
-        if (t->ending || !clients_revoked(tls, t->ssl))
+        if (t->verdict.cause || verify_again(tls, t->ssl, &t->verdict))
             continue;
-        t->below.why = tls->opt.server ? "the client's certificate is revoked"
-                                       : "the server's certificate is revoked";
+        t->below.why = failure_of_open(t->verdict.cause, tls->opt.server);
         below_finish(&t->below);
         n++;
     }

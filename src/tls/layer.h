@@ -21,7 +21,7 @@
 
 #define TLS_HANDSHAKE_MS 10000u /* with a server's clients; etcd's */
 
-/* The other end; borrows for the call. */
+/* The other end, a server as well as a client; borrows for the call. */
 struct tls_peer {
     struct slice protocol; /* what was agreed on: "h2"; empty: nothing */
     struct slice name;     /* that its certificate has for a user; empty: none that was checked */

@@ -1,4 +1,4 @@
-tls_lib = static_library('tls', files('certificate.c', 'ciphers.c', 'clients.c', 'ends.c', 'failure.c', 'files.c', 'layer.c', 'names.c', 'pairs.c', 'tls.c'), include_directories: src,
+tls_lib = static_library('tls', files('certificate.c', 'ciphers.c', 'clients.c', 'ends.c', 'failure.c', 'files.c', 'layer.c', 'names.c', 'pairs.c', 'sessions.c', 'tls.c', 'verify.c'), include_directories: src,
   dependencies: [base, env, crypto, openssl])
 tls = declare_dependency(link_with: tls_lib, include_directories: src,
                          dependencies: [base, env, crypto, openssl])

@@ -44,18 +44,6 @@ void names_user(const X509 *x, enum tls_user user, struct buf *out)
     GENERAL_NAMES_free(names);
 }
 
-int names_judge_use(int ok, X509_STORE_CTX *chain, uint32_t use)
-{
-    if (ok || X509_STORE_CTX_get_error_depth(chain) > 0 ||
-        X509_STORE_CTX_get_error(chain) != X509_V_ERR_INVALID_PURPOSE)
-        return ok;
-    uint32_t uses = X509_get_extended_key_usage(X509_STORE_CTX_get_current_cert(chain));
-    if (!(uses & (use | XKU_ANYEKU))) /* all bits are set if it has none */
-        return 0;
-    X509_STORE_CTX_set_error(chain, X509_V_OK);
-    return 1;
-}
-
 static void add(char ***v, size_t *n, char *text)
 {
     *v = mem_realloc(*v, (*n + 1) * sizeof(**v));

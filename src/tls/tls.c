@@ -1,7 +1,6 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/secret.h"
-#include "crypto/x509.h"
 #include "tls/inner.h"
 
 #include <errno.h>
@@ -23,18 +22,6 @@ static bool given(const char *word)
     return word && *word;
 }
 
-static int judge_server(int ok, X509_STORE_CTX *chain)
-{
-    const SSL *ssl = X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx());
-    const struct shake *s = SSL_get_app_data(ssl);
-    if (!names_judge_use(ok, chain, XKU_SSL_SERVER))
-        return 0;
-    if (!*s->opt->domain || x509_is_for(X509_STORE_CTX_get0_cert(chain), s->opt->domain))
-        return 1;
-    X509_STORE_CTX_set_error(chain, TLS_NOT_OF_DOMAIN);
-    return 0;
-}
-
 static bool has_certificate(const X509_STORE *store)
 {
     const STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(store);
@@ -46,9 +33,6 @@ static bool has_certificate(const X509_STORE *store)
 
 static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
 {
-    if (!opt->server)
-        SSL_CTX_set_verify(ctx, opt->skip_verify ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, judge_server);
-    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx), X509_V_FLAG_PARTIAL_CHAIN);
     if (opt->server && !opt->clients.ask && !given(opt->cacert))
         return RC_OK; /* it trusts nobody, and asks for nothing */
     if (!given(opt->cacert)) {
@@ -109,26 +93,6 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *n
     return SSL_TLSEXT_ERR_OK;
 }
 
-/* ---- Sessions that are resumed: the client's ticket has them, sealed with keys of the context
- * ----
- */
-
-/* None outlives the certificate that it stands for. */
-static int on_ticket(SSL *ssl, void *arg)
-{
-    SSL_SESSION *session = SSL_get_session(ssl);
-    const X509 *x = SSL_SESSION_get0_peer(session);
-    int days = 0;
-    int seconds = 0;
-    (void)arg;
-    if (!x || ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(x)) != 1)
-        return 1;
-    long long left = days * 86400LL + seconds;
-    if (left < SSL_SESSION_get_timeout(session))
-        SSL_SESSION_set_timeout(session, left > 0 ? (long)left : 0);
-    return 1;
-}
-
 /* ---- Reading it all ---- */
 
 static enum rc set_versions(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
@@ -152,16 +116,15 @@ static enum rc set_versions(SSL_CTX *ctx, const struct tls_options *opt, struct 
     return rc;
 }
 
-static void set_server(struct tls *t, SSL_CTX *ctx)
+static void set_server(struct tls *t, struct loaded *to)
 {
+    SSL_CTX *ctx = to->ctx;
     hello_listen(ctx);
     if (t->protocols_n > 0)
         SSL_CTX_set_alpn_select_cb(ctx, choose_protocol, t);
     SSL_CTX_set_options(ctx, SSL_OP_CIPHER_SERVER_PREFERENCE);
     ciphers_order(ctx);
-    SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_num_tickets(ctx, 1); /* each costs as much as a small request */
-    SSL_CTX_set_session_ticket_cb(ctx, on_ticket, NULL, NULL);
+    sessions_install(to);
 }
 
 bool tls_is_stale(const struct tls *t)
@@ -175,6 +138,7 @@ void loaded_unref(struct loaded *l)
     if (--l->refs > 0)
         return;
     pairs_fini(&l->pairs);
+    sessions_fini(&l->issuers);
     SSL_CTX_free(l->ctx);
     X509_STORE_free(l->revoked);
     free(l);
@@ -189,8 +153,9 @@ static enum rc load(struct tls *t, struct loaded *to, struct err *err)
     /* The chain is what the file has. OpenSSL would look for one anew in each handshake. */
     SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_session_id_context(ctx, (const unsigned char *)"moat", 4);
+    verify_install(ctx, &t->opt);
     if (t->opt.server)
-        set_server(t, ctx);
+        set_server(t, to);
     else if (t->protocols_n > 0)
         must(SSL_CTX_set_alpn_protos(ctx, t->protocols, t->protocols_n) == 0);
     enum rc rc = set_versions(ctx, &t->opt, err);
@@ -214,6 +179,7 @@ enum rc tls_reload(struct tls *t, struct err *err)
     struct loaded *next = mem_zalloc(sizeof(*next));
     next->ctx = ctx;
     next->refs = 1;
+    next->generation = t->loaded ? t->loaded->generation + 1 : 1;
     enum rc rc = load(t, next, err);
     struct loaded *left = rc == RC_OK ? t->loaded : next;
     if (rc == RC_OK)

@@ -2,7 +2,8 @@
  *
  * TLS 1.2 and later. A peer's certificate must lead to a trusted one, self-signed or not, as in Go.
  * The files are read here and by tls_reload; a connection keeps the settings with which it began
- * (tls/layer.h). A session can be resumed until the settings change, or its certificate ends. */
+ * (tls/layer.h). A session can be resumed until the settings change or a certificate of its path
+ * expires. src/tls/verify.c lists the checks. */
 #ifndef MOAT_TLS_TLS_H
 #define MOAT_TLS_TLS_H
 
@@ -17,7 +18,8 @@ enum tls_version { TLS_VERSION_ANY, TLS_VERSION_12, TLS_VERSION_13 };
 /* What of a certificate is its user: the common name, or the first alternative name of a kind. */
 enum tls_user { TLS_USER_CN, TLS_USER_URI, TLS_USER_EMAIL, TLS_USER_DNS };
 
-/* Whose certificates a server takes, beside what its CAs say. */
+/* Which certificates of the other end are accepted, beyond what the CAs say. A client applies crl,
+ * names and hosts to its servers. */
 struct tls_clients {
     bool ask;        /* each must show one; so it is, too, where there is a cacert */
     const char *crl; /* a file with lists of revoked ones, PEM or DER; NULL or "": none. A client
@@ -70,7 +72,8 @@ MUST_USE enum rc tls_reload(struct tls *t, struct err *err);
 char *tls_next_file(const char **list);
 /* Have the files changed since they were last read, or tried? */
 bool tls_is_stale(const struct tls *t);
-/* End the connections to who has shown a certificate that is revoked by now; how many. */
+/* End the connections whose certificate would be refused now, because it or a CA above it is
+ * revoked, has expired, or is not trusted any more. Returns how many. */
 size_t tls_end_revoked(struct tls *t);
 
 /* When a file that a server has read ends. */

@@ -156,6 +156,7 @@ static void on_fail(void *arg, const struct tls_failure *failure)
     assert_false(e->ready || e->failed[0]);
     snprintf(e->failed, sizeof(e->failed), "%s", failure->why);
     e->fault = failure->fault;
+    e->cause = failure->cause;
     if (failure->shown)
         snprintf(e->shown, sizeof(e->shown), "%s", failure->shown->subject);
 }

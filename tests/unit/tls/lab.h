@@ -24,6 +24,7 @@ struct end {
     char name[64];
     char failed[256]; /* on_fail's */
     enum tls_fault fault;
+    enum tls_cause cause;
     char shown[256];      /* the subject of the refused certificate */
     const char *lost_why; /* the layer above: its below->why at close */
     enum rc closed;       /* the layer above: close's */

@@ -1,0 +1,255 @@
+"""Trust in a certificate holds in both directions and for resumed sessions, and ends on time."""
+
+import os
+import pathlib
+import re
+import signal
+import socket
+import ssl
+
+import names
+from certificates import Certificates
+from cluster import Cluster
+from harness import MOAT, LeftOut, check, run, same, test, wait_for
+from test_doctor import FOR_CAS, FOR_CLIENTS, FOR_SERVERS, Lab
+from test_pki import later
+from test_tls import curl
+
+VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
+NO_KEY_IDS = ["subjectKeyIdentifier=none", "authorityKeyIdentifier=none"]
+
+
+def reload(server):
+    """Send SIGHUP, and wait until the server has read its files."""
+    count = server.log().count("tls.reloaded")
+    server.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: server.log().count("tls.reloaded") > count, 20, "the reload")
+
+
+def serve(lab, *flags, cert="server", **options):
+    """A running server that shows this certificate, and asks for one of the file `trusted`."""
+    pair = ["--cert-file", lab.file(cert), "--key-file", lab.file("key")]
+    server = lab.scratch.server(*pair, "--trusted-ca-file", lab.file("trusted"), *flags, **options)
+    server.start()
+    server.logs("ready to serve client requests")
+    return server
+
+
+def with_intermediate(scratch, days=(-1, 365)):
+    """A lab whose file `chain` has a client's certificate and the intermediate CA above it."""
+    lab = Lab(scratch)
+    lab.issue("server", FOR_SERVERS)
+    lab.issue("between", FOR_CAS, days=days)
+    lab.issue("client", FOR_CLIENTS, by="between")
+    lab.write("chain", lab.read("client", "between"))
+    lab.write("trusted", lab.read("ca"))
+    return lab
+
+
+def is_served(connection):
+    try:
+        connection.sendall(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
+        return b"200 OK" in connection.recv(1000)
+    except (ConnectionError, ssl.SSLError):
+        return False
+
+
+class Visitor:
+    """A client that resumes its last session."""
+
+    def __init__(self, lab, version, chain="chain"):
+        self.context = ssl.create_default_context(cafile=lab.file("ca"))
+        self.context.load_cert_chain(lab.file(chain), lab.file("key"))
+        self.context.maximum_version = version
+        self.session = None
+
+    def connect(self, server):
+        """An open connection that was served; None if it was refused."""
+        plain = socket.create_connection(("127.0.0.1", server.port), 30)
+        try:
+            secure = self.context.wrap_socket(plain, server_hostname="127.0.0.1", session=self.session)
+        except (ConnectionError, ssl.SSLError):
+            return None
+        if not is_served(secure):
+            return None
+        self.session = secure.session
+        return secure
+
+    def connections(self, server):
+        """One after a full handshake, one resumed, and one resumed from that."""
+        opened = [self.connect(server) for _ in range(3)]
+        same([connection.session_reused for connection in opened], [False, True, True])
+        return opened
+
+
+def open_connections(lab, server):
+    return [one for version in VERSIONS for one in Visitor(lab, version).connections(server)]
+
+
+@test("revoking an intermediate CA ends resumed connections, too")
+def revoked(scratch):
+    lab = with_intermediate(scratch)
+    lab.revoke()
+    server = serve(lab, "--client-crl-file", lab.file("crl"))
+    opened = open_connections(lab, server)
+    reload(server)
+    same([is_served(one) for one in opened], [True] * 6)
+    lab.revoke("between")
+    reload(server)
+    same([is_served(one) for one in opened], [False] * 6)
+
+
+@test("removing a CA ends its connections at the reload, and no others")
+def removed(scratch):
+    lab = with_intermediate(scratch)
+    lab.issue("next", FOR_CAS, by=None)
+    lab.issue("modern", FOR_CLIENTS, by="next")
+    lab.issue("renewed", FOR_CAS, by=None, cn="ca")
+    lab.write("trusted", lab.read("ca", "next"))
+    server = serve(lab)
+    opened = open_connections(lab, server)
+    staying = Visitor(lab, VERSIONS[1], "modern").connections(server)
+    lab.write("trusted", lab.read("renewed", "next"))
+    reload(server)
+    same([is_served(one) for one in opened], [True] * 6, "after the CA was renewed")
+    lab.write("trusted", lab.read("next"))
+    reload(server)
+    same([is_served(one) for one in opened + staying], [False] * 6 + [True] * 3)
+
+
+@test("when an intermediate CA expires, no session is resumed and open connections end by themselves")
+def expired(scratch):
+    lab = with_intermediate(scratch, days=(-1, 1 / 24))
+    clock = {**later(0), "FAKETIME_TIMESTAMP_FILE": lab.write("clock", "+0"), "FAKETIME_NO_CACHE": "1"}
+    del clock["FAKETIME"]
+    server = serve(lab, environment=clock)
+    visitors = [Visitor(lab, version) for version in VERSIONS]
+    opened = [one for visitor in visitors for one in visitor.connections(server)]
+    os.rename(lab.write("next-clock", "+90m"), lab.file("clock"))  # a session lasts for 120
+    same([visitor.connect(server) for visitor in visitors], [None, None])
+    server.logs('subject="CN=between"', "this CA has expired")
+    same([one.recv(100) for one in opened], [b""] * 6)
+    server.logs("tls.connections_ended", "direction=incoming")
+
+
+def peer_flags(made, name, trusted="ca.pem"):
+    files = {"cert": name + ".pem", "key": name + ".key", "trusted-ca": trusted}
+    return [word for flag, file in files.items() for word in (f"--peer-{flag}-file", made.file(file))]
+
+
+def members(scratch):
+    """Certificates of two members and of a guest from one CA, and a cluster that is not started."""
+    made = Certificates(scratch)
+    for name, host in (("m1", "member"), ("m2", "member"), ("guest", "guest")):
+        made.sign(name, f"DNS:{host}.example,IP:127.0.0.1")
+    made.revoke("guest")
+    rules = (
+        (["--peer-cert-allowed-cn", "m1,m2"], "not allowed by --peer-cert-allowed-cn"),
+        (["--peer-cert-allowed-hostname", "member.example"], "not allowed by --peer-cert-allowed-hostname"),
+        (["--peer-crl-file", made.file("crl.pem")], "not trusted: certificate revoked"),
+    )
+    return made, rules
+
+
+@test("members send nothing to a peer whose name is not allowed, or that is revoked")
+def outgoing(scratch):
+    made, rules = members(scratch)
+    for rule, why in rules:
+        cluster = Cluster(scratch, scheme="https")
+        *allowed, guest = cluster.members
+        guest.flags += peer_flags(made, "guest")
+        guest.spawn()
+        for member in allowed:
+            member.flags += [*peer_flags(made, member.name), *rule]
+            member.spawn()
+        leader = cluster.leader(but=guest)
+        cluster.client(leader).put(b"secret", b"value")
+        wait_for(lambda m=leader, w=why: w in m.log(), 20, why)
+        same(cluster.status(guest).leader, 0, "what the guest has heard of a leader")
+        cluster.kill()
+
+
+@test("removing a peer's CA ends the connections to that peer, too")
+def removed_peer(scratch):
+    made, _ = members(scratch)
+    made.authority("old")
+    made.sign("m3", "IP:127.0.0.1", authority="old")
+    texts = [pathlib.Path(made.file(name)).read_text("ascii") for name in ("ca.pem", "old.pem")]
+    cluster = Cluster(scratch, scheme="https")
+    for member in cluster.members:
+        pathlib.Path(made.file(member.name + ".trusted")).write_text("".join(texts), "ascii")
+        member.flags += peer_flags(made, member.name, member.name + ".trusted")
+    *staying, gone = cluster.start().members
+    cluster.client(gone).put(b"before", b"")
+    for member in staying:
+        pathlib.Path(made.file(member.name + ".trusted")).write_text(texts[0], "ascii")
+        reload(member)
+    for member in staying:
+        member.logs("the server's certificate is not trusted")
+    cluster.client(cluster.leader(but=gone)).put(b"secret", b"value")
+    same(cluster.client(gone).range(b"secret", serializable=True).count, 0)
+
+
+@test("the server and moat ctl try every CA of a name, also for a certificate with its CA's subject")
+def namesakes(scratch):
+    lab = Lab(scratch)
+    for name in ("old", "new"):
+        lab.make_key(name + ".key")
+        own = {"key": name + ".key", "by_key": name + ".key"}
+        lab.issue(name, [FOR_CAS[0], *NO_KEY_IDS], by=None, cn="etcd", **own)
+    lab.write("trusted", lab.read("old", "new"))
+    for number, (by, subject) in enumerate((("old", "a"), ("new", "a"), ("new", "etcd"))):
+        lab.issue("leaf", [FOR_SERVERS[0], *NO_KEY_IDS], by=by, by_key=by + ".key", cn=subject)
+        server = serve(lab, cert="leaf", data=f"data{number}", log=f"log{number}")
+        words = ["--endpoints", server.url, *lab.trust("trusted"), *lab.pair("leaf")]
+        status, _, err = run([MOAT, "ctl", *words, "put", "a", "b"])
+        same(status, 0, (by, subject, err))
+        server.kill()
+
+
+@test("every name of a peer's address counts, in /etc/hosts and in DNS")
+def aliases(scratch):
+    names.Names(scratch, {"3.0.0.127.in-addr.arpa": {"PTR": ["etcd-3.", "etcd-3.cluster.test."]}})
+    made = Certificates(scratch)
+    made.sign("wild", "DNS:*.cluster.test")
+    hosts = pathlib.Path(scratch.sub("hosts"))
+    hosts.write_text(
+        "127.0.0.1 localhost\n127.0.0.2 etcd-2 etcd-2.cluster.test\n"
+        "127.0.0.4 etcd-4\n127.0.0.4 etcd-4.cluster.test\n127.0.0.5 etcd-5 # etcd-5.cluster.test\n",
+        "ascii",
+    )
+    if run(["mount", "--bind", str(hosts), "/etc/hosts"])[0] != 0:
+        raise LeftOut("this user may not mount an /etc/hosts in a namespace of its own")
+    scratch.mounts.append("/etc/hosts")
+    (member,) = Cluster(scratch, 1, *peer_flags(made, "server"), scheme="https").start().members
+    words = [*made.own(name="wild"), member.peer_url + "/version"]
+    let_in = [n for n in range(2, 7) if curl("--interface", f"127.0.0.{n}", *words)[0] == 0]
+    same(let_in, [2, 3, 4])
+
+
+@test("the advice in a refusal follows the real cause")
+def advice(scratch):
+    lab = with_intermediate(scratch)
+    lab.issue("for-servers", [*FOR_CAS, "extendedKeyUsage=serverAuth"])
+    lab.issue("below", FOR_CLIENTS, by="for-servers")
+    lab.write("below", lab.read("below", "for-servers"))
+    lab.issue("early", FOR_CLIENTS, days=(1, 9))
+    lab.make_key("other.key")
+    lab.issue("namesake", FOR_CAS, by=None, cn="ca", key="other.key", by_key="other.key")
+    lab.issue("foreign", FOR_CLIENTS, by="namesake", by_key="other.key")
+    lab.issue("brief", FOR_SERVERS, days=(-1, 1))
+    ours = serve(lab)
+    late = serve(lab, cert="brief", data="late", log="late.log")
+    lab.issue("brief", FOR_SERVERS, days=(-9, -1))
+    reload(late)
+    for server, shown, environment, parts in (
+        (ours, "below", {}, ['subject="CN=for-servers"', "this CA lacks the extended key usage clientAuth"]),
+        (ours, "early", {}, ["this certificate is not valid yet"]),
+        (ours, "foreign", {}, ["has the right name but another key"]),
+        (ours, "chain", later(400), ["certificate expired", "check both clocks"]),
+        (late, "chain", {}, ["certificate expired", "this server's certificate, or a CA in its file, has expired"]),
+    ):
+        words = ["curl", "-sSm20", *lab.trust(), *lab.pair(shown), server.url + "/version"]
+        check(run(words, env={**lab.environment, **environment})[0] != 0, shown)
+        server.logs(*parts)
+    check("--cacert" not in "".join(re.findall("help=.*", ours.log() + late.log())), ours.log())
