@@ -2,9 +2,10 @@
 
 Of most kinds the program says itself what there is: the functions in SAID return it, and run --record
 adds it to the file. Gateway paths, HTTP routes and exit codes are asked for; their lines are added by
-hand.
+hand. So are log events whose name reaches the log through a variable.
 """
 
+import glob
 import os
 import re
 
@@ -12,6 +13,9 @@ from harness import MOAT, run
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "offer")
 PAGE = os.path.join(HERE, "../../../docs/FLAGS.md")  # printed from the program's own table
+SOURCES = os.path.join(HERE, "../../../src")
+PROGRAMS = """ctl etcdutl pki hub recover import verify doctor relay tunnel gateway grpc-proxy proxy
+etcd-ca cfssl cfssljson""".split()
 
 
 def lines(kind):
@@ -40,14 +44,15 @@ def helped(program, path):
     name = " ".join([program, *path])
     yield name
     flags = text.partition("\nFlags:\n")[2].partition("\n\n")[0]
-    yield from (f"{name} {flag}" for flag in re.findall(r"^ +(?:-\w, )?(--[a-z-]+)", flags, re.M))
+    yield from (f"{name} {flag}" for flag in re.findall(r"^ +(?:-\w, )?(--?[a-z][a-z0-9-]*)", flags, re.M))
     if " [command]\n" in text:
-        for word in re.findall(r"^  ([a-z][a-z-]*) +[A-Z]", text, re.M):
+        listed = text.partition(" [command]\n")[2].partition("\nFlags:\n")[0]
+        for word in re.findall(r"^  ([a-z][a-z0-9-]*) +\w", listed, re.M):
             yield from helped(program, [*path, word])
 
 
 def commands(_metrics):
-    for program in ("ctl", "etcdutl"):
+    for program in PROGRAMS:
         yield from helped(program, [])
     common = run([MOAT, "ctl", "options"])[1].decode()
     yield from (f"ctl options {flag}" for flag in re.findall(r"^ +(?:-\w, )?(--[a-z-]+)", common, re.M))
@@ -67,7 +72,17 @@ def methods(text):
     yield from (f"/{service}/{method}" for method, service in re.findall(counted, text, re.M))
 
 
-SAID = {"settings": settings, "commands": commands, "metrics": metrics, "methods": methods}
+def events(_metrics):
+    """The names of log events at level info and above, as the sources have them."""
+    call = r'\blog_(?:info|warn|error)\([^,;]+,((?:[^,"]|"[^"]*")*)[,)]'
+    for path in glob.glob(SOURCES + "/*/*.c"):
+        with open(path, encoding="utf-8") as f:
+            for argument in re.findall(call, f.read()):
+                joined = re.sub(r'"\s+"', "", argument)
+                yield from re.findall(r'"([^"]+)"', joined)
+
+
+SAID = {"settings": settings, "commands": commands, "metrics": metrics, "methods": methods, "events": events}
 
 
 def record(text):

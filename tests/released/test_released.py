@@ -7,16 +7,8 @@ import urllib.request
 
 import offer
 import sample
+from archive import covers
 from harness import MOAT, check, free_port, has, run, same, test, wait_for
-
-
-def covers(found, wanted):
-    """Is all there that was there? More may be."""
-    if isinstance(wanted, dict):
-        return isinstance(found, dict) and all(covers(found.get(k), v) for k, v in wanted.items())
-    if isinstance(wanted, list):
-        return len(found or []) == len(wanted) and all(map(covers, found, wanted))
-    return found == wanted
 
 
 def opens_whole(scratch, name):
@@ -92,9 +84,16 @@ def counted(scratch):
     return ", ".join(counts)
 
 
-@test("all commands of moat ctl and etcdutl, with their options")
+@test("all commands, with their options")
 def commands(_scratch):
     return nothing_gone("commands", offer.commands(None))
+
+
+@test("the program has the names of all log events of releases")
+def events(_scratch):
+    with open(MOAT, "rb") as f:
+        program = f.read()
+    return nothing_gone("events", [name for name in offer.lines("events") if name.encode() + b"\0" in program])
 
 
 def settings(scratch, server):
