@@ -19,8 +19,8 @@ configure = mkdir -p build; \
 ninja = ninja -C build -n $(1) | grep -q 'no work to do' || \
 	ninja -C build $$(test -t 1 || echo --quiet) $(1)
 
-.PHONY: build run quick test test-clients test-deb bench check fuzz soak install uninstall deb setup \
-	unsetup format clean help
+.PHONY: build run quick test test-clients test-deb test-bare bench check fuzz soak install uninstall \
+	deb setup unsetup format clean help
 
 build: setup ## build build/moat and install what that takes
 	@$(configure)
@@ -94,6 +94,10 @@ test-deb: packages := test-deb
 test-deb: setup ## try the packages in a bare Debian of their own; takes root
 	@tools/deb
 	@tests/deb/run
+
+test-bare: packages := test-deb
+test-bare: setup ## run make test on a bare Debian of its own, with what is committed; takes root
+	@tests/deb/bare
 
 setup: ## install the packages that are missing, and say which
 	@tools/setup $(packages)
