@@ -72,7 +72,7 @@ def served_to_nobody(member, seconds):
     def watch(client):
         message = watching.REQUEST.encode(create={"key": SECRET, "start_revision": 1})
         reply = watching.RESPONSE.decode(first_message(client, "/etcdserverpb.Watch/Watch", message, seconds))
-        return None if reply.canceled else reply
+        return None if reply.canceled else reply  # pylint: disable=no-member
 
     def over_http(path, body=None):
         return http(member.url + path, body, seconds)[0] == 200
@@ -129,7 +129,7 @@ def learner(scratch):
 @test("a founder that starts late serves nothing, alone or while it catches up")
 def late_founder(scratch):
     cluster = Cluster(scratch, 3, *QUICK)
-    first, second, late = cluster.members
+    first, second, late = (cluster.members[i] for i in range(3))
     cluster.start_member(first, second)
     fill(cluster, first)
     enable_auth(cluster, first)
@@ -169,7 +169,7 @@ def interrupted(scratch):
 @test("a restarted member uses its old permissions only for local reads, and only without a leader")
 def restarted(scratch):
     cluster = Cluster(scratch, 3, *QUICK).start()
-    first, second, third = cluster.members
+    first, second, third = (cluster.members[i] for i in range(3))
     cluster.client(third).put(SECRET, b"x")
     third.stop()
     cluster.leader()
@@ -192,7 +192,7 @@ def restarted(scratch):
 @test("the lines that programs wait for are logged with a quorum; systemd is notified before")
 def lines(scratch):
     cluster = Cluster(scratch, 3, *QUICK)
-    first, second, _ = cluster.members
+    first, second = cluster.members[0], cluster.members[1]
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
         systemd.bind(scratch.sub("notify"))
         systemd.settimeout(20)
