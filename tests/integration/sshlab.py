@@ -25,6 +25,7 @@ import threading
 from pathlib import Path
 
 from harness import MOAT, PEERS, LeftOut, check, peer, run, same, wait_for
+from processes import kill_group
 
 HOSTS = "localhost server hub etcdserver proxy.example.com"  # all this machine, and known by its key
 HOST_KEY = "/etc/ssh/ssh_host_ed25519_key"
@@ -160,7 +161,7 @@ class Program:
     def kill(self):
         """kill -9, with its process group."""
         if self.alive():
-            os.killpg(self.process.pid, signal.SIGKILL)
+            kill_group(self.process)
         self.process.wait()
         self.process.stdin.close()
 

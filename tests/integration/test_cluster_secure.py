@@ -9,6 +9,7 @@ from certificates import Certificates
 from cluster import Cluster
 from harness import MOAT, Server, plain_environment, run, same, test, wait_for
 from network import Namespace
+from processes import kill_group
 from test_cfssl import Shop
 from test_pki import Pki, later
 
@@ -74,8 +75,7 @@ class Script(Server):
 
     def kill(self):
         if self.alive():
-            os.killpg(self.process.pid, signal.SIGKILL)
-            self.process.wait()
+            kill_group(self.process)
 
 
 @test("a guide's three scripts, with https and its certificates, make the cluster that it shows")

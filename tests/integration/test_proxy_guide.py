@@ -5,10 +5,10 @@ Its commands run in a shell that finds moat under four names, in a network of ou
 
 import os
 import shutil
-import signal
 
 from harness import MOAT, Server, peer, same, test, wait_for
 from network import Namespace
+from processes import kill_group
 from test_cfssl import Shop
 
 RSA = '{"algo": "rsa", "size": 2048}'
@@ -117,8 +117,7 @@ class Background(Server):
 
     def kill(self):
         if self.alive():
-            os.killpg(self.process.pid, signal.SIGKILL)
-            self.process.wait()
+            kill_group(self.process)
 
 
 class Guide:

@@ -6,6 +6,7 @@ import signal
 
 from certificates import Certificates
 from cluster import Cluster, Etcd
+from etcd import Ctl
 from harness import MOAT, Server, check, has, run, same, terminal_or_leave_out, test, wait_for
 
 NUMBERS = ("term", "applied", "lag", "db_size", "fsync_p99_seconds")
@@ -107,7 +108,7 @@ def words_of(said):
 @test("endpoint status, health and hashkv --cluster say what etcdctl says, in each format")
 def whole_cluster(scratch):
     cluster = Cluster(scratch).start()
-    theirs = cluster.ctl()
+    theirs = Ctl(cluster.endpoints, "3.7")
     ours = cluster.ctl()
     ours.command = [MOAT, "ctl", "--endpoints", cluster.endpoints]
     for command in ("status", "health", "hashkv"):

@@ -12,6 +12,7 @@ import time
 from pathlib import Path
 
 from harness import LeftOut, check, has, same, test, wait_for
+from processes import kill_all
 from sshlab import HOST_KEY, OPENSSH, WAIT_S, Lab, ask, connect
 
 STRICT = "-o ExitOnForwardFailure=yes"
@@ -68,7 +69,7 @@ def send(pids, number):
 
 def crash(sshd):
     """With its sessions."""
-    send(family(sshd.process.pid), signal.SIGKILL)
+    kill_all(family(sshd.process.pid))
     sshd.ends()
 
 

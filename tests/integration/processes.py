@@ -1,0 +1,39 @@
+"""Killing several processes, and waiting until they are really gone.
+
+kill() returns before its target has ended. A child of the process that a test has started may still
+hold its ports and locks when the test starts the next one."""
+
+import contextlib
+import os
+import select
+import signal
+import subprocess
+
+from harness import STOP_S_MAX, check
+
+
+def kill_all(pids: list[int]) -> None:
+    """Kill these processes, and return when each has closed its files."""
+    with contextlib.ExitStack() as stack:
+        handles = []
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                handles.append(os.pidfd_open(pid))
+                stack.callback(os.close, handles[-1])
+                signal.pidfd_send_signal(handles[-1], signal.SIGKILL)
+        for handle in handles:
+            ended = select.poll()
+            ended.register(handle, select.POLLIN)
+            check(ended.poll(STOP_S_MAX * 1000), "a killed process does not end, one of", pids)
+
+
+def kill_group(leader: subprocess.Popen) -> None:
+    """Kill a running process that leads its own group, and the rest of that group."""
+    os.killpg(leader.pid, signal.SIGKILL)
+    members = []
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        with contextlib.suppress(ProcessLookupError):
+            if os.getpgid(pid) == leader.pid:
+                members.append(pid)
+    kill_all(members)
+    leader.wait()
