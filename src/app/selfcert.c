@@ -1,6 +1,7 @@
 #include "app/selfcert.h"
 
 #include "app/datadir.h"
+#include "base/ip.h"
 #include "base/mem.h"
 #include "base/secret.h"
 #include "pki/file.h"
@@ -91,10 +92,11 @@ static enum rc sign_itself(const struct selfcert_wish *wish, const struct pki_ke
                                        TO(PKI_CRL_SIGN) | TO(PKI_SERVER_AUTH),
                              .ca = true,
                              .life = {now_s, now_s + (int64_t)wish->years * YEAR_S}};
+    char address[IP_TEXT_MAX];
     pki_list_add(&t.subject, PKI_ORGANIZATION, SLICE_LIT("etcd"));
     for (size_t i = 0; i < wish->urls->n; i++)
         if (!conf_url_is_socket(&wish->urls->v[i]))
-            pki_list_add_host(&t.names, slice_str(wish->urls->v[i].host));
+            pki_list_add_host(&t.names, slice_str(ip_without_zone(wish->urls->v[i].host, address)));
     enum rc rc = pki_cert_issue(&t, key, &(struct pki_issuer){.key = key}, out, err);
     pki_template_fini(&t);
     return rc;

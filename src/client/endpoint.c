@@ -1,5 +1,6 @@
 #include "client/endpoint.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 
 #include <stdlib.h>
@@ -53,6 +54,7 @@ void client_endpoint_parse(struct slice text, struct client_endpoint *out)
     if (host.n >= 2 && host.p[0] == '[' && host.p[host.n - 1] == ']')
         host = slice_of(host.p + 1, host.n - 2);
     out->host = copy(host);
+    ip_decode_zone(out->host);
     out->port = copy(colon < text.n ? slice_skip(text, colon + 1) : SLICE_LIT(""));
 }
 

@@ -137,6 +137,7 @@ static enum rc parse_web(struct slice in, struct slice rest, struct conf_url *ou
         return err_set(err, RC_INVALID, "URL must not contain a query or fragment: %.*s", (int)in.n,
                        text);
     out->host = copy(host);
+    ip_decode_zone(out->host);
     out->path = mem_strdup("");
     return RC_OK;
 }
@@ -265,7 +266,9 @@ void conf_urls_fini(struct conf_urls *urls)
 
 enum rc conf_url_check_bind(const struct conf_url *url, struct err *err)
 {
-    if (conf_url_is_socket(url) || strcmp(url->host, "localhost") == 0 || ip_is_address(url->host))
+    char address[IP_TEXT_MAX];
+    if (conf_url_is_socket(url) || strcmp(url->host, "localhost") == 0 ||
+        ip_is_address(ip_without_zone(url->host, address)))
         return RC_OK;
     return err_set(err, RC_INVALID, "expected IP in URL for binding (%s)", url->text);
 }

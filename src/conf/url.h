@@ -13,7 +13,7 @@ enum conf_scheme { CONF_HTTP, CONF_HTTPS, CONF_UNIX, CONF_UNIXS };
 struct conf_url {
     enum conf_scheme scheme;
     char *text;    /* the whole URL */
-    char *host;    /* without brackets; "" for a socket */
+    char *host;    /* without brackets, its zone decoded; "" for a socket */
     char *path;    /* of the socket; "" for http and https */
     uint16_t port; /* 0 when the URL has none after its colon: the system picks one */
 };

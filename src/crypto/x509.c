@@ -35,6 +35,8 @@ bool x509_is_for(X509 *x, const char *host)
 {
     const unsigned flags =
         X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
+    char address[IP_TEXT_MAX];
+    host = ip_without_zone(host, address);
     return ip_is_address(host) ? X509_check_ip_asc(x, host, 0) == 1
                                : X509_check_host(x, host, 0, flags, NULL) == 1;
 }

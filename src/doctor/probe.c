@@ -227,7 +227,8 @@ static void set_up(struct probe_layer *p)
     SSL_set_app_data(p->ssl, p);
     SSL_set_info_callback(p->ssl, note_alert);
     SSL_set_connect_state(p->ssl);
-    if (*host && !ip_is_address(host))
+    char address[IP_TEXT_MAX];
+    if (*host && !ip_is_address(ip_without_zone(host, address)))
         SSL_set_tlsext_host_name(p->ssl, host);
 }
 

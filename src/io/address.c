@@ -1,9 +1,13 @@
 #include "io/address.h"
 
 #include "base/cc.h"
+#include "base/ip.h"
 
 #include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <net/if.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 
 /* etcd treats all of these as one address, and so do resolvers (RFC 6761 6.3). */
@@ -45,6 +49,25 @@ static enum rc resolve_unix(const struct io_address *a, struct io_sockaddr *out,
     return RC_OK;
 }
 
+/* The zone after the "%" is the name or the index of an interface (RFC 4007 11.2). */
+static enum rc resolve_zone(const char *host, struct sockaddr_in6 *out, struct err *err)
+{
+    const char *zone = strchr(host, '%');
+    if (!zone)
+        return RC_OK;
+    zone++;
+    unsigned index = if_nametoindex(zone);
+    if (index == 0 && zone[strspn(zone, "0123456789")] == '\0')
+        index = (unsigned)strtoul(zone, NULL, 10);
+    if (index == 0)
+        return err_set(err, RC_INVALID,
+                       "cannot listen on %s: this machine has no interface %s; `ip link` lists "
+                       "them",
+                       host, zone);
+    out->sin6_scope_id = index;
+    return RC_OK;
+}
+
 enum rc io_address_resolve(const struct io_address *a, struct io_sockaddr out[IO_SOCKADDRS_MAX],
                            size_t *count, struct err *err)
 {
@@ -57,7 +80,8 @@ enum rc io_address_resolve(const struct io_address *a, struct io_sockaddr out[IO
     struct in_addr v4;
     struct in6_addr v6;
     bool is_v4 = inet_pton(AF_INET, a->host, &v4) == 1;
-    bool is_v6 = inet_pton(AF_INET6, a->host, &v6) == 1;
+    char address[IP_TEXT_MAX];
+    bool is_v6 = inet_pton(AF_INET6, ip_without_zone(a->host, address), &v6) == 1;
     if (is_v6 && IN6_IS_ADDR_V4MAPPED(&v6)) { /* IPv4, in other words */
         memcpy(&v4, &v6.s6_addr[12], sizeof(v4));
         is_v4 = true;
@@ -73,6 +97,7 @@ enum rc io_address_resolve(const struct io_address *a, struct io_sockaddr out[IO
         out[0] = sockaddr_v4(v4, a->port);
     } else if (is_v6) {
         out[0] = sockaddr_v6(v6, a->port);
+        return resolve_zone(a->host, &out[0].in6, err);
     } else {
         *count = 0;
         return err_set(err, RC_INVALID,
@@ -97,7 +122,29 @@ static bool is_same(const struct io_sockaddr *a, const struct io_sockaddr *b)
         return false;
     if (a->any.sa_family == AF_INET)
         return a->in.sin_addr.s_addr == b->in.sin_addr.s_addr;
-    return memcmp(&a->in6.sin6_addr, &b->in6.sin6_addr, sizeof(struct in6_addr)) == 0;
+    return memcmp(&a->in6.sin6_addr, &b->in6.sin6_addr, sizeof(struct in6_addr)) == 0 &&
+           a->in6.sin6_scope_id == b->in6.sin6_scope_id;
+}
+
+bool io_host_is_own(const char *host)
+{
+    struct io_address a = {.kind = IO_ADDRESS_TCP};
+    struct io_sockaddr wanted[IO_SOCKADDRS_MAX] = {0};
+    struct ifaddrs *all = NULL;
+    size_t n = 0;
+    snprintf(a.host, sizeof(a.host), "%s", host);
+    if (io_address_resolve(&a, wanted, &n, NULL) != RC_OK || getifaddrs(&all) != 0)
+        return false;
+    bool own = io_sockaddr_is_loopback(wanted);
+    for (const struct ifaddrs *i = all; i && !own; i = i->ifa_next) {
+        struct io_sockaddr has = {0};
+        if (!i->ifa_addr || i->ifa_addr->sa_family != wanted->any.sa_family)
+            continue;
+        memcpy(&has, i->ifa_addr, wanted->len);
+        own = is_same(&has, wanted);
+    }
+    freeifaddrs(all);
+    return own;
 }
 
 bool io_address_covers(const struct io_address *a, const struct io_address *b)

@@ -49,6 +49,9 @@ MUST_USE enum rc io_address_resolve(const struct io_address *a,
 /* Is it a wildcard: 0.0.0.0, :: or an empty host? */
 bool io_address_is_any(const struct io_address *a);
 
+/* Is this IP address one of the machine's own? */
+bool io_host_is_own(const char *host);
+
 /* Does a socket listening on a receive connections to b? localhost covers more than 127.0.0.1, a
  * wildcard covers everything. An address whose port is still open (0) covers nothing. */
 bool io_address_covers(const struct io_address *a, const struct io_address *b);

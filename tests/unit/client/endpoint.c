@@ -25,7 +25,10 @@ static void hosts_and_ports(void **state)
     parses("http://host.example:1", "host.example", "1", false);
     parses("https://h:2/path:3", "h", "2", true);
     parses("[::1]:2379", "::1", "2379", false);
-    parses("http://[fe80::1%25lo]:5/", "fe80::1%25lo", "5", false);
+    parses("http://[fe80::1%25lo]:5/", "fe80::1%lo", "5", false);
+    parses("[fe80::1%lo]:5", "fe80::1%lo", "5", false);
+    parses("[fe80::1%25]:5", "fe80::1%25", "5", false); /* the interface with the index 25 */
+    parses("[fe80::1%25a%2Eb%00%2]:5", "fe80::1%a.b%00%2", "5", false);
     parses("[::1]", "::1", "", false);
     parses("host", "host", "", false);
     parses("", "", "", false);
