@@ -1,6 +1,7 @@
 #include "app/jwt_load.h"
 
 #include "base/secret.h"
+#include "doctor/usable.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -27,6 +28,34 @@ static enum rc read_key(const char *path, struct buf *out, struct err *err)
     return RC_OK;
 }
 
+static enum rc check_pem(const char *path, enum file_role role, const struct buf *text,
+                         struct err *err)
+{
+    struct doctor_file f = {.path = path, .role = role};
+    struct err why = {0};
+    if (text->n == 0)
+        return RC_OK;
+    doctor_file_parse(&f, buf_slice(text));
+    enum rc rc = doctor_require_file(&f, &why);
+    doctor_file_fini(&f);
+    return rc == RC_OK ? RC_OK : err_set(err, rc, "--auth-token: %s", why.text);
+}
+
+static enum rc check_files(const struct conf_jwt *conf, const struct buf *public_key,
+                           const struct buf *private_key, struct err *err)
+{
+    /* Otherwise the member would only verify tokens, and nobody could log in. */
+    if (conf->private_key && *conf->private_key && private_key->n == 0)
+        return err_set(err, RC_INVALID,
+                       "--auth-token: missing key data: the priv-key file %s is empty; write the "
+                       "signing key to it",
+                       conf->private_key);
+    if (strncmp(conf->sign_method, "HS", 2) == 0) /* the secret is any bytes, not PEM */
+        return RC_OK;
+    enum rc rc = check_pem(conf->private_key, ROLE_KEY, private_key, err);
+    return rc == RC_OK ? check_pem(conf->public_key, ROLE_PUBLIC_KEY, public_key, err) : rc;
+}
+
 enum rc jwt_load(const struct conf_jwt *conf, struct jwt **out, struct err *err)
 {
     struct buf public_key = {0};
@@ -36,6 +65,8 @@ enum rc jwt_load(const struct conf_jwt *conf, struct jwt **out, struct err *err)
     enum rc rc = read_key(conf->public_key, &public_key, err);
     if (rc == RC_OK)
         rc = read_key(conf->private_key, &private_key, err);
+    if (rc == RC_OK)
+        rc = check_files(conf, &public_key, &private_key, err);
     if (rc == RC_OK)
         rc = jwt_new(&(struct jwt_options){.method = conf->sign_method,
                                            .public_key = buf_slice(&public_key),

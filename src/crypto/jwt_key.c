@@ -4,13 +4,12 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/secret.h"
+#include "crypto/pem_text.h"
 
-#include <openssl/decoder.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <openssl/pem.h>
 #include <openssl/rsa.h>
 #include <openssl/x509.h>
 #include <stdlib.h>
@@ -42,52 +41,32 @@ struct jwt_key {
 
 /* ---- Keys ---- */
 
-static int no_passphrase(char *out, int size, int writing, void *arg) /* NOLINT: a callback's */
-{
-    (void)out;
-    (void)size;
-    (void)writing;
-    (void)arg;
-    return -1; /* nobody is asked: a server has no terminal */
-}
-
-static BIO *reader(struct slice pem)
-{
-    BIO *bio = BIO_new_mem_buf(pem.p, (int)pem.n);
-    must(bio);
-    return bio;
-}
-
 static EVP_PKEY *read_private(struct slice pem)
 {
-    BIO *bio = reader(pem);
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
-    BIO_free(bio);
-    return key;
+    AUTO(pem_text_fini) struct pem_text t = {.rest = pem};
+    struct pem_text_block b;
+    return pem_text_find(&t, "PRIVATE KEY", &b) ? pem_text_private_key(&b) : NULL;
 }
 
-static EVP_PKEY *read_certificate(struct slice pem)
+static EVP_PKEY *key_of_certificate(const struct pem_text_block *b)
 {
-    BIO *bio = reader(pem);
-    X509 *certificate = PEM_read_bio_X509(bio, NULL, no_passphrase, NULL);
+    X509 *certificate = pem_text_certificate(b);
     EVP_PKEY *key = certificate ? X509_get_pubkey(certificate) : NULL;
     X509_free(certificate);
-    BIO_free(bio);
     return key;
 }
 
-/* "PUBLIC KEY", "RSA PUBLIC KEY", or a certificate's. */
+/* "PUBLIC KEY", "RSA PUBLIC KEY", or the key within a certificate or a private key. */
 static EVP_PKEY *read_public(struct slice pem)
 {
-    EVP_PKEY *key = NULL;
-    const unsigned char *at = pem.p;
-    size_t left = pem.n;
-    OSSL_DECODER_CTX *decoder =
-        OSSL_DECODER_CTX_new_for_pkey(&key, "PEM", NULL, NULL, EVP_PKEY_PUBLIC_KEY, NULL, NULL);
-    if (!decoder || OSSL_DECODER_from_data(decoder, &at, &left) != 1)
-        key = NULL;
-    OSSL_DECODER_CTX_free(decoder);
-    return key ? key : read_certificate(pem);
+    AUTO(pem_text_fini) struct pem_text t = {.rest = pem};
+    for (struct pem_text_block b; pem_text_next(&t, &b);) {
+        if (pem_text_label_ends(&b, "PUBLIC KEY"))
+            return pem_text_public_key(&b);
+        if (pem_text_label_ends(&b, "CERTIFICATE"))
+            return key_of_certificate(&b);
+    }
+    return read_private(pem);
 }
 
 static bool fits(const struct method *m, const EVP_PKEY *key)
@@ -110,7 +89,8 @@ static enum rc keep(struct jwt_key *k, EVP_PKEY *key, const char *which, struct 
     if (k->key && EVP_PKEY_eq(k->key, key) != 1) {
         EVP_PKEY_free(key);
         return err_set(err, RC_INVALID,
-                       "--auth-token: public and private keys don't match; leave pub-key out");
+                       "--auth-token: public and private keys don't match: pub-key is not the "
+                       "public half of priv-key; correct or omit pub-key");
     }
     EVP_PKEY_free(k->key);
     k->key = key;
@@ -137,6 +117,20 @@ static enum rc load(struct jwt_key *k, const struct jwt_options *opt, struct err
     return rc;
 }
 
+/* An RSA key can be too short for the method's digest. Then every login would fail. */
+static enum rc try_key(const struct jwt_key *k, struct err *err)
+{
+    AUTO(buf_fini) struct buf signature = {0};
+    const struct slice text = SLICE_LIT("trial");
+    if (jwt_key_sign(k, text, &signature) == RC_OK &&
+        jwt_key_verify(k, text, buf_slice(&signature)))
+        return RC_OK;
+    return err_set(err, RC_INVALID,
+                   "--auth-token: priv-key (%d bits) cannot sign with sign-method=%s: the key is "
+                   "too short or damaged; create a new key",
+                   EVP_PKEY_get_bits(k->key), k->method->name);
+}
+
 enum rc jwt_key_new(const struct jwt_options *opt, struct jwt_key **out, struct err *err)
 {
     struct jwt_key *k = mem_zalloc(sizeof(*k));
@@ -149,6 +143,8 @@ enum rc jwt_key_new(const struct jwt_options *opt, struct jwt_key **out, struct 
                                "--auth-token: sign-method must be one of RS256, RS384, RS512, "
                                "PS256, PS384, PS512, ES256, ES384, ES512, EdDSA, HS256, HS384, "
                                "HS512");
+    if (rc == RC_OK && k->private)
+        rc = try_key(k, err);
     if (rc == RC_OK)
         *out = k;
     else

@@ -11,7 +11,9 @@ struct file_subject {
     int64_t now_s;
 };
 
-/* False: the file cannot be used as what it was given for. */
+/* False: the file cannot be read whole, or lacks what its role requires; out has one finding. */
+bool doctor_judge_form(const struct file_subject *s, struct doctor_report *out);
+/* The same, followed by the rules about its content. False: it cannot be used in its role. */
 bool doctor_judge_file(const struct file_subject *s, struct doctor_report *out);
 /* The file is a certificate's, the other one its key's, and both can be used. */
 bool doctor_judge_pair(const struct file_subject *s, struct doctor_report *out);

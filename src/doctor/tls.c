@@ -253,13 +253,14 @@ static bool is_half(const void *subject, struct doctor_words *w)
     return !c->cert != !c->key;
 }
 
-/* Does one of the lists speak of this certificate? */
+/* Does one of the lists apply to a certificate of this chain? */
 static bool is_covered(const struct doctor_case *c, const STACK_OF(X509) *chain)
 {
     for (int i = 0; i < sk_X509_CRL_num(c->crl->crls); i++)
-        if (crl_covers(sk_X509_CRL_value(c->crl->crls, i), sk_X509_value(chain, 0),
-                       c->cacert ? c->cacert->certs : NULL))
-            return true;
+        for (int k = 0; k < sk_X509_num(chain); k++)
+            if (crl_covers(sk_X509_CRL_value(c->crl->crls, i), sk_X509_value(chain, k),
+                           c->cacert ? c->cacert->certs : NULL))
+                return true;
     return false;
 }
 

@@ -1,18 +1,14 @@
 #include "doctor/trust.h"
 
-#include "base/must.h"
+#include "crypto/pem_text.h"
 
 #include <openssl/err.h>
-#include <openssl/pem.h>
 
 static X509 *read_cert(struct slice pem)
 {
-    BIO *bio = BIO_new_mem_buf(pem.p, (int)pem.n);
-    must(bio);
-    X509 *x = PEM_read_bio_X509(bio, NULL, NULL, NULL);
-    BIO_free(bio);
-    ERR_clear_error();
-    return x;
+    AUTO(pem_text_fini) struct pem_text t = {.rest = pem};
+    struct pem_text_block b;
+    return pem_text_find(&t, "CERTIFICATE", &b) ? pem_text_certificate(&b) : NULL;
 }
 
 enum trust trust_in(const struct probe *p, struct slice ca)

@@ -1,6 +1,7 @@
 #include "pki/cert.h"
 
 #include "base/must.h"
+#include "crypto/pem_text.h"
 #include "crypto/x509.h"
 #include "pki/inner.h"
 
@@ -240,11 +241,16 @@ void pki_cert_free(struct pki_cert *cert)
 
 enum rc pki_cert_read(struct slice pem, struct pki_cert **out, struct err *err)
 {
-    BIO *bio = pki_reader(pem);
-    X509 *x = PEM_read_bio_X509(bio, NULL, NULL, NULL);
-    BIO_free(bio);
-    if (!x)
+    AUTO(pem_text_fini) struct pem_text t = {.rest = pem};
+    struct pem_text_block b;
+    if (!pem_text_find(&t, "CERTIFICATE", &b))
         return pki_unreadable(pem, "CERTIFICATE", err);
+    X509 *x = pem_text_certificate(&b);
+    unsigned line = x ? pem_text_unreadable_line(&t.flaws) : b.line;
+    if (line) { /* also of an earlier block, which may be the one that was meant */
+        X509_free(x);
+        return pki_damaged("CERTIFICATE", line, err);
+    }
     *out = ours(x);
     return RC_OK;
 }

@@ -2,28 +2,33 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "crypto/pem_text.h"
 #include "pki/inner.h"
 
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <stdlib.h>
 
 enum rc pki_chain_read(struct slice pem, struct pki_chain *out, struct err *err)
 {
     struct pki_chain found = {0};
-    BIO *bio = pki_reader(pem);
-    for (X509 *x = NULL; (x = PEM_read_bio_X509(bio, NULL, NULL, NULL));) {
+    AUTO(pem_text_fini) struct pem_text t = {.rest = pem};
+    for (struct pem_text_block b; pem_text_find(&t, "CERTIFICATE", &b);) {
+        X509 *x = pem_text_certificate(&b);
+        if (!x) {
+            pem_text_note(&t.flaws, FLAW_DAMAGED, b.line);
+            break;
+        }
         found.v = mem_realloc(found.v, (found.n + 1) * sizeof(struct pki_cert *));
         found.v[found.n++] = (struct pki_cert *)(void *)x;
     }
-    BIO_free(bio);
-    if (found.n > 0 && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE) {
-        ERR_clear_error();
+    unsigned line = pem_text_unreadable_line(&t.flaws);
+    if (found.n > 0 && line == 0) {
         *out = found;
         return RC_OK;
     }
     pki_chain_fini(&found);
-    return pki_unreadable(pem, "CERTIFICATE", err);
+    return t.any_block && line ? pki_damaged("CERTIFICATE", line, err)
+                               : pki_unreadable(pem, "CERTIFICATE", err);
 }
 
 void pki_chain_fini(struct pki_chain *chain)

@@ -29,6 +29,8 @@ BIO *pki_reader(struct slice pem);
 
 /* Say why what has this label was not read. RC_NOT_FOUND: there is none. */
 enum rc pki_unreadable(struct slice pem, const char *label, struct err *err);
+/* The same where the block at that line is the cause: RC_MALFORMED. */
+enum rc pki_damaged(const char *label, unsigned line, struct err *err);
 
 /* Append what a memory BIO holds, and free it. */
 void pki_take_bio(BIO *bio, struct buf *out);

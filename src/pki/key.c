@@ -2,6 +2,7 @@
 
 #include "base/must.h"
 #include "base/secret.h"
+#include "crypto/pem_text.h"
 #include "pki/inner.h"
 
 #include <openssl/ec.h>
@@ -71,9 +72,16 @@ enum rc pki_key_read(struct slice pem, const char *passphrase, struct pki_key **
                      struct err *err)
 {
     struct asked a = {.passphrase = passphrase};
-    BIO *bio = pki_reader(pem);
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, give_passphrase, &a);
-    BIO_free(bio);
+    AUTO(pem_text_fini) struct pem_text t = {.rest = pem};
+    struct pem_text_block b;
+    if (!pem_text_find(&t, "PRIVATE KEY", &b))
+        return pki_unreadable(pem, "PRIVATE KEY", err);
+    EVP_PKEY *key = pem_text_private_key(&b);
+    if (b.encrypted) {
+        BIO *bio = pki_reader(pem);
+        key = PEM_read_bio_PrivateKey(bio, NULL, give_passphrase, &a);
+        BIO_free(bio);
+    }
     if (key) {
         *out = pki_key_of(key);
         return RC_OK;
@@ -81,7 +89,7 @@ enum rc pki_key_read(struct slice pem, const char *passphrase, struct pki_key **
     if (a.asked)
         return err_set(err, RC_PERMISSION, "the private key is encrypted, and %s",
                        passphrase ? "its passphrase is another" : "no passphrase was given");
-    return pki_unreadable(pem, "PRIVATE KEY", err);
+    return pki_damaged("PRIVATE KEY", b.line, err);
 }
 
 BIO *pki_reader(struct slice pem)
@@ -101,6 +109,13 @@ enum rc pki_unreadable(struct slice pem, const char *label, struct err *err)
     return pem.n == 0 || !memmem(pem.p, pem.n, end, (size_t)n)
                ? err_set(err, RC_NOT_FOUND, "it has no %s in PEM form", label)
                : err_set(err, RC_MALFORMED, "its %s cannot be read: %s", label, why);
+}
+
+enum rc pki_damaged(const char *label, unsigned line, struct err *err)
+{
+    return err_set(err, RC_MALFORMED,
+                   "its %s cannot be read: the PEM block at line %u is damaged or incomplete",
+                   label, line);
 }
 
 void pki_take_bio(BIO *bio, struct buf *out)

@@ -137,7 +137,9 @@ static void explain_server(const struct shake *s, const struct tls_shown *shown,
     const struct verdict *v = &s->verdict;
     buf_append_str(text, "the server's certificate is not ");
     if (v->cause == TLS_CAUSE_DOMAIN)
-        buf_printf(text, "for %s: with --discovery-srv each must have that domain among its hosts",
+        buf_printf(text,
+                   "for %s, the domain of --discovery-srv: add the domain to the certificate, or "
+                   "give a CA file and --discovery-srv-require-domain=false",
                    s->opt->domain);
     else if (v->cause == TLS_CAUSE_NOT_ALLOWED && s->opt->clients.name_count > 0)
         buf_printf(text, "allowed by --peer-cert-allowed-cn: its subject is %s", shown->subject);

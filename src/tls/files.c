@@ -1,12 +1,11 @@
-/* The files that settings name: one, or several by commas. */
+/* The files that TLS settings name: lists of names, changes on disk, and loading CAs and CRLs. */
 #include "base/mem.h"
+#include "base/must.h"
+#include "doctor/usable.h"
 #include "tls/inner.h"
 
-#include <errno.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/x509.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -51,29 +50,8 @@ static bool failed_with(int library, int reason)
     return ERR_GET_LIB(first) == library && ERR_GET_REASON(first) == reason;
 }
 
-/* Go's words for what cannot be opened, ours for what is not PEM of the right kind. */
-enum rc files_bad(const char *file, const char *what, struct err *err)
+enum rc files_bad(const char *file, struct err *err)
 {
-    char why[128];
-    FILE *f = fopen(file, "re");
-    if (!f)
-        return err_set(err, RC_NOT_FOUND, "open %s: %s", file,
-                       errno == ENOENT ? "no such file or directory"
-                                       : strerror_r(errno, why, sizeof(why)));
-    unsigned char head[2];
-    /* X.690: a SEQUENCE of more than 127 bytes. */
-    bool der = fread(head, sizeof(head), 1, f) == 1 && head[0] == 0x30 && head[1] >= 0x80;
-    fclose(f);
-    if (der)
-        return err_set(err, RC_INVALID,
-                       "%s holds no %s: it is not in PEM; openssl converts it (-inform DER)", file,
-                       what);
-    if (failed_with(ERR_LIB_CRYPTO, ERR_R_INTERRUPTED_OR_CANCELLED) ||
-        failed_with(ERR_LIB_PEM, PEM_R_BAD_PASSWORD_READ))
-        return err_set(err, RC_INVALID,
-                       "%s has a passphrase, for which nobody is asked: `openssl pkey -in %s -out "
-                       "NEW` writes the key without it",
-                       file, file);
     if (failed_with(ERR_LIB_SSL, SSL_R_EE_KEY_TOO_SMALL) ||
         failed_with(ERR_LIB_SSL, SSL_R_CA_KEY_TOO_SMALL) ||
         failed_with(ERR_LIB_SSL, SSL_R_CA_MD_TOO_WEAK))
@@ -81,10 +59,50 @@ enum rc files_bad(const char *file, const char *what, struct err *err)
                        "%s has a certificate that is too weak (%s): issue one with ECDSA, or RSA "
                        "of 2048 bits, and SHA-256",
                        file, tls_reason());
-    if (failed_with(ERR_LIB_X509, X509_R_KEY_VALUES_MISMATCH) ||
-        failed_with(ERR_LIB_X509, X509_R_KEY_TYPE_MISMATCH))
-        return err_set(err, RC_INVALID,
-                       "%s holds no %s: %s (tls: private key does not match public key)", file,
-                       what, tls_reason());
-    return err_set(err, RC_INVALID, "%s holds no %s: %s", file, what, tls_reason());
+    return err_set(err, RC_INVALID,
+                   "cannot use %s: OpenSSL does not accept the certificate for TLS (%s): issue one "
+                   "with ECDSA, or RSA of 2048 bits, and SHA-256",
+                   file, tls_reason());
+}
+
+/* A client that has several certificates chooses by these names. */
+static void announce_ca(SSL_CTX *ctx, X509 *ca)
+{
+    const STACK_OF(X509_NAME) *names = SSL_CTX_get_client_CA_list(ctx);
+    for (int i = 0; i < sk_X509_NAME_num(names); i++)
+        if (X509_NAME_cmp(sk_X509_NAME_value(names, i), X509_get_subject_name(ca)) == 0)
+            return;
+    int added = SSL_CTX_add_client_CA(ctx, ca);
+    must(added == 1); /* only memory can be missing */
+}
+
+enum rc files_load_cas(const char *path, bool server, SSL_CTX *ctx, struct err *err)
+{
+    AUTO(doctor_file_fini) struct doctor_file f = {0};
+    doctor_file_read(&f, path, ROLE_CACERT);
+    enum rc rc = doctor_require_file(&f, err);
+    for (int i = 0; rc == RC_OK && i < sk_X509_num(f.certs); i++) {
+        X509 *ca = sk_X509_value(f.certs, i);
+        if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), ca) != 1)
+            rc = files_bad(path, err);
+        else if (server)
+            announce_ca(ctx, ca);
+    }
+    return rc;
+}
+
+enum rc files_load_crls(const char *path, X509_STORE **out, struct err *err)
+{
+    AUTO(doctor_file_fini) struct doctor_file f = {0};
+    doctor_file_read(&f, path, ROLE_CRL);
+    enum rc rc = doctor_require_file(&f, err);
+    if (rc != RC_OK)
+        return rc;
+    *out = X509_STORE_new();
+    must(*out); /* only memory can be missing */
+    for (int i = 0; i < sk_X509_CRL_num(f.crls); i++) {
+        int added = X509_STORE_add_crl(*out, sk_X509_CRL_value(f.crls, i));
+        must(added == 1);
+    }
+    return RC_OK;
 }

@@ -97,10 +97,6 @@ MUST_USE enum rc ciphers_list(const char *const *names, size_t n, struct buf *ou
 /* Of the suites of TLS 1.3 that there are, prefer the one that costs least. */
 void ciphers_order(SSL_CTX *ctx);
 
-/* clients.c */
-/* Read the revocation lists, and the names of the CAs that a server asks for. */
-MUST_USE enum rc clients_load(const struct tls *t, struct loaded *to, struct err *err);
-
 /* verify.c */
 void verify_install(SSL_CTX *ctx, const struct tls_options *opt);
 /* May a session with this path be resumed? If so, the handshake has its verdict. */
@@ -115,8 +111,11 @@ void sessions_fini(struct issuers *known);
 
 /* files.c */
 uint64_t files_stamp(const struct tls *t); /* another one: something has changed */
-/* Say why nothing of this kind was read. */
-enum rc files_bad(const char *file, const char *what, struct err *err);
+/* Say why OpenSSL has rejected a certificate of this file. */
+enum rc files_bad(const char *file, struct err *err);
+/* Trust every certificate of the file. A server also sends their names to its clients. */
+MUST_USE enum rc files_load_cas(const char *path, bool server, SSL_CTX *ctx, struct err *err);
+MUST_USE enum rc files_load_crls(const char *path, X509_STORE **out, struct err *err);
 
 /* pairs.c: to has a context, and no pairs yet. */
 MUST_USE enum rc pairs_load(const struct tls *t, struct loaded *to, struct err *err);

@@ -1,6 +1,7 @@
 /* Our own certificates with their keys, and which of them a client gets. */
 #include "base/mem.h"
 #include "crypto/x509.h"
+#include "doctor/usable.h"
 #include "tls/inner.h"
 
 #include <openssl/err.h>
@@ -99,28 +100,23 @@ static EVP_PKEY *find_key(const struct loaded *before, EVP_PKEY *key)
     return key;
 }
 
-static enum rc load_pair(const struct loaded *before, SSL_CTX *ctx, const char *cert,
-                         const char *key, struct pair *out, struct err *err)
+static enum rc load_pair(const struct loaded *before, const char *cert, const char *key,
+                         struct pair *out, struct err *err)
 {
-    STACK_OF(X509) *chain = NULL;
-    if (SSL_CTX_use_certificate_chain_file(ctx, cert) != 1)
-        return files_bad(cert, "certificate", err);
-    X509 *x = SSL_CTX_get0_certificate(ctx);
-    /* OpenSSL puts a key of another kind beside the certificate, for one that may still come. */
-    if (SSL_CTX_use_PrivateKey_file(ctx, key, SSL_FILETYPE_PEM) != 1 ||
-        X509_check_private_key(x, SSL_CTX_get0_privatekey(ctx)) != 1) {
-        char *what = mem_printf("private key of %s", cert);
-        enum rc rc = files_bad(key, what, err);
-        free(what);
+    AUTO(doctor_file_fini) struct doctor_file certs = {0};
+    AUTO(doctor_file_fini) struct doctor_file keys = {0};
+    doctor_file_read(&certs, cert, ROLE_CERT);
+    doctor_file_read(&keys, key, ROLE_KEY);
+    enum rc rc = doctor_require_pair(&certs, &keys, err);
+    if (rc != RC_OK)
         return rc;
-    }
-    SSL_CTX_get0_chain_certs(ctx, &chain);
     *out = (struct pair){.file = mem_strdup(cert),
-                         .cert = x,
-                         .key = find_key(before, SSL_CTX_get0_privatekey(ctx)),
-                         .chain = chain ? X509_chain_up_ref(chain) : NULL};
-    X509_up_ref(out->cert);
+                         .cert = sk_X509_shift(certs.certs),
+                         .key = find_key(before, keys.key)};
+    if (sk_X509_num(certs.certs) > 0)
+        out->chain = X509_chain_up_ref(certs.certs);
     EVP_PKEY_up_ref(out->key);
+    ERR_clear_error(); /* keys were compared, and not all are alike */
     return RC_OK;
 }
 
@@ -138,7 +134,7 @@ static enum rc load_next(const struct tls *t, struct loaded *l, const char *cert
     if (to->n == TLS_PAIRS_MAX)
         return err_set(err, RC_LIMIT, "%s is one certificate too many: there can be %u", cert,
                        TLS_PAIRS_MAX);
-    enum rc rc = load_pair(t->loaded, l->ctx, cert, key, &to->v[to->n], err);
+    enum rc rc = load_pair(t->loaded, cert, key, &to->v[to->n], err);
     to->n += rc == RC_OK;
     return rc;
 }
@@ -164,7 +160,7 @@ enum rc pairs_load(const struct tls *t, struct loaded *to, struct err *err)
     for (size_t i = all->n; rc == RC_OK && i-- > 0;) { /* the first of each kind of key stays */
         const struct pair *p = &all->v[i];
         if (SSL_CTX_use_cert_and_key(to->ctx, p->cert, p->key, p->chain, 1) != 1)
-            rc = files_bad(p->file, "certificate of use", err);
+            rc = files_bad(p->file, err);
     }
     if (t->opt.server && all->n > 1)
         SSL_CTX_set_cert_cb(to->ctx, choose, NULL);

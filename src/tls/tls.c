@@ -22,15 +22,6 @@ static bool given(const char *word)
     return word && *word;
 }
 
-static bool has_certificate(const X509_STORE *store)
-{
-    const STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(store);
-    for (int i = 0; i < sk_X509_OBJECT_num(all); i++)
-        if (X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i)))
-            return true;
-    return false;
-}
-
 static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
 {
     if (opt->server && !opt->clients.ask && !given(opt->cacert))
@@ -39,30 +30,13 @@ static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct 
         SSL_CTX_set_default_verify_paths(ctx); /* none there: nobody is trusted, which is told */
         return RC_OK;
     }
-    if (SSL_CTX_load_verify_file(ctx, opt->cacert) != 1)
-        return files_bad(opt->cacert, "certificate", err);
-    if (!has_certificate(SSL_CTX_get_cert_store(ctx)))
-        return err_set(err, RC_INVALID,
-                       "%s holds no certificate, only a revocation list: name the CA's file",
-                       opt->cacert);
-    return RC_OK;
+    return files_load_cas(opt->cacert, opt->server, ctx, err);
 }
 
 void tls_guard_keys(void)
 {
     if (!CRYPTO_secure_malloc_initialized()) /* if this fails, keys are on the heap */
         (void)CRYPTO_secure_malloc_init(KEYS_BYTES, KEYS_PIECE);
-}
-
-/* A key behind a passphrase is refused, as by Go: nobody is asked. */
-/* NOLINTNEXTLINE(readability-non-const-parameter): the type is OpenSSL's */
-static int no_passphrase(char *out, int n, int writing, void *arg)
-{
-    (void)out;
-    (void)n;
-    (void)writing;
-    (void)arg;
-    return -1;
 }
 
 /* RFC 7301 3.1: a byte says how long each is. */
@@ -148,8 +122,7 @@ static enum rc load(struct tls *t, struct loaded *to, struct err *err)
 {
     SSL_CTX *ctx = to->ctx;
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION); /* RFC 9113, 9.2.1 */
-    SSL_CTX_set_default_passwd_cb(ctx, no_passphrase);
-    SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS); /* what is idle keeps none */
+    SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);   /* what is idle keeps none */
     /* The chain is what the file has. OpenSSL would look for one anew in each handshake. */
     SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_session_id_context(ctx, (const unsigned char *)"moat", 4);
@@ -163,8 +136,8 @@ static enum rc load(struct tls *t, struct loaded *to, struct err *err)
         rc = load_trusted(ctx, &t->opt, err);
     if (rc == RC_OK)
         rc = pairs_load(t, to, err);
-    if (rc == RC_OK)
-        rc = clients_load(t, to, err);
+    if (rc == RC_OK && *t->opt.clients.crl)
+        rc = files_load_crls(t->opt.clients.crl, &to->revoked, err);
     return rc;
 }
 

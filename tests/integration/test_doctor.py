@@ -283,7 +283,19 @@ def _(lab):
     return ["--server", *lab.pair("server.der")]
 
 
-@plant("file-trailing", "a certificate that is not read, since its BEGIN line is damaged")
+@plant("file-trailing", "text after the last certificate")
+def _(lab):
+    lab.issue("server", FOR_SERVERS)
+    return pair_with(lab, lab.read("server") + "EOF\n")
+
+
+@plant("file-indented", "a certificate that was pasted from YAML", mended=True)
+def _(lab):
+    lab.issue("server", FOR_SERVERS)
+    return pair_with(lab, lab.read("server") + "  " + lab.read("ca").replace("\n", "\n  "))
+
+
+@plant("file-begin", "a certificate that is not read, since its BEGIN line is damaged")
 def _(lab):
     lab.issue("server", FOR_SERVERS)
     return pair_with(lab, lab.read("server") + lab.read("ca")[1:])

@@ -202,14 +202,14 @@ def unusable(scratch):
     made.openssl("pkey", "-in", key, "-aes128", "-passout", "pass:secret", "-out", sealed)
     made.openssl("x509", "-in", cert, "-outform", "DER", "-out", der)
     for files, words in (
-        ((cert, sealed), [sealed + " has a passphrase", "openssl pkey -in " + sealed]),
-        ((der, key), [der + " holds no certificate", "not in PEM"]),
+        ((cert, sealed), [sealed + ": the key has a passphrase", "openssl pkey -in " + sealed]),
+        ((der, key), [der + ": the file is binary (DER), not PEM", "-inform DER -in " + der]),
         ((cert, made.file("client.key")), ["tls: private key does not match public key"]),
         (made.pair("weak")[1::2], [made.file("weak.pem") + " has a certificate that is too weak"]),
     ):
         has(scratch.server("--cert-file", files[0], "--key-file", files[1]).sentence(), *words)
     # A list of revoked ones in the place of the CAs would lock everybody out.
-    trusted, why = made.file("trusted.pem"), "trusted.pem holds no certificate, only a revocation"
+    trusted, why = made.file("trusted.pem"), "trusted.pem: the file contains a revocation list, not"
     shutil.copy(made.file("crl.pem"), trusted)
     server = scratch.server(*made.pair(), "--trusted-ca-file", trusted)
     has(server.sentence(), why)

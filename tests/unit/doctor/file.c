@@ -13,7 +13,7 @@ static unsigned parse(struct slice text, struct doctor_file *f)
 {
     *f = (struct doctor_file){.path = "file"};
     doctor_file_parse(f, text);
-    return f->flaws;
+    return f->flaws.bits;
 }
 
 static char *make(void)
@@ -132,7 +132,7 @@ static void many_beginnings_take_no_longer(void **state)
     static const struct slice end = SLICE_INIT("-----END X-----\n");
     struct buf text = {0};
     struct doctor_file f;
-    while (text.n < DOCTOR_FILE_MAX / 16)
+    while (text.n < (256u << 10))
         buf_append_slice(&text, begin);
     assert_int_equal(parse(buf_slice(&text), &f), FLAW_CUT);
     assert_int_equal(f.count[FILE_OTHER], text.n / begin.n);

@@ -148,7 +148,7 @@ static void a_list_that_is_none_is_told(void **state)
 {
     (void)state;
     const char *const paths[] = {lab.cert, "/nowhere/crl"};
-    const char *const why[] = {"holds no certificate revocation list", "open /nowhere/crl: "};
+    const char *const why[] = {"a certificate, not a revocation list", "open /nowhere/crl: "};
     for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
         struct err err = {0};
         assert_null(tls_new(
@@ -171,7 +171,7 @@ static void half_a_list_is_told(void **state)
         &(struct tls_options){
             .cert = lab.cert, .key = lab.key, .server = true, .clients.crl = lab.crl},
         &err));
-    assert_non_null(strstr(err.text, "or a broken one: "));
+    assert_non_null(strstr(err.text, "has no END line"));
 }
 
 static void names_and_hosts_are_compared(void **state)

@@ -270,9 +270,9 @@ static void mistakes_in_the_lists_name_the_file(void **state)
     char *swapped = mem_printf("%s,%s/ec-b.key", few, s->dir);
     char *other = mem_printf("%s,%s/rsa-c.key", few, s->dir);
     is_bad(certs, few, "/old-e.pem has no key", "as many keys as certificates");
-    is_bad(few, keys, "/ec-a.key", "holds no certificate");
-    is_bad(certs, swapped, "/ec-b.key holds no private key of ", "/old-e.pem: key values mismatch");
-    is_bad(certs, other, "/rsa-c.key holds no private key of ", "/old-e.pem");
+    is_bad(few, keys, "/ec-a.key", "a private key, not a certificate");
+    is_bad(certs, swapped, "/ec-b.key does not belong to the certificate", "/old-e.pem: ");
+    is_bad(certs, other, "/rsa-c.key does not belong to the certificate", "/old-e.pem");
     free(few);
     free(swapped);
     free(other);

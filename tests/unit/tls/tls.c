@@ -22,13 +22,14 @@ static void files_that_will_not_do_are_named(void **state)
     lab_open(&l);
     bad_file(&(struct tls_options){.cacert = "/nowhere/ca"},
              "open /nowhere/ca: no such file or directory");
-    bad_file(&(struct tls_options){.cacert = l.key}, "holds no certificate");
+    bad_file(&(struct tls_options){.cacert = l.key}, "a private key, not a certificate");
     bad_file(&(struct tls_options){.cert = l.cert}, "KeyFile and CertFile must both be present");
     bad_file(&(struct tls_options){.key = l.key}, "KeyFile and CertFile must both be present");
     bad_file(&(struct tls_options){.server = true}, "KeyFile and CertFile must both be present");
     bad_file(&(struct tls_options){.cert = l.cert, .key = "/nowhere/key"},
              "open /nowhere/key: no such file");
-    bad_file(&(struct tls_options){.cert = l.cert, .key = l.cert}, "holds no private key");
+    bad_file(&(struct tls_options){.cert = l.cert, .key = l.cert},
+             "a certificate, not a private key");
     static const char *const suites[] = {"TLS_AES_128_GCM_SHA256"}; /* none is for TLS 1.2 */
     bad_file(&(struct tls_options){.cacert = l.key,
                                    .cert = l.cert,
@@ -36,7 +37,7 @@ static void files_that_will_not_do_are_named(void **state)
                                    .server = true,
                                    .ciphers = suites,
                                    .cipher_count = 1},
-             "holds no certificate: no certificate");
+             "a private key, not a certificate");
     lab_close(&l);
 }
 
