@@ -36,7 +36,8 @@ address.
 \_etcd-client-ssl.\_tcp.example.org, then http ones from those of \_etcd-client.\_tcp.example.org, unless
 *--insecure-discovery=false* leaves these out. With *--discovery-srv-name*=blue the records are those of
 \_etcd-client-ssl-blue and \_etcd-client-blue. If none are left, *--endpoints* counts. Records can be forged, so a
-server's certificate must then be for example.org, too. *--debug* says whether the resolver has validated them by
+server's certificate must then be for example.org, too. With *--discovery-srv-require-domain=false* and *--cacert* it
+need only be valid for its host, unless *--insecure-discovery=false* is given. *--debug* says whether the resolver has validated them by
 DNSSEC, which takes *options trust-ad* in _/etc/resolv.conf_.
 
 # THROUGH SSH
@@ -275,6 +276,9 @@ Every command takes these.
 *--discovery-srv-name*=_TEXT_
 	service name in these SRV records.
 
+*--discovery-srv-require-domain*
+	certificates must be valid for that domain; false: only without --cacert. Default: true.
+
 *--endpoints*=_LIST_
 	addresses of the servers, by commas (default: 127.0.0.1:2379).
 
@@ -487,8 +491,8 @@ Those of the first five entries are also variables, such as *ETCDCTL\_CA\_FILE*;
 *--ca-file*, *--cert-file*, *--key-file*
 	Whom to trust, and the certificate to show with its key.
 
-*--discovery-srv* (*-D*), *--discovery-srv-name*, *--insecure-discovery*
-	Endpoints from SRV records, as above. Certificates must be for the domain. Unless *--insecure-discovery* is given, only https endpoints count, and the domain stands in the place of their hosts.
+*--discovery-srv* (*-D*), *--discovery-srv-name*, *--discovery-srv-require-domain*, *--insecure-discovery*
+	Endpoints from SRV records, as above. Certificates must be for the domain, unless *--discovery-srv-require-domain=false* and a CA file are given. Unless *--insecure-discovery* is given, only https endpoints count, and the domain stands in the place of their hosts.
 
 *--username* (*-u*)
 	name\[:password] to log in with; a missing password is asked for.

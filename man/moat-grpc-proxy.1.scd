@@ -52,6 +52,9 @@ cluster work:
 	Take them from SRV records, as *moat-ctl*(1) does. Those without TLS count only with the last
 	option; the certificates of the others must be for _DOMAIN_, too.
 
+*--discovery-srv-require-domain*
+	With *=false* and *--cacert*, certificates need only be valid for their hosts. Default: true.
+
 *--endpoints-auto-sync-interval* _DURATION_
 	Ask the cluster for its members so often, and use their client URLs (never).
 

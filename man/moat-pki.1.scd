@@ -164,6 +164,13 @@ these hosts alone, with all names below them. With it the server makes certifica
 peer URLs, and new ones after two thirds of that, without a restart. A member that was switched off for a year
 starts as ever, with no other machine's help. Clients must show a certificate of _tls-1_.
 
+*--pki* implies *--client-cert-auth*: the common name of a client's certificate is its user. To use passwords only,
+give *--client-cert-auth=false*.
+
+Without *--listen-client-urls* and *--advertise-client-urls*, the server uses port 2379 of the issuer's hosts. If
+these include localhost, 127.0.0.1 or ::1, it serves only that host. Otherwise it advertises all hosts except the
+domain of *--discovery-srv*, and listens on those that are addresses of the machine, or on 0.0.0.0 if there is none.
+
 Copy what is new there: the issuer, when it is renewed, and the lists, _crl.pem_ and _members-crl.pem_, of which the
 server warns when they are old, and which stay in force.
 

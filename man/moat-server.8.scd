@@ -205,6 +205,9 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 *--discovery-srv-name*=_TEXT_
 	suffix of the SRV service's name.
 
+*--discovery-srv-require-domain*=_true|false_
+	peers' certificates must be valid for the domain of --discovery-srv; false: only without --peer-trusted-ca-file, as in etcd. Default: true.
+
 *--discovery-token*=_TEXT_
 	token at which the first members find each other (v3 discovery).
 
@@ -268,7 +271,7 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 	names that a client's certificate may have.
 
 *--client-cert-auth*=_true|false_
-	ask clients for a certificate. Default: false.
+	ask clients for a certificate, and use its name as the user; the default is true with --pki. Default: false.
 
 *--client-cert-file*=_TEXT_
 	certificate that a proxy shows at the client URLs of members; else that of --cert-file.

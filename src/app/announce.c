@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "io/notify.h"
+#include "tls/own.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,6 +14,20 @@ void announce_notes(const struct conf *conf, struct log *log)
     for (size_t i = 0; i < conf->notes.n; i++)
         log_event(log, conf->notes.v[i].level, conf->notes.v[i].text,
                   (const struct log_pair[]){{NULL, {0}}});
+}
+
+/* A URL for the command to try: the listener's own, unless the certificate covers only an
+ * advertised one. */
+static const char *url_to_try(const struct conf *conf, const struct listening *at, const char *own)
+{
+    const struct conf_urls *urls = &conf->advertise_client_urls;
+    const char *host = io_address_is_any(&at->address) ? "127.0.0.1" : at->address.host;
+    if (!at->secure || at->address.kind == IO_ADDRESS_UNIX || tls_own_covers(at->secure->tls, host))
+        return own;
+    for (size_t i = 0; i < urls->n; i++)
+        if (urls->v[i].scheme == CONF_HTTPS && tls_own_covers(at->secure->tls, urls->v[i].host))
+            return urls->v[i].text;
+    return own;
 }
 
 static void announce_to_people(const struct announce *a)
@@ -26,14 +41,14 @@ static void announce_to_people(const struct announce *a)
         if (at->role != LISTENERS_CLIENT)
             continue;
         listeners_url(at, false, url);
-        printf("  clients  %s\n", url);
+        printf("  clients  %s%s\n", url, at->mixed ? " (also without TLS)" : "");
         if (!first)
             first = at;
     }
     must(first);
     listeners_url(first, true, url);
     AUTO(mem_free_at) char *program = shell_word(a->program);
-    AUTO(mem_free_at) char *endpoint = shell_word(url);
+    AUTO(mem_free_at) char *endpoint = shell_word(url_to_try(a->conf, first, url));
     printf("  try      %s ctl --endpoints %s ", program, endpoint);
     if (first->secure && *a->conf->pki && first->secure->own.cert) {
         AUTO(mem_free_at) char *members = mem_printf("%s/members.pem", a->conf->pki);
@@ -69,11 +84,14 @@ static void announce_listener(const struct listening *at, struct log *log)
 {
     char url[LISTENERS_URL_MAX];
     listeners_url(at, false, url);
-    if (!at->secure) {
+    if (!at->secure || at->mixed) {
+        char plain[LISTENERS_URL_MAX];
+        listeners_url(&(struct listening){.address = at->address}, false, plain);
         log_info(log, "serving client traffic insecurely; this is strongly discouraged!", "address",
-                 STR(url));
-        return;
+                 STR(plain));
     }
+    if (!at->secure)
+        return;
     AUTO(mem_free_at)
     char *what = mem_printf("serving client requests on %s", url + strcspn(url, "/") + 2);
     log_info(log, "serving client traffic securely", "address", STR(url), "what", STR(what));

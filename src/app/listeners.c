@@ -1,5 +1,6 @@
 #include "app/listeners.h"
 
+#include "app/mixed_port.h"
 #include "base/mem.h"
 
 #include <stdio.h>
@@ -10,6 +11,8 @@ struct wish {
     enum listeners_role role;
     const struct conf_url *url;
     struct io_address address;
+    bool tls; /* what its connections speak: one of these, or both */
+    bool plaintext;
     bool served; /* another one's sockets take its connections */
 };
 
@@ -25,7 +28,8 @@ static enum rc make_wish(enum listeners_role role, const struct conf_url *url, s
 {
     bool socket = conf_url_is_socket(url);
     const char *text = socket ? url->path : url->host;
-    *out = (struct wish){.role = role, .url = url};
+    *out = (struct wish){
+        .role = role, .url = url, .tls = conf_url_is_tls(url), .plaintext = !conf_url_is_tls(url)};
     char *to = socket ? out->address.path : out->address.host;
     size_t cap = socket ? sizeof(out->address.path) : sizeof(out->address.host);
     out->address.kind = socket ? IO_ADDRESS_UNIX : IO_ADDRESS_TCP;
@@ -44,10 +48,23 @@ static bool finds_all(enum listeners_role role, enum listeners_role that, bool a
                             that == (apart ? LISTENERS_CLIENT_HTTP : LISTENERS_CLIENT));
 }
 
-/* Of one socket all connections speak TLS, or none does. */
-static bool are_alike(const struct wish *a, const struct wish *b)
+static bool speaks_all_of(const struct wish *a, const struct wish *b)
 {
-    return conf_url_is_tls(a->url) == conf_url_is_tls(b->url);
+    return (a->tls || !b->tls) && (a->plaintext || !b->plaintext);
+}
+
+/* As in etcd, a client address may be given with both schemes. The addresses must be equal:
+ * http://127.0.0.1 beside https://0.0.0.0 must not open plaintext to the network. */
+static void join_schemes(struct wish *a, struct wish *b)
+{
+    bool for_clients = a->role == LISTENERS_CLIENT || a->role == LISTENERS_CLIENT_HTTP;
+    if (a->served || b->served || !for_clients || a->role != b->role ||
+        !io_address_covers(&a->address, &b->address) ||
+        !io_address_covers(&b->address, &a->address))
+        return;
+    a->tls = a->tls || b->tls;
+    a->plaintext = a->plaintext || b->plaintext;
+    b->served = true;
 }
 
 /* The same address is often given twice, as 127.0.0.1 and localhost, or as 0.0.0.0 and a single
@@ -58,10 +75,9 @@ static enum rc join_two(struct wish *a, struct wish *b, bool apart, struct err *
         return RC_OK;
     bool a_has_b = io_address_covers(&a->address, &b->address);
     bool b_has_a = io_address_covers(&b->address, &a->address);
-    bool alike = are_alike(a, b);
-    if (alike && a_has_b && finds_all(b->role, a->role, apart))
+    if (speaks_all_of(a, b) && a_has_b && finds_all(b->role, a->role, apart))
         b->served = true;
-    else if (alike && b_has_a && finds_all(a->role, b->role, apart))
+    else if (speaks_all_of(b, a) && b_has_a && finds_all(a->role, b->role, apart))
         a->served = true;
     else if (a_has_b || b_has_a)
         return err_set(
@@ -76,7 +92,8 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice addres
 {
     const struct listening *at = arg;
     const struct http_peer peer = {.address = address, .local = at->local};
-    (void)c;
+    if (at->mixed)
+        return mixed_port_accept(at->secure, c, &peer, at->serve, at->arg);
     return at->secure ? secure_accept_peer(at->secure, &peer, at->serve, at->arg)
                       : at->serve(at->arg, &peer);
 }
@@ -97,7 +114,8 @@ static enum rc open_wish(struct listeners *l, const struct listeners_options *op
     *to = (struct listening){
         .role = w->role, .address = w->address, .serve = opt->serve[w->role], .arg = opt->arg};
     to->local = is_local(&w->address);
-    if (conf_url_is_tls(w->url))
+    to->mixed = w->tls && w->plaintext;
+    if (w->tls)
         to->secure = w->role == LISTENERS_PEER ? opt->peers : opt->clients;
     enum rc rc =
         io_listener_bind(opt->loop,
@@ -126,6 +144,9 @@ static enum rc make_wishes(struct wish *wishes, size_t *n, const struct conf *co
     for (size_t role = 0; role < LISTENERS_ROLE_COUNT; role++)
         for (size_t i = 0; i < urls[role]->n && rc == RC_OK; i++)
             rc = make_wish((enum listeners_role)role, &urls[role]->v[i], &wishes[(*n)++], err);
+    for (size_t i = 0; i < *n && rc == RC_OK; i++)
+        for (size_t j = i + 1; j < *n; j++)
+            join_schemes(&wishes[i], &wishes[j]);
     for (size_t i = 0; i < *n; i++)
         for (size_t j = i + 1; j < *n && rc == RC_OK; j++)
             rc = join_two(&wishes[i], &wishes[j], conf->listen_client_http_urls.n > 0, err);

@@ -21,6 +21,7 @@ struct listening {
     enum listeners_role role;
     struct io_address address; /* its port is the real one */
     struct secure *secure;     /* NULL: it speaks plaintext */
+    bool mixed;                /* it speaks plaintext as well as TLS */
     bool local;                /* on loopback, or a Unix socket */
     secure_serve *serve;
     void *arg;

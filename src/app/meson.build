@@ -2,6 +2,7 @@ app_lib = static_library('app', files(
   'announce.c',
   'backups.c',
   'bootstrap.c',
+  'cert_warnings.c',
   'datadir.c',
   'doorman.c',
   'durations.c',
@@ -16,7 +17,9 @@ app_lib = static_library('app', files(
   'jwt_load.c',
   'listeners.c',
   'logger.c',
+  'mixed_port.c',
   'others.c',
+  'pki_dir.c',
   'proxy.c',
   'received.c',
   'recover.c',
@@ -34,5 +37,5 @@ app_lib = static_library('app', files(
   'volume.c',
 ), include_directories: src, dependencies: [zlib])
 app = declare_dependency(link_with: app_lib, include_directories: src,
-                         dependencies: [base, env, conf, store, state, wal, quorum, io, crypto, http, tls, peer, pki,
+                         dependencies: [base, env, conf, store, state, wal, quorum, io, crypto, doctor, http, tls, peer, pki,
                                         rpc, api, grpcproxy, tunnel, client, proxy, discovery, zlib])

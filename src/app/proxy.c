@@ -4,6 +4,7 @@
 #include "app/others.h"
 #include "app/signals.h"
 #include "base/mem.h"
+#include "client/discover.h"
 #include "discovery/discovery.h"
 #include "io/notify.h"
 #include "io/process.h"
@@ -174,7 +175,8 @@ static enum rc open_tls(struct front *f, bool strict, struct err *err)
     const struct conf_tls *peer = &f->conf.peer_tls;
     const struct conf_tls *own = has_pair(client) ? client : peer;
     const struct conf_tls *trust = *client->ca || client->automatic ? client : own;
-    const char *domain = f->conf.discovery.domain;
+    const char *domain = client_required_domain(f->conf.discovery.domain, peer->ca,
+                                                f->conf.discovery.require_domain);
     if (*f->conf.pki)
         return err_set(err, RC_UNSUPPORTED,
                        "--pki is for members: give a proxy --cert-file and --peer-cert-file, which "

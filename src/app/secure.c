@@ -1,8 +1,10 @@
 #include "app/secure.h"
 
+#include "app/cert_warnings.h"
 #include "base/mem.h"
 #include "base/metric.h"
 #include "base/must.h"
+#include "client/discover.h"
 #include "tls/layer.h"
 
 #include <limits.h>
@@ -76,13 +78,15 @@ static void tell_end(const struct secure *s, struct secure_file *f)
 {
     static const unsigned steps[] = {0, 1, 7, 30};
     int64_t left_s = f->end.at_s - (int64_t)(s->env->clock->wall_ns(s->env->clock) / NS_PER_S);
+    int64_t days = left_s > 0 ? (left_s + 86399) / 86400 : -left_s / 86400; /* left, or past */
     for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
         if (left_s > (int64_t)steps[i] * 86400 || (int64_t)steps[i] * 86400 > f->end.life_s / 4)
             continue;
         if (steps[i] < f->days)
             log_warn(s->env->log, steps[i] ? "tls.expires_soon" : "tls.expired", "endpoint",
-                     STR(s->refusals.endpoint), "file", STR(f->end.file), "days", U64(steps[i]),
-                     "help", STR("put a new one in its place: it is read at once"));
+                     STR(s->refusals.endpoint), "file", STR(f->end.file), "days",
+                     U64((uint64_t)days), "help",
+                     STR("put a new one in its place: it is read at once"));
         f->days = steps[i];
         return;
     }
@@ -159,6 +163,7 @@ void secure_reload(struct secure *s)
              STR(s->cert), "revoked-connections", U64(ended));
     note_ends(s);
     look_at_ends(s);
+    cert_warnings_served(s);
 }
 
 enum tls_version secure_version(const char *text)
@@ -278,6 +283,7 @@ static enum rc load(struct secure *s, struct err *err)
     env_after(s->env, &s->look, SECURE_LOOK_S * (uint64_t)NS_PER_S);
     note_ends(s);
     look_at_ends(s);
+    cert_warnings_served(s);
     return RC_OK;
 }
 
@@ -325,8 +331,8 @@ enum rc secure_open(struct secure *s, struct io_loop *loop, const struct conf *c
     }
     if (!*c->cert)
         return RC_OK;
-    enum rc rc = check_mode(s, s->key, strict, err);
-    return rc == RC_OK ? load(s, err) : rc;
+    enum rc rc = load(s, err); /* first: the readable "key" may be a swapped certificate */
+    return rc == RC_OK ? check_mode(s, s->key, strict, err) : rc;
 }
 
 enum rc secure_begin(struct secure *s, struct err *err)
@@ -347,6 +353,8 @@ enum rc secure_outgoing(struct secure *peers, struct tls **out, struct err *err)
 {
     const struct conf *conf = peers->all;
     const struct conf_tls *c = peers->conf;
+    const char *domain =
+        client_required_domain(conf->discovery.domain, c->ca, conf->discovery.require_domain);
     bool own = c->client_cert && *c->client_cert;
     *out = NULL;
     if (!peers->tls && !*c->ca && !own)
@@ -356,12 +364,14 @@ enum rc secure_outgoing(struct secure *peers, struct tls **out, struct err *err)
                                          .key = own ? c->client_key : peers->key,
                                          .skip_verify = !*c->ca && peers->own.cert,
                                          .clients = secure_rules(c),
-                                         .domain = conf->discovery.domain,
+                                         .domain = domain,
                                          .min = secure_version(conf->tls_min_version),
                                          .max = secure_version(conf->tls_max_version)},
                    err);
     if (!*out)
         return err->rc;
+    if (own)
+        cert_warnings_outgoing(peers, *out);
     secure_watch(peers, *out);
     return RC_OK;
 }

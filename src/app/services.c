@@ -23,7 +23,8 @@ void services_configure(const struct conf *c, struct api_options *opt)
                                       .hosts = (const char *const *)c->host_whitelist.v,
                                       .host_count = c->host_whitelist.n,
                                       .proxies = (const char *const *)c->trusted_proxies.v,
-                                      .proxy_count = c->trusted_proxies.n};
+                                      .proxy_count = c->trusted_proxies.n,
+                                      .json_with_names = c->implied_cert_auth};
     opt->apply_warn_ns = (uint64_t)(c->warning_apply_ns > 0 ? c->warning_apply_ns : 0);
     opt->request_warn_ns = (uint64_t)(c->warning_request_ns > 0 ? c->warning_request_ns : 0);
     opt->method_seconds = c->metrics == CONF_METRICS_EXTENSIVE;

@@ -64,3 +64,8 @@ enum rc client_discover(struct client_loop *loop, const struct client_domain *of
         (void)client_loop_wait(loop, CLIENT_FOREVER, -1);
     return gather(kinds, arena, out, err);
 }
+
+const char *client_required_domain(const char *domain, const char *cacert, bool always)
+{
+    return always || !cacert || !*cacert ? domain : "";
+}

@@ -27,4 +27,9 @@ MUST_USE enum rc client_discover(struct client_loop *loop, const struct client_d
                                  struct arena *arena, struct client_endpoints *out,
                                  struct err *err);
 
+/* The domain that a discovered server's certificate must be valid for (tls_options.domain), or "".
+ * always is --discovery-srv-require-domain. Without it, a CA file of the operator's own is enough,
+ * as in etcd. The system's CAs never are: they also certify whoever forges the records. */
+const char *client_required_domain(const char *domain, const char *cacert, bool always);
+
 #endif

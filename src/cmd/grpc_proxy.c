@@ -32,6 +32,8 @@ const struct flag grpc_proxy_flags[GRPC_PROXY_FLAG_COUNT] = {
     {"dial-keepalive-timeout", FLAG_DURATION, "20s", "time for the answer to such a ping"},
     {"discovery-srv", FLAG_STRING, NULL, "domain whose SRV records name the endpoints"},
     {"discovery-srv-name", FLAG_STRING, NULL, "service name in these SRV records"},
+    {"discovery-srv-require-domain", FLAG_BOOL, "true",
+     "certificates must be valid for that domain; false: only without --cacert"},
     {"enable-pprof", FLAG_BOOL, NULL, "etcd's; changes nothing"},
     {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "addresses of the cluster's members, by commas"},
     {"endpoints-auto-sync-interval", FLAG_DURATION, NULL,
@@ -270,11 +272,14 @@ static void describe(const struct flag_values *flags, struct grpc_proxy_setup *s
     struct grpcproxy_options *p = &setup->proxy;
     uint64_t ping_ms = durations_ms(flag_duration(flags, "dial-keepalive-time"));
     uint64_t timeout_ms = durations_ms(flag_duration(flags, "dial-keepalive-timeout"));
-    setup->to = (struct tls_options){.cacert = flag_string(flags, "cacert"),
-                                     .cert = flag_string(flags, "cert"),
-                                     .key = flag_string(flags, "key"),
-                                     .skip_verify = flag_bool(flags, "insecure-skip-tls-verify"),
-                                     .domain = flag_string(flags, "discovery-srv")};
+    setup->to =
+        (struct tls_options){.cacert = flag_string(flags, "cacert"),
+                             .cert = flag_string(flags, "cert"),
+                             .key = flag_string(flags, "key"),
+                             .skip_verify = flag_bool(flags, "insecure-skip-tls-verify"),
+                             .domain = client_required_domain(
+                                 flag_string(flags, "discovery-srv"), flag_string(flags, "cacert"),
+                                 flag_bool(flags, "discovery-srv-require-domain"))};
     p->cluster.secure = has(flags, "cacert") || has(flags, "cert") || setup->to.skip_verify;
     p->cluster.keepalive_ms =
         ping_ms > 0 && ping_ms < CLIENT_KEEPALIVE_MS_MIN ? CLIENT_KEEPALIVE_MS_MIN : ping_ms;

@@ -4,7 +4,7 @@
 
 #include "cli/cli.h"
 
-#define GRPC_PROXY_FLAG_COUNT 40
+#define GRPC_PROXY_FLAG_COUNT 41
 extern const struct flag grpc_proxy_flags[GRPC_PROXY_FLAG_COUNT];
 extern const char grpc_proxy_about[];
 

@@ -1,5 +1,6 @@
 #include "cmd/cmd.h"
 
+#include "app/pki_dir.h"
 #include "app/proxy.h"
 #include "app/server.h"
 #include "conf/source.h"
@@ -53,6 +54,9 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
                   asked ? "member" : "proxy", asked ? "member" : "proxy", conf->data_dir);
     if (dir == PROXY_DIR_PROXY || (asked && dir == PROXY_DIR_NEW))
         return proxy_run(conf, called, err);
+    rc = pki_dir_apply(conf, err);
+    if (rc != RC_OK)
+        return rc;
     rc = server_run(conf, called, err);
     if (dir != PROXY_DIR_NEW || conf->proxy.mode == CONF_PROXY_OFF) /* see discovery_join */
         return rc;

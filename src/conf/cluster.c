@@ -132,7 +132,8 @@ static void note_unused(struct conf_values *values, const char *const *names, co
 static void note_all_unused(struct conf_values *values, const struct conf *conf)
 {
     static const char *const of_url[] = {"discovery-fallback", "discovery-proxy", NULL};
-    static const char *const of_domain[] = {"discovery-srv-name", NULL};
+    static const char *const of_domain[] = {"discovery-srv-name", "discovery-srv-require-domain",
+                                            NULL};
     static const char *const of_endpoints[] = {
         "discovery-dial-timeout", "discovery-insecure-transport", "discovery-keepalive-time",
         "discovery-keepalive-timeout", NULL};

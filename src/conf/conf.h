@@ -60,6 +60,7 @@ struct conf_discovery {
     struct conf_strings endpoints;
     char *domain;
     char *service;
+    bool require_domain; /* in peers' certificates, even with a CA file */
     enum conf_fallback fallback;
     char *ca;
     char *cert;
@@ -212,7 +213,9 @@ struct conf {
     char *tls_max_version;
     uint64_t self_signed_years;
     enum conf_peer_identity peer_identity;
-    char *pki; /* a directory with an issuer of the member's own; "": none */
+    char *pki;                /* a directory with an issuer of the member's own; "": none */
+    bool default_client_urls; /* none was given, and --pki supplies their certificate */
+    bool implied_cert_auth;   /* client_tls.ask comes from --pki, not from its own flag */
     bool allow_loose_keys;
     enum conf_cert_user client_cert_user;
     struct conf_strings trusted_proxies; /* users */

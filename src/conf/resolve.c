@@ -198,6 +198,13 @@ static void resolve_pki(struct conf_values *values, struct conf *conf)
 {
     if (!*conf->pki)
         return;
+    if (!*conf->client_tls.cert && !*conf->client_tls.key) {
+        /* Otherwise `auth enable` would lock out a root user who has only a certificate. */
+        conf->implied_cert_auth = !conf_values_given(values, "client-cert-auth");
+        conf->client_tls.ask = conf->client_tls.ask || conf->implied_cert_auth;
+        conf->default_client_urls = !conf_values_given(values, "listen-client-urls") &&
+                                    !conf_values_given(values, "advertise-client-urls");
+    }
     take_pki(conf->pki, "ca.pem", "crl.pem", &conf->client_tls);
     take_pki(conf->pki, "members.pem", "members-crl.pem", &conf->peer_tls);
     if (!conf->client_tls.automatic && !conf->peer_tls.automatic)

@@ -77,7 +77,7 @@ static void note_plaintext(const struct conf *conf, struct conf_notes *notes,
                   "scheme is HTTP while key and cert files are present; ignoring key and cert "
                   "files for %s (--%s)",
                   url->text, kind->cert);
-    if (kind->tls->ask)
+    if (kind->tls->ask && !(conf->implied_cert_auth && kind->tls == &conf->client_tls))
         conf_note(notes, LOG_WARN,
                   "scheme is HTTP while --%s is enabled; ignoring client cert auth for this URL: "
                   "%s",

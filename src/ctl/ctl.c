@@ -275,6 +275,15 @@ static bool is_secure(const struct ctl *ctl)
             !flag_bool(ctl->flags, "insecure-discovery"));
 }
 
+/* As in etcdctl, --insecure-discovery=false requires the domain in any case. */
+static const char *required_domain(const struct ctl *ctl)
+{
+    return client_required_domain(flag_string(ctl->flags, "discovery-srv"),
+                                  flag_string(ctl->flags, "cacert"),
+                                  flag_bool(ctl->flags, "discovery-srv-require-domain") ||
+                                      !flag_bool(ctl->flags, "insecure-discovery"));
+}
+
 static struct credentials who_is(const struct ctl *ctl)
 {
     return (struct credentials){
@@ -285,7 +294,7 @@ static struct credentials who_is(const struct ctl *ctl)
                 .cert = flag_string(ctl->flags, "cert"),
                 .key = flag_string(ctl->flags, "key"),
                 .skip_verify = flag_bool(ctl->flags, "insecure-skip-tls-verify"),
-                .domain = flag_string(ctl->flags, "discovery-srv")},
+                .domain = required_domain(ctl)},
         .secure = is_secure(ctl),
     };
 }

@@ -23,6 +23,8 @@ static const struct flag global_flags[] = {
      "time that a login, or one of several endpoints, may take"},
     {"discovery-srv", FLAG_STRING, NULL, "domain whose SRV records name the endpoints", 'd'},
     {"discovery-srv-name", FLAG_STRING, NULL, "service name in these SRV records"},
+    {"discovery-srv-require-domain", FLAG_BOOL, "true",
+     "certificates must be valid for that domain; false: only without --cacert"},
     {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "addresses of the servers, by commas"},
     {"hex", FLAG_BOOL, NULL, "print keys and values in hexadecimal"},
     {"insecure-discovery", FLAG_BOOL, "true", "take SRV records of plaintext endpoints"},

@@ -197,7 +197,8 @@ int ctl2_prepare_tls(struct ctl2 *c, const char *url)
     if (c->options.tls || (!secure && !has_tls_files(c)))
         return EXIT2_OK;
     files.protocols = "http/1.1";
-    files.domain = flag_string(c->flags, "discovery-srv");
+    files.domain = client_required_domain(flag_string(c->flags, "discovery-srv"), files.cacert,
+                                          flag_bool(c->flags, "discovery-srv-require-domain"));
     c->options.tls = client_tls_new(&files, &err);
     if (!c->options.tls && c->line.command->run == ctl2_cluster_health)
         return ctl2_say(EXIT2_SERVER_ERROR, "Error:  %s", err.text);

@@ -8,6 +8,8 @@ static const struct flag global_flags[] = {
     {"output", FLAG_STRING, "simple", "output format: simple, extended, json", 'o'},
     {"discovery-srv", FLAG_STRING, NULL, "domain whose SRV records name the endpoints", 'D'},
     {"discovery-srv-name", FLAG_STRING, NULL, "service name in these SRV records"},
+    {"discovery-srv-require-domain", FLAG_BOOL, "true",
+     "certificates must be valid for that domain; false: only without --ca-file"},
     {"insecure-discovery", FLAG_BOOL, NULL, "take SRV records of plaintext endpoints"},
     {"peers", FLAG_STRING, NULL, "an old name of --endpoints", 'C'},
     {"endpoint", FLAG_STRING, NULL, "another old name of --endpoints"},

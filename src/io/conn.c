@@ -445,6 +445,15 @@ void conn_start(struct io_conn *c, struct layer *layer, uint32_t write_stall_ms)
         mark_dirty(c);
 }
 
+void io_conn_replace_layer(struct io_conn *c, struct layer *next)
+{
+    must(c->layer && c->state <= CONN_FINISHING);
+    c->layer = next;
+    next->below = &c->below;
+    if (next->ops->pending(next))
+        mark_dirty(c);
+}
+
 static void on_closed(uv_handle_t *h)
 {
     free(h->data);

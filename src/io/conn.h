@@ -43,6 +43,9 @@ struct io_loop;
  * likes. Takes over fd in any case. NULL: it cannot be watched, and the layer is still the
  * caller's. */
 struct io_conn *io_conn_adopt(struct io_loop *loop, int fd, struct layer *layer);
+/* Within the feed of the current layer: next takes its place. The old layer is not called again,
+ * not even to close. */
+void io_conn_replace_layer(struct io_conn *c, struct layer *next);
 /* End it in this turn, whether or not the peer reads; what is under way is lost. The layer's close
  * says RC_CANCELED. Safe within any of the layer's calls. */
 void io_conn_cut(struct io_conn *c);

@@ -194,7 +194,7 @@ static bool names_in_vain(const struct rpc_server *s, const struct http_peer *pe
 {
     AUTO(buf_fini) struct buf name = {0};
     return access_user(&s->opt.access, peer, request, &name).n > 0 && s->opt.json &&
-           s->opt.has_users && s->opt.has_users(s->opt.arg) &&
+           !s->opt.access.json_with_names && s->opt.has_users && s->opt.has_users(s->opt.arg) &&
            (slice_has_prefix(request->path, SLICE_LIT("/v3/")) ||
             slice_has_prefix(request->path, SLICE_LIT("/v3beta/")));
 }

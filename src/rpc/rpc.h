@@ -246,6 +246,8 @@ struct rpc_access {
      * list has nobody, and "*" is a name like any other. */
     const char *const *proxies;
     size_t proxy_count;
+    /* Serve a JSON call whose certificate names a user, which etcd refuses. The name is ignored. */
+    bool json_with_names;
 };
 
 /* Is the request from one of these proxies? */

@@ -111,6 +111,13 @@ def domain_rule(scratch):
     first.stop()
     os.truncate(first.log_path, 0)
     says(first.spawn(), "the server's certificate is not for one.test")  # at later starts, too
+    has(first.log(), "--discovery-srv-require-domain=false")
+    for member in cluster.members:
+        member.stop()
+        member.flags.append("--discovery-srv-require-domain=false")
+    cluster.start()
+    for member in cluster.members:
+        member.flags.remove("--discovery-srv-require-domain=false")
     for member in cluster.members:
         member.stop()
         made.sign(member.name, f"DNS:{member.name}.one.test,DNS:one.test,IP:127.0.0.1")
