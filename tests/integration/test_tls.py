@@ -303,11 +303,17 @@ def resumed(scratch):
     def dial(port=server.port):
         return socket.create_connection(("127.0.0.1", port), 20)
 
+    def revoke(*names):
+        """A new connection makes the server look at its files, but at most once in 10 ms."""
+        count = server.log().count("tls.reloaded")
+        made.revoke(*names)
+        wait_for(lambda: serial_at(server) and server.log().count("tls.reloaded") > count, 20, "the list")
+
     for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
         context = ssl.create_default_context(cafile=made.file("ca.pem"))
         context.load_cert_chain(made.file("client.pem"), made.file("client.key"))
         context.maximum_version = version
-        made.revoke()
+        revoke()
         first, session, _ = answer(context, dial())
         same(first, b"HTTP/1.1 200 OK")
         for _ in range(2):
@@ -318,7 +324,7 @@ def resumed(scratch):
             session = renewed
         same(answer(context, dial(peers), session)[0], b"", "a session of another URL")
         waiting = dial()  # its settings are those from before
-        made.revoke("client")
+        revoke("client")
         same(answer(context, dial(), session)[0], b"", "a session of a revoked certificate")
         same(answer(context, waiting, session)[0], b"", "the same, connected before")
 
