@@ -147,25 +147,32 @@ static bool is_unverified(const struct conf_tls *trust)
     return trust->automatic && !*trust->ca;
 }
 
-static enum rc open_outgoing(const struct conf *conf, struct outgoing way, struct tls **out,
+static enum rc open_outgoing(struct front *f, struct outgoing way, struct tls **out,
                              struct err *err)
 {
+    const struct conf *conf = &f->conf;
     const struct conf_tls *own = way.own;
     const struct conf_tls *trust = way.trust;
     const char *certs = given(own->client_cert) ? own->client_cert : own->cert;
     const char *keys = given(own->client_cert) ? own->client_key : own->key;
     AUTO(mem_free_at) char *cert = tls_next_file(&certs);
     AUTO(mem_free_at) char *key = tls_next_file(&keys);
+    /* --client-cert-allowed-hostname names the proxy's clients, not the members. */
+    const struct tls_clients rules =
+        trust == &conf->peer_tls ? secure_rules(trust) : (struct tls_clients){.crl = trust->crl};
     *out = tls_new(&(struct tls_options){.cacert = trust->ca,
                                          .cert = cert,
                                          .key = key,
                                          .skip_verify = is_unverified(trust),
-                                         .clients.crl = trust->crl,
+                                         .clients = rules,
                                          .domain = way.domain,
                                          .min = secure_version(conf->tls_min_version),
                                          .max = secure_version(conf->tls_max_version)},
                    err);
-    return *out ? RC_OK : err->rc;
+    if (!*out)
+        return err->rc;
+    secure_watch(&f->peers, *out);
+    return RC_OK;
 }
 
 /* At client URLs etcd shows --cert-file; without one it does as at peer URLs. */
@@ -188,9 +195,9 @@ static enum rc open_tls(struct front *f, bool strict, struct err *err)
     if (rc == RC_OK)
         rc = secure_open(&f->peers, f->loop, &f->conf, true, strict, err);
     if (rc == RC_OK)
-        rc = open_outgoing(&f->conf, (struct outgoing){own, trust}, &f->to_endpoints, err);
+        rc = open_outgoing(f, (struct outgoing){own, trust}, &f->to_endpoints, err);
     if (rc == RC_OK && (own != peer || trust != peer || *domain))
-        rc = open_outgoing(&f->conf, (struct outgoing){peer, peer, domain}, &f->to_peers, err);
+        rc = open_outgoing(f, (struct outgoing){peer, peer, domain}, &f->to_peers, err);
     if (rc == RC_OK && (is_unverified(trust) || is_unverified(peer)))
         log_warn(f->env->log, "proxy.unverified", "why",
                  STR("with --auto-tls or --peer-auto-tls, and no CA, the certificates of members "

@@ -132,7 +132,7 @@ static bool reload(struct secure *s, struct tls *tls)
 
 static void end_untrusted(struct secure *s, struct tls *tls)
 {
-    size_t ended = tls_end_revoked(tls);
+    size_t ended = tls_end_untrusted(tls);
     if (ended > 0)
         log_warn(s->env->log, "tls.connections_ended", "endpoint", STR(s->refusals.endpoint),
                  "direction", STR(tls == s->tls ? "incoming" : "outgoing"), "count", U64(ended),
@@ -158,7 +158,7 @@ void secure_reload(struct secure *s)
     s->renew_ns = env_now_ns(s->env) + SECURE_RENEW_H * 3600ull * NS_PER_S;
     if (!reload(s, s->tls))
         return;
-    size_t ended = tls_end_revoked(s->tls);
+    size_t ended = tls_end_untrusted(s->tls);
     log_info(s->env->log, "tls.reloaded", "endpoint", STR(s->refusals.endpoint), "certificate",
              STR(s->cert), "revoked-connections", U64(ended));
     note_ends(s);

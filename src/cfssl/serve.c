@@ -143,7 +143,7 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice add
     if (tls_is_stale(s->tls)) {
         if (tls_reload(s->tls, &err) != RC_OK)
             cfssl_log(s->c, CFSSL_WARNING, "%s; what was read before stays in force", err.text);
-        (void)tls_end_revoked(s->tls);
+        (void)tls_end_untrusted(s->tls);
     }
     struct guest *g = mem_alloc(sizeof(*g));
     *g = (struct guest){s, address};

@@ -411,7 +411,7 @@ static void dial(struct outlet *o)
                                                               .on_fail = on_no_connection});
 }
 
-/* Who is revoked by now gets nothing more. */
+/* A peer that is not trusted any more gets nothing more. */
 static void look_at_files(const struct outlet *o)
 {
     struct tls *tls = o->peers->opt.tls;
@@ -419,7 +419,7 @@ static void look_at_files(const struct outlet *o)
     if (!tls || !tls_is_stale(tls))
         return;
     if (tls_reload(tls, &err) == RC_OK)
-        (void)tls_end_revoked(tls);
+        (void)tls_end_untrusted(tls);
     else
         log_warn(o->peers->env->log, "tls.reload_failed", "endpoint", STR("peer"), "why",
                  STR(err.text), "effect", STR("what was read before stays in force"));

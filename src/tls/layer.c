@@ -517,7 +517,7 @@ static void layer_close(struct layer *l, enum rc why)
         layer_free(t);
 }
 
-size_t tls_end_revoked(struct tls *tls)
+size_t tls_end_untrusted(struct tls *tls)
 {
     size_t n = 0;
     list_each (item, &tls->layers) {

@@ -74,7 +74,7 @@ char *tls_next_file(const char **list);
 bool tls_is_stale(const struct tls *t);
 /* End the connections whose certificate would be refused now, because it or a CA above it is
  * revoked, has expired, or is not trusted any more. Returns how many. */
-size_t tls_end_revoked(struct tls *t);
+size_t tls_end_untrusted(struct tls *t);
 
 /* When a file that a server has read ends. */
 #define TLS_ENDS_MAX (TLS_PAIRS_MAX + 2)

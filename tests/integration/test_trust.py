@@ -3,14 +3,18 @@
 import os
 import pathlib
 import re
+import shlex
+import shutil
 import signal
 import socket
 import ssl
 
 import names
+import test_grpc_proxy
 from certificates import Certificates
 from cluster import Cluster
-from harness import MOAT, LeftOut, check, run, same, test, wait_for
+from harness import MOAT, LeftOut, check, has, run, same, test, wait_for
+from proxies import Proxy
 from test_doctor import FOR_CAS, FOR_CLIENTS, FOR_SERVERS, Lab
 from test_pki import later
 from test_tls import curl
@@ -82,6 +86,18 @@ class Visitor:
         return opened
 
 
+def set_clock(lab, minutes_ahead):
+    os.rename(lab.write("next-clock", f"+{minutes_ahead}m"), lab.file("clock"))
+
+
+def movable_clock(lab):
+    """The environment of a server whose wall clock follows set_clock."""
+    set_clock(lab, 0)
+    clock = {**later(0), "FAKETIME_TIMESTAMP_FILE": lab.file("clock"), "FAKETIME_NO_CACHE": "1"}
+    del clock["FAKETIME"]
+    return clock
+
+
 def open_connections(lab, server):
     return [one for version in VERSIONS for one in Visitor(lab, version).connections(server)]
 
@@ -120,16 +136,50 @@ def removed(scratch):
 @test("when an intermediate CA expires, no session is resumed and open connections end by themselves")
 def expired(scratch):
     lab = with_intermediate(scratch, days=(-1, 1 / 24))
-    clock = {**later(0), "FAKETIME_TIMESTAMP_FILE": lab.write("clock", "+0"), "FAKETIME_NO_CACHE": "1"}
-    del clock["FAKETIME"]
-    server = serve(lab, environment=clock)
+    server = serve(lab, environment=movable_clock(lab))
     visitors = [Visitor(lab, version) for version in VERSIONS]
     opened = [one for visitor in visitors for one in visitor.connections(server)]
-    os.rename(lab.write("next-clock", "+90m"), lab.file("clock"))  # a session lasts for 120
+    set_clock(lab, 90)  # a session lasts for 120 minutes
     same([visitor.connect(server) for visitor in visitors], [None, None])
     server.logs('subject="CN=between"', "this CA has expired")
     same([one.recv(100) for one in opened], [b""] * 6)
     server.logs("tls.connections_ended", "direction=incoming")
+
+
+@test("a session is resumed for two hours, not after a reload, and keys are replaced after twelve")
+def sessions(scratch):
+    lab = with_intermediate(scratch)
+    server = serve(lab, environment={**movable_clock(lab), "FAKETIME_DONT_FAKE_MONOTONIC": "0"})
+    visitors = [Visitor(lab, version) for version in VERSIONS]
+
+    def resumed_at(minutes):
+        set_clock(lab, minutes)
+        return [visitor.connect(server).session_reused for visitor in visitors]
+
+    same(resumed_at(0), [False, False])
+    same(resumed_at(110), [True, True])
+    same(resumed_at(130), [False, True], "TLS 1.3 counts from the last resumption")
+    same(resumed_at(260), [False, False])
+    same(resumed_at(710), [False, False])
+    same(resumed_at(711), [True, True])
+    check("tls.reloaded" not in server.log(), server.log())
+    set_clock(lab, 730)
+    server.logs("tls.reloaded")
+    same(resumed_at(730), [False, False])
+
+
+@test("--client-cert-auth without a CA file trusts the system's CAs, and a list only binds its issuer")
+def system(scratch):
+    lab = with_intermediate(scratch)
+    lab.issue("other", FOR_CAS, by=None)
+    lab.issue("foreign", FOR_CLIENTS, by="other")
+    lab.revoke("client", by="other")  # the client's serial number, in the list of another CA
+    pair = ["--cert-file", lab.file("server"), "--key-file", lab.file("key")]
+    server = scratch.server(*pair, "--client-cert-auth", "--client-crl-file", lab.file("crl"),
+                            environment={"SSL_CERT_FILE": lab.file("ca")})
+    server.start()
+    let_in = [name for name in ("chain", "foreign") if Visitor(lab, VERSIONS[1], name).connect(server)]
+    same(let_in, ["chain"])
 
 
 def peer_flags(made, name, trusted="ca.pem"):
@@ -169,6 +219,24 @@ def outgoing(scratch):
         cluster.kill()
 
 
+@test("a joining member and the v2 proxy ask no peer whose name is not allowed, or that is revoked")
+def asking(scratch):
+    made, rules = members(scratch)
+    cluster = Cluster(scratch, 1, *peer_flags(made, "guest"), scheme="https").start()
+    guest = cluster.members[0]
+    for rule, why in rules:
+        proxy = Proxy(scratch, [guest.peer_url], *peer_flags(made, "m1"), *rule).up()
+        proxy.logs(why)
+        same(proxy.endpoints(), [])
+        joiner = cluster.make()
+        joiner.own_flags = [*peer_flags(made, "m2"), *rule]
+        cluster.introduce(joiner, [guest, joiner], "existing")
+        joiner.spawn().logs(why)
+        joiner.kill()
+    proxy = Proxy(scratch, [guest.peer_url], *peer_flags(made, "m1"), "--peer-cert-allowed-cn=guest")
+    wait_for(proxy.up().endpoints, 20, "the endpoints of an allowed peer")
+
+
 @test("removing a peer's CA ends the connections to that peer, too")
 def removed_peer(scratch):
     made, _ = members(scratch)
@@ -188,6 +256,27 @@ def removed_peer(scratch):
         member.logs("the server's certificate is not trusted")
     cluster.client(cluster.leader(but=gone)).put(b"secret", b"value")
     same(cluster.client(gone).range(b"secret", serializable=True).count, 0)
+
+
+@test("both proxies end their connections to a member whose CA is removed")
+def removed_behind_proxy(scratch):
+    made = Certificates(scratch)
+    made.authority("other")
+    member = Cluster(scratch, 1, *made.pair()).members[0]
+    member.start()
+    trusted = shutil.copy(made.file("ca.pem"), made.file("trusted.pem"))
+    old = Proxy(scratch, [member.peer_url], "--trusted-ca-file", trusted).up()
+    new = test_grpc_proxy.Proxy(scratch, [member], "--cacert", trusted)
+    new.start()
+    wait_for(old.endpoints, 20, "the proxy's endpoints")
+    same(old.ask("/v2/keys/a", "PUT", "value=1").status, 201)
+    with new.client() as client:
+        client.put(b"a", b"b")
+    shutil.copy(made.file("other.pem"), trusted)
+    for proxy in (old, new):
+        proxy.process.send_signal(signal.SIGHUP)
+        proxy.logs("tls.connections_ended", "direction=outgoing")
+    check(old.ask("/v2/keys/a").status >= 500, "the proxy still reaches the member")
 
 
 @test("the server and moat ctl try every CA of a name, also for a certificate with its CA's subject")
@@ -221,7 +310,7 @@ def aliases(scratch):
     if run(["mount", "--bind", str(hosts), "/etc/hosts"])[0] != 0:
         raise LeftOut("this user may not mount an /etc/hosts in a namespace of its own")
     scratch.mounts.append("/etc/hosts")
-    (member,) = Cluster(scratch, 1, *peer_flags(made, "server"), scheme="https").start().members
+    member = Cluster(scratch, 1, *peer_flags(made, "server"), scheme="https").start().members[0]
     words = [*made.own(name="wild"), member.peer_url + "/version"]
     let_in = [n for n in range(2, 7) if curl("--interface", f"127.0.0.{n}", *words)[0] == 0]
     same(let_in, [2, 3, 4])
@@ -247,9 +336,37 @@ def advice(scratch):
         (ours, "early", {}, ["this certificate is not valid yet"]),
         (ours, "foreign", {}, ["has the right name but another key"]),
         (ours, "chain", later(400), ["certificate expired", "check both clocks"]),
-        (late, "chain", {}, ["certificate expired", "this server's certificate, or a CA in its file, has expired"]),
+        (late, "chain", {}, ["certificate expired", "or a CA in its file, has expired"]),
     ):
         words = ["curl", "-sSm20", *lab.trust(), *lab.pair(shown), server.url + "/version"]
         check(run(words, env={**lab.environment, **environment})[0] != 0, shown)
         server.logs(*parts)
     check("--cacert" not in "".join(re.findall("help=.*", ours.log() + late.log())), ours.log())
+
+
+@test("the manual's recipe for revocation, run as written, locks the client out")
+def recipe(scratch):
+    manual = pathlib.Path(__file__).parents[2] / "docs/OPERATIONS.md"
+    section = manual.read_text("utf-8").split("### Revoking a certificate\n")[1].split("\n#")[0]
+    copy, start, revoke = re.findall(r"```sh\n(.*?)```", section, re.S)
+
+    def shell(text):
+        text = text.replace("moat pki", os.path.abspath(MOAT) + " pki").replace("scp ", "cp ")
+        text = text.replace("etcd-1.example.org:", "").replace("/etc/moat/", "")
+        status, _, err = run(["sh", "-ec", text], cwd=scratch.path)
+        same(status, 0, err)
+
+    shell("moat pki init; moat pki issue ann --profile client")
+    shell("moat pki issue etcd-1 --profile peer --host 127.0.0.1; cp -r pki/issued/etcd-1 .")
+    shell(copy)
+    flags = shlex.split(start.replace("\\\n", "").replace("/etc/moat", scratch.path))[2:]
+    urls = flags.index("--listen-client-urls")
+    server = scratch.server(*flags[:urls])
+    server.start()
+    issued = scratch.sub("pki/issued/ann/")
+    ann = ["--cacert", issued + "servers.pem", "--cert", issued + "cert.pem", "--key", issued + "key.pem"]
+    has(curl(*ann, server.url + "/version")[1], "etcdserver")
+    shell(revoke)
+    reload(server)
+    check(curl(*ann, server.url + "/version")[0] != 0, "a revoked client was served")
+    server.logs("rule=--client-crl-file")
