@@ -115,9 +115,7 @@ static void on_removed(void *arg)
 static void on_stop(void *arg, enum rc rc, const char *sentence)
 {
     const struct others *o = arg;
-    (void)rc;
-    log_error(io_loop_env(o->loop)->log, "server.stopping", "why", STR(sentence));
-    o->on_removed(o->arg);
+    o->on_stop(o->arg, rc, sentence);
 }
 
 void others_open(struct others *o)

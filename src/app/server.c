@@ -378,6 +378,7 @@ static void open_others(struct server *s)
     s->others.arg = s;
     s->others.serve = on_peer_client;
     s->others.on_removed = on_removed;
+    s->others.on_stop = on_stop;
     others_open(&s->others);
 }
 

@@ -14,6 +14,7 @@ enum worker_queue {
     QUEUE_STORE, /* commits of the applied state */
     QUEUE_POOL,  /* what may take long: cold reads, hashing */
     QUEUE_KEYS,  /* what is computed with keys while connections begin; nobody drains it */
+    QUEUE_FILES, /* TLS files, which may be on a mount that hangs; one job at a time */
     QUEUE_COUNT
 };
 

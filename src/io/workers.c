@@ -199,7 +199,7 @@ int io_thread_start(pthread_t *out, void *(*run)(void *arg), void *arg, const ch
 /* Start the queue's threads. If one cannot be started, io_workers_free ends the others. */
 static int queue_start(struct queue_state *l, unsigned count)
 {
-    static const char *const names[QUEUE_COUNT] = {"wal", "store", "pool", "keys"};
+    static const char *const names[QUEUE_COUNT] = {"wal", "store", "pool", "keys", "files"};
     l->threads = mem_calloc(count, sizeof(*l->threads));
     while (l->thread_count < count) {
         char name[32];
