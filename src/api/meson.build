@@ -10,6 +10,7 @@ api_lib = static_library('api', files(
   'internal_call.c',
   'kv.c',
   'lease.c',
+  'level.c',
   'lock.c',
   'lock_waiter.c',
   'log_limit.c',

@@ -1,5 +1,6 @@
 /* The function that serves each gRPC method; wire/method.def has the rest of its description. */
 #include "api/inner.h"
+#include "api/level.h"
 #include "api/watch.h"
 
 #define SERVE(name, ...) [METHOD_##name] = {&wire_methods[METHOD_##name], __VA_ARGS__}
@@ -52,6 +53,8 @@ const struct rpc_method api_methods[METHOD_COUNT] = {
     SERVE(HEALTH_WATCH, serve_health_watch, &health_watch_ops),
     SERVE(TOP, serve_top),
     SERVE(USAGE, serve_usage),
+    SERVE(LEVEL_GET, serve_level_get),
+    SERVE(LEVEL_RAISE, serve_level_raise),
     SERVE(CAMPAIGN, serve_campaign, &campaign_ops),
     SERVE(LEADER, serve_leader),
     SERVE(OBSERVE, serve_observe, &observe_ops),

@@ -185,6 +185,7 @@ int cmd_role_get(struct ctl *ctl);
 int cmd_role_list(struct ctl *ctl);
 int cmd_role_grant_permission(struct ctl *ctl);
 int cmd_role_revoke_permission(struct ctl *ctl);
+int cmd_level(struct ctl *ctl);
 int cmd_du(struct ctl *ctl);
 int cmd_top(struct ctl *ctl);
 int cmd_check_perf(struct ctl *ctl);

@@ -355,6 +355,14 @@ const struct ctl_command ctl_commands[] = {
      "clients do not read what is sent; the leases with the most keys. With authentication on it\n"
      "is for root.",
      COMMAND_FLAGS(top_flags), .is.own = true, .run = cmd_top},
+    {"level", "[raise <level>]", "Prints or raises the cluster level", GROUP_CLUSTER,
+     "Prints the cluster level, the highest level that each member supports, and the protections\n"
+     "that are off until the level is raised. An upgrade does not change the level, so the\n"
+     "previous release can still run the cluster.\n\n"
+     "`level raise` cannot be undone: afterwards, older releases cannot run the cluster. Every\n"
+     "member, learners included, must be connected and support the level. With authentication\n"
+     "enabled, it requires the root role.",
+     .is.own = true, .run = cmd_level},
     {"empty", NULL, "Connects to a server, and does nothing there", GROUP_UTILITY, .is.own = true,
      .run = cmd_empty},
     {"completion", "[bash|zsh|fish|powershell]", "Prints a completion script for a shell",

@@ -31,6 +31,8 @@ static void methods_are_not_for_strangers(void **state)
         {"/etcdserverpb.Cluster/MemberPromote", true},
         {"/moatpb.Inspect/Top", true},
         {"/moatpb.Inspect/Usage", true},
+        {"/moatpb.Level/Get", false},
+        {"/moatpb.Level/Raise", true},
     };
     struct lab l;
     const struct pb_status_request empty = {0};
