@@ -1,13 +1,17 @@
-"""From the release before to this one and back, as docs/OPERATIONS.md says. MOAT_PREVIOUS names that
-release's program; without it this one plays both."""
+"""From the release before to this one and back, as docs/OPERATIONS.md says. tools/previous-release builds
+that release's program; MOAT_PREVIOUS names another one."""
 
+import json
 import os
 
 from cluster import Cluster
-from harness import MOAT, Client, Server, run, same, test, wait_for
+from harness import MOAT, Client, LeftOut, Server, check, has, run, same, test, wait_for
 from test_cluster_life import Writer, written_once
 
-PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", MOAT))
+BUILT = os.path.join(os.path.dirname(__file__), "../../build/previous/moat")
+PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", BUILT))
+ELECTION_S = 30
+PAUSE_S_MAX = 1
 
 
 class Installed(Server):
@@ -15,13 +19,29 @@ class Installed(Server):
 
     program = PREVIOUS
 
+    def __init__(self, *args, **options):
+        if not os.path.exists(PREVIOUS):
+            raise LeftOut("the previous release is not built; tools/previous-release needs the git history")
+        super().__init__(*args, **options)
+
     def command(self):
         return [self.program, *super().command()[1:]]
 
 
 def ctl(program, *words):
-    status, _, said = run([program, "ctl", *words])
+    status, out, said = run([program, "ctl", *words])
     same(status, 0, said.decode())
+    return out.decode()
+
+
+def level(member):
+    return json.loads(ctl(MOAT, "--endpoints", member.url, "level", "-w", "json"))["level"]
+
+
+def refused_raise(member):
+    status, _, said = run([MOAT, "ctl", "--endpoints", member.url, "level", "raise", "4"])
+    same(status, 1, said.decode())
+    return said.decode()
 
 
 def install(cluster, member, program):
@@ -32,20 +52,108 @@ def install(cluster, member, program):
     wait_for(lambda: run(health)[0] == 0, 30, "healthy members")
 
 
-@test("members are upgraded one by one, and go back so, while clients write without an error")
+def wait_until_connected(member):
+    wait_for(lambda: "not connected" not in ctl(MOAT, "--endpoints", member.url, "level"), 30, "connections")
+
+
+@test("members are upgraded one by one, and go back so, while clients write without an error or a pause")
 def rolling(scratch):
     cluster = Cluster(scratch, kind=Installed).start()
+    # From its next start on, a member would need this long to replace a leader that did not hand over.
+    for member in cluster.members:
+        member.flags += ["--election-timeout", str(ELECTION_S * 1000)]
+    # A server that is left alone shows how long this machine stalls a write anyway.
+    undisturbed = scratch.server()
+    undisturbed.start()
+    control = Writer(undisturbed.client(), "w", wait_for_ready=True)
     writer = Writer(Client("ipv4:" + ",".join(m.address for m in cluster.members)), "w", wait_for_ready=True)
     ctl(PREVIOUS, "--endpoints", cluster.leader().url, "snapshot", "save", scratch.sub("before.db"))
+    leader = cluster.leader()
+    followers = [member for member in cluster.members if member is not leader]
     for program in (MOAT, PREVIOUS):
-        for member in cluster.members:
+        for member in [*followers, leader]:
             install(cluster, member, program)
-            cluster.ctl()("move-leader", f"{cluster.member_id(member):x}")  # each release leads the other
-            writer.wrote()
+            for successor in (member, leader):  # each release leads the other
+                cluster.ctl()("move-leader", f"{cluster.member_id(successor):x}")
+                writer.wrote()
+        if program == MOAT:
+            same(level(leader), 3, "an upgrade alone does not raise the level")
     writer.end()
+    control.end()
     same(writer.errors, [])
     written_once(cluster, [writer])
-    return "this program as both" if PREVIOUS == MOAT else PREVIOUS
+    check(writer.longest < ELECTION_S / 2, "writes waited for an election timeout:", writer.longest)
+    check(writer.longest < PAUSE_S_MAX + 10 * control.longest, "pause:", writer.longest, control.longest)
+    return f"longest pause {writer.longest:.2f} s, {control.longest:.2f} s without an upgrade"
+
+
+@test("the level is raised once all members are upgraded; then the release before neither starts nor joins")
+def raised(scratch):
+    cluster = Cluster(scratch, kind=Installed).start()
+    first, second, third = cluster.members[:3]
+    cluster.client(first).put(b"a", b"1")
+    has(refused_raise(first), "does not report a cluster level")
+    install(cluster, first, MOAT)
+    install(cluster, second, MOAT)
+    wait_until_connected(first)
+    shown = ctl(MOAT, "--endpoints", first.url, "level")
+    has(shown, "Cluster level 3: moat 0.2 and later", "m3  supports level 3", "level 4: logins that outlive")
+    has(refused_raise(first), "member m3 (", "supports only level 3")
+    third.stop()
+    wait_for(lambda: "m3  not connected" in ctl(MOAT, "--endpoints", first.url, "level"), 30, "m3 to be gone")
+    has(refused_raise(first), "member m3 (", "is not connected")
+    third.program = MOAT
+    cluster.start_member(third)
+    for member in cluster.members:
+        wait_until_connected(member)
+    has(ctl(MOAT, "--endpoints", first.url, "level"), "moat ctl level raise 4")
+    has(ctl(MOAT, "--endpoints", cluster.follower().url, "level", "raise", "4"), "Cluster level 4: moat 0.3")
+    same([level(member) for member in cluster.members], [4] * 3)
+
+    third.stop()
+    third.program = PREVIOUS
+    has(third.sentence(), "has store format 4", "run the version that wrote it")
+    third.program = MOAT
+    cluster.start_member(third)
+    same(cluster.client(third).value(b"a"), b"1")
+
+    joiner = cluster.make()
+    cluster.ctl(first)("member", "add", joiner.name, "--peer-urls", joiner.peer_url, "--learner")
+    cluster.introduce(joiner, cluster.members, "existing")
+    joiner.spawn()
+    why = "supports only level 3; upgrade that member to moat 0.3 or later"
+    wait_for(lambda: joiner.log().count(why) >= 3, 30, "a refusal by each member")
+    same(joiner.log().count(why), 3, "each refusal is logged once")
+    joiner.stop()
+    joiner.program = MOAT
+    cluster.start_member(joiner)
+
+
+@test("a single server stays at level 3 after an upgrade, and can go back")
+def single(scratch):
+    server = Installed(scratch)
+    scratch.servers.append(server)
+    for program in (PREVIOUS, MOAT, PREVIOUS):
+        server.program = program
+        server.start()
+        ctl(MOAT, "--endpoints", server.url, "put", "a", "1")
+        if program == MOAT:
+            same(level(server), 3)
+        server.stop()
+
+
+@test("founders of both releases form a cluster, which stays at level 3 when the old one is upgraded")
+def mixed_founders(scratch):
+    cluster = Cluster(scratch, kind=Installed)
+    first, second, old = cluster.members[:3]
+    first.program = second.program = MOAT
+    cluster.start()
+    install(cluster, old, MOAT)
+    for member in cluster.members:
+        wait_until_connected(member)
+    cluster.client(first).put(b"a", b"1")
+    same(level(first), 3)
+    install(cluster, first, PREVIOUS)
 
 
 @test("the release before restores a snapshot of this one's cluster")
@@ -56,7 +164,8 @@ def by_snapshot(scratch):
     new.kill()
     old = Cluster(scratch, kind=Installed, places=new)
     for member in old.members:
-        who = [*member.flags[: member.flags.index("--initial-cluster-state")], "--initial-cluster-token", "back"]
+        who = member.flags[: member.flags.index("--initial-cluster-state")]
+        who += ["--initial-cluster-token", "back"]
         ctl(PREVIOUS, "snapshot", "restore", scratch.sub("now.db"), "--data-dir", member.data, *who)
     old.start()
     same([old.client(member).value(b"a") for member in old.members], [b"1"] * 3)
