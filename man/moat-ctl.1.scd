@@ -117,6 +117,9 @@ settings decide about host keys and about what the URL leaves open; no other nam
 *endpoint hashkv*
 	Prints the hash of each endpoint's history. Options: *--rev*: hash up to this revision.
 
+*level* \[raise <level>]
+	Prints or raises the cluster level. Without arguments, it prints the level, the highest level that each member supports, and the protections that are off until the level is raised; *-w json* prints the same as JSON. *level raise* cannot be undone: afterwards, older releases cannot run the cluster. Every member, learners included, must be connected and support the level. With authentication enabled, it requires the root role.
+
 *move-leader* <transferee-member-id>
 	Makes another member the leader.
 
