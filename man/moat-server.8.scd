@@ -520,8 +520,9 @@ etcd's own is refused.
 	A setting for each flag, as above. *ETCD\_CONFIG\_FILE* names the YAML file.
 
 *NOTIFY\_SOCKET*
-	Set by systemd for *Type=notify*: it is told READY=1 once clients are served, and STOPPING=1 when that
-	ends.
+	Set by systemd for *Type=notify*: the server sends READY=1 once it listens, and STOPPING=1 when it
+	begins to stop. It does not wait for a quorum, so that the first member of a cluster can be
+	started. Clients are served from the log line *ready to serve client requests* on.
 
 A variable that begins with ETCD\_ and belongs to no flag is warned of.
 
@@ -561,8 +562,8 @@ On the client URLs:
 	Versions, as JSON: etcd's that it behaves as, and its own.
 
 */health*
-	200 and health *true*, or 503 with the reason, as etcd. *?exclude=NOSPACE* and *?serializable=true*
-	are understood.
+	200 and health *true*, or 503 with the reason, as etcd. It fails unless a linearizable read
+	succeeds within 5 s; *?serializable=true* skips that read. *?exclude=NOSPACE* ignores that alarm.
 
 */livez*, */readyz*
 	200 or 503; *?verbose* lists the checks, *?exclude=NAME* leaves one out. Each check has a path of
