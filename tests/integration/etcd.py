@@ -1,9 +1,10 @@
 """The real etcd and etcdctl, as peers."""
 
 import json
+import os
 import subprocess
 
-from harness import check, free_port, peer, plain_environment, run, same, wait_for
+from harness import PEERS, check, free_port, peer, plain_environment, run, same, wait_for
 
 ENVIRONMENT = {**plain_environment(), "ETCDCTL_API": "3"}
 
@@ -47,6 +48,11 @@ class Etcd:
         if self.process and self.process.poll() is None:
             self.process.kill()
             self.process.wait()
+
+
+def ctl_versions():
+    """For a test that each etcdctl should pass: 3.4, and 3.7 on a machine that has it."""
+    return ["3.4", "3.7"] if os.path.exists(os.path.join(PEERS, "etcd-3.7/etcdctl")) else ["3.4"]
 
 
 class Ctl:

@@ -116,7 +116,8 @@ def run_side_by_side(commands, jobs, judge=True):
     """Run some of these at a time, by their names, the first ones first, and print what each says.
     judge: each must have a closing line. Return the sums, [passed, failed, skipped]."""
     sums = [0, 0, 0]
-    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+    pool = concurrent.futures.ThreadPoolExecutor(jobs)
+    try:
         tasks = {pool.submit(_run_in_process, c): name for name, c in commands.items()}
         for done, task in enumerate(concurrent.futures.as_completed(tasks), 1):
             if not judge:
@@ -125,4 +126,6 @@ def run_side_by_side(commands, jobs, judge=True):
                 _show(f"FAILED   {tasks[task]} broke off\n")
             sums = [a + b for a, b in zip(sums, task.result() or [0, 1, 0])]
             _show(f"-- {done} of {len(tasks)} files done; failed tests so far: {sums[1]}\n")
+    finally:
+        pool.shutdown(cancel_futures=True)  # after Ctrl-C, start no more files
     return sums

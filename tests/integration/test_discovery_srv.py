@@ -54,14 +54,14 @@ def by_records(scratch):
     add = ["member", "add", "m3", "--peer-urls", f"http://m3.one.test:{port_of(third)}"]
     wait_for(lambda: ctl.run(*add)[0] == 0, 60, "the members to have been connected for a while")
     third.flags += ["--initial-cluster-state", "existing"]
-    third.start()
+    ours.start_member(third)
     ours.same_data()
 
     first = ours.members[0]
     first.stop()
     os.truncate(first.log_path, 0)
     names.asked.clear()
-    first.start()
+    ours.start_member(first)
     same(ours.client(first).value(b"a"), b"1")
     check("SRV" not in dict(names.asked) and "without_effect" not in first.log(), first.log())
 

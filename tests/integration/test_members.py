@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from etcd import ENVIRONMENT, Ctl, Etcd
+from etcd import ENVIRONMENT, Ctl, Etcd, ctl_versions
 from harness import MOAT, check, free_port, has, plain_environment, run, same, test, wait_for
 
 A, B, C, D = (f"http://127.0.0.1:{port}" for port in range(1, 5))
@@ -163,7 +163,7 @@ def full(scratch):
         return post(server, "cluster/member/add", {"peerURLs": [f"http://127.0.1.{n}:{port}"], **fields})
 
     added = [add(n, isLearner=True)["member"]["ID"] for n in range(1, 64)]
-    for ctl in (Ctl(server.url, "3.4"), Ctl(server.url, "3.7")):
+    for ctl in (Ctl(server.url, version) for version in ctl_versions()):
         for way in ([], ["--learner"]):
             said = ctl.refused("member", "add", "x", "--peer-urls", f"http://127.0.2.1:{port}", *way)
             has(said, "a cluster has at most 64 members")
@@ -416,7 +416,7 @@ def way_back(scratch):
 def not_strict(scratch):
     server = scratch.server("--strict-reconfig-check=false")
     server.start()
-    side = Voters(server, "3.7")
+    side = Voters(server, None)
     for line in ("member add x --peer-urls C", "member add x --peer-urls C --learner"):
         status, _ = side(line + " --command-timeout=300ms")
         check(status != 0, line)

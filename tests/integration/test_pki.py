@@ -275,7 +275,7 @@ def asleep(scratch):
     ca("issue", "root", "--profile", "client")
     server = member(scratch, ca, "--client-cert-auth")
     server.start()
-    for version in ("3.4", "3.7"):
+    for version in etcd.ctl_versions():
         same(etcd.Ctl(server.url, version).run(*ca.own("root"), "put", "a", "b")[:2], (0, b"OK\n"))
     # Members vouch for themselves, and for no client.
     own = scratch.sub("data/fixtures/client/")
@@ -439,7 +439,7 @@ def confined(scratch):
     server.start()
     url = f"https://localhost:{server.port}"
     same(curl("--cacert", ca.file("members.pem"), url + "/health")[0], 60)
-    for version in ("3.4", "3.7"):
+    for version in etcd.ctl_versions():
         ctl = etcd.Ctl(url, version)
         check(ctl.run("--cacert", ca.file("members.pem"), "put", "a", "b")[0] != 0)
     server.logs("bad certificate")
@@ -489,7 +489,7 @@ def limited(scratch):
         server.start()
         url = f"https://{host}:{server.port}"
         same(curl(*ca.own("root"), url + "/health")[0], 0)
-        for version in ("3.4", "3.7"):
+        for version in etcd.ctl_versions():
             same(etcd.Ctl(url, version).run(*ca.own("root"), "put", "a", "b")[:2], (0, b"OK\n"))
 
 

@@ -517,8 +517,7 @@ def stop_amid(scratch):
             c.put(b"k%d" % n, os.urandom(1 << 20))
     with socket.create_connection(("127.0.0.1", server.port)):
         process = subprocess.Popen(
-            [peer("etcd-3.7/etcdctl"), "--endpoints", server.url, "snapshot", "save"]
-            + [scratch.sub("s.db")],
+            [*Ctl(server.url).command, "snapshot", "save", scratch.sub("s.db")],
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
             env=ENVIRONMENT,
