@@ -1,5 +1,6 @@
 /* endpoint - health, status, hashkv: each endpoint asked by itself. */
 #include "cli/gotext.h"
+#include "ctl/agreement.h"
 #include "ctl/box.h"
 #include "ctl/gojson.h"
 #include "ctl/print.h"
@@ -94,6 +95,26 @@ static int ask(struct ctl *ctl, struct answers *all, void (*one)(struct ctl *, s
         ctl->client = NULL;
     }
     return EXIT_OK;
+}
+
+/* With --cluster the member list came from one of the given endpoints, so check those as well. */
+static bool is_one_cluster(struct ctl *ctl, const struct answers *all)
+{
+    size_t given_n;
+    const struct slice *given = ctl_endpoints(ctl, &given_n);
+    struct slice *endpoints = arena_alloc(&ctl->arena, (all->n + given_n) * sizeof(*endpoints));
+    size_t n = 0;
+    for (size_t i = 0; i < all->n; i++)
+        if (all->v[i].answered)
+            endpoints[n++] = all->v[i].endpoint;
+    for (size_t i = 0; i < given_n; i++) {
+        size_t k = 0;
+        while (k < all->n && !slice_eq(all->v[k].endpoint, given[i]))
+            k++;
+        if (k == all->n)
+            endpoints[n++] = given[i];
+    }
+    return agreement_check(ctl, endpoints, n);
 }
 
 static void print_box(const struct ctl *ctl, struct box *b)
@@ -263,6 +284,7 @@ int cmd_endpoint_status(struct ctl *ctl)
         if (all.v[i].answered)
             status_fields(ctl, &all.v[i]);
     }
+    (void)is_one_cluster(ctl, &all);
     return all_answered(&all) ? EXIT_OK : EXIT_ERROR;
 }
 
@@ -352,6 +374,7 @@ static void ask_health(struct ctl *ctl, struct answer *a)
     go_duration((int64_t)(client_now_ns() - start), &took);
     a->took = keep(ctl, &took);
     a->healthy = rc == RC_OK || client_status_is(&ctl->status, ETCD_PERMISSION_DENIED);
+    a->answered = a->healthy;
     if (!a->healthy) {
         a->error = status_text(ctl);
     } else if (ctl_try(ctl, METHOD_ALARM, &list, &alarms) != RC_OK) {
@@ -439,5 +462,8 @@ int cmd_endpoint_health(struct ctl *ctl)
         else if (ctl->format == FORMAT_FIELDS)
             health_fields(&all.v[i]);
     }
+    /* etcdctl succeeds for healthy endpoints of several clusters, and scripts may rely on that. */
+    if (!is_one_cluster(ctl, &all) && strcmp(ctl->caller->name, "etcdctl") != 0)
+        failed = true;
     return failed ? cli_fail(EXIT_ERROR, "unhealthy cluster") : EXIT_OK;
 }

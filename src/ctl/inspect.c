@@ -1,5 +1,6 @@
 /* inspect - what fills a moat server (du) and what keeps it busy (top); etcd cannot say. */
 #include "cli/gotext.h"
+#include "ctl/agreement.h"
 #include "ctl/box.h"
 #include "ctl/live.h"
 #include "ctl/print.h"
@@ -431,6 +432,7 @@ int cmd_top(struct ctl *ctl)
         code = ctl_connect(ctl);
     if (code != EXIT_OK)
         return code;
+    (void)agreement_check_given(ctl);
     if (flag_bool(ctl->flags, "watch")) {
         if (ctl->format != FORMAT_SIMPLE && ctl->format != FORMAT_TABLE)
             return cli_fail(EXIT_BAD_ARGS, "--watch goes with the formats simple and table only");

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "cli/gotext.h"
 #include "client/page.h"
+#include "ctl/agreement.h"
 #include "ctl/box.h"
 #include "ctl/live.h"
 #include "ctl/metric.h"
@@ -272,7 +273,9 @@ int cmd_member_top(struct ctl *ctl)
         return code;
     if (ctl->format == FORMAT_FIELDS || ctl->format == FORMAT_PROTOBUF)
         return print_unsupported(ctl->format == FORMAT_FIELDS ? "fields" : "protobuf");
-    if (flag_bool(ctl->flags, "once") || ctl->format == FORMAT_JSON || !isatty(STDOUT_FILENO))
+    /* The live view would hide the warning. */
+    bool once = !agreement_check_given(ctl) || flag_bool(ctl->flags, "once");
+    if (once || ctl->format == FORMAT_JSON || !isatty(STDOUT_FILENO))
         rc = draw(ctl, &r, &out);
     else
         rc = live_show(ctl, EVERY_MS, draw, &r);
