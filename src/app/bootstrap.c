@@ -2,6 +2,8 @@
 
 #include "app/ids.h"
 #include "base/mem.h"
+#include "base/wr.h"
+#include "conf/cluster.h"
 #include "discovery/discovery.h"
 #include "member/address.h"
 #include "wire/raft_request.h"
@@ -54,6 +56,49 @@ struct pb_member *bootstrap_members(const struct conf *conf, struct arena *arena
     }
     qsort(members, conf->member_count, sizeof(*members), by_id);
     return members;
+}
+
+struct member_ops {
+    struct arena arena;
+    struct storage_op v[2 * CONF_MEMBERS_MAX]; /* deletions, then puts */
+    size_t n;
+};
+
+static bool delete_row(void *arg, struct slice key, struct slice value)
+{
+    struct member_ops *ops = arg;
+    (void)value;
+    ops->v[ops->n++] =
+        (struct storage_op){TABLE_MEMBER, STORAGE_DELETE, arena_copy(&ops->arena, key)};
+    return ops->n < CONF_MEMBERS_MAX;
+}
+
+static void put_row(struct member_ops *ops, const struct pb_member *m)
+{
+    AUTO(buf_fini) struct buf row = {0};
+    uint8_t key[sizeof(m->id)];
+    wire_encode(&wire_member, m, &row);
+    store_u64_big(key, m->id);
+    ops->v[ops->n++] = (struct storage_op){TABLE_MEMBER, STORAGE_PUT,
+                                           arena_copy(&ops->arena, slice_of(key, sizeof(key))),
+                                           arena_copy(&ops->arena, buf_slice(&row))};
+}
+
+enum rc bootstrap_store_members(const struct conf *conf, struct storage *storage, struct err *err)
+{
+    struct member_ops ops = {0};
+    enum rc rc = storage_scan(storage, TABLE_MEMBER, (struct slice){0}, delete_row, &ops);
+    const struct pb_member *members = conf ? bootstrap_members(conf, &ops.arena) : NULL;
+    for (size_t i = 0; conf && i < conf->member_count; i++)
+        put_row(&ops, &members[i]);
+    if (rc == RC_OK && ops.n > 0)
+        rc = storage_commit(storage, ops.v, ops.n);
+    if (rc == RC_OK && ops.n > 0)
+        rc = storage_sync(storage);
+    arena_fini(&ops.arena);
+    return rc == RC_OK
+               ? rc
+               : err_set(err, rc, "cannot write the members to the restored data: %s", rc_text(rc));
 }
 
 void bootstrap_plan(const struct conf *conf, struct bootstrap *out)

@@ -6,6 +6,7 @@
 #define MOAT_APP_BOOTSTRAP_H
 
 #include "conf/conf.h"
+#include "kv/storage.h"
 #include "quorum/quorum.h"
 #include "wire/etcd.h"
 
@@ -20,6 +21,11 @@ struct bootstrap {
 /* The members that --initial-cluster names, by rising ID: without names, which each tells itself.
  */
 struct pb_member *bootstrap_members(const struct conf *conf, struct arena *arena);
+
+/* Replace the members in restored data with those that conf names (NULL: none), durably and in one
+ * transaction. They are the members with which the data's new cluster begins. */
+MUST_USE enum rc bootstrap_store_members(const struct conf *conf, struct storage *storage,
+                                         struct err *err);
 
 /* If conf_discovers: go on as if --initial-cluster named the members that discovery finds. Blocks,
  * and fails, as discovery_join does. */

@@ -68,6 +68,7 @@ enum rc datadir_find(const char *data_dir, const char *wal_dir, struct datadir *
     *out = (struct datadir){.root = mem_printf("%s/moat", data_dir),
                             .db = mem_printf("%s/moat/db", data_dir),
                             .part = mem_printf("%s/moat/db.part", data_dir),
+                            .unused = mem_printf("%s/moat/db.unused", data_dir),
                             .wal = wal_dir[0] ? mem_strdup(wal_dir)
                                               : mem_printf("%s/moat/wal", data_dir),
                             .keys = mem_printf("%s/moat/peer-keys", data_dir),
@@ -76,10 +77,15 @@ enum rc datadir_find(const char *data_dir, const char *wal_dir, struct datadir *
     return refuse_etcd(data_dir, err);
 }
 
-static void note_segment(void *arg, const char *name)
+static bool is_segment(const char *name)
 {
     size_t n = strlen(name);
-    *(bool *)arg |= n > 4 && strcmp(name + n - 4, ".seg") == 0;
+    return n > 4 && strcmp(name + n - 4, ".seg") == 0;
+}
+
+static void note_segment(void *arg, const char *name)
+{
+    *(bool *)arg |= is_segment(name);
 }
 
 static bool has_segment(struct disk *disk, const char *dir)
@@ -132,6 +138,29 @@ enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err
     if (rc == RC_OK)
         rc = datadir_make_path(disk, d->root, err);
     return rc == RC_OK ? datadir_make_path(disk, parent, err) : rc;
+}
+
+static void note_oldest(void *arg, const char *name)
+{
+    char *oldest = arg;
+    if (is_segment(name) && (!*oldest || strcmp(name, oldest) < 0))
+        snprintf(oldest, DISK_NAME_MAX + 1, "%s", name);
+}
+
+enum rc datadir_remove_log(const struct datadir *d, struct disk *disk, struct err *err)
+{
+    enum rc rc = RC_OK;
+    while (rc == RC_OK && exists(d->wal)) {
+        char oldest[DISK_NAME_MAX + 1] = "";
+        rc = disk_list(disk, d->wal, note_oldest, oldest, err);
+        if (rc == RC_OK) /* makes the previous removal durable, even one before a crash */
+            rc = disk_sync_dir(disk, d->wal, err);
+        if (rc != RC_OK || !*oldest)
+            break;
+        AUTO(mem_free_at) char *path = mem_printf("%s/%s", d->wal, oldest);
+        rc = disk_unlink(disk, path, err);
+    }
+    return rc;
 }
 
 static void note_temporary(void *arg, const char *name)
@@ -188,6 +217,7 @@ void datadir_fini(struct datadir *d)
     free(d->root);
     free(d->db);
     free(d->part);
+    free(d->unused);
     free(d->wal);
     free(d->keys);
     free(d->spool);

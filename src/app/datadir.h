@@ -9,7 +9,8 @@
 struct datadir {
     char *root;
     char *db;
-    char *part; /* name of db while a restore still writes it */
+    char *part;   /* name of db while a restore still writes it */
+    char *unused; /* name of db while it is being discarded (app/survey.h) */
     char *wal;
     char *keys;  /* of members (peer/identity.h) */
     char *spool; /* prefix of temporary files (api/spool.h) */
@@ -33,6 +34,8 @@ MUST_USE enum rc datadir_check_log(const struct datadir *d, struct disk *disk, u
 MUST_USE enum rc datadir_make_path(struct disk *disk, const char *path, struct err *err);
 /* Create what is missing (0700), each name synced in its directory. */
 MUST_USE enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err);
+/* Remove the log's segments, oldest first, so that what a crash leaves is still a valid log. */
+MUST_USE enum rc datadir_remove_log(const struct datadir *d, struct disk *disk, struct err *err);
 /* Remove the temporary files of a process that was killed: copies of the state may be as large as
  * that. The data are open, so nobody else uses them. */
 void datadir_sweep(const struct datadir *d, struct disk *disk);

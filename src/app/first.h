@@ -1,14 +1,22 @@
-/* first - a member's first start: who it is, and with whom it begins, is settled before it has
- * data.
+/* first - settles a member's identity before it stores data, and checks it at later starts.
  *
  * The flags name the members, or discovery finds them (discovery/discovery.h). Then the others are
- * asked what they know of this member (app/join.h). */
+ * asked what they know of this member (app/join.h). Two kinds of existing directory also get their
+ * identity in this way: data that was restored without member flags, and a store that nobody has
+ * written to (app/survey.h). */
 #ifndef MOAT_APP_FIRST_H
 #define MOAT_APP_FIRST_H
 
 #include "app/others.h"
+#include "app/survey.h"
 
-struct first { /* all are the server's */
+enum first_plan {
+    FIRST_OPEN,    /* open the directory as it is, or create it */
+    FIRST_REPLACE, /* discard an unwritten store, and start as the configured member */
+    FIRST_ADOPT    /* found the configured cluster on restored data */
+};
+
+struct first { /* the pointers are the server's */
     struct conf *conf;
     struct env *env;
     struct datadir *dir;
@@ -16,13 +24,18 @@ struct first { /* all are the server's */
     struct others *others;
     struct secure *peers;
     bool undiscovered; /* discovery is to name the members, and was not asked */
+    bool split;        /* the configured cluster runs without this server (app/conflict.h) */
+    enum first_plan plan;
+    struct survey survey;
 };
 
-/* Set dir and id, and check what a new member needs. Changes nothing. */
+/* Set dir and id, and check what a new member needs. Changes nothing, except that it finishes the
+ * removal of an unwritten store. */
 MUST_USE enum rc first_look(struct first *f, struct err *err);
-/* Discovery, if it is asked for and there are no data. RC_CANCELED: a signal has ended the wait.
- * RC_EXISTS: the cluster is full. */
-MUST_USE enum rc first_discover(struct first *f, struct err *err);
+/* Run discovery if the member needs it, then prepare the directory as first_look has planned.
+ * RC_CANCELED: a signal has ended the wait. RC_EXISTS: the cluster is full. */
+MUST_USE enum rc first_prepare(struct first *f, struct err *err);
+void first_fini(struct first *f);
 
 /* Was a first start by discovery cut off after it had made its files, and before it had noted the
  * members? m was opened as one that joins, since it must not begin alone. */

@@ -1,17 +1,30 @@
-/* join - a member without data asks the others who they are: to join them
- * (--initial-cluster-state existing), or whether it has been one of them before. */
+/* join - a member that has not started yet asks the other members which cluster they are in, so
+ * that it stores the right identity or none.
+ *
+ * In every call id holds the IDs that the flags describe; it is updated when the member joins. */
 #ifndef MOAT_APP_JOIN_H
 #define MOAT_APP_JOIN_H
 
-#include "conf/conf.h"
+#include "app/identity.h"
 #include "tls/tls.h"
 
-/* Ask each other member that --initial-cluster names, in turn, for the members that there are, and
- * compare them with it, as etcd does. The member's own ID is what `member add` has given it. */
-MUST_USE enum rc join_ask(const struct conf *conf, struct tls *tls, uint64_t *cluster,
-                          uint64_t *member, struct err *err);
-/* Refuse to begin a new cluster with others that know this member already. */
-MUST_USE enum rc join_check_new(const struct conf *conf, struct tls *tls, uint64_t member,
-                                struct err *err);
+enum join_outcome {
+    JOIN_UNCONFIRMED, /* no running server is in the configured cluster */
+    JOIN_FOUNDER,     /* a server is in the configured cluster, which waits for this member */
+    JOIN_ADDED        /* a running cluster has added this member, and id has its IDs */
+};
+
+/* For --initial-cluster-state=existing. Compare the running cluster's members with
+ * --initial-cluster, as etcd does, and take the ID that `member add` assigned. */
+MUST_USE enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id,
+                          struct err *err);
+/* For --initial-cluster-state=new. RC_FOREIGN: the member has run before and lost its data, or
+ * another member is an etcd. A cluster with another token is ignored: it is being replaced. */
+MUST_USE enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity *id,
+                                enum join_outcome *out, struct err *err);
+/* For data that was restored without member flags. RC_FOREIGN: starting it would create a second
+ * cluster next to one that is running. */
+MUST_USE enum rc join_check_restored(const struct conf *conf, struct tls *tls,
+                                     const struct identity *id, struct err *err);
 
 #endif

@@ -5,6 +5,7 @@
 #include "api/api.h"
 #include "app/announce.h"
 #include "app/bootstrap.h"
+#include "app/conflict.h"
 #include "app/datadir.h"
 #include "app/durations.h"
 #include "app/first.h"
@@ -14,6 +15,7 @@
 #include "app/listeners.h"
 #include "app/logger.h"
 #include "app/others.h"
+#include "app/pairing.h"
 #include "app/received.h"
 #include "app/resident.h"
 #include "app/services.h"
@@ -41,6 +43,7 @@ struct server {
     struct identity id;
     struct first first;
     struct storage *storage;
+    uint64_t pairing; /* of the storage and the log */
     struct member *member;
     struct others others;
     struct api *api;        /* NULL between two states: … */
@@ -223,9 +226,10 @@ static enum rc open_storage(void *arg, struct member_identity *id, struct storag
     struct server *s = arg;
     enum rc rc = s->storage ? RC_OK : open_store(s, err);
     *out = s->storage;
-    if (rc == RC_OK)
-        store_owner(s->storage, &id->cluster, &id->member);
-    return rc;
+    if (rc != RC_OK)
+        return rc;
+    store_owner(s->storage, &id->cluster, &id->member);
+    return pairing_check(s->env, &s->dir, s->storage, &s->pairing, err);
 }
 
 static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
@@ -312,6 +316,8 @@ static void write_metrics(void *arg, struct buf *out)
 static const char *tell_trouble(void *arg)
 {
     const struct server *s = arg;
+    if (s->first.split)
+        return CONFLICT_REASON;
     return s->others.peers && peers_is_fetching(s->others.peers) ? "MEMBER LAGS BEHIND" : NULL;
 }
 
@@ -393,9 +399,12 @@ static enum rc open_data(struct server *s, struct err *err)
         datadir_advise(err);
         return rc;
     }
+    pairing_mark_log(s->env, &s->dir, s->pairing);
     settle_identity(s);
     make_api(s);
     rc = others_secure(&s->others, &s->peers, err);
+    if (rc == RC_OK && !s->others.received) /* not at an install */
+        rc = conflict_check(&s->first, s->member, err);
     if (rc != RC_OK)
         return rc;
     open_others(s);
@@ -421,7 +430,7 @@ static enum rc start(struct server *s, struct err *err)
     if (rc == RC_OK) /* before data are created: a failed first start leaves nothing behind */
         rc = take_addresses(s, err);
     if (rc == RC_OK) /* only a member that can listen takes a place */
-        rc = first_discover(&s->first, err);
+        rc = first_prepare(&s->first, err);
     if (rc == RC_OK)
         rc = open_data(s, err);
     if (rc == RC_OK)
@@ -535,6 +544,7 @@ static void finish(struct server *s)
     tls_free(s->others.tls);
     member_free(s->member);
     storage_close(s->storage);
+    first_fini(&s->first);
     datadir_fini(&s->dir);
     identity_fini(&s->id);
     free(s->client_urls);

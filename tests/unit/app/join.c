@@ -110,10 +110,21 @@ static struct joined join_with(const struct web *w, const char *more)
     struct conf conf = {0};
     char *others = mem_printf("%sa=http://127.0.0.1:%u", more, w->port);
     load(others, &conf);
-    j.rc = join_ask(&conf, NULL, &j.cluster, &j.member, &j.err);
+    struct identity id = {0};
+    j.rc = join_ask(&conf, NULL, &id, &j.err);
+    j.cluster = id.cluster_id;
+    j.member = id.member_id;
     conf_fini(&conf);
     free(others);
     return j;
+}
+
+/* As founder 7 of the cluster that the web server describes. */
+static enum rc check_new(const struct conf *conf, struct err *err)
+{
+    struct identity id = {.member_id = 7, .cluster_id = 0xcafe};
+    enum join_outcome outcome;
+    return join_check_new(conf, NULL, &id, &outcome, err);
 }
 
 static void expect_refused(const struct joined *j, enum rc rc, const char *why)
@@ -193,7 +204,7 @@ static void without_an_answer_there_is_no_cluster_to_join(void **state)
     expect_refused(&j, j.rc, "cannot fetch cluster info from peer urls: ");
     assert_int_not_equal(j.rc, RC_OK);
     load("a=http://127.0.0.1:2", &conf); /* a new cluster begins like that */
-    assert_int_equal(join_check_new(&conf, NULL, 7, &err), RC_OK);
+    assert_int_equal(check_new(&conf, &err), RC_OK);
     conf_fini(&conf);
 }
 
@@ -207,12 +218,12 @@ static void who_has_lost_its_data_is_refused(void **state)
     open_web(&w);
     char *others = mem_printf("a=http://127.0.0.1:%u", w.port);
     load(others, &conf);
-    assert_int_equal(join_check_new(&conf, NULL, 7, &err), RC_OK); /* it never ran */
+    assert_int_equal(check_new(&conf, &err), RC_OK); /* it never ran */
     snprintf(w.members, sizeof(w.members),
              "[{\"id\":1,\"peerURLs\":[\"http://127.0.0.1:%u\"]},{\"id\":7,\"peerURLs\":"
              "[\"http://127.0.0.1:1\"],\"clientURLs\":[\"http://127.0.0.1:2\"]}]",
              w.port);
-    assert_int_equal(join_check_new(&conf, NULL, 7, &err), RC_FOREIGN);
+    assert_int_equal(check_new(&conf, &err), RC_FOREIGN);
     assert_non_null(strstr(err.text, "member 7 has already been bootstrapped"));
     struct joined j = join_with(&w, "");
     expect_refused(&j, RC_FOREIGN, "member 7 has already been bootstrapped");

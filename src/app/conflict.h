@@ -1,0 +1,19 @@
+/* conflict - detects a data directory that does not belong to the configured member.
+ *
+ * The stored identity wins over the --initial-* flags, which may legitimately be out of date. So a
+ * start is refused only on evidence that the directory is another member's or another cluster's. */
+#ifndef MOAT_APP_CONFLICT_H
+#define MOAT_APP_CONFLICT_H
+
+#include "app/first.h"
+#include "member/member.h"
+
+#define CONFLICT_REASON "MEMBER IS NOT IN ITS CONFIGURED CLUSTER" /* for /health */
+
+/* Compare the opened member with the configuration. RC_FOREIGN: the member must not start.
+ *
+ * A single member whose configuration names a cluster starts and logs an error, because the other
+ * members may be added later. f->split is set if that cluster is already running without it. */
+MUST_USE enum rc conflict_check(struct first *f, struct member *m, struct err *err);
+
+#endif
