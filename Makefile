@@ -43,6 +43,7 @@ test: setup ## build and run all tests, or those with a word in their name: make
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
 	@tools/peers
+	@tools/previous-release
 	@tools/test $(ONLY)
 
 test-clients: packages := test
@@ -67,6 +68,7 @@ soak: setup ## the long runs: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, 
 	@$(configure)
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
+	@tools/previous-release
 	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-20000} MOAT_SSH_BITS=all MOAT_TIMEOUT_FACTOR=100 tools/test
 	@build/tests/sim/moat-cluster --once --seeds $${MOAT_CLUSTER_SEEDS:-5000} --resume build/soak.seed
 	@tools/isolated tests/powerloss/run 5000

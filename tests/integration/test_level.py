@@ -39,7 +39,7 @@ def single(scratch):
 @test("a new cluster reaches the newest level by itself once its last founder has started")
 def late_founder(scratch):
     cluster = Cluster(scratch)
-    first, second, late = cluster.members[:3]
+    first, second, late = cluster.members[0], cluster.members[1], cluster.members[2]
     cluster.start_member(first, second)
     has(ctl(first, "level"), "Cluster level 3", "(not started)  not connected")
     has(ctl(first, "level", "raise", "4", status=1), "is not connected")

@@ -90,7 +90,7 @@ def rolling(scratch):
 @test("the level is raised once all members are upgraded; then the release before neither starts nor joins")
 def raised(scratch):
     cluster = Cluster(scratch, kind=Installed).start()
-    first, second, third = cluster.members[:3]
+    first, second, third = cluster.members[0], cluster.members[1], cluster.members[2]
     cluster.client(first).put(b"a", b"1")
     has(refused_raise(first), "does not report a cluster level")
     install(cluster, first, MOAT)
@@ -145,7 +145,7 @@ def single(scratch):
 @test("founders of both releases form a cluster, which stays at level 3 when the old one is upgraded")
 def mixed_founders(scratch):
     cluster = Cluster(scratch, kind=Installed)
-    first, second, old = cluster.members[:3]
+    first, second, old = cluster.members[0], cluster.members[1], cluster.members[2]
     first.program = second.program = MOAT
     cluster.start()
     install(cluster, old, MOAT)

@@ -8,7 +8,7 @@ import urllib.request
 import offer
 import sample
 from archive import covers
-from harness import MOAT, check, free_port, has, run, same, test, wait_for
+from harness import MOAT, Scratch, check, free_port, has, run, same, test, wait_for
 
 
 def opens_whole(scratch, name):
@@ -28,6 +28,18 @@ for _name in sample.names():
     test(f"data of {_name} opens whole: keys, history, leases, users, members, alarms")(
         lambda scratch, name=_name: opens_whole(scratch, name)
     )
+
+
+@test("data keeps its cluster level when a newer release opens it")
+def keeps_level(_scratch):
+    for name in sample.names():
+        with Scratch() as own:
+            server, _ = sample.unpack(own, name)
+            server.start()
+            user = ["--user", "root:secret"] if sample.login(server.url) else []
+            status, out, err = run([MOAT, "ctl", "--endpoints", server.url, *user, "level", "-w", "json"])
+            same(status, 0, err.decode())
+            same(json.loads(out)["level"], 4 if name.startswith("level-4") else 3, name)
 
 
 @test("one member with data of a release becomes three, which all answer as it did")
