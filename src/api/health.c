@@ -1,6 +1,7 @@
 /* /health, /livez, /readyz: etcd 3.7's, byte for byte where tools parse them. */
 #include "api/inner.h"
 #include "env/metrics.h"
+#include "member/conflict.h"
 #include "wire/json_encode.h"
 
 #include <stdio.h>
@@ -44,6 +45,8 @@ static const char *known_reason(const struct api *a, const struct rpc_http_reque
         return "ALARM CORRUPT";
     if (is_serializable(req))
         return NULL;
+    if (*member_conflict(a->member))
+        return "DATA CONFLICT";
     return has_leader(a) ? trouble(a) : "RAFT NO LEADER";
 }
 
@@ -57,6 +60,8 @@ static void answer_health(struct api *a, struct rpc_http_request *req, enum etcd
     else if (read != ETCD_OK)
         buf_printf(&reason, "RANGE ERROR:%s", etcd_error_text(read));
     bool healthy = reason.n == 0;
+    if (*member_warning(a->member)) /* also on the side that has a quorum, and stays healthy */
+        buf_printf(&reason, "%s%s", healthy ? "" : ": ", member_warning(a->member));
     out.status = healthy ? 200 : 503;
     buf_printf(&out.body, "{\"health\":\"%s\",\"reason\":", healthy ? "true" : "false");
     json_append_string(&out.body, buf_slice(&reason));
@@ -104,6 +109,8 @@ static const char *check_corruption(const struct api *a, const struct asked *ask
 
 static const char *check_linearizable(const struct api *a, const struct asked *asked)
 {
+    if (*member_conflict(a->member))
+        return member_conflict(a->member);
     const char *known = has_leader(a) ? trouble(a) : etcd_error_text(ETCD_NO_LEADER);
     return known || asked->read == ETCD_OK ? known : etcd_error_text(asked->read);
 }

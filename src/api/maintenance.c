@@ -2,6 +2,7 @@
 #include "api/inner.h"
 #include "env/metrics.h"
 #include "kv/hash.h"
+#include "member/conflict.h"
 #include "wire/raft_request.h"
 
 #include <inttypes.h>
@@ -36,13 +37,15 @@ static void status_errors(const struct api *a, struct rpc_call *call,
                           struct pb_status_response *out)
 {
     const struct alarms *alarms = state_alarms(a->state);
-    out->errors = arena_alloc(&call->arena, (alarms->n + 2) * sizeof(*out->errors));
+    out->errors = arena_alloc(&call->arena, (alarms->n + 3) * sizeof(*out->errors));
     if (out->leader == 0)
         out->errors[out->errors_n++] = slice_str(etcd_error_text(ETCD_NO_LEADER));
     for (size_t i = 0; i < alarms->n; i++)
         out->errors[out->errors_n++] = alarm_text(call, &alarms->v[i]);
     if (!member_has_room(a->member))
         out->errors[out->errors_n++] = slice_str(etcd_error_text(ETCD_NO_SPACE));
+    if (*member_warning(a->member))
+        out->errors[out->errors_n++] = slice_str(member_warning(a->member));
 }
 
 void serve_status(void *arg, struct rpc_call *call, struct slice message)

@@ -1,6 +1,7 @@
 #include "api/readiness.h"
 
 #include "api/inner.h"
+#include "member/conflict.h"
 #include "state/check.h"
 
 #define WAIT_NS_MAX ((uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS)
@@ -50,11 +51,12 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
 }
 
 /* gRPC's health service does not read the state. Status shows operators how far a restarted member
- * has come, and that a new cluster has no leader. */
+ * has come, that a new cluster has no leader, and why a member is in conflict. */
 static bool is_exempt(const struct api *a, const struct rpc_call *call)
 {
     if (is_method(call, METHOD_STATUS))
-        return member_has_joined(a->member) || readiness_is_founding(a);
+        return member_has_joined(a->member) || readiness_is_founding(a) ||
+               *member_conflict(a->member);
     return is_method(call, METHOD_HEALTH_CHECK) || is_method(call, METHOD_HEALTH_LIST) ||
            is_method(call, METHOD_HEALTH_WATCH);
 }
@@ -68,6 +70,8 @@ static bool allows_call(const struct api *a, const struct rpc_call *call, struct
 
 const char *readiness_explain(struct api *a)
 {
+    if (*member_conflict(a->member))
+        return member_conflict(a->member);
     const char *voters = quorum_leader(a->quorum) == 0 ? api_explain_voters(a) : NULL;
     return voters ? voters
                   : "this member has not caught up with the leader since it started; try again "
@@ -85,7 +89,8 @@ static void retry_later(struct api *a)
 bool readiness_defers(void *arg, struct rpc_call *call, struct slice message, uint64_t waited_ns)
 {
     struct api *a = arg;
-    if (a->readiness.all || a->readiness.stopping || waited_ns >= WAIT_NS_MAX)
+    if (a->readiness.all || a->readiness.stopping || waited_ns >= WAIT_NS_MAX ||
+        *member_conflict(a->member))
         return false;
     if (allows_call(a, call, message) || (call->needs_leader && quorum_leader(a->quorum) == 0))
         return false;
@@ -98,7 +103,7 @@ static enum etcd_error error_for(const struct api *a, const struct rpc_call *cal
                                  struct slice message)
 {
     const struct wire_method *spec = call->method->spec;
-    if (spec->leader && quorum_leader(a->quorum) == 0)
+    if ((spec->leader && quorum_leader(a->quorum) == 0) || *member_conflict(a->member))
         return ETCD_NO_LEADER;
     bool reads = spec->repeatable || spec->leader || is_local_read(call, message);
     return reads ? ETCD_TIMEOUT : ETCD_NOT_PROPOSED;
@@ -164,10 +169,10 @@ void readiness_init(struct api *a)
 
 void readiness_turn(struct api *a)
 {
-    if (a->readiness.all || member_service(a->member) != MEMBER_SERVES_ALL)
-        return;
-    a->readiness.all = true;
-    retry_all(a);
+    bool before = a->readiness.all;
+    a->readiness.all = member_service(a->member) == MEMBER_SERVES_ALL;
+    if (a->readiness.all && !before)
+        retry_all(a);
 }
 
 void readiness_stop(struct api *a)

@@ -26,6 +26,7 @@ struct member {
     struct wal *wal;
     struct compactor *compactor;
     struct compare *compare;
+    struct conflict *conflict;
     struct list observers;
 
     struct waiting waiting; /* proposals that wait for room */
@@ -159,7 +160,8 @@ enum member_message {
     MEMBER_MESSAGE_ASK,          /* struct member_ask */
     MEMBER_MESSAGE_ANSWER,
     MEMBER_MESSAGE_HASH, /* compare.h */
-    MEMBER_MESSAGE_HASHED
+    MEMBER_MESSAGE_HASHED,
+    MEMBER_MESSAGE_LINEAGE /* lineage.h */
 };
 
 /* level.c */

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "env/metrics.h"
 #include "member/address.h"
+#include "member/conflict.h"
 #include "state/entry.h"
 #include "state/lessor.h"
 #include "state/members.h"
@@ -119,6 +120,18 @@ static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
     const struct member *m = arg;
     if (m->opt.on_snapshot)
         m->opt.on_snapshot(m->opt.arg, leader, index);
+}
+
+static void on_mark(void *arg)
+{
+    const struct member *m = arg;
+    conflict_marked(m->conflict);
+}
+
+static void on_conflict(void *arg, uint64_t from, enum quorum_conflict kind)
+{
+    const struct member *m = arg;
+    conflict_found(m->conflict, from, kind);
 }
 
 /* ---- What the state machine says ---- */
@@ -261,6 +274,8 @@ static struct quorum *make_quorum(struct member *m)
                                                .removes = voters_removed_by,
                                                .wake = on_wake,
                                                .on_snapshot = on_snapshot,
+                                               .on_mark = on_mark,
+                                               .on_conflict = on_conflict,
                                                .on_fatal = on_fatal});
 }
 
@@ -313,6 +328,8 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
                                                     .restored = restored->restored,
                                                     .installed = restored->installed},
                           err);
+    if (rc == RC_OK)
+        rc = conflict_start(m->conflict, err);
     if (rc == RC_OK && restored->restored)
         rc = know_log(m, err);
     if (rc == RC_OK)
@@ -385,6 +402,7 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
         (void)take_noted_address(m);
         if (restored.restored)
             take_beginning(m);
+        m->conflict = conflict_new(m, restored.restored, stop_for);
         m->quorum = make_quorum(m);
         rc = open_log(m, &restored, err);
     }
@@ -453,6 +471,7 @@ void member_stop(struct member *m)
     if (m->wal && !m->stopped[0]) {
         propose_waiting(m); /* clients that went may have left proposals: keys of locks, leases */
         quorum_flush(m->quorum);
+        conflict_flush(m->conflict);
         worker_drain(m->env->workers, QUEUE_WAL);
         quorum_finish(m->quorum);
         enum rc rc = state_sync(m->state);
@@ -474,9 +493,11 @@ void member_free(struct member *m)
     timer_stop(m->env->timers, &m->expiry.look);
     compactor_free(m->compactor);
     compare_free(m->compare);
+    conflict_halt(m->conflict);
     quorum_free(m->quorum);
     if (m->wal)
         wal_close(m->wal);
+    conflict_free(m->conflict);
     state_free(m->state);
     map_fini(&m->away);
     buf_fini(&m->doubt.proposals);

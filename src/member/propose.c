@@ -2,6 +2,7 @@
  * is reported. */
 #include "base/must.h"
 #include "env/metrics.h"
+#include "member/conflict.h"
 #include "member/inner.h"
 #include "state/alarm.h"
 
@@ -321,6 +322,7 @@ bool propose_applied(struct member *m, const struct wal_entry *e, struct member_
     }
     uint64_t took_ns = m->applying_ns;
     m->applying_ns = 0;
+    conflict_applied(m->conflict, e);
     voters_follow(m);
     list_each (item, &m->observers) {
         struct member_observer *o = CONTAINER_OF(item, struct member_observer, link);

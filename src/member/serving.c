@@ -1,5 +1,6 @@
 #include "member/serving.h"
 
+#include "member/conflict.h"
 #include "member/inner.h"
 #include "state/members.h"
 
@@ -58,6 +59,8 @@ static bool finds_no_leader(const struct member *m)
 
 enum member_service member_service(const struct member *m)
 {
+    if (*member_conflict(m))
+        return member_has_joined(m) ? MEMBER_SERVES_LOCAL_READS : MEMBER_SERVES_NOTHING;
     if (m->serving.all)
         return MEMBER_SERVES_ALL;
     return member_has_joined(m) && finds_no_leader(m) ? MEMBER_SERVES_LOCAL_READS

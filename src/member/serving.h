@@ -24,7 +24,8 @@ enum member_service {
     MEMBER_SERVES_ALL
 };
 
-/* MEMBER_SERVES_ALL is final. It begins in member_open, or in a member_turn that returns true. */
+/* MEMBER_SERVES_ALL begins in member_open, or in a member_turn that returns true. Only a conflict
+ * with another member (conflict.h) interrupts it. */
 enum member_service member_service(const struct member *m);
 
 /* Does the state contain this member's admission, and all that was acknowledged before? */

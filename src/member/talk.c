@@ -1,6 +1,7 @@
 /* What this member says to others and hears from them, for whoever has the connections. */
 #include "base/rd.h"
 #include "member/compare.h"
+#include "member/conflict.h"
 #include "state/members.h"
 
 enum rc member_receive(struct member *m, uint64_t from, struct slice message, struct err *err)
@@ -10,10 +11,14 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
     enum rc rc;
     if (m->stopped[0])
         return RC_OK;
-    if (message.n > 0 && message.p[0] < MEMBER_MESSAGE_FORWARD)
-        return quorum_receive(m->quorum, from, message, err);
     unsigned kind = rd_u8(&r);
-    if (kind == MEMBER_MESSAGE_FORWARD || kind == MEMBER_MESSAGE_REFUSED)
+    if (kind != MEMBER_MESSAGE_LINEAGE && !conflict_admits(m->conflict, from))
+        return RC_OK;
+    if (message.n > 0 && kind < MEMBER_MESSAGE_FORWARD)
+        return quorum_receive(m->quorum, from, message, err);
+    if (kind == MEMBER_MESSAGE_LINEAGE)
+        rc = conflict_receive(m->conflict, from, r.in);
+    else if (kind == MEMBER_MESSAGE_FORWARD || kind == MEMBER_MESSAGE_REFUSED)
         rc = forward_receive(m, from, kind, r.in, &why);
     else if (kind == MEMBER_MESSAGE_HASH || kind == MEMBER_MESSAGE_HASHED)
         rc = compare_receive(m->compare, from, kind, r.in);
@@ -29,6 +34,7 @@ void member_connected(struct member *m, uint64_t to, bool up)
 {
     asks_repeat(m, to);
     quorum_connected(m->quorum, to, up);
+    conflict_connected(m->conflict, to, up);
     if (up)
         forward_doubt(m);
 }
@@ -36,6 +42,7 @@ void member_connected(struct member *m, uint64_t to, bool up)
 void member_accepted(struct member *m, uint64_t from)
 {
     asks_repeat(m, from);
+    conflict_accepted(m->conflict, from);
     quorum_accepted(m->quorum, from);
     forward_doubt(m); /* a refusal may have been lost */
 }

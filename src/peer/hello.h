@@ -18,7 +18,7 @@
 
 /* Versions of the protocol that this moat speaks. */
 #define PEER_VERSION_OLDEST 1u
-#define PEER_VERSION_NEWEST 1u
+#define PEER_VERSION_NEWEST 2u
 
 struct peer_hello {
     unsigned oldest, newest; /* versions */

@@ -56,10 +56,16 @@ void driver_keep(struct quorum *q, enum wal_entry_kind kind, uint64_t term, stru
     wal_append(q->wal, &entry, 1);
 }
 
+static void put_mark(struct quorum *q, struct buf *barrier)
+{
+    buf_append_u64(barrier, rng_u64(q->env->rng) | 1);
+}
+
 /*~ 5. Take over new entries, into the tail and into the log. For an entry that was proposed here,
  * batch points at its proposal, whose body moves without a copy; other entries are copied. */
 static void keep_entries(struct quorum *q, const struct raft_update *u, bool submission)
 {
+    bool marked = false;
     truncate_tail(q, u->entries.index);
     for (unsigned i = 0; i < u->entries.n; i++) {
         const struct raft_entry *e = &u->entries.batch[i];
@@ -71,13 +77,18 @@ static void keep_entries(struct quorum *q, const struct raft_update *u, bool sub
             ctx = p->ctx;
             q->proposal_bytes -= body.n;
             *p = (struct proposal){0};
+        } else if (e->type == RAFT_BARRIER && q->raft.state == RAFT_LEADER) {
+            put_mark(q, &body);
         } else {
             buf_append(&body, e->buf.base, e->buf.len);
         }
+        marked = marked || e->type == RAFT_BARRIER;
         driver_keep(q, (enum wal_entry_kind)e->type, e->term, &body, ctx);
     }
     if (!submission) /* the core's own barrier, or what receive.c made */
         raft_free(u->entries.batch[0].batch);
+    if (marked && q->opt.on_mark)
+        q->opt.on_mark(q->opt.arg);
 }
 
 /* R1: a new term or vote goes into the log before the entries that come with it, and no message
@@ -162,13 +173,13 @@ static void step(struct quorum *q, struct raft_event *event)
 
 void driver_step(struct quorum *q, struct raft_event *event)
 {
-    struct buf nothing = {0};
+    struct buf barrier = {0};
     if (!q->failed)
         step(q, event);
     if (!q->failed && q->lacks_barrier && quorum_is_leader(q)) {
         q->lacks_barrier = false;
-        buf_append_u64(&nothing, 0);
-        driver_submit(q, WAL_BARRIER, &nothing);
+        put_mark(q, &barrier);
+        driver_submit(q, WAL_BARRIER, &barrier);
     }
 }
 

@@ -2,7 +2,7 @@
  *
  * This drives the core of libraft 0.22.1, raft_step(), which takes an event and returns an update,
  * without I/O or a clock of its own. Only this folder calls raft_*, and only driver.c steps the
- * core. The core is safe only under the rules R1 … R15. Each stands for a bug that was reproduced
+ * core. The core is safe only under the rules R1 … R16. Each stands for a bug that was reproduced
  * in simulation; the rules are written beside the code that keeps them, and listed in
  * docs/ARCHITECTURE.md (Consensus).
  *
@@ -39,6 +39,12 @@ struct quorum_beginning {
     struct slice command; /* the first one; may be empty */
 };
 
+/* What another member's message has proved about its log. */
+enum quorum_conflict {
+    QUORUM_LOG_DIFFERS, /* it leads, with another entry where this member has a committed one */
+    QUORUM_LOG_SHRANK   /* it lacks entries that it has confirmed in this term */
+};
+
 struct quorum_options {
     struct env *env;
     uint64_t member_id;
@@ -71,6 +77,11 @@ struct quorum_options {
     /* The leader no longer has the entries that this member lacks, but a snapshot up to this index
      * or a later one. Repeated until they are here. May be NULL. */
     void (*on_snapshot)(void *arg, uint64_t leader, uint64_t index);
+    /* The log has a new mark (quorum_mark_of). Whatever the callee says to a member is sent before
+     * that entry. May be NULL. */
+    void (*on_mark)(void *arg);
+    /* The message that proves it has been dropped. May be NULL. */
+    void (*on_conflict)(void *arg, uint64_t from, enum quorum_conflict kind);
     /* The core or the log failed in a way that must end the process (R11). */
     void (*on_fatal)(void *arg, const char *sentence);
 };
@@ -195,6 +206,21 @@ uint64_t quorum_term(const struct quorum *q);
 uint64_t quorum_applied(const struct quorum *q);
 uint64_t quorum_committed(const struct quorum *q);
 size_t quorum_pending_bytes(const struct quorum *q); /* of proposals not applied yet */
+
+/* ---- Comparing logs ---- */
+
+/* A leader begins its term with a barrier that holds a random number, the mark of that term. 0: the
+ * entry has no mark. */
+uint64_t quorum_mark_of(const struct wal_entry *e);
+/* Visit the marks of the entries that are not applied yet, from that index on. */
+void quorum_each_mark(const struct quorum *q, uint64_t from,
+                      void (*visit)(void *arg, const struct wal_entry *e, uint64_t mark),
+                      void *arg);
+/* False if the committed entry with this index is known to have another term. */
+bool quorum_agrees(const struct quorum *q, uint64_t index, uint64_t term);
+bool quorum_is_voter(const struct quorum *q, uint64_t id); /* by the configuration in force */
+uint64_t quorum_last_index(const struct quorum *q);
+uint64_t quorum_applied_term(const struct quorum *q);
 
 void quorum_check(const struct quorum *q);
 

@@ -1,5 +1,5 @@
 /* Messages from other members, on their way to the core. It trusts them more than they deserve, so
- * R5, R6, R7, and R12 to R14 are kept here. */
+ * R5, R6, R7, R12 to R14, and R16 are kept here. */
 #include "base/mem.h"
 #include "base/must.h"
 #include "quorum/link.h"
@@ -18,6 +18,13 @@ static void step(struct quorum *q, struct raft_message *m, enum answer answer)
     q->answer = ANSWER_GIVEN;
 }
 
+static enum rc report_conflict(const struct quorum *q, uint64_t from, enum quorum_conflict kind)
+{
+    if (q->opt.on_conflict)
+        q->opt.on_conflict(q->opt.arg, from, kind);
+    return RC_OK;
+}
+
 /* ---- Entries ---- */
 
 static enum rc check_entries(const struct quorum *q, const struct raft_message *m, struct err *err)
@@ -34,6 +41,18 @@ static enum rc check_entries(const struct quorum *q, const struct raft_message *
                            (unsigned long long)(a->prev_log_index + 1 + i), why.text);
     }
     return RC_OK;
+}
+
+/* R5: the leader of our term, or of a later one, has every committed entry, unless some member has
+ * lost data. The core cannot check entries that are skipped, and would end the process for others.
+ */
+static bool agrees_with_committed(const struct quorum *q, const struct raft_append_entries *a)
+{
+    uint64_t committed = raft_commit_index(&q->raft);
+    bool agrees = quorum_agrees(q, a->prev_log_index, a->prev_log_term);
+    for (unsigned i = 0; agrees && i < a->n_entries && a->prev_log_index + i < committed; i++)
+        agrees = quorum_agrees(q, a->prev_log_index + 1 + i, a->entries[i].term);
+    return agrees;
 }
 
 /* R5: the core would append committed entries again if it has forgotten them. They are the same
@@ -135,6 +154,8 @@ static enum rc receive_append(struct quorum *q, struct raft_message *m, bool ans
         return rc;
     if (a->term < raft_current_term(&q->raft)) {
         answer = answered ? ANSWER_STALE : ANSWER_NONE;
+    } else if (!agrees_with_committed(q, a)) {
+        return report_conflict(q, m->server_id, QUORUM_LOG_DIFFERS);
     } else {
         skip_committed(q, a);
         skip_known(q, a);
@@ -240,6 +261,15 @@ static void meet_follower(struct quorum *q, uint64_t id, const struct raft_appen
     link_queue(q, &m);
 }
 
+/* R16: streams are ordered (R4), so a follower's log never ends before what it has confirmed in
+ * this term, unless it has lost data. The core would ignore that for ever, or fail an assertion. */
+static bool has_shrunk(const struct quorum *q, uint64_t from,
+                       const struct raft_append_entries_result *r)
+{
+    return quorum_is_leader(q) && r->term == raft_current_term(&q->raft) && r->rejected > 0 &&
+           r->rejected != UINT64_MAX && r->last_log_index < quorum_match(q, from);
+}
+
 static void receive_answer(struct quorum *q, uint64_t from,
                            const struct raft_append_entries_result *r)
 {
@@ -279,6 +309,8 @@ static enum rc receive_core(struct quorum *q, struct raft_message *m, bool answe
         rc = check_leader(q, m, m->install_snapshot.term, err);
         if (rc != RC_OK)
             return rc;
+        if (!quorum_agrees(q, m->install_snapshot.last_index, m->install_snapshot.last_term))
+            return report_conflict(q, m->server_id, QUORUM_LOG_DIFFERS);
         if (m->install_snapshot.last_index <= raft_commit_index(&q->raft)) {
             /* The core is to say that it has that, and so it has: all that is committed. */
             m->install_snapshot.last_index = raft_commit_index(&q->raft);
@@ -295,6 +327,8 @@ static enum rc receive_core(struct quorum *q, struct raft_message *m, bool answe
             return RC_OK;
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
+        if (has_shrunk(q, m->server_id, &m->append_entries_result))
+            return report_conflict(q, m->server_id, QUORUM_LOG_SHRANK);
         receive_answer(q, m->server_id, &m->append_entries_result);
         break;
     case RAFT_TIMEOUT_NOW:

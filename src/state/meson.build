@@ -7,7 +7,7 @@ state_lib = static_library('state', files(
   'downgrade.c',
   'entry.c',
   'flush.c',
-  'lease.c',
+  'history.c', 'lease.c',
   'leases.c',
   'lessor.c',
   'level.c',

@@ -1,21 +1,32 @@
 """A member whose data differ from the others' is found."""
 
-from cluster import TOKEN, Cluster
+from cluster import Cluster
 from harness import check, has, run, same, test, wait_for
-from test_restored import restore
+
+
+def sealed(value):
+    """The stored pair a=value of revision 2, with its CRC32C (docs/formats/store.md)."""
+    pair = b"\x0a\x01a\x10\x02\x18\x02\x20\x01\x2a\x04" + value
+    crc = 0xFFFFFFFF
+    for byte in pair:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    return pair + (crc ^ 0xFFFFFFFF).to_bytes(4, "little")
 
 
 def differing(scratch, *flags):
-    """Three members, not started; the last has another value at the same revision."""
-    for value in ("good", "evil"):
-        source = Cluster(scratch, 1).start()
-        source.ctl()("put", "a", value)
-        source.ctl()("snapshot", "save", scratch.sub(value))
-        source.kill()
-    cluster = Cluster(scratch, 3, *flags)
-    for member, value in zip(cluster.members, ("good", "good", "evil")):
-        who = member.flags[: member.flags.index("--initial-cluster-state")]
-        restore(member, scratch.sub(value), *who, "--initial-cluster-token", TOKEN)
+    """Three members, stopped; the last has another value at the same revision."""
+    cluster = Cluster(scratch, 3, *flags).start()
+    cluster.ctl()("put", "a", "good")
+    cluster.caught_up(*cluster.members)
+    for member in cluster.members:
+        member.stop()
+    with open(cluster.members[-1].data + "/moat/db", "r+b") as db:
+        stored = db.read()
+        check(sealed(b"good") in stored, "the pair is not in the database")
+        db.seek(0)
+        db.write(stored.replace(sealed(b"good"), sealed(b"evil")))
     return cluster
 
 

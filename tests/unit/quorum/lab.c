@@ -99,6 +99,13 @@ static void wake(void *arg, uint64_t to)
     l->wakes++;
 }
 
+static void on_conflict(void *arg, uint64_t from, enum quorum_conflict kind)
+{
+    struct lab *l = arg;
+    (void)from;
+    l->conflicts[kind]++;
+}
+
 static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
 {
     struct lab *l = arg;
@@ -142,6 +149,7 @@ enum rc lab_start(struct lab *l)
                                                     .removes = removes,
                                                     .wake = wake,
                                                     .on_snapshot = on_snapshot,
+                                                    .on_conflict = on_conflict,
                                                     .on_fatal = on_fatal});
     const struct wal_options opt = {.env = &l->env,
                                     .dir = "/wal",

@@ -44,6 +44,7 @@ struct lab {
     unsigned wal_errors;
     unsigned wakes;
     char refused[ERR_TEXT_MAX]; /* why the last message was */
+    unsigned conflicts[2];      /* by enum quorum_conflict */
     uint64_t lacks;             /* an entry that only the leader's snapshot has; 0: none */
     void (*on_drop)(struct lab *l, void *ctx); /* may be NULL */
     void (*on_apply)(struct lab *l);           /* the last of seen; may be NULL */

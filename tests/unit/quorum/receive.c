@@ -13,7 +13,8 @@
 
 static struct lab lab;
 
-/* A message of member 2's with entries of these kinds behind prev, all of one term. */
+/* A message of member 2's with entries of these kinds behind prev. Those that are committed
+ * here have their real term. */
 static void append_kinds(struct lab *l, uint64_t term, uint64_t prev, uint64_t prev_term,
                          const enum wal_entry_kind *kinds, unsigned n)
 {
@@ -24,7 +25,9 @@ static void append_kinds(struct lab *l, uint64_t term, uint64_t prev, uint64_t p
     message_encode(&m, &message);
     for (unsigned i = 0; i < n; i++) {
         struct slice body = kinds[i] == WAL_CHANGE ? l->snap.conf : SLICE_LIT("x");
-        message_put_entry(&message, &(struct wal_entry){prev + 1 + i, term, kinds[i], body});
+        uint64_t index = prev + 1 + i;
+        uint64_t own = index <= l->snap.index ? wal_term(l->wal, index) : term;
+        message_put_entry(&message, &(struct wal_entry){index, own, kinds[i], body});
     }
     lab_receive_bytes(l, 2, &message);
 }
@@ -338,15 +341,55 @@ static void a_snapshot_is_asked_for_when_it_is_lacking(void **state)
     l->lacks = 0;
     lab_append(l, quorum_term(l->quorum) + 1, 10, l->snap.term, 11, "committed");
     lab_run(l);
-    for (uint64_t index = 9; index <= 11; index++) { /* they are here, whatever it says of them */
+    for (uint64_t index = 9; index <= 11; index++) { /* they are here */
         m.install_snapshot.term = quorum_term(l->quorum);
         m.install_snapshot.last_index = index;
+        m.install_snapshot.last_term = wal_term(l->wal, index);
         lab_receive(l, 1, &m);
         assert_int_equal(l->lacks, 0);
         lab_hear(l, 1, 4096, &t);
         assert_int_equal(only_result(&t)->last_log_index, 11);
         lab_forget(&t);
     }
+    lab_fini(l);
+}
+
+/* R5: some member has lost data, and has helped to elect this leader. */
+static void a_leader_that_contradicts_committed_entries_is_ignored(void **state)
+{
+    (void)state;
+    struct lab *l = lab_one_of_three(&lab);
+    uint64_t term = quorum_term(l->quorum);
+    struct raft_message m = {.type = RAFT_INSTALL_SNAPSHOT};
+    m.install_snapshot =
+        (struct raft_install_snapshot){.term = term + 1, .last_index = 9, .last_term = term + 1};
+    lab_receive(l, 2, &m);
+    lab_append(l, term + 1, 7, l->snap.term, 8, "another entry 8");
+    lab_append(l, term + 1, 10, term + 1, 11, "after another entry 10");
+    lab_run(l);
+    assert_int_equal(l->conflicts[QUORUM_LOG_DIFFERS], 3);
+    assert_int_equal(quorum_term(l->quorum), term);
+    assert_int_equal(wal_next_index(l->wal), 11);
+    assert_int_equal(l->fatals, 0);
+    lab_fini(l);
+}
+
+/* R16 */
+static void a_follower_that_lacks_what_it_has_confirmed_is_reported(void **state)
+{
+    (void)state;
+    struct lab *l = lab_one_of_three(&lab);
+    struct raft_message m = {.type = RAFT_APPEND_ENTRIES_RESULT};
+    lab_lead(l);
+    lab_confirm(l, 1, 11);
+    m.append_entries_result = (struct raft_append_entries_result){
+        .term = quorum_term(l->quorum), .rejected = 12, .last_log_index = 11};
+    lab_receive(l, 1, &m);
+    assert_int_equal(l->conflicts[QUORUM_LOG_SHRANK], 0);
+    m.append_entries_result.rejected = 11;
+    m.append_entries_result.last_log_index = 5;
+    lab_receive(l, 1, &m);
+    assert_int_equal(l->conflicts[QUORUM_LOG_SHRANK], 1);
     lab_fini(l);
 }
 
@@ -461,6 +504,8 @@ int main(void)
         cmocka_unit_test(votes_count_for_candidates_only),
         cmocka_unit_test(a_second_leader_of_our_term_is_refused),
         cmocka_unit_test(a_snapshot_is_asked_for_when_it_is_lacking),
+        cmocka_unit_test(a_leader_that_contradicts_committed_entries_is_ignored),
+        cmocka_unit_test(a_follower_that_lacks_what_it_has_confirmed_is_reported),
         cmocka_unit_test(a_commit_is_not_answered),
         cmocka_unit_test(a_term_is_confirmed_only_while_it_is_ours),
         cmocka_unit_test(a_follower_is_told_from_where_it_may_read),

@@ -1,0 +1,201 @@
+"""An operator gives members the wrong data. Two histories never merge, and lost data never votes."""
+
+import json
+import os
+import shutil
+
+from cluster import TOKEN, Cluster
+from harness import MOAT, check, has, run, same, test, wait_for
+from test_restored import restore
+
+QUICK = ("--heartbeat-interval", "50", "--election-timeout", "500")
+WAIT_S = 60
+LOST = "has already been bootstrapped and has lost data"
+DIFFERENT = "have different histories"
+
+
+def sightings(member):
+    """The run of each other member that this one has recorded (docs/formats/runs.md)."""
+    try:
+        with open(os.path.join(member.data, "moat/wal/runs"), "rb") as file:
+            record = file.read()
+    except FileNotFoundError:
+        return {}
+    start = 41 + 16 * record[40] + 1
+    rows = [record[at : at + 16] for at in range(start, len(record), 32)]
+    return {int.from_bytes(row[:8], "little"): int.from_bytes(row[8:], "little") for row in rows}
+
+
+def seen_by_all(cluster, member, number=1):
+    wanted = cluster.member_id(member)
+    for other in cluster.alive():
+        if other is not member:
+            wait_for(lambda o=other: sightings(o).get(wanted, 0) >= number, WAIT_S, "a sighting")
+
+
+def running(scratch):
+    cluster = Cluster(scratch, 3, *QUICK).start()
+    for member in cluster.members:
+        seen_by_all(cluster, member)
+    cluster.client(cluster.members[0]).put(b"old", b"1")
+    cluster.caught_up(*cluster.members)
+    return cluster
+
+
+def health(member):
+    return json.loads(run(["curl", "-sm20", member.url + "/health"])[1])
+
+
+def says(member, text):
+    """It says so in its log, in /health and to moat ctl."""
+    wait_for(lambda: text in member.log(), WAIT_S, f"{member.name} to log the conflict")
+    wait_for(lambda: text in json.dumps(health(member)), WAIT_S, f"the /health of {member.name}")
+    _, out, err = run([MOAT, "ctl", "--endpoints", member.url, "endpoint", "status"])
+    has((out + err).decode(), text, "moat ctl member remove")
+
+
+def is_unhealthy(member):
+    wait_for(lambda: health(member)["health"] == "false", WAIT_S, f"{member.name} to be unhealthy")
+
+
+def ends_as_lost(member, cause):
+    same(member.process.wait(WAIT_S), 1, member.log())
+    has(member.log(), LOST, cause, "moat ctl member remove")
+
+
+def value(cluster, member, key):
+    return [kv.value for kv in cluster.client(member).range(key).kvs]
+
+
+def restore_with_old_flags(member, snapshot):
+    shutil.rmtree(member.data)
+    identity = member.flags[: member.flags.index("--initial-cluster-state")]
+    restore(member, snapshot, *identity, "--initial-cluster-token", TOKEN)
+
+
+@test("a cluster that two empty members found again does not serve beside the third, old member")
+def founded_again(scratch):
+    cluster = running(scratch)
+    first, second, third = cluster.members[0], cluster.members[1], cluster.members[2]
+    third.stop()
+    cluster.lose_data(first)
+    cluster.lose_data(second)
+    cluster.start_member(first, second)
+    cluster.client(first).put(b"new", b"x")
+    cluster.caught_up(first, second)
+    third.spawn()
+    for member in cluster.members:
+        says(member, DIFFERENT)
+        is_unhealthy(member)
+    third.stop()
+    cluster.caught_up(first, second)
+    same(value(cluster, second, b"new"), [b"x"])
+    cluster.kill()
+    status, _, err = run([MOAT, "recover", "take", "--data-dir", third.data, "--yes"])
+    same(status, 0, err.decode())
+    cluster.start_member(third)
+    same((value(cluster, third, b"old"), value(cluster, third, b"new")), ([b"1"], []))
+
+
+@test("a member with an empty disk elects nobody, also after a restart, and the write survives")
+def empty_disk(scratch):
+    cluster = running(scratch)
+    first, second, third = cluster.members[0], cluster.members[1], cluster.members[2]
+    lost = cluster.member_id(second)
+    third.stop()
+    cluster.leader()
+    cluster.client(first).put(b"precious", b"x")
+    first.kill()
+    cluster.lose_data(second)
+    second.start()
+    third.spawn()
+    ends_as_lost(second, "empty data directory")
+    says(third, f"member {lost:x} has lost data")
+    third.stop()
+    has(second.sentence(), LOST)
+    cluster.start_member(first, third)
+    same(value(cluster, third, b"precious"), [b"x"])
+    cluster.members.remove(second)
+    cluster.ctl()("member", "remove", f"{lost:x}")
+    wait_for(lambda: health(third) == {"health": "true", "reason": ""}, WAIT_S, "a clean report")
+
+
+def back_to_a_copy(scratch, cluster, member):
+    """Returns a function that puts back the member's directory as it is now."""
+    copy = scratch.sub("copy")
+    member.stop()
+    shutil.copytree(member.data, copy)
+    cluster.start_member(member)
+    seen_by_all(cluster, member, 2)
+
+    def put_back():
+        cluster.lose_data(member)
+        os.rename(copy, member.data)
+
+    return put_back
+
+
+@test("a follower on an older copy of its directory stops with the cause, and the others go on")
+def older_copy(scratch):
+    cluster = running(scratch)
+    follower = cluster.follower()
+    put_back = back_to_a_copy(scratch, cluster, follower)
+    cluster.client(follower).put(b"later", b"x")
+    put_back()
+    follower.spawn()
+    ends_as_lost(follower, "older copy")
+    for member in cluster.alive():
+        says(member, "has lost data")
+        same(health(member)["health"], "true")
+        cluster.client(member).put(b"still", b"x")
+    cluster.kill()
+    follower.flags.append("--force-new-cluster")
+    cluster.start_member(follower)
+    same(value(cluster, follower, b"old"), [b"1"])
+
+
+@test("an older copy does not elect a member that has missed an acknowledged write")
+def older_copy_and_stale_member(scratch):
+    cluster = running(scratch)
+    first, second, third = cluster.members[0], cluster.members[1], cluster.members[2]
+    put_back = back_to_a_copy(scratch, cluster, second)
+    third.stop()
+    cluster.leader()
+    cluster.client(first).put(b"precious", b"x")
+    first.kill()
+    put_back()
+    second.spawn()
+    third.spawn()
+    ends_as_lost(second, "older copy")
+    cluster.start_member(first)
+    cluster.caught_up(third)
+    same(value(cluster, third, b"precious"), [b"x"])
+
+
+@test("a restored member stays apart from a running cluster, and an old one from a restored quorum")
+def restored(scratch):
+    cluster = running(scratch)
+    first, second, third = cluster.members[0], cluster.members[1], cluster.members[2]
+    snapshot = scratch.sub("snapshot")
+    cluster.ctl(first)("snapshot", "save", snapshot)
+    first.stop()
+    cluster.leader()
+    cluster.client(third).put(b"later", b"x")
+    restore_with_old_flags(first, snapshot)
+    first.spawn()
+    says(first, "this member was restored from a snapshot")
+    is_unhealthy(first)
+    says(second, "the other member was restored from a snapshot")
+    same(health(second)["health"], "true")
+    same(value(cluster, third, b"later"), [b"x"])
+
+    second.stop()
+    restore_with_old_flags(second, snapshot)
+    second.spawn()
+    for member in (first, second):
+        wait_for(lambda m=member: health(m)["health"] == "true", WAIT_S, "the restored quorum")
+    same((value(cluster, first, b"old"), value(cluster, first, b"later")), ([b"1"], []))
+    says(third, DIFFERENT)
+    is_unhealthy(third)
+    cluster.ctl(third)("snapshot", "save", scratch.sub("kept"))
+    check(os.path.getsize(scratch.sub("kept")) > 0, "the old member gives a snapshot")
