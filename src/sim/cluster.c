@@ -133,6 +133,7 @@ void cluster_end_turns(struct cluster *c)
             site_leave(s);
             continue;
         }
+        operator_watch(s);
         note_leader(s);
         note_term(s);
         note_configuration(s);
@@ -357,5 +358,7 @@ void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
         heal(c, EVERYTHING);
     heal(c, MAJORITY);
     heal(c, EVERYTHING);
+    if (rng_chance(&c->rng, 600000))
+        mistakes_run(c);
     cluster_free(c);
 }

@@ -15,12 +15,15 @@
  *     (watchers.h), on every member;
  *   - the cluster level is not raised while a member is too old for it, and no entry of a newer
  *     level is committed before the raise (cluster_level.c);
+ *   - all of this holds while one member at a time returns with the wrong data directory, and no
+ *     member reports a conflict without a cause (cluster_operator.c);
  *   - nobody is told that it was removed who was not.
  *
  * In the end the trouble stops, but as many voters stay down as the cluster can do without: within
  * CLUSTER_HEAL_S each of the other members must take a write and answer a read. Then all run, and
  * have as long again for the same; removed members must have left, and state and configuration must
- * name the same members everywhere. */
+ * name the same members everywhere. After that, the operator may replace the data of any set of
+ * members (cluster_mistakes.c). */
 #ifndef MOAT_SIM_CLUSTER_H
 #define MOAT_SIM_CLUSTER_H
 
@@ -31,6 +34,9 @@
 #define CLUSTER_MEMBERS_MAX 7u
 #define CLUSTER_HEAL_S      30u
 #define CLUSTER_TEXT_MAX    600
+
+/* With what a member returns that has lost its data. */
+enum loss_kind { LOSS_OF_DISK, LOSS_TO_COPY, LOSS_TO_SNAPSHOT, LOSS_WITH_WRONG_STATE, LOSS_KINDS };
 
 struct cluster_options {
     uint64_t seed;
@@ -68,6 +74,9 @@ struct cluster_result {
     uint64_t not_capable;          /* proposals that the level did not allow */
     uint64_t newer_entries;        /* entries that needed the raise */
     uint64_t shut_out;             /* old members that met a raised cluster */
+    uint64_t losses[LOSS_KINDS];
+    uint64_t refused_starts; /* of members that know that they have lost data */
+    uint64_t conflicts;      /* pairs of members that reported different histories */
     uint64_t messages;
     uint64_t bytes; /* of the messages */
     uint64_t sim_ns;

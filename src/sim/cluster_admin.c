@@ -61,17 +61,29 @@ static bool is_settled(struct cluster *c)
     return false;
 }
 
+bool admin_can_lose(struct site *s)
+{
+    struct cluster *c = s->c;
+    return c->errand.field == 0 && voters(c) >= 3 && roster_has(&c->judge.roster, s->links.id) &&
+           is_settled(c);
+}
+
+void admin_remove(struct cluster *c, uint64_t id)
+{
+    want(c, RAFT_REQUEST_MEMBER_REMOVE, id, false);
+}
+
 /* A disk is lost for good. Its member is removed, and comes back as another. */
 static void lose_one(struct cluster *c)
 {
     struct site *s = cluster_pick(c, true);
-    if (!s || voters(c) < 3 || !roster_has(&c->judge.roster, s->links.id) || !is_settled(c))
+    if (!s || !admin_can_lose(s))
         return;
     cluster_say(c, "member %zu loses its disk for good", s->at);
     site_stop(s, true);
     s->lost = true;
     s->start_ns = UINT64_MAX;
-    want(c, RAFT_REQUEST_MEMBER_REMOVE, s->links.id, false);
+    admin_remove(c, s->links.id);
 }
 
 static void choose(struct cluster *c)
@@ -127,7 +139,7 @@ void admin_step(struct cluster *c)
     struct site *s = e->via ? e->via : cluster_pick(c, true);
     if (e->field == 0 && !c->healing && c->changes)
         choose(c);
-    bool there = s && !site_is_still(s) && !s->node.stopped &&
+    bool there = s && !s->lost && !site_is_still(s) && !s->node.stopped &&
                  (c->judge.roster.n == 0 || roster_has(&c->judge.roster, s->links.id));
     if (e->field != 0 && !e->busy && there)
         ask(c, s);

@@ -210,7 +210,7 @@ void clients_meanwhile(struct site *s)
 void clients_step(struct cluster *c)
 {
     struct site *s = cluster_pick(c, true);
-    bool there = s && !site_is_still(s) && !s->node.stopped;
+    bool there = s && !s->lost && !site_is_still(s) && !s->node.stopped;
     if (there)
         s->busy = true;
     if (there)

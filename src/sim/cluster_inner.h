@@ -38,13 +38,24 @@ struct site {
     struct cluster *c;
     size_t at; /* among the sites */
     bool up;
-    bool busy;        /* something has happened to it in this turn */
-    bool lost;        /* the disk is gone for good */
-    bool fails;       /* one of the next writes to it will */
-    bool alone;       /* the next start is with --force-new-cluster */
-    bool installs;    /* the next start is the first on the leader's snapshot */
-    bool stranded;    /* it stays down while the others are healed */
-    bool holds_level; /* it is old, and no raise can be under way (cluster_level.c) */
+    bool busy;            /* something has happened to it in this turn */
+    bool lost;            /* the disk is gone for good */
+    bool fails;           /* one of the next writes to it will */
+    bool alone;           /* the next start is with --force-new-cluster */
+    bool installs;        /* the next start is the first on the leader's snapshot */
+    bool stranded;        /* it stays down while the others are healed */
+    bool holds_level;     /* it is old, and no raise can be under way (cluster_level.c) */
+    bool foreign;         /* its log does not begin as the cluster's does */
+    bool was_among_three; /* its stored configuration has at least three voters */
+    struct site_copy {
+        struct sim_disk *disk; /* NULL: there is no copy */
+        struct storage *storage;
+    } copy;
+    struct checkpoint {
+        uint64_t index;
+        uint64_t hash; /* of the state */
+    } checkpoints[64]; /* by index, while the model does not apply */
+    uint64_t kept_key; /* that it had before it installed a snapshot; 0: none */
     char address[32];
     struct node_links links; /* .id: the member's */
     struct node node;
@@ -149,6 +160,13 @@ struct cluster {
         struct member_proposal proposal;
         bool busy;
     } levels;
+    struct {
+        bool has_erred; /* some member has lost its data */
+        bool unjudged;  /* the model does not apply any more (cluster_mistakes.c) */
+        uint64_t writes;
+        struct quorum_server servers[CLUSTER_MEMBERS_MAX];
+        struct quorum_beginning beginning; /* of a joiner that takes itself for a founder */
+    } losses;
     struct flight flights[CLUSTER_FLIGHTS];
     struct {
         uint64_t term;
@@ -211,6 +229,8 @@ void admin_step(struct cluster *c);
 /* An entry was applied for the first time. */
 void admin_applied(struct cluster *c, struct slice body, const struct state_reply *reply);
 void admin_configured(struct cluster *c, const struct wal_entry *e); /* the same */
+bool admin_can_lose(struct site *s); /* would the others be a quorum, and can they remove it? */
+void admin_remove(struct cluster *c, uint64_t id);
 /* Is no change of the voters under way? */
 bool admin_is_done(struct cluster *c);
 /* What members say of each other is not what is true; NULL: it is. */
@@ -233,7 +253,27 @@ bool levels_greet(struct site *from, struct site *to);
 bool levels_excuse(struct site *s, enum rc rc);
 void levels_applied(struct site *s, const struct state *state, struct slice body, bool first);
 
+/* cluster_operator.c */
+void operator_err(struct site *s); /* if the rules of cluster.h can hold, it loses its data */
+/* Stop the member and replace its data. backup may be NULL. */
+void operator_replace(struct site *s, enum loss_kind kind, struct storage *backup);
+struct storage *operator_back_up(struct site *from); /* for the present members; may be NULL */
+void operator_copy(struct site *s);
+void operator_drop_copy(struct site *s);
+void operator_note_stop(struct site *s);
+void operator_watch(struct site *s); /* after each turn */
+/* Is this the refused start of a member that has lost data? Then it stays down. */
+bool operator_excuse(struct site *s, enum rc rc);
+
+/* cluster_mistakes.c */
+void mistakes_run(struct cluster *c);
+void mistakes_applied(struct site *s, struct state *state, uint64_t index);
+void mistakes_before_install(struct site *s);
+void mistakes_started(struct site *s);
+
 /* cluster_restore.c */
+struct storage *restore_back_up(struct storage *from); /* without members */
+void restore_note_member(struct storage *backup, const struct site *s);
 /* All members are gone, and others begin with this one's data; nothing happens if it is behind. */
 void cluster_restore(struct site *from);
 

@@ -4,6 +4,7 @@
  *
  * A member that joins or is downgraded while a raise may be under way can find itself shut out, and
  * is upgraded then. Every other old member "holds" the level, and must never be disturbed. */
+#include "member/conflict.h"
 #include "member/level.h"
 #include "sim/cluster_inner.h"
 #include "state/entry.h"
@@ -116,7 +117,8 @@ bool levels_excuse(struct site *s, enum rc rc)
 static bool introduce(struct site *s, const struct site *to)
 {
     struct err err = {0};
-    const struct member_support support = member_support(s->node.member, s->links.id);
+    struct member_support support = member_support(s->node.member, s->links.id);
+    support.protocol = is_old(s) || is_old(to) ? 1 : MEMBER_PROTOCOL_LINEAGE;
     enum rc rc = member_check_support(to->node.member, s->links.id, support.level, &err);
     if (rc == RC_OK)
         member_set_support(to->node.member, s->links.id, support);

@@ -8,7 +8,7 @@
 
 void cluster_fail(struct cluster *c, const char *fmt, ...)
 {
-    if (c->out->failed)
+    if (c->out->failed || c->losses.unjudged)
         return;
     va_list args;
     va_start(args, fmt);

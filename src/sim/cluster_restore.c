@@ -34,7 +34,7 @@ static bool copy_lease(void *to, struct slice key, struct slice value)
     return true;
 }
 
-static struct storage *back_up(struct storage *from)
+struct storage *restore_back_up(struct storage *from)
 {
     static const uint8_t nowhere[24];
     const struct storage_op unmark[] = {
@@ -68,24 +68,29 @@ static void forget_log(struct cluster *c)
     memset(c->led, 0, sizeof(c->led));
 }
 
-static void add_member(struct site *s, struct storage *backup)
+void restore_note_member(struct storage *backup, const struct site *s)
 {
-    struct roster *roster = &s->c->judge.roster;
     AUTO(buf_fini) struct buf row = {0};
     uint8_t key[8];
-    site_make(s, s->c->next_member++, NULL, false);
     struct slice url = slice_str(s->address);
     const struct pb_member member = {.id = s->links.id, .peer_urls = &url, .peer_urls_n = 1};
     wire_encode(&wire_member, &member, &row);
     store_u64_big(key, member.id);
     put(backup, TABLE_MEMBER, slice_of(key, sizeof(key)), buf_slice(&row));
-    roster->v[roster->n++] = (struct roster_row){member.id, ROSTER_VOTER};
+}
+
+static void add_member(struct site *s, struct storage *backup)
+{
+    struct roster *roster = &s->c->judge.roster;
+    site_make(s, s->c->next_member++, NULL, false);
+    restore_note_member(backup, s);
+    roster->v[roster->n++] = (struct roster_row){s->links.id, ROSTER_VOTER};
 }
 
 /* The model cannot go back, so the backup must have all that was applied anywhere. */
 static bool is_current(const struct site *s)
 {
-    return s->up && !s->node.stopped && !quorum_is_applying(s->node.quorum) &&
+    return s->up && !s->lost && !s->node.stopped && !quorum_is_applying(s->node.quorum) &&
            s->c->judge.applied > 0 && state_applied(s->node.state) == s->c->judge.applied;
 }
 
@@ -96,7 +101,7 @@ void cluster_restore(struct site *from)
         return;
     size_t n = 1 + 2 * (size_t)rng_below(&c->rng, 3);
     cluster_say(c, "all are gone, and %zu are restored from the data of member %zu", n, from->at);
-    struct storage *backup = back_up(from->storage);
+    struct storage *backup = restore_back_up(from->storage);
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
         site_free(s);
     forget_log(c);

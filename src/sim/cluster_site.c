@@ -56,6 +56,12 @@ static void applied(struct member_observer *o, struct state *state, const struct
     struct slice body = e->kind == WAL_COMMAND ? e->body : (struct slice){0};
     bool first = e->index > c->judge.applied;
     (void)took_ns;
+    if (c->losses.unjudged) {
+        mistakes_applied(s, state, e->index);
+        return;
+    }
+    if (s->foreign && e->index <= 2) /* it writes these by itself */
+        return;
     levels_applied(s, state, body, first);
     const char *wrong = judge_entry(&c->judge, e->index, body, reply, state_hash(state));
     if (!wrong)
@@ -122,6 +128,7 @@ void site_stop(struct site *s, bool power_loss)
     cluster_trace(c, 5, s->at);
     end(s);
     lose_disk(s, power_loss);
+    operator_note_stop(s);
 }
 
 /* What storage holds must be the state of that entry. And what others were told in a term rests on
@@ -159,12 +166,15 @@ void site_start(struct site *s)
     enum rc rc = node_start(&s->node, &place, &err);
     c->out->broken_installs += s->installs && rc != RC_OK;
     s->installs = false;
+    if (operator_excuse(s, rc))
+        return;
     if (rc != RC_OK &&
         (sim_disk_dead(s->disk) || s->fails || s->full_until_ns != 0 || levels_excuse(s, rc))) {
         lose_disk(s, sim_disk_dead(s->disk)); /* again */
         return;
     }
     if (rc != RC_OK) {
+        c->losses.unjudged = false;
         cluster_fail(c, "member %zu does not start: %s", s->at,
                      err.text[0] ? err.text : s->node.why);
         return;
@@ -175,8 +185,12 @@ void site_start(struct site *s)
     s->before = (struct consensus){0};
     s->schedule.steady = c->calm_delay_ns != 0;
     s->node.wall_ns = V2_MODEL_WALL_NS + s->at * 300 * (uint64_t)NS_PER_MS; /* clocks differ */
-    check_start(s);
-    watchers_begin(&s->watchers, state_kv(s->node.state));
+    if (c->losses.unjudged) {
+        mistakes_started(s);
+    } else if (!s->lost) {
+        check_start(s);
+        watchers_begin(&s->watchers, state_kv(s->node.state));
+    }
 }
 
 void site_endanger_start(struct site *s)
@@ -219,6 +233,8 @@ void site_install(struct site *s)
         return;
     bool power_loss = !c->healing && rng_chance(&c->rng, 200000);
     cluster_say(c, "member %zu installs the snapshot of member %zu", s->at, s->fetch_from->at);
+    if (c->losses.unjudged)
+        mistakes_before_install(s);
     site_stop(s, power_loss);
     c->out->broken_installs += power_loss;
     if (power_loss && rng_chance(&c->rng, 500000)) { /* before the name was durable */
@@ -277,6 +293,7 @@ void site_free(struct site *s)
         end(s);
     storage_close(s->storage);
     sim_disk_free(s->disk);
+    operator_drop_copy(s);
     s->up = false;
     s->c->existing &= ~(1u << s->at);
 }

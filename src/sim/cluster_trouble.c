@@ -149,7 +149,7 @@ void trouble_step(struct cluster *c)
         return;
     s->busy = true;
     uint64_t effects = sim_disk_effects(s->disk);
-    switch (rng_below(&c->rng, 21)) {
+    switch (rng_below(&c->rng, 23)) {
     case 0:
     case 1:
         cut_some(c);
@@ -201,6 +201,10 @@ void trouble_step(struct cluster *c)
     case 18:
     case 19:
         estrange(c, s);
+        return;
+    case 20:
+    case 21:
+        operator_err(s);
         return;
     default:
         if (s->up && member_transfer(s->node.member, 0) == RC_OK)

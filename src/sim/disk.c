@@ -298,6 +298,13 @@ struct sim_disk *sim_disk_new(struct rng *rng)
     return d;
 }
 
+struct sim_disk *sim_disk_copy(const struct sim_disk *d)
+{
+    struct sim_disk *copy = sim_disk_new(d->rng);
+    image_copy(&copy->image, &d->image);
+    return copy;
+}
+
 void sim_disk_free(struct sim_disk *d)
 {
     if (!d)

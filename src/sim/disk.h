@@ -18,6 +18,8 @@ struct sim_disk;
 
 /* Empty, with the directories "/" and "." in it. rng is borrowed. */
 struct sim_disk *sim_disk_new(struct rng *rng);
+/* Another disk with the files that processes see now, and the same rng. */
+struct sim_disk *sim_disk_copy(const struct sim_disk *d);
 void sim_disk_free(struct sim_disk *d); /* open files are closed first, by their owners */
 
 struct disk *sim_disk_env(struct sim_disk *d);

@@ -364,3 +364,12 @@ void image_crash(struct image *im, struct rng *rng)
     for (struct node *n = im->nodes; n; n = n->next)
         crash_node(n, rng);
 }
+
+void image_copy(struct image *to, const struct image *from)
+{
+    for (size_t i = 0; i < from->entry_n; i++) {
+        const struct entry *e = &from->entries[i];
+        if (e->seen && !image_find(to, e->path))
+            image_put(to, e->path, buf_slice(&e->seen->seen))->dir = e->seen->dir;
+    }
+}

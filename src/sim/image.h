@@ -29,6 +29,9 @@ struct image {
 void image_init(struct image *im);
 void image_fini(struct image *im);
 
+/* Fill an empty image with what processes see in another one; all of it is durable. */
+void image_copy(struct image *to, const struct image *from);
+
 /* Names. Paths are compared as they are. */
 struct node *image_find(const struct image *im, const char *path); /* NULL: not there */
 bool image_parent_exists(const struct image *im, const char *path);

@@ -134,6 +134,10 @@ static void add(struct cluster_result *sum, const struct cluster_result *r)
     sum->watched += r->watched;
     sum->disk_errors += r->disk_errors;
     sum->full_disks += r->full_disks;
+    for (size_t i = 0; i < LOSS_KINDS; i++)
+        sum->losses[i] += r->losses[i];
+    sum->refused_starts += r->refused_starts;
+    sum->conflicts += r->conflicts;
     sum->messages += r->messages;
     sum->sim_ns += r->sim_ns;
 }
@@ -194,6 +198,11 @@ int main(int argc, char **argv)
            sum.renewals, sum.watched, sum.messages, (double)sum.sim_ns / 1e9);
     printf("installs broken off %" PRIu64 ", restores %" PRIu64 ", voters left down %" PRIu64 "\n",
            sum.broken_installs, sum.restores, sum.stranded);
+    printf("empty disks %" PRIu64 ", older copies %" PRIu64 ", restored members %" PRIu64
+           ", wrong cluster states %" PRIu64 ", starts refused %" PRIu64
+           ", conflicts reported %" PRIu64 "\n",
+           sum.losses[LOSS_OF_DISK], sum.losses[LOSS_TO_COPY], sum.losses[LOSS_TO_SNAPSHOT],
+           sum.losses[LOSS_WITH_WRONG_STATE], sum.refused_starts, sum.conflicts);
     printf("%.1f s of CPU, %.0f times real time\n", cpu_seconds(),
            (o.once ? 1 : 2) * (double)sum.sim_ns / 1e9 / cpu_seconds());
     printf("%" PRIu64 " passed, %" PRIu64 " failed\n", s - o.first - failed, failed);
