@@ -64,7 +64,7 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 	LeaseCheckpoint=false: changes nothing here, what is left of a lease is always stored++
 	LeaseCheckpointPersist=false: changes nothing here, what is left of a lease is always stored++
 	PriorityRequest=false: changes nothing here, no request waits behind another kind's++
-	SetMemberLocalAddr=false: changes nothing here, the routing table chooses the address from which a member connects++
+	SetMemberLocalAddr=false: connect to peers from the first advertised IP address that is not loopback++
 	StopGRPCServiceOnDefrag=false: changes nothing here, defragmenting never stops the service++
 	TxnModeWriteWithSharedBuffer=true: changes nothing here, transactions read without copying
 

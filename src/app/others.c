@@ -1,6 +1,7 @@
 #include "app/others.h"
 
 #include "app/received.h"
+#include "app/shared_ca.h"
 #include "base/mem.h"
 #include "conf/peers.h"
 #include "io/origin.h"
@@ -44,6 +45,7 @@ enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *c
     for (size_t i = 0; i < conf->seeds.n; i++)
         if (tunnel_seed_parse(conf->seeds.v[i], &seed, err) != RC_OK)
             return RC_INVALID;
+    shared_ca_warn(conf, identity_kind(conf) != PEERS_IDENTITY_OFF, io_loop_env(loop)->log);
     return others_route(loop, conf, err);
 }
 

@@ -4,6 +4,7 @@
 #include "app/urls.h"
 #include "client/page.h"
 #include "conf/cluster.h"
+#include "conf/peers.h"
 #include "tunnel/url.h"
 #include "wire/json_lex.h"
 
@@ -154,6 +155,18 @@ static enum rc consult(struct asking *a, const char *url, struct roster *out, st
     return rc == RC_OK && q->accept && !q->accept(q->arg, out) ? RC_END : rc;
 }
 
+static enum rc consult_peer(struct asking *a, const struct conf_url *url, struct roster *out,
+                            struct err *why)
+{
+    if (conf_url_is_tls(url) || !conf_peers_need_certificates(a->query->conf))
+        return consult(a, url->text, out, why);
+    *why = (struct err){0};
+    return err_set(why, RC_PERMISSION,
+                   "%s has no TLS, and this member requires certificates of its peers: name an "
+                   "https URL in --initial-cluster",
+                   url->text);
+}
+
 static bool is_settled(enum rc rc)
 {
     return rc == RC_OK || rc == RC_FOREIGN;
@@ -174,7 +187,7 @@ static enum rc ask_all(struct asking *a, struct roster *out, struct err *why)
         const struct conf_member *m = &conf->members[i];
         bool self = strcmp(m->name, conf->name) == 0;
         for (size_t k = 0; !self && k < m->peer_urls.n && !is_settled(rc); k++)
-            rc = consult(a, m->peer_urls.v[k].text, out, why);
+            rc = consult_peer(a, &m->peer_urls.v[k], out, why);
     }
     return rc == RC_OK ? rc : err_set(why, rc, "--initial-cluster names no other member");
 }

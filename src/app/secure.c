@@ -55,19 +55,19 @@ struct layer *secure_accept(struct secure *s, struct slice address, secure_serve
     return secure_accept_peer(s, &(struct http_peer){.address = address}, serve, arg);
 }
 
+static struct layer *begin_handshake(void *arg)
+{
+    const struct secure *s = ((struct arrival *)arg)->secure;
+    return tls_layer_new(&(struct tls_layer_options){
+        .tls = s->tls, .arg = arg, .on_ready = on_ready, .on_fail = on_fail, .env = s->env});
+}
+
 struct layer *secure_accept_peer(struct secure *s, const struct http_peer *peer,
                                  secure_serve *serve, void *arg)
 {
-    uint64_t now_ns = env_now_ns(s->env);
-    if (now_ns >= s->fresh_ns) {
-        s->fresh_ns = now_ns + (uint64_t)SECURE_FRESH_MS * NS_PER_MS;
-        if (tls_is_stale(s->tls))
-            secure_reload(s);
-    }
     struct arrival *a = mem_alloc(sizeof(*a));
     *a = (struct arrival){s, peer->address, peer->local, serve, arg};
-    return tls_layer_new(&(struct tls_layer_options){
-        .tls = s->tls, .arg = a, .on_ready = on_ready, .on_fail = on_fail, .env = s->env});
+    return rescan_admit(&s->rescan, begin_handshake, a);
 }
 
 /* ---- Files ---- */
@@ -120,14 +120,14 @@ static void look_at_ends(struct secure *s)
             tell_end(s, &s->files[i]); /* what signs itself is renewed without anybody's help */
 }
 
-static bool reload(struct secure *s, struct tls *tls)
+/* True: new settings are in force. */
+static bool adopt(struct secure *s, struct tls_reading *r)
 {
-    struct err err = {0};
-    if (tls_reload(tls, &err) == RC_OK)
-        return true;
-    log_warn(s->env->log, "tls.reload_failed", "endpoint", STR(s->refusals.endpoint), "why",
-             STR(err.text), "effect", STR("what was read before stays in force"));
-    return false;
+    tls_reading_end(r);
+    if (r->rc != RC_OK)
+        log_warn(s->env->log, "tls.reload_failed", "endpoint", STR(s->refusals.endpoint), "why",
+                 STR(r->err.text), "effect", STR("what was read before stays in force"));
+    return r->tried && r->rc == RC_OK;
 }
 
 static void end_untrusted(struct secure *s, struct tls *tls)
@@ -141,22 +141,11 @@ static void end_untrusted(struct secure *s, struct tls *tls)
                      "revoked, or is not in the CA file any more"));
 }
 
-static void look_at_outgoing(struct secure *s)
+static void adopt_served(struct secure *s, struct tls_reading *r)
 {
-    for (size_t i = 0; i < s->outgoing_count; i++) {
-        if (tls_is_stale(s->outgoing[i]))
-            (void)reload(s, s->outgoing[i]);
-        end_untrusted(s, s->outgoing[i]);
-    }
-}
-
-void secure_reload(struct secure *s)
-{
-    look_at_outgoing(s);
-    if (!s->tls)
-        return;
-    s->renew_ns = env_now_ns(s->env) + SECURE_RENEW_H * 3600ull * NS_PER_S;
-    if (!reload(s, s->tls))
+    if (r->tried)
+        s->renew_ns = env_now_ns(s->env) + SECURE_RENEW_H * 3600ull * NS_PER_S;
+    if (!adopt(s, r))
         return;
     size_t ended = tls_end_untrusted(s->tls);
     log_info(s->env->log, "tls.reloaded", "endpoint", STR(s->refusals.endpoint), "certificate",
@@ -164,6 +153,14 @@ void secure_reload(struct secure *s)
     note_ends(s);
     look_at_ends(s);
     cert_warnings_served(s);
+}
+
+void secure_reload(struct secure *s)
+{
+    if (!s->tls && s->outgoing_count == 0)
+        return;
+    s->reload_wanted = true;
+    rescan_request(&s->rescan);
 }
 
 enum tls_version secure_version(const char *text)
@@ -189,18 +186,21 @@ static bool is_needed(const struct conf *c, bool peers)
            has_tls(&c->listen_metrics_urls);
 }
 
-static enum rc find_own(struct secure *s, struct err *err)
+static struct selfcert_wish own_wish(const struct secure *s)
 {
     const struct conf *c = s->all;
-    enum rc rc = selfcert_find(&s->own, s->env,
-                               &(struct selfcert_wish){.dir = c->data_dir,
-                                                       .kind = s->refusals.endpoint,
-                                                       .urls = s->conf == &c->peer_tls
-                                                                   ? &c->listen_peer_urls
-                                                                   : &c->listen_client_urls,
-                                                       .years = c->self_signed_years,
-                                                       .issuer = *c->pki ? c->pki : NULL},
-                               err);
+    return (struct selfcert_wish){.dir = c->data_dir,
+                                  .kind = s->refusals.endpoint,
+                                  .urls = s->conf == &c->peer_tls ? &c->listen_peer_urls
+                                                                  : &c->listen_client_urls,
+                                  .years = c->self_signed_years,
+                                  .issuer = *c->pki ? c->pki : NULL};
+}
+
+static enum rc find_own(struct secure *s, struct err *err)
+{
+    const struct selfcert_wish wish = own_wish(s);
+    enum rc rc = selfcert_find(&s->own, s->env, &wish, err);
     s->cert = s->own.cert;
     s->key = s->own.key;
     return rc;
@@ -213,32 +213,101 @@ static void tell_stuck(struct secure *s, const struct err *why)
 }
 
 /* What goes wrong is told at once, and then when keys are due. */
-static void renew_own(struct secure *s, bool due)
+static void adopt_own(struct secure *s, struct secure_scan *scan)
 {
-    struct err why = {0};
-    bool failed = find_own(s, &why) != RC_OK;
-    if (failed && (due || !s->stuck))
-        tell_stuck(s, &why);
+    const struct selfcert_wish wish = own_wish(s);
+    bool failed = scan->own_rc != RC_OK;
+    selfcert_log(&scan->own, &wish, s->env->log);
+    s->own.issuer_life = scan->own.issuer_life;
+    selfcert_fini(&scan->own);
+    if (failed && (scan->keys_due || !s->stuck))
+        tell_stuck(s, &scan->own_err);
     if (failed != s->stuck) {
         s->stuck = failed;
         note_ends(s); /* of which somebody must know now */
     }
 }
 
+/* ---- Scans ---- */
+
+static struct secure *of_rescan(struct rescan *r)
+{
+    return CONTAINER_OF(r, struct secure, rescan);
+}
+
+static void prepare_scan(struct rescan *r)
+{
+    struct secure *s = of_rescan(r);
+    struct secure_scan *scan = &s->scan;
+    *scan = (struct secure_scan){.upkeep = s->upkeep_wanted,
+                                 .keys_due = env_now_ns(s->env) >= s->renew_ns,
+                                 .outgoing_count = s->outgoing_count};
+    scan->renews = scan->upkeep && s->own.cert;
+    if (s->tls)
+        scan->served =
+            tls_reading_begin(s->tls, s->reload_wanted || (scan->upkeep && scan->keys_due));
+    for (size_t i = 0; i < scan->outgoing_count; i++)
+        scan->outgoing[i] = tls_reading_begin(s->outgoing[i], false);
+    s->reload_wanted = s->upkeep_wanted = false;
+}
+
+/* On the worker. */
+static void read_files(struct rescan *r)
+{
+    struct secure *s = of_rescan(r);
+    struct secure_scan *scan = &s->scan;
+    const struct selfcert_wish wish = own_wish(s);
+    if (scan->renews)
+        scan->own_rc = selfcert_renew(&scan->own, s->env, &wish, &scan->own_err);
+    if (scan->served.tls)
+        tls_reading_run(&scan->served);
+    for (size_t i = 0; i < scan->outgoing_count; i++)
+        tls_reading_run(&scan->outgoing[i]);
+}
+
+static void apply_scan(struct rescan *r)
+{
+    struct secure *s = of_rescan(r);
+    struct secure_scan *scan = &s->scan;
+    if (scan->renews)
+        adopt_own(s, scan);
+    for (size_t i = 0; i < scan->outgoing_count; i++)
+        if (adopt(s, &scan->outgoing[i]))
+            end_untrusted(s, s->outgoing[i]);
+    if (scan->served.tls)
+        adopt_served(s, &scan->served);
+}
+
+static void report_overdue(struct rescan *r)
+{
+    const struct secure *s = of_rescan(r);
+    log_warn(s->env->log, "tls.reload_slow", "endpoint", STR(s->refusals.endpoint), "why",
+             STR("reading the TLS files has not finished: check the disks that they are on"),
+             "effect", STR("what was read before stays in force"));
+}
+
+/* Certificates expire without a change of any file, also while a scan hangs. */
 static void on_look(struct timer *t)
 {
     struct secure *s = CONTAINER_OF(t, struct secure, look);
-    bool due = env_now_ns(s->env) >= s->renew_ns;
-    if (s->own.cert)
-        renew_own(s, due);
-    if (s->tls && (due || tls_is_stale(s->tls)))
-        secure_reload(s);
     if (s->tls)
-        end_untrusted(s, s->tls); /* certificates expire without a change of any file */
-    look_at_outgoing(s);
+        end_untrusted(s, s->tls);
+    for (size_t i = 0; i < s->outgoing_count; i++)
+        end_untrusted(s, s->outgoing[i]);
     look_at_ends(s);
     env_after(s->env, t, SECURE_LOOK_S * (uint64_t)NS_PER_S);
+    s->upkeep_wanted = true;
+    rescan_request(&s->rescan);
 }
+
+static void on_glance(struct timer *t)
+{
+    struct secure *s = CONTAINER_OF(t, struct secure, glance);
+    env_after(s->env, t, SECURE_OUTGOING_S * (uint64_t)NS_PER_S);
+    rescan_request(&s->rescan);
+}
+
+/* ---- Settings ---- */
 
 void secure_watch(struct secure *s, struct tls *outgoing)
 {
@@ -309,6 +378,8 @@ static enum rc check_mode(const struct secure *s, const char *left, bool strict,
 enum rc secure_open(struct secure *s, struct io_loop *loop, const struct conf *conf, bool peers,
                     bool strict, struct err *err)
 {
+    static const struct rescan_ops scan_ops = {prepare_scan, read_files, apply_scan,
+                                               report_overdue};
     const struct conf_tls *c = peers ? &conf->peer_tls : &conf->client_tls;
     struct env *env = io_loop_env(loop);
     *s = (struct secure){.loop = loop,
@@ -318,10 +389,12 @@ enum rc secure_open(struct secure *s, struct io_loop *loop, const struct conf *c
                          .cert = c->cert,
                          .key = c->key,
                          .look.fire = on_look,
+                         .glance.fire = on_glance,
                          .refusals = {.env = env,
                                       .conf = c,
                                       .endpoint = peers ? "peer" : "client",
                                       .flags = peers ? "--peer-" : "--"}};
+    rescan_init(&s->rescan, env, &scan_ops);
     if (!is_needed(conf, peers))
         return RC_OK;
     if (!*c->cert && *conf->pki) {
@@ -373,16 +446,20 @@ enum rc secure_outgoing(struct secure *peers, struct tls **out, struct err *err)
     if (own)
         cert_warnings_outgoing(peers, *out);
     secure_watch(peers, *out);
+    env_after(peers->env, &peers->glance, SECURE_OUTGOING_S * (uint64_t)NS_PER_S);
     return RC_OK;
 }
 
 void secure_close(struct secure *s)
 {
+    rescan_drain(&s->rescan);
     selfcert_fini(&s->own);
     free(s->issuer);
     s->issuer = NULL;
-    if (s->env)
+    if (s->env) {
         timer_stop(s->env->timers, &s->look);
+        timer_stop(s->env->timers, &s->glance);
+    }
     s->outgoing_count = 0;
     tls_free(s->tls);
     s->tls = NULL;

@@ -4,6 +4,7 @@
 #define MOAT_APP_SECURE_H
 
 #include "app/doorman.h"
+#include "app/rescan.h"
 #include "app/selfcert.h"
 #include "conf/conf.h"
 #include "env/env.h"
@@ -11,7 +12,7 @@
 #include "tls/tls.h"
 
 #define SECURE_LOOK_S       10u /* between looks at the files, also when nobody connects */
-#define SECURE_FRESH_MS     10u /* … and when somebody connects: with many files that takes a while */
+#define SECURE_OUTGOING_S   1u  /* the same for a member, which dials its peers at any time */
 #define SECURE_RENEW_H      12u /* then sessions are sealed with new keys */
 #define SECURE_OUTGOING_MAX 2u  /* settings that secure_watch accepts */
 
@@ -27,10 +28,24 @@ struct secure {
     struct tls *outgoing[SECURE_OUTGOING_MAX]; /* borrowed: see secure_watch */
     size_t outgoing_count;
     struct timer look;
-    uint64_t renew_ns; /* when keys are due */
-    uint64_t fresh_ns; /* until then the files need no look */
-    bool stuck;        /* our own certificate could not be renewed */
-    char *issuer;      /* the file with whose certificate that is; NULL: it signs itself */
+    struct timer glance; /* every SECURE_OUTGOING_S */
+    uint64_t renew_ns;   /* when keys are due */
+    bool upkeep_wanted;  /* the next scan renews our own certificate and the keys, if due */
+    bool reload_wanted;  /* by the next scan, even if no file has changed */
+    struct rescan rescan;
+    struct secure_scan { /* the worker's while a scan runs */
+        bool upkeep;
+        bool keys_due;
+        bool renews; /* our own certificate */
+        struct selfcert own;
+        enum rc own_rc;
+        struct err own_err;
+        struct tls_reading served; /* tls NULL: none */
+        struct tls_reading outgoing[SECURE_OUTGOING_MAX];
+        size_t outgoing_count;
+    } scan;
+    bool stuck;   /* our own certificate could not be renewed */
+    char *issuer; /* the file with whose certificate that is; NULL: it signs itself */
     struct secure_file {
         struct tls_end end;
         unsigned days; /* it was last told that it ends within so many */
@@ -55,8 +70,8 @@ struct tls_clients secure_rules(const struct conf_tls *conf);
 /* Reload these settings for outgoing connections when their files change, and end the connections
  * that they would refuse now. Free them after secure_close. */
 void secure_watch(struct secure *s, struct tls *outgoing);
-/* Read them again, whether or not they seem to have changed. What does not work changes nothing,
- * and the log says why. */
+/* Have a worker read them again, whether or not they seem to have changed. What does not work
+ * changes nothing, and the log says why. */
 void secure_reload(struct secure *s);
 /* Append the metrics of both kinds, each of which may be without TLS. */
 void secure_metrics(const struct secure *clients, const struct secure *peers, struct buf *out);

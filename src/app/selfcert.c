@@ -102,16 +102,38 @@ static enum rc sign_itself(const struct selfcert_wish *wish, const struct pki_ke
     return rc;
 }
 
+/* Other members may have pinned the key for peers (--peer-identity=tofu), so a renewal keeps it. It
+ * changes with the issuer's key, which is on the same machine and is replaced after a theft. NULL:
+ * make a new one. */
+static struct pki_key *key_to_keep(const struct selfcert *s, const struct selfcert_wish *wish,
+                                   const struct signer *by, struct slice old_chain)
+{
+    static const char end[] = "-----END CERTIFICATE-----";
+    AUTO(secret_buf_fini) struct buf secret = {0};
+    struct pki_cert *old_issuer = NULL;
+    struct pki_key *key = NULL;
+    const uint8_t *at = old_chain.n ? memmem(old_chain.p, old_chain.n, end, strlen(end)) : NULL;
+    if (!at || !by->cert || strcmp(wish->kind, "peer") != 0)
+        return NULL;
+    struct slice above = slice_skip(old_chain, (size_t)(at - old_chain.p) + strlen(end));
+    bool kept = pki_cert_read(above, &old_issuer, NULL) == RC_OK &&
+                pki_cert_is_of(old_issuer, by->key) &&
+                pki_file_read(s->key, &secret, NULL) == RC_OK &&
+                pki_key_read(buf_slice(&secret), NULL, &key, NULL) == RC_OK;
+    pki_cert_free(old_issuer);
+    return kept ? key : NULL;
+}
+
 static enum rc make(const struct selfcert *s, const struct selfcert_wish *wish,
-                    const struct signer *by, int64_t now_s, struct err *err)
+                    const struct signer *by, struct slice old_chain, int64_t now_s, struct err *err)
 {
     AUTO(buf_fini) struct buf text = {0};
     AUTO(secret_buf_fini) struct buf secret = {0};
     struct pki_files files = {0};
-    struct pki_key *key = NULL;
+    struct pki_key *key = key_to_keep(s, wish, by, old_chain);
     struct pki_cert *cert = NULL;
     struct err why = {0};
-    enum rc rc = pki_key_new(PKI_ECDSA, by->cert ? 256 : 521, &key, err);
+    enum rc rc = key ? RC_OK : pki_key_new(PKI_ECDSA, by->cert ? 256 : 521, &key, err);
     if (rc == RC_OK && !by->cert)
         rc = sign_itself(wish, key, now_s, &cert, err);
     else if (rc == RC_OK &&
@@ -135,8 +157,10 @@ static enum rc make(const struct selfcert *s, const struct selfcert_wish *wish,
     return rc;
 }
 
-static void tell(const struct selfcert *s, const struct selfcert_wish *wish, struct log *log)
+void selfcert_log(const struct selfcert *s, const struct selfcert_wish *wish, struct log *log)
 {
+    if (!s->made)
+        return;
     if (wish->issuer)
         log_info(log, "tls.issued", "certificate", STR(s->cert), "issuer", STR(wish->issuer));
     else
@@ -144,8 +168,8 @@ static void tell(const struct selfcert *s, const struct selfcert_wish *wish, str
                  U64(wish->years));
 }
 
-enum rc selfcert_find(struct selfcert *s, struct env *env, const struct selfcert_wish *wish,
-                      struct err *err)
+enum rc selfcert_renew(struct selfcert *s, struct env *env, const struct selfcert_wish *wish,
+                       struct err *err)
 {
     AUTO(mem_free_at) char *place = mem_printf("%s/fixtures/%s", wish->dir, wish->kind);
     AUTO(buf_fini) struct buf pem = {0};
@@ -163,12 +187,19 @@ enum rc selfcert_find(struct selfcert *s, struct env *env, const struct selfcert
         !(there && ends_with(buf_slice(&pem), buf_slice(&by.pem)) && lasts(&t, &by, now_s))) {
         rc = datadir_make_path(env->disk, place, err);
         if (rc == RC_OK)
-            rc = make(s, wish, &by, now_s, err);
-        if (rc == RC_OK)
-            tell(s, wish, env->log);
+            rc = make(s, wish, &by, buf_slice(&pem), now_s, err);
+        s->made = rc == RC_OK;
     }
     pki_template_fini(&t);
     signer_fini(&by);
+    return rc;
+}
+
+enum rc selfcert_find(struct selfcert *s, struct env *env, const struct selfcert_wish *wish,
+                      struct err *err)
+{
+    enum rc rc = selfcert_renew(s, env, wish, err);
+    selfcert_log(s, wish, env->log);
     return rc;
 }
 

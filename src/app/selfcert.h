@@ -12,6 +12,7 @@ struct selfcert {
     char *cert; /* the names of the files, where etcd has them, too */
     char *key;
     bool usable;                 /* after a failure: what was there before still is, and good */
+    bool made;                   /* the pair is new */
     struct pki_life issuer_life; /* {0} without one */
 };
 
@@ -28,6 +29,10 @@ struct selfcert_wish {
 /* Find the pair, or make one that lasts. To be called more often than that. */
 MUST_USE enum rc selfcert_find(struct selfcert *s, struct env *env,
                                const struct selfcert_wish *wish, struct err *err);
+/* The same in two steps, of which the first logs nothing and may run on a worker. */
+MUST_USE enum rc selfcert_renew(struct selfcert *s, struct env *env,
+                                const struct selfcert_wish *wish, struct err *err);
+void selfcert_log(const struct selfcert *s, const struct selfcert_wish *wish, struct log *log);
 void selfcert_fini(struct selfcert *s);
 
 #endif

@@ -1,6 +1,7 @@
 #include "app/services.h"
 
 #include "app/durations.h"
+#include "conf/peers.h"
 
 _Static_assert((int)CONF_V2_LOCAL == API_V2_LOCAL && (int)CONF_V2_TLS == API_V2_TLS &&
                    (int)CONF_V2_PLAIN == API_V2_PLAIN,
@@ -31,6 +32,7 @@ void services_configure(const struct conf *c, struct api_options *opt)
     opt->bcrypt_cost = (unsigned)c->bcrypt_cost;
     opt->member_list = (enum api_member_list)c->auth_member_list;
     opt->election_ms = (uint32_t)c->election_timeout_ms;
+    opt->peers_tls_only = conf_peers_need_certificates(c);
     opt->strict_reconfig = c->strict_reconfig_check;
     opt->max_learners = (uint64_t)(c->max_learners > 0 ? c->max_learners : 0);
 }

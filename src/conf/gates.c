@@ -24,8 +24,8 @@ static const struct gate {
     [CONF_GATE_PRIORITY_REQUEST] = {"PriorityRequest", false, false,
                                     "no request waits behind another kind's"},
     [CONF_GATE_SET_MEMBER_LOCAL_ADDR] =
-        {"SetMemberLocalAddr", false, false,
-         "the routing table chooses the address from which a member connects"},
+        {"SetMemberLocalAddr", false, false, NULL,
+         "connect to peers from the first advertised IP address that is not loopback"},
     [CONF_GATE_STOP_GRPC_SERVICE_ON_DEFRAG] = {"StopGRPCServiceOnDefrag", false, false,
                                                "defragmenting never stops the service"},
     [CONF_GATE_TXN_MODE_WRITE_WITH_SHARED_BUFFER] = {"TxnModeWriteWithSharedBuffer", true, true,

@@ -411,20 +411,6 @@ static void dial(struct outlet *o)
                                                               .on_fail = on_no_connection});
 }
 
-/* A peer that is not trusted any more gets nothing more. */
-static void look_at_files(const struct outlet *o)
-{
-    struct tls *tls = o->peers->opt.tls;
-    struct err err = {0};
-    if (!tls || !tls_is_stale(tls))
-        return;
-    if (tls_reload(tls, &err) == RC_OK)
-        (void)tls_end_untrusted(tls);
-    else
-        log_warn(o->peers->env->log, "tls.reload_failed", "endpoint", STR("peer"), "why",
-                 STR(err.text), "effect", STR("what was read before stays in force"));
-}
-
 static bool is_forbidden(const struct outlet *o)
 {
     return o->peers->opt.tls_only && !conf_url_is_tls(url_of(o));
@@ -446,7 +432,6 @@ static void try_next(struct outlet *o)
                 "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file");
         return;
     }
-    look_at_files(o);
     dial(o);
 }
 
@@ -464,7 +449,6 @@ static void ping(struct outlet *o)
     outlet_say(o, buf_slice(&message));
     buf_fini(&message);
     start_timer(o, OUTLET_PING_MS);
-    look_at_files(o);
 }
 
 static void on_timer(struct timer *t)

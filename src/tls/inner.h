@@ -80,6 +80,7 @@ struct tls {
     unsigned char protocols[64]; /* as ALPN has them */
     unsigned protocols_n;
     struct loaded *loaded;
+    bool reading; /* a worker reads the files, and uses stamp and loaded, which must not change */
     BIO_METHOD *method; /* a layer's */
     struct buf plain;   /* what a layer is about to encrypt; passwords may be in it */
     struct list layers; /* those whose handshake is through */

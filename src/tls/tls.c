@@ -103,7 +103,7 @@ static void set_server(struct tls *t, struct loaded *to)
 
 bool tls_is_stale(const struct tls *t)
 {
-    return files_stamp(t) != t->stamp;
+    return !t->reading && files_stamp(t) != t->stamp;
 }
 
 void loaded_unref(struct loaded *l)
@@ -141,25 +141,57 @@ static enum rc load(struct tls *t, struct loaded *to, struct err *err)
     return rc;
 }
 
-enum rc tls_reload(struct tls *t, struct err *err)
+struct tls_reading tls_reading_begin(struct tls *t, bool forced)
 {
-    t->stamp = files_stamp(t); /* first: what changes while it is read is read again */
+    must(!t->reading);
+    t->reading = true;
+    return (struct tls_reading){.tls = t, .forced = forced};
+}
+
+void tls_reading_run(struct tls_reading *r)
+{
+    struct tls *t = r->tls;
+    r->stamp = files_stamp(t); /* first: what changes while it is read is read again */
+    r->tried = r->forced || r->stamp != t->stamp;
+    if (!r->tried)
+        return;
     ERR_clear_error();
     SSL_CTX *ctx = SSL_CTX_new(t->opt.server ? TLS_server_method() : TLS_client_method());
-    if (!ctx)
-        return err_set(err, RC_INVALID, "OpenSSL cannot be set up (openssl.cnf?): %s",
-                       tls_reason());
-    struct loaded *next = mem_zalloc(sizeof(*next));
-    next->ctx = ctx;
-    next->refs = 1;
-    next->generation = t->loaded ? t->loaded->generation + 1 : 1;
-    enum rc rc = load(t, next, err);
-    struct loaded *left = rc == RC_OK ? t->loaded : next;
-    if (rc == RC_OK)
-        t->loaded = next;
+    if (!ctx) {
+        r->rc = err_set(&r->err, RC_INVALID, "OpenSSL cannot be set up (openssl.cnf?): %s",
+                        tls_reason());
+        return;
+    }
+    r->loaded = mem_zalloc(sizeof(*r->loaded));
+    r->loaded->ctx = ctx;
+    r->loaded->refs = 1;
+    r->loaded->generation = t->loaded ? t->loaded->generation + 1 : 1;
+    r->rc = load(t, r->loaded, &r->err);
+}
+
+void tls_reading_end(struct tls_reading *r)
+{
+    struct tls *t = r->tls;
+    struct loaded *left = r->loaded;
+    t->reading = false;
+    t->stamp = r->stamp;
+    if (r->tried && r->rc == RC_OK) {
+        left = t->loaded;
+        t->loaded = r->loaded;
+    }
     if (left)
         loaded_unref(left);
-    return rc;
+    r->loaded = NULL;
+}
+
+enum rc tls_reload(struct tls *t, struct err *err)
+{
+    if (t->reading)
+        return RC_OK;
+    struct tls_reading r = tls_reading_begin(t, true);
+    tls_reading_run(&r);
+    tls_reading_end(&r);
+    return r.rc == RC_OK ? RC_OK : err_set(err, r.rc, "%s", r.err.text);
 }
 
 struct tls *tls_new(const struct tls_options *opt, struct err *err)

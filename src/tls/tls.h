@@ -68,6 +68,22 @@ void tls_guard_keys(void);
 struct tls *tls_new(const struct tls_options *opt, struct err *err);
 /* Read the files again. What does not work changes nothing, and err says why. */
 MUST_USE enum rc tls_reload(struct tls *t, struct err *err);
+
+/* tls_reload in three steps, of which the second may run on another thread while connections use
+ * the settings. Until the third, tls_reload does nothing and tls_is_stale is false. */
+struct tls_reading {
+    struct tls *tls;
+    bool forced; /* read even if no file seems to have changed */
+    bool tried;  /* the files were read, with the result rc */
+    enum rc rc;
+    struct err err;
+    uint64_t stamp;
+    struct loaded *loaded;
+};
+struct tls_reading tls_reading_begin(struct tls *t, bool forced);
+void tls_reading_run(struct tls_reading *r);
+void tls_reading_end(struct tls_reading *r);
+
 /* The next file in a list by commas, to be freed; NULL: there is none. */
 char *tls_next_file(const char **list);
 /* Have the files changed since they were last read, or tried? */

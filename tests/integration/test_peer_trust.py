@@ -1,5 +1,6 @@
 """Who is trusted as a peer: on incoming and outgoing connections, and whose word ends a member."""
 
+import os
 import pathlib
 import socket
 import ssl
@@ -11,6 +12,7 @@ from cluster import Cluster
 from harness import MOAT, check, has, run, same, test, wait_for
 from network import Inside, Namespace
 from test_cluster_secure import Pairs
+from test_pki import Pki, later
 
 WELCOME, REFUSED, REMOVED = range(3)
 
@@ -39,6 +41,7 @@ class Standin:
             self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             self.context.load_cert_chain(pair + ".pem", pair + ".key")
         self.hellos = []  # the IDs of their senders
+        self.connections = 0
         self.listener = socket.create_server(("127.0.0.1", port_of(member)))
         scratch.servers.append(self)
         threading.Thread(target=self.serve, daemon=True).start()
@@ -49,6 +52,7 @@ class Standin:
                 connection, _ = self.listener.accept()
             except OSError:
                 return
+            self.connections += 1
             try:
                 connection.settimeout(10)
                 if self.context:
@@ -174,6 +178,51 @@ def lagging(scratch):
     cluster.client(away).put(b"a", b"new")
 
 
+@test("a member that requires certificates dials no http peer, and lets none be added")
+def plaintext(scratch):
+    pairs = Pairs(scratch)
+    cluster = pairs.cluster
+    *secure, plain = cluster.members
+    plain.peer_url = plain.peer_url.replace("https:", "http:")
+    standin = Standin(scratch, plain, WELCOME)
+    for member in secure:
+        cluster.introduce(member, cluster.members)
+        pairs.begun[member] = member.flags
+        pairs.give(member, member.name)
+        member.spawn()
+    cluster.client(cluster.leader()).put(b"a", b"b")
+    for member in secure:
+        member.logs("peer.unreachable", "the peer URL has no TLS")
+    ctl = [MOAT, "ctl", "--endpoints", secure[0].url, "member"]
+    for change in (["add", "m4", "--learner"], ["update", f"{cluster.member_id(secure[1]):x}"]):
+        status, _, said = run([*ctl, *change, "--peer-urls", "http://127.0.0.1:9"])
+        same(status, 1, change)
+        has(said.decode(), "given member URLs are invalid", "give an https peer URL")
+    same(standin.connections, 0)
+
+
+@test("a CA for both clients and peers is warned of, unless something else limits the peers")
+def shared_ca(scratch):
+    certificates = Certificates(scratch)
+    certificates.authority("other")
+    ca, other, bundle = (pathlib.Path(certificates.file(name + ".pem")) for name in ("ca", "other", "bundle"))
+    bundle.write_bytes(other.read_bytes() + ca.read_bytes())
+    cases = [
+        (ca, [], True),
+        (bundle, [], True),
+        (other, [], False),
+        (ca, ["--peer-cert-allowed-cn", "server"], False),
+        (ca, ["--peer-identity", "san"], False),
+    ]
+    for clients_ca, more, warned in cases:
+        flags = ["--peer-cert-file", certificates.file("server.pem"), "--peer-trusted-ca-file", str(ca)]
+        flags += ["--peer-key-file", certificates.file("server.key"), "--trusted-ca-file", str(clients_ca)]
+        (member,) = Cluster(scratch, 1, *flags, *more, scheme="https").members
+        member.start()
+        same("peer.shared_ca" in member.log(), warned, (clients_ca, more))
+        member.kill()
+
+
 @test("with SetMemberLocalAddr, members on one host connect from their advertised addresses")
 def source_address(scratch):
     namespace = Namespace(scratch)
@@ -191,3 +240,46 @@ def source_address(scratch):
         member.spawn()
     put = namespace.inside([MOAT, "ctl", "--endpoints", cluster.members[0].url, "put", "a", "b"])
     wait_for(lambda: run(put)[0] == 0, 30, "a write")
+
+
+@test("--pki with --peer-identity tofu survives the renewal of the members' certificates")
+def renewal(scratch):
+    ca = Pki(scratch)
+    ca("init")
+    cluster = Cluster(scratch, 3, "--peer-identity", "tofu", scheme="https")
+    for member in cluster.members:
+        ca("issue", member.name, "--profile", "member", "--host", "127.0.0.1")
+        member.flags += ["--pki", ca.file("issued/" + member.name)]
+    cluster.start()
+    cluster.client(cluster.follower()).put(b"a", b"b")
+    files = [pathlib.Path(member.data, "fixtures/peer/cert.pem") for member in cluster.members]
+    before = [file.read_bytes() for file in files]
+    for member in cluster.members:
+        keys = pathlib.Path(member.data, "moat/peer-keys")
+        wait_for(lambda k=keys: k.exists() and k.read_text("ascii").count("\n") == 2, 20, "the others' keys")
+    cluster.kill()
+    for member in cluster.members:
+        member.environment = later(28)
+    cluster.start()
+    check(all(file.read_bytes() != old for file, old in zip(files, before)), "each was renewed")
+    cluster.client(cluster.follower()).put(b"a", b"c")
+
+
+@test("a TLS file whose reading hangs stops neither heartbeats nor new connections")
+def hung_file(scratch):
+    pairs = Pairs(scratch)
+    cluster = pairs.cluster
+    ca = pathlib.Path(pairs.certificates.file("ca.pem"))
+    for member in cluster.members:
+        pairs.give(member, member.name)
+    follower = cluster.start().follower()
+    follower.kill()
+    trusted = ca.read_bytes()
+    os.mkfifo(scratch.sub("fifo"))  # opening it blocks, as on a mount that hangs
+    os.rename(scratch.sub("fifo"), ca)
+    for member in cluster.alive():
+        member.logs("tls.reload_slow")
+    pathlib.Path(scratch.sub("copy.pem")).write_bytes(trusted)
+    follower.flags += ["--peer-trusted-ca-file", scratch.sub("copy.pem")]
+    follower.start()
+    cluster.client(follower).put(b"a", b"b")

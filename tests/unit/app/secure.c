@@ -97,14 +97,17 @@ static void what_will_not_do_is_told_once(void **state)
     assert_int_equal(secure_begin(&clients, &err), RC_OK);
     assert_int_equal(pki_file_write(ca, SLICE_LIT("half"), PKI_FILE_PUBLIC, NULL), RC_OK);
     b.now_ns += SECURE_RENEW_H * 3600ull * NS_PER_S;
-    for (unsigned i = 0; i < 5; i++, b.now_ns += SECURE_LOOK_S * (uint64_t)NS_PER_S)
+    for (unsigned i = 0; i < 5; i++, b.now_ns += SECURE_LOOK_S * (uint64_t)NS_PER_S) {
         timers_run(env->timers, b.now_ns);
+        worker_drain(env->workers, QUEUE_FILES);
+    }
     assert_int_equal(b.failed, 1);
     secure_metrics(&clients, &peers, &metrics);
     buf_append_u8(&metrics, '\0');
     assert_non_null(strstr((const char *)metrics.p, "/fixtures/client/cert.pem"));
     b.now_ns += 350 * 86400ull * NS_PER_S;
     timers_run(env->timers, b.now_ns);
+    worker_drain(env->workers, QUEUE_FILES);
     assert_int_equal(b.ending, 0); /* that is done for us */
     secure_close(&clients);
     conf_fini(&conf);

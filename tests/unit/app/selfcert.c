@@ -211,11 +211,40 @@ static void a_member_renews_its_own_without_help(void **state)
     assert_false(b->own.usable);
 }
 
+/* Renew the pair for peers; true: its key has changed. */
+static bool renewal_changes_key(struct bench *b)
+{
+    AUTO(buf_fini) struct buf before = {0};
+    AUTO(buf_fini) struct buf after = {0};
+    const struct selfcert_wish wish = {b->dir, "peer", &b->urls, 2, b->issuer};
+    if (b->own.key)
+        assert_int_equal(pki_file_read(b->own.key, &before, NULL), RC_OK);
+    b->now_s += 28L * 86400;
+    assert_int_equal(selfcert_find(&b->own, &b->env, &wish, NULL), RC_OK);
+    assert_true(b->own.made);
+    assert_int_equal(pki_file_read(b->own.key, &after, NULL), RC_OK);
+    return !slice_eq(buf_slice(&before), buf_slice(&after));
+}
+
+static void the_key_for_peers_changes_only_with_the_issuers(void **state)
+{
+    struct bench *b = *state;
+    AUTO(mem_free_at) char *issuer = mem_printf("%s/issuer", b->dir);
+    b->issuer = issuer;
+    assert_int_equal(pki_dir_make(issuer, NULL), RC_OK);
+    write_issuer(b, BEGUN_S + 3650L * 86400);
+    assert_true(renewal_changes_key(b));
+    assert_false(renewal_changes_key(b));
+    write_issuer(b, BEGUN_S + 3650L * 86400);
+    assert_true(renewal_changes_key(b));
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {T(it_is_for_the_hosts_and_kept),
                                        T(what_ends_or_is_damaged_is_made_anew),
-                                       T(a_member_renews_its_own_without_help)};
+                                       T(a_member_renews_its_own_without_help),
+                                       T(the_key_for_peers_changes_only_with_the_issuers)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,12 @@
+/* shared_ca - the start-up warning that a client's certificate is also accepted as a member's. */
+#ifndef MOAT_APP_SHARED_CA_H
+#define MOAT_APP_SHARED_CA_H
+
+#include "base/log.h"
+#include "conf/conf.h"
+
+/* Warn if a CA is trusted for both clients and peers, and neither allowed names nor an identity
+ * check (bound) limit who may be a peer. Reads the two CA files. */
+void shared_ca_warn(const struct conf *conf, bool bound, struct log *log);
+
+#endif
