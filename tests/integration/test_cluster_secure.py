@@ -244,7 +244,7 @@ def unknown_leader(scratch):
     pairs = Pairs(scratch)
     cluster = pairs.cluster
     for member in cluster.members:
-        pairs.give(member, member.name, "--peer-identity", "san")
+        pairs.give(member, member.name, "--peer-identity", "san", "--strict-reconfig-check=false")
     away = cluster.start().follower()
     away.stop()
     ctl = cluster.ctl(*cluster.alive())
