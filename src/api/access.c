@@ -1,6 +1,8 @@
 #include "api/access.h"
 
 #include "api/token_cache.h"
+#include "authz/simple_token.h"
+#include "state/members.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +32,14 @@ enum etcd_error access_identify(struct api *a, struct slice token, struct slice 
 enum etcd_error access_who(struct api *a, struct rpc_call *call, struct auth_who *out)
 {
     return access_identify(a, call->token, call->name, out);
+}
+
+bool access_awaits_login(struct api *a, const struct rpc_call *call, uint64_t waited_ns)
+{
+    return call->token.p && simple_token_index(call->token) > state_applied(a->state) &&
+           waited_ns < (uint64_t)ACCESS_LOGIN_WAIT_MS * NS_PER_MS &&
+           state_members(a->state)->n > 1 &&
+           call->method->spec != &wire_methods[METHOD_AUTHENTICATE];
 }
 
 bool access_has_users(void *arg)

@@ -17,6 +17,12 @@ MUST_USE enum etcd_error access_identify(struct api *a, struct slice token, stru
 /* The same for a call. */
 MUST_USE enum etcd_error access_who(struct api *a, struct rpc_call *call, struct auth_who *out);
 
+/* A token with a higher index than this member has applied may come from a login on another member.
+ * The call waits this long for that entry. The token may also be from before a restore. */
+#define ACCESS_LOGIN_WAIT_MS 1000u
+/* Must the call wait for the entry of its login? */
+bool access_awaits_login(struct api *a, const struct rpc_call *call, uint64_t waited_ns);
+
 /* rpc_options.has_users: is authentication on? */
 bool access_has_users(void *arg);
 /* rpc_options.admit: check what a method requires of every caller (wire_method.guard). */

@@ -14,6 +14,7 @@
 #include "base/wr.h"
 #include "crypto/jwt.h"
 #include "member/v2.h"
+#include "state/level.h"
 #include "wire/raft_request.h"
 
 #include <stdlib.h>
@@ -139,6 +140,7 @@ struct pool_work {
     uint64_t revision;  /* of auth, when that was taken */
     uint8_t salt[PASSWORD_SALT_LEN];
     char made[PASSWORD_HASH_LEN + 1];
+    struct secret letters; /* of a simple token, if the entry has only their digest */
     uint64_t now_s;
     struct buf body; /* an answer that waits for its token */
 };
@@ -154,6 +156,7 @@ static void pool_work_free(struct pool_work *w)
     secret_fini(&w->name);
     secret_fini(&w->password);
     secret_fini(&w->hash);
+    secret_fini(&w->letters);
     secret_buf_fini(&w->body);
     secret_wipe(w->made, sizeof(w->made));
     free(w);
@@ -310,15 +313,21 @@ static void compare_password(struct password_job *j)
 
 static void check_password(struct pool_work *w);
 
+/* Complete an AuthenticateResponse. The token is wiped. */
+static void append_token(struct buf *body, struct buf *token)
+{
+    buf_append_varint(body, 2 << 3 | 2); /* AuthenticateResponse.token */
+    buf_append_varint(body, token->n);
+    buf_append_slice(body, buf_slice(token));
+    secret_buf_fini(token);
+}
+
 static void sign_token(struct password_job *j)
 {
     struct pool_work *w = of(j);
     struct buf token = {0};
     w->rc = jwt_sign(w->job.api->opt.jwt, secret_slice(&w->name), w->revision, w->now_s, &token);
-    buf_append_varint(&w->body, 2 << 3 | 2); /* AuthenticateResponse.token */
-    buf_append_varint(&w->body, token.n);
-    buf_append_slice(&w->body, buf_slice(&token));
-    secret_buf_fini(&token);
+    append_token(&w->body, &token);
 }
 
 static void token_signed(struct password_job *j)
@@ -346,6 +355,11 @@ static void logged_in(void *arg, struct state_reply *reply)
         check_password(w);
         return;
     }
+    if (secret_slice(&w->letters).n > 0) {
+        struct buf token = {0};
+        simple_token_text(secret_slice(&w->letters), state_applied(a->state), &token);
+        append_token(&reply->body, &token);
+    }
     if (!a->opt.jwt) {
         rpc_reply(w->call, &reply->body);
         pool_work_free(w);
@@ -359,11 +373,30 @@ static void logged_in(void *arg, struct state_reply *reply)
         pool_refuse(w, ETCD_TOKEN_VERIFY_ONLY, NULL);
 }
 
+/* Draw a simple token, and append what the log gets of it. Below cluster level 4 that is the
+ * letters themselves, because a member may run moat 0.2, which cannot use their digest. */
+static void draw_token(struct pool_work *w, struct buf *out)
+{
+    struct api *a = w->job.api;
+    uint8_t random[SIMPLE_TOKEN_LETTERS];
+    char letters[SIMPLE_TOKEN_LETTERS + 1];
+    a->opt.random(random, sizeof(random));
+    simple_token_letters(random, letters);
+    secret_fini(&w->letters);
+    if (state_level(a->state) >= LEVEL_4) {
+        w->letters = secret_copy(slice_str(letters));
+        simple_token_conceal(slice_str(letters), out);
+    } else {
+        buf_append_str(out, letters);
+    }
+    secret_wipe(letters, sizeof(letters));
+    secret_wipe(random, sizeof(random));
+}
+
 static void password_checked(struct password_job *j)
 {
     struct pool_work *w = of(j);
-    uint8_t random[SIMPLE_TOKEN_LETTERS];
-    char letters[SIMPLE_TOKEN_LETTERS + 1] = "";
+    struct buf token = {0};
     if (w->rc != RC_OK) {
         struct log_limit *failed = &w->job.api->failed_logins;
         if (log_limit_first(failed, secret_slice(&w->name), w->call->method->spec->path))
@@ -372,19 +405,16 @@ static void password_checked(struct password_job *j)
         pool_refuse(w, ETCD_AUTH_FAILED, NULL);
         return;
     }
-    if (!w->job.api->opt.jwt) {
-        w->job.api->opt.random(random, sizeof(random));
-        simple_token_letters(random, letters);
-    }
+    if (!w->job.api->opt.jwt)
+        draw_token(w, &token);
     struct pb_internal_authenticate_request r = {.name = secret_slice(&w->name),
-                                                 .simple_token = slice_str(letters)};
+                                                 .simple_token = buf_slice(&token)};
     struct buf request = {0};
     wire_encode(&wire_internal_authenticate_request, &r, &request);
     api_propose_then(w->job.api, w->call, RAFT_REQUEST_AUTHENTICATE, buf_slice(&request), logged_in,
                      w);
     secret_buf_fini(&request);
-    secret_wipe(letters, sizeof(letters));
-    secret_wipe(random, sizeof(random));
+    secret_buf_fini(&token);
 }
 
 static void check_password(struct pool_work *w)

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 static const struct pb_level_feature features[] = {
-    {LEVEL_4, SLICE_INIT("logins that outlive a member's restart")},
+    {LEVEL_4, SLICE_INIT("login tokens that stay out of the log and are renewed on every member")},
     {LEVEL_4, SLICE_INIT("a history mark for clusters that were founded by moat 0.2")},
 };
 

@@ -1,5 +1,6 @@
 #include "api/readiness.h"
 
+#include "api/access.h"
 #include "api/inner.h"
 #include "member/conflict.h"
 #include "state/check.h"
@@ -89,6 +90,10 @@ static void retry_later(struct api *a)
 bool readiness_defers(void *arg, struct rpc_call *call, struct slice message, uint64_t waited_ns)
 {
     struct api *a = arg;
+    if (!a->readiness.stopping && access_awaits_login(a, call, waited_ns)) {
+        retry_later(a);
+        return true;
+    }
     if (a->readiness.all || a->readiness.stopping || waited_ns >= WAIT_NS_MAX ||
         *member_conflict(a->member))
         return false;

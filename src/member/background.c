@@ -1,9 +1,12 @@
-/* Proposes entries that no client asks for: ends of leases, automatic compactions, the alarm when
- * the quota is exceeded. */
+/* Proposes entries that no client asks for: ends of leases, automatic compactions, renewals of
+ * tokens, the alarm when the quota is exceeded. */
 #include "base/mem.h"
 #include "member/inner.h"
 #include "state/alarm.h"
+#include "state/entry.h"
 #include "state/lessor.h"
+#include "state/members.h"
+#include "state/tokens.h"
 
 #include <stdlib.h>
 
@@ -89,6 +92,35 @@ void background_lead(struct member *m, bool leads)
         lessor_lead(state_lessor(m->state), &ops);
     else
         lessor_follow(state_lessor(m->state));
+}
+
+/* ---- Tokens ---- */
+
+static void tokens_renewed(struct member_proposal *p, struct state_reply *reply,
+                           enum member_why why)
+{
+    (void)why;
+    buf_fini(&reply->body);
+    CONTAINER_OF(p, struct member, tokens.proposal)->tokens.proposing = false;
+}
+
+/* The other members must learn which tokens are in use here, so that a client that stays with one
+ * member can still fail over to another. An entry that fails is not repeated, because a token that
+ * stays in use is reported again. */
+void background_renew_tokens(struct member *m)
+{
+    static const struct member_proposal_ops ops = {.done = tokens_renewed};
+    struct buf body = {0};
+    if (m->tokens.proposing || !tokens_take_used(m->state, &body))
+        return;
+    if (state_members(m->state)->n > 1 &&
+        state_level(m->state) >= entry_level(RAFT_REQUEST_TOKEN_RENEW)) {
+        const struct member_request r = {.field = RAFT_REQUEST_TOKEN_RENEW,
+                                         .body = buf_slice(&body)};
+        m->tokens.proposal = (struct member_proposal){.ops = &ops};
+        m->tokens.proposing = member_propose(m, &m->tokens.proposal, &r);
+    }
+    buf_fini(&body);
 }
 
 /* ---- Compaction by itself ---- */

@@ -81,6 +81,10 @@ struct member {
         bool proposing;
         uint64_t retry_ns;
     } level;
+    struct {
+        struct member_proposal proposal;
+        bool proposing;
+    } tokens; /* their renewal */
     uint64_t trimmed;
     uint64_t log_kept_ns; /* until then nothing more is */
     uint64_t stored_ns;   /* when storage last answered, or had nothing to do */
@@ -124,6 +128,7 @@ void background_raise_no_space(struct member *m);
 void background_propose(struct member *m, uint32_t field, const struct wire_message *type,
                         const void *request); /* the outcome is not reported to anybody */
 void background_compactor(struct member *m);
+void background_renew_tokens(struct member *m); /* call it in each turn */
 
 /* forward.c: to the leader, and what it says */
 void forward_send(struct member *m, struct member_proposal *p);

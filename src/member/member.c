@@ -447,6 +447,7 @@ bool member_turn(struct member *m)
     level_step(m);
     publish_step(m);
     expiry_step(m);
+    background_renew_tokens(m);
     propose_waiting(m);
     quorum_flush(m->quorum);
     leave_lead_if_storage_hangs(m);

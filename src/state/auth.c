@@ -13,7 +13,7 @@
 
 #define ROOT SLICE_LIT("root") /* a user and a role */
 
-struct auth *auth_new(struct env *env, struct pending *pending, uint64_t token_ttl_ns)
+struct auth *auth_new(struct pending *pending, struct simple_tokens *tokens)
 {
     struct auth *a = mem_zalloc(sizeof(*a));
     a->pending = pending;
@@ -21,8 +21,7 @@ struct auth *auth_new(struct env *env, struct pending *pending, uint64_t token_t
     a->roles = (struct auth_table){.table = TABLE_AUTH_ROLE, .pending = pending};
     a->revision = 1; /* as etcd's new store has */
     a->changes = 1;
-    if (token_ttl_ns > 0)
-        a->tokens = simple_tokens_new(env, token_ttl_ns);
+    a->tokens = tokens;
     return a;
 }
 
@@ -33,6 +32,7 @@ void auth_free(struct auth *a)
     auth_table_fini(&a->users);
     auth_table_fini(&a->roles);
     simple_tokens_free(a->tokens);
+    buf_fini(&a->tokens_used);
     free(a);
 }
 
@@ -99,6 +99,8 @@ static void move_on(struct auth *a)
     a->revision++;
     a->changes++;
     store_number(a, META_AUTH_REVISION, a->revision);
+    if (a->tokens_saved)
+        tokens_save_revision(a);
 }
 
 static void forget_tokens(struct auth *a, struct slice user)
@@ -238,7 +240,8 @@ static enum etcd_error status(struct applying *p, const void *request)
 }
 
 /* The password was checked before the entry was proposed. The proposer compares auth revisions to
- * see whether that check is still valid (api/auth.c). */
+ * see whether that check is still valid (api/auth.c). From cluster level 4 on the entry has
+ * only the token's digest, and the proposer adds the token to the response. */
 static enum etcd_error authenticate(struct applying *p, const void *request)
 {
     const struct pb_internal_authenticate_request *r = request;
@@ -249,8 +252,12 @@ static enum etcd_error authenticate(struct applying *p, const void *request)
     const struct auth_record *user = auth_table_find(&p->a->users, r->name);
     if (!user || has_no_password(&user->user))
         return ETCD_AUTH_FAILED;
-    if (p->a->tokens)
-        simple_tokens_assign(p->a->tokens, r->simple_token, state_applied(p->s), r->name, &token);
+    if (p->a->tokens && r->simple_token.n > 0) { /* empty: the proposer issues JSON Web Tokens */
+        struct simple_token made = {.index = state_applied(p->s), .user = r->name};
+        if (simple_token_digest(r->simple_token, made.digest))
+            simple_token_text(r->simple_token, made.index, &token);
+        simple_tokens_add(p->a->tokens, &made);
+    }
     out.token = buf_slice(&token);
     respond(p, &wire_authenticate_response, &out, &out.header);
     secret_buf_fini(&token);

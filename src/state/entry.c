@@ -1,6 +1,7 @@
 #include "state/entry.h"
 
 #include "state/auth_inner.h"
+#include "state/tokens.h"
 #include "v2/request.h"
 #include "wire/kv_codec.h"
 
@@ -27,6 +28,7 @@ static const struct kind {
     {RAFT_REQUEST_MEMBER_PROMOTE, 2, &wire_member_change_request},
     {RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET, 2, &wire_cluster_member_attr_set_request},
     {RAFT_REQUEST_V2, 3, NULL},
+    {RAFT_REQUEST_TOKEN_RENEW, LEVEL_4, NULL},
     {RAFT_REQUEST_LEVEL_RAISE, LEVEL_BASE, NULL}, /* the level in its body is checked instead */
     /* As in etcd, this kind changes nothing. Tests use it to check the gate. */
     {RAFT_REQUEST_DOWNGRADE_VERSION_TEST, LEVEL_NEWEST, NULL},
@@ -108,6 +110,10 @@ enum rc entry_check(struct slice body, unsigned level, struct err *err)
         return check_v2(r.body, err);
     if (r.field == RAFT_REQUEST_LEVEL_RAISE)
         return check_raise(r.body, level, err);
+    if (r.field == RAFT_REQUEST_TOKEN_RENEW)
+        return tokens_renewal_is_valid(r.body)
+                   ? RC_OK
+                   : err_set(err, RC_MALFORMED, "holds a malformed renewal of tokens");
     if (r.field == RAFT_REQUEST_DOWNGRADE_VERSION_TEST)
         return RC_OK;
     if (!kind.message)

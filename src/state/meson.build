@@ -17,6 +17,7 @@ state_lib = static_library('state', files(
   'plan.c',
   'report.c',
   'state.c',
+  'tokens.c',
   'txn.c',
   'v2.c',
   'work.c',

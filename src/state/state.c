@@ -20,7 +20,7 @@ struct state *state_new(const struct state_options *opt)
     s->opt = *opt;
     s->env = opt->env;
     s->kv = kv_new(opt->env, opt->storage);
-    s->auth = auth_new(opt->env, &s->pending, opt->token_ttl_ns);
+    s->auth = auth_new(&s->pending, tokens_new(s));
     s->quota = opt->quota_bytes;
     lease_init(s);
     s->v2 = v2_store_new(opt->env->rng);
@@ -73,6 +73,8 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
         rc = state_v2_restore(s, err);
     if (rc == RC_OK)
         rc = auth_restore(s->auth, s->opt.storage, err);
+    if (rc == RC_OK)
+        rc = tokens_restore(s, err);
     if (rc != RC_OK)
         return rc;
     s->applied = meta.applied_index;
@@ -162,6 +164,9 @@ static void dispatch(struct state *s, const struct raft_request *r, struct state
         break;
     case RAFT_REQUEST_V2:
         rc = state_v2_dispatch(s, r, reply);
+        break;
+    case RAFT_REQUEST_TOKEN_RENEW:
+        tokens_apply_renewal(s, r->body);
         break;
     case RAFT_REQUEST_LEVEL_RAISE:
         rc = level_dispatch(s, r);

@@ -54,6 +54,7 @@ enum raft_request_field {
     RAFT_REQUEST_MEMBER_PROMOTE = 20007, /* a learner becomes a voter */
     RAFT_REQUEST_V2 = 20008,             /* a write of the v2 store; not protobuf (v2/request.h) */
     RAFT_REQUEST_LEVEL_RAISE = 20009,    /* not protobuf (state/level.h) */
+    RAFT_REQUEST_TOKEN_RENEW = 20010,    /* not protobuf (state/tokens.h) */
 };
 
 struct raft_request {

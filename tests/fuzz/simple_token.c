@@ -1,4 +1,4 @@
-/* fuzz: authz base */
+/* fuzz: authz crypto base */
 /* Any bytes as a run of logins, requests, lost rights and time that passes: who is behind a token
  * is told as a plain list tells it, and no other bytes are a token. */
 #include "authz/simple_token.h"
@@ -47,7 +47,10 @@ static void login(struct world *w, uint8_t who)
     struct given *g = &w->v[w->n];
     struct buf text = {0};
     g->user = slice_str(users[who % ARRAY_LEN(users)]);
-    simple_tokens_assign(w->tokens, SLICE_LIT(LETTERS), w->n++, g->user, &text);
+    struct simple_token token = {.index = ++w->n, .user = g->user};
+    must(simple_token_digest(SLICE_LIT(LETTERS), token.digest));
+    simple_tokens_add(w->tokens, &token);
+    simple_token_text(SLICE_LIT(LETTERS), token.index, &text);
     must(text.n < sizeof(g->text));
     memcpy(g->text, text.p, text.n);
     g->due_ns = w->now_ns + TTL_NS;
@@ -117,7 +120,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     w = (struct world){.clock = {now, now}, .now_ns = 1};
     rng_seed(&w.rng, 1);
     w.env = (struct env){.clock = &w.clock, .rng = &w.rng};
-    w.tokens = simple_tokens_new(&w.env, TTL_NS);
+    w.tokens = simple_tokens_new(&w.env, TTL_NS, NULL);
     for (size_t i = 0; i + 2 <= size; i += 2)
         step(&w, data[i], data[i + 1], slice_of(data + i + 2, size - i - 2));
     size_t alive = 0;

@@ -3,7 +3,7 @@
 import random
 
 import pb
-from harness import same, test
+from harness import has, test
 from watching import Stream
 
 
@@ -21,5 +21,5 @@ def watch_survives(scratch):
             calls.append(put.future(message, timeout=rng.uniform(0.002, 0.01)))
             if i % 2:
                 calls[-1].cancel()
-        client.put(b"watched", b"still there")
-        same(stream.next().events[0].kv.value, b"still there")
+        client.put(b"watched")
+        has(stream.events(1)[0], "+watched@")

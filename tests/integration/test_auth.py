@@ -666,7 +666,7 @@ def bad_token_flags(scratch):
         has(scratch.server("--auth-token=" + value).sentence(), "--auth-token", part)
 
 
-@test("users, roles and permissions are there again after a stop, without tokens, and after a kill")
+@test("users, roles, permissions and tokens are there again after a stop, and after a kill")
 def restart(scratch):
     server = scratch.server(CHEAP)
     server.start()
@@ -681,9 +681,7 @@ def restart(scratch):
         getattr(server, way)()
         server.start()
         session = Session(server.address)
-        if way == "stop":  # after a kill the log may say once more who logged in last
-            same(session.raw(KV + "Range", pb.RANGE.encode(key=b"k"), old),
-                 ("UNAUTHENTICATED", "etcdserver: invalid auth token"))
+        same(session.raw(KV + "Range", pb.RANGE.encode(key=b"k"), old)[0], "OK")
         same(session.login(long_name, "p"), ("OK", None))
         same(session.login("root", "root-pw"), ("OK", None))
         session.good(long_name, KV + "Range", key=b"public/1")

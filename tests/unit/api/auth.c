@@ -1,8 +1,11 @@
 /* The Auth service from a client's side: passwords become hashes in the pool, a login gives a
  * token, and what waits for the pool survives changes, floods and the end. */
+#include "api/access.h"
 #include "authz/password.h"
 #include "crypto/jwt.h"
 #include "users.h"
+
+#include <stdio.h>
 
 static void a_login_gives_a_token_that_counts(void **state)
 {
@@ -17,6 +20,51 @@ static void a_login_gives_a_token_that_counts(void **state)
     caller_refused(lab_put(&l, "k", "v"), GRPC_PERMISSION_DENIED, "etcdserver: permission denied");
     l.token = "aaaaaaaaaaaaaaaa.1";
     caller_refused(lab_put(&l, "k", "v"), GRPC_UNAUTHENTICATED, "etcdserver: invalid auth token");
+    users_close(&l);
+}
+
+static void applied(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    (void)p;
+    (void)why;
+    assert_int_equal(reply->error, ETCD_OK);
+    buf_fini(&reply->body);
+}
+
+/* The client has logged in on another member, which applied the entry first. */
+static void a_call_waits_for_the_entry_of_its_login(void **state)
+{
+    static const struct member_proposal_ops ops = {.done = applied};
+    struct member_proposal login = {.ops = &ops};
+    struct slice url = SLICE_LIT("http://10.0.0.2:2380");
+    AUTO(buf_fini) struct buf body = {0};
+    char token[48];
+    struct lab l;
+    (void)state;
+    lab_open(&l, NULL);
+    caller_message(lab_call(
+        &l, "/etcdserverpb.Cluster/MemberAdd", &wire_member_add_request,
+        &(struct pb_member_add_request){.peer_urls = &url, .peer_urls_n = 1, .is_learner = true}));
+    users_enable_auth(&l);
+    snprintf(token, sizeof(token), "abcdefghijklmnop.%llu",
+             (unsigned long long)state_applied(l.state) + 1);
+    l.token = token;
+    struct caller_reply *early = lab_put(&l, "k", "v");
+    l.token = "abcdefghijklmnop.999999";
+    struct caller_reply *foreign = lab_put(&l, "k", "v");
+    assert_false(early->ended || foreign->ended);
+    wire_encode(&wire_internal_authenticate_request,
+                &(struct pb_internal_authenticate_request){
+                    .name = SLICE_LIT("root"), .simple_token = SLICE_LIT("abcdefghijklmnop")},
+                &body);
+    assert_true(member_propose(
+        l.member, &login,
+        &(struct member_request){.field = RAFT_REQUEST_AUTHENTICATE, .body = buf_slice(&body)}));
+    lab_run(&l);
+    lab_pass_ms(&l, 100);
+    caller_message(early);
+    lab_pass_ms(&l, ACCESS_LOGIN_WAIT_MS);
+    caller_refused(foreign, GRPC_UNAUTHENTICATED, "etcdserver: invalid auth token");
     users_close(&l);
 }
 
@@ -213,6 +261,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_login_gives_a_token_that_counts),
+        cmocka_unit_test(a_call_waits_for_the_entry_of_its_login),
         cmocka_unit_test(a_wrong_password_gives_none),
         cmocka_unit_test(the_state_gets_a_hash_of_the_password),
         cmocka_unit_test(a_password_changed_during_the_login_is_checked_again),

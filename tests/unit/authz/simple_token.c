@@ -28,7 +28,7 @@ static void lab_open(struct lab *l)
     *l = (struct lab){.clock = {.mono_ns = now, .wall_ns = now}};
     rng_seed(&l->rng, 1);
     l->env = (struct env){.clock = &l->clock, .rng = &l->rng};
-    l->tokens = simple_tokens_new(&l->env, 300 * (uint64_t)NS_PER_S);
+    l->tokens = simple_tokens_new(&l->env, 300 * (uint64_t)NS_PER_S, NULL);
 }
 
 static bool is_of(struct lab *l, const char *token, const char *user)
@@ -40,9 +40,9 @@ static bool is_of(struct lab *l, const char *token, const char *user)
 
 static void give(struct lab *l, uint64_t index, const char *user)
 {
-    struct buf out = {0};
-    simple_tokens_assign(l->tokens, LETTERS, index, slice_str(user), &out);
-    buf_fini(&out);
+    struct simple_token token = {.index = index, .user = slice_str(user)};
+    assert_true(simple_token_digest(LETTERS, token.digest));
+    simple_tokens_add(l->tokens, &token);
 }
 
 static void a_token_has_the_form_of_etcds(void **state)
@@ -51,9 +51,14 @@ static void a_token_has_the_form_of_etcds(void **state)
     struct buf out = {0};
     (void)state;
     lab_open(&l);
-    simple_tokens_assign(l.tokens, LETTERS, 17, SLICE_LIT("alice"), &out);
+    give(&l, 17, "alice");
+    simple_token_text(LETTERS, 17, &out);
+    assert_false(is_of(&l, "abcdefghijklmnoq.17", "alice")); /* compared with the digest */
     assert_true(slice_eq(buf_slice(&out), SLICE_LIT("abcdefghijklmnop.17")));
     assert_true(is_of(&l, "abcdefghijklmnop.17", "alice"));
+    assert_false(is_of(&l, "abcdefghijklmnoq.17", "alice")); /* and with the letters */
+    assert_false(is_of(&l, "abcdefghijklmnop.017", "alice"));
+    assert_false(is_of(&l, "abcdefghijklmnop.18446744073709551633", "alice")); /* 2^64 + 17 */
     assert_false(is_of(&l, "abcdefghijklmnop.18", "alice"));
     assert_false(is_of(&l, "abcdefghijklmnop", "alice"));
     assert_false(is_of(&l, "", "alice"));
@@ -98,10 +103,10 @@ static void forgetting_a_user_takes_all_his_tokens(void **state)
     struct lab l;
     (void)state;
     lab_open(&l);
-    for (uint64_t i = 0; i < 1000; i++)
+    for (uint64_t i = 1; i <= 1000; i++)
         give(&l, i, i % 2 ? "alice" : "bob");
     simple_tokens_forget_user(l.tokens, SLICE_LIT("alice"));
-    for (uint64_t i = 0; i < 1000; i++) {
+    for (uint64_t i = 1; i <= 1000; i++) {
         char text[64];
         snprintf(text, sizeof(text), "abcdefghijklmnop.%llu", (unsigned long long)i);
         assert_int_equal(is_of(&l, text, "bob"), i % 2 == 0);
@@ -119,13 +124,13 @@ static void at_the_limit_the_one_unused_for_longest_goes(void **state)
     struct lab l;
     (void)state;
     lab_open(&l);
-    for (uint64_t i = 0; i < SIMPLE_TOKENS_MAX; i++)
+    for (uint64_t i = 1; i <= SIMPLE_TOKENS_MAX; i++)
         give(&l, i, "alice");
-    assert_true(is_of(&l, "abcdefghijklmnop.0", "alice"));
-    give(&l, SIMPLE_TOKENS_MAX, "alice");
+    assert_true(is_of(&l, "abcdefghijklmnop.1", "alice"));
+    give(&l, SIMPLE_TOKENS_MAX + 1, "alice");
     assert_int_equal(simple_tokens_count(l.tokens), SIMPLE_TOKENS_MAX);
-    assert_true(is_of(&l, "abcdefghijklmnop.0", "alice"));
-    assert_false(is_of(&l, "abcdefghijklmnop.1", "alice"));
+    assert_true(is_of(&l, "abcdefghijklmnop.1", "alice"));
+    assert_false(is_of(&l, "abcdefghijklmnop.2", "alice"));
     simple_tokens_free(l.tokens);
 }
 

@@ -1,5 +1,10 @@
 /* Users and roles change by entries alone, equally everywhere, and are there again after a start.
  */
+#include "authz/simple_token.h"
+#include "base/wr.h"
+#include "state/level.h"
+#include "state/meta.h"
+#include "state/tokens.h"
 #include "users.h"
 
 static void enabling_needs_a_root_that_is_root(void **state)
@@ -158,6 +163,129 @@ static void a_token_is_known_until_its_user_changes(void **state)
     lab_close(&l);
 }
 
+/* Log in as from cluster level 4 on: the entry has only the digest. The token is in out. */
+static struct slice log_in_concealed(struct lab *l, const char *user, struct buf *out)
+{
+    AUTO(buf_fini) struct buf carried = {0};
+    simple_token_conceal(SLICE_LIT("lettersletterslt"), &carried);
+    buf_append_u8(&carried, 0);
+    assert_int_equal(log_in(l, user, (const char *)carried.p).n, 0);
+    carried.n--;
+    buf_printf(&carried, ".%llu", (unsigned long long)l->index);
+    assert_false(knows(l, buf_slice(&carried), user)); /* what the log has is no token */
+    simple_token_text(SLICE_LIT("lettersletterslt"), l->index, out);
+    return buf_slice(out);
+}
+
+static void store_and_restart(struct lab *l)
+{
+    assert_int_equal(state_sync(l->state), RC_OK);
+    assert_int_equal(lab_restart(l), RC_OK);
+}
+
+static void a_restart_keeps_tokens_but_not_revoked_ones(void **state)
+{
+    struct lab l = {0};
+    struct buf text[2] = {0};
+    (void)state;
+    lab_open(&l);
+    users_enable_auth(&l);
+    uint64_t hash = state_hash(l.state);
+    struct slice root = log_in_concealed(&l, "root", &text[0]);
+    struct slice alice = log_in_concealed(&l, "alice", &text[1]);
+    assert_int_equal(state_hash(l.state), hash);
+    store_and_restart(&l);
+    assert_true(knows(&l, alice, "alice"));
+    users_ok(&l, "root", USER_CHANGE_PASSWORD, user_change_password, .name = SLICE_LIT("alice"),
+             .hashed_password = SLICE_LIT(USERS_HASH));
+    store_and_restart(&l);
+    assert_false(knows(&l, alice, "alice"));
+    assert_true(knows(&l, root, "root"));
+    buf_fini(&text[0]);
+    buf_fini(&text[1]);
+    lab_close(&l);
+}
+
+static void a_restart_keeps_the_idle_time(void **state)
+{
+    struct lab l = {0};
+    struct buf text[2] = {0};
+    (void)state;
+    lab_open(&l);
+    users_enable_auth(&l);
+    struct slice used = log_in_concealed(&l, "root", &text[0]);
+    struct slice idle = log_in_concealed(&l, "alice", &text[1]);
+    store_and_restart(&l);
+    lab_pass_ms(&l, 200000);
+    assert_true(knows(&l, used, "root"));
+    store_and_restart(&l);
+    lab_pass_ms(&l, 200000);
+    assert_true(knows(&l, used, "root"));
+    assert_false(knows(&l, idle, "alice"));
+    buf_fini(&text[0]);
+    buf_fini(&text[1]);
+    lab_close(&l);
+}
+
+/* moat 0.2 changes passwords without deleting the rows of tokens. */
+static void tokens_of_another_auth_revision_are_dropped(void **state)
+{
+    struct lab l = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    uint8_t next[8];
+    (void)state;
+    lab_open(&l);
+    users_enable_auth(&l);
+    struct slice token = log_in_concealed(&l, "alice", &text);
+    assert_int_equal(state_sync(l.state), RC_OK);
+    store_u64(next, auth_revision(state_auth(l.state)) + 1);
+    const struct storage_op change = {TABLE_META, STORAGE_PUT, SLICE_LIT(META_AUTH_REVISION),
+                                      slice_of(next, sizeof(next))};
+    assert_int_equal(storage_commit(l.storage, &change, 1), RC_OK);
+    storage_refresh(l.storage);
+    assert_int_equal(lab_restart(&l), RC_OK);
+    assert_false(knows(&l, token, "alice"));
+    (void)log_in(&l, "root", "rootrootrootroot"); /* stores the new revision with the tokens */
+    store_and_restart(&l);
+    assert_false(knows(&l, token, "alice"));
+    lab_close(&l);
+}
+
+static void apply_raw(struct lab *l, uint32_t field, struct slice body)
+{
+    AUTO(buf_fini) struct buf entry = {0};
+    raft_request_begin(&entry, 1);
+    raft_request_embed(&entry, field, body);
+    assert_true(state_apply(l->state, ++l->index, LAB_TERM, buf_slice(&entry), NULL));
+}
+
+static void a_renewal_revives_an_expired_token_but_no_revoked_one(void **state)
+{
+    struct lab l = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(buf_fini) struct buf raise = {0};
+    AUTO(buf_fini) struct buf renewal = {0};
+    (void)state;
+    lab_open(&l);
+    users_enable_auth(&l);
+    level_raise_encode(&(struct level_raise){LEVEL_4, 1}, &raise);
+    apply_raw(&l, RAFT_REQUEST_LEVEL_RAISE, buf_slice(&raise));
+    struct slice token = log_in_concealed(&l, "alice", &text);
+    assert_true(knows(&l, token, "alice"));
+    assert_false(tokens_take_used(l.state, &renewal)); /* not before a tenth of the TTL */
+    lab_pass_ms(&l, 30000);
+    assert_true(knows(&l, token, "alice"));
+    assert_true(tokens_take_used(l.state, &renewal));
+    lab_pass_ms(&l, 300000);
+    assert_false(knows(&l, token, "alice"));
+    apply_raw(&l, RAFT_REQUEST_TOKEN_RENEW, buf_slice(&renewal));
+    assert_true(knows(&l, token, "alice"));
+    users_ok(&l, "root", USER_DELETE, user_delete, .name = SLICE_LIT("alice"));
+    apply_raw(&l, RAFT_REQUEST_TOKEN_RENEW, buf_slice(&renewal));
+    assert_false(knows(&l, token, "alice"));
+    lab_close(&l);
+}
+
 static void who_cannot_log_in_gets_no_token(void **state)
 {
     struct lab l = {0};
@@ -263,6 +391,10 @@ int main(void)
         cmocka_unit_test(a_deleted_role_is_taken_from_its_users),
         cmocka_unit_test(permissions_stand_as_etcd_keeps_them),
         cmocka_unit_test(a_token_is_known_until_its_user_changes),
+        cmocka_unit_test(a_restart_keeps_tokens_but_not_revoked_ones),
+        cmocka_unit_test(a_restart_keeps_the_idle_time),
+        cmocka_unit_test(tokens_of_another_auth_revision_are_dropped),
+        cmocka_unit_test(a_renewal_revives_an_expired_token_but_no_revoked_one),
         cmocka_unit_test(who_cannot_log_in_gets_no_token),
         cmocka_unit_test(everything_is_there_again_after_a_start),
         cmocka_unit_test(members_agree_whenever_they_start),
