@@ -10,7 +10,7 @@
 #include "base/rc.h"
 
 #define LEVEL_BASE   3u /* moat 0.2: the level of a cluster that has never been raised */
-#define LEVEL_4      4u /* moat 0.3: stored logins, and the history mark of the raise */
+#define LEVEL_4      4u /* moat 0.3: digests and renewals of tokens; the history mark */
 #define LEVEL_NEWEST LEVEL_4
 
 struct state;
