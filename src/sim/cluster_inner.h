@@ -257,7 +257,8 @@ void levels_applied(struct site *s, const struct state *state, struct slice body
 void operator_err(struct site *s); /* if the rules of cluster.h can hold, it loses its data */
 /* Stop the member and replace its data. backup may be NULL. */
 void operator_replace(struct site *s, enum loss_kind kind, struct storage *backup);
-struct storage *operator_back_up(struct site *from); /* for the present members; may be NULL */
+/* A restored store for a cluster of these sites, as bits. May be NULL. */
+struct storage *operator_back_up(struct site *from, uint64_t members);
 void operator_copy(struct site *s);
 void operator_drop_copy(struct site *s);
 void operator_note_stop(struct site *s);

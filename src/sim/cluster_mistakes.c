@@ -183,12 +183,15 @@ static void copy_some(struct cluster *c)
 static void replace_some(struct cluster *c)
 {
     struct site *source = cluster_pick(c, true);
-    struct storage *backup = source ? operator_back_up(source) : NULL;
+    uint64_t victims = rng_u64(&c->rng);
+    /* A restore with the flags from before the cluster grew names fewer members. Then both
+     * histories can have a quorum. */
+    uint64_t named = rng_chance(&c->rng, 500000) ? victims | rng_u64(&c->rng) : UINT64_MAX;
+    struct storage *backup = source ? operator_back_up(source, named) : NULL;
     /* The wrong state gives another cluster ID, which keeps the member out before any of this. */
     enum loss_kind kind = rng_chance(&c->rng, 400000)
                               ? LOSS_TO_COPY
                               : (enum loss_kind)rng_below(&c->rng, LOSS_WITH_WRONG_STATE);
-    uint64_t victims = rng_u64(&c->rng);
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         if (victims >> s->at & 1) {
             operator_replace(s, kind, backup);

@@ -44,7 +44,7 @@ void operator_note_stop(struct site *s)
 
 /* ---- Losses ---- */
 
-struct storage *operator_back_up(struct site *from)
+struct storage *operator_back_up(struct site *from, uint64_t members)
 {
     struct cluster *c = from->c;
     if (!from->up || from->node.stopped || quorum_is_applying(from->node.quorum) ||
@@ -52,7 +52,8 @@ struct storage *operator_back_up(struct site *from)
         return NULL;
     struct storage *backup = restore_back_up(from->storage);
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
-        restore_note_member(backup, s);
+        if (members >> s->at & 1)
+            restore_note_member(backup, s);
     return backup;
 }
 
@@ -129,7 +130,7 @@ void operator_err(struct site *s)
     if (!s->up || c->levels.mixed || !leader || !admin_can_lose(s) || !is_seen_by_all(s))
         return;
     enum loss_kind kind = (enum loss_kind)rng_below(&c->rng, LOSS_KINDS);
-    struct storage *backup = kind == LOSS_TO_SNAPSHOT ? operator_back_up(leader) : NULL;
+    struct storage *backup = kind == LOSS_TO_SNAPSHOT ? operator_back_up(leader, UINT64_MAX) : NULL;
     operator_replace(s, kind, backup);
     if (backup)
         storage_close(backup);
