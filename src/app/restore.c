@@ -5,7 +5,6 @@
 #include "app/identity.h"
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/wr.h"
 #include "conf/cluster.h"
 #include "crypto/digest.h"
 #include "io/loop.h"
@@ -185,30 +184,6 @@ static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
 
 /* ---- Into a new directory ---- */
 
-/* Store the members that the flags name, so that they stay the same whatever flags the servers
- * get. */
-static enum rc note_members(const struct conf *conf, struct storage *storage, struct err *err)
-{
-    struct arena arena = {0};
-    enum rc rc = RC_OK;
-    if (!identity_is_chosen(conf))
-        return RC_OK;
-    const struct pb_member *members = bootstrap_members(conf, &arena);
-    for (size_t i = 0; i < conf->member_count && rc == RC_OK; i++) {
-        AUTO(buf_fini) struct buf row = {0};
-        uint8_t key[8];
-        wire_encode(&wire_member, &members[i], &row);
-        store_u64_big(key, members[i].id);
-        const struct storage_op put = {TABLE_MEMBER, STORAGE_PUT, slice_of(key, sizeof(key)),
-                                       buf_slice(&row)};
-        rc = storage_commit(storage, &put, 1);
-    }
-    if (rc == RC_OK)
-        rc = storage_sync(storage);
-    arena_fini(&arena);
-    return rc == RC_OK ? rc : err_set(err, rc, "cannot write whose data it is: %s", rc_text(rc));
-}
-
 /* Fill a new store at that path. */
 static enum rc fill(const struct filling *f, const char *path, struct import_result *out,
                     struct err *err)
@@ -217,8 +192,9 @@ static enum rc fill(const struct filling *f, const char *path, struct import_res
     enum rc rc = open_store(f->conf, path, f->env, &storage, err);
     if (rc == RC_OK)
         rc = snapshot_import(&f->file.bbolt, &f->opt->import, f->env, storage, out, err);
-    if (rc == RC_OK)
-        rc = note_members(f->conf, storage, err);
+    /* Members that the flags name stay the same, whatever flags the servers get later. */
+    if (rc == RC_OK && identity_is_chosen(f->conf))
+        rc = bootstrap_store_members(f->conf, storage, err);
     storage_close(storage);
     return rc;
 }

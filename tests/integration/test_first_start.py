@@ -313,7 +313,8 @@ def by_name(scratch):
         member.flags += ["--initial-advertise-peer-urls", wrong]
         has(member.sentence(), "unmatched member")
         cluster.introduce(member, cluster.members, "existing")
-        member.flags += ["--initial-cluster", f"m1={first.peer_url},m2=" + wrong.replace("wrong.test", listed)]
+        right = wrong.replace("wrong.test", listed)
+        member.flags += ["--initial-cluster", f"m1={first.peer_url},m2={right}"]
         has_joined(cluster, member)
         cluster.kill()
 
@@ -325,7 +326,8 @@ def discovered(scratch):
     for has_data in (True, False):
         cluster = Cluster(scratch, 2, *FAST)
         ports = [int(member.peer_url.rsplit(":", 1)[1]) for member in cluster.members]
-        names.records = {"_etcd-server._tcp.example.test": {"SRV": [(0, 0, port, "m.example.test") for port in ports]},
+        servers = [(0, 0, port, "m.example.test") for port in ports]
+        names.records = {"_etcd-server._tcp.example.test": {"SRV": servers},
                          "m.example.test": {"A": ["127.0.0.1"]}}
         for member in cluster.members:
             if has_data:
