@@ -87,6 +87,7 @@ static void describe(const struct conflict *c, struct lineage *out)
                             .has_leader = quorum_leader(q) != 0,
                             .applied = quorum_applied(q),
                             .applied_term = quorum_applied_term(q),
+                            .raise = state_level_mark(c->member->state).mark,
                             .history = c->history,
                             .runs = c->runs.durable.own};
     uint64_t last = c->history.n > 0 ? c->history.marks[c->history.n - 1].index : 0;

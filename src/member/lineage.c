@@ -14,6 +14,7 @@ void lineage_encode(const struct lineage *l, struct buf *out)
     buf_append_u8(out, (uint8_t)l->divergence);
     buf_append_u64(out, l->applied);
     buf_append_u64(out, l->applied_term);
+    buf_append_u64(out, l->raise);
     history_encode(&l->history, out);
     run_list_encode(&l->runs, out);
     buf_append_u64(out, l->seen.number);
@@ -32,6 +33,7 @@ enum rc lineage_decode(struct slice in, struct lineage *out)
     out->divergence = divergence > DIVERGENCE_LOG ? DIVERGENCE_LOG : (enum divergence)divergence;
     out->applied = rd_u64(&r);
     out->applied_term = rd_u64(&r);
+    out->raise = rd_u64(&r);
     history_decode(&r, &out->history);
     run_list_decode(&r, &out->runs);
     out->seen.number = rd_u64(&r);
@@ -96,5 +98,8 @@ enum divergence lineage_compare(const struct lineage *a, const struct lineage *b
         for (const struct history_mark *q = y->marks; q < y->marks + y->n; q++)
             if (contradict(p, q, p->index <= a->applied && q->index <= b->applied))
                 return p->index == FOUNDING_MARK_INDEX ? DIVERGENCE_FOUNDING : DIVERGENCE_LOG;
-    return fit_one_log(a, b) ? DIVERGENCE_NONE : DIVERGENCE_LOG;
+    if (!fit_one_log(a, b))
+        return DIVERGENCE_LOG;
+    return a->raise != 0 && b->raise != 0 && a->raise != b->raise ? DIVERGENCE_FOUNDING
+                                                                  : DIVERGENCE_NONE;
 }

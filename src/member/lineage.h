@@ -26,6 +26,8 @@ struct lineage {
     enum divergence divergence; /* what the sender has found out about the receiver */
     uint64_t applied;
     uint64_t applied_term;
+    uint64_t
+        raise; /* state_level_mark: the one mark that all members of an upgraded cluster keep */
     struct history history; /* includes the marks of entries that are not applied yet */
     struct run_list runs;
     struct sighting seen; /* the sender's sighting of the receiver */

@@ -10,6 +10,7 @@
 static const struct lineage base = {
     .applied = 60,
     .applied_term = 3,
+    .raise = 0xd,
     .history = {HISTORY_FOUNDED, 2, {{3, 2, 0xa, 1}, {50, 3, 0xb, 2}}},
     .runs = {1, 1, {{9, RUN_IS_CURRENT}}},
     .seen = {0, 4, 5, 6},
@@ -68,6 +69,15 @@ static void a_skipped_term_is_found_without_the_log(void **state)
     expect(&other, DIVERGENCE_NONE);
 }
 
+static void an_upgraded_cluster_is_known_by_its_raise(void **state)
+{
+    (void)state;
+    struct lineage other = {.applied = 900, .applied_term = 7};
+    expect(&other, DIVERGENCE_NONE);
+    other.raise = 0xe;
+    expect(&other, DIVERGENCE_FOUNDING);
+}
+
 static void the_first_mark_outlasts_all_later_ones(void **state)
 {
     (void)state;
@@ -103,6 +113,7 @@ int main(void)
         cmocka_unit_test(another_origin_or_first_mark_is_another_history),
         cmocka_unit_test(a_term_with_two_leaders_is_found_before_it_is_applied),
         cmocka_unit_test(a_skipped_term_is_found_without_the_log),
+        cmocka_unit_test(an_upgraded_cluster_is_known_by_its_raise),
         cmocka_unit_test(the_first_mark_outlasts_all_later_ones),
         cmocka_unit_test(a_report_is_read_whole_or_not_at_all),
     };
