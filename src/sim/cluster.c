@@ -134,6 +134,7 @@ void cluster_end_turns(struct cluster *c)
             continue;
         }
         operator_watch(s);
+        admission_check(s);
         note_leader(s);
         note_term(s);
         note_configuration(s);
@@ -211,6 +212,8 @@ static const char *lacking_service(struct cluster *c, size_t *at)
             return "a member takes no writes";
         if (s->reading.answered == 0)
             return "a member answers no reads";
+        if (!admission_is_complete(s))
+            return "a member holds its clients back";
     }
     return NULL;
 }

@@ -17,6 +17,8 @@
  *     level is committed before the raise (cluster_level.c);
  *   - all of this holds while one member at a time returns with the wrong data directory, and no
  *     member reports a conflict without a cause (cluster_operator.c);
+ *   - no request is authorized by a state older than the member's own admission
+ *     (cluster_admission.c);
  *   - nobody is told that it was removed who was not.
  *
  * In the end the trouble stops, but as many voters stay down as the cluster can do without: within
@@ -77,6 +79,7 @@ struct cluster_result {
     uint64_t losses[LOSS_KINDS];
     uint64_t refused_starts; /* of members that know that they have lost data */
     uint64_t conflicts;      /* pairs of members that reported different histories */
+    uint64_t local_servers;  /* runs of members that served local reads without a leader */
     uint64_t messages;
     uint64_t bytes; /* of the messages */
     uint64_t sim_ns;

@@ -56,6 +56,12 @@ struct site {
         uint64_t hash; /* of the state */
     } checkpoints[64]; /* by index, while the model does not apply */
     uint64_t kept_key; /* that it had before it installed a snapshot; 0: none */
+    struct admission {
+        bool has_started;
+        bool counted;          /* in local_servers, since its latest start */
+        uint64_t first_start;  /* the last entry that any member had applied by then */
+        uint64_t latest_start; /* likewise */
+    } admission;
     char address[32];
     struct node_links links; /* .id: the member's */
     struct node node;
@@ -235,6 +241,11 @@ void admin_remove(struct cluster *c, uint64_t id);
 bool admin_is_done(struct cluster *c);
 /* What members say of each other is not what is true; NULL: it is. */
 const char *admin_disagreement(struct cluster *c);
+
+/* cluster_admission.c */
+void admission_started(struct site *s, uint64_t applied_before);
+void admission_check(struct site *s);             /* after each turn */
+bool admission_is_complete(const struct site *s); /* it serves all requests, and is published */
 
 /* cluster_trouble.c */
 void trouble_step(struct cluster *c);

@@ -162,7 +162,10 @@ void site_start(struct site *s)
                                      .alone = s->alone,
                                      .usual_limits = c->calm_delay_ns != 0,
                                      .observer = &s->observer,
-                                     .links = &s->links};
+                                     .links = &s->links,
+                                     .name = "member",
+                                     .client_url = s->address};
+    uint64_t applied_before = c->judge.applied;
     enum rc rc = node_start(&s->node, &place, &err);
     c->out->broken_installs += s->installs && rc != RC_OK;
     s->installs = false;
@@ -185,6 +188,7 @@ void site_start(struct site *s)
     s->before = (struct consensus){0};
     s->schedule.steady = c->calm_delay_ns != 0;
     s->node.wall_ns = V2_MODEL_WALL_NS + s->at * 300 * (uint64_t)NS_PER_MS; /* clocks differ */
+    admission_started(s, applied_before);
     if (c->losses.unjudged) {
         mistakes_started(s);
     } else if (!s->lost) {

@@ -5,7 +5,7 @@ sim_disk = declare_dependency(link_with: sim_disk_lib, include_directories: src,
                               dependencies: [base, env])
 
 sim_lib = static_library('sim', files('auth_model.c', 'calm.c', 'client.c', 'cluster.c', 'cluster_clients.c',
-                                'cluster_admin.c', 'cluster_level.c', 'cluster_log.c',
+                                'cluster_admin.c', 'cluster_admission.c', 'cluster_level.c', 'cluster_log.c',
                                 'cluster_mistakes.c', 'cluster_net.c', 'cluster_operator.c',
                                 'cluster_restore.c',
                                 'cluster_site.c', 'cluster_trouble.c', 'judge.c', 'lazy.c', 'majority.c',

@@ -1,5 +1,5 @@
 foreach name : [
-  'auth_model', 'calm', 'client', 'cluster', 'cluster_level', 'cluster_trouble', 'disk', 'judge', 'lazy', 'majority', 'model', 'promises', 'rights', 'roster', 'rounds', 'schedule', 'v2_model', 'watchers',
+  'auth_model', 'calm', 'client', 'cluster', 'cluster_admission', 'cluster_level', 'cluster_trouble', 'disk', 'judge', 'lazy', 'majority', 'model', 'promises', 'rights', 'roster', 'rounds', 'schedule', 'v2_model', 'watchers',
   'workers',
   'world',
 ]
