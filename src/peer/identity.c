@@ -19,6 +19,12 @@ bool identity_is_stranger(const struct peers *p, uint64_t member)
     return !quorum_knows(member_quorum(p->opt.member), member) && !is_recorded(p, member);
 }
 
+bool identity_is_alone(const struct peers *p)
+{
+    return state_members(member_state(p->opt.member))->n <= 1 &&
+           quorum_is_leader(member_quorum(p->opt.member));
+}
+
 /* A learner never starts an election, so consensus names its last leader for ever. */
 bool identity_has_known_leader(const struct peers *p)
 {
@@ -78,7 +84,8 @@ enum rc identity_judge(struct peers *p, struct identity_claim *claim, struct err
         return RC_OK;
     /* A known leader reports every new member. An outgoing connection to a stranger carries only
      * answers to what an incoming one was allowed to say. */
-    if (!claim->dialled && identity_is_stranger(p, claim->member) && identity_has_known_leader(p))
+    if (!claim->dialled && identity_is_stranger(p, claim->member) && identity_has_known_leader(p) &&
+        !identity_is_alone(p))
         return err_set(why, RC_FOREIGN,
                        "%" PRIx64 " is not known here as a member: if it has just been added, it "
                        "is accepted when that entry arrives from the leader",

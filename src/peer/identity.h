@@ -8,7 +8,10 @@
  * A stranger is an ID that this member has not heard of. It may be a leader that was added while
  * this member was away, so it cannot always be refused. Where peers show certificates, a stranger
  * is accepted only while no known member leads, and only after a server at its peer URL has
- * answered to that ID. The owner of a client certificate cannot run such a server. */
+ * answered to that ID. The owner of a client certificate cannot run such a server.
+ *
+ * A server that is alone also accepts such a stranger, but only to compare histories: it may be the
+ * first member of a cluster that has grown, and have lost its data. */
 #ifndef MOAT_PEER_IDENTITY_H
 #define MOAT_PEER_IDENTITY_H
 
@@ -32,6 +35,8 @@ struct identity_claim {
 
 /* Neither the state nor consensus has this ID. */
 bool identity_is_stranger(const struct peers *p, uint64_t member);
+/* This member leads a cluster that has no other members. */
+bool identity_is_alone(const struct peers *p);
 /* This member leads, or a known member does and is still heard from. */
 bool identity_has_known_leader(const struct peers *p);
 

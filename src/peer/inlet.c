@@ -171,6 +171,15 @@ static bool is_for_members(struct slice message)
     return message.n > 0 && memchr(kinds, message.p[0], sizeof(kinds));
 }
 
+/* A server that is alone has no leader to follow, so a stranger may only report its lineage. */
+static bool is_open_to_strangers(const struct inlet *i, struct slice message)
+{
+    enum { LINEAGE = 70 };
+    if (i->claim.certificate && identity_is_alone(i->peers))
+        return message.n > 0 && message.p[0] == LINEAGE;
+    return !is_for_members(message);
+}
+
 /* By what is known now; if not, it hears why when it connects again. */
 static bool may_stay(struct inlet *i)
 {
@@ -196,7 +205,7 @@ static enum rc take(struct inlet *i, struct slice message)
     if (identity_is_stranger(i->peers, i->from)) {
         if (!may_stay(i))
             end(i);
-        if (i->over || is_for_members(message))
+        if (i->over || !is_open_to_strangers(i, message))
             return RC_OK;
     }
     if (i->for_state)

@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 
+from certificates import Certificates
 from cluster import TOKEN, Cluster
 from harness import MOAT, check, has, run, same, test, wait_for
 from test_restored import restore
@@ -199,3 +200,21 @@ def restored(scratch):
     is_unhealthy(third)
     cluster.ctl(third)("snapshot", "save", scratch.sub("kept"))
     check(os.path.getsize(scratch.sub("kept")) > 0, "the old member gives a snapshot")
+
+
+@test("the first member of a grown cluster does not serve an empty store beside it, with peer TLS")
+def grown_from_one(scratch):
+    certificates = Certificates(scratch)
+    certificates.sign("peer", "IP:127.0.0.1", authority="ca")
+    flags = ["--peer-client-cert-auth", "--peer-trusted-ca-file", certificates.file("ca.pem")]
+    flags += ["--peer-cert-file", certificates.file("peer.pem")]
+    flags += ["--peer-key-file", certificates.file("peer.key")]
+    cluster = Cluster(scratch, 1, *flags, scheme="https").start()
+    first = cluster.members[0]
+    for _ in range(2):
+        cluster.caught_up(cluster.add(cluster.ctl(first)))
+    seen_by_all(cluster, first)
+    cluster.lose_data(first)
+    first.spawn()
+    ends_as_lost(first, "empty data directory")
+    cluster.client(cluster.leader()).put(b"still", b"x")
