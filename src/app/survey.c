@@ -93,11 +93,9 @@ static void note_entry(void *arg, const struct wal_entry *e)
 static enum rc read_log(const struct survey *s, struct env *env, const struct datadir *dir,
                         struct wal_recovered *found, bool *written, struct err *err)
 {
-    const struct wal_options options = {.env = env,
-                                        .dir = dir->wal,
-                                        .cluster_id = s->cluster,
-                                        .member_id = s->member,
-                                        .arg = written};
+    struct wal_options options = {
+        .env = env, .dir = dir->wal, .cluster_id = s->cluster, .member_id = s->member};
+    options.arg = written;
     *found = (struct wal_recovered){.next_index = 1};
     return datadir_has_log(dir, env->disk) ? wal_look(&options, 1, note_entry, found, err) : RC_OK;
 }

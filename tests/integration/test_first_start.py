@@ -96,11 +96,24 @@ def imported(scratch):
     cluster.start_member(late)
     same((get(late, "old"), get(late, "new")), ("1", "2"))
     is_one_cluster(cluster)
+    published(cluster, *cluster.members)
     cluster.lose_data(late)
     restore(late, path)
     for state in ("new", "existing"):
         cluster.introduce(late, cluster.members, state)
         has(late.sentence(), late.data, "restored from a snapshot", "stop all members", "member add")
+
+
+@test("members that imported different snapshots without member flags do not form a cluster")
+def imported_differently(scratch):
+    cluster = Cluster(scratch, 2, *FAST)
+    for member in cluster.members:
+        restore(member, snapshot(scratch))  # each has one more revision
+    for member in cluster.members:
+        member.start()
+    for member in cluster.members:
+        member.logs("cluster.history_conflict", "not restored from the same file")
+        same(health(member)["health"], "false")
 
 
 @test("one member restored with --data-dir alone runs alone with the flags of its former cluster")
