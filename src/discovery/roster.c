@@ -94,7 +94,7 @@ static enum rc check_entries(const struct roster *r, size_t n, const struct rost
         rc = read_entry(e, &all[i], err);
         if (all[i] && r->tls_only)
             rc = check_tls(e, all[i], err);
-        for (size_t k = 0; k < i && all[i] && rc == RC_OK; k++)
+        for (size_t k = 0; k < i && all[k] && all[i] && rc == RC_OK; k++)
             rc = check_apart(all[k], all[i], err);
     }
     for (size_t i = 0; i < ARRAY_LEN(all) && all[i]; i++)

@@ -141,7 +141,8 @@ def unknown_id(scratch):
     certificates.sign("user", "IP:127.0.0.1", usage="clientAuth")
     for member in cluster.members:
         pairs.give(member, member.name)
-    first, second, third = cluster.start().members
+    first, second, third = (cluster.members[i] for i in range(3))
+    cluster.start()
     cluster.client(first).put(b"a", b"b")
     status = cluster.status(first)
     answer = say_hello(certificates, first, status, third.peer_url)
@@ -217,7 +218,7 @@ def shared_ca(scratch):
     for clients_ca, more, warned in cases:
         flags = ["--peer-cert-file", certificates.file("server.pem"), "--peer-trusted-ca-file", str(ca)]
         flags += ["--peer-key-file", certificates.file("server.key"), "--trusted-ca-file", str(clients_ca)]
-        (member,) = Cluster(scratch, 1, *flags, *more, scheme="https").members
+        member = Cluster(scratch, 1, *flags, *more, scheme="https").members[0]
         member.start()
         same("peer.shared_ca" in member.log(), warned, (clients_ca, more))
         member.kill()
