@@ -234,7 +234,8 @@ def source_address(scratch):
         certificates.sign(member.name, f"IP:10.0.0.{number}")
         member.namespace = namespace
         member.peer_url = f"https://10.0.0.{number}:2380"
-        for flag, name in (("cert", member.name + ".pem"), ("key", member.name + ".key"), ("trusted-ca", "ca.pem")):
+        files = {"cert": member.name + ".pem", "key": member.name + ".key", "trusted-ca": "ca.pem"}
+        for flag, name in files.items():
             member.own_flags += [f"--peer-{flag}-file", certificates.file(name)]
     for member in cluster.members:
         cluster.introduce(member, cluster.members)
