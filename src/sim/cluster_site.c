@@ -66,6 +66,8 @@ static void applied(struct member_observer *o, struct state *state, const struct
     const char *wrong = judge_entry(&c->judge, e->index, body, reply, state_hash(state));
     if (!wrong)
         wrong = judge_v2(&c->judge, e->index, state);
+    if (!wrong && first && s->lost)
+        wrong = "it has lost its data, and takes part in the cluster";
     if (!wrong && first)
         wrong = promises_judge(&c->promises, e, reply, false);
     if (wrong)
