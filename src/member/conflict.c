@@ -527,6 +527,25 @@ const char *member_warning(const struct member *m)
     return m->conflict->warning.text;
 }
 
+void member_prove_history(const struct member *m, uint64_t out[MEMBER_PROOF_MARKS])
+{
+    const struct history *h = &m->conflict->history;
+    out[0] = h->n > 0 ? h->marks[0].nonce : 0;
+    out[1] = h->n > 0 ? h->marks[h->n - 1].nonce : 0;
+    out[2] = state_level_mark(m->state).mark;
+}
+
+bool member_shares_history(const struct member *m, const uint64_t marks[MEMBER_PROOF_MARKS])
+{
+    struct lineage own;
+    describe(m->conflict, &own);
+    bool shares = own.raise != 0 && own.raise == marks[2];
+    for (size_t i = 0; i < own.history.n; i++)
+        shares = shares || own.history.marks[i].nonce == marks[0] ||
+                 own.history.marks[i].nonce == marks[1];
+    return shares;
+}
+
 bool member_has_seen(const struct member *witness, const struct member *other)
 {
     const struct run_list *runs = &other->conflict->runs.now.own;

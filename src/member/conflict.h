@@ -22,6 +22,13 @@ const char *member_conflict(const struct member *m);
  */
 const char *member_warning(const struct member *m);
 
+/* Random numbers that only members of this history have: its first mark, its newest one, and that
+ * of its raise. 0: there is none. */
+#define MEMBER_PROOF_MARKS 3u
+void member_prove_history(const struct member *m, uint64_t out[MEMBER_PROOF_MARKS]);
+/* Does this member know one of them? */
+bool member_shares_history(const struct member *m, const uint64_t marks[MEMBER_PROOF_MARKS]);
+
 /* Has the witness durably recorded the current run of the other member? */
 bool member_has_seen(const struct member *witness, const struct member *other);
 

@@ -60,6 +60,8 @@ void peer_answer_encode(const struct peer_answer *a, struct buf *out)
     put_text(out, a->why);
     buf_append_u8(out, (uint8_t)a->level);
     buf_append_u8(out, (uint8_t)a->founding_level);
+    for (size_t i = 0; a->refusal == PEER_REMOVED && i < ARRAY_LEN(a->marks); i++)
+        buf_append_u64(out, a->marks[i]);
     frame_end(out, begun);
 }
 
@@ -71,6 +73,9 @@ enum rc peer_answer_decode(struct slice in, struct peer_answer *out)
     out->version = rd_u8(&r);
     out->why = take_text(&r);
     take_levels(&r, &out->level, &out->founding_level);
+    bool has_marks = out->refusal == PEER_REMOVED && r.in.n >= sizeof(out->marks);
+    for (size_t i = 0; i < ARRAY_LEN(out->marks); i++)
+        out->marks[i] = has_marks ? rd_u64(&r) : 0;
     return r.failed ? RC_MALFORMED : RC_OK;
 }
 

@@ -42,6 +42,7 @@ struct peer_answer {
     unsigned version;               /* to use */
     struct slice why;               /* a sentence, when it is refused */
     unsigned level, founding_level; /* of the member that answers, as in the hello */
+    uint64_t marks[3];              /* with PEER_REMOVED: member_prove_history */
 };
 
 /* Append the whole message. Slices borrow when decoded. */

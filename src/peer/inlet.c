@@ -1,6 +1,7 @@
 #include "peer/inlet.h"
 
 #include "base/mem.h"
+#include "member/conflict.h"
 #include "member/level.h"
 #include "peer/identity.h"
 
@@ -125,6 +126,7 @@ static enum rc take_hello(struct inlet *i, struct slice message, bool may_wait)
     a.why = slice_str(why.text);
     a.level = own.level;
     a.founding_level = own.founding;
+    member_prove_history(p->opt.member, a.marks);
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
     if (a.refusal != PEER_TAKEN) {

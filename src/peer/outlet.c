@@ -8,6 +8,7 @@
 #include "io/address.h"
 #include "io/dial.h"
 #include "member/address.h"
+#include "member/conflict.h"
 #include "member/level.h"
 #include "peer/identity.h"
 #include "peer/inner.h"
@@ -234,7 +235,9 @@ static enum rc take_answer(struct outlet *o, struct slice message)
         return take_welcome(o, &a);
     snprintf(why, sizeof(why), "it refuses us: %.*s", (int)a.why.n, (const char *)a.why.p);
     complain(o, why);
-    if (a.refusal == PEER_REMOVED)
+    if (a.refusal == PEER_REMOVED && member_shares_history(o->peers->opt.member, a.marks))
+        removal_proved(o->peers, o->id);
+    else if (a.refusal == PEER_REMOVED)
         removal_reported(o->peers, o->id, o->claim.certificate, why);
     return RC_CLOSED;
 }

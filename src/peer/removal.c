@@ -90,3 +90,11 @@ void removal_reported(struct peers *p, uint64_t from, bool verified, const char 
         stop_unconfirmed(p, from, why);
     }
 }
+
+void removal_proved(struct peers *p, uint64_t from)
+{
+    if (p->removal.stopping || identity_is_stranger(p, from))
+        return;
+    p->removal.stopping = true;
+    p->opt.on_removed(p->opt.arg);
+}

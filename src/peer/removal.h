@@ -6,11 +6,13 @@
  * process that exits with status 0. So the member stops only in these cases:
  *
  *   its own state has the removal                         on_removed
+ *   the answer has a mark of this member's history        on_removed
  *   a majority of the other voters, at least two, say so  on_removed
  *   the answer comes from a cluster that was recovered    on_removed if the sender's certificate
  *   nobody contradicts the answer for REMOVAL_WAIT_MS       was verified, else on_stop
  *
- * A leader, or a member that accepts this one's connection, contradicts the answer. */
+ * A leader, or a member that accepts this one's connection, contradicts the answer. Nothing
+ * contradicts a mark: after --force-new-cluster the removed members may still be a quorum. */
 #ifndef MOAT_PEER_REMOVAL_H
 #define MOAT_PEER_REMOVAL_H
 
@@ -38,5 +40,7 @@ struct removal { /* {0}: nobody has said so */
 
 /* That member has answered so, with the sentence why. verified: its certificate was checked. */
 void removal_reported(struct peers *p, uint64_t from, bool verified, const char *why);
+/* That member has answered so, and has shown that it shares this member's history. */
+void removal_proved(struct peers *p, uint64_t from);
 
 #endif

@@ -218,3 +218,16 @@ def grown_from_one(scratch):
     first.spawn()
     ends_as_lost(first, "empty data directory")
     cluster.client(cluster.leader()).put(b"still", b"x")
+
+
+@test("a quorum that a forced member has left behind stops when it meets that member")
+def forced(scratch):
+    cluster = running(scratch)
+    first, *others = cluster.members
+    cluster.kill()
+    cluster.start_member(*others)
+    first.flags.append("--force-new-cluster")
+    first.start()
+    for member in others:
+        same(member.process.wait(WAIT_S), 0, member.log())
+        has(member.log(), "permanently removed from the cluster")

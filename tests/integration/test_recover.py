@@ -92,7 +92,7 @@ def two_are_lost(scratch):
     for member in lost:
         member.spawn()
     for member in lost:
-        same(member.process.wait(30), 1, "status of an old member, which has no certificate to verify")
+        same(member.process.wait(30), 0, "status of an old member")
         has(member.log(), "permanently removed from the cluster", "has gone on without it")
     for member in lost:
         grow(cluster, member)
