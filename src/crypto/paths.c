@@ -39,6 +39,27 @@ bool paths_is_trusted(X509_STORE *trusted, X509 *x)
     return found;
 }
 
+/* The mark is on the store's copy of a certificate, not on the copy that the other end sends. */
+static bool is_rejected(X509_STORE *trusted, const X509 *x, int use)
+{
+    STACK_OF(X509) *named = trusted_named(trusted, X509_get_subject_name(x));
+    bool rejected = false;
+    for (int i = 0; i < sk_X509_num(named) && !rejected; i++) {
+        X509 *copy = sk_X509_value(named, i);
+        rejected = X509_cmp(copy, x) == 0 && X509_check_trust(copy, use, 0) == X509_TRUST_REJECTED;
+    }
+    sk_X509_pop_free(named, X509_free);
+    return rejected;
+}
+
+int paths_find_rejected(X509_STORE *trusted, const STACK_OF(X509) *path, int use)
+{
+    int at = sk_X509_num(path) - 1;
+    while (at >= 0 && !is_rejected(trusted, sk_X509_value(path, at), use))
+        at--;
+    return at;
+}
+
 /* Key identifiers only decide the order: a CA that is issued again may get another identifier for
  * the same key. */
 static bool is_likely_issuer(X509 *issuer, X509 *x)

@@ -27,6 +27,10 @@ bool paths_search(const struct paths_search *search, X509 *leaf);
 /* Is exactly this certificate in the store? */
 bool paths_is_trusted(X509_STORE *trusted, X509 *x);
 
+/* The position of a certificate that the store marks as rejected for a use such as
+ * X509_TRUST_SSL_CLIENT (openssl x509 -addreject); -1: there is none. */
+int paths_find_rejected(X509_STORE *trusted, const STACK_OF(X509) *path, int use);
+
 /* Validate signatures, basic constraints, name constraints, critical extensions, and the strength
  * of keys and digests for OpenSSL's security level; not dates and not extended key usages. Returns
  * X509_V_OK, or an error with the position of the certificate at fault in *depth. */

@@ -71,11 +71,9 @@ static struct finding check_signatures_and_constraints(const struct candidate *c
 /* A CA file can mark a certificate as rejected for a use (openssl x509 -addreject). */
 static struct finding check_ca_not_rejected(const struct candidate *c)
 {
-    int top = sk_X509_num(c->path) - 1;
     int use = c->opt->server ? X509_TRUST_SSL_CLIENT : X509_TRUST_SSL_SERVER;
-    if (X509_check_trust(sk_X509_value(c->path, top), use, 0) == X509_TRUST_REJECTED)
-        return (struct finding){TLS_CAUSE_USAGE, X509_V_ERR_CERT_REJECTED, top};
-    return passed;
+    int at = paths_find_rejected(SSL_CTX_get_cert_store(c->loaded->ctx), c->path, use);
+    return at < 0 ? passed : (struct finding){TLS_CAUSE_USAGE, X509_V_ERR_CERT_REJECTED, at};
 }
 
 static struct finding check_dates(const struct candidate *c)
@@ -283,8 +281,10 @@ static bool is_still_valid(const struct candidate *c, const struct verdict *v)
         return false;
     if (v->generation == c->loaded->generation)
         return true;
-    return !check_not_revoked(c).cause &&
-           (c->opt->skip_verify || paths_is_trusted(SSL_CTX_get_cert_store(c->loaded->ctx), top));
+    if (check_not_revoked(c).cause)
+        return false;
+    return c->opt->skip_verify || (paths_is_trusted(SSL_CTX_get_cert_store(c->loaded->ctx), top) &&
+                                   !check_ca_not_rejected(c).cause);
 }
 
 bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v)

@@ -21,6 +21,7 @@ static char *key_file;
 static struct cert {
     X509 *x;
     EVP_PKEY *key;
+    bool rejected; /* the CA file marks it so */
 } certs[CERTS_MAX];
 static size_t cert_count;
 
@@ -77,7 +78,10 @@ static void write_certs(const char *path, const struct cert *const *list)
 {
     FILE *f = fopen(path, "we");
     for (; *list; list++)
-        assert_int_equal(PEM_write_X509(f, (*list)->x), 1);
+        if ((*list)->rejected && path == ca_file)
+            assert_int_equal(PEM_write_X509_AUX(f, (*list)->x), 1);
+        else
+            assert_int_equal(PEM_write_X509(f, (*list)->x), 1);
     fclose(f);
 }
 
@@ -307,6 +311,26 @@ static void removing_a_ca_ends_its_connections_and_renewing_it_does_not(void **s
     }
 }
 
+static struct cert rejected_copy(const struct cert *c)
+{
+    X509_add1_reject_object(c->x, OBJ_nid2obj(NID_anyExtendedKeyUsage));
+    return (struct cert){c->x, c->key, true};
+}
+
+static void a_rejected_intermediate_is_refused_below_a_trusted_root(void **state)
+{
+    (void)state;
+    const struct cert *ca = ISSUE("ca", .basic = CA);
+    const struct cert *between = ISSUE("between", ca, .basic = CA);
+    const struct cert *leaf = ISSUE("leaf", between);
+    const struct cert rejected = rejected_copy(between);
+    is_refused(LIST(ca, &rejected), LIST(leaf, between), TLS_CAUSE_USAGE, "CN=between");
+    for (unsigned checker = 0; checker < 2; checker++) {
+        assert_true(show(checker, LIST(ca), LIST(leaf, between), NULL)->ready);
+        assert_int_equal(trust_only(checker, LIST(ca, &rejected)), 1);
+    }
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -318,6 +342,7 @@ int main(void)
         T(the_constraints_of_a_trusted_ca_hold),
         T(a_weak_digest_is_refused),
         T(the_search_is_bounded),
+        T(a_rejected_intermediate_is_refused_below_a_trusted_root),
         T(allowed_names_hold_in_both_directions),
         T(removing_a_ca_ends_its_connections_and_renewing_it_does_not),
     };
