@@ -1,6 +1,7 @@
 #include "doctor/cert_rules.h"
 
 #include "base/must.h"
+#include "crypto/paths.h"
 #include "doctor/name.h"
 #include "doctor/show.h"
 
@@ -31,28 +32,80 @@ struct cert_subject {
     X509 *x; /* the one that is judged */
 };
 
-/* The usages of the certificate itself have rules of their own. */
-static int pass_leaf(int good, X509_STORE_CTX *ctx)
+struct finder {
+    X509_STORE *trusted;
+    bool server;
+    int64_t now_s;
+    struct path *best;
+};
+
+/* The usages of the certificate itself, dates and strength have rules of their own. */
+static int path_error(const struct finder *f, STACK_OF(X509) *path)
 {
-    if (good || X509_STORE_CTX_get_error(ctx) != X509_V_ERR_INVALID_PURPOSE ||
-        X509_STORE_CTX_get_error_depth(ctx) > 0)
-        return good;
-    X509_STORE_CTX_set_error(ctx, X509_V_OK);
-    return 1;
+    uint32_t usage = XKU_ANYEKU | (f->server ? XKU_SSL_SERVER | XKU_SGC : XKU_SSL_CLIENT);
+    int use = f->server ? X509_TRUST_SSL_SERVER : X509_TRUST_SSL_CLIENT;
+    int depth;
+    if (paths_find_rejected(f->trusted, path, use) >= 0)
+        return X509_V_ERR_CERT_REJECTED;
+    for (int i = 1; i < sk_X509_num(path); i++)
+        if (!(X509_get_extended_key_usage(sk_X509_value(path, i)) & usage))
+            return X509_V_ERR_INVALID_PURPOSE;
+    return paths_validate(path, 0, &depth);
 }
 
-/* So have dates and strength. purpose: what its issuers must be allowed to issue it for. */
-static void find_path(const struct doctor_shown *s, X509_STORE *to, int purpose, struct path *out)
+static bool has_current_issuers(const STACK_OF(X509) *path, int64_t now_s)
 {
+    for (int i = 1; i < sk_X509_num(path); i++) {
+        const X509 *x = sk_X509_value(path, i);
+        if (show_seconds_until(X509_get0_notAfter(x), now_s) < 0 ||
+            show_seconds_until(X509_get0_notBefore(x), now_s) > 0)
+            return false;
+    }
+    return true;
+}
+
+/* Keep the path that a server would accept, or else the first that comes closest. */
+static bool try_path(void *arg, STACK_OF(X509) *path)
+{
+    const struct finder *f = arg;
+    if (!paths_is_signed(path))
+        return false;
+    int error = path_error(f, path);
+    bool accepted = error == X509_V_OK && has_current_issuers(path, f->now_s);
+    if (accepted || !f->best->certs || (error == X509_V_OK && f->best->error != X509_V_OK)) {
+        sk_X509_pop_free(f->best->certs, X509_free);
+        *f->best = (struct path){error, X509_chain_up_ref(path)};
+        must(f->best->certs); /* only memory can be missing */
+    }
+    return accepted;
+}
+
+/* No path leads to a trusted CA. OpenSSL says how far the chain goes. */
+static void find_gap(const struct doctor_shown *s, X509_STORE *to, struct path *out)
+{
+    X509 *leaf = sk_X509_value(s->chain, 0);
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
-    must(ctx && X509_STORE_CTX_init(ctx, to, sk_X509_value(s->chain, 0), s->chain) == 1);
+    must(ctx && X509_STORE_CTX_init(ctx, to, leaf, s->chain) == 1);
     X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
-    X509_STORE_CTX_set_purpose(ctx, purpose);
-    X509_STORE_CTX_set_verify_cb(ctx, pass_leaf);
     (void)X509_verify_cert(ctx);
     out->error = X509_STORE_CTX_get_error(ctx);
     out->certs = X509_STORE_CTX_get1_chain(ctx);
     X509_STORE_CTX_free(ctx);
+    if (out->error == X509_V_OK) /* a path that is longer than a server accepts */
+        out->error = X509_V_ERR_CERT_CHAIN_TOO_LONG;
+    /* OpenSSL takes a certificate that has its CA's subject for a self-signed one. */
+    if (out->error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT && X509_self_signed(leaf, 1) != 1)
+        out->error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
+}
+
+/* server: the issuers must be allowed to issue for servers, otherwise for clients. */
+static void find_path(const struct doctor_shown *s, X509_STORE *to, bool server, struct path *out)
+{
+    struct finder f = {to, server, s->now_s, out};
+    (void)paths_search(&(struct paths_search){to, s->chain, try_path, &f},
+                       sk_X509_value(s->chain, 0));
+    if (!out->certs)
+        find_gap(s, to, out);
     ERR_clear_error();
 }
 
@@ -192,7 +245,7 @@ static bool is_public(const struct doctor_shown *s)
 {
     struct path path = {.error = X509_V_ERR_UNSPECIFIED};
     if (s->system)
-        find_path(s, s->system, X509_PURPOSE_SSL_SERVER, &path);
+        find_path(s, s->system, true, &path);
     sk_X509_pop_free(path.certs, X509_free);
     return path.error == X509_V_OK;
 }
@@ -307,7 +360,7 @@ bool crl_covers(X509_CRL *crl, X509 *x, const STACK_OF(X509) *known)
         return false;
     for (int i = 0; i < sk_X509_num(known); i++) {
         X509 *ca = sk_X509_value(known, i);
-        if (issued(ca, x))
+        if (issued(ca, x) && X509_verify(x, X509_get0_pubkey(ca)) == 1)
             return X509_CRL_verify(crl, X509_get0_pubkey(ca)) == 1;
     }
     return true;
@@ -419,8 +472,7 @@ bool doctor_judge_shown(const struct doctor_shown *s, struct doctor_report *out)
     struct path path = {0};
     struct cert_subject subject = {s, &path, sk_X509_value(s->chain, 0)};
     if (s->trusted)
-        find_path(s, s->trusted, s->server ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT,
-                  &path);
+        find_path(s, s->trusted, s->server, &path);
     unsigned part = s->ca         ? PART_CA
                     : !s->server  ? PART_CLIENT
                     : s->nameless ? PART_SERVER

@@ -487,6 +487,27 @@ def _(lab):
     return ["--endpoint", lab.serve(), *lab.trust()]
 
 
+@test("doctor finds the issuer of a certificate that has its CA's subject and no key identifiers")
+def same_subject(scratch):
+    lab = Lab(scratch)
+    bare = ["subjectKeyIdentifier=none", "authorityKeyIdentifier=none"]
+    lab.make_key("own")
+    lab.make_key("new")
+    lab.issue("client", [*FOR_CLIENTS, *bare], cn="ca", key="own")
+    lab.issue("renewed", FOR_CAS, by=None, cn="ca", key="new", by_key="new")
+    lab.issue("other", FOR_CAS, by=None)
+    lab.write("both", lab.read("renewed", "ca"))
+
+    def found(*words):
+        return [f["id"] for f in lab.examine([*lab.pair("client", "own"), *words])]
+
+    same(found(*lab.trust()), [])
+    same(found(*lab.trust("both")), [])
+    same(found(*lab.trust("renewed")), ["path-namesake"])
+    same(found(*lab.trust("other")), ["path-gap"])
+    same(found(*lab.trust(), *lab.revoke("client")), ["cert-revoked"])
+
+
 @plant("path-root", "a chain to another CA")
 def _(lab):
     lab.issue("other", FOR_CAS, by=None)
