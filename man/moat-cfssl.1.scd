@@ -52,7 +52,8 @@ A file may be *-* for standard input. Flags begin with one dash or two, and may 
 *serve* *-ca* _FILE_ *-ca-key* _FILE_ *-config* _FILE_ [*-address* _ADDRESS_] [*-port* _PORT_]
 	Sign for who has the key that a profile names (see below), at 127.0.0.1:8888 unless
 	told otherwise; with *-tls-cert* and *-tls-key* over TLS, and with *-mutual-tls-ca*
-	only for who has a certificate of these CAs. It answers */api/v1/cfssl/info* and
+	only for who has a certificate of these CAs. Removing a CA from that file ends its
+	clients' connections. It answers */api/v1/cfssl/info* and
 	*/api/v1/cfssl/authsign*. The same request gets the same certificate until two thirds of
 	its life are over.
 

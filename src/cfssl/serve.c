@@ -10,12 +10,15 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#define LOOK_MS 1000u /* between checks of the TLS files and of open connections */
+
 struct serve {
     struct http_handler handler;
     struct cfssl *c;
     struct desk *desk;
     struct io_loop *loop;
     struct tls *tls; /* NULL: plaintext */
+    struct timer look;
     struct http_budget budget;
     struct http_conns conns;
 };
@@ -133,18 +136,32 @@ static void on_fail(void *arg, const struct tls_failure *f)
     free(g);
 }
 
+static void reload_if_changed(struct serve *s)
+{
+    struct err err = {0};
+    if (!tls_is_stale(s->tls))
+        return;
+    if (tls_reload(s->tls, &err) != RC_OK)
+        cfssl_log(s->c, CFSSL_WARNING, "%s; what was read before stays in force", err.text);
+    (void)tls_end_untrusted(s->tls);
+}
+
+/* Files change and certificates expire also while nobody connects. */
+static void on_look(struct timer *t)
+{
+    struct serve *s = CONTAINER_OF(t, struct serve, look);
+    reload_if_changed(s);
+    (void)tls_end_untrusted(s->tls);
+    env_after(io_loop_env(s->loop), t, LOOK_MS * (uint64_t)NS_PER_MS);
+}
+
 static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice address)
 {
     struct serve *s = arg;
-    struct err err = {0};
     (void)conn;
     if (!s->tls)
         return talk(s, address);
-    if (tls_is_stale(s->tls)) {
-        if (tls_reload(s->tls, &err) != RC_OK)
-            cfssl_log(s->c, CFSSL_WARNING, "%s; what was read before stays in force", err.text);
-        (void)tls_end_untrusted(s->tls);
-    }
+    reload_if_changed(s);
     struct guest *g = mem_alloc(sizeof(*g));
     *g = (struct guest){s, address};
     return tls_layer_new(&(struct tls_layer_options){.tls = s->tls,
@@ -200,7 +217,10 @@ static enum rc listen_and_run(struct serve *s)
     if (rc == RC_OK) {
         cfssl_log(s->c, CFSSL_INFO, "Now listening on %s%s:%u", s->tls ? "https://" : "", host,
                   io_listener_port(listener));
+        if (s->tls)
+            on_look(&s->look);
         io_loop_run(s->loop);
+        timer_stop(io_loop_env(s->loop)->timers, &s->look);
     }
     if (listener)
         io_listener_close(listener);
@@ -214,7 +234,8 @@ enum rc cfssl_serve(struct cfssl *c)
 {
     static const struct http_handler_ops ops = {
         .on_request = on_request, .on_data = on_data, .on_end = on_end, .on_close = on_close};
-    struct serve s = {.handler = {&ops}, .c = c, .budget = {.max = DESK_HELD_MAX}};
+    struct serve s = {
+        .handler = {&ops}, .c = c, .look.fire = on_look, .budget = {.max = DESK_HELD_MAX}};
     struct signer signer = {0};
     struct err err = {0};
     tls_guard_keys();

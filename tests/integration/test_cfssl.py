@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import http.client
 import json
 import os
 import pty
@@ -9,6 +10,7 @@ import random
 import re
 import signal
 import socket
+import ssl
 import stat
 import subprocess
 
@@ -254,6 +256,33 @@ def serve(scratch):
         has(said, "invalid token")
         signer.process.terminate()
         same(signer.process.wait(20) in (0, -15), True)
+
+
+@test("serve ends the connections of a removed CA although nobody else connects")
+def removed_ca(scratch):
+    shop = Shop(scratch)
+    shop.write("a.json", {"CN": "a", "hosts": ["127.0.0.1"]})
+    for name in "ca", "other":
+        same(shop.shell(f"cfssl gencert -initca -cn={name} a.json | cfssljson -bare {name}")[0], 0)
+    same(shop.shell("cfssl gencert -ca ca.pem -ca-key ca-key.pem a.json | cfssljson -bare tls")[0], 0)
+    same(shop.shell("cp ca.pem clients.pem")[0], 0)
+    secure = ["-tls-cert=tls.pem", "-tls-key=tls-key.pem", "-mutual-tls-ca=clients.pem"]
+    port = int(Signer(shop, "cfssl", *secure, scheme="https").url.split(":")[2])
+    trust = ssl.create_default_context(cafile=scratch.sub("ca.pem"))
+    trust.load_cert_chain(scratch.sub("tls.pem"), scratch.sub("tls-key.pem"))
+    with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", port, timeout=20, context=trust)) as client:
+
+        def is_served():
+            try:
+                client.request("POST", "/api/v1/cfssl/info", "{}")
+                return bool(client.getresponse().read())
+            except (ConnectionError, ssl.SSLError):
+                return False
+
+        check(is_served(), "the client is served while its CA is trusted")
+        client.auto_open = False  # a new connection would cause the reload
+        os.rename(scratch.sub("other.pem"), scratch.sub("clients.pem"))
+        wait_for(lambda: not is_served(), 20, "the end of the connection")
 
 
 @test("serve holds no more of half-sent requests than its limit, and serves again when they are gone")
