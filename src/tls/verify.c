@@ -13,6 +13,10 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+/* Paths through the other end's intermediates that may have a false signature before the search
+ * ends. Anybody can invent intermediates, and their signatures are checked on the event loop. */
+#define TLS_FALSE_PATHS_MAX 8u
+
 /* One path, and the settings that it is checked against. */
 struct candidate {
     const struct tls_options *opt;
@@ -191,6 +195,7 @@ struct attempt {
     struct candidate candidate;
     struct verdict *verdict;
     size_t best; /* how far the path in the verdict has come; 0: there is none yet */
+    unsigned false_paths;
 };
 
 /* Of several paths that fail, the one that passes most checks has the real cause. */
@@ -207,7 +212,8 @@ static bool try_path(void *arg, STACK_OF(X509) *path)
         a->best = progress;
         record(a->verdict, &a->candidate, found);
     }
-    return !found.cause;
+    a->false_paths += found.cause == TLS_CAUSE_OTHER_CA_KEY && sk_X509_num(path) > 2;
+    return !found.cause || a->false_paths > TLS_FALSE_PATHS_MAX;
 }
 
 static struct finding no_path(X509 *leaf, const STACK_OF(X509) *offered)

@@ -260,6 +260,23 @@ static void the_search_is_bounded(void **state)
     is_refused(LIST(ca), chain, TLS_CAUSE_UNKNOWN_CA, "CN=leaf");
 }
 
+static void only_eight_false_intermediates_are_tried(void **state)
+{
+    (void)state;
+    const struct cert *chain[12] = {0};
+    const struct cert *ca = ISSUE("ca", .basic = CA);
+    const struct cert *other = ISSUE("ca", .basic = CA);
+    const struct cert *between = ISSUE("between", ca, .basic = CA);
+    chain[0] = ISSUE("leaf", between);
+    for (size_t i = 1; i <= 8; i++)
+        chain[i] = ISSUE("between", other, .basic = CA);
+    chain[9] = between;
+    is_accepted(LIST(ca), chain);
+    chain[9] = ISSUE("between", other, .basic = CA);
+    chain[10] = between;
+    is_refused(LIST(ca), chain, TLS_CAUSE_OTHER_CA_KEY, "CN=leaf");
+}
+
 static void allowed_names_hold_in_both_directions(void **state)
 {
     (void)state;
@@ -342,6 +359,7 @@ int main(void)
         T(the_constraints_of_a_trusted_ca_hold),
         T(a_weak_digest_is_refused),
         T(the_search_is_bounded),
+        T(only_eight_false_intermediates_are_tried),
         T(a_rejected_intermediate_is_refused_below_a_trusted_root),
         T(allowed_names_hold_in_both_directions),
         T(removing_a_ca_ends_its_connections_and_renewing_it_does_not),
