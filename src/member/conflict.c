@@ -179,11 +179,30 @@ static bool has_unsaved_sightings(const struct conflict *c)
 
 /* ---- Verdicts ---- */
 
+/* Only a member may accuse this one. A joining member knows no members yet. */
+static bool has_seen_more(const struct conflict *c, const struct contact *p)
+{
+    const struct members *ms = state_members(c->member->state);
+    bool member = ms->n == 0 || members_find(ms, p->id) || quorum_knows(c->member->quorum, p->id);
+    return member && p->reported && !run_list_contains(&c->runs.durable.own, p->report.seen);
+}
+
+/* A cluster that moat 0.2 founded has no recorded origin to compare. But a member of it that knows
+ * this restored member from before the restore, and is itself unknown here, was not restored with
+ * it. Taking its word as proof of lost data would stop a restored quorum for good. */
+static bool predates_restore(const struct conflict *c, const struct contact *p)
+{
+    return is_restored(c) && p->report.history.origin == HISTORY_UNKNOWN && has_seen_more(c, p) &&
+           runs_sighting(&c->runs.now, p->id).number == 0;
+}
+
 static enum divergence find_divergence(const struct conflict *c, const struct contact *p,
                                        const struct lineage *own)
 {
     const struct quorum *q = c->member->quorum;
     const struct lineage *other = &p->report;
+    if (predates_restore(c, p))
+        return DIVERGENCE_ORIGIN;
     bool agrees = !p->log_differs;
     if (p->reported && !own->unused && !other->unused) {
         enum divergence d = lineage_compare(own, other);
@@ -192,14 +211,6 @@ static enum divergence find_divergence(const struct conflict *c, const struct co
         agrees = agrees && quorum_agrees(q, other->applied, other->applied_term);
     }
     return agrees ? DIVERGENCE_NONE : DIVERGENCE_LOG;
-}
-
-/* Only a member may accuse this one. A joining member knows no members yet. */
-static bool has_seen_more(const struct conflict *c, const struct contact *p)
-{
-    const struct members *ms = state_members(c->member->state);
-    bool member = ms->n == 0 || members_find(ms, p->id) || quorum_knows(c->member->quorum, p->id);
-    return member && p->reported && !run_list_contains(&c->runs.durable.own, p->report.seen);
 }
 
 static void advise(const struct conflict *c, const struct contact *p, struct err *out)
