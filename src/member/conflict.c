@@ -51,13 +51,30 @@ static struct contact *find(const struct conflict *c, uint64_t id)
     return NULL;
 }
 
+/* IDs can be invented without limit. Forget the non-member that was heard longest ago, and return
+ * its place. NULL: all are members. */
+static struct contact *evict(struct conflict *c)
+{
+    struct contact *oldest = NULL;
+    for (size_t i = 0; i < c->n; i++)
+        if (!members_find(state_members(c->member->state), c->contacts[i]->id) &&
+            (!oldest || c->contacts[i]->heard_ns < oldest->heard_ns))
+            oldest = c->contacts[i];
+    if (oldest)
+        runs_note(&c->runs.now, (struct sighting){.member = oldest->id});
+    return oldest;
+}
+
 /* NULL: there are too many. */
 static struct contact *contact_of(struct conflict *c, uint64_t id)
 {
     struct contact *p = find(c, id);
-    if (p || c->n == ARRAY_LEN(c->contacts))
+    if (p)
         return p;
-    p = c->contacts[c->n++] = mem_zalloc(sizeof(*p));
+    if (c->n < ARRAY_LEN(c->contacts))
+        p = c->contacts[c->n++] = mem_zalloc(sizeof(*p));
+    else if (!(p = evict(c)))
+        return NULL;
     *p = (struct contact){.id = id, .heard_ns = env_now_ns(c->member->env)};
     return p;
 }
