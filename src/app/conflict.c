@@ -92,24 +92,62 @@ static enum rc check_cluster(struct first *f, struct err *err)
 
 /* ---- A single member with the configuration of a cluster ---- */
 
+static bool is_single(const struct first *f, struct member *m)
+{
+    struct quorum_server servers[MEMBERS_MAX];
+    return state_members(member_state(m))->n <= 1 &&
+           quorum_servers(member_quorum(m), servers, MEMBERS_MAX) == 1 &&
+           servers[0].id == f->id->member_id;
+}
+
+/* The advice is not `member add`: if the new member does not join, the only server that has the
+ * data loses its quorum. */
+static void log_single(const struct first *f, struct slice other_urls)
+{
+    AUTO(mem_free_at)
+    char *why = mem_printf("the configuration names a cluster of several members, but %s holds a "
+                           "single-member cluster; this server keeps its data and runs alone%s%.*s",
+                           f->conf->data_dir,
+                           f->split ? ", separate from the cluster that is running at " : "",
+                           (int)other_urls.n, (const char *)other_urls.p);
+    AUTO(mem_free_at)
+    char *fix = mem_printf("to keep this data, follow \"From single servers to a cluster\" in "
+                           "OPERATIONS.md; to join the configured cluster without this data, stop "
+                           "the server, move %s away and start it again",
+                           f->dir->root);
+    log_error(f->env->log, "server.cluster_conflict", "why", STR(why), "do", STR(fix));
+}
+
+/* Only members that were founded with this server's own flags derive these two IDs. A member that
+ * is added later takes the ID of the cluster that it joins. */
+static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice urls)
+{
+    struct first *f = arg;
+    uint64_t configured_member;
+    uint64_t configured_cluster;
+    if (f->split || !is_single(f, f->others->member))
+        return;
+    bootstrap_ids(f->conf, &configured_member, &configured_cluster);
+    if (cluster != configured_cluster || to != configured_member)
+        return;
+    f->split = true;
+    log_single(f, urls);
+}
+
 static void report_single(struct first *f)
 {
     AUTO(roster_fini) struct roster r = {0};
     f->split = find_other_cluster(f, &r);
-    AUTO(mem_free_at)
-    char *why = mem_printf("the configuration names a cluster of several members, but %s holds a "
-                           "single-member cluster; this server keeps its data and runs alone%s%s",
-                           f->conf->data_dir,
-                           f->split ? ", separate from the cluster that is running at " : "",
-                           f->split ? r.url : "");
-    AUTO(mem_free_at)
-    char *fix = mem_printf("%sto join the configured cluster without this data, stop the server, "
-                           "move %s away and start it again",
-                           f->split ? ""
-                                    : "to keep this data, add the other members with `moat ctl "
-                                      "member add`; ",
-                           f->dir->root);
-    log_error(f->env->log, "server.cluster_conflict", "why", STR(why), "do", STR(fix));
+    log_single(f, slice_str(f->split ? r.url : ""));
+    if (f->conf->member_count > 1) {
+        f->others->on_foreign = on_foreign;
+        f->others->foreign_arg = f;
+    }
+}
+
+bool conflict_is_split(const struct first *f, struct member *m)
+{
+    return f->split && is_single(f, m);
 }
 
 static bool expects_others(const struct first *f)
@@ -129,11 +167,9 @@ enum rc conflict_check(struct first *f, struct member *m, struct err *err)
     const struct conf *conf = f->conf;
     const struct members *ms = state_members(member_state(m));
     const struct pb_member *self = members_find(ms, f->id->member_id);
-    struct quorum_server servers[MEMBERS_MAX];
     if (conf->force_new_cluster)
         return RC_OK;
-    bool single = ms->n <= 1 && quorum_servers(member_quorum(m), servers, MEMBERS_MAX) == 1 &&
-                  servers[0].id == f->id->member_id;
+    bool single = is_single(f, m);
     /* A cluster that has shrunk to one member usually still has its old configuration. */
     if (single && ms->removed_n == 0 && expects_others(f))
         report_single(f);

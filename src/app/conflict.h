@@ -13,7 +13,11 @@
 /* Compare the opened member with the configuration. RC_FOREIGN: the member must not start.
  *
  * A single member whose configuration names a cluster starts and logs an error, because the other
- * members may be added later. f->split is set if that cluster is already running without it. */
+ * members may be added later. f->split is set if that cluster is already running without it, or
+ * when one of its members connects later. */
 MUST_USE enum rc conflict_check(struct first *f, struct member *m, struct err *err);
+
+/* Is this still a single member whose configured cluster was seen to run without it? */
+bool conflict_is_split(const struct first *f, struct member *m);
 
 #endif

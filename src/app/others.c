@@ -120,6 +120,13 @@ static void on_stop(void *arg, enum rc rc, const char *sentence)
     o->on_stop(o->arg, rc, sentence);
 }
 
+static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice urls)
+{
+    const struct others *o = arg;
+    if (o->on_foreign)
+        o->on_foreign(o->foreign_arg, cluster, to, urls);
+}
+
 void others_open(struct others *o)
 {
     static const struct peers_images images = {image_open, image_read, image_close};
@@ -141,5 +148,6 @@ void others_open(struct others *o)
                                                  .adopt = adopt,
                                                  .on_state = on_state,
                                                  .on_removed = on_removed,
-                                                 .on_stop = on_stop});
+                                                 .on_stop = on_stop,
+                                                 .on_foreign = on_foreign});
 }

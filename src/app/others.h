@@ -23,6 +23,8 @@ struct others {
     struct layer *(*serve)(void *arg, const struct http_peer *peer);
     void (*on_removed)(void *arg); /* as in struct peers_options */
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
+    void (*on_foreign)(void *arg, uint64_t cluster, uint64_t to, struct slice urls);
+    void *foreign_arg; /* for on_foreign, which may be NULL */
     /* When the leader's state is here, the loop is stopped, for the server to begin anew with it.
      */
     char *received;          /* its file, for the server to free; NULL: none */

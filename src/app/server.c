@@ -316,7 +316,7 @@ static void write_metrics(void *arg, struct buf *out)
 static const char *tell_trouble(void *arg)
 {
     const struct server *s = arg;
-    if (s->first.split)
+    if (conflict_is_split(&s->first, s->member))
         return CONFLICT_REASON;
     return s->others.peers && peers_is_fetching(s->others.peers) ? "MEMBER LAGS BEHIND" : NULL;
 }

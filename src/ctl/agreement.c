@@ -104,8 +104,8 @@ bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n)
             fflush(stdout);
             fprintf(stderr,
                     "moat: the endpoints are not one cluster: %.*s and %.*s %.*s; run `member "
-                    "list` on each, and see \"From single servers to a cluster\" in "
-                    "OPERATIONS.md\n",
+                    "list` on each, and see \"From single servers to a cluster\" and \"A member "
+                    "with the wrong data\" in OPERATIONS.md\n",
                     (int)a->endpoint.n, (const char *)a->endpoint.p, (int)b->endpoint.n,
                     (const char *)b->endpoint.p, (int)why.n, (const char *)why.p);
             return false;

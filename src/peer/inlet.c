@@ -131,6 +131,8 @@ static enum rc take_hello(struct inlet *i, struct slice message, bool may_wait)
     i->layer.below->wake(i->layer.below);
     if (a.refusal != PEER_TAKEN) {
         log_refusal(i, h.from, why.text);
+        if (h.cluster != p->opt.cluster && p->opt.on_foreign)
+            p->opt.on_foreign(p->opt.arg, h.cluster, h.to, h.urls);
         end(i);
         return RC_OK;
     }

@@ -50,6 +50,9 @@ struct peers_options {
     void (*on_removed)(void *arg);
     /* The member must stop with an error. */
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
+    /* A member of another cluster has looked for its member `to` here, and was refused. urls are
+     * its own peer URLs, as it reports them. May be NULL. */
+    void (*on_foreign)(void *arg, uint64_t cluster, uint64_t to, struct slice urls);
 };
 
 struct peers *peers_new(const struct peers_options *opt);

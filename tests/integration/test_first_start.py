@@ -17,6 +17,7 @@ FAST = ("--heartbeat-interval", "30", "--election-timeout", "300")
 CONFLICT = "server.cluster_conflict"
 REPLACED = "server.unused_store_replaced"
 SPLIT = "the endpoints are not one cluster"
+HOW_TO = "From single servers to a cluster"
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/OPERATIONS.md")
 
 
@@ -75,7 +76,7 @@ def reports_split(members, why):
     for words, wanted in (("endpoint health", 1), ("endpoint health --cluster", 1), ("endpoint status", 0),
                           ("top --cluster", 0), ("top", 0)):
         status, out, said = ctl.run(*words.split(), "-w", "json")
-        has(said.decode(), SPLIT, why, members[0].url, members[1].url)
+        has(said.decode(), SPLIT, why, members[0].url, members[1].url, HOW_TO, "A member with the wrong data")
         same(status, wanted, words)
         json.loads(out)
 
@@ -207,7 +208,7 @@ def written(scratch):
         first.kill()  # the write may be in the log only
         first.start()
         same(member_count(first), 1, writes)
-        first.logs(CONFLICT, "member add", first.data)
+        first.logs(CONFLICT, HOW_TO, first.data)
         has(next(line for line in first.log().splitlines() if CONFLICT in line).lower(), "error")
         same(health(first)["health"], "true", "the others may be added later")
         first.kill()
@@ -227,6 +228,49 @@ def left_out(scratch):
     first.logs(CONFLICT, others[0].peer_url)
     has(health(first)["reason"], "NOT IN ITS CONFIGURED CLUSTER")
     reports_split([first, others[0]], "different cluster IDs")
+
+
+@test("a single server with data becomes unhealthy when its configured cluster starts without it")
+def left_out_later(scratch):
+    save, load, restart, verify = how_to()
+    cluster = Cluster(scratch, 3, *FAST)
+    first, *others = cluster.members
+    start_alone(*cluster.members)
+    Own(first.url)("put", "old", "1")
+    cluster.kill()
+    first.start()
+    same(health(first)["health"], "true")
+    cluster.start_member(*others)
+    first.logs(CONFLICT, "separate from the cluster that is running at")
+    has(health(first)["reason"], "NOT IN ITS CONFIGURED CLUSTER")
+    follow(save, first, first.url)
+    for block in (load, restart):
+        for member in cluster.members:
+            follow(block, member, member.url)
+    cluster.caught_up(*cluster.members)
+    follow(verify, first, cluster.endpoints)
+    same([get(member, "old") for member in cluster.members], ["1"] * 3)
+
+
+@test("a single server stays healthy when another cluster calls, and is healthy once it has grown")
+def called_early(scratch):
+    cluster = cluster_of_one(scratch)
+    first, later = cluster.members[0], cluster.make()
+    first.kill()
+    cluster.introduce(later, cluster.members)
+    later.start()
+    cluster.introduce(first, cluster.members)
+    first.flags += ["--initial-cluster-token", "other"]
+    first.start()
+    first.logs("peer.refused", "cluster ID mismatch")
+    same(health(first)["health"], "true")
+    first.kill()
+    cluster.introduce(first, cluster.members)
+    first.start()
+    first.logs(CONFLICT, "separate from the cluster that is running at")
+    same(health(first)["health"], "false")
+    Own(first.url)("member", "add", later.name, "--learner", "--peer-urls", later.peer_url)
+    same(health(first)["health"], "true")
 
 
 @test("a crash while an unused store is replaced is completed, but never at the cost of a log with data")
