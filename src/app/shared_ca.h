@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "conf/conf.h"
 
-/* Warn if a CA is trusted for both clients and peers, and neither allowed names nor an identity
+/* Warn if the peers trust the clients' CA or its issuer, and neither allowed names nor an identity
  * check (bound) limit who may be a peer. Reads the two CA files. */
 void shared_ca_warn(const struct conf *conf, bool bound, struct log *log);
 

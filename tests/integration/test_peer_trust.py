@@ -208,8 +208,14 @@ def shared_ca(scratch):
     certificates.authority("other")
     ca, other, bundle = (pathlib.Path(certificates.file(name + ".pem")) for name in ("ca", "other", "bundle"))
     bundle.write_bytes(other.read_bytes() + ca.read_bytes())
+    below, namesake = certificates.file("below.pem"), certificates.file("namesake.pem")
+    issuer = ["-CA", str(ca), "-CAkey", certificates.file("ca.key")]
+    certificates.openssl("req", "-x509", *certificates.request("below"), *issuer, "-out", below)
+    certificates.openssl("req", "-x509", *certificates.request("namesake"), "-subj", "/CN=ca", "-out", namesake)
     cases = [
         (ca, [], True),
+        (below, [], True),
+        (namesake, [], False),
         (bundle, [], True),
         (other, [], False),
         (ca, ["--peer-cert-allowed-cn", "server"], False),
