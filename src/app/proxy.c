@@ -135,6 +135,30 @@ static bool has_pair(const struct conf_tls *c)
     return given(c->client_cert) || given(c->cert);
 }
 
+/* The answer from a peer URL decides where clients' requests and passwords go, so a proxy that can
+ * verify its peers asks only those. An http URL in --initial-cluster is the operator's choice. */
+static bool refuses_http_peers(const struct conf *c)
+{
+    for (size_t i = 0; !conf_discovers(c) && i < c->member_count; i++)
+        for (size_t k = 0; k < c->members[i].peer_urls.n; k++)
+            if (c->members[i].peer_urls.v[k].scheme == CONF_HTTP)
+                return false;
+    return has_pair(&c->peer_tls) && given(c->peer_tls.ca);
+}
+
+static enum rc drop_http_peers(struct front *f, struct err *err)
+{
+    AUTO(mem_free_at) char *urls = lineup_urls_text(&f->first, "");
+    lineup_urls_drop_http(&f->first);
+    if (f->first.n > 0)
+        return RC_OK;
+    return err_set(err, RC_INVALID,
+                   "a proxy with a peer certificate and --peer-trusted-ca-file does not ask http "
+                   "peer URLs, and has no others: %s, from %s. Give the members https peer URLs, "
+                   "or name the http URLs in --initial-cluster, without discovery",
+                   urls, f->origin);
+}
+
 struct outgoing {
     const struct conf_tls *own;   /* whose pair is shown */
     const struct conf_tls *trust; /* whose CA */
@@ -263,6 +287,7 @@ static void make_proxy(struct front *f)
                                 .hold_ms = ms_of(c->proxy.failure_wait_ms),
                                 .refresh_ms = ms_of(c->proxy.refresh_ms),
                                 .readonly = c->proxy.mode == CONF_PROXY_READONLY,
+                                .no_http_peers = refuses_http_peers(c),
                                 .shows_certificate = f->shows_certificate,
                                 .access = {.cors = true,
                                            .origins = (const char *const *)c->cors.v,
@@ -309,6 +334,8 @@ static enum rc start(struct front *f, bool strict, struct err *err)
         rc = others_route(f->loop, &f->conf, err);
     if (rc == RC_OK)
         rc = find_peers(f, err);
+    if (rc == RC_OK && refuses_http_peers(&f->conf))
+        rc = drop_http_peers(f, err);
     if (rc == RC_OK) /* before the directory is made: a failed first start leaves nothing behind */
         rc = take_addresses(f, err);
     if (rc == RC_OK)

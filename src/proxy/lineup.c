@@ -33,6 +33,18 @@ bool lineup_urls_add(struct lineup_urls *urls, struct slice url)
     return true;
 }
 
+void lineup_urls_drop_http(struct lineup_urls *urls)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < urls->n; i++) {
+        if (slice_has_prefix(slice_str(urls->v[i]), SLICE_LIT("http://")))
+            free(urls->v[i]);
+        else
+            urls->v[kept++] = urls->v[i];
+    }
+    urls->n = kept;
+}
+
 bool lineup_urls_have(const struct lineup_urls *urls, const char *url)
 {
     for (size_t i = 0; i < urls->n; i++)

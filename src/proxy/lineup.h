@@ -23,6 +23,7 @@ struct lineup {
 
 /* False: it is no http, https, unix or unixs URL. */
 bool lineup_urls_add(struct lineup_urls *urls, struct slice url);
+void lineup_urls_drop_http(struct lineup_urls *urls);
 bool lineup_urls_have(const struct lineup_urls *urls, const char *url);
 bool lineup_urls_equal(const struct lineup_urls *a, const struct lineup_urls *b);
 /* "[a b]" as Go prints a list, each between quotes; to be freed. */

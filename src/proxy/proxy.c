@@ -249,6 +249,7 @@ struct proxy *proxy_new(const struct proxy_options *opt)
                                                  .origin = opt->origin,
                                                  .interval_ms = opt->refresh_ms,
                                                  .via = p->via,
+                                                 .no_http_peers = opt->no_http_peers,
                                                  .shows_certificate = opt->shows_certificate,
                                                  .arg = opt->arg,
                                                  .save = opt->save});

@@ -22,6 +22,7 @@ struct proxy_options {                /* what is pointed at outlives the proxy, 
     uint32_t hold_ms;                /* of an endpoint that has failed */
     uint32_t refresh_ms;
     bool readonly;
+    bool no_http_peers;     /* ignore http peer URLs in the member list */
     bool shows_certificate; /* to endpoints */
     struct rpc_access access;
     struct http_budget *budget; /* bodies count in it */

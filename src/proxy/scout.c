@@ -179,7 +179,9 @@ static void follow(struct scout *s, struct lineup *found)
     AUTO(mem_free_at) char *what = mem_printf("endpoints found %s", clients);
     if (director_set(s->opt.director, &found->clients) || s->trouble.rc != RC_OK)
         log_info(s->env->log, "endpoints found", "what", STR(what));
-    if (!lineup_urls_equal(&s->peers, &found->peers)) {
+    if (s->opt.no_http_peers)
+        lineup_urls_drop_http(&found->peers);
+    if (found->peers.n > 0 && !lineup_urls_equal(&s->peers, &found->peers)) {
         AUTO(mem_free_at) char *from = lineup_urls_text(&s->peers, "");
         AUTO(mem_free_at) char *to = lineup_urls_text(&found->peers, "");
         log_info(s->env->log, "proxy updated peer URLs", "from", STR(from), "to", STR(to));

@@ -20,7 +20,8 @@ struct scout_options {
     const struct lineup_urls *first; /* peer URLs to begin with; copied */
     const char *origin;              /* where these are from, for the log */
     uint32_t interval_ms;
-    struct slice via; /* the proxy's mark (proxy/headers.h) */
+    struct slice via;   /* the proxy's mark (proxy/headers.h) */
+    bool no_http_peers; /* ignore http peer URLs in the member list */
     bool shows_certificate;
     void *arg;
     /* Store the peer URLs. False: that has failed, and is tried again in the next round. */

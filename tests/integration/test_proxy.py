@@ -480,3 +480,22 @@ def fallback(scratch):
     check("falling back" not in blocked.log(), "only a full cluster makes a proxy")
     service.stop()
     same(wait_for(late.up().endpoints, 30, "endpoints"), [member.url], "by its file")
+
+
+@test("a proxy with peer certificates asks an http peer URL only if --initial-cluster has one")
+def http_peers(scratch):
+    certificates, plain = Certificates(scratch), Mock(scratch)
+    pair = ["--peer-cert-file", certificates.file("server.pem"), "--peer-key-file", certificates.file("server.key")]
+    secure = [*pair, "--peer-trusted-ca-file", certificates.file("ca.pem")]
+    member = Cluster(scratch, 1, *pair, scheme="https").start().members[0]
+    added = run([MOAT, "ctl", "--endpoints", member.url, "member", "add", "m2", "--learner", "--peer-urls", nowhere()])
+    same(added[0], 0, added)
+    proxy = Proxy(scratch, [member.peer_url], *secure).up()
+    same(wait_for(proxy.endpoints, 30, "endpoints"), [member.url])
+    same(json.loads(proxy.stored())["PeerURLs"], [member.peer_url])
+    proxy.kill()
+    pathlib.Path(proxy.file).write_text(json.dumps({"PeerURLs": [plain.url]}), encoding="utf-8")
+    has(proxy.sentence(), "does not ask http peer URLs", plain.url, proxy.file)
+    same(plain.connections, [])
+    chosen = Proxy(scratch, [plain.url], *secure).up()
+    same(wait_for(chosen.endpoints, 30, "endpoints"), [plain.url])
