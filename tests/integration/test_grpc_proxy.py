@@ -281,8 +281,10 @@ def fail_over(scratch):
         same(client.value(b"once"), None)
         client.put(b"k")
         same([revisions(one, 3), revisions(two, 3)], [[2, 3, 4]] * 2)
-        for member in members:
-            member.kill()
+        # Or the proxy might connect to the last member just before it dies, and report that loss.
+        proxy.process.send_signal(signal.SIGSTOP)
+        cluster.kill()
+        proxy.process.send_signal(signal.SIGCONT)
         code, text = client.refused(client.range, b"k")
         same(code, "UNAVAILABLE")
         has(text, "no endpoint of the cluster serves", "refused")
