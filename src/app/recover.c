@@ -7,6 +7,7 @@
 #include "base/wr.h"
 #include "io/loop.h"
 #include "member/address.h"
+#include "member/lineage.h"
 #include "member/member.h"
 #include "state/members.h"
 #include "state/meta.h"
@@ -111,6 +112,21 @@ static bool read_member(void *arg, struct slice key, struct slice value)
     return true;
 }
 
+/* As the member would report it to the others, but only as far as storage has it. */
+static void read_lineage(struct site *s, const struct meta *meta, struct reading *r)
+{
+    AUTO(buf_fini) struct buf encoded = {0};
+    AUTO(mem_free_at) struct runs *runs = mem_zalloc(sizeof(*runs));
+    struct lineage l = {
+        .applied = meta->applied_index, .applied_term = meta->applied_term, .runs.first = 1};
+    history_load(s->storage, &l.history);
+    l.unused = l.applied <= LINEAGE_FOUNDING_ENTRIES && l.history.origin <= HISTORY_FOUNDED;
+    l.lost = runs_open(runs, s->env, s->dir.wal, r->out->member_id, 0, &(struct err){0}) == RC_OK &&
+             runs->now.witness != 0;
+    lineage_encode(&l, &encoded);
+    r->out->lineage = arena_copy(r->arena, buf_slice(&encoded));
+}
+
 static enum rc read_store(struct site *s, struct reading *r, struct err *err)
 {
     struct pb_recover_report *out = r->out;
@@ -128,6 +144,7 @@ static enum rc read_store(struct site *s, struct reading *r, struct err *err)
     out->applied_index = meta.applied_index;
     out->applied_at = time_text(r->arena, meta.applied_ns);
     out->revision = meta.marks.revision;
+    read_lineage(s, &meta, r);
     if (storage_get(s->storage, TABLE_META, SLICE_LIT(META_RECOVERED), &left) == RC_OK &&
         left.n == sizeof(uint64_t))
         s->log_cluster = load_u64(left.p);

@@ -1,6 +1,7 @@
 #include "app/reports.h"
 
 #include "base/must.h"
+#include "member/lineage.h"
 #include "wire/json_decode.h"
 #include "wire/json_encode.h"
 
@@ -39,8 +40,22 @@ enum rc report_read(struct slice json, struct arena *arena, struct pb_recover_re
                    why[0] ? ": " : "", why);
 }
 
+/* A report of moat 0.2 has none, and fits any history. */
+static struct lineage lineage_of(const struct pb_recover_report *r)
+{
+    struct lineage l = {0};
+    return lineage_decode(r->lineage, &l) == RC_OK ? l : (struct lineage){.unused = true};
+}
+
+bool report_has_lost_data(const struct pb_recover_report *r)
+{
+    return lineage_of(r).lost;
+}
+
 int report_order(const struct pb_recover_report *a, const struct pb_recover_report *b)
 {
+    if (report_has_lost_data(a) != report_has_lost_data(b))
+        return report_has_lost_data(a) ? -1 : 1;
     if (a->last_term != b->last_term)
         return a->last_term < b->last_term ? -1 : 1;
     return (a->last_index > b->last_index) - (a->last_index < b->last_index);
@@ -55,6 +70,23 @@ static const struct pb_recover_report *find(const struct pb_recover_report *v, s
     return NULL;
 }
 
+/* Terms and indexes of different histories say nothing about which data is the right one. */
+static enum rc check_history(const struct pb_recover_report *a, const struct pb_recover_report *b,
+                             struct err *err)
+{
+    const struct lineage x = lineage_of(a);
+    const struct lineage y = lineage_of(b);
+    if (lineage_compare(&x, &y) == DIVERGENCE_NONE)
+        return RC_OK;
+    return err_set(
+        err, RC_FOREIGN,
+        "member %" PRIx64 " (revision %" PRId64 ") and member %" PRIx64 " (revision %" PRId64
+        ") have different histories, so neither is newer. Decide which data to keep, and "
+        "compare only the reports of the members that have it; for a single member, run "
+        "`moat recover take --data-dir DIR` there without reports",
+        a->member_id, a->revision, b->member_id, b->revision);
+}
+
 static enum rc check(const struct pb_recover_report *v, size_t n, struct err *err)
 {
     for (size_t i = 1; i < n; i++) {
@@ -67,6 +99,9 @@ static enum rc check(const struct pb_recover_report *v, size_t n, struct err *er
             return err_set(err, RC_EXISTS,
                            "there are two reports of member %" PRIx64 ": give its last one alone",
                            v[i].member_id);
+        for (size_t k = 0; k < i; k++)
+            if (check_history(&v[k], &v[i], err) != RC_OK)
+                return RC_FOREIGN;
     }
     return RC_OK;
 }
@@ -88,7 +123,8 @@ enum rc reports_compare(const struct pb_recover_report *v, size_t n, struct aren
                                       .missing = arena_alloc(arena, REPORTS_MAX * sizeof(uint64_t)),
                                       .lacks = arena_zalloc(arena, n * sizeof(*c.lacks))};
     for (size_t i = 0; i < newest->voters_n; i++) {
-        if (find(v, n, newest->voters[i]))
+        const struct pb_recover_report *voter = find(v, n, newest->voters[i]);
+        if (voter && !report_has_lost_data(voter))
             c.reported++;
         else
             c.missing[c.missing_n++] = newest->voters[i];

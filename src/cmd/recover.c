@@ -193,7 +193,9 @@ static const struct pb_recover_report *report_of(const struct reports *r, uint64
 static void append_lack(const struct pb_recover_report *r, const struct pb_recover_report *newest,
                         struct buf *out)
 {
-    if (report_order(r, newest) == 0)
+    if (report_has_lost_data(r))
+        buf_append_str(out, "data that it had before");
+    else if (report_order(r, newest) == 0)
         buf_append_str(out, "nothing");
     else if (r->last_index < newest->last_index)
         buf_printf(out, "%" PRIu64 " entries", newest->last_index - r->last_index);

@@ -9,6 +9,8 @@
 #include "member/runs.h"
 #include "state/history.h"
 
+#define LINEAGE_FOUNDING_ENTRIES 2u /* that each founder writes for itself */
+
 /* Members tell each other these numbers: new ones go to the end. */
 enum divergence {
     DIVERGENCE_NONE,

@@ -68,6 +68,14 @@ def value(cluster, member, key):
     return [kv.value for kv in cluster.client(member).range(key).kvs]
 
 
+def compare_reports(scratch, members):
+    for member in members:
+        with open(scratch.sub(member.name + ".json"), "wb") as file:
+            file.write(run([MOAT, "recover", "report", "--data-dir", member.data, "-w", "json"])[1])
+    status, out, err = run([MOAT, "recover", "compare", *(scratch.sub(m.name + ".json") for m in members)])
+    return status, (out + err).decode()
+
+
 def restore_with_old_flags(member, snapshot):
     shutil.rmtree(member.data)
     identity = member.flags[: member.flags.index("--initial-cluster-state")]
@@ -91,7 +99,11 @@ def founded_again(scratch):
     third.stop()
     cluster.caught_up(first, second)
     same(value(cluster, second, b"new"), [b"x"])
-    cluster.kill()
+    first.stop()
+    second.stop()
+    status, said = compare_reports(scratch, cluster.members)
+    same(status, 1, said)
+    has(said, DIFFERENT)
     status, _, err = run([MOAT, "recover", "take", "--data-dir", third.data, "--yes"])
     same(status, 0, err.decode())
     cluster.start_member(third)
@@ -114,6 +126,7 @@ def empty_disk(scratch):
     says(third, f"member {lost:x} has lost data")
     third.stop()
     has(second.sentence(), LOST)
+    has(compare_reports(scratch, [second, third])[1], "1 of 3 voters", "The newest is m3")
     cluster.start_member(first, third)
     same(value(cluster, third, b"precious"), [b"x"])
     cluster.members.remove(second)
