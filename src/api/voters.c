@@ -1,5 +1,6 @@
 /* Explains errors that are due to missing voters, and ends streams that need a leader. */
 #include "api/inner.h"
+#include "member/conflict.h"
 #include "state/auth.h"
 #include "state/members.h"
 
@@ -29,6 +30,8 @@ static size_t find_missing(struct api *a, bool names)
 static const char *explain(struct api *a, bool names)
 {
     struct quorum_majority majority = quorum_majority(a->quorum);
+    if (*member_conflict(a->member))
+        return member_conflict(a->member);
     /* It has no log yet, or the leader's state of before it was added. */
     if (!quorum_address(a->quorum, a->opt.self.id))
         return "this member has joined the cluster, and has not heard from its leader yet";

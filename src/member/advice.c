@@ -47,8 +47,9 @@ void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum diver
 {
     err_set(out, RC_FOREIGN,
             "this member (%" PRIx64 ") and member %" PRIx64 " have different histories: %s. Both "
-            "keep their data. Decide which data to keep. If that side has a quorum, replace each "
-            "other member: `moat ctl member remove`, `moat ctl member add`, then start it with an "
-            "empty data directory. If not, stop all members and use `moat recover take` there",
+            "keep their data. Stop the members whose data you do not want. If the rest are a "
+            "quorum, wait until they are healthy, then run `moat ctl member remove` and `member "
+            "add` for each stopped one and start it empty. If not, stop them too and run `moat "
+            "recover take` on one",
             self, peer, cause_of(divergence, restored));
 }

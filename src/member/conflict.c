@@ -9,8 +9,6 @@
 
 #include <stdlib.h>
 
-#define FOUNDING_ENTRIES 2u /* that each founder writes for itself */
-
 /* Another member. What it has reported holds for its newest connection. */
 struct contact {
     uint64_t id;
@@ -99,7 +97,8 @@ static void add_mark(void *history, const struct wal_entry *e, uint64_t nonce)
 static void describe(const struct conflict *c, struct lineage *out)
 {
     const struct quorum *q = c->member->quorum;
-    *out = (struct lineage){.unused = quorum_last_index(q) <= FOUNDING_ENTRIES && !is_restored(c),
+    *out = (struct lineage){.unused =
+                                quorum_last_index(q) <= LINEAGE_FOUNDING_ENTRIES && !is_restored(c),
                             .lost = has_lost_data(c),
                             .has_leader = quorum_leader(q) != 0,
                             .applied = quorum_applied(q),
@@ -242,7 +241,9 @@ static void advise_self(const struct conflict *c, struct err *out)
 {
     const struct member *m = c->member;
     enum loss loss = LOSS_OLDER;
-    if (c->runs.now.seen_n == 0 || quorum_last_index(m->quorum) <= FOUNDING_ENTRIES)
+    bool first_run = c->runs.now.own.first + c->runs.now.own.n <= 2; /* no copy is that young */
+    if (first_run || c->runs.now.seen_n == 0 ||
+        quorum_last_index(m->quorum) <= LINEAGE_FOUNDING_ENTRIES)
         loss = is_restored(c) ? LOSS_RESTORED : LOSS_EMPTY;
     advise_own_loss(out, m->id.member, c->runs.now.witness, loss, m->opt.log_dir);
 }

@@ -2,6 +2,7 @@
  * without a leader, or while a leader cannot write its first entry, and so does not know what is
  * committed. */
 #include "env/metrics.h"
+#include "member/conflict.h"
 #include "member/inner.h"
 
 static void ready(struct read_waiter *w, enum rc rc)
@@ -10,7 +11,10 @@ static void ready(struct read_waiter *w, enum rc rc)
     list_remove(&r->link);
     if (rc != RC_OK)
         env_count(r->member->env, read_indexes_failed, 1);
-    r->done(r, rc == RC_OK ? RC_OK : RC_CLOSED);
+    if (rc == RC_OK && *member_conflict(r->member)) /* a sole voter is its own quorum even then */
+        r->done(r, RC_TIMEOUT);
+    else
+        r->done(r, rc == RC_OK ? RC_OK : RC_CLOSED);
 }
 
 void member_read(struct member *m, struct member_read *r)
