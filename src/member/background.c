@@ -1,6 +1,8 @@
 /* Proposes entries that no client asks for: ends of leases, automatic compactions, renewals of
- * tokens, the alarm when the quota is exceeded. */
+ * tokens, the alarm when the quota is exceeded, the removal of all other members at a forced start.
+ */
 #include "base/mem.h"
+#include "member/address.h"
 #include "member/inner.h"
 #include "state/alarm.h"
 #include "state/entry.h"
@@ -160,4 +162,37 @@ void background_compactor(struct member *m)
                                                   .compacted = compacted,
                                                   .leads = leads,
                                                   .compact = compact});
+}
+
+/* etcd's line. */
+static void log_dropped(const struct member *m, const struct pb_member *other)
+{
+    struct buf urls = {0};
+    for (size_t i = 0; i < other->peer_urls_n; i++)
+        buf_printf(&urls, "%s%.*s", i ? "," : "", (int)other->peer_urls[i].n,
+                   (const char *)other->peer_urls[i].p);
+    buf_append_u8(&urls, 0);
+    log_warn(m->env->log, "removed member", "local-member-id", HEX64(m->id.member),
+             "removed-remote-peer-id", HEX64(other->id), "removed-remote-peer-urls",
+             STR((const char *)urls.p), "why",
+             STR("--force-new-cluster: this member goes on alone, with its data"));
+    buf_fini(&urls);
+}
+
+void background_forget_others(struct member *m)
+{
+    const struct members *ms = state_members(m->state);
+    struct arena arena = {0};
+    struct pb_member self = {.id = m->id.member};
+    const struct pb_member_change_request r = {.self = &self};
+    size_t others = 0;
+    self.peer_urls = address_split(m->address, &arena, &self.peer_urls_n);
+    for (size_t i = 0; i < ms->n; i++)
+        if (ms->v[i]->m.id != self.id) {
+            log_dropped(m, &ms->v[i]->m);
+            others++;
+        }
+    if (others > 0)
+        background_propose(m, RAFT_REQUEST_MEMBER_ALONE, &wire_member_change_request, &r);
+    arena_fini(&arena);
 }

@@ -128,6 +128,8 @@ void background_raise_no_space(struct member *m);
 void background_propose(struct member *m, uint32_t field, const struct wire_message *type,
                         const void *request); /* the outcome is not reported to anybody */
 void background_compactor(struct member *m);
+/* Propose to remove all other members, if there are any, and log each. */
+void background_forget_others(struct member *m);
 void background_renew_tokens(struct member *m); /* call it in each turn */
 
 /* forward.c: to the leader, and what it says */
@@ -194,7 +196,5 @@ void expiry_step(struct member *m);
 void voters_follow(struct member *m);
 bool voters_removed_by(struct slice command); /* may some be? */
 void voters_leave(struct member *m);          /* tell once if this member was removed */
-/* Propose to remove all other members, if there are any, and log each. */
-void voters_forget_others(struct member *m);
 
 #endif

@@ -11,42 +11,6 @@
 
 /* ---- What members support ---- */
 
-static size_t find(const struct member *m, uint64_t id)
-{
-    size_t i = 0;
-    while (i < m->level.peer_n && m->level.peers[i].id != id)
-        i++;
-    return i;
-}
-
-/* The table is larger than a cluster can be, so it has an entry that is not a member's. */
-static size_t find_unused(const struct member *m)
-{
-    size_t i = 0;
-    while (members_find(state_members(m->state), m->level.peers[i].id))
-        i++;
-    return i;
-}
-
-void member_set_support(struct member *m, uint64_t id, struct member_support support)
-{
-    size_t i = find(m, id);
-    if (i == ARRAY_LEN(m->level.peers))
-        i = find_unused(m);
-    else if (i == m->level.peer_n)
-        m->level.peer_n++;
-    m->level.peers[i] = (struct level_peer){id, support};
-}
-
-struct member_support member_support(const struct member *m, uint64_t id)
-{
-    if (id == m->id.member)
-        return (struct member_support){.level = m->opt.level_max,
-                                       .founding = state_founding_level(m->state)};
-    size_t i = find(m, id);
-    return i < m->level.peer_n ? m->level.peers[i].support : (struct member_support){0};
-}
-
 struct label {
     char text[96];
 };
@@ -80,7 +44,7 @@ enum rc member_check_support(const struct member *m, uint64_t id, unsigned level
 static enum rc check_member(const struct member *m, uint64_t id, unsigned level, struct err *err)
 {
     unsigned supported = member_support(m, id).level;
-    if (!member_reaches(m, id))
+    if (id != m->id.member && !quorum_is_connected(m->quorum, id))
         return err_set(err, RC_AGAIN,
                        "cannot raise the cluster level to %u: member %s is not connected; start "
                        "that member, or remove it from the cluster",

@@ -292,7 +292,7 @@ static enum rc know_log(struct member *m, struct err *err)
  * before anybody is answered. After a crash in between all of them are still there. */
 static enum rc forget_others(struct member *m, struct err *err)
 {
-    voters_forget_others(m);
+    background_forget_others(m);
     quorum_flush(m->quorum);
     enum rc rc = wal_sync(m->wal); /* applied within */
     return rc == RC_OK ? rc : err_set(err, rc, "cannot write the log: %s", rc_text(rc));

@@ -35,21 +35,6 @@ bool identity_has_known_leader(const struct peers *p)
            env_now_ns(p->env) - p->led_ns < IDENTITY_LEADER_SILENT_MS * (uint64_t)NS_PER_MS;
 }
 
-static enum rc call_back(struct peers *p, struct identity_claim *claim, struct slice urls,
-                         struct err *why)
-{
-    if (!claim->called_back)
-        peers_note_guest(p, claim->member, urls);
-    claim->called_back = true;
-    if (peers_is_connected(p, claim->member))
-        return RC_OK;
-    const char *trouble = peers_trouble(p, claim->member);
-    return err_set(why, RC_AGAIN,
-                   "%" PRIx64 " is not known here as a member, and could not be verified at its "
-                   "peer URL: %s",
-                   claim->member, *trouble ? trouble : "no answer");
-}
-
 /* ---- By host ---- */
 
 static enum rc judge_hosts(const struct peers *p, uint64_t member, struct x509_st *certificate,
@@ -96,15 +81,6 @@ enum rc identity_judge(struct peers *p, struct identity_claim *claim, struct err
         rc = pins_check(p, claim, why);
     claim->bound = rc == RC_OK && is_recorded(p, claim->member);
     return rc;
-}
-
-enum rc identity_admit(struct peers *p, struct identity_claim *claim, struct slice urls,
-                       struct err *why)
-{
-    enum rc rc = identity_judge(p, claim, why);
-    if (rc != RC_OK || !claim->certificate || !identity_is_stranger(p, claim->member))
-        return rc;
-    return call_back(p, claim, urls, why);
 }
 
 /* A connection that would have to wait for the key files is closed; the next one waits. */

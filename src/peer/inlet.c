@@ -42,6 +42,31 @@ static void end(struct inlet *i)
 
 /* ---- Hello ---- */
 
+static enum rc call_back(struct peers *p, struct identity_claim *claim, struct slice urls,
+                         struct err *why)
+{
+    if (!claim->called_back)
+        peers_note_guest(p, claim->member, urls);
+    claim->called_back = true;
+    if (peers_is_connected(p, claim->member))
+        return RC_OK;
+    const char *trouble = peers_trouble(p, claim->member);
+    return err_set(why, RC_AGAIN,
+                   "%" PRIx64 " is not known here as a member, and could not be verified at its "
+                   "peer URL: %s",
+                   claim->member, *trouble ? trouble : "no answer");
+}
+
+/* A stranger with a certificate must also answer at its peer URLs (identity.h). */
+static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice urls,
+                     struct err *why)
+{
+    enum rc rc = identity_judge(p, claim, why);
+    if (rc != RC_OK || !claim->certificate || !identity_is_stranger(p, claim->member))
+        return rc;
+    return call_back(p, claim, urls, why);
+}
+
 /* Why we cannot talk; why is a sentence then, with RC_AGAIN if that may change soon. */
 static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, struct err *why)
 {
@@ -74,7 +99,7 @@ static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, stru
         err_set(why, RC_FOREIGN, "it says that it is member %" PRIx64 ", as this one is", h->from);
     if (removed)
         return PEER_REMOVED;
-    return why->rc == RC_OK && identity_admit(p, &i->claim, h->urls, why) == RC_OK &&
+    return why->rc == RC_OK && admit(p, &i->claim, h->urls, why) == RC_OK &&
                    member_check_support(opt->member, h->from, h->level, why) == RC_OK
                ? PEER_TAKEN
                : PEER_REFUSED;

@@ -48,6 +48,9 @@ void peers_note_guest(struct peers *p, uint64_t id, struct slice urls);
 /* Has that member accepted our connection? */
 bool peers_is_connected(const struct peers *p, uint64_t id);
 /* Check all connections again at the end of this turn: what some wait for has happened. */
-void peers_review(struct peers *p);
+static inline void peers_review(struct peers *p)
+{
+    p->seen = UINT64_MAX;
+}
 
 #endif

@@ -82,11 +82,6 @@ bool peers_is_connected(const struct peers *p, uint64_t id)
     return at < p->n && outlet_is_up(p->outlets[at]);
 }
 
-void peers_review(struct peers *p)
-{
-    p->seen = UINT64_MAX;
-}
-
 struct wanted {
     uint64_t id;
     char *urls;

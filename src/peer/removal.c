@@ -45,15 +45,17 @@ static bool has_majority(struct peers *p, uint64_t now_ns)
         if (m->is_learner || m->id == p->opt.self)
             continue;
         voters++;
-        agree += find(p, m->id, now_ns) && !peers_is_connected(p, m->id);
+        agree += find(p, m->id, now_ns) && !member_reaches(p->opt.member, m->id);
     }
     return agree >= 2 && agree > voters / 2;
 }
 
 static bool is_contradicted(const struct peers *p)
 {
-    for (size_t i = 0; i < p->n; i++)
-        if (outlet_is_up(p->outlets[i]))
+    struct quorum_server servers[PEERS_MAX];
+    size_t n = quorum_servers(member_quorum(p->opt.member), servers, PEERS_MAX);
+    for (size_t i = 0; i < n; i++)
+        if (servers[i].id != p->opt.self && member_reaches(p->opt.member, servers[i].id))
             return true;
     return identity_has_known_leader(p);
 }

@@ -31,11 +31,10 @@ bool quorum_agrees(const struct quorum *q, uint64_t index, uint64_t term)
 
 bool quorum_is_voter(const struct quorum *q, uint64_t id)
 {
-    uint64_t ids[READ_INDEX_VOTERS_MAX];
-    size_t n = driver_voters(q, ids);
-    for (size_t i = 0; i < n; i++)
-        if (ids[i] == id)
-            return true;
+    const struct raft_configuration *c = &q->raft.configuration;
+    for (unsigned i = 0; i < c->n; i++)
+        if (c->servers[i].id == id)
+            return c->servers[i].role == RAFT_VOTER;
     return false;
 }
 

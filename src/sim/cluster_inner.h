@@ -1,8 +1,9 @@
 /* cluster_inner - what the files of a simulated cluster share; not for others.
  *
- * cluster.c has the passing of time, cluster_site.c a member's life and what it says,
- * cluster_net.c the connections, cluster_clients.c what is asked, cluster_admin.c who comes and
- * goes, cluster_trouble.c what goes wrong, cluster_restore.c a new beginning from a backup. */
+ * cluster_run.c has the phases of a run, cluster.c the passing of time, cluster_site.c a member's
+ * life and what it says, cluster_net.c the connections, cluster_clients.c what is asked,
+ * cluster_admin.c who comes and goes, cluster_trouble.c what goes wrong, cluster_restore.c a new
+ * beginning from a backup. */
 #ifndef MOAT_SIM_CLUSTER_INNER_H
 #define MOAT_SIM_CLUSTER_INNER_H
 
@@ -270,15 +271,21 @@ void operator_err(struct site *s); /* if the rules of cluster.h can hold, it los
 void operator_replace(struct site *s, enum loss_kind kind, struct storage *backup);
 /* A restored store for a cluster of these sites, as bits. May be NULL. */
 struct storage *operator_back_up(struct site *from, uint64_t members);
+void operator_watch(struct site *s); /* after each turn */
+
+/* cluster_copy.c */
 void operator_copy(struct site *s);
 void operator_drop_copy(struct site *s);
 void operator_note_stop(struct site *s);
-void operator_watch(struct site *s); /* after each turn */
 /* Is this the refused start of a member that has lost data? Then it stays down. */
 bool operator_excuse(struct site *s, enum rc rc);
 
 /* cluster_mistakes.c */
 void mistakes_run(struct cluster *c);
+
+/* cluster_checkpoint.c */
+void mistakes_fail(struct cluster *c, const char *what, const struct site *a, const struct site *b);
+struct checkpoint *checkpoint_of(struct site *s, uint64_t index);
 void mistakes_applied(struct site *s, struct state *state, uint64_t index);
 void mistakes_before_install(struct site *s);
 void mistakes_started(struct site *s);

@@ -8,8 +8,7 @@
 #include "member/conflict.h"
 #include "sim/cluster_inner.h"
 
-#define COPY_PPM       300000u /* of the stops */
-#define REMOVAL_MS_MAX 6000u   /* until the operator removes a member that has lost its data */
+#define REMOVAL_MS_MAX 6000u /* until the operator removes a member that has lost its data */
 
 static const char *const loss_names[LOSS_KINDS] = {
     [LOSS_OF_DISK] = "an empty disk",
@@ -18,37 +17,11 @@ static const char *const loss_names[LOSS_KINDS] = {
     [LOSS_WITH_WRONG_STATE] = "an empty disk and the wrong cluster state",
 };
 
-/* ---- Copies ---- */
-
-void operator_drop_copy(struct site *s)
-{
-    sim_disk_free(s->copy.disk);
-    if (s->copy.storage)
-        storage_close(s->copy.storage);
-    s->copy = (struct site_copy){0};
-}
-
-void operator_copy(struct site *s)
-{
-    operator_drop_copy(s);
-    s->copy.disk = sim_disk_copy(s->disk);
-    s->copy.storage = map_storage_copy(s->storage);
-}
-
-/* The copy of a member that has been the only voter would lead without asking anyone. */
-void operator_note_stop(struct site *s)
-{
-    if (!s->lost && s->c->voter_n >= 3 && s->was_among_three && rng_chance(&s->c->rng, COPY_PPM))
-        operator_copy(s);
-}
-
-/* ---- Losses ---- */
-
 struct storage *operator_back_up(struct site *from, uint64_t members)
 {
     struct cluster *c = from->c;
     if (!from->up || from->node.stopped || quorum_is_applying(from->node.quorum) ||
-        state_sync(from->node.state) != RC_OK)
+        state_applied(from->node.state) == 0 || state_sync(from->node.state) != RC_OK)
         return NULL;
     struct storage *backup = restore_back_up(from->storage);
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
@@ -141,16 +114,6 @@ void operator_err(struct site *s)
     }
     admin_remove(c, s->links.id);
     c->admin_ns = c->now_ns + rng_below(&c->rng, REMOVAL_MS_MAX * (uint64_t)NS_PER_MS);
-}
-
-bool operator_excuse(struct site *s, enum rc rc)
-{
-    if (rc != RC_FOREIGN || !(s->lost || s->c->losses.unjudged))
-        return false;
-    cluster_say(s->c, "member %zu refuses to start, because it has lost data", s->at);
-    s->c->out->refused_starts++;
-    s->start_ns = UINT64_MAX;
-    return true;
 }
 
 void operator_watch(struct site *s)

@@ -286,7 +286,7 @@ bool state_turn(struct state *s)
     more = kv_tidy(s->kv) || more;
     more = kv_sweep(s->kv) || more;
     more = kv_hash_turn(s->kv) || more;
-    bool applying = state_v2_turn(s) || state_is_applying(s);
+    bool applying = state_v2_turn(s) || kv_is_planned(s->kv);
     /* The job's end brings the next turn. */
     if (s->flush.out || s->flush.retry || s->flush.broken)
         return applying;

@@ -211,7 +211,8 @@ def shared_ca(scratch):
     below, namesake = certificates.file("below.pem"), certificates.file("namesake.pem")
     issuer = ["-CA", str(ca), "-CAkey", certificates.file("ca.key")]
     certificates.openssl("req", "-x509", *certificates.request("below"), *issuer, "-out", below)
-    certificates.openssl("req", "-x509", *certificates.request("namesake"), "-subj", "/CN=ca", "-out", namesake)
+    request = certificates.request("namesake")
+    certificates.openssl("req", "-x509", *request, "-subj", "/CN=ca", "-out", namesake)
     cases = [
         (ca, [], True),
         (below, [], True),
