@@ -229,12 +229,12 @@ static void others_are_dropped_when_there_are_any(void **state)
     const struct pb_member_add_request add = {&url, 1, true};
     lab_open(&l, NULL);
     uint64_t applied = quorum_applied(l.quorum);
-    voters_forget_others(l.member);
+    background_forget_others(l.member);
     lab_run(&l);
     assert_int_equal(quorum_applied(l.quorum), applied); /* nobody: no entry */
     caller_message(lab_call(&l, "/etcdserverpb.Cluster/MemberAdd", &wire_member_add_request, &add));
     assert_int_equal(state_members(l.state)->n, 2);
-    voters_forget_others(l.member);
+    background_forget_others(l.member);
     lab_run(&l);
     assert_int_equal(state_members(l.state)->n, 1);
     const struct pb_member *own = members_find(state_members(l.state), LAB_MEMBER);
