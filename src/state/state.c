@@ -105,6 +105,14 @@ static bool permitted(const struct state *s, uint32_t field, size_t cost, struct
 
 /* Ignore an unknown request, as etcd does. A newer member must not propose one before all members
  * know it. */
+static void apply_other(struct state *s, const struct raft_request *r, struct state_reply *reply)
+{
+    if (r->field == RAFT_REQUEST_TOKEN_RENEW)
+        tokens_apply_renewal(s, r->body);
+    else if (!auth_apply(s, r, reply))
+        log_debug(s->env->log, "state.unknown_request", "field", U64(r->field));
+}
+
 static void dispatch(struct state *s, const struct raft_request *r, struct state_reply *reply)
 {
     union {
@@ -165,16 +173,11 @@ static void dispatch(struct state *s, const struct raft_request *r, struct state
     case RAFT_REQUEST_V2:
         rc = state_v2_dispatch(s, r, reply);
         break;
-    case RAFT_REQUEST_TOKEN_RENEW:
-        tokens_apply_renewal(s, r->body);
-        break;
     case RAFT_REQUEST_LEVEL_RAISE:
         rc = level_dispatch(s, r);
         break;
     default:
-        if (auth_apply(s, r, reply))
-            break;
-        log_debug(s->env->log, "state.unknown_request", "field", U64(r->field));
+        apply_other(s, r, reply);
         break;
     }
     must(rc == RC_OK); /* it was decoded before it was proposed */

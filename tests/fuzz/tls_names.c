@@ -45,7 +45,7 @@ static void as_list(const uint8_t *data, size_t size)
     int fd = memfd_create("list", 0);
     must(write(fd, data, size) == (ssize_t)size);
     snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-    if (clients_load(&t, &loaded, &err) == RC_OK)
+    if (files_load_crls(path, &loaded.revoked, &err) == RC_OK)
         must(tls_ends(&t, ends) <= 1);
     else
         must(strstr(err.text, path));
