@@ -231,24 +231,27 @@ static struct flight *find_flight(struct recorder *rec, uint64_t number, bool de
     return NULL;
 }
 
-/* Which of the operations that were under way became this revision? */
-static void resolve(struct recorder *rec, int64_t revision)
+/* Which of the operations that were under way became this revision? False: the server died while it
+ * was asked. It writes in the background, so its planned death can come at any moment. */
+static bool resolve(struct recorder *rec, int64_t revision)
 {
     int status = 0;
     struct pb_range_response changed;
-    if (server_range(&rec->server, revision, true, &rec->arena, &status, &changed) != RC_OK ||
-        status != 0) {
+    if (server_range(&rec->server, revision, true, &rec->arena, &status, &changed) != RC_OK)
+        return false;
+    if (status != 0) {
         fail(rec, "a revision cannot be read after a restart");
-        return;
+        return true;
     }
     bool delete = changed.kvs_n == 0;
     struct flight *f = find_flight(rec, delete ? 0 : op_of_value(changed.kvs[0].value), delete);
     if (!f) {
         fail(rec, "after a restart there is a revision that is no operation's");
-        return;
+        return true;
     }
     f->used = false;
     take(rec, TRACE_FOUND, &f->op, revision);
+    return true;
 }
 
 /* What survived the end of the last life? False: the server died while it was asked. */
@@ -264,8 +267,8 @@ static bool look_again(struct recorder *rec)
         return true;
     }
     for (int64_t r = FIRST_REVISION + 1; r <= now && !rec->failed; r++)
-        if ((size_t)r >= rec->taken_n || !rec->taken[r])
-            resolve(rec, r);
+        if (((size_t)r >= rec->taken_n || !rec->taken[r]) && !resolve(rec, r))
+            return false;
     mark(rec, TRACE_SEEN, 0, now);
     for (unsigned i = 0; i < FLIGHT_MAX; i++)
         rec->flights[i].used = false;
