@@ -1,7 +1,7 @@
 """When a cluster accepts a learner: as etcd 3.7 does, only if it could accept a voter."""
 
 from cluster import Cluster
-from harness import has, test
+from harness import has, same, test
 
 ADD = ("member", "add", "x", "--learner", "--peer-urls", "http://127.0.0.1:1")
 
@@ -14,4 +14,5 @@ def voter_down(scratch):
     has(cluster.ctl(cluster.leader()).refused(*ADD), "unhealthy cluster")
     cluster.members.append(late)
     cluster.start_member(late)
-    has(cluster.ctl(cluster.leader())(*ADD), "added as learner")
+    added = cluster.ctl(cluster.leader()).json(*ADD)
+    same(added["member"].get("isLearner"), True)
