@@ -80,6 +80,7 @@ soak: setup ## the long runs: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, 
 	@MOAT_CLUSTER_SEEDS=10 MOAT_CLUSTER_S=300 tests/integration/run "by seed"
 	@tests/integration/run "kubeadm join"
 	@tests/integration/run --under-load 10
+	@tests/integration/run --slow-disk
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-1800} tools/fuzz
 
 install: build ## install program, man pages, completions: make install PREFIX=/usr DESTDIR=/tmp/x

@@ -65,10 +65,11 @@ struct member {
         uint64_t again_ns; /* after one that did not get through */
     } expiry;              /* of v2 nodes */
     struct {
-        struct read_waiter read; /* the first linearizable read since the start */
-        bool confirmed;          /* that read has succeeded */
-        bool all;                /* MEMBER_SERVES_ALL */
-        uint64_t leaderless_ns;  /* the start, or the last turn with a leader */
+        struct read_waiter read;    /* the first linearizable read since the start */
+        bool confirmed;             /* that read has succeeded */
+        bool all;                   /* MEMBER_SERVES_ALL */
+        uint64_t leaderless_ns;     /* the start, or the last turn with a leader */
+        uint64_t founding_until_ns; /* limits the wait for a raise; 0: it did not start alone */
     } serving;
     struct {
         struct level_peer {
@@ -176,6 +177,8 @@ void level_note_entry(struct member *m, struct slice entry); /* before it goes i
 /* Does the cluster level allow this proposal now? */
 bool level_allows(const struct member *m, const struct member_proposal *p);
 void level_step(struct member *m); /* on the leader of a new cluster, propose the raise */
+/* That raise is due, and its first proposal has not ended. */
+bool level_awaits_first_raise(const struct member *m);
 
 /* read.c */
 void read_give_up(struct member *m, uint64_t now);

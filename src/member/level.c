@@ -134,17 +134,31 @@ static void on_raised(struct member_proposal *p, struct state_reply *reply, enum
     m->level.retry_ns = env_now_ns(m->env) + (uint64_t)RETRY_MS * NS_PER_MS;
 }
 
+/* The level that a new cluster's leader can raise the cluster to now; 0: none. */
+static unsigned due_level(const struct member *m)
+{
+    struct err unused = {0};
+    if (state_founding_level(m->state) <= state_level(m->state))
+        return 0;
+    unsigned level = lowest_founding_level(m);
+    if (level <= state_level(m->state) || member_check_raise(m, level, &unused) != RC_OK)
+        return 0;
+    return level;
+}
+
+bool level_awaits_first_raise(const struct member *m)
+{
+    return m->level.retry_ns == 0 && due_level(m) != 0;
+}
+
 /* The founding entries cannot carry the level: they must be the same bytes on all founders, and
  * some founders may be older. So a new cluster is raised as soon as all founders have connected. */
 void level_step(struct member *m)
 {
     static const struct member_proposal_ops ops = {.done = on_raised};
-    struct err unused = {0};
-    if (state_founding_level(m->state) <= state_level(m->state) || m->level.proposing ||
-        !quorum_is_level_leader(m->quorum) || env_now_ns(m->env) < m->level.retry_ns)
-        return;
-    unsigned level = lowest_founding_level(m);
-    if (level <= state_level(m->state) || member_check_raise(m, level, &unused) != RC_OK)
+    unsigned level = due_level(m);
+    if (level == 0 || m->level.proposing || !quorum_is_level_leader(m->quorum) ||
+        env_now_ns(m->env) < m->level.retry_ns)
         return;
     m->level.proposing = true;
     m->level.proposal = (struct member_proposal){.ops = &ops};

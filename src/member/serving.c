@@ -11,6 +11,13 @@ static bool is_only_voter(const struct member *m)
     return quorum_is_leader(m->quorum) && quorum_majority(m->quorum).voters == 1;
 }
 
+/* The first clients of a new server must not be served at the lowest cluster level. The wait is
+ * limited, because on a full disk the raise may never be proposed. */
+static bool awaits_level(const struct member *m)
+{
+    return env_now_ns(m->env) < m->serving.founding_until_ns && level_awaits_first_raise(m);
+}
+
 /* A name is not proof of a publication, because a restore writes the names of all members. */
 static bool has_ever_published(const struct member *m)
 {
@@ -32,9 +39,12 @@ static void on_confirmed(struct read_waiter *w, enum rc rc)
 void serving_begin(struct member *m)
 {
     m->serving.leaderless_ns = env_now_ns(m->env);
-    m->serving.all = is_only_voter(m); /* quorum_start has applied its whole log */
-    if (m->serving.all)
+    if (is_only_voter(m)) { /* quorum_start has applied its whole log */
+        m->serving.founding_until_ns =
+            env_now_ns(m->env) + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
+        m->serving.all = !awaits_level(m);
         return;
+    }
     m->serving.read = (struct read_waiter){.ready = on_confirmed};
     quorum_read(m->quorum, &m->serving.read);
 }
@@ -45,7 +55,11 @@ bool serving_step(struct member *m)
         return false;
     if (quorum_leader(m->quorum) != 0)
         m->serving.leaderless_ns = env_now_ns(m->env);
-    m->serving.all = has_caught_up(m) || (is_only_voter(m) && quorum_is_level_leader(m->quorum));
+    if (m->serving.founding_until_ns != 0)
+        m->serving.all = !awaits_level(m);
+    else
+        m->serving.all =
+            has_caught_up(m) || (is_only_voter(m) && quorum_is_level_leader(m->quorum));
     return m->serving.all;
 }
 

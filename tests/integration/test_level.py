@@ -2,6 +2,7 @@
 
 import json
 
+import slow_syncs
 from cluster import Cluster
 from harness import MOAT, has, run, same, test, wait_for
 
@@ -18,7 +19,7 @@ def report(server):
 
 @test("a new server and a restored one begin at the newest level, which cannot be lowered or exceeded")
 def single(scratch):
-    server = scratch.server("--name", "one")
+    server = scratch.server("--name", "one", environment=slow_syncs.environment(scratch.path))
     server.start()
     found = report(server)
     same((found["level"], found["release"], found.get("waiting")), (4, "0.3", None))

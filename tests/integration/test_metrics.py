@@ -109,6 +109,7 @@ def beside_37(scratch):
 @test("counters follow what is done")
 def counters(scratch):
     server = serve(scratch)
+    server.logs("ready to serve client requests")  # a new server first commits its cluster level
     before = scrape(server.address)
     for i in range(10):
         same(post(server.address, "/v3/kv/put", {"key": b64(f"k{i}"), "value": b64("v")}).status, 200)

@@ -1,0 +1,43 @@
+"""A library for LD_PRELOAD that delays moat's syncs, as a disk does that other programs keep busy."""
+
+import shutil
+
+from harness import LeftOut, run, same
+
+SOURCE = b"""
+#define _GNU_SOURCE
+#include <errno.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+static int listens;
+static _Atomic unsigned syncs;
+
+int listen(int fd, int backlog)
+{
+    listens = strcmp(program_invocation_short_name, "moat") == 0;
+    return (int)syscall(SYS_listen, fd, backlog);
+}
+
+/* The first syncs after the start are the slowest, because the first requests race with them. */
+int fdatasync(int fd)
+{
+    if (listens && gettid() != getpid()) {
+        unsigned number = syncs++;
+        if (number < 2 || number % 16 == 0)
+            usleep(number < 2 ? 150000 : 15000);
+    }
+    return (int)syscall(SYS_fdatasync, fd);
+}
+"""
+
+
+def environment(directory):
+    """Build the library in that directory, and return the variables that load it."""
+    if not shutil.which("cc"):
+        raise LeftOut("there is no C compiler")
+    library = directory + "/slow-syncs.so"
+    status, _, said = run(["cc", "-shared", "-fPIC", "-o", library, "-xc", "-"], input=SOURCE)
+    same(status, 0, said.decode())
+    return {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
