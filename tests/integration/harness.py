@@ -353,8 +353,8 @@ class Client:
     def txn(self, **fields):
         return self.call("/etcdserverpb.KV/Txn", **fields)
 
-    def compact(self, revision, physical=False):
-        return self.call("/etcdserverpb.KV/Compact", revision=revision, physical=physical)
+    def compact(self, revision, physical=False, timeout=20):
+        return self.call("/etcdserverpb.KV/Compact", timeout, revision=revision, physical=physical)
 
     def status(self):
         return self.call("/etcdserverpb.Maintenance/Status")

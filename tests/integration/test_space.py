@@ -119,10 +119,10 @@ def deletes_and_compaction(scratch):
                 deleted += c.delete(b"k/", range_end=end, timeout=60).deleted
             except c.grpc.RpcError as error:
                 same((error.code().name, error.details()), NO_SPACE)
-                c.compact(c.status().header.revision, physical=True)
+                c.compact(c.status().header.revision, physical=True, timeout=120)
                 compactions += 1
                 check(compactions <= puts / 100000, "a compaction makes no room for deletes")
-        c.compact(c.status().header.revision, physical=True)
+        c.compact(c.status().header.revision, physical=True, timeout=120)
         wait_for(lambda: can_put(c), 15, "puts after all is deleted")
     return f"{puts} keys, {compactions} compactions between"
 
