@@ -54,8 +54,6 @@ bool report_has_lost_data(const struct pb_recover_report *r)
 
 int report_order(const struct pb_recover_report *a, const struct pb_recover_report *b)
 {
-    if (report_has_lost_data(a) != report_has_lost_data(b))
-        return report_has_lost_data(a) ? -1 : 1;
     if (a->last_term != b->last_term)
         return a->last_term < b->last_term ? -1 : 1;
     return (a->last_index > b->last_index) - (a->last_index < b->last_index);
@@ -114,9 +112,12 @@ enum rc reports_compare(const struct pb_recover_report *v, size_t n, struct aren
     enum rc rc = check(v, n, err);
     if (rc != RC_OK)
         return rc;
-    for (size_t i = 1; i < n; i++)
-        if (report_order(&v[i], newest) > 0)
+    /* A member that has lost data may still have more than the others. */
+    for (size_t i = 1; i < n; i++) {
+        int order = report_order(&v[i], newest);
+        if (order > 0 || (order == 0 && report_has_lost_data(newest)))
             newest = &v[i];
+    }
     struct pb_recover_comparison c = {.newest = newest->member_id,
                                       .voters = newest->voters_n,
                                       .needed = newest->voters_n / 2 + 1,

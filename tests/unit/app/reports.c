@@ -2,6 +2,8 @@
  * and whether those that have reported are a majority. */
 #include "app/reports.h"
 
+#include "member/lineage.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -79,6 +81,24 @@ static void the_newest_would_win_an_election(void **state)
     arena_fini(&arena);
 }
 
+static void a_member_that_lost_data_is_no_voter_but_may_be_the_newest(void **state)
+{
+    (void)state;
+    struct arena arena = {0};
+    struct buf lost = {0};
+    struct pb_recover_comparison c;
+    struct pb_recover_report v[] = {report(1, 7, 190, 180), report(2, 7, 50, 40),
+                                    report(3, 7, 190, 180)};
+    lineage_encode(&(struct lineage){.lost = true, .runs.first = 1}, &lost);
+    v[0].lineage = buf_slice(&lost);
+    assert_int_equal(reports_compare(v, 2, &arena, &c, NULL), RC_OK);
+    assert_true(c.newest == 1 && c.reported == 1);
+    assert_int_equal(reports_compare(v, 3, &arena, &c, NULL), RC_OK);
+    assert_true(c.newest == 3 && c.reported == 2 && !c.majority);
+    buf_fini(&lost);
+    arena_fini(&arena);
+}
+
 /* Who was cut off first knows the least of it; who has applied nothing, nothing at all. */
 static void the_last_to_hear_of_a_majority_tells_since_when_it_is_missing(void **state)
 {
@@ -132,6 +152,7 @@ int main(void)
         cmocka_unit_test(a_report_comes_back_as_it_was),
         cmocka_unit_test(what_is_no_report_is_refused),
         cmocka_unit_test(the_newest_would_win_an_election),
+        cmocka_unit_test(a_member_that_lost_data_is_no_voter_but_may_be_the_newest),
         cmocka_unit_test(the_last_to_hear_of_a_majority_tells_since_when_it_is_missing),
         cmocka_unit_test(only_voters_make_a_majority),
         cmocka_unit_test(what_cannot_be_compared_is_refused),
