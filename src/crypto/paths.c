@@ -39,14 +39,16 @@ bool paths_is_trusted(X509_STORE *trusted, X509 *x)
     return found;
 }
 
-/* The mark is on the store's copy of a certificate, not on the copy that the other end sends. */
+/* The mark is on the store's copy of a certificate. The other end may send a different certificate
+ * of the same CA, so names and keys are compared. */
 static bool is_rejected(X509_STORE *trusted, const X509 *x, int use)
 {
     STACK_OF(X509) *named = trusted_named(trusted, X509_get_subject_name(x));
     bool rejected = false;
     for (int i = 0; i < sk_X509_num(named) && !rejected; i++) {
         X509 *copy = sk_X509_value(named, i);
-        rejected = X509_cmp(copy, x) == 0 && X509_check_trust(copy, use, 0) == X509_TRUST_REJECTED;
+        rejected = X509_check_trust(copy, use, 0) == X509_TRUST_REJECTED &&
+                   EVP_PKEY_eq(X509_get0_pubkey(copy), X509_get0_pubkey(x)) == 1;
     }
     sk_X509_pop_free(named, X509_free);
     return rejected;

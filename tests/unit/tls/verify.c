@@ -341,7 +341,9 @@ static void a_rejected_intermediate_is_refused_below_a_trusted_root(void **state
     const struct cert *between = ISSUE("between", ca, .basic = CA);
     const struct cert *leaf = ISSUE("leaf", between);
     const struct cert rejected = rejected_copy(between);
+    const struct cert *reissued = ISSUE("between", ca, between->key, .basic = CA);
     is_refused(LIST(ca, &rejected), LIST(leaf, between), TLS_CAUSE_USAGE, "CN=between");
+    is_refused(LIST(ca, &rejected), LIST(leaf, reissued), TLS_CAUSE_USAGE, "CN=between");
     for (unsigned checker = 0; checker < 2; checker++) {
         assert_true(show(checker, LIST(ca), LIST(leaf, between), NULL)->ready);
         assert_int_equal(trust_only(checker, LIST(ca, &rejected)), 1);
