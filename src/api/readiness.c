@@ -143,6 +143,8 @@ static void retry_waiter(struct api *a, struct readiness_waiter *w)
         w->done(w, ETCD_OK);
     } else if (a->readiness.stopping) {
         w->done(w, ETCD_STOPPED);
+    } else if (*member_conflict(a->member)) {
+        w->done(w, ETCD_NO_LEADER);
     } else if (env_now_ns(a->opt.env) - w->since_ns >= WAIT_NS_MAX) {
         w->done(w, ETCD_TIMEOUT);
     } else {

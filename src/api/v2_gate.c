@@ -113,7 +113,7 @@ struct held { /* in its call's arena */
 static void released(struct readiness_waiter *w, enum etcd_error e)
 {
     struct v2_call *call = CONTAINER_OF(w, struct held, waiter)->call;
-    const char *explain = e == ETCD_TIMEOUT ? readiness_explain(call->api) : NULL;
+    const char *explain = e == ETCD_OK || e == ETCD_STOPPED ? NULL : readiness_explain(call->api);
     call->closed = NULL;
     call->user = NULL;
     if (e == ETCD_OK)

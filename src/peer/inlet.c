@@ -78,7 +78,7 @@ static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, stru
                 "it speaks versions %u to %u of the protocol between members, this member %u to "
                 "%u: upgrade one version after the other",
                 h->oldest, h->newest, PEER_VERSION_OLDEST, PEER_VERSION_NEWEST);
-    else if (removed && h->cluster != opt->cluster)
+    else if (removed && h->cluster != opt->cluster && h->to == opt->self)
         err_set(why, RC_FOREIGN,
                 "member %" PRIx64 " belongs to a cluster that lost its majority; this one, %" PRIx64
                 ", has gone on without it " REMOVAL_BY_RECOVERY,
@@ -151,7 +151,9 @@ static enum rc take_hello(struct inlet *i, struct slice message, bool may_wait)
     a.why = slice_str(why.text);
     a.level = own.level;
     a.founding_level = own.founding;
-    member_prove_history(p->opt.member, a.marks);
+    /* A member that was itself replaced at this URL must not stop the cluster that replaced it. */
+    if (h.to == p->opt.self)
+        member_prove_history(p->opt.member, a.marks);
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
     if (a.refusal != PEER_TAKEN) {

@@ -3,10 +3,12 @@
 import json
 import os
 import shutil
+import time
 
 from certificates import Certificates
 from cluster import TOKEN, Cluster
 from harness import MOAT, check, has, run, same, test, wait_for
+from test_joining import served_to_nobody
 from test_restored import restore
 
 QUICK = ("--heartbeat-interval", "50", "--election-timeout", "500")
@@ -211,6 +213,12 @@ def restored(scratch):
     same((value(cluster, first, b"old"), value(cluster, first, b"later")), ([b"1"], []))
     says(third, DIFFERENT)
     is_unhealthy(third)
+    same(served_to_nobody(third, WAIT_S), ["JSON range", "range", "snapshot", "v2 members"])
+    client = cluster.client(third)
+    for call in (client.put, client.range):
+        same(client.refused(call, b"old"), ("UNAVAILABLE", "etcdserver: no leader"))
+    v2_put = run(["curl", "-sm20", "-XPUT", "-dvalue=x", third.url + "/v2/keys/a"])[1].decode()
+    has(v2_put, "etcdserver: no leader")
     cluster.ctl(third)("snapshot", "save", scratch.sub("kept"))
     check(os.path.getsize(scratch.sub("kept")) > 0, "the old member gives a snapshot")
 
@@ -244,3 +252,55 @@ def forced(scratch):
     for member in others:
         same(member.process.wait(WAIT_S), 0, member.log())
         has(member.log(), "permanently removed from the cluster")
+
+
+def replaced(scratch):
+    """A cluster, and a stopped member whose peer URL now belongs to a new member."""
+    cluster = running(scratch)
+    old = cluster.follower()
+    its = f"{cluster.member_id(old):x}"
+    old.stop()
+    cluster.members.remove(old)
+    ctl = cluster.ctl()
+    wait_for(lambda: ctl.run("member", "remove", its)[0] == 0, WAIT_S, "the removal")
+    add = ("member", "add", "m4", "--learner", "--peer-urls", old.peer_url)
+    wait_for(lambda: ctl.run(*add)[0] == 0, WAIT_S, "its successor")
+    cluster.caught_up(*cluster.members)
+    return cluster, old
+
+
+def stops_nobody(cluster, old):
+    old.start()
+    for member in cluster.members:
+        wait_for(lambda m=member: "it refuses us" in m.log(), WAIT_S, "the refusal")
+    time.sleep(3)  # a member that believes its removal goes on serving for half a second
+    for member in cluster.members:
+        member.must_live()
+        cluster.client(member).put(b"still", b"x")
+
+
+@test("a replaced member's old directory, forced at its old URL, stops no other member")
+def forced_after_replacement(scratch):
+    cluster, old = replaced(scratch)
+    old.flags.append("--force-new-cluster")
+    stops_nobody(cluster, old)
+
+
+@test("a replaced member's old directory, recovered at its old URL, stops no other member")
+def recovered_after_replacement(scratch):
+    cluster, old = replaced(scratch)
+    status, _, err = run([MOAT, "recover", "take", "--data-dir", old.data, "--yes"])
+    same(status, 0, err.decode())
+    stops_nobody(cluster, old)
+
+
+@test("a restored member serves nothing until it has had a leader")
+def restored_alone(scratch):
+    cluster = running(scratch)
+    first = cluster.members[0]
+    snapshot = scratch.sub("snapshot")
+    cluster.ctl(first)("snapshot", "save", snapshot)
+    cluster.kill()
+    restore_with_old_flags(first, snapshot)
+    first.start()
+    same(served_to_nobody(first, 3), [])  # a member that had served would serve reads after 1 s
