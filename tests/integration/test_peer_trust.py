@@ -12,6 +12,7 @@ from cluster import Cluster
 from harness import MOAT, check, has, run, same, test, wait_for
 from network import Inside, Namespace
 from test_cluster_secure import Pairs
+from test_discovery_token import Seekers, curl, v2_service, v2_token
 from test_pki import Pki, later
 
 WELCOME, REFUSED, REMOVED = range(3)
@@ -35,7 +36,8 @@ class Standin:
     process = None
 
     def __init__(self, scratch, member, answer, pair=None):
-        self.answer = frame(struct.pack("<BB", answer, 1) + text("as the test says"))
+        levels_and_marks = struct.pack("<BBQQQ", 4, 0, 1, 2, 3)  # the marks are not the cluster's
+        self.answer = frame(struct.pack("<BB", answer, 1) + text("as the test says") + levels_and_marks)
         self.context = None
         if pair:
             self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -123,15 +125,21 @@ def outgoing_identity(scratch):
     same(standin.hellos, [])
 
 
-def say_hello(certificates, member, status, url):
-    """Connect to the peer port as an unknown ID, with a client's certificate; the answer."""
+def connect_as_stranger(certificates, name, member, status, url):
+    """Send a hello to the peer port as an unknown ID, with that certificate; return the connection."""
     context = ssl.create_default_context(cafile=certificates.file("ca.pem"))
-    context.load_cert_chain(certificates.file("user.pem"), certificates.file("user.key"))
+    context.load_cert_chain(certificates.file(name + ".pem"), certificates.file(name + ".key"))
     ids = [number & (1 << 64) - 1 for number in (status.header.cluster_id, 0x99, status.header.member_id)]
-    with socket.create_connection(("127.0.0.1", port_of(member)), 30) as plain:
-        with context.wrap_socket(plain, server_hostname="127.0.0.1") as connection:
-            connection.sendall(b"MOAT" + frame(struct.pack("<BBQQQ", 1, 1, *ids) + text(url) + b"\0"))
-            return connection.recv(4096)[4:]
+    plain = socket.create_connection(("127.0.0.1", port_of(member)), 30)
+    connection = context.wrap_socket(plain, server_hostname="127.0.0.1")
+    connection.sendall(b"MOAT" + frame(struct.pack("<BBQQQ", 1, 2, *ids) + text(url) + b"\0\4\0"))
+    return connection
+
+
+def say_hello(certificates, member, status, url):
+    """The answer to an unknown ID with a client's certificate."""
+    with connect_as_stranger(certificates, "user", member, status, url) as connection:
+        return connection.recv(4096)[4:]
 
 
 @test("by default a client's certificate of the peers' CA is refused under an unknown ID")
@@ -154,6 +162,33 @@ def unknown_id(scratch):
     answer = say_hello(certificates, first, status, third.peer_url)
     same(answer[0], REFUSED, answer)
     has(answer.decode("latin-1"), "could not be verified at its peer URL")
+
+
+@test("a single server accepts only its history from an unknown ID, and keeps its data if that stops it")
+def alone(scratch):
+    pairs = Pairs(scratch)
+    certificates, cluster = pairs.certificates, pairs.cluster
+    server, elsewhere = cluster.members[0], cluster.members[1]
+    cluster.introduce(server, [server])
+    pairs.begun[server] = server.flags
+    pairs.give(server, server.name)
+    cluster.start_member(server)
+    cluster.client(server).put(b"a", b"b")
+    Standin(scratch, elsewhere, WELCOME, certificates.file("guest"))
+    status = cluster.status(server)
+    with connect_as_stranger(certificates, "guest", server, status, elsewhere.peer_url) as connection:
+        same(connection.recv(4096)[4], WELCOME)
+        # A message of any other kind would end the connection, because its fields are missing.
+        ping = frame(b"\0")
+        connection.sendall(b"".join(frame(bytes([kind])) for kind in range(1, 256) if kind != 70) + ping)
+        same(connection.recv(4096), ping)
+        # The stranger has no entries, and has seen run 9 of this server (docs/formats/peer.md).
+        connection.sendall(frame(struct.pack("<BBBQQQQBQBQQQ", 70, 1, 0, 0, 0, 0, 0, 0, 1, 0, 9, 9, 9)))
+        same(server.process.wait(30), 1)
+    has(server.sentence(), "has lost data")
+    server.flags.append("--force-new-cluster")
+    cluster.start_member(server)
+    same(cluster.client(server).value(b"a"), b"b")
 
 
 @test("with separate certificates for connecting, a member follows a leader that was added while it was down")
@@ -200,6 +235,63 @@ def plaintext(scratch):
         same(status, 1, change)
         has(said.decode(), "given member URLs are invalid", "give an https peer URL")
     same(standin.connections, 0)
+
+
+@test("a member that requires certificates does not join through an http peer URL")
+def plaintext_join(scratch):
+    pairs = Pairs(scratch)
+    joiner, plain = pairs.cluster.members[0], pairs.cluster.members[1]
+    plain.peer_url = plain.peer_url.replace("https:", "http:")
+    standin = Standin(scratch, plain, WELCOME)
+    pairs.cluster.introduce(joiner, [joiner, plain], "existing")
+    pairs.begun[joiner] = joiner.flags
+    pairs.give(joiner, joiner.name)
+    joiner.spawn().logs(plain.peer_url + " has no TLS")
+    same(standin.connections, 0)
+
+
+@test("a member that requires certificates refuses a discovery token that lists an http peer URL")
+def plaintext_token(scratch):
+    token = v2_token(v2_service(scratch), "token", 2)
+    pairs = Pairs(scratch)
+    seeker, plain = pairs.cluster.members[0], pairs.cluster.members[1]
+    plain.peer_url = plain.peer_url.replace("https:", "http:")
+    standin = Standin(scratch, plain, WELCOME)
+    curl("-XPUT", token + "/99", "--data-urlencode", f"value={plain.name}={plain.peer_url}")
+    Seekers.introduce(seeker, [])
+    pairs.begun[seeker] = seeker.flags
+    pairs.give(seeker, seeker.name, "--discovery", token)
+    has(seeker.sentence(), plain.peer_url, "TLS")
+    same(standin.connections, 0)
+
+
+@test("with --pki, a member's ID is bound to the hosts of its peer URLs by default")
+def pki_identity(scratch):
+    ca = Pki(scratch)
+    ca("init")
+    cluster = Cluster(scratch, 3, "--peer-skip-client-san-verification", scheme="https")
+    *others, third = cluster.members
+    for member in cluster.members:
+        host = "127.0.0.9" if member is third else "127.0.0.1"
+        ca("issue", member.name, "--profile", "member", "--host", host)
+        member.flags += ["--pki", ca.file("issued/" + member.name)]
+    cluster.start_member(*others)
+    third.spawn()
+    for member in others:
+        member.logs("peer.refused", "--peer-identity=san")
+
+
+@test("with --peer-auto-tls and no CA, a member sends nothing to a revoked certificate")
+def auto_tls_revoked(scratch):
+    certificates = Certificates(scratch)
+    certificates.revoke("server")
+    flags = ["--peer-auto-tls", "--peer-crl-file", certificates.file("crl.pem")]
+    cluster = Cluster(scratch, 3, *flags, scheme="https")
+    revoked = Standin(scratch, cluster.members[1], WELCOME, certificates.file("server"))
+    valid = Standin(scratch, cluster.members[2], WELCOME, certificates.file("elsewhere"))
+    cluster.members[0].spawn().logs("peer.unreachable", "revoked")
+    wait_for(lambda: valid.hellos, 30, "a hello to the other certificate")
+    same(revoked.hellos, [])
 
 
 @test("a CA for both clients and peers is warned of, unless something else limits the peers")

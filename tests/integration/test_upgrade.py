@@ -6,6 +6,7 @@ import os
 
 from cluster import Cluster
 from harness import MOAT, Client, LeftOut, Server, check, has, run, same, test, wait_for
+from test_auth import CHEAP, KV, Session, move_in
 from test_cluster_life import Writer, written_once
 
 BUILT = os.path.join(os.path.dirname(__file__), "../../build/previous/moat")
@@ -154,6 +155,18 @@ def mixed_founders(scratch):
     cluster.client(first).put(b"a", b"1")
     same(level(first), 3)
     install(cluster, first, PREVIOUS)
+
+
+@test("at level 3, a login on either release is valid on the other")
+def mixed_logins(scratch):
+    cluster = Cluster(scratch, 2, CHEAP, kind=Installed)
+    cluster.members[0].program = MOAT
+    sessions = [Session(member.address) for member in cluster.start().members]
+    move_in(sessions[0])
+    for here, there in (sessions, sessions[::-1]):
+        wait_for(lambda s=here: s.login("root", "root-pw") == ("OK", None), 30, "the user to arrive")
+        there.tokens = here.tokens
+        there.good("root", KV + "Put", key=b"k")
 
 
 @test("the release before restores a snapshot of this one's cluster")
