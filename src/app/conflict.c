@@ -105,11 +105,12 @@ static bool is_single(const struct first *f, struct member *m)
 static void log_single(const struct first *f, struct slice other_urls)
 {
     AUTO(mem_free_at)
-    char *why = mem_printf("the configuration names a cluster of several members, but %s holds a "
-                           "single-member cluster; this server keeps its data and runs alone%s%.*s",
-                           f->conf->data_dir,
-                           f->split ? ", separate from the cluster that is running at " : "",
-                           (int)other_urls.n, (const char *)other_urls.p);
+    char *why =
+        mem_printf("the configuration names a cluster of several members, but %s holds a "
+                   "single-member cluster; this server keeps its data and runs alone%s%.*s",
+                   f->conf->data_dir,
+                   other_urls.n > 0 ? ", separate from the cluster that is running at " : "",
+                   (int)other_urls.n, (const char *)other_urls.p);
     AUTO(mem_free_at)
     char *fix = mem_printf("to keep this data, follow \"From single servers to a cluster\" in "
                            "OPERATIONS.md; to join the configured cluster without this data, stop "
@@ -134,6 +135,17 @@ static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice ur
     log_single(f, urls);
 }
 
+static bool on_round(struct singles *s, const char *url)
+{
+    struct first *f = CONTAINER_OF(s, struct first, singles);
+    if (!is_single(f, f->others->member))
+        return false;
+    if (url && !f->beside_single)
+        log_single(f, slice_str(url));
+    f->beside_single = url != NULL;
+    return true;
+}
+
 static void report_single(struct first *f)
 {
     AUTO(roster_fini) struct roster r = {0};
@@ -142,12 +154,14 @@ static void report_single(struct first *f)
     if (f->conf->member_count > 1) {
         f->others->on_foreign = on_foreign;
         f->others->foreign_arg = f;
+        f->singles = (struct singles){.others = f->others, .on_round = on_round};
+        singles_begin(&f->singles);
     }
 }
 
 bool conflict_is_split(const struct first *f, struct member *m)
 {
-    return f->split && is_single(f, m);
+    return (f->split || f->beside_single) && is_single(f, m);
 }
 
 static bool expects_others(const struct first *f)

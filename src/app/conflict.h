@@ -17,7 +17,8 @@
  * when one of its members connects later. */
 MUST_USE enum rc conflict_check(struct first *f, struct member *m, struct err *err);
 
-/* Is this still a single member whose configured cluster was seen to run without it? */
+/* Is this still a single member whose configured cluster was seen to run without it, or while
+ * another configured member runs alone? */
 bool conflict_is_split(const struct first *f, struct member *m);
 
 #endif

@@ -8,6 +8,7 @@
 #define MOAT_APP_FIRST_H
 
 #include "app/others.h"
+#include "app/singles.h"
 #include "app/survey.h"
 
 enum first_plan {
@@ -23,8 +24,10 @@ struct first { /* the pointers are the server's */
     struct identity *id;
     struct others *others;
     struct secure *peers;
-    bool undiscovered; /* discovery is to name the members, and was not asked */
-    bool split;        /* the configured cluster runs without this server (app/conflict.h) */
+    bool undiscovered;  /* discovery is to name the members, and was not asked */
+    bool split;         /* the configured cluster runs without this server (app/conflict.h) */
+    bool beside_single; /* another configured member runs alone, too */
+    struct singles singles;
     enum first_plan plan;
     struct survey survey;
 };

@@ -40,6 +40,7 @@ app_lib = static_library('app', files(
   'shared_ca.c',
   'shell.c',
   'signals.c',
+  'singles.c',
   'survey.c',
   'urls.c',
   'volume.c',

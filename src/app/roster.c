@@ -15,7 +15,8 @@
 static struct slice keep(struct arena *a, struct slice s)
 {
     uint8_t *p = arena_alloc(a, s.n + 1);
-    memcpy(p, s.p, s.n);
+    if (s.n > 0)
+        memcpy(p, s.p, s.n);
     return slice_of(p, s.n);
 }
 
@@ -51,6 +52,8 @@ static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m
             if (id.n == 0 || json_number_len(id) != id.n ||
                 !json_number_whole(id, &negative, &m->id))
                 json_fail_syntax(l, l->at, "an ID is no number");
+        } else if (slice_eq(key, SLICE_LIT("name"))) {
+            m->name = keep(a, json_string(l, &scratch));
         } else if (slice_eq(key, SLICE_LIT("peerURLs"))) {
             m->peer_urls = read_urls(l, a, &m->peer_urls_n);
         } else if (slice_eq(key, SLICE_LIT("clientURLs"))) {
@@ -72,7 +75,7 @@ static void skip_to_members(struct json_lex *l)
         json_skip(l, &scratch);
 }
 
-static bool read_members(struct slice page, struct roster *out)
+bool roster_parse(struct slice page, struct roster *out)
 {
     struct json_lex l = {.all = page};
     bool first = true;
@@ -136,11 +139,11 @@ static enum rc ask_one(struct asking *a, const char *url, struct roster *out, st
             "copies that while it runs",
             url);
     rc = get(a, url, (struct client_page){"/members"}, &page, err);
-    if (rc != RC_OK || read_members(buf_slice(&page), out))
+    if (rc != RC_OK || roster_parse(buf_slice(&page), out))
         return rc;
     /* A seed may be a URL for clients. */
     rc = get(a, url, (struct client_page){"/v3/cluster/member/list", SLICE_INIT("{}")}, &page, err);
-    if (rc == RC_OK && !read_members(buf_slice(&page), out))
+    if (rc == RC_OK && !roster_parse(buf_slice(&page), out))
         rc = err_set(err, RC_MALFORMED, "%s does not say who the members are", url);
     return rc;
 }

@@ -1,7 +1,7 @@
 /* roster - the cluster ID and member list that a running server reports on its peer URL.
  *
  * A starting member asks the seeds and the other members of --initial-cluster, one after another.
- * Every call blocks. */
+ * roster_fetch and roster_find block. */
 #ifndef MOAT_APP_ROSTER_H
 #define MOAT_APP_ROSTER_H
 
@@ -13,7 +13,7 @@
 struct roster {
     const char *url; /* of the server that answered */
     uint64_t cluster;
-    struct pb_member *v; /* IDs and URLs only; a member without client URLs has never run */
+    struct pb_member *v; /* IDs, names and URLs; a member without client URLs has never run */
     size_t n;
     struct arena arena;
 };
@@ -31,6 +31,8 @@ struct roster_query {
  * means that no answer was accepted. Call roster_fini in every case. */
 MUST_USE enum rc roster_fetch(const struct roster_query *query, struct roster *out,
                               struct err *why);
+/* Read the members from an answer to /members. Call roster_fini in every case. */
+bool roster_parse(struct slice page, struct roster *out);
 void roster_fini(struct roster *r);
 
 /* The member with these peer URLs, resolving host names if necessary; NULL if there is none. */

@@ -444,6 +444,7 @@ static enum rc start(struct server *s, struct err *err)
 
 static void disconnect(struct server *s)
 {
+    singles_end(&s->first.singles);
     peers_free(s->others.peers);
     s->others.peers = NULL;       /* the member may still have something to say */
     io_loop_close_conns(s->loop); /* a client that leaves the queue for a lock deletes its key */

@@ -252,6 +252,32 @@ def left_out_later(scratch):
     same([get(member, "old") for member in cluster.members], ["1"] * 3)
 
 
+@test("single servers with data and the configuration of one cluster are unhealthy until one is left")
+def all_alone(scratch):
+    path = snapshot(scratch)
+    for state in ("new", "existing"):
+        cluster = Cluster(scratch, 3, *FAST)
+        first, *others = cluster.members
+        for member in cluster.members:
+            if state == "new":
+                start_alone(member)
+                Own(member.url)("put", "old", member.name)
+            else:  # each starts before it can see another one, as when all start at once
+                restore(member, path)
+                cluster.introduce(member, cluster.members, state)
+                cluster.start_member(member)
+            member.stop()
+        for member in cluster.members:
+            member.start()
+        for member in cluster.members:
+            member.logs(CONFLICT, "separate from the cluster that is running at")
+            has(health(member)["reason"], "NOT IN ITS CONFIGURED CLUSTER")
+        for member in others:
+            member.stop()
+        wait_for(lambda m=first: health(m)["health"] == "true", 30, "the last server to be healthy")
+        first.kill()
+
+
 @test("a single server stays healthy when another cluster calls, and is healthy once it has grown")
 def called_early(scratch):
     cluster = cluster_of_one(scratch)
