@@ -224,7 +224,8 @@ static enum divergence find_divergence(const struct conflict *c, const struct co
         enum divergence d = lineage_compare(own, other);
         if (d != DIVERGENCE_NONE)
             return d;
-        agrees = agrees && quorum_agrees(q, other->applied, other->applied_term);
+        agrees = agrees && quorum_agrees(q, other->applied, other->applied_term) &&
+                 !unmarked_contradicts(&c->member->unmarked, other);
     }
     return agrees ? DIVERGENCE_NONE : DIVERGENCE_LOG;
 }
@@ -493,6 +494,12 @@ struct conflict *conflict_new(struct member *m, bool restored,
     c->history.origin = (alone ? rng_u64(m->env->rng) : state_hash(m->state)) | 2;
     history_store(m->state, &c->history);
     return c;
+}
+
+bool conflict_lacks_marks(const struct conflict *c, uint64_t applied_term)
+{
+    return state_members(c->member->state)->n > 1 &&
+           unmarked_is_possible(&c->history, applied_term);
 }
 
 enum rc conflict_start(struct conflict *c, struct err *err)

@@ -39,6 +39,8 @@ struct conflict;
 /* After the state is loaded, and before the log is applied. */
 struct conflict *conflict_new(struct member *m, bool restored,
                               void (*stop)(struct member *m, enum rc rc, const char *sentence));
+/* Is it worth reading the applied entries of the log (unmarked.h)? */
+bool conflict_lacks_marks(const struct conflict *c, uint64_t applied_term);
 /* After the log is applied. Refuses a member that is known to have lost data. */
 MUST_USE enum rc conflict_start(struct conflict *c, struct err *err);
 void conflict_flush(struct conflict *c); /* at a clean stop */

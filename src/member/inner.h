@@ -6,6 +6,7 @@
 #include "member/compactor.h"
 #include "member/level.h"
 #include "member/member.h"
+#include "member/unmarked.h"
 #include "state/members.h"
 #include "wire/raft_request.h"
 
@@ -19,6 +20,7 @@ struct member {
     struct env *env;
     char *address;
     struct quorum_beginning beginning; /* of restored data */
+    struct unmarked unmarked;
     struct arena arena;
     struct storage *storage;
     struct state *state;

@@ -93,7 +93,10 @@ static void on_log_room(void *arg)
 static void load_entry(void *arg, const struct wal_entry *e)
 {
     struct member *m = arg;
-    quorum_load(m->quorum, e);
+    if (e->index <= m->unmarked.applied)
+        unmarked_load(&m->unmarked, e);
+    else
+        quorum_load(m->quorum, e);
 }
 
 /* ---- What consensus says ---- */
@@ -301,6 +304,8 @@ static enum rc forget_others(struct member *m, struct err *err)
 static enum rc open_log(struct member *m, const struct state_restored *restored, struct err *err)
 {
     struct wal_recovered found;
+    uint64_t from = conflict_lacks_marks(m->conflict, restored->term) ? 1 : restored->index + 1;
+    m->unmarked = (struct unmarked){.applied = restored->index, .applied_term = restored->term};
     enum rc rc = wal_open(&(struct wal_options){.env = m->env,
                                                 .dir = m->opt.log_dir,
                                                 .cluster_id = m->id.cluster,
@@ -311,7 +316,7 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
                                                 .on_error = on_log_error,
                                                 .on_tight = on_log_tight,
                                                 .on_room = on_log_room},
-                          restored->index + 1, load_entry, &m->wal, &found, err);
+                          from, load_entry, &m->wal, &found, err);
     if (rc == RC_OK && found.torn)
         log_info(m->env->log, "wal.torn_tail", "note",
                  STR("the end of the log was cut: an unfinished write, never acknowledged"));

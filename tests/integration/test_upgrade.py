@@ -7,6 +7,7 @@ import os
 from cluster import Cluster
 from harness import MOAT, Client, LeftOut, Server, check, has, run, same, test, wait_for
 from test_auth import CHEAP, KV, Session, move_in
+from test_cluster_history import DIFFERENT, is_unhealthy, says
 from test_cluster_life import Writer, written_once
 
 BUILT = os.path.join(os.path.dirname(__file__), "../../build/previous/moat")
@@ -167,6 +168,26 @@ def mixed_logins(scratch):
         wait_for(lambda s=here: s.login("root", "root-pw") == ("OK", None), 30, "the user to arrive")
         there.tokens = here.tokens
         there.good("root", KV + "Put", key=b"k")
+
+
+@test("a member of the release before stays apart from a cluster that two emptied members found again")
+def founded_again(scratch):
+    cluster = Cluster(scratch, kind=Installed).start()
+    *emptied, old = cluster.members
+    cluster.client(old).put(b"old", b"1")
+    old.stop()
+    for member in emptied:
+        cluster.lose_data(member)
+    for member in cluster.members:
+        member.program = MOAT
+    cluster.start_member(*emptied)
+    for _ in range(20):  # their log gets longer than the old one, usually in the same term
+        cluster.client(emptied[0]).put(b"new", b"x")
+    old.start()
+    for member in cluster.members:
+        says(member, DIFFERENT)
+    is_unhealthy(old)
+    same([kv.key for kv in cluster.client(old).prefix(b"o", serializable=True).kvs], [b"old"])
 
 
 @test("the release before restores a snapshot of this one's cluster")
