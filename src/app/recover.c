@@ -121,8 +121,12 @@ static void read_lineage(struct site *s, const struct meta *meta, struct reading
         .applied = meta->applied_index, .applied_term = meta->applied_term, .runs.first = 1};
     history_load(s->storage, &l.history);
     l.unused = l.applied <= LINEAGE_FOUNDING_ENTRIES && l.history.origin <= HISTORY_FOUNDED;
-    l.lost = runs_open(runs, s->env, s->dir.wal, r->out->member_id, 0, &(struct err){0}) == RC_OK &&
-             runs->now.witness != 0;
+    if (runs_open(runs, s->env, s->dir.wal, r->out->member_id, 0, &(struct err){0}) == RC_OK) {
+        l.lost = runs->now.witness != 0;
+        runs_record_encode(&runs->durable, &encoded);
+        r->out->runs = arena_copy(r->arena, buf_slice(&encoded));
+        buf_clear(&encoded);
+    }
     lineage_encode(&l, &encoded);
     r->out->lineage = arena_copy(r->arena, buf_slice(&encoded));
 }

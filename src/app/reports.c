@@ -47,9 +47,28 @@ static struct lineage lineage_of(const struct pb_recover_report *r)
     return lineage_decode(r->lineage, &l) == RC_OK ? l : (struct lineage){.unused = true};
 }
 
-bool report_has_lost_data(const struct pb_recover_report *r)
+/* Has the witness seen more of the member than its directory has now? */
+static bool has_seen_more(const struct pb_recover_report *witness,
+                          const struct pb_recover_report *r)
 {
-    return lineage_of(r).lost;
+    struct runs_record record;
+    if (runs_record_decode(witness->runs, &record) != RC_OK)
+        return false;
+    struct sighting seen = runs_sighting(&record, r->member_id);
+    if (runs_record_decode(r->runs, &record) != RC_OK)
+        return false;
+    if (record.own.n > 0)
+        record.own.v[record.own.n - 1].last_index = r->last_index;
+    return !run_list_contains(&record.own, seen);
+}
+
+bool report_has_lost_data(const struct pb_recover_report *r, const struct pb_recover_report *all,
+                          size_t n)
+{
+    bool lost = lineage_of(r).lost;
+    for (size_t i = 0; i < n && !lost; i++)
+        lost = has_seen_more(&all[i], r);
+    return lost;
 }
 
 int report_order(const struct pb_recover_report *a, const struct pb_recover_report *b)
@@ -115,7 +134,7 @@ enum rc reports_compare(const struct pb_recover_report *v, size_t n, struct aren
     /* A member that has lost data may still have more than the others. */
     for (size_t i = 1; i < n; i++) {
         int order = report_order(&v[i], newest);
-        if (order > 0 || (order == 0 && report_has_lost_data(newest)))
+        if (order > 0 || (order == 0 && report_has_lost_data(newest, v, n)))
             newest = &v[i];
     }
     struct pb_recover_comparison c = {.newest = newest->member_id,
@@ -125,7 +144,7 @@ enum rc reports_compare(const struct pb_recover_report *v, size_t n, struct aren
                                       .lacks = arena_zalloc(arena, n * sizeof(*c.lacks))};
     for (size_t i = 0; i < newest->voters_n; i++) {
         const struct pb_recover_report *voter = find(v, n, newest->voters[i]);
-        if (voter && !report_has_lost_data(voter))
+        if (voter && !report_has_lost_data(voter, v, n))
             c.reported++;
         else
             c.missing[c.missing_n++] = newest->voters[i];

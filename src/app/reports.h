@@ -21,8 +21,10 @@ MUST_USE enum rc report_read(struct slice json, struct arena *arena, struct pb_r
 MUST_USE enum rc reports_compare(const struct pb_recover_report *v, size_t n, struct arena *arena,
                                  struct pb_recover_comparison *out, struct err *err);
 
-/* Has another member proved that this one lost data? Then it does not count towards a majority. */
-bool report_has_lost_data(const struct pb_recover_report *r);
+/* Has another member proved that this one lost data, or does one of the reports prove it? Then the
+ * member does not count towards a majority. */
+bool report_has_lost_data(const struct pb_recover_report *r, const struct pb_recover_report *all,
+                          size_t n);
 
 /* -1: a is older than b; 1: it is newer; 0: they end with the same entry. */
 int report_order(const struct pb_recover_report *a, const struct pb_recover_report *b);

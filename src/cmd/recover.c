@@ -190,10 +190,11 @@ static const struct pb_recover_report *report_of(const struct reports *r, uint64
     return &r->v[i];
 }
 
-static void append_lack(const struct pb_recover_report *r, const struct pb_recover_report *newest,
+static void append_lack(const struct reports *all, const struct pb_recover_report *r,
                         struct buf *out)
 {
-    if (report_has_lost_data(r))
+    const struct pb_recover_report *newest = report_of(all, all->found.newest);
+    if (report_has_lost_data(r, all->v, all->n))
         buf_append_str(out, "data that it had before");
     else if (report_order(r, newest) == 0)
         buf_append_str(out, "nothing");
@@ -209,7 +210,6 @@ static void append_table(const struct reports *r, struct buf *out)
 {
     static const char *const head[] = {"member",   "name",        "last_term", "last_entry",
                                        "revision", "last_change", "lacks"};
-    const struct pb_recover_report *newest = report_of(r, r->found.newest);
     struct box b;
     box_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->n; i++) {
@@ -220,7 +220,7 @@ static void append_table(const struct reports *r, struct buf *out)
         buf_printf(box_cell(&b), "%" PRIu64, one->last_index);
         buf_printf(box_cell(&b), "%" PRId64, one->revision);
         append_time(one->applied_at, box_cell(&b));
-        append_lack(one, newest, box_cell(&b));
+        append_lack(r, one, box_cell(&b));
     }
     box_columns(&b, out);
     box_fini(&b);
@@ -236,7 +236,7 @@ static void append_verdict(const struct reports *r, struct buf *out)
         buf_append_str(out, ": that is a majority.\nStart them; nothing else is needed.\n");
         return;
     }
-    buf_append_str(out, ". No report of ");
+    buf_append_str(out, ". No report, or lost data: ");
     for (size_t i = 0; i < c->missing_n; i++) {
         buf_append_str(out, i ? ", " : "");
         append_member(newest, c->missing[i], out);

@@ -180,6 +180,7 @@ def older_copy_and_stale_member(scratch):
     cluster.client(first).put(b"precious", b"x")
     first.kill()
     put_back()
+    has(compare_reports(scratch, [first, second])[1], "1 of 3 voters", "The newest is m1")
     second.spawn()
     third.spawn()
     ends_as_lost(second, "older copy")
