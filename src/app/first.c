@@ -108,19 +108,22 @@ static enum rc plan_single(struct first *f, struct err *err)
 
 /* A member that never reached its cluster may have been started with wrong flags. It has promised
  * nothing, so it takes the identity that a running cluster confirms. */
-static void plan_isolated(struct first *f)
+static enum rc plan_isolated(struct first *f, struct err *err)
 {
     enum join_outcome outcome;
-    struct err unused = {0};
+    struct err why = {0};
     bool founded_so = has_stored_ids(f);
-    if (ask_others(f, &outcome, &unused) == RC_OK && outcome != JOIN_UNCONFIRMED &&
-        !has_stored_ids(f)) {
+    enum rc rc = ask_others(f, &outcome, &why);
+    if (rc == RC_FOREIGN && !founded_so && !f->survey.empty_log)
+        return err_set(err, rc, "%s", why.text);
+    if (rc == RC_OK && outcome != JOIN_UNCONFIRMED && !has_stored_ids(f)) {
         f->plan = FIRST_REPLACE;
         join_if_added(f, outcome);
     } else if (f->survey.empty_log && !founded_so) {
         /* It was about to join. It must not begin the log of a new cluster under those IDs. */
         f->conf->initial_cluster_state = CONF_CLUSTER_EXISTING;
     }
+    return RC_OK;
 }
 
 static enum rc plan_stored(struct first *f, struct err *err)
@@ -138,9 +141,7 @@ static enum rc plan_stored(struct first *f, struct err *err)
         return plan_restored(f, err);
     if (s->single)
         return plan_single(f, err);
-    if (s->isolated && !f->undiscovered)
-        plan_isolated(f);
-    return RC_OK;
+    return s->isolated && !f->undiscovered ? plan_isolated(f, err) : RC_OK;
 }
 
 enum rc first_look(struct first *f, struct err *err)

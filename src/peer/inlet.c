@@ -87,9 +87,11 @@ static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, stru
         err_set(why, RC_FOREIGN, "member %" PRIx64 " was removed from the cluster", h->from);
     else if (h->cluster != opt->cluster)
         err_set(why, RC_FOREIGN,
-                "cluster ID mismatch: it belongs to cluster %" PRIx64 ", this member to %" PRIx64
-                "; compare --initial-cluster and --initial-cluster-token, with which each began",
-                h->cluster, opt->cluster);
+                "cluster ID mismatch: member %" PRIx64 " belongs to cluster %" PRIx64
+                ", member %" PRIx64 " to cluster %" PRIx64 "; compare the --initial-cluster and "
+                "--initial-cluster-token of their first starts, correct the flags of the wrong "
+                "member, and restart it",
+                h->from, h->cluster, opt->self, opt->cluster);
     else if (h->to != opt->self)
         err_set(why, RC_FOREIGN,
                 "it looks for member %" PRIx64 ", and this is %" PRIx64

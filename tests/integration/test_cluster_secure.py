@@ -174,7 +174,7 @@ STRANGERS = [
     (CN, "foreign", [], "x509: certificate signed by unknown authority", "refuses this member's certificate"),
     (CN, "moved", [], "client certificate authentication failed", "refuses this member's certificate"),
     (CN, "guest", [], "client certificate authentication failed", "refuses this member's certificate"),
-    (CN, "m3", ["--initial-cluster-token", "other"], "cluster ID mismatch: it belongs to", "it refuses us: cluster ID"),
+    (CN, "m3", ["--initial-cluster-token", "other"], "cluster ID mismatch: member", "it refuses us: cluster ID"),
     (HOSTNAME, "guest", [], "client certificate authentication failed", "refuses this member's certificate"),
     (["--peer-client-cert-auth"], "moved", [], "x509: certificate is valid for 127.0.0.9, not 127.0.0.1",
      "it refuses the connection"),

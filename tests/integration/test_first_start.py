@@ -383,6 +383,20 @@ def added_unseen(scratch):
     has_joined(cluster, member)
 
 
+@test("an emptied member that was once started with a wrong token is told how to get back in")
+def wrong_token_once(scratch):
+    cluster = Cluster(scratch, 3, *FAST).start()
+    member = cluster.follower()
+    cluster.lose_data(member)
+    member.flags += ["--initial-cluster-token", "mistyped"]
+    member.start()
+    member.logs("cluster ID mismatch")
+    member.stop()
+    for state in ("new", "existing"):
+        cluster.introduce(member, cluster.members, state)
+        has(member.sentence(), "has already been bootstrapped", "member remove")
+
+
 @test("a member added by host name joins with addresses in --initial-cluster or in its own URL")
 def by_name(scratch):
     Names(scratch, {"m2.test": {"A": ["127.0.0.1"]}, "wrong.test": {"A": ["127.0.0.2"]}})
