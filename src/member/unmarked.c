@@ -1,7 +1,5 @@
 #include "member/unmarked.h"
 
-#include "quorum/quorum.h"
-
 bool unmarked_is_possible(const struct history *h, uint64_t applied_term)
 {
     return h->n == 0 || h->marks[h->n - 1].term != applied_term;

@@ -7,7 +7,7 @@
 #define MOAT_MEMBER_UNMARKED_H
 
 #include "member/lineage.h"
-#include "wal/wal.h"
+#include "quorum/quorum.h"
 
 struct unmarked {     /* {0}: no entries are known */
     uint64_t applied; /* index and term of the stored state */
