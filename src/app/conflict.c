@@ -138,12 +138,11 @@ static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice ur
 static bool on_round(struct singles *s, const char *url)
 {
     struct first *f = CONTAINER_OF(s, struct first, singles);
-    if (!is_single(f, f->others->member))
-        return false;
-    if (url && !f->beside_single)
+    bool single = is_single(f, f->others->member);
+    if (single && url && !f->beside_single)
         log_single(f, slice_str(url));
-    f->beside_single = url != NULL;
-    return true;
+    f->beside_single = single && url;
+    return single;
 }
 
 static void report_single(struct first *f)

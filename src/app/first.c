@@ -114,7 +114,7 @@ static enum rc plan_isolated(struct first *f, struct err *err)
     struct err why = {0};
     bool founded_so = has_stored_ids(f);
     enum rc rc = ask_others(f, &outcome, &why);
-    if (rc == RC_FOREIGN && !founded_so && !f->survey.empty_log)
+    if (rc == RC_FOREIGN && f->id->cluster_id != f->survey.cluster && !f->survey.empty_log)
         return err_set(err, rc, "%s", why.text);
     if (rc == RC_OK && outcome != JOIN_UNCONFIRMED && !has_stored_ids(f)) {
         f->plan = FIRST_REPLACE;

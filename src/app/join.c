@@ -36,8 +36,11 @@ static bool has_run(const struct pb_member *m)
 }
 
 /* A member that lost its data has forgotten its votes, so it must not vote again. */
-static enum rc refuse_lost(const struct conf *conf, const struct pb_member *self, struct err *err)
+static enum rc refuse_lost(const struct conf *conf, const struct roster *r,
+                           const struct pb_member *self, struct identity *id, struct err *err)
 {
+    id->cluster_id = r->cluster;
+    id->member_id = self->id;
     return err_set(err, RC_FOREIGN,
                    "member %" PRIx64 " has already been bootstrapped, and %s has no data: "
                    "mount its volume, or put its data back. If they are lost, `member "
@@ -69,7 +72,7 @@ static enum rc take_identity(const struct conf *conf, const struct roster *r, st
         if (strcmp(m->name, conf->name) != 0)
             continue;
         if (has_run(found))
-            return refuse_lost(conf, found, err);
+            return refuse_lost(conf, r, found, id, err);
         member = found->id;
     }
     id->cluster_id = r->cluster;
@@ -91,7 +94,7 @@ enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, 
                        "volume mounted? A new cluster begins with --initial-cluster-state=new)",
                        why.text, conf->data_dir);
     const struct pb_member *self = find_self(&(struct starter){conf, id}, &r);
-    return has_run(self) ? refuse_lost(conf, self, err) : take_identity(conf, &r, id, err);
+    return has_run(self) ? refuse_lost(conf, &r, self, id, err) : take_identity(conf, &r, id, err);
 }
 
 /* ---- Founding ---- */
@@ -145,7 +148,7 @@ enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity
         return RC_OK;
     const struct pb_member *self = find_self(&s, &r);
     if (has_run(self))
-        return refuse_lost(conf, self, err);
+        return refuse_lost(conf, &r, self, id, err);
     bool founds = r.cluster == id->cluster_id && (!self || self->id == id->member_id);
     rc = founds ? RC_OK : take_identity(conf, &r, id, err);
     if (rc == RC_OK)

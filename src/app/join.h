@@ -1,7 +1,8 @@
 /* join - a member that has not started yet asks the other members which cluster they are in, so
  * that it stores the right identity or none.
  *
- * In every call id holds the IDs that the flags describe; it is updated when the member joins. */
+ * In every call id holds the IDs that the flags describe; it is updated when the member joins, and
+ * when it is refused because it has run before. */
 #ifndef MOAT_APP_JOIN_H
 #define MOAT_APP_JOIN_H
 

@@ -241,6 +241,7 @@ static void append_verdict(const struct reports *r, struct buf *out)
         buf_append_str(out, i ? ", " : "");
         append_member(newest, c->missing[i], out);
     }
+    buf_append_str(out, ".\nIf a member has run since its report was made, make a new report");
     buf_append_str(out, ".\nThe last change on which a majority agreed: ");
     append_time(c->agreed_at, out);
     buf_append_str(out, ".\nThe newest is ");

@@ -271,7 +271,7 @@ def all_alone(scratch):
             member.start()
         for member in cluster.members:
             member.logs(CONFLICT, "separate from the cluster that is running at")
-            has(health(member)["reason"], "NOT IN ITS CONFIGURED CLUSTER")
+            wait_for(lambda m=member: "NOT IN ITS CONFIGURED" in health(m)["reason"], 30, "its /health")
         for member in others:
             member.stop()
         wait_for(lambda m=first: health(m)["health"] == "true", 30, "the last server to be healthy")
