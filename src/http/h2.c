@@ -75,7 +75,9 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
         h->head = h2_find(h, frame->hd.stream_id); /* trailers */
         return 0;
     }
-    if (http_conn_over_budget(h->conn)) {
+    /* nghttp2 accepts requests until the last GOAWAY is written, although that frame tells the
+     * client to send them again. */
+    if (h->failed || h->closed_to_requests || http_conn_over_budget(h->conn)) {
         nghttp2_submit_rst_stream(session, 0, frame->hd.stream_id, NGHTTP2_REFUSED_STREAM);
         return 0;
     }
@@ -248,6 +250,7 @@ static int on_rst_recv(struct h2 *h, const nghttp2_frame *frame)
 
 static void say_last_goaway(struct h2 *h)
 {
+    h->closed_to_requests = true;
     http_conn_timer(h->conn, 0);
     nghttp2_submit_goaway(h->session, 0, nghttp2_session_get_last_proc_stream_id(h->session),
                           NGHTTP2_NO_ERROR, NULL, 0);

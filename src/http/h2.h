@@ -25,14 +25,15 @@ struct h2 {
     size_t frame_at;            /* in out: the header of the DATA frame under way … */
     struct blob *blob;          /* … and its payload, unless that is in out, too */
     struct slice payload;
-    uint64_t idle_since_ns; /* no streams since */
-    uint32_t error;         /* code for GOAWAY; 0: no error */
-    const char *limit;      /* … and the limit that caused it, if any */
-    bool settled;           /* the peer's first SETTINGS arrived: its preface is complete */
-    bool failed;            /* the last GOAWAY is queued */
-    bool going_away;        /* asked to shut down */
-    uint64_t waste_ns;      /* when the count of wasted requests is back at 0 */
-    size_t streams_peak;    /* the most open streams since the outbound queue was last empty */
+    uint64_t idle_since_ns;  /* no streams since */
+    uint32_t error;          /* code for GOAWAY; 0: no error */
+    const char *limit;       /* … and the limit that caused it, if any */
+    bool settled;            /* the peer's first SETTINGS arrived: its preface is complete */
+    bool failed;             /* the last GOAWAY is queued */
+    bool going_away;         /* asked to shut down */
+    bool closed_to_requests; /* a GOAWAY that names the last request is queued */
+    uint64_t waste_ns;       /* when the count of wasted requests is back at 0 */
+    size_t streams_peak;     /* the most open streams since the outbound queue was last empty */
     struct h2_idle_reset idle_reset;
     struct h2_alive alive;
 };

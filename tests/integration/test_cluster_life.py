@@ -61,7 +61,7 @@ class Writer(threading.Thread):
         check(not self.is_alive(), self.name, "still waits for an answer")
 
 
-def written_once(cluster, writers):
+def written_once(cluster, writers, maybe_twice=()):
     """Each put is there once, with the revision of its answer; one without an answer at most once."""
     for member in cluster.alive():
         found = {kv.key: kv for kv in cluster.client(member).prefix(b"w").kvs}
@@ -71,7 +71,7 @@ def written_once(cluster, writers):
                 if revision:
                     check(kv, key, "is lost, revision", revision)
                     same(kv.mod_revision, revision, key)
-                same(kv.version if kv else 1, 1, f"{key} is written twice")
+                check(not kv or kv.version <= 1 + (key in maybe_twice), key, "is written twice")
         same(found, {}, "keys that nobody put")
     cluster.same_data()
 

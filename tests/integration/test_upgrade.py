@@ -47,7 +47,8 @@ def refused_raise(member):
 
 
 def install(cluster, member, program):
-    member.stop()
+    if member.alive():
+        member.stop()
     member.program = program
     cluster.start_member(member)
     health = [MOAT, "ctl", "--endpoints", cluster.endpoints, "endpoint", "health", "--cluster"]
@@ -72,8 +73,14 @@ def rolling(scratch):
     ctl(PREVIOUS, "--endpoints", cluster.leader().url, "snapshot", "save", scratch.sub("before.db"))
     leader = cluster.leader()
     followers = [member for member in cluster.members if member is not leader]
+    # While 0.2 stops, it may carry out a request and yet tell the client to send it again.
+    maybe_twice = set()
     for program in (MOAT, PREVIOUS):
         for member in [*followers, leader]:
+            if member.program == PREVIOUS:
+                first = len(writer.done)
+                member.stop()
+                maybe_twice.update(b"w/%06d" % number for number in range(first, len(writer.done) + 1))
             install(cluster, member, program)
             for successor in (member, leader):  # each release leads the other
                 cluster.ctl()("move-leader", f"{cluster.member_id(successor):x}")
@@ -83,7 +90,7 @@ def rolling(scratch):
     writer.end()
     control.end()
     same(writer.errors, [])
-    written_once(cluster, [writer])
+    written_once(cluster, [writer], maybe_twice)
     check(writer.longest < ELECTION_S / 2, "writes waited for an election timeout:", writer.longest)
     check(writer.longest < PAUSE_S_MAX + 10 * control.longest, "pause:", writer.longest, control.longest)
     return f"longest pause {writer.longest:.2f} s, {control.longest:.2f} s without an upgrade"

@@ -296,6 +296,24 @@ static void test_shutdown(void **state)
     assert_true(lab.finished);
 }
 
+/* Clients send a request again if GOAWAY says that it was not processed. */
+static void test_no_request_runs_after_the_last_goaway(void **state)
+{
+    (void)state;
+    struct buf b = {0};
+    peer_get(&peer, "/wait");
+    peer_pump(&peer);
+    http_conn_shutdown(lab.layer);
+    lab_flush(&lab);
+    raw_get(&b, 3, "/wait");
+    raw_frame(&b, NGHTTP2_PING, NGHTTP2_FLAG_ACK, 0, SLICE_LIT("shutdown"));
+    raw_get(&b, 5, "/wait");
+    raw_send(&lab, &b);
+    lab_flush(&lab);
+    assert_int_equal(lab.requests, 2);
+    buf_fini(&b);
+}
+
 static void test_shutdown_of_deaf_peer(void **state)
 {
     (void)state;
@@ -488,6 +506,7 @@ int main(void)
         TEST(test_budget),
         TEST(test_budget_counts_replies),
         TEST(test_shutdown),
+        TEST(test_no_request_runs_after_the_last_goaway),
         TEST(test_shutdown_of_deaf_peer),
         TEST(test_idle),
         TEST(test_expect_continue),

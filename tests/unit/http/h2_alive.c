@@ -122,6 +122,18 @@ static void three_pings_too_soon_are_too_many(void **state)
     assert_string_equal(lab_said(&lab), "http.limit --grpc-keepalive-min-time 127.0.0.1:54321 1\n");
 }
 
+/* The GOAWAY tells the client that it may send that request again. */
+static void no_request_runs_after_too_many_pings(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++)
+        raw_frame(&raw, NGHTTP2_PING, 0, 0, SLICE_LIT("12345678"));
+    raw_get(&raw, 1, "/list?1");
+    raw_send(&lab, &raw);
+    assert_true(lab.finished);
+    assert_int_equal(lab.requests, 0);
+}
+
 static void patient_pings_are_fine(void **state)
 {
     (void)state;
@@ -166,6 +178,7 @@ int main(void)
         TEST(an_answer_counts_even_when_the_timeout_is_the_longer),
         TEST(whoever_talks_is_not_asked),
         TEST(three_pings_too_soon_are_too_many),
+        TEST(no_request_runs_after_too_many_pings),
         TEST(patient_pings_are_fine),
         TEST(whoever_was_answered_may_ask),
         TEST(without_a_stream_there_is_nothing_to_keep),
