@@ -176,6 +176,8 @@ def forced(scratch):
         cluster.catches_up(member)
         promote = [MOAT, "ctl", "--endpoints", first.url, "member", "promote", f"{cluster.member_id(member):x}"]
         wait_for(lambda words=promote: run(words)[0] == 0, LEAD_S_MAX, "its promotion")
+    for member in cluster.members[1:]:  # as in etcd, a promotion is answered before all members know of it
+        cluster.catches_up(member)
     first.process.send_signal(signal.SIGSTOP)
     for member in cluster.members[1:] * 2:  # after a start no log is kept for it
         leader = cluster.leader(but=first)
