@@ -27,7 +27,7 @@ struct h2 {
     struct slice payload;
     uint64_t idle_since_ns;  /* no streams since */
     uint32_t error;          /* code for GOAWAY; 0: no error */
-    const char *limit;       /* … and the limit that caused it, if any */
+    const char *limit;       /* the limit that caused the error, if any */
     bool settled;            /* the peer's first SETTINGS arrived: its preface is complete */
     bool failed;             /* the last GOAWAY is queued */
     bool going_away;         /* asked to shut down */
