@@ -507,6 +507,8 @@ def rotation(scratch):
         "--log-outputs", log, "--enable-log-rotation", "--log-rotation-config-json", config
     )
     server.start()
+    with server.client() as client:
+        client.range(b"a")  # is answered once the server is ready
     server.stop()
     aside = glob.glob(scratch.sub("moat-*.log"))
     same(len(aside), 1)

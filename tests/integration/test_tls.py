@@ -560,6 +560,8 @@ def peers(scratch):
     rival.flags = flags
     for server in (ours, rival):
         server.start()
+        if server is ours:
+            server.logs("ready to serve client requests")
         for name in ("both", "name", "nobody"):
             # etcd's peers speak no HTTP/2 to curl.
             words = ["--http1.1", *made.own(name=name)]
