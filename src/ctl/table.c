@@ -14,204 +14,216 @@ static const char *const groups[GROUP_COUNT] = {
 };
 
 static const struct flag global_flags[] = {
-    {"auth-jwt-token", FLAG_STRING, NULL, "token to send with each call, in place of --user"},
-    {"cacert", FLAG_STRING, NULL, "bundle of CA certificates to check the servers against"},
-    {"cert", FLAG_STRING, NULL, "certificate file to show to the servers"},
-    {"command-timeout", FLAG_DURATION, "5s", "time that a short command may take"},
-    {"debug", FLAG_BOOL, NULL, "print the settings that are used"},
+    {"auth-jwt-token", FLAG_STRING, NULL,
+     "authentication token to send with each request, instead of --user"},
+    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify server certificates"},
+    {"cert", FLAG_STRING, NULL, "client certificate file for mutual TLS"},
+    {"command-timeout", FLAG_DURATION, "5s", "timeout for a short-running command"},
+    {"debug", FLAG_BOOL, NULL, "print the effective client settings"},
     {"dial-timeout", FLAG_DURATION, "2s",
-     "time that a login, or one of several endpoints, may take"},
-    {"discovery-srv", FLAG_STRING, NULL, "domain whose SRV records name the endpoints", 'd'},
-    {"discovery-srv-name", FLAG_STRING, NULL, "service name in these SRV records"},
+     "timeout for logging in, and for connecting to one of several endpoints"},
+    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints", 'd'},
+    {"discovery-srv-name", FLAG_STRING, NULL,
+     "suffix of the service name to look up in DNS SRV records"},
     {"discovery-srv-require-domain", FLAG_BOOL, "true",
-     "certificates must be valid for that domain; false: only without --cacert"},
-    {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "addresses of the servers, by commas"},
+     "require server certificates valid for the SRV domain (false applies only with --cacert)"},
+    {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "comma-separated server addresses"},
     {"hex", FLAG_BOOL, NULL, "print keys and values in hexadecimal"},
-    {"insecure-discovery", FLAG_BOOL, "true", "take SRV records of plaintext endpoints"},
-    {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not check the servers' certificates"},
-    {"insecure-transport", FLAG_BOOL, "true", "talk in plaintext"},
+    {"insecure-discovery", FLAG_BOOL, "true",
+     "accept SRV records that point to endpoints without TLS"},
+    {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not verify server certificates"},
+    {"insecure-transport", FLAG_BOOL, "true", "connect without TLS"},
     {"keepalive-time", FLAG_DURATION, "2s",
-     "silence after which the connection is probed, at least 10s"},
-    {"keepalive-timeout", FLAG_DURATION, "6s", "time for the answer to such a probe"},
-    {"key", FLAG_STRING, NULL, "key file of --cert"},
-    {"max-recv-bytes", FLAG_INT, NULL, "largest message to take (0: 2147483647 bytes)"},
-    {"max-request-bytes", FLAG_INT, NULL, "largest message to send (0: 2097152 bytes)"},
-    {"no-magic", FLAG_BOOL, NULL, "mgmt's; changes nothing"},
-    {"no-server", FLAG_BOOL, NULL, "mgmt's; changes nothing"},
-    {"password", FLAG_STRING, NULL, "password of --user"},
-    {"seeds", FLAG_STRINGS, NULL, "URLs in place of --endpoints; the port is 2379 if left out"},
+     "idle time before a keepalive ping is sent (at least 10s is used)"},
+    {"keepalive-timeout", FLAG_DURATION, "6s", "timeout for the reply to a keepalive ping"},
+    {"key", FLAG_STRING, NULL, "private key file for --cert"},
+    {"max-recv-bytes", FLAG_INT, NULL, "maximum response size in bytes (0 means 2147483647)"},
+    {"max-request-bytes", FLAG_INT, NULL, "maximum request size in bytes (0 means 2097152)"},
+    {"no-magic", FLAG_BOOL, NULL, "ignored; accepted for compatibility with the mgmt tool"},
+    {"no-server", FLAG_BOOL, NULL, "ignored; accepted for compatibility with the mgmt tool"},
+    {"password", FLAG_STRING, NULL, "password for --user"},
+    {"seeds", FLAG_STRINGS, NULL, "server URLs, an alternative to --endpoints (default port 2379)"},
     BASTION_FLAGS,
-    {"user", FLAG_STRING, NULL, "name[:password] to log in with; asks for a missing password"},
+    {"user", FLAG_STRING, NULL, "log in as name[:password]; prompts if the password is omitted"},
     {"write-out", FLAG_STRING, "simple", "output format: fields, json, protobuf, simple, table",
      'w'},
 };
 
 static const struct flag endpoint_flags[] = {
-    {"cluster", FLAG_BOOL, NULL, "ask all members of the cluster"},
+    {"cluster", FLAG_BOOL, NULL, "query every member of the cluster"},
 };
 
 #define CONSISTENCY                                                                                \
     {                                                                                              \
-        "consistency", FLAG_STRING, "l", "l: linearizable, s: serializable"                        \
+        "consistency", FLAG_STRING, "l", "read consistency: l (linearizable) or s (serializable)"  \
     }
 
 static const struct flag get_flags[] = {
     CONSISTENCY,
-    {"order", FLAG_STRING, NULL, "ASCEND or DESCEND"},
-    {"sort-by", FLAG_STRING, NULL, "CREATE, KEY, MODIFY, VALUE or VERSION"},
-    {"limit", FLAG_INT, NULL, "most keys to print"},
-    {"prefix", FLAG_BOOL, NULL, "all keys that begin with this one"},
-    {"from-key", FLAG_BOOL, NULL, "all keys from this one on"},
-    {"rev", FLAG_INT, NULL, "as it was at this revision"},
-    {"keys-only", FLAG_BOOL, NULL, "leave the values out"},
-    {"count-only", FLAG_BOOL, NULL, "only count the keys"},
-    {"print-value-only", FLAG_BOOL, NULL, "leave the keys out (simple format)"},
-    {"min-create-rev", FLAG_INT, NULL, "created at this revision or later"},
-    {"max-create-rev", FLAG_INT, NULL, "created at this revision or earlier"},
-    {"min-mod-rev", FLAG_INT, NULL, "last changed at this revision or later"},
-    {"max-mod-rev", FLAG_INT, NULL, "last changed at this revision or earlier"},
-    {"stream", FLAG_BOOL, NULL, "fetch with RangeStream (servers from 3.7 on)"},
+    {"order", FLAG_STRING, NULL, "sort order: ASCEND or DESCEND"},
+    {"sort-by", FLAG_STRING, NULL, "sort field: CREATE, KEY, MODIFY, VALUE or VERSION"},
+    {"limit", FLAG_INT, NULL, "maximum number of keys to print"},
+    {"prefix", FLAG_BOOL, NULL, "get all keys with the given prefix"},
+    {"from-key", FLAG_BOOL, NULL, "get all keys greater than or equal to the given key"},
+    {"rev", FLAG_INT, NULL, "read the keys as they were at this revision"},
+    {"keys-only", FLAG_BOOL, NULL, "print keys without their values"},
+    {"count-only", FLAG_BOOL, NULL, "print only the number of keys"},
+    {"print-value-only", FLAG_BOOL, NULL, "print values without their keys (simple format only)"},
+    {"min-create-rev", FLAG_INT, NULL, "get only keys created at or after this revision"},
+    {"max-create-rev", FLAG_INT, NULL, "get only keys created at or before this revision"},
+    {"min-mod-rev", FLAG_INT, NULL, "get only keys last modified at or after this revision"},
+    {"max-mod-rev", FLAG_INT, NULL, "get only keys last modified at or before this revision"},
+    {"stream", FLAG_BOOL, NULL, "stream the result with the RangeStream RPC (needs etcd API 3.7)"},
 };
 
 static const struct flag put_flags[] = {
-    {"lease", FLAG_STRING, "0", "lease to attach, in hexadecimal"},
-    {"prev-kv", FLAG_BOOL, NULL, "print what was there before"},
-    {"ignore-value", FLAG_BOOL, NULL, "keep the value"},
-    {"ignore-lease", FLAG_BOOL, NULL, "keep the lease"},
+    {"lease", FLAG_STRING, "0", "hexadecimal ID of the lease to attach to the key"},
+    {"prev-kv", FLAG_BOOL, NULL, "print the previous key-value pair"},
+    {"ignore-value", FLAG_BOOL, NULL, "keep the key's current value"},
+    {"ignore-lease", FLAG_BOOL, NULL, "keep the key's current lease"},
 };
 
 static const struct flag del_flags[] = {
-    {"prefix", FLAG_BOOL, NULL, "all keys that begin with this one"},
-    {"prev-kv", FLAG_BOOL, NULL, "print what was deleted"},
-    {"from-key", FLAG_BOOL, NULL, "all keys from this one on"},
-    {"range", FLAG_BOOL, NULL, "delete a range without two seconds for second thoughts"},
+    {"prefix", FLAG_BOOL, NULL, "delete all keys with the given prefix"},
+    {"prev-kv", FLAG_BOOL, NULL, "print the deleted key-value pairs"},
+    {"from-key", FLAG_BOOL, NULL, "delete all keys greater than or equal to the given key"},
+    {"range", FLAG_BOOL, NULL, "delete a key range without the two-second warning delay"},
 };
 
 static const struct flag txn_flags[] = {
-    {"interactive", FLAG_BOOL, NULL, "say what is read next", 'i'},
+    {"interactive", FLAG_BOOL, NULL, "prompt for each part of the transaction", 'i'},
 };
 
 static const struct flag compaction_flags[] = {
-    {"physical", FLAG_BOOL, NULL, "wait until the old revisions are gone from disk"},
+    {"physical", FLAG_BOOL, NULL, "wait until the old revisions are removed from the database"},
 };
 
 static const struct flag watch_flags[] = {
     {"interactive", FLAG_BOOL, NULL, "read watch commands from standard input", 'i'},
-    {"prefix", FLAG_BOOL, NULL, "all keys that begin with this one"},
-    {"rev", FLAG_INT, NULL, "begin with this revision"},
-    {"prev-kv", FLAG_BOOL, NULL, "print what was there before each event"},
-    {"progress-notify", FLAG_BOOL, NULL, "print the revision from time to time without events"},
+    {"prefix", FLAG_BOOL, NULL, "watch all keys with the given prefix"},
+    {"rev", FLAG_INT, NULL, "start watching at this revision"},
+    {"prev-kv", FLAG_BOOL, NULL, "print the previous key-value pair with each event"},
+    {"progress-notify", FLAG_BOOL, NULL,
+     "print the current revision periodically while there are no events"},
 };
 
 static const struct flag timetolive_flags[] = {
-    {"keys", FLAG_BOOL, NULL, "list the keys of the lease"},
+    {"keys", FLAG_BOOL, NULL, "list the keys attached to the lease"},
 };
 
 static const struct flag keep_alive_flags[] = {
-    {"once", FLAG_BOOL, NULL, "renew once and end"},
+    {"once", FLAG_BOOL, NULL, "renew the lease once and exit"},
 };
 
 static const struct flag member_add_flags[] = {
-    {"peer-urls", FLAG_STRING, NULL, "peer URLs of the new member, by commas"},
-    {"learner", FLAG_BOOL, NULL, "add it as a learner, without a vote"},
+    {"peer-urls", FLAG_STRING, NULL, "comma-separated peer URLs of the new member"},
+    {"learner", FLAG_BOOL, NULL, "add the member as a non-voting learner"},
 };
 
 static const struct flag member_update_flags[] = {
-    {"peer-urls", FLAG_STRING, NULL, "new peer URLs of the member, by commas"},
+    {"peer-urls", FLAG_STRING, NULL, "comma-separated new peer URLs of the member"},
 };
 
 static const struct flag member_list_flags[] = {CONSISTENCY};
 
 static const struct flag member_top_flags[] = {
-    {"once", FLAG_BOOL, NULL, "print it once, also on a terminal"},
+    {"once", FLAG_BOOL, NULL, "print the status once and exit, even on a terminal"},
 };
 
 static const struct flag hashkv_flags[] = {
-    {"rev", FLAG_INT, NULL, "hash up to this revision"},
+    {"rev", FLAG_INT, NULL, "hash the key history up to this revision"},
 };
 
 static const struct flag defrag_flags[] = {
     {"cluster", FLAG_BOOL, NULL, "defragment all members of the cluster"},
-    {"data-dir", FLAG_STRING, NULL, "work on the data of a stopped server instead"},
+    {"data-dir", FLAG_STRING, NULL, "defragment this data directory of a stopped server, offline"},
 };
 
 static const struct flag restore_flags[] = {
-    {"name", FLAG_STRING, NULL, "name of the member"},
-    {"data-dir", FLAG_STRING, NULL, "where the data are made"},
-    {"wal-dir", FLAG_STRING, NULL, "where the log is made, if not there"},
-    {"initial-cluster", FLAG_STRING, NULL, "the members, by commas: name=peer URL"},
-    {"initial-cluster-token", FLAG_STRING, NULL, "token of the new cluster"},
-    {"initial-advertise-peer-urls", FLAG_STRING, NULL, "peer URLs of the member, by commas"},
-    {"skip-hash-check", FLAG_BOOL, NULL, "take a file without a digest at its end"},
+    {"name", FLAG_STRING, NULL, "name of the restored member"},
+    {"data-dir", FLAG_STRING, NULL, "data directory to create"},
+    {"wal-dir", FLAG_STRING, NULL, "write-ahead log (WAL) directory (default: inside --data-dir)"},
+    {"initial-cluster", FLAG_STRING, NULL,
+     "comma-separated members of the new cluster, each name=peerURL"},
+    {"initial-cluster-token", FLAG_STRING, NULL, "initial cluster token of the new cluster"},
+    {"initial-advertise-peer-urls", FLAG_STRING, NULL,
+     "comma-separated peer URLs of the restored member"},
+    {"skip-hash-check", FLAG_BOOL, NULL,
+     "accept a snapshot file that has no trailing SHA-256 checksum"},
 };
 
 static const struct flag lock_flags[] = {
-    {"ttl", FLAG_INT, "10", "seconds after which a lost holder loses the lock"},
+    {"ttl", FLAG_INT, "10", "seconds until the lock is released if its holder disconnects"},
 };
 
 static const struct flag elect_flags[] = {
-    {"listen", FLAG_BOOL, NULL, "only watch who leads", 'l'},
+    {"listen", FLAG_BOOL, NULL, "print the election's leaders without becoming a candidate", 'l'},
 };
 
 static const struct flag user_add_flags[] = {
-    {"interactive", FLAG_BOOL, "true", "ask for the password on the terminal; else read a line"},
-    {"new-user-password", FLAG_STRING, NULL, "the password"},
-    {"no-password", FLAG_BOOL, NULL, "a user without password (for certificates)"},
+    {"interactive", FLAG_BOOL, "true",
+     "prompt for the password; if false, read it from standard input"},
+    {"new-user-password", FLAG_STRING, NULL, "password of the new user"},
+    {"no-password", FLAG_BOOL, NULL,
+     "create a user without a password, for client certificate login"},
 };
 
 static const struct flag user_get_flags[] = {
-    {"detail", FLAG_BOOL, NULL, "print the permissions of each role"},
+    {"detail", FLAG_BOOL, NULL, "also print the permissions of each of the user's roles"},
 };
 
 static const struct flag user_passwd_flags[] = {
-    {"interactive", FLAG_BOOL, "true", "ask for the password on the terminal; else read a line"},
+    {"interactive", FLAG_BOOL, "true",
+     "prompt for the password; if false, read it from standard input"},
 };
 
 static const struct flag role_range_flags[] = {
-    {"prefix", FLAG_BOOL, NULL, "all keys that begin with this one"},
-    {"from-key", FLAG_BOOL, NULL, "all keys from this one on"},
+    {"prefix", FLAG_BOOL, NULL, "the permission covers all keys with the given prefix"},
+    {"from-key", FLAG_BOOL, NULL,
+     "the permission covers all keys greater than or equal to the given key"},
 };
 
 static const struct flag check_perf_flags[] = {
-    {"load", FLAG_STRING, "s", "s(mall), m(edium), l(arge) or xl (xLarge)"},
-    {"prefix", FLAG_STRING, "/etcdctl-check-perf/", "where to write"},
-    {"auto-compact", FLAG_BOOL, NULL, "compact afterwards"},
-    {"auto-defrag", FLAG_BOOL, NULL, "defragment afterwards"},
+    {"load", FLAG_STRING, "s", "workload size: s (small), m (medium), l (large) or xl (xLarge)"},
+    {"prefix", FLAG_STRING, "/etcdctl-check-perf/", "key prefix for the test data"},
+    {"auto-compact", FLAG_BOOL, NULL, "compact the key history after the test"},
+    {"auto-defrag", FLAG_BOOL, NULL, "defragment the database after the test"},
 };
 
 static const struct flag check_datascale_flags[] = {
-    {"load", FLAG_STRING, "s", "s(mall), m(edium), l(arge) or xl (xLarge)"},
-    {"prefix", FLAG_STRING, "/etcdctl-check-datascale/", "where to write"},
-    {"auto-compact", FLAG_BOOL, NULL, "compact afterwards"},
-    {"auto-defrag", FLAG_BOOL, NULL, "defragment afterwards"},
+    {"load", FLAG_STRING, "s", "workload size: s (small), m (medium), l (large) or xl (xLarge)"},
+    {"prefix", FLAG_STRING, "/etcdctl-check-datascale/", "key prefix for the test data"},
+    {"auto-compact", FLAG_BOOL, NULL, "compact the key history after the test"},
+    {"auto-defrag", FLAG_BOOL, NULL, "defragment the database after the test"},
 };
 
 static const struct flag mirror_flags[] = {
-    {"prefix", FLAG_STRING, NULL, "mirror the keys that begin so"},
-    {"rev", FLAG_INT, NULL, "begin with the changes of this revision, without a first copy"},
-    {"max-txn-ops", FLAG_UINT, "128", "most operations of one transaction at the destination"},
-    {"dest-prefix", FLAG_STRING, NULL, "what the prefix becomes at the destination"},
-    {"no-dest-prefix", FLAG_BOOL, NULL, "leave the prefix out at the destination"},
-    {"dest-cert", FLAG_STRING, NULL, "certificate file to show to the destination"},
-    {"dest-key", FLAG_STRING, NULL, "key file of --dest-cert"},
-    {"dest-cacert", FLAG_STRING, NULL,
-     "bundle of CA certificates to check the destination against"},
-    {"dest-insecure-transport", FLAG_BOOL, "true", "talk to the destination in plaintext"},
-    {"dest-user", FLAG_STRING, NULL, "name[:password] for the destination"},
-    {"dest-password", FLAG_STRING, NULL, "password of --dest-user"},
+    {"prefix", FLAG_STRING, NULL, "mirror only keys with this prefix"},
+    {"rev", FLAG_INT, NULL, "mirror changes from this revision on, and skip the initial copy"},
+    {"max-txn-ops", FLAG_UINT, "128",
+     "maximum number of operations per transaction at the destination"},
+    {"dest-prefix", FLAG_STRING, NULL, "prefix that replaces --prefix in the destination's keys"},
+    {"no-dest-prefix", FLAG_BOOL, NULL, "remove --prefix from the keys written to the destination"},
+    {"dest-cert", FLAG_STRING, NULL, "client certificate file for the destination cluster"},
+    {"dest-key", FLAG_STRING, NULL, "private key file for --dest-cert"},
+    {"dest-cacert", FLAG_STRING, NULL, "CA bundle used to verify the destination's certificates"},
+    {"dest-insecure-transport", FLAG_BOOL, "true", "connect to the destination without TLS"},
+    {"dest-user", FLAG_STRING, NULL, "log in to the destination as name[:password]"},
+    {"dest-password", FLAG_STRING, NULL, "password for --dest-user"},
 };
 
 static const struct flag du_flags[] = {
-    {"delimiter", FLAG_STRING, "/", "byte at which keys are split"},
-    {"limit", FLAG_INT, NULL, "most prefixes to print, 0: all; else 20, or all for programs"},
+    {"delimiter", FLAG_STRING, "/", "single byte that separates the segments of a key"},
+    {"limit", FLAG_INT, NULL,
+     "maximum number of prefixes, 0 for all (default: 20 with -w simple or table, else all)"},
 };
 
 static const struct flag top_flags[] = {
-    {"cluster", FLAG_BOOL, NULL, "show how all members are instead, as member top does"},
-    {"limit", FLAG_INT, "10", "most lines of each list, up to 100"},
-    {"once", FLAG_BOOL, NULL, "with --cluster: print it once, also on a terminal"},
+    {"cluster", FLAG_BOOL, NULL, "show the status of all members instead, like `member top`"},
+    {"limit", FLAG_INT, "10", "maximum number of lines in each list (at most 100)"},
+    {"once", FLAG_BOOL, NULL, "with --cluster, print the status once, even on a terminal"},
     {"watch", FLAG_BOOL, NULL,
-     "again every 2 seconds, or as many as follow, until stopped (q, Ctrl-C)"},
+     "refresh every 2 seconds, or at the interval given; quit with q or Ctrl-C"},
 };
 
 const struct ctl_command ctl_commands[] = {
@@ -220,59 +232,67 @@ const struct ctl_command ctl_commands[] = {
     {"put", "[options] <key> <value> (<value> can also be given from stdin)", "Writes a key",
      GROUP_KV,
      "Writes a key.\n\n"
-     "Without <value>, and without --ignore-value, the value is read from standard input.\n"
-     "Behind \"--\", a value may begin with \"-\":\n\n"
+     "If neither <value> nor --ignore-value is given, the value is read from standard input.\n"
+     "To write a value that begins with \"-\", put \"--\" before it:\n\n"
      "    put <key> -- <value>",
      COMMAND_FLAGS(put_flags), .run = cmd_put},
-    {"del", "[options] <key> [range_end]", "Removes a key or the keys of a range [key, range_end)",
-     GROUP_KV, COMMAND_FLAGS(del_flags), .run = cmd_del},
+    {"del", "[options] <key> [range_end]",
+     "Deletes a key, or all keys in the range [key, range_end)", GROUP_KV, COMMAND_FLAGS(del_flags),
+     .run = cmd_del},
     {"txn", "[options]", "Runs requests as one transaction", GROUP_KV,
-     "Reads a transaction from standard input: comparisons, then the requests to run if all of\n"
-     "them hold, then the requests to run if not. Each part ends with an empty line.\n\n"
+     "Reads a transaction from standard input in three parts: the comparisons, the requests to "
+     "run\n"
+     "if all comparisons are true, and the requests to run otherwise. An empty line ends each "
+     "part.\n\n"
      "    mod(\"key1\") > \"0\"\n\n"
      "    put key1 \"overwritten\"\n\n"
      "    put key1 \"created\"\n"
      "    put key2 \"created too\"\n\n"
-     "Comparisons: mod, create, ver, val, lease of a key, with =, !=, < or >. Requests: get, put\n"
-     "and del with their options.",
+     "A comparison tests mod, create, ver, val or lease of a key with =, !=, < or >. A request is "
+     "a\n"
+     "get, put or del command with its options.",
      COMMAND_FLAGS(txn_flags), .run = cmd_txn},
-    {"compaction", "[options] <revision>", "Drops the history before a revision", GROUP_KV,
+    {"compaction", "[options] <revision>", "Discards the key history before a revision", GROUP_KV,
      COMMAND_FLAGS(compaction_flags), .run = cmd_compaction},
-    {"alarm", NULL, "Lists and ends alarms", GROUP_CLUSTER},
-    {"alarm disarm", NULL, "Ends all alarms", GROUP_CLUSTER, .run = cmd_alarm_disarm},
+    {"alarm", NULL, "Lists and clears alarms", GROUP_CLUSTER},
+    {"alarm disarm", NULL, "Clears all alarms", GROUP_CLUSTER, .run = cmd_alarm_disarm},
     {"alarm list", NULL, "Lists all alarms", GROUP_CLUSTER, .run = cmd_alarm_list},
-    {"defrag", NULL, "Gives unused space of the endpoints' files back", GROUP_CLUSTER,
+    {"defrag", NULL, "Defragments each endpoint's database to free disk space", GROUP_CLUSTER,
      COMMAND_FLAGS(defrag_flags), .run = cmd_defrag},
-    {"endpoint", NULL, "Asks each endpoint by itself", GROUP_CLUSTER,
+    {"endpoint", NULL, "Queries the health, status or hash of each endpoint", GROUP_CLUSTER,
      COMMAND_FLAGS(endpoint_flags)},
-    {"endpoint health", NULL, "Says whether each endpoint can answer", GROUP_CLUSTER,
+    {"endpoint health", NULL, "Checks the health of each endpoint", GROUP_CLUSTER,
      .run = cmd_endpoint_health},
     {"endpoint status", NULL, "Prints the status of each endpoint", GROUP_CLUSTER,
-     "Prints the status of each endpoint. In the simple format, by commas: endpoint, ID, version,\n"
-     "storage version, size, size in use, percentage not in use, quota, leader?, learner?, term,\n"
-     "index, applied index, errors, downgrade target version, downgrade enabled?",
+     "Prints the status of each endpoint. The simple format has these comma-separated fields:\n"
+     "endpoint, ID, version, storage version, database size, size in use, percentage not in use,\n"
+     "quota, is leader, is learner, Raft term, Raft index, applied index, errors, downgrade "
+     "target\n"
+     "version, downgrade enabled.",
      .run = cmd_endpoint_status},
-    {"endpoint hashkv", NULL, "Prints the hash of each endpoint's history", GROUP_CLUSTER,
+    {"endpoint hashkv", NULL, "Prints a hash of each endpoint's key history", GROUP_CLUSTER,
      COMMAND_FLAGS(hashkv_flags), .run = cmd_endpoint_hashkv},
-    {"move-leader", "<memberID | name>", "Makes another member the leader", GROUP_CLUSTER,
+    {"move-leader", "<memberID | name>", "Transfers leadership to another member", GROUP_CLUSTER,
      .run = cmd_move_leader},
     {"watch", "[options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
-     "Prints changes of keys as they happen", GROUP_KV,
-     "Prints changes of keys as they happen, or runs a command for each, with "
-     "ETCD_WATCH_REVISION,\n"
-     "ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE in its environment. Without\n"
-     "arguments the key comes from ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END.",
+     "Prints changes to keys as they happen", GROUP_KV,
+     "Prints changes to keys as they happen, or runs a command for each change. The command gets\n"
+     "ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE in its\n"
+     "environment. Without arguments, the key or range to watch is read from ETCDCTL_WATCH_KEY "
+     "and\n"
+     "ETCDCTL_WATCH_RANGE_END.",
      COMMAND_FLAGS(watch_flags), .run = cmd_watch},
     {"version", NULL, "Prints the version", GROUP_UTILITY, .run = cmd_version},
-    {"lease", NULL, "Makes, renews and ends leases", GROUP_KV},
-    {"lease grant", "<ttl>", "Makes a lease", GROUP_KV, .run = cmd_lease_grant},
-    {"lease revoke", "<leaseID>", "Ends a lease and deletes its keys", GROUP_KV,
+    {"lease", NULL, "Grants, renews and revokes leases", GROUP_KV},
+    {"lease grant", "<ttl>", "Creates a lease with a TTL in seconds", GROUP_KV,
+     .run = cmd_lease_grant},
+    {"lease revoke", "<leaseID>", "Revokes a lease and deletes its keys", GROUP_KV,
      .run = cmd_lease_revoke},
-    {"lease timetolive", "<leaseID> [options]", "Prints the time that a lease has left", GROUP_KV,
+    {"lease timetolive", "<leaseID> [options]", "Prints the remaining TTL of a lease", GROUP_KV,
      COMMAND_FLAGS(timetolive_flags), .run = cmd_lease_timetolive},
     {"lease list", NULL, "Lists all leases", GROUP_KV, .run = cmd_lease_list},
-    {"lease keep-alive", "[options] <leaseID>", "Renews a lease until it is stopped", GROUP_KV,
-     COMMAND_FLAGS(keep_alive_flags), .run = cmd_lease_keep_alive},
+    {"lease keep-alive", "[options] <leaseID>", "Renews a lease repeatedly until interrupted",
+     GROUP_KV, COMMAND_FLAGS(keep_alive_flags), .run = cmd_lease_keep_alive},
     {"member", NULL, "Lists and changes the cluster's members", GROUP_CLUSTER},
     {"member add", "<memberName> [options]", "Adds a member", GROUP_CLUSTER,
      COMMAND_FLAGS(member_add_flags), .run = cmd_member_add},
@@ -281,39 +301,42 @@ const struct ctl_command ctl_commands[] = {
     {"member update", "<memberID | name> [options]", "Changes a member's peer URLs", GROUP_CLUSTER,
      COMMAND_FLAGS(member_update_flags), .run = cmd_member_update},
     {"member list", NULL, "Lists all members", GROUP_CLUSTER,
-     "Lists all members. In the simple format, by commas: ID, status, name, peer URLs, client "
-     "URLs,\n"
-     "learner?",
+     "Lists all members. The simple format has these comma-separated fields: ID, status, name,\n"
+     "peer URLs, client URLs, is learner.",
      COMMAND_FLAGS(member_list_flags), .run = cmd_member_list},
-    {"member promote", "<memberID | name>", "Gives a learner its vote", GROUP_CLUSTER,
+    {"member promote", "<memberID | name>", "Promotes a learner to a voting member", GROUP_CLUSTER,
      .run = cmd_member_promote},
-    {"member top", "[--once]", "Shows how all members are, every second", GROUP_CLUSTER,
-     "Shows how all members are, every second until it is stopped (q, Ctrl-C): who leads, their\n"
-     "terms, how far each has applied the log, and how many entries it is behind; what its disk\n"
-     "takes to sync the log, and how long messages to others and back take (99 of 100 take less);\n"
-     "the size of its data, and alarms. Without a terminal it prints this once. It works with "
-     "etcd,\n"
-     "too.",
+    {"member top", "[--once]", "Shows the status of all members, refreshed every second",
+     GROUP_CLUSTER,
+     "Shows the status of all members, refreshed every second; quit with q or Ctrl-C. For each\n"
+     "member it shows the role, Raft term, applied index, replication lag in entries, WAL sync "
+     "time\n"
+     "and peer round-trip time (both 99th percentile), database size and alarms. If the output is\n"
+     "not a terminal, the status is printed once. The command also works with etcd servers.",
      COMMAND_FLAGS(member_top_flags), .is.own = true, .run = cmd_member_top},
-    {"snapshot", NULL, "Copies of a member's data", GROUP_CLUSTER},
-    {"snapshot save", "<filename>", "Writes a member's data into a file", GROUP_CLUSTER,
-     .run = cmd_snapshot_save},
-    {"snapshot status", "<filename>", "Prints what a snapshot file holds", GROUP_CLUSTER,
+    {"snapshot", NULL, "Saves, inspects and restores snapshots", GROUP_CLUSTER},
+    {"snapshot save", "<filename>", "Saves a snapshot of a member's database to a file",
+     GROUP_CLUSTER, .run = cmd_snapshot_save},
+    {"snapshot status", "<filename>",
+     "Prints the hash, revision, key count and size of a snapshot file", GROUP_CLUSTER,
      .run = cmd_offline},
-    {"snapshot restore", "<filename> [options]", "Makes a data directory out of a snapshot file",
+    {"snapshot restore", "<filename> [options]", "Creates a data directory from a snapshot file",
      GROUP_CLUSTER, COMMAND_FLAGS(restore_flags), .run = cmd_offline},
-    {"make-mirror", "[options] <destination>", "Copies changes to another cluster", GROUP_UTILITY,
-     COMMAND_FLAGS(mirror_flags), .run = cmd_make_mirror},
-    {"lock", "<lockname> [exec-command arg1 arg2 ...]", "Holds a named lock", GROUP_CONCURRENCY,
-     "Waits for a lock and holds it until it is stopped, or while a command runs; that finds\n"
-     "ETCD_LOCK_KEY and ETCD_LOCK_REV in its environment.",
+    {"make-mirror", "[options] <destination>", "Continuously replicates keys to another cluster",
+     GROUP_UTILITY, COMMAND_FLAGS(mirror_flags), .run = cmd_make_mirror},
+    {"lock", "<lockname> [exec-command arg1 arg2 ...]", "Acquires and holds a named lock",
+     GROUP_CONCURRENCY,
+     "Acquires a named lock and holds it until interrupted. If a command is given, the lock is "
+     "held\n"
+     "while the command runs, with ETCD_LOCK_KEY and ETCD_LOCK_REV in its environment.",
      COMMAND_FLAGS(lock_flags), .run = cmd_lock},
-    {"elect", "<election-name> [proposal]", "Takes part in an election", GROUP_CONCURRENCY,
-     COMMAND_FLAGS(elect_flags), .run = cmd_elect},
-    {"auth", NULL, "Switches authentication on and off", GROUP_AUTH},
-    {"auth enable", NULL, "Switches authentication on", GROUP_AUTH, .run = cmd_auth_enable},
-    {"auth disable", NULL, "Switches authentication off", GROUP_AUTH, .run = cmd_auth_disable},
-    {"auth status", NULL, "Says whether authentication is on", GROUP_AUTH, .run = cmd_auth_status},
+    {"elect", "<election-name> [proposal]", "Joins or observes a leader election among clients",
+     GROUP_CONCURRENCY, COMMAND_FLAGS(elect_flags), .run = cmd_elect},
+    {"auth", NULL, "Enables and disables authentication", GROUP_AUTH},
+    {"auth enable", NULL, "Enables authentication", GROUP_AUTH, .run = cmd_auth_enable},
+    {"auth disable", NULL, "Disables authentication", GROUP_AUTH, .run = cmd_auth_disable},
+    {"auth status", NULL, "Prints whether authentication is enabled", GROUP_AUTH,
+     .run = cmd_auth_status},
     {"user", NULL, "Lists and changes users", GROUP_AUTH},
     {"user add", "<user name or user:password> [options]", "Adds a user", GROUP_AUTH,
      COMMAND_FLAGS(user_add_flags), .run = cmd_user_add},
@@ -323,9 +346,9 @@ const struct ctl_command ctl_commands[] = {
     {"user list", NULL, "Lists all users", GROUP_AUTH, .run = cmd_user_list},
     {"user passwd", "<user name> [options]", "Changes a user's password", GROUP_AUTH,
      COMMAND_FLAGS(user_passwd_flags), .run = cmd_user_passwd},
-    {"user grant-role", "<user name> <role name>", "Gives a user a role", GROUP_AUTH,
+    {"user grant-role", "<user name> <role name>", "Grants a role to a user", GROUP_AUTH,
      .run = cmd_user_grant_role},
-    {"user revoke-role", "<user name> <role name>", "Takes a role from a user", GROUP_AUTH,
+    {"user revoke-role", "<user name> <role name>", "Revokes a role from a user", GROUP_AUTH,
      .run = cmd_user_revoke_role},
     {"role", NULL, "Lists and changes roles", GROUP_AUTH},
     {"role add", "<role name>", "Adds a role", GROUP_AUTH, .run = cmd_role_add},
@@ -333,48 +356,55 @@ const struct ctl_command ctl_commands[] = {
     {"role get", "<role name>", "Prints a role's permissions", GROUP_AUTH, .run = cmd_role_get},
     {"role list", NULL, "Lists all roles", GROUP_AUTH, .run = cmd_role_list},
     {"role grant-permission", "[options] <role name> <permission type> <key> [endkey]",
-     "Lets a role at keys", GROUP_AUTH, COMMAND_FLAGS(role_range_flags),
-     .run = cmd_role_grant_permission},
-    {"role revoke-permission", "<role name> <key> [endkey]", "Takes a permission from a role",
+     "Grants a role access to a key or a range of keys", GROUP_AUTH,
+     COMMAND_FLAGS(role_range_flags), .run = cmd_role_grant_permission},
+    {"role revoke-permission", "<role name> <key> [endkey]", "Revokes a permission from a role",
      GROUP_AUTH, COMMAND_FLAGS(role_range_flags), .run = cmd_role_revoke_permission},
-    {"check", NULL, "Measures the cluster", GROUP_UTILITY},
-    {"check perf", "[options]", "Measures how fast the cluster writes", GROUP_UTILITY,
-     COMMAND_FLAGS(check_perf_flags), .run = cmd_check_perf},
-    {"check datascale", "[options]", "Measures the memory that data take", GROUP_UTILITY,
-     "Measures the memory that data take in the first endpoint's server.",
+    {"check", NULL, "Measures the cluster's performance and memory use", GROUP_UTILITY},
+    {"check perf", "[options]", "Measures the cluster's write throughput and latency",
+     GROUP_UTILITY, COMMAND_FLAGS(check_perf_flags), .run = cmd_check_perf},
+    {"check datascale", "[options]", "Measures a server's memory use under a test workload",
+     GROUP_UTILITY,
+     "Writes test keys and measures how much more memory the first endpoint's server uses.",
      COMMAND_FLAGS(check_datascale_flags), .run = cmd_check_datascale},
-    {"du", "[options] [prefix]",
-     "Prints what fills a moat server, by prefix, and what history takes", GROUP_CLUSTER,
-     "Prints what fills a moat server: below the prefix, or where keys first differ, what each\n"
-     "part up to the next delimiter takes, the largest first; at the end what all take. The size\n"
-     "is that of keys and values as they are now. Churn counts revisions beyond the live keys: a\n"
-     "compaction gives them back. With authentication on it needs read permission on the prefix.",
+    {"du", "[options] [prefix]", "Prints a moat server's storage use by key prefix", GROUP_CLUSTER,
+     "Prints a moat server's storage use by key prefix, largest first, followed by the total. "
+     "Keys\n"
+     "are grouped by their next segment after the given prefix or, without one, after the prefix\n"
+     "that all keys share. Size counts current keys and values. Churn counts old revisions, which\n"
+     "compaction removes. With authentication enabled, du requires read permission on the prefix.",
      COMMAND_FLAGS(du_flags), .is.own = true, .run = cmd_du},
-    {"top", "[options] [--watch [seconds]]", "Prints what keeps a moat server busy", GROUP_CLUSTER,
-     "Prints what keeps a moat server busy: the prefixes with the most changes in the last ten\n"
-     "seconds; watchers that are behind, the furthest first: they catch up with history, or their\n"
-     "clients do not read what is sent; the leases with the most keys. With authentication on it\n"
-     "is for root.",
+    {"top", "[options] [--watch [seconds]]",
+     "Prints a moat server's busiest prefixes, slow watchers and largest leases", GROUP_CLUSTER,
+     "Prints the sources of load on a moat server: the prefixes with the most changes in the last\n"
+     "ten seconds, the watchers that lag the most, and the leases with the most keys. A watcher "
+     "lags\n"
+     "while it catches up with history or when its client does not read events. With "
+     "authentication\n"
+     "enabled, top requires the root role.",
      COMMAND_FLAGS(top_flags), .is.own = true, .run = cmd_top},
-    {"level", "[raise <level>]", "Prints or raises the cluster level", GROUP_CLUSTER,
-     "Prints the cluster level, the highest level that each member supports, and the protections\n"
-     "that are off until the level is raised. An upgrade does not change the level, so the\n"
-     "previous release can still run the cluster.\n\n"
+    {"level", "[raise <level>]", "Prints or raises the cluster's feature level", GROUP_CLUSTER,
+     "Prints the cluster's feature level, the highest level that each member supports, and the\n"
+     "protections that are off until the level is raised. An upgrade does not change the level, "
+     "so\n"
+     "the previous release can still run the cluster.\n\n"
      "`level raise` cannot be undone: afterwards, older releases cannot run the cluster. Every\n"
      "member, learners included, must be connected and support the level. With authentication\n"
      "enabled, it requires the root role.",
      .is.own = true, .run = cmd_level},
-    {"empty", NULL, "Connects to a server, and does nothing there", GROUP_UTILITY, .is.own = true,
-     .run = cmd_empty},
+    {"empty", NULL, "Tests the connection to a server, and changes nothing", GROUP_UTILITY,
+     .is.own = true, .run = cmd_empty},
     {"completion", "[bash|zsh|fish|powershell]", "Prints a completion script for a shell",
      GROUP_UTILITY, .is.choices = completion_shells, .run = cmd_completion},
-    {"downgrade", NULL, "Prepares the way back to an older version", GROUP_CLUSTER},
-    {"downgrade validate", "<TARGET_VERSION>", "Says whether it is possible", GROUP_CLUSTER,
+    {"downgrade", NULL, "Manages a downgrade of the cluster to an older version", GROUP_CLUSTER},
+    {"downgrade validate", "<TARGET_VERSION>",
+     "Checks whether the cluster can be downgraded to a version", GROUP_CLUSTER,
      .run = cmd_downgrade_validate},
-    {"downgrade enable", "<TARGET_VERSION>", "Begins it", GROUP_CLUSTER,
-     .run = cmd_downgrade_enable},
-    {"downgrade cancel", NULL, "Ends it", GROUP_CLUSTER, .run = cmd_downgrade_cancel},
-    {"options", NULL, "Lists the options that every command takes", GROUP_UTILITY,
+    {"downgrade enable", "<TARGET_VERSION>", "Starts a downgrade of the cluster to a version",
+     GROUP_CLUSTER, .run = cmd_downgrade_enable},
+    {"downgrade cancel", NULL, "Cancels the downgrade that is in progress", GROUP_CLUSTER,
+     .run = cmd_downgrade_cancel},
+    {"options", NULL, "Lists the global options, which every command accepts", GROUP_UTILITY,
      .run = cmd_options},
     {"help", "[command]", "Prints help about a command", GROUP_UTILITY, .run = cmd_help},
 };
@@ -386,7 +416,7 @@ static const char *const variables_read[] = {"ETCDCTL_API", "ETCDCTL_WATCH_KEY",
 const struct program ctl_program = {
     .about =
         "A command line client for etcd's v3 API.\n"
-        "With ETCDCTL_API=2, or with a command that only version 2 has, it is one for the v2 API.",
+        "It uses the v2 API if ETCDCTL_API=2 is set or if the command exists only in the v2 API.",
     .commands = &ctl_commands[0].is,
     .commands_n = ARRAY_LEN(ctl_commands),
     .row_size = sizeof(ctl_commands[0]),

@@ -3,94 +3,97 @@
 #include "tunnel/bastion.h"
 
 static const struct flag global_flags[] = {
-    {"debug", FLAG_BOOL, NULL, "print a curl command for each request"},
-    {"no-sync", FLAG_BOOL, NULL, "use the endpoints as given, not those that the cluster names"},
+    {"debug", FLAG_BOOL, NULL, "print an equivalent curl command for each request"},
+    {"no-sync", FLAG_BOOL, NULL,
+     "use the given endpoints, not the client URLs that the cluster advertises"},
     {"output", FLAG_STRING, "simple", "output format: simple, extended, json", 'o'},
-    {"discovery-srv", FLAG_STRING, NULL, "domain whose SRV records name the endpoints", 'D'},
-    {"discovery-srv-name", FLAG_STRING, NULL, "service name in these SRV records"},
+    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints", 'D'},
+    {"discovery-srv-name", FLAG_STRING, NULL,
+     "suffix of the service name to look up in DNS SRV records"},
     {"discovery-srv-require-domain", FLAG_BOOL, "true",
-     "certificates must be valid for that domain; false: only without --ca-file"},
-    {"insecure-discovery", FLAG_BOOL, NULL, "take SRV records of plaintext endpoints"},
-    {"peers", FLAG_STRING, NULL, "an old name of --endpoints", 'C'},
-    {"endpoint", FLAG_STRING, NULL, "another old name of --endpoints"},
-    {"endpoints", FLAG_STRING, NULL, "URLs of the servers, by commas; else " CTL2_ENDPOINTS},
-    {"cert-file", FLAG_STRING, NULL, "certificate file to show to the servers"},
-    {"key-file", FLAG_STRING, NULL, "key file of --cert-file"},
-    {"ca-file", FLAG_STRING, NULL, "bundle of CA certificates to check the servers against"},
-    {"username", FLAG_STRING, NULL, "name[:password] to log in with; asks for a missing password",
+     "require server certificates valid for the SRV domain (false applies only with --ca-file)"},
+    {"insecure-discovery", FLAG_BOOL, NULL,
+     "accept SRV records that point to endpoints without TLS"},
+    {"peers", FLAG_STRING, NULL, "deprecated alias of --endpoints", 'C'},
+    {"endpoint", FLAG_STRING, NULL, "deprecated alias of --endpoints"},
+    {"endpoints", FLAG_STRING, NULL, "comma-separated server URLs; default: " CTL2_ENDPOINTS},
+    {"cert-file", FLAG_STRING, NULL, "client certificate file for mutual TLS"},
+    {"key-file", FLAG_STRING, NULL, "private key file for --cert-file"},
+    {"ca-file", FLAG_STRING, NULL, "CA bundle used to verify server certificates"},
+    {"username", FLAG_STRING, NULL, "log in as name[:password]; prompts if the password is omitted",
      'u'},
-    {"timeout", FLAG_DURATION, "2s", "time that one endpoint may take to begin its answer"},
-    {"total-timeout", FLAG_DURATION, "5s", "time that a command may take, unless it watches"},
+    {"timeout", FLAG_DURATION, "2s", "timeout for an endpoint to start its response"},
+    {"total-timeout", FLAG_DURATION, "5s", "timeout for the whole command, except for watches"},
     BASTION_FLAGS,
     {"version", FLAG_BOOL, NULL, "print the version", 'v'},
 };
 
 /* clang-format off */
-#define TTL    {"ttl", FLAG_INT, "0", "seconds after which it is removed; 0: never"}
-#define SORT   {"sort", FLAG_BOOL, NULL, "sort by keys"}
-#define QUORUM {"quorum", FLAG_BOOL, NULL, "ask the majority: the answer is not stale", 'q'}
-#define AFTER  {"after-index", FLAG_INT, "0", "begin with the first change after this index"}
-#define BELOW  {"recursive", FLAG_BOOL, NULL, "all that is below the key, too", 'r'}
+#define TTL    {"ttl", FLAG_INT, "0", "seconds until the key expires; 0 means never"}
+#define SORT   {"sort", FLAG_BOOL, NULL, "sort the result by key"}
+#define QUORUM {"quorum", FLAG_BOOL, NULL, "read through a quorum, so that the result is never stale", 'q'}
+#define AFTER  {"after-index", FLAG_INT, "0", "start with the first change after this index"}
+#define BELOW  {"recursive", FLAG_BOOL, NULL, "include all keys below the directory", 'r'}
 /* clang-format on */
 
 static const struct flag backup_flags[] = {
     {"data-dir", FLAG_STRING, NULL, "data directory of the server"},
-    {"wal-dir", FLAG_STRING, NULL, "directory of its log, if that is elsewhere"},
-    {"backup-dir", FLAG_STRING, NULL, "data directory to make"},
-    {"backup-wal-dir", FLAG_STRING, NULL, "directory for its log, if that is to be elsewhere"},
-    {"with-v3", FLAG_BOOL, NULL, "changes nothing: the data of API 3 are always copied"},
+    {"wal-dir", FLAG_STRING, NULL, "the server's WAL directory, if outside --data-dir"},
+    {"backup-dir", FLAG_STRING, NULL, "data directory to create for the backup"},
+    {"backup-wal-dir", FLAG_STRING, NULL, "WAL directory of the backup, if outside --backup-dir"},
+    {"with-v3", FLAG_BOOL, NULL, "ignored; v3 data is always copied"},
 };
 static const struct flag health_flags[] = {
-    {"forever", FLAG_BOOL, NULL, "look again every 10 seconds, until SIGINT", 'f'},
+    {"forever", FLAG_BOOL, NULL, "repeat the check every 10 seconds until interrupted", 'f'},
 };
 static const struct flag mk_flags[] = {
-    {"in-order", FLAG_BOOL, NULL, "make a key with the next number in the directory <key>"},
+    {"in-order", FLAG_BOOL, NULL, "create a sequentially numbered key in the directory <key>"},
     TTL,
 };
 static const struct flag ttl_flags[] = {TTL};
 static const struct flag rm_flags[] = {
-    {"dir", FLAG_BOOL, NULL, "it may be an empty directory"},
+    {"dir", FLAG_BOOL, NULL, "also allow <key> to be an empty directory"},
     BELOW,
-    {"with-value", FLAG_STRING, NULL, "only if it has this value"},
-    {"with-index", FLAG_INT, "0", "only if it was last changed at this index"},
+    {"with-value", FLAG_STRING, NULL, "remove the key only if it has this value"},
+    {"with-index", FLAG_INT, "0", "remove the key only if it was last modified at this index"},
 };
 static const struct flag get_flags[] = {SORT, QUORUM};
 static const struct flag ls_flags[] = {
     SORT,
     BELOW,
-    {"p", FLAG_BOOL, NULL, "print a slash behind each directory"},
+    {"p", FLAG_BOOL, NULL, "append a slash to each directory name"},
     QUORUM,
 };
 static const struct flag set_flags[] = {
     TTL,
-    {"swap-with-value", FLAG_STRING, NULL, "only if it has this value"},
-    {"swap-with-index", FLAG_INT, "0", "only if it was last changed at this index"},
+    {"swap-with-value", FLAG_STRING, NULL, "write the key only if it currently has this value"},
+    {"swap-with-index", FLAG_INT, "0", "write the key only if it was last modified at this index"},
 };
 static const struct flag watch_flags[] = {
-    {"forever", FLAG_BOOL, NULL, "go on after the first change, until SIGINT", 'f'},
+    {"forever", FLAG_BOOL, NULL, "keep watching after the first change, until interrupted", 'f'},
     AFTER,
     BELOW,
 };
 static const struct flag exec_flags[] = {AFTER, BELOW};
 static const struct flag roles_flags[] = {
-    {"roles", FLAG_STRINGS, NULL, "the roles, by commas"},
+    {"roles", FLAG_STRINGS, NULL, "comma-separated role names"},
 };
 static const struct flag rights_flags[] = {
-    {"path", FLAG_STRING, NULL, "a key, or a prefix with * behind it"},
-    {"read", FLAG_BOOL, NULL, "the right to read"},
-    {"write", FLAG_BOOL, NULL, "the right to write"},
-    {"readwrite", FLAG_BOOL, NULL, "both"},
+    {"path", FLAG_STRING, NULL, "key, or key prefix followed by *, that the permission covers"},
+    {"read", FLAG_BOOL, NULL, "read permission"},
+    {"write", FLAG_BOOL, NULL, "write permission"},
+    {"readwrite", FLAG_BOOL, NULL, "read and write permission"},
     {"rw", FLAG_BOOL, NULL, "short for --readwrite"},
 };
 
 static const struct ctl2_command commands[] = {
-    {"backup", NULL, "Copies a data directory into one that starts as a new cluster",
+    {"backup", NULL, "Backs up a data directory; the copy starts as a new cluster",
      COMMAND_FLAGS(backup_flags), .run = ctl2_backup},
-    {"cluster-health", NULL, "Asks each member whether it is healthy", COMMAND_FLAGS(health_flags),
+    {"cluster-health", NULL, "Checks the health of each member", COMMAND_FLAGS(health_flags),
      .run = ctl2_cluster_health},
-    {"mk", "<key> <value>", "Makes a key that is not there yet", COMMAND_FLAGS(mk_flags),
+    {"mk", "<key> <value>", "Creates a key; fails if the key exists", COMMAND_FLAGS(mk_flags),
      .takes = 2, .run = ctl2_mk},
-    {"mkdir", "<key>", "Makes a directory that is not there yet", COMMAND_FLAGS(ttl_flags),
+    {"mkdir", "<key>", "Creates a directory; fails if it exists", COMMAND_FLAGS(ttl_flags),
      .takes = 1, .run = ctl2_mkdir},
     {"rm", "<key>", "Removes a key or a directory", COMMAND_FLAGS(rm_flags), .takes = 1,
      .run = ctl2_rm},
@@ -99,19 +102,19 @@ static const struct ctl2_command commands[] = {
      .run = ctl2_get},
     {"ls", "[key]", "Lists a directory", COMMAND_FLAGS(ls_flags), .takes = 1, .run = ctl2_ls},
     {"set", "<key> <value>", "Writes a key",
-     .is.text = "Without <value> it is read from standard input. Write -- before a key that\n"
-                "   begins with a dash, or a value that looks like an option.",
+     .is.text = "If <value> is omitted, it is read from standard input. Put -- before a key\n"
+                "   that begins with a dash, or before a value that looks like an option.",
      COMMAND_FLAGS(set_flags), .takes = 2, .run = ctl2_set},
-    {"setdir", "<key>", "Makes a directory, also in the place of a key", COMMAND_FLAGS(ttl_flags),
-     .takes = 1, .run = ctl2_setdir},
-    {"update", "<key> <value>", "Writes a key that is there", COMMAND_FLAGS(ttl_flags), .takes = 2,
-     .run = ctl2_update},
-    {"updatedir", "<key>", "Sets the time that a directory has left", COMMAND_FLAGS(ttl_flags),
+    {"setdir", "<key>", "Creates a directory, replacing a key of the same name",
+     COMMAND_FLAGS(ttl_flags), .takes = 1, .run = ctl2_setdir},
+    {"update", "<key> <value>", "Updates the value of an existing key", COMMAND_FLAGS(ttl_flags),
+     .takes = 2, .run = ctl2_update},
+    {"updatedir", "<key>", "Updates the TTL of an existing directory", COMMAND_FLAGS(ttl_flags),
      .takes = 1, .run = ctl2_updatedir},
     {"watch", "<key>", "Prints the next change of a key", COMMAND_FLAGS(watch_flags), .takes = 1,
      .run = ctl2_watch},
     {"exec-watch", "<key> -- <command> [args...]", "Runs a program for each change of a key",
-     .is.text = "The program finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY,\n"
+     .is.text = "The change is passed to the program in ETCD_WATCH_ACTION, ETCD_WATCH_KEY,\n"
                 "   ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX.",
      COMMAND_FLAGS(exec_flags), .takes = SIZE_MAX, .run = ctl2_exec_watch},
     {"member", NULL, "Lists and changes the members"},
@@ -126,24 +129,24 @@ static const struct ctl2_command commands[] = {
     {"user get", "<user>", "Prints the roles of a user", .takes = 1, .run = ctl2_user_get},
     {"user list", NULL, "Lists the users", .run = ctl2_user_list},
     {"user remove", "<user>", "Removes a user", .takes = 1, .run = ctl2_user_remove},
-    {"user grant", "<user>", "Gives roles to a user", COMMAND_FLAGS(roles_flags), .takes = 1,
+    {"user grant", "<user>", "Grants roles to a user", COMMAND_FLAGS(roles_flags), .takes = 1,
      .run = ctl2_user_grant},
-    {"user revoke", "<user>", "Takes roles from a user", COMMAND_FLAGS(roles_flags), .takes = 1,
+    {"user revoke", "<user>", "Revokes roles from a user", COMMAND_FLAGS(roles_flags), .takes = 1,
      .run = ctl2_user_revoke},
     {"user passwd", "<user>", "Changes the password of a user", .takes = 1,
      .run = ctl2_user_passwd},
     {"role", NULL, "Lists and changes the roles"},
     {"role add", "<role>", "Adds a role", .takes = 1, .run = ctl2_role_add},
-    {"role get", "<role>", "Prints the rights of a role", .takes = 1, .run = ctl2_role_get},
+    {"role get", "<role>", "Prints the permissions of a role", .takes = 1, .run = ctl2_role_get},
     {"role list", NULL, "Lists the roles", .run = ctl2_role_list},
     {"role remove", "<role>", "Removes a role", .takes = 1, .run = ctl2_role_remove},
-    {"role grant", "<role>", "Gives a right to a role", COMMAND_FLAGS(rights_flags), .takes = 1,
-     .run = ctl2_role_grant},
-    {"role revoke", "<role>", "Takes a right from a role", COMMAND_FLAGS(rights_flags), .takes = 1,
-     .run = ctl2_role_revoke},
-    {"auth", NULL, "Turns authentication on and off"},
-    {"auth enable", NULL, "Turns authentication on", .run = ctl2_auth_enable},
-    {"auth disable", NULL, "Turns authentication off", .run = ctl2_auth_disable},
+    {"role grant", "<role>", "Grants a permission to a role", COMMAND_FLAGS(rights_flags),
+     .takes = 1, .run = ctl2_role_grant},
+    {"role revoke", "<role>", "Revokes a permission from a role", COMMAND_FLAGS(rights_flags),
+     .takes = 1, .run = ctl2_role_revoke},
+    {"auth", NULL, "Enables and disables authentication"},
+    {"auth enable", NULL, "Enables authentication", .run = ctl2_auth_enable},
+    {"auth disable", NULL, "Disables authentication", .run = ctl2_auth_disable},
 };
 
 const struct program ctl2_program = {
