@@ -59,8 +59,8 @@ static enum rc apply(struct flag_value *v, struct slice key, const char *value,
     enum rc rc = flag_value_set(v, value, &why);
     v->changed = false; /* the option itself was not given */
     if (rc != RC_OK)
-        buf_printf(warnings, "warning: %.*s is left out: %s\n", (int)key.n, (const char *)key.p,
-                   why.text);
+        buf_printf(warnings, "warning: ignoring environment variable %.*s: %s\n", (int)key.n,
+                   (const char *)key.p, why.text);
     return RC_OK;
 }
 

@@ -215,8 +215,8 @@ static enum rc check_word(const struct parser *p, const char *word)
     if (name.n == 0 || !flag_find(p->values, name))
         return RC_OK;
     return err_set(p->err, RC_INVALID,
-                   "unknown flag: %s (it begins with a long dash: write two short ones, or -- "
-                   "before it if it is meant)",
+                   "unknown flag: %s (it begins with a Unicode dash: type two hyphens instead, or "
+                   "put -- before it to pass it as an argument)",
                    word);
 }
 

@@ -106,7 +106,7 @@ static enum rc check_server(const struct copying *c, const struct live_options *
     uint64_t member = 0;
     if (!live->from)
         return err_set(c->err, RC_LOCKED,
-                       "a server runs on %s: stop it, or name it with --endpoints",
+                       "a server is running on %s: stop it, or give its URL with --endpoints",
                        c->what->data_dir);
     enum rc rc = remote_open(&remote, live->from, &live->who, &why);
     if (rc == RC_OK)
@@ -115,10 +115,11 @@ static enum rc check_server(const struct copying *c, const struct live_options *
     remote_close(&remote);
     if (rc == RC_OK && (wal_owner(c->env, c->from.wal, &cluster, &member) != RC_OK ||
                         !status.header || status.header->cluster_id != cluster))
-        rc = err_set(&why, RC_FOREIGN, "%s is of another cluster", live->from);
+        rc = err_set(&why, RC_FOREIGN, "%s belongs to a different cluster", live->from);
     if (rc == RC_OK)
         return RC_OK;
-    return err_set(c->err, rc, "a server runs on %s: stop it, or name it with --endpoints (%s)",
+    return err_set(c->err, rc,
+                   "a server is running on %s: stop it, or give its URL with --endpoints (%s)",
                    c->what->data_dir, why.text);
 }
 
@@ -152,7 +153,8 @@ static enum rc check_unused(const struct copying *c, const char *dir)
     AUTO(buf_fini) struct buf names = {0};
     if (disk_list(c->disk, dir, note_name, &names, NULL) != RC_OK || names.n == 0)
         return RC_OK;
-    return err_set(c->err, RC_EXISTS, "%s is not empty: remove it, or name another directory", dir);
+    return err_set(c->err, RC_EXISTS, "%s is not empty: remove it, or choose another directory",
+                   dir);
 }
 
 static enum rc find_places(struct copying *c)
@@ -161,11 +163,12 @@ static enum rc find_places(struct copying *c)
     AUTO(mem_free_at) char *member = mem_printf("%s/member", c->what->backup_dir);
     enum rc rc = datadir_find(c->what->data_dir, c->what->wal_dir, &c->from, c->err);
     if (rc == RC_OK && c->from.fresh)
-        rc = err_set(c->err, RC_NOT_FOUND,
-                     "%s is not there: name the directory that the server has as its --data-dir",
-                     c->from.db);
+        rc =
+            err_set(c->err, RC_NOT_FOUND,
+                    "%s does not exist: set --data-dir to the server's data directory", c->from.db);
     if (rc == RC_OK && !datadir_has_log(&c->from, c->disk))
-        rc = err_set(c->err, RC_NOT_FOUND, "%s has no log: give the --wal-dir that the server has",
+        rc = err_set(c->err, RC_NOT_FOUND,
+                     "%s contains no write-ahead log: set --wal-dir to the server's WAL directory",
                      c->from.wal);
     if (rc == RC_OK)
         rc = datadir_find_as(c->work, c->what->backup_wal_dir, c->from.layout == LAYOUT_ETCD,

@@ -144,17 +144,19 @@ int moat_doctor_tls(struct cli *cli)
     if (cli->args.n > 0)
         return cli_refuse(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
-        return cli_refuse(cli, "--write-out=%s: there are json and simple", format);
+        return cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
     if (flag_bool(flags, "server") && !flag_given(flags, "cert"))
         return cli_refuse(cli, "--server needs --cert, the server's certificate");
     if (!url && !flag_given(flags, "cert") && !flag_given(flags, "key") &&
         !flag_given(flags, "cacert") && !flag_given(flags, "crl"))
-        return cli_refuse(cli, "there is nothing to look at: give --endpoint, or files");
+        return cli_refuse(cli,
+                          "nothing to check: give --endpoint, --cert, --key, --cacert or --crl");
     if (url)
         client_endpoint_parse(slice_str(url), &to);
-    int status = url && !to.path && !*to.port && !flag_bool(flags, "server")
-                     ? cli_refuse(cli, "--endpoint=%s has no port: HOST:2379, for example", url)
-                     : examine(cli, &to);
+    int status =
+        url && !to.path && !*to.port && !flag_bool(flags, "server")
+            ? cli_refuse(cli, "--endpoint=%s has no port: use HOST:PORT, such as HOST:2379", url)
+            : examine(cli, &to);
     client_endpoint_fini(&to);
     return status;
 }

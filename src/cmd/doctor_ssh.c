@@ -71,7 +71,7 @@ static bool quote_note(const void *subject, struct doctor_words *words)
     const char *advice = advice_of(note->text);
     snprintf(words->got, sizeof(words->got), "%.*s", (int)(advice - note->text), note->text);
     snprintf(words->want, sizeof(words->want), "%s",
-             *advice ? advice + 2 : "correct it, or remove it");
+             *advice ? advice + 2 : "correct or remove the line");
     return true;
 }
 
@@ -79,10 +79,11 @@ static void report_notes(struct examination *e, const struct sshconf_notes *note
 {
     static const struct doctor_rule rules[] = {
         {"ssh-unusable", quote_note, "{got}",
-         "a bad setting stops the program, and a bad line of keys is skipped", "{want}",
+         "an invalid setting prevents startup, and an invalid key line is ignored", "{want}",
          TO(SSHCONF_DEAD)},
-        {"ssh-misleading", quote_note, "{got}", "a line should do what it seems to, and no harm",
-         "{want}", TO(SSHCONF_WARNING), true},
+        {"ssh-misleading", quote_note, "{got}",
+         "a configuration line should be safe and do what it appears to do", "{want}",
+         TO(SSHCONF_WARNING), true},
     };
     char where[SSHCONF_WHERE_MAX];
     for (const struct sshconf_note *n = notes->first; n; n = n->next)
@@ -177,7 +178,7 @@ static void try_logins(struct examination *e, struct sshconf_lines lines)
         struct err why = {0};
         if (sshconf_authorized_key(line, lines.at, false, &e->arena, &parsed, NULL) == RC_OK &&
             permit_keys_try_line(keys, attempt, line, &parsed, &why) != RC_OK)
-            sshconf_note(&e->notes, SSHCONF_DEAD, lines.at, "this line lets nobody in: %s",
+            sshconf_note(&e->notes, SSHCONF_DEAD, lines.at, "no key can log in with this line: %s",
                          why.text);
     }
     permit_keys_free(keys);
@@ -204,7 +205,7 @@ static void examine_keys(struct examination *e)
     for (struct slice line; sshconf_lines_next(&lines, &line);) {
         struct err why = {0};
         if (sshconf_authorized_key(line, lines.at, !e->for_hub, &e->arena, &c.key, &why) != RC_OK) {
-            sshconf_note(&e->notes, SSHCONF_DEAD, lines.at, "this line lets nobody in: %s",
+            sshconf_note(&e->notes, SSHCONF_DEAD, lines.at, "no key can log in with this line: %s",
                          why.text);
             continue;
         }
@@ -221,7 +222,8 @@ static void find_byte_order_mark(struct examination *e, const char *path)
     if (path && sshconf_files_read(&e->files, path, NULL, &text, NULL) == RC_OK &&
         slice_has_prefix(buf_slice(&text), SLICE_LIT("\xef\xbb\xbf")))
         sshconf_note(&e->notes, SSHCONF_DEAD, (struct sshconf_at){path, 1},
-                     "a byte-order mark spoils this line for OpenSSH: save the file without one");
+                     "OpenSSH cannot parse this line because it starts with a byte-order mark: "
+                     "save the file without one");
 }
 
 static void examine(struct examination *e)
@@ -248,11 +250,11 @@ static enum rc take_file(struct examination *e, const char *path, struct err *er
         kind++;
     if (kind == KINDS)
         return err_set(err, RC_INVALID,
-                       "the name of %s does not say what it is: put --sshd-config, "
+                       "cannot infer the type of %s from its name: put --sshd-config, "
                        "--authorized-keys, --ssh-config or --known-hosts before it",
                        path);
     if (e->paths[kind])
-        return err_set(err, RC_INVALID, "%s and %s are of one kind: give one at a time",
+        return err_set(err, RC_INVALID, "%s and %s are the same type of file: check one at a time",
                        e->paths[kind], path);
     e->paths[kind] = path;
     return RC_OK;
@@ -314,7 +316,7 @@ int moat_doctor_ssh(struct cli *cli)
     const char *home = user ? NULL : getenv("HOME"); /* NOLINT(concurrency-mt-unsafe) */
     struct err err = {0};
     if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
-        return cli_refuse(cli, "--write-out=%s: there are json and simple", format);
+        return cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
     if (take_arguments(&e, cli, &err) != RC_OK)
         return cli_refuse(cli, "%s", err.text);
     find_account(&e, user);
@@ -323,7 +325,8 @@ int moat_doctor_ssh(struct cli *cli)
     if (e.command && !e.paths[CLIENT])
         e.paths[CLIENT] = "/dev/null";
     if (!has_files(&e))
-        return cli_refuse(cli, "there is nothing to look at in the usual places: give files");
+        return cli_refuse(cli, "no SSH configuration files found in the default locations: specify "
+                               "the files to check");
     examine(&e);
     return moat_doctor_print(cli, &e.report);
 }

@@ -259,8 +259,8 @@ static int judge_target(const char *target)
     bool fine = major < 1000 && end == dot;
     unsigned minor = version_part(dot + 1, &end);
     if (!fine || minor == 1000 || *end)
-        return cli_fail(EXIT_BAD_ARGS, "failed to parse target version: \"%s\" is no version",
-                        target);
+        return cli_fail(EXIT_BAD_ARGS,
+                        "failed to parse target version: \"%s\" is not a valid version", target);
     if (major > 3 || (major == 3 && minor >= 5))
         return 0;
     return cli_fail(EXIT_BAD_ARGS, "target version \"%s\" not supported. Minimal \"3.5\"", target);
@@ -287,9 +287,10 @@ static int run_migrate(struct cli *cli)
     storage_close(storage);
     if (rc != RC_OK)
         return fail(&err, rc);
-    printf("Nothing to migrate: moat's data is the same for every version of etcd, %s among them.\n"
-           "Back to etcd itself leads a snapshot (etcdctl snapshot save).\n",
-           target);
+    printf(
+        "Nothing to migrate: moat uses the same data format for every etcd version, including %s.\n"
+        "To move the data back to etcd, use a snapshot (etcdctl snapshot save).\n",
+        target);
     return 0;
 }
 

@@ -21,8 +21,9 @@ int moat_gateway_start(struct cli *cli)
                                         .insecure = flag_bool(&cli->flags, "insecure-discovery"),
                                         .retry_ns = flag_duration(&cli->flags, "retry-delay")};
     if (*flags.ca && (!*domain || flags.insecure)) /* CVE-2020-15136 */
-        fprintf(stderr, "moat: warning: --trusted-ca-file only checks what --discovery-srv finds "
-                        "without --insecure-discovery: TLS is between clients and members\n");
+        fprintf(stderr, "moat: warning: --trusted-ca-file has no effect here: it only verifies "
+                        "endpoints found by --discovery-srv without --insecure-discovery; the "
+                        "gateway does not terminate TLS\n");
     if (gateway_run(&flags, &err) == RC_OK)
         return 0;
     fprintf(stderr, "moat: %s\n", err.text);

@@ -13,57 +13,77 @@
 #define TTL_S_MAX 9000000000 /* of a lease */
 
 const char grpc_proxy_about[] =
-    "Serves etcd's v3 API on behalf of a cluster of moat or etcd. Clients with equal watches\n"
-    "or leases cost the cluster what one does. See moat-grpc-proxy(1).";
+    "Proxies the etcd v3 API of a moat or etcd cluster. Identical watches and lease keep-alives\n"
+    "from many clients are combined into one. See moat-grpc-proxy(1).";
 
 const struct flag grpc_proxy_flags[GRPC_PROXY_FLAG_COUNT] = {
     {"advertise-client-url", FLAG_STRING, "127.0.0.1:23790",
-     "where clients reach this proxy, for MemberList; empty: list the cluster"},
-    {"allow-loose-key-permissions", FLAG_BOOL, NULL, "take a --key-file that all users can read"},
-    {"auto-tls", FLAG_BOOL, NULL, "make a certificate for clients, below --data-dir"},
-    {"cacert", FLAG_STRING, NULL, "file with the CAs of the cluster's certificates"},
-    {"cert", FLAG_STRING, NULL, "certificate file to show the cluster"},
-    {"cert-file", FLAG_STRING, NULL, "certificate file to show clients"},
-    {"client-crl-file", FLAG_STRING, NULL, "file with revocation lists, for clients"},
-    {"data-dir", FLAG_STRING, "default.proxy", "directory for what --auto-tls makes"},
-    {"debug", FLAG_BOOL, NULL, "log more"},
+     "proxy address that MemberList returns; if empty, it returns the cluster's members"},
+    {"allow-loose-key-permissions", FLAG_BOOL, NULL,
+     "accept a --key-file that is readable by all users"},
+    {"auto-tls", FLAG_BOOL, NULL, "serve TLS with a self-signed certificate, stored in --data-dir"},
+    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify the cluster's certificates"},
+    {"cert", FLAG_STRING, NULL, "client certificate file for connections to the cluster"},
+    {"cert-file", FLAG_STRING, NULL, "server certificate file for client connections"},
+    {"client-crl-file", FLAG_STRING, NULL,
+     "certificate revocation list (CRL) file for client certificates"},
+    {"data-dir", FLAG_STRING, "default.proxy",
+     "directory for the certificate and key that --auto-tls generates"},
+    {"debug", FLAG_BOOL, NULL, "enable debug logging"},
     {"dial-keepalive-time", FLAG_DURATION, "10s",
-     "silence after which the cluster is pinged, at least 10s; 0: never"},
-    {"dial-keepalive-timeout", FLAG_DURATION, "20s", "time for the answer to such a ping"},
-    {"discovery-srv", FLAG_STRING, NULL, "domain whose SRV records name the endpoints"},
-    {"discovery-srv-name", FLAG_STRING, NULL, "service name in these SRV records"},
+     "idle time before a keepalive ping to the cluster (at least 10s; 0 disables)"},
+    {"dial-keepalive-timeout", FLAG_DURATION, "20s",
+     "timeout for the cluster's reply to a keepalive ping"},
+    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints"},
+    {"discovery-srv-name", FLAG_STRING, NULL,
+     "suffix of the service name to look up in DNS SRV records"},
     {"discovery-srv-require-domain", FLAG_BOOL, "true",
-     "certificates must be valid for that domain; false: only without --cacert"},
-    {"enable-pprof", FLAG_BOOL, NULL, "etcd's; changes nothing"},
-    {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "addresses of the cluster's members, by commas"},
+     "require server certificates valid for the SRV domain (false applies only with --cacert)"},
+    {"enable-pprof", FLAG_BOOL, NULL, "ignored; accepted for compatibility with etcd"},
+    {"endpoints", FLAG_STRINGS, "127.0.0.1:2379",
+     "comma-separated addresses of the cluster's members"},
     {"endpoints-auto-sync-interval", FLAG_DURATION, NULL,
-     "time between questions for the cluster's members; 0: never"},
-    {"experimental-enable-grpc-logging", FLAG_BOOL, NULL, "log each call that is passed on"},
-    {"experimental-leasing-prefix", FLAG_STRING, NULL, "etcd's; is refused"},
+     "interval for updating the endpoints from the member list (0 disables)"},
+    {"experimental-enable-grpc-logging", FLAG_BOOL, NULL, "log every proxied gRPC call"},
+    {"experimental-leasing-prefix", FLAG_STRING, NULL,
+     "not supported; the proxy does not start if this etcd flag is set"},
     {"experimental-serializable-ordering", FLAG_BOOL, NULL,
-     "never answer a read with an older revision than one before"},
-    {"grpc-keepalive-interval", FLAG_DURATION, "2h", "silence after which a client is pinged"},
-    {"grpc-keepalive-min-time", FLAG_DURATION, "5s", "least time between a client's pings"},
-    {"grpc-keepalive-timeout", FLAG_DURATION, "20s", "time for a client's answer to a ping"},
-    {"insecure-discovery", FLAG_BOOL, NULL, "take SRV records of plaintext endpoints"},
-    {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not check the cluster's certificates"},
-    {"key", FLAG_STRING, NULL, "key file of --cert"},
-    {"key-file", FLAG_STRING, NULL, "key file of --cert-file"},
-    {"listen-addr", FLAG_STRING, "127.0.0.1:23790", "address and port for clients"},
-    {"listen-cipher-suites", FLAG_STRINGS, NULL, "cipher suites of TLS 1.2 for clients, by commas"},
-    {"max-concurrent-streams", FLAG_UINT, "4294967295", "calls at once on a client's connection"},
-    {"max-recv-bytes", FLAG_INT, "2147483647", "largest message to take from the cluster"},
-    {"max-send-bytes", FLAG_INT, "1572864", "largest message to send to the cluster"},
-    {"metrics-addr", FLAG_STRING, NULL, "URL of a further listener, for health and metrics alone"},
-    {"namespace", FLAG_STRING, NULL, "prefix for all keys of clients"},
-    {"permit-without-stream", FLAG_BOOL, NULL, "etcd's; changes nothing"},
-    {"resolver-prefix", FLAG_STRING, NULL, "key prefix below which the proxies register"},
-    {"resolver-ttl", FLAG_INT, NULL, "seconds that a dead proxy stays registered"},
-    {"self-signed-cert-validity", FLAG_UINT, "1", "years of the certificate of --auto-tls"},
-    {"tls-max-version", FLAG_STRING, NULL, "newest version for clients: TLS1.2, TLS1.3"},
-    {"tls-min-version", FLAG_STRING, "TLS1.2", "oldest version for clients: TLS1.2, TLS1.3"},
+     "never answer a read with an older revision than an earlier read"},
+    {"grpc-keepalive-interval", FLAG_DURATION, "2h",
+     "idle time before a keepalive ping to a client"},
+    {"grpc-keepalive-min-time", FLAG_DURATION, "5s",
+     "minimum allowed interval between a client's keepalive pings"},
+    {"grpc-keepalive-timeout", FLAG_DURATION, "20s",
+     "timeout for a client's reply to a keepalive ping"},
+    {"insecure-discovery", FLAG_BOOL, NULL,
+     "accept SRV records that point to endpoints without TLS"},
+    {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not verify the cluster's certificates"},
+    {"key", FLAG_STRING, NULL, "private key file for --cert"},
+    {"key-file", FLAG_STRING, NULL, "private key file for --cert-file"},
+    {"listen-addr", FLAG_STRING, "127.0.0.1:23790", "address to accept client connections on"},
+    {"listen-cipher-suites", FLAG_STRINGS, NULL,
+     "comma-separated TLS 1.2 cipher suites for client connections"},
+    {"max-concurrent-streams", FLAG_UINT, "4294967295",
+     "maximum number of concurrent calls per client connection"},
+    {"max-recv-bytes", FLAG_INT, "2147483647",
+     "maximum size in bytes of a message from the cluster"},
+    {"max-send-bytes", FLAG_INT, "1572864", "maximum size in bytes of a message to the cluster"},
+    {"metrics-addr", FLAG_STRING, NULL,
+     "URL of an additional listener that serves only health and metrics"},
+    {"namespace", FLAG_STRING, NULL, "prefix added to every key in client requests"},
+    {"permit-without-stream", FLAG_BOOL, NULL, "ignored; accepted for compatibility with etcd"},
+    {"resolver-prefix", FLAG_STRING, NULL,
+     "key prefix under which proxies register their addresses"},
+    {"resolver-ttl", FLAG_INT, NULL,
+     "TTL in seconds of the proxy's registration under --resolver-prefix"},
+    {"self-signed-cert-validity", FLAG_UINT, "1",
+     "validity period in years of the --auto-tls certificate"},
+    {"tls-max-version", FLAG_STRING, NULL,
+     "maximum TLS version for client connections: TLS1.2, TLS1.3"},
+    {"tls-min-version", FLAG_STRING, "TLS1.2",
+     "minimum TLS version for client connections: TLS1.2, TLS1.3"},
     {"trusted-ca-file", FLAG_STRING, NULL,
-     "file with the CAs of clients; each must show a certificate"},
+     "CA bundle used to verify client certificates; enables mutual TLS"},
 };
 
 static bool has(const struct flag_values *flags, const char *name)
@@ -83,17 +103,21 @@ static enum rc check_flags(const struct flag_values *flags, struct err *err)
     struct err why = {0};
     if (has(flags, "resolver-prefix") && (ttl < 1 || ttl > TTL_S_MAX))
         return err_set(err, RC_INVALID,
-                       "invalid resolver-ttl %" PRId64 ": --resolver-prefix needs its seconds",
+                       "invalid resolver-ttl %" PRId64
+                       ": --resolver-prefix requires a positive --resolver-ttl",
                        ttl);
     if (!has(flags, "resolver-prefix") && ttl > 0)
-        return err_set(err, RC_INVALID, "invalid resolver-prefix \"\": --resolver-ttl needs one");
-    if (has(flags, "resolver-prefix") && !has(flags, "advertise-client-url"))
         return err_set(err, RC_INVALID,
-                       "invalid advertise-client-url \"\": --resolver-prefix needs one");
+                       "invalid resolver-prefix \"\": --resolver-ttl requires --resolver-prefix");
+    if (has(flags, "resolver-prefix") && !has(flags, "advertise-client-url"))
+        return err_set(
+            err, RC_INVALID,
+            "invalid advertise-client-url \"\": --resolver-prefix requires --advertise-client-url");
     if (has(flags, "experimental-leasing-prefix"))
-        return err_set(err, RC_UNSUPPORTED,
-                       "--experimental-leasing-prefix is not supported: take it away from all "
-                       "proxies, since leased keys are right only if every writer follows it");
+        return err_set(
+            err, RC_UNSUPPORTED,
+            "--experimental-leasing-prefix is not supported: remove it from all proxies, because "
+            "leased keys are consistent only if every writer uses leasing");
     if (has(flags, "cert") != has(flags, "key"))
         return err_set(err, RC_INVALID,
                        "KeyFile and CertFile must both be present[key: %s, cert: %s]: give --cert "
@@ -101,8 +125,8 @@ static enum rc check_flags(const struct flag_values *flags, struct err *err)
                        flag_string(flags, "key"), flag_string(flags, "cert"));
     if (has(flags, "client-crl-file") && !has(flags, "trusted-ca-file"))
         return err_set(err, RC_INVALID,
-                       "--client-crl-file needs --trusted-ca-file: without it no client shows a "
-                       "certificate");
+                       "--client-crl-file needs --trusted-ca-file: without it, clients are not "
+                       "asked for a certificate");
     if (text_check(slice_str(flag_string(flags, "namespace")), &why) != RC_OK)
         return err_set(err, RC_INVALID, "--namespace: %s", why.text);
     return RC_OK;
@@ -190,7 +214,8 @@ static enum rc load_conf(const struct flag_values *flags, struct conf *out, stru
     char *words[GRPC_PROXY_FLAG_COUNT];
     enum conf_action action;
     if (strstr(address, "://")) {
-        err_set(err, RC_INVALID, "--listen-addr %s: write it without a scheme", address);
+        err_set(err, RC_INVALID, "invalid --listen-addr %s: use HOST:PORT without a URL scheme",
+                address);
         return RC_INVALID;
     }
     enum rc rc = check_url("listen-addr", url, err);
@@ -227,8 +252,8 @@ static enum rc discover(const struct flag_values *flags, struct arena *arena,
     out->n = kept;
     if (rc == RC_OK && kept == 0 && !flag_changed(flags, "endpoints"))
         return err_set(err, RC_NOT_FOUND,
-                       "the SRV records of %s name no endpoint with TLS: add those of "
-                       "_etcd-client-ssl._tcp, or give --insecure-discovery",
+                       "the SRV records of %s list no TLS endpoint: add _etcd-client-ssl._tcp "
+                       "records, or use --insecure-discovery",
                        domain.name);
     return rc;
 }
@@ -245,7 +270,9 @@ static enum rc find_endpoints(const struct flag_values *flags, struct arena *are
         out->v[out->n] = text_trim(slice_str(given->list[i]));
         out->n += out->v[out->n].n > 0;
     }
-    return out->n > 0 ? RC_OK : err_set(err, RC_INVALID, "--endpoints names no member");
+    return out->n > 0
+               ? RC_OK
+               : err_set(err, RC_INVALID, "--endpoints is empty: give at least one member address");
 }
 
 /* The default would send the clients of a proxy that listens elsewhere to nobody. */
@@ -303,8 +330,9 @@ int moat_grpc_proxy(struct cli *cli)
     struct grpc_proxy_setup setup = {.conf = &conf};
     struct err err = {0};
     if (cli->args.n > 0)
-        return cli_refuse(cli, "\"%s\" is not a flag; several endpoints are joined by commas",
-                          cli->args.v[0]);
+        return cli_refuse(
+            cli, "unexpected argument \"%s\"; separate multiple endpoints with commas, not spaces",
+            cli->args.v[0]);
     enum rc rc = check_flags(flags, &err);
     if (rc == RC_OK)
         rc = load_conf(flags, &conf, &err);

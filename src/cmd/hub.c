@@ -126,7 +126,7 @@ static int parse(const struct cli *cli, struct line *l)
     if (optind < argc)
         return cli_unknown_command(cli, argv[optind]);
     if (l->connection && !l->print)
-        return cli_refuse(cli, "-C says what -T is to print; give both");
+        return cli_refuse(cli, "-C can only be used with -T");
     args->options = all_of(&l->settings, &args->n_options);
     args->ports = all_of(&l->ports, &args->n_ports);
     args->host_keys = all_of(&l->host_keys, &args->n_host_keys);
@@ -177,7 +177,7 @@ int moat_hub_connect(struct cli *cli)
     AUTO(hub_options_fini) struct hub_options opt = hub_options_of(cli);
     struct err err = {0};
     if (cli->args.n != 1)
-        return cli_refuse(cli, "name one endpoint, such as tun/localhost:8001");
+        return cli_refuse(cli, "expected one endpoint, such as tun/localhost:8001");
     return hub_admin_connect(opt.control, cli->args.v[0], &err) == RC_OK
                ? 0
                : cli_fail(1, "%s", err.text);
@@ -196,11 +196,12 @@ static int ask(const struct cli *cli, const char *verb, const char *name)
 int moat_hub_release(struct cli *cli)
 {
     if (cli->args.n != 1)
-        return cli_refuse(cli, "name one endpoint, such as tun/localhost:8001");
+        return cli_refuse(cli, "expected one endpoint, such as tun/localhost:8001");
     return ask(cli, "release", cli->args.v[0]);
 }
 
 int moat_hub_status(struct cli *cli)
 {
-    return cli->args.n == 0 ? ask(cli, "status", "") : cli_refuse(cli, "it takes no arguments");
+    return cli->args.n == 0 ? ask(cli, "status", "")
+                            : cli_refuse(cli, "hub status accepts no arguments");
 }

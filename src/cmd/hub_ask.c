@@ -95,13 +95,17 @@ static void ask_hub(struct inquiry *q, bool hub_is_expected)
     enum rc rc = hub_admin_settings(q->opt.control, &q->opt.arena, &q->running, &err);
     q->hub_runs = rc == RC_OK || rc == RC_INVALID; /* an older hub does not know the request */
     if (rc == RC_INVALID && !q->opt.policy)
-        fputs("The running hub is too old to report its policy. If it has one, add --policy.\n",
+        fputs("The running hub is too old to report its policy. If it uses a policy file, add "
+              "--policy.\n",
               stderr);
     else if (!q->hub_runs && (rc != RC_NOT_FOUND || hub_is_expected))
-        fprintf(stderr, "The answer is from the files alone: %s\n", err.text);
+        fprintf(stderr,
+                "Cannot query the running hub, so only its configuration files are used: %s\n",
+                err.text);
     else if (!q->hub_runs && !q->opt.policy && !q->checks && !args->strict)
         fprintf(stderr,
-                "No hub runs at %s, and no policy was given. If the hub has one, add --policy.\n",
+                "No hub is running at %s, and no policy was given. If the hub uses a policy file, "
+                "add --policy.\n",
                 q->opt.control);
     if (rc != RC_OK)
         return;
@@ -128,8 +132,8 @@ static enum rc load_policy(struct inquiry *q, struct sshconf_files *files)
     enum rc rc = permit_policy_read(files, path, &q->policy, &q->err);
     if (rc == RC_OK && q->hub_runs && !q->checks && !slice_eq(q->policy.text, hub->policy_text))
         fprintf(stderr,
-                "The answer is for %s, which differs from the running hub's policy. To ask about "
-                "that policy, leave out --policy.\n",
+                "The result is based on %s, which differs from the running hub's policy. To use "
+                "the running hub's policy, omit --policy.\n",
                 path);
     return rc;
 }
@@ -142,7 +146,9 @@ static void add_held(struct inquiry *q)
     size_t n = 0;
     enum rc rc = hub_admin_endpoints(q->opt.control, &arena, &all, &n, &err);
     if (rc != RC_OK)
-        fprintf(stderr, "The answer is from the files alone: %s\n", err.text);
+        fprintf(stderr,
+                "Cannot query the running hub, so only its configuration files are used: %s\n",
+                err.text);
     q->survey.hub_runs = rc == RC_OK;
     for (size_t i = 0; i < n; i++)
         permit_survey_add_held(&q->survey, &all[i]);
@@ -153,7 +159,7 @@ static enum rc load(const struct cli *cli, struct slice certificate, struct inqu
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     const char *from = flag_given(&cli->flags, "from");
     if (from && !ip_is_address(from))
-        return err_set(&q->err, RC_INVALID, "--from takes an IP address, and not \"%s\"", from);
+        return err_set(&q->err, RC_INVALID, "--from must be an IP address, not \"%s\"", from);
     q->opt = hub_options_of(cli);
     take_settings(flag_strings(&cli->flags, "option"), &q->opt);
     ask_hub(q, flag_changed(&cli->flags, "control") || flag_changed(&cli->flags, "state-dir"));
@@ -212,7 +218,8 @@ int moat_hub_check(struct cli *cli)
     size_t counts[SSHCONF_WEIGHTS] = {0};
     size_t keys = 0;
     if (cli->args.n > 0)
-        return cli_refuse(cli, "name the files with -f and --policy");
+        return cli_refuse(cli,
+                          "hub check accepts no arguments: specify the files with -f and --policy");
     if (load(cli, (struct slice){0}, &q) != RC_OK || hub_check_host_keys(q.server, &q.err) != RC_OK)
         return fail_check(&q);
     struct sshconf_at at;
@@ -258,7 +265,7 @@ static enum rc find_target(struct inquiry *q, const char *text, struct target *t
         t->name = endpoint;
     else if (t->account[0])
         return err_set(&q->err, RC_INVALID,
-                       "an endpoint is ACCOUNT/localhost:PORT or ACCOUNT/unix:/PATH");
+                       "invalid endpoint: expected ACCOUNT/localhost:PORT or ACCOUNT/unix:/PATH");
     if (t->account[0])
         permit_survey_place(&q->survey, t->account, &t->name);
     return RC_OK;
@@ -280,7 +287,7 @@ static void note_absence(const struct permit_survey *s, const struct permit_endp
     size_t n = strlen(v->text);
     for (const struct permit_survey_place *p = s->places; p; p = p->next)
         if (&p->is == e && !p->held)
-            snprintf(v->text + n, sizeof(v->text) - n, "; its owner is not connected");
+            snprintf(v->text + n, sizeof(v->text) - n, "; the endpoint's owner is not connected");
 }
 
 /* Where the name is an endpoint's, the question is about that: the right to a real port of the same
@@ -300,12 +307,11 @@ static struct permit_verdict judge(const struct permit_survey *s,
         if (permit_survey_reaches(s, key, p, &v))
             return v;
     o.verdict.allowed = !t->account[0] && o.dials && !o.shuns_published;
-    snprintf(
-        o.verdict.text, sizeof(o.verdict.text),
-        "this %s the endpoint %s: for that, add grants: [{endpoint: '%s', to: 'key:%s'}] to the "
-        "policy",
-        o.dials ? "would lead to a real service there, but not to" : "does not open", first->label,
-        first->label, key->login.fingerprint);
+    snprintf(o.verdict.text, sizeof(o.verdict.text),
+             "this key %s the endpoint %s: to allow that, add grants: [{endpoint: '%s', to: "
+             "'key:%s'}] to the policy",
+             o.dials ? "would reach a real service at this address, not" : "may not connect to",
+             first->label, first->label, key->login.fingerprint);
     return o.verdict;
 }
 
@@ -340,7 +346,9 @@ static void add_answer(const struct permit_survey_key *k, const struct permit_ve
                sshconf_where(v->at, where), v->rule, v->text, k->login.fingerprint, k->name,
                k->login.account);
     if (v->allowed && k->login.options.cert_authority && !k->offered)
-        buf_append_str(out, "This applies to the certificates of this CA, not to its own key.\n");
+        buf_append_str(
+            out,
+            "This result applies to certificates signed by this CA, not to the CA key itself.\n");
 }
 
 /* A refusal without the account's name. */
@@ -377,7 +385,7 @@ static void add_shut_out(const struct permit_survey *s, const struct permit_surv
         if (alike < 2)
             add_answer(k, &o.verdict, out);
         else
-            buf_printf(out, "refused %s no login to %zu other accounts (%.*s%s): %s\n",
+            buf_printf(out, "refused %s login denied for %zu other accounts (%.*s%s): %s\n",
                        sshconf_where(k->refused_at, where), alike, (int)names.n,
                        (const char *)names.p, alike > NAMES_SHOWN ? ", ..." : "", cause_of(k));
     }
@@ -394,7 +402,8 @@ int moat_hub_explain(struct cli *cli)
     struct ssh_key key;
     char fingerprint[SSH_FINGERPRINT_MAX];
     if (cli->args.n != 2)
-        return cli_refuse(cli, "name a key and a place, as in: id_ed25519.pub localhost:8001");
+        return cli_refuse(cli,
+                          "expected a key and an address, such as: id_ed25519.pub localhost:8001");
     const char *word = cli->args.v[0];
     word += strncmp(word, "key:", 4) == 0 ? 4 : 0;
     read_key(word, &blob);
@@ -418,10 +427,10 @@ int moat_hub_explain(struct cli *cli)
         struct sshconf_at at = q.server->rules.authorized_keys_file.at;
         const char *config = q.opt.args.file ? q.opt.args.file : SSHCONF_SERVER_FILE;
         char quoted[TEXT_QUOTED_MAX];
-        printf(
-            "refused %s:%u AuthorizedKeysFile\nno line lets %s in. Name a key by its fingerprint, "
-            "file, line or comment; \"moat hub check\" shows lines that are dead\n",
-            at.line ? at.file : config, at.line, text_quote(slice_str(word), quoted));
+        printf("refused %s:%u AuthorizedKeysFile\n"
+               "no authorized_keys line matches %s. Specify the key by fingerprint, file, public "
+               "key line or comment; \"moat hub check\" lists unusable lines\n",
+               at.line ? at.file : config, at.line, text_quote(slice_str(word), quoted));
     }
     AUTO(buf_fini) struct buf out = {0};
     buf_append_slice(&out, buf_slice(&allowed));
@@ -459,7 +468,8 @@ int moat_hub_who_can(struct cli *cli)
     AUTO(buf_fini) struct buf out = {0};
     struct target target = {0};
     if (cli->args.n != 2 || strcmp(cli->args.v[0], "reach") != 0)
-        return cli_refuse(cli, "ask as in: who-can reach tun/localhost:8001");
+        return cli_refuse(
+            cli, "expected `reach` and an endpoint, such as: who-can reach tun/localhost:8001");
     if (load(cli, (struct slice){0}, &q) != RC_OK ||
         find_target(&q, cli->args.v[1], &target) != RC_OK)
         return cli_fail(TROUBLE, "%s", q.err.text);
@@ -467,8 +477,8 @@ int moat_hub_who_can(struct cli *cli)
         add_line(&q.survey, k, &target, &out);
     print(&out);
     if (!target.account[0] && !q.opt.args.strict && find_endpoint(&target, q.survey.places))
-        fputs("This is an endpoint's name. For keys that reach a real service there by a wildcard "
-              "or PermitOpen, see \"moat hub graph\".\n",
+        fputs("This address is the name of a hub endpoint. For keys that reach a real service at "
+              "the same address through a wildcard or PermitOpen, see \"moat hub graph\".\n",
               stderr);
     return YES;
 }
@@ -479,7 +489,8 @@ int moat_hub_graph(struct cli *cli)
     AUTO(buf_fini) struct buf out = {0};
     const char *format = flag_bool(&cli->flags, "svg") ? "svg" : flag_string(&cli->flags, "format");
     if (cli->args.n > 0 || (strcmp(format, "svg") != 0 && strcmp(format, "text") != 0))
-        return cli_refuse(cli, "the graph goes to standard output, with --format text or svg");
+        return cli_refuse(cli, "hub graph accepts no arguments and writes to standard output; "
+                               "--format must be text or svg");
     if (load(cli, (struct slice){0}, &q) != RC_OK)
         return cli_fail(TROUBLE, "%s", q.err.text);
     if (strcmp(format, "svg") == 0)

@@ -16,8 +16,10 @@ static int read_log(const struct cli *cli, bool shows)
     FILE *file = fopen(r.path, "re");
     bool readable = file && audit_read(&r, file);
     if (!readable)
-        fprintf(stderr, "cannot read %s: %s; name the audit log, or the hub's -f or --state-dir\n",
-                r.path, strerrordesc_np(errno));
+        fprintf(
+            stderr,
+            "cannot read %s: %s; give the path of the audit log, or the hub's -f or --state-dir\n",
+            r.path, strerrordesc_np(errno));
     if (file)
         fclose(file);
     if (!readable || r.damaged > 0)

@@ -29,7 +29,7 @@ enum rc import_bump(const struct flag_values *flags, struct restore_options *opt
                        mark ? "--mark-compacted cannot be used without --bump-revision"
                             : "--mark-compacted required if --bump-revision > 0");
     if (bump && flag_uint(flags, "bump-revision") > INT64_MAX)
-        return err_set(err, RC_LIMIT, "--bump-revision is more than there are revisions");
+        return err_set(err, RC_LIMIT, "--bump-revision exceeds the largest possible revision");
     opt->import.bump_revision = bump ? flag_uint(flags, "bump-revision") : 0;
     return RC_OK;
 }
@@ -48,7 +48,8 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
     bool talk = isatty(STDERR_FILENO);
     enum rc rc = conf_load(argc, argv, environ, &conf, &action, err);
     if (rc == RC_OK && action != CONF_RUN)
-        rc = err_set(err, RC_MALFORMED, "that flag is not for importing");
+        rc = err_set(err, RC_MALFORMED,
+                     "a server flag such as --help or --version cannot be used with moat import");
     if (talk)
         opt->import.progress = show_progress;
     bool converts = rc == RC_OK && opt->may_convert && convert_is_meant(conf.data_dir, opt->path);
@@ -98,7 +99,8 @@ int moat_import(struct cli *cli)
     bool v2 = flag_bool(flags, "v2");
     const char *stray = first_given(flags, v2 ? only_v3 : only_v2);
     if (stray)
-        return cli_refuse(cli, "--%s %s --v2", stray, v2 ? "cannot be used with" : "belongs to");
+        return cli_refuse(cli, "--%s %s --v2", stray,
+                          v2 ? "cannot be used with" : "can only be used with");
     if (v2)
         return import_v2(cli);
     enum rc rc = import_bump(flags, &opt, &err);

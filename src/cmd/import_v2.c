@@ -104,7 +104,7 @@ static enum rc failed(struct copying *c, const struct side *s, enum rc rc, struc
     if (*client_v2_explanation(s->client))
         advice = explained;
     else if (rc == RC_MALFORMED)
-        advice = "; does it run with --enable-v2?";
+        advice = "; check that the server runs with --enable-v2";
     else if (f->code == CLIENT_V2_UNAUTHORIZED)
         advice =
             s == &c->to ? "; give --to-user root:PASSWORD" : "; give --from-user root:PASSWORD";
@@ -193,11 +193,11 @@ static enum rc check_destination(struct copying *c)
         const struct client_v2_node *source = find(&c->from, there);
         if (!source || source->dir != there->dir || !slice_eq(source->value, there->value))
             return err_set(c->err, RC_EXISTS,
-                           "%s has %s, which %s %s; nothing was copied: remove that, or import "
-                           "into an empty v2 store",
+                           "%s already contains %s, which %s %s; nothing was copied: remove that "
+                           "key, or import into an empty v2 store",
                            c->server.url ? c->conf.data_dir : c->to.urls,
                            text_quote(there->key, quoted), c->from.urls,
-                           source ? "has with other content" : "has not");
+                           source ? "has with different content" : "does not have");
     }
     return RC_OK;
 }
@@ -318,13 +318,14 @@ static enum rc prepare_server(struct copying *c, const struct flag_args *args)
     enum conf_action action = CONF_RUN;
     enum rc rc = conf_load((int)args->n, args->v, environ, &c->conf, &action, c->err);
     if (rc == RC_OK && action != CONF_RUN)
-        return err_set(c->err, RC_MALFORMED, "that flag is not for importing");
+        return err_set(c->err, RC_MALFORMED,
+                       "a server flag such as --help or --version cannot be used with moat import");
     if (rc == RC_OK &&
         (c->conf.member_count > 1 || c->conf.seeds.n > 0 || conf_discovers(&c->conf) ||
          c->conf.initial_cluster_state == CONF_CLUSTER_EXISTING))
         return err_set(c->err, RC_INVALID,
-                       "one member of several cannot take keys alone: start the cluster, and name "
-                       "it with --to URL");
+                       "cannot import v2 keys into the data directory of one member of a "
+                       "multi-member cluster: start the cluster, and use --to URL");
     return rc == RC_OK ? stand_in_open(&c->server, &c->conf, c->err) : rc;
 }
 
@@ -337,15 +338,15 @@ static enum rc await_server(struct copying *c)
     while (get(&c->to, "/", false, &e) == RC_CLOSED) {
         if (!stand_in_is_alive(&c->server))
             return err_set(c->err, RC_IO,
-                           "no server starts on %s; if one runs there, name it with "
-                           "--to URL",
+                           "cannot start a temporary server on %s; if a server is already running "
+                           "there, use --to URL",
                            c->conf.data_dir);
         if (c->to.failure.unreachable)
             deadline_ns = client_deadline(IMPORT_V2_START_MS);
         if (client_now_ns() >= deadline_ns)
             return err_set(c->err, RC_TIMEOUT,
-                           "%s is of one member of several: start the cluster, and name it with "
-                           "--to URL",
+                           "%s belongs to one member of a multi-member cluster: start the cluster, "
+                           "and use --to URL",
                            c->conf.data_dir);
         for (uint64_t until = client_deadline(POLL_MS); client_now_ns() < until;)
             (void)client_loop_wait(&c->to.loop, until, -1);
@@ -393,20 +394,21 @@ static void report(const struct copying *c, uint64_t index_now)
                 examples[k] = n->key;
     }
     printf("imported the v2 store of %s at index %" PRIu64
-           ": %zu keys, %zu directories; %zu with a "
-           "TTL\nnot copied, since HTTP does not show them: names that begin with _ (unless "
-           "--v2-hidden names them), users and roles, indexes, history\n",
+           ": %zu keys, %zu directories; %zu with a TTL\n"
+           "not copied, because the v2 API does not expose them: names that begin with _ (unless "
+           "listed in --v2-hidden), users and roles, indexes, history\n",
            c->from.urls, c->from.index, c->from.n - dirs - c->expired, dirs, timed - c->expired);
     fflush(stdout);
     warn(counts[0], examples[0],
-         "were made in order: new ones sort before them, and may meet their names; empty such "
-         "queues before you add to them");
+         "are in-order keys: new in-order keys will sort before them and may collide with them; "
+         "empty these queues before you add to them");
     warn(counts[1], examples[1],
-         "have U+FFFD, which the v2 API sends in the place of bytes that are not UTF-8");
+         "contain U+FFFD, which the v2 API substitutes for bytes that are not valid UTF-8");
     if (index_now != c->from.index)
         fprintf(stderr,
-                "warning: %s has changed meanwhile (index %" PRIu64 "), and that is not in the "
-                "copy: unless keys have only expired, stop its writers, and import anew\n",
+                "warning: %s changed during the import (now at index %" PRIu64
+                "), and the copy lacks those changes: unless keys only expired, stop all writes to "
+                "it and import again\n",
                 c->from.urls, index_now);
 }
 
@@ -441,7 +443,8 @@ static enum rc write_copy(struct copying *c, const char *urls)
     if (rc == RC_OK)
         rc = write_all(c, write_time);
     if (rc != RC_OK)
-        fprintf(stderr, "moat: the copy is not complete; the same command goes on with it\n");
+        fprintf(stderr,
+                "moat: the import is incomplete; run the same command again to resume it\n");
     return rc == RC_OK ? read_index(c, &c->to, &c->to.index) : rc;
 }
 
@@ -452,7 +455,9 @@ int import_v2(struct cli *cli)
     struct copying c = {.flags = &cli->flags, .err = &err};
     uint64_t index_now = 0;
     if (to && cli->args.n > 0)
-        return cli_refuse(cli, "%s is for a data directory, and --to names a running server",
+        return cli_refuse(cli,
+                          "%s applies to a data directory and cannot be used with --to, which "
+                          "imports into a running server",
                           cli->args.v[0]);
     enum rc rc = to ? RC_OK : prepare_server(&c, &cli->args);
     int failure = rc == RC_MALFORMED ? 2 : 1;

@@ -30,7 +30,7 @@ static bool opens_anything(const void *subject, struct doctor_words *words)
 {
     const struct leaks_case *c = subject;
     if (c->rules->allow_stream_local_forwarding.value & SSHCONF_ALLOW_LOCAL)
-        snprintf(words->got, sizeof(words->got), ", and any socket that its account may use");
+        snprintf(words->got, sizeof(words->got), ", and any Unix socket that its account may use");
     return finds(c,
                  c->rules->allow_tcp_forwarding.value & SSHCONF_ALLOW_LOCAL &&
                      !limits(&c->key.options.open) && !limits(&c->rules->permit_open),
@@ -67,8 +67,8 @@ static bool binds_any_socket(const void *subject, struct doctor_words *words)
 
 static const struct doctor_rule rules[] = {
     {"ssh-leak-shell", has_shell,
-     "{who} still gets a shell, and from there reaches every port, a neighbour's too",
-     "limits on forwarding do not hold for commands",
+     "{who} still gets a shell, from which it can reach every port, including other keys' tunnels",
+     "forwarding restrictions do not apply to commands",
      "add command=\"echo 'Port forwarding only'\" to the key, or a ForceCommand to sshd_config", 1,
      true},
     {"ssh-leak-open", opens_anything, "{who} can still reach any host's port with -L{got}",
@@ -77,15 +77,17 @@ static const struct doctor_rule rules[] = {
      "\"AllowTcpForwarding remote\" to sshd_config",
      1, true},
     {"ssh-leak-listen", takes_any_port,
-     "{who} can still listen on any port with -R, and take a neighbour's once that one drops",
+     "{who} can still listen on any port with -R, and take over another key's port when that key "
+     "disconnects",
      "only permitlisten, PermitListen and AllowTcpForwarding limit remote forwards",
      "add permitlisten=\"PORT\" to the key (255.255.255.255:9 for none), or "
      "\"AllowTcpForwarding local\" to sshd_config",
      1, true},
     {"ssh-leak-shared-port", shares_ports,
-     "{who} can take each port of PermitListen, a neighbour's too once that one drops",
-     "in sshd a port belongs to whoever asks first", "give each key a permitlisten of its own", 1,
-     true},
+     "{who} can listen on every PermitListen port, including another key's when that key "
+     "disconnects",
+     "sshd gives a port to the first client that requests it",
+     "give each key its own permitlisten option", 1, true},
     {"ssh-leak-socket", binds_any_socket,
      "{who} can still listen with -R on any socket that its account may bind",
      "permitlisten and PermitListen do not limit Unix sockets",

@@ -50,7 +50,7 @@ static enum rc take_part(struct live *v, struct slice message, int fd)
     if (rc == RC_OK && v->talk)
         fprintf(stderr, "\rsnapshot: %" PRIu64 " MiB left   ", part.remaining_bytes >> 20);
     arena_fini(&arena);
-    return rc == RC_OK ? RC_OK : err_set(v->err, rc, "cannot keep the snapshot: %s", rc_text(rc));
+    return rc == RC_OK ? RC_OK : err_set(v->err, rc, "cannot save the snapshot: %s", rc_text(rc));
 }
 
 static enum rc receive(struct live *v, int fd)
@@ -100,8 +100,8 @@ static void report(const struct live *v)
     int64_t revision = follow_revision(v->follow);
     int64_t behind = v->source > revision ? v->source - revision : 0;
     if (v->remote.lost.rc != RC_OK) {
-        fprintf(stderr, "%srevision %" PRId64 ", and no news: %s%s", v->talk ? "\r" : "", revision,
-                v->remote.lost.text, v->talk ? "   " : "\n");
+        fprintf(stderr, "%srevision %" PRId64 ", source unreachable: %s%s", v->talk ? "\r" : "",
+                revision, v->remote.lost.text, v->talk ? "   " : "\n");
         return;
     }
     fprintf(stderr,
@@ -129,7 +129,7 @@ static enum rc take_events(struct live *v, const struct pb_watch_response *r)
     if (r->canceled || r->compact_revision != 0) {
         struct buf why = {0};
         client_watch_reason(r, &why);
-        err_set(v->err, RC_CORRUPT, "%s: %.*s; begin again with an empty data directory",
+        err_set(v->err, RC_CORRUPT, "%s: %.*s; import again into an empty data directory",
                 v->opt->from, (int)why.n, why.n ? (const char *)why.p : "");
         buf_fini(&why);
         return RC_CORRUPT;
@@ -153,7 +153,8 @@ static enum rc follow_until(struct live *v, int64_t revision)
             err_set(v->err, rc, "%s: stopped at revision %" PRId64 " of %" PRId64, v->opt->from,
                     follow_revision(v->follow), revision);
         else
-            err_set(v->err, rc, "%s: the watch is over", v->opt->from);
+            err_set(v->err, rc, "%s: the watch on the source server ended unexpectedly",
+                    v->opt->from);
         arena_fini(&arena);
         rc = rc == RC_OK ? v->rc : rc;
     }
@@ -257,7 +258,7 @@ static enum rc follow_stored(struct live *v, struct import_result *out)
         out->leases = v->leases;
     }
     if (rc == RC_OK && storage_sync(storage) != RC_OK)
-        rc = err_set(v->err, RC_IO, "cannot make the data durable");
+        rc = err_set(v->err, RC_IO, "cannot sync the imported data to disk");
     follow_close(v->follow);
     storage_close(storage);
     io_loop_free(loop);
@@ -281,7 +282,8 @@ enum rc live_import(int argc, char *const *argv, const struct live_options *opt,
     enum conf_action action = CONF_RUN;
     enum rc rc = conf_load(argc, argv, environ, &v.conf, &action, err);
     if (rc == RC_OK && action != CONF_RUN)
-        rc = err_set(err, RC_MALFORMED, "that flag is not for importing");
+        rc = err_set(err, RC_MALFORMED,
+                     "a server flag such as --help or --version cannot be used with moat import");
     if (rc != RC_OK)
         return rc;
     rc = remote_open(&v.remote, opt->from, &opt->who, err);
@@ -289,7 +291,9 @@ enum rc live_import(int argc, char *const *argv, const struct live_options *opt,
         rc = copy_snapshot(&v, out);
     if (rc == RC_OK) {
         v.signals = catch_signals();
-        rc = v.signals >= 0 ? follow_stored(&v, out) : err_set(err, RC_NO_FDS, "no signalfd");
+        rc = v.signals >= 0
+                 ? follow_stored(&v, out)
+                 : err_set(err, RC_NO_FDS, "cannot set up signal handling: signalfd failed");
     }
     if (rc == RC_OK)
         import_say_place(&v.conf);

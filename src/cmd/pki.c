@@ -25,8 +25,8 @@ static int refuse_arguments(const struct cli *cli, size_t args_max)
     if (cli->args.n <= args_max)
         return cli_refuse(cli, "an argument is missing");
     return cli_refuse(cli,
-                      "there are too many arguments: \"%s\" is not expected; a list of values is "
-                      "comma-separated, without spaces",
+                      "too many arguments: \"%s\" is not expected; separate the values of a list "
+                      "with commas, without spaces",
                       cli->args.v[args_max]);
 }
 
@@ -45,7 +45,7 @@ bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max,
     else if (!*p->dir)
         *status = cli_refuse(cli, "--dir is empty");
     else if (!p->json && strcmp(format, "simple") != 0)
-        *status = cli_refuse(cli, "--write-out=%s: there are simple and json", format);
+        *status = cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
     else
         return true;
     return false;
@@ -113,11 +113,11 @@ enum rc pki_unlock(struct pki *p)
             continue;
         event_time(ca->until_s, day);
         fprintf(stderr,
-                "moat: the CA %s in %s ends on %.10s, and with it all that it has issued: %s\n",
+                "moat: the CA %s in %s expires on %.10s, and so do all certificates that it "
+                "issued: %s\n",
                 ca->id, p->dir, day,
-                r == AUTHORITY_TLS
-                    ? "put another one in its place in time, with `moat pki rotate-ca`"
-                    : "put another one in its place in time, with `moat pki rotate-ca --members`");
+                r == AUTHORITY_TLS ? "replace it before then with `moat pki rotate-ca`"
+                                   : "replace it before then with `moat pki rotate-ca --members`");
     }
     return RC_OK;
 }
@@ -157,7 +157,8 @@ static enum rc take_line(struct pki *p, struct slice line, struct buf *out)
     line.n = end ? (size_t)(end - line.p) : line.n;
     line.n -= line.n > 0 && line.p[line.n - 1] == '\r';
     if (line.n == 0 || line.n >= PASSPHRASE_MAX || memchr(line.p, 0, line.n))
-        return err_set(&p->err, RC_INVALID, "a passphrase has 1 to %d letters", PASSPHRASE_MAX - 1);
+        return err_set(&p->err, RC_INVALID, "the passphrase must be 1 to %d bytes long",
+                       PASSPHRASE_MAX - 1);
     secret_buf_reserve(out, line.n + 1);
     buf_append_slice(out, line);
     buf_append_u8(out, '\0');
@@ -170,9 +171,9 @@ static enum rc ask(struct pki *p, const char *prompt, struct buf *out)
     size_t n = 0;
     enum rc rc = cli_ask(prompt, text, sizeof(text), &n);
     if (rc == RC_NOT_FOUND)
-        return err_set(&p->err, rc,
-                       "a passphrase is needed, and there is no terminal to ask on: give it with "
-                       "--passphrase-file");
+        return err_set(
+            &p->err, rc,
+            "cannot prompt for the passphrase without a terminal: use --passphrase-file");
     if (rc != RC_OK)
         return err_set(&p->err, rc, "no passphrase was given");
     rc = take_line(p, slice_of(text, n), out);
@@ -193,9 +194,9 @@ enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *ou
     enum rc rc = ask(p, prompt, out);
     if (rc != RC_OK || !fresh)
         return rc;
-    rc = ask(p, "The same again: ", &text);
+    rc = ask(p, "Repeat the passphrase: ", &text);
     if (rc == RC_OK && !slice_eq(buf_slice(&text), buf_slice(out)))
-        rc = err_set(&p->err, RC_INVALID, "the passphrases differ: nothing was done");
+        rc = err_set(&p->err, RC_INVALID, "the passphrases do not match; nothing was changed");
     return rc;
 }
 
@@ -222,12 +223,12 @@ static void print_created(const struct pki *p, bool made)
         return;
     }
     event_time(ca->until_s, until);
-    buf_printf(&out, "%s, good until %.10s.\n\n",
-               made ? "The CA is ready" : "The CA is there already", until);
-    hint(p, &out, "ca.pem", "for servers: whose clients to trust");
-    hint(p, &out, "servers.pem", "for clients: which servers to trust");
-    hint(p, &out, "ca", "whoever has the keys in here can be anybody: keep a copy safe");
-    hint(p, &out, "policy.yaml", "what is issued, and for how long");
+    buf_printf(&out, "%s, valid until %.10s.\n\n",
+               made ? "The CA is ready" : "The CA already exists", until);
+    hint(p, &out, "ca.pem", "CA bundle that servers use to verify clients");
+    hint(p, &out, "servers.pem", "CA bundle that clients use to verify servers");
+    hint(p, &out, "ca", "CA keys, which can issue any identity: keep them secret and back them up");
+    hint(p, &out, "policy.yaml", "certificate profiles and validity periods");
     bool usual = !flag_changed(&p->cli->flags, "dir");
     buf_printf(&out, "\nNext: moat pki issue NAME --profile PROFILE --host HOST%s%s\n",
                usual ? "" : " --dir ", usual ? "" : p->dir);
@@ -277,15 +278,16 @@ int moat_pki_init(struct cli *cli)
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
     if (!opt.cert != !opt.cert_key)
-        return cli_refuse(cli, "--ca and --ca-key belong together");
+        return cli_refuse(cli, "--ca and --ca-key must be used together");
     if (opt.cert && (hosts->changed || flag_changed(flags, "key") || flag_changed(flags, "life") ||
                      flag_changed(flags, "name")))
-        return cli_refuse(cli, "--key, --life, --name and --permit are for a new CA, not for --ca");
+        return cli_refuse(cli, "--key, --life, --name and --permit apply only to a new CA and "
+                               "cannot be used with --ca");
     if (hosts->changed && hosts->list_n == 0)
         return cli_refuse(cli, "--permit is empty: the CA would be trusted for all hosts");
     if (!opt.cert && opt.life_s < LIFE_MIN_S)
-        return cli_refuse(cli,
-                          "--life is less than an hour: m means minutes; write 30d for a month");
+        return cli_refuse(
+            cli, "--life must be at least one hour (m means minutes; use 30d for a month)");
     for (size_t i = 0; i < hosts->list_n; i++)
         names_permit(&permitted, hosts->list[i]);
     enum rc rc = rules_key_parse(flag_string(flags, "key"), &key, &p.err);

@@ -30,7 +30,9 @@ static void print_faults(const struct pki *p, const struct pki_list *faults)
     } else {
         for (size_t i = 0; i < faults->n; i++)
             buf_printf(&out, "%s\n", faults->v[i].text);
-        buf_printf(&out, "%s%s has %zu lines, each as it was written. The last hash is\n%s\n",
+        buf_printf(&out,
+                   "%s%s has %zu lines, all unmodified. The last hash is\n"
+                   "%s\n",
                    faults->n ? "" : "nothing is wrong\n", r->path, r->lines, r->hash);
     }
     pki_print(&out);
@@ -49,14 +51,14 @@ int moat_pki_verify(struct cli *cli)
         authority_verify(&p.a, &faults);
         if (noted && !authority_had_hash(&p.a, noted)) {
             AUTO(mem_free_at)
-            char *text = mem_printf("%s: it never had the hash %s: it is another record, or an "
-                                    "older copy: put the right one in its place",
+            char *text = mem_printf("%s does not contain the hash %s, so it is a different record "
+                                    "or an older copy: restore the correct record",
                                     p.a.record.path, noted);
             pki_list_add(&faults, 0, slice_str(text));
         }
         print_faults(&p, &faults);
         if (faults.n > 0)
-            rc = err_set(&p.err, RC_CORRUPT, "%s is not as it should be", p.dir);
+            rc = err_set(&p.err, RC_CORRUPT, "verification of the PKI directory %s failed", p.dir);
     }
     pki_list_fini(&faults);
     return pki_end(&p, rc);
@@ -217,8 +219,8 @@ int moat_pki_lint(struct cli *cli)
         lint_file(&p, what, &report);
         rc = RC_OK;
     } else if (rc == RC_OK && what && !named) {
-        rc = err_set(&p.err, RC_NOT_FOUND, "nothing was issued for %s, and there is no such file",
-                     what);
+        rc = err_set(&p.err, RC_NOT_FOUND,
+                     "no certificate was issued for %s, and there is no such file", what);
     }
     for (size_t i = 0; i < p.a.issued.n && rc == RC_OK && (named || !what); i++) {
         const struct issued *is = &p.a.issued.v[i];

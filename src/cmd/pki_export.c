@@ -19,8 +19,8 @@ static enum rc check_key(const struct issued *i, struct slice pem, const char *p
     if (pki_key_read(pem, NULL, &key, NULL) == RC_OK &&
         pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK && !pki_cert_is_of(cert, key))
         rc = err_set(err, RC_INVALID,
-                     "%s: it does not belong to the certificate: moat pki renew %s --new-key", path,
-                     i->name);
+                     "%s: the key does not match the certificate; run: moat pki renew %s --new-key",
+                     path, i->name);
     pki_cert_free(cert);
     pki_key_free(key);
     return rc;
@@ -53,12 +53,13 @@ static enum rc put_together(struct pki *p, const char *name, bool store, struct 
     AUTO(secret_buf_fini) struct buf pem = {0};
     struct err why = {0};
     if (!i || i->revoked_s)
-        return err_set(&p->err, RC_NOT_FOUND, "%s for %s: `moat pki list` has all names",
-                       i ? "there is only a revoked certificate" : "nothing was issued", name);
+        return err_set(&p->err, RC_NOT_FOUND, "%s for %s: run `moat pki list` to see all names",
+                       i ? "there is only a revoked certificate" : "no certificate was issued",
+                       name);
     AUTO(mem_free_at) char *path = authority_path(&p->a, "issued/%s/key.pem", name);
     enum rc rc = pki_file_read(path, &pem, &why);
     if (rc != RC_OK)
-        return err_set(&p->err, rc, "the key is needed: %s", why.text);
+        return err_set(&p->err, rc, "cannot export without the private key: %s", why.text);
     rc = check_key(i, buf_slice(&pem), path, &p->err);
     if (rc != RC_OK)
         return rc;
@@ -82,7 +83,7 @@ int moat_pki_export(struct cli *cli)
     if (!pki_begin(&p, cli, 1, 1, &status))
         return status;
     if (!store && strcmp(format, "pem") != 0)
-        return cli_refuse(cli, "--format=%s: there are pem and pkcs12", format);
+        return cli_refuse(cli, "invalid --format=%s: expected pem or pkcs12", format);
     enum rc rc = pki_open(&p, RECORD_READ);
     if (rc == RC_OK)
         rc = put_together(&p, cli->args.v[0], store, &out);

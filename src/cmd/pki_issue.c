@@ -22,11 +22,16 @@ static void print_issued(const struct pki *p, const char *name, bool made)
         buf_append_u8(&out, '\n');
     } else {
         bool member = authority_ca_of(&p->a, is)->role == AUTHORITY_MEMBERS;
-        buf_printf(&out, "%s %s %s/issued/%s, good until %.10s:\n%s\n", name,
-                   made ? "has its files in" : "is there already, in", p->dir, name, day,
-                   member ? "copy them to its machine, and start its server with --pki DIRECTORY."
-                          : "cert.pem, key.pem, and whom to trust: servers.pem for a client, "
-                            "ca.pem for a server.");
+        buf_printf(&out,
+                   "%s: %s %s/issued/%s, valid until %.10s.\n"
+                   "%s\n",
+                   name,
+                   made ? "certificate and key written to" : "a certificate already exists in",
+                   p->dir, name, day,
+                   member ? "Copy the directory to the member's machine, and start the server with "
+                            "--pki DIRECTORY."
+                          : "Use cert.pem and key.pem, with servers.pem as a client's CA file or "
+                            "ca.pem as a server's.");
     }
     pki_print(&out);
 }
@@ -83,7 +88,7 @@ static bool renew(struct pki *p, const char *name, struct buf *out)
     must(is);
     event_time(is->until_s, day);
     if (!p->json) {
-        buf_printf(out, "%s is good until %.10s now\n", name, day);
+        buf_printf(out, "%s is renewed, valid until %.10s\n", name, day);
         return true;
     }
     buf_append_str(out, out->n > 0 ? "," : "");
@@ -119,7 +124,8 @@ static enum rc renew_these(struct pki *p, const char *const *names, size_t n, st
     }
     enum rc rc = authority_finish(&p->a, &p->err);
     if (rc == RC_OK && failed > 0)
-        rc = err_set(&p->err, RC_INVALID, "%zu of %zu could not be renewed", failed, n);
+        rc =
+            err_set(&p->err, RC_INVALID, "%zu of %zu certificates could not be renewed", failed, n);
     return rc;
 }
 
@@ -138,8 +144,8 @@ static void print_renewed(const struct pki *p, struct buf *out)
     for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
         bool list = pki_list_is_new(p, r);
         if (list && !p->json)
-            buf_printf(out, "%s/%s is new: copy it to all %s\n", p->dir, authority_names[r].revoked,
-                       r == AUTHORITY_MEMBERS ? "members" : "servers");
+            buf_printf(out, "%s/%s was updated: copy it to all %s\n", p->dir,
+                       authority_names[r].revoked, r == AUTHORITY_MEMBERS ? "members" : "servers");
         any = any || list;
     }
     if (p->json)
@@ -158,7 +164,7 @@ int moat_pki_renew(struct cli *cli)
     if (!pki_begin(&p, cli, 0, SIZE_MAX, &status))
         return status;
     if (all == (cli->args.n > 0))
-        return cli_refuse(cli, "either names or --all are needed");
+        return cli_refuse(cli, "specify either certificate names or --all");
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK) {
         rc = all ? renew_all(&p, &out)

@@ -14,7 +14,7 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
     if (p->json)
         buf_printf(&out, "{\"revoked\":%zu,\"lists\":[", count);
     else if (what)
-        buf_printf(&out, count ? "%s: %zu revoked\n" : "%s: nothing was left to revoke\n", what,
+        buf_printf(&out, count ? "%s: %zu revoked\n" : "%s: no certificates left to revoke\n", what,
                    count);
     for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
         const struct authority_ca *ca = authority_signer(&p->a, r);
@@ -31,7 +31,7 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
             buf_append_u8(&out, '}');
             comma = ",";
         } else {
-            buf_printf(&out, "%s is good until %.10s: copy it to all %s\n", path, until,
+            buf_printf(&out, "%s is valid until %.10s: copy it to all %s\n", path, until,
                        r == AUTHORITY_MEMBERS
                            ? "members (--pki)"
                            : "servers (--client-crl-file, --peer-crl-file, --pki)");

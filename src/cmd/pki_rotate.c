@@ -24,6 +24,30 @@ struct round {
 
 /* ---- What servers say ---- */
 
+/* The state of an endpoint or a member during a rotation. */
+struct server_state {
+    const char *json; /* the value of "state" in JSON output, which scripts may match */
+    const char *text; /* follows the URL or the name in simple output */
+};
+
+static const struct server_state trust_states[] = {
+    [TRUST_YES] = {"trusts it", "trusts the new CA"},
+    [TRUST_NO] = {"does not trust it yet", "does not trust the new CA yet"},
+    [TRUST_UNTOLD] = {"does not say whom it trusts", "does not report which CAs it trusts"},
+    [TRUST_NOBODY] = {"asks nobody for a certificate", "does not request client certificates"},
+    [TRUST_NO_TLS] = {"gives no answer over TLS", "does not respond over TLS"},
+};
+static const struct server_state for_clients = {
+    "is for clients", "is a client URL and does not use this CA to verify clients"};
+static const struct server_state for_members = {
+    "is for members", "is a peer URL and does not use this CA to verify peers"};
+static const struct server_state old_certificate = {
+    "still shows a certificate of the old CA", "still presents a certificate issued by the old CA"};
+static const struct server_state plaintext = {"is served without TLS", "is served without TLS"};
+static const struct server_state unconfirmed = {
+    "is not heard of: name its client and peer URLs",
+    "is not confirmed as ready: include its client and peer URLs in --endpoints"};
+
 /* Does this URL ask for certificates of the other role? Then it cannot tell whom its server trusts
  * in this one, only what it shows. */
 static bool is_apart(const struct pki *p, const struct round *w, const struct probe *seen)
@@ -41,18 +65,14 @@ static bool is_apart(const struct pki *p, const struct round *w, const struct pr
 }
 
 /* Is this server ready for the next step? */
-static bool judge(const struct round *w, const struct probe *seen, bool apart, const char **words)
+static bool judge(const struct round *w, const struct probe *seen, bool apart,
+                  const struct server_state **state)
 {
-    static const char *const trusts[] = {[TRUST_YES] = "trusts it",
-                                         [TRUST_NO] = "does not trust it yet",
-                                         [TRUST_UNTOLD] = "does not say whom it trusts",
-                                         [TRUST_NOBODY] = "asks nobody for a certificate",
-                                         [TRUST_NO_TLS] = "gives no answer over TLS"};
     const struct rotation *r = &w->r;
-    const char *others = w->role == AUTHORITY_MEMBERS ? "is for clients" : "is for members";
+    const struct server_state *others = w->role == AUTHORITY_MEMBERS ? &for_clients : &for_members;
     enum trust trust = trust_in(seen, slice_str(r->next ? r->next->pem : r->signer->pem));
     bool old = r->old && trust_is_issuer(seen, slice_str(r->old->pem));
-    *words = old ? "still shows a certificate of the old CA" : apart ? others : trusts[trust];
+    *state = old ? &old_certificate : apart ? others : &trust_states[trust];
     return !old && (apart || trust == TRUST_YES || trust == TRUST_NOBODY);
 }
 
@@ -72,17 +92,17 @@ static enum rc look(const char *url, enum probe_way way, struct probe *seen, str
 }
 
 static enum rc ask(const struct pki *p, struct round *w, const char *url, bool *ready,
-                   const char **words, struct err *err)
+                   const struct server_state **state, struct err *err)
 {
     struct probe seen = {0};
     struct probe plain = {0};
     enum rc rc = look(url, PROBE_TLS, &seen, err);
     if (rc == RC_OK && !seen.agreed)
         rc = look(url, PROBE_PLAIN, &plain, err);
-    *ready = judge(w, &seen, is_apart(p, w, &seen), words);
+    *ready = judge(w, &seen, is_apart(p, w, &seen), state);
     if (plain.answered && !plain.foreign && !plain.complains) {
         *ready = true;
-        *words = "is served without TLS";
+        *state = &plaintext;
         w->plain++;
     }
     bool told = !w->r.next || trust_in(&seen, slice_str(w->r.next->pem)) == TRUST_YES;
@@ -95,16 +115,16 @@ static enum rc ask(const struct pki *p, struct round *w, const char *url, bool *
 }
 
 static void print_state(const struct pki *p, struct round *w, const char *kind, const char *who,
-                        const char *words, bool ready)
+                        const struct server_state *state, bool ready)
 {
     w->behind += !ready;
     if (!p->json) {
-        buf_printf(&w->out, "%s %s\n", who, words);
+        buf_printf(&w->out, "%s %s\n", who, state->text);
         return;
     }
     buf_append_str(&w->out, w->out.n > 0 ? ",{" : "{");
     pki_member(&w->out, kind, who);
-    pki_member(&w->out, "state", words);
+    pki_member(&w->out, "state", state->json);
     buf_printf(&w->out, "\"ready\":%s}", ready ? "true" : "false");
 }
 
@@ -135,8 +155,7 @@ static void miss(const struct pki *p, struct round *w, size_t urls)
     bool all_named = w->role == AUTHORITY_MEMBERS || urls >= 2 * members;
     bool excused = w->r.next && all_named && missing.n <= w->plain;
     for (size_t i = 0; i < missing.n && !excused; i++)
-        print_state(p, w, "member", missing.v[i].text,
-                    "is not heard of: name its client and peer URLs", false);
+        print_state(p, w, "member", missing.v[i].text, &unconfirmed, false);
     pki_list_fini(&missing);
 }
 
@@ -145,10 +164,10 @@ static enum rc ask_all(struct pki *p, struct round *w)
     const struct flag_value *urls = flag_strings(&p->cli->flags, "endpoints");
     enum rc rc = RC_OK;
     for (size_t i = 0; i < urls->list_n && rc == RC_OK; i++) {
-        const char *words = "";
+        const struct server_state *state = &trust_states[TRUST_NO_TLS];
         bool ready = false;
-        rc = ask(p, w, urls->list[i], &ready, &words, &p->err);
-        print_state(p, w, "endpoint", urls->list[i], words, ready);
+        rc = ask(p, w, urls->list[i], &ready, &state, &p->err);
+        print_state(p, w, "endpoint", urls->list[i], state, ready);
     }
     if ((w->role == AUTHORITY_MEMBERS || w->r.next) && urls->list_n > 0)
         miss(p, w, urls->list_n);
@@ -176,17 +195,17 @@ static enum rc step(struct pki *p, const struct round *w)
     if (!w->r.next && !w->r.old)
         return is_young(p, w) && !flag_bool(&p->cli->flags, "again")
                    ? err_set(&p->err, RC_EXISTS,
-                             "%s is new, and the rotation is over: to begin another one, add "
-                             "--again",
+                             "the rotation to CA %s finished recently: to start another rotation, "
+                             "add --again",
                              w->r.signer->id)
                    : rotation_begin(&p->a, w->role, (const char *)p->passphrase.p, &p->err);
     if (!asked)
-        return err_set(
-            &p->err, RC_INVALID,
-            "name the client and peer URLs of all servers with --endpoints: this step is for "
-            "when they are ready");
+        return err_set(&p->err, RC_INVALID,
+                       "this step must first check that all servers are ready: give their client "
+                       "and peer URLs with --endpoints");
     if (w->behind > 0)
-        return err_set(&p->err, RC_INVALID, "%zu servers are not ready: nothing was done",
+        return err_set(&p->err, RC_INVALID,
+                       "%zu servers are not ready for the next step; nothing was changed",
                        w->behind);
     return w->r.next ? rotation_switch(&p->a, w->role, &p->err)
                      : rotation_end(&p->a, w->role, &p->err);
@@ -199,24 +218,26 @@ static void print_next(const struct pki *p, const struct round *w, struct buf *o
     const struct authority_names *names = &authority_names[w->role];
     const char *servers = w->role == AUTHORITY_MEMBERS ? "members" : "servers";
     if (r->next)
-        buf_printf(out,
-                   "%s is trusted beside %s, and signs nothing yet. Copy %s/%s to all %s "
-                   "and %s/servers.pem to all clients; then repeat this, with --endpoints.\n",
-                   r->next->id, r->signer->id, p->dir, names->trusted, servers, p->dir);
+        buf_printf(
+            out,
+            "The new CA %s is trusted in addition to %s, but does not sign yet. Copy %s/%s to all "
+            "%s and %s/servers.pem to all clients; then run this command again with --endpoints.\n",
+            r->next->id, r->signer->id, p->dir, names->trusted, servers, p->dir);
     else if (r->old && r->left > 0)
-        buf_printf(out,
-                   "%s signs now. %zu certificates are still of %s: `moat pki renew --all`, copy "
-                   "them, and then repeat this, with --endpoints.\n",
-                   r->signer->id, r->left, r->old->id);
+        buf_printf(
+            out,
+            "The new CA %s now signs. %zu certificates are still from the old CA %s: run `moat pki "
+            "renew --all`, deploy them, and then run this command again with --endpoints.\n",
+            r->signer->id, r->left, r->old->id);
     else if (r->old)
         buf_printf(out,
-                   "%s signs now, and has issued all certificates anew. Once they are where they "
-                   "are used, at clients, too, repeat this, with --endpoints.\n",
+                   "The new CA %s now signs, and has reissued all certificates. Deploy them to all "
+                   "servers and clients, and then run this command again with --endpoints.\n",
                    r->signer->id);
     else
         buf_printf(out,
-                   "%s alone is trusted, and signs. For that %s need %s/%s and %s, clients "
-                   "servers.pem.\n",
+                   "%s is the only trusted CA, and signs all certificates. All %s need the current "
+                   "%s/%s and %s, and all clients need servers.pem.\n",
                    r->signer->id, servers, p->dir, names->trusted, names->revoked);
 }
 
@@ -252,8 +273,9 @@ int moat_pki_rotate(struct cli *cli)
     enum rc rc = look_only ? pki_open(&p, RECORD_READ) : pki_unlock(&p);
     bool unlocked = rc == RC_OK;
     if (rc == RC_OK && !authority_signer(&p.a, w.role))
-        return pki_end(&p, err_set(&p.err, RC_NOT_FOUND,
-                                   "%s has no CA for members yet: `moat pki init` adds it", p.dir));
+        return pki_end(&p,
+                       err_set(&p.err, RC_NOT_FOUND,
+                               "%s has no member CA yet: run `moat pki init` to add one", p.dir));
     if (rc == RC_OK) {
         rotation_look(&p.a, w.role, &w.r);
         if (look_only || w.r.next || w.r.old) /* the first step concerns none of them */

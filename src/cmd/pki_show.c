@@ -292,7 +292,8 @@ int moat_pki_inspect(struct cli *cli)
     else if (ca)
         print_ca(&p, ca);
     else if (rc == RC_OK && !print_ssh(&p, name))
-        rc = err_set(&p.err, RC_NOT_FOUND,
-                     "nothing was issued for %s: `moat pki list` has all names", name);
+        rc =
+            err_set(&p.err, RC_NOT_FOUND,
+                    "no certificate was issued for %s: run `moat pki list` to see all names", name);
     return pki_end(&p, rc);
 }

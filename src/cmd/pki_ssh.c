@@ -87,12 +87,15 @@ static void print_lines(const struct pki *p, bool made)
         buf_printf(&out, ",\"made\":%s}\n", made ? "true" : "false");
     } else {
         buf_printf(&out,
-                   "The CAs for SSH are %s. Clients trust hosts by this line in their known_hosts, "
-                   "where a domain such as *.example.org may stand for the star:\n\n%.*s\n"
-                   "Servers trust users by these lines in sshd_config, once %s/ssh/user_ca.pub and "
-                   "revoked_keys are in /etc/ssh:\n\n"
-                   "TrustedUserCAKeys /etc/ssh/user_ca.pub\nRevokedKeys /etc/ssh/revoked_keys\n",
-                   made ? "ready" : "there already", (int)known.n, (const char *)known.p, p->dir);
+                   "The SSH CAs %s. To make clients trust the host CA, add this line to their "
+                   "known_hosts (you can replace * with a pattern such as *.example.org):\n\n"
+                   "%.*s\n"
+                   "To make servers trust the user CA, copy %s/ssh/user_ca.pub and revoked_keys to "
+                   "/etc/ssh, and add these lines to sshd_config:\n\n"
+                   "TrustedUserCAKeys /etc/ssh/user_ca.pub\n"
+                   "RevokedKeys /etc/ssh/revoked_keys\n",
+                   made ? "are ready" : "already exist", (int)known.n, (const char *)known.p,
+                   p->dir);
     }
     buf_fini(&known);
     buf_fini(&user);
@@ -155,12 +158,15 @@ static enum rc deliver(struct pki *p, const struct issued *is, const char *to)
         json_append_string(&out, slice_str(to));
         buf_append_str(&out, "}\n");
     } else {
-        buf_printf(&out, "%s has its certificate in %s, good until %s.\n%s%s\n", is->name, to,
-                   until,
-                   strcmp(is->profile, "ssh-host") == 0
-                       ? "Its sshd_config needs this line: HostCertificate "
-                       : "ssh finds it beside the key, or by: CertificateFile ",
-                   to);
+        buf_printf(
+            &out,
+            "%s: certificate written to %s, valid until %s.\n"
+            "%s%s\n",
+            is->name, to, until,
+            strcmp(is->profile, "ssh-host") == 0
+                ? "Add this line to the host's sshd_config: HostCertificate "
+                : "ssh finds the certificate next to the key; otherwise set: CertificateFile ",
+            to);
     }
     pki_print(&out);
     return RC_OK;
@@ -201,7 +207,7 @@ static int issue(struct cli *cli, struct ssh_request *r)
     r->name = cli->args.v[0];
     r->life_s = pki_seconds(cli, "valid");
     if (r->life_s < VALID_MIN_S)
-        return cli_refuse(cli, "--valid is less than a minute");
+        return cli_refuse(cli, "--valid must be at least one minute");
     enum rc rc = pki_file_read(key, &text, &p.err);
     r->path = key;
     r->key = buf_slice(&text);
@@ -235,8 +241,8 @@ int moat_pki_ssh_user(struct cli *cli)
     const char *permit[ARRAY_LEN(all) + 1] = {0};
     size_t n = 0;
     if (sources->changed && sources->list_n == 0)
-        return cli_refuse(cli,
-                          "--source-address is empty: the certificate would be good everywhere");
+        return cli_refuse(
+            cli, "--source-address is empty: the certificate would be accepted from any address");
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         if (!flag_bool(&cli->flags, all[i][0]))
             permit[n++] = all[i][1];
@@ -267,11 +273,12 @@ int moat_pki_ssh_revoke(struct cli *cli)
     if (rc == RC_OK && p.json)
         buf_printf(&out, "{\"revoked\":%zu}\n", count);
     else if (rc == RC_OK && count == 0)
-        buf_printf(&out, "%s: nothing was left to revoke\n", cli->args.v[0]);
+        buf_printf(&out, "%s: no certificates left to revoke\n", cli->args.v[0]);
     else if (rc == RC_OK)
         buf_printf(&out,
-                   "%s: %zu revoked\n%s/ssh/revoked_keys is new: copy it to all servers "
-                   "(RevokedKeys), and for a host to its clients (RevokedHostKeys)\n",
+                   "%s: %zu revoked\n"
+                   "%s/ssh/revoked_keys was updated: copy it to all servers (RevokedKeys) and, if "
+                   "a host was revoked, to its clients (RevokedHostKeys)\n",
                    cli->args.v[0], count, p.dir);
     pki_print(&out);
     return pki_end(&p, rc);

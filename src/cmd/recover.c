@@ -34,7 +34,7 @@ static bool read_format(const struct cli *cli, bool *json, int *status)
     *json = strcmp(format, "json") == 0;
     if (*json || strcmp(format, "simple") == 0)
         return true;
-    *status = cli_refuse(cli, "--write-out=%s: there are simple and json", format);
+    *status = cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
     return false;
 }
 
@@ -86,7 +86,7 @@ static void append_time(struct slice when, struct buf *out)
     if (when.n > 0)
         append_shown(when, out);
     else
-        buf_append_str(out, "not known");
+        buf_append_str(out, "unknown");
 }
 
 /* ---- report ---- */
@@ -175,7 +175,7 @@ static enum rc compare(const struct cli *cli, struct reports *r, struct err *err
     enum rc rc = RC_OK;
     for (size_t i = 0; i < cli->args.n && rc == RC_OK; i++) {
         if (r->n == REPORTS_MAX)
-            return err_set(err, RC_LIMIT, "there are more than %u reports", REPORTS_MAX);
+            return err_set(err, RC_LIMIT, "too many reports: the limit is %u", REPORTS_MAX);
         rc = read_file(cli->args.v[i], &r->arena, &r->v[r->n], err);
         r->n += rc == RC_OK && r->v[r->n].member_id != own;
     }
@@ -195,7 +195,7 @@ static void append_lack(const struct reports *all, const struct pb_recover_repor
 {
     const struct pb_recover_report *newest = report_of(all, all->found.newest);
     if (report_has_lost_data(r, all->v, all->n))
-        buf_append_str(out, "data that it had before");
+        buf_append_str(out, "data that it has lost");
     else if (report_order(r, newest) == 0)
         buf_append_str(out, "nothing");
     else if (r->last_index < newest->last_index)
@@ -230,24 +230,32 @@ static void append_verdict(const struct reports *r, struct buf *out)
 {
     const struct pb_recover_comparison *c = &r->found;
     const struct pb_recover_report *newest = report_of(r, c->newest);
-    buf_printf(out, "\n%" PRIu64 " of %" PRIu64 " voters reported, and %" PRIu64 " must agree",
+    buf_printf(out,
+               "\n"
+               "%" PRIu64 " of %" PRIu64 " voting members reported, and a quorum is %" PRIu64,
                c->reported, c->voters, c->needed);
     if (c->majority) {
-        buf_append_str(out, ": that is a majority.\nStart them; nothing else is needed.\n");
+        buf_append_str(
+            out, ".\n"
+                 "The cluster has not lost quorum: start these members; no recovery is needed.\n");
         return;
     }
-    buf_append_str(out, ". No report, or lost data: ");
+    buf_append_str(out, ". Members that have no report or have lost data: ");
     for (size_t i = 0; i < c->missing_n; i++) {
         buf_append_str(out, i ? ", " : "");
         append_member(newest, c->missing[i], out);
     }
-    buf_append_str(out, ".\nIf a member has run since its report was made, make a new report");
-    buf_append_str(out, ".\nThe last change on which a majority agreed: ");
+    buf_append_str(out, ".\n"
+                        "If a member has run since its report was written, write a new report");
+    buf_append_str(out, ".\n"
+                        "Last change committed by a quorum: ");
     append_time(c->agreed_at, out);
-    buf_append_str(out, ".\nThe newest is ");
+    buf_append_str(out, ".\n"
+                        "The most up-to-date member is ");
     append_member(newest, c->newest, out);
-    buf_append_str(out, ". If the others are lost for good, go on there:\n\n"
-                        "    moat recover take --data-dir DIR\n");
+    buf_append_str(out,
+                   ". If the missing members are permanently lost, run this on that member:\n\n"
+                   "    moat recover take --data-dir DIR\n");
 }
 
 int moat_recover_compare(struct cli *cli)
@@ -259,7 +267,8 @@ int moat_recover_compare(struct cli *cli)
     int status;
     enum rc rc = RC_OK;
     if (cli->args.n == 0) {
-        status = cli_refuse(cli, "name the files that `moat recover report -w json` has written");
+        status =
+            cli_refuse(cli, "specify the report files written by `moat recover report -w json`");
     } else if (read_format(cli, &json, &status)) {
         rc = compare(cli, r, &err);
         if (rc == RC_OK && json) {
@@ -283,15 +292,15 @@ static void object(const struct reports *r, struct buf *out)
     const struct pb_recover_comparison *c = &r->found;
     const struct pb_recover_report *newest = report_of(r, c->newest);
     if (c->majority && c->voters == 1)
-        buf_append_str(out, "it votes alone already: start it");
+        buf_append_str(out, "this member is already the only voting member, so start it normally");
     else if (c->majority)
         buf_printf(out,
-                   "%" PRIu64 " of %" PRIu64 " voters are there, which is a majority: start "
-                   "them",
+                   "%" PRIu64 " of %" PRIu64
+                   " voting members survive and form a quorum, so start them normally",
                    c->reported, c->voters);
     else if (report_order(&r->v[0], newest) < 0) {
         append_member(newest, newest->member_id, out);
-        buf_append_str(out, " is newer: go on there");
+        buf_append_str(out, " is more up to date, so run this command on that member");
     }
 }
 
@@ -302,15 +311,15 @@ static bool ask(const struct reports *r)
     char answer[8] = "";
     buf_append_str(&text, "This makes ");
     append_member(own, own->member_id, &text);
-    buf_append_str(&text, " the only member of a new cluster, with all that it has.\n");
+    buf_append_str(&text, " the only member of a new cluster, and keeps all of its data.\n");
     for (size_t i = 0; i < own->members_n; i++) {
         if (own->members[i].id == own->member_id)
             continue;
         append_member(own, own->members[i].id, &text);
-        buf_append_str(&text, " is removed for good: if it still runs, it stops when it meets this "
-                              "one, and what only it has is lost.\n");
+        buf_append_str(&text, " is removed permanently: if it is still running, it stops when it "
+                              "contacts this member, and changes that only it has are lost.\n");
     }
-    buf_append_str(&text, "Go on (yes, no)? ");
+    buf_append_str(&text, "Continue (yes/no)? ");
     fwrite(text.p, 1, text.n, stderr);
     buf_fini(&text);
     return fgets(answer, sizeof(answer), stdin) && strcmp(answer, "yes\n") == 0;
@@ -319,12 +328,15 @@ static bool ask(const struct reports *r)
 static void say_what_next(const struct pb_recover_report *own, struct buf *out)
 {
     append_member(own, own->member_id, out);
-    buf_printf(out, " is the only member of the new cluster %" PRIx64 ". Start it as before.\n",
-               own->cluster_id);
+    buf_printf(
+        out, " is the only member of the new cluster %" PRIx64 ". Start it with its usual flags.\n",
+        own->cluster_id);
     if (own->members_n < 2)
         return;
-    buf_append_str(out, "Then bring the others back one by one: remove the old data there, add the "
-                        "member, and\nstart it with what that prints.\n\n");
+    buf_append_str(
+        out,
+        "Then add the other members one at a time: delete the member's old data, run `member add`\n"
+        "as shown below, and start the member with the settings that the command prints.\n\n");
     for (size_t i = 0; i < own->members_n; i++) {
         const struct pb_member *m = &own->members[i];
         AUTO(buf_fini) struct buf name = {0};
@@ -356,10 +368,10 @@ static int take(const struct cli *cli, struct reports *r)
     if (!again)
         object(r, &why);
     if (why.n > 0 && !flag_bool(&cli->flags, "anyway"))
-        return cli_fail(1, "nothing was done: %.*s (or give --anyway)", (int)why.n,
+        return cli_fail(1, "nothing was changed: %.*s (or use --anyway to override)", (int)why.n,
                         (const char *)why.p);
     if (!again && !flag_bool(&cli->flags, "yes") && !ask(r))
-        return cli_fail(1, "nothing was done");
+        return cli_fail(1, "not confirmed; nothing was changed");
     rc = recover_take(&at, own, &err);
     if (rc != RC_OK)
         return fail(&err, rc);

@@ -20,14 +20,14 @@ static enum rc read_place(const char *text, struct ssh_place *out, struct err *e
 static const char *misfit(const struct relay_options *opt, bool each)
 {
     if (!opt->listen && !opt->connect)
-        return "a PLACE, --listen PLACE or --connect PLACE is needed";
+        return "specify an ADDRESS, --listen ADDRESS or --connect ADDRESS";
     if (opt->command && opt->connect && (opt->listen || opt->plain))
-        return "a command goes with either --listen or --connect";
+        return "a command requires exactly one of --listen and --connect";
     if (each && !opt->command)
         return "--each needs --listen and a command";
     if (!opt->command && !opt->plain && !(opt->listen && opt->connect) && isatty(STDIN_FILENO))
-        return "standard input is a terminal, not another relay: name a command that starts one "
-               "behind --, or have ssh start this one with -T";
+        return "standard input is a terminal, not another relay: give a command that starts the "
+               "other relay after --, or start this relay through ssh -T";
     return NULL;
 }
 
@@ -43,9 +43,9 @@ int moat_relay(struct cli *cli)
     char *end;
     unsigned long mode = strtoul(flag_string(&cli->flags, "mode"), &end, 8);
     if (*end || mode == 0 || mode > 0777)
-        return cli_refuse(cli, "--mode takes permissions in octal, such as 660");
+        return cli_refuse(cli, "--mode must be octal permissions, such as 660");
     if (args->dash > (listen || connect ? 0 : 2))
-        return cli_refuse(cli, "\"%s\" is one word too many; a command stands behind --",
+        return cli_refuse(cli, "unexpected argument \"%s\"; to run a command, put it after --",
                           args->v[args->dash - 1]);
     AUTO(mem_free_at) char *pair = NULL; /* HOST PORT, as nc takes them */
     if (args->dash == 2)

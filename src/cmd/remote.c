@@ -9,7 +9,7 @@ enum rc remote_failed(struct remote *r, struct err *err)
 {
     struct buf text = {0};
     if (r->status.code == GRPC_DEADLINE_EXCEEDED && r->lost.rc != RC_OK)
-        return err_set(err, RC_TIMEOUT, "%s; no answer within %u s", r->lost.text,
+        return err_set(err, RC_TIMEOUT, "%s; no response within %u s", r->lost.text,
                        REMOTE_CALL_MS / 1000);
     client_status_print(&r->status, &text);
     buf_append_str(&text, r->status.explain.n > 0 ? "; " : "");
@@ -57,7 +57,7 @@ enum rc remote_open(struct remote *r, const char *urls, const struct remote_who 
         at += n + (at[n] == ',');
     }
     if (opt.endpoints_n == 0)
-        return err_set(err, RC_INVALID, "there is no URL in \"%s\"", urls);
+        return err_set(err, RC_INVALID, "\"%s\" contains no URL", urls);
     if (user) {
         size_t n = strcspn(user, ":");
         opt.user = slice_of((const uint8_t *)user, n);
@@ -100,7 +100,7 @@ enum rc remote_revision(struct remote *r, int64_t *out, struct err *err)
     if (header)
         *out = header->revision;
     else if (rc == RC_OK)
-        rc = err_set(err, RC_PROTOCOL, "%s: the answer has no header", r->url);
+        rc = err_set(err, RC_PROTOCOL, "%s: the server's response has no header", r->url);
     arena_fini(&arena);
     return rc;
 }

@@ -48,12 +48,12 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
     if (dir == PROXY_DIR_MEMBER && only_proxy)
         return err_set(
             err, RC_FOREIGN,
-            "%s is the data directory of a member: give the proxy a --data-dir of its own",
+            "%s is the data directory of a cluster member: give the proxy its own --data-dir",
             conf->data_dir);
     if (dir == (asked ? PROXY_DIR_MEMBER : PROXY_DIR_PROXY))
         conf_note(&conf->notes, LOG_WARN,
-                  "the server is already initialized as %s before, starting as etcd %s, whatever "
-                  "--proxy says: for the other role give another --data-dir than %s",
+                  "the server is already initialized as %s before, starting as etcd %s; --proxy is "
+                  "ignored: to change the role, use a --data-dir other than %s",
                   asked ? "member" : "proxy", asked ? "member" : "proxy", conf->data_dir);
     if (dir == PROXY_DIR_PROXY || (asked && dir == PROXY_DIR_NEW))
         return proxy_run(conf, called, err);

@@ -60,11 +60,11 @@ enum rc stand_in_open(struct stand_in *s, struct conf *conf, struct err *err)
     int ends[2];
     *s = (struct stand_in){.dir = mem_strdup("/tmp/moat-XXXXXX"), .go = -1};
     if (!mkdtemp(s->dir))
-        return err_set(err, rc_of_errno(errno), "cannot make a directory in /tmp: %s",
+        return err_set(err, rc_of_errno(errno), "cannot create a directory in /tmp: %s",
                        rc_text(rc_of_errno(errno)));
     s->url = mem_printf("unix://%s/%s", s->dir, sockets[0]);
     if (pipe2(ends, O_CLOEXEC) != 0)
-        return err_set(err, RC_NO_FDS, "cannot make a pipe: %s", rc_text(RC_NO_FDS));
+        return err_set(err, RC_NO_FDS, "cannot create a pipe: %s", rc_text(RC_NO_FDS));
     fflush(NULL);
     pid_t pid = fork();
     if (pid == 0) {
@@ -74,7 +74,8 @@ enum rc stand_in_open(struct stand_in *s, struct conf *conf, struct err *err)
     close(ends[0]);
     s->go = ends[1];
     s->pid = pid > 0 ? pid : 0;
-    return pid > 0 ? RC_OK : err_set(err, RC_LIMIT, "cannot start a process for the server");
+    return pid > 0 ? RC_OK
+                   : err_set(err, RC_LIMIT, "cannot start a process for the temporary server");
 }
 
 void stand_in_start(struct stand_in *s)
@@ -106,5 +107,7 @@ enum rc stand_in_close(struct stand_in *s, struct err *err)
     free(s->dir);
     free(s->url);
     *s = (struct stand_in){0};
-    return status == 0 ? RC_OK : err_set(err, RC_IO, "the server on the data did not end well");
+    return status == 0 ? RC_OK
+                       : err_set(err, RC_IO,
+                                 "the temporary server on the data directory did not exit cleanly");
 }

@@ -6,346 +6,370 @@
 
 static const char about[] =
     "moat - an etcd-compatible key-value store\n\n"
-    "Run under the name etcd, it takes the flags of `moat server` without a command;\n"
-    "under the names etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, what the\n"
-    "commands ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel take. The manuals\n"
-    "moat(1), moat-ctl(1), moat-cfssl(1), moat-pki(1), moat-relay(1), moat-tunnel(1),\n"
-    "moat-proxy(1), moat-gateway(1), moat-grpc-proxy(1), moat-hub(8) and\n"
-    "moat-server(8) say more, once `make install` or the package has put them\n"
-    "where man looks.";
+    "When run under the name etcd, moat behaves as `moat server`. Under the names\n"
+    "etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, it behaves as the commands\n"
+    "ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel. For details, see the manual\n"
+    "pages moat(1), moat-ctl(1), moat-cfssl(1), moat-pki(1), moat-relay(1),\n"
+    "moat-tunnel(1), moat-proxy(1), moat-gateway(1), moat-grpc-proxy(1), moat-hub(8)\n"
+    "and moat-server(8), which `make install` and the package install.";
 
 static const char about_doctor[] =
-    "Finds out why TLS fails, or will: says for each fault the cause, the rule, and the fix.\n\n"
-    "With --endpoint it talks to the server as a client that has these files. Without, or with\n"
-    "--server, it looks at the files alone: is --cert fine, and issued by --cacert?\n\n"
-    "Exit status: 0 nothing is wrong, 1 something is, or will be soon, 2 a wrong command line.";
+    "Diagnoses current and upcoming TLS failures, and prints the cause, rule and fix for each.\n\n"
+    "With --endpoint, connects to the server as a client that uses the given files. Without\n"
+    "--endpoint, or with --server, checks only the files: that --cert is valid and was issued by\n"
+    "a CA in --cacert.\n\n"
+    "Exit status: 0 no problems, 1 a current or upcoming problem, 2 invalid command line.";
 
 static const struct flag doctor_tls_flags[] = {
     {"endpoint", FLAG_STRING, NULL, "URL of the server: https://HOST:PORT"},
     {"cert", FLAG_STRING, NULL,
-     "certificate file of the client, or of the server (--server): several by commas"},
-    {"key", FLAG_STRING, NULL, "key file of --cert"},
-    {"cacert", FLAG_STRING, NULL, "file with the CAs that are trusted"},
-    {"crl", FLAG_STRING, NULL, "file with revocation lists"},
+     "client certificate file; with --server, comma-separated server certificate files"},
+    {"key", FLAG_STRING, NULL, "private key file for --cert"},
+    {"cacert", FLAG_STRING, NULL, "file of trusted CA certificates"},
+    {"crl", FLAG_STRING, NULL, "certificate revocation list (CRL) file"},
     {"server", FLAG_BOOL, NULL,
-     "--cert is a server's, to be reached at --endpoint; nothing is connected to"},
+     "check --cert as the server certificate for --endpoint, without connecting"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
 static const char about_doctor_ssh[] =
     "Finds lines in sshd_config, authorized_keys, ssh_config and known_hosts that cannot\n"
-    "work, and what a stock sshd still allows keys that are meant for one tunnel.\n\n"
-    "A FILE is known by its name; without files, the usual ones are read. A command\n"
-    "line of ssh is compared with ssh_config. Nothing is connected to.\n\n"
-    "Exit status: 0 nothing is wrong, 1 something is, 2 a wrong command line.";
+    "work, and extra access that OpenSSH's sshd gives to keys meant for a single tunnel.\n\n"
+    "The type of each FILE is inferred from its name; without files, the default ones\n"
+    "are read. An ssh command line is checked against ssh_config. No connection is made.\n\n"
+    "Exit status: 0 no problems, 1 problems found, 2 invalid command line.";
 
 static const struct flag doctor_ssh_flags[] = {
-    {"sshd-config", FLAG_STRING, NULL, "configuration file of the server", 'f'},
-    {"authorized-keys", FLAG_STRING, NULL, "file with the keys of an account"},
-    {"ssh-config", FLAG_STRING, NULL, "configuration file of the client", 'F'},
-    {"known-hosts", FLAG_STRING, NULL, "file with the keys of hosts"},
-    {"user", FLAG_STRING, NULL, "account that the keys log in to, if not their owner's"},
-    {"hub", FLAG_BOOL, NULL, "the server is moat hub, not a stock sshd"},
+    {"sshd-config", FLAG_STRING, NULL, "sshd_config file to check", 'f'},
+    {"authorized-keys", FLAG_STRING, NULL, "authorized_keys file to check"},
+    {"ssh-config", FLAG_STRING, NULL, "ssh_config file to check", 'F'},
+    {"known-hosts", FLAG_STRING, NULL, "known_hosts file to check"},
+    {"user", FLAG_STRING, NULL, "account that the keys log in to (default: the key file's owner)"},
+    {"hub", FLAG_BOOL, NULL, "check the files for moat hub instead of OpenSSH's sshd"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
 static const char about_import[] =
-    "Makes a data directory out of a snapshot of etcd 3.4 to 3.7 (etcdctl snapshot\n"
-    "save), or of moat's own: keys with their revisions, leases, users, roles, alarms.\n\n"
-    "With --from the snapshot is a running server's, whose changes are then followed,\n"
-    "until SIGINT or SIGTERM says that it is time to switch: stop its writers before.\n\n"
-    "With --from and --v2 the keys of the v2 API are copied instead, once, over HTTP.\n\n"
-    "All other flags are the server's: give it the same ones then (--data-dir, --name,\n"
-    "--initial-cluster, --initial-cluster-token, --initial-advertise-peer-urls).";
+    "Creates a data directory from a snapshot (etcdctl snapshot save) of etcd 3.4 to 3.7\n"
+    "or of moat. Keys with their revisions, leases, users, roles and alarms are imported.\n\n"
+    "With --from, takes a snapshot of a running server and then replicates its changes.\n"
+    "To switch over, stop all writes to that server, then send SIGINT or SIGTERM to moat.\n\n"
+    "With --from and --v2, copies the keys of the v2 API instead, once, over HTTP.\n\n"
+    "All other flags are server flags. Start the server with the same values (--data-dir,\n"
+    "--name, --initial-cluster, --initial-cluster-token, --initial-advertise-peer-urls).";
 
 static const struct flag import_flags[] = {
-    {"snapshot", FLAG_STRING, NULL, "the snapshot's file"},
+    {"snapshot", FLAG_STRING, NULL, "snapshot file to import"},
     {"skip-hash-check", FLAG_BOOL, NULL,
-     "take a file without the SHA-256 at its end, such as a stopped server's"},
-    {"bump-revision", FLAG_UINT, NULL, "let revisions go on so much higher"},
+     "accept a file without a trailing SHA-256, such as a stopped server's database"},
+    {"bump-revision", FLAG_UINT, NULL, "increase the latest revision by this amount"},
     {"mark-compacted", FLAG_BOOL, NULL,
-     "take all up to there for compacted; belongs to --bump-revision"},
-    {"from", FLAG_STRING, NULL, "URL of a running server instead, or several of it, by commas"},
-    {"from-user", FLAG_STRING, NULL, "NAME:PASSWORD of root there, if authentication is on"},
-    {"from-cacert", FLAG_STRING, NULL, "file with whom to trust, where it is served over TLS"},
-    {"from-cert", FLAG_STRING, NULL, "certificate file to show there"},
-    {"from-key", FLAG_STRING, NULL, "key file of --from-cert"},
-    {"until-level", FLAG_BOOL, NULL, "end by itself, once nothing is missing"},
+     "mark all earlier revisions as compacted; required with --bump-revision"},
+    {"from", FLAG_STRING, NULL, "comma-separated URLs of one running server to import from"},
+    {"from-user", FLAG_STRING, NULL, "NAME:PASSWORD of a root user on the --from server"},
+    {"from-cacert", FLAG_STRING, NULL, "CA bundle used to verify the --from server"},
+    {"from-cert", FLAG_STRING, NULL, "client certificate file for the --from server"},
+    {"from-key", FLAG_STRING, NULL, "private key file for --from-cert"},
+    {"until-level", FLAG_BOOL, NULL,
+     "exit as soon as the copy has caught up with the --from server"},
     {"v2", FLAG_BOOL, NULL, "copy the v2 store of --from, with directories and TTLs"},
-    {"v2-hidden", FLAG_STRINGS, NULL, "keys and directories with _ to copy too, by commas"},
-    {"to", FLAG_STRING, NULL, "URL of a running server to take the v2 store, for a cluster"},
-    {"to-user", FLAG_STRING, NULL, "NAME:PASSWORD there, if the v2 API has authentication on"},
-    {"to-cacert", FLAG_STRING, NULL, "file with whom to trust, where --to is served over TLS"},
-    {"to-cert", FLAG_STRING, NULL, "certificate file to show there"},
-    {"to-key", FLAG_STRING, NULL, "key file of --to-cert"},
+    {"v2-hidden", FLAG_STRINGS, NULL,
+     "comma-separated hidden v2 keys and directories (_name) to copy as well"},
+    {"to", FLAG_STRING, NULL, "with --v2, URL of a running cluster to import into"},
+    {"to-user", FLAG_STRING, NULL,
+     "NAME:PASSWORD for the --to server, if v2 authentication is enabled"},
+    {"to-cacert", FLAG_STRING, NULL, "CA bundle used to verify the --to server"},
+    {"to-cert", FLAG_STRING, NULL, "client certificate file for the --to server"},
+    {"to-key", FLAG_STRING, NULL, "private key file for --to-cert"},
     BASTION_FLAGS,
 };
 
 static const char about_pki[] =
-    "Keeps a CA and what it issues in one directory, with a policy that you can edit\n"
-    "and a record that nobody can change unnoticed. The manual is moat-pki(1).";
+    "Manages a CA and the certificates it issues in one directory, with an editable\n"
+    "issuance policy and a tamper-evident record of all operations. See moat-pki(1).";
 
 static const struct flag pki_flags[] = {
-    {"dir", FLAG_STRING, "pki", "the directory"},
+    {"dir", FLAG_STRING, "pki", "PKI directory that holds the CA and its certificates"},
     {"passphrase-file", FLAG_STRING, NULL,
-     "file with the passphrase of the CA's key, else asked for; - is standard input"},
-    {"write-out", FLAG_STRING, "simple", "simple or json", 'w'},
+     "read the CA key's passphrase from this file (- for standard input), not a prompt"},
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
 static const char about_pki_init[] =
-    "Makes a directory with a new CA; or with one that cfssl, kubeadm or others made,\n"
-    "whose files are copied. What a run that was cut off has left is completed.";
+    "Creates a PKI directory with a new CA, or with a copy of an existing CA from cfssl,\n"
+    "kubeadm or another tool. If the command is interrupted, run it again to finish.";
 
 static const struct flag pki_init_flags[] = {
-    {"ca", FLAG_STRING, NULL, "certificate file of a CA that is there already"},
-    {"ca-key", FLAG_STRING, NULL, "key file of --ca"},
+    {"ca", FLAG_STRING, NULL, "certificate file of an existing CA to import"},
+    {"ca-key", FLAG_STRING, NULL, "private key file for --ca"},
     {"key", FLAG_STRING, "ecdsa-256",
-     "the CA's key: ecdsa-256, -384 or -521, ed25519, rsa-2048 to rsa-8192"},
-    {"life", FLAG_DURATION, "3650d", "how long the CA is good"},
+     "CA key type: ecdsa-256, -384 or -521, ed25519, rsa-2048 to rsa-8192"},
+    {"life", FLAG_DURATION, "3650d", "validity period of the CA certificate"},
     {"name", FLAG_STRING, "moat CA", "the CA's common name"},
-    {"passphrase", FLAG_BOOL, NULL, "ask for a passphrase that the CA's key will need"},
+    {"passphrase", FLAG_BOOL, NULL, "prompt for a passphrase and encrypt the CA key with it"},
     {"permit", FLAG_STRINGS, NULL,
-     "domains (with all below them) and networks that the CA is trusted for, and no others"},
+     "restrict the CA to these domains (with subdomains) and IP networks"},
 };
 
 static const char about_pki_issue[] =
-    "Issues a certificate for a new key, both below issued/NAME in the directory. Repeated,\n"
-    "it leaves what is there. NAME is the common name, and so the user of a client.";
+    "Generates a key and issues a certificate, both in issued/NAME of the PKI directory. "
+    "Repeating\n"
+    "the command keeps the existing files. NAME is the common name, and so a client's user name.";
 
 static const struct flag pki_issue_flags[] = {
-    {"host", FLAG_STRINGS, NULL, "names and addresses at which it is reached"},
+    {"host", FLAG_STRINGS, NULL, "host names and IP addresses that the certificate is valid for"},
     {"profile", FLAG_STRING, NULL,
-     "what it is for: server, client, peer, member, proxy (policy.yaml); required"},
-    {"replace", FLAG_BOOL, NULL, "also if there is another one that is still good"},
+     "profile in policy.yaml: server, client, peer, member or proxy (required)"},
+    {"replace", FLAG_BOOL, NULL, "issue a new certificate even if the name has a valid one"},
 };
 
 static const struct flag pki_list_flags[] = {
-    {"all", FLAG_BOOL, NULL, "those that were replaced, too"},
+    {"all", FLAG_BOOL, NULL, "also list certificates that have been replaced"},
 };
 
 static const char about_pki_renew[] =
-    "Issues certificates again for the same hosts, as their profiles say now.\n"
-    "The key stays the same, and need not be here, unless --new-key is given.";
+    "Renews certificates for the same hosts, using the current settings of their profiles.\n"
+    "Unless --new-key is given, the key does not change and the key file need not be present.";
 
 static const struct flag pki_renew_flags[] = {
-    {"all", FLAG_BOOL, NULL, "all names that were not revoked"},
-    {"before", FLAG_DURATION, NULL, "only what ends within this time, such as 30d"},
-    {"new-key", FLAG_BOOL, NULL, "make new keys, too"},
+    {"all", FLAG_BOOL, NULL, "renew every certificate that is not revoked"},
+    {"before", FLAG_DURATION, NULL,
+     "renew only certificates that expire within this time, such as 30d"},
+    {"new-key", FLAG_BOOL, NULL, "also generate new private keys"},
 };
 
 static const char about_pki_revoke[] =
-    "Revokes all certificates that a name has had, and makes a new list of what is revoked:\n"
-    "crl.pem, which servers read (--client-crl-file, --peer-crl-file), or members-crl.pem, for\n"
+    "Revokes all certificates issued for a name, and writes a new certificate revocation list\n"
+    "(CRL): crl.pem for servers (--client-crl-file, --peer-crl-file), or members-crl.pem for\n"
     "members (--pki).";
 
 static const struct flag pki_revoke_flags[] = {
-    {"serial", FLAG_STRING, NULL, "one certificate alone, by its serial number in hexadecimal"},
+    {"serial", FLAG_STRING, NULL,
+     "revoke only the certificate with this hexadecimal serial number"},
 };
 
 static const char about_pki_rotate[] =
-    "Puts another CA in the place of the one for clients and servers, in three steps, between\n"
-    "which all certificates are good: the next CA is made and trusted; it signs; the old one\n"
-    "is not trusted any more. Each call does the next step, if all servers are ready for it,\n"
-    "and says what to copy, and where to.";
+    "Replaces the CA for client and server certificates without downtime, in three steps: create\n"
+    "and trust the new CA, start signing with it, and stop trusting the old CA. Each run performs\n"
+    "the next step, provided that all servers are ready for it, and prints which files to copy to\n"
+    "which machines.";
 
 static const struct flag pki_rotate_flags[] = {
     {"endpoints", FLAG_STRINGS, NULL,
-     "client and peer URLs of all servers, which are asked whom they trust"},
-    {"members", FLAG_BOOL, NULL, "replace the CA for members (server --pki), not the other one"},
-    {"status", FLAG_BOOL, NULL, "only say how far it is, and which servers are not ready"},
-    {"again", FLAG_BOOL, NULL, "replace a CA that is new itself"},
+     "client and peer URLs of all servers, to check which CAs they trust"},
+    {"members", FLAG_BOOL, NULL,
+     "rotate the member CA (server --pki) instead of the client and server CA"},
+    {"status", FLAG_BOOL, NULL,
+     "only show the rotation's progress and the servers that are not ready"},
+    {"again", FLAG_BOOL, NULL,
+     "start a new rotation even if the CA was rotated in the last 30 days"},
 };
 
 static const char about_pki_ssh[] =
-    "Issues certificates for OpenSSH: who trusts the CA for hosts is never asked about an unknown\n"
-    "host again, and who trusts the one for users needs no authorized_keys.";
+    "Issues OpenSSH certificates. Clients that trust the host CA are not prompted about the keys "
+    "of\n"
+    "certified hosts, and servers that trust the user CA need no authorized_keys files.";
 
 static const char about_pki_ssh_init[] =
-    "Makes the CAs for SSH in a directory of `moat pki init`, one for hosts and one for users, "
-    "and\n"
-    "prints the lines by which clients and servers trust them; repeated, it prints these alone.";
+    "Creates an SSH host CA and an SSH user CA in an existing PKI directory, and prints the lines\n"
+    "that make clients and servers trust them. If the CAs exist, only prints the lines.";
 
 static const char about_pki_ssh_host[] =
-    "Signs the key of a host, whose clients then know it by the line that `moat pki ssh init`\n"
-    "prints. The certificate is written beside the key: ssh_host_ed25519_key-cert.pub.";
+    "Signs an SSH host key. Clients trust the host through the known_hosts line that `moat pki "
+    "ssh\n"
+    "init` prints. The certificate is written next to the key, as ssh_host_ed25519_key-cert.pub.";
 
 static const struct flag pki_ssh_host_flags[] = {
-    {"host", FLAG_STRINGS, NULL, "names and addresses that people give to ssh", .required = true},
-    {"key", FLAG_STRING, NULL, "file with the public key; - is standard input", .required = true},
-    {"out", FLAG_STRING, NULL, "file for the certificate; - is standard output"},
-    {"valid", FLAG_DURATION, "365d", "how long it is good"},
+    {"host", FLAG_STRINGS, NULL, "host names and addresses that users connect to",
+     .required = true},
+    {"key", FLAG_STRING, NULL, "public key file to sign (- for standard input)", .required = true},
+    {"out", FLAG_STRING, NULL, "certificate file to write (- for standard output)"},
+    {"valid", FLAG_DURATION, "365d", "validity period of the certificate"},
 };
 
 static const char about_pki_ssh_user[] =
-    "Signs the key of a user, who can log in then to these accounts of all servers that trust the\n"
-    "CA. The certificate is written beside the key, where ssh finds it: id_ed25519-cert.pub.";
+    "Signs an SSH user key for login to the --principal accounts on all servers that trust the "
+    "CA.\n"
+    "The certificate is written next to the key, as id_ed25519-cert.pub, where ssh finds it.";
 
 static const struct flag pki_ssh_user_flags[] = {
-    {"force-command", FLAG_STRING, NULL, "run this, whatever is asked for"},
-    {"key", FLAG_STRING, NULL, "file with the public key; - is standard input", .required = true},
-    {"no-agent-forwarding", FLAG_BOOL, NULL, "forbid to forward ssh-agent"},
-    {"no-port-forwarding", FLAG_BOOL, NULL, "forbid to forward ports and sockets"},
-    {"no-pty", FLAG_BOOL, NULL, "forbid terminals"},
-    {"no-user-rc", FLAG_BOOL, NULL, "leave ~/.ssh/rc out"},
-    {"no-x11-forwarding", FLAG_BOOL, NULL, "forbid to forward X11"},
-    {"out", FLAG_STRING, NULL, "file for the certificate; - is standard output"},
-    {"principal", FLAG_STRINGS, NULL, "accounts to log in to", .required = true},
-    {"source-address", FLAG_STRINGS, NULL, "addresses and networks from where alone it is good"},
-    {"valid", FLAG_DURATION, "8h", "how long it is good"},
+    {"force-command", FLAG_STRING, NULL,
+     "run this command instead of the one that the user requests"},
+    {"key", FLAG_STRING, NULL, "public key file to sign (- for standard input)", .required = true},
+    {"no-agent-forwarding", FLAG_BOOL, NULL, "deny ssh-agent forwarding"},
+    {"no-port-forwarding", FLAG_BOOL, NULL, "deny port and socket forwarding"},
+    {"no-pty", FLAG_BOOL, NULL, "deny terminal (PTY) allocation"},
+    {"no-user-rc", FLAG_BOOL, NULL, "do not run ~/.ssh/rc at login"},
+    {"no-x11-forwarding", FLAG_BOOL, NULL, "deny X11 forwarding"},
+    {"out", FLAG_STRING, NULL, "certificate file to write (- for standard output)"},
+    {"principal", FLAG_STRINGS, NULL, "accounts that the certificate may log in to",
+     .required = true},
+    {"source-address", FLAG_STRINGS, NULL,
+     "accept the certificate only from these addresses and networks"},
+    {"valid", FLAG_DURATION, "8h", "validity period of the certificate"},
 };
 
 static const char about_pki_ssh_revoke[] =
-    "Revokes all certificates for SSH that a host or a user has had, in ssh/revoked_keys, which\n"
-    "sshd (RevokedKeys) and ssh (RevokedHostKeys) read. It takes no passphrase.";
+    "Revokes all SSH certificates of a host or a user by adding them to ssh/revoked_keys, which\n"
+    "sshd (RevokedKeys) and ssh (RevokedHostKeys) read. The CA's passphrase is not needed.";
 
 static const char about_pki_verify[] =
-    "Checks that nobody has changed the record, that the CA has issued what it says, and\n"
-    "that the files are those. Note the last hash where the directory is not, and give it\n"
-    "with --noted the next time: then nobody can have put another record in its place.";
+    "Verifies that the CA's record is unmodified, that the CA issued the certificates in the\n"
+    "record, and that the files match. To detect a replaced record, store the printed hash\n"
+    "outside the PKI directory and pass it with --noted the next time.";
 
 static const struct flag pki_verify_flags[] = {
-    {"noted", FLAG_STRING, NULL, "a hash that `moat pki verify` has printed before"},
+    {"noted", FLAG_STRING, NULL,
+     "hash from an earlier `moat pki verify` that the record must contain"},
 };
 
 static const char about_pki_export[] =
-    "Writes certificate and key into a single file: one after the other as PEM, or as a\n"
-    "PKCS#12 store for browsers, Java and Windows, which needs a passphrase of its own.";
+    "Writes a certificate and its key to a single file, either as concatenated PEM or as a\n"
+    "PKCS#12 store for browsers, Java and Windows. A PKCS#12 store needs its own passphrase.";
 
 static const struct flag pki_export_flags[] = {
-    {"format", FLAG_STRING, "pem", "pem or pkcs12"},
-    {"out", FLAG_STRING, NULL, "the file", .required = true},
+    {"format", FLAG_STRING, "pem", "file format: pem or pkcs12"},
+    {"out", FLAG_STRING, NULL, "file to write", .required = true},
 };
 
 static const char about_tunnel[] =
-    "Forwards ports and sockets through an SSH host, with ssh's switches and configuration, and\n"
-    "connects again when the host was lost. `moat tunnel status` shows the tunnels that run.\n"
-    "The manual is moat-tunnel(1).\n\n"
-    "  -L [ADDRESS:]PORT:HOST:PORT   listen here, connect from there; a side may be a socket\n"
-    "  -R [ADDRESS:]PORT:HOST:PORT   listen there, connect from here; without a target: SOCKS\n"
-    "  -D [ADDRESS:]PORT             a SOCKS proxy here that connects from there\n"
-    "  -W HOST:PORT                  join standard input and output to that place\n"
-    "  -J HOST,...                   go through these hosts\n"
-    "  -N                            run no command, and stay up\n"
-    "  -f                            go into the background when the forwards stand\n"
-    "  -i FILE, -l USER, -p PORT     the key, the account, the host's port\n"
-    "  -F FILE, -o SETTING, -G       read this ssh_config; one line of it; print the result\n"
-    "  -v, -q, -E FILE               say more; say nothing; say it into a file";
+    "Forwards ports and sockets through an SSH server, using ssh's options and configuration, and\n"
+    "reconnects when the connection is lost. `moat tunnel status` lists the running tunnels.\n"
+    "See moat-tunnel(1).\n\n"
+    "  -L [ADDRESS:]PORT:HOST:PORT   forward a local port or socket to a remote target\n"
+    "  -R [ADDRESS:]PORT:HOST:PORT   forward a remote port to a local target (no target: SOCKS)\n"
+    "  -D [ADDRESS:]PORT             run a local SOCKS proxy that connects through the server\n"
+    "  -W HOST:PORT                  forward standard input and output to HOST:PORT\n"
+    "  -J HOST,...                   connect through these jump hosts\n"
+    "  -N                            do not run a remote command; only forward\n"
+    "  -f                            go to the background once the forwards are set up\n"
+    "  -i FILE, -l USER, -p PORT     private key file; login name; server port\n"
+    "  -F FILE, -o SETTING, -G       ssh_config file; one option; print the configuration\n"
+    "  -v, -q, -E FILE               verbose; quiet; log to FILE";
 
 static const struct flag tunnel_flags[] = {
-    {"also", FLAG_STRINGS, NULL, "further destinations, with the same switches, at the same time"},
+    {"also", FLAG_STRINGS, NULL, "additional SSH destinations to connect to with the same options"},
     {"check", FLAG_BOOL, NULL,
-     "status: exit with 1 unless all hosts answer and all forwards listen"},
-    {"control", FLAG_STRING, NULL, "the socket for status, if not in the usual place"},
+     "with status, exit with 1 unless all hosts are connected and all forwards listen"},
+    {"control", FLAG_STRING, NULL, "path of the control socket that `moat tunnel status` uses"},
     {"listen", FLAG_STRINGS, NULL,
-     "where each of --seeds is to be here: [ADDRESS:]PORT, or a path"},
+     "local address for each --seeds URL: [ADDRESS:]PORT or a socket path"},
     {"permit-remote-open", FLAG_STRINGS, NULL,
-     "all that -R may reach from here: HOST:PORT, unix:PATH"},
+     "the only targets that -R may connect to: HOST:PORT, unix:PATH"},
     {"proxy-protocol", FLAG_BOOL, NULL,
-     "tell targets who has come, in a header of PROXY version 2"},
-    {"reconnect", FLAG_BOOL, NULL, "connect again when the host was lost (default true with -N)"},
-    {"seeds", FLAG_STRINGS, NULL, "URLs of servers, as the host sees them, to be brought here"},
-    {"ssh-hostkey", FLAG_STRING, NULL, "the public key of --ssh-url's host, in base64"},
-    {"ssh-id", FLAG_STRING, NULL, "file with the private key for --ssh-url"},
+     "send the client's address to targets in a PROXY protocol v2 header"},
+    {"reconnect", FLAG_BOOL, NULL, "reconnect when the connection is lost (default true with -N)"},
+    {"seeds", FLAG_STRINGS, NULL,
+     "server URLs, as seen from the SSH host, to forward local ports to"},
+    {"ssh-hostkey", FLAG_STRING, NULL, "base64 public host key of the --ssh-url host"},
+    {"ssh-id", FLAG_STRING, NULL, "private key file for --ssh-url"},
     {"ssh-try-loopback-names", FLAG_BOOL, "true",
-     "where one of localhost, 127.0.0.1 and ::1 is prohibited, use another"},
-    {"ssh-url", FLAG_STRING, NULL, "the destination as [USER@]HOST[:PORT][?hostkey=KEY]"},
-    {"wait", FLAG_DURATION, "15s", "how long a connection waits for a host that is away"},
-    {"write-out", FLAG_STRING, "simple", "status: simple or json", 'w'},
+     "if the server denies one of localhost, 127.0.0.1 and ::1, try the others"},
+    {"ssh-url", FLAG_STRING, NULL, "SSH destination, as [USER@]HOST[:PORT][?hostkey=KEY]"},
+    {"wait", FLAG_DURATION, "15s",
+     "how long a forwarded connection waits for the tunnel to reconnect"},
+    {"write-out", FLAG_STRING, "simple", "output format of status: json, simple", 'w'},
 };
 
 static const char about_relay[] =
-    "Passes connections on. With --listen or --connect alone it is one end of a relay: the\n"
-    "other end is on standard input and output, or is started by the command behind --.\n\n"
+    "Forwards connections. With only --listen or only --connect, this is one end of a relay. The\n"
+    "other end is on standard input and output, or is started by the command after --.\n\n"
     "  moat relay --connect 127.0.0.1:8080 -- ssh -T proxy moat relay --listen test.sock\n"
-    "  moat relay --listen test.sock --connect 8080     both in one process, as socat\n"
-    "  moat relay --listen 8080 --each -- cat           a command for each, as tcpserver\n"
-    "  moat relay test.sock                             one connection on stdio, as nc -N\n\n"
-    "A place is HOST:PORT, a PORT of localhost, or a socket's path. See moat-relay(1).";
+    "  moat relay --listen test.sock --connect 8080     both ends in one process, like socat\n"
+    "  moat relay --listen 8080 --each -- cat           a command per connection, like tcpserver\n"
+    "  moat relay test.sock                             one connection on stdio, like nc -N\n\n"
+    "An address is HOST:PORT, a PORT on localhost, or a Unix socket path. See moat-relay(1).";
 
 static const struct flag relay_flags[] = {
-    {"listen", FLAG_STRING, NULL, "the place where connections come", 'l'},
-    {"connect", FLAG_STRING, NULL, "the place where they go", 'c'},
-    {"each", FLAG_BOOL, NULL, "run the command for each connection"},
-    {"mode", FLAG_STRING, "600", "permissions of the socket's file"},
-    {"verbose", FLAG_BOOL, NULL, "say when it listens, and what each connection has carried", 'v'},
+    {"listen", FLAG_STRING, NULL, "address to accept connections on", 'l'},
+    {"connect", FLAG_STRING, NULL, "address to forward connections to", 'c'},
+    {"each", FLAG_BOOL, NULL, "run the command once for each connection"},
+    {"mode", FLAG_STRING, "600", "octal permissions of the listening Unix socket"},
+    {"verbose", FLAG_BOOL, NULL,
+     "log when listening starts, and the bytes transferred by each connection", 'v'},
 };
 
 static const char about_verify[] =
-    "Compares the keys of two running servers, moat's or etcd's, at one revision.\n\n"
-    "Exit status: 0 equal, 1 different, 2 it could not be told.";
+    "Compares the keys of two running moat or etcd servers at the same revision.\n\n"
+    "Exit status: 0 equal, 1 different, 2 the comparison failed.";
 
 static const struct flag verify_flags[] = {
-    {"against", FLAG_STRING, NULL, "URL of the one", .required = true},
-    {"endpoint", FLAG_STRING, "127.0.0.1:2379", "URL of the other"},
-    {"rev", FLAG_INT, NULL, "the revision; the lower of both current ones if left out"},
-    {"against-user", FLAG_STRING, NULL, "NAME:PASSWORD of who may read everything there"},
-    {"user", FLAG_STRING, NULL, "the same for --endpoint"},
-    {"against-cacert", FLAG_STRING, NULL, "file with whom to trust there, for https"},
-    {"against-cert", FLAG_STRING, NULL, "certificate file to show there"},
-    {"against-key", FLAG_STRING, NULL, "key file of --against-cert"},
+    {"against", FLAG_STRING, NULL, "URL of the server to compare against", .required = true},
+    {"endpoint", FLAG_STRING, "127.0.0.1:2379", "URL of the server to verify"},
+    {"rev", FLAG_INT, NULL,
+     "revision to compare at (default: the lower of the two current revisions)"},
+    {"against-user", FLAG_STRING, NULL,
+     "NAME:PASSWORD of a user who may read all keys on the --against server"},
+    {"user", FLAG_STRING, NULL,
+     "NAME:PASSWORD of a user who may read all keys on the --endpoint server"},
+    {"against-cacert", FLAG_STRING, NULL, "CA bundle used to verify the --against server"},
+    {"against-cert", FLAG_STRING, NULL, "client certificate file for the --against server"},
+    {"against-key", FLAG_STRING, NULL, "private key file for --against-cert"},
     BASTION_FLAGS,
-    {"cacert", FLAG_STRING, NULL, "file with whom to trust at --endpoint"},
-    {"cert", FLAG_STRING, NULL, "certificate file to show there"},
-    {"key", FLAG_STRING, NULL, "key file of --cert"},
+    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify the --endpoint server"},
+    {"cert", FLAG_STRING, NULL, "client certificate file for the --endpoint server"},
+    {"key", FLAG_STRING, NULL, "private key file for --cert"},
 };
 
 static const char about_recover[] =
-    "The way back when a cluster has lost its majority for good. Each machine that is left writes\n"
-    "a report, the reports are compared, and the newest member goes on as a new cluster, to which\n"
-    "the others are added anew. The servers must be stopped. While a majority is left none of "
-    "this\n"
-    "is needed.";
+    "Recovers a cluster that has permanently lost quorum. Stop the surviving members, write a "
+    "report\n"
+    "on each, and compare the reports. Then make the most up-to-date member a new single-member\n"
+    "cluster, and add the other members to it again. Recovery is not needed while a quorum of\n"
+    "members survives.";
 
 static const char about_recover_report[] =
-    "Prints what a stopped member has: who it is, who the members are, and how far its log goes.\n"
-    "Nothing is changed. For `moat recover compare` write it with -w json into a file.";
+    "Prints a stopped member's identity, member list and last log entry, without changing any "
+    "data.\n"
+    "To create input for `moat recover compare`, use -w json and redirect the output to a file.";
 
 #define RECOVER_PLACE                                                                              \
     {"data-dir", FLAG_STRING, NULL, "the server's data directory", .required = true},              \
     {                                                                                              \
-        "wal-dir", FLAG_STRING, NULL, "where its log is, if not there"                             \
+        "wal-dir", FLAG_STRING, NULL, "WAL directory, if outside --data-dir"                       \
     }
 
 static const struct flag recover_report_flags[] = {
     RECOVER_PLACE,
-    {"write-out", FLAG_STRING, "simple", "simple or json", 'w'},
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
 static const char about_recover_compare[] =
-    "Says which member is the newest, what the others lack, since when nothing was agreed on, and\n"
-    "whether those that have reported are a majority after all.";
+    "Compares recovery reports. Prints the most up-to-date member, what each other member lacks,\n"
+    "the time of the last committed change, and whether the reporting members still form a quorum.";
 
 static const struct flag recover_compare_flags[] = {
-    {"write-out", FLAG_STRING, "simple", "simple or json", 'w'},
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
 static const char about_recover_take[] =
-    "Makes a stopped member the only one of a new cluster, with all that it has. The old members\n"
-    "are removed: one that was only cut off stops when it meets this one. It refuses if one of "
+    "Makes a stopped member the only member of a new cluster, keeping all of its data. The other\n"
+    "members are removed; one that is still running stops when it contacts this member. The "
+    "command\n"
+    "fails if a given report is more up to date, or if the reporting members form a quorum. If "
     "the\n"
-    "reports given is newer, or if they are a majority. If it is cut off, repeat it: until then "
-    "no\n"
-    "server starts there.";
+    "command is interrupted, run it again: the server will not start until it has finished.";
 
 static const struct flag recover_take_flags[] = {
     RECOVER_PLACE,
-    {"anyway", FLAG_BOOL, NULL, "also if another member is newer, or a majority is left"},
-    {"yes", FLAG_BOOL, NULL, "do not ask"},
+    {"anyway", FLAG_BOOL, NULL,
+     "proceed even if another member is more up to date or a quorum survives"},
+    {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
 };
 
 static const char about_hub[] =
-    "An SSH server for tunnels only, in which no key reaches another's tunnel unless a rule says\n"
-    "so. It reads sshd's files. Without a command it serves, and takes these switches, too:\n"
-    "\n"
-    "  -p PORT, -h HOST_KEY, -c HOST_CERTIFICATE, -g SECONDS, -o SETTING, -4, -6   as sshd\n"
+    "An SSH server for tunnels only. A key cannot connect to another key's tunnel unless a rule\n"
+    "allows it. The hub reads sshd's configuration files. Without a command, `moat hub` runs the\n"
+    "server and also accepts these options:\n\n"
+    "  -p PORT, -h HOST_KEY, -c HOST_CERTIFICATE, -g SECONDS, -o SETTING, -4, -6   as in sshd\n"
     "  -D                  stay in the foreground\n"
     "  -e, -E FILE         log to standard error, or to a file, instead of syslog\n"
-    "  -d, -q              -D and -e with a full log; no log\n"
-    "  -t, -T [-C SPEC]    only check the configuration; print it, too\n"
-    "  --metrics ADDRESS   serve /metrics there";
+    "  -d, -q              debug logging (implies -D and -e); no logging\n"
+    "  -t, -T [-C SPEC]    check the configuration and exit; -T also prints it\n"
+    "  --metrics ADDRESS   serve /metrics on this address";
 
-static const char help_from[] = "the clients' address, for from= and Match";
-static const char help_option[] = "a setting that goes before the file's";
+static const char help_from[] = "client IP address to assume for from= and Match";
+static const char help_option[] = "sshd_config option that overrides the configuration file";
 
 static const struct flag hub_ask_flags[] = {
     {"from", FLAG_STRING, NULL, help_from},
@@ -355,139 +379,149 @@ static const struct flag hub_ask_flags[] = {
 static const struct flag hub_explain_flags[] = {
     {"from", FLAG_STRING, NULL, help_from},
     {"option", FLAG_STRINGS, NULL, help_option, 'o'},
-    {"user", FLAG_STRING, NULL, "the account to which the key logs in (default: each)", 'l'},
+    {"user", FLAG_STRING, NULL, "account that the key logs in to (default: all accounts)", 'l'},
 };
 
 static const struct flag hub_graph_flags[] = {
-    {"format", FLAG_STRING, "text", "text or svg"},
+    {"format", FLAG_STRING, "text", "output format: text or svg"},
     {"from", FLAG_STRING, NULL, help_from},
     {"option", FLAG_STRINGS, NULL, help_option, 'o'},
     {"svg", FLAG_BOOL, NULL, "the same as --format svg"},
 };
 
 static const struct flag hub_flags[] = {
-    {"config", FLAG_STRING, NULL, "an sshd_config (default " SSHCONF_SERVER_FILE ")", 'f'},
-    {"control", FLAG_STRING, NULL, "the hub's socket (default: in its state directory)"},
-    {"policy", FLAG_STRING, NULL, "a file of grants and limits"},
-    {"state-dir", FLAG_STRING, NULL, "for names and the audit log (default: follows from -f)"},
+    {"config", FLAG_STRING, NULL, "sshd_config file to read (default " SSHCONF_SERVER_FILE ")",
+     'f'},
+    {"control", FLAG_STRING, NULL, "the hub's control socket (default: in the state directory)"},
+    {"policy", FLAG_STRING, NULL, "policy file with access grants and limits"},
+    {"state-dir", FLAG_STRING, NULL,
+     "directory for endpoint names and the audit log (default: derived from -f)"},
     {"strict-openssh", FLAG_BOOL, NULL, "match and forward exactly as sshd does"},
 };
 
 static const char about_gateway[] =
-    "Passes each TCP connection on to one of the endpoints, unread: clients know one address,\n"
-    "and TLS is between them and the members. An endpoint that takes no connection is left\n"
-    "out until it does again. See moat-gateway(1).";
+    "Forwards each TCP connection to one of the endpoints, so that clients need only one address.\n"
+    "The gateway does not terminate TLS or inspect the traffic. An endpoint that does not accept\n"
+    "connections is skipped until it recovers. See moat-gateway(1).";
 
 static const struct flag gateway_flags[] = {
-    {"discovery-srv", FLAG_STRING, NULL, "domain whose SRV records name the endpoints"},
-    {"discovery-srv-name", FLAG_STRING, NULL, "suffix of the SRV service's name"},
-    {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "HOST:PORT of members, by commas"},
-    {"insecure-discovery", FLAG_BOOL, NULL, "take what SRV records name without a certificate"},
-    {"listen-addr", FLAG_STRING, "127.0.0.1:23790", "where clients connect"},
-    {"retry-delay", FLAG_DURATION, "1m0s", "time until an endpoint that failed is tried again"},
-    {"trusted-ca-file", FLAG_STRING, NULL, "CA of the endpoints that SRV records name"},
+    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints"},
+    {"discovery-srv-name", FLAG_STRING, NULL,
+     "suffix of the service name to look up in DNS SRV records"},
+    {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "comma-separated member addresses (HOST:PORT)"},
+    {"insecure-discovery", FLAG_BOOL, NULL,
+     "accept endpoints from SRV records without verifying their certificates"},
+    {"listen-addr", FLAG_STRING, "127.0.0.1:23790", "address to accept client connections on"},
+    {"retry-delay", FLAG_DURATION, "1m0s", "delay before a failed endpoint is tried again"},
+    {"trusted-ca-file", FLAG_STRING, NULL,
+     "CA bundle used to verify the endpoints found in SRV records"},
 };
 
 static const struct cmd commands[] = {
-    {"cfssl", NULL, "make keys and certificates, as cfssl does", .is.reads = READS_NOTHING,
+    {"cfssl", NULL, "generate keys and certificates (cfssl-compatible)", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
-    {"cfssljson", "[NAME]", "write what cfssl prints into files", .is.reads = READS_NOTHING,
+    {"cfssljson", "[NAME]", "write cfssl's JSON output to files", .is.reads = READS_NOTHING,
      .run = moat_cfssljson},
-    {"ctl", NULL, "talk to a server: etcdctl's commands (`moat ctl help` lists them)",
+    {"ctl", NULL, "run etcdctl commands against a server (`moat ctl help` lists them)",
      .is.reads = READS_NOTHING, .run = moat_ctl},
-    {"doctor", NULL, "find out why something does not work"},
+    {"doctor", NULL, "diagnose TLS and SSH configuration problems"},
     {"doctor ssh", "[FILE ...] [-- ssh ARGUMENT ...]",
-     "find lines in OpenSSH's files that cannot work, and tunnels that leak",
+     "find broken lines and overly permissive tunnel keys in OpenSSH files",
      .is.text = about_doctor_ssh, COMMAND_FLAGS(doctor_ssh_flags), .run = moat_doctor_ssh},
     {"doctor tls", "[--endpoint URL] [--cert FILE --key FILE] [--cacert FILE]",
-     "find out what is wrong with certificates, keys, and a server's TLS", .is.text = about_doctor,
+     "diagnose problems with certificates, keys and a server's TLS setup", .is.text = about_doctor,
      COMMAND_FLAGS(doctor_tls_flags), .run = moat_doctor_tls},
-    {"etcd-ca", NULL, "keep a small CA for a cluster, as etcd-ca does", .is.reads = READS_NOTHING,
-     .run = moat_etcd_ca},
-    {"etcdutl", NULL, "work on snapshots and stopped data, as etcdutl does",
+    {"etcd-ca", NULL, "manage a small CA for a cluster (etcd-ca-compatible)",
+     .is.reads = READS_NOTHING, .run = moat_etcd_ca},
+    {"etcdutl", NULL, "work offline on snapshots and data directories (etcdutl-compatible)",
      .is.reads = READS_NOTHING, .run = moat_etcdutl},
-    {"gateway", NULL, "pass TCP connections on to the members, as etcd's gateway does"},
+    {"gateway", NULL, "forward TCP connections to cluster members, like etcd gateway"},
     {"gateway start", NULL, "start the gateway", .is.text = about_gateway,
      COMMAND_FLAGS(gateway_flags), .run = moat_gateway_start},
-    {"grpc-proxy", NULL, "serve the v3 API on behalf of a cluster, as etcd's grpc-proxy does"},
+    {"grpc-proxy", NULL, "proxy the v3 API of a cluster, like etcd grpc-proxy"},
     {"grpc-proxy start", NULL, "start the gRPC proxy", .is.text = grpc_proxy_about,
      COMMAND_FLAGS(grpc_proxy_flags), .run = moat_grpc_proxy},
     {"help", "[command]", "print the help of a command", .is.reads = READS_NOTHING,
      .run = moat_help},
     {"hub", NULL, "run an SSH server for tunnels only", .is.text = about_hub,
      COMMAND_FLAGS(hub_flags), .is.reads = READS_NOTHING, .run = moat_hub},
-    {"hub audit", NULL, "read the record of logins, forwards and denials"},
+    {"hub audit", NULL, "read the audit log of logins, forwards and denials"},
     {"hub audit show", "[file]", "print the events of the audit log", .run = moat_hub_audit_show},
-    {"hub audit verify", "[file]", "check that no line of the audit log was changed",
+    {"hub audit verify", "[file]", "verify that the audit log has not been modified",
      .run = moat_hub_audit_verify},
-    {"hub check", NULL, "find lines that are wrong, or have no effect",
+    {"hub check", NULL, "find configuration lines that are invalid or have no effect",
      COMMAND_FLAGS(hub_ask_flags), .run = moat_hub_check},
-    {"hub connect", "<endpoint>", "join standard input and output to an endpoint",
+    {"hub connect", "<endpoint>", "connect standard input and output to a hub endpoint",
      .run = moat_hub_connect},
-    {"hub explain", "<key> <host:port>", "say which line lets a key open a place, or refuses it",
+    {"hub explain", "<key> <host:port>",
+     "show which line allows or denies a key's access to an address",
      COMMAND_FLAGS(hub_explain_flags), .run = moat_hub_explain},
-    {"hub graph", NULL, "show who can reach what", COMMAND_FLAGS(hub_graph_flags),
-     .run = moat_hub_graph},
-    {"hub release", "<endpoint>", "take a name from its key, so that another can have it",
+    {"hub graph", NULL, "show which keys can connect to which endpoints and addresses",
+     COMMAND_FLAGS(hub_graph_flags), .run = moat_hub_graph},
+    {"hub release", "<endpoint>",
+     "release an endpoint name from its key, so that another key can use it",
      .run = moat_hub_release},
     {"hub status", NULL, "list the sessions and endpoints of a running hub",
      .run = moat_hub_status},
-    {"hub who-can", "reach <endpoint>", "list the keys that reach a place",
+    {"hub who-can", "reach <endpoint>", "list the keys that may connect to an endpoint or address",
      COMMAND_FLAGS(hub_ask_flags), .run = moat_hub_who_can},
-    {"import", "--snapshot FILE | --from URL", "make a data directory out of etcd's snapshot",
-     .is.text = about_import, COMMAND_FLAGS(import_flags), .is.reads = READS_KNOWN,
-     .run = moat_import},
-    {"pki", NULL, "keep a CA: issue, renew and revoke certificates", .is.text = about_pki,
+    {"import", "--snapshot FILE | --from URL",
+     "create a data directory from an etcd snapshot or a running server", .is.text = about_import,
+     COMMAND_FLAGS(import_flags), .is.reads = READS_KNOWN, .run = moat_import},
+    {"pki", NULL, "manage a CA: issue, renew and revoke certificates", .is.text = about_pki,
      COMMAND_FLAGS(pki_flags)},
-    {"pki crl", NULL, "make a new list of what is revoked", .run = moat_pki_crl},
-    {"pki export", "<name> --out FILE", "write certificate and key into one file",
+    {"pki crl", NULL, "generate a new certificate revocation list (CRL)", .run = moat_pki_crl},
+    {"pki export", "<name> --out FILE", "export a certificate and its key to a single file",
      .is.text = about_pki_export, COMMAND_FLAGS(pki_export_flags), .run = moat_pki_export},
-    {"pki init", NULL, "make a CA, or adopt one", .is.text = about_pki_init,
+    {"pki init", NULL, "create a CA, or import an existing one", .is.text = about_pki_init,
      COMMAND_FLAGS(pki_init_flags), .run = moat_pki_init},
-    {"pki inspect", "<name>", "show all of a certificate", .run = moat_pki_inspect},
+    {"pki inspect", "<name>", "show the details of a certificate", .run = moat_pki_inspect},
     {"pki issue", "<name> --profile PROFILE --host HOST", "issue a certificate",
      .is.text = about_pki_issue, COMMAND_FLAGS(pki_issue_flags), .run = moat_pki_issue},
-    {"pki lint", "[name | file]", "say what is unwise about certificates, or refused by others",
+    {"pki lint", "[name | file]", "check certificates for weak settings and compatibility problems",
      .run = moat_pki_lint},
-    {"pki list", NULL, "list what was issued", COMMAND_FLAGS(pki_list_flags), .run = moat_pki_list},
-    {"pki renew", "<name>... | --all", "issue certificates again before they end",
+    {"pki list", NULL, "list issued certificates", COMMAND_FLAGS(pki_list_flags),
+     .run = moat_pki_list},
+    {"pki renew", "<name>... | --all", "renew certificates before they expire",
      .is.text = about_pki_renew, COMMAND_FLAGS(pki_renew_flags), .run = moat_pki_renew},
-    {"pki revoke", "<name> | --serial SERIAL", "have certificates refused from now on",
-     .is.text = about_pki_revoke, COMMAND_FLAGS(pki_revoke_flags), .run = moat_pki_revoke},
-    {"pki rotate-ca", "[--endpoints URL,...]", "put another CA in the place of the old one",
+    {"pki revoke", "<name> | --serial SERIAL", "revoke certificates", .is.text = about_pki_revoke,
+     COMMAND_FLAGS(pki_revoke_flags), .run = moat_pki_revoke},
+    {"pki rotate-ca", "[--endpoints URL,...]", "replace the CA with a new one, without downtime",
      .is.text = about_pki_rotate, COMMAND_FLAGS(pki_rotate_flags), .run = moat_pki_rotate},
     {"pki ssh", NULL, "issue and revoke certificates for OpenSSH", .is.text = about_pki_ssh},
-    {"pki ssh host", "<name> --host HOST --key FILE", "sign the key of a host",
+    {"pki ssh host", "<name> --host HOST --key FILE", "issue an SSH host certificate",
      .is.text = about_pki_ssh_host, COMMAND_FLAGS(pki_ssh_host_flags), .run = moat_pki_ssh_host},
-    {"pki ssh init", NULL, "make the CAs for SSH, and say how they are trusted",
+    {"pki ssh init", NULL, "create the SSH CAs, and print the lines that trust them",
      .is.text = about_pki_ssh_init, .run = moat_pki_ssh_init},
-    {"pki ssh revoke", "<name>", "have certificates refused from now on",
+    {"pki ssh revoke", "<name>", "revoke the SSH certificates of a host or a user",
      .is.text = about_pki_ssh_revoke, .run = moat_pki_ssh_revoke},
-    {"pki ssh user", "<name> --principal ACCOUNT --key FILE", "sign the key of a user",
+    {"pki ssh user", "<name> --principal ACCOUNT --key FILE", "issue an SSH user certificate",
      .is.text = about_pki_ssh_user, COMMAND_FLAGS(pki_ssh_user_flags), .run = moat_pki_ssh_user},
-    {"pki verify", NULL, "check that record and files are as they were written",
+    {"pki verify", NULL, "verify that the CA's record and files have not been modified",
      .is.text = about_pki_verify, COMMAND_FLAGS(pki_verify_flags), .run = moat_pki_verify},
-    {"proxy", NULL, "pass requests of the v2 API on to a cluster: `server --proxy=on`",
+    {"proxy", NULL, "proxy the v2 API of a cluster (same as `server --proxy=on`)",
      .is.reads = READS_NOTHING, .run = moat_proxy},
-    {"recover", NULL, "go on when a cluster has lost its majority for good",
+    {"recover", NULL, "recover a cluster that has permanently lost quorum",
      .is.text = about_recover},
-    {"recover compare", "<file>...", "say which member is the newest",
+    {"recover compare", "<file>...", "compare recovery reports to find the most up-to-date member",
      .is.text = about_recover_compare, COMMAND_FLAGS(recover_compare_flags),
      .run = moat_recover_compare},
-    {"recover report", "--data-dir DIR", "print what a stopped member has",
+    {"recover report", "--data-dir DIR", "print a recovery report for a stopped member",
      .is.text = about_recover_report, COMMAND_FLAGS(recover_report_flags),
      .run = moat_recover_report},
-    {"recover take", "--data-dir DIR [<file>...]", "make a member the only one of a new cluster",
-     .is.text = about_recover_take, COMMAND_FLAGS(recover_take_flags), .run = moat_recover_take},
-    {"relay", "[<place>] [-- <command>...]", "pass connections on, also through one pair of pipes",
-     .is.text = about_relay, COMMAND_FLAGS(relay_flags), .run = moat_relay},
+    {"recover take", "--data-dir DIR [<file>...]",
+     "turn a stopped member into a new single-member cluster", .is.text = about_recover_take,
+     COMMAND_FLAGS(recover_take_flags), .run = moat_recover_take},
+    {"relay", "[<address>] [-- <command>...]",
+     "forward connections directly or over standard input and output", .is.text = about_relay,
+     COMMAND_FLAGS(relay_flags), .run = moat_relay},
     {"server", NULL,
-     "run a server (flags, ETCD_* variables and files as etcd's; --help lists them)",
+     "run a server (accepts etcd's flags, ETCD_* variables and config files; see --help)",
      .is.reads = READS_NOTHING, .run = moat_server},
     {"tunnel", "[switches] [USER@]HOST [command]",
-     "forward ports through SSH, as ssh does, and keep them up", .is.text = about_tunnel,
+     "forward ports over SSH, like ssh, and reconnect automatically", .is.text = about_tunnel,
      COMMAND_FLAGS(tunnel_flags), .is.reads = READS_NOTHING, .run = moat_tunnel},
-    {"verify", "--against URL", "compare the keys of two servers, moat's or etcd's",
+    {"verify", "--against URL", "compare the keys of two moat or etcd servers",
      .is.text = about_verify, COMMAND_FLAGS(verify_flags), .run = moat_verify},
     {"version", NULL, "print moat's version", .run = moat_version},
 };

@@ -70,7 +70,8 @@ static enum rc parse_flags(struct call *c, size_t n, char **words, struct err *e
     c->flags.own_words = true;
     enum rc rc = flag_values_parse(&c->flags, (int)n, words, &rest, err);
     if (rc == RC_OK && rest.n > 0)
-        return err_set(err, RC_INVALID, "\"%s\" is no option; a socket is named with --control",
+        return err_set(err, RC_INVALID,
+                       "unexpected argument \"%s\"; to select a control socket, use --control",
                        rest.v[0]);
     return rc;
 }
@@ -94,7 +95,7 @@ static enum rc add_seeds(struct call *c, struct err *err)
     const struct flag_value *listens = flag_strings(&c->flags, "listen");
     unsigned port = 0;
     if (listens->list_n > seeds->list_n)
-        return err_set(err, RC_INVALID, "--listen names more places than --seeds");
+        return err_set(err, RC_INVALID, "--listen has more addresses than --seeds has URLs");
     for (size_t i = 0; i < seeds->list_n; i++) {
         char text[SSH_PLACE_TEXT_MAX];
         struct tunnel_seed seed;
@@ -102,7 +103,7 @@ static enum rc add_seeds(struct call *c, struct err *err)
             return RC_INVALID;
         if (seed.place.is_path && i >= listens->list_n)
             return err_set(err, RC_INVALID,
-                           "%s has no port: say with --listen where it is to be here",
+                           "%s has no port: use --listen to choose a local address for it",
                            seeds->list[i]);
         port = seed.place.port > port ? seed.place.port : port + 1;
         AUTO(mem_free_at)
@@ -125,11 +126,11 @@ static enum rc resolve_first(struct call *c, struct sshconf_host **out, struct e
                                    flag_given(&c->flags, "ssh-id")};
     struct sshconf_switches *s = &c->switches;
     if (url.url && s->query.destination)
-        return err_set(err, RC_INVALID, "both --ssh-url and \"%s\" name the host: leave one out",
+        return err_set(err, RC_INVALID,
+                       "both --ssh-url and \"%s\" specify the destination: use only one",
                        s->query.destination);
     if (!url.url && (url.hostkey || url.id))
-        return err_set(err, RC_INVALID,
-                       "--ssh-hostkey and --ssh-id belong to --ssh-url, which is missing");
+        return err_set(err, RC_INVALID, "--ssh-hostkey and --ssh-id require --ssh-url");
     if (sshconf_query_read_pipe(&s->query, &c->arena, err) != RC_OK)
         return RC_INVALID;
     if (url.url || (flag_changed(&c->flags, "seeds") && !s->command))
@@ -146,8 +147,8 @@ static enum rc set_command(const struct call *c, struct sshconf_host *host, stru
         host->remote_command = c->switches.command;
     if (host->background && !host->remote_command && !host->no_session)
         return err_set(err, RC_INVALID,
-                       "Cannot fork into background without a command to execute. For forwards "
-                       "alone, add -N.");
+                       "Cannot fork into background without a command to execute. To only forward "
+                       "ports, add -N.");
     if (host->subsystem && !host->remote_command)
         return err_set(err, RC_INVALID, "You must specify a subsystem to invoke.");
     return RC_OK;
@@ -205,16 +206,17 @@ static enum rc take_options(struct call *c, struct err *err)
                          ? flag_bool(&c->flags, "reconnect")
                          : (host->no_session && !opt->stdio) || opt->n_hosts > 1;
     if (opt->stdio && opt->reconnect)
-        return err_set(err, RC_INVALID,
-                       "-W is one connection: it goes with neither --reconnect nor --also");
+        return err_set(
+            err, RC_INVALID,
+            "-W forwards a single connection and cannot be used with --reconnect or --also");
     if (opt->n_hosts > 1 && !opt->reconnect)
-        return err_set(err, RC_INVALID, "--also does not go with --reconnect=false");
+        return err_set(err, RC_INVALID, "--also cannot be used with --reconnect=false");
     /* Such a caller counts on hearing at once that the host cannot be reached. */
     bool is_awaited = (c->as_ssh || host->background || host->exit_on_forward_failure) &&
                       opt->n_hosts == 1 && !flag_changed(&c->flags, "reconnect");
     opt->first_attempts = host->attempts ? host->attempts : is_awaited || !opt->reconnect;
     if (flag_duration(&c->flags, "wait") < 0)
-        return err_set(err, RC_INVALID, "--wait cannot be less than 0");
+        return err_set(err, RC_INVALID, "--wait must not be negative");
     opt->wait_ns = (uint64_t)flag_duration(&c->flags, "wait");
     if (!c->as_ssh || flag_changed(&c->flags, "ssh-try-loopback-names"))
         opt->names = flag_bool(&c->flags, "ssh-try-loopback-names") ? DIRECT_TRY : DIRECT_EXPLAIN;
@@ -249,12 +251,12 @@ static void tell_notes(const struct call *c, const struct sshconf_host *host)
     for (size_t i = 0; i < host->notes.n; i++)
         say("Note: %s", host->notes.at[i]);
     if (host->no_session && !c->opt.stdio && c->switches.command)
-        say("Note: with -N, \"%s\" is not run; a second host is named with --also",
+        say("Note: with -N, the command \"%s\" is not run; to add a second host, use --also",
             c->switches.command);
     for (size_t i = 0; i < host->n_forwards; i++)
         if (is_open && host->forwards[i].remote && host->forwards[i].socks)
-            say("Warning: by this -R, %s reaches all that this machine reaches; "
-                "--permit-remote-open HOST:PORT narrows that",
+            say("Warning: this -R lets %s connect to any address that this machine can reach; "
+                "restrict it with --permit-remote-open HOST:PORT",
                 host->alias);
 }
 
@@ -265,7 +267,8 @@ static void tell_seeds(const struct sshconf_host *host)
     for (size_t i = 0; i < host->n_forwards && host->log_level >= SSHCONF_LOG_INFO; i++) {
         const struct sshconf_forward *f = &host->forwards[i];
         if (!f->remote && !f->socks)
-            say("%s%s leads to %s at %s", *f->listen.name || host->gateway_ports ? "" : "localhost",
+            say("%s%s forwards to %s via %s",
+                *f->listen.name || host->gateway_ports ? "" : "localhost",
                 ssh_place_text(&f->listen, here), ssh_place_text(&f->target, there), host->alias);
     }
 }
@@ -292,7 +295,7 @@ static void on_ready(void *arg)
     if (host->no_session && !c->switches.log_file && host->log_level < SSHCONF_LOG_DEBUG)
         (void)redirect(STDERR_FILENO, "/dev/null", O_WRONLY);
     if (write(c->parent, "", 1) < 0)
-        say("Note: the process that has started this tunnel has gone");
+        say("Note: the process that started this tunnel has exited");
     close(c->parent);
 }
 
@@ -355,7 +358,8 @@ static int show_algorithms(const char *kind)
     unsigned purpose = 0;
     while (strcmp(kind, kinds[purpose]) != 0)
         if (++purpose == ARRAY_LEN(kinds))
-            return say("Unsupported query \"%s\": -Q takes cipher, kex, key, key-sig or mac", kind);
+            return say("Unsupported query \"%s\": -Q accepts cipher, kex, key, key-sig or mac",
+                       kind);
     for (size_t i = 0; ssh_algorithm(purpose, i); i++)
         puts(ssh_algorithm(purpose, i));
     return 0;
@@ -369,7 +373,7 @@ static int show_status(const struct call *c)
     bool json = strcmp(form, "json") == 0;
     bool well;
     if (!json && strcmp(form, "simple") != 0)
-        return cli_fail(2, "--write-out takes simple or json");
+        return cli_fail(2, "--write-out must be simple or json");
     enum rc rc = tunnel_status(flag_given(&c->flags, "control"), json, &text, &well, &err);
     print(&text);
     return rc == RC_OK ? !well && flag_bool(&c->flags, "check") : cli_fail(1, "%s", err.text);

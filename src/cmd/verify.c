@@ -88,14 +88,14 @@ static void print_key(struct slice key)
 static const char *difference(const struct pb_key_value *a, const struct pb_key_value *b)
 {
     if (!slice_eq(a->value, b->value))
-        return "has another value";
+        return "has a different value";
     if (a->mod_revision != b->mod_revision)
-        return "was changed at another revision";
+        return "has a different mod revision";
     if (a->create_revision != b->create_revision)
-        return "was made at another revision";
+        return "has a different create revision";
     if (a->version != b->version)
-        return "has another version";
-    return a->lease != b->lease ? "has another lease" : NULL;
+        return "has a different version";
+    return a->lease != b->lease ? "has a different lease" : NULL;
 }
 
 /* Compare the next key of both; *done when there is none, or one differs. */
@@ -116,7 +116,7 @@ static int compare_next(struct verify *v, bool *done)
         *done = false;
         return VERIFY_EQUAL;
     }
-    printf("different at revision %" PRId64 ": the first is ", v->revision);
+    printf("different at revision %" PRId64 ": the first differing key is ", v->revision);
     print_key(order > 0 ? b->key : a->key);
     if (order == 0)
         printf(", which %s\n", what);
@@ -186,7 +186,8 @@ int moat_verify(struct cli *cli)
     if (cli->args.n > 0)
         return cli_refuse(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (v.revision < 0)
-        return cli_refuse(cli, "--rev=%" PRId64 " is no revision", v.revision);
+        return cli_refuse(cli, "invalid --rev=%" PRId64 ": the revision must not be negative",
+                          v.revision);
     enum rc rc = remote_open(&v.ours.remote, flag_string(flags, "endpoint"), &ours, &v.err);
     if (rc == RC_OK)
         rc = remote_open(&v.theirs.remote, flag_string(flags, "against"), &theirs, &v.err);

@@ -103,9 +103,8 @@ bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n)
                 continue;
             fflush(stdout);
             fprintf(stderr,
-                    "moat: the endpoints are not one cluster: %.*s and %.*s %.*s; run `member "
-                    "list` on each, and see \"From single servers to a cluster\" and \"A member "
-                    "with the wrong data\" in OPERATIONS.md\n",
+                    "moat: the endpoints do not belong to the same cluster: %.*s and %.*s %.*s; "
+                    "run `member list` on each, and see docs/howto/troubleshooting.md\n",
                     (int)a->endpoint.n, (const char *)a->endpoint.p, (int)b->endpoint.n,
                     (const char *)b->endpoint.p, (int)why.n, (const char *)why.p);
             return false;

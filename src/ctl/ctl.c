@@ -94,7 +94,9 @@ static int take_seeds(struct ctl *ctl, const struct flag_value *seeds)
 {
     struct err err = {0};
     if (flag_changed(ctl->flags, "endpoints"))
-        return cli_fail(EXIT_BAD_ARGS, "--seeds and --endpoints both name the servers: give one");
+        return cli_fail(
+            EXIT_BAD_ARGS,
+            "--seeds and --endpoints cannot be used together: both specify the servers");
     ctl->endpoints.v = arena_alloc(&ctl->arena, seeds->list_n * sizeof(struct slice));
     for (size_t i = 0; i < seeds->list_n; i++) {
         const char *url;

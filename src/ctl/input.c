@@ -95,8 +95,8 @@ enum rc input_line(struct input *in, bool shared, size_t max, struct buf *out, s
             return RC_OK;
         if (c == 0)
             return err_set(err, RC_INVALID,
-                           "standard input is no text: it has zero bytes, as UTF-16 without a "
-                           "byte-order mark has");
+                           "standard input is not text: it contains zero bytes (it may be UTF-16 "
+                           "without a byte-order mark)");
         if (out->n - start >= max)
             return RC_LIMIT;
         append_unit(in, shared, c, out);

@@ -18,8 +18,8 @@
 static int no_answer(struct ctl *ctl)
 {
     if (ctl->status.code == GRPC_UNIMPLEMENTED)
-        return cli_fail(EXIT_ERROR, "the server is not moat, or older than this program: it cannot "
-                                    "tell what fills it or keeps it busy");
+        return cli_fail(EXIT_ERROR,
+                        "the server does not support du and top: it is etcd or an older moat");
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
 
@@ -135,9 +135,9 @@ static void du_simple(const struct ctl *ctl, const void *reply)
     box_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->groups_n; i++)
         append_key(ctl, r->groups[i].prefix, du_row(&b, weight_of(r->groups[i].weight), total));
-    du_note(&b, rest_of(r), total, "(smaller ones)");
+    du_note(&b, rest_of(r), total, "(smaller prefixes)");
     du_note(&b, weight_of(r->direct), total, "(keys directly below)");
-    du_note(&b, weight_of(r->unsplit), total, "(not split: too many)");
+    du_note(&b, weight_of(r->unsplit), total, "(not split: too many prefixes)");
     if (du->history > 0)
         du_history(&b, du->history, churn(total));
     append_key(ctl, r->prefix, du_row(&b, total, total));
@@ -189,7 +189,8 @@ int cmd_du(struct ctl *ctl)
     if (ctl->args.n > 1)
         return cli_fail(EXIT_BAD_ARGS, "du command accepts at most one prefix");
     if (request.delimiter.n != 1 || flag_int(ctl->flags, "limit") < 0)
-        return cli_fail(EXIT_BAD_ARGS, "--delimiter is one byte, and --limit not below 0");
+        return cli_fail(EXIT_BAD_ARGS,
+                        "--delimiter must be a single byte, and --limit must not be negative");
     if (ctl->args.n == 1)
         request.prefix = ctl_arg(ctl, 0);
     int code = ctl_connect(ctl);
@@ -305,7 +306,8 @@ static void top_head(const struct ctl *ctl, const struct pb_top_response *r, str
     if (!isatty(STDOUT_FILENO) || r->connections == 0) /* an older server does not tell */
         return;
     buf_printf(out, "%s%s, revision %" PRId64 "\nsize ", endpoints->list[0],
-               endpoints->list_n > 1 ? " or another" : "", r->header ? r->header->revision : 0);
+               endpoints->list_n > 1 ? " (or another endpoint)" : "",
+               r->header ? r->header->revision : 0);
     go_size((uint64_t)r->db_size_in_use, out);
     if (r->db_size_quota > 0) {
         buf_append_str(out, " of ");
@@ -393,12 +395,15 @@ static int top_arguments(const struct ctl *ctl, int64_t *seconds)
     int64_t limit = flag_int(ctl->flags, "limit");
     *seconds = TOP_SECONDS;
     if (ctl->args.n > (size_t)flag_bool(ctl->flags, "watch"))
-        return cli_fail(EXIT_BAD_ARGS, "top command takes the seconds of --watch and nothing else");
+        return cli_fail(EXIT_BAD_ARGS,
+                        "top command accepts no arguments other than the --watch interval");
     if (ctl->args.n == 1 && (go_int_parse(ctl->args.v[0], 10, seconds, NULL) != RC_OK ||
                              *seconds < 1 || *seconds > TOP_SECONDS_MAX))
-        return cli_fail(EXIT_BAD_ARGS, "--watch takes whole seconds, 1 to %d", TOP_SECONDS_MAX);
+        return cli_fail(EXIT_BAD_ARGS,
+                        "the --watch interval must be a whole number of seconds from 1 to %d",
+                        TOP_SECONDS_MAX);
     if (limit < 1 || limit > TOP_LINES_MAX)
-        return cli_fail(EXIT_BAD_ARGS, "--limit is 1 to %d", TOP_LINES_MAX);
+        return cli_fail(EXIT_BAD_ARGS, "--limit must be between 1 and %d", TOP_LINES_MAX);
     return EXIT_OK;
 }
 
@@ -410,14 +415,16 @@ static void point_to_members(struct ctl *ctl)
     bool people = ctl->format == FORMAT_SIMPLE || ctl->format == FORMAT_TABLE;
     if (people && isatty(STDOUT_FILENO) && ctl_try(ctl, METHOD_MEMBER_LIST, &ask, &list) == RC_OK &&
         list.members_n > 1)
-        printf("\nThis is one of %zu members; top --cluster shows all.\n", list.members_n);
+        printf("\n"
+               "This server is one of %zu members; use top --cluster to see all of them.\n",
+               list.members_n);
 }
 
 static int top_cluster(struct ctl *ctl)
 {
     if (ctl->args.n > 0 || flag_bool(ctl->flags, "watch"))
-        return cli_fail(EXIT_BAD_ARGS, "top --cluster takes no arguments and no --watch: on a "
-                                       "terminal it shows the members anew every second");
+        return cli_fail(EXIT_BAD_ARGS, "top --cluster accepts neither arguments nor --watch: on a "
+                                       "terminal it already refreshes every second");
     return cmd_member_top(ctl);
 }
 
@@ -435,7 +442,8 @@ int cmd_top(struct ctl *ctl)
     (void)agreement_check_given(ctl);
     if (flag_bool(ctl->flags, "watch")) {
         if (ctl->format != FORMAT_SIMPLE && ctl->format != FORMAT_TABLE)
-            return cli_fail(EXIT_BAD_ARGS, "--watch goes with the formats simple and table only");
+            return cli_fail(EXIT_BAD_ARGS,
+                            "--watch requires --write-out=simple or --write-out=table");
         return top_again(ctl, (uint64_t)seconds * 1000);
     }
     if (ask_top(ctl, &ctl->arena, &r) != RC_OK)

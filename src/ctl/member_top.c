@@ -157,7 +157,7 @@ static void note_unlisted(struct ctl *ctl, struct room *r, const struct pb_statu
     s->status = *given;
     s->fsync_s = s->rtt_s = s->entries.a_second = s->reads.a_second = -1;
     r->unlisted = ctl->status.explain.n > 0 ? arena_copy(&r->arena, buf_slice(&ctl->status.explain))
-                                            : SLICE_LIT("the other members are not known");
+                                            : SLICE_LIT("the member list is not available");
 }
 
 /* The list of alarms is an entry in the log, so it is only asked for when Status tells of trouble.
@@ -400,7 +400,7 @@ int cmd_member_top(struct ctl *ctl)
     struct buf out = {0};
     enum rc rc;
     if (ctl->args.n > 0)
-        return cli_fail(EXIT_BAD_ARGS, "member top command takes no arguments");
+        return cli_fail(EXIT_BAD_ARGS, "member top command accepts no arguments");
     int code = ctl_connect(ctl);
     if (code != EXIT_OK)
         return code;

@@ -93,10 +93,11 @@ enum rc metric_fetch(struct client_loop *loop, struct slice endpoint, const char
     struct client_endpoint at;
     struct buf page = {0};
     client_endpoint_parse(endpoint, &at);
-    enum rc rc =
-        at.tls ? err_set(err, RC_UNSUPPORTED, "%s: metrics are read in plaintext only", at.text)
-               : client_page_get(loop, &at, &(struct client_page){"/metrics"},
-                                 client_deadline(TIMEOUT_MS), &page, err);
+    enum rc rc = at.tls
+                     ? err_set(err, RC_UNSUPPORTED,
+                               "%s: cannot read metrics over TLS; use an http:// endpoint", at.text)
+                     : client_page_get(loop, &at, &(struct client_page){"/metrics"},
+                                       client_deadline(TIMEOUT_MS), &page, err);
     if (rc == RC_OK)
         rc = metric_find(buf_slice(&page), name, value);
     if (rc == RC_NOT_FOUND)

@@ -181,7 +181,7 @@ static int follow(struct mirror *m, int64_t revision)
         else if (rc == RC_OK)
             code = apply(m, &r, &arena);
         else
-            code = cli_fail(EXIT_ERROR, "the watch is over");
+            code = cli_fail(EXIT_ERROR, "the watch on the source cluster ended unexpectedly");
         arena_fini(&arena);
     }
     client_watch_free(w);

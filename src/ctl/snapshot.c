@@ -40,7 +40,8 @@ static int take_chunk(struct saving *s, struct slice message, struct progress *b
     struct pb_snapshot_response r;
     int code = EXIT_OK;
     if (wire_decode(&wire_snapshot_response, message, &arena, &r) != RC_OK) {
-        code = cli_fail(EXIT_INTERRUPTED, "could not write snapshot: damaged message");
+        code = cli_fail(EXIT_INTERRUPTED,
+                        "could not write snapshot: the server sent a malformed message");
     } else if (fd_write_all(s->fd, r.blob) != RC_OK) {
         code = failed("could not write snapshot: ", "");
     } else {

@@ -87,7 +87,8 @@ static enum rc parse_request(struct ctl *sub, struct words *words, struct err *w
     enum rc rc = flag_values_parse(sub->flags, words->n - 1, words->v + 1, &sub->args, why);
     if (rc == RC_OK && sub->args.n > 2 && sub->command->run != cmd_del) /* which says so itself */
         return err_set(err, RC_INVALID,
-                       "\"%s\" is one word too many: write what has blanks in quotation marks",
+                       "unexpected argument \"%s\": put quotation marks around a key or value that "
+                       "contains spaces",
                        sub->args.v[2]);
     return rc;
 }
@@ -175,11 +176,10 @@ static const struct print_form form_txn = {&wire_txn_response, txn_simple, txn_f
 
 int cmd_txn(struct ctl *ctl)
 {
-    static const char compare[] =
-        "a comparison is written mod(\"KEY\") = \"0\", with blanks around "
-        "the =; an empty line ends the comparisons";
-    static const char request[] = "a request is get, put or del with its words and options, as on "
-                                  "the command line; an empty line ends the requests";
+    static const char compare[] = "write a comparison as mod(\"KEY\") = \"0\", with spaces around "
+                                  "the operator; an empty line ends the comparisons";
+    static const char request[] = "a request is get, put or del with its arguments and options, as "
+                                  "on the command line; an empty line ends the requests";
     struct part compares = {ctl, "compares:", add_compare, compare};
     struct part success = {ctl, "success requests (get, put, del):", add_op, request};
     struct part failure = {ctl, "failure requests (get, put, del):", add_op, request, true};

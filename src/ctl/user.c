@@ -60,9 +60,8 @@ static int new_user(struct ctl *ctl, struct pb_auth_user_add_request *out)
     out->password = slice_str(colon + 1);
     if (out->name.n == 0)
         return cli_fail(EXIT_BAD_ARGS, "empty user name is not allowed");
-    return out->password.n
-               ? EXIT_OK
-               : cli_fail(EXIT_BAD_ARGS, "empty password behind \"%s\"", ctl->args.v[0]);
+    return out->password.n ? EXIT_OK
+                           : cli_fail(EXIT_BAD_ARGS, "empty password after \"%s\"", ctl->args.v[0]);
 }
 
 static void add_simple(const struct ctl *ctl, const void *reply)

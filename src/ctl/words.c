@@ -109,12 +109,12 @@ static char *keep(struct arena *arena, struct slice s)
 static void note_odd(struct slice word, bool quoted, struct slice behind, struct words *out)
 {
     if (quoted && behind.n > 0 && !is_space(behind.p[0]))
-        err_set(&out->odd, RC_INVALID, "a word goes on behind its closing quotation mark");
+        err_set(&out->odd, RC_INVALID, "unexpected text directly after a closing quotation mark");
     while (!quoted && word.n > 0 && (word.p[word.n - 1] == '"' || word.p[word.n - 1] == '\''))
         word.n--; /* part of a bare word, as in a shell's "a'b'" they are not */
     struct err why = {0};
     if (!quoted && text_check(word, &why) != RC_OK)
-        err_set(&out->odd, RC_INVALID, "%.*s: %.*s; write '%.*s' if that is meant", (int)word.n,
+        err_set(&out->odd, RC_INVALID, "%.*s: %.*s; to use it literally, write '%.*s'", (int)word.n,
                 (const char *)word.p, (int)strcspn(why.text, ",:"), why.text, (int)word.n,
                 (const char *)word.p);
 }
@@ -287,7 +287,8 @@ enum rc words_compare(struct slice line, struct arena *arena, struct pb_compare 
     if (!take_comparison(slice_skip(line, c.target.n + 1), &c)) {
         rc = incomplete(line, &c, err);
     } else if (c.rest.n > 0) { /* which etcdctl passes over: half of a condition, perhaps */
-        rc = err_set(err, RC_INVALID, "malformed comparison: %.*s (only one stands in a line)",
+        rc = err_set(err, RC_INVALID,
+                     "malformed comparison: %.*s (only one comparison is allowed per line)",
                      (int)line.n, (const char *)line.p);
     } else if (set_result(&c, out, &why) && set_target(&c, arena, out, &why)) {
         out->key = arena_copy(arena, buf_slice(&c.key));

@@ -125,11 +125,11 @@ int ctl2_ask_password(struct ctl2 *c, const char *prompt, struct slice *out)
     *out = arena_copy(&c->arena, buf_slice(&line));
     secret_buf_fini(&line);
     if (rc == RC_LIMIT || out->n > CTL2_PASSWORD_MAX)
-        return ctl2_say(EXIT2_ERROR, "Error reading password: it has more than %u bytes",
+        return ctl2_say(EXIT2_ERROR, "Error reading password: it is longer than %u bytes",
                         CTL2_PASSWORD_MAX);
     if (rc != RC_OK || out->n == 0)
         return ctl2_say(EXIT2_ERROR, "Error reading password: %s",
-                        err.text[0] ? err.text : "none was given");
+                        err.text[0] ? err.text : "no password was entered");
     return EXIT2_OK;
 }
 

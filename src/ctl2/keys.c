@@ -17,7 +17,7 @@ static int read_value(struct ctl2 *c, struct slice *out)
         value.n += got > 0 ? (size_t)got : 0;
     } while ((got > 0 && value.n <= CTL2_VALUE_MAX) || (got < 0 && errno == EINTR));
     if (value.n > CTL2_VALUE_MAX)
-        return ctl2_say(EXIT2_ERROR, "Error:  the value on standard input has more than %u bytes",
+        return ctl2_say(EXIT2_ERROR, "Error:  the value on standard input is larger than %u bytes",
                         CTL2_VALUE_MAX);
     if (got < 0 || value.n == 0)
         return ctl2_say(EXIT2_ERROR, "Error:  value required");

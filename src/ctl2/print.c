@@ -26,16 +26,16 @@ static void explain(const struct ctl2 *c)
     if (ctl2_is_etcdctl(c))
         return;
     if (f->unsure)
-        ctl2_say(0, "moat: a server may have made the change all the same, so it was not sent "
-                    "again: look before you repeat it");
+        ctl2_say(0, "moat: the request was not retried because a server may have applied it: check "
+                    "the result before you repeat the command");
     else if (*client_v2_explanation(c->client))
         ctl2_say(0, "moat: %s", client_v2_explanation(c->client));
     else if (f->tried == 0 && f->last.text[0])
-        ctl2_say(0, "moat: the server says: %s", f->last.text);
+        ctl2_say(0, "moat: server response: %s", f->last.text);
     else if (strstr((const char *)f->text.p, "invalid json") ||
              strstr((const char *)f->text.p, "status code 404"))
-        ctl2_say(0, "moat: this is API 2, which a server offers with --enable-v2 (etcd: up to "
-                    "3.5); ETCDCTL_API=3 selects the other");
+        ctl2_say(0, "moat: this command used the v2 API, which requires --enable-v2 on the server "
+                    "(etcd 3.6 and later lack it); set ETCDCTL_API=3 to use the v3 API");
 }
 
 int ctl2_error(const struct ctl2 *c, int code)
