@@ -32,7 +32,7 @@ static enum rc dial(const char *control, int *out, struct err *err)
     struct timeval wait = {HUB_ADMIN_WAIT_S};
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return err_set(err, RC_NO_FDS, "cannot make a socket: %s", strerrordesc_np(errno));
+        return err_set(err, RC_NO_FDS, "cannot create a socket: %s", strerrordesc_np(errno));
     int dir = hub_admin_address(control, &address);
     memcpy(to.un.sun_path, address.path, IO_PATH_MAX);
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait));
@@ -46,10 +46,11 @@ static enum rc dial(const char *control, int *out, struct err *err)
     close(fd);
     if (errnum == EACCES)
         return err_set(err, RC_PERMISSION,
-                       "%s: Permission denied; ask as the user who has started the hub", control);
+                       "%s: Permission denied; run this command as the user who started the hub",
+                       control);
     return err_set(err, RC_NOT_FOUND,
-                   "no hub answers at %s (%s); ask as the user who has started it, and with the "
-                   "same -f, --state-dir or --control",
+                   "cannot connect to a hub at %s (%s); run this command as the user who started "
+                   "the hub, with the same -f, --state-dir or --control",
                    control, strerrordesc_np(errnum));
 }
 
@@ -71,7 +72,7 @@ static enum rc begin(const char *control, const char *verb, const char *name, in
         return RC_OK;
     close(*fd);
     if (n == 0)
-        return err_set(err, RC_CLOSED, "the hub at %s has not answered; see its log", control);
+        return err_set(err, RC_CLOSED, "the hub at %s did not respond; see the hub's log", control);
     return err_set(err, RC_INVALID, "%s", line);
 }
 
@@ -87,7 +88,9 @@ enum rc hub_admin_ask(const char *control, const char *verb, const char *name, s
     while ((n = read(fd, piece, sizeof(piece))) > 0)
         buf_append(out, piece, (size_t)n);
     close(fd);
-    return n == 0 ? RC_OK : err_set(err, RC_CLOSED, "the hub at %s has broken off", control);
+    return n == 0 ? RC_OK
+                  : err_set(err, RC_CLOSED, "the hub at %s closed the connection unexpectedly",
+                            control);
 }
 
 bool hub_admin_finds_hub(const char *control)
@@ -130,7 +133,8 @@ enum rc hub_admin_endpoints(const char *control, struct arena *arena, struct per
     struct permit_endpoint *all = arena_alloc(arena, (lines + 1) * sizeof(*all));
     for (size_t i = 0; i < lines; i++)
         if (!parse_endpoint(strsep(&rest, "\n"), arena, &all[i]))
-            return err_set(err, RC_MALFORMED, "the hub at %s is of another version", control);
+            return err_set(err, RC_MALFORMED, "the hub at %s runs a different version of moat",
+                           control);
     *out = all;
     *n = lines;
     return RC_OK;
@@ -169,7 +173,7 @@ enum rc hub_admin_settings(const char *control, struct arena *arena, struct hub_
     while (end < all.n && fields[end])
         end += strnlen(fields + end, all.n - end) + 1;
     if (end >= all.n)
-        return err_set(err, RC_CLOSED, "the hub at %s has broken off", control);
+        return err_set(err, RC_CLOSED, "the hub at %s closed the connection unexpectedly", control);
     *out = (struct hub_settings){
         .args = {.file = value_of(fields, 'f', arena), .strict = value_of(fields, 's', arena)},
         .policy = value_of(fields, 'P', arena),
@@ -201,7 +205,8 @@ enum rc hub_admin_connect(const char *control, const char *name, struct err *err
         struct layer *far = splice_end(s, 0);
         io_stdio_start(loop, splice_end(s, 1), true);
         if (!io_conn_adopt(loop, fd, far))
-            far->ops->close(far, rc = err_set(err, RC_NO_FDS, "cannot watch the connection"));
+            far->ops->close(
+                far, rc = err_set(err, RC_NO_FDS, "cannot add the connection to the event loop"));
         io_loop_run(loop);
     }
     io_loop_free(loop);

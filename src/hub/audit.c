@@ -70,9 +70,9 @@ static off_t line_start(int fd, off_t at)
 static enum rc resume(struct audit *a, struct err *err)
 {
     if (flock(a->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-        return err_set(err, RC_LOCKED,
-                       "another hub writes to %s: stop it, or give this one its own --state-dir",
-                       a->path);
+        return err_set(
+            err, RC_LOCKED,
+            "another hub is writing to %s; stop that hub, or use a different --state-dir", a->path);
     off_t size = lseek(a->fd, 0, SEEK_END);
     off_t whole = line_start(a->fd, size);
     if (whole < 0 || (whole < size && ftruncate(a->fd, whole) != 0) ||

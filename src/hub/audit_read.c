@@ -47,8 +47,8 @@ static void take_line(struct audit_reading *r, struct slice line)
         if (r->shown)
             fflush(r->shown);
         fprintf(r->complaints,
-                "%s:%zu: the chain is broken at line %zu: it was changed or added, or lines before "
-                "it were removed\n",
+                "%s:%zu: the hash chain is broken at line %zu: the line was changed or added, or "
+                "earlier lines were removed\n",
                 r->path, r->lines, r->lines);
         if (line.n >= RECORD_HASH_LEN) /* so that what follows is judged by itself */
             memcpy(r->hash, line.p, RECORD_HASH_LEN);
@@ -79,9 +79,9 @@ bool audit_read(struct audit_reading *r, FILE *file)
     if (has_wrong_end(*r, buf_slice(&line)))
         take_line(r, buf_slice(&line));
     else if (line.n > 0)
-        fprintf(r->complaints,
-                "%s:%zu: the last line is torn, as after a crash or on a full disk, and does not "
-                "count\n",
-                r->path, r->lines + 1);
+        fprintf(
+            r->complaints,
+            "%s:%zu: ignoring the incomplete last line, which a crash or a full disk can cause\n",
+            r->path, r->lines + 1);
     return true;
 }

@@ -34,14 +34,17 @@ static struct endpoint *find(struct hub *hub, const char *text, struct err *err)
         if (account.n > 0 && !slice_eq(account, slice_str(e->account)))
             continue;
         if (found && strcmp(found->account, e->account) != 0) {
-            err_set(err, RC_INVALID, "several accounts have that name; say which: %s/%s or %s/%s",
+            err_set(err, RC_INVALID,
+                    "several accounts have an endpoint with that name; specify the account: %s/%s "
+                    "or %s/%s",
                     found->account, whole, e->account, whole);
             return NULL;
         }
         found = e;
     }
     if (!found)
-        err_set(err, RC_NOT_FOUND, "there is no endpoint %s; `moat hub status` lists them", text);
+        err_set(err, RC_NOT_FOUND,
+                "there is no endpoint %s; run `moat hub status` to list the endpoints", text);
     return endpoint_of(found);
 }
 
@@ -49,7 +52,8 @@ static void serve_connect(struct control *c, const char *name, struct err *err)
 {
     struct endpoint *e = find(c->hub, name, err);
     if (e && list_empty(&e->claims)) {
-        err_set(err, RC_CLOSED, "the owner of %s, %s, is away", name, e->is.owner);
+        err_set(err, RC_CLOSED, "the owner of endpoint %s (key %s) is not connected", name,
+                e->is.owner);
     } else if (e) {
         c->stream = forward_accept(e, NULL, "");
         c->stream->below = c->layer.below;
@@ -66,7 +70,8 @@ static void serve_release(struct control *c, const char *name, struct err *err)
     ssh_place_text(&e->is.name, place);
     audit_write(c->hub->audit, &(struct audit_event){AUDIT_RELEASE, .account = e->is.account,
                                                      .key = e->is.owner, .place = place});
-    buf_printf(&c->answer, "released %s/%s, which %s had\n", e->is.account, place, e->is.owner);
+    buf_printf(&c->answer, "released %s/%s, which was owned by %s\n", e->is.account, place,
+               e->is.owner);
     listen_release(e, "an administrator has released it");
 }
 
@@ -155,7 +160,7 @@ static void serve(struct control *c)
     else if (strcmp(verb, "settings") == 0)
         serve_settings(c->hub, &c->answer);
     else
-        err_set(&err, RC_INVALID, "the hub knows no such request");
+        err_set(&err, RC_INVALID, "the hub does not support this control request");
     if (err.rc != RC_OK) {
         buf_clear(&c->answer);
         buf_printf(&c->answer, "%s\n", err.text);

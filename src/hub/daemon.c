@@ -20,7 +20,7 @@ enum rc daemon_begin(bool keep_stderr, int *starter, struct err *err)
     int ends[2];
     pid_t pid = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
     if (pid < 0)
-        return err_set(err, RC_IO, "cannot go into the background: %s", strerrordesc_np(errno));
+        return err_set(err, RC_IO, "cannot run in the background: %s", strerrordesc_np(errno));
     close(ends[pid > 0]);
     if (pid > 0)
         await_report(ends[0]);

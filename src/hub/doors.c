@@ -61,7 +61,7 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice pee
         return session_accept(d->hub, conn, peer);
     if (hub_log_bears(&d->hub->log, &d->hub->noise))
         HUB_INFO(&d->hub->log,
-                 "Refused a connection from %.*s: no ListenAddress has its destination",
+                 "Refused a connection from %.*s: its destination address matches no ListenAddress",
                  (int)peer.n, (const char *)peer.p);
     return NULL;
 }
@@ -120,8 +120,8 @@ static bool serve_by_wider(struct hub *hub, const struct io_address *a, struct l
     }
     buf_append(&d->only, a->host, strlen(a->host) + 1);
     HUB_INFO(&hub->log,
-             "Server listening on %s port %u. Until the next start the socket stays bound to %s, "
-             "and hangs up on connections to addresses that are not listed.",
+             "Server listening on %s port %u. Until the hub restarts, the socket stays bound to %s "
+             "and closes connections to addresses that no ListenAddress lists.",
              a->host, a->port, all.host);
     return true;
 }

@@ -82,7 +82,9 @@ static void store(struct hub *hub, struct credential *c, struct slice line)
     if (due && !repairs && rc == RC_OK)
         names_compact(hub->names, all_lines(hub), hub->by_name.n);
     if (rc != RC_OK && hub_log_bears(&hub->log, &hub->noise))
-        HUB_ERROR(&hub->log, "Cannot write the names in %s: %s; a restart would forget the latest",
+        HUB_ERROR(&hub->log,
+                  "Cannot save the endpoint names in %s: %s; recent changes will be lost if the "
+                  "hub restarts",
                   hub->opt->state_dir, rc_text(rc));
 }
 

@@ -189,9 +189,9 @@ static void limit_memory(struct forward *f)
     hold(f, bytes);
     if (bytes == 0 || t->held + t->kept <= (t->limits.memory ? t->limits.memory : HUB_MEMORY_MAX))
         return;
-    guest_denied(holder(f), "A stream is cut.", &f->place,
-                 "too much waits for slow readers in the streams of this key; raise \"memory:\" "
-                 "under \"limits:\" in the hub's policy");
+    guest_denied(holder(f), "Closed a forwarded connection.", &f->place,
+                 "too much data is buffered for slow readers on this key's connections; raise "
+                 "\"memory:\" under \"limits:\" in the hub's policy");
     cut(f, "the limit of memory");
 }
 
@@ -292,7 +292,7 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c)
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
 {
     struct forward *f = arg;
-    AUTO(mem_free_at) char *why = mem_printf("the endpoint's owner says: %s", text);
+    AUTO(mem_free_at) char *why = mem_printf("the endpoint's owner reported: %s", text);
     f->sides[FAR].channel = NULL;
     ask_next(f, refusal == SSH_REFUSAL_LOST ? NOTHING_LISTENS : why);
 }
@@ -365,7 +365,8 @@ static void ask_endpoint(struct forward *f)
     struct endpoint *e = f->endpoint;
     if (e && (!asker || asker->tenant != e->owner) &&
         tenant_has_room(e->owner, TENANT_CHANNEL, &err) != RC_OK) {
-        AUTO(mem_free_at) char *why = mem_printf("at the endpoint's owner, %s", err.text);
+        AUTO(mem_free_at)
+        char *why = mem_printf("the endpoint's owner cannot accept more connections: %s", err.text);
         fail(f, SSH_REFUSAL_SHORTAGE, why);
         return;
     }

@@ -61,8 +61,9 @@ static void on_silence(struct timer *t)
         return;
     }
     g->hub->counts.takeovers++;
-    guest_end(g, SSH_REASON_LOST,
-              "no answer for a second; another session of the same key takes over");
+    guest_end(
+        g, SSH_REASON_LOST,
+        "no response for one second; another session with the same key replaces this session");
 }
 
 static void on_probed(void *arg, enum rc rc, struct slice body)

@@ -118,23 +118,27 @@ static void on_config(void *arg, struct keeper_config *config, const struct err 
     struct err why = {0};
     if (!config) {
         hub->counts.reloads_failed++;
-        HUB_ERROR(&hub->log, "Reload failed, the old configuration stays in force: %s", err->text);
+        HUB_ERROR(&hub->log, "Reload failed; the previous configuration stays in effect: %s",
+                  err->text);
         return;
     }
     if (!same_strings(&old->host_keys, &config->server->host_keys) ||
         !same_strings(&old->host_certificates, &config->server->host_certificates))
-        HUB_ERROR(&hub->log, "HostKey and HostCertificate take effect at the next start.");
+        HUB_ERROR(&hub->log,
+                  "Changes to HostKey and HostCertificate take effect when the hub restarts.");
     take_config(hub, config);
     apply_config(p);
     struct err unfit = {0};
     if (take_host_key_algorithms(hub, &unfit) != RC_OK) {
         hub->counts.reloads_failed++;
         HUB_ERROR(&hub->log,
-                  "Reload failed for HostKeyAlgorithms, its old value stays in force: %s",
+                  "Reload failed for HostKeyAlgorithms; the previous value stays in effect: %s",
                   unfit.text);
     }
     if (p->serving && (doors_bind(hub, &why) != RC_OK || doors_begin(hub, &why) != RC_OK))
-        HUB_ERROR(&hub->log, "%s Port and ListenAddress take effect at the next start.", why.text);
+        HUB_ERROR(&hub->log,
+                  "%s Changes to Port and ListenAddress take effect when the hub restarts.",
+                  why.text);
     accounts_reload(hub);
 }
 
@@ -157,7 +161,7 @@ static void on_lost(void *arg)
 {
     struct process *p = arg;
     if (!p->stopping)
-        HUB_ERROR(&p->hub.log, "A helper process has ended; the hub cannot go on without it.");
+        HUB_ERROR(&p->hub.log, "A helper process exited; the hub cannot continue without it.");
     stop(p, HUB_EXIT_FAILED);
 }
 
@@ -309,7 +313,7 @@ static enum rc open_metrics(struct process *p, struct err *err)
                                                   : "localhost:",
                              given);
     if (ssh_place_parse(whole, &at, NULL) != RC_OK || at.is_path)
-        return err_set(err, RC_INVALID, "--metrics %s: write PORT or ADDRESS:PORT", given);
+        return err_set(err, RC_INVALID, "--metrics %s: expected PORT or ADDRESS:PORT", given);
     p->exporter = exporter_new(&p->hub);
     struct io_listener_options opt = {.address.port = at.port,
                                       .limits = {SCRAPERS_MAX, 0, IO_WRITE_STALL_MS_MAX},
@@ -356,7 +360,7 @@ static enum rc restore(struct process *p, struct err *err)
         look_up(p, CONTAINER_OF(n, struct account, node));
     if (!is_restored(p))
         io_loop_run_until(hub->loop, RESTORE_MS, is_restored, p);
-    HUB_INFO(&hub->log, "State in %s; endpoints remembered: %zu.", hub->opt->state_dir,
+    HUB_INFO(&hub->log, "State directory is %s; endpoints restored: %zu.", hub->opt->state_dir,
              hub->by_name.n);
     return doors_begin(hub, err);
 }
@@ -375,7 +379,8 @@ static void close_all(struct process *p)
     if (p->metrics)
         io_listener_close(p->metrics);
     list_each (item, &hub->guests)
-        guest_end(CONTAINER_OF(item, struct guest, link), SSH_REASON_APPLICATION, "the hub stops");
+        guest_end(CONTAINER_OF(item, struct guest, link), SSH_REASON_APPLICATION,
+                  "the hub is shutting down");
     io_loop_drain(hub->loop, IO_GOODBYE_MS);
     io_loop_close_conns(hub->loop);
     while (!work_is_done(hub)) /* a thread may still use an account */
@@ -451,7 +456,7 @@ int hub_run(const struct hub_options *opt)
     p.hub.log.starter = -1;
     p.serving = true;
     if (io_notify(IO_NOTIFY_READY) != RC_OK)
-        HUB_ERROR(&p.hub.log, "Cannot tell $NOTIFY_SOCKET that the hub is ready.");
+        HUB_ERROR(&p.hub.log, "Cannot send the readiness notification to $NOTIFY_SOCKET.");
     on_tick(&p.tick);
     io_loop_run(p.hub.loop);
     (void)!io_notify(IO_NOTIFY_STOPPING);

@@ -73,8 +73,8 @@ static void refuse_as_held(struct wish *w, const struct guest *holder)
     ssh_place_text(permit_name(&w->asked, &place) ? &place : &w->asked, name);
     AUTO(mem_free_at)
     char *text =
-        mem_printf("%s is held by a live session of the same key %s, from %s port %u; end "
-                   "that one, or let them share it with pool: ['%s/%s'] in the hub's policy",
+        mem_printf("%s is in use by an active session of the same key %s, from %s port %u; close "
+                   "that session, or add pool: ['%s/%s'] to the hub's policy to share the endpoint",
                    name, holder->tenant->key, holder->from.name, holder->from.port,
                    holder->account->name, name);
     refuse(w, text);
@@ -95,7 +95,7 @@ static void grant(struct wish *w, const struct permit_listening *l)
     if (hub_log_bears(&g->hub->log, &g->tenant->noise))
         HUB_INFO(&g->hub->log, "Endpoint %s/%s is served by %s from %s port %u%s", g->account->name,
                  name, g->tenant->key, g->from.name, g->from.port,
-                 l->published ? ", and published" : "");
+                 l->published ? ", and is published" : "");
     if (l->verdict.text[0])
         ssh_session_say(g->session, l->verdict.text);
     store_u32_big(port, w->asked.port);
@@ -203,7 +203,9 @@ static bool pursue_at_port(struct wish *w)
     if (rc == RC_ADDR_IN_USE && may_pick)
         return false;
     if (rival && rival->guest == g)
-        refuse(w, "this session listens there already (localhost stands for 127.0.0.1 and ::1)");
+        refuse(
+            w,
+            "this session already listens on that address (localhost includes 127.0.0.1 and ::1)");
     else if (rival)
         probe(w, rival->guest);
     else if (rc == RC_AGAIN)
@@ -279,7 +281,7 @@ void listen_cancel(struct guest *g, const struct ssh_place *asked)
     if (c)
         claim_remove(c, "cancelled");
     else
-        ssh_session_say(g->session, "this session does not listen there");
+        ssh_session_say(g->session, "this session does not listen on that address");
     ssh_request_answer(g->session, e != NULL, (struct slice){0});
     if (e && list_empty(&e->claims))
         listen_release(e, "its owner has cancelled it");
@@ -336,7 +338,7 @@ static void dismiss(struct claim *c, const char *why)
     char name[SSH_PLACE_TEXT_MAX];
     AUTO(mem_free_at)
     char *text =
-        mem_printf("%s is forwarded no more: %s", ssh_place_text(&c->endpoint->is.name, name), why);
+        mem_printf("stopped forwarding %s: %s", ssh_place_text(&c->endpoint->is.name, name), why);
     ssh_session_say(c->guest->session, text);
     claim_remove(c, why);
 }
@@ -347,7 +349,7 @@ void listen_release(struct endpoint *e, const char *why)
     list_each (item, &e->claims)
         dismiss(CONTAINER_OF(item, struct claim, in_endpoint), why);
     if (hub_log_bears(&e->hub->log, &e->owner->noise))
-        HUB_INFO(&e->hub->log, "Endpoint %s/%s is free: %s", e->is.account,
+        HUB_INFO(&e->hub->log, "Endpoint %s/%s was released: %s", e->is.account,
                  ssh_place_text(&e->is.name, name), why);
     discard(e);
 }

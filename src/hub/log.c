@@ -102,6 +102,6 @@ bool hub_log_bears(struct hub_log *l, struct hub_noise *noise)
     if (second != noise->second)
         *noise = (struct hub_noise){second};
     if (noise->lines == HUB_LOG_NOISE_PER_S)
-        HUB_INFO(l, "More such lines are left out for the rest of this second.");
+        HUB_INFO(l, "Suppressing similar log messages for the rest of this second.");
     return noise->lines++ < HUB_LOG_NOISE_PER_S;
 }

@@ -77,8 +77,8 @@ static enum rc has_memory_for(const struct guest *g, const struct permit_login *
         return RC_OK;
     return err_set(
         err, RC_LIMIT,
-        "each session of this key needs %u KiB for the key's lines; shorten them, or raise "
-        "\"memory:\" under \"limits:\" in the hub's policy",
+        "each session of this key needs %u KiB of memory for the key's authorized_keys lines; "
+        "shorten the lines, or raise \"memory:\" under \"limits:\" in the hub's policy",
         (unsigned)(more >> 10));
 }
 
@@ -215,8 +215,9 @@ static void on_looked_up(void *arg, int fd, const struct err *err)
     if (err->rc != RC_OK && hub_log_bears(&hub->log, &hub->noise))
         HUB_INFO(&hub->log, "Invalid user %s from %s port %u%s", g->account->name, g->from.name,
                  g->from.port,
-                 hub->serves_all ? ""
-                                 : ": a hub that root has not started serves its own account only");
+                 hub->serves_all
+                     ? ""
+                     : ": a hub that was not started by root serves only its own account");
     work_add(g->account, check_new(g, false, greet));
 }
 
@@ -256,11 +257,11 @@ static void log_reasons(struct guest *g, enum rc rc)
         log_reason(g, "", failure);
     if (g->unlisted[0])
         log_reason(g, g->unlisted,
-                   " is not among the authorized keys, and has no certificate of a trusted CA");
+                   " is not an authorized key, and has no certificate from a trusted CA");
     if (!failure && g->refused == 0 && (rc == RC_CLOSED || rc == RC_PERMISSION))
         log_reason(g, "",
-                   "the client offered no public key; the hub accepts no passwords, DSA keys or "
-                   "SHA-1 signatures");
+                   "the client offered no public key; the hub does not accept passwords, DSA keys "
+                   "or SHA-1 signatures");
 }
 
 void login_failed(struct guest *g, enum rc rc, const char *why)
@@ -304,7 +305,7 @@ static void conclude_review(struct check *c)
         return;
     }
     if (rc == RC_OK) {
-        guest_denied(g, "A session is ended.", NULL, err.text);
+        guest_denied(g, "Closed a session.", NULL, err.text);
         guest_end(g, SSH_REASON_TOO_MANY, "%s", err.text);
         return;
     }
@@ -312,7 +313,7 @@ static void conclude_review(struct check *c)
     guest_end(g, SSH_REASON_NOT_ALLOWED, "this key is no longer authorized: %s",
               hub_now_s(g->hub) >= g->login.until_s ? "it has expired"
               : rc == RC_NOT_FOUND                  ? "it was removed"
-                                                    : "the hub's log says why");
+                                                    : "see the hub's log for the reason");
 }
 
 struct hub_job *login_review(struct guest *g)

@@ -21,22 +21,31 @@ static void write_metrics(const struct hub *hub, struct buf *out)
         uint64_t value;
         const char *help;
     } rows[] = {
-        {"moat_hub_sessions", c->sessions, "Clients that are logged in."},
-        {"moat_hub_startups", hub->lobby.n, "Connections that have not logged in yet."},
-        {"moat_hub_endpoints", hub->by_name.n, "Names that a key owns, served or not."},
-        {"moat_hub_reverse_tunnels", c->claims, "Reverse tunnels that are up."},
-        {"moat_hub_channels", c->channels, "Forwarded connections that are open."},
-        {"moat_hub_connections_total", c->connections, "SSH connections accepted."},
+        {"moat_hub_sessions", c->sessions, "Number of authenticated SSH sessions."},
+        {"moat_hub_startups", hub->lobby.n,
+         "Number of connections that have not authenticated yet."},
+        {"moat_hub_endpoints", hub->by_name.n,
+         "Number of endpoints owned by a key, whether or not the owner is connected."},
+        {"moat_hub_reverse_tunnels", c->claims, "Number of active reverse tunnels."},
+        {"moat_hub_channels", c->channels, "Number of open forwarded connections."},
+        {"moat_hub_connections_total", c->connections, "Total number of SSH connections accepted."},
         {"moat_hub_logins_total", c->logins, "Logins."},
-        {"moat_hub_login_failures_total", c->strangers, "Connections that ended without a login."},
-        {"moat_hub_evictions_total", c->evictions, "Connections closed for MaxStartups."},
-        {"moat_hub_penalties_total", c->penalties, "Penalties that came into force."},
-        {"moat_hub_forwards_total", c->forwards, "Connections forwarded."},
-        {"moat_hub_forwarded_bytes_total", c->bytes, "Bytes forwarded, in both directions."},
-        {"moat_hub_denials_total", c->denials, "Requests refused to clients that had logged in."},
-        {"moat_hub_takeovers_total", c->takeovers, "Silent sessions replaced by their own key."},
-        {"moat_hub_reloads_total", c->reloads, "Configurations put in force since the first."},
-        {"moat_hub_reload_failures_total", c->reloads_failed, "Configurations refused."},
+        {"moat_hub_login_failures_total", c->strangers,
+         "Total number of connections closed without a successful login."},
+        {"moat_hub_evictions_total", c->evictions,
+         "Total number of unauthenticated connections closed because of MaxStartups."},
+        {"moat_hub_penalties_total", c->penalties,
+         "Total number of penalties imposed on source addresses (PerSourcePenalties)."},
+        {"moat_hub_forwards_total", c->forwards, "Total number of forwarded connections."},
+        {"moat_hub_forwarded_bytes_total", c->bytes,
+         "Total number of bytes forwarded, in both directions."},
+        {"moat_hub_denials_total", c->denials,
+         "Total number of requests from authenticated clients that were denied."},
+        {"moat_hub_takeovers_total", c->takeovers,
+         "Total number of unresponsive sessions replaced by a session with the same key."},
+        {"moat_hub_reloads_total", c->reloads, "Total number of successful configuration reloads."},
+        {"moat_hub_reload_failures_total", c->reloads_failed,
+         "Total number of failed configuration reloads."},
     };
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         bool counts = strstr(rows[i].name, "_total");
@@ -56,7 +65,7 @@ static void *on_request(struct http_handler *h, struct http_stream *s, const str
     if (found)
         write_metrics(CONTAINER_OF(h, struct exporter, handler)->hub, &body);
     else
-        buf_append_str(&body, "There is only /metrics.\n");
+        buf_append_str(&body, "Not found. The only path served here is /metrics.\n");
     http_stream_headers(s, found ? 200 : 404, &type, 1, (int64_t)body.n);
     http_stream_send(s, buf_slice(&body));
     return s;

@@ -89,16 +89,19 @@ bool names_parse_line(struct slice text, names_visit *visit, void *arg)
 enum rc names_parse(struct slice text, names_visit *visit, void *arg, struct err *err)
 {
     if (!slice_has_prefix(text, SLICE_LIT(MAGIC)))
-        return err_set(err, RC_CORRUPT, "it is no file of names; without it all names are free");
+        return err_set(
+            err, RC_CORRUPT,
+            "not an endpoint names file; if you remove it, all endpoint names are released");
     if (!slice_has_prefix(text, SLICE_LIT(HEAD)))
-        return err_set(err, RC_VERSION, "a later version of moat has written it; use that");
+        return err_set(err, RC_VERSION,
+                       "the file was written by a newer version of moat; use that version");
     text = slice_skip(text, strlen(HEAD));
     text.n = strnlen((const char *)text.p, text.n); /* zeros: a block that never got to the disk */
     const uint8_t *end;
     for (size_t number = 2; (end = memchr(text.p, '\n', text.n)); number++) {
         size_t n = (size_t)(end - text.p) + 1;
         if (!names_parse_line(slice_of(text.p, n), visit, arg))
-            return err_set(err, RC_CORRUPT, "line %zu is damaged; remove it", number);
+            return err_set(err, RC_CORRUPT, "line %zu is corrupt; remove that line", number);
         text = slice_skip(text, n);
     }
     return RC_OK;

@@ -105,12 +105,12 @@ enum rc hub_options_make_state(const struct hub_options *opt, struct err *err)
     struct stat own;
     struct stat above;
     if (pki_dir_make(opt->state_dir, &why) != RC_OK)
-        return err_set(err, why.rc, "%s; --state-dir names another place", why.text);
+        return err_set(err, why.rc, "%s; choose another directory with --state-dir", why.text);
     if (lstat(opt->state_dir, &own) == 0 && stat(parent, &above) == 0 &&
         (own.st_uid == geteuid() || own.st_uid == 0 || !(above.st_mode & S_IWOTH)))
         return RC_OK;
     return err_set(err, RC_PERMISSION,
-                   "%s belongs to another user, and anybody may have put it there; remove it, or "
-                   "name another place with --state-dir",
+                   "%s belongs to another user and is in a world-writable directory; remove it, or "
+                   "choose another directory with --state-dir",
                    opt->state_dir);
 }

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #define NOTHING_RUNS                                                                               \
-    "This hub only forwards: nothing runs here, no shell and no command (use ssh -N)."
+    "This hub only forwards connections; it does not run shells or commands (use ssh -N)."
 
 struct session_channel {
     struct layer layer;
@@ -59,11 +59,12 @@ static void start(struct session_channel *p, struct slice command)
     if (rc == RC_OK) {
         claims_allow(g, &p->allowed);
         for (size_t i = 0; i < p->allowed.n; i++) {
-            buf_printf(&p->output, "%s is allowed, until this session ends.\n", p->allowed.keys[i]);
+            buf_printf(&p->output, "Key %s is allowed to connect until this session ends.\n",
+                       p->allowed.keys[i]);
             guest_audit(g, (struct audit_event){AUDIT_ALLOW, .reason = p->allowed.keys[i]});
             if (hub_log_bears(&g->hub->log, &g->tenant->noise))
-                HUB_INFO(&g->hub->log, "User %s %s allows %s", g->account->name, g->tenant->key,
-                         p->allowed.keys[i]);
+                HUB_INFO(&g->hub->log, "User %s %s allowed key %s to connect to its endpoints",
+                         g->account->name, g->tenant->key, p->allowed.keys[i]);
         }
         return;
     }
@@ -149,7 +150,7 @@ void program_open(struct guest *g, struct ssh_channel *c)
                                          layer_ended};
     static const struct ssh_program_ops requests = {.request = on_request};
     static const char too_many[] =
-        "open failed: no more sessions; use ssh -N, or raise MaxSessions";
+        "open failed: too many sessions; use ssh -N, or raise MaxSessions";
     uint32_t n = 0;
     list_each (item, &g->programs)
         n++;

@@ -27,7 +27,7 @@ static void on_signed(void *arg, struct slice signature)
     if (signature.n > 0)
         ssh_server_signed(g->session, signature);
     else
-        guest_end(g, SSH_REASON_KEY_EXCHANGE, "the host's key cannot sign");
+        guest_end(g, SSH_REASON_KEY_EXCHANGE, "the hub cannot sign with its host key");
 }
 
 static void on_sign(void *arg, size_t number, const char *algorithm, struct slice hash)
@@ -87,7 +87,7 @@ static void on_ready(void *arg)
 
 static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open)
 {
-    static const char backwards[] = "open failed: only the hub opens forwarded channels";
+    static const char backwards[] = "open failed: only the hub may open forwarded channels";
     switch (open->kind) {
     case SSH_CHANNEL_SESSION:
         program_open(arg, c);
@@ -254,7 +254,7 @@ void session_evicted(struct lobby_seat *seat, const char *limit)
     struct guest *g = CONTAINER_OF(seat, struct guest, seat);
     const struct lobby *lobby = &g->hub->lobby;
     g->hub->counts.evictions++;
-    guest_end(g, SSH_REASON_TOO_MANY, "Exceeded %s: too many connections wait to log in", limit);
+    guest_end(g, SSH_REASON_TOO_MANY, "Exceeded %s: too many unauthenticated connections", limit);
     if (lobby->n >= lobby->limits.crowd / 2) /* a goodbye keeps the descriptor for a second */
         io_conn_cut(g->conn);
 }

@@ -63,7 +63,7 @@ enum rc account_judge(const struct account *a, struct permit_attempt attempt,
                       struct permit_login *out, struct permit_refusal *refusal)
 {
     if (!a->keys)
-        return err_set(&refusal->why, RC_NOT_FOUND, "the hub serves no such account");
+        return err_set(&refusal->why, RC_NOT_FOUND, "the hub does not serve this account");
     return permit_login_judge(a->keys, &attempt, out, refusal);
 }
 
@@ -161,7 +161,7 @@ enum rc tenant_has_room(const struct tenant *t, enum tenant_wish wish, struct er
                        kinds[wish].max, kinds[wish].name, kinds[wish].name);
     if (t->sessions + t->sockets >= t->account->hub->descriptors_max * HUB_SOCKETS_PART / 100)
         return err_set(err, RC_LIMIT,
-                       "the key has used up its share of the hub's descriptors; raise the hub's "
-                       "limit (ulimit -n, LimitNOFILE=)");
+                       "the key has reached its share of the hub's file descriptors; raise the "
+                       "hub's open file limit (ulimit -n, LimitNOFILE=)");
     return RC_OK;
 }

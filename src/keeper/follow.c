@@ -84,7 +84,7 @@ static void make_all_ready(struct followed *a, struct list *requests, const stru
 static void drop(struct followed *a)
 {
     struct err err = {0};
-    err_set(&err, RC_NOT_FOUND, "the keeper does not follow the account %s", a->name);
+    err_set(&err, RC_NOT_FOUND, "the privileged helper has not loaded the account %s", a->name);
     make_all_ready(a, &a->next_lookups, &err);
     err.rc = RC_PERMISSION;
     make_all_ready(a, &a->sockets, &err);
@@ -185,7 +185,8 @@ static void settle_sockets(struct followed *a)
     a->restarts = 0;
     a->forwards = a->search == READING_FORWARDER;
     if (!a->forwards)
-        err_set(&err, RC_PERMISSION, "no key of %s may forward to sockets", a->name);
+        err_set(&err, RC_PERMISSION, "no key of account %s is allowed to forward Unix sockets",
+                a->name);
     list_each (link, &a->sockets)
         if (a->forwards || is_same_way(&request_of(link)->socket.from, &a->from))
             make_ready(a, request_of(link), &err);
@@ -442,8 +443,8 @@ bool follow_look_up(struct follow *f, const char *name, struct follow_request *r
 {
     struct followed *a = find(f, name);
     if (!a && f->n_accounts == FOLLOW_ACCOUNTS_MAX) {
-        err_set(&request->err, RC_LIMIT, "the keeper already follows %u accounts",
-                FOLLOW_ACCOUNTS_MAX);
+        err_set(&request->err, RC_LIMIT,
+                "the privileged helper has reached its limit of %u accounts", FOLLOW_ACCOUNTS_MAX);
         return false;
     }
     if (!a) {
@@ -492,7 +493,8 @@ static void cancel_in(struct list *requests, uint64_t serial)
 {
     list_each (link, requests)
         if (request_of(link)->serial == serial)
-            err_set(&request_of(link)->err, RC_CANCELED, "the hub no longer wants this socket");
+            err_set(&request_of(link)->err, RC_CANCELED,
+                    "the hub cancelled the request for this socket");
 }
 
 void follow_cancel(struct follow *f, uint64_t serial)
@@ -510,7 +512,8 @@ const struct permit_account *follow_account(const struct follow *f,
 {
     const struct followed *a = find(f, asked->account);
     if (!a || a->forgotten || !a->account.name) {
-        err_set(err, RC_PERMISSION, "no key of %s may forward to sockets", asked->account);
+        err_set(err, RC_PERMISSION, "no key of account %s is allowed to forward Unix sockets",
+                asked->account);
         return NULL;
     }
     enum rc rc = permit_socket(f->server, &a->account, asked->from, use, asked->path, err);

@@ -60,7 +60,7 @@ enum rc helper_open(struct helper *h, const char *name, void (*serve)(int socket
     enum rc rc = h->pid < 0 ? cannot_start(name, err) : RC_OK;
     close(pair[1]);
     if (rc == RC_OK && message_receive(h->socket, PTRDIFF_MAX, &h->in) != RC_OK)
-        return err_set(err, RC_CLOSED, "the process %s has ended at its start", name);
+        return err_set(err, RC_CLOSED, "the process %s exited during startup", name);
     return rc;
 }
 

@@ -64,7 +64,7 @@ static enum rc check_mode(struct hostkeys *h, const char *path, struct err *err)
                     "It is required that your private key files are NOT accessible by others.\n"
                     "This private key will be ignored.\n",
                st.st_mode & 0777, path);
-    return err_set(err, RC_PERMISSION, "bad permissions; chmod 600 it");
+    return err_set(err, RC_PERMISSION, "bad permissions; run chmod 600 on the file");
 }
 
 static void load_key(struct hostkeys *h, const char *path)
@@ -116,8 +116,8 @@ static enum rc load(struct hostkeys *h, const struct signer_options *opt, struct
         load_key(h, opt->keys[i]);
     if (h->count == 0)
         return err_set(err, RC_NOT_FOUND,
-                       "no hostkeys available -- exiting. Make one with ssh-keygen -t ed25519 "
-                       "-N '' -f FILE, and name it with -h or HostKey");
+                       "no hostkeys available -- exiting. Create a host key with ssh-keygen -t "
+                       "ed25519 -N '' -f FILE, and specify it with -h or HostKey");
     for (size_t i = 0; i < opt->certificate_count; i++)
         load_certificate(h, opt->certificates[i]);
     return RC_OK;

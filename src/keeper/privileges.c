@@ -82,16 +82,17 @@ enum rc privileges_open_state(const struct privileges *p, const char *state, int
     int errnum = errno;
     if (dir >= 0)
         close(dir);
-    return err_set(err, rc_of_errno(errnum), "cannot use %s: %s; name another with --state-dir",
-                   own, strerrordesc_np(errnum));
+    return err_set(err, rc_of_errno(errnum),
+                   "cannot use %s: %s; choose another directory with --state-dir", own,
+                   strerrordesc_np(errnum));
 }
 
 static enum rc cannot_become(uid_t uid, struct err *err)
 {
-    return err_set(err, RC_PERMISSION,
-                   "cannot become user %u: %s; a hub that root starts needs CAP_SETUID and "
-                   "CAP_SETGID",
-                   uid, strerrordesc_np(errno));
+    return err_set(
+        err, RC_PERMISSION,
+        "cannot switch to user ID %u: %s; a hub started by root needs CAP_SETUID and CAP_SETGID",
+        uid, strerrordesc_np(errno));
 }
 
 enum rc privileges_drop(const struct privileges *p, struct err *err)
@@ -103,8 +104,7 @@ enum rc privileges_drop(const struct privileges *p, struct err *err)
         return cannot_become(p->uid, err);
     /* Any user may have been given some, to bind port 22. */
     if (syscall(SYS_capset, &version, none) != 0 || prctl(PR_SET_DUMPABLE, 0L) != 0)
-        return err_set(err, RC_PERMISSION, "cannot give up capabilities: %s",
-                       strerrordesc_np(errno));
+        return err_set(err, RC_PERMISSION, "cannot drop capabilities: %s", strerrordesc_np(errno));
     return RC_OK;
 }
 

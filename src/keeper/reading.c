@@ -166,7 +166,7 @@ static enum rc find_account(const char *name, struct permit_account *out, struct
         return err_set(err, RC_NOT_FOUND, "there is no account %s", name);
     if (getuid() != 0 && out->uid != getuid())
         return err_set(err, RC_NOT_FOUND,
-                       "this hub serves only the account that has started it, not %s", name);
+                       "this hub serves only the account that started it, not %s", name);
     return RC_OK;
 }
 

@@ -110,7 +110,7 @@ static bool begin(struct server *s, struct follow_request *q)
         r.failed = true;
     }
     if (r.failed)
-        err_set(&q->err, RC_MALFORMED, "the keeper does not understand the request");
+        err_set(&q->err, RC_MALFORMED, "the privileged helper received a malformed request");
     return waits;
 }
 

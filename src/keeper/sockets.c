@@ -70,10 +70,11 @@ static bool is_bound(const struct sockets *s, struct inode inode)
 static enum rc check_path(const char *path, struct err *err)
 {
     if (strlen(path) >= PATH_BYTES)
-        return err_set(err, RC_INVALID, "the path of a socket has at most %zu bytes",
+        return err_set(err, RC_INVALID, "a socket path must be at most %zu bytes long",
                        PATH_BYTES - 1);
     if (path[0] != '/' || strstr(path, "/../"))
-        return err_set(err, RC_PERMISSION, "the path of a socket must be absolute, without \"..\"");
+        return err_set(err, RC_PERMISSION,
+                       "a socket path must be absolute and must not contain \"..\"");
     return RC_OK;
 }
 
@@ -139,9 +140,12 @@ static bool is_stale(int dir, const char *name)
 static void explain(int errnum, const char *path, struct err *err)
 {
     if (errnum == ELOOP)
-        err_set(err, RC_PERMISSION, "%s leads through a symbolic link: name the real path", path);
+        err_set(err, RC_PERMISSION, "the path %s contains a symbolic link; use the real path",
+                path);
     else if (errnum == ENOSYS)
-        err_set(err, RC_UNSUPPORTED, "Unix sockets need openat2(2), which the hub's system denies");
+        err_set(err, RC_UNSUPPORTED,
+                "forwarding Unix sockets requires openat2(2), which is not available on the hub's "
+                "system");
     else
         err_set(err, rc_of_errno(errnum), "%s", strerrordesc_np(errnum));
 }
@@ -200,7 +204,8 @@ int sockets_bind(struct sockets *s, const struct permit_account *a,
     struct inode control = socket_at(AT_FDCWD, s->opt->control);
     struct inode made = {0};
     if (s->count >= KEEPER_SOCKETS_MAX) {
-        err_set(err, RC_LIMIT, "the hub has published %u sockets already", KEEPER_SOCKETS_MAX);
+        err_set(err, RC_LIMIT, "the hub has reached its limit of %u published sockets",
+                KEEPER_SOCKETS_MAX);
         return -1;
     }
     if (check_path(asked->path, err) != RC_OK || privileges_borrow(a, err) != RC_OK)

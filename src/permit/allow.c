@@ -41,20 +41,23 @@ enum rc permit_allow(const struct permit_hub *hub, const struct permit_login *lo
             continue;
         word = without(SLICE_LIT("key:"), without(SLICE_LIT("allow="), word));
         if (!permit_is_fingerprint(word))
-            return err_set(
-                err, RC_INVALID,
-                "%s is no fingerprint: write allow=SHA256:..., as ssh-keygen -l shows it",
-                text_quote(word, quoted));
+            return err_set(err, RC_INVALID,
+                           "%s is not a key fingerprint; expected allow=SHA256:..., as printed by "
+                           "ssh-keygen -l",
+                           text_quote(word, quoted));
         if (allowed.n == PERMIT_ALLOWED_MAX)
-            return err_set(err, RC_LIMIT, "allow= takes %d keys at most: ask for a grant instead",
-                           PERMIT_ALLOWED_MAX);
+            return err_set(
+                err, RC_LIMIT,
+                "allow= accepts at most %d keys; ask the hub's administrator for a grant instead",
+                PERMIT_ALLOWED_MAX);
         memcpy(allowed.keys[allowed.n], word.p, word.n);
         const char *key = allowed.keys[allowed.n++];
         if (!may_name(hub->policy, login->account, key))
-            return err_set(err, RC_PERMISSION,
-                           "the hub's policy does not let this owner grant that: add "
-                           "owners: [{endpoint: '%s/localhost:*', to: 'key:%s'}] to it",
-                           login->account, key);
+            return err_set(
+                err, RC_PERMISSION,
+                "the hub's policy does not allow the endpoint's owner to grant access to this key; "
+                "add owners: [{endpoint: '%s/localhost:*', to: 'key:%s'}] to the policy",
+                login->account, key);
     }
     *out = allowed;
     return RC_OK;

@@ -100,11 +100,11 @@ static bool pass_direction(const struct permit_gate *g, const char *keyword,
         return true;
     const char *other = listens(g) ? "local" : "remote";
     permit_gate_cite(g, allow->at, "%s %s", keyword, allow->value ? other : "no");
-    return permit_gate_refuse(
-        g, PERMIT_SWITCHED_OFF,
-        "%s forwards are off: for %s, change the hub's line to \"%s yes\", or "
-        "write that below a first \"Match User %s\"",
-        listens(g) ? "remote" : "local", g->shown, keyword, g->login->account);
+    return permit_gate_refuse(g, PERMIT_SWITCHED_OFF,
+                              "%s forwards are off: to allow %s, set \"%s yes\" in the hub's "
+                              "configuration, globally or in a first \"Match User %s\" block",
+                              listens(g) ? "remote" : "local", g->shown, keyword,
+                              g->login->account);
 }
 
 static bool pass_switches(const struct permit_gate *g)
@@ -114,22 +114,23 @@ static bool pass_switches(const struct permit_gate *g)
     if (r->disable_forwarding.value) {
         permit_gate_cite(g, r->disable_forwarding.at, "DisableForwarding yes");
         return permit_gate_refuse(g, PERMIT_SWITCHED_OFF,
-                                  "all forwards are off, whatever other lines allow: change the "
-                                  "hub's line to \"DisableForwarding no\"");
+                                  "all forwards are off, regardless of other settings: set "
+                                  "\"DisableForwarding no\" in the hub's configuration");
     }
     if (l->options.no_port_forwarding && !permit_gate_has_line(g)) {
         permit_gate_cite(g, l->at, "no-port-forwarding");
         return permit_gate_refuse(g, PERMIT_SWITCHED_OFF,
-                                  "this key may not forward: its certificate needs "
+                                  "this key may not forward: its certificate lacks "
                                   "permit-port-forwarding; sign the key again with that extension");
     }
     if (l->options.no_port_forwarding) {
         permit_gate_cite(g, l->at, "%s", l->options.restricted ? "restrict" : "no-port-forwarding");
         return permit_gate_refuse(
             g, PERMIT_SWITCHED_OFF,
-            "this key may not forward: end its options with port-forwarding,%s=\"%s\"%s",
+            "this key may not forward: append port-forwarding,%s=\"%s\" to its options in "
+            "authorized_keys%s",
             listens(g) ? "permitlisten" : "permitopen", g->shown,
-            l->ca_fingerprint[0] ? "; its certificate needs permit-port-forwarding, too" : "");
+            l->ca_fingerprint[0] ? "; its certificate also needs permit-port-forwarding" : "");
     }
     if (g->asked.is_path &&
         !pass_direction(g, "AllowStreamLocalForwarding", &r->allow_stream_local_forwarding))
@@ -147,15 +148,15 @@ static bool pass_name(struct permit_gate *g)
     struct ssh_place *p = &g->asked;
     bool everywhere = !p->name[0] || strcmp(p->name, "*") == 0;
     if (p->is_path && !permit_name(p, p)) {
-        permit_gate_cite(g, g->login->at, "a socket's path is absolute");
+        permit_gate_cite(g, g->login->at, "socket paths must be absolute");
         return permit_gate_refuse(g, PERMIT_BY_RULE,
-                                  "write the whole path of the socket, without ~ and without ..");
+                                  "use the absolute path of the socket, without ~ or ..");
     }
     if (everywhere ? listens(g) : !strpbrk(p->name, p->is_path ? "\"'\\*?" : "\"'\\*?/ "))
         return true;
-    permit_gate_cite(g, g->login->at, "a forward names one place");
+    permit_gate_cite(g, g->login->at, "a forward must name a single address");
     return permit_gate_refuse(g, PERMIT_BY_RULE,
-                              "write a name such as localhost, without quotes and wildcards");
+                              "use a host name such as localhost, without quotes or wildcards");
 }
 
 static void show(struct permit_gate *g)
@@ -211,10 +212,11 @@ static bool pass_ceiling(struct permit_gate *g)
                      list->n > 1 ? " ..." : "");
     const char *entry = path ? g->asked.name : g->asked.is_path ? "any" : g->shown;
     const char *quote = strchr(entry, ' ') ? "'" : ""; /* or it would be two places */
-    return permit_gate_refuse(g, PERMIT_BY_RULE,
-                              "the hub's configuration limits all keys and grants: it needs \"%s "
-                              "%s%s%s\"; only the first such line counts, so put all places there",
-                              path ? for_paths : g->keyword, quote, entry, quote);
+    return permit_gate_refuse(
+        g, PERMIT_BY_RULE,
+        "the hub's configuration denies this address to all keys and grants; it needs \"%s "
+        "%s%s%s\". Only the first such line is used, so list all addresses on it",
+        path ? for_paths : g->keyword, quote, entry, quote);
 }
 
 bool permit_gate_pass(struct permit_gate *g)

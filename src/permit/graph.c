@@ -16,7 +16,7 @@ static bool is_shown(const struct permit_survey *s, const struct permit_survey_p
 static char *describe(const struct permit_survey *s, const struct permit_survey_place *p)
 {
     const struct permit_survey_key *owner = permit_survey_owner(s, &p->is);
-    const char *unknown = p->held ? p->is.owner : "who comes first";
+    const char *unknown = p->held ? p->is.owner : "the first key that listens";
     if (!p->is.account)
         return mem_strdup("real service");
     return mem_printf("%s endpoint, %s %s", p->is.published ? "published" : "virtual",
@@ -40,7 +40,7 @@ void permit_graph_text(const struct permit_survey *s, struct buf *out)
         }
     }
     if (out->n == before)
-        buf_append_str(out, "No key reaches anything but the endpoints that it makes itself.\n");
+        buf_append_str(out, "No key can reach anything except its own endpoints.\n");
 }
 
 /* ---- The picture; lengths are pixels ---- */
@@ -102,9 +102,9 @@ static void begin_group(const char *tooltip, struct buf *out)
 static void begin_folded_group(const char *tooltip, const struct buf *others, struct buf *out)
 {
     AUTO(mem_free_at)
-    char *whole = others->n ? mem_printf("%s; the same in %.*s", tooltip, (int)others->n,
-                                         (const char *)others->p)
-                            : mem_strdup(tooltip);
+    char *whole =
+        others->n ? mem_printf("%s; also in %.*s", tooltip, (int)others->n, (const char *)others->p)
+                  : mem_strdup(tooltip);
     begin_group(whole, out);
 }
 

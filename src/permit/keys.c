@@ -26,7 +26,7 @@ enum rc permit_line_parse(const struct permit_keys *k, const struct permit_file 
     enum rc rc = sshconf_authorized_key(line->text, at, k->server->strict, arena, out, err);
     if (rc == RC_OK && f->role == PERMIT_CAS &&
         !slice_has_prefix(line->text, ssh_rd_string(&(struct rd){.in = out->subject})))
-        return err_set(err, RC_INVALID, "TrustedUserCAKeys takes keys without options");
+        return err_set(err, RC_INVALID, "keys in TrustedUserCAKeys must not have options");
     return rc;
 }
 
@@ -103,7 +103,7 @@ static void add_line(struct permit_keys *k, struct permit_file *f, struct permit
     if (permit_line_parse(k, f, &line, &arena, &parsed, &why) == RC_OK)
         sshconf_authorized_review(&parsed, &k->notes);
     else
-        sshconf_note(&k->notes, SSHCONF_DEAD, at, "%s; this line lets nobody in", why.text);
+        sshconf_note(&k->notes, SSHCONF_DEAD, at, "%s; this line allows no login", why.text);
     if (parsed.subject.n == 0 || (f->role == PERMIT_CAS && why.rc != RC_OK))
         return;
     if (f->role != PERMIT_PRINCIPALS && ssh_key_parse(parsed.subject, &key, NULL) == RC_OK) {
@@ -112,7 +112,7 @@ static void add_line(struct permit_keys *k, struct permit_file *f, struct permit
         if (f->role == PERMIT_KEYS && !parsed.options.cert_authority &&
             bits < rules->required_rsa_size.value)
             sshconf_note(&k->notes, SSHCONF_WARNING, at,
-                         "this RSA key of %u bits is refused: RequiredRSASize is %u", bits,
+                         "this %u-bit RSA key is rejected: RequiredRSASize is %u", bits,
                          rules->required_rsa_size.value);
     }
     if (why.rc == RC_OK)
@@ -153,7 +153,7 @@ static void review_repeat(struct permit_keys *k, const struct permit_file *f,
         permit_line_parse(k, f, second, &arena, &b, NULL) == RC_OK && !a.options.from &&
         !a.options.expiry_s && !a.options.cert_authority && !b.options.cert_authority)
         sshconf_note(&k->notes, SSHCONF_WARNING, b.at,
-                     "this line has no effect: line %u has the same key, and comes first",
+                     "this line has no effect: line %u has the same key and comes first",
                      first->number);
 }
 
@@ -166,7 +166,8 @@ static void index_lines(struct permit_keys *k, struct permit_file *f,
     for (size_t n = 0; n < PERMIT_LINES_MAX && sshconf_lines_next(&lines, &text); n++)
         add_line(k, f, (struct permit_line){text, .number = lines.at.line}, rules);
     if (sshconf_lines_next(&lines, &text))
-        sshconf_note(&k->notes, SSHCONF_DEAD, lines.at, "lines beyond %u are not read",
+        sshconf_note(&k->notes, SSHCONF_DEAD, lines.at,
+                     "only the first %u entries are read; the rest of the file is ignored",
                      PERMIT_LINES_MAX);
     sort_lines(k, f);
     for (size_t i = 1; f->role == PERMIT_KEYS && i < f->n_lines; i++)
@@ -202,10 +203,10 @@ static void parse_file(struct permit_keys *k, struct permit_file *f,
                        const struct sshconf_rules *rules)
 {
     static const char *const outcomes[] = {
-        [PERMIT_KEYS] = "none of its keys gets in",
-        [PERMIT_PRINCIPALS] = "none of its principals gets in",
-        [PERMIT_CAS] = "no CA of TrustedUserCAKeys is trusted",
-        [PERMIT_REVOKED] = "without its RevokedKeys, no key gets in",
+        [PERMIT_KEYS] = "no key in this file can log in",
+        [PERMIT_PRINCIPALS] = "no principal in this file can log in",
+        [PERMIT_CAS] = "no CA in TrustedUserCAKeys is trusted",
+        [PERMIT_REVOKED] = "no key can log in while RevokedKeys cannot be read",
         [PERMIT_BANNER] = "no Banner is shown",
     };
     if (f->failure.rc == RC_OK && f->role == PERMIT_REVOKED)

@@ -32,10 +32,11 @@ static bool pass_reserved(const struct permit_gate *g, const struct permit_liste
         permit_gate_cite(g, r->at, "%s", r->text);
     else if (l->published && g->login->uid != 0 && l->name.port > 0 &&
              l->name.port < FIRST_UNPRIVILEGED_PORT)
-        permit_gate_cite(g, g->login->at, "only root publishes ports below 1024");
+        permit_gate_cite(g, g->login->at, "only root may publish ports below 1024");
     else
         return true;
-    return permit_gate_refuse(g, PERMIT_BY_RULE, "%s is reserved: choose another", g->shown);
+    return permit_gate_refuse(g, PERMIT_BY_RULE, "%s is reserved; choose another port or path",
+                              g->shown);
 }
 
 /* A tenant chooses the path, and an administrator may copy it into a shell. */
@@ -56,13 +57,13 @@ static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
         if (same_account && strcmp(e->owner, g->login->fingerprint) == 0) {
             l->held = e;
         } else if (same_account || (e->published && l->published)) {
-            permit_gate_cite(g, g->login->at, "a name stays its key's");
-            return permit_gate_refuse(g, PERMIT_TAKEN,
-                                      "another key has this name: choose another, or have the "
-                                      "administrator run \"moat hub release %s%s%s%s%s\"",
-                                      quote(&l->name), same_account ? e->account : "",
-                                      same_account ? "/" : "", ssh_place_text(&l->name, name),
-                                      quote(&l->name));
+            permit_gate_cite(g, g->login->at, "an endpoint belongs to the first key that used it");
+            return permit_gate_refuse(
+                g, PERMIT_TAKEN,
+                "another key owns this endpoint; choose another port or path, or ask the "
+                "administrator to run \"moat hub release %s%s%s%s%s\"",
+                quote(&l->name), same_account ? e->account : "", same_account ? "/" : "",
+                ssh_place_text(&l->name, name), quote(&l->name));
         }
     }
     return true;
@@ -110,8 +111,9 @@ static bool pass_family(const struct permit_gate *g, struct permit_listening *l)
         return true;
     permit_gate_cite(g, family->at, "AddressFamily %s",
                      family->value == SSHCONF_IP_4 ? "inet" : "inet6");
-    return permit_gate_refuse(g, PERMIT_BY_RULE,
-                              "the hub does not listen on this kind of address: ask for localhost");
+    return permit_gate_refuse(
+        g, PERMIT_BY_RULE,
+        "the hub does not listen on this address family; listen on localhost instead");
 }
 
 static void announce(const struct permit_gate *g, const struct permit_listening *l)
@@ -125,12 +127,13 @@ static void announce(const struct permit_gate *g, const struct permit_listening 
     else if (l->published)
         permit_gate_allow(g, "%s/%s is published as a real socket", account, name);
     else
-        permit_gate_allow(g,
-                          "%s/%s is virtual: -L, -W and -J reach it with this key, %swith "
-                          "permitopen=\"%s\" or with a grant; on the hub, \"moat hub connect "
-                          "%s%s/%s%s\" does. To make it real, add publish: ['%s/%s'] to the policy",
-                          account, name, l->invites ? "with the account's plain keys, " : "", name,
-                          quote(&l->name), account, name, quote(&l->name), account, name);
+        permit_gate_allow(
+            g,
+            "%s/%s is virtual (no real socket listens). Connect with -L, -W or -J using this key, "
+            "%sa key with permitopen=\"%s\" or a grant; or run \"moat hub connect %s%s/%s%s\" on "
+            "the hub. For a real socket, add publish: ['%s/%s'] to the policy",
+            account, name, l->invites ? "an unrestricted key of the account, " : "", name,
+            quote(&l->name), account, name, quote(&l->name), account, name);
 }
 
 void permit_listen(const struct permit_hub *hub, const struct permit_login *login,

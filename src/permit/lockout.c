@@ -58,7 +58,7 @@ static bool lacks_revoked_keys(struct search *s, const struct sshconf_rules *r)
                          "; make the file readable, or create an empty one if no key is revoked");
         if (ssh_krl_check(buf_slice(&text), (struct slice){0}, &why) == RC_OK)
             continue;
-        AUTO(mem_free_at) char *head = mem_printf("RevokedKeys %s is damaged: ", path);
+        AUTO(mem_free_at) char *head = mem_printf("RevokedKeys %s is corrupt: ", path);
         return blame(s, r->revoked_keys.at, head, why.text, "; fix or replace the file");
     }
     return false;
@@ -74,7 +74,7 @@ static bool lacks_only_cas(struct search *s, const struct sshconf_rules *r)
             return false;
     return cas->value && sshconf_files_read(s->files, cas->value, NULL, &text, &why) != RC_OK &&
            blame(s, cas->at, "AuthorizedKeysFile is none, and TrustedUserCAKeys: ", why.text,
-                 "; put the CA's public key there");
+                 "; put the CA's public key in that file");
 }
 
 /* ---- Accounts and groups ---- */
@@ -91,8 +91,8 @@ static bool refuses_root(struct search *s, const struct sshconf_rules *r)
 {
     return s->account->uid == 0 && r->permit_root_login.value == SSHCONF_ROOT_NO &&
            blame(s, r->permit_root_login.at, "AllowUsers names ", s->account->name,
-                 ", but PermitRootLogin is no; name another account, or change the line to "
-                 "\"PermitRootLogin prohibit-password\"");
+                 ", but PermitRootLogin is no; list another account, or set \"PermitRootLogin "
+                 "prohibit-password\"");
 }
 
 static bool denies_user(struct search *s, const struct sshconf_rules *r)
@@ -106,11 +106,13 @@ static bool refuses_groups(struct search *s, const struct sshconf_rules *r)
 {
     const struct permit_account *a = s->account;
     if (permit_lists_group(a, &r->deny_groups))
-        return blame(s, r->deny_groups.at, "AllowUsers names ", a->name,
-                     ", but DenyGroups lists a group of that account; remove the group there");
+        return blame(
+            s, r->deny_groups.at, "AllowUsers names ", a->name,
+            ", but DenyGroups lists a group of that account; remove the group from DenyGroups");
     return r->allow_groups.n > 0 && !permit_lists_group(a, &r->allow_groups) &&
            blame(s, r->allow_groups.at, "AllowUsers names ", a->name,
-                 ", but AllowGroups lists no group of that account; add one of its groups there");
+                 ", but AllowGroups lists no group of that account; add one of its groups to "
+                 "AllowGroups");
 }
 
 static bool allows_no_account(struct search *s, const struct sshconf_rules *r)

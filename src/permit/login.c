@@ -129,7 +129,7 @@ static bool account_is_open(struct trial *t)
         return refuse_user(t, r->pubkey_authentication.at, "of PubkeyAuthentication no");
     if (!sshconf_one_key_suffices(&r->authentication_methods))
         return refuse_user(t, r->authentication_methods.at,
-                           "AuthenticationMethods wants more than a key");
+                           "AuthenticationMethods requires more than a single public key");
     return true;
 }
 
@@ -229,12 +229,12 @@ static bool key_is_good(struct trial *t)
         return ca_can_certify(t) && is_not_revoked(t);
     if (bits < required->value && bits < PKI_RSA_BITS_MIN)
         return refuse(t, required->at,
-                      "refusing RSA key: Invalid key length: %s has %u bits, and the hub accepts "
-                      "none below %u; make a new key: ssh-keygen -t ed25519",
+                      "refusing RSA key: Invalid key length: %s has %u bits, but the hub requires "
+                      "at least %u; create a new key: ssh-keygen -t ed25519",
                       t->login.fingerprint, bits, PKI_RSA_BITS_MIN);
     if (bits < required->value) /* only a setting raises the minimum, and its first value counts */
         return refuse(t, required->at,
-                      "refusing RSA key: Invalid key length: %s has %u bits; make a new key, or "
+                      "refusing RSA key: Invalid key length: %s has %u bits; create a new key, or "
                       "change this setting to \"RequiredRSASize %u\"",
                       t->login.fingerprint, bits, bits);
     return algorithm_is_accepted(t) && (t->kind == PLAIN_KEY || ca_algorithm_is_accepted(t)) &&
@@ -385,10 +385,11 @@ static bool line_admits(struct trial *t, const struct permit_file *f,
     if (rc != RC_OK)
         return refuse(t, at, "%s", why.text);
     if (f->role == PERMIT_KEYS && l->options.cert_authority != (t->kind != PLAIN_KEY))
-        return refuse(t, at,
-                      t->kind == PLAIN_KEY
-                          ? "the key of a cert-authority cannot log in itself"
-                          : "the certificate's CA lacks the option cert-authority");
+        return refuse(
+            t, at,
+            t->kind == PLAIN_KEY
+                ? "a key marked cert-authority cannot itself be used to log in"
+                : "the line with the certificate's CA key lacks the cert-authority option");
     l->options.cert_authority = t->kind != PLAIN_KEY;
     return options_agree(t, at, &l->options) &&
            (t->kind != CERTIFICATE || certificate_agrees(t, at, f->role, &l->options));

@@ -150,8 +150,8 @@ static void lead_to(const struct search *s, struct candidate c, const struct per
     else if (c.claim == CLAIM_INVITED)
         permit_gate_cite(g, e->at.file ? e->at : g->login->at,
                          "permitlisten=\"%s\" invites plain keys", g->shown);
-    permit_gate_allow(g, "it leads to the endpoint %s/%s%s", e->account, g->shown,
-                      out->dials ? ", unless a real service listens there" : "");
+    permit_gate_allow(g, "connects to the endpoint %s/%s%s", e->account, g->shown,
+                      out->dials ? ", unless a real service listens on that address" : "");
 }
 
 static bool may_be_endpoint(const struct search *s)
@@ -194,9 +194,9 @@ static void explain_absence(const struct search *s, const char *account, struct 
                  account, g->shown);
     else if (may_be_endpoint(s))
         snprintf(out->if_absent, sizeof(out->if_absent),
-                 "no service listens there, and no endpoint that this key may reach; to reach "
-                 "another account's endpoint, add grants: [{endpoint: '*/%.120s', to: 'key:%s'}] "
-                 "to the hub's policy",
+                 "no service listens on that address, and this key may reach no endpoint with that "
+                 "name; to reach another account's endpoint, add grants: [{endpoint: '*/%.120s', "
+                 "to: 'key:%s'}] to the hub's policy",
                  g->shown, g->login->fingerprint);
 }
 
@@ -223,7 +223,7 @@ static bool sshd_opens(const struct permit_gate *g)
 {
     permit_gate_cite_key(g);
     if (permit_gate_key_passes(g))
-        return permit_gate_allow(g, "it leads to the real %s", g->shown);
+        return permit_gate_allow(g, "connects to the real address %s", g->shown);
     return permit_gate_refuse(
         g, PERMIT_BY_RULE,
         "key %s may not connect to %.100s; add permitopen=\"%s\" to its line in %s",
@@ -238,13 +238,14 @@ static void lead_past_endpoints(const struct search *s, struct permit_opening *o
     char target[SSH_PLACE_TEXT_MAX];
     explain_absence(s, promised, out);
     if (s->real != PERMIT_MISSES) {
-        permit_gate_allow(g, "it leads to the real %s", ssh_place_text(&out->target, target));
+        permit_gate_allow(g, "connects to the real address %s",
+                          ssh_place_text(&out->target, target));
     } else if (promised) {
         if (s->awaited.rule)
             cite_rule(s, s->awaited.rule);
         else
             permit_gate_cite(g, g->login->at, "a permitlisten names %s", g->shown);
-        permit_gate_allow(g, "it leads to the endpoint %s/%s, once a key listens there", promised,
+        permit_gate_allow(g, "connects to the endpoint %s/%s once a key listens on it", promised,
                           g->shown);
     } else {
         refuse(s);

@@ -57,11 +57,11 @@ static const char *scalar(struct reader *r, const yaml_node_t *node)
 {
     struct err why = {0};
     if (node->type != YAML_SCALAR_NODE || is_null(node))
-        fail(r, node->start_mark, "one text belongs here: write it in 'quotes'");
+        fail(r, node->start_mark, "expected a single string; put the value in 'quotes'");
     else if (node->data.scalar.length >= SSH_PLACE_NAME_MAX)
-        fail(r, node->start_mark, "this is longer than %d bytes", SSH_PLACE_NAME_MAX - 1);
+        fail(r, node->start_mark, "the value is longer than %d bytes", SSH_PLACE_NAME_MAX - 1);
     else if (memchr(node->data.scalar.value, 0, node->data.scalar.length))
-        fail(r, node->start_mark, "it has a zero byte in it: write it without");
+        fail(r, node->start_mark, "the value contains a NUL byte; remove it");
     else if (text_check(slice_of(node->data.scalar.value, node->data.scalar.length), &why) != RC_OK)
         fail(r, node->start_mark, "%s", why.text);
     else
@@ -89,7 +89,7 @@ static void take_fields(struct reader *r, const yaml_node_t *map, const char *co
         buf_printf(&known, "%s\"%s:\"", i ? ", " : "", names[i]);
     buf_append_u8(&known, 0);
     if (map->type != YAML_MAPPING_NODE) {
-        fail(r, map->start_mark, "a mapping belongs here, with %s", (const char *)known.p);
+        fail(r, map->start_mark, "expected a mapping with the keys %s", (const char *)known.p);
         return;
     }
     for (const yaml_node_pair_t *pair = map->data.mapping.pairs.start;
@@ -100,10 +100,10 @@ static void take_fields(struct reader *r, const yaml_node_t *map, const char *co
         while (names[i] && strcmp(names[i], name) != 0)
             i++;
         if (!names[i])
-            fail(r, key->start_mark, "\"%s\" is unknown here: write one of %s", name,
+            fail(r, key->start_mark, "unknown key \"%s\"; expected one of %s", name,
                  (const char *)known.p);
         else if (values[i])
-            fail(r, key->start_mark, "\"%s\" stands here twice: join the two", name);
+            fail(r, key->start_mark, "duplicate key \"%s\"; merge the two entries", name);
         else
             values[i] = node_at(r, pair->value);
     }
@@ -150,13 +150,13 @@ static void read_endpoint(struct reader *r, enum permit_section section, const y
     char *host = rule->place.name;
     rule->account = take_account(r, &text);
     if (!parse_place(text, &rule->place))
-        fail(
-            r, node->start_mark,
-            "\"%s\" is no endpoint: write 'ACCOUNT/localhost:PORT' or 'ACCOUNT/unix:/PATH', with a "
-            "port from 1 to 65535 or *, or a whole path without ..",
-            whole);
+        fail(r, node->start_mark,
+             "\"%s\" is not an endpoint; expected 'ACCOUNT/localhost:PORT' (PORT is 1 to 65535, or "
+             "*) or 'ACCOUNT/unix:/PATH' (an absolute path without ..)",
+             whole);
     else if (behind("ACCOUNT/", whole))
-        fail(r, node->start_mark, "for ACCOUNT, write the one to which the owner logs in");
+        fail(r, node->start_mark,
+             "replace ACCOUNT with the account that the endpoint's owner logs in to");
     rule->host = keep(r, host, strlen(host));
     ssh_place_normalize(&rule->place);
     if (rule->place.is_path || ssh_host_is_localhost(host) ||
@@ -165,8 +165,10 @@ static void read_endpoint(struct reader *r, enum permit_section section, const y
     if (strcmp(host, "*") == 0 || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
         snprintf(host, SSH_PLACE_NAME_MAX, "localhost");
     else
-        fail(r, node->start_mark, "an endpoint's host is always localhost: write that for \"%s\"%s",
-             host, section == PERMIT_GRANTS ? ", or no account for a place beyond the hub" : "");
+        fail(r, node->start_mark,
+             "an endpoint's host must be localhost; replace \"%s\" with localhost%s", host,
+             section == PERMIT_GRANTS ? ", or omit the account to grant access to another host"
+                                      : "");
 }
 
 static void read_to(struct reader *r, const yaml_node_t *node, struct permit_rule *rule)
@@ -185,8 +187,8 @@ static void read_to(struct reader *r, const yaml_node_t *node, struct permit_rul
     rule->to_key = keep(r, key, strlen(key));
     if (!permit_is_fingerprint(slice_str(key)))
         fail(r, node->start_mark,
-             "\"%s\" is nobody: write 'account:NAME', 'key:SHA256:...' as ssh-keygen -l shows it, "
-             "or 'any'",
+             "\"%s\" is not an account or a key; expected 'account:NAME', 'key:SHA256:...' (as "
+             "printed by ssh-keygen -l) or 'any'",
              whole);
 }
 
@@ -197,7 +199,7 @@ static uint32_t read_count(struct reader *r, const yaml_node_t *node)
     const char *text = scalar(r, node);
     unsigned long long n = strtoull(text, NULL, 10);
     if (text[strspn(text, "0123456789")] || n == 0 || n > UINT32_MAX)
-        fail(r, node->start_mark, "\"%s\" is no limit: write a number from 1 on", text);
+        fail(r, node->start_mark, "\"%s\" is not a valid limit; expected a positive number", text);
     return (uint32_t)n;
 }
 
@@ -214,8 +216,9 @@ static uint64_t read_bytes(struct reader *r, const yaml_node_t *node, bool a_sec
         unit += unit[1] == 'i' ? 2 : 1;
     unit += *unit == 'B';
     if (n == 0 || n > UINT32_MAX || (*unit && (!a_second || strcmp(unit, "/s") != 0)))
-        fail(r, node->start_mark, "\"%s\" is no %s, as 512K or 10M", text,
-             a_second ? "bandwidth: write bytes a second" : "size: write bytes");
+        fail(r, node->start_mark, "\"%s\" is not a valid %s, such as 512K or 10M", text,
+             a_second ? "bandwidth; expected bytes per second"
+                      : "size; expected a number of bytes");
     return n << 10 * power;
 }
 
@@ -228,7 +231,8 @@ static struct permit_rule *add(struct reader *r, enum permit_section section, ya
     struct permit_rule *rule = arena_zalloc(&r->policy.arena, sizeof(*rule));
     AUTO(buf_fini) struct buf text = {0};
     if (++r->count > PERMIT_POLICY_RULES_MAX)
-        fail(r, at, "there are more than %d rules: use wildcards", PERMIT_POLICY_RULES_MAX);
+        fail(r, at, "the policy has more than %d rules; combine rules with wildcards",
+             PERMIT_POLICY_RULES_MAX);
     buf_printf(&text, "%s:", sections[section]);
     if (endpoint) {
         read_endpoint(r, section, endpoint, rule);
@@ -252,10 +256,10 @@ static void read_grant(struct reader *r, enum permit_section section, const yaml
     take_fields(r, node, names, fields);
     for (size_t i = 0; names[i]; i++)
         if (!item(r, fields[i], 0))
-            fail(
-                r, node->start_mark,
-                "\"%s\" is missing: write {endpoint: 'ACCOUNT/localhost:PORT', to: 'account:NAME'}",
-                names[i]);
+            fail(r, node->start_mark,
+                 "\"%s\" is missing; expected {endpoint: 'ACCOUNT/localhost:PORT', to: "
+                 "'account:NAME'}",
+                 names[i]);
     for (size_t i = 0; item(r, fields[0], i); i++)
         for (size_t j = 0; item(r, fields[1], j); j++)
             add(r, section, node->start_mark, item(r, fields[0], i), item(r, fields[1], j));
@@ -276,7 +280,7 @@ static void read_limits(struct reader *r, const yaml_node_t *node)
     if (!fields[0])
         add(r, PERMIT_LIMITS, node->start_mark, NULL, NULL)->limits = limits;
     else if (!item(r, fields[0], 0))
-        fail(r, fields[0]->start_mark, "\"to\" is empty: leave it out to limit every key");
+        fail(r, fields[0]->start_mark, "\"to\" is empty; omit it to apply the limit to every key");
     for (size_t i = 0; item(r, fields[0], i); i++)
         add(r, PERMIT_LIMITS, node->start_mark, NULL, item(r, fields[0], i))->limits = limits;
 }
@@ -311,8 +315,8 @@ static void begin(yaml_parser_t *parser, struct slice text)
 static void fail_syntax(struct reader *r, const yaml_parser_t *parser)
 {
     fail(r, parser->problem_mark,
-         "this is not YAML (%s): indent with spaces, and write endpoints in 'quotes'",
-         parser->problem ? parser->problem : "no memory");
+         "invalid YAML (%s); indent with spaces, and put endpoints in 'quotes'",
+         parser->problem ? parser->problem : "out of memory");
 }
 
 /* libyaml's loader has no limit on depth, and would pass over a second document in silence. */
@@ -330,9 +334,10 @@ static void check_shape(struct reader *r, struct slice text)
         depth += type == YAML_SEQUENCE_START_EVENT || type == YAML_MAPPING_START_EVENT;
         depth -= type == YAML_SEQUENCE_END_EVENT || type == YAML_MAPPING_END_EVENT;
         if (depth > PERMIT_POLICY_DEPTH_MAX)
-            fail(r, event.start_mark, "this is nested too deeply: look for an open bracket");
+            fail(r, event.start_mark,
+                 "the YAML is nested too deeply; check for an unclosed bracket");
         if (type == YAML_DOCUMENT_START_EVENT && ++documents > 1)
-            fail(r, event.start_mark, "a second document begins here: remove the ---");
+            fail(r, event.start_mark, "the policy must be a single YAML document; remove the ---");
     }
 }
 

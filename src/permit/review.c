@@ -12,14 +12,15 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
     bool literal = place && !strpbrk(place->label, "*?") && strcmp(r->place.name, "any") != 0;
     bool has_account = !r->account;
     bool works = !r->to_account && !r->to_key && !place;
-    struct permit_verdict v = {.text = "no key that is authorized here fits its \"to\""};
+    struct permit_verdict v = {.text = "no authorized key matches the rule's \"to\" field"};
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         const struct permit_login *l = &k->login;
         has_account = has_account || permit_match_rule(r, l->account, &r->place) != PERMIT_MISSES;
         if (section == PERMIT_LIMITS && r->to_key && strcmp(r->to_key, l->ca_fingerprint) == 0)
-            sshconf_note(&s->notes, SSHCONF_WARNING, r->at,
-                         "\"%s\" does not limit this CA's certificates: write to: 'account:%s'",
-                         r->text, l->account);
+            sshconf_note(
+                &s->notes, SSHCONF_WARNING, r->at,
+                "\"%s\" does not apply to certificates signed by this CA; use to: 'account:%s'",
+                r->text, l->account);
         if (!works && permit_match_login(r, l))
             works = !literal || permit_survey_reaches(s, k, place, &v) || v.allowed;
         else if (l->options.cert_authority && r->to_key)
@@ -62,8 +63,8 @@ static void review_permitopen(struct permit_survey *s, const struct permit_surve
                      "permitopen=\"%s\" has no effect: %s", p->text, o.verdict.text);
     else if (other && !s->hub.strict)
         sshconf_note(&s->notes, SSHCONF_NOTE, key->login.at,
-                     "while no real service listens on %s, the key at %s can answer there. If it "
-                     "must not, add reserve: ['%s'] to the policy",
+                     "when no real service listens on %s, the key at %s can receive its "
+                     "connections. To prevent this, add reserve: ['%s'] to the policy",
                      p->text, sshconf_where(other->login.at, where), p->text);
 }
 
@@ -75,7 +76,8 @@ static void review_place(struct permit_survey *s, const struct permit_survey_pla
         first = first->next;
     if (first != place)
         sshconf_note(&s->notes, SSHCONF_WARNING, place->is.at,
-                     "the key at %s is meant to listen on %s, too: whichever comes first keeps it",
+                     "the key at %s is also configured to listen on %s; the first key to listen "
+                     "will own the endpoint",
                      sshconf_where(first->is.at, where), place->label);
 }
 
@@ -85,8 +87,8 @@ static void note_invited(struct permit_survey *s, const struct permit_survey_pla
     char name[SSH_PLACE_TEXT_MAX];
     if (names->n > 0)
         sshconf_note(&s->notes, SSHCONF_NOTE, place->is.at,
-                     "permitlisten invites each unrestricted key of the account to %s: %.*s. To "
-                     "keep a key out, begin its line with restrict,port-forwarding",
+                     "permitlisten also lets every unrestricted key of the account connect to %s: "
+                     "%.*s. To exclude a key, begin its line with restrict,port-forwarding",
                      ssh_place_text(&place->is.name, name), (int)names->n, (const char *)names->p);
     buf_clear(names);
 }
@@ -133,7 +135,7 @@ static void review_refusal(struct permit_survey *s, const struct permit_survey_k
             return;
     }
     if (!is_noted(s, key))
-        sshconf_note(&s->notes, SSHCONF_WARNING, key->login.at, "this line lets nobody in: %s",
+        sshconf_note(&s->notes, SSHCONF_WARNING, key->login.at, "this line allows no login: %s",
                      key->refusal);
 }
 

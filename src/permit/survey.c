@@ -217,7 +217,7 @@ void permit_survey_open(const struct permit_survey *s, const struct permit_surve
         permit_open(&s->hub, &key->login, asked, out);
         return;
     }
-    *out = (struct permit_opening){.verdict = {.at = key->refused_at, .rule = "no login"}};
+    *out = (struct permit_opening){.verdict = {.at = key->refused_at, .rule = "login denied"}};
     snprintf(out->verdict.text, sizeof(out->verdict.text), "%s", key->refusal);
 }
 

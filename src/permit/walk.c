@@ -52,7 +52,7 @@ static bool is_shadowed(struct walk *w, struct trial *t)
         return false;
     char here[SSHCONF_WHERE_MAX];
     t->refusal.at = t->login.at;
-    (void)err_set(&t->refusal.why, RC_PERMISSION, "%s: %s has the same key, and comes first",
+    (void)err_set(&t->refusal.why, RC_PERMISSION, "%s: %s has the same key and comes first",
                   sshconf_where(t->login.at, here), sshconf_where(first->at, where));
     return true;
 }

@@ -78,7 +78,7 @@ enum rc ssh_cert_parse(struct slice blob, struct ssh_cert *out, struct err *err)
     (void)ssh_rd_string(&r); /* the nonce */
     struct ssh_cert cert = {.key = read_key(&r, type)};
     if (!cert.key.type)
-        return err_set(err, RC_MALFORMED, "it is no certificate that OpenSSH knows");
+        return err_set(err, RC_MALFORMED, "not a known type of OpenSSH certificate");
     cert.serial = rd_u64_big(&r);
     uint32_t kind = rd_u32_big(&r);
     cert.kind = kind == SSH_CERT_HOST ? SSH_CERT_HOST : SSH_CERT_USER;
@@ -93,7 +93,7 @@ enum rc ssh_cert_parse(struct slice blob, struct ssh_cert *out, struct err *err)
     (void)ssh_rd_string(&r); /* the signature */
     if (rd_done(&r) != RC_OK || kind != cert.kind || !is_list(cert.principals, 1) ||
         !is_list(cert.critical, 2) || !is_list(cert.extensions, 2))
-        return err_set(err, RC_MALFORMED, "the certificate is damaged");
+        return err_set(err, RC_MALFORMED, "the certificate is malformed");
     *out = cert;
     return RC_OK;
 }
@@ -105,12 +105,13 @@ static enum rc blame(struct slice ca, struct slice signature, enum rc rc, struct
     struct pki_key *loaded = NULL;
     struct err why = {0};
     if (ssh_key_parse(ca, &key, &why) != RC_OK || ssh_key_load(&key, &loaded, &why) != RC_OK)
-        return err_set(err, rc, "its CA's key cannot be used: %s", why.text);
+        return err_set(err, rc, "the key of the certificate's CA cannot be used: %s", why.text);
     pki_key_free(loaded);
     if (ssh_signature_is_by(signature, "ssh-rsa"))
-        return err_set(err, rc,
-                       "it is signed with SHA-1; sign it again with ssh-keygen -t rsa-sha2-512");
-    return err_set(err, rc, "its signature is not that of the CA that it names");
+        return err_set(
+            err, rc,
+            "the certificate is signed with SHA-1; sign it again with ssh-keygen -t rsa-sha2-512");
+    return err_set(err, rc, "the certificate's signature does not match its CA key");
 }
 
 enum rc ssh_cert_read(struct slice blob, struct ssh_cert *out, struct err *err)
@@ -173,7 +174,7 @@ static enum rc check_options(struct slice list, struct slice flags, struct slice
         struct slice name = ssh_rd_string(&r);
         struct slice data = ssh_rd_string(&r);
         if (has_zero(name))
-            return err_set(err, RC_MALFORMED, "the name of an option has a zero byte");
+            return err_set(err, RC_MALFORMED, "a certificate option name contains a NUL byte");
         if (data.n > 0 && ssh_patterns_match(flags, name, false) == SSH_MATCH_YES)
             return err_set(err, RC_MALFORMED, "option \"%.*s\" corrupt (extra data)", (int)name.n,
                            (const char *)name.p);
@@ -181,8 +182,8 @@ static enum rc check_options(struct slice list, struct slice flags, struct slice
             continue;
         for (struct rd later = r; later.in.n > 0 && !later.failed; (void)ssh_rd_string(&later))
             if (slice_eq(ssh_rd_string(&later), name))
-                return err_set(err, RC_MALFORMED, "it has multiple %.*s options", (int)name.n,
-                               (const char *)name.p);
+                return err_set(err, RC_MALFORMED, "the certificate has multiple %.*s options",
+                               (int)name.n, (const char *)name.p);
     }
     return RC_OK;
 }
@@ -194,9 +195,11 @@ enum rc ssh_cert_check_form(const struct ssh_cert *cert, struct err *err)
     for (struct rd r = {.in = cert->principals}; r.in.n > 0 && !r.failed; principals++)
         zero = has_zero(ssh_rd_string(&r)) || zero;
     if (zero)
-        return err_set(err, RC_MALFORMED, "its ID or a principal has a zero byte");
+        return err_set(err, RC_MALFORMED,
+                       "the certificate's key ID or a principal contains a NUL byte");
     if (principals > PRINCIPALS_MAX)
-        return err_set(err, RC_MALFORMED, "it has more than %u principals", PRINCIPALS_MAX);
+        return err_set(err, RC_MALFORMED, "the certificate has more than %u principals",
+                       PRINCIPALS_MAX);
     if (cert->kind != SSH_CERT_USER)
         return RC_OK;
     if (check_options(cert->critical, SLICE_LIT("verify-required"),
@@ -215,18 +218,21 @@ enum rc ssh_cert_judge(const struct ssh_cert *cert, enum ssh_cert_kind kind, con
     struct slice name = slice_str(principal);
     bool named = false;
     if (cert->kind != kind)
-        return err_set(err, RC_INVALID, "it is a certificate of a %s",
+        return err_set(err, RC_INVALID, "wrong certificate type: this is a %s certificate",
                        cert->kind == SSH_CERT_HOST ? "host" : "user");
     if (ssh_cert_check_form(cert, err) != RC_OK)
         return RC_INVALID;
     if (now_s < cert->from_s || now_s >= cert->until_s)
         return err_set(err, RC_INVALID,
-                       now_s < cert->from_s ? "it is not good yet" : "it has ended");
+                       now_s < cert->from_s ? "the certificate is not yet valid"
+                                            : "the certificate has expired");
     if (kind == SSH_CERT_HOST && cert->critical.n > 0)
-        return err_set(err, RC_UNSUPPORTED, "it has a critical option that nobody knows");
+        return err_set(err, RC_UNSUPPORTED, "the certificate has an unsupported critical option");
     while (r.in.n > 0 && !r.failed && !named) {
         struct slice one = ssh_rd_string(&r);
         named = kind == SSH_CERT_HOST ? ssh_pattern_matches(one, name, false) : slice_eq(one, name);
     }
-    return named ? RC_OK : err_set(err, RC_INVALID, "it is not for %s", principal);
+    return named ? RC_OK
+                 : err_set(err, RC_INVALID, "the certificate does not list %s as a principal",
+                           principal);
 }

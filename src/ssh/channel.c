@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #define LOST     "the SSH session has ended"
-#define TOO_MANY "open failed: this session has as many channels as it may have"
+#define TOO_MANY "open failed: this session has reached its channel limit"
 
 /* RFC 4254 6.1 and 7.2, OpenSSH's PROTOCOL 2.4 */
 static const struct type {
@@ -239,11 +239,9 @@ static enum rc take_open(struct ssh_session *s, struct rd *r)
         return RC_MALFORMED;
     }
     if (!s->ops->channel || !read_open(name, r, &open))
-        ssh_channel_refuse(c, SSH_REFUSAL_UNKNOWN_TYPE,
-                           "open failed: there are no such channels here");
+        ssh_channel_refuse(c, SSH_REFUSAL_UNKNOWN_TYPE, "open failed: unsupported channel type");
     else if (r->failed)
-        ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED,
-                           "open failed: there can be no such host, port or path");
+        ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, "open failed: invalid host, port or path");
     else if (s->facts.channels > s->channels_max)
         ssh_channel_refuse(c, SSH_REFUSAL_SHORTAGE, TOO_MANY);
     else
@@ -307,7 +305,7 @@ static enum rc take_data(struct ssh_channel *c, bool is_error, struct rd *r)
         return RC_PROTOCOL;
     if (bytes.n > c->credit)
         return ssh_fail(c->session, RC_LIMIT, SSH_REASON_PROTOCOL,
-                        "channel %u was sent more than its window allows", c->number);
+                        "channel %u received more data than its window allows", c->number);
     c->credit -= (uint32_t)bytes.n;
     if (!is_error)
         flow_take(c, bytes);

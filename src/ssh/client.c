@@ -39,7 +39,7 @@ static void on_hashed(struct ssh_session *s, struct slice host_key, struct slice
         exchange_trust(s);
     } else {
         ssh_fail(s, RC_PROTOCOL, SSH_REASON_HOST_KEY,
-                 "the host's key has changed within the session");
+                 "the server's host key changed during the session");
     }
 }
 

@@ -154,7 +154,8 @@ void exchange_if_due(struct ssh_session *s)
     if (!s->role || !due)
         return;
     if (used >= KEY_BYTES_MAX)
-        ssh_fail(s, RC_LIMIT, SSH_REASON_KEY_EXCHANGE, "the keys are used up, and not renewed");
+        ssh_fail(s, RC_LIMIT, SSH_REASON_KEY_EXCHANGE,
+                 "the session keys reached their usage limit, and rekeying did not complete");
     /* Not before the last NEWKEYS is out, and with it a turn of the channels: under a small limit
      * the peer's bytes would keep ours waiting for ever. */
     if (s->phase == PHASE_READY && !s->exchange && s->sealed.n == 0)
@@ -307,7 +308,8 @@ static enum rc take_reply(struct ssh_session *s, struct rd *r)
         ssh_kex_finish(x->kex, share, &x->secret) != RC_OK)
         return RC_MALFORMED;
     if (ssh_key_claimed(host_key, &key, &err) != RC_OK)
-        return ssh_fail(s, RC_PROTOCOL, SSH_REASON_HOST_KEY, "the host's key: %s", err.text);
+        return ssh_fail(s, RC_PROTOCOL, SSH_REASON_HOST_KEY, "invalid server host key: %s",
+                        err.text);
     struct slice hashed = hash(s, host_key, buf_slice(&x->share), share);
     if (key.type->kind == PKI_RSA && ssh_key_bits(&key) < PKI_RSA_BITS_MIN)
         return ssh_fail(s, RC_UNSUPPORTED, SSH_REASON_HOST_KEY,
@@ -317,7 +319,7 @@ static enum rc take_reply(struct ssh_session *s, struct rd *r)
     if (!ssh_signature_is_by(signature, ssh_algorithm_plain(x->agreed[HOST_KEY])) ||
         ssh_verify(&key, hashed, signature) != RC_OK)
         return ssh_fail(s, RC_PROTOCOL, SSH_REASON_HOST_KEY,
-                        "incorrect signature: the host has not proved that it has its key");
+                        "incorrect signature: the server did not prove that it owns its host key");
     if (is_first(s))
         buf_append_slice(&s->proof, signature);
     ask_owner(s, host_key, hashed);

@@ -42,15 +42,16 @@ enum rc ssh_key_parse(struct slice blob, struct ssh_key *out, struct err *err)
     struct slice name = ssh_rd_string(&r);
     struct ssh_key key = {ssh_key_type_find(name, false), r.in};
     if (ssh_key_type_find(name, true))
-        return err_set(err, RC_UNSUPPORTED, "it is a certificate, and no key");
+        return err_set(err, RC_UNSUPPORTED, "expected a public key, but found a certificate");
     if (!key.type && !r.failed && name.n > 0)
-        return err_set(err, RC_UNSUPPORTED,
-                       "keys of type %.*s are not taken: make one with `ssh-keygen -t ed25519`",
-                       (int)(name.n < 64 ? name.n : 64), (const char *)name.p);
+        return err_set(
+            err, RC_UNSUPPORTED,
+            "keys of type %.*s are not supported; create a key with `ssh-keygen -t ed25519`",
+            (int)(name.n < 64 ? name.n : 64), (const char *)name.p);
     for (unsigned i = 0; key.type && i < key.type->fields; i++)
         (void)ssh_rd_string(&r);
     if (!key.type || rd_done(&r) != RC_OK)
-        return err_set(err, RC_MALFORMED, "the key is damaged");
+        return err_set(err, RC_MALFORMED, "the key is malformed");
     *out = key;
     return RC_OK;
 }
@@ -134,7 +135,7 @@ enum rc ssh_key_load(const struct ssh_key *key, struct pki_key **out, struct err
     }
     ERR_clear_error();
     if (!made)
-        return err_set(err, RC_MALFORMED, "there can be no such %s key", key->type->name);
+        return err_set(err, RC_MALFORMED, "the key is not a valid %s key", key->type->name);
     if (key->type->kind == PKI_RSA && EVP_PKEY_get_bits(made) < PKI_RSA_BITS_MIN) {
         (void)err_set(err, RC_INVALID, "an RSA key of %d bits is too weak: use %u or more",
                       EVP_PKEY_get_bits(made), PKI_RSA_BITS_MIN);
@@ -257,10 +258,9 @@ static bool read_line(struct slice line, struct buf *blob)
 enum rc ssh_line_read(struct slice text, struct buf *blob, struct err *err)
 {
     if (text.n > 0 && memmem(text.p, text.n, "PRIVATE KEY-----", 16))
-        return err_set(
-            err, RC_INVALID,
-            "it is a private key, which stays where it is: give the file beside it whose "
-            "name ends in .pub");
+        return err_set(err, RC_INVALID,
+                       "the file contains a private key; specify the matching public key file, "
+                       "whose name ends in .pub");
     while (text.n > 0) {
         const uint8_t *end = memchr(text.p, '\n', text.n);
         struct slice line = {text.p, end ? (size_t)(end - text.p) : text.n};
@@ -268,7 +268,7 @@ enum rc ssh_line_read(struct slice text, struct buf *blob, struct err *err)
         if (read_line(line, blob))
             return RC_OK;
     }
-    return err_set(err, RC_NOT_FOUND, "there is no public key of OpenSSH in it");
+    return err_set(err, RC_NOT_FOUND, "no OpenSSH public key found");
 }
 
 void ssh_line_write(struct slice blob, const char *comment, struct buf *out)

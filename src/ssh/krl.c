@@ -202,8 +202,8 @@ static enum rc search_krl(struct search *s, struct slice file, struct err *err)
     if (!r.failed)
         return RC_OK;
     return err_set(err, RC_MALFORMED,
-                   "the KRL is damaged, or of an unknown kind, from byte %zu on: make it anew with "
-                   "`ssh-keygen -k`",
+                   "the key revocation list (KRL) is corrupt or unsupported at byte %zu; create it "
+                   "again with `ssh-keygen -k`",
                    offset);
 }
 
@@ -235,10 +235,11 @@ static enum rc search_lines(struct search *s, struct slice text, struct err *err
         /* A crash leaves zeros; and behind a carriage return alone a key would be overlooked. */
         if (memchr(text.p, '\0', n) || memchr(line.p, '\r', line.n))
             return err_set(err, RC_MALFORMED,
-                           "line %u is not plain text: save it as UTF-8, with line feeds", number);
-        if (line.n > 0 && line.p[0] != '#' && !search_line(s, line))
-            return err_set(err, RC_MALFORMED, "line %u is no public key, as a .pub file has it",
+                           "line %u is not plain text; save the file as UTF-8 with LF line endings",
                            number);
+        if (line.n > 0 && line.p[0] != '#' && !search_line(s, line))
+            return err_set(err, RC_MALFORMED,
+                           "line %u is not a public key in the format of a .pub file", number);
         text = slice_skip(text, n + (end != NULL));
     }
     return RC_OK;
@@ -247,7 +248,7 @@ static enum rc search_lines(struct search *s, struct slice text, struct err *err
 enum rc ssh_krl_check(struct slice file, struct slice blob, struct err *err)
 {
     if (ssh_is_cert(blob) && ssh_cert_read(blob, &(struct ssh_cert){0}, NULL) != RC_OK)
-        return err_set(err, RC_PERMISSION, "the certificate is damaged, or forged");
+        return err_set(err, RC_PERMISSION, "the certificate is malformed or forged");
     return ssh_krl_search(file, blob, err);
 }
 
@@ -259,10 +260,11 @@ enum rc ssh_krl_search(struct slice file, struct slice blob, struct err *err)
     else if (ssh_cert_parse(blob, &s.cert, NULL) == RC_OK)
         ssh_key_blob(&s.cert.key, &s.key);
     else
-        return err_set(err, RC_PERMISSION, "the certificate is damaged, or forged");
+        return err_set(err, RC_PERMISSION, "the certificate is malformed or forged");
     enum rc rc = slice_has_prefix(file, SLICE_LIT(MAGIC)) ? search_krl(&s, file, err)
                                                           : search_lines(&s, file, err);
-    return rc == RC_OK && s.found ? err_set(err, RC_PERMISSION, "it is revoked") : rc;
+    return rc == RC_OK && s.found ? err_set(err, RC_PERMISSION, "the key or certificate is revoked")
+                                  : rc;
 }
 
 enum rc ssh_krl_keys(struct slice file, void (*visit)(void *arg, const struct ssh_key *key),

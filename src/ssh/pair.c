@@ -144,15 +144,16 @@ enum rc ssh_pair_check(struct pki_key *key, struct err *err)
     unsigned bits = pki_key_bits(key);
     if (kind == PKI_OTHER_KEY || (kind == PKI_ECDSA && !has_ssh_curve(pki_evp(key))))
         return err_set(err, RC_UNSUPPORTED,
-                       "keys of its type are not taken: make one with `ssh-keygen -t ed25519`");
+                       "this key type is not supported; create a key with `ssh-keygen -t ed25519`");
     if (kind == PKI_RSA && (bits < PKI_RSA_BITS_MIN || bits > PKI_RSA_BITS_MAX))
         return err_set(err, RC_UNSUPPORTED,
-                       "Invalid key length: an RSA key has %u to %u bits here, and this one has "
-                       "%u: make another with `ssh-keygen -t ed25519`",
+                       "Invalid key length: RSA keys must have %u to %u bits, but this key has %u; "
+                       "create a new key with `ssh-keygen -t ed25519`",
                        PKI_RSA_BITS_MIN, PKI_RSA_BITS_MAX, bits);
     /* Ed25519's public half is computed from the other. */
     if (kind != PKI_ED25519 && !signs_well(pki_evp(key)))
-        return err_set(err, RC_MALFORMED, "the key is damaged: its halves do not belong together");
+        return err_set(err, RC_MALFORMED,
+                       "the key is corrupt: its public and private parts do not match");
     return RC_OK;
 }
 

@@ -41,7 +41,8 @@ enum rc ssh_place_parse(const char *text, struct ssh_place *out, struct err *err
     char quoted[TEXT_QUOTED_MAX];
     if (path ? *path && ssh_place_set(slice_str(path), 0, true, out) : parse_host(text, out))
         return RC_OK;
-    return err_set(err, RC_INVALID, "%s is no place: write HOST:PORT, [ADDRESS]:PORT or unix:PATH",
+    return err_set(err, RC_INVALID,
+                   "%s is not a valid address; expected HOST:PORT, [ADDRESS]:PORT or unix:PATH",
                    text_quote(slice_str(text), quoted));
 }
 

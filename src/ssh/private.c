@@ -58,14 +58,14 @@ static const uint8_t *find(struct slice text, const char *part)
 
 static enum rc damaged(struct err *err)
 {
-    return err_set(err, RC_MALFORMED, "invalid format: the key is damaged, or a part is missing");
+    return err_set(err, RC_MALFORMED, "invalid format: the key is corrupt or incomplete");
 }
 
 static enum rc locked(const char *passphrase, struct err *err)
 {
     return err_set(err, RC_PERMISSION, "%s",
                    passphrase ? "incorrect passphrase supplied to decrypt private key"
-                              : "it is protected by a passphrase");
+                              : "the key is protected by a passphrase");
 }
 
 /* ---- OpenSSH's format ---- */
@@ -119,8 +119,8 @@ static enum rc unseal(const struct envelope *e, const char *passphrase, struct b
             by = &ciphers[i];
     if (!by || !slice_eq(e->kdf, SLICE_LIT("bcrypt")) || rounds > SSH_PRIVATE_ROUNDS_MAX)
         return err_set(err, RC_UNSUPPORTED,
-                       "it is encrypted in an unknown way, or with more than %u rounds: save it "
-                       "anew with `ssh-keygen -p`",
+                       "the key is encrypted with an unsupported method or with more than %u "
+                       "rounds; encrypt it again with `ssh-keygen -p`",
                        SSH_PRIVATE_ROUNDS_MAX);
     if (rd_done(&r) != RC_OK || rounds == 0)
         return damaged(err);
@@ -142,7 +142,8 @@ static enum rc read_openssh(struct slice text, const char *passphrase, struct pk
     enum rc rc = envelope_read(text, &e, err);
     if (rc == RC_OK && ssh_key_is_on_token(&e.key))
         return err_set(err, RC_UNSUPPORTED,
-                       "the key is on a FIDO token, which only an agent can use: `ssh-add` it");
+                       "the key is on a FIDO token, which moat can use only through an SSH agent; "
+                       "add the key with `ssh-add`");
     bool encrypted = !slice_eq(e.cipher, SLICE_LIT("none"));
     if (rc == RC_OK && encrypted)
         rc = unseal(&e, passphrase, &plain, err);
@@ -181,19 +182,20 @@ static enum rc name_what_it_is(struct slice text, struct err *err)
     AUTO(buf_fini) struct buf blob = {0};
     if (find(text, "PuTTY-User-Key-File"))
         return err_set(err, RC_UNSUPPORTED,
-                       "it is in PuTTY's format: convert it with `puttygen KEY.ppk -O "
+                       "the key is in PuTTY format; convert it with `puttygen KEY.ppk -O "
                        "private-openssh -o KEY`");
     if (find(text, "BEGIN SSH2 ENCRYPTED PRIVATE KEY"))
         return err_set(err, RC_UNSUPPORTED,
-                       "it is in the format of ssh.com: convert it with `ssh-keygen -i`");
-    const char *what = "there is no private key in it";
+                       "the key is in ssh.com format; convert it with `ssh-keygen -i`");
+    const char *what = "the file contains no private key";
     if (slice_has_prefix(text, SLICE_LIT("\xff\xfe")) ||
         slice_has_prefix(text, SLICE_LIT("\xfe\xff")))
-        what = "it is saved as UTF-16: save it as UTF-8";
+        what = "the file is encoded as UTF-16; save it as UTF-8";
     else if (find(text, "PUBLIC KEY") || ssh_line_read(text, &blob, NULL) == RC_OK)
-        what = "it is a public key: name the private one, which has no .pub in its name";
+        what = "the file is a public key; specify the private key file, whose name does not end in "
+               ".pub";
     else if (text.n == 0)
-        what = "it is empty";
+        what = "the file is empty";
     return err_set(err, RC_MALFORMED, "invalid format: %s", what);
 }
 

@@ -137,7 +137,7 @@ enum rc requests_take(struct ssh_session *s, unsigned type, struct rd *r)
         return awaited ? RC_OK : RC_PROTOCOL;
     }
     if (s->requests.n + r->in.n > SSH_REQUESTS_BYTES_MAX)
-        return ssh_fail(s, RC_LIMIT, SSH_REASON_PROTOCOL, "too many requests at once");
+        return ssh_fail(s, RC_LIMIT, SSH_REASON_PROTOCOL, "too many pending requests");
     ssh_wr_string(&s->requests, r->in);
     requests_serve(s);
     return RC_OK;

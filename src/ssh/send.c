@@ -54,7 +54,8 @@ void ssh_send(struct ssh_session *s, enum ssh_message type, const char *form, ..
     else
         store_u32_big(to->p + begun, (uint32_t)(to->n - begun - 4));
     if (s->sealed.n + s->queued.n > SSH_UNREAD_MAX)
-        ssh_fail(s, RC_LIMIT, SSH_REASON_PROTOCOL, "too many messages are left unread");
+        ssh_fail(s, RC_LIMIT, SSH_REASON_PROTOCOL,
+                 "the peer is not reading: too many messages are queued");
     ssh_wake(s);
 }
 

@@ -131,7 +131,7 @@ static enum rc refuse_proof(struct ssh_session *s, const struct ssh_key *key,
     if (rc != RC_OK)
         return refuse_because(s, why.text, (struct slice){0});
     return refuse_because(
-        s, "the signature is incorrect, or was not made with the algorithm that the request names",
+        s, "the signature is incorrect, or does not use the algorithm named in the request",
         algorithm);
 }
 
@@ -153,7 +153,8 @@ static enum rc take_key(struct ssh_session *s, struct slice request, bool bound,
         return RC_MALFORMED;
     server->awaits_proof = server->awaits_proof && !login.proved;
     if (!is_for_us)
-        return refuse_because(s, "the request is bound to another host key", (struct slice){0});
+        return refuse_because(s, "the authentication request is bound to a different host key",
+                              (struct slice){0});
     if (!login.algorithm)
         return refuse_because(s, "the signature algorithm is not supported", algorithm);
     if (!ssh_algorithm_fits(login.algorithm, login.blob))
@@ -218,7 +219,8 @@ void ssh_server_greeted(struct ssh_session *s, unsigned tries_max)
     ssh_resume(s);
     allow_tries(s, tries_max);
     if (!ssh_is_over(s) && take_request(s, &r) != RC_OK)
-        ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL, "protocol error: the login is malformed");
+        ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL,
+                 "protocol error: malformed authentication request");
     buf_fini(&of(s)->first);
 }
 

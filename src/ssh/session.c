@@ -149,7 +149,7 @@ static void take_packet(struct ssh_session *s, struct slice *in, uint8_t plain[S
     enum rc rc = ssh_packet_open(&s->in, in, plain, &payload);
     if (rc == RC_CORRUPT)
         ssh_fail(s, RC_PROTOCOL, SSH_REASON_MAC,
-                 "Corrupted MAC on input: something on the way has changed what was sent");
+                 "Corrupted MAC on input: the data was modified in transit");
     if (rc == RC_MALFORMED)
         ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL, "Bad packet length");
     if (rc != RC_OK)
@@ -159,7 +159,7 @@ static void take_packet(struct ssh_session *s, struct slice *in, uint8_t plain[S
         share_charge(s);
     if (rc != RC_OK)
         ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL, "protocol error: a message of type %u %s",
-                 payload.p[0], rc == RC_MALFORMED ? "is malformed" : "has no place here");
+                 payload.p[0], rc == RC_MALFORMED ? "is malformed" : "is unexpected");
 }
 
 static void take(struct ssh_session *s, struct slice in)

@@ -71,13 +71,13 @@ static enum rc unquote(struct parser *p, const char *name, char *value)
     const char *from = value + 1;
     if (*value != '"')
         return err_set(&p->why, RC_INVALID,
-                       "missing start quote: write %.40s=\"...\", with straight quotes", name);
+                       "missing start quote: expected %.40s=\"...\", with straight quotes", name);
     for (; *from && *from != '"'; from++) {
         from += from[0] == '\\' && from[1] == '"';
         *value++ = *from;
     }
     if (!*from || from[1])
-        return err_set(&p->why, RC_INVALID, "missing %s behind the value of %.40s",
+        return err_set(&p->why, RC_INVALID, "missing %s after the value of %.40s",
                        *from ? "comma" : "end quote", name);
     *value = '\0';
     return RC_OK;
@@ -103,7 +103,7 @@ static enum rc set_expiry(struct parser *p, const char *value)
     uint64_t expiry_s;
     if (!sshconf_date(value, &expiry_s)) /* sshd's strptime allows spaces between the numbers */
         return err_set(&p->why, strchr(value, ' ') ? RC_UNSUPPORTED : RC_INVALID,
-                       "invalid expires time \"%.40s\": write YYYYMMDD[HHMM[SS]][Z]", value);
+                       "invalid expires time \"%.40s\": expected YYYYMMDD[HHMM[SS]][Z]", value);
     if (p->options.expiry_s == 0 || expiry_s < p->options.expiry_s)
         p->options.expiry_s = expiry_s;
     return RC_OK;
@@ -131,10 +131,10 @@ static enum rc set_variable(struct parser *p, const char *value)
         n++;
     if (n == 0 || value[n] != '=')
         return err_set(&p->why, RC_INVALID,
-                       "invalid environment string: write NAME=VALUE, with letters, digits and _ "
-                       "in the name");
+                       "invalid environment string: expected NAME=VALUE, with only letters, digits "
+                       "and _ in NAME");
     if (++p->variables > ENVIRONMENT_MAX) /* sshd does not count repeated names */
-        return err_set(&p->why, RC_UNSUPPORTED, "too many environment strings: at most %u",
+        return err_set(&p->why, RC_UNSUPPORTED, "too many environment strings: the limit is %u",
                        ENVIRONMENT_MAX);
     return RC_OK;
 }
@@ -146,15 +146,15 @@ static enum rc add_permit(struct parser *p, enum sshconf_permit_use use, const c
     uint16_t port;
     if (use == SSHCONF_TO_OPEN && sshconf_tcp_port(value, &port))
         return err_set(&p->why, RC_INVALID,
-                       "invalid permission port: permitopen=\"%.20s\" has no host; write "
+                       "invalid permission port: permitopen=\"%.20s\" has no host; use "
                        "permitopen=\"localhost:%u\"",
                        value, port);
     if (sshconf_permits_add(list, use, value, p->arena, &p->why) != RC_OK)
         return p->why.rc = fails_in_sshd(use, value) ? RC_INVALID : RC_UNSUPPORTED;
     if (p->strict && list->entries[list->n - 1].kind != SSHCONF_PERMIT_PORT)
         return err_set(&p->why, RC_INVALID,
-                       "invalid permission port: OpenSSH does not know %s=\"%s\"; write "
-                       "%s=\"255.255.255.255:9\" to permit nothing",
+                       "invalid permission port: OpenSSH does not support %s=\"%s\"; to permit "
+                       "nothing, use %s=\"255.255.255.255:9\"",
                        name, value, name);
     return RC_OK;
 }
@@ -204,9 +204,11 @@ static enum rc check_options(struct parser *p)
     if (o->principals && !o->cert_authority)
         return err_set(&p->why, RC_INVALID, "principals on non-CA key: add cert-authority");
     if (o->from && ssh_patterns_have_bad_network(slice_str(o->from)))
-        return err_set(
-            &p->why, ssh_patterns_fail_in_sshd(slice_str(o->from)) ? RC_INVALID : RC_UNSUPPORTED,
-            "invalid from criteria \"%.200s\": a network is written as 192.0.2.0/24", o->from);
+        return err_set(&p->why,
+                       ssh_patterns_fail_in_sshd(slice_str(o->from)) ? RC_INVALID : RC_UNSUPPORTED,
+                       "invalid from criteria \"%.200s\": write networks in CIDR notation, such as "
+                       "192.0.2.0/24",
+                       o->from);
     return RC_OK;
 }
 
@@ -230,14 +232,16 @@ static enum rc explain_no_key(struct slice line, struct err *err)
 {
     const char *hidden = text_hidden(line);
     if (slice_has_prefix(line, SLICE_LIT("---- BEGIN SSH2")))
-        return err_set(err, RC_MALFORMED, "this key is in another format: see ssh-keygen -i");
+        return err_set(err, RC_MALFORMED,
+                       "the key is not in OpenSSH format; convert it with ssh-keygen -i");
     if (slice_has_prefix(line, SLICE_LIT("-----BEGIN")))
-        return err_set(err, RC_MALFORMED, "a key in PEM does not belong here: take its .pub file");
+        return err_set(err, RC_MALFORMED,
+                       "PEM keys are not accepted here; use the contents of the key's .pub file");
     if (hidden && !memchr(line.p, '\t', line.n))
-        return err_set(err, RC_MALFORMED, "the line has %s in it: type it anew", hidden);
+        return err_set(err, RC_MALFORMED, "the line contains %s; retype the line", hidden);
     return err_set(err, RC_MALFORMED,
-                   "no key is found: write OPTIONS TYPE BASE64 on one line, with each quote closed "
-                   "and no space between the options");
+                   "no key found; expected OPTIONS TYPE BASE64 on one line, with all quotes closed "
+                   "and no spaces between the options");
 }
 
 /* OpenSSH wants the standard alphabet, the padding, and unused bits that are zero. */
@@ -255,11 +259,12 @@ static enum rc take_key(char **rest, struct buf *blob, struct err *err)
     struct ssh_key key;
     const char *type = take_field(rest, BLANKS);
     if (!decode_key(slice_str(take_field(rest, BLANKS)), blob))
-        return err_set(err, RC_MALFORMED, "the key is damaged: put all of it on one line");
+        return err_set(err, RC_MALFORMED,
+                       "the key is malformed; make sure that the whole key is on one line");
     if (ssh_is_cert(buf_slice(blob)))
-        return err_set(
-            err, RC_INVALID,
-            "a certificate does not belong here: put its CA's key behind cert-authority");
+        return err_set(err, RC_INVALID,
+                       "certificates are not accepted here; list the CA's public key with the "
+                       "cert-authority option instead");
     enum rc rc = ssh_key_parse(buf_slice(blob), &key, err);
     if (rc == RC_OK && strcmp(type, key.type->name) != 0 &&
         !ssh_algorithm_fits(type, buf_slice(blob)))
@@ -299,7 +304,7 @@ enum rc sshconf_authorized_principal(struct slice line, struct sshconf_at at, bo
     const char *gap = strrchr(rest, strchr(rest, ' ') ? ' ' : '\t');
     const char *name = gap ? gap + strspn(gap, BLANKS) : rest;
     if (!*name)
-        return err_set(err, RC_MALFORMED, "there is no principal");
+        return err_set(err, RC_MALFORMED, "the line has no principal");
     *out = (struct sshconf_authorized){at, p.options, arena_copy(arena, slice_str(name)), ""};
     if (gap && parse_options(&p, take_field(&rest, BLANKS)) != RC_OK)
         return err_set(err, p.why.rc, "bad principals options: %s", p.why.text);
@@ -329,32 +334,36 @@ static void review_from(const struct sshconf_authorized *line, struct sshconf_no
         admits = admits || !slice_has_prefix(one, SLICE_LIT("!"));
         if (!memchr(one.p, ':', one.n) && strspn((const char *)one.p, "!0123456789./*?") < one.n)
             sshconf_note(notes, SSHCONF_WARNING, line->at,
-                         "\"%.*s\" in from= matches nobody, since clients' names are not looked "
-                         "up: write addresses, without spaces",
+                         "\"%.*s\" in from= never matches, because client host names are not "
+                         "looked up; list IP addresses, without spaces",
                          (int)one.n, (const char *)one.p);
     }
     if (!admits)
         sshconf_note(notes, SSHCONF_WARNING, line->at,
-                     "from= matches nobody: beside what it excludes it needs a pattern, such as *");
+                     "from= never matches, because it has only negated patterns; add a positive "
+                     "pattern, such as *");
 }
 
 void sshconf_authorized_review(const struct sshconf_authorized *line, struct sshconf_notes *notes)
 {
     const struct sshconf_key_options *o = &line->options;
     if (o->no_port_forwarding && (permits_something(&o->open) || permits_something(&o->listen)))
-        sshconf_note(notes, SSHCONF_WARNING, line->at, "%s has no effect: forwarding is off; %s",
+        sshconf_note(notes, SSHCONF_WARNING, line->at,
+                     "%s has no effect: forwarding is disabled for this key; %s",
                      permits_something(&o->open) ? "permitopen" : "permitlisten",
-                     o->restricted ? "add port-forwarding behind restrict"
+                     o->restricted ? "add port-forwarding after restrict"
                                    : "remove no-port-forwarding");
     sshconf_permits_review(&o->open, SSHCONF_TO_OPEN, notes);
     if (o->from)
         review_from(line, notes);
     if (strstr(line->comment, " AAAA"))
-        sshconf_note(notes, SSHCONF_WARNING, line->at,
-                     "a second key stands in this key's comment: give it a line of its own");
+        sshconf_note(
+            notes, SSHCONF_WARNING, line->at,
+            "this key's comment contains a second key; move the second key to its own line");
     else if (strstr(line->comment, "=\""))
         sshconf_note(notes, SSHCONF_WARNING, line->at,
-                     "options behind the key are a comment, and restrict nothing: put them first");
+                     "options after the key are treated as a comment and restrict nothing; move "
+                     "them before the key");
 }
 
 /* ---- Commands ---- */

@@ -37,7 +37,7 @@ static enum rc take_destination(struct client_draft *d, const char *destination,
     char quoted[TEXT_QUOTED_MAX];
     if (!client_host_is_harmless(to.host))
         return err_set(err, RC_INVALID,
-                       "hostname contains invalid characters: %s; write [USER@]HOST or "
+                       "hostname contains invalid characters: %s; expected [USER@]HOST or "
                        "ssh://[USER@]HOST[:PORT]",
                        text_quote(slice_str(destination), quoted));
     d->host.alias = to.host;
@@ -238,11 +238,10 @@ static void hint_at_port(struct client_draft *d)
     const char *alias = d->host.alias;
     struct client_destination to = client_destination_split(d, alias, true);
     if (to.port && strstr(d->host.hostname, alias))
-        client_draft_warn(d,
-                          client_draft_printf(d,
-                                              "\"%s\" is taken as a host's name; for a port, write "
-                                              "ssh://%s or -p %s",
-                                              alias, alias, to.port));
+        client_draft_warn(
+            d, client_draft_printf(
+                   d, "\"%s\" is treated as a host name; to specify a port, use ssh://%s or -p %s",
+                   alias, alias, to.port));
 }
 
 static enum rc resolve_one(const struct sshconf_query *q, struct client_draft *d, struct err *err)
@@ -328,8 +327,8 @@ enum rc sshconf_host_resolve(const struct sshconf_query *query, struct arena *ar
             break;
         if (d == way + SSHCONF_JUMPS_MAX)
             return err_set(err, RC_LIMIT,
-                           "jumphost loop via %s, or more than %u jumps: give the first host on "
-                           "the way \"ProxyJump none\"",
+                           "jumphost loop via %s, or more than %u jump hosts; set \"ProxyJump "
+                           "none\" for the first jump host",
                            d->host.alias, SSHCONF_JUMPS_MAX);
         q = query_for_jump(d, query);
         d->host.jump = &d[1].host;

@@ -3,7 +3,7 @@
 
 #include <strings.h>
 
-#define NO_SHARING "moat does not share connections"
+#define NO_SHARING "moat does not support connection sharing"
 
 /* Whoever switches one of these on would miss it, so it is reported. Those with a consequence
  * change the route or the lifetime of a tunnel. */
@@ -24,7 +24,7 @@ static const struct missed {
     {"RequestTTY"},
     {"SetEnv"},
     {"SmartcardDevice"},
-    {"Tunnel", "no network device is forwarded"},
+    {"Tunnel", "moat does not forward tun devices"},
 };
 _Static_assert(ARRAY_LEN(missed) <= CLIENT_IGNORED_MAX, "each has a place in the draft");
 
@@ -97,8 +97,8 @@ enum rc client_draft_ignore(struct client_draft *d, const struct sshconf_setting
     if (!d->in_file && client_word_is(s->keyword, "ControlMaster") &&
         client_word_is(s->words[0], "yes,true,ask"))
         return err_set(err, RC_UNSUPPORTED,
-                       "ControlMaster %s: " NO_SHARING "; leave it out, and stop the tunnel with "
-                       "SIGTERM",
+                       "ControlMaster %s: " NO_SHARING
+                       "; remove the option, and stop the tunnel with SIGTERM",
                        s->words[0]);
     d->ignored[i] = s->words[0];
     return RC_OK;
@@ -135,11 +135,11 @@ enum rc client_draft_report_ignored(struct client_draft *d, struct err *err)
                        h->alias);
     report_sharing(d);
     if ((h->jumps || h->proxy_command) && (h->bind_address || h->bind_interface))
-        client_draft_warn(d,
-                          client_draft_printf(
-                              d, "%s has no effect for %s, which is reached by %s",
-                              h->bind_address ? "BindAddress" : "BindInterface", h->alias,
-                              h->jumps ? "ProxyJump: set it for the jump host" : "a ProxyCommand"));
+        client_draft_warn(
+            d, client_draft_printf(d, "%s has no effect for %s, which is reached through %s",
+                                   h->bind_address ? "BindAddress" : "BindInterface", h->alias,
+                                   h->jumps ? "ProxyJump; set the option for the jump host instead"
+                                            : "a ProxyCommand"));
     for (const struct missed *m = missed; m < missed + ARRAY_LEN(missed); m++) {
         if (!is_on(d, m->name) || client_word_is(m->name, "Control*,Permit*,ProxyUseFdpass") ||
             (client_word_is(m->name, "LocalCommand") && !is_on(d, "PermitLocalCommand")))

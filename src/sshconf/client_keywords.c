@@ -135,7 +135,8 @@ void sshconf_texts_add(struct sshconf_texts *t, struct arena *arena, const char 
 
 static enum rc too_many(struct err *err)
 {
-    return err_set(err, RC_LIMIT, "a host can have %u of these at most", SSHCONF_CLIENT_LIST_MAX);
+    return err_set(err, RC_LIMIT, "too many values for this option: the limit is %u per host",
+                   SSHCONF_CLIENT_LIST_MAX);
 }
 
 static enum rc add_once(struct sshconf_texts *t, struct arena *arena, const char *text,
@@ -165,7 +166,8 @@ void client_draft_warn(struct client_draft *d, const char *sentence)
 static enum rc wants(const struct client_keyword *k, const char *word, const char *what,
                      struct err *err)
 {
-    return err_set(err, RC_INVALID, "unsupported option \"%s\": %s takes %s", word, k->name, what);
+    return err_set(err, RC_INVALID, "unsupported option \"%s\": %s expects %s", word, k->name,
+                   what);
 }
 
 struct slice client_keyword_choice(const struct client_keyword *k, unsigned number)
@@ -223,7 +225,7 @@ static enum rc take_rekey(struct client_draft *d, const struct client_keyword *k
     uint32_t seconds = 0;
     if ((!client_word_is(s->words[0], "default") && !sshconf_bytes(s->words[0], &bytes)) ||
         (s->n > 1 && !parse_seconds(s->words[1], &seconds)))
-        return wants(k, s->rest, "bytes and maybe a time, like 1G 1h", err);
+        return wants(k, s->rest, "a size and an optional time, such as 1G 1h", err);
     if (!is_set(d, k->name))
         d->host.rekey_bytes = bytes;
     if (s->n > 1 && !client_word_is(s->words[1], "none") && !d->has_rekey_time) {
@@ -258,7 +260,7 @@ static enum rc take_adding(struct client_draft *d, const struct client_keyword *
 {
     bool timed = sshconf_seconds(s->words[s->n - 1], &d->host.agent_lifetime_s);
     if (s->n > 1 && !timed)
-        return wants(k, s->words[1], "a time like 30 or 2m", err);
+        return wants(k, s->words[1], "a time such as 30 or 2m", err);
     return take_choice(d, k, timed && s->n == 1 ? "yes" : s->words[0], err);
 }
 
@@ -267,12 +269,14 @@ static enum rc take_algorithms(struct client_draft *d, const struct client_keywo
 {
     bool is_for_ca = k->at == AT(ca_algorithms);
     if (*word != '-' && strchr(word, '!'))
-        return wants(k, word, "no \"!\"; to remove algorithms, begin the list with \"-\"", err);
+        return wants(k, word,
+                     "a list without \"!\"; to remove algorithms, begin the list with \"-\"", err);
     AUTO(mem_free_at) char *left = ssh_algorithms_select(k->purpose, word);
     AUTO(mem_free_at) char *all = ssh_algorithms_select(k->purpose, NULL);
     /* Our best ciphers need no MAC, and a plain host key needs no CA. */
     if (!*left && k->purpose != SSH_FOR_MAC && !is_for_ca)
-        return err_set(err, RC_INVALID, "%s %s leaves none that moat has: %s", k->name, word, all);
+        return err_set(err, RC_INVALID, "%s %s selects no supported algorithm; moat supports: %s",
+                       k->name, word, all);
     *out = "";
     for (struct slice one, list = slice_str(left); ssh_names_next(&list, &one);)
         if (!is_for_ca || !ssh_pattern_matches(SLICE_LIT("*-cert-*"), one, false))
@@ -343,13 +347,15 @@ static enum rc take(struct client_draft *d, const struct client_keyword *k,
     case KIND_PORT:
         if (sshconf_forward_port(slice_str(word), field) && d->host.port > 0)
             return RC_OK;
-        return err_set(err, RC_INVALID, "Bad port '%s': write a number from 1 to 65535", word);
+        return err_set(err, RC_INVALID, "Bad port '%s': expected a number from 1 to 65535", word);
     case KIND_NUMBER:
         return parse_number(word, 10, INT32_MAX, field) ? RC_OK : wants(k, word, "a number", err);
     case KIND_MASK:
-        return parse_number(word, 8, 0777, field) ? RC_OK : wants(k, word, "a mask like 0177", err);
+        return parse_number(word, 8, 0777, field)
+                   ? RC_OK
+                   : wants(k, word, "an octal mask such as 0177", err);
     case KIND_SECONDS:
-        return parse_seconds(word, field) ? RC_OK : wants(k, word, "a time like 30 or 2m", err);
+        return parse_seconds(word, field) ? RC_OK : wants(k, word, "a time such as 30 or 2m", err);
     case KIND_WORD:
     case KIND_OPTIONAL_WORD:
     case KIND_COMMAND:
@@ -397,7 +403,7 @@ enum rc client_draft_set(struct client_draft *d, const struct sshconf_setting *s
     if (s->n > (k->kind < KIND_COMMAND ? 1 : k->kind >= KIND_REKEY ? 2 : SIZE_MAX))
         return err_set(
             err, RC_INVALID,
-            "keyword %s extra arguments at end of line: put a value with blanks in quotes",
+            "keyword %s extra arguments at end of line: quote a value that contains spaces",
             s->keyword);
     /* Another host may well need algorithms that only OpenSSH has, or a variable of its own. */
     if (!applies || !is_open(d, k))

@@ -68,18 +68,19 @@ static enum rc check_criterion(const struct client_draft *d, const char *name, c
 {
     const char *subject = subject_of(d, name);
     if (!subject && !client_word_is(name, "exec,localnetwork"))
-        return err_set(err, RC_INVALID,
-                       "Unsupported Match attribute %s: write host, originalhost, user, localuser, "
-                       "localnetwork, exec, tagged, command, sessiontype, version, canonical, "
-                       "final or all",
-                       name);
+        return err_set(
+            err, RC_INVALID,
+            "Unsupported Match attribute %s: expected host, originalhost, user, localuser, "
+            "localnetwork, exec, tagged, command, sessiontype, version, canonical, final or all",
+            name);
     if (!value || (!*value && !client_word_is(name, "tagged,command")))
         return err_set(err, RC_INVALID, "Missing Match criteria for %s", name);
     if (client_word_is(name, "exec"))
         return run_exec(d, value, matters, holds, err);
     if (!subject && ssh_patterns_have_bad_network(slice_str(value)))
         return err_set(err, RC_INVALID,
-                       "Match localnetwork \"%s\" has an invalid network: write it as 192.0.2.0/24",
+                       "Match localnetwork \"%s\" has an invalid network: use CIDR notation, such "
+                       "as 192.0.2.0/24",
                        value);
     if (!subject)
         *holds = client_is_in_network(slice_str(value));

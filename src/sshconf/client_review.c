@@ -79,8 +79,8 @@ static void compare_user(struct review *r, const struct sshconf_host *h, const c
     }
     if (other)
         sshconf_note(r->notes, SSHCONF_WARNING, other->user_at,
-                     "User %s, but %s logs in to %s as %s (-l %s): name the account whose "
-                     "authorized_keys has the key",
+                     "this line sets User %s, but %s logs in to %s as %s (-l %s); use the account "
+                     "whose authorized_keys contains the key",
                      other->user, source, h->hostname, h->user, h->user);
 }
 
@@ -89,7 +89,7 @@ static enum rc compare_command(struct review *r, struct sshconf_switches *comman
 {
     struct sshconf_host *host;
     if (!command->query.destination)
-        return err_set(why, RC_INVALID, "it names no host");
+        return err_set(why, RC_INVALID, "no destination host is given");
     command->query.file = "none";
     command->query.is_dry = true;
     sshconf_switches_set(command, r->draft.arena, "User", UNNAMED);
@@ -153,11 +153,11 @@ static void review_name(const char *name, struct sshconf_at at, struct sshconf_n
         (rest && !sshconf_tcp_port(rest, &port)))
         return;
     if (port == 22 && (rest || *name == '['))
-        sshconf_note(notes, SSHCONF_DEAD, at, "%s never matches in OpenSSH: write %.*s alone", name,
+        sshconf_note(notes, SSHCONF_DEAD, at, "%s never matches in OpenSSH; use just %.*s", name,
                      (int)host.n, (const char *)host.p);
     else if (rest && *name != '[')
-        sshconf_note(notes, SSHCONF_DEAD, at, "%s never matches: write [%.*s]:%u", name,
-                     (int)host.n, (const char *)host.p, port);
+        sshconf_note(notes, SSHCONF_DEAD, at, "%s never matches; use [%.*s]:%u", name, (int)host.n,
+                     (const char *)host.p, port);
 }
 
 void sshconf_review_known_hosts(struct sshconf_lines lines, struct sshconf_notes *notes)
@@ -168,8 +168,8 @@ void sshconf_review_known_hosts(struct sshconf_lines lines, struct sshconf_notes
     for (size_t i = 0; i < all.n; i++) {
         const struct known_host *h = &all.at[i];
         if (h->kind == KNOWN_HOST_BAD_REVOCATION)
-            sshconf_note(notes, SSHCONF_DEAD, h->at, "moat refuses the hosts of this line: %s",
-                         h->flaw);
+            sshconf_note(notes, SSHCONF_DEAD, h->at,
+                         "moat will not connect to the hosts on this line: %s", h->flaw);
         else if (h->flaw && h->is_utf16)
             sshconf_note(notes, SSHCONF_WARNING, h->at,
                          "the line is skipped: %s; convert the file: %s", h->flaw, convert);

@@ -147,7 +147,7 @@ enum rc client_draft_expand(const struct client_draft *d, unsigned how, const ch
         return RC_OK;
     for (const char *c = *text; *c;) {
         const char *value = (char[]){*c, '\0'};
-        const char *fault = "is no token that moat knows; write %% for a percent sign";
+        const char *fault = "is not a supported token; use %% for a percent sign";
         int n = 1;
         if (how & EXPAND_FOR_KEY && *c == '%' && c[1] && strchr("fHIKt", c[1])) {
             buf_append(&out, c, 2);
@@ -160,7 +160,7 @@ enum rc client_draft_expand(const struct client_draft *d, unsigned how, const ch
         } else if (how & EXPAND_TILDE && c == *text && *c == '~') {
             n = (int)strcspn(c, "/");
             value = home_of(d, client_draft_printf(d, "%.*s", n - 1, c + 1));
-            fault = "is nobody's home";
+            fault = "is not the home directory of a known user";
         } else if (how & EXPAND_VARIABLES && c[0] == '$' && c[1] == '{' && strchr(c, '}')) {
             n = (int)strcspn(c, "}") + 1;
             value = variable(client_draft_printf(d, "%.*s", n - 3, c + 2));
@@ -185,7 +185,7 @@ static enum rc expand_place(const struct client_draft *d, struct ssh_place *p, s
         return RC_OK;
     enum rc rc = client_draft_expand(d, EXPAND_TOKENS | EXPAND_TILDE, &path, err);
     if (rc == RC_OK && !ssh_place_set(slice_str(path), 0, true, p))
-        return err_set(err, RC_INVALID, "no socket can have the path %s", path);
+        return err_set(err, RC_INVALID, "%s is not a valid socket path", path);
     return rc;
 }
 

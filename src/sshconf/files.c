@@ -110,8 +110,8 @@ static enum rc check_modes(struct sshconf_files *f, const struct stat *st, const
         return RC_OK;
     return err_set(err, RC_PERMISSION, "bad ownership or modes for %s %s: %s",
                    S_ISDIR(st->st_mode) ? "directory" : "file", path,
-                   foreign ? "it belongs to another user; chown it"
-                           : "others can write to it; chmod go-w it");
+                   foreign ? "it belongs to another user; change its owner with chown"
+                           : "other users can write to it; run chmod go-w on it");
 }
 
 /* To be freed; NULL with errno. realpath(3) makes a system call for each component of each link,
@@ -183,11 +183,12 @@ static void read_disk(struct sshconf_files *f, const char *path, const struct ss
     int errnum = errno;
     (void)sshconf_budget_charge(f->budget);
     errno = errnum;
-    enum rc rc =
-        fd < 0 || f->record.n < SSHCONF_RECORD_MAX
-            ? read_open(f, fd, path, owner, &text, &err)
-            : err_set(&err, RC_LIMIT, "cannot read %s: the files before it have %u MiB already",
-                      path, SSHCONF_RECORD_MAX >> 20);
+    enum rc rc = fd < 0 || f->record.n < SSHCONF_RECORD_MAX
+                     ? read_open(f, fd, path, owner, &text, &err)
+                     : err_set(&err, RC_LIMIT,
+                               "cannot read %s: the files read before it already total %u MiB, "
+                               "which is the limit",
+                               path, SSHCONF_RECORD_MAX >> 20);
     remember(f, owner ? OWNED_FILE : ANY_FILE, path, rc,
              rc == RC_OK ? buf_slice(&text) : slice_str(err.text));
     if (fd >= 0)

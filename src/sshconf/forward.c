@@ -101,13 +101,13 @@ enum rc sshconf_forward_parse(char letter, const char *text, struct sshconf_forw
     if (expand_variables(text, &expanded, &why) != RC_OK)
         advice = why.text;
     else if (!parse(letter, (const char *)expanded.p, &f))
-        advice = letter == 'D' ? "write [ADDRESS:]PORT"
-                               : "write [ADDRESS:]PORT:HOST:PORT, or for either side the path of a "
-                                 "socket, with a slash in it";
+        advice = letter == 'D' ? "expected [ADDRESS:]PORT"
+                               : "expected [ADDRESS:]PORT:HOST:PORT; either side may instead be a "
+                                 "socket path that contains a slash";
     else if (!f.remote && !f.listen.is_path && f.listen.port == 0)
-        advice = "only a server can be left to choose the port";
+        advice = "port 0 (automatic allocation) is allowed only for remote forwards";
     else if ((f.remote ? f.listen.name : f.target.name)[0] == '~')
-        advice = "a server does not know what ~ means: write the absolute path";
+        advice = "the server does not expand ~; use an absolute path";
     if (advice)
         return err_set(err, RC_INVALID, "Bad %s forwarding specification '%s': %s", kind, text,
                        advice);
@@ -161,10 +161,10 @@ enum rc sshconf_forward_check_permission(const char *permission, struct err *err
     if (strcasecmp(permission, "any") == 0 || strcasecmp(permission, "none") == 0 ||
         parse_permission(permission, &place))
         return RC_OK;
-    return err_set(
-        err, RC_INVALID,
-        "\"%s\" permits nothing: write HOST:PORT (either may be *), unix:/PATH, any or none",
-        permission);
+    return err_set(err, RC_INVALID,
+                   "\"%s\" is not a valid permission; expected HOST:PORT (either may be *), "
+                   "unix:/PATH, any or none",
+                   permission);
 }
 
 static bool service_port(struct slice text, uint16_t *out)

@@ -27,7 +27,7 @@
 #define HASHED       "|1|" /* then a salt, '|', and the name's HMAC-SHA1, both in base64 */
 #define HASH_LEN     20
 #define HASH_LETTERS 28
-#define NOT_TEXT     "it has zero bytes, or carriage returns alone as line ends; write it again"
+#define NOT_TEXT     "the line contains NUL bytes or CR-only line endings; retype it"
 #define LOCK_STEP_MS 5u
 
 /* ---- Names ---- */
@@ -131,11 +131,11 @@ static void read_key(struct slice text, struct arena *arena, struct known_host *
     h->is_bad = !is_exact || is_supported ||
                 !(is_whole(blob) || ssh_pattern_matches(SLICE_LIT("ssh-dss-cert-*"), type, false));
     if (h->is_bad)
-        h->flaw = "its key is damaged, or cut off";
+        h->flaw = "the key is malformed or truncated";
     else if (slice_has_prefix(type, SLICE_LIT("ssh-dss")))
-        h->flaw = "ssh-dss keys are too weak to be used any more";
+        h->flaw = "ssh-dss (DSA) keys are too weak and are not supported";
     else
-        h->flaw = "it has a certificate, or a key of an unknown type";
+        h->flaw = "the line contains a certificate or a key of an unknown type";
     if (h->is_bad)
         h->kind = revokes ? KNOWN_HOST_BAD_REVOCATION : KNOWN_HOST_SKIPPED;
     else
@@ -168,9 +168,9 @@ static bool read_line(struct slice line, const char *name, struct arena *arena,
     bool revokes = slice_eq(marker, SLICE_LIT("@revoked"));
     h->kind = revokes ? KNOWN_HOST_REVOKED : is_authority ? KNOWN_HOST_AUTHORITY : KNOWN_HOST_KEY;
     if (marker.n > 0 && !revokes && !is_authority)
-        skip(h, KNOWN_HOST_SKIPPED, "its marker is neither @revoked nor @cert-authority");
+        skip(h, KNOWN_HOST_SKIPPED, "the line's marker is neither @revoked nor @cert-authority");
     else if (!matches && !looks_like_key(rest))
-        skip(h, KNOWN_HOST_SKIPPED, "it does not have a host, a key type and a key");
+        skip(h, KNOWN_HOST_SKIPPED, "the line must have a host, a key type and a key");
     else if (!matches)
         return false;
     else if (is_authority && marker.p[marker.n] == '\t' &&
@@ -235,8 +235,8 @@ void known_hosts_collect(struct known_hosts *k, const char *name, const char *fi
         while (head.n > 0 && head.p[head.n - 1] == '\r')
             head.n--;
         if (memchr(head.p, '\r', head.n) || (tail.n > 0 && !memchr(head.p, ' ', head.n))) {
-            const char *utf16 =
-                sshconf_follows_utf16(line) ? SSHCONF_UTF16_LEFTOVER : "it is UTF-16";
+            const char *utf16 = sshconf_follows_utf16(line) ? SSHCONF_UTF16_LEFTOVER
+                                                            : "the line is encoded as UTF-16";
             read_non_text(k, name, line, at, tail.n > 0 ? utf16 : NULL);
             continue;
         }
@@ -322,7 +322,7 @@ static enum rc change_begin(struct change *c, const char *path, const char *name
         close(fd);
         usleep(LOCK_STEP_MS * 1000);
     }
-    return err_set(err, RC_LOCKED, "cannot write %s: another process keeps it locked", path);
+    return err_set(err, RC_LOCKED, "cannot write %s: the file is locked by another process", path);
 }
 
 static void write_line(const char *name, const struct ssh_key *key, bool hashed, struct buf *out)

@@ -24,16 +24,16 @@ enum rc sshconf_lines_init(struct sshconf_lines *l, const char *file, struct sli
 {
     if (slice_has_prefix(text, SLICE_LIT("\xff\xfe")) ||
         slice_has_prefix(text, SLICE_LIT("\xfe\xff")))
-        return err_set(err, RC_MALFORMED, "%s is saved as UTF-16: save it as UTF-8", file);
+        return err_set(err, RC_MALFORMED, "%s is encoded as UTF-16; save it as UTF-8", file);
     const uint8_t *zero = text.n > 0 ? memchr(text.p, '\0', text.n) : NULL;
     if (zero)
         return err_set(err, RC_MALFORMED,
-                       "%s has zero bytes, as UTF-16 has, in line %u: save it as text in UTF-8",
-                       file, line_of(text, zero));
+                       "%s has NUL bytes in line %u and may be UTF-16; save it as UTF-8 text", file,
+                       line_of(text, zero));
     /* They do not end a line for OpenSSH either: a key's comment must not become a second key. */
     if (text.n > 1 && memchr(text.p, '\r', text.n - 1) && !memchr(text.p, '\n', text.n))
         return err_set(err, RC_MALFORMED,
-                       "%s has carriage returns alone as line ends: save it with line feeds", file);
+                       "%s has CR-only line endings; save it with LF line endings", file);
     *l = (struct sshconf_lines){text, {file, 0}};
     return RC_OK;
 }
@@ -57,7 +57,7 @@ static void note_utf16(const struct sshconf_lines *l, struct slice line)
     AUTO(mem_free_at) char *command = sshconf_utf16_command(l->at.file ? l->at.file : "FILE");
     sshconf_note(l->notes, SSHCONF_DEAD, l->at, "this line is skipped: %s; convert the file: %s",
                  sshconf_follows_utf16(line) ? SSHCONF_UTF16_LEFTOVER
-                                             : "it has zero bytes, as UTF-16 has",
+                                             : "it contains NUL bytes and may be UTF-16",
                  command);
 }
 
@@ -74,11 +74,12 @@ static struct slice usable_part(const struct sshconf_lines *l, struct slice line
     }
     if (zero)
         sshconf_note(l->notes, SSHCONF_WARNING, l->at,
-                     "the end of this line is ignored: it has zero bytes, as UTF-16 has; write it "
-                     "again in UTF-8");
+                     "the end of this line is ignored: it contains NUL bytes and may be UTF-16; "
+                     "retype it in UTF-8");
     else if (memchr(part.p, '\r', part.n))
-        sshconf_note(l->notes, SSHCONF_WARNING, l->at,
-                     "carriage returns alone do not end a line: save the file with line feeds");
+        sshconf_note(
+            l->notes, SSHCONF_WARNING, l->at,
+            "a carriage return (CR) alone does not end a line; save the file with LF line endings");
     return part;
 }
 
@@ -127,8 +128,7 @@ static char *unquote(char *from)
 static enum rc check_visible(const char *word, struct err *err)
 {
     const char *hidden = text_hidden(slice_str(word));
-    return hidden ? err_set(err, RC_INVALID, "\"%s\" has %s in it: type it anew", word, hidden)
-                  : RC_OK;
+    return hidden ? err_set(err, RC_INVALID, "\"%s\" contains %s; retype it", word, hidden) : RC_OK;
 }
 
 enum rc sshconf_setting_parse(struct slice line, struct arena *arena, struct sshconf_setting *out,
@@ -136,7 +136,7 @@ enum rc sshconf_setting_parse(struct slice line, struct arena *arena, struct ssh
 {
     line = text_trim_blanks(line);
     if (line.n == 0)
-        return err_set(err, RC_INVALID, "there is no keyword");
+        return err_set(err, RC_INVALID, "the line has no keyword");
     char *keyword = copy(arena, line);
     char *end = keyword + strcspn(keyword, BLANKS "=");
     char *rest = end + strspn(end, BLANKS);
@@ -156,7 +156,7 @@ enum rc sshconf_setting_parse(struct slice line, struct arena *arena, struct ssh
         s.words[s.n] = word;
         word = unquote(word);
         if (!word)
-            return err_set(err, RC_INVALID, "invalid quotes: one is not closed");
+            return err_set(err, RC_INVALID, "invalid quotes: a closing quote is missing");
         rc = check_visible(s.words[s.n++], err);
     }
     if (rc == RC_OK && s.n == 0)

@@ -18,7 +18,8 @@ static enum rc parse_path(const char *path, struct sshconf_permit *p, struct err
 {
     if (*path != '/' || climbs(path))
         return err_set(err, RC_INVALID,
-                       "invalid permission path \"%s\": write it from /, without ~ and ..", path);
+                       "invalid permission path \"%s\": expected an absolute path without ~ or ..",
+                       path);
     p->kind = SSHCONF_PERMIT_PATH;
     p->name = path;
     p->literal = !strpbrk(path, "*?");
@@ -30,11 +31,11 @@ static enum rc bad_port(const char *text, struct err *err)
     uint16_t port;
     bool alone = sshconf_tcp_port(text, &port);
     if (alone || *text == '/')
-        return err_set(err, RC_INVALID, "invalid permission port in \"%s\": write \"%s%s\"", text,
+        return err_set(err, RC_INVALID, "invalid permission port in \"%s\": use \"%s%s\"", text,
                        alone ? "localhost:" : UNIX, text);
     return err_set(err, RC_INVALID,
-                   "invalid permission port in \"%s\": write one HOST:PORT or [IPv6]:PORT, with a "
-                   "port from 1 to 65535 or *",
+                   "invalid permission port in \"%s\": expected one HOST:PORT or [IPv6]:PORT, with "
+                   "a port from 1 to 65535 or *",
                    text);
 }
 
@@ -59,10 +60,10 @@ enum rc sshconf_permits_add(struct sshconf_permits *list, enum sshconf_permit_us
 {
     const char *hidden = text_hidden(slice_str(text));
     if (list->n == SSHCONF_PERMITS_MAX)
-        return err_set(err, RC_LIMIT, "too many permission directives: at most %u",
+        return err_set(err, RC_LIMIT, "too many permission directives: the limit is %u",
                        SSHCONF_PERMITS_MAX);
     if (hidden || strlen(text) >= SSH_PLACE_NAME_MAX)
-        return err_set(err, RC_INVALID, "invalid permission hostname: \"%.60s\" has %s in it", text,
+        return err_set(err, RC_INVALID, "invalid permission hostname: \"%.60s\" contains %s", text,
                        hidden ? hidden : "too many characters");
     struct sshconf_permit p = {.text = sshconf_keep(arena, slice_str(text)), .name = ""};
     bool marked = slice_has_prefix(slice_str(text), SLICE_LIT(UNIX));
@@ -88,8 +89,8 @@ void sshconf_permits_review(const struct sshconf_permits *list, enum sshconf_per
         if (use == SSHCONF_TO_OPEN && p->kind == SSHCONF_PERMIT_PORT && strcmp(p->name, "*") != 0 &&
             strpbrk(p->name, "*?, "))
             sshconf_note(notes, SSHCONF_WARNING, list->at,
-                         "\"%s\" matches nothing: a host to open is no pattern and no list; name "
-                         "each by itself",
+                         "\"%s\" never matches: the host cannot be a pattern or a list; add a "
+                         "separate entry for each host",
                          p->text);
     }
 }

@@ -83,12 +83,12 @@ const struct sshd_keyword sshd_keywords[] = {
 };
 _Static_assert(ARRAY_LEN(sshd_keywords) <= SSHD_KEYWORDS_MAX, "each has a mark");
 
-#define KEYS_ONLY    "the hub takes public keys only"
-#define RUNS_NOTHING "the hub runs no program"
-#define TUNNELS_ONLY "the hub forwards ports and sockets only"
-#define OWN_LOG      "the hub has a log of its own"
+#define KEYS_ONLY    "the hub supports only public key authentication"
+#define RUNS_NOTHING "the hub does not run programs"
+#define TUNNELS_ONLY "the hub forwards only TCP ports and Unix sockets"
+#define OWN_LOG      "the hub does its own logging"
 #define NO_SUCH      "the hub has no such setting"
-#define OBSOLETE     "it is obsolete in OpenSSH, too"
+#define OBSOLETE     "the option is obsolete in OpenSSH"
 
 const struct sshd_absent sshd_absent[] = {
     {"PasswordAuthentication", KEYS_ONLY, "no", true},
@@ -100,17 +100,18 @@ const struct sshd_absent sshd_absent[] = {
     {"PermitTunnel", TUNNELS_ONLY, "no", true},
     {"AuthorizedKeysCommand", RUNS_NOTHING, "none", true},
     {"AuthorizedPrincipalsCommand", RUNS_NOTHING, "none", true},
-    {"ChrootDirectory", "the hub confines paths by PermitStreamLocalOpen and -Listen", "none",
-     true},
-    {"UseDNS", "the hub knows clients by their addresses only", "no", true},
-    {"HostKeyAgent", "the hub reads its keys from files", "none", true},
-    {"RDomain", "the hub knows no routing domains", "none", true},
-    {"UsePAMCheckLocks", "the hub does not look at locked passwords", "no", true},
-    {"SACLSupport", "the hub knows no access control lists of macOS", "no", true},
+    {"ChrootDirectory",
+     "the hub restricts paths with PermitStreamLocalOpen and PermitStreamLocalListen instead",
+     "none", true},
+    {"UseDNS", "the hub does not look up client host names", "no", true},
+    {"HostKeyAgent", "the hub reads host keys only from files", "none", true},
+    {"RDomain", "the hub does not support routing domains", "none", true},
+    {"UsePAMCheckLocks", "the hub does not check for locked passwords", "no", true},
+    {"SACLSupport", "the hub does not support macOS access control lists", "no", true},
 
-    {"UsePAM", "the hub does not ask PAM, so no rule of PAM's keeps anybody out", "no"},
+    {"UsePAM", "the hub does not use PAM, so PAM rules do not restrict logins", "no"},
     {"GSSAPIAuthentication", KEYS_ONLY, "no"}, /* Red Hat's stock file turns it on */
-    {"Compression", "the hub does not compress", "no"},
+    {"Compression", "the hub does not support compression", "no"},
     {"AllowAgentForwarding", TUNNELS_ONLY, "no"},
     {"X11Forwarding", TUNNELS_ONLY, "no"},
     {"X11DisplayOffset", TUNNELS_ONLY},

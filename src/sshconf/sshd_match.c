@@ -35,8 +35,8 @@ static enum rc parse_condition(const struct sshconf_setting *setting, size_t *i,
         m->attribute++;
     if (m->attribute == ATTRIBUTES)
         return err_set(err, RC_INVALID,
-                       "Unsupported Match attribute %.40s: write User, Group, Address, "
-                       "LocalAddress or LocalPort, each with a list without spaces; or All",
+                       "Unsupported Match attribute %.40s: expected All, or User, Group, Address, "
+                       "LocalAddress or LocalPort followed by a list without spaces",
                        word);
     if (m->attribute == ALL && setting->n > 1)
         return err_set(err, RC_INVALID, "'all' cannot be combined with other Match attributes");
@@ -56,8 +56,8 @@ static enum rc parse_condition(const struct sshconf_setting *setting, size_t *i,
     if ((m->attribute == ADDRESS || m->attribute == LOCAL_ADDRESS) &&
         ssh_patterns_have_bad_network(m->patterns))
         return err_set(err, RC_INVALID,
-                       "Invalid Match address argument '%.200s': a network is written as "
-                       "192.0.2.0/24",
+                       "Invalid Match address argument '%.200s': write networks in CIDR notation, "
+                       "such as 192.0.2.0/24",
                        value);
     return RC_OK;
 }
@@ -169,8 +169,8 @@ enum rc sshconf_connection_parse(const char *text, struct arena *arena,
         const char *name = strsep(&value, "=");
         if (!value || !describe(c, name, value))
             return err_set(err, RC_INVALID,
-                           "Invalid test mode specification %s: write "
-                           "user=NAME,addr=ADDRESS,laddr=ADDRESS,lport=PORT, or some of them",
+                           "Invalid test mode specification %s: expected one or more of "
+                           "user=NAME,addr=ADDRESS,laddr=ADDRESS,lport=PORT",
                            name);
     }
     return RC_OK;

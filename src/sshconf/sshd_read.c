@@ -64,7 +64,7 @@ static enum rc parse_value(struct sshd *s, struct sshd_line *line, struct err *w
     line->cause = NULL;
     if (fits)
         return RC_OK;
-    (void)err_set(&cause, RC_INVALID, "write %s%s", k->type->hint ? "" : "one of ",
+    (void)err_set(&cause, RC_INVALID, "expected %s%s", k->type->hint ? "" : "one of ",
                   k->type->hint ? k->type->hint : k->choices);
     return err_set(why, RC_INVALID, "%s %.100s: %s", k->name, setting->rest, cause.text);
 }
@@ -85,17 +85,18 @@ static enum rc expand_tilde(struct reader *r, const struct sshd_line *line, cons
     const char *rest = *word + strcspn(*word, "/");
     AUTO(mem_free_at) char *user = mem_printf("%.*s", (int)(rest - *word - 1), *word + 1);
     if (sshconf_files_home(r->files, user, &path) != RC_OK)
-        return err_set(why, RC_INVALID, "%s %.100s: No such user %s; write the whole path", k->name,
+        return err_set(why, RC_INVALID, "%s %.100s: No such user %s; use an absolute path", k->name,
                        *word, *user ? user : "for this process");
     if (path.n == 0 || path.p[path.n - 1] != '/')
         buf_append_u8(&path, '/');
     buf_append_str(&path, rest + strspn(rest, "/"));
     *word = sshconf_keep(&r->s->arena, buf_slice(&path));
     if (!*user && (k->type == &sshd_own_path || k->type == &sshd_own_paths))
-        sshconf_note(&r->s->server.notes, SSHCONF_WARNING, line->at,
-                     "%s means %.200s for all accounts: ~ is the home of the account that runs the "
-                     "server; write %%h for the home of the account that logs in",
-                     k->name, *word);
+        sshconf_note(
+            &r->s->server.notes, SSHCONF_WARNING, line->at,
+            "%s expands to %.200s for all accounts, because ~ is the home directory of the user "
+            "who runs the server; use %%h for the home directory of the user who logs in",
+            k->name, *word);
     return RC_OK;
 }
 
@@ -138,7 +139,7 @@ static enum rc take_absent(struct reader *r, const struct sshd_absent *a, const 
     }
     if (a->stops && !r->turned_off[i] && (r->block->match || !r->off_first[i]))
         return err_set(why, RC_INVALID,
-                       "%s %.100s cannot be honoured: %s; remove the line, or start with -o %s=%s",
+                       "%s %.100s is not supported: %s; remove the line, or start with -o %s=%s",
                        a->name, value, a->reason, a->name, a->off);
     if (!r->noted[i])
         sshconf_note(&r->s->server.notes, SSHCONF_NOTE, at, "%s is ignored: %s", a->name,
@@ -154,8 +155,8 @@ static enum rc take_match(struct reader *r, const struct sshconf_setting *settin
     begin_block(r, match);
     if (rc == RC_OK && strcasestr(setting->rest, "fe80:") && !strpbrk(setting->rest, "%*"))
         (void)err_set(why, RC_INVALID,
-                      "a link-local address without its zone matches nobody: write fe80::1%%eth0, "
-                      "or fe80::* for all");
+                      "a link-local address without a zone never matches; use fe80::1%%eth0, or "
+                      "fe80::* for all link-local addresses");
     return rc;
 }
 
@@ -183,7 +184,7 @@ static enum rc take_include(struct reader *r, const struct sshconf_setting *sett
         size_t before = paths.n;
         sshconf_files_glob(r->files, pattern, &paths);
         if (paths.n == before && !strpbrk(pattern, "*?["))
-            (void)err_set(why, RC_NOT_FOUND, "Include has no effect: there is no %s", pattern);
+            (void)err_set(why, RC_NOT_FOUND, "Include has no effect: no file matches %s", pattern);
     }
     r->outer = r->block->match;
     r->depth++;
@@ -208,7 +209,8 @@ static enum rc take_setting(struct reader *r, struct slice text, struct sshconf_
 {
     struct sshconf_setting setting;
     if (++r->lines > SSHCONF_SERVER_LINES_MAX && at.file)
-        return err_set(why, RC_LIMIT, "there are more than %u settings", SSHCONF_SERVER_LINES_MAX);
+        return err_set(why, RC_LIMIT, "the configuration has more than %u settings",
+                       SSHCONF_SERVER_LINES_MAX);
     if (sshconf_setting_parse(text, &r->s->arena, &setting, why) != RC_OK)
         return why->rc;
     const struct sshd_keyword *k = sshd_keyword_find(setting.keyword);
@@ -395,8 +397,9 @@ static enum rc settle(struct reader *r)
     const struct sshconf_strings *methods = &s->server.rules.authentication_methods;
     if (rc == RC_OK && !s->for_sshd && !sshconf_one_key_suffices(methods))
         return fail(r, methods->at,
-                    &(struct err){RC_INVALID, "AuthenticationMethods cannot be satisfied: the hub "
-                                              "asks for one public key, and for nothing else"});
+                    &(struct err){RC_INVALID,
+                                  "AuthenticationMethods cannot be satisfied: the hub supports "
+                                  "only authentication with a single public key"});
     return rc;
 }
 

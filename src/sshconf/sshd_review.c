@@ -43,8 +43,8 @@ static void review_forwarding(struct sshd *s, const struct sshd_line *line,
              opens ? "local" : "remote");
     else if (sets(line, "GatewayPorts") && line->value.number.value == SSHCONF_GATEWAY_YES)
         WARN(s, line->at,
-             "GatewayPorts yes opens each remote forward to the whole network, even one that asks "
-             "for localhost: write clientspecified, or no");
+             "GatewayPorts yes exposes every remote forward to the whole network, even if the "
+             "client requests localhost; use clientspecified or no");
 }
 
 static void review_names(struct sshd *s, const struct sshd_line *line)
@@ -52,8 +52,9 @@ static void review_names(struct sshd *s, const struct sshd_line *line)
     for (size_t i = 0; i < line->setting.n; i++) {
         const char *word = line->setting.words[i];
         if (*word == '!' || word[strcspn(word, ",@")] == ',')
-            WARN(s, line->at, "\"%.100s\" matches nobody: %s takes names with spaces between, no !",
-                 word, line->keyword->name);
+            WARN(s, line->at,
+                 "\"%.100s\" never matches: %s expects space-separated names, without !", word,
+                 line->keyword->name);
     }
 }
 
@@ -67,7 +68,7 @@ static void review_algorithms(struct sshd *s, const struct sshd_line *line)
             buf_printf(&missing, " %.*s", (int)one.n, (const char *)one.p);
     if (missing.n > 0)
         sshconf_note(&s->server.notes, *word == '+' ? SSHCONF_WARNING : SSHCONF_NOTE, line->at,
-                     "%s: the hub does not have%.*s", line->keyword->name, (int)missing.n,
+                     "%s: the hub does not support%.*s", line->keyword->name, (int)missing.n,
                      (const char *)missing.p);
 }
 
@@ -78,13 +79,19 @@ static void review_for_hub(struct sshd *s, const struct sshd_line *line)
         review_algorithms(s, line);
     if (sets(line, "ForceCommand") && line->value.string.value &&
         !sshconf_command_echoes(line->value.string.value, &text))
-        WARN(s, line->at, "ForceCommand is not run: the hub only prints the TEXT of echo 'TEXT'");
+        WARN(
+            s, line->at,
+            "ForceCommand is not run: the hub supports only the form echo 'TEXT', and prints TEXT");
     if (sets(line, "PubkeyAuthentication") && !line->value.number.value)
-        WARN(s, line->at, "PubkeyAuthentication no lets nobody in: the hub takes keys only");
+        WARN(s, line->at,
+             "PubkeyAuthentication no prevents all logins: the hub supports only public key "
+             "authentication");
     if (sets(line, "AuthenticationMethods") && !sshconf_one_key_suffices(&line->value.strings))
-        WARN(s, line->at, "AuthenticationMethods lets nobody in: the hub asks for one key only");
+        WARN(
+            s, line->at,
+            "AuthenticationMethods prevents all logins: the hub supports only a single public key");
     if (sets(line, "RequiredRSASize") && line->value.number.value < PKI_RSA_BITS_MIN)
-        WARN(s, line->at, "RequiredRSASize: the hub takes no RSA key below %u bits",
+        WARN(s, line->at, "RequiredRSASize: the hub always rejects RSA keys shorter than %u bits",
              PKI_RSA_BITS_MIN);
 }
 
@@ -98,9 +105,12 @@ static void review_line(struct sshd *s, const struct sshd_line *line,
     if (line->keyword->type == &sshd_names)
         review_names(s, line);
     if (sets(line, "StreamLocalBindMask") && !(line->value.number.value & 2))
-        WARN(s, line->at, "StreamLocalBindMask lets each local user reach the sockets: write 0177");
+        WARN(s, line->at,
+             "StreamLocalBindMask allows every local user to connect to the sockets; use 0177");
     if (sets(line, "LoginGraceTime") && line->value.number.value == 0)
-        WARN(s, line->at, "LoginGraceTime 0 lets strangers hold connections for ever");
+        WARN(s, line->at,
+             "LoginGraceTime 0 allows unauthenticated clients to keep connections open "
+             "indefinitely");
     if (!s->for_sshd)
         review_for_hub(s, line);
 }
@@ -137,7 +147,7 @@ static void review_key_files(struct sshd *s, const struct sshd_block *block,
         if (is_shared(line->value.strings.values[i]))
             WARN(s, line->at,
                  "AuthorizedKeysFile %.300s has no %%u or %%h, so its keys can log in to every "
-                 "account: add %%u to the path, or name one account with AllowUsers",
+                 "account; add %%u to the path, or allow only one account with AllowUsers",
                  line->value.strings.values[i]);
 }
 
@@ -147,7 +157,7 @@ static void review_repeat(struct sshd *s, const struct sshd_line *line,
     char where[SSHCONF_WHERE_MAX];
     bool on_purpose = first->at.line == 0; /* that is what -o is for */
     if (!on_purpose && strcmp(first->setting.rest, line->setting.rest) != 0)
-        WARN(s, line->at, "%s has no effect: the first value counts, which is at %s",
+        WARN(s, line->at, "%s has no effect: only the first value is used, which is set at %s",
              line->keyword->name, sshconf_where(first->at, where));
 }
 

@@ -116,10 +116,13 @@ static void print_token_flags(const struct sshd_line *line, struct buf *out)
 
 const struct sshd_type sshd_choice = {NUMBER, 1, NULL, parse_choice, print_number};
 const struct sshd_type sshd_count = {NUMBER, 1, "a number", parse_count, print_number};
-const struct sshd_type sshd_limit = {
-    NUMBER, 1, "none, or a number above 0, since 0 would serve nobody", parse_limit, print_number};
-const struct sshd_type sshd_time = {NUMBER, 1, "a time, as 90 or 1h30m", parse_time, print_number};
-const struct sshd_type sshd_mask = {NUMBER, 1, "an octal mask, as 0177", parse_mask, print_mask};
+const struct sshd_type sshd_limit = {NUMBER, 1,
+                                     "none, or a number above 0 (0 would reject every client)",
+                                     parse_limit, print_number};
+const struct sshd_type sshd_time = {NUMBER, 1, "a time, such as 90 or 1h30m", parse_time,
+                                    print_number};
+const struct sshd_type sshd_mask = {NUMBER, 1, "an octal mask, such as 0177", parse_mask,
+                                    print_mask};
 const struct sshd_type sshd_token_flags = {NUMBER, 0, "none, touch-required or verify-required",
                                            parse_token_flags, print_token_flags};
 
@@ -165,14 +168,15 @@ static bool parse_algorithms(struct sshd_line *line)
     const char *names = first(line) + strspn(first(line), "+^");
     if (*first(line) != '-' && (*names == '!' || strstr(names, ",!"))) {
         (void)err_set(line->cause, RC_INVALID,
-                      "! excludes nothing in this list; write -NAME,NAME to remove algorithms");
+                      "! is not supported in this list; use -NAME,NAME to remove algorithms");
         return false;
     }
     AUTO(mem_free_at) char *left = ssh_algorithms_select(purpose, first(line));
     AUTO(mem_free_at) char *all = ssh_algorithms_select(purpose, NULL);
     if (*left || line->of->for_sshd || purpose == SSH_FOR_MAC) /* most ciphers need no MAC */
         return set_string(line, sshconf_keep(&line->of->arena, slice_str(left)));
-    (void)err_set(line->cause, RC_INVALID, "it leaves none of the hub's: %s", all);
+    (void)err_set(line->cause, RC_INVALID,
+                  "the list selects no supported algorithm; the hub supports: %s", all);
     return false;
 }
 
@@ -183,12 +187,13 @@ static void print_string(const struct sshd_line *line, struct buf *out)
 }
 
 const struct sshd_type sshd_path = {STRING, 1, "one path, or none", parse_path, print_string};
-const struct sshd_type sshd_own_path = {STRING, 1, "one path, with no tokens but %h, %u, %U and %%",
-                                        parse_own_path, print_string};
+const struct sshd_type sshd_own_path = {
+    STRING, 1, "one path, using only the tokens %h, %u, %U and %%", parse_own_path, print_string};
 const struct sshd_type sshd_command = {STRING, 0, "a command", parse_command, print_string};
-const struct sshd_type sshd_networks = {STRING, 1, "a list without spaces, as 192.0.2.0/24,::1",
-                                        parse_networks, print_string};
-const struct sshd_type sshd_algorithms = {STRING, 1, "a list with commas, and without spaces",
+const struct sshd_type sshd_networks = {
+    STRING, 1, "a comma-separated list without spaces, such as 192.0.2.0/24,::1", parse_networks,
+    print_string};
+const struct sshd_type sshd_algorithms = {STRING, 1, "a comma-separated list without spaces",
                                           parse_algorithms, print_string};
 
 /* ---- Lists of strings ---- */
@@ -308,15 +313,15 @@ static void print_strings(const struct sshd_line *line, struct buf *out)
 }
 
 const struct sshd_type sshd_paths = {STRINGS, 1, "one path", parse_paths, print_strings, true};
-const struct sshd_type sshd_path_list = {STRINGS, 0, "paths, or none alone", parse_path_list,
-                                         print_strings};
-const struct sshd_type sshd_own_paths = {STRINGS, 0, "paths, with no tokens but %h, %u, %U and %%",
-                                         parse_own_paths, print_strings};
+const struct sshd_type sshd_path_list = {STRINGS, 0, "one or more paths, or the single word none",
+                                         parse_path_list, print_strings};
+const struct sshd_type sshd_own_paths = {
+    STRINGS, 0, "paths, using only the tokens %h, %u, %U and %%", parse_own_paths, print_strings};
 const struct sshd_type sshd_names = {
-    STRINGS, 0, "patterns, as ann or *@192.0.2.0/24", parse_names, print_strings, true};
-const struct sshd_type sshd_methods = {STRINGS, 0, "any, or publickey", parse_methods,
+    STRINGS, 0, "patterns, such as alice or *@192.0.2.0/24", parse_names, print_strings, true};
+const struct sshd_type sshd_methods = {STRINGS, 0, "\"any\" or \"publickey\"", parse_methods,
                                        print_strings};
-const struct sshd_type sshd_timeouts = {STRINGS, 0, "none, or TYPE=TIME, as direct-tcpip=5m",
+const struct sshd_type sshd_timeouts = {STRINGS, 0, "none, or TYPE=TIME, such as direct-tcpip=5m",
                                         parse_timeouts, print_strings};
 const struct sshd_type sshd_ports = {STRINGS,       1,   "one port from 1 to 65535", parse_ports,
                                      print_strings, true};
@@ -330,12 +335,14 @@ static enum rc add_permit(struct sshd_line *line, const char *word, struct err *
     struct sshconf_permits *list = &line->value.permits;
     enum sshconf_permit_use use = line->keyword->use;
     if (use == SSHCONF_FOR_PATHS && line->of->server.strict)
-        return err_set(err, RC_INVALID, "Bad configuration option: OpenSSH does not have it");
+        return err_set(
+            err, RC_INVALID,
+            "Bad configuration option: not an OpenSSH option, so --strict-openssh rejects it");
     if (use != SSHCONF_FOR_PATHS && (*word == '/' || strncmp(word, "unix:", 5) == 0))
-        return err_set(err, RC_INVALID, "sockets belong in PermitStreamLocal%s",
+        return err_set(err, RC_INVALID, "list socket paths in PermitStreamLocal%s instead",
                        use == SSHCONF_TO_OPEN ? "Open" : "Listen");
     if (use != SSHCONF_FOR_PATHS && strchr(word, '/')) /* only a key's line may have HOST/PORT */
-        return err_set(err, RC_INVALID, "it takes no networks: write HOST:PORT for each host");
+        return err_set(err, RC_INVALID, "networks are not supported; list HOST:PORT for each host");
     if (line->setting.n > 1 && (is(word, "none") || is(word, "any")))
         return err_set(err, RC_INVALID, "\"%s\" must appear alone", word);
     list->at = line->at;
@@ -362,8 +369,9 @@ static void print_permits(const struct sshd_line *line, struct buf *out)
         buf_append_str(out, " any");
 }
 
-const struct sshd_type sshd_permits = {sizeof(struct sshconf_permits), 0, "none, any, or places",
-                                       parse_permits, print_permits};
+const struct sshd_type sshd_permits = {sizeof(struct sshconf_permits), 0,
+                                       "none, any, or a list of addresses", parse_permits,
+                                       print_permits};
 
 /* ---- Several numbers ---- */
 
@@ -423,14 +431,14 @@ static void print_block_size(const struct sshd_line *line, struct buf *out)
 }
 
 const struct sshd_type sshd_rekey = {sizeof(struct sshconf_rekey), 2,
-                                     "bytes and maybe a time, as 512M 1h", parse_rekey,
+                                     "a size and an optional time, such as 512M 1h", parse_rekey,
                                      print_rekey};
 const struct sshd_type sshd_startups = {sizeof(struct sshconf_startups), 1,
-                                        "a number, or BEGIN:PERCENT:FULL, as 10:30:100",
+                                        "a number, or BEGIN:PERCENT:FULL, such as 10:30:100",
                                         parse_startups, print_startups};
 const struct sshd_type sshd_block_size = {sizeof(struct sshconf_block_size), 1,
-                                          "the bits for IPv4 and IPv6, as 24:64", parse_block_size,
-                                          print_block_size};
+                                          "the prefix lengths for IPv4 and IPv6, such as 24:64",
+                                          parse_block_size, print_block_size};
 
 /* ---- Penalties ---- */
 
@@ -493,4 +501,4 @@ static bool parse_penalties(struct sshd_line *line)
 }
 
 const struct sshd_type sshd_penalties = {
-    STRINGS, 0, "yes, no, or EVENT:TIME, as authfail:5s", parse_penalties, NULL, true};
+    STRINGS, 0, "yes, no, or EVENT:TIME, such as authfail:5s", parse_penalties, NULL, true};

@@ -101,8 +101,7 @@ static enum rc take_stdio(struct sshconf_switches *s, struct arena *arena, const
     else if (strstr(value, "${") || ssh_place_parse(value, place, NULL) != RC_OK)
         return err_set(
             err, RC_INVALID,
-            "Bad stdio forwarding specification '%s': write HOST:PORT, or the path of a socket",
-            value);
+            "Bad stdio forwarding specification '%s': expected HOST:PORT or a socket path", value);
     s->stdio = place;
     s->query.is_stdio = true;
     override(s, arena, "SessionType", "none");
@@ -149,11 +148,11 @@ static enum rc take_switch(struct sshconf_switches *s, struct arena *arena, char
         if (letter == 'S' && strcmp(value, "none") == 0)
             return take_setting(s, arena, letter, value, err);
         return err_set(err, RC_UNSUPPORTED,
-                       "-%c: moat does not share connections. `moat tunnel status` shows the "
-                       "running tunnels, and SIGTERM stops one",
+                       "-%c: moat does not support connection sharing. List running tunnels with "
+                       "`moat tunnel status`, and stop a tunnel with SIGTERM",
                        letter);
     case 'w':
-        return err_set(err, RC_UNSUPPORTED, "-w: moat forwards no network devices; try -D");
+        return err_set(err, RC_UNSUPPORTED, "-w: moat does not forward tun devices; try -D");
     default:
         return strchr(IDLE, letter) ? RC_OK : take_setting(s, arena, letter, value, err);
     }
@@ -192,7 +191,9 @@ enum rc sshconf_switches_parse(char *const *words, bool (*has_value)(const char 
     for (bool ended = false; *words; words++) {
         const char *word = *words;
         if (!ended && text_behind_long_dash(slice_str(word)).p)
-            return err_set(err, RC_INVALID, "\"%s\" begins with a long dash: type it anew", word);
+            return err_set(
+                err, RC_INVALID,
+                "\"%s\" begins with a typographic dash; retype it with a plain hyphen (-)", word);
         if (ended || word[0] != '-' || !word[1]) {
             if (s.query.destination)
                 break;

@@ -88,8 +88,8 @@ enum rc sshconf_check_methods(const struct sshconf_server *s, struct err *err)
         {takes_no_keys, RULE(pubkey_authentication),
          "PubkeyAuthentication is off, and the hub accepts public keys only; remove this line"},
         {wants_impossible_rsa, RULE(required_rsa_size),
-         "PubkeyAcceptedAlgorithms accepts only RSA keys, and RequiredRSASize is above the "
-         "largest size that the hub accepts; write RequiredRSASize 3072"},
+         "PubkeyAcceptedAlgorithms accepts only RSA keys, and RequiredRSASize is above the largest "
+         "size that the hub accepts; set RequiredRSASize 3072"},
         {wants_impossible_certificates, RULE(ca_signature_algorithms),
          "PubkeyAcceptedAlgorithms accepts only certificates, and CASignatureAlgorithms has no "
          "algorithm that a CA signs with; add ssh-ed25519 to CASignatureAlgorithms"},
@@ -97,9 +97,9 @@ enum rc sshconf_check_methods(const struct sshconf_server *s, struct err *err)
     if (!*s->offer.macs && all_contain(s->offer.ciphers, "-ctr")) {
         AUTO(mem_free_at) char *macs = ssh_algorithms_select(SSH_FOR_MAC, NULL);
         AUTO(mem_free_at)
-        char *text = mem_printf(
-            "each of the Ciphers needs a MAC, and MACs leaves none of the hub's; add one of %s",
-            macs);
+        char *text = mem_printf("every cipher in Ciphers needs a MAC, but MACs selects none that "
+                                "the hub supports; add one of %s",
+                                macs);
         return refuse(err, s->whole->macs.at, text);
     }
     struct sshconf_at at;
@@ -125,9 +125,9 @@ enum rc sshconf_check_host_keys(const struct sshconf_server *s,
         }
     }
     AUTO(mem_free_at)
-    char *text = mem_printf(
-        "HostKeyAlgorithms fits no HostKey or HostCertificate that is loaded; add %s to it",
-        example);
+    char *text = mem_printf("HostKeyAlgorithms matches no loaded HostKey or HostCertificate; add "
+                            "%s to HostKeyAlgorithms",
+                            example);
     return refuse(err, setting->at, text);
 }
 
@@ -196,16 +196,15 @@ enum rc sshconf_check_access(const struct sshconf_server *s, struct sshconf_at *
         {denies_all_groups, RULE(deny_groups),
          "DenyGroups matches every group, and overrides AllowGroups; remove this line"},
         {allows_no_user, RULE(allow_users),
-         "AllowUsers matches no user; write names with spaces between them, and without !"},
+         "AllowUsers matches no user; use space-separated names, without !"},
         {allows_no_group, RULE(allow_groups),
-         "AllowGroups matches no group; write names with spaces between them, and without !"},
+         "AllowGroups matches no group; use space-separated names, without !"},
         {refuses_connections, RULE(refuse_connection),
          "RefuseConnection applies to every connection; move it into a Match block"},
         {allows_no_try, RULE(max_auth_tries),
          "MaxAuthTries 0 applies to every connection; raise it, here or in a Match block"},
         {has_no_key_files, RULE(authorized_keys_file),
-         "AuthorizedKeysFile is none, and there is no TrustedUserCAKeys; name a file for one of "
-         "them"},
+         "AuthorizedKeysFile is none, and TrustedUserCAKeys is not set; set one of them to a file"},
         {0}};
     const char *cause = find(s, obstacles, at);
     return cause ? err_set(err, RC_PERMISSION, "nobody can log in: %s", cause) : RC_OK;

@@ -4,7 +4,7 @@
 
 #include "base/slice.h"
 
-#define SSHCONF_UTF16_LEFTOVER "it begins with a zero byte, which is left over from UTF-16 text"
+#define SSHCONF_UTF16_LEFTOVER "the line begins with a NUL byte left over from UTF-16 text"
 
 /* Is this a plain line that was appended to UTF-16? There a line feed is followed by a zero byte,
  * which then begins the next line, so OpenSSH sees an empty line. */

@@ -108,7 +108,7 @@ const char *sshconf_date_text(uint64_t seconds, char out[SSHCONF_DATE_MAX])
     struct tm tm;
     if (!localtime_r(&(time_t){(time_t)seconds}, &tm) ||
         strftime(out, SSHCONF_DATE_MAX, "%Y-%m-%dT%H:%M:%S", &tm) == 0)
-        snprintf(out, SSHCONF_DATE_MAX, "the end of time");
+        snprintf(out, SSHCONF_DATE_MAX, "a date too far in the future");
     return out;
 }
 

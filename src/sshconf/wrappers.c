@@ -61,8 +61,8 @@ static void review_file(const char *dir, const char *name, bool denies, struct s
         char *rest = (char *)rule.p;
         if (names_sshd(strsep(&rest, ":")) && rest && (denies || has_refusing_option(rest))) {
             sshconf_note(notes, SSHCONF_WARNING, at,
-                         "this rule keeps clients from sshd, but the hub does not obey %s; "
-                         "refuse them with DenyUsers *@ADDRESS, with AllowUsers, or in a firewall",
+                         "this rule blocks clients for sshd, but the hub ignores %s; block them "
+                         "with DenyUsers *@ADDRESS, AllowUsers or a firewall",
                          name);
             return;
         }

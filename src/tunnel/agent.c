@@ -34,7 +34,7 @@ enum rc agent_open(const char *path, int *fd, struct err *err)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
     if (strlen(path) >= sizeof(at.sun_path))
-        return err_set(err, RC_INVALID, "the path is too long for a socket");
+        return err_set(err, RC_INVALID, "the path is too long for a Unix socket");
     memcpy(at.sun_path, path, strlen(path) + 1);
     int s = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (s < 0)
@@ -103,7 +103,7 @@ enum rc agent_list(int fd, struct buf *out, struct err *err)
     for (; strings > 0 && !r.failed; strings--)
         (void)ssh_rd_string(&r);
     if (rd_done(&r) != RC_OK)
-        return err_set(err, RC_MALFORMED, "the agent's list of keys is damaged");
+        return err_set(err, RC_MALFORMED, "the SSH agent sent a malformed list of keys");
     buf_append_slice(out, keys);
     return RC_OK;
 }
@@ -124,7 +124,8 @@ enum rc agent_sign(int fd, struct slice blob, const char *algorithm, struct slic
         return rc;
     struct slice signature = ssh_rd_string(&(struct rd){.in = buf_slice(&answer)});
     if (!ssh_signature_is_by(signature, algorithm)) /* old ones ignore the flags, and use SHA-1 */
-        return err_set(err, RC_UNSUPPORTED, "the agent cannot sign by %s", algorithm);
+        return err_set(err, RC_UNSUPPORTED, "the SSH agent cannot sign with the algorithm %s",
+                       algorithm);
     buf_append_slice(out, signature);
     return RC_OK;
 }

@@ -124,7 +124,7 @@ static void release(struct bastion *b)
     for (struct list *item; (item = list_pop(&all));) {
         struct attempt *p = CONTAINER_OF(item, struct attempt, item);
         if (!p->possible)
-            fail(p, RC_INVALID, "through SSH it takes a host, and a port as a number");
+            fail(p, RC_INVALID, "an address reached through SSH needs a host and a numeric port");
         else if (b->command.n > 0)
             run_command(b, p);
         else if (!b->link)
@@ -279,8 +279,8 @@ static enum rc prepare_command(struct bastion *b, struct err *err)
         return RC_INVALID;
     if (hostkey)
         return err_set(err, RC_INVALID,
-                       "--ssh-command would not check the host key that is given here: put it into "
-                       "that program's known_hosts instead");
+                       "--ssh-command cannot verify a host key given with --ssh-hostkey or "
+                       "?hostkey=; add the key to that program's known_hosts file instead");
     snprintf(port, sizeof(port), "%u", url.place.port);
     add_pair(b, "/bin/sh", "-c");
     add_pair(b, line, "--ssh-command");
@@ -326,7 +326,7 @@ enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt, st
         return RC_OK;
     if (!*opt->url.url)
         return err_set(err, RC_INVALID,
-                       "options for SSH are given, but no host: add --ssh-url=USER@HOST");
+                       "SSH options were given without an SSH host; add --ssh-url=USER@HOST");
     struct bastion *b = mem_alloc(sizeof(*b));
     *b = (struct bastion){.route = {route_dial, route_cancel, route_drain, route_free},
                           .opt = *opt,

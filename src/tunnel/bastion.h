@@ -24,12 +24,12 @@ struct bastion_options {   /* their texts are borrowed for bastion_open */
 
 /* clang-format off */
 #define BASTION_FLAGS                                                                              \
-    {"ssh-command", FLAG_STRING, NULL, "program for --ssh-url in place of moat's own client: ssh"},\
-    {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host; else known_hosts decides"},    \
-    {"ssh-id", FLAG_STRING, NULL, "private key's file; else the agent's and those in ~/.ssh"},    \
+    {"ssh-command", FLAG_STRING, NULL, "use this program (such as ssh), not the built-in client"},\
+    {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},    \
+    {"ssh-id", FLAG_STRING, NULL, "private key file (default: the SSH agent and ~/.ssh)"},    \
     {"ssh-try-loopback-names", FLAG_BOOL, "true",                                                  \
-     "try localhost, 127.0.0.1 and ::1 where the SSH host refuses one"},                           \
-    {"ssh-url", FLAG_STRING, NULL, "SSH host to go through: [user@]host[:port][?hostkey=KEY]"}
+     "if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1"},                           \
+    {"ssh-url", FLAG_STRING, NULL, "connect through SSH host [user@]host[:port][?hostkey=KEY]"}
 /* clang-format on */
 
 /* From a command that has these flags. */

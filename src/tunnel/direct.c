@@ -49,11 +49,11 @@ static char *of_other_name(const struct direct *d)
     ssh_place_text(&d->opt.place, given);
     ssh_place_text(&d->trying, other);
     if (d->opt.names == DIRECT_TRY)
-        return mem_printf("the SSH server accepts %s but not %s, as it compares names to the "
-                          "letter; using %s",
+        return mem_printf("the SSH server accepts %s but not %s, because it compares host names "
+                          "literally; using %s",
                           other, given, other);
-    return mem_printf("the SSH server would accept %s but not %s, as it compares names to the "
-                      "letter; use that name, or --ssh-try-loopback-names, or add "
+    return mem_printf("the SSH server would accept %s but not %s, because it compares host names "
+                      "literally; use the accepted name, or set --ssh-try-loopback-names, or add "
                       "permitopen=\"%s\" to this key's line in authorized_keys",
                       other, given, given);
 }
@@ -65,14 +65,14 @@ static char *of_prohibition(const struct direct *d)
     if (strcmp(d->prohibition, NO_REASON) != 0)
         return NULL;
     if (d->opt.place.is_path)
-        return mem_printf("the SSH server does not let this key reach %s; see "
-                          "AllowStreamLocalForwarding in its sshd_config",
+        return mem_printf("the SSH server does not allow this key to connect to %s; see "
+                          "AllowStreamLocalForwarding in the server's sshd_config",
                           given);
-    return mem_printf(
-        "the SSH server does not let this key reach %s%s; if the key's line in authorized_keys has "
-        "permitopen, add permitopen=\"%s\" to it; otherwise see restrict and no-port-forwarding "
-        "there, and AllowTcpForwarding, DisableForwarding and PermitOpen in sshd_config",
-        given, d->next > 0 ? " by any name (localhost, 127.0.0.1, ::1)" : "", given);
+    return mem_printf("the SSH server does not allow this key to connect to %s%s; if the key's "
+                      "line in authorized_keys has permitopen, add permitopen=\"%s\" to it; "
+                      "otherwise check that line for restrict and no-port-forwarding, and "
+                      "sshd_config for AllowTcpForwarding, DisableForwarding and PermitOpen",
+                      given, d->next > 0 ? " by any name (localhost, 127.0.0.1, ::1)" : "", given);
 }
 
 static struct layer *on_opened(void *arg, struct ssh_channel *c)

@@ -12,7 +12,7 @@
 
 #define HTTP_PORT  3128u
 #define SOCKS_PORT 1080u
-#define LOGIN_HINT "ProxyURL takes USER:PASSWORD@ before the host"
+#define LOGIN_HINT "write USER:PASSWORD@ before the host in ProxyURL"
 
 enum { SOCKS_VERSION = 5, SOCKS_LOGIN_VERSION = 1, SOCKS_CONNECT = 1 };
 enum { METHOD_NONE = 0, METHOD_PASSWORD = 2 };
@@ -37,9 +37,10 @@ enum rc egress_parse(const char *url, struct egress_proxy *out, struct err *err)
         return RC_INVALID;
     bool socks = strcmp(parts.scheme, "socks5") == 0 || strcmp(parts.scheme, "socks5h") == 0;
     if (!socks && strcmp(parts.scheme, "http") != 0)
-        return err_set(err, RC_INVALID, "it must begin with http:// or socks5://");
+        return err_set(err, RC_INVALID, "the URL must begin with http:// or socks5://");
     if (strlen(parts.user) > UINT8_MAX || strlen(parts.password) > UINT8_MAX)
-        return err_set(err, RC_INVALID, "user and password have at most 255 bytes each");
+        return err_set(err, RC_INVALID,
+                       "the user name and the password must each be at most 255 bytes long");
     *out = (struct egress_proxy){parts.place, socks};
     if (parts.place.port == 0)
         out->place.port = socks ? SOCKS_PORT : HTTP_PORT;
@@ -73,7 +74,7 @@ static enum rc http_answer(struct egress *e, struct rd *r)
         line.n -= line.n > 1 && end[-1] == '\r' ? 2 : 1;
         status = status.n > 0 ? status : status_of(line);
         if (status.n == 0)
-            return err_set(&e->err, RC_PROTOCOL, "it does not speak HTTP");
+            return err_set(&e->err, RC_PROTOCOL, "the proxy's response is not HTTP");
         if (line.n == 0)
             break;
     }
@@ -154,7 +155,7 @@ static enum rc socks_logged_in(struct egress *e, struct rd *r)
 {
     (void)rd_u8(r);
     if (rd_u8(r) != 0)
-        return err_set(&e->err, RC_PERMISSION, "it does not take this user and password");
+        return err_set(&e->err, RC_PERMISSION, "the proxy rejected the user name and password");
     return r->failed ? RC_AGAIN : socks_connect(e);
 }
 
@@ -165,11 +166,12 @@ static enum rc socks_method(struct egress *e, struct rd *r)
     if (r->failed)
         return RC_AGAIN;
     if (version != SOCKS_VERSION)
-        return err_set(&e->err, RC_PROTOCOL, "it does not speak SOCKS5");
+        return err_set(&e->err, RC_PROTOCOL, "the proxy's response is not SOCKS5");
     if (method == METHOD_NONE)
         return socks_connect(e);
     if (method != METHOD_PASSWORD || !*e->opt.proxy.user)
-        return err_set(&e->err, RC_PERMISSION, "it takes none of our ways to log in; " LOGIN_HINT);
+        return err_set(&e->err, RC_PERMISSION,
+                       "the proxy accepts none of the offered authentication methods; " LOGIN_HINT);
     buf_append_u8(&e->out, SOCKS_LOGIN_VERSION);
     append_counted(&e->out, e->opt.proxy.user);
     append_counted(&e->out, e->opt.proxy.password);
@@ -202,7 +204,7 @@ static enum rc layer_feed(struct layer *l, struct slice in)
         struct rd r = {.in = buf_slice(&e->in)};
         enum rc rc = e->expect(e, &r);
         if (rc == RC_AGAIN && e->in.n > EGRESS_ANSWER_MAX)
-            return err_set(&e->err, RC_LIMIT, "its answer has no end");
+            return err_set(&e->err, RC_LIMIT, "the proxy's response is too long");
         if (rc != RC_OK)
             return rc == RC_AGAIN ? RC_OK : rc;
         buf_consume(&e->in, e->in.n - r.in.n);
@@ -234,7 +236,7 @@ static void layer_close(struct layer *l, enum rc why)
     else if (e->err.rc != RC_OK)
         e->opt.failed(e->opt.arg, e->err.rc, e->err.text);
     else
-        e->opt.failed(e->opt.arg, RC_CLOSED, "it has hung up");
+        e->opt.failed(e->opt.arg, RC_CLOSED, "the proxy closed the connection");
     buf_fini(&e->in);
     secret_buf_fini(&e->out);
     free(e);

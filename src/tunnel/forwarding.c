@@ -42,7 +42,7 @@ static void listen_on_path(struct forward *f, struct err *err)
     struct stat st;
     if (!memccpy(opt.address.path, path, '\0', IO_PATH_MAX)) {
         (void)err_set(err, RC_LIMIT,
-                      "cannot listen on %s: the path of a socket has %d bytes at most", path,
+                      "cannot listen on %s: a socket path must be at most %d bytes long", path,
                       IO_PATH_MAX - 1);
         return;
     }
@@ -150,11 +150,12 @@ static const char *reason_for_refusal(const struct forward *f)
     if (*f->uplink->said)
         return f->uplink->said;
     if (f->listen.is_path)
-        return "The server gives no reason. An old socket may be in the way (StreamLocalBindUnlink "
-               "yes in its sshd_config replaces it), or the account cannot make one there.";
-    return "The server gives no reason. The port may be taken, perhaps by a session of ours that "
-           "it has not seen die; ports below 1024 need root; or this key may not listen there "
-           "(permitlisten, or PermitListen in sshd_config).";
+        return "The server gave no reason. An old socket file may exist (set StreamLocalBindUnlink "
+               "yes in the server's sshd_config to replace it), or the account may not create a "
+               "socket at that path.";
+    return "The server gave no reason. The port may be in use, possibly by an earlier session that "
+           "has not timed out yet; ports below 1024 require root; or this key may not listen on "
+           "the port (permitlisten, or PermitListen in sshd_config).";
 }
 
 /* What we have had before is likely held by our own last session, which will not live long. */
@@ -315,8 +316,8 @@ void forwards_take(void *arg, struct ssh_channel *c, const struct ssh_open *open
         return;
     }
     tunnel_say(u->tunnel, SSHCONF_LOG_ERROR,
-               "WARNING: Server requests forwarding for unknown %s, which is refused",
+               "WARNING: Server requests forwarding for unknown %s; the request was rejected",
                open->kind == SSH_CHANNEL_SESSION ? "program" : ssh_place_text(&open->place, text));
     ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED,
-                       "open failed: this client has not asked for that");
+                       "open failed: the client did not request this forwarding");
 }

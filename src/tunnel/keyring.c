@@ -80,7 +80,7 @@ static enum rc read_private(const struct keyring_offer *o, const char *path, str
     if (stat(path, &st) != 0)
         return err_set(err, rc_of_errno(errno), "%s", strerrordesc_np(errno));
     if (!S_ISREG(st.st_mode))
-        return err_set(err, RC_INVALID, "it is not a regular file");
+        return err_set(err, RC_INVALID, "not a regular file");
     enum rc rc = pki_file_read(path, text, err);
     if (rc != RC_OK || st.st_uid != getuid() || !(st.st_mode & 077) || text->n == 0 ||
         !memmem(text->p, text->n, "PRIVATE KEY", strlen("PRIVATE KEY")))
@@ -90,7 +90,8 @@ static enum rc read_private(const struct keyring_offer *o, const char *path, str
     user_tell(&o->user, true,
               "Permissions 0%03o for '%s' are too open.\nThis private key will be ignored.",
               st.st_mode & 0777, path);
-    return err_set(err, RC_INVALID, "bad permissions: others can get at it; run `chmod 600 %s`",
+    return err_set(err, RC_INVALID,
+                   "bad permissions: other users can access the key file; run `chmod 600 %s`",
                    path);
 }
 
@@ -100,8 +101,8 @@ static enum rc ask_passphrase(const struct keyring_offer *o, const char *path, s
 {
     AUTO(mem_free_at) char *question = mem_printf("Enter passphrase for key '%s': ", path);
     char answer[USER_ANSWER_MAX];
-    struct err last = {RC_PERMISSION, "it needs a passphrase, and nobody can be asked for it: give "
-                                      "the key to an agent with `ssh-add`"};
+    struct err last = {RC_PERMISSION, "the key needs a passphrase, but moat cannot prompt for it; "
+                                      "add the key to an SSH agent with `ssh-add`"};
     enum rc rc = RC_PERMISSION;
     for (int i = 0; rc == RC_PERMISSION && i < PASSPHRASE_TRIES; i++) {
         if (!user_ask(&o->user, question, true, answer))
@@ -187,12 +188,12 @@ static void identify(struct keyring_offer *o, struct identity *id, struct slice 
         return;
     if (id->key.type->kind == PKI_RSA && ssh_key_bits(&id->key) < o->host->required_rsa_size)
         err_set(&id->flaw, RC_INVALID,
-                "Invalid key length: it has %u bits, and RequiredRSASize is %u: %smake a key with "
-                "`ssh-keygen -t ed25519`",
+                "Invalid key length: the key has %u bits, but RequiredRSASize is %u; %screate a "
+                "new key with `ssh-keygen -t ed25519`",
                 ssh_key_bits(&id->key), o->host->required_rsa_size,
-                ssh_key_bits(&id->key) >= PKI_RSA_BITS_MIN ? "lower that, or " : "");
+                ssh_key_bits(&id->key) >= PKI_RSA_BITS_MIN ? "lower RequiredRSASize, or " : "");
     if (!is_accepted(o->host, blob))
-        err_set(&id->flaw, RC_INVALID, "its type is not in PubkeyAcceptedAlgorithms");
+        err_set(&id->flaw, RC_INVALID, "the key type is not in PubkeyAcceptedAlgorithms");
 }
 
 static const char *keep(struct keyring_offer *o, const char *text)
@@ -219,7 +220,7 @@ static bool read_public(const char *path, struct buf *blob, struct err *err)
     AUTO(secret_buf_fini) struct buf text = {0}; /* it may turn out to be a private one */
     struct stat st;
     if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
-        return err_set(err, RC_INVALID, "it is not a regular file") == RC_OK;
+        return err_set(err, RC_INVALID, "not a regular file") == RC_OK;
     return pki_file_read(path, &text, err) == RC_OK &&
            ssh_line_read(text_trim_blanks(buf_slice(&text)), blob, err) == RC_OK;
 }
@@ -239,7 +240,7 @@ static void add_certificate(struct keyring_offer *o, const char *path, const cha
     id->path = id->path ? id->path : key_path;
     if (!id->path && in_agent(o, &id->key).n == 0)
         err_set(&id->flaw, RC_NOT_FOUND,
-                "its private key is neither in an IdentityFile nor in the agent");
+                "the matching private key is neither in an IdentityFile nor in the SSH agent");
 }
 
 /* A public key will do where the agent has the private one. */
@@ -315,7 +316,7 @@ static void add_the_agent_s(struct keyring_offer *o)
         char comment[TEXT_QUOTED_MAX];
         struct slice blob = ssh_rd_string(&r);
         text_quote(ssh_rd_string(&r), comment);
-        AUTO(mem_free_at) char *name = mem_printf("the agent's %s", comment);
+        AUTO(mem_free_at) char *name = mem_printf("agent key %s", comment);
         if (blob.n > 0)
             (void)add(o, name, blob);
     }
@@ -343,7 +344,8 @@ struct keyring_offer *keyring_offer_new(struct keyring *k, const struct keyring_
     if (denial_forbids_keys(host))
         return o;
     if (host->agent && ask_agent(o, opt->binding) != RC_OK)
-        user_tell(&o->user, false, "The agent at %s: %s", host->agent, o->agent_flaw.text);
+        user_tell(&o->user, false, "Cannot use the SSH agent at %s: %s", host->agent,
+                  o->agent_flaw.text);
     /* Keys that were named come first: rights depend on the key, and a full agent would use up
      * the server's tries. */
     if (host->default_identities)
@@ -431,7 +433,7 @@ bool keyring_offer_sign(struct keyring_offer *o, size_t number, const char *algo
     ssh_key_write(key, &real);
     if (slice_eq(buf_slice(&announced), buf_slice(&real)))
         return ssh_sign_by(key, algorithm, data, out);
-    err_set(&id->flaw, RC_INVALID, "the .pub file is for another key than %s", id->path);
+    err_set(&id->flaw, RC_INVALID, "the .pub file does not match the private key %s", id->path);
     return false;
 }
 

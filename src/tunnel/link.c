@@ -79,7 +79,8 @@ static void finish(struct link *l, enum rc rc, char *why)
     give_up(l, rc, why);
     if (l->jump) {
         l->jump->opt.ops = NULL;
-        give_up(l->jump, RC_CANCELED, mem_strdup("nothing goes through it any more"));
+        give_up(l->jump, RC_CANCELED,
+                mem_strdup("the connection to the jump host is not needed any more"));
     }
     trust_free(l->trust);
     keyring_offer_free(l->offer);
@@ -301,7 +302,8 @@ static char *in_words(const struct link *l, enum rc rc, const char *why)
     if (greeted)
         return mem_printf("Connection closed by %s port %u", name, port);
     if (l->opt.host->proxy_command)
-        return mem_printf("kex_exchange_identification: %s\nThe ProxyCommand for %s has ended.",
+        return mem_printf("kex_exchange_identification: %s\n"
+                          "The ProxyCommand for %s exited.",
                           why, name);
     return mem_printf("kex_exchange_identification: %s\nConnection closed by %s port %u", why, name,
                       port);

@@ -71,11 +71,12 @@ PRINTF(3, 4) static void refuse(struct passage *p, enum socks_reply how, const c
     stop_waiting(p);
     if (p->offered) { /* where the forward leads here is nothing that the server needs to know */
         if (how == SOCKS_NOT_ALLOWED)
-            ssh_channel_refuse(p->offered, SSH_REFUSAL_PROHIBITED,
-                               "open failed: the tunnel's owner does not permit its target");
+            ssh_channel_refuse(
+                p->offered, SSH_REFUSAL_PROHIBITED,
+                "open failed: the client that created the tunnel does not allow this target");
         else
             ssh_channel_refuse(p->offered, SSH_REFUSAL_CONNECT_FAILED,
-                               "open failed: nothing answers at the far end of the tunnel");
+                               "open failed: the tunnel's client cannot connect to the target");
         close_end(p, FRONT);
     }
     close_end(p, BACK);
@@ -104,8 +105,9 @@ static void turn_away(struct passage *p)
 {
     char text[SSH_PLACE_TEXT_MAX];
     const struct uplink *u = p->forward->uplink;
-    const char *why = u->failure ? u->failure : "the login is not through yet";
-    refuse(p, SOCKS_NO_NETWORK, "A connection to %s is refused, since %s is away: %.*s",
+    const char *why = u->failure ? u->failure : "the login has not finished yet";
+    refuse(p, SOCKS_NO_NETWORK,
+           "Rejected a connection to %s because the tunnel to %s is down: %.*s",
            ssh_place_text(&p->forward->listen, text), u->host->alias, (int)strcspn(why, "\n"), why);
 }
 
@@ -219,7 +221,7 @@ static void dial(struct passage *p)
     bool by_option = permits(&p->tunnel->opt.permitted, &p->target);
     if (!by_option ||
         (p->socks && !permits(&p->forward->uplink->host->permit_remote_open, &p->target))) {
-        refuse(p, SOCKS_NOT_ALLOWED, "A connection from %s is refused: to allow it, add %s to %s",
+        refuse(p, SOCKS_NOT_ALLOWED, "Rejected a connection from %s; to allow it, add %s to %s",
                p->forward->uplink->host->alias, ssh_place_text(&p->target, text),
                by_option ? "PermitRemoteOpen" : "--permit-remote-open");
         return;
@@ -265,8 +267,8 @@ static void refuse_request(struct passage *p)
 {
     char text[SSH_PLACE_TEXT_MAX];
     refuse(p, SOCKS_FAILED,
-           "A connection to %s is refused: it has made no CONNECT request of SOCKS 4 or 5, without "
-           "a password",
+           "Rejected a connection to %s: expected a SOCKS4 or SOCKS5 CONNECT request without "
+           "authentication",
            ssh_place_text(&p->forward->listen, text));
 }
 

@@ -8,7 +8,7 @@
 #define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 #define SHA256  "SHA256:"
 #define SHOWN   12 /* bytes on each side of a bad one */
-#define WANTED  "give the second word of the server's /etc/ssh/ssh_host_ed25519_key.pub"
+#define WANTED  "use the second field of the server's /etc/ssh/ssh_host_ed25519_key.pub"
 
 /* The word behind the name of a type, cut off in its place; or else all. */
 static char *find_base64(char *text)
@@ -36,8 +36,8 @@ static enum rc decode(const char *text, struct buf *out, struct err *err)
     }
     size_t before = at < SHOWN ? at : SHOWN;
     return err_set(err, RC_MALFORMED,
-                   "illegal base64 data at input byte %zu, where \"%.*s\" goes on with \"%.*s\"",
-                   at, (int)before, text + at - before, SHOWN, text + at);
+                   "illegal base64 data at input byte %zu, between \"%.*s\" and \"%.*s\"", at,
+                   (int)before, text + at - before, SHOWN, text + at);
 }
 
 static enum rc parse_fingerprint(const char *text, struct pin *out, struct err *err)
@@ -45,7 +45,7 @@ static enum rc parse_fingerprint(const char *text, struct pin *out, struct err *
     AUTO(buf_fini) struct buf hash = {0};
     enum rc rc = decode(text + strlen(SHA256), &hash, err);
     if (rc != RC_OK || strcspn(text, "=") != SSH_FINGERPRINT_MAX - 1)
-        return err_set(err, RC_MALFORMED, "a fingerprint has 43 letters behind " SHA256);
+        return err_set(err, RC_MALFORMED, "a fingerprint must have 43 characters after " SHA256);
     *out = (struct pin){0};
     memcpy(out->fingerprint, text, SSH_FINGERPRINT_MAX - 1);
     return RC_OK;

@@ -124,7 +124,8 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
     struct far_program *p = arg;
     (void)s;
     if (why != RC_OK && why != RC_END && why != RC_CLOSED) {
-        tunnel_say(p->uplink->tunnel, SSHCONF_LOG_ERROR, "standard output: %s", rc_text(why));
+        tunnel_say(p->uplink->tunnel, SSHCONF_LOG_ERROR, "cannot write to standard output: %s",
+                   rc_text(why));
         p->status = TUNNEL_FAILED;
     }
     program_free(p, true);
@@ -164,7 +165,9 @@ static void on_answered(void *arg, bool yes)
     if (yes)
         return;
     tunnel_say(u->tunnel, SSHCONF_LOG_ERROR,
-               "%s request failed on channel 0\nFor forwards alone, add -N.", kind_of(u->host));
+               "%s request failed on channel 0\n"
+               "If you only need port forwarding, add -N.",
+               kind_of(u->host));
     tunnel_end(u->tunnel, TUNNEL_FAILED);
 }
 
@@ -201,7 +204,7 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, co
 
 static void on_no_session(void *arg, enum ssh_refusal refusal, const char *text)
 {
-    on_refused(arg, refusal, text, "For forwards alone, add -N.");
+    on_refused(arg, refusal, text, "If you only need port forwarding, add -N.");
 }
 
 /* ---- A place ---- */

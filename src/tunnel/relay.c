@@ -59,11 +59,11 @@ static void on_done(void *arg, const struct splice *splice, enum rc why)
     struct stream *s = arg;
     struct relay *r = s->relay;
     if (r->opt.verbose)
-        say("a connection has ended: %llu bytes there, %llu back",
+        say("connection closed: %llu bytes sent, %llu bytes received",
             (unsigned long long)splice_fed(splice, FROM),
             (unsigned long long)splice_fed(splice, TO));
     if (is_single(r) && why != RC_OK && why != RC_END && why != RC_CLOSED)
-        err_set(&r->err, why, "the stream has broken off: %s", rc_text(why));
+        err_set(&r->err, why, "the stream was interrupted: %s", rc_text(why));
     free(s);
     r->streams--;
     stop_if_done(r);
@@ -230,9 +230,10 @@ static void on_said(void *arg, const char *line, bool show)
     struct relay *r = arg;
     (void)show;
     if (!r->met) {
-        say("the other end says: %s", line);
+        say("output from the remote side: %s", line);
     } else if (strcmp(line, part(r)) == 0) {
-        err_set(&r->err, RC_INVALID, "both relays have %s: one must listen, the other connect",
+        err_set(&r->err, RC_INVALID,
+                "both relays were started with %s; one must listen and the other must connect",
                 line);
         ssh_session_end(r->session, SSH_REASON_APPLICATION, r->err.text);
     }
@@ -244,7 +245,8 @@ static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *
     if (r->opt.connect && open->kind == SSH_CHANNEL_FORWARDED)
         dial(stream_new(r, c), r->opt.connect);
     else
-        ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, "the other relay has no such stream");
+        ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED,
+                           "the remote relay does not accept this kind of stream");
 }
 
 /* The relay that was started ends with the one that started it; the other way round is a failure.
@@ -258,13 +260,14 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     if (r->stopping)
         return;
     if (!r->met && r->opt.command)
-        err_set(&r->err, rc, "%s has not led to another moat relay: %s", r->opt.command[0], why);
+        err_set(&r->err, rc, "the command %s did not connect to another moat relay: %s",
+                r->opt.command[0], why);
     else if (!r->met)
         err_set(&r->err, rc,
-                "there is no other moat relay on standard input; for one plain stream write `moat "
-                "relay PLACE`");
+                "standard input is not connected to another moat relay; to relay a single plain "
+                "stream, run `moat relay PLACE`");
     else if (r->opt.command || rc != RC_CLOSED)
-        err_set(&r->err, rc, "the other relay is gone: %s", why);
+        err_set(&r->err, rc, "lost the connection to the other relay: %s", why);
 }
 
 static struct layer *meet(void *arg, struct io_conn *c)

@@ -157,7 +157,8 @@ enum rc status_listen(struct tunnel *t, struct err *err)
         path = folder ? mem_printf("%s/tunnel-%d.sock", folder, getpid()) : NULL;
     }
     if (!path)
-        return err_set(err, RC_PERMISSION, "/tmp/moat-%u is not a directory of this user's alone",
+        return err_set(err, RC_PERMISSION,
+                       "/tmp/moat-%u must be a directory that only this user can access",
                        geteuid());
     if (!memccpy(opt.address.path, path, '\0', IO_PATH_MAX))
         return err_set(err, RC_LIMIT, "%s is longer than %d bytes", path, IO_PATH_MAX - 1);
@@ -178,7 +179,7 @@ static void on_hung_up(struct layer *l, enum rc why)
     const struct buf *heard = &of(l)->heard;
     bool is_report = heard->n > 0 && (heard->p[0] == WELL || heard->p[0] == UNWELL);
     (void)err_set(&of(l)->outcome, why == RC_END && is_report ? RC_END : RC_PROTOCOL,
-                  "it has sent no report");
+                  "no status report was received");
 }
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
@@ -246,14 +247,15 @@ enum rc tunnel_status(const char *control, bool json, struct buf *out, bool *wel
         } else if (k.is_stale && !control) { /* of a tunnel that was killed */
             (void)unlink(path);
         } else {
-            rc = err_set(err, k.outcome.rc, "no tunnel answers at %s: %s", path, k.outcome.text);
+            rc = err_set(err, k.outcome.rc, "cannot get the status of a tunnel at %s: %s", path,
+                         k.outcome.text);
         }
         buf_fini(&k.heard);
     }
     buf_append_str(out, json ? "]\n" : "");
     if (rc == RC_OK && reports == 0)
         return err_set(err, RC_NOT_FOUND,
-                       "no tunnel of this user runs; one that was started with --control is found "
-                       "with the same");
+                       "this user has no running tunnel; if the tunnel was started with --control, "
+                       "pass the same --control here");
     return rc;
 }

@@ -99,13 +99,14 @@ static bool refuse_changed(struct trust *t, const struct known_host *offending)
                    name);
     if (offending->key.type != t->key.type)
         buf_printf(&t->refusal,
-                   "no known_hosts entry matching type, have: %.*s\nThe server shows a key of type "
-                   "%s instead.\n",
+                   "no known_hosts entry matching type, have: %.*s\n"
+                   "The server presented a key of type %s instead.\n",
                    (int)types.n, (const char *)types.p, t->key.type->name);
     buf_append_str(&t->refusal,
-                   "Either the server has a new key, or somebody else answers in its place.\n");
+                   "Either the server has a new host key, or another host is impersonating it.\n");
     say_how_to_check(t);
-    buf_printf(&t->refusal, "If it does, remove the old key: ssh-keygen -f '%s' -R '%s'",
+    buf_printf(&t->refusal,
+               "If the fingerprint matches, remove the old key: ssh-keygen -f '%s' -R '%s'",
                offending->at.file, name);
     return false;
 }
@@ -124,7 +125,9 @@ static bool refuse_unknown(struct trust *t, const char *cause)
         return false;
     }
     say_how_to_check(t);
-    buf_printf(&t->refusal, "If it does, add this line to %s:\n%s ",
+    buf_printf(&t->refusal,
+               "If the fingerprint matches, add this line to %s:\n"
+               "%s ",
                files->n > 0 ? files->at[0] : "a UserKnownHostsFile", t->names[TRUST_EXACT]);
     ssh_key_blob(&t->key, &blob);
     ssh_line_write(buf_slice(&blob), "", &t->refusal);
@@ -133,12 +136,14 @@ static bool refuse_unknown(struct trust *t, const char *cause)
 
 static bool refuse_unusable(struct trust *t, const struct known_host *h)
 {
-    buf_printf(&t->refusal,
-               FAILED
-               "%s is not a new host: %s:%u has another key for it, which moat cannot use.\n",
-               t->names[TRUST_EXACT], h->at.file, h->at.line);
+    buf_printf(
+        &t->refusal,
+        FAILED
+        "%s is already a known host: %s:%u lists a different key for it, which moat cannot use.\n",
+        t->names[TRUST_EXACT], h->at.file, h->at.line);
     say_how_to_check(t);
-    buf_printf(&t->refusal, "If it does, remove line %u of %s.", h->at.line, h->at.file);
+    buf_printf(&t->refusal, "If the fingerprint matches, remove line %u of %s.", h->at.line,
+               h->at.file);
     return false;
 }
 
@@ -154,13 +159,13 @@ static bool refuse_uncertified(struct trust *t)
 static bool refuse_swapped(struct trust *t)
 {
     buf_printf(&t->refusal,
-               CHANGED "The fingerprint for the %s key sent by the remote host is\n%s.\n" FAILED
-                       "At the first login %s had the key %s, which could not be saved in a "
-                       "known_hosts file.\n",
+               CHANGED "The fingerprint for the %s key sent by the remote host is\n"
+                       "%s.\n" FAILED "At the first login, %s presented the key %s, which could "
+                       "not be saved in a known_hosts file.\n",
                ssh_key_label(&t->key), t->fingerprint, t->names[TRUST_EXACT],
                t->opt.host->unsaved_key);
     say_how_to_check(t);
-    buf_append_str(&t->refusal, "If it does, start moat again.");
+    buf_append_str(&t->refusal, "If the fingerprint matches, restart moat.");
     return false;
 }
 
@@ -186,22 +191,21 @@ static bool is_admissible(struct trust *t)
     const char *file = trust_revoking_file(t, t->blob);
     if (revoked)
         buf_printf(&t->refusal,
-                   REVOKED "The %s host key for %s is marked as revoked.\n" FAILED
-                           "%s:%u revokes %s%s. Somebody may have stolen it: the server needs a "
-                           "new one.",
+                   REVOKED
+                   "The %s host key for %s is marked as revoked.\n" FAILED
+                   "%s:%u revokes %s%s. The key may have been stolen; the server needs a new one.",
                    ssh_key_label(&t->key), t->names[TRUST_EXACT], revoked->at.file,
-                   revoked->at.line, own ? "" : "the key of the CA that has certified ",
-                   t->fingerprint);
+                   revoked->at.line, own ? "" : "the key of the CA that signed ", t->fingerprint);
     else if (file)
         buf_printf(&t->refusal,
                    "Host key %s %s revoked by file %s\n" FAILED
-                   "Somebody may have stolen it: the server needs a new one.",
+                   "The key may have been stolen; the server needs a new one.",
                    ssh_key_label(&t->key), t->fingerprint, file);
     else if (trust_is_too_short(t, &t->key))
         buf_printf(&t->refusal,
                    "Bad server host key: Invalid key length\n" FAILED
-                   "Its RSA key has %u bits, and RequiredRSASize is %u: give the server an Ed25519 "
-                   "key, or lower that setting.",
+                   "The server's RSA key has %u bits, but RequiredRSASize is %u. Give the server "
+                   "an Ed25519 key, or lower RequiredRSASize.",
                    ssh_key_bits(&t->key), t->opt.host->required_rsa_size);
     return t->refusal.n == 0;
 }
@@ -221,7 +225,8 @@ static bool fits_address(struct trust *t, enum trust_name name)
                ssh_key_label(&t->key), t->names[TRUST_EXACT], t->names[name], other->at.file,
                other->at.line);
     say_how_to_check(t);
-    buf_printf(&t->refusal, "If it does, remove the old key: ssh-keygen -f '%s' -R '%s'",
+    buf_printf(&t->refusal,
+               "If the fingerprint matches, remove the old key: ssh-keygen -f '%s' -R '%s'",
                other->at.file, t->names[name]);
     return false;
 }
@@ -246,12 +251,12 @@ static bool is_pinned(struct trust *t)
     if (strcmp(t->pin.fingerprint, t->fingerprint) == 0)
         return true;
     buf_printf(&t->refusal,
-               FAILED "ssh: host key mismatch: %s shows the %s key %s, but --ssh-hostkey, or "
-                      "?hostkey= in the URL, is %s.\n",
+               FAILED "ssh: host key mismatch: %s presented the %s key %s, but --ssh-hostkey (or "
+                      "?hostkey= in the URL) is %s.\n",
                t->names[TRUST_EXACT], ssh_key_label(&t->key), t->fingerprint, t->pin.fingerprint);
     buf_clear(&t->hints);
     say_how_to_check(t);
-    buf_append_str(&t->refusal, "If it does, give that key instead.");
+    buf_append_str(&t->refusal, "If the fingerprint matches, specify that key instead.");
     return false;
 }
 
@@ -277,14 +282,16 @@ static const struct known_host *find_authority(struct trust *t)
         h = known_hosts_find(&t->known[i], KNOWN_HOST_AUTHORITY, &t->ca);
     if (!h)
         buf_printf(&t->hints,
-                   "It has a certificate of the CA %s, which no @cert-authority line names for "
-                   "it.\n",
+                   "The host's certificate is signed by the CA %s, but no @cert-authority line "
+                   "trusts that CA for this host.\n",
                    ssh_key_fingerprint(&t->ca, fingerprint));
     else if (t->is_weakly_signed)
         buf_append_str(&t->hints, "Certificate invalid: it is signed with SHA-1, or by an RSA key "
                                   "of less than 2048 bits. Sign it again.\n");
     else if (!is_signed_as_allowed(t))
-        buf_append_str(&t->hints, "Certificate invalid: CASignatureAlgorithms rules it out.\n");
+        buf_append_str(
+            &t->hints,
+            "Certificate invalid: its signature algorithm is not in CASignatureAlgorithms.\n");
     else if (ssh_cert_judge(&t->cert, SSH_CERT_HOST, principal, clock->wall_ns(clock) / 1000000000u,
                             &err) != RC_OK)
         buf_printf(&t->hints, "Certificate invalid: %s.\n", err.text);
@@ -326,13 +333,13 @@ static bool is_confirmed(struct trust *t)
     for (int i = 0; i < ANSWER_TRIES; i++) {
         if (!user_ask(&t->user, i == 0 ? question : "Please type 'yes', 'no' or the fingerprint: ",
                       false, answer))
-            return refuse_unknown(t, "nobody can be asked");
+            return refuse_unknown(t, "moat cannot prompt for confirmation");
         if (strcasecmp(answer, "yes") == 0 || strcmp(answer, t->fingerprint) == 0)
             return true;
         if (strcasecmp(answer, "no") == 0 || !*answer)
             break;
     }
-    return refuse_unknown(t, "you have not accepted this one");
+    return refuse_unknown(t, "you did not accept the key");
 }
 
 static bool judge_unknown(struct trust *t)
@@ -351,7 +358,7 @@ static bool judge_unknown(struct trust *t)
         return t->may_update && remember(t);
     }
     if (strict == SSHCONF_ACCEPT_NEW && t->dns == SSHFP_MISMATCH && t->dns_validated)
-        return refuse_unknown(t, "its signed SSHFP records name other keys");
+        return refuse_unknown(t, "the host's signed SSHFP records list different keys");
     user_tell(&t->user, true, "%s", hints(t));
     return remember(t);
 }
@@ -429,9 +436,10 @@ static void on_sshfp(void *arg, const struct dns_answer *answer)
     if (answer->why && strcmp(answer->why, DNS_NO_SUCH_HOST) != 0)
         buf_printf(&t->hints, "DNS lookup error on %s: %s.\n", answer->servers, answer->why);
     if (matches && !answer->validated)
-        buf_append_str(&t->hints, "That proves nothing without DNSSEC: it takes a signed zone, a "
-                                  "validating resolver, and `options trust-ad` in "
-                                  "/etc/resolv.conf.\n");
+        buf_append_str(
+            &t->hints,
+            "The DNS result is not trusted without DNSSEC, which requires a signed zone, a "
+            "validating resolver, and `options trust-ad` in /etc/resolv.conf.\n");
     if (matches)
         user_tell(&t->user, false, "matching host key fingerprint found in DNS (%s)",
                   answer->validated ? "secure" : "insecure");

@@ -127,10 +127,9 @@ static void start_command(struct trust *t, const char *reason)
     if (words->n == 0 || t->broken.rc != RC_OK)
         return;
     if (words->at[0][0] != '/' || stat(words->at[0], &st) != 0) {
-        user_tell(
-            &t->user, strcmp(reason, "HOSTNAME") == 0,
-            "Warning: KnownHostsCommand is skipped: %s is not the absolute path of a program.",
-            words->at[0]);
+        user_tell(&t->user, strcmp(reason, "HOSTNAME") == 0,
+                  "Warning: ignoring KnownHostsCommand: %s is not the absolute path of a program.",
+                  words->at[0]);
         return;
     }
     const char **argv = arena_zalloc(&t->arena, (words->n + 1) * sizeof(*argv));
@@ -166,8 +165,9 @@ void trust_advise_on_utf16(const struct trust *t, const char *only, struct buf *
             continue;
         AUTO(mem_free_at) char *command = sshconf_utf16_command(file);
         buf_printf(out,
-                   "%s has text in UTF-16, which also hides a line that is appended to it. Convert "
-                   "the file:\n%s\n",
+                   "%s contains UTF-16 text, so a line appended to it is not recognized. Convert "
+                   "the file:\n"
+                   "%s\n",
                    file, command);
         last = file;
     }
@@ -201,8 +201,8 @@ static void hint_at_idle_lines(struct trust *t)
         const struct known_host *h = &mistaken->at[i];
         if (!h->flaw && !known_host_has_patterns(h))
             buf_printf(&t->hints,
-                       "%s:%u says %s, which never matches: %s is written without brackets and "
-                       "port. Write %s there.\n",
+                       "%s:%u lists %s, which never matches: %s must be written without brackets "
+                       "and port. Change it to %s.\n",
                        h->at.file, h->at.line, t->names[TRUST_MISTAKE],
                        t->opt.host->host_key_alias ? "a HostKeyAlias" : "a host on port 22",
                        t->names[TRUST_EXACT]);
@@ -300,7 +300,7 @@ static void finish_known(struct trust *t)
             known_hosts_find(&t->known[i], KNOWN_HOST_BAD_REVOCATION, NULL);
         if (h && i != TRUST_MISTAKE)
             err_set(&t->broken, RC_MALFORMED,
-                    "%s:%u revokes a key of %s, but %s. Fix that line, or remove it.", h->at.file,
+                    "%s:%u revokes a key of %s, but %s. Fix or remove that line.", h->at.file,
                     h->at.line, t->names[i], h->flaw);
     }
     trust_decide(t);

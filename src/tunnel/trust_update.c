@@ -105,7 +105,8 @@ static void write_down(const struct trust *t)
         if (is_retired(t, &known->at[i]))
             rc = known_hosts_remove(known->at[i].at.file, name, &known->at[i].key, &err);
     if (rc != RC_OK)
-        user_tell(&t->user, true, "The keys of %s are not updated: %s.", name, err.text);
+        user_tell(&t->user, true, "The known host keys of %s were not updated: %s.", name,
+                  err.text);
 }
 
 static void on_proofs(void *arg, enum rc rc, struct slice body)
@@ -123,10 +124,10 @@ static void on_proofs(void *arg, enum rc rc, struct slice body)
     if (rc == RC_OK)
         write_down(t);
     else if (rc != RC_CLOSED) /* old servers prove by SHA-1, which is worth no warning */
-        user_tell(
-            &t->user, rc != RC_UNSUPPORTED,
-            "The keys of %s are not updated: it has not proved that the new ones are its own.",
-            t->names[TRUST_EXACT]);
+        user_tell(&t->user, rc != RC_UNSUPPORTED,
+                  "The known host keys of %s were not updated: the server did not prove that it "
+                  "owns the new keys.",
+                  t->names[TRUST_EXACT]);
 }
 
 void trust_update(struct trust *t, struct ssh_session *s, struct slice keys)

@@ -86,7 +86,7 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     if (!tries_again(u, rc))
         return;
     if (u->failures == 1)
-        tunnel_say(t, SSHCONF_LOG_INFO, "Trying %s again.", u->host->alias);
+        tunnel_say(t, SSHCONF_LOG_INFO, "Reconnecting to %s.", u->host->alias);
     try_later(u, rc);
 }
 
@@ -182,7 +182,8 @@ static void start(struct tunnel *t)
     /* A mere command, or another's ProxyCommand, is no service that anybody would ask about. */
     t->is_service = t->opt.control || t->opt.reconnect || !list_empty(&t->forwards);
     if (t->is_service && status_listen(t, &err) != RC_OK) {
-        tunnel_say(t, SSHCONF_LOG_ERROR, "%s: no socket for `moat tunnel status` (--control): %s",
+        tunnel_say(t, SSHCONF_LOG_ERROR,
+                   "%s: cannot create the control socket for `moat tunnel status` (--control): %s",
                    t->opt.control ? "Error" : "Warning", err.text);
         if (t->opt.control)
             tunnel_end(t, TUNNEL_FAILED);

@@ -39,7 +39,7 @@ static enum rc read_place(char *host, struct ssh_place *out, struct err *err)
     const char *port = "";
     char *bracket = *host == '[' ? strchr(host, ']') : NULL;
     if (*cut(host, strchr(host, '/')))
-        return err_set(err, RC_INVALID, "it cannot have a path");
+        return err_set(err, RC_INVALID, "the URL must not have a path");
     if (bracket && (bracket[1] == ':' || !bracket[1])) {
         port = cut(host++, bracket);
         port += *port == ':';
@@ -48,7 +48,7 @@ static enum rc read_place(char *host, struct ssh_place *out, struct err *err)
     }
     unsigned long number = strtoul(port, NULL, 10);
     if (*port && (port[strspn(port, "0123456789")] || number == 0 || number > UINT16_MAX))
-        return err_set(err, RC_INVALID, "invalid port: it is a number from 1 to 65535");
+        return err_set(err, RC_INVALID, "invalid port: expected a number from 1 to 65535");
     if (!*host)
         return err_set(err, RC_INVALID, "empty hostname");
     if (*host == '-' || strpbrk(host, "[] ") ||
@@ -95,9 +95,11 @@ static enum rc check_parts(const struct tunnel_url_parts *parts, struct err *err
     if (*parts->scheme && strcmp(parts->scheme, "ssh") != 0)
         return err_set(err, RC_INVALID, "invalid scheme: %s", parts->scheme);
     if (*parts->password)
-        return err_set(err, RC_INVALID, "it cannot have a password: moat logs in with keys");
+        return err_set(
+            err, RC_INVALID,
+            "the URL must not have a password: moat supports only public key authentication");
     if (*parts->query && !slice_has_prefix(slice_str(parts->query), PARAMETER))
-        return err_set(err, RC_INVALID, "hostkey is its only parameter");
+        return err_set(err, RC_INVALID, "the only supported URL parameter is hostkey");
     return RC_OK;
 }
 
@@ -108,7 +110,7 @@ enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena,
     struct tunnel_url_parts parts;
     if (tunnel_url_split(url->url ? url->url : "", arena, &parts, &why) != RC_OK ||
         check_parts(&parts, &why) != RC_OK)
-        return err_set(err, RC_INVALID, "--ssh-url: %s; write [USER@]HOST[:PORT][?hostkey=KEY]",
+        return err_set(err, RC_INVALID, "--ssh-url: %s; expected [USER@]HOST[:PORT][?hostkey=KEY]",
                        why.text);
     bool apart = is_given(url->hostkey);
     const char *key = apart ? url->hostkey : parts.query + (*parts.query ? PARAMETER.n : 0);
@@ -182,7 +184,7 @@ static enum rc read_seed(const char *text, struct tunnel_seed *out, struct err *
     if (*parts.scheme && !out->tls && strcmp(parts.scheme, "http") != 0)
         return err_set(err, RC_INVALID, "invalid scheme: %s", parts.scheme);
     if (*parts.user || *parts.query)
-        return err_set(err, RC_INVALID, "it cannot have a user or a query");
+        return err_set(err, RC_INVALID, "the URL must not have a user name or a query");
     out->place = parts.place;
     out->place.port = parts.place.port ? parts.place.port : SEED_PORT;
     return RC_OK;
@@ -195,8 +197,8 @@ enum rc tunnel_seed_parse(const char *text, struct tunnel_seed *out, struct err 
     if (read_seed(text, &seed, &why) != RC_OK)
         return err_set(
             err, RC_INVALID,
-            "--seeds %s: %s (write http://HOST[:PORT], https://HOST[:PORT] or unix://PATH)", text,
-            why.text);
+            "--seeds %s: %s (expected http://HOST[:PORT], https://HOST[:PORT] or unix://PATH)",
+            text, why.text);
     *out = seed;
     return RC_OK;
 }

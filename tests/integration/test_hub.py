@@ -81,7 +81,8 @@ def virtual(scratch):
     ann = lab.serve("ann", "LocalHost:8001:localhost:80 -R 8002:localhost:82").logs("moat hub connect tun/")
     same(lab.through("bob", "localhost:8001"), before)
     same(lab.through("ann", "127.0.0.1:8001"), "a!")
-    has(lab.through("ann", "localhost:8002"), "connect failed: open failed", "owner says: Connection refused")
+    has(lab.through("ann", "localhost:8002"), "connect failed: open failed",
+        "owner reported: Connection refused")
     same(ask(8001), None)
     much = "0123456789" * 300_000
     check(lab.sh("moat hub connect tun/localhost:8001", said=much) == "a" + much, "the stream has changed")
@@ -98,7 +99,7 @@ def virtual(scratch):
     same([lab.sh(f"moat hub connect {account}/8001") for account in ("tun", "bob")], ["a", "b"])
     has(lab.run("moat hub release 8001")[2], "several accounts")
     stop(hub)
-    ann.logs("the hub stops")
+    ann.logs("the hub is shutting down")
     has(Path("/var/lib/moat-hub/audit.log").read_text("utf-8"), lab.fingerprint("bob"), "3000001")
 
 
@@ -114,7 +115,7 @@ def owned(scratch):
     has(lab.through("ann", "localhost:8001"), "connect failed", "Connection refused")
     hub.kill()
     hub = lab.open()
-    has(lab.refused("bob", "127.0.0.1:8001:localhost:81"), "another key has this name")
+    has(lab.refused("bob", "127.0.0.1:8001:localhost:81"), "another key owns this endpoint")
     has(lab.sh("moat hub release tun/localhost:8001 -f /etc/ssh/sshd_config"), lab.fingerprint("ann"))
     lab.serve("bob", "8001:localhost:81", "-MN -S master tun@server")
     wait_for(Path("/home/bob/master").exists, WAIT_S, "ssh's socket")
@@ -125,7 +126,7 @@ def owned(scratch):
     ann.logs("no longer authorized: it was removed")
     lab.shows("sessions 1, logging in 0, endpoints 0")
     stop(hub)
-    lab.open().logs("endpoints remembered: 0")
+    lab.open().logs("endpoints restored: 0")
 
 
 @test("a key takes its name over from a silent session, not from a live one; a pool shares it")
@@ -133,7 +134,8 @@ def takeover(scratch):
     lab = Site(scratch)
     lab.open(policy="pool: ['tun/localhost:8080']")
     old = lab.serve("ann", "8001:localhost:80")
-    has(lab.refused("ann", "8001:localhost:81"), "held by a live session", "pool: ['tun/localhost:8001']")
+    has(lab.refused("ann", "8001:localhost:81"), "in use by an active session",
+        "pool: ['tun/localhost:8001']")
     old.process.send_signal(signal.SIGSTOP)
     lab.serve("ann", "8001:localhost:81")
     same(lab.through("ann", "localhost:8001"), "b!")
@@ -163,7 +165,7 @@ def ports(scratch):
     lab.shows("owner away")
     same(ask(2222), b"")
     stop(hub)
-    lab.open("GatewayPorts no").logs("endpoints remembered: 1")
+    lab.open("GatewayPorts no").logs("endpoints restored: 1")
     same(ask(2222), b"")
     picked = set()
     for _ in range(2):
@@ -221,7 +223,7 @@ def sessions(scratch):
     same(lab.run("ssh tun@server touch ran", "bob"), (0, "Port forwarding only\n", "Keep\n\nout.\n"))
     status, out, _ = lab.run("ssh tun@server touch ran", "ann")
     same((status, out.count("\n"), os.listdir("/home/tun")), (1, 1, [".ssh"]))
-    has(out, "nothing runs")
+    has(out, "does not run shells")
     has(lab.run("ssh -tt tun@server", "ann")[2], "PTY allocation request failed")
     has(lab.run("ssh -s tun@server sftp", "ann")[2], "subsystem request failed")
     for account in ("tun", "nosuch"):
@@ -245,7 +247,7 @@ def reloads(scratch):
     lab.write(POLICY, "grants: [{endpoint: 'tun/localhost:8001', to: 'account:tun'}]")
     same(lab.reaches(90), b"a")
     lab.config(["Nonsense yes"])
-    hub.logs("the old configuration stays in force: /etc/ssh/sshd_config:3")
+    hub.logs("the previous configuration stays in effect: /etc/ssh/sshd_config:3")
     same(ask(90), b"a")
     lab.config(["Port 2022"])
     hub.logs("Server listening on 0.0.0.0 port 2022.")
@@ -255,7 +257,7 @@ def reloads(scratch):
     same(ask(90), b"a")
     soon = time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + 1))
     lab.admit(ann='permitlisten="8002"', bob=f'expiry-time="{soon}"')
-    ann.logs("localhost:8001 is forwarded no more", 'permitlisten="localhost:8001"')
+    ann.logs("stopped forwarding localhost:8001", 'permitlisten="localhost:8001"')
     bob.logs("no longer authorized")
     lab.shows("sessions 1,")
 
@@ -300,7 +302,8 @@ def limits(scratch):
     ann.logs("resource shortage: open failed", "limit of 1 channels")
     has(lab.through("ann", "localhost:80"), "limit of 2 sessions")
     ann.process.send_signal(signal.SIGSTOP)
-    wait_for(lambda: "nothing runs" in lab.run("ssh tun@server", "ann")[1], WAIT_S, "the dead session's place")
+    wait_for(lambda: "does not run shells" in lab.run("ssh tun@server", "ann")[1], WAIT_S,
+             "the dead session's place")
     same(lab.through("bob", "localhost:80"), "a!")
 
 
@@ -316,7 +319,8 @@ def stored(scratch):
     same([ask(8001), ask(("::1", 8001)), ask(("::1", 50123))], [b"", None, b""])
     stop(hub)
     has(NAMES.read_text("ascii"), *(line for line in SAMPLE.splitlines() if "8002" not in line))
-    for old, new, sentence in (("names 1", "names 2", "a later version"), ("\tpicked", "", "line 4 is damaged")):
+    for old, new, sentence in (("names 1", "names 2", "a newer version"),
+                               ("\tpicked", "", "line 4 is corrupt")):
         lab.write(str(NAMES), SAMPLE.replace(old, new))
         status, _, err = lab.run("moat hub")
         same(status, 255)
@@ -342,7 +346,7 @@ def started(scratch):
     second = lab.start(f"moat hub -d -f {config} -p 23", "tun").logs("Server listening")
     lab.authorize("bob", lab.keys["bob"])
     has(lab.run("ssh -p 23 bob@server", "bob")[2], "Permission denied")
-    second.logs("Invalid user bob", "its own account only")
+    second.logs("Invalid user bob", "only its own account")
     same(lab.sh(f"moat hub connect 8001 -f {config}", "tun"), "b")
     for line, wanted, text in ((f"-4 -f {config}", 255, "Cannot bind any address."),
                                ("-t -f /dev/null", 1, "no hostkeys available"),
@@ -356,7 +360,7 @@ def started(scratch):
     os.kill(int(pid.read_text("ascii")), signal.SIGTERM)
     wait_for(lambda: not pid.exists(), WAIT_S, "the end")
     has(Path("/home/tun/log").read_text("utf-8"), "Received signal 15; terminating.")
-    has(lab.run(f"moat hub status -f {config}", "tun")[2], "no hub answers")
+    has(lab.run(f"moat hub status -f {config}", "tun")[2], "cannot connect to a hub")
 
 
 @test("with --strict-openssh a port is real, anybody's to reach, and free when its session ends")

@@ -58,9 +58,9 @@ def running_policy(scratch):
 
 NO_METHOD = [
     (["Ciphers aes128-ctr,aes256-ctr", "MACs umac-128@openssh.com"], "needs a MAC"),
-    (["KexAlgorithms diffie-hellman-group14-sha256"], "leaves none"),
+    (["KexAlgorithms diffie-hellman-group14-sha256"], "selects no supported algorithm"),
     (["HostKeyAlgorithms rsa-sha2-512"], "add ssh-ed25519"),
-    (["HostKeyAlgorithms ssh-ed25519-cert-v01@openssh.com"], "fits no HostKey"),
+    (["HostKeyAlgorithms ssh-ed25519-cert-v01@openssh.com"], "matches no loaded HostKey"),
     (["PubkeyAuthentication no"], "public keys only"),
     (["AuthenticationMethods publickey,publickey"], "cannot be satisfied"),
     (["PubkeyAcceptedAlgorithms rsa-sha2-512", "RequiredRSASize 16384"], "only RSA keys"),
@@ -186,10 +186,10 @@ def one_decision(scratch):
 
 @test("a refused login has its reason in the log at the default level, also if no line is to blame")
 def logged_reasons(scratch):
-    rows = [("-i .ssh/other", "is not among the authorized keys"),
+    rows = [("-i .ssh/other", "is not an authorized key"),
             ("-o PubkeyAuthentication=no", "offered no public key"),
             ("-i only.pub", "did not sign"),
-            ("-i .ssh/other -o CertificateFile=.ssh/other-cert.pub", "is not among the authorized keys")]
+            ("-i .ssh/other -o CertificateFile=.ssh/other-cert.pub", "is not an authorized key")]
     lab = Lab(scratch, *(f"u{i}" for i in range(len(rows))))
     key = lab.key("root", "key")
     lab.key("root", "other")
@@ -236,7 +236,7 @@ def protocol_reasons(scratch):
     hub = lab.hub("PerSourcePenalties no")
     script = lab.write("odd.py", ODD_CLIENT)
     for how, reason in [("password", 'another method: "password"'), ("signature", "signature is incorrect"),
-                        ("damaged", "the key is damaged"), ("ssh-dss", 'not supported: "ssh-dss"'),
+                        ("damaged", "the key is malformed"), ("ssh-dss", 'not supported: "ssh-dss"'),
                         ("ecdsa-sha2-nistp256", "does not match the signature algorithm")]:
         same(lab.sh(f"python3 {script} {how}"), "refused\n", how)
         hub.logs(reason)
@@ -275,7 +275,7 @@ def check_advice(scratch):
     for name, options in (("guest", 'permitlisten="2222"'), ("plain", ""), ("confined", CONFINED)):
         tenant(lab, name, options)
     out = lab.sh(f"moat hub check -f {lab.config([])}")
-    has(out, "authorized_keys:1: note: permitlisten invites", "localhost:2222: root-plain.")
+    has(out, "authorized_keys:1: note: permitlisten also lets", "localhost:2222: root-plain.")
     check("root-confined" not in out, out)
     for lines, warns in [(["AuthorizedKeysFile .ssh/keys /etc/keys"], True),
                          (["AuthorizedKeysFile /etc/%%u"], True),

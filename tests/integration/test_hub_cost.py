@@ -110,10 +110,10 @@ def forged(scratch):
     hub = lab.hub("LogLevel VERBOSE")
     has(lab.run(f"{CLIENT} requests 1 eve", "eve")[2], "Authentication failed")
     hub.logs("is not among the authorized keys of eve")
-    check("signature is not" not in hub.log(), hub.log())
+    check("signature does not match" not in hub.log(), hub.log())
     lab.replace(trust)
     has(lab.run(f"{CLIENT} requests 1 eve", "eve")[2], "Authentication failed")
-    hub.logs("its signature is not that of the CA that it names")
+    hub.logs("the certificate's signature does not match its CA key")
 
 
 @test("while a key's 160 names get no answer, names are resolved for other accounts and other keys")
@@ -178,7 +178,7 @@ def endpoints(scratch):
     check(NAMES.stat().st_size < 200_000, "the file of names has", NAMES.stat().st_size, "bytes")
     hub.process.terminate()
     hub.ends()
-    hub = lab.hub(options=options).logs("endpoints remembered: 300")
+    hub = lab.hub(options=options).logs("endpoints restored: 300")
     same(NAMES.read_text("ascii").count("ssh-ed25519-cert"), 1)
     connect(10299).close()  # only the certificate can have had it published
     os.rename(lab.write("next", "limits: [{memory: 32K}]"), "/home/root/policy")
@@ -236,8 +236,8 @@ def long_line(scratch):
     lab.hub(options="--policy " + lab.write("policy", "limits: [{memory: 3M}]"))
     sessions = [lab.start("ssh -v -N hub", "eve").logs("Authenticated") for _ in range(4)]
     lab.replace(f"{MAY} {lab.keys['eve']} {'x' * 1_000_000}\n")
-    sessions[-1].logs("KiB for the key's lines")
-    has(lab.run("ssh -N hub", "eve")[2], "KiB for the key's lines")
+    sessions[-1].logs("KiB of memory for the key's authorized_keys lines")
+    has(lab.run("ssh -N hub", "eve")[2], "KiB of memory for the key's authorized_keys lines")
     check(sessions[0].alive(), sessions[0].log())
 
 
@@ -253,5 +253,5 @@ def compaction(scratch):
             lab.start(f"{CLIENT} churn 1000 eve {10000 + 1000 * rounds}", "eve").logs("answered")
             rounds += 1
     hub.kill()
-    lab.hub().logs(f"endpoints remembered: {100 * rounds}.")
+    lab.hub().logs(f"endpoints restored: {100 * rounds}.")
     same(NAMES.read_text("ascii").count("ssh-ed25519-cert"), 1)

@@ -82,7 +82,7 @@ def wrappers(scratch):
     lab.config([])
     check("hosts.deny" not in lab.sh("moat hub check"), "a rule for another daemon is reported")
     lab.write("/etc/hosts.deny", "sshd: 192.0.2.\n", mode="a")
-    warning = "/etc/hosts.deny:3: warning: this rule keeps clients from sshd"
+    warning = "/etc/hosts.deny:3: warning: this rule blocks clients for sshd"
     has(lab.sh("moat hub check"), warning)
     has(lab.hub().log(), warning)
 
@@ -96,8 +96,8 @@ def utf16(scratch):
     second, third = lab.key("ann", "second"), lab.key("ann", "third")
     with open("/home/tun/.ssh/authorized_keys", "ab") as f:
         f.write(f"{second}\r\n".encode("utf-16") + f'\npermitopen="localhost:80" {third}\n'.encode())
-    skipped = "/home/tun/.ssh/authorized_keys:2: error: this line is skipped: it has zero bytes"
-    hub.logs("authorized_keys:2:", "as UTF-16 has")
+    skipped = "/home/tun/.ssh/authorized_keys:2: error: this line is skipped: it contains NUL bytes"
+    hub.logs("authorized_keys:2:", "may be UTF-16")
     same([gets_in(lab, f"-o IdentitiesOnly=yes -i .ssh/{name}") for name in ("second", "third")],
          [False, True])
     same((tunnel.alive(), ask(81)), (True, b"hello"))
@@ -112,7 +112,7 @@ def utf16_config(scratch):
         f.write("DenyUsers ann\r\n".encode("utf-16"))
     status, _, said = lab.run("moat hub -t")
     same(status, 255)
-    has(said, "/etc/ssh/sshd_config has zero bytes, as UTF-16 has, in line 3")
+    has(said, "/etc/ssh/sshd_config has NUL bytes in line 3 and may be UTF-16")
 
 
 @test("each file of RevokedKeys counts, and one that is missing keeps everybody out")
@@ -138,7 +138,7 @@ def vendors(scratch):
         hub.process.send_signal(signal.SIGTERM)
         hub.ends()
     lab.config(["UsePAMCheckLocks yes"])
-    has(lab.run("moat hub -t")[2], "sshd_config:3: UsePAMCheckLocks yes cannot be honoured")
+    has(lab.run("moat hub -t")[2], "sshd_config:3: UsePAMCheckLocks yes is not supported")
 
 
 @test("the log explains MaxAuthTries 0, and warns of ~ in AuthorizedKeysFile and of a missing zone")
@@ -148,5 +148,5 @@ def explanations(scratch):
                   "Match Address 127.0.0.2", "MaxAuthTries 0")
     same([gets_in(lab), gets_in(lab, "-b 127.0.0.2")], [True, False])
     hub.logs("sshd_config:3: warning: AuthorizedKeysFile means /home/root/keys for all accounts",
-             "sshd_config:4: warning: a link-local address without its zone matches nobody",
+             "sshd_config:4: warning: a link-local address without a zone never matches",
              "sshd_config:7: User tun from 127.0.0.2 not allowed because of MaxAuthTries 0")

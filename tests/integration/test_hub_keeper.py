@@ -265,7 +265,7 @@ def tampered(scratch):
         same((status, err.split(": ")[0]), (1, f"{path}:{number}"))
     status, out, err = audit("verify", a, b, c[:99])
     same(status, 0)
-    has(out + err, "2 intact lines", ":3: the last line is torn")
+    has(out + err, "2 intact lines", ":3: ignoring the incomplete last line")
     has(audit("show", a.replace("tun", r"\u001b key=\""))[1], r'account="\\x1b key=\"" key=')
 
 

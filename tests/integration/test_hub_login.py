@@ -63,9 +63,9 @@ def key_options(scratch):
         ("KEY\nrestrict", IN, "line 1 has the same key"),
         ('permitopen="5900"', OUT, "bad key options: invalid permission port"),
         ("no-such", OUT, "unknown key option"),
-        ("no-pty, no-user-rc", OUT, "no space between the options"),
+        ("no-pty, no-user-rc", OUT, "no spaces between the options"),
         ('command="a \\" b,c",environment="A=b",tunnel="1"', IN, ""),
-        ("cert-authority", OUT, "cannot log in itself"),
+        ("cert-authority", OUT, "cannot itself be used to log in"),
     ]
     lab = Lab(scratch, *(f"u{i}" for i in range(len(rows))))
     key = lab.key("root")
@@ -150,7 +150,7 @@ def certificates(scratch):
         ("cert-authority,restrict", "-n ME", STUCK, ""),
         ("cert-authority,port-forwarding", "-n ME -O clear", STUCK, ""),
         ('cert-authority,command="a"', "-n ME -O force-command=b", OUT, "forced command options do not match"),
-        ("no-pty", "-n ME", OUT, "lacks the option cert-authority"),
+        ("no-pty", "-n ME", OUT, "lacks the cert-authority option"),
         (trusted, "-n ME -O source-address=127.0.0.0/8 -O extension:x@y", IN, ""),
         (trusted, "-n ME -O source-address=192.0.2.1", OUT, "not from a permitted source address"),
         (trusted, "-n ME -O critical:x@y", OUT, "Certificate critical option"),
@@ -287,19 +287,19 @@ def starts(scratch):
     same([hub.log().count(word) for word in ("UsePAM", "X11Forwarding", "Subsystem", "PrintMotd")], [1, 1, 1, 0])
     for lines, stops, said in [
             ("NoSuch yes", True, ":3: Bad configuration option: NoSuch"),
-            ("PasswordAuthentication yes", True, ":3: PasswordAuthentication yes cannot be honoured"),
+            ("PasswordAuthentication yes", True, ":3: PasswordAuthentication yes is not supported"),
             ("Match User a\nChrootDirectory /a", True, ":4: ChrootDirectory"),
             ("AuthenticationMethods publickey,password", True, ":3: AuthenticationMethods"),
             ("Match User a\nPort 2", True, ":4: Directive 'Port' is not allowed within a Match"),
             ("Match User a b", True, ":3: Unsupported Match attribute b"),
-            ("PermitOpen 10.0.0.0/22", True, "takes no networks"),
+            ("PermitOpen 10.0.0.0/22", True, "networks are not supported"),
             ("PermitOpen none a:1", True, "must appear alone"),
             ("PermitStreamLocalListen /a/../*", True, "invalid permission path"),
-            ("Ciphers 3des-cbc", True, "leaves none of the hub's"),
+            ("Ciphers 3des-cbc", True, "selects no supported algorithm"),
             ("Include sshd_config", True, "Too many recursive"),
             ("\n".join(PARANOID), False, "AllowTcpForwarding remote has no effect: DisableForwarding yes"),
-            ("MaxSessions 1\nMaxSessions 2", False, "the first value counts"),
-            ("DenyUsers a,b", False, "matches nobody"),
+            ("MaxSessions 1\nMaxSessions 2", False, "only the first value is used"),
+            ("DenyUsers a,b", False, "never matches"),
             ("GatewayPorts yes", False, "the whole network")]:
         status, out, err = lab.run(f"moat hub -t -f {lab.config([lines])}")
         same(status != 0, stops, lines + err)
@@ -328,7 +328,7 @@ def doctor_lines(scratch):
              for f in findings(lab, "-- ssh -nNT -R 2222:localhost:22 -l tyler proxy.example.com")}
     expected = {"sshd_config:7": "DisableForwarding yes", "sshd_config:8": "PermitListen 2222 has no effect",
                 "authorized_keys:1": '"localhost:5900"', "config:3": "-l tyler", "config:4": "IdentityFile",
-                "known_hosts:3": "|write proxy.example.com", "known_hosts:1": "byte-order mark"}
+                "known_hosts:3": "|use just proxy.example.com", "known_hosts:1": "byte-order mark"}
     same(sorted(found), sorted(expected))
     for where, cause in expected.items():
         has(found[where], cause)

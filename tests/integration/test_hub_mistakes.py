@@ -26,7 +26,7 @@ def serving(scratch, *lines):
 LOCKOUTS = [
     (["RevokedKeys /nonexistent"], "cannot read /nonexistent"),
     (["RevokedKeys /etc/ssh"], "RevokedKeys"),
-    (["RevokedKeys /etc/passwd"], "/etc/passwd is damaged"),
+    (["RevokedKeys /etc/passwd"], "/etc/passwd is corrupt"),
     (["AuthorizedKeysFile none", "TrustedUserCAKeys /nonexistent"], "cannot read /nonexistent"),
     (["PermitRootLogin no", "AllowUsers root bob"], "PermitRootLogin is no"),
     (["AllowUsers bob@127.0.0.1 eve"], "bob, but there is no such account"),
@@ -133,7 +133,7 @@ def utf16_keys(scratch):
     path.write_bytes(f"{first}\r\n".encode("utf-16") + f"{second}\n".encode())
     lab.config([f'AuthorizedKeysFile "{path.name}"'])
     said = lab.run("moat hub check")[1]
-    has(said, "keys:2: error: this line is skipped: it begins with a zero byte", "0 keys")
+    has(said, "keys:2: error: this line is skipped: the line begins with a NUL byte", "0 keys")
     pasted(lab, said)
     same((path.read_text("ascii"), path.stat().st_uid), (f"{first}\n{second}\n", lab.uids["tun"]))
     has(lab.sh("moat hub check"), "2 keys")
@@ -145,9 +145,11 @@ def utf16_hosts(scratch):
     path = Path("/home/root/hosts")
     options = f"-o GlobalKnownHostsFile=none -o UserKnownHostsFile={path}"
     line, other = (f"{name} {lab.host_key}\r\n" for name in ("hub", "other"))
-    for text, cause in ((line.encode("utf-16"), ":1 is skipped: it is UTF-16"),
-                        (b"\xfe\xff" + line.encode("utf-16-be"), ":1 is skipped: it is UTF-16"),
-                        (other.encode("utf-16") + line.encode(), ":2 is skipped: it begins with a zero")):
+    for text, cause in ((line.encode("utf-16"), ":1 is skipped: the line is encoded as UTF-16"),
+                        (b"\xfe\xff" + line.encode("utf-16-be"),
+                         ":1 is skipped: the line is encoded as UTF-16"),
+                        (other.encode("utf-16") + line.encode(),
+                         ":2 is skipped: the line begins with a NUL")):
         path.write_bytes(text)
         heard, said = asks(lab, options, "moat tunnel")
         same([heard, asks(lab, options)[0]], ["", ""])

@@ -260,19 +260,20 @@ def offline(scratch):
     has(lab.sh(hub("check -o PermitOpen=none -o PermitListen=2222")), 'keys/etcd:1: warning: permitopen=',
         'keys/tun:1: warning: permitlisten="8001" has no effect', 'warning: "grants: tun/localhost:8002')
     has(lab.sh("moat hub check -f /etc/moat/hub/sshd_config -o GatewayPorts=no"),
-        "keys/etcd:1: note: while no real service listens")
+        "keys/etcd:1: note: when no real service listens")
     key = lab.key("root")
     lab.write("/etc/moat/hub/keys/tun", f'permitopen="5900" {key}\npermitlisten="8001" {key} <b>&é\n', mode="a")
     lab.write("/etc/moat/hub/policy.yaml", "pool: [tnu/8001]\n", mode="a")
     status, out, _ = lab.run(hub("check"))
     same(status, 1)
-    has(out, "keys/tun:4: error: ", "whichever comes first", "no key is authorized for the endpoint's account")
+    has(out, "keys/tun:4: error: ", "the first key to listen",
+        "no key is authorized for the endpoint's account")
     has("".join(ElementTree.fromstring(lab.sh(hub("graph --svg"))).itertext()), "<b>&é")
     lab.sh("ssh-keygen -q -s /etc/ssh/ssh_host_ed25519_key -I ann -n etcd .ssh/id_ed25519.pub")
     lab.write("/etc/moat/hub/keys/etcd", f'cert-authority,permitopen="db:1" {lab.host_key}\n', mode="a")
     has(lab.sh(hub("explain .ssh/id_ed25519-cert.pub db:1")), "allowed /etc/moat/hub/keys/etcd:3")
     ca = lab.sh("ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub").split()[1]
     lab.write("/etc/moat/hub/policy.yaml", f"limits: [{{to: 'key:{ca}', sessions: 1}}]\n")
-    has(lab.run(hub("check"))[1], "does not limit this CA's certificates")
+    has(lab.run(hub("check"))[1], "does not apply to certificates signed by this CA")
     lab.write("/etc/moat/hub/policy.yaml", "grant: []\n")
     has(lab.run(hub("check") + " || echo failed >&2")[2], "policy.yaml:1:1: ", "failed")

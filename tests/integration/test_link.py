@@ -62,7 +62,7 @@ def _(scratch):
     fails(lab, "moat ctl --ssh-url=server empty", 2, "root@server: Permission denied (publickey).")
     sshd.logs("user root")
     fails(lab, f"{CTL} --ssh-id=~/.ssh/other empty", 2, "Permission denied", "/home/ann/.ssh/other")
-    fails(lab, f"{CTL} empty", 2, "no auth options available: There is no key", user="etcd")
+    fails(lab, f"{CTL} empty", 2, "no auth options available: No key was found", user="etcd")
     fails(lab, f"{CTL} --ssh-id=lost empty", 2, "no auth options available: not usable: lost")
     lab.sh("cd .ssh; mv id_ed25519 id_mine; mv id_ed25519.pub id_mine.pub", "ann")
     lab.write("/etc/ssh/ssh_known_hosts", "")
@@ -73,10 +73,10 @@ def _(scratch):
             (f"?hostkey={other}", 2, "is not trusted"),
             (":23", 2, "ssh: connect to host etcdserver port 23: Connection refused"),
             (":65536", 128, "invalid port"),
-            ("?hostkye=x", 128, "hostkey is its only parameter"),
+            ("?hostkye=x", 128, "the only supported URL parameter is hostkey"),
             (" --ssh-hostkey='AAAA!AAA'", 128, "byte 4"),
-            (f" --ssh-hostkey={key} --ssh-command=ssh", 128, "would not check"),
-            (" --ssh-url=", 128, "no host"),
+            (f" --ssh-hostkey={key} --ssh-command=ssh", 128, "cannot verify a host key"),
+            (" --ssh-url=", 128, "without an SSH host"),
             (" --ssh-url=http://server", 128, "invalid scheme: http"),
             (" --seeds=ftp://server", 128, "invalid scheme: ftp")):
         fails(lab, f"{CTL}{rest} empty", status, text)

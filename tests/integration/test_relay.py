@@ -54,15 +54,15 @@ def _(scratch):
     same(ask(("::1", 81), b"x"), b">x")
     for line, status, text in (
             ("-c 1 -- moat relay -l 81", 1, "cannot listen on localhost:81"),
-            ("-c 1 -- moat relay -c 2", 1, "both relays have --connect"),
-            ("-l 82 -- echo no", 1, "the other end says: no"),
+            ("-c 1 -- moat relay -c 2", 1, "both relays were started with --connect"),
+            ("-l 82 -- echo no", 1, "output from the remote side: no"),
             ("-l 82 -- missing", 1, "cannot run missing"),
-            ("-l 82", 1, "there is no other moat relay"),
+            ("-l 82", 1, "is not connected to another moat relay"),
             ("localhost 82", 1, "Connection refused"),
             ("-l /" + "x" * 120 + " -c 1", 1, "path of 1 to 107 bytes"),
             ("-l 82 cat", 2, "a command stands behind --"),
             ("-l 82 --each", 2, "--each needs"),
-            ("a:b", 2, "is no place"),
+            ("a:b", 2, "is not a valid address"),
             ("", 2, "is needed")):
         found = lab.run("moat relay " + line)
         has(found[2], text)

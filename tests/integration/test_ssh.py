@@ -127,7 +127,8 @@ def told(scratch):
         ([*user, "a b"], '"a b" is no account'),
         ([*user, ""], "a certificate for nobody is of no use: add --principal"),
         ([*user, "root", "--source-address", "10.0.0.1/8"], "such as 10.0.0.0/8"),
-        (["ssh", "user", "ann", "--principal", "root", "--key", key], key + ": it is a private key"),
+        (["ssh", "user", "ann", "--principal", "root", "--key", key],
+         key + ": the file contains a private key"),
         (["ssh", "revoke", "eve"], "no certificate for SSH was issued for eve"),
         (["revoke", "ann"], "ann has certificates for SSH alone: `moat pki ssh revoke ann`"),
     ):

@@ -55,7 +55,7 @@ def alias_with_colon(scratch):
         lab.agrees(name, "hostname", "port", "user")
     lab.sshd("Port 23")
     lab.arrives("db:5432")
-    lab.refuses("-W localhost:80 tun@server:23", "write ssh://server:23 or -p 23")
+    lab.refuses("-W localhost:80 tun@server:23", "use ssh://server:23 or -p 23")
     lab.start("moat tunnel -v -N -l tun hub --also db:5432,server:23", "ann").logs(
         "Authenticated to db:5432 ([server]:22)", "Authenticated to server ([server]:23)")
 
@@ -174,12 +174,12 @@ def route_and_lifetime(scratch):
     lab = Desk(scratch)
     server = lab.sshd()
     for words in ("-M", "-S /tmp/s", "-O exit", "-o ControlMaster=yes"):
-        lab.refuses(f"-fN {words} tun@server", "moat does not share connections")
+        lab.refuses(f"-fN {words} tun@server", "moat does not support connection sharing")
     lab.configure("ControlMaster auto", "ControlPath ~/.ssh/%C", "ControlPersist 10m", "LogLevel ERROR")
     same(lab.arrives("-J tun@hub server").count("ControlPersist have no effect"), 1)
     same(lab.arrives("-S none -J tun@hub server"), "")
     for setting, said in (("ChannelTimeout=*=5m", "idle connections stay open"), ("Tunnel=yes", "device"),
-                          ("BindAddress=127.0.0.2 -J tun@hub", "set it for the jump host")):
+                          ("BindAddress=127.0.0.2 -J tun@hub", "set the option for the jump host")):
         has(lab.arrives(f"-o{setting} server".replace("*", "'*'")), said)
     lab.sh("ip address add 10.0.0.7/32 dev lo && ip address del 127.0.0.1/8 dev lo && "
            "ip address add 127.0.0.1/8 dev lo label lo:1")

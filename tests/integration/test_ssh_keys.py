@@ -36,9 +36,9 @@ def formats(scratch):
     for content in (text("/home/ann/key"), text("/home/ann/.ssh/ed")):
         save(lab, "\ufeff" + content.strip().replace("\n", " \r\n  "))
         lab.works("-i key", **asking)
-    for content, words in (("PuTTY-User-Key-File-3: ssh-ed25519\r\n", "puttygen"), ("", "it is empty"),
-                           (text("/home/ann/.ssh/ed")[:200], "damaged"),
-                           (text("/home/ann/.ssh/ed.pub"), "it is a public key")):
+    for content, words in (("PuTTY-User-Key-File-3: ssh-ed25519\r\n", "puttygen"), ("", "the file is empty"),
+                           (text("/home/ann/.ssh/ed")[:200], "corrupt"),
+                           (text("/home/ann/.ssh/ed.pub"), "the file is a public key")):
         save(lab, content)
         lab.fails("-i key", 'Load key "key"', words, NO_KEY)
     Path("/home/ann/key").write_text(text("/home/ann/.ssh/ed"), "utf-16")
@@ -82,7 +82,7 @@ def passphrases(scratch):
                                           ("-o BatchMode=yes", "sesame", 0, "ssh-add")):
         lab.fails(options, DENIED, words, **lab.answering(answer))
         same(text("/home/ann/asked").count(question), times)
-    lab.fails("", "nobody can be asked")
+    lab.fails("", "cannot prompt for it")
     check("sesame" not in lab.at_terminal((question, "barley"), (question, "sesame")))
 
 
@@ -121,7 +121,7 @@ def certificates(scratch):
     lab.authorize("tun", lab.key("ann", "ca"), "cert-authority")
     lab.key("ann", "key")
     lab.sh("ssh-keygen -s .ssh/ca -I ann -n tun -V -2d:-1d .ssh/key.pub", "ann")
-    lab.fails("-i .ssh/key", "ED25519-CERT", "it has ended")
+    lab.fails("-i .ssh/key", "ED25519-CERT", "the certificate has expired")
     lab.sh("ssh-keygen -s .ssh/ca -I ann -n tun .ssh/key.pub", "ann")
     lab.works("-i .ssh/key")
     lab.works("-i .ssh/key-cert.pub")
@@ -131,4 +131,4 @@ def certificates(scratch):
     lab.sh("mv .ssh/key-cert.pub cert", "ann")
     lab.works("-i .ssh/key -o CertificateFile=cert")
     lab.works("-o IdentitiesOnly=yes -o CertificateFile=cert", **AGENT)
-    lab.fails("-o CertificateFile=cert", "its private key is neither")
+    lab.fails("-o CertificateFile=cert", "the matching private key is neither")

@@ -65,11 +65,11 @@ def old_keys(scratch):
         lab.knows(f"server {key}")
         lab.fails(ACCEPT, FAILED, f"{KNOWN}:1")
     lab.knows(f"[server]:2222 {DSA}", f"server {lab.host_key}")
-    lab.fails(STRICT + " -p 2222", "is not a new host")
+    lab.fails(STRICT + " -p 2222", "is already a known host")
     lab.knows(f"server {DSA}")
     with open(KNOWN, "ab") as known:  # ssh does not read this line, so it does not make the key known
         known.write(f"server {lab.host_key}\n".encode("utf-16"))
-    lab.fails(ACCEPT, "is not a new host")
+    lab.fails(ACCEPT, "is already a known host")
 
 
 @test("a key that could not be saved in known_hosts is still required after a reconnect")
@@ -106,7 +106,7 @@ def revocations(scratch):
         lab.knows(f"server {rsa}", f"@revoked * {key}")
         lab.both_fail(STRICT + " -o HostKeyAlgorithms=rsa-sha2-256", "revoke")
     lab.knows(f"server {lab.host_key}", f"@revoked * {lab.host_key[:40]}")
-    lab.fails(STRICT, f"{KNOWN}:2 revokes a key of server, but its key is damaged")
+    lab.fails(STRICT, f"{KNOWN}:2 revokes a key of server, but the key is malformed")
     lab.knows(f"server {lab.host_key}", f"@revoked hub {lab.host_key[:40]}", f"@revoked * {DSA}")
     lab.works(STRICT)
     lists = [lab.write(name, key + "\n", "ann") for name, key in (("a", lab.other), ("b", lab.host_key))]
@@ -121,8 +121,8 @@ def bad_lines(scratch):
     good = f"server {lab.host_key}\n".encode()
     lab.knows()
     Path(KNOWN).write_bytes(b"this is not a key\n" + good + f"hub {lab.other}\r\n".encode("utf-16"))
-    lab.works(STRICT, f"{KNOWN}:1 is skipped", f"{KNOWN}:3 is skipped: it is UTF-16")
-    lab.fails(ACCEPT, f"{KNOWN}:3 has another key", host="hub")
+    lab.works(STRICT, f"{KNOWN}:1 is skipped", f"{KNOWN}:3 is skipped: the line is encoded as UTF-16")
+    lab.fails(ACCEPT, f"{KNOWN}:3 lists a different key", host="hub")
     lab.works(ACCEPT, "Permanently added", host="etcdserver")
     lab.works(STRICT, host="etcdserver", program="ssh")
     Path(KNOWN).write_bytes(good + f"@revoked * {lab.host_key}\r\n".encode("utf-16"))

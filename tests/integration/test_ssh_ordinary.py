@@ -93,7 +93,7 @@ def constrained(scratch):
     wait_for(Path("/home/ann/agent").exists, WAIT_S, "the agent")
     lab.sh("mv .ssh/id_ed25519 key && rm .ssh/id_ed25519.pub && ssh-add -h tun@server key", "ann", **AGENT)
     lab.works(**AGENT)
-    check("There is no key" not in lab.fails("-p 23", "ssh-add -h", host="hub", **AGENT))
+    check("No key was found" not in lab.fails("-p 23", "ssh-add -h", host="hub", **AGENT))
     lab.sh("ssh-add -D && ssh-add -h server -h hub key", "ann", **AGENT)
     lab.works("-J tun@server -p 23", host="hub", **AGENT)
     lab.sh("ssh-add -D && ssh-add -h server -h 'server>hub' key", "ann", **AGENT)
@@ -146,9 +146,9 @@ def advice(scratch):
                             ("-p 24", "accepted: ", "requires a second one"),
                             ("-p 25", "does not accept a key", "only password"),
                             ("-p 26 -i .ssh/certified -i .ssh/id_ed25519", "MaxAuthTries", "IdentitiesOnly"),
-                            ("-l root", "knows the key", "PermitRootLogin")):
+                            ("-l root", "recognized the key", "PermitRootLogin")):
         said = lab.fails(options, *parts)
         check("authorized_keys" not in said, said)
-    lab.fails("-i .ssh/certified", "Get a certificate that is valid now")
+    lab.fails("-i .ssh/certified", "Get a certificate that is currently valid")
     lab.fails("-i .ssh/certified -o CertificateFile=untrusted", "TrustedUserCAKeys")
-    lab.fails("-l ann", "Check that the account is ann", "authorized_keys")
+    lab.fails("-l ann", "Check that ann is the correct account", "authorized_keys")

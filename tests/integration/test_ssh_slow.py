@@ -136,8 +136,9 @@ def busy_holder(scratch):
     holder = lab.start(f"ssh {forward} -o ClearAllForwardings=no -W localhost:20 {lab.slow_address()}", "ann")
     wait_for(lambda: source.visits > 0 and "is served by" in hub.log(), WAIT_S, "the download")
     rival = lab.start(f"ssh -N {forward} localhost", "ann")
-    wait_for(lambda: not rival.alive() or "takes over" in hub.log(), WAIT_S, "an answer to the rival")
-    check("takes over" not in hub.log() and holder.alive(), hub.log())
+    wait_for(lambda: not rival.alive() or "replaces this session" in hub.log(), WAIT_S,
+             "an answer to the rival")
+    check("replaces this session" not in hub.log() and holder.alive(), hub.log())
     has(rival.log(), "forwarding failed")
 
 

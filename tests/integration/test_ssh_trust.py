@@ -129,7 +129,7 @@ def refusals(scratch):
     lab.knows(f"[server]:22 {lab.host_key}", f"server {lab.host_key[:50]}")
     said = lab.both_fail(STRICT, FAILED,
                          "No ED25519 host key is known for server and you have requested strict checking.")
-    has(said, f"{KNOWN}:1 says [server]:22, which never matches", f"{KNOWN}:2 is skipped")
+    has(said, f"{KNOWN}:1 lists [server]:22, which never matches", f"{KNOWN}:2 is skipped")
     lab.knows(said.splitlines()[-1])
     same(lab.works(STRICT), "")
 
@@ -152,7 +152,7 @@ def new_hosts(scratch):
     lab.sshd("Port 2222")
     key = " ".join(lab.host_key.split()[:2])
     lab.both_fail("", FAILED)
-    lab.fails("-o BatchMode=yes", "nobody can be asked", **lab.answering("yes"))
+    lab.fails("-o BatchMode=yes", "cannot prompt for confirmation", **lab.answering("yes"))
     for answer in ("no", lab.fingerprint(lab.other)):
         lab.fails("", FAILED, **lab.answering(answer))
     check(not os.path.exists(KNOWN))
@@ -194,8 +194,8 @@ def types(scratch):
         same(lab.sh(pinned(pin), "ann"), "hello")
     lab.knows(f"server {lab.host_key}", f"@revoked * {ecdsa}")
     logins = server.log().count("Accepted")
-    for pin, words in ((lab.other, "host key mismatch"), (ecdsa, "revoked"), ("SHA256:abc", "43 letters"),
-                       ("AAAAC3N!aC1l", "illegal base64 data at input byte 7"), ("AAAAC3Nz", "damaged")):
+    for pin, words in ((lab.other, "host key mismatch"), (ecdsa, "revoked"), ("SHA256:abc", "43 characters"),
+                       ("AAAAC3N!aC1l", "illegal base64 data at input byte 7"), ("AAAAC3Nz", "malformed")):
         has(lab.run(pinned(pin), "ann")[2], words)
     same(server.log().count("Accepted"), logins)
 
@@ -281,7 +281,7 @@ def rotation(scratch):
     lines = [f"[server]:23 {key}" for key in (lab.host_key, new[0])]
     lab.knows(*lines)
     lab.start(f"python3 {lab.write('boaster.py', BOASTER)} {HOST_KEY} {lab.other.split()[1]}").logs("listening")
-    lab.start("moat tunnel -N -R 81:localhost:80 -p 23 tun@server", "ann").logs("has not proved")
+    lab.start("moat tunnel -N -R 81:localhost:80 -p 23 tun@server", "ann").logs("did not prove")
     same(text(KNOWN).splitlines(), lines)
 
 

@@ -149,7 +149,7 @@ def mistakes(scratch):
             "UseColour yes\nIgnoreUnknown UseColour": "line 1: Bad configuration option: usecolour",
             "Include config": "include itself", "ProxyJump j": "jumphost loop",
             "Match colour red": "attribute",
-            "IdentityFile my key": "extra arguments", "IdentityFile %": "no token",
+            "IdentityFile my key": "extra arguments", "IdentityFile %": "not a supported token",
             "BatchMode 2": "yes or no",
     }.items():
         lab.write(".ssh/config", text, "ann")
@@ -162,10 +162,10 @@ def mistakes(scratch):
             "-L 1:2 server": "Bad local forwarding specification '1:2'",
             "-R '~/s:localhost:1' server": "absolute path", "-W x server": "Bad stdio forwarding",
             "-F gone server": "Can't open user config file gone",
-            "-c 3des-cbc server": "leaves none",
+            "-c 3des-cbc server": "selects no supported algorithm",
             "'a;b'": "hostname contains invalid", "-l 'a`b' server": "username contains invalid",
             "--permit-remote-open 80 server": "HOST:PORT", "--wiat 1 server": "--wiat",
-            "\u2013N server": "long dash",
+            "\u2013N server": "typographic dash",
     }.items():
         fails(lab, "-F none " + words, said)
 
@@ -203,7 +203,7 @@ def forwards(scratch):
     same(lab.run("moat tunnel status --check", "ann")[0], 1)
     client.process.terminate()
     same((client.ends(), os.path.exists("/home/ann/a")), (0, False))
-    has(lab.run("moat tunnel status", "ann")[2], "no tunnel of this user runs")
+    has(lab.run("moat tunnel status", "ann")[2], "this user has no running tunnel")
 
 
 @test("moat tunnel binds no wider than asked, and fails where ssh fails")
@@ -350,7 +350,7 @@ def several(scratch):
     same(lab.reaches(81), b"80 ")
     crash(second)
     same(ask(81), b"")
-    client.logs("is refused, since server is away")
+    client.logs("because the tunnel to server is down")
     lab.sshd()
     wait_for(lambda: client.log().count("at 22\n") == 2, WAIT_S, "the command's second run")
     same({ask(port) for port in ports}, {b"80 ", None}, "it has its old port")

@@ -9,17 +9,19 @@ from pathlib import Path
 CHECKOUT = Path(__file__).resolve().parents[3]
 
 KNOWN = {
-    "algorithms": r"leaves none that moat has|no matching host key type",
+    "algorithms": r"selects no supported algorithm|no matching host key type",
     "defaults": None,
-    "unsupported": r"does not share connections|ProxyUseFdpass is not supported",
-    "early-errors": r"jumphost loop|is not set|is no token|must specify a subsystem|for a jump host",
+    "unsupported": r"does not support connection sharing|ProxyUseFdpass is not supported",
+    "early-errors": r"jumphost loop|is not set|is not a supported token"
+                    r"|must specify a subsystem|for a jump host",
     "ssh-bugs": None,
-    "tilde": r"does not know what ~ means",
+    "tilde": r"does not expand ~",
     "lenient": None,
     "key-order": None,
     "stricter-trust": r"which moat cannot use|revokes|signed with SHA-1|Port forwarding is disabled"
-                      r"|(for the IP address|HAS CHANGED)[\s\S]*(It has a certificate|Certificate invalid)",
-    "openssh-10": r"not permitted by HostkeyAlgorithms|Certificate invalid: it is not for"
+                      r"|(for the IP address|HAS CHANGED)[\s\S]*"
+                      r"(host's certificate is signed|Certificate invalid)",
+    "openssh-10": r"not permitted by HostkeyAlgorithms|Certificate invalid: the certificate does not list"
                   r"|UserKnownHostsFile is none",
 }
 

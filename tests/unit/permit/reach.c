@@ -27,7 +27,7 @@ struct row {
     const char *key;     /* the asker's options */
     const char *asks;    /* NULL: what is held, or PORT */
     const char *account; /* the asker's; NULL: tun */
-    const char *held;    /* NULL: there is no endpoint */
+    const char *held;    /* NULL: there is not an endpoint */
     const char *owner;   /* its options */
     const char *config[2];
     const char *policy;
@@ -505,25 +505,26 @@ static void each_limit_comes_from_the_first_rule_that_has_it(void **state)
 static void a_slip_in_the_policy_is_told_with_its_place(void **state)
 {
     static const char *const rows[][2] = {
-        {"\ngrant: []", "p:2:1: \"grant\" is unknown here: write one of \"grants:\""},
-        {"pool: []\npool: []", "p:2:1: \"pool\" stands here twice"},
-        {"- a", "p:1:1: a mapping belongs here"},
+        {"\ngrant: []", "p:2:1: unknown key \"grant\"; expected one of \"grants:\""},
+        {"pool: []\npool: []", "p:2:1: duplicate key \"pool\""},
+        {"- a", "p:1:1: expected a mapping"},
         {"grants: [{endpoint: a/1}]", "p:1:10: \"to\" is missing"},
         {"grants: [{endpoint: a/1, to: }]", "\"to\" is missing"},
-        {GRANT("a/1", "tyler"), "p:1:32: \"tyler\" is nobody: write 'account:NAME'"},
-        {GRANT("a/1", "account:"), "is nobody"},
-        {GRANT("a/db:1", "any"), "no account for a place beyond"},
-        {GRANT("ACCOUNT/1", "any"), "for ACCOUNT, write"},
-        {"pool: [a/0]", "p:1:8: \"a/0\" is no endpoint"},
-        {"pool: [a/65536]", "is no endpoint"},
-        {"pool: ['a/unix:/a/../b']", "is no endpoint"},
+        {GRANT("a/1", "tyler"),
+         "p:1:32: \"tyler\" is not an account or a key; expected 'account:NAME'"},
+        {GRANT("a/1", "account:"), "is not an account or a key"},
+        {GRANT("a/db:1", "any"), "omit the account to grant access"},
+        {GRANT("ACCOUNT/1", "any"), "replace ACCOUNT with"},
+        {"pool: [a/0]", "p:1:8: \"a/0\" is not an endpoint"},
+        {"pool: [a/65536]", "is not an endpoint"},
+        {"pool: ['a/unix:/a/../b']", "is not an endpoint"},
         {"pool: [\"a/1\\0\"]", "p:1:8: "},
-        {"pool: &a [*a]", "one text belongs here"},
-        {"pool: [*/1]", "this is not YAML"},
+        {"pool: &a [*a]", "expected a single string"},
+        {"pool: [*/1]", "invalid YAML"},
         {"pool: [[[[[[[[[", "nested too deeply"},
-        {"pool:\n---\npool:", "p:2:1: a second document"},
-        {"limits: {channels: -1}", "p:1:20: \"-1\" is no limit"},
-        {"limits: {bandwidth: 1Mbit}", "is no bandwidth"},
+        {"pool:\n---\npool:", "p:2:1: the policy must be a single YAML document"},
+        {"limits: {channels: -1}", "p:1:20: \"-1\" is not a valid limit"},
+        {"limits: {bandwidth: 1Mbit}", "is not a valid bandwidth"},
         {"limits: {to: [], channels: 1}", "\"to\" is empty"},
     };
     (void)state;

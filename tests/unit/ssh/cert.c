@@ -61,14 +61,18 @@ static void one_is_good_for_whom_it_names(void **state)
     } cases[] = {
         {vector_user, SSH_CERT_USER, "deploy", IN_2026, NULL},
         {vector_user, SSH_CERT_USER, "root", IN_2026, NULL},
-        {vector_user, SSH_CERT_USER, "roo", IN_2026, "it is not for roo"},
-        {vector_user, SSH_CERT_HOST, "root", IN_2026, "it is a certificate of a user"},
-        {vector_user, SSH_CERT_USER, "root", 1577836799, "it is not good yet"},
-        {vector_user, SSH_CERT_USER, "root", 1893456000, "it has ended"},
+        {vector_user, SSH_CERT_USER, "roo", IN_2026,
+         "the certificate does not list roo as a principal"},
+        {vector_user, SSH_CERT_HOST, "root", IN_2026,
+         "wrong certificate type: this is a user certificate"},
+        {vector_user, SSH_CERT_USER, "root", 1577836799, "the certificate is not yet valid"},
+        {vector_user, SSH_CERT_USER, "root", 1893456000, "the certificate has expired"},
         {vector_host, SSH_CERT_HOST, "db1.example", IN_2026, NULL},
         {vector_host, SSH_CERT_HOST, "a.b.example.org", IN_2026, NULL},
-        {vector_host, SSH_CERT_HOST, "example.org", IN_2026, "it is not for example.org"},
-        {vector_host, SSH_CERT_USER, "db1.example", IN_2026, "it is a certificate of a host"},
+        {vector_host, SSH_CERT_HOST, "example.org", IN_2026,
+         "the certificate does not list example.org as a principal"},
+        {vector_host, SSH_CERT_USER, "db1.example", IN_2026,
+         "wrong certificate type: this is a host certificate"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -56,12 +56,12 @@ static void each_kind_comes_back_as_it_was(void **state)
 static void what_is_no_key_says_what_it_is(void **state)
 {
     static const char *const texts[][2] = {
-        {"", "there is no public key of OpenSSH in it"},
-        {"ssh-ed25519 AAAAB3NzaC1yc2E=\n", "there is no public key of OpenSSH in it"},
-        {"-----BEGIN OPENSSH PRIVATE KEY-----\nAAAA\n", "it is a private key"},
-        {"ssh-dss AAAAB3NzaC1kc3M=\n", "keys of type ssh-dss are not taken"},
-        {"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5\n", "the key is damaged"},
-        {vector_user, "it is a certificate, and no key"}};
+        {"", "no OpenSSH public key found"},
+        {"ssh-ed25519 AAAAB3NzaC1yc2E=\n", "no OpenSSH public key found"},
+        {"-----BEGIN OPENSSH PRIVATE KEY-----\nAAAA\n", "the file contains a private key"},
+        {"ssh-dss AAAAB3NzaC1kc3M=\n", "keys of type ssh-dss are not supported"},
+        {"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5\n", "the key is malformed"},
+        {vector_user, "expected a public key, but found a certificate"}};
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
         struct buf blob = {0};

@@ -120,7 +120,7 @@ static void the_host_cannot_change_its_key_within_a_session(void **state)
     assert_true(lab_login(&lab));
     lab.server.keys[0] = identity(STRANGER);
     ssh_session_rekey_after(lab.server.session, 0, 1);
-    assert_ends(&lab.client, RC_PROTOCOL, "has changed");
+    assert_ends(&lab.client, RC_PROTOCOL, "host key changed");
 }
 
 static void the_user_cannot_change_its_name(void **state)
@@ -180,7 +180,7 @@ static void nothing_but_a_login_comes_before_the_login(void **state)
             lab_start(&lab, false);
             LAB_UNTIL(&lab, hostile->session->phase == phase);
             FORGE(hostile, i < 2 ? "btuuu" : "b", types[i / 2], "session", 0u, 1000u, 1000u);
-            assert_ends(hostile->other, RC_PROTOCOL, "has no place here");
+            assert_ends(hostile->other, RC_PROTOCOL, "is unexpected");
             assert_false(hostile->other->ready);
         }
 }
@@ -234,7 +234,7 @@ static void no_packet_can_be_slipped_into_the_first_exchange(void **state)
         FORGE(e, "bt", types[i / 4], "");
         buf_append(&e->session->sealed, first.p + at, first.n - at);
         buf_fini(&first);
-        assert_ends(e->other, RC_PROTOCOL, "has no place here");
+        assert_ends(e->other, RC_PROTOCOL, "is unexpected");
     }
 }
 
@@ -321,7 +321,7 @@ static void answers_that_nobody_reads_do_not_pile_up(void **state)
             FORGE(&lab.client, "bt", 192, "ping");
             FORGE(&lab.client, "btuuu", MSG_CHANNEL_OPEN, "x11", i, 1u, 1u);
         }
-        assert_ends(&lab.server, RC_LIMIT, "left unread");
+        assert_ends(&lab.server, RC_LIMIT, "the peer is not reading");
     }
 }
 
@@ -333,7 +333,7 @@ static void requests_do_not_pile_up(void **state)
     assert_true(lab_login(&lab));
     for (unsigned i = 0; i < SSH_REQUESTS_BYTES_MAX / 32; i++)
         FORGE(&lab.client, "btbtu", MSG_GLOBAL_REQUEST, "tcpip-forward", true, "localhost", 1u);
-    assert_ends(&lab.server, RC_LIMIT, "too many requests");
+    assert_ends(&lab.server, RC_LIMIT, "too many pending requests");
     assert_int_equal(lab.server.requests, 1);
 }
 
