@@ -24,11 +24,11 @@ struct bastion_options {   /* their texts are borrowed for bastion_open */
 
 /* clang-format off */
 #define BASTION_FLAGS                                                                              \
-    {"ssh-command", FLAG_STRING, NULL, "use this program (such as ssh), not the built-in client"},\
-    {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},    \
-    {"ssh-id", FLAG_STRING, NULL, "private key file (default: the SSH agent and ~/.ssh)"},    \
+    {"ssh-command", FLAG_STRING, NULL, "use this program (such as ssh), not the built-in client"}, \
+    {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},   \
+    {"ssh-id", FLAG_STRING, NULL, "private key file (default: the SSH agent and ~/.ssh)"},         \
     {"ssh-try-loopback-names", FLAG_BOOL, "true",                                                  \
-     "if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1"},                           \
+     "if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1"},                             \
     {"ssh-url", FLAG_STRING, NULL, "connect through SSH host [user@]host[:port][?hostkey=KEY]"}
 /* clang-format on */
 
