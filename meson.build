@@ -64,16 +64,43 @@ endif
 
 src = include_directories('src')
 
-# Bottom up: a folder may use only those before it (tools/layers.txt has the full rule).
-foreach folder : ['base', 'env', 'wire', 'crypto', 'doctor', 'conf', 'authz', 'kv', 'v2', 'store', 'bbolt', 'state', 'wal', 'quorum',
-                  'member', 'io', 'pki', 'ssh', 'sshconf', 'permit', 'authority', 'snapshot', 'tls', 'peer', 'http',
-                  'rpc', 'api', 'cli', 'tunnel', 'keeper', 'hub', 'client', 'proxy', 'discovery', 'sim', 'grpcproxy', 'cfssl', 'etcdca', 'ctl', 'ctl2', 'app', 'cmd']
-  subdir('src' / folder)
-endforeach
+# The library behind each third-party header that tools/layers.txt names. The rest are libc's.
+library_of_header = {
+  'crypt.h': crypt, 'jansson.h': jansson, 'lmdb.h': lmdb, 'nghttp2': nghttp2, 'openssl': openssl,
+  'pthread.h': threads, 'raft.h': raft, 'resolv.h': resolv, 'uv.h': uv, 'yaml.h': yaml, 'zlib.h': zlib,
+}
+math = cc.find_library('m') # linked only where a function of it is called
 
+# Each folder in tools/layers.txt is a static library; folders['db/wal'] is the dependency on one.
+folders = {}
+every_folder = []
+foreach line : fs.read('tools/layers.txt').split('\n')
+  columns = line.split(':')
+  if line.startswith('#') or columns.length() != 3
+    continue
+  endif
+  folder = columns[0].strip()
+  needs = [math]
+  foreach other : columns[1].split()
+    needs += folders[other]
+  endforeach
+  foreach header : columns[2].split()
+    needs += library_of_header.get(header, [])
+  endforeach
+  folder_options = {'include_directories': src, 'implicit_include_directories': false, 'dependencies': needs}
+  subdir('src' / folder) # sets lib
+  folders += {folder: declare_dependency(link_with: lib, include_directories: src, dependencies: needs)}
+  every_folder += folders[folder]
+endforeach
+all_folders = declare_dependency(dependencies: every_folder)
+subdir('src/cmd')
+
+if get_option('tests') or get_option('fuzz')
+  subdir('tests/sim/lib')
+endif
 if get_option('tests')
   subdir('tests')
-  executable('sshload', 'bench/sshload.c', dependencies: [ssh, io], build_by_default: false)
+  executable('sshload', 'bench/sshload.c', dependencies: [folders['ssh/proto'], folders['net/io']], build_by_default: false)
 endif
 if get_option('fuzz')
   subdir('tests/fuzz')

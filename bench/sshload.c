@@ -5,13 +5,13 @@
  * hold: the tunnels have the ports from FIRST on, and stay until standard input ends. drop: all
  * have that one, and each connection is reset as soon as its tunnel stands. It believes any host.
  */
-#include "base/must.h"
-#include "io/clock.h"
-#include "pki/file.h"
-#include "ssh/client.h"
-#include "ssh/private.h"
-#include "ssh/request.h"
-#include "ssh/sign.h"
+#include "core/base/must.h"
+#include "core/os/atomic_file.h"
+#include "core/os/clock.h"
+#include "ssh/proto/client.h"
+#include "ssh/proto/private.h"
+#include "ssh/proto/request.h"
+#include "ssh/proto/sign.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>

@@ -1,6 +1,6 @@
 #include "wire/etcd.h"
 
-#include "base/cc.h"
+#include "core/base/cc.h"
 #include "wire/table.h"
 
 /* A brace that opens in one macro and closes in another confuses clang-format. */

@@ -3,7 +3,7 @@
 #ifndef MOAT_WIRE_FIELD_H
 #define MOAT_WIRE_FIELD_H
 
-#include "base/wr.h"
+#include "core/base/wr.h"
 #include "wire/scan.h"
 
 #define TAG_VARINT(number) SCAN_TAG(number, SCAN_VARINT)

@@ -1,8 +1,8 @@
 #include "wire/json_decode.h"
 
-#include "base/base64.h"
-#include "base/secret.h"
-#include "base/wr.h"
+#include "core/base/base64.h"
+#include "core/base/secret.h"
+#include "core/base/wr.h"
 #include "wire/scan.h"
 #include "wire/table.h"
 

@@ -13,7 +13,7 @@
 #ifndef MOAT_WIRE_JSON_DECODE_H
 #define MOAT_WIRE_JSON_DECODE_H
 
-#include "wire/json_lex.h"
+#include "core/text/json_lex.h"
 #include "wire/message.h"
 
 #define JSON_GROWTH 6 /* "-1," in a list of enums is ten bytes, less than four times as long */

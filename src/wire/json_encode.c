@@ -1,10 +1,10 @@
 #include "wire/json_encode.h"
 
-#include "base/base64.h"
-#include "base/wr.h"
+#include "core/base/base64.h"
+#include "core/base/wr.h"
+#include "core/text/utf8.h"
 #include "wire/scan.h"
 #include "wire/table.h"
-#include "wire/utf8.h"
 
 /* ---- Values ---- */
 

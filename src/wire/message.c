@@ -1,10 +1,10 @@
 #include "wire/message.h"
 
-#include "base/must.h"
-#include "base/wr.h"
+#include "core/base/must.h"
+#include "core/base/wr.h"
+#include "core/text/utf8.h"
 #include "wire/scan.h"
 #include "wire/table.h"
-#include "wire/utf8.h"
 
 #include <stdalign.h>
 

@@ -11,10 +11,10 @@
 #ifndef MOAT_WIRE_MESSAGE_H
 #define MOAT_WIRE_MESSAGE_H
 
-#include "base/arena.h"
-#include "base/buf.h"
-#include "base/rc.h"
-#include "base/slice.h"
+#include "core/base/arena.h"
+#include "core/base/buf.h"
+#include "core/base/rc.h"
+#include "core/base/slice.h"
 
 /* Nested messages. A transaction within another is two, and etcd allows 128 of them, if each is the
  * only operation (--max-txn-ops). */

@@ -1,6 +1,6 @@
 #include "wire/raft_request.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 #include "wire/field.h"
 
 #define RAFT_REQUEST_ID 1 /* etcd's place for the id before there was a header */

@@ -52,9 +52,9 @@ enum raft_request_field {
     RAFT_REQUEST_MEMBER_ALONE = 20005,   /* all but the one that proposes: --force-new-cluster */
     RAFT_REQUEST_MEMBER_BEGIN = 20006,   /* with whom a cluster begins */
     RAFT_REQUEST_MEMBER_PROMOTE = 20007, /* a learner becomes a voter */
-    RAFT_REQUEST_V2 = 20008,             /* a write of the v2 store; not protobuf (v2/request.h) */
-    RAFT_REQUEST_LEVEL_RAISE = 20009,    /* not protobuf (state/level.h) */
-    RAFT_REQUEST_TOKEN_RENEW = 20010,    /* not protobuf (state/tokens.h) */
+    RAFT_REQUEST_V2 = 20008, /* a write of the v2 store; not protobuf (db/v2store/request.h) */
+    RAFT_REQUEST_LEVEL_RAISE = 20009, /* not protobuf (db/state/level.h) */
+    RAFT_REQUEST_TOKEN_RENEW = 20010, /* not protobuf (db/state/tokens.h) */
 };
 
 struct raft_request {

@@ -1,6 +1,6 @@
 #include "wire/scan.h"
 
-#include "base/wr.h"
+#include "core/base/wr.h"
 
 bool scan_varint_long(struct slice *in, uint64_t *v)
 {

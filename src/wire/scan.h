@@ -6,9 +6,9 @@
 #ifndef MOAT_WIRE_SCAN_H
 #define MOAT_WIRE_SCAN_H
 
-#include "base/cc.h"
-#include "base/rc.h"
-#include "base/slice.h"
+#include "core/base/cc.h"
+#include "core/base/rc.h"
+#include "core/base/slice.h"
 
 #define SCAN_GROUPS_MAX 100        /* nested groups; nobody sends any */
 #define SCAN_NUMBER_MAX 536870911u /* 2^29 - 1 */

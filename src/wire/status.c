@@ -1,7 +1,7 @@
 #include "wire/status.h"
 
-#include "base/cc.h"
-#include "base/must.h"
+#include "core/base/cc.h"
+#include "core/base/must.h"
 
 #include <stddef.h>
 

@@ -6,7 +6,7 @@
 #ifndef MOAT_WIRE_STATUS_H
 #define MOAT_WIRE_STATUS_H
 
-#include "base/slice.h"
+#include "core/base/slice.h"
 
 /* gRPC's statuscodes document. */
 enum grpc_code {

@@ -4,7 +4,7 @@
 #ifndef MOAT_WIRE_TABLE_H
 #define MOAT_WIRE_TABLE_H
 
-#include "base/slice.h"
+#include "core/base/slice.h"
 
 /* KIND(name, C type) of one value. An enum is open: any number is kept. */
 #define KIND_TABLE(KIND)                                                                           \

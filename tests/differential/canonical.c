@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/must.h"
+#include "core/base/must.h"
 #include "fields.h"
 
 /* Any response. */

@@ -6,9 +6,9 @@
 #ifndef TEST_DIFFERENTIAL_CLIENT_H
 #define TEST_DIFFERENTIAL_CLIENT_H
 
-#include "base/buf.h"
-#include "base/cc.h"
-#include "base/rc.h"
+#include "core/base/buf.h"
+#include "core/base/cc.h"
+#include "core/base/rc.h"
 
 #define CLIENT_TEXT_MAX  512 /* bytes of a grpc-message, terminating zero included */
 #define CLIENT_WAIT_S    20  /* without a byte: the server is taken for hung */

@@ -1,6 +1,6 @@
 #include "fields.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 
 #include <inttypes.h>
 

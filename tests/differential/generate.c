@@ -1,6 +1,6 @@
 /* Making programs: which steps they are of. */
 #include "generate.h"
-#include "base/must.h"
+#include "core/base/must.h"
 
 #define GUARDED_PERCENT     30 /* of programs */
 #define MAINTENANCE_PERCENT 2  /* of the steps of the others */

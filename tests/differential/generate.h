@@ -2,7 +2,7 @@
 #ifndef TEST_DIFFERENTIAL_GENERATE_H
 #define TEST_DIFFERENTIAL_GENERATE_H
 
-#include "base/rng.h"
+#include "core/base/rng.h"
 #include "program.h"
 
 #define GEN_PERMISSIONS 4

@@ -1,7 +1,7 @@
 /* Making programs in which authentication is on: who there is, who may do what, and who asks.
  *
  * Root's password is always the same, so that authentication can be turned off again. */
-#include "base/must.h"
+#include "core/base/must.h"
 #include "generate.h"
 #include "wire/table.h"
 

@@ -1,6 +1,6 @@
 /* Making requests about keys and leases. Most of what is drawn is valid, so that most requests get
  * past the first check; every limit, enum and combination is crossed now and then. */
-#include "base/must.h"
+#include "core/base/must.h"
 #include "generate.h"
 
 #define TXN_DEPTH_MAX   4

@@ -1,6 +1,6 @@
 #include "hits.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 #include "wire/status.h"
 
 #include <inttypes.h>

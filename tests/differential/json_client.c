@@ -1,6 +1,6 @@
 #include "json_client.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 #include "program.h"
 #include "wire/json_decode.h"
 #include "wire/json_encode.h"

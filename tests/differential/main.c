@@ -4,8 +4,8 @@
  * revisions are equal and every field can be compared. A block of programs shares a pair of
  * servers; workers share out the blocks. What fails is shrunk on fresh servers and printed with the
  * options that repeat it. */
-#include "base/mem.h"
-#include "base/must.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
 #include "shrink.h"
 
 #include <getopt.h>

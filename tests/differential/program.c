@@ -1,6 +1,6 @@
 #include "program.h"
 
-#include "base/wr.h"
+#include "core/base/wr.h"
 
 #define UNKNOWN_FIELD 90 /* of no message that is sent */
 

@@ -7,8 +7,8 @@
 #ifndef TEST_DIFFERENTIAL_PROGRAM_H
 #define TEST_DIFFERENTIAL_PROGRAM_H
 
-#include "base/arena.h"
-#include "base/buf.h"
+#include "core/base/arena.h"
+#include "core/base/buf.h"
 #include "wire/etcd.h"
 
 /* Go sorts stably up to this many elements: beyond, etcd's order among equals is its own. */

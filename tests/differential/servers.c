@@ -1,7 +1,7 @@
 #include "servers.h"
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
 #include "wire/etcd.h"
 
 #include <errno.h>

@@ -7,7 +7,7 @@
 
 #include "client.h"
 
-#include "base/err.h"
+#include "core/base/err.h"
 
 #include <sys/types.h>
 

@@ -1,6 +1,6 @@
 #include "shrink.h"
 
-#include "base/mem.h"
+#include "core/base/mem.h"
 
 #include <stdlib.h>
 

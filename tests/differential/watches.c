@@ -1,8 +1,8 @@
 #include "watches.h"
 
-#include "base/mem.h"
-#include "base/rng.h"
-#include "base/wr.h"
+#include "core/base/mem.h"
+#include "core/base/rng.h"
+#include "core/base/wr.h"
 #include "fields.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
  *
  * REFERENCE (docs/FLAGS.md) is conf_reference whole; in MANUAL (man/moat-server.8.scd) it is the
  * section OPTIONS. Without --write the two are compared, with it they are brought up to date. */
-#include "conf/conf.h"
+#include "etcd/conf/conf.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,7 +62,8 @@ static bool settle(int number, const char *path, const struct buf *is, const str
         write_file(path, want);
     printf("%s %d - %s\n", same || write ? "ok" : "not ok", number, path);
     if (!same && !write)
-        fprintf(stderr, "%s is behind src/conf/table.c: run `ninja -C build update-pages`\n", path);
+        fprintf(stderr, "%s is behind src/etcd/conf/table.c: run `ninja -C build update-pages`\n",
+                path);
     return same || write;
 }
 

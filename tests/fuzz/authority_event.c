@@ -1,7 +1,7 @@
-/* fuzz: authority */
+/* fuzz: pki/ca */
 /* Any bytes as a line of a CA's record: what is an event is the same when it is written again. */
-#include "authority/event.h"
-#include "base/must.h"
+#include "core/base/must.h"
+#include "pki/ca/event.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

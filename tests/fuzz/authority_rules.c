@@ -1,7 +1,7 @@
-/* fuzz: authority */
+/* fuzz: pki/ca */
 /* Any bytes as a CA's policy.yaml. */
-#include "authority/rules.h"
-#include "base/must.h"
+#include "core/base/must.h"
+#include "pki/ca/rules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

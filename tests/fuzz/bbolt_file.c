@@ -1,6 +1,6 @@
-/* fuzz: bbolt base */
+/* fuzz: db/bbolt */
 /* Arbitrary bytes as a bbolt file: refused, or every bucket and row read within its bounds. */
-#include "bbolt/reader.h"
+#include "db/bbolt/reader.h"
 
 struct walk {
     const struct bbolt *b;

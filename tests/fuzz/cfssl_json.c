@@ -1,9 +1,9 @@
-/* fuzz: cfssl pki base */
+/* fuzz: pki/cfssl */
 /* Any bytes as a file of cfssl's, with a request or with profiles: it is read, or a sentence says
  * why not. */
-#include "base/must.h"
-#include "cfssl/policy.h"
-#include "cfssl/request.h"
+#include "core/base/must.h"
+#include "pki/cfssl/policy.h"
+#include "pki/cfssl/request.h"
 
 #include <stdio.h>
 #include <sys/mman.h>

@@ -1,10 +1,10 @@
-/* fuzz: conf base yaml */
+/* fuzz: etcd/conf */
 /* Any words as a command line, and behind an empty word as the environment. Words end with a zero
  * byte. A --config-file is not followed: the fuzzer has no files. */
-#include "conf/resolve.h"
+#include "etcd/conf/resolve.h"
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
 
 #include <stdlib.h>
 

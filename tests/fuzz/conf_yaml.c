@@ -1,9 +1,9 @@
-/* fuzz: conf base yaml */
+/* fuzz: etcd/conf */
 /* Any bytes as a configuration file: read, resolved, released; never a crash, a leak or a loop. */
-#include "conf/resolve.h"
+#include "etcd/conf/resolve.h"
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
 
 #include <stdlib.h>
 

@@ -1,10 +1,10 @@
-/* fuzz: ctl */
+/* fuzz: all_folders */
 /* Any line as the words of txn and watch, then as a comparison, then as the options of a command:
  * what people type must end in a request or in a sentence. */
-#include "base/must.h"
-#include "cli/gotext.h"
-#include "ctl/inner.h"
-#include "ctl/words.h"
+#include "cmd/ctl/inner.h"
+#include "cmd/ctl/words.h"
+#include "core/base/must.h"
+#include "core/text/gotext.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

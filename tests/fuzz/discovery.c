@@ -1,12 +1,12 @@
-/* fuzz: discovery */
+/* fuzz: etcd/discovery */
 /* Any bytes as a token's URL, as a proxy's answer to CONNECT, and, line by line, as a token's size
  * and entries. What counts as complete can stand for --initial-cluster. */
-#include "base/mem.h"
-#include "base/must.h"
-#include "client/via.h"
-#include "conf/cluster.h"
-#include "discovery/link.h"
-#include "discovery/roster.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "etcd/conf/cluster.h"
+#include "etcd/discovery/link.h"
+#include "etcd/discovery/registrants.h"
+#include "net/fetch/via.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
-/* fuzz: doctor */
+/* fuzz: pki/doctor */
 /* Any bytes as a file of certificates and keys: they are taken apart and judged, in each role, and
  * every finding can be printed. */
-#include "doctor/report.h"
-#include "doctor/tls.h"
+#include "pki/doctor/report.h"
+#include "pki/doctor/tls.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

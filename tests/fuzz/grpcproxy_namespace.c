@@ -1,8 +1,8 @@
-/* fuzz: grpcproxy wire base */
+/* fuzz: all_folders */
 /* Any bytes as a request or an answer of any method, chosen by the first byte: whatever a
  * transaction becomes, all its keys are within the namespace. */
-#include "base/must.h"
-#include "grpcproxy/namespace.h"
+#include "core/base/must.h"
+#include "proxy/grpc/namespace.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,4 +1,4 @@
-/* fuzz: http env base */
+/* fuzz: net/http */
 /* HTTP/1 from any bytes: what it makes of them does not depend on how they are cut. The first byte
  * is the size of the pieces. */
 #include "http_server.h"

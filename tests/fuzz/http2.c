@@ -1,4 +1,4 @@
-/* fuzz: http env base */
+/* fuzz: net/http */
 /* HTTP/2 from any bytes, or from any frames. The first byte chooses: bit 0: behind a good preface
  * and SETTINGS; bit 1: what follows are frames as (type, flags, stream, length) and payload; bit 2:
  * the peer reads all the while. The second byte is the size of the pieces. */

@@ -1,12 +1,12 @@
-/* fuzz: http env base */
+/* fuzz: net/http */
 /* What a server may answer a client that has asked three things: any bytes, or any frames. The
  * first byte chooses: bit 0: HTTP/1; bit 1: behind good SETTINGS; bit 2: what follows are frames
  * (see http_frames.h); bit 3: an answer's head is enough for the client; bit 4: it asks again when
  * a stream is over. The second byte is the size of the pieces. */
 #include "http_frames.h"
 
-#include "base/must.h"
-#include "http/client.h"
+#include "core/base/must.h"
+#include "net/http/client.h"
 
 #define QUESTIONS 3
 

@@ -3,7 +3,7 @@
 #ifndef FUZZ_HTTP_FRAMES_H
 #define FUZZ_HTTP_FRAMES_H
 
-#include "base/wr.h"
+#include "core/base/wr.h"
 
 static void add_frames(struct buf *out, struct slice in)
 {

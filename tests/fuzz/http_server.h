@@ -3,9 +3,9 @@
 #ifndef FUZZ_HTTP_SERVER_H
 #define FUZZ_HTTP_SERVER_H
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "http/http.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "net/http/http.h"
 
 #include <stdlib.h>
 

@@ -1,12 +1,12 @@
-/* fuzz: hub */
+/* fuzz: all_folders */
 /* Any bytes as a hub's requests: a keeper that lets nobody in hands out no socket. And as an audit
  * log: what is shown of it cannot steer a terminal. */
-#include "base/fd.h"
-#include "base/must.h"
-#include "hub/audit.h"
-#include "keeper/keeper.h"
-#include "keeper/message.h"
-#include "keeper/serve.h"
+#include "core/base/fd.h"
+#include "core/base/must.h"
+#include "ssh/hub/audit.h"
+#include "ssh/privsep/message.h"
+#include "ssh/privsep/monitor.h"
+#include "ssh/privsep/monitor_process.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>

@@ -1,7 +1,7 @@
-/* fuzz: hub */
+/* fuzz: all_folders */
 /* Any bytes as a hub's file of names. Written and read again, a name keeps its owner. */
-#include "base/must.h"
-#include "hub/names.h"
+#include "core/base/must.h"
+#include "ssh/hub/names.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
-/* fuzz: wire base */
+/* fuzz: wire */
 /* Any bytes as the JSON of any message, chosen by the first byte: what is taken is a message, whose
  * JSON is taken again and means the same; pieces and the whole give one text; and what is decoded
  * stays within the growth that wire/json_decode.h promises. */
-#include "base/must.h"
+#include "core/base/must.h"
 #include "wire/json_decode.h"
 #include "wire/json_encode.h"
 #include "wire/table.h"

@@ -1,12 +1,12 @@
-/* fuzz: crypto base */
+/* fuzz: core/crypto */
 /* Any bytes as a JSON Web Token: read as they are, and as header and claims (a zero byte between
  * them) that are rightly signed, so that what lies behind the signature is reached. What is taken
  * can be said again. */
-#include "crypto/jwt.h"
+#include "core/crypto/jwt.h"
 
-#include "base/base64.h"
-#include "base/must.h"
-#include "crypto/jwt_key.h"
+#include "core/base/base64.h"
+#include "core/base/must.h"
+#include "core/crypto/jwt_key.h"
 
 #include <stdlib.h>
 

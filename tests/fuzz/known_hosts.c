@@ -1,8 +1,8 @@
-/* fuzz: tunnel sshconf ssh base */
+/* fuzz: all_folders */
 /* Any bytes as known_hosts, where each line has a key or says why not; and as a pinned key. */
-#include "sshconf/known_hosts.h"
-#include "base/must.h"
-#include "tunnel/pin.h"
+#include "ssh/config/known_hosts.h"
+#include "core/base/must.h"
+#include "ssh/client/pin.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
-# tools/fuzz --list prints a line "name lib lib..." for each target; the dependency that brings a
-# library has the library's name.
+# tools/fuzz --list prints a line "name lib lib..." for each target. A library is a folder of src/,
+# or the name of a dependency in meson.build.
 fuzz_programs = []
 foreach line : run_command('../../tools/fuzz', '--list', check: true).stdout().strip().split('\n')
   name = ''
@@ -8,7 +8,7 @@ foreach line : run_command('../../tools/fuzz', '--list', check: true).stdout().s
     if name == ''
       name = word
     else
-      needs += get_variable(word)
+      needs += word in folders ? folders[word] : get_variable(word)
     endif
   endforeach
   if name != ''

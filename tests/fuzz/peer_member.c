@@ -1,14 +1,14 @@
-/* fuzz: peer sim */
+/* fuzz: server/peer sim */
 /* A member among others that say anything at all, once they have said who they are: it never
  * crashes, and goes on by itself. Input: the first byte says whether it leads. Then come messages,
  * each behind a byte: 0 lets time pass; else bit 7 says from whom it is, and the rest how long it
  * is. */
-#include "base/must.h"
-#include "kv/map_storage.h"
-#include "peer/inlet.h"
-#include "quorum/message.h"
-#include "sim/node.h"
-#include "state/level.h"
+#include "core/base/must.h"
+#include "db/mvcc/map_storage.h"
+#include "db/raft/message.h"
+#include "db/state/level.h"
+#include "server/peer/receiver.h"
+#include "sim/lib/node.h"
 #include "wire/raft_request.h"
 
 #include <stdlib.h>

@@ -1,9 +1,9 @@
-/* fuzz: api base */
+/* fuzz: all_folders */
 /* Any bytes as a peer URL: what is taken prints, names one of four schemes, and is taken again as
  * it came out. */
-#include "api/peer_url.h"
+#include "server/v3/peer_url.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,10 +1,10 @@
-/* fuzz: peer quorum base */
+/* fuzz: server/peer */
 /* Any bytes as a hello, an answer or a message of consensus: what is read can be written, and says
  * the same again. The first byte says which it is. */
-#include "base/frames.h"
-#include "base/must.h"
-#include "peer/hello.h"
-#include "quorum/message.h"
+#include "core/base/frames.h"
+#include "core/base/must.h"
+#include "db/raft/message.h"
+#include "server/peer/hello.h"
 
 #include <stdlib.h>
 

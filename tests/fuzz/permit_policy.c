@@ -1,7 +1,7 @@
-/* fuzz: permit */
+/* fuzz: ssh/policy */
 /* Any bytes as a hub's policy. What a rule names, it must fit. */
-#include "base/must.h"
-#include "permit/match.h"
+#include "core/base/must.h"
+#include "ssh/policy/match.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,10 +1,10 @@
-/* fuzz: pki base */
+/* fuzz: core/x509 */
 /* Any bytes as a certificate, or as a request for one, whose form is PEM: what can be read says
  * something that can be written, and is then read as the same. */
-#include "base/base64.h"
-#include "base/must.h"
-#include "pki/cert.h"
-#include "pki/request.h"
+#include "core/base/base64.h"
+#include "core/base/must.h"
+#include "core/x509/cert.h"
+#include "core/x509/request.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

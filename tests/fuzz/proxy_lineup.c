@@ -1,9 +1,9 @@
-/* fuzz: proxy base */
+/* fuzz: all_folders */
 /* Any bytes as a list of members, and as a proxy's file: the peer URLs that are taken make a file
  * that is read back the same. */
-#include "proxy/lineup.h"
+#include "proxy/v2/member_urls.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

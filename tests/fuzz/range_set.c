@@ -1,11 +1,11 @@
-/* fuzz: authz base */
+/* fuzz: db/authz */
 /* Permissions against a brute-force model. The input is a list of ranges, each two keys of up to
  * two letters out of four, and the last one is what is asked for. The model looks at every key of
  * up to three letters: where one range ends, and the first key behind a single one, are among them.
  */
-#include "authz/range_set.h"
+#include "db/authz/range_set.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 
 #include <stdlib.h>
 

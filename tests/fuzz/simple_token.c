@@ -1,9 +1,9 @@
-/* fuzz: authz crypto base */
+/* fuzz: db/authz */
 /* Any bytes as a run of logins, requests, lost rights and time that passes: who is behind a token
  * is told as a plain list tells it, and no other bytes are a token. */
-#include "authz/simple_token.h"
+#include "db/authz/simple_token.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
-/* fuzz: tunnel base */
+/* fuzz: all_folders */
 /* Any bytes from a SOCKS client: at once or one by one, they come to the same end, and the host
  * that they name can be shown. */
-#include "tunnel/socks.h"
+#include "net/stream/socks.h"
 
-#include "base/must.h"
-#include "base/text.h"
+#include "core/base/must.h"
+#include "core/base/text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,11 +1,11 @@
-/* fuzz: io env base */
+/* fuzz: net/dns */
 /* Any bytes as a name server's answer: read, put in order, released; what is left can stand in a
  * URL. As SSHFP records they match only a fingerprint that is in them. */
-#include "io/srv.h"
+#include "net/dns/srv.h"
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "io/sshfp.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "net/dns/sshfp.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,10 @@
-/* fuzz: tunnel ssh base */
+/* fuzz: all_folders */
 /* Any bytes as an agent's answers: a list that is passed on is whole, and a signature is by the
  * algorithm that was asked for. */
-#include "base/must.h"
-#include "ssh/sign.h"
-#include "ssh/wire.h"
-#include "tunnel/agent.h"
+#include "core/base/must.h"
+#include "ssh/client/agent.h"
+#include "ssh/proto/sign.h"
+#include "ssh/proto/wire.h"
 #include <sys/socket.h>
 #include <unistd.h>
 

@@ -1,10 +1,10 @@
-/* fuzz: ssh pki base */
+/* fuzz: ssh/proto */
 /* Any bytes as a line of OpenSSH's, or as a certificate, which is signed here, so that no change is
  * found by its signature: what can be read comes back as it was when it is issued again. */
-#include "base/must.h"
-#include "ssh/cert.h"
-#include "ssh/sign.h"
-#include "ssh/wire.h"
+#include "core/base/must.h"
+#include "ssh/proto/cert.h"
+#include "ssh/proto/sign.h"
+#include "ssh/proto/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

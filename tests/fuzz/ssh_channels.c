@@ -1,7 +1,7 @@
-/* fuzz: ssh pki base */
+/* fuzz: ssh/proto */
 /* Any messages of the connection protocol to a bare session, between any moves of its owner's. Each
  * channel is closed once, and nothing is left. */
-#include "../unit/ssh/lab.h"
+#include "../unit/ssh/proto/lab.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

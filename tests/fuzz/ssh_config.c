@@ -1,9 +1,9 @@
-/* fuzz: sshconf base */
+/* fuzz: ssh/config */
 /* Any bytes as ssh's command line (the first line) and its configuration (the rest): they give a
  * sentence, or hosts with one way to each and names in which a shell finds nothing to run. */
-#include "base/must.h"
-#include "ssh/wire.h"
-#include "sshconf/switches.h"
+#include "core/base/must.h"
+#include "ssh/config/switches.h"
+#include "ssh/proto/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -12,7 +12,7 @@ static bool has_value(const char *name)
     return name[0] == 'v';
 }
 
-/* A record of sshconf/files.c that has this file alone, so that none of the disk's is read. */
+/* A record of ssh/config/files.c that has this file alone, so that none of the disk's is read. */
 static struct sshconf_files only(const char *path, const char *text)
 {
     struct sshconf_files files = {.replays = true};

@@ -1,8 +1,8 @@
-/* fuzz: ssh pki base */
+/* fuzz: ssh/proto */
 /* Any bytes as a file of RevokedKeys: whether it is understood does not depend on who asks. */
-#include "base/must.h"
-#include "ssh/cert.h"
-#include "ssh/krl.h"
+#include "core/base/must.h"
+#include "ssh/proto/cert.h"
+#include "ssh/proto/krl.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

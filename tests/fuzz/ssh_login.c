@@ -1,7 +1,7 @@
-/* fuzz: ssh pki base */
+/* fuzz: ssh/proto */
 /* All that a stranger can send to either end: raw bytes from the start, or messages in the first
  * exchange or behind it. A server lets nobody in for that, and a client believes no host. */
-#include "../unit/ssh/lab.h"
+#include "../unit/ssh/proto/lab.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

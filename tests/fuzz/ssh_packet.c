@@ -1,9 +1,9 @@
-/* fuzz: ssh base */
+/* fuzz: ssh/proto */
 /* Under each cipher and none, in pieces of any size: what was sealed opens as it was, and with a
  * cipher no other bytes behind it do. */
-#include "base/must.h"
-#include "ssh/algorithms.h"
-#include "ssh/packet.h"
+#include "core/base/must.h"
+#include "ssh/proto/algorithms.h"
+#include "ssh/proto/packet.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,9 +1,9 @@
-/* fuzz: ssh pki base */
+/* fuzz: ssh/proto */
 /* Any bytes as a private key's file, and as what is within OpenSSH's armor: a key that is read has
  * the public half that the file shows. */
-#include "base/base64.h"
-#include "base/must.h"
-#include "ssh/private.h"
+#include "core/base/base64.h"
+#include "core/base/must.h"
+#include "ssh/proto/private.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,13 +1,13 @@
-/* fuzz: permit */
+/* fuzz: ssh/policy */
 /* Any bytes as an sshd_config and, behind a zero, as the file /k: authorized keys, and whatever
  * else the configuration takes it for. No file of the machine's is read. */
-#include "base/must.h"
-#include "permit/login.h"
-#include "ssh/wire.h"
+#include "core/base/must.h"
+#include "ssh/policy/login.h"
+#include "ssh/proto/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* An entry as sshconf/files.c records it. */
+/* An entry as ssh/config/files.c records it. */
 static void record(struct sshconf_files *files, const char *path, struct slice text)
 {
     buf_append_u8(&files->record, 0);

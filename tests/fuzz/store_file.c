@@ -1,10 +1,10 @@
-/* fuzz: store base */
+/* fuzz: db/lmdb */
 /* Any bytes as a store's file: judged without a crash, without end, and with a sentence whenever
  * they are refused. What is not LMDB at all is never called ours. And any bytes as a row: it is
  * read back as it was sealed, with any bit changed it is refused. */
-#include "base/must.h"
-#include "store/dbfile.h"
-#include "store/row.h"
+#include "core/base/must.h"
+#include "db/lmdb/dbfile.h"
+#include "db/lmdb/row.h"
 
 #include <stddef.h>
 #include <stdlib.h>

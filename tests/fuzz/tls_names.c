@@ -1,11 +1,11 @@
-/* fuzz: tls crypto base */
+/* fuzz: net/tls openssl */
 /* Any bytes as the certificate that a peer shows, and as a list of revoked ones. A certificate is
  * for each address that it names, and for no host if it names none. */
-#include "base/ip.h"
-#include "base/must.h"
-#include "crypto/x509.h"
-#include "tls/inner.h"
-#include "tls/layer.h"
+#include "core/base/ip.h"
+#include "core/base/must.h"
+#include "core/crypto/x509.h"
+#include "net/tls/inner.h"
+#include "net/tls/layer.h"
 
 #include <openssl/err.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
-/* fuzz: client base */
+/* fuzz: etcd/client */
 /* Any bytes as an answer of the v2 API: an event, a list of members, a refusal. What is taken has a
  * zero behind each text, which those who print it rely on; what is not has a reason. */
-#include "base/must.h"
-#include "client/v2_keys.h"
-#include "client/v2_members.h"
+#include "core/base/must.h"
+#include "etcd/client/v2_keys.h"
+#include "etcd/client/v2_members.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

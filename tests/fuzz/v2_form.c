@@ -1,9 +1,9 @@
-/* fuzz: api rpc http base */
+/* fuzz: all_folders */
 /* Any bytes as a PUT to /v2/keys: a line with the content type, one with the query, and the body.
  * It is refused with a cause, or asks for nothing that contradicts itself. */
-#include "api/v2_form.h"
+#include "server/v2/form.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,10 +1,10 @@
-/* fuzz: api http base */
+/* fuzz: all_folders */
 /* Any bytes as a user and as a role of v2: what is taken can be stored and read again, also after
  * it was merged with itself. And as the name of a proxy's client, which comes through unchanged. */
-#include "api/v2_record.h"
+#include "server/v2/record.h"
 
-#include "base/must.h"
-#include "http/behalf.h"
+#include "core/base/must.h"
+#include "net/http/on_behalf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

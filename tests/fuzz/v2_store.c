@@ -1,11 +1,11 @@
-/* fuzz: v2 wire base */
+/* fuzz: db/v2store */
 /* The v2 store's two parsers. The input is a list of pieces, each behind a byte with its length.
  * First the pieces are taken as requests of the log, then as keys and values of stored rows; what
  * comes of either is listed, waited on, and saved. */
-#include "base/must.h"
-#include "base/rd.h"
-#include "v2/rows.h"
-#include "v2/wait.h"
+#include "core/base/must.h"
+#include "core/base/rd.h"
+#include "db/v2store/rows.h"
+#include "db/v2store/wait.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,14 +1,14 @@
-/* fuzz: wal sim */
+/* fuzz: db/wal sim_disk */
 /* Any bytes as the log's files: recovery answers with a code, and a log that it accepts can be
  * read, appended to and opened again. Input: the first byte says how to prepare, then up to three
  * segments' worth of content. With checks repaired the fuzzer gets past the CRCs. */
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/wr.h"
-#include "sim/disk.h"
-#include "sim/workers.h"
-#include "wal/format.h"
+#include "core/base/crc32c.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/wr.h"
+#include "db/wal/format.h"
+#include "sim/lib/disk.h"
+#include "sim/lib/workers.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
-/* fuzz: http env base */
+/* fuzz: net/http */
 /* Frames of a WebSocket from any bytes: what is made of them does not depend on how they are cut,
  * and no message is longer than its limit. The first byte is the size of the pieces. */
-#include "http/ws_frame.h"
+#include "net/http/ws_frame.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 
 #define MESSAGE_MAX 300u
 

@@ -1,8 +1,8 @@
-/* fuzz: wire base */
+/* fuzz: wire */
 /* Any bytes as any message, chosen by the first byte: what is taken survives being written and read
  * again, the readers by hand agree with the tables, and memory stays within what wire/message.h
  * promises. */
-#include "base/must.h"
+#include "core/base/must.h"
 #include "wire/kv_codec.h"
 #include "wire/raft_request.h"
 #include "wire/table.h"

@@ -1,5 +1,5 @@
 """What went wrong in etcd when members changed, by the number in its tracker. etcd#6156 is in
-test_cluster_life.py, etcd#17813 in tests/unit/peer/inlet.c."""
+test_cluster_life.py, etcd#17813 in tests/unit/server/peer/receiver.c."""
 
 from cluster import Cluster
 from harness import free_port, has, same, test, wait_for

@@ -1,6 +1,6 @@
 #include "aim.h"
 
-#include "base/cc.h"
+#include "core/base/cc.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #ifndef TEST_POWERLOSS_AIM_H
 #define TEST_POWERLOSS_AIM_H
 
-#include "base/rng.h"
+#include "core/base/rng.h"
 #include "sites.h"
 
 /* Anywhere, or near an event that is worth it. */

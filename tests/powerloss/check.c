@@ -1,8 +1,8 @@
 #include "check.h"
 
 #include "aim.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
 #include "server.h"
 #include "tracefile.h"
 

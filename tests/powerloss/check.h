@@ -2,7 +2,7 @@
 #ifndef TEST_POWERLOSS_CHECK_H
 #define TEST_POWERLOSS_CHECK_H
 
-#include "base/rng.h"
+#include "core/base/rng.h"
 #include "history.h"
 #include "sites.h"
 #include "volume.h"

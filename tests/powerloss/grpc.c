@@ -1,10 +1,10 @@
 #include "grpc.h"
 
-#include "base/buf.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/wr.h"
+#include "core/base/buf.h"
+#include "core/base/list.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/wr.h"
 
 #include <errno.h>
 #include <nghttp2/nghttp2.h>

@@ -4,9 +4,9 @@
 #ifndef TEST_POWERLOSS_GRPC_H
 #define TEST_POWERLOSS_GRPC_H
 
-#include "base/cc.h"
-#include "base/rc.h"
-#include "base/slice.h"
+#include "core/base/cc.h"
+#include "core/base/rc.h"
+#include "core/base/slice.h"
 
 #define GRPC_WAIT_S 20 /* without a byte: the server is taken for hung */
 

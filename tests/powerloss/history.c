@@ -1,8 +1,8 @@
 #include "history.h"
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/wr.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/wr.h"
 
 #include <inttypes.h>
 #include <stdio.h>

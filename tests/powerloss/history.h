@@ -5,7 +5,7 @@
 #ifndef TEST_POWERLOSS_HISTORY_H
 #define TEST_POWERLOSS_HISTORY_H
 
-#include "base/buf.h"
+#include "core/base/buf.h"
 #include "wire/etcd.h"
 
 #define HISTORY_KEYS   400u

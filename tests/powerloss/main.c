@@ -10,8 +10,8 @@
  * with the log inside the data directory, and with the log beside it, where other directories need
  * a sync. DIR is kept from record to run; SERVER and SHIM in the environment name program and
  * library. */
-#include "base/mem.h"
-#include "base/must.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
 #include "record.h"
 #include "run.h"
 

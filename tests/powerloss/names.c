@@ -1,6 +1,6 @@
 #include "names.h"
 
-#include "base/mem.h"
+#include "core/base/mem.h"
 
 #include <stdlib.h>
 #include <string.h>

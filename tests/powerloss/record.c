@@ -1,8 +1,8 @@
 #include "record.h"
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/rng.h"
 #include "history.h"
 #include "server.h"
 #include "trace.h"

@@ -2,7 +2,7 @@
 #ifndef TEST_POWERLOSS_RECORD_H
 #define TEST_POWERLOSS_RECORD_H
 
-#include "base/slice.h"
+#include "core/base/slice.h"
 
 struct record_options {
     const char *program;

@@ -1,7 +1,7 @@
 #include "server.h"
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
 #include "trace.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
 #ifndef TEST_POWERLOSS_SERVER_H
 #define TEST_POWERLOSS_SERVER_H
 
-#include "base/arena.h"
+#include "core/base/arena.h"
 #include "grpc.h"
 #include "wire/etcd.h"
 

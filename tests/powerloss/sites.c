@@ -1,9 +1,9 @@
 #include "sites.h"
 
-#include "base/buf.h"
-#include "base/cc.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "core/base/buf.h"
+#include "core/base/cc.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "volume.h"
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
 #include "names.h"
 
 #include <errno.h>

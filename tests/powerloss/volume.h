@@ -13,7 +13,7 @@
 #ifndef TEST_POWERLOSS_VOLUME_H
 #define TEST_POWERLOSS_VOLUME_H
 
-#include "base/rng.h"
+#include "core/base/rng.h"
 #include "trace.h"
 
 struct volume;

@@ -7,11 +7,11 @@
  * Without --seeds, the environment's MOAT_CLUSTER_SEEDS says how many, else it is 40.
  * --once: do not run a seed a second time to see that it is repeatable. --stop: at the first
  * failure. --resume: the file says with which seed to begin, and is kept up to date.
- * --calm: no trouble; print what more members and more distance cost (sim/calm.h).
+ * --calm: no trouble; print what more members and more distance cost (sim/lib/calm.h).
  */
-#include "sim/cluster.h"
+#include "sim/lib/cluster.h"
 
-#include "sim/calm.h"
+#include "sim/lib/calm.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -6,9 +6,9 @@
  * --once: do not run a seed a second time to see that it is repeatable. --stop: at the first
  * failure.
  */
-#include "base/cc.h"
-#include "sim/rounds.h"
-#include "sim/world.h"
+#include "core/base/cc.h"
+#include "sim/lib/rounds.h"
+#include "sim/lib/world.h"
 
 #include <inttypes.h>
 #include <stdio.h>

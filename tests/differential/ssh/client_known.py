@@ -43,5 +43,5 @@ def in_manual():
 
 def honoured():
     """The keywords of ssh_config that moat honours, from its table."""
-    source = (CHECKOUT / "src/sshconf/client_keywords.c").read_text("utf-8")
+    source = (CHECKOUT / "src/ssh/config/client_keywords.c").read_text("utf-8")
     return set(re.findall(r'^    \{"(\w+)", KIND_', source, re.M)) - {"ProxyURL"}

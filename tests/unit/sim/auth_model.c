@@ -1,5 +1,5 @@
 /* The model of users and roles answers as the state machine does, and notices when one is lost. */
-#include "sim/auth_model.h"
+#include "sim/lib/auth_model.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Distance costs the round trips that consensus needs, and no more. All times are simulated. */
-#include "sim/calm.h"
+#include "sim/lib/calm.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* The simulated client asks for everything there is, only for what a server would let through, and
  * for the same again when the seed is the same. */
-#include "sim/client.h"
+#include "sim/lib/client.h"
 
-#include "state/check.h"
+#include "db/state/check.h"
 #include "wire/raft_request.h"
 
 #include <setjmp.h>

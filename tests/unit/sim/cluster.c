@@ -1,6 +1,6 @@
 /* A seed decides everything that happens to several members, and much does; and what they do wrong
  * is noticed. */
-#include "sim/cluster.h"
+#include "sim/lib/cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Simulated members join, and restart without a leader, and none serves from too old a state. */
-#include "sim/cluster.h"
+#include "sim/lib/cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Simulated clusters go through upgrades, downgrades and raises, and nothing goes wrong. */
-#include "sim/cluster.h"
+#include "sim/lib/cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Trouble that seeds bring too seldom, or cannot bring, is staged in a simulated cluster. */
-#include "sim/cluster_inner.h"
+#include "sim/lib/cluster_inner.h"
 
 #include <raft.h>
 #include <setjmp.h>

@@ -1,9 +1,9 @@
 /* The simulated disk is as treacherous as a real one, and no worse: what was synced stays, and
  * what was not may be lost, whole or in part, but is never something else. */
-#include "sim/disk.h"
+#include "sim/lib/disk.h"
 
-#include "base/buf.h"
-#include "base/cc.h"
+#include "core/base/buf.h"
+#include "core/base/cc.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* Ranges that are read in pieces while the key space changes are what they were when they began,
  * and one that is not is told of. */
-#include "sim/lazy.h"
+#include "sim/lib/lazy.h"
 
-#include "kv/map_storage.h"
+#include "db/mvcc/map_storage.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,7 +19,7 @@ static uint64_t no_time(struct clock *c)
 static void put(struct kv *kv, unsigned i)
 {
     char key[3];
-    snprintf(key, sizeof(key), "%c", 'a' + i % 8); /* as sim/client.h reads them */
+    snprintf(key, sizeof(key), "%c", 'a' + i % 8); /* as sim/lib/client.h reads them */
     kv_begin(kv);
     kv_put(kv, slice_str(key), SLICE_LIT("a value"), 0);
     kv_end(kv);

@@ -1,8 +1,8 @@
 /* A voter that is added takes the majority away, only a forced start gives it back, and a voter
  * that vanishes otherwise is noticed. */
-#include "sim/majority.h"
+#include "sim/lib/majority.h"
 
-#include "kv/map_storage.h"
+#include "db/mvcc/map_storage.h"
 #include "wire/raft_request.h"
 
 #include <setjmp.h>

@@ -1,10 +1,28 @@
 foreach name : [
-  'auth_model', 'calm', 'client', 'cluster', 'cluster_admission', 'cluster_level', 'cluster_trouble', 'disk', 'judge', 'lazy', 'majority', 'model', 'promises', 'rights', 'roster', 'rounds', 'schedule', 'v2_model', 'watchers',
+  'auth_model',
+  'calm',
+  'checker',
+  'client',
+  'cluster',
+  'cluster_admission',
+  'cluster_level',
+  'cluster_trouble',
+  'disk',
+  'lazy',
+  'majority',
+  'model',
+  'promises',
+  'rights',
+  'roster',
+  'rounds',
+  'schedule',
+  'v2_model',
+  'watchers',
   'workers',
   'world',
 ]
-  test('sim/' + name,
-    executable('test_sim_' + name, files(name + '.c'),
-      dependencies: name in ['disk', 'workers'] ? [sim_disk, cmocka] : [sim, cmocka]),
-    protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], timeout: 120)
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['db/state'], raft, sim, cmocka]),
+    timeout: 120, kwargs: tap)
 endforeach

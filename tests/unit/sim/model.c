@@ -1,5 +1,5 @@
 /* The model's own answers, checked by hand: everything else is held against it. */
-#include "sim/model.h"
+#include "sim/lib/model.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* What clients were promised of their leases: kept, broken, and over. */
-#include "sim/promises.h"
+#include "sim/lib/promises.h"
 
 #include "wire/raft_request.h"
 

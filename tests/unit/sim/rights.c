@@ -1,5 +1,5 @@
 /* The model of permissions says what etcd would, and notices a server that has others. */
-#include "sim/rights.h"
+#include "sim/lib/rights.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* The model of who belongs to the cluster. */
-#include "sim/roster.h"
+#include "sim/lib/roster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Reads among several voters: the same seed gives the same, and what is confirmed is right. */
-#include "sim/rounds.h"
+#include "sim/lib/rounds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

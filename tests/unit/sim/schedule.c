@@ -1,7 +1,7 @@
 /* A queue's job runs once its time has come, and ends later; an idle queue has nothing to do. */
-#include "sim/schedule.h"
+#include "sim/lib/schedule.h"
 
-#include "base/cc.h"
+#include "core/base/cc.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

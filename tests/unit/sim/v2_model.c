@@ -1,6 +1,6 @@
 /* The model of the v2 store agrees with the store on many requests, and notices when they differ.
  */
-#include "sim/v2_model.h"
+#include "sim/lib/v2_model.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* Those who watch a simulated server have nothing against one that is right, and notice one that is
  * not. */
-#include "sim/watchers.h"
+#include "sim/lib/watchers.h"
 
-#include "kv/map_storage.h"
+#include "db/mvcc/map_storage.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Jobs run when they are told to, in their queue's order, and drain runs what they submit too. */
-#include "sim/workers.h"
+#include "sim/lib/workers.h"
 
-#include "base/cc.h"
+#include "core/base/cc.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* A seed decides everything that happens, and much does: crashes, full disks, lost commits. */
-#include "sim/world.h"
+#include "sim/lib/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,8 +3,8 @@
  * bytes (moatpb is our own). Then the ways in which a sender can be odd, cut short, or hostile. */
 #include "wire/message.h"
 
-#include "base/mem.h"
-#include "base/wr.h"
+#include "core/base/mem.h"
+#include "core/base/wr.h"
 #include "reflect.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 #include "reflect.h"
 
-#include "base/must.h"
+#include "core/base/must.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,9 +2,9 @@
 #ifndef MOAT_TEST_REFLECT_H
 #define MOAT_TEST_REFLECT_H
 
-#include "base/arena.h"
-#include "base/buf.h"
-#include "base/rng.h"
+#include "core/base/arena.h"
+#include "core/base/buf.h"
+#include "core/base/rng.h"
 #include "wire/etcd.h"
 #include "wire/table.h"
 

@@ -1,7 +1,7 @@
 /* The pairs of code and text that clients look up whole. */
 #include "wire/status.h"
 
-#include "base/cc.h"
+#include "core/base/cc.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

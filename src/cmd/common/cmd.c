@@ -1,0 +1,20 @@
+#include "cmd/common/cmd.h"
+
+const struct completion_name moat_names[] = {
+    {"moat", ""},           {"cfssl", "cfssl"}, {"cfssljson", "cfssljson"}, {"etcd", "server"},
+    {"etcd-ca", "etcd-ca"}, {"etcdctl", "ctl"}, {"etcdutl", "etcdutl"},     {"ssh", "tunnel"}};
+const size_t moat_names_n = ARRAY_LEN(moat_names);
+
+int cmd_run(const struct command *c, struct cli *cli)
+{
+    return ((const struct cmd *)(const void *)c)->run(cli);
+}
+
+int cmd_main(const struct program *program, const char *name, int argc, char **argv)
+{
+    struct cli cli = {.program = program, .name = name};
+    int status;
+    if (cli_open(&cli, argc, argv, &status))
+        status = cmd_run(cli.command, &cli);
+    return cli_close(&cli, status);
+}

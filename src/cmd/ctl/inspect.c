@@ -1,0 +1,454 @@
+/* inspect - what fills a moat server (du) and what keeps it busy (top); etcd cannot say. */
+#include "cmd/ctl/agreement.h"
+#include "cmd/ctl/live.h"
+#include "cmd/ctl/print.h"
+#include "core/cli/table.h"
+#include "core/text/gotext.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define DU_GROUPS       10000 /* asked for: the most that a server tells */
+#define DU_LINES        20u   /* for people, unless they say otherwise */
+#define TOP_LINES_MAX   100   /* that a server tells of each list */
+#define TOP_SECONDS     2
+#define TOP_SECONDS_MAX 86400
+
+static int no_answer(struct ctl *ctl)
+{
+    if (ctl->status.code == GRPC_UNIMPLEMENTED)
+        return cli_fail(EXIT_ERROR,
+                        "the server does not support du and top: it is etcd or an older moat");
+    return ctl_call_failed(ctl, EXIT_ERROR, NULL);
+}
+
+/* Print a key, in quotes only if it has invisible characters. */
+static void append_key(const struct ctl *ctl, struct slice key, struct buf *out)
+{
+    struct buf quoted = {0};
+    go_quote(key, &quoted);
+    if (ctl->hex && key.n > 0)
+        go_hex(key, out);
+    else if (key.n > 0 && quoted.n == key.n + 2)
+        buf_append_slice(out, key);
+    else
+        buf_append_slice(out, buf_slice(&quoted));
+    buf_fini(&quoted);
+}
+
+static void append_box(const struct ctl *ctl, struct box *b, struct buf *out)
+{
+    if (ctl->format == FORMAT_TABLE)
+        box_draw_within(b, box_room(), out);
+    else
+        box_columns_within(b, box_room(), out);
+    box_fini(b);
+}
+
+/* du */
+
+static struct pb_weight weight_of(const struct pb_weight *w)
+{
+    return w ? *w : (struct pb_weight){0};
+}
+
+/* Revisions beyond the live keys: what a compaction could free. */
+static int64_t churn(struct pb_weight w)
+{
+    return w.revisions - w.keys;
+}
+
+/* Add up the groups that are not printed. */
+static struct pb_weight rest_of(const struct pb_usage_response *r)
+{
+    struct pb_weight rest = weight_of(r->total);
+    const struct pb_weight direct = weight_of(r->direct);
+    const struct pb_weight unsplit = weight_of(r->unsplit);
+    rest.keys -= direct.keys + unsplit.keys;
+    rest.bytes -= direct.bytes + unsplit.bytes;
+    rest.revisions -= direct.revisions + unsplit.revisions;
+    for (size_t i = 0; i < r->groups_n; i++) {
+        const struct pb_weight w = weight_of(r->groups[i].weight);
+        rest.keys -= w.keys;
+        rest.bytes -= w.bytes;
+        rest.revisions -= w.revisions;
+    }
+    return rest;
+}
+
+/* A row but its last cell, which is returned. */
+static struct buf *du_row(struct box *b, struct pb_weight w, struct pb_weight total)
+{
+    double share = total.bytes > 0 ? 100.0 * (double)w.bytes / (double)total.bytes : 0;
+    go_size((uint64_t)w.bytes, box_cell(b));
+    buf_printf(box_cell(b), "%.1f%%", share);
+    buf_printf(box_cell(b), "%" PRId64, w.keys);
+    buf_printf(box_cell(b), "%" PRId64, w.revisions);
+    buf_printf(box_cell(b), "%" PRId64, churn(w));
+    return box_cell(b);
+}
+
+static void du_note(struct box *b, struct pb_weight w, struct pb_weight total, const char *note)
+{
+    if (w.revisions > 0)
+        buf_append_str(du_row(b, w, total), note);
+}
+
+/* What du prints; the answer is first, for what takes that alone. */
+struct du {
+    struct pb_usage_response usage;
+    int64_t history; /* bytes that no live key has; 0: unknown, or none worth a line */
+};
+
+/* The size of old revisions is known only for the whole storage, so it is printed only when all
+ * keys are asked for. */
+static int64_t history_bytes(struct ctl *ctl, const struct pb_usage_response *r)
+{
+    const struct pb_status_request ask = {0};
+    struct pb_status_response status;
+    const struct pb_weight total = weight_of(r->total);
+    if (churn(total) == 0 || ctl_try(ctl, METHOD_STATUS, &ask, &status) != RC_OK)
+        return 0;
+    return status.db_size_in_use > total.bytes ? status.db_size_in_use - total.bytes : 0;
+}
+
+/* Beside the total, which is of live keys. */
+static void du_history(struct box *b, int64_t bytes, int64_t revisions)
+{
+    go_size((uint64_t)bytes, box_cell(b));
+    buf_append_str(box_cell(b), "-"); /* whoever cuts columns out of it counts them */
+    buf_append_str(box_cell(b), "-");
+    buf_printf(box_cell(b), "%" PRId64, revisions);
+    buf_printf(box_cell(b), "%" PRId64, revisions);
+    buf_append_str(box_cell(b), "(history: compaction frees it)");
+}
+
+static void du_simple(const struct ctl *ctl, const void *reply)
+{
+    static const char *const head[] = {"size", "share", "keys", "revisions", "churn", "prefix"};
+    const struct du *du = reply;
+    const struct pb_usage_response *r = &du->usage;
+    const struct pb_weight total = weight_of(r->total);
+    struct box b;
+    struct buf out = {0};
+    box_init(&b, head, ARRAY_LEN(head));
+    for (size_t i = 0; i < r->groups_n; i++)
+        append_key(ctl, r->groups[i].prefix, du_row(&b, weight_of(r->groups[i].weight), total));
+    du_note(&b, rest_of(r), total, "(smaller prefixes)");
+    du_note(&b, weight_of(r->direct), total, "(keys directly below)");
+    du_note(&b, weight_of(r->unsplit), total, "(not split: too many prefixes)");
+    if (du->history > 0)
+        du_history(&b, du->history, churn(total));
+    append_key(ctl, r->prefix, du_row(&b, total, total));
+    append_box(ctl, &b, &out);
+    print_buf(&out);
+}
+
+static void weight_fields(const char *name, struct pb_weight w)
+{
+    printf("\"%sBytes\" : %" PRId64 "\n\"%sKeys\" : %" PRId64 "\n", name, w.bytes, name, w.keys);
+    printf("\"%sRevisions\" : %" PRId64 "\n\"%sChurn\" : %" PRId64 "\n", name, w.revisions, name,
+           churn(w));
+}
+
+static void du_fields(const struct ctl *ctl, const void *reply)
+{
+    const struct pb_usage_response *r = reply;
+    print_header(ctl, r->header);
+    print_quoted("Prefix", r->prefix);
+    weight_fields("Total", weight_of(r->total));
+    weight_fields("Direct", weight_of(r->direct));
+    weight_fields("Unsplit", weight_of(r->unsplit));
+    for (size_t i = 0; i < r->groups_n; i++) {
+        print_quoted("GroupPrefix", r->groups[i].prefix);
+        weight_fields("Group", weight_of(r->groups[i].weight));
+    }
+}
+
+static const struct print_form form_du = {&wire_usage_response, du_simple, du_fields,
+                                          .table = du_simple};
+
+/* How many groups are printed: for programs all, unless they say otherwise. */
+static size_t du_limit(const struct ctl *ctl)
+{
+    bool people = ctl->format == FORMAT_SIMPLE || ctl->format == FORMAT_TABLE;
+    int64_t limit = flag_int(ctl->flags, "limit");
+    if (flag_changed(ctl->flags, "limit"))
+        return limit > 0 ? (size_t)limit : SIZE_MAX;
+    return people ? DU_LINES : SIZE_MAX;
+}
+
+int cmd_du(struct ctl *ctl)
+{
+    struct pb_usage_request request = {.delimiter = slice_str(flag_string(ctl->flags, "delimiter")),
+                                       .descend = true,
+                                       .limit = DU_GROUPS};
+    struct du du = {0};
+    struct pb_usage_response *r = &du.usage;
+    if (ctl->args.n > 1)
+        return cli_fail(EXIT_BAD_ARGS, "du command accepts at most one prefix");
+    if (request.delimiter.n != 1 || flag_int(ctl->flags, "limit") < 0)
+        return cli_fail(EXIT_BAD_ARGS,
+                        "--delimiter must be a single byte, and --limit must not be negative");
+    if (ctl->args.n == 1)
+        request.prefix = ctl_arg(ctl, 0);
+    int code = ctl_connect(ctl);
+    if (code != EXIT_OK)
+        return code;
+    if (ctl_try(ctl, METHOD_USAGE, &request, r) != RC_OK)
+        return no_answer(ctl);
+    size_t limit = du_limit(ctl);
+    r->groups_n = r->groups_n < limit ? r->groups_n : limit;
+    if (request.prefix.n == 0 && (ctl->format == FORMAT_SIMPLE || ctl->format == FORMAT_TABLE))
+        du.history = history_bytes(ctl, r);
+    return print_reply(ctl, &form_du, &du);
+}
+
+/* top */
+
+static void hottest(const struct ctl *ctl, const struct pb_top_response *r, struct buf *out)
+{
+    static const char *const head[] = {"changes", "a_second", "prefix"};
+    double seconds = r->window_ms > 0 ? (double)r->window_ms / 1000 : 1;
+    struct box b;
+    if (r->prefixes_n == 0) {
+        buf_append_str(out, "changes: none lately\n");
+        return;
+    }
+    buf_printf(out, "changes within %.1f s\n", seconds);
+    box_init(&b, head, ARRAY_LEN(head));
+    for (size_t i = 0; i < r->prefixes_n; i++) {
+        buf_printf(box_cell(&b), "%" PRId64, r->prefixes[i].changes);
+        buf_printf(box_cell(&b), "%.1f", (double)r->prefixes[i].changes / seconds);
+        append_key(ctl, r->prefixes[i].prefix, box_cell(&b));
+    }
+    append_box(ctl, &b, out);
+}
+
+/* One key, all with a prefix, or [from, to). */
+static void append_range(const struct ctl *ctl, const struct pb_slow_watcher *w, struct buf *out)
+{
+    struct arena arena = {0};
+    bool open = slice_eq(w->range_end, SLICE_LIT("\0"));
+    bool prefix = slice_eq(w->range_end, ctl_prefix_end(&arena, w->key)) && !open;
+    arena_fini(&arena);
+    if (w->range_end.n > 0 && !prefix)
+        buf_append_u8(out, '[');
+    append_key(ctl, w->key, out);
+    if (w->range_end.n > 0 && prefix)
+        buf_append_u8(out, '*');
+    if (w->range_end.n == 0 || prefix)
+        return;
+    buf_append_str(out, ", ");
+    if (!open)
+        append_key(ctl, w->range_end, out);
+    buf_append_u8(out, ')');
+}
+
+static void slowest(const struct ctl *ctl, const struct pb_top_response *r, struct buf *out)
+{
+    static const char *const head[] = {"behind", "at_revision", "state", "queued",
+                                       "client", "watch_ID",    "keys"};
+    struct box b;
+    buf_printf(out, "\nslow watchers: %" PRId64 " of %" PRId64 "\n", r->watchers_slow, r->watchers);
+    box_init(&b, head, ARRAY_LEN(head));
+    for (size_t i = 0; i < r->slow_n; i++) {
+        const struct pb_slow_watcher *w = &r->slow[i];
+        buf_printf(box_cell(&b), "%" PRId64, w->behind);
+        buf_printf(box_cell(&b), "%" PRId64, w->revision);
+        buf_append_str(box_cell(&b), w->stopped ? "does not read" : "catches up");
+        go_size((uint64_t)w->queued_bytes, box_cell(&b));
+        buf_append_slice(box_cell(&b), w->client);
+        buf_printf(box_cell(&b), "%" PRId64, w->watch_id);
+        append_range(ctl, w, box_cell(&b));
+    }
+    if (r->slow_n > 0)
+        append_box(ctl, &b, out);
+}
+
+static void biggest(const struct ctl *ctl, const struct pb_top_response *r, struct buf *out)
+{
+    static const char *const head[] = {"keys", "left", "granted", "lease"};
+    struct box b;
+    buf_printf(out, "\nleases: %" PRId64 ", with %" PRId64 " keys\n", r->leases, r->leased_keys);
+    box_init(&b, head, ARRAY_LEN(head));
+    for (size_t i = 0; i < r->biggest_n; i++) {
+        const struct pb_big_lease *l = &r->biggest[i];
+        buf_printf(box_cell(&b), "%" PRId64, l->keys);
+        buf_printf(box_cell(&b), "%" PRId64 " s", l->ttl);
+        buf_printf(box_cell(&b), "%" PRId64 " s", l->granted_ttl);
+        buf_printf(box_cell(&b), "%016" PRIx64, (uint64_t)l->id);
+    }
+    if (r->biggest_n > 0)
+        append_box(ctl, &b, out);
+}
+
+static void top_text(const struct ctl *ctl, const struct pb_top_response *r, struct buf *out)
+{
+    hottest(ctl, r, out);
+    slowest(ctl, r, out);
+    biggest(ctl, r, out);
+}
+
+/* An earlier answer, to tell how fast a count grows. */
+struct earlier {
+    int64_t reads;
+    uint64_t at_ns; /* 0: there is none */
+};
+
+/* Only for a terminal: programs read what follows it. */
+static void top_head(const struct ctl *ctl, const struct pb_top_response *r, struct earlier *last,
+                     struct buf *out)
+{
+    uint64_t now = client_now_ns();
+    const struct flag_value *endpoints = flag_strings(ctl->flags, "endpoints");
+    if (!isatty(STDOUT_FILENO) || r->connections == 0) /* an older server does not tell */
+        return;
+    buf_printf(out, "%s%s, revision %" PRId64 "\nsize ", endpoints->list[0],
+               endpoints->list_n > 1 ? " (or another endpoint)" : "",
+               r->header ? r->header->revision : 0);
+    go_size((uint64_t)r->db_size_in_use, out);
+    if (r->db_size_quota > 0) {
+        buf_append_str(out, " of ");
+        go_size((uint64_t)r->db_size_quota, out);
+    }
+    buf_printf(out, ", connections %" PRId64 ", reads %" PRId64, r->connections, r->reads);
+    if (last->at_ns > 0)
+        buf_printf(out, ", %.1f a second",
+                   (double)(r->reads - last->reads) * 1e9 / (double)(now - last->at_ns));
+    buf_append_str(out, "\n\n");
+    *last = (struct earlier){r->reads, now};
+}
+
+static void top_simple(const struct ctl *ctl, const void *reply)
+{
+    struct buf out = {0};
+    top_head(ctl, reply, &(struct earlier){0}, &out);
+    top_text(ctl, reply, &out);
+    print_buf(&out);
+}
+
+static void top_fields(const struct ctl *ctl, const void *reply)
+{
+    const struct pb_top_response *r = reply;
+    print_header(ctl, r->header);
+    printf("\"WindowMilliseconds\" : %" PRId64 "\n", r->window_ms);
+    for (size_t i = 0; i < r->prefixes_n; i++) {
+        print_quoted("Prefix", r->prefixes[i].prefix);
+        printf("\"Changes\" : %" PRId64 "\n", r->prefixes[i].changes);
+    }
+    printf("\"Watchers\" : %" PRId64 "\n\"SlowWatchers\" : %" PRId64 "\n", r->watchers,
+           r->watchers_slow);
+    for (size_t i = 0; i < r->slow_n; i++) {
+        const struct pb_slow_watcher *w = &r->slow[i];
+        print_quoted("Key", w->key);
+        print_quoted("RangeEnd", w->range_end);
+        printf("\"WatchID\" : %" PRId64 "\n\"AtRevision\" : %" PRId64 "\n", w->watch_id,
+               w->revision);
+        printf("\"Behind\" : %" PRId64 "\n\"QueuedBytes\" : %" PRId64 "\n", w->behind,
+               w->queued_bytes);
+        print_bool("Stopped", w->stopped);
+        print_quoted("Client", w->client);
+    }
+    printf("\"Leases\" : %" PRId64 "\n\"LeasedKeys\" : %" PRId64 "\n", r->leases, r->leased_keys);
+    for (size_t i = 0; i < r->biggest_n; i++) {
+        const struct pb_big_lease *l = &r->biggest[i];
+        print_lease_id(ctl, "ID", l->id);
+        printf("\"TTL\" : %" PRId64 "\n\"GrantedTTL\" : %" PRId64 "\n", l->ttl, l->granted_ttl);
+        printf("\"Keys\" : %" PRId64 "\n", l->keys);
+    }
+}
+
+static const struct print_form form_top = {&wire_top_response, top_simple, top_fields,
+                                           .table = top_simple};
+
+static enum rc ask_top(struct ctl *ctl, struct arena *arena, struct pb_top_response *out)
+{
+    const struct pb_top_request request = {.limit = flag_int(ctl->flags, "limit")};
+    return client_unary(ctl->client,
+                        &(struct client_request){METHOD_TOP, &request, ctl_deadline(ctl)}, arena,
+                        out, &ctl->status);
+}
+
+static enum rc draw_top(struct ctl *ctl, void *last, struct buf *out)
+{
+    struct arena arena = {0};
+    struct pb_top_response r;
+    enum rc rc = ask_top(ctl, &arena, &r);
+    if (rc == RC_OK) {
+        top_head(ctl, &r, last, out);
+        top_text(ctl, &r, out);
+    }
+    arena_fini(&arena);
+    return rc;
+}
+
+static int top_again(struct ctl *ctl, uint64_t every_ms)
+{
+    struct earlier last = {0};
+    return live_show(ctl, every_ms, draw_top, &last) == RC_OK ? EXIT_OK : no_answer(ctl);
+}
+
+static int top_arguments(const struct ctl *ctl, int64_t *seconds)
+{
+    int64_t limit = flag_int(ctl->flags, "limit");
+    *seconds = TOP_SECONDS;
+    if (ctl->args.n > (size_t)flag_bool(ctl->flags, "watch"))
+        return cli_fail(EXIT_BAD_ARGS,
+                        "top command accepts no arguments other than the --watch interval");
+    if (ctl->args.n == 1 && (go_int_parse(ctl->args.v[0], 10, seconds, NULL) != RC_OK ||
+                             *seconds < 1 || *seconds > TOP_SECONDS_MAX))
+        return cli_fail(EXIT_BAD_ARGS,
+                        "the --watch interval must be a whole number of seconds from 1 to %d",
+                        TOP_SECONDS_MAX);
+    if (limit < 1 || limit > TOP_LINES_MAX)
+        return cli_fail(EXIT_BAD_ARGS, "--limit must be between 1 and %d", TOP_LINES_MAX);
+    return EXIT_OK;
+}
+
+/* Only for people, who may take one member's figures for the cluster's. */
+static void point_to_members(struct ctl *ctl)
+{
+    const struct pb_member_list_request ask = {0};
+    struct pb_member_list_response list;
+    bool people = ctl->format == FORMAT_SIMPLE || ctl->format == FORMAT_TABLE;
+    if (people && isatty(STDOUT_FILENO) && ctl_try(ctl, METHOD_MEMBER_LIST, &ask, &list) == RC_OK &&
+        list.members_n > 1)
+        printf("\n"
+               "This server is one of %zu members; use top --cluster to see all of them.\n",
+               list.members_n);
+}
+
+static int top_cluster(struct ctl *ctl)
+{
+    if (ctl->args.n > 0 || flag_bool(ctl->flags, "watch"))
+        return cli_fail(EXIT_BAD_ARGS, "top --cluster accepts neither arguments nor --watch: on a "
+                                       "terminal it already refreshes every second");
+    return cmd_member_top(ctl);
+}
+
+int cmd_top(struct ctl *ctl)
+{
+    int64_t seconds;
+    struct pb_top_response r;
+    if (flag_bool(ctl->flags, "cluster"))
+        return top_cluster(ctl);
+    int code = top_arguments(ctl, &seconds);
+    if (code == EXIT_OK)
+        code = ctl_connect(ctl);
+    if (code != EXIT_OK)
+        return code;
+    (void)agreement_check_given(ctl);
+    if (flag_bool(ctl->flags, "watch")) {
+        if (ctl->format != FORMAT_SIMPLE && ctl->format != FORMAT_TABLE)
+            return cli_fail(EXIT_BAD_ARGS,
+                            "--watch requires --write-out=simple or --write-out=table");
+        return top_again(ctl, (uint64_t)seconds * 1000);
+    }
+    if (ask_top(ctl, &ctl->arena, &r) != RC_OK)
+        return no_answer(ctl);
+    code = print_reply(ctl, &form_top, &r);
+    point_to_members(ctl);
+    return code;
+}

@@ -1,0 +1,47 @@
+#include "cmd/ctl/live.h"
+
+#include "core/cli/screen.h"
+
+#include <stdio.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+/* Has input when SIGINT, SIGTERM or a key came. */
+static int open_wake(struct ctl *ctl, const struct screen *screen)
+{
+    struct epoll_event input = {.events = EPOLLIN};
+    int fd = epoll_create1(EPOLL_CLOEXEC);
+    (void)epoll_ctl(fd, EPOLL_CTL_ADD, ctl_catch_stop(ctl), &input);
+    if (screen->keys)
+        (void)epoll_ctl(fd, EPOLL_CTL_ADD, STDIN_FILENO, &input);
+    return fd;
+}
+
+/* False: it is to stop. */
+static bool rest(struct ctl *ctl, struct screen *screen, uint64_t deadline_ns, int wake)
+{
+    while (client_now_ns() < deadline_ns)
+        if (client_loop_wait(&ctl->loop, deadline_ns, wake) &&
+            (ctl_take_stop(ctl) || screen_is_left(screen)))
+            return false;
+    return !ferror(stdout);
+}
+
+enum rc live_show(struct ctl *ctl, uint64_t every_ms,
+                  enum rc (*draw)(struct ctl *ctl, void *arg, struct buf *out), void *arg)
+{
+    enum rc rc;
+    struct screen screen;
+    screen_open(&screen);
+    int wake = open_wake(ctl, &screen);
+    do {
+        struct buf text = {0};
+        rc = draw(ctl, arg, &text);
+        if (rc == RC_OK)
+            screen_show(&screen, buf_slice(&text));
+        buf_fini(&text);
+    } while (rc == RC_OK && rest(ctl, &screen, client_deadline(every_ms), wake));
+    screen_close(&screen);
+    close(wake);
+    return rc != RC_OK && ctl_take_stop(ctl) ? RC_OK : rc;
+}

@@ -1,0 +1,423 @@
+/* member top - how all members are: who leads, who lags behind, whose disk or network is slow. All
+ * of it from what etcd tells, too: Status, Alarm and the page of metrics. */
+#include "cmd/ctl/agreement.h"
+#include "cmd/ctl/live.h"
+#include "cmd/ctl/metric.h"
+#include "cmd/ctl/print.h"
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/cli/table.h"
+#include "core/text/gotext.h"
+#include "net/fetch/get.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define EVERY_MS  1000u
+#define ANSWER_MS 1000u /* for one member's answer */
+#define SAMPLE_MS 500u  /* between the two looks that give the rates of a single printout */
+
+static const char fsync_name[] = "etcd_disk_wal_fsync_duration_seconds";
+static const char rtt_name[] = "etcd_network_peer_round_trip_time_seconds";
+static const char reads_name[] = "etcd_mvcc_range_total";
+
+/* How fast a counter grows. */
+struct rate {
+    double count;
+    uint64_t at_ns;  /* 0: there is no earlier count */
+    double a_second; /* negative: not known */
+};
+
+/* A member. It keeps its client from one look to the next: a login takes the server long. */
+struct seat {
+    uint64_t id;
+    struct client *client;
+    struct metric_histogram fsync;
+    struct metric_histogram rtt;
+    /* As of the last look; pointers lead into its arena. */
+    const struct pb_member *member;
+    bool answered;
+    struct pb_status_response status;
+    double fsync_s; /* p99, as the next; negative: none was measured */
+    double rtt_s;
+    struct rate entries; /* that it applies */
+    struct rate reads;
+};
+
+struct room {
+    struct tls *tls; /* for pages; NULL: no endpoint has TLS yet */
+    struct seat *seats;
+    size_t n;
+    struct arena arena; /* of one look */
+    struct pb_alarm_response alarms;
+    uint64_t cluster_id;
+    uint64_t leader;       /* 0: no member that answers has one */
+    struct slice unlisted; /* why the members are not known; empty: they are */
+};
+
+static enum rc call(struct ctl *ctl, struct client *client, struct arena *arena,
+                    enum wire_method_id m, const void *request, void *response)
+{
+    return client_unary(client, &(struct client_request){m, request, client_deadline(ANSWER_MS)},
+                        arena, response, &ctl->status);
+}
+
+/* ---- Asking ---- */
+
+static struct seat *seat_of(struct room *r, uint64_t id)
+{
+    for (size_t i = 0; i < r->n; i++)
+        if (r->seats[i].id == id)
+            return &r->seats[i];
+    r->seats = mem_realloc(r->seats, (r->n + 1) * sizeof(*r->seats));
+    r->seats[r->n] = (struct seat){.id = id};
+    return &r->seats[r->n++];
+}
+
+static void rate_update(struct rate *r, double count)
+{
+    uint64_t now = client_now_ns();
+    bool known = r->at_ns > 0 && now > r->at_ns && count >= r->count; /* not after a restart */
+    *r =
+        (struct rate){count, now, known ? (count - r->count) * 1e9 / (double)(now - r->at_ns) : -1};
+}
+
+static enum rc read_metrics(struct ctl *ctl, struct room *r, struct seat *s, struct slice url)
+{
+    AUTO(buf_fini) struct buf page = {0};
+    struct client_endpoint at;
+    struct metric_histogram now;
+    struct err err = {0};
+    enum rc rc = RC_OK;
+    client_endpoint_parse(url, &at);
+    if (at.tls && !r->tls && !(r->tls = ctl_page_tls(ctl, &err)))
+        rc = err.rc;
+    if (rc == RC_OK)
+        rc = client_page_get(
+            &ctl->loop, &at,
+            &(struct client_page){.path = "/metrics", .tls = at.tls ? r->tls : NULL},
+            client_deadline(ANSWER_MS), &page, &err);
+    client_endpoint_fini(&at);
+    metric_histogram_find(buf_slice(&page), fsync_name, &now);
+    s->fsync_s = metric_quantile(&now, &s->fsync, 0.99);
+    s->fsync = now;
+    metric_histogram_find(buf_slice(&page), rtt_name, &now);
+    s->rtt_s = metric_quantile(&now, &s->rtt, 0.99);
+    s->rtt = now;
+    double reads;
+    if (metric_find(buf_slice(&page), reads_name, &reads) == RC_OK)
+        rate_update(&s->reads, reads);
+    return rc;
+}
+
+/* Who does not even give its metrics is not asked: a client would go on trying. */
+static void look_at(struct ctl *ctl, struct room *r, const struct pb_member *m)
+{
+    const struct pb_status_request ask = {0};
+    struct seat *s = seat_of(r, m->id);
+    int code;
+    s->member = m;
+    s->answered = false;
+    s->fsync_s = s->rtt_s = s->entries.a_second = s->reads.a_second = -1;
+    if (m->client_urls_n == 0 || read_metrics(ctl, r, s, m->client_urls[0]) != RC_OK)
+        return;
+    if (!s->client)
+        s->client = ctl_client(ctl, &m->client_urls[0], 1, &code);
+    s->answered =
+        s->client && call(ctl, s->client, &r->arena, METHOD_STATUS, &ask, &s->status) == RC_OK;
+    if (s->answered)
+        rate_update(&s->entries, (double)s->status.raft_applied_index);
+}
+
+/* The leader of the latest term that has one. The given endpoint counts, too: it may be the only
+ * way to the cluster, as through a proxy or a tunnel. */
+static uint64_t find_leader(const struct room *r, const struct pb_status_response *given)
+{
+    const struct pb_status_response *best = given;
+    for (size_t i = 0; i < r->n; i++) {
+        const struct seat *s = &r->seats[i];
+        if (s->member && s->answered && s->status.leader != 0 &&
+            (best->leader == 0 || s->status.raft_term >= best->raft_term))
+            best = &s->status;
+    }
+    return best->leader;
+}
+
+/* A member that has had no leader since its start reports its status, but not the members. */
+static void note_unlisted(struct ctl *ctl, struct room *r, const struct pb_status_response *given)
+{
+    struct seat *s = seat_of(r, given->header->member_id);
+    struct pb_member *m = arena_alloc(&r->arena, sizeof(*m));
+    *m = (struct pb_member){.id = s->id, .client_urls = ctl->endpoints.v};
+    m->client_urls_n = ctl->endpoints.n == 1;
+    s->member = m;
+    s->answered = true;
+    s->status = *given;
+    s->fsync_s = s->rtt_s = s->entries.a_second = s->reads.a_second = -1;
+    r->unlisted = ctl->status.explain.n > 0 ? arena_copy(&r->arena, buf_slice(&ctl->status.explain))
+                                            : SLICE_LIT("the member list is not available");
+}
+
+/* The list of alarms is an entry in the log, so it is only asked for when Status tells of trouble.
+ */
+static bool is_troubled(const struct room *r)
+{
+    bool troubled = false;
+    for (size_t i = 0; i < r->n; i++) {
+        const struct seat *s = &r->seats[i];
+        troubled |= s->member && s->answered && s->status.leader != 0 && s->status.errors_n > 0;
+    }
+    return troubled;
+}
+
+static enum rc look(struct ctl *ctl, struct room *r)
+{
+    const struct pb_member_list_request list = {0}; /* also without a leader */
+    const struct pb_alarm_request alarms = {.action = PB_ALARM_ACTION_GET};
+    const struct pb_status_request status = {0};
+    struct pb_status_response given = {0};
+    struct pb_member_list_response members = {0};
+    arena_fini(&r->arena);
+    r->unlisted = (struct slice){0};
+    for (size_t i = 0; i < r->n; i++)
+        r->seats[i].member = NULL;
+    /* With the time that it takes to pass over a silent endpoint. */
+    uint64_t deadline = ctl_deadline(ctl);
+    enum rc rc =
+        client_unary(ctl->client, &(struct client_request){METHOD_STATUS, &status, deadline},
+                     &r->arena, &given, &ctl->status);
+    if (rc == RC_TIMEOUT || rc == RC_CANCELED)
+        return rc;
+    bool leaderless = rc == RC_OK && given.header && given.leader == 0;
+    deadline = leaderless ? client_deadline(ANSWER_MS) : ctl_deadline(ctl);
+    rc = client_unary(ctl->client, &(struct client_request){METHOD_MEMBER_LIST, &list, deadline},
+                      &r->arena, &members, &ctl->status);
+    if (rc == RC_TIMEOUT && leaderless)
+        note_unlisted(ctl, r, &given);
+    else if (rc != RC_OK)
+        return rc;
+    for (size_t i = 0; i < members.members_n; i++)
+        look_at(ctl, r, &members.members[i]);
+    const struct pb_response_header *header = members.header ? members.header : given.header;
+    r->cluster_id = header ? header->cluster_id : 0;
+    r->leader = find_leader(r, &given);
+    if (!is_troubled(r) ||
+        call(ctl, ctl->client, &r->arena, METHOD_ALARM, &alarms, &r->alarms) != RC_OK)
+        r->alarms = (struct pb_alarm_response){0};
+    return RC_OK;
+}
+
+/* ---- Showing ---- */
+
+static const char *role(const struct seat *s)
+{
+    if (!s->answered)
+        return "no answer";
+    if (s->status.is_learner)
+        return "learner";
+    return s->status.leader == s->id ? "leader" : s->status.leader != 0 ? "follower" : "no leader";
+}
+
+/* Entries that the member has not applied, of those that any of them has. */
+static uint64_t lag(const struct room *r, const struct seat *s)
+{
+    uint64_t last = 0;
+    for (size_t i = 0; i < r->n; i++)
+        if (r->seats[i].member && r->seats[i].answered && r->seats[i].status.raft_index > last)
+            last = r->seats[i].status.raft_index;
+    return last > s->status.raft_applied_index ? last - s->status.raft_applied_index : 0;
+}
+
+static void append_alarms(const struct room *r, const struct seat *s, struct buf *out)
+{
+    for (size_t i = 0; i < r->alarms.alarms_n; i++)
+        if (r->alarms.alarms[i].member_id == s->id)
+            buf_printf(out, "%s%s", out->n ? " " : "",
+                       r->alarms.alarms[i].alarm == PB_ALARM_TYPE_NOSPACE ? "NOSPACE" : "CORRUPT");
+}
+
+static void append_ms(double seconds, struct buf *out)
+{
+    if (seconds >= 0)
+        buf_printf(out, "%.1f ms", seconds * 1e3);
+}
+
+static void append_rate(const struct rate *r, struct buf *out)
+{
+    if (r->a_second >= 0)
+        buf_printf(out, "%.0f", r->a_second);
+}
+
+/* A member's own text must not control the terminal. */
+static void append_shown(struct slice text, struct buf *out)
+{
+    size_t max = text.n * TEXT_SHOWN_MAX + 1;
+    AUTO(mem_free_at) char *shown = mem_alloc(max);
+    text_show(text, shown, max);
+    buf_append_str(out, shown);
+}
+
+static void append_heading(const struct room *r, struct buf *out)
+{
+    size_t voters = 0;
+    size_t answering = 0;
+    struct slice leader = {0};
+    for (size_t i = 0; i < r->n; i++) {
+        const struct seat *s = &r->seats[i];
+        bool votes = s->member && !s->member->is_learner;
+        voters += votes;
+        answering += votes && s->answered;
+        if (votes && s->id == r->leader)
+            leader = s->member->name;
+    }
+    buf_printf(out, "cluster %" PRIx64 ": %s", r->cluster_id, r->leader ? "leader " : "no leader");
+    if (r->leader && leader.n == 0)
+        buf_printf(out, "%" PRIx64, r->leader);
+    append_shown(leader, out);
+    buf_append_u8(out, '\n');
+    append_shown(r->unlisted, out);
+    if (r->unlisted.n == 0)
+        buf_printf(out, "voting members: %zu of %zu answer, a quorum is %zu", answering, voters,
+                   voters / 2 + 1);
+    buf_append_str(out, "\n\n");
+}
+
+static void append_row(const struct room *r, const struct seat *s, struct box *b)
+{
+    append_shown(s->member->name, box_cell(b));
+    buf_append_str(box_cell(b), role(s));
+    buf_printf(box_cell(b), "%" PRIx64, s->id);
+    struct buf *term = box_cell(b);
+    if (s->answered)
+        buf_printf(term, "%" PRIu64, s->status.raft_term);
+    struct buf *applied = box_cell(b);
+    if (s->answered)
+        buf_printf(applied, "%" PRIu64, s->status.raft_applied_index);
+    struct buf *behind = box_cell(b);
+    if (s->answered)
+        buf_printf(behind, "%" PRIu64, lag(r, s));
+    append_rate(&s->entries, box_cell(b));
+    append_rate(&s->reads, box_cell(b));
+    append_ms(s->fsync_s, box_cell(b));
+    append_ms(s->rtt_s, box_cell(b));
+    struct buf *size = box_cell(b);
+    if (s->answered)
+        go_size((uint64_t)s->status.db_size, size);
+    append_alarms(r, s, box_cell(b));
+    append_shown(s->member->client_urls_n ? s->member->client_urls[0]
+                                          : slice_str(s->answered ? "" : "not started"),
+                 box_cell(b));
+}
+
+static void append_table(const struct ctl *ctl, const struct room *r, struct buf *out)
+{
+    static const char *const head[] = {"name",    "role",     "ID",      "term",      "applied",
+                                       "lag",     "writes/s", "reads/s", "fsync_p99", "RTT_p99",
+                                       "db_size", "alarms",   "endpoint"};
+    struct box b;
+    append_heading(r, out);
+    box_init(&b, head, ARRAY_LEN(head));
+    for (size_t i = 0; i < r->n; i++)
+        if (r->seats[i].member)
+            append_row(r, &r->seats[i], &b);
+    if (ctl->format == FORMAT_TABLE)
+        box_draw_within(&b, box_room(), out);
+    else
+        box_columns_within(&b, box_room(), out);
+    box_fini(&b);
+}
+
+/* Numbers as they are; what is not known is left out. */
+static void append_json(const struct room *r, struct buf *out)
+{
+    const char *before = "[";
+    for (size_t i = 0; i < r->n; i++) {
+        const struct seat *s = &r->seats[i];
+        struct buf alarms = {0};
+        if (!s->member)
+            continue;
+        buf_printf(out, "%s{\"id\":%" PRIu64 ",\"name\":", before, s->id);
+        go_json_string(s->member->name, out);
+        buf_printf(out, ",\"role\":\"%s\"", role(s));
+        if (s->answered)
+            buf_printf(out,
+                       ",\"term\":%" PRIu64 ",\"applied\":%" PRIu64 ",\"lag\":%" PRIu64
+                       ",\"db_size\":%" PRId64,
+                       s->status.raft_term, s->status.raft_applied_index, lag(r, s),
+                       s->status.db_size);
+        if (s->fsync_s >= 0)
+            buf_printf(out, ",\"fsync_p99_seconds\":%g", s->fsync_s);
+        if (s->rtt_s >= 0)
+            buf_printf(out, ",\"rtt_p99_seconds\":%g", s->rtt_s);
+        append_alarms(r, s, &alarms);
+        buf_append_str(out, ",\"alarms\":");
+        go_json_string(buf_slice(&alarms), out);
+        buf_append_u8(out, '}');
+        buf_fini(&alarms);
+        before = ",";
+    }
+    buf_append_str(out, r->n ? "]\n" : "[]\n");
+}
+
+static enum rc draw(struct ctl *ctl, void *arg, struct buf *out)
+{
+    struct room *r = arg;
+    enum rc rc = look(ctl, r);
+    if (rc == RC_OK && ctl->format == FORMAT_JSON)
+        append_json(r, out);
+    else if (rc == RC_OK)
+        append_table(ctl, r, out);
+    return rc;
+}
+
+static enum rc draw_once(struct ctl *ctl, struct room *r, struct buf *out)
+{
+    if (ctl->format != FORMAT_JSON) { /* rates need an earlier look */
+        uint64_t until = client_deadline(SAMPLE_MS);
+        enum rc rc = look(ctl, r);
+        if (rc != RC_OK)
+            return rc;
+        while (client_now_ns() < until)
+            (void)client_loop_wait(&ctl->loop, until, -1);
+    }
+    return draw(ctl, r, out);
+}
+
+static void leave(struct room *r)
+{
+    for (size_t i = 0; i < r->n; i++)
+        client_free(r->seats[i].client);
+    free(r->seats);
+    arena_fini(&r->arena);
+    tls_free(r->tls);
+}
+
+int cmd_member_top(struct ctl *ctl)
+{
+    struct room r = {0};
+    struct buf out = {0};
+    enum rc rc;
+    if (ctl->args.n > 0)
+        return cli_fail(EXIT_BAD_ARGS, "member top command accepts no arguments");
+    int code = ctl_connect(ctl);
+    if (code != EXIT_OK)
+        return code;
+    if (ctl->format == FORMAT_FIELDS || ctl->format == FORMAT_PROTOBUF)
+        return print_unsupported(ctl->format == FORMAT_FIELDS ? "fields" : "protobuf");
+    /* The live view would hide the warning. */
+    bool once = !agreement_check_given(ctl) || flag_bool(ctl->flags, "once");
+    if (once || ctl->format == FORMAT_JSON || !isatty(STDOUT_FILENO))
+        rc = draw_once(ctl, &r, &out);
+    else
+        rc = live_show(ctl, EVERY_MS, draw, &r);
+    print_buf(&out);
+    leave(&r);
+    if (rc != RC_OK)
+        return ctl_call_failed(ctl, EXIT_ERROR, NULL);
+    if (r.leader == 0 && r.cluster_id != 0) /* not if it was stopped before the first look */
+        return cli_fail(EXIT_ERROR, "the cluster has no leader: a quorum of its voting members "
+                                    "must be running and able to reach each other");
+    return EXIT_OK;
+}

@@ -1,0 +1,110 @@
+#include "cmd/ctl/metric.h"
+
+#include "core/base/buf.h"
+#include "net/fetch/get.h"
+
+#include <stdlib.h>
+
+#define TIMEOUT_MS 5000
+
+enum rc metric_find(struct slice page, const char *name, double *value)
+{
+    struct slice want = slice_str(name);
+    while (page.n > 0) {
+        const uint8_t *end = memchr(page.p, '\n', page.n);
+        size_t n = end ? (size_t)(end - page.p) : page.n;
+        struct slice line = slice_of(page.p, n);
+        if (slice_has_prefix(line, want) && n > want.n && line.p[want.n] == ' ') {
+            char number[64] = {0};
+            size_t len = n - want.n - 1;
+            memcpy(number, line.p + want.n + 1, len < sizeof(number) ? len : sizeof(number) - 1);
+            char *stop;
+            *value = strtod(number, &stop);
+            return stop != number ? RC_OK : RC_MALFORMED;
+        }
+        page = slice_skip(page, end ? n + 1 : n);
+    }
+    return RC_NOT_FOUND;
+}
+
+/* Add a sample to the bucket of its bound; buckets stand in the order of the first labels. */
+static void add_bucket(struct metric_histogram *h, double upto, double count)
+{
+    size_t i = 0;
+    while (i < h->n && h->upto[i] < upto)
+        i++;
+    if (i < h->n && h->upto[i] == upto) {
+        h->count[i] += count;
+    } else if (i == h->n && h->n < METRIC_BUCKETS_MAX) {
+        h->upto[h->n] = upto;
+        h->count[h->n++] = count;
+    }
+}
+
+void metric_histogram_find(struct slice page, const char *name, struct metric_histogram *out)
+{
+    struct buf want = {0};
+    *out = (struct metric_histogram){0};
+    buf_printf(&want, "%s_bucket{", name);
+    while (page.n > 0) {
+        const uint8_t *end = memchr(page.p, '\n', page.n);
+        size_t n = end ? (size_t)(end - page.p) : page.n;
+        char line[256] = {0};
+        if (n < sizeof(line) && slice_has_prefix(slice_of(page.p, n), buf_slice(&want))) {
+            memcpy(line, page.p, n);
+            const char *bound = strstr(line, "le=\"");
+            const char *value = strrchr(line, ' ');
+            if (bound && value)
+                add_bucket(out, strtod(bound + 4, NULL), strtod(value, NULL));
+        }
+        page = slice_skip(page, end ? n + 1 : n);
+    }
+    buf_fini(&want);
+}
+
+static double since(const struct metric_histogram *h, const struct metric_histogram *before,
+                    size_t i)
+{
+    return h->count[i] - (before && before->n == h->n ? before->count[i] : 0);
+}
+
+double metric_quantile(const struct metric_histogram *h, const struct metric_histogram *before,
+                       double q)
+{
+    if (h->n == 0 || h->count[h->n - 1] <= 0)
+        return -1;
+    if (since(h, before, h->n - 1) <= 0) /* none, or it was started anew */
+        before = NULL;
+    double rank = q * since(h, before, h->n - 1);
+    size_t i = 0;
+    while (i + 1 < h->n && since(h, before, i) < rank)
+        i++;
+    if (i + 1 == h->n) /* beyond the last bound */
+        return i > 0 ? h->upto[i - 1] : -1;
+    double low = i > 0 ? h->upto[i - 1] : 0;
+    double below = i > 0 ? since(h, before, i - 1) : 0;
+    double here = since(h, before, i) - below;
+    return here > 0 ? low + (h->upto[i] - low) * (rank - below) / here : h->upto[i];
+}
+
+enum rc metric_fetch(struct client_loop *loop, struct slice endpoint, const char *name,
+                     double *value, struct err *err)
+{
+    struct client_endpoint at;
+    struct buf page = {0};
+    client_endpoint_parse(endpoint, &at);
+    enum rc rc = at.tls
+                     ? err_set(err, RC_UNSUPPORTED,
+                               "%s: cannot read metrics over TLS; use an http:// endpoint", at.text)
+                     : client_page_get(loop, &at, &(struct client_page){"/metrics"},
+                                       client_deadline(TIMEOUT_MS), &page, err);
+    if (rc == RC_OK)
+        rc = metric_find(buf_slice(&page), name, value);
+    if (rc == RC_NOT_FOUND)
+        err_set(err, rc, "could not find: %s", name);
+    if (rc != RC_OK)
+        err_set(err, rc, "fetch error: %s", rc_text(rc));
+    client_endpoint_fini(&at);
+    buf_fini(&page);
+    return rc;
+}

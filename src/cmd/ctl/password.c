@@ -1,0 +1,74 @@
+/* password - passwords, typed or piped.
+ *
+ * Blanks around one are no part of it, as for etcdctl. An empty one comes from a variable that was
+ * not set or a file that is not there, so it is refused, where etcdctl makes a user whom everybody
+ * is. */
+#include "cmd/ctl/inner.h"
+#include "core/base/secret.h"
+#include "core/base/text.h"
+#include "core/cli/prompt.h"
+#include "core/text/utf8.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define PASSWORD_MAX 1024
+
+static int too_long(void)
+{
+    return cli_fail(EXIT_ERROR, "the password is too long: the limit is %d bytes", PASSWORD_MAX);
+}
+
+/* A line out of a pipe or a file, as a script gives it. */
+static int read_piped(struct ctl *ctl, struct slice *out)
+{
+    struct buf line = {0};
+    struct err err = {0};
+    enum rc rc = input_line(&ctl->input, true, PASSWORD_MAX, &line, &err);
+    if (rc == RC_OK && !utf8_valid(buf_slice(&line)))
+        rc = err_set(&err, RC_INVALID, "the password on standard input is not valid UTF-8");
+    *out = arena_copy(&ctl->arena, text_trim_blanks(buf_slice(&line)));
+    secret_buf_fini(&line);
+    if (rc == RC_LIMIT)
+        return too_long();
+    if (rc == RC_END)
+        return cli_fail(EXIT_ERROR, "cannot read the password from standard input");
+    return rc == RC_OK ? EXIT_OK : cli_fail(EXIT_ERROR, "%s", err.text);
+}
+
+int ctl_ask_password(struct ctl *ctl, const char *prompt, struct slice *out)
+{
+    char text[PASSWORD_MAX + 1];
+    size_t n = 0;
+    if (!isatty(STDIN_FILENO)) {
+        printf("%s\n", prompt);
+        return read_piped(ctl, out);
+    }
+    enum rc rc = cli_ask(prompt, text, sizeof(text), &n);
+    if (rc == RC_NOT_FOUND)
+        return cli_fail(EXIT_ERROR, "cannot prompt for the password: there is no terminal");
+    *out = arena_copy(&ctl->arena, text_trim_blanks(slice_of(text, n)));
+    secret_wipe(text, sizeof(text));
+    if (n == sizeof(text))
+        return too_long();
+    return rc == RC_OK ? EXIT_OK
+                       : cli_fail(EXIT_ERROR, "cannot read the password from the terminal");
+}
+
+int ctl_read_password(struct ctl *ctl, struct slice *out)
+{
+    int code = read_piped(ctl, out);
+    if (code != EXIT_OK)
+        return code;
+    if (out->n == 0)
+        return cli_fail(EXIT_BAD_ARGS, "empty password: the first line of standard input is blank");
+    for (size_t i = 0; i < out->n; i++)
+        if (out->p[i] <= ' ')
+            return cli_fail(EXIT_BAD_ARGS,
+                            "the password contains whitespace, where etcdctl would truncate it: "
+                            "omit --interactive=false and supply the password twice, on two lines");
+    if (out->n > 1 && out->p[0] == out->p[out->n - 1] && strchr("\"'", out->p[0]))
+        ctl_explain(ctl,
+                    "the quotation marks around the password are treated as part of the password");
+    return EXIT_OK;
+}

@@ -1,0 +1,138 @@
+#include "cmd/ctl/process.h"
+
+#include "cmd/ctl/inner.h"
+#include "core/base/mem.h"
+#include "core/text/gotext.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+int ctl_signals_fd(const int *numbers, size_t n)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    for (size_t i = 0; i < n; i++)
+        sigaddset(&set, numbers[i]);
+    sigprocmask(SIG_BLOCK, &set, NULL); /* NOLINT(concurrency-mt-unsafe): there is one thread */
+    return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+int ctl_catch_stop(struct ctl *ctl)
+{
+    static const int numbers[] = {SIGINT, SIGTERM};
+    if (ctl->loop.stop_fd < 0)
+        ctl->loop.stop_fd = ctl_signals_fd(numbers, ARRAY_LEN(numbers));
+    return ctl->loop.stop_fd;
+}
+
+bool ctl_take_stop(struct ctl *ctl)
+{
+    struct signalfd_siginfo info;
+    bool any = false;
+    while (ctl->loop.stop_fd >= 0 && read(ctl->loop.stop_fd, &info, sizeof(info)) > 0)
+        any = true;
+    return any;
+}
+
+/* Our variables first: where a name comes twice, the first one counts. */
+static char **environment(char *const *more)
+{
+    size_t n = 0;
+    size_t added = 0;
+    while (environ[n])
+        n++;
+    while (more[added])
+        added++;
+    char **all = mem_calloc(n + added + 1, sizeof(*all));
+    memcpy(all, more, added * sizeof(*all));
+    memcpy(all + added, environ, n * sizeof(*all));
+    return all;
+}
+
+/* The program gets the signals that we block for ourselves. */
+static int start(char *const *argv, char **env, bool input, pid_t *pid)
+{
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attr;
+    sigset_t none;
+    sigemptyset(&none);
+    posix_spawnattr_init(&attr);
+    posix_spawnattr_setsigmask(&attr, &none);
+    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK);
+    posix_spawn_file_actions_init(&files);
+    if (!input)
+        posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    int failed = posix_spawnp(pid, argv[0], &files, &attr, argv, env);
+    posix_spawn_file_actions_destroy(&files);
+    posix_spawnattr_destroy(&attr);
+    return failed;
+}
+
+/* How it ended, as Go's os/exec says it. */
+static enum rc ended_with(int wait_status, int *status, struct err *err)
+{
+    if (WIFEXITED(wait_status)) {
+        *status = WEXITSTATUS(wait_status);
+        return *status == 0 ? RC_OK : err_set(err, RC_CLOSED, "exit status %d", *status);
+    }
+    const char *name = sigdescr_np(WTERMSIG(wait_status));
+    *status = EXIT_KILLED;
+    if (!name)
+        return err_set(err, RC_CLOSED, "signal: %d", WTERMSIG(wait_status));
+    return err_set(err, RC_CLOSED, "signal: %c%s", tolower((unsigned char)*name), name + 1);
+}
+
+static enum rc not_started(const char *program, int failed, struct err *err)
+{
+    if (failed == ENOENT && !strchr(program, '/'))
+        return err_set(err, RC_NOT_FOUND, "exec: \"%s\": executable file not found in $PATH",
+                       program);
+    struct buf why = {0};
+    go_errno(failed, &why);
+    enum rc rc = err_set(err, rc_of_errno(failed), "fork/exec %s: %.*s", program, (int)why.n,
+                         (const char *)why.p);
+    buf_fini(&why);
+    return rc;
+}
+
+enum rc ctl_spawn(char *const *argv, char *const *more, bool input, pid_t *pid, struct err *err)
+{
+    char **env = environment(more);
+    fflush(stdout);
+    int failed = start(argv, env, input, pid);
+    free(env);
+    return failed ? not_started(argv[0], failed, err) : RC_OK;
+}
+
+enum rc ctl_exec(struct ctl *ctl, char *const *argv, char *const *more, int *status,
+                 struct err *err)
+{
+    static const int child[] = {SIGCHLD};
+    int stop_fd = ctl->loop.stop_fd;
+    pid_t pid = 0;
+    int ended = 0;
+    int fd = ctl_signals_fd(child, ARRAY_LEN(child));
+    enum rc rc = ctl_spawn(argv, more, true, &pid, err);
+    ctl->loop.stop_fd = -1; /* what is held for the program is held until it has ended */
+    while (rc == RC_OK && waitpid(pid, &ended, WNOHANG) == 0) {
+        struct signalfd_siginfo info;
+        if (client_loop_wait(&ctl->loop, CLIENT_FOREVER, fd) && read(fd, &info, sizeof(info)) < 0)
+            break;
+        if (ctl->tick)
+            ctl->tick(ctl->tick_arg);
+    }
+    ctl->loop.stop_fd = stop_fd;
+    close(fd);
+    *status = EXIT_ERROR;
+    return rc == RC_OK ? ended_with(ended, status, err) : rc;
+}

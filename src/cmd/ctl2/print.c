@@ -1,0 +1,150 @@
+/* print - answers and errors, as etcdctl's API 2 prints them. */
+#include "cmd/ctl2/inner.h"
+#include "core/cli/cli.h"
+#include "core/text/gotext.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+int ctl2_say(int code, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    cli_say("", fmt, args);
+    va_end(args);
+    return code;
+}
+
+bool ctl2_is_etcdctl(const struct ctl2 *c)
+{
+    return strcmp(c->caller->name, "etcdctl") == 0;
+}
+
+static void explain(const struct ctl2 *c)
+{
+    const struct client_v2_failure *f = &c->failure;
+    if (ctl2_is_etcdctl(c))
+        return;
+    if (f->unsure)
+        ctl2_say(0, "moat: the request was not retried because a server may have applied it: check "
+                    "the result before you repeat the command");
+    else if (*client_v2_explanation(c->client))
+        ctl2_say(0, "moat: %s", client_v2_explanation(c->client));
+    else if (f->tried == 0 && f->last.text[0])
+        ctl2_say(0, "moat: server response: %s", f->last.text);
+    else if (strstr((const char *)f->text.p, "invalid json") ||
+             strstr((const char *)f->text.p, "status code 404"))
+        ctl2_say(0, "moat: this command used the v2 API, which requires --enable-v2 on the server "
+                    "(etcd 3.6 and later lack it); set ETCDCTL_API=3 to use the v3 API");
+}
+
+int ctl2_error(const struct ctl2 *c, int code)
+{
+    const struct client_v2_failure *f = &c->failure;
+    ctl2_say(code, "Error:  %s", (const char *)f->text.p);
+    if (f->detail.n > 0)
+        ctl2_say(code, "%.*s", (int)f->detail.n, (const char *)f->detail.p);
+    explain(c);
+    return code;
+}
+
+int ctl2_failed(const struct ctl2 *c, const char *before)
+{
+    ctl2_say(0, "%s%s", before, (const char *)c->failure.text.p);
+    explain(c);
+    return EXIT2_ERROR;
+}
+
+void ctl2_print_line(struct slice text)
+{
+    fwrite(text.p, 1, text.n, stdout);
+    putchar('\n');
+}
+
+void ctl2_print_list(struct client_v2_texts list, const char *between)
+{
+    for (size_t i = 0; i < list.n; i++)
+        printf("%s%s", i ? between : "", (const char *)list.v[i].p);
+}
+
+bool ctl2_is_simple(const struct ctl2 *c)
+{
+    return strcmp(flag_string(c->flags, "output"), "simple") == 0;
+}
+
+static void print_field(const char *name, struct slice value)
+{
+    printf("%s: ", name);
+    ctl2_print_line(value);
+}
+
+static void print_extended(const struct client_v2_event *e, bool deleted)
+{
+    print_field("Key", e->node->key);
+    printf("Created-Index: %" PRIu64 "\nModified-Index: %" PRIu64 "\n", e->node->created_index,
+           e->node->modified_index);
+    if (e->prev_node)
+        print_field("PrevNode.Value", e->prev_node->value);
+    printf("TTL: %" PRIu64 "\nIndex: %" PRIu64 "\n", e->node->ttl_s, e->index);
+    if (!deleted) {
+        putchar('\n');
+        ctl2_print_line(e->node->value);
+    }
+}
+
+/* Not the server's JSON, but that of the Go client's struct. */
+/* NOLINTNEXTLINE(misc-no-recursion): CLIENT_V2_DEPTH_MAX bounds it */
+static void append_node(const struct client_v2_node *n, struct buf *out)
+{
+    if (!n) {
+        buf_append_str(out, "null");
+        return;
+    }
+    buf_append_str(out, "{\"key\":");
+    go_json_string(n->key, out);
+    buf_append_str(out, n->dir ? ",\"dir\":true,\"value\":" : ",\"value\":");
+    go_json_string(n->value, out);
+    buf_append_str(out, ",\"nodes\":");
+    for (size_t i = 0; i < n->nodes_n; i++) {
+        buf_append_u8(out, i ? ',' : '[');
+        append_node(&n->nodes[i], out);
+    }
+    buf_printf(out, "%s,\"createdIndex\":%" PRIu64 ",\"modifiedIndex\":%" PRIu64,
+               n->nodes_n ? "]" : "null", n->created_index, n->modified_index);
+    if (n->expiration.n > 0) {
+        buf_append_str(out, ",\"expiration\":");
+        go_json_string(n->expiration, out);
+    }
+    if (n->ttl_s > 0)
+        buf_printf(out, ",\"ttl\":%" PRIu64, n->ttl_s);
+    buf_append_u8(out, '}');
+}
+
+static void print_json(const struct client_v2_event *e)
+{
+    AUTO(buf_fini) struct buf out = {0};
+    buf_append_str(&out, "{\"action\":");
+    go_json_string(e->action, &out);
+    buf_append_str(&out, ",\"node\":");
+    append_node(e->node, &out);
+    buf_append_str(&out, ",\"prevNode\":");
+    append_node(e->prev_node, &out);
+    buf_append_u8(&out, '}');
+    ctl2_print_line(buf_slice(&out));
+}
+
+void ctl2_print_event(const struct ctl2 *c, const struct client_v2_event *e)
+{
+    const char *format = flag_string(c->flags, "output");
+    bool deleted = slice_eq(e->action, SLICE_LIT("delete"));
+    if (strcmp(format, "json") == 0)
+        print_json(e);
+    else if (strcmp(format, "extended") == 0)
+        print_extended(e, deleted);
+    else if (!ctl2_is_simple(c))
+        ctl2_say(0, "Unsupported output format: %s", format);
+    else if (deleted)
+        print_field("PrevNode.Value", e->prev_node ? e->prev_node->value : SLICE_LIT(""));
+    else
+        ctl2_print_line(e->node->value);
+}

@@ -1,0 +1,120 @@
+#include "cmd/data/import.h"
+
+#include "cmd/common/cmd.h"
+#include "cmd/data/import_live.h"
+#include "cmd/data/import_v2.h"
+#include "core/base/mem.h"
+#include "server/datadir/convert.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static void show_progress(void *arg, uint64_t done, uint64_t bytes)
+{
+    (void)arg;
+    fprintf(stderr, "\r%3.0f %% of %" PRIu64 " MiB", 100.0 * (double)done / (double)(bytes | 1),
+            bytes >> 20);
+}
+
+enum rc import_bump(const struct flag_values *flags, struct restore_options *opt, struct err *err)
+{
+    /* etcdctl's restore has neither. */
+    bool bump = flag_changed(flags, "bump-revision") && flag_uint(flags, "bump-revision") > 0;
+    bool mark = flag_changed(flags, "mark-compacted") && flag_bool(flags, "mark-compacted");
+    if (mark != bump)
+        return err_set(err, RC_INVALID,
+                       mark ? "--mark-compacted cannot be used without --bump-revision"
+                            : "--mark-compacted required if --bump-revision > 0");
+    if (bump && flag_uint(flags, "bump-revision") > INT64_MAX)
+        return err_set(err, RC_LIMIT, "--bump-revision exceeds the largest possible revision");
+    opt->import.bump_revision = bump ? flag_uint(flags, "bump-revision") : 0;
+    return RC_OK;
+}
+
+void import_say_place(const struct conf *conf)
+{
+    AUTO(mem_free_at) char *path = realpath(conf->data_dir, NULL);
+    fprintf(stderr, "data directory: %s\n", path ? path : conf->data_dir);
+}
+
+enum rc import_with_flags(int argc, char *const *argv, struct restore_options *opt,
+                          struct import_result *out, struct err *err)
+{
+    struct conf conf = {0};
+    enum conf_action action = CONF_RUN;
+    bool talk = isatty(STDERR_FILENO);
+    enum rc rc = conf_load(argc, argv, environ, &conf, &action, err);
+    if (rc == RC_OK && action != CONF_RUN)
+        rc = err_set(err, RC_MALFORMED,
+                     "a server flag such as --help or --version cannot be used with moat import");
+    if (talk)
+        opt->import.progress = show_progress;
+    bool converts = rc == RC_OK && opt->may_convert && convert_is_meant(conf.data_dir, opt->path);
+    if (rc == RC_OK)
+        rc = (converts ? convert_run : restore_snapshot)(&conf, opt, out, err);
+    if (talk && rc == RC_OK)
+        fprintf(stderr, "\r%*s\r", 40, "");
+    if (rc == RC_OK)
+        import_say_place(&conf);
+    if (rc == RC_OK && converts)
+        fprintf(stderr, "etcd's files are kept in %s/" CONVERT_BACKUP "\n", conf.data_dir);
+    conf_fini(&conf);
+    return rc;
+}
+
+/* The first of these flags that is given; NULL: none. */
+static const char *first_given(const struct flag_values *flags, const char *const *names)
+{
+    while (*names && !flag_changed(flags, *names))
+        names++;
+    return *names;
+}
+
+int moat_import(struct cli *cli)
+{
+    static const char *const only_v2[] = {"v2-hidden", "to",     "to-user", "to-cacert",
+                                          "to-cert",   "to-key", NULL};
+    static const char *const only_v3[] = {"snapshot", "skip-hash-check", "bump-revision",
+                                          "mark-compacted", NULL};
+    const struct flag_values *flags = &cli->flags;
+    struct restore_options opt = {.path = flag_given(flags, "snapshot"),
+                                  .may_convert = true,
+                                  .skip_hash_check = flag_bool(flags, "skip-hash-check")};
+    const struct live_options live = {
+        .from = flag_given(flags, "from"),
+        .who = {.user = flag_given(flags, "from-user"),
+                .tls = {.cacert = flag_given(flags, "from-cacert"),
+                        .cert = flag_given(flags, "from-cert"),
+                        .key = flag_given(flags, "from-key")},
+                .ssh = bastion_options_of(flags)},
+        .until_level = flag_bool(flags, "until-level"),
+    };
+    struct import_result r;
+    struct err err = {0};
+    if (!opt.path == !live.from)
+        return cli_refuse(cli, "either --snapshot FILE or --from URL is needed");
+    bool v2 = flag_bool(flags, "v2");
+    const char *stray = first_given(flags, v2 ? only_v3 : only_v2);
+    if (stray)
+        return cli_refuse(cli, "--%s %s --v2", stray,
+                          v2 ? "cannot be used with" : "can only be used with");
+    if (v2)
+        return import_v2(cli);
+    enum rc rc = import_bump(flags, &opt, &err);
+    if (rc == RC_OK)
+        rc = opt.path ? import_with_flags((int)cli->args.n, cli->args.v, &opt, &r, &err)
+                      : live_import((int)cli->args.n, cli->args.v, &live, &r, &err);
+    if (rc != RC_OK) {
+        fprintf(stderr, "moat: %s\n", err.text[0] ? err.text : rc_text(rc));
+        return rc == RC_MALFORMED ? 2 : 1;
+    }
+    printf("imported %s: revision %" PRId64 ", %" PRIu64 " stored revisions, %" PRIu64
+           " leases, %" PRIu64 " users, %" PRIu64 " roles, %" PRIu64 " alarms; authentication is "
+           "%s\nnow start moat server with the same flags\n",
+           opt.path ? opt.path : live.from, r.revision, r.revisions, r.leases, r.users, r.roles,
+           r.alarms, r.auth_enabled ? "on" : "off");
+    return 0;
+}

@@ -1,0 +1,389 @@
+/* `moat recover`: the way back after a majority is lost. Each machine writes a report, they are
+ * compared, and the newest member goes on as a new cluster. */
+#include "server/datadir/recover.h"
+
+#include "cmd/common/cmd.h"
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/cli/table.h"
+#include "core/os/atomic_file.h"
+#include "core/text/shell_quote.h"
+#include "server/datadir/recover_reports.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static int fail(const struct err *err, enum rc rc)
+{
+    return cli_fail(1, "%s", err->text[0] ? err->text : rc_text(rc));
+}
+
+static int print(struct buf *text)
+{
+    fwrite(text->p, 1, text->n, stdout);
+    buf_fini(text);
+    return 0;
+}
+
+/* Print a message, and return false, when the option says neither. */
+static bool read_format(const struct cli *cli, bool *json, int *status)
+{
+    const char *format = flag_string(&cli->flags, "write-out");
+    *json = strcmp(format, "json") == 0;
+    if (*json || strcmp(format, "simple") == 0)
+        return true;
+    *status = cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
+    return false;
+}
+
+static struct recover_place place_of(const struct cli *cli)
+{
+    return (struct recover_place){.data_dir = flag_string(&cli->flags, "data-dir"),
+                                  .wal_dir = flag_string(&cli->flags, "wal-dir")};
+}
+
+/* ---- Members in words ---- */
+
+static void append_shown(struct slice text, struct buf *out)
+{
+    char shown[TEXT_QUOTED_MAX];
+    text_show(text, shown, sizeof(shown));
+    buf_append_str(out, shown);
+}
+
+static const struct pb_member *find_member(const struct pb_recover_report *r, uint64_t id)
+{
+    for (size_t i = 0; i < r->members_n; i++)
+        if (r->members[i].id == id)
+            return &r->members[i];
+    return NULL;
+}
+
+static void append_urls(const struct pb_member *m, struct buf *out)
+{
+    for (size_t i = 0; m && i < m->peer_urls_n; i++) {
+        buf_append_str(out, i ? "," : "");
+        append_shown(m->peer_urls[i], out);
+    }
+}
+
+/* "m1 (8e9e05c52164694d)", or the ID alone of one that has never said its name. */
+static void append_member(const struct pb_recover_report *r, uint64_t id, struct buf *out)
+{
+    const struct pb_member *m = find_member(r, id);
+    if (m && m->name.n > 0) {
+        append_shown(m->name, out);
+        buf_printf(out, " (%" PRIx64 ")", id);
+    } else {
+        buf_printf(out, "%" PRIx64, id);
+    }
+}
+
+static void append_time(struct slice when, struct buf *out)
+{
+    if (when.n > 0)
+        append_shown(when, out);
+    else
+        buf_append_str(out, "unknown");
+}
+
+/* ---- report ---- */
+
+static bool votes(const struct pb_recover_report *r, uint64_t id)
+{
+    for (size_t i = 0; i < r->voters_n; i++)
+        if (r->voters[i] == id)
+            return true;
+    return false;
+}
+
+static void describe(const struct pb_recover_report *r, struct buf *out)
+{
+    static const char *const head[] = {"member", "name", "votes", "peer_URLs"};
+    struct box b;
+    buf_append_str(out, "member:       ");
+    append_member(r, r->member_id, out);
+    buf_printf(out, "\ncluster:      %" PRIx64 "\nlast entry:   %" PRIu64 " of term %" PRIu64,
+               r->cluster_id, r->last_index, r->last_term);
+    buf_printf(out, "\nstored:       revision %" PRId64 ", entry %" PRIu64 "\nlast change:  ",
+               r->revision, r->applied_index);
+    append_time(r->applied_at, out);
+    buf_append_str(out, "\n\n");
+    box_init(&b, head, ARRAY_LEN(head));
+    for (size_t i = 0; i < r->members_n; i++) {
+        const struct pb_member *m = &r->members[i];
+        buf_printf(box_cell(&b), "%" PRIx64, m->id);
+        append_shown(m->name, box_cell(&b));
+        buf_append_str(box_cell(&b), votes(r, m->id) ? "yes" : "no");
+        append_urls(m, box_cell(&b));
+    }
+    box_columns(&b, out);
+    box_fini(&b);
+}
+
+int moat_recover_report(struct cli *cli)
+{
+    const struct recover_place at = place_of(cli);
+    struct pb_recover_report r;
+    struct arena arena = {0};
+    struct buf out = {0};
+    struct err err = {0};
+    bool json;
+    int status;
+    if (cli->args.n > 0)
+        return cli_refuse(cli, "accepts 0 arg(s), received %zu", cli->args.n);
+    if (!read_format(cli, &json, &status))
+        return status;
+    enum rc rc = recover_report(&at, &arena, &r, &err);
+    if (rc == RC_OK && json)
+        report_write(&r, &out);
+    else if (rc == RC_OK)
+        describe(&r, &out);
+    arena_fini(&arena);
+    print(&out);
+    return rc == RC_OK ? 0 : fail(&err, rc);
+}
+
+/* ---- compare ---- */
+
+static enum rc read_file(const char *path, struct arena *arena, struct pb_recover_report *out,
+                         struct err *err)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct err why = {0};
+    enum rc rc = pki_file_read(path, &text, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = report_read(buf_slice(&text), arena, out, &why);
+    return rc == RC_OK ? rc : err_set(err, rc, "%s: %s", path, why.text);
+}
+
+struct reports {
+    struct arena arena;
+    struct pb_recover_report v[REPORTS_MAX];
+    size_t n;
+    struct pb_recover_comparison found;
+};
+
+/* Read the files that the command line names, and compare them with what is there already. A file
+ * of that member's own is an older one. */
+static enum rc compare(const struct cli *cli, struct reports *r, struct err *err)
+{
+    uint64_t own = r->n > 0 ? r->v[0].member_id : 0;
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < cli->args.n && rc == RC_OK; i++) {
+        if (r->n == REPORTS_MAX)
+            return err_set(err, RC_LIMIT, "too many reports: the limit is %u", REPORTS_MAX);
+        rc = read_file(cli->args.v[i], &r->arena, &r->v[r->n], err);
+        r->n += rc == RC_OK && r->v[r->n].member_id != own;
+    }
+    return rc == RC_OK ? reports_compare(r->v, r->n, &r->arena, &r->found, err) : rc;
+}
+
+static const struct pb_recover_report *report_of(const struct reports *r, uint64_t id)
+{
+    size_t i = 0;
+    while (r->v[i].member_id != id)
+        i++;
+    return &r->v[i];
+}
+
+static void append_lack(const struct reports *all, const struct pb_recover_report *r,
+                        struct buf *out)
+{
+    const struct pb_recover_report *newest = report_of(all, all->found.newest);
+    if (report_has_lost_data(r, all->v, all->n))
+        buf_append_str(out, "data that it has lost");
+    else if (report_order(r, newest) == 0)
+        buf_append_str(out, "nothing");
+    else if (r->last_index < newest->last_index)
+        buf_printf(out, "%" PRIu64 " entries", newest->last_index - r->last_index);
+    else
+        buf_append_str(out, "the last term");
+    if (newest->revision > r->revision)
+        buf_printf(out, ", %" PRId64 " revisions", newest->revision - r->revision);
+}
+
+static void append_table(const struct reports *r, struct buf *out)
+{
+    static const char *const head[] = {"member",   "name",        "last_term", "last_entry",
+                                       "revision", "last_change", "lacks"};
+    struct box b;
+    box_init(&b, head, ARRAY_LEN(head));
+    for (size_t i = 0; i < r->n; i++) {
+        const struct pb_recover_report *one = &r->v[i];
+        buf_printf(box_cell(&b), "%" PRIx64, one->member_id);
+        append_shown(one->name, box_cell(&b));
+        buf_printf(box_cell(&b), "%" PRIu64, one->last_term);
+        buf_printf(box_cell(&b), "%" PRIu64, one->last_index);
+        buf_printf(box_cell(&b), "%" PRId64, one->revision);
+        append_time(one->applied_at, box_cell(&b));
+        append_lack(r, one, box_cell(&b));
+    }
+    box_columns(&b, out);
+    box_fini(&b);
+}
+
+static void append_verdict(const struct reports *r, struct buf *out)
+{
+    const struct pb_recover_comparison *c = &r->found;
+    const struct pb_recover_report *newest = report_of(r, c->newest);
+    buf_printf(out,
+               "\n"
+               "%" PRIu64 " of %" PRIu64 " voting members reported, and a quorum is %" PRIu64,
+               c->reported, c->voters, c->needed);
+    if (c->majority) {
+        buf_append_str(
+            out, ".\n"
+                 "The cluster has not lost quorum: start these members; no recovery is needed.\n");
+        return;
+    }
+    buf_append_str(out, ". Members that have no report or have lost data: ");
+    for (size_t i = 0; i < c->missing_n; i++) {
+        buf_append_str(out, i ? ", " : "");
+        append_member(newest, c->missing[i], out);
+    }
+    buf_append_str(out, ".\n"
+                        "If a member has run since its report was written, write a new report");
+    buf_append_str(out, ".\n"
+                        "Last change committed by a quorum: ");
+    append_time(c->agreed_at, out);
+    buf_append_str(out, ".\n"
+                        "The most up-to-date member is ");
+    append_member(newest, c->newest, out);
+    buf_append_str(out,
+                   ". If the missing members are permanently lost, run this on that member:\n\n"
+                   "    moat recover take --data-dir DIR\n");
+}
+
+int moat_recover_compare(struct cli *cli)
+{
+    struct reports *r = mem_zalloc(sizeof(*r));
+    struct buf out = {0};
+    struct err err = {0};
+    bool json;
+    int status;
+    enum rc rc = RC_OK;
+    if (cli->args.n == 0) {
+        status =
+            cli_refuse(cli, "specify the report files written by `moat recover report -w json`");
+    } else if (read_format(cli, &json, &status)) {
+        rc = compare(cli, r, &err);
+        if (rc == RC_OK && json) {
+            comparison_write(&r->found, &out);
+        } else if (rc == RC_OK) {
+            append_table(r, &out);
+            append_verdict(r, &out);
+        }
+        status = rc == RC_OK ? print(&out) : fail(&err, rc);
+    }
+    arena_fini(&r->arena);
+    free(r);
+    return status;
+}
+
+/* ---- take ---- */
+
+/* Why it should not be done; "" if nothing speaks against it. */
+static void object(const struct reports *r, struct buf *out)
+{
+    const struct pb_recover_comparison *c = &r->found;
+    const struct pb_recover_report *newest = report_of(r, c->newest);
+    if (c->majority && c->voters == 1)
+        buf_append_str(out, "this member is already the only voting member, so start it normally");
+    else if (c->majority)
+        buf_printf(out,
+                   "%" PRIu64 " of %" PRIu64
+                   " voting members survive and form a quorum, so start them normally",
+                   c->reported, c->voters);
+    else if (report_order(&r->v[0], newest) < 0) {
+        append_member(newest, newest->member_id, out);
+        buf_append_str(out, " is more up to date, so run this command on that member");
+    }
+}
+
+static bool ask(const struct reports *r)
+{
+    const struct pb_recover_report *own = &r->v[0];
+    struct buf text = {0};
+    char answer[8] = "";
+    buf_append_str(&text, "This makes ");
+    append_member(own, own->member_id, &text);
+    buf_append_str(&text, " the only member of a new cluster, and keeps all of its data.\n");
+    for (size_t i = 0; i < own->members_n; i++) {
+        if (own->members[i].id == own->member_id)
+            continue;
+        append_member(own, own->members[i].id, &text);
+        buf_append_str(&text, " is removed permanently: if it is still running, it stops when it "
+                              "contacts this member, and changes that only it has are lost.\n");
+    }
+    buf_append_str(&text, "Continue (yes/no)? ");
+    fwrite(text.p, 1, text.n, stderr);
+    buf_fini(&text);
+    return fgets(answer, sizeof(answer), stdin) && strcmp(answer, "yes\n") == 0;
+}
+
+static void say_what_next(const struct pb_recover_report *own, struct buf *out)
+{
+    append_member(own, own->member_id, out);
+    buf_printf(
+        out, " is the only member of the new cluster %" PRIx64 ". Start it with its usual flags.\n",
+        own->cluster_id);
+    if (own->members_n < 2)
+        return;
+    buf_append_str(
+        out,
+        "Then add the other members one at a time: delete the member's old data, run `member add`\n"
+        "as shown below, and start the member with the settings that the command prints.\n\n");
+    for (size_t i = 0; i < own->members_n; i++) {
+        const struct pb_member *m = &own->members[i];
+        AUTO(buf_fini) struct buf name = {0};
+        if (m->id == own->member_id)
+            continue;
+        buf_append_slice(&name, m->name.n > 0 ? m->name : SLICE_LIT("NAME"));
+        buf_append_u8(&name, 0);
+        AUTO(mem_free_at) char *word = shell_word((const char *)name.p);
+        buf_printf(out, "    moat ctl member add %s --peer-urls=", word);
+        append_urls(m, out);
+        buf_append_u8(out, '\n');
+    }
+}
+
+static int take(const struct cli *cli, struct reports *r)
+{
+    const struct recover_place at = place_of(cli);
+    struct pb_recover_report *own = &r->v[0];
+    struct err err = {0};
+    AUTO(buf_fini) struct buf why = {0};
+    struct buf out = {0};
+    enum rc rc = recover_report(&at, &r->arena, own, &err);
+    bool again = own->left_cluster_id != 0; /* it was agreed to before */
+    r->n = 1;
+    if (rc == RC_OK && !again)
+        rc = compare(cli, r, &err);
+    if (rc != RC_OK)
+        return fail(&err, rc);
+    if (!again)
+        object(r, &why);
+    if (why.n > 0 && !flag_bool(&cli->flags, "anyway"))
+        return cli_fail(1, "nothing was changed: %.*s (or use --anyway to override)", (int)why.n,
+                        (const char *)why.p);
+    if (!again && !flag_bool(&cli->flags, "yes") && !ask(r))
+        return cli_fail(1, "not confirmed; nothing was changed");
+    rc = recover_take(&at, own, &err);
+    if (rc != RC_OK)
+        return fail(&err, rc);
+    say_what_next(own, &out);
+    return print(&out);
+}
+
+int moat_recover_take(struct cli *cli)
+{
+    struct reports *r = mem_zalloc(sizeof(*r));
+    int status = take(cli, r);
+    arena_fini(&r->arena);
+    free(r);
+    return status;
+}

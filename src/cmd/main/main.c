@@ -1,0 +1,32 @@
+#include "cmd/common/cmd.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Standard descriptors may be closed at the start. Open them, so that no file or socket of ours
+ * gets their numbers, and then our output. */
+static void fill_standard_streams(void)
+{
+    int fd;
+    do
+        fd = open("/dev/null", O_RDWR);
+    while (fd >= 0 && fd <= STDERR_FILENO);
+    if (fd >= 0)
+        close(fd);
+}
+
+int main(int argc, char **argv)
+{
+    fill_standard_streams();
+    const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
+    const char *name = slash ? slash + 1 : argc > 0 ? argv[0] : "moat";
+    struct cli cli = {.name = name, .args = {.v = argv + 1, .n = (size_t)argc - 1}};
+    for (size_t i = 0; i < moat_names_n; i++)
+        if (*moat_names[i].path && strcmp(name, moat_names[i].name) == 0)
+            return cmd_run(command_at(&moat_program, moat_names[i].path), &cli);
+    if (argc > 1 && strcmp(argv[1], "--version") != 0)
+        return cmd_main(&moat_program, "moat", argc - 1, argv + 1);
+    cli = (struct cli){.program = &moat_program, .name = "moat"};
+    return argc > 1 ? moat_version(&cli) : cli_refuse(&cli, "a command is missing");
+}

@@ -1,0 +1,534 @@
+/* table - moat's own commands, with their options. */
+#include "cmd/common/cmd.h"
+#include "cmd/serve/grpc_proxy.h"
+#include "cmd/ssh/hub.h"
+#include "ssh/client/bastion.h"
+
+static const char about[] =
+    "moat - an etcd-compatible key-value store\n\n"
+    "When run under the name etcd, moat behaves as `moat server`. Under the names\n"
+    "etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, it behaves as the commands\n"
+    "ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel. For details, see the manual\n"
+    "pages moat(1), moat-ctl(1), moat-cfssl(1), moat-pki(1), moat-relay(1),\n"
+    "moat-tunnel(1), moat-proxy(1), moat-gateway(1), moat-grpc-proxy(1), moat-hub(8)\n"
+    "and moat-server(8), which `make install` and the package install.";
+
+static const char about_doctor[] =
+    "Diagnoses current and upcoming TLS failures, and prints the cause, rule and fix for each.\n\n"
+    "With --endpoint, connects to the server as a client that uses the given files. Without\n"
+    "--endpoint, or with --server, checks only the files: that --cert is valid and was issued by\n"
+    "a CA in --cacert.\n\n"
+    "Exit status: 0 no problems, 1 a current or upcoming problem, 2 invalid command line.";
+
+static const struct flag doctor_tls_flags[] = {
+    {"endpoint", FLAG_STRING, NULL, "URL of the server: https://HOST:PORT"},
+    {"cert", FLAG_STRING, NULL,
+     "client certificate file; with --server, comma-separated server certificate files"},
+    {"key", FLAG_STRING, NULL, "private key file for --cert"},
+    {"cacert", FLAG_STRING, NULL, "file of trusted CA certificates"},
+    {"crl", FLAG_STRING, NULL, "certificate revocation list (CRL) file"},
+    {"server", FLAG_BOOL, NULL,
+     "check --cert as the server certificate for --endpoint, without connecting"},
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
+};
+
+static const char about_doctor_ssh[] =
+    "Finds lines in sshd_config, authorized_keys, ssh_config and known_hosts that cannot\n"
+    "work, and extra access that OpenSSH's sshd gives to keys meant for a single tunnel.\n\n"
+    "The type of each FILE is inferred from its name; without files, the default ones\n"
+    "are read. An ssh command line is checked against ssh_config. No connection is made.\n\n"
+    "Exit status: 0 no problems, 1 problems found, 2 invalid command line.";
+
+static const struct flag doctor_ssh_flags[] = {
+    {"sshd-config", FLAG_STRING, NULL, "sshd_config file to check", 'f'},
+    {"authorized-keys", FLAG_STRING, NULL, "authorized_keys file to check"},
+    {"ssh-config", FLAG_STRING, NULL, "ssh_config file to check", 'F'},
+    {"known-hosts", FLAG_STRING, NULL, "known_hosts file to check"},
+    {"user", FLAG_STRING, NULL, "account that the keys log in to (default: the key file's owner)"},
+    {"hub", FLAG_BOOL, NULL, "check the files for moat hub instead of OpenSSH's sshd"},
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
+};
+
+static const char about_import[] =
+    "Creates a data directory from a snapshot (etcdctl snapshot save) of etcd 3.4 to 3.7\n"
+    "or of moat. Keys with their revisions, leases, users, roles and alarms are imported.\n\n"
+    "With --from, takes a snapshot of a running server and then replicates its changes.\n"
+    "To switch over, stop all writes to that server, then send SIGINT or SIGTERM to moat.\n\n"
+    "With --from and --v2, copies the keys of the v2 API instead, once, over HTTP.\n\n"
+    "All other flags are server flags. Start the server with the same values (--data-dir,\n"
+    "--name, --initial-cluster, --initial-cluster-token, --initial-advertise-peer-urls).";
+
+static const struct flag import_flags[] = {
+    {"snapshot", FLAG_STRING, NULL, "snapshot file to import"},
+    {"skip-hash-check", FLAG_BOOL, NULL,
+     "accept a file without a trailing SHA-256, such as a stopped server's database"},
+    {"bump-revision", FLAG_UINT, NULL, "increase the latest revision by this amount"},
+    {"mark-compacted", FLAG_BOOL, NULL,
+     "mark all earlier revisions as compacted; required with --bump-revision"},
+    {"from", FLAG_STRING, NULL, "comma-separated URLs of one running server to import from"},
+    {"from-user", FLAG_STRING, NULL, "NAME:PASSWORD of a root user on the --from server"},
+    {"from-cacert", FLAG_STRING, NULL, "CA bundle used to verify the --from server"},
+    {"from-cert", FLAG_STRING, NULL, "client certificate file for the --from server"},
+    {"from-key", FLAG_STRING, NULL, "private key file for --from-cert"},
+    {"until-level", FLAG_BOOL, NULL,
+     "exit as soon as the copy has caught up with the --from server"},
+    {"v2", FLAG_BOOL, NULL, "copy the v2 store of --from, with directories and TTLs"},
+    {"v2-hidden", FLAG_STRINGS, NULL,
+     "comma-separated hidden v2 keys and directories (_name) to copy as well"},
+    {"to", FLAG_STRING, NULL, "with --v2, URL of a running cluster to import into"},
+    {"to-user", FLAG_STRING, NULL,
+     "NAME:PASSWORD for the --to server, if v2 authentication is enabled"},
+    {"to-cacert", FLAG_STRING, NULL, "CA bundle used to verify the --to server"},
+    {"to-cert", FLAG_STRING, NULL, "client certificate file for the --to server"},
+    {"to-key", FLAG_STRING, NULL, "private key file for --to-cert"},
+    BASTION_FLAGS,
+};
+
+static const char about_pki[] =
+    "Manages a CA and the certificates it issues in one directory, with an editable\n"
+    "issuance policy and a tamper-evident record of all operations. See moat-pki(1).";
+
+static const struct flag pki_flags[] = {
+    {"dir", FLAG_STRING, "pki", "PKI directory that holds the CA and its certificates"},
+    {"passphrase-file", FLAG_STRING, NULL,
+     "read the CA key's passphrase from this file (- for standard input), not a prompt"},
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
+};
+
+static const char about_pki_init[] =
+    "Creates a PKI directory with a new CA, or with a copy of an existing CA from cfssl,\n"
+    "kubeadm or another tool. If the command is interrupted, run it again to finish.";
+
+static const struct flag pki_init_flags[] = {
+    {"ca", FLAG_STRING, NULL, "certificate file of an existing CA to import"},
+    {"ca-key", FLAG_STRING, NULL, "private key file for --ca"},
+    {"key", FLAG_STRING, "ecdsa-256",
+     "CA key type: ecdsa-256, -384 or -521, ed25519, rsa-2048 to rsa-8192"},
+    {"life", FLAG_DURATION, "3650d", "validity period of the CA certificate"},
+    {"name", FLAG_STRING, "moat CA", "the CA's common name"},
+    {"passphrase", FLAG_BOOL, NULL, "prompt for a passphrase and encrypt the CA key with it"},
+    {"permit", FLAG_STRINGS, NULL,
+     "restrict the CA to these domains (with subdomains) and IP networks"},
+};
+
+static const char about_pki_issue[] =
+    "Generates a key and issues a certificate, both in issued/NAME of the PKI directory. "
+    "Repeating\n"
+    "the command keeps the existing files. NAME is the common name, and so a client's user name.";
+
+static const struct flag pki_issue_flags[] = {
+    {"host", FLAG_STRINGS, NULL, "host names and IP addresses that the certificate is valid for"},
+    {"profile", FLAG_STRING, NULL,
+     "profile in policy.yaml: server, client, peer, member or proxy (required)"},
+    {"replace", FLAG_BOOL, NULL, "issue a new certificate even if the name has a valid one"},
+};
+
+static const struct flag pki_list_flags[] = {
+    {"all", FLAG_BOOL, NULL, "also list certificates that have been replaced"},
+};
+
+static const char about_pki_renew[] =
+    "Renews certificates for the same hosts, using the current settings of their profiles.\n"
+    "Unless --new-key is given, the key does not change and the key file need not be present.";
+
+static const struct flag pki_renew_flags[] = {
+    {"all", FLAG_BOOL, NULL, "renew every certificate that is not revoked"},
+    {"before", FLAG_DURATION, NULL,
+     "renew only certificates that expire within this time, such as 30d"},
+    {"new-key", FLAG_BOOL, NULL, "also generate new private keys"},
+};
+
+static const char about_pki_revoke[] =
+    "Revokes all certificates issued for a name, and writes a new certificate revocation list\n"
+    "(CRL): crl.pem for servers (--client-crl-file, --peer-crl-file), or members-crl.pem for\n"
+    "members (--pki).";
+
+static const struct flag pki_revoke_flags[] = {
+    {"serial", FLAG_STRING, NULL,
+     "revoke only the certificate with this hexadecimal serial number"},
+};
+
+static const char about_pki_rotate[] =
+    "Replaces the CA for client and server certificates without downtime, in three steps: create\n"
+    "and trust the new CA, start signing with it, and stop trusting the old CA. Each run performs\n"
+    "the next step, provided that all servers are ready for it, and prints which files to copy to\n"
+    "which machines.";
+
+static const struct flag pki_rotate_flags[] = {
+    {"endpoints", FLAG_STRINGS, NULL,
+     "client and peer URLs of all servers, to check which CAs they trust"},
+    {"members", FLAG_BOOL, NULL,
+     "rotate the member CA (server --pki) instead of the client and server CA"},
+    {"status", FLAG_BOOL, NULL,
+     "only show the rotation's progress and the servers that are not ready"},
+    {"again", FLAG_BOOL, NULL,
+     "start a new rotation even if the CA was rotated in the last 30 days"},
+};
+
+static const char about_pki_ssh[] =
+    "Issues OpenSSH certificates. Clients that trust the host CA are not prompted about the keys "
+    "of\n"
+    "certified hosts, and servers that trust the user CA need no authorized_keys files.";
+
+static const char about_pki_ssh_init[] =
+    "Creates an SSH host CA and an SSH user CA in an existing PKI directory, and prints the lines\n"
+    "that make clients and servers trust them. If the CAs exist, only prints the lines.";
+
+static const char about_pki_ssh_host[] =
+    "Signs an SSH host key. Clients trust the host through the known_hosts line that `moat pki "
+    "ssh\n"
+    "init` prints. The certificate is written next to the key, as ssh_host_ed25519_key-cert.pub.";
+
+static const struct flag pki_ssh_host_flags[] = {
+    {"host", FLAG_STRINGS, NULL, "host names and addresses that users connect to",
+     .required = true},
+    {"key", FLAG_STRING, NULL, "public key file to sign (- for standard input)", .required = true},
+    {"out", FLAG_STRING, NULL, "certificate file to write (- for standard output)"},
+    {"valid", FLAG_DURATION, "365d", "validity period of the certificate"},
+};
+
+static const char about_pki_ssh_user[] =
+    "Signs an SSH user key for login to the --principal accounts on all servers that trust the "
+    "CA.\n"
+    "The certificate is written next to the key, as id_ed25519-cert.pub, where ssh finds it.";
+
+static const struct flag pki_ssh_user_flags[] = {
+    {"force-command", FLAG_STRING, NULL,
+     "run this command instead of the one that the user requests"},
+    {"key", FLAG_STRING, NULL, "public key file to sign (- for standard input)", .required = true},
+    {"no-agent-forwarding", FLAG_BOOL, NULL, "deny ssh-agent forwarding"},
+    {"no-port-forwarding", FLAG_BOOL, NULL, "deny port and socket forwarding"},
+    {"no-pty", FLAG_BOOL, NULL, "deny terminal (PTY) allocation"},
+    {"no-user-rc", FLAG_BOOL, NULL, "do not run ~/.ssh/rc at login"},
+    {"no-x11-forwarding", FLAG_BOOL, NULL, "deny X11 forwarding"},
+    {"out", FLAG_STRING, NULL, "certificate file to write (- for standard output)"},
+    {"principal", FLAG_STRINGS, NULL, "accounts that the certificate may log in to",
+     .required = true},
+    {"source-address", FLAG_STRINGS, NULL,
+     "accept the certificate only from these addresses and networks"},
+    {"valid", FLAG_DURATION, "8h", "validity period of the certificate"},
+};
+
+static const char about_pki_ssh_revoke[] =
+    "Revokes all SSH certificates of a host or a user by adding them to ssh/revoked_keys, which\n"
+    "sshd (RevokedKeys) and ssh (RevokedHostKeys) read. The CA's passphrase is not needed.";
+
+static const char about_pki_verify[] =
+    "Verifies that the CA's record is unmodified, that the CA issued the certificates in the\n"
+    "record, and that the files match. To detect a replaced record, store the printed hash\n"
+    "outside the PKI directory and pass it with --noted the next time.";
+
+static const struct flag pki_verify_flags[] = {
+    {"noted", FLAG_STRING, NULL,
+     "hash from an earlier `moat pki verify` that the record must contain"},
+};
+
+static const char about_pki_export[] =
+    "Writes a certificate and its key to a single file, either as concatenated PEM or as a\n"
+    "PKCS#12 store for browsers, Java and Windows. A PKCS#12 store needs its own passphrase.";
+
+static const struct flag pki_export_flags[] = {
+    {"format", FLAG_STRING, "pem", "file format: pem or pkcs12"},
+    {"out", FLAG_STRING, NULL, "file to write", .required = true},
+};
+
+static const char about_tunnel[] =
+    "Forwards ports and sockets through an SSH server, using ssh's options and configuration, and\n"
+    "reconnects when the connection is lost. `moat tunnel status` lists the running tunnels.\n"
+    "See moat-tunnel(1).\n\n"
+    "  -L [ADDRESS:]PORT:HOST:PORT   forward a local port or socket to a remote target\n"
+    "  -R [ADDRESS:]PORT:HOST:PORT   forward a remote port to a local target (no target: SOCKS)\n"
+    "  -D [ADDRESS:]PORT             run a local SOCKS proxy that connects through the server\n"
+    "  -W HOST:PORT                  forward standard input and output to HOST:PORT\n"
+    "  -J HOST,...                   connect through these jump hosts\n"
+    "  -N                            do not run a remote command; only forward\n"
+    "  -f                            go to the background once the forwards are set up\n"
+    "  -i FILE, -l USER, -p PORT     private key file; login name; server port\n"
+    "  -F FILE, -o SETTING, -G       ssh_config file; one option; print the configuration\n"
+    "  -v, -q, -E FILE               verbose; quiet; log to FILE";
+
+static const struct flag tunnel_flags[] = {
+    {"also", FLAG_STRINGS, NULL, "additional SSH destinations to connect to with the same options"},
+    {"check", FLAG_BOOL, NULL,
+     "with status, exit with 1 unless all hosts are connected and all forwards listen"},
+    {"control", FLAG_STRING, NULL, "path of the control socket that `moat tunnel status` uses"},
+    {"listen", FLAG_STRINGS, NULL,
+     "local address for each --seeds URL: [ADDRESS:]PORT or a socket path"},
+    {"permit-remote-open", FLAG_STRINGS, NULL,
+     "the only targets that -R may connect to: HOST:PORT, unix:PATH"},
+    {"proxy-protocol", FLAG_BOOL, NULL,
+     "send the client's address to targets in a PROXY protocol v2 header"},
+    {"reconnect", FLAG_BOOL, NULL, "reconnect when the connection is lost (default true with -N)"},
+    {"seeds", FLAG_STRINGS, NULL,
+     "server URLs, as seen from the SSH host, to forward local ports to"},
+    {"ssh-hostkey", FLAG_STRING, NULL, "base64 public host key of the --ssh-url host"},
+    {"ssh-id", FLAG_STRING, NULL, "private key file for --ssh-url"},
+    {"ssh-try-loopback-names", FLAG_BOOL, "true",
+     "if the server denies one of localhost, 127.0.0.1 and ::1, try the others"},
+    {"ssh-url", FLAG_STRING, NULL, "SSH destination, as [USER@]HOST[:PORT][?hostkey=KEY]"},
+    {"wait", FLAG_DURATION, "15s",
+     "how long a forwarded connection waits for the tunnel to reconnect"},
+    {"write-out", FLAG_STRING, "simple", "output format of status: json, simple", 'w'},
+};
+
+static const char about_relay[] =
+    "Forwards connections. With only --listen or only --connect, this is one end of a relay. The\n"
+    "other end is on standard input and output, or is started by the command after --.\n\n"
+    "  moat relay --connect 127.0.0.1:8080 -- ssh -T proxy moat relay --listen test.sock\n"
+    "  moat relay --listen test.sock --connect 8080     both ends in one process, like socat\n"
+    "  moat relay --listen 8080 --each -- cat           a command per connection, like tcpserver\n"
+    "  moat relay test.sock                             one connection on stdio, like nc -N\n\n"
+    "An address is HOST:PORT, a PORT on localhost, or a Unix socket path. See moat-relay(1).";
+
+static const struct flag relay_flags[] = {
+    {"listen", FLAG_STRING, NULL, "address to accept connections on", 'l'},
+    {"connect", FLAG_STRING, NULL, "address to forward connections to", 'c'},
+    {"each", FLAG_BOOL, NULL, "run the command once for each connection"},
+    {"mode", FLAG_STRING, "600", "octal permissions of the listening Unix socket"},
+    {"verbose", FLAG_BOOL, NULL,
+     "log when listening starts, and the bytes transferred by each connection", 'v'},
+};
+
+static const char about_verify[] =
+    "Compares the keys of two running moat or etcd servers at the same revision.\n\n"
+    "Exit status: 0 equal, 1 different, 2 the comparison failed.";
+
+static const struct flag verify_flags[] = {
+    {"against", FLAG_STRING, NULL, "URL of the server to compare against", .required = true},
+    {"endpoint", FLAG_STRING, "127.0.0.1:2379", "URL of the server to verify"},
+    {"rev", FLAG_INT, NULL,
+     "revision to compare at (default: the lower of the two current revisions)"},
+    {"against-user", FLAG_STRING, NULL,
+     "NAME:PASSWORD of a user who may read all keys on the --against server"},
+    {"user", FLAG_STRING, NULL,
+     "NAME:PASSWORD of a user who may read all keys on the --endpoint server"},
+    {"against-cacert", FLAG_STRING, NULL, "CA bundle used to verify the --against server"},
+    {"against-cert", FLAG_STRING, NULL, "client certificate file for the --against server"},
+    {"against-key", FLAG_STRING, NULL, "private key file for --against-cert"},
+    BASTION_FLAGS,
+    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify the --endpoint server"},
+    {"cert", FLAG_STRING, NULL, "client certificate file for the --endpoint server"},
+    {"key", FLAG_STRING, NULL, "private key file for --cert"},
+};
+
+static const char about_recover[] =
+    "Recovers a cluster that has permanently lost quorum. Stop the surviving members, write a "
+    "report\n"
+    "on each, and compare the reports. Then make the most up-to-date member a new single-member\n"
+    "cluster, and add the other members to it again. Recovery is not needed while a quorum of\n"
+    "members survives.";
+
+static const char about_recover_report[] =
+    "Prints a stopped member's identity, member list and last log entry, without changing any "
+    "data.\n"
+    "To create input for `moat recover compare`, use -w json and redirect the output to a file.";
+
+#define RECOVER_PLACE                                                                              \
+    {"data-dir", FLAG_STRING, NULL, "the server's data directory", .required = true},              \
+    {                                                                                              \
+        "wal-dir", FLAG_STRING, NULL, "WAL directory, if outside --data-dir"                       \
+    }
+
+static const struct flag recover_report_flags[] = {
+    RECOVER_PLACE,
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
+};
+
+static const char about_recover_compare[] =
+    "Compares recovery reports. Prints the most up-to-date member, what each other member lacks,\n"
+    "the time of the last committed change, and whether the reporting members still form a quorum.";
+
+static const struct flag recover_compare_flags[] = {
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
+};
+
+static const char about_recover_take[] =
+    "Makes a stopped member the only member of a new cluster, keeping all of its data. The other\n"
+    "members are removed; one that is still running stops when it contacts this member. The "
+    "command\n"
+    "fails if a given report is more up to date, or if the reporting members form a quorum. If "
+    "the\n"
+    "command is interrupted, run it again: the server will not start until it has finished.";
+
+static const struct flag recover_take_flags[] = {
+    RECOVER_PLACE,
+    {"anyway", FLAG_BOOL, NULL,
+     "proceed even if another member is more up to date or a quorum survives"},
+    {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
+};
+
+static const char about_hub[] =
+    "An SSH server for tunnels only. A key cannot connect to another key's tunnel unless a rule\n"
+    "allows it. The hub reads sshd's configuration files. Without a command, `moat hub` runs the\n"
+    "server and also accepts these options:\n\n"
+    "  -p PORT, -h HOST_KEY, -c HOST_CERTIFICATE, -g SECONDS, -o SETTING, -4, -6   as in sshd\n"
+    "  -D                  stay in the foreground\n"
+    "  -e, -E FILE         log to standard error, or to a file, instead of syslog\n"
+    "  -d, -q              debug logging (implies -D and -e); no logging\n"
+    "  -t, -T [-C SPEC]    check the configuration and exit; -T also prints it\n"
+    "  --metrics ADDRESS   serve /metrics on this address";
+
+static const char help_from[] = "client IP address to assume for from= and Match";
+static const char help_option[] = "sshd_config option that overrides the configuration file";
+
+static const struct flag hub_ask_flags[] = {
+    {"from", FLAG_STRING, NULL, help_from},
+    {"option", FLAG_STRINGS, NULL, help_option, 'o'},
+};
+
+static const struct flag hub_explain_flags[] = {
+    {"from", FLAG_STRING, NULL, help_from},
+    {"option", FLAG_STRINGS, NULL, help_option, 'o'},
+    {"user", FLAG_STRING, NULL, "account that the key logs in to (default: all accounts)", 'l'},
+};
+
+static const struct flag hub_graph_flags[] = {
+    {"format", FLAG_STRING, "text", "output format: text or svg"},
+    {"from", FLAG_STRING, NULL, help_from},
+    {"option", FLAG_STRINGS, NULL, help_option, 'o'},
+    {"svg", FLAG_BOOL, NULL, "the same as --format svg"},
+};
+
+static const struct flag hub_flags[] = {
+    {"config", FLAG_STRING, NULL, "sshd_config file to read (default " SSHCONF_SERVER_FILE ")",
+     'f'},
+    {"control", FLAG_STRING, NULL, "the hub's control socket (default: in the state directory)"},
+    {"policy", FLAG_STRING, NULL, "policy file with access grants and limits"},
+    {"state-dir", FLAG_STRING, NULL,
+     "directory for endpoint names and the audit log (default: derived from -f)"},
+    {"strict-openssh", FLAG_BOOL, NULL, "match and forward exactly as sshd does"},
+};
+
+static const char about_gateway[] =
+    "Forwards each TCP connection to one of the endpoints, so that clients need only one address.\n"
+    "The gateway does not terminate TLS or inspect the traffic. An endpoint that does not accept\n"
+    "connections is skipped until it recovers. See moat-gateway(1).";
+
+static const struct flag gateway_flags[] = {
+    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints"},
+    {"discovery-srv-name", FLAG_STRING, NULL,
+     "suffix of the service name to look up in DNS SRV records"},
+    {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "comma-separated member addresses (HOST:PORT)"},
+    {"insecure-discovery", FLAG_BOOL, NULL,
+     "accept endpoints from SRV records without verifying their certificates"},
+    {"listen-addr", FLAG_STRING, "127.0.0.1:23790", "address to accept client connections on"},
+    {"retry-delay", FLAG_DURATION, "1m0s", "delay before a failed endpoint is tried again"},
+    {"trusted-ca-file", FLAG_STRING, NULL,
+     "CA bundle used to verify the endpoints found in SRV records"},
+};
+
+static const struct cmd commands[] = {
+    {"cfssl", NULL, "generate keys and certificates (cfssl-compatible)", .is.reads = READS_NOTHING,
+     .run = moat_cfssl},
+    {"cfssljson", "[NAME]", "write cfssl's JSON output to files", .is.reads = READS_NOTHING,
+     .run = moat_cfssljson},
+    {"ctl", NULL, "run etcdctl commands against a server (`moat ctl help` lists them)",
+     .is.reads = READS_NOTHING, .run = moat_ctl},
+    {"doctor", NULL, "diagnose TLS and SSH configuration problems"},
+    {"doctor ssh", "[FILE ...] [-- ssh ARGUMENT ...]",
+     "find broken lines and overly permissive tunnel keys in OpenSSH files",
+     .is.text = about_doctor_ssh, COMMAND_FLAGS(doctor_ssh_flags), .run = moat_doctor_ssh},
+    {"doctor tls", "[--endpoint URL] [--cert FILE --key FILE] [--cacert FILE]",
+     "diagnose problems with certificates, keys and a server's TLS setup", .is.text = about_doctor,
+     COMMAND_FLAGS(doctor_tls_flags), .run = moat_doctor_tls},
+    {"etcd-ca", NULL, "manage a small CA for a cluster (etcd-ca-compatible)",
+     .is.reads = READS_NOTHING, .run = moat_etcd_ca},
+    {"etcdutl", NULL, "work offline on snapshots and data directories (etcdutl-compatible)",
+     .is.reads = READS_NOTHING, .run = moat_etcdutl},
+    {"gateway", NULL, "forward TCP connections to cluster members, like etcd gateway"},
+    {"gateway start", NULL, "start the gateway", .is.text = about_gateway,
+     COMMAND_FLAGS(gateway_flags), .run = moat_gateway_start},
+    {"grpc-proxy", NULL, "proxy the v3 API of a cluster, like etcd grpc-proxy"},
+    {"grpc-proxy start", NULL, "start the gRPC proxy", .is.text = grpc_proxy_about,
+     COMMAND_FLAGS(grpc_proxy_flags), .run = moat_grpc_proxy},
+    {"help", "[command]", "print the help of a command", .is.reads = READS_NOTHING,
+     .run = moat_help},
+    {"hub", NULL, "run an SSH server for tunnels only", .is.text = about_hub,
+     COMMAND_FLAGS(hub_flags), .is.reads = READS_NOTHING, .run = moat_hub},
+    {"hub audit", NULL, "read the audit log of logins, forwards and denials"},
+    {"hub audit show", "[file]", "print the events of the audit log", .run = moat_hub_audit_show},
+    {"hub audit verify", "[file]", "verify that the audit log has not been modified",
+     .run = moat_hub_audit_verify},
+    {"hub check", NULL, "find configuration lines that are invalid or have no effect",
+     COMMAND_FLAGS(hub_ask_flags), .run = moat_hub_check},
+    {"hub connect", "<endpoint>", "connect standard input and output to a hub endpoint",
+     .run = moat_hub_connect},
+    {"hub explain", "<key> <host:port>",
+     "show which line allows or denies a key's access to an address",
+     COMMAND_FLAGS(hub_explain_flags), .run = moat_hub_explain},
+    {"hub graph", NULL, "show which keys can connect to which endpoints and addresses",
+     COMMAND_FLAGS(hub_graph_flags), .run = moat_hub_graph},
+    {"hub release", "<endpoint>",
+     "release an endpoint name from its key, so that another key can use it",
+     .run = moat_hub_release},
+    {"hub status", NULL, "list the sessions and endpoints of a running hub",
+     .run = moat_hub_status},
+    {"hub who-can", "reach <endpoint>", "list the keys that may connect to an endpoint or address",
+     COMMAND_FLAGS(hub_ask_flags), .run = moat_hub_who_can},
+    {"import", "--snapshot FILE | --from URL",
+     "create a data directory from an etcd snapshot or a running server", .is.text = about_import,
+     COMMAND_FLAGS(import_flags), .is.reads = READS_KNOWN, .run = moat_import},
+    {"pki", NULL, "manage a CA: issue, renew and revoke certificates", .is.text = about_pki,
+     COMMAND_FLAGS(pki_flags)},
+    {"pki crl", NULL, "generate a new certificate revocation list (CRL)", .run = moat_pki_crl},
+    {"pki export", "<name> --out FILE", "export a certificate and its key to a single file",
+     .is.text = about_pki_export, COMMAND_FLAGS(pki_export_flags), .run = moat_pki_export},
+    {"pki init", NULL, "create a CA, or import an existing one", .is.text = about_pki_init,
+     COMMAND_FLAGS(pki_init_flags), .run = moat_pki_init},
+    {"pki inspect", "<name>", "show the details of a certificate", .run = moat_pki_inspect},
+    {"pki issue", "<name> --profile PROFILE --host HOST", "issue a certificate",
+     .is.text = about_pki_issue, COMMAND_FLAGS(pki_issue_flags), .run = moat_pki_issue},
+    {"pki lint", "[name | file]", "check certificates for weak settings and compatibility problems",
+     .run = moat_pki_lint},
+    {"pki list", NULL, "list issued certificates", COMMAND_FLAGS(pki_list_flags),
+     .run = moat_pki_list},
+    {"pki renew", "<name>... | --all", "renew certificates before they expire",
+     .is.text = about_pki_renew, COMMAND_FLAGS(pki_renew_flags), .run = moat_pki_renew},
+    {"pki revoke", "<name> | --serial SERIAL", "revoke certificates", .is.text = about_pki_revoke,
+     COMMAND_FLAGS(pki_revoke_flags), .run = moat_pki_revoke},
+    {"pki rotate-ca", "[--endpoints URL,...]", "replace the CA with a new one, without downtime",
+     .is.text = about_pki_rotate, COMMAND_FLAGS(pki_rotate_flags), .run = moat_pki_rotate},
+    {"pki ssh", NULL, "issue and revoke certificates for OpenSSH", .is.text = about_pki_ssh},
+    {"pki ssh host", "<name> --host HOST --key FILE", "issue an SSH host certificate",
+     .is.text = about_pki_ssh_host, COMMAND_FLAGS(pki_ssh_host_flags), .run = moat_pki_ssh_host},
+    {"pki ssh init", NULL, "create the SSH CAs, and print the lines that trust them",
+     .is.text = about_pki_ssh_init, .run = moat_pki_ssh_init},
+    {"pki ssh revoke", "<name>", "revoke the SSH certificates of a host or a user",
+     .is.text = about_pki_ssh_revoke, .run = moat_pki_ssh_revoke},
+    {"pki ssh user", "<name> --principal ACCOUNT --key FILE", "issue an SSH user certificate",
+     .is.text = about_pki_ssh_user, COMMAND_FLAGS(pki_ssh_user_flags), .run = moat_pki_ssh_user},
+    {"pki verify", NULL, "verify that the CA's record and files have not been modified",
+     .is.text = about_pki_verify, COMMAND_FLAGS(pki_verify_flags), .run = moat_pki_verify},
+    {"proxy", NULL, "proxy the v2 API of a cluster (same as `server --proxy=on`)",
+     .is.reads = READS_NOTHING, .run = moat_proxy},
+    {"recover", NULL, "recover a cluster that has permanently lost quorum",
+     .is.text = about_recover},
+    {"recover compare", "<file>...", "compare recovery reports to find the most up-to-date member",
+     .is.text = about_recover_compare, COMMAND_FLAGS(recover_compare_flags),
+     .run = moat_recover_compare},
+    {"recover report", "--data-dir DIR", "print a recovery report for a stopped member",
+     .is.text = about_recover_report, COMMAND_FLAGS(recover_report_flags),
+     .run = moat_recover_report},
+    {"recover take", "--data-dir DIR [<file>...]",
+     "turn a stopped member into a new single-member cluster", .is.text = about_recover_take,
+     COMMAND_FLAGS(recover_take_flags), .run = moat_recover_take},
+    {"relay", "[<address>] [-- <command>...]",
+     "forward connections directly or over standard input and output", .is.text = about_relay,
+     COMMAND_FLAGS(relay_flags), .run = moat_relay},
+    {"server", NULL,
+     "run a server (accepts etcd's flags, ETCD_* variables and config files; see --help)",
+     .is.reads = READS_NOTHING, .run = moat_server},
+    {"tunnel", "[switches] [USER@]HOST [command]",
+     "forward ports over SSH, like ssh, and reconnect automatically", .is.text = about_tunnel,
+     COMMAND_FLAGS(tunnel_flags), .is.reads = READS_NOTHING, .run = moat_tunnel},
+    {"verify", "--against URL", "compare the keys of two moat or etcd servers",
+     .is.text = about_verify, COMMAND_FLAGS(verify_flags), .run = moat_verify},
+    {"version", NULL, "print moat's version", .run = moat_version},
+};
+
+const struct program moat_program = {
+    .about = about,
+    .commands = &commands[0].is,
+    .commands_n = ARRAY_LEN(commands),
+    .row_size = sizeof(commands[0]),
+};

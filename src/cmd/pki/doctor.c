@@ -1,0 +1,162 @@
+/* `moat doctor`: reads files and talks to a server, and lets src/pki/doctor judge both. */
+#include "cmd/common/cmd.h"
+#include "cmd/pki/probe.h"
+#include "core/base/mem.h"
+#include "net/tls/tls.h"
+#include "pki/doctor/report.h"
+#include "pki/doctor/tls.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* A certificate and its key: a client's, or one of those that a server has. */
+struct own_pair {
+    char *paths[2];
+    struct doctor_file files[2];
+    struct doctor_case as_case;
+};
+
+/* Talk to the server until it is clear what it does. */
+static void visit_all(struct client_loop *loop, const struct client_endpoint *to,
+                      const struct doctor_case *c, struct doctor_link *link)
+{
+    enum probe_way way;
+    while ((way = doctor_next_probe(link)) != PROBE_WAY_COUNT) {
+        visit(loop, to,
+              &(struct probe_options){.way = way,
+                                      .host = to->host,
+                                      .chain = c->cert ? c->cert->certs : NULL,
+                                      .key = c->key ? c->key->key : NULL,
+                                      .out = &link->tries[way]});
+    }
+}
+
+int moat_doctor_print(const struct cli *cli, const struct doctor_report *r)
+{
+    struct buf out = {0};
+    if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0)
+        doctor_print_json(r, &out);
+    else if (r->n > 0)
+        doctor_print(r, &out);
+    else
+        buf_append_str(&out, "nothing is wrong\n");
+    fwrite(out.p, 1, out.n, stdout);
+    buf_fini(&out);
+    return r->n > 0;
+}
+
+/* Of a client's a comma is part of its name. */
+static char *next_path(const char **list, bool server)
+{
+    if (server || !*list)
+        return *list ? tls_next_file(list) : NULL;
+    char *path = mem_strdup(*list);
+    *list = NULL;
+    return path;
+}
+
+/* How many there are: at least one, which may be empty. */
+static size_t read_pairs(const struct cli *cli, struct own_pair out[TLS_PAIRS_MAX])
+{
+    static const enum file_role roles[] = {ROLE_CERT, ROLE_KEY};
+    const char *lists[] = {flag_given(&cli->flags, "cert"), flag_given(&cli->flags, "key")};
+    bool server = flag_bool(&cli->flags, "server");
+    size_t n = 0;
+    for (; n < TLS_PAIRS_MAX; n++) {
+        struct own_pair *p = &out[n];
+        for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+            if ((p->paths[i] = next_path(&lists[i], server)))
+                doctor_file_read(&p->files[i], p->paths[i], roles[i]);
+        if (n > 0 && !p->paths[0] && !p->paths[1])
+            break;
+        p->as_case.cert = p->paths[0] ? &p->files[0] : NULL;
+        p->as_case.key = p->paths[1] ? &p->files[1] : NULL;
+        if (n > 0)
+            out[n - 1].as_case.next = &p->as_case;
+    }
+    return n;
+}
+
+static void free_pairs(struct own_pair *pairs, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        for (size_t k = 0; k < ARRAY_LEN(pairs[i].paths); k++) {
+            doctor_file_fini(&pairs[i].files[k]);
+            free(pairs[i].paths[k]);
+        }
+    free(pairs);
+}
+
+static const struct doctor_file *read_file(const struct cli *cli, const char *flag,
+                                           enum file_role role, struct doctor_file *out)
+{
+    const char *path = flag_given(&cli->flags, flag);
+    if (path)
+        doctor_file_read(out, path, role);
+    return path ? out : NULL;
+}
+
+static int examine(const struct cli *cli, const struct client_endpoint *to)
+{
+    struct doctor_file cacert = {0};
+    struct doctor_file crl = {0};
+    struct doctor_report report = {0};
+    struct client_loop loop;
+    struct err err = {0};
+    if (client_loop_init(&loop, &err) != RC_OK)
+        return cli_fail(1, "%s", err.text);
+    struct own_pair *pairs = mem_calloc(TLS_PAIRS_MAX, sizeof(*pairs));
+    size_t n = read_pairs(cli, pairs);
+    struct clock *clock = io_loop_env(loop.io)->clock;
+    struct doctor_case c = pairs[0].as_case;
+    c.cacert = read_file(cli, "cacert", ROLE_CACERT, &cacert);
+    c.crl = read_file(cli, "crl", ROLE_CRL, &crl);
+    c.server = flag_bool(&cli->flags, "server");
+    c.host = to->host;
+    c.system = doctor_system_new();
+    c.now_s = (int64_t)(clock->wall_ns(clock) / NS_PER_S);
+    /* As for etcd's client, files mean TLS also on unix:. */
+    bool secure = to->tls || (to->bare && (!to->path || c.cert || c.key || c.cacert));
+    struct doctor_link link = {.url = to->text, .secure = secure};
+    if (to->text && !c.server) {
+        c.link = &link;
+        visit_all(&loop, to, &c, &link);
+    }
+    doctor_examine_tls(&c, &report);
+    client_loop_fini(&loop); /* what is left of the visits ends here */
+    int status = moat_doctor_print(cli, &report);
+    doctor_report_fini(&report);
+    doctor_system_free(c.system);
+    for (size_t i = 0; i < ARRAY_LEN(link.tries); i++)
+        probe_fini(&link.tries[i]);
+    doctor_file_fini(&cacert);
+    doctor_file_fini(&crl);
+    free_pairs(pairs, n);
+    return status;
+}
+
+int moat_doctor_tls(struct cli *cli)
+{
+    const struct flag_values *flags = &cli->flags;
+    const char *format = flag_string(flags, "write-out");
+    const char *url = flag_given(flags, "endpoint");
+    struct client_endpoint to = {0};
+    if (cli->args.n > 0)
+        return cli_refuse(cli, "accepts 0 arg(s), received %zu", cli->args.n);
+    if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
+        return cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
+    if (flag_bool(flags, "server") && !flag_given(flags, "cert"))
+        return cli_refuse(cli, "--server needs --cert, the server's certificate");
+    if (!url && !flag_given(flags, "cert") && !flag_given(flags, "key") &&
+        !flag_given(flags, "cacert") && !flag_given(flags, "crl"))
+        return cli_refuse(cli,
+                          "nothing to check: give --endpoint, --cert, --key, --cacert or --crl");
+    if (url)
+        client_endpoint_parse(slice_str(url), &to);
+    int status =
+        url && !to.path && !*to.port && !flag_bool(flags, "server")
+            ? cli_refuse(cli, "--endpoint=%s has no port: use HOST:PORT, such as HOST:2379", url)
+            : examine(cli, &to);
+    client_endpoint_fini(&to);
+    return status;
+}

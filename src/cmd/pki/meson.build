@@ -1,0 +1,12 @@
+lib = static_library(folder.underscorify(), files(
+  'check.c',
+  'doctor.c',
+  'export.c',
+  'issue.c',
+  'pki.c',
+  'probe.c',
+  'revoke.c',
+  'rotate.c',
+  'show.c',
+  'ssh.c',
+), kwargs: folder_options)

@@ -1,0 +1,299 @@
+#include "cmd/pki/pki.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/cli/prompt.h"
+#include "core/os/atomic_file.h"
+#include "core/os/clock.h"
+#include "pki/ca/create.h"
+#include "pki/ca/names.h"
+#include "wire/json_encode.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LIFE_MIN_S     3600          /* of a CA, as of what it issues */
+#define CA_SOON_S      (90L * 86400) /* before its end a CA is called to mind */
+#define PASSPHRASE_MAX 1024          /* bytes; OpenSSL reads no longer ones */
+
+/* ---- Shared ---- */
+
+static int refuse_arguments(const struct cli *cli, size_t args_max)
+{
+    if (cli->args.n <= args_max)
+        return cli_refuse(cli, "an argument is missing");
+    return cli_refuse(cli,
+                      "too many arguments: \"%s\" is not expected; separate the values of a list "
+                      "with commas, without spaces",
+                      cli->args.v[args_max]);
+}
+
+bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max, int *status)
+{
+    const char *format = flag_string(&cli->flags, "write-out");
+    struct clock clock;
+    io_clock_init(&clock);
+    *p = (struct pki){.cli = cli,
+                      .dir = flag_string(&cli->flags, "dir"),
+                      .now_s = (int64_t)(clock.wall_ns(&clock) / NS_PER_S),
+                      .json = strcmp(format, "json") == 0,
+                      .a.record.fd = -1};
+    if (cli->args.n < args_min || cli->args.n > args_max)
+        *status = refuse_arguments(cli, args_max);
+    else if (!*p->dir)
+        *status = cli_refuse(cli, "--dir is empty");
+    else if (!p->json && strcmp(format, "simple") != 0)
+        *status = cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
+    else
+        return true;
+    return false;
+}
+
+int64_t pki_seconds(const struct cli *cli, const char *flag)
+{
+    return flag_duration(&cli->flags, flag) / NS_PER_S;
+}
+
+int pki_end(struct pki *p, enum rc rc)
+{
+    authority_close(&p->a);
+    secret_buf_fini(&p->passphrase);
+    if (rc == RC_OK)
+        return 0;
+    fflush(stdout);
+    fprintf(stderr, "moat: %s\n", p->err.text[0] ? p->err.text : rc_text(rc));
+    return 1;
+}
+
+enum rc pki_open(struct pki *p, enum record_mode mode)
+{
+    return authority_open(&p->a, p->dir, mode, p->now_s, &p->err);
+}
+
+static enum rc unlock(struct pki *p)
+{
+    struct err why = {0};
+    enum rc rc = RC_OK;
+    if (!flag_changed(&p->cli->flags, "passphrase-file")) {
+        rc = pki_open(p, RECORD_WRITE);
+        if (rc != RC_OK)
+            return rc;
+        rc = authority_unlock(&p->a, NULL, &why);
+        if (rc != RC_PERMISSION)
+            return rc == RC_OK ? RC_OK : err_set(&p->err, rc, "%s", why.text);
+        authority_close(&p->a); /* others need not wait while somebody is asked */
+    }
+    rc = pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
+    if (rc == RC_OK)
+        rc = pki_open(p, RECORD_WRITE);
+    return rc == RC_OK ? authority_unlock(&p->a, (const char *)p->passphrase.p, &p->err) : rc;
+}
+
+/* All that the CAs of a role have made. */
+static uint64_t count_lists(const struct pki *p, enum authority_role role)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; i < p->a.cas_n; i++)
+        n += p->a.cas[i].role == role ? p->a.cas[i].crl_number : 0;
+    return n;
+}
+
+enum rc pki_unlock(struct pki *p)
+{
+    enum rc rc = unlock(p);
+    if (rc != RC_OK)
+        return rc;
+    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
+        const struct authority_ca *ca = authority_signer(&p->a, r);
+        char day[EVENT_TIME_LEN + 1];
+        p->lists[r] = count_lists(p, r);
+        if (!ca || ca->until_s - p->now_s >= CA_SOON_S)
+            continue;
+        event_time(ca->until_s, day);
+        fprintf(stderr,
+                "moat: the CA %s in %s expires on %.10s, and so do all certificates that it "
+                "issued: %s\n",
+                ca->id, p->dir, day,
+                r == AUTHORITY_TLS ? "replace it before then with `moat pki rotate-ca`"
+                                   : "replace it before then with `moat pki rotate-ca --members`");
+    }
+    return RC_OK;
+}
+
+bool pki_list_is_new(const struct pki *p, enum authority_role role)
+{
+    return count_lists(p, role) > p->lists[role];
+}
+
+void pki_print(struct buf *text)
+{
+    fwrite(text->p, 1, text->n, stdout);
+    buf_fini(text);
+}
+
+void pki_member(struct buf *out, const char *name, const char *text)
+{
+    json_append_string(out, slice_str(name));
+    buf_append_u8(out, ':');
+    json_append_string(out, slice_str(text));
+    buf_append_u8(out, ',');
+}
+
+void pki_time(struct buf *out, const char *name, int64_t at_s)
+{
+    char text[EVENT_TIME_LEN + 1];
+    event_time(at_s, text);
+    pki_member(out, name, text);
+}
+
+/* ---- Passphrases ---- */
+
+/* The first line of a file, or what was typed. */
+static enum rc take_line(struct pki *p, struct slice line, struct buf *out)
+{
+    const uint8_t *end = line.n > 0 ? memchr(line.p, '\n', line.n) : NULL;
+    line.n = end ? (size_t)(end - line.p) : line.n;
+    line.n -= line.n > 0 && line.p[line.n - 1] == '\r';
+    if (line.n == 0 || line.n >= PASSPHRASE_MAX || memchr(line.p, 0, line.n))
+        return err_set(&p->err, RC_INVALID, "the passphrase must be 1 to %d bytes long",
+                       PASSPHRASE_MAX - 1);
+    secret_buf_reserve(out, line.n + 1);
+    buf_append_slice(out, line);
+    buf_append_u8(out, '\0');
+    return RC_OK;
+}
+
+static enum rc ask(struct pki *p, const char *prompt, struct buf *out)
+{
+    char text[PASSPHRASE_MAX + 1];
+    size_t n = 0;
+    enum rc rc = cli_ask(prompt, text, sizeof(text), &n);
+    if (rc == RC_NOT_FOUND)
+        return err_set(
+            &p->err, rc,
+            "cannot prompt for the passphrase without a terminal: use --passphrase-file");
+    if (rc != RC_OK)
+        return err_set(&p->err, rc, "no passphrase was given");
+    rc = take_line(p, slice_of(text, n), out);
+    secret_wipe(text, sizeof(text));
+    return rc;
+}
+
+enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *out)
+{
+    AUTO(mem_free_at)
+    char *prompt = mem_printf("%s of %s: ", fresh ? "New passphrase" : "Passphrase", of);
+    const char *path = flag_given(&p->cli->flags, "passphrase-file");
+    AUTO(secret_buf_fini) struct buf text = {0};
+    if (path) {
+        enum rc rc = pki_file_read(path, &text, &p->err);
+        return rc == RC_OK ? take_line(p, buf_slice(&text), out) : rc;
+    }
+    enum rc rc = ask(p, prompt, out);
+    if (rc != RC_OK || !fresh)
+        return rc;
+    rc = ask(p, "Repeat the passphrase: ", &text);
+    if (rc == RC_OK && !slice_eq(buf_slice(&text), buf_slice(out)))
+        rc = err_set(&p->err, RC_INVALID, "the passphrases do not match; nothing was changed");
+    return rc;
+}
+
+/* ---- init ---- */
+
+/* A file of the directory, and what it is for, in columns. */
+static void hint(const struct pki *p, struct buf *out, const char *file, const char *what)
+{
+    buf_printf(out, "  %s/%-16s  %s\n", p->dir, file, what);
+}
+
+static void print_created(const struct pki *p, bool made)
+{
+    const struct authority_ca *ca = authority_signer(&p->a, AUTHORITY_TLS);
+    struct buf out = {0};
+    char until[EVENT_TIME_LEN + 1];
+    if (p->json) {
+        buf_append_u8(&out, '{');
+        pki_member(&out, "dir", p->dir);
+        pki_member(&out, "ca", ca->id);
+        pki_time(&out, "until", ca->until_s);
+        buf_printf(&out, "\"made\":%s}\n", made ? "true" : "false");
+        pki_print(&out);
+        return;
+    }
+    event_time(ca->until_s, until);
+    buf_printf(&out, "%s, valid until %.10s.\n\n",
+               made ? "The CA is ready" : "The CA already exists", until);
+    hint(p, &out, "ca.pem", "CA bundle that servers use to verify clients");
+    hint(p, &out, "servers.pem", "CA bundle that clients use to verify servers");
+    hint(p, &out, "ca", "CA keys, which can issue any identity: keep them secret and back them up");
+    hint(p, &out, "policy.yaml", "certificate profiles and validity periods");
+    bool usual = !flag_changed(&p->cli->flags, "dir");
+    buf_printf(&out, "\nNext: moat pki issue NAME --profile PROFILE --host HOST%s%s\n",
+               usual ? "" : " --dir ", usual ? "" : p->dir);
+    pki_print(&out);
+}
+
+static enum rc create(struct pki *p, struct create_options *opt)
+{
+    const struct flag_values *flags = &p->cli->flags;
+    AUTO(secret_buf_fini) struct buf passphrase = {0};
+    bool made = false;
+    enum rc rc = RC_OK;
+    if (flag_bool(flags, "passphrase") || flag_changed(flags, "passphrase-file")) {
+        rc = pki_passphrase(p, PKI_CA_KEY, true, &passphrase);
+        opt->passphrase = (const char *)passphrase.p;
+    }
+    struct err why = {0};
+    if (rc == RC_OK)
+        rc = authority_create(&p->a, p->dir, p->now_s, opt, &made, &why);
+    if (rc == RC_PERMISSION && (opt->cert || p->a.cas_n > 0) && !opt->passphrase) {
+        authority_close(&p->a);
+        rc = pki_passphrase(p, PKI_CA_KEY, false, &passphrase);
+        opt->passphrase = (const char *)passphrase.p;
+        why = (struct err){0};
+        if (rc == RC_OK)
+            rc = authority_create(&p->a, p->dir, p->now_s, opt, &made, &why);
+    }
+    if (rc != RC_OK)
+        return err_set(&p->err, rc, "%s", why.text);
+    print_created(p, made);
+    return RC_OK;
+}
+
+int moat_pki_init(struct cli *cli)
+{
+    const struct flag_values *flags = &cli->flags;
+    const struct flag_value *hosts = flag_strings(flags, "permit");
+    struct pki_list permitted = {0};
+    struct rules_key key = {0};
+    struct create_options opt = {.name = flag_given(flags, "name"),
+                                 .life_s = pki_seconds(cli, "life"),
+                                 .permitted = &permitted,
+                                 .cert = flag_given(flags, "ca"),
+                                 .cert_key = flag_given(flags, "ca-key")};
+    struct pki p;
+    int status = 0;
+    if (!pki_begin(&p, cli, 0, 0, &status))
+        return status;
+    if (!opt.cert != !opt.cert_key)
+        return cli_refuse(cli, "--ca and --ca-key must be used together");
+    if (opt.cert && (hosts->changed || flag_changed(flags, "key") || flag_changed(flags, "life") ||
+                     flag_changed(flags, "name")))
+        return cli_refuse(cli, "--key, --life, --name and --permit apply only to a new CA and "
+                               "cannot be used with --ca");
+    if (hosts->changed && hosts->list_n == 0)
+        return cli_refuse(cli, "--permit is empty: the CA would be trusted for all hosts");
+    if (!opt.cert && opt.life_s < LIFE_MIN_S)
+        return cli_refuse(
+            cli, "--life must be at least one hour (m means minutes; use 30d for a month)");
+    for (size_t i = 0; i < hosts->list_n; i++)
+        names_permit(&permitted, hosts->list[i]);
+    enum rc rc = rules_key_parse(flag_string(flags, "key"), &key, &p.err);
+    opt.key = flag_changed(flags, "key") ? &key : NULL;
+    if (rc == RC_OK)
+        rc = create(&p, &opt);
+    pki_list_fini(&permitted);
+    return pki_end(&p, rc);
+}

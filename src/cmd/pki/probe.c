@@ -1,0 +1,47 @@
+#include "cmd/pki/probe.h"
+
+#include "net/io/dial.h"
+
+#include <stdio.h>
+
+#define CONNECT_MS 5000u /* time for a connection … */
+#define ANSWER_MS  5000u /* … and after it for the server to show what it makes of us */
+
+struct visit {
+    uint64_t deadline_ns;
+    struct probe_options opt;
+};
+
+static struct layer *on_connect(void *arg, struct io_conn *conn, struct slice peer)
+{
+    struct visit *v = arg;
+    (void)conn;
+    (void)peer;
+    v->deadline_ns = client_deadline(ANSWER_MS);
+    return probe_layer_new(&v->opt);
+}
+
+static void on_fail(void *arg, enum rc rc, const char *why)
+{
+    const struct visit *v = arg;
+    (void)rc;
+    *v->opt.out = (struct probe){.tried = true, .lost = true};
+    snprintf(v->opt.out->why, sizeof(v->opt.out->why), "%s", why);
+}
+
+void visit(struct client_loop *loop, const struct client_endpoint *to,
+           const struct probe_options *opt)
+{
+    struct visit v = {CLIENT_FOREVER /* CONNECT_MS ends it before */, *opt};
+    struct probe *out = opt->out;
+    io_dial(loop->io, &(struct io_dial_options){.path = to->path,
+                                                .host = to->host,
+                                                .port = to->port,
+                                                .timeout_ms = CONNECT_MS,
+                                                .arg = &v,
+                                                .on_connect = on_connect,
+                                                .on_fail = on_fail});
+    while (!out->over && !out->lost && client_now_ns() < v.deadline_ns)
+        client_loop_wait(loop, v.deadline_ns, -1);
+    out->silent = !out->over && !out->lost;
+}

@@ -1,0 +1,80 @@
+/* `moat pki revoke` and `moat pki crl`. */
+#include "pki/ca/revoke.h"
+#include "cmd/pki/pki.h"
+#include "core/base/mem.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* The lists that are new. */
+static void print_lists(const struct pki *p, size_t count, const char *what)
+{
+    struct buf out = {0};
+    const char *comma = "";
+    if (p->json)
+        buf_printf(&out, "{\"revoked\":%zu,\"lists\":[", count);
+    else if (what)
+        buf_printf(&out, count ? "%s: %zu revoked\n" : "%s: no certificates left to revoke\n", what,
+                   count);
+    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
+        const struct authority_ca *ca = authority_signer(&p->a, r);
+        AUTO(mem_free_at) char *path = authority_path(&p->a, "%s", authority_names[r].revoked);
+        char until[EVENT_TIME_LEN + 1];
+        if (!pki_list_is_new(p, r))
+            continue;
+        event_time(ca->crl_until_s, until);
+        if (p->json) {
+            buf_printf(&out, "%s{\"number\":%" PRIu64 ",", comma, ca->crl_number);
+            pki_member(&out, "file", path);
+            pki_time(&out, "until", ca->crl_until_s);
+            out.n--; /* the comma */
+            buf_append_u8(&out, '}');
+            comma = ",";
+        } else {
+            buf_printf(&out, "%s is valid until %.10s: copy it to all %s\n", path, until,
+                       r == AUTHORITY_MEMBERS
+                           ? "members (--pki)"
+                           : "servers (--client-crl-file, --peer-crl-file, --pki)");
+        }
+    }
+    buf_append_str(&out, p->json ? "]}\n" : "");
+    pki_print(&out);
+}
+
+int moat_pki_revoke(struct cli *cli)
+{
+    const char *serial = flag_given(&cli->flags, "serial");
+    const char *what = serial ? serial : cli->args.n > 0 ? cli->args.v[0] : NULL;
+    struct pki p;
+    int status = 0;
+    size_t count = 0;
+    if (!pki_begin(&p, cli, serial ? 0 : 1, serial ? 0 : 1, &status))
+        return status;
+    enum rc rc = pki_unlock(&p);
+    if (rc == RC_OK)
+        rc = serial ? authority_revoke_serial(&p.a, serial, &count, &p.err)
+                    : authority_revoke(&p.a, what, &count, &p.err);
+    if (rc == RC_OK) {
+        rc = authority_finish(&p.a, &p.err);
+        bool listed = true;
+        for (size_t i = 0; i < p.a.cas_n; i++)
+            listed = listed && !p.a.cas[i].unlisted;
+        if (listed) /* whatever else went wrong */
+            print_lists(&p, count, what);
+    }
+    return pki_end(&p, rc);
+}
+
+int moat_pki_crl(struct cli *cli)
+{
+    struct pki p;
+    int status = 0;
+    if (!pki_begin(&p, cli, 0, 0, &status))
+        return status;
+    enum rc rc = pki_unlock(&p);
+    if (rc == RC_OK)
+        rc = authority_list_revoked(&p.a, &p.err);
+    if (rc == RC_OK)
+        print_lists(&p, 0, NULL);
+    return pki_end(&p, rc);
+}

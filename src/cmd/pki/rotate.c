@@ -1,0 +1,298 @@
+/* `moat pki rotate-ca`: one step of it at a time, each once all servers are ready for it. */
+#include "pki/ca/rotate.h"
+#include "cmd/pki/pki.h"
+#include "cmd/pki/probe.h"
+#include "core/base/mem.h"
+#include "pki/ca/revoke.h"
+#include "pki/doctor/trust.h"
+#include "wire/json_encode.h"
+
+#include <stdio.h>
+
+#define DAY_S      86400
+#define YOUNG_DAYS 30 /* so old a CA is not replaced by mistake */
+
+/* What is to be rotated, and what servers have said of it. */
+struct round {
+    enum authority_role role;
+    struct rotation r;
+    struct pki_list ready; /* names of members that have shown that they are */
+    size_t plain;          /* URLs that are served without TLS, where nobody is trusted by it */
+    size_t behind;
+    struct buf out; /* what each is like */
+};
+
+/* ---- What servers say ---- */
+
+/* The state of an endpoint or a member during a rotation. */
+struct server_state {
+    const char *json; /* the value of "state" in JSON output, which scripts may match */
+    const char *text; /* follows the URL or the name in simple output */
+};
+
+static const struct server_state trust_states[] = {
+    [TRUST_YES] = {"trusts it", "trusts the new CA"},
+    [TRUST_NO] = {"does not trust it yet", "does not trust the new CA yet"},
+    [TRUST_UNTOLD] = {"does not say whom it trusts", "does not report which CAs it trusts"},
+    [TRUST_NOBODY] = {"asks nobody for a certificate", "does not request client certificates"},
+    [TRUST_NO_TLS] = {"gives no answer over TLS", "does not respond over TLS"},
+};
+static const struct server_state for_clients = {
+    "is for clients", "is a client URL and does not use this CA to verify clients"};
+static const struct server_state for_members = {
+    "is for members", "is a peer URL and does not use this CA to verify peers"};
+static const struct server_state old_certificate = {
+    "still shows a certificate of the old CA", "still presents a certificate issued by the old CA"};
+static const struct server_state plaintext = {"is served without TLS", "is served without TLS"};
+static const struct server_state unconfirmed = {
+    "is not heard of: name its client and peer URLs",
+    "is not confirmed as ready: include its client and peer URLs in --endpoints"};
+
+/* Does this URL ask for certificates of the other role? Then it cannot tell whom its server trusts
+ * in this one, only what it shows. */
+static bool is_apart(const struct pki *p, const struct round *w, const struct probe *seen)
+{
+    const struct rotation *r = &w->r;
+    const struct authority_ca *before = r->next ? r->signer : r->old;
+    if (trust_in(seen, slice_str(r->next ? r->next->pem : r->signer->pem)) != TRUST_NO ||
+        (before && trust_in(seen, slice_str(before->pem)) == TRUST_YES))
+        return false;
+    for (size_t i = 0; i < p->a.cas_n; i++)
+        if (p->a.cas[i].role == AUTHORITY_MEMBERS &&
+            trust_in(seen, slice_str(p->a.cas[i].pem)) == TRUST_YES)
+            return true;
+    return w->role == AUTHORITY_MEMBERS; /* clients' CAs may be anybody's */
+}
+
+/* Is this server ready for the next step? */
+static bool judge(const struct round *w, const struct probe *seen, bool apart,
+                  const struct server_state **state)
+{
+    const struct rotation *r = &w->r;
+    const struct server_state *others = w->role == AUTHORITY_MEMBERS ? &for_clients : &for_members;
+    enum trust trust = trust_in(seen, slice_str(r->next ? r->next->pem : r->signer->pem));
+    bool old = r->old && trust_is_issuer(seen, slice_str(r->old->pem));
+    *state = old ? &old_certificate : apart ? others : &trust_states[trust];
+    return !old && (apart || trust == TRUST_YES || trust == TRUST_NOBODY);
+}
+
+/* With a loop of its own, at whose end nothing is written to `seen` any more. */
+static enum rc look(const char *url, enum probe_way way, struct probe *seen, struct err *err)
+{
+    struct client_endpoint to = {0};
+    struct client_loop loop;
+    enum rc rc = client_loop_init(&loop, err);
+    if (rc != RC_OK)
+        return rc;
+    client_endpoint_parse(slice_str(url), &to);
+    visit(&loop, &to, &(struct probe_options){.way = way, .host = to.host, .out = seen});
+    client_loop_fini(&loop);
+    client_endpoint_fini(&to);
+    return RC_OK;
+}
+
+static enum rc ask(const struct pki *p, struct round *w, const char *url, bool *ready,
+                   const struct server_state **state, struct err *err)
+{
+    struct probe seen = {0};
+    struct probe plain = {0};
+    enum rc rc = look(url, PROBE_TLS, &seen, err);
+    if (rc == RC_OK && !seen.agreed)
+        rc = look(url, PROBE_PLAIN, &plain, err);
+    *ready = judge(w, &seen, is_apart(p, w, &seen), state);
+    if (plain.answered && !plain.foreign && !plain.complains) {
+        *ready = true;
+        *state = &plaintext;
+        w->plain++;
+    }
+    bool told = !w->r.next || trust_in(&seen, slice_str(w->r.next->pem)) == TRUST_YES;
+    for (size_t i = 0; i < p->a.issued.n && *ready && told; i++)
+        if (p->a.issued.v[i].name && trust_is_named(&seen, p->a.issued.v[i].name))
+            pki_list_add(&w->ready, 0, slice_str(p->a.issued.v[i].name));
+    probe_fini(&seen);
+    probe_fini(&plain);
+    return rc;
+}
+
+static void print_state(const struct pki *p, struct round *w, const char *kind, const char *who,
+                        const struct server_state *state, bool ready)
+{
+    w->behind += !ready;
+    if (!p->json) {
+        buf_printf(&w->out, "%s %s\n", who, state->text);
+        return;
+    }
+    buf_append_str(&w->out, w->out.n > 0 ? ",{" : "{");
+    pki_member(&w->out, kind, who);
+    pki_member(&w->out, "state", state->json);
+    buf_printf(&w->out, "\"ready\":%s}", ready ? "true" : "false");
+}
+
+static bool has(const struct pki_list *list, const char *text)
+{
+    for (size_t i = 0; i < list->n; i++)
+        if (strcmp(list->v[i].text, text) == 0)
+            return true;
+    return false;
+}
+
+/* The directory knows all members: name those that have not been heard. Until the next CA signs,
+ * those that speak without TLS where it is to be trusted cannot be. */
+static void miss(const struct pki *p, struct round *w, size_t urls)
+{
+    struct pki_list missing = {0};
+    size_t members = 0;
+    for (size_t i = 0; i < p->a.issued.n; i++) {
+        const struct issued *is = &p->a.issued.v[i];
+        if (!is->name || is->replaced || is->revoked_s || is->until_s <= p->now_s ||
+            authority_ca_of(&p->a, is)->role != AUTHORITY_MEMBERS)
+            continue;
+        members++;
+        if (!has(&w->ready, is->name))
+            pki_list_add(&missing, 0, slice_str(is->name));
+    }
+    /* Peer URLs often are plain. They excuse nobody until two URLs are named for each member. */
+    bool all_named = w->role == AUTHORITY_MEMBERS || urls >= 2 * members;
+    bool excused = w->r.next && all_named && missing.n <= w->plain;
+    for (size_t i = 0; i < missing.n && !excused; i++)
+        print_state(p, w, "member", missing.v[i].text, &unconfirmed, false);
+    pki_list_fini(&missing);
+}
+
+static enum rc ask_all(struct pki *p, struct round *w)
+{
+    const struct flag_value *urls = flag_strings(&p->cli->flags, "endpoints");
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < urls->list_n && rc == RC_OK; i++) {
+        const struct server_state *state = &trust_states[TRUST_NO_TLS];
+        bool ready = false;
+        rc = ask(p, w, urls->list[i], &ready, &state, &p->err);
+        print_state(p, w, "endpoint", urls->list[i], state, ready);
+    }
+    if ((w->role == AUTHORITY_MEMBERS || w->r.next) && urls->list_n > 0)
+        miss(p, w, urls->list_n);
+    return rc;
+}
+
+/* ---- Steps ---- */
+
+static bool is_young(const struct pki *p, const struct round *w)
+{
+    struct pki_template t = {0};
+    bool another = false;
+    for (size_t i = 0; i < p->a.cas_n; i++)
+        another = another || (p->a.cas[i].role == w->role && p->a.cas[i].retired);
+    bool young = another && pki_cert_template(w->r.signer->chain.v[0], &t, NULL) == RC_OK &&
+                 p->now_s - t.life.from_s < YOUNG_DAYS * (int64_t)DAY_S;
+    pki_template_fini(&t);
+    return young;
+}
+
+/* Do the next step, if everybody is ready for it. */
+static enum rc step(struct pki *p, const struct round *w)
+{
+    bool asked = flag_strings(&p->cli->flags, "endpoints")->list_n > 0;
+    if (!w->r.next && !w->r.old)
+        return is_young(p, w) && !flag_bool(&p->cli->flags, "again")
+                   ? err_set(&p->err, RC_EXISTS,
+                             "the rotation to CA %s finished recently: to start another rotation, "
+                             "add --again",
+                             w->r.signer->id)
+                   : rotation_begin(&p->a, w->role, (const char *)p->passphrase.p, &p->err);
+    if (!asked)
+        return err_set(&p->err, RC_INVALID,
+                       "this step must first check that all servers are ready: give their client "
+                       "and peer URLs with --endpoints");
+    if (w->behind > 0)
+        return err_set(&p->err, RC_INVALID,
+                       "%zu servers are not ready for the next step; nothing was changed",
+                       w->behind);
+    return w->r.next ? rotation_switch(&p->a, w->role, &p->err)
+                     : rotation_end(&p->a, w->role, &p->err);
+}
+
+/* What is to be done now, by whom. */
+static void print_next(const struct pki *p, const struct round *w, struct buf *out)
+{
+    const struct rotation *r = &w->r;
+    const struct authority_names *names = &authority_names[w->role];
+    const char *servers = w->role == AUTHORITY_MEMBERS ? "members" : "servers";
+    if (r->next)
+        buf_printf(
+            out,
+            "The new CA %s is trusted in addition to %s, but does not sign yet. Copy %s/%s to all "
+            "%s and %s/servers.pem to all clients; then run this command again with --endpoints.\n",
+            r->next->id, r->signer->id, p->dir, names->trusted, servers, p->dir);
+    else if (r->old && r->left > 0)
+        buf_printf(
+            out,
+            "The new CA %s now signs. %zu certificates are still from the old CA %s: run `moat pki "
+            "renew --all`, deploy them, and then run this command again with --endpoints.\n",
+            r->signer->id, r->left, r->old->id);
+    else if (r->old)
+        buf_printf(out,
+                   "The new CA %s now signs, and has reissued all certificates. Deploy them to all "
+                   "servers and clients, and then run this command again with --endpoints.\n",
+                   r->signer->id);
+    else
+        buf_printf(out,
+                   "%s is the only trusted CA, and signs all certificates. All %s need the current "
+                   "%s/%s and %s, and all clients need servers.pem.\n",
+                   r->signer->id, servers, p->dir, names->trusted, names->revoked);
+}
+
+static void print(const struct pki *p, struct round *w)
+{
+    struct buf out = {0};
+    rotation_look(&p->a, w->role, &w->r);
+    if (p->json) {
+        buf_append_u8(&out, '{');
+        pki_member(&out, "signs", w->r.signer->id);
+        if (w->r.next)
+            pki_member(&out, "next", w->r.next->id);
+        if (w->r.old)
+            pki_member(&out, "old", w->r.old->id);
+        buf_printf(&out, "\"left\":%zu,\"servers\":[%.*s]}\n", w->r.left, (int)w->out.n,
+                   (const char *)w->out.p);
+    } else {
+        buf_append_slice(&out, buf_slice(&w->out));
+        print_next(p, w, &out);
+    }
+    pki_print(&out);
+}
+
+int moat_pki_rotate(struct cli *cli)
+{
+    bool look_only = flag_bool(&cli->flags, "status");
+    struct round w = {.role =
+                          flag_bool(&cli->flags, "members") ? AUTHORITY_MEMBERS : AUTHORITY_TLS};
+    struct pki p;
+    int status = 0;
+    if (!pki_begin(&p, cli, 0, 0, &status))
+        return status;
+    enum rc rc = look_only ? pki_open(&p, RECORD_READ) : pki_unlock(&p);
+    bool unlocked = rc == RC_OK;
+    if (rc == RC_OK && !authority_signer(&p.a, w.role))
+        return pki_end(&p,
+                       err_set(&p.err, RC_NOT_FOUND,
+                               "%s has no member CA yet: run `moat pki init` to add one", p.dir));
+    if (rc == RC_OK) {
+        rotation_look(&p.a, w.role, &w.r);
+        if (look_only || w.r.next || w.r.old) /* the first step concerns none of them */
+            rc = ask_all(&p, &w);
+    }
+    if (rc == RC_OK && !look_only)
+        rc = step(&p, &w);
+    else if (rc == RC_OK && w.behind > 0)
+        rc = err_set(&p.err, RC_INVALID, "%zu servers are not ready", w.behind);
+    /* Also after a step that was refused: the one before may have been cut off. */
+    if (!look_only && unlocked) {
+        enum rc finished = authority_finish(&p.a, rc == RC_OK ? &p.err : NULL);
+        rc = rc == RC_OK ? finished : rc;
+    }
+    if (authority_signer(&p.a, w.role))
+        print(&p, &w);
+    pki_list_fini(&w.ready);
+    buf_fini(&w.out);
+    return pki_end(&p, rc);
+}

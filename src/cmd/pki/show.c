@@ -1,0 +1,299 @@
+/* `moat pki list` and `moat pki inspect`. */
+#include "cmd/pki/pki.h"
+#include "core/base/mem.h"
+#include "core/cli/table.h"
+#include "wire/json_encode.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SOON_DAYS 30 /* how long before its end a certificate is called to mind */
+#define DAY_S     86400
+
+/* ---- A certificate in words ---- */
+
+const char *pki_state(const struct pki *p, const struct issued *i)
+{
+    return i->revoked_s             ? "revoked"
+           : i->until_s <= p->now_s ? "expired"
+           : i->replaced            ? "replaced"
+                                    : "good";
+}
+
+/* What it says; nothing where it was issued elsewhere. To be freed. */
+static struct pki_template read_template(const char *pem)
+{
+    struct pki_template t = {0};
+    struct pki_cert *cert = NULL;
+    if (pem && pki_cert_read(slice_str(pem), &cert, NULL) == RC_OK)
+        (void)!pki_cert_template(cert, &t, NULL);
+    pki_cert_free(cert);
+    return t;
+}
+
+static void append_path(const struct pki *p, const struct issued *i, const char *name,
+                        const char *file, struct buf *out)
+{
+    AUTO(buf_fini) struct buf path = {0};
+    buf_printf(&path, "%s/issued/%s/%s%c", p->dir, i->name, file, 0);
+    pki_member(out, name, (const char *)path.p);
+}
+
+void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *out)
+{
+    struct pki_template t = read_template(i->cert);
+    buf_append_u8(out, '{');
+    if (i->name) {
+        pki_member(out, "name", i->name);
+        pki_member(out, "profile", i->profile);
+    }
+    pki_member(out, "state", pki_state(p, i));
+    pki_member(out, "ca", i->ca);
+    pki_member(out, "serial", i->serial);
+    if (i->until_s)
+        pki_time(out, "until", i->until_s);
+    if (i->revoked_s)
+        pki_time(out, "revoked", i->revoked_s);
+    if (i->name && !i->replaced) {
+        append_path(p, i, "cert", "cert.pem", out);
+        append_path(p, i, "key", "key.pem", out);
+        append_path(p, i, "cacert", "ca.pem", out);
+        append_path(p, i, "servers", "servers.pem", out);
+    }
+    buf_append_str(out, "\"hosts\":[");
+    for (size_t k = 0; k < t.names.n; k++) {
+        buf_append_str(out, k ? "," : "");
+        json_append_string(out, slice_str(t.names.v[k].text));
+    }
+    buf_append_str(out, "]}");
+    pki_template_fini(&t);
+}
+
+/* ---- list ---- */
+
+static void add_row(struct box *b, int64_t until_s, const char *state, const char *profile,
+                    const char *name)
+{
+    char day[EVENT_TIME_LEN + 1];
+    event_time(until_s, day);
+    buf_printf(box_cell(b), "%.10s", until_s ? day : "-");
+    buf_append_str(box_cell(b), state);
+    buf_append_str(box_cell(b), profile);
+    buf_append_str(box_cell(b), name);
+}
+
+/* What lives for a day is renewed daily, and not called to mind. */
+static void add_rows(const struct pki *p, const struct issued_list *list, bool all, struct box *box)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        const struct issued *is = &list->v[i];
+        int64_t days = (is->until_s - p->now_s) / DAY_S;
+        char left[32];
+        if (!all && (!is->name || is->replaced))
+            continue;
+        const char *state = pki_state(p, is);
+        bool soon = days < SOON_DAYS && is->until_s - is->at_s >= SOON_DAYS * (int64_t)DAY_S;
+        snprintf(left, sizeof(left), "%" PRId64 " days left", days);
+        add_row(box, is->until_s, soon && strcmp(state, "good") == 0 ? left : state,
+                is->name ? is->profile : "-", is->name ? is->name : is->serial);
+    }
+}
+
+static void list_for_people(const struct pki *p, bool all)
+{
+    static const char *const head[] = {"until", "state", "profile", "name"};
+    struct buf out = {0};
+    struct box box;
+    box_init(&box, head, ARRAY_LEN(head));
+    for (size_t i = 0; i < p->a.cas_n; i++)
+        add_row(&box, p->a.cas[i].until_s, p->a.cas[i].until_s <= p->now_s ? "expired" : "good",
+                "ca", p->a.cas[i].id);
+    for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS; k++)
+        if (p->a.ssh_cas[k])
+            add_row(&box, 0, "good", "ca", authority_ssh_ids[k]);
+    add_rows(p, &p->a.issued, all, &box);
+    add_rows(p, &p->a.ssh, all, &box);
+    box_columns(&box, &out);
+    box_fini(&box);
+    pki_print(&out);
+}
+
+static void list_for_scripts(const struct pki *p, bool all)
+{
+    struct buf out = {0};
+    const char *comma = "";
+    buf_append_str(&out, "{\"cas\":[");
+    for (size_t i = 0; i < p->a.cas_n; i++) {
+        buf_append_str(&out, i ? ",{" : "{");
+        pki_member(&out, "ca", p->a.cas[i].id);
+        pki_time(&out, "until", p->a.cas[i].until_s);
+        out.n--; /* the comma */
+        buf_append_u8(&out, '}');
+    }
+    buf_append_str(&out, "],\"issued\":[");
+    for (size_t i = 0; i < p->a.issued.n; i++) {
+        if (!all && (!p->a.issued.v[i].name || p->a.issued.v[i].replaced))
+            continue;
+        buf_append_str(&out, comma);
+        pki_issued_json(p, &p->a.issued.v[i], &out);
+        comma = ",";
+    }
+    buf_append_str(&out, "],\"ssh\":[");
+    comma = "";
+    for (size_t i = 0; i < p->a.ssh.n; i++) {
+        if (!p->a.ssh.v[i].name || (!all && p->a.ssh.v[i].replaced))
+            continue;
+        buf_append_str(&out, comma);
+        pki_ssh_append(p, &p->a.ssh.v[i], &out);
+        comma = ",";
+    }
+    buf_append_str(&out, "]}\n");
+    pki_print(&out);
+}
+
+int moat_pki_list(struct cli *cli)
+{
+    bool all = flag_bool(&cli->flags, "all");
+    struct pki p;
+    int status = 0;
+    if (!pki_begin(&p, cli, 0, 0, &status))
+        return status;
+    enum rc rc = pki_open(&p, RECORD_READ);
+    if (rc == RC_OK && p.json)
+        list_for_scripts(&p, all);
+    else if (rc == RC_OK)
+        list_for_people(&p, all);
+    return pki_end(&p, rc);
+}
+
+/* ---- inspect ---- */
+
+static void append_list(const char *title, const struct pki_list *list, struct buf *out)
+{
+    buf_append_str(out, list->n ? title : "");
+    for (size_t i = 0; i < list->n; i++)
+        buf_printf(out, "%s%s", i ? ", " : "", list->v[i].text);
+    buf_append_str(out, list->n ? "\n" : "");
+}
+
+static void print_all_of(const struct pki *p, const struct issued *i)
+{
+    struct pki_template t = read_template(i->cert);
+    struct buf out = {0};
+    char from[EVENT_TIME_LEN + 1];
+    char until[EVENT_TIME_LEN + 1];
+    event_time(t.life.from_s, from);
+    event_time(i->until_s, until);
+    buf_printf(&out, "name     %s\nstate    %s\nprofile  %s\n", i->name, pki_state(p, i),
+               i->profile);
+    append_list("hosts    ", &t.names, &out);
+    buf_printf(&out, "use      %s%s%s\n", t.usages & TO(PKI_SERVER_AUTH) ? "server" : "",
+               (t.usages & TO(PKI_SERVER_AUTH)) && (t.usages & TO(PKI_CLIENT_AUTH)) ? ", " : "",
+               t.usages & TO(PKI_CLIENT_AUTH) ? "client" : "");
+    buf_printf(&out, "from     %s\nuntil    %s\nserial   %s\nca       %s\nfiles    %s/issued/%s\n",
+               from, until, i->serial, i->ca, p->dir, i->name);
+    pki_print(&out);
+    pki_template_fini(&t);
+}
+
+static void print_ca(const struct pki *p, const struct authority_ca *ca)
+{
+    struct pki_template t = read_template(ca->pem);
+    const char *name = pki_list_find(&t.subject, PKI_COMMON_NAME);
+    struct buf out = {0};
+    if (p->json) {
+        buf_append_u8(&out, '{');
+        pki_member(&out, "ca", ca->id);
+        pki_member(&out, "name", name ? name : "");
+        pki_time(&out, "until", ca->until_s);
+        pki_time(&out, "crl-until", ca->crl_until_s);
+        buf_printf(&out, "\"crl-number\":%" PRIu64 "}\n", ca->crl_number);
+    } else {
+        char until[EVENT_TIME_LEN + 1];
+        event_time(ca->until_s, until);
+        buf_printf(&out, "ca       %s\nname     %s\nuntil    %s\n", ca->id, name ? name : "",
+                   until);
+        append_list("permits  ", &t.permitted, &out);
+        event_time(ca->crl_until_s, until);
+        buf_printf(&out, "crl      number %" PRIu64 ", until %s\nfiles    %s/ca/%s\n",
+                   ca->crl_number, until, p->dir, ca->id);
+    }
+    pki_print(&out);
+    pki_template_fini(&t);
+}
+
+static void print_issued(const struct pki *p, const struct issued *i)
+{
+    struct buf out = {0};
+    if (!p->json) {
+        print_all_of(p, i);
+        return;
+    }
+    pki_issued_json(p, i, &out);
+    buf_append_u8(&out, '\n');
+    pki_print(&out);
+}
+
+static void print_ssh_ca(const struct pki *p, enum ssh_cert_kind kind)
+{
+    const char *id = authority_ssh_ids[kind];
+    const char *key = p->a.ssh_cas[kind];
+    AUTO(mem_free_at) char *line = mem_printf("%.*s", (int)strcspn(key, "\n"), key);
+    struct buf out = {0};
+    if (p->json) {
+        buf_append_u8(&out, '{');
+        pki_member(&out, "ca", id);
+        pki_member(&out, "key", line);
+        out.n--; /* the comma */
+        buf_append_str(&out, "}\n");
+    } else {
+        buf_printf(&out, "ca       %s\nkey      %s\nfiles    %s/ca/%s\n", id, line, p->dir, id);
+    }
+    pki_print(&out);
+}
+
+/* A certificate for SSH, or one of the CAs for that. False: there is neither. */
+static bool print_ssh(const struct pki *p, const char *name)
+{
+    const struct issued *is = issued_find(&p->a.ssh, name);
+    struct buf out = {0};
+    for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS && !is; k++) {
+        if (p->a.ssh_cas[k] && strcmp(authority_ssh_ids[k], name) == 0) {
+            print_ssh_ca(p, k);
+            return true;
+        }
+    }
+    if (!is)
+        return false;
+    pki_ssh_append(p, is, &out);
+    buf_append_str(&out, p->json ? "\n" : "");
+    pki_print(&out);
+    return true;
+}
+
+int moat_pki_inspect(struct cli *cli)
+{
+    const char *name = cli->args.n > 0 ? cli->args.v[0] : "";
+    const struct issued *is = NULL;
+    const struct authority_ca *ca = NULL;
+    struct pki p;
+    int status = 0;
+    if (!pki_begin(&p, cli, 1, 1, &status))
+        return status;
+    enum rc rc = pki_open(&p, RECORD_READ);
+    if (rc == RC_OK)
+        is = authority_find(&p.a, name);
+    for (size_t i = 0; i < p.a.cas_n && !is; i++)
+        if (strcmp(p.a.cas[i].id, name) == 0)
+            ca = &p.a.cas[i];
+    if (is)
+        print_issued(&p, is);
+    else if (ca)
+        print_ca(&p, ca);
+    else if (rc == RC_OK && !print_ssh(&p, name))
+        rc =
+            err_set(&p.err, RC_NOT_FOUND,
+                    "no certificate was issued for %s: run `moat pki list` to see all names", name);
+    return pki_end(&p, rc);
+}

@@ -1,0 +1,285 @@
+/* `moat pki ssh`: certificates for OpenSSH. */
+#include "pki/ca/ssh.h"
+#include "cmd/pki/pki.h"
+#include "core/base/mem.h"
+#include "core/os/atomic_file.h"
+#include "pki/ca/revoke.h"
+#include "ssh/proto/wire.h"
+#include "wire/json_encode.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define VALID_MIN_S 60
+
+/* ---- Output ---- */
+
+/* The strings of a list: a JSON array's, or with a comma between; of options the names, and where
+ * there are some, their values. */
+static void append_strings(struct slice list, bool options, bool json, struct buf *out)
+{
+    struct rd r = {.in = list};
+    for (const char *comma = ""; r.in.n > 0 && !r.failed; comma = json ? "," : ", ") {
+        AUTO(buf_fini) struct buf text = {0};
+        buf_append_slice(&text, ssh_rd_string(&r));
+        struct rd value = {.in = options ? ssh_rd_string(&r) : (struct slice){0}};
+        if (value.in.n > 0) {
+            buf_append_u8(&text, '=');
+            buf_append_slice(&text, ssh_rd_string(&value));
+        }
+        buf_append_str(out, comma);
+        if (json)
+            json_append_string(out, buf_slice(&text));
+        else
+            buf_append_slice(out, buf_slice(&text));
+    }
+}
+
+void pki_ssh_append(const struct pki *p, const struct issued *i, struct buf *out)
+{
+    static const char *const titles[2][3] = {
+        {"for      ", "\nlimits   ", "\nallows   "},
+        {"\"principals\":[", "],\"critical\":[", "],\"extensions\":["}};
+    AUTO(buf_fini) struct buf blob = {0};
+    struct ssh_cert cert = {0};
+    char until[EVENT_TIME_LEN + 1];
+    (void)!authority_ssh_read(&p->a, i, &blob, &cert, NULL);
+    event_time(i->until_s, until);
+    if (p->json) {
+        buf_append_u8(out, '{');
+        pki_member(out, "name", i->name);
+        pki_member(out, "profile", i->profile);
+        pki_member(out, "state", pki_state(p, i));
+        pki_member(out, "ca", i->ca);
+        pki_member(out, "serial", i->serial);
+        pki_member(out, "until", until);
+        if (i->revoked_s)
+            pki_time(out, "revoked", i->revoked_s);
+    } else {
+        buf_printf(out,
+                   "name     %s\nstate    %s\nprofile  %s\nuntil    %s\nserial   %s\nca       %s\n",
+                   i->name, pki_state(p, i), i->profile, until, i->serial, i->ca);
+    }
+    const struct slice lists[] = {cert.principals, cert.critical, cert.extensions};
+    for (size_t k = 0; k < ARRAY_LEN(lists); k++) {
+        if (!p->json && lists[k].n == 0)
+            continue;
+        buf_append_str(out, titles[p->json][k]);
+        append_strings(lists[k], k > 0, p->json, out);
+    }
+    buf_append_str(out, p->json ? "]}" : "\n");
+}
+
+/* ---- init ---- */
+
+static void print_lines(const struct pki *p, bool made)
+{
+    struct buf known = {0};
+    struct buf user = {0};
+    struct buf out = {0};
+    ssh_files[0].write(&p->a, &known);
+    ssh_files[1].write(&p->a, &user);
+    if (p->json) {
+        buf_append_str(&out, "{\"known_hosts\":");
+        json_append_string(&out, slice_of(known.p, known.n - 1));
+        buf_append_str(&out, ",\"user_ca\":");
+        json_append_string(&out, slice_of(user.p, user.n - 1));
+        buf_printf(&out, ",\"made\":%s}\n", made ? "true" : "false");
+    } else {
+        buf_printf(&out,
+                   "The SSH CAs %s. To make clients trust the host CA, add this line to their "
+                   "known_hosts (you can replace * with a pattern such as *.example.org):\n\n"
+                   "%.*s\n"
+                   "To make servers trust the user CA, copy %s/ssh/user_ca.pub and revoked_keys to "
+                   "/etc/ssh, and add these lines to sshd_config:\n\n"
+                   "TrustedUserCAKeys /etc/ssh/user_ca.pub\n"
+                   "RevokedKeys /etc/ssh/revoked_keys\n",
+                   made ? "are ready" : "already exist", (int)known.n, (const char *)known.p,
+                   p->dir);
+    }
+    buf_fini(&known);
+    buf_fini(&user);
+    pki_print(&out);
+}
+
+int moat_pki_ssh_init(struct cli *cli)
+{
+    struct pki p;
+    int status = 0;
+    bool made = false;
+    if (!pki_begin(&p, cli, 0, 0, &status))
+        return status;
+    enum rc rc = pki_open(&p, RECORD_READ);
+    if (rc == RC_OK && !(p.a.ssh_cas[SSH_CERT_USER] && p.a.ssh_cas[SSH_CERT_HOST])) {
+        authority_close(&p.a);
+        rc = pki_unlock(&p);
+        if (rc == RC_OK)
+            rc = authority_ssh_create(&p.a, (const char *)p.passphrase.p, &made, &p.err);
+        if (rc == RC_OK)
+            rc = authority_finish(&p.a, &p.err);
+    }
+    if (rc == RC_OK)
+        print_lines(&p, made);
+    return pki_end(&p, rc);
+}
+
+/* ---- host, user ---- */
+
+/* As ssh-keygen has it, beside the key: id_ed25519-cert.pub. To be freed. */
+static char *place(const struct cli *cli)
+{
+    const char *to = flag_given(&cli->flags, "out");
+    const char *key = flag_string(&cli->flags, "key");
+    size_t n = strlen(key);
+    if (to || strcmp(key, "-") == 0)
+        return mem_strdup(to ? to : "-");
+    n -= n > 4 && strcmp(key + n - 4, ".pub") == 0 ? 4 : 0;
+    return mem_printf("%.*s-cert.pub", (int)n, key);
+}
+
+static enum rc deliver(struct pki *p, const struct issued *is, const char *to)
+{
+    AUTO(buf_fini) struct buf line = {0};
+    struct buf out = {0};
+    char until[EVENT_TIME_LEN + 1];
+    buf_printf(&line, "%s\n", is->cert);
+    if (strcmp(to, "-") == 0) {
+        fwrite(line.p, 1, line.n, stdout);
+        return RC_OK;
+    }
+    enum rc rc = pki_file_write(to, buf_slice(&line), PKI_FILE_PUBLIC, &p->err);
+    if (rc != RC_OK)
+        return rc;
+    event_time(is->until_s, until);
+    if (p->json) {
+        pki_ssh_append(p, is, &out);
+        out.n--; /* the brace */
+        buf_append_str(&out, ",\"file\":");
+        json_append_string(&out, slice_str(to));
+        buf_append_str(&out, "}\n");
+    } else {
+        buf_printf(
+            &out,
+            "%s: certificate written to %s, valid until %s.\n"
+            "%s%s\n",
+            is->name, to, until,
+            strcmp(is->profile, "ssh-host") == 0
+                ? "Add this line to the host's sshd_config: HostCertificate "
+                : "ssh finds the certificate next to the key; otherwise set: CertificateFile ",
+            to);
+    }
+    pki_print(&out);
+    return RC_OK;
+}
+
+static enum rc sign(struct pki *p, struct ssh_request *r)
+{
+    r->passphrase = (const char *)p->passphrase.p;
+    enum rc rc = pki_open(p, RECORD_WRITE);
+    return rc == RC_OK ? authority_ssh_issue(&p->a, r, &p->err) : rc;
+}
+
+/* With this CA's key alone: the others may be elsewhere. */
+static enum rc unlock_and_sign(struct pki *p, struct ssh_request *r)
+{
+    enum rc rc = RC_OK;
+    if (flag_changed(&p->cli->flags, "passphrase-file"))
+        rc = pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
+    if (rc == RC_OK)
+        rc = sign(p, r);
+    if (rc != RC_PERMISSION || p->a.record.fd < 0 || p->passphrase.n > 0)
+        return rc;
+    authority_close(&p->a); /* others need not wait while somebody is asked */
+    p->err = (struct err){0};
+    rc = pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
+    return rc == RC_OK ? sign(p, r) : rc;
+}
+
+static int issue(struct cli *cli, struct ssh_request *r)
+{
+    const char *key = flag_string(&cli->flags, "key");
+    AUTO(mem_free_at) char *to = place(cli);
+    AUTO(buf_fini) struct buf text = {0};
+    struct pki p;
+    int status = 0;
+    if (!pki_begin(&p, cli, 1, 1, &status))
+        return status;
+    r->name = cli->args.v[0];
+    r->life_s = pki_seconds(cli, "valid");
+    if (r->life_s < VALID_MIN_S)
+        return cli_refuse(cli, "--valid must be at least one minute");
+    enum rc rc = pki_file_read(key, &text, &p.err);
+    r->path = key;
+    r->key = buf_slice(&text);
+    if (rc == RC_OK)
+        rc = unlock_and_sign(&p, r);
+    if (rc == RC_OK)
+        rc = authority_settle(&p.a, &p.err);
+    if (rc == RC_OK)
+        rc = deliver(&p, issued_find(&p.a.ssh, r->name), to);
+    return pki_end(&p, rc);
+}
+
+int moat_pki_ssh_host(struct cli *cli)
+{
+    const struct flag_value *hosts = flag_strings(&cli->flags, "host");
+    return issue(cli, &(struct ssh_request){.kind = SSH_CERT_HOST,
+                                            .principals = hosts->list,
+                                            .principal_count = hosts->list_n});
+}
+
+int moat_pki_ssh_user(struct cli *cli)
+{
+    /* OpenSSH's PROTOCOL.certkeys; what ssh-keygen allows, too, unless told otherwise. */
+    static const char *const all[][2] = {{"no-x11-forwarding", "permit-X11-forwarding"},
+                                         {"no-agent-forwarding", "permit-agent-forwarding"},
+                                         {"no-port-forwarding", "permit-port-forwarding"},
+                                         {"no-pty", "permit-pty"},
+                                         {"no-user-rc", "permit-user-rc"}};
+    const struct flag_value *accounts = flag_strings(&cli->flags, "principal");
+    const struct flag_value *sources = flag_strings(&cli->flags, "source-address");
+    const char *permit[ARRAY_LEN(all) + 1] = {0};
+    size_t n = 0;
+    if (sources->changed && sources->list_n == 0)
+        return cli_refuse(
+            cli, "--source-address is empty: the certificate would be accepted from any address");
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (!flag_bool(&cli->flags, all[i][0]))
+            permit[n++] = all[i][1];
+    return issue(cli, &(struct ssh_request){.kind = SSH_CERT_USER,
+                                            .principals = accounts->list,
+                                            .principal_count = accounts->list_n,
+                                            .command = flag_given(&cli->flags, "force-command"),
+                                            .sources = sources->list,
+                                            .source_count = sources->list_n,
+                                            .permit = permit});
+}
+
+/* ---- revoke ---- */
+
+int moat_pki_ssh_revoke(struct cli *cli)
+{
+    struct pki p;
+    struct buf out = {0};
+    int status = 0;
+    size_t count = 0;
+    if (!pki_begin(&p, cli, 1, 1, &status))
+        return status;
+    enum rc rc = pki_open(&p, RECORD_WRITE);
+    if (rc == RC_OK)
+        rc = authority_ssh_revoke(&p.a, cli->args.v[0], &count, &p.err);
+    if (rc == RC_OK)
+        rc = authority_settle(&p.a, &p.err);
+    if (rc == RC_OK && p.json)
+        buf_printf(&out, "{\"revoked\":%zu}\n", count);
+    else if (rc == RC_OK && count == 0)
+        buf_printf(&out, "%s: no certificates left to revoke\n", cli->args.v[0]);
+    else if (rc == RC_OK)
+        buf_printf(&out,
+                   "%s: %zu revoked\n"
+                   "%s/ssh/revoked_keys was updated: copy it to all servers (RevokedKeys) and, if "
+                   "a host was revoked, to its clients (RevokedHostKeys)\n",
+                   cli->args.v[0], count, p.dir);
+    pki_print(&out);
+    return pki_end(&p, rc);
+}

@@ -1,0 +1,129 @@
+#include "cmd/common/cmd.h"
+
+#include "daemon/log/logger.h"
+#include "etcd/conf/source.h"
+#include "proxy/v2/run.h"
+#include "server/datadir/convert.h"
+#include "server/run/pki_dir.h"
+#include "server/run/server.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static void print(struct buf *text, FILE *to)
+{
+    if (text->n > 0)
+        fwrite(text->p, 1, text->n, to);
+    buf_fini(text);
+}
+
+static int fail(enum rc rc, const struct err *err)
+{
+    struct buf usage = {0};
+    fprintf(stderr, "moat: %s\n", err->text[0] ? err->text : rc_text(rc));
+    if (rc == RC_MALFORMED)
+        conf_usage(&usage);
+    print(&usage, stderr);
+    return conf_exit_status(rc);
+}
+
+/* mgmt has one command for servers and clients, and tells them apart by this flag. */
+static bool is_client_only(const struct cli *cli)
+{
+    for (size_t i = 0; i < cli->args.n; i++)
+        if (strcmp(cli->args.v[i], "--no-server") == 0)
+            return true;
+    return false;
+}
+
+/* As in etcd, a data directory that was used before decides what is run. */
+static enum rc run(struct conf *conf, const char *called, bool only_proxy, struct err *err)
+{
+    enum proxy_dir dir = PROXY_DIR_NEW;
+    bool asked = conf->proxy.mode != CONF_PROXY_OFF;
+    enum rc rc = proxy_look_at_dir(conf, &dir, err);
+    if (rc != RC_OK)
+        return rc;
+    if (dir == PROXY_DIR_MEMBER && only_proxy)
+        return err_set(
+            err, RC_FOREIGN,
+            "%s is the data directory of a cluster member: give the proxy its own --data-dir",
+            conf->data_dir);
+    if (dir == (asked ? PROXY_DIR_MEMBER : PROXY_DIR_PROXY))
+        conf_note(&conf->notes, LOG_WARN,
+                  "the server is already initialized as %s before, starting as etcd %s; --proxy is "
+                  "ignored: to change the role, use a --data-dir other than %s",
+                  asked ? "member" : "proxy", asked ? "member" : "proxy", conf->data_dir);
+    if (dir == PROXY_DIR_PROXY || (asked && dir == PROXY_DIR_NEW))
+        return proxy_run(conf, called, err);
+    rc = pki_dir_apply(conf, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = server_run(conf, called, err);
+    if (dir != PROXY_DIR_NEW || conf->proxy.mode == CONF_PROXY_OFF) /* see discovery_join */
+        return rc;
+    conf_notes_fini(&conf->notes); /* the server has logged them */
+    conf_note(&conf->notes, LOG_WARN, "discovery cluster is full, falling back to proxy");
+    *err = (struct err){0};
+    return proxy_run(conf, called, err);
+}
+
+static int serve(struct cli *cli, bool proxy)
+{
+    /* Under the name etcd it prints no messages for people. */
+    const char *called = cli->program ? program_invocation_name : NULL;
+    struct conf conf = {0};
+    struct err err = {0};
+    struct buf text = {0};
+    enum conf_action action = CONF_RUN;
+    enum rc rc =
+        (proxy    ? conf_load_proxy
+         : called ? conf_load
+                  : conf_load_etcd)((int)cli->args.n, cli->args.v, environ, &conf, &action, &err);
+    if (rc != RC_OK)
+        return fail(rc, &err);
+    if (action != CONF_RUN) {
+        if (action == CONF_VERSION)
+            conf_version(&text);
+        else if (proxy)
+            conf_help_proxy(&text);
+        else
+            conf_help(&text);
+        print(&text, stdout);
+        return 0;
+    }
+    if (!called)
+        conf_as_etcd(&conf);
+    rc = run(&conf, called, proxy, &err);
+    if (rc != RC_OK) {
+        const char *sentence = err.text[0] ? err.text : rc_text(rc);
+        logger_fatal(&conf, sentence);
+        fprintf(stderr, "moat: %s\n", sentence);
+        if (rc == RC_FOREIGN && !proxy)
+            convert_advise(&conf, &text);
+        print(&text, stderr);
+    }
+    conf_fini(&conf);
+    return rc != RC_OK;
+}
+
+/* etcd has two commands of its own, which are moat's, too. */
+static bool names_command(const struct cli *cli)
+{
+    const char *word = cli->args.n > 0 ? cli->args.v[0] : "";
+    return (strcmp(word, "gateway") == 0 || strcmp(word, "grpc-proxy") == 0) &&
+           command_at(&moat_program, word);
+}
+
+int moat_server(struct cli *cli)
+{
+    if (names_command(cli))
+        return cmd_main(&moat_program, cli->name, (int)cli->args.n, cli->args.v);
+    return is_client_only(cli) ? moat_ctl(cli) : serve(cli, false);
+}
+
+int moat_proxy(struct cli *cli)
+{
+    return serve(cli, true);
+}

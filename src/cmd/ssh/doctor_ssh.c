@@ -1,0 +1,332 @@
+/* `moat doctor ssh`: reads OpenSSH's files as the hub and the client do, and reports their notes.
+ */
+#include "cmd/common/cmd.h"
+#include "cmd/ssh/sshd_lint.h"
+#include "core/base/mem.h"
+#include "core/os/clock.h"
+#include "ssh/config/client_review.h"
+#include "ssh/config/words.h"
+#include "ssh/policy/login.h"
+
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum kind { SERVER, KEYS, HOSTS, CLIENT, KINDS };
+
+static const struct {
+    const char *flag;
+    const char *mark;  /* in the names of such files */
+    const char *usual; /* from the home */
+} kinds[KINDS] = {
+    [SERVER] = {"sshd-config", "sshd", SSHCONF_SERVER_FILE},
+    [KEYS] = {"authorized-keys", "authorized", ".ssh/authorized_keys"},
+    [HOSTS] = {"known-hosts", "host", ".ssh/known_hosts"},
+    [CLIENT] = {"ssh-config", "config", ".ssh/config"},
+};
+
+struct examination {
+    const char *paths[KINDS];
+    char **command; /* behind "ssh"; NULL: none */
+    bool for_hub;
+    struct permit_account account;
+    bool account_is_given; /* by --user, and it exists here */
+    struct sshconf_server *server;
+    struct sshconf_files files;
+    struct sshconf_notes notes;
+    struct doctor_report report;
+    struct arena arena;
+};
+
+static void examination_fini(struct examination *e)
+{
+    permit_account_fini(&e->account);
+    sshconf_server_free(e->server);
+    sshconf_files_fini(&e->files);
+    sshconf_notes_fini(&e->notes);
+    doctor_report_fini(&e->report);
+    arena_fini(&e->arena);
+}
+
+/* ---- Notes as findings ---- */
+
+/* Where a note turns from the cause to what should be done; its end, if it does not. */
+static const char *advice_of(const char *text)
+{
+    static const char *const verbs[] = {" add ",    " chmod ", " chown ", " give ",
+                                        " make ",   " move ",  " name ",  " put ",
+                                        " remove ", " save ",  " type ",  " write "};
+    for (const char *at = text; (at = strpbrk(at, ":;")); at++)
+        for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
+            if (slice_has_prefix(slice_str(at + 1), slice_str(verbs[i])))
+                return at;
+    return text + strlen(text);
+}
+
+static bool quote_note(const void *subject, struct doctor_words *words)
+{
+    const struct sshconf_note *note = subject;
+    const char *advice = advice_of(note->text);
+    snprintf(words->got, sizeof(words->got), "%.*s", (int)(advice - note->text), note->text);
+    snprintf(words->want, sizeof(words->want), "%s",
+             *advice ? advice + 2 : "correct or remove the line");
+    return true;
+}
+
+static void report_notes(struct examination *e, const struct sshconf_notes *notes)
+{
+    static const struct doctor_rule rules[] = {
+        {"ssh-unusable", quote_note, "{got}",
+         "an invalid setting prevents startup, and an invalid key line is ignored", "{want}",
+         TO(SSHCONF_DEAD)},
+        {"ssh-misleading", quote_note, "{got}",
+         "a configuration line should be safe and do what it appears to do", "{want}",
+         TO(SSHCONF_WARNING), true},
+    };
+    char where[SSHCONF_WHERE_MAX];
+    for (const struct sshconf_note *n = notes->first; n; n = n->next)
+        (void)doctor_apply(rules, ARRAY_LEN(rules), TO(n->weight), n, sshconf_where(n->at, where),
+                           &e->report);
+}
+
+/* ---- The files ---- */
+
+static bool read_lines(struct examination *e, enum kind kind, const struct sshconf_owner *owner,
+                       struct sshconf_lines *out)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    const char *path = e->paths[kind];
+    struct err why = {0};
+    if (!path)
+        return false;
+    if (sshconf_files_read(&e->files, path, owner, &text, &why) == RC_OK) {
+        struct slice kept = arena_copy(&e->arena, buf_slice(&text));
+        sshconf_lines_init_skipping(out, path, kept, &e->notes);
+        if (kind != CLIENT || sshconf_lines_init(out, path, kept, &why) == RC_OK)
+            return true;
+    }
+    sshconf_note(&e->notes, SSHCONF_DEAD, (struct sshconf_at){path}, "%s", why.text);
+    return false;
+}
+
+static void find_leaks_of_rules(void *arg, const struct sshconf_rules *rules)
+{
+    struct examination *e = arg;
+    leaks_find(&(struct leaks_case){rules}, &e->report);
+}
+
+static void examine_server(struct examination *e)
+{
+    struct sshconf_server_args args = {e->paths[SERVER] ? e->paths[SERVER] : "none",
+                                       .for_sshd = !e->for_hub};
+    struct err why = {0};
+    if (sshconf_server_read(&args, &e->files, &e->server, &why) != RC_OK) {
+        sshconf_note(&e->notes, SSHCONF_DEAD, (struct sshconf_at){args.file}, "%s", why.text);
+        return;
+    }
+    report_notes(e, &e->server->notes);
+    if (!e->for_hub && !e->paths[KEYS])
+        sshconf_server_variants(e->server, &(struct sshconf_connection){0}, find_leaks_of_rules, e);
+}
+
+static bool has_several(struct sshconf_lines lines)
+{
+    size_t n = 0;
+    for (struct slice line; n < 2 && sshconf_lines_next(&lines, &line);)
+        n++;
+    return n == 2;
+}
+
+/* Elsewhere the file is a copy, whose modes say nothing. */
+static bool keys_are_in_place(const struct examination *e)
+{
+    AUTO(mem_free_at) char *real = e->paths[KEYS] ? realpath(e->paths[KEYS], NULL) : NULL;
+    AUTO(mem_free_at) char *folder = mem_printf("%s/.ssh/", e->account.home);
+    return real && slice_has_prefix(slice_str(real), slice_str(folder));
+}
+
+/* The hub's own verdict on the file as a whole, if the configuration names it for the account. */
+static void report_file(struct examination *e, const struct permit_keys *keys)
+{
+    AUTO(mem_free_at) char *given = realpath(e->paths[KEYS], NULL);
+    for (const struct sshconf_note *n = permit_keys_notes(keys)->first; given && n; n = n->next) {
+        AUTO(mem_free_at)
+        char *real = n->at.file && n->at.line == 0 ? realpath(n->at.file, NULL) : NULL;
+        if (real && strcmp(real, given) == 0)
+            sshconf_note(&e->notes, n->weight, n->at, "%s", n->text);
+    }
+}
+
+/* Ask the code that decides logins about each line. */
+static void try_logins(struct examination *e, struct sshconf_lines lines)
+{
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    struct permit_keys *keys = permit_keys_new(e->server, &e->account, &files);
+    struct clock clock;
+    io_clock_init(&clock);
+    bool in_place = keys_are_in_place(e);
+    const struct permit_attempt attempt = {
+        .local_port = e->server->n_listens > 0 ? e->server->listens[0].port : 0,
+        .now_s = clock.wall_ns(&clock) / 1000000000,
+        .any_account = !e->account_is_given && !in_place};
+    if (!in_place)
+        report_file(e, keys);
+    for (struct slice line; sshconf_lines_next(&lines, &line);) {
+        struct sshconf_authorized parsed;
+        struct err why = {0};
+        if (sshconf_authorized_key(line, lines.at, false, &e->arena, &parsed, NULL) == RC_OK &&
+            permit_keys_try_line(keys, attempt, line, &parsed, &why) != RC_OK)
+            sshconf_note(&e->notes, SSHCONF_DEAD, lines.at, "no key can log in with this line: %s",
+                         why.text);
+    }
+    permit_keys_free(keys);
+}
+
+static void examine_keys(struct examination *e)
+{
+    const struct permit_account *a = &e->account;
+    struct sshconf_lines lines;
+    struct sshconf_rules rules;
+    if (e->server && e->server->strict_modes.value && keys_are_in_place(e))
+        (void)read_lines(e, KEYS, &(struct sshconf_owner){a->uid, a->home}, &lines);
+    if (!read_lines(e, KEYS, NULL, &lines))
+        return;
+    if (e->server)
+        sshconf_server_rules(e->server,
+                             &(struct sshconf_connection){a->name, a->groups, a->n_groups},
+                             &e->arena, &rules);
+    if (e->server && e->for_hub)
+        try_logins(e, lines);
+    struct leaks_case c = {
+        &rules, .has_no_shell = strstr(a->shell, "/nologin") || strstr(a->shell, "/false"),
+        .has_neighbours = has_several(lines)};
+    for (struct slice line; sshconf_lines_next(&lines, &line);) {
+        struct err why = {0};
+        if (sshconf_authorized_key(line, lines.at, !e->for_hub, &e->arena, &c.key, &why) != RC_OK) {
+            sshconf_note(&e->notes, SSHCONF_DEAD, lines.at, "no key can log in with this line: %s",
+                         why.text);
+            continue;
+        }
+        sshconf_authorized_review(&c.key, &e->notes);
+        if (e->server && !e->for_hub)
+            leaks_find(&c, &e->report);
+    }
+}
+
+/* Our readers pass over it, but OpenSSH's do not. */
+static void find_byte_order_mark(struct examination *e, const char *path)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    if (path && sshconf_files_read(&e->files, path, NULL, &text, NULL) == RC_OK &&
+        slice_has_prefix(buf_slice(&text), SLICE_LIT("\xef\xbb\xbf")))
+        sshconf_note(&e->notes, SSHCONF_DEAD, (struct sshconf_at){path, 1},
+                     "OpenSSH cannot parse this line because it starts with a byte-order mark: "
+                     "save the file without one");
+}
+
+static void examine(struct examination *e)
+{
+    struct sshconf_lines lines;
+    for (enum kind kind = e->for_hub ? HOSTS : SERVER; kind < KINDS; kind++)
+        find_byte_order_mark(e, e->paths[kind]);
+    examine_server(e);
+    examine_keys(e);
+    if (read_lines(e, CLIENT, NULL, &lines))
+        sshconf_review_client(lines, e->command, &e->notes);
+    if (read_lines(e, HOSTS, NULL, &lines))
+        sshconf_review_known_hosts(lines, &e->notes);
+    report_notes(e, &e->notes);
+}
+
+/* ---- The command line ---- */
+
+static enum rc take_file(struct examination *e, const char *path, struct err *err)
+{
+    const char *slash = strrchr(path, '/');
+    enum kind kind = 0;
+    while (kind < KINDS && !strstr(slash ? slash : path, kinds[kind].mark))
+        kind++;
+    if (kind == KINDS)
+        return err_set(err, RC_INVALID,
+                       "cannot infer the type of %s from its name: put --sshd-config, "
+                       "--authorized-keys, --ssh-config or --known-hosts before it",
+                       path);
+    if (e->paths[kind])
+        return err_set(err, RC_INVALID, "%s and %s are the same type of file: check one at a time",
+                       e->paths[kind], path);
+    e->paths[kind] = path;
+    return RC_OK;
+}
+
+static enum rc take_arguments(struct examination *e, const struct cli *cli, struct err *err)
+{
+    size_t n = 0;
+    for (enum kind kind = 0; kind < KINDS; kind++)
+        e->paths[kind] = flag_given(&cli->flags, kinds[kind].flag);
+    for (size_t i = 0; i < cli->args.n; i++) {
+        const char *word = cli->args.v[i];
+        if (e->command)
+            e->command[n++] = sshconf_keep(&e->arena, slice_str(word));
+        else if (strcmp(word, "ssh") == 0)
+            e->command = arena_zalloc(&e->arena, cli->args.n * sizeof(char *));
+        else if (take_file(e, word, err) != RC_OK)
+            return RC_INVALID;
+    }
+    return RC_OK;
+}
+
+/* It need not exist here: the files may be another machine's. */
+static void find_account(struct examination *e, const char *name)
+{
+    struct stat st;
+    e->account_is_given = name != NULL;
+    if (!name && e->paths[KEYS] && stat(e->paths[KEYS], &st) == 0) {
+        const struct passwd *owner = getpwuid(st.st_uid); /* NOLINT(concurrency-mt-unsafe) */
+        name = owner ? owner->pw_name : NULL;
+    }
+    if (permit_account_find(name, &e->account, NULL) == RC_OK)
+        return;
+    e->account = (struct permit_account){name ? name : "unknown", "", ""};
+    e->account_is_given = false;
+}
+
+static bool has_files(const struct examination *e)
+{
+    return e->paths[SERVER] || e->paths[KEYS] || e->paths[HOSTS] || e->paths[CLIENT];
+}
+
+static void take_usual_files(struct examination *e, const char *home)
+{
+    for (enum kind kind = 0; kind < KINDS; kind++) {
+        const char *usual = kinds[kind].usual;
+        AUTO(mem_free_at)
+        char *path = *usual == '/' ? mem_strdup(usual) : mem_printf("%s/%s", home, usual);
+        if (access(path, F_OK) == 0)
+            e->paths[kind] = sshconf_keep(&e->arena, slice_str(path));
+    }
+}
+
+int moat_doctor_ssh(struct cli *cli)
+{
+    AUTO(examination_fini) struct examination e = {.for_hub = flag_bool(&cli->flags, "hub")};
+    const char *format = flag_string(&cli->flags, "write-out");
+    const char *user = flag_given(&cli->flags, "user");
+    const char *home = user ? NULL : getenv("HOME"); /* NOLINT(concurrency-mt-unsafe) */
+    struct err err = {0};
+    if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
+        return cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
+    if (take_arguments(&e, cli, &err) != RC_OK)
+        return cli_refuse(cli, "%s", err.text);
+    find_account(&e, user);
+    if (!has_files(&e))
+        take_usual_files(&e, home ? home : e.account.home);
+    if (e.command && !e.paths[CLIENT])
+        e.paths[CLIENT] = "/dev/null";
+    if (!has_files(&e))
+        return cli_refuse(cli, "no SSH configuration files found in the default locations: specify "
+                               "the files to check");
+    examine(&e);
+    return moat_doctor_print(cli, &e.report);
+}

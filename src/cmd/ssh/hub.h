@@ -1,0 +1,26 @@
+/* hub - what the commands below `moat hub` share. Their rows are in table.c; all of them take
+ * -f (--config), --policy, --strict-openssh, --state-dir and --control. */
+#ifndef MOAT_CMD_SSH_HUB_H
+#define MOAT_CMD_SSH_HUB_H
+
+#include "core/cli/cli.h"
+#include "ssh/hub/options.h"
+
+/* Those options, completed. For hub_options_fini. */
+struct hub_options hub_options_of(const struct cli *cli);
+
+int moat_hub(struct cli *cli);
+int moat_hub_audit_show(struct cli *cli);
+int moat_hub_audit_verify(struct cli *cli);
+
+int moat_hub_check(struct cli *cli);
+int moat_hub_explain(struct cli *cli);
+int moat_hub_graph(struct cli *cli);
+int moat_hub_who_can(struct cli *cli);
+
+int moat_hub_connect(struct cli *cli);
+
+int moat_hub_release(struct cli *cli);
+int moat_hub_status(struct cli *cli);
+
+#endif

@@ -1,0 +1,502 @@
+/* moat hub check, explain, who-can and graph: questions to a hub's files (ssh/policy/survey.h). */
+#include "cmd/ssh/hub.h"
+#include "core/base/ip.h"
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/os/atomic_file.h"
+#include "core/os/clock.h"
+#include "ssh/config/wrappers.h"
+#include "ssh/hub/admin.h"
+#include "ssh/hub/hub.h"
+#include "ssh/policy/graph.h"
+#include "ssh/policy/lockout.h"
+#include "ssh/proto/cert.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define NAMES_SHOWN 3 /* of the accounts that share a line of explain */
+
+enum { YES, NO, TROUBLE }; /* exit statuses, as grep's */
+
+struct inquiry {
+    struct hub_options opt;
+    bool checks; /* the files as they are on disk, not what a running hub has in force */
+    bool hub_runs;
+    bool config_is_bad;
+    struct hub_settings running;
+    struct sshconf_server *server;
+    struct permit_policy policy;
+    struct permit_survey survey;
+    struct err err;
+};
+
+static void inquiry_fini(struct inquiry *q)
+{
+    permit_survey_fini(&q->survey);
+    permit_policy_fini(&q->policy);
+    sshconf_server_free(q->server);
+    hub_options_fini(&q->opt);
+}
+
+static void add_account(struct inquiry *q, const char *name, const struct permit_attempt *attempt)
+{
+    AUTO(permit_account_fini) struct permit_account account = {0};
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    if (permit_account_find(name, &account, NULL) != RC_OK)
+        return;
+    struct permit_keys *keys = permit_keys_new(q->server, &account, &files);
+    permit_survey_add_keys(&q->survey, keys, account.name, attempt);
+    permit_keys_free(keys);
+}
+
+/* Those that a hub would serve if the same user started it. */
+static void add_accounts(struct inquiry *q, const char *address, struct slice certificate)
+{
+    AUTO(buf_fini) struct buf names = {0};
+    struct clock clock;
+    io_clock_init(&clock);
+    struct permit_attempt attempt = {.key.blob = certificate,
+                                     .address = address,
+                                     .local_port =
+                                         q->server->n_listens > 0 ? q->server->listens[0].port : 0,
+                                     .now_s = clock.wall_ns(&clock) / 1000000000};
+    if (geteuid() == 0)
+        permit_account_names(&names);
+    else
+        add_account(q, NULL, &attempt);
+    for (size_t at = 0; at < names.n; at += strlen((const char *)names.p + at) + 1)
+        add_account(q, (const char *)names.p + at, &attempt);
+}
+
+/* The table parts values at commas, also in "Ciphers=a,b": what is no setting by itself goes back.
+ */
+static void take_settings(const struct flag_value *given, struct hub_options *opt)
+{
+    const char **settings = arena_alloc(&opt->arena, (given->list_n + 1) * sizeof(*settings));
+    size_t n = 0;
+    for (size_t i = 0; i < given->list_n; i++) {
+        const char *part = given->list[i];
+        if (n > 0 && !strpbrk(part, "= ")) {
+            AUTO(mem_free_at) char *whole = mem_printf("%s,%s", settings[--n], part);
+            part = (const char *)arena_copy(&opt->arena, slice_of(whole, strlen(whole) + 1)).p;
+        }
+        settings[n++] = part;
+    }
+    opt->args.options = settings;
+    opt->args.n_options = n;
+}
+
+/* What the command line leaves out is taken from the hub, if it runs. */
+static void ask_hub(struct inquiry *q, bool hub_is_expected)
+{
+    struct sshconf_server_args *args = &q->opt.args;
+    struct err err = {0};
+    enum rc rc = hub_admin_settings(q->opt.control, &q->opt.arena, &q->running, &err);
+    q->hub_runs = rc == RC_OK || rc == RC_INVALID; /* an older hub does not know the request */
+    if (rc == RC_INVALID && !q->opt.policy)
+        fputs("The running hub is too old to report its policy. If it uses a policy file, add "
+              "--policy.\n",
+              stderr);
+    else if (!q->hub_runs && (rc != RC_NOT_FOUND || hub_is_expected))
+        fprintf(stderr,
+                "Cannot query the running hub, so only its configuration files are used: %s\n",
+                err.text);
+    else if (!q->hub_runs && !q->opt.policy && !q->checks && !args->strict)
+        fprintf(stderr,
+                "No hub is running at %s, and no policy was given. If the hub uses a policy file, "
+                "add --policy.\n",
+                q->opt.control);
+    if (rc != RC_OK)
+        return;
+    struct sshconf_server_args merged = q->running.args;
+    const char **all =
+        arena_alloc(&q->opt.arena, (args->n_options + merged.n_options + 1) * sizeof(*all));
+    for (size_t i = 0; i < args->n_options + merged.n_options; i++) /* the first value counts */
+        all[i] = i < args->n_options ? args->options[i] : merged.options[i - args->n_options];
+    merged.options = all;
+    merged.n_options += args->n_options;
+    merged.file = args->file ? args->file : merged.file;
+    merged.strict = merged.strict || args->strict;
+    *args = merged;
+}
+
+static enum rc load_policy(struct inquiry *q, struct sshconf_files *files)
+{
+    const struct hub_settings *hub = &q->running;
+    const char *path = q->opt.policy ? q->opt.policy : hub->policy;
+    if (!path)
+        return RC_OK;
+    if (!q->opt.policy && !q->checks)
+        return permit_policy_parse(path, hub->policy_text, &q->policy, &q->err);
+    enum rc rc = permit_policy_read(files, path, &q->policy, &q->err);
+    if (rc == RC_OK && q->hub_runs && !q->checks && !slice_eq(q->policy.text, hub->policy_text))
+        fprintf(stderr,
+                "The result is based on %s, which differs from the running hub's policy. To use "
+                "the running hub's policy, omit --policy.\n",
+                path);
+    return rc;
+}
+
+static void add_held(struct inquiry *q)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct permit_endpoint *all = NULL;
+    struct err err = {0};
+    size_t n = 0;
+    enum rc rc = hub_admin_endpoints(q->opt.control, &arena, &all, &n, &err);
+    if (rc != RC_OK)
+        fprintf(stderr,
+                "Cannot query the running hub, so only its configuration files are used: %s\n",
+                err.text);
+    q->survey.hub_runs = rc == RC_OK;
+    for (size_t i = 0; i < n; i++)
+        permit_survey_add_held(&q->survey, &all[i]);
+}
+
+static enum rc load(const struct cli *cli, struct slice certificate, struct inquiry *q)
+{
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    const char *from = flag_given(&cli->flags, "from");
+    if (from && !ip_is_address(from))
+        return err_set(&q->err, RC_INVALID, "--from must be an IP address, not \"%s\"", from);
+    q->opt = hub_options_of(cli);
+    take_settings(flag_strings(&cli->flags, "option"), &q->opt);
+    ask_hub(q, flag_changed(&cli->flags, "control") || flag_changed(&cli->flags, "state-dir"));
+    enum rc rc = sshconf_server_read(&q->opt.args, &files, &q->server, &q->err);
+    q->config_is_bad = rc != RC_OK;
+    if (rc == RC_OK)
+        rc = load_policy(q, &files);
+    if (rc != RC_OK)
+        return rc;
+    permit_survey_init(&q->survey, &q->policy, q->opt.args.strict);
+    add_accounts(q, from, certificate);
+    if (q->hub_runs)
+        add_held(q);
+    permit_survey_foresee(&q->survey);
+    return RC_OK;
+}
+
+static void print(const struct buf *text)
+{
+    if (text->n > 0)
+        fwrite(text->p, 1, text->n, stdout);
+}
+
+/* ---- check ---- */
+
+static void print_notes(const struct sshconf_notes *notes, size_t counts[SSHCONF_WEIGHTS])
+{
+    static const char *const weights[] = {"note", "warning", "error"};
+    char where[SSHCONF_WHERE_MAX];
+    for (const struct sshconf_note *n = notes->first; n; n = n->next) {
+        printf("%s: %s: %s\n", sshconf_where(n->at, where), weights[n->weight], n->text);
+        counts[n->weight]++;
+    }
+}
+
+static void print_count(size_t n, const char *noun, const char *end)
+{
+    printf("%zu %s%s%s", n, noun, n == 1 ? "" : "s", end);
+}
+
+static int fail_check(const struct inquiry *q)
+{
+    AUTO(sshconf_notes_fini) struct sshconf_notes faults = {0};
+    char where[SSHCONF_WHERE_MAX];
+    cli_fail(NO, "%s", q->err.text);
+    if (q->config_is_bad)
+        sshconf_server_faults(&q->opt.args, &faults);
+    for (const struct sshconf_note *n = faults.first; n && (n = n->next);)
+        cli_fail(NO, "%s: %s", sshconf_where(n->at, where), n->text);
+    return NO;
+}
+
+int moat_hub_check(struct cli *cli)
+{
+    AUTO(inquiry_fini) struct inquiry q = {.checks = true};
+    size_t counts[SSHCONF_WEIGHTS] = {0};
+    size_t keys = 0;
+    if (cli->args.n > 0)
+        return cli_refuse(cli,
+                          "hub check accepts no arguments: specify the files with -f and --policy");
+    if (load(cli, (struct slice){0}, &q) != RC_OK || hub_check_host_keys(q.server, &q.err) != RC_OK)
+        return fail_check(&q);
+    struct sshconf_at at;
+    if (permit_lockout_check(q.server, &at, &q.err) != RC_OK)
+        sshconf_note(&q.server->notes, SSHCONF_DEAD, at, "%s", q.err.text);
+    permit_survey_review(&q.survey);
+    sshconf_wrappers_review(SSHCONF_WRAPPERS_DIR, &q.server->notes);
+    print_notes(&q.server->notes, counts);
+    print_notes(&q.survey.notes, counts);
+    for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
+        keys += !k->refusal;
+    print_count(keys, "key", ", ");
+    print_count(counts[SSHCONF_DEAD], "error", ", ");
+    print_count(counts[SSHCONF_WARNING], "warning", "\n");
+    return counts[SSHCONF_DEAD] > 0 ? NO : YES;
+}
+
+/* ---- What is asked about ---- */
+
+struct target {
+    char account[SSH_PLACE_NAME_MAX]; /* "": none was written */
+    struct ssh_place asked;
+    struct ssh_place name; /* normalized */
+};
+
+/* [ACCOUNT/]PLACE. With an account it is an endpoint, which is assumed if none is known. */
+static enum rc find_target(struct inquiry *q, const char *text, struct target *t)
+{
+    size_t n = strcspn(text, "/:~");
+    if (n > 0 && text[n] == '/') {
+        snprintf(t->account, sizeof(t->account), "%.*s", (int)n, text);
+        text += n + 1;
+    }
+    AUTO(mem_free_at)
+    char *whole = mem_printf("%s%s", text[strspn(text, "0123456789")] ? "" : "localhost:", text);
+    enum rc rc = ssh_place_parse(whole, &t->asked, &q->err);
+    if (rc != RC_OK)
+        return rc;
+    struct ssh_place endpoint;
+    t->name = t->asked;
+    ssh_place_normalize(&t->name);
+    if (permit_name(&t->name, &endpoint) && (endpoint.is_path || ssh_place_eq(&endpoint, &t->name)))
+        t->name = endpoint;
+    else if (t->account[0])
+        return err_set(&q->err, RC_INVALID,
+                       "invalid endpoint: expected ACCOUNT/localhost:PORT or ACCOUNT/unix:/PATH");
+    if (t->account[0])
+        permit_survey_place(&q->survey, t->account, &t->name);
+    return RC_OK;
+}
+
+/* The first of the target's endpoints, from this place on. */
+static const struct permit_survey_place *find_endpoint(const struct target *t,
+                                                       const struct permit_survey_place *p)
+{
+    while (p && !(p->is.account && ssh_place_eq(&p->is.name, &t->name) &&
+                  (!t->account[0] || strcmp(p->is.account, t->account) == 0)))
+        p = p->next;
+    return p;
+}
+
+static void note_absence(const struct permit_survey *s, const struct permit_endpoint *e,
+                         struct permit_verdict *v)
+{
+    size_t n = strlen(v->text);
+    for (const struct permit_survey_place *p = s->places; p; p = p->next)
+        if (&p->is == e && !p->held)
+            snprintf(v->text + n, sizeof(v->text) - n, "; the endpoint's owner is not connected");
+}
+
+/* Where the name is an endpoint's, the question is about that: the right to a real port of the same
+ * number is no yes. */
+static struct permit_verdict judge(const struct permit_survey *s,
+                                   const struct permit_survey_key *key, const struct target *t)
+{
+    const struct permit_survey_place *first = s->hub.strict ? NULL : find_endpoint(t, s->places);
+    struct permit_opening o;
+    struct permit_verdict v;
+    permit_survey_open(s, key, &t->asked, &o);
+    if (s->hub_runs)
+        note_absence(s, o.endpoint, &o.verdict);
+    if (!first || !o.verdict.allowed || (o.endpoint && !t->account[0]))
+        return o.verdict;
+    for (const struct permit_survey_place *p = first; p; p = find_endpoint(t, p->next))
+        if (permit_survey_reaches(s, key, p, &v))
+            return v;
+    o.verdict.allowed = !t->account[0] && o.dials && !o.shuns_published;
+    snprintf(o.verdict.text, sizeof(o.verdict.text),
+             "this key %s the endpoint %s: to allow that, add grants: [{endpoint: '%s', to: "
+             "'key:%s'}] to the policy",
+             o.dials ? "would reach a real service at this address, not" : "may not connect to",
+             first->label, first->label, key->login.fingerprint);
+    return o.verdict;
+}
+
+/* ---- explain ---- */
+
+/* A key's line, or a file with one. For a private key, the .pub beside it is read. */
+static void read_key(const char *word, struct buf *blob)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(mem_free_at) char *beside = mem_printf("%s.pub", word);
+    if (pki_file_read(beside, &text, NULL) != RC_OK && pki_file_read(word, &text, NULL) != RC_OK)
+        buf_append_str(&text, word);
+    if (ssh_line_read(buf_slice(&text), blob, NULL) != RC_OK)
+        buf_clear(blob);
+}
+
+/* word NULL: the question is about a certificate. A line for its plain key does not answer that. */
+static bool is_meant(const struct cli *cli, const struct permit_survey_key *k, const char *word)
+{
+    const char *user = flag_given(&cli->flags, "user");
+    if (user && strcmp(user, k->login.account) != 0)
+        return false;
+    return word ? strcmp(word, k->login.fingerprint) == 0 || strcmp(word, k->name) == 0
+                : k->offered;
+}
+
+static void add_answer(const struct permit_survey_key *k, const struct permit_verdict *v,
+                       struct buf *out)
+{
+    char where[SSHCONF_WHERE_MAX];
+    buf_printf(out, "%s %s %s\n%s\nkey %s (%s) in account %s\n", v->allowed ? "allowed" : "refused",
+               sshconf_where(v->at, where), v->rule, v->text, k->login.fingerprint, k->name,
+               k->login.account);
+    if (v->allowed && k->login.options.cert_authority && !k->offered)
+        buf_append_str(
+            out,
+            "This result applies to certificates signed by this CA, not to the CA key itself.\n");
+}
+
+/* A refusal without the account's name. */
+static const char *cause_of(const struct permit_survey_key *k)
+{
+    static const char mark[] = " not allowed because ";
+    const char *at = strstr(k->refusal, mark);
+    return at ? at + strlen(mark) : k->refusal;
+}
+
+/* The keys cannot log in, and are set to NULL. A key file that all accounts share would give an
+ * answer for each system account, so accounts with the same cause get one line together. */
+static void add_shut_out(const struct permit_survey *s, const struct permit_survey_key **keys,
+                         size_t n, struct buf *out)
+{
+    char where[SSHCONF_WHERE_MAX];
+    for (size_t i = 0; i < n; i++) {
+        AUTO(buf_fini) struct buf names = {0};
+        const struct permit_survey_key *k = keys[i];
+        size_t alike = 0;
+        if (!k)
+            continue;
+        /* The output begins with a verdict, even if no account lets the key in. */
+        for (size_t j = i; out->n > 0 && j < n; j++) {
+            if (!keys[j] || !sshconf_at_eq(keys[j]->refused_at, k->refused_at) ||
+                strcmp(cause_of(keys[j]), cause_of(k)) != 0)
+                continue;
+            if (++alike <= NAMES_SHOWN)
+                buf_printf(&names, "%s%s", alike > 1 ? ", " : "", keys[j]->login.account);
+            keys[j] = NULL;
+        }
+        struct permit_opening o;
+        permit_survey_open(s, k, &(struct ssh_place){0}, &o);
+        if (alike < 2)
+            add_answer(k, &o.verdict, out);
+        else
+            buf_printf(out, "refused %s login denied for %zu other accounts (%.*s%s): %s\n",
+                       sshconf_where(k->refused_at, where), alike, (int)names.n,
+                       (const char *)names.p, alike > NAMES_SHOWN ? ", ..." : "", cause_of(k));
+    }
+}
+
+int moat_hub_explain(struct cli *cli)
+{
+    AUTO(inquiry_fini) struct inquiry q = {0};
+    AUTO(buf_fini) struct buf blob = {0};
+    AUTO(buf_fini) struct buf allowed = {0};
+    AUTO(buf_fini) struct buf refused = {0};
+    AUTO(buf_fini) struct buf shut_out = {0}; /* of pointers to keys */
+    struct target target = {0};
+    struct ssh_key key;
+    char fingerprint[SSH_FINGERPRINT_MAX];
+    if (cli->args.n != 2)
+        return cli_refuse(cli,
+                          "expected a key and an address, such as: id_ed25519.pub localhost:8001");
+    const char *word = cli->args.v[0];
+    word += strncmp(word, "key:", 4) == 0 ? 4 : 0;
+    read_key(word, &blob);
+    if (blob.n > 0 && ssh_key_within(buf_slice(&blob), &key, NULL) == RC_OK)
+        word = ssh_key_fingerprint(&key, fingerprint);
+    bool certified = ssh_is_cert(buf_slice(&blob));
+    if (load(cli, slice_of(blob.p, certified ? blob.n : 0), &q) != RC_OK ||
+        find_target(&q, cli->args.v[1], &target) != RC_OK)
+        return cli_fail(TROUBLE, "%s", q.err.text);
+
+    for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next) {
+        if (!is_meant(cli, k, certified ? NULL : word))
+            continue;
+        struct permit_verdict v = judge(&q.survey, k, &target);
+        if (k->refusal)
+            buf_append(&shut_out, &k, sizeof(void *));
+        else
+            add_answer(k, &v, v.allowed ? &allowed : &refused);
+    }
+    if (allowed.n + refused.n + shut_out.n == 0) {
+        struct sshconf_at at = q.server->rules.authorized_keys_file.at;
+        const char *config = q.opt.args.file ? q.opt.args.file : SSHCONF_SERVER_FILE;
+        char quoted[TEXT_QUOTED_MAX];
+        printf("refused %s:%u AuthorizedKeysFile\n"
+               "no authorized_keys line matches %s. Specify the key by fingerprint, file, public "
+               "key line or comment; \"moat hub check\" lists unusable lines\n",
+               at.line ? at.file : config, at.line, text_quote(slice_str(word), quoted));
+    }
+    AUTO(buf_fini) struct buf out = {0};
+    buf_append_slice(&out, buf_slice(&allowed));
+    buf_append_slice(&out, buf_slice(&refused));
+    add_shut_out(&q.survey, (void *)shut_out.p, shut_out.n / sizeof(void *), &out);
+    print(&out);
+    return allowed.n > 0 ? YES : NO;
+}
+
+/* ---- who-can, graph ---- */
+
+/* One line, even if the key gets there from several accounts. */
+static void add_line(const struct permit_survey *s, const struct permit_survey_key *key,
+                     const struct target *t, struct buf *out)
+{
+    struct permit_verdict v = judge(s, key, t);
+    AUTO(buf_fini) struct buf accounts = {0};
+    char where[SSHCONF_WHERE_MAX];
+    for (const struct permit_survey_key *k = s->keys; v.allowed && k; k = k->next) {
+        if (strcmp(k->login.fingerprint, key->login.fingerprint) != 0 || !judge(s, k, t).allowed)
+            continue;
+        if (accounts.n == 0 && k != key)
+            return;
+        buf_printf(&accounts, "%c%s", accounts.n ? ',' : ' ', k->login.account);
+    }
+    if (accounts.n > 0)
+        buf_printf(out, "%s%.*s %s %s %s\n", key->login.fingerprint, (int)accounts.n,
+                   (const char *)accounts.p, key->name == key->login.fingerprint ? "-" : key->name,
+                   sshconf_where(v.at, where), v.rule);
+}
+
+int moat_hub_who_can(struct cli *cli)
+{
+    AUTO(inquiry_fini) struct inquiry q = {0};
+    AUTO(buf_fini) struct buf out = {0};
+    struct target target = {0};
+    if (cli->args.n != 2 || strcmp(cli->args.v[0], "reach") != 0)
+        return cli_refuse(
+            cli, "expected `reach` and an endpoint, such as: who-can reach tun/localhost:8001");
+    if (load(cli, (struct slice){0}, &q) != RC_OK ||
+        find_target(&q, cli->args.v[1], &target) != RC_OK)
+        return cli_fail(TROUBLE, "%s", q.err.text);
+    for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
+        add_line(&q.survey, k, &target, &out);
+    print(&out);
+    if (!target.account[0] && !q.opt.args.strict && find_endpoint(&target, q.survey.places))
+        fputs("This address is the name of a hub endpoint. For keys that reach a real service at "
+              "the same address through a wildcard or PermitOpen, see \"moat hub graph\".\n",
+              stderr);
+    return YES;
+}
+
+int moat_hub_graph(struct cli *cli)
+{
+    AUTO(inquiry_fini) struct inquiry q = {0};
+    AUTO(buf_fini) struct buf out = {0};
+    const char *format = flag_bool(&cli->flags, "svg") ? "svg" : flag_string(&cli->flags, "format");
+    if (cli->args.n > 0 || (strcmp(format, "svg") != 0 && strcmp(format, "text") != 0))
+        return cli_refuse(cli, "hub graph accepts no arguments and writes to standard output; "
+                               "--format must be text or svg");
+    if (load(cli, (struct slice){0}, &q) != RC_OK)
+        return cli_fail(TROUBLE, "%s", q.err.text);
+    if (strcmp(format, "svg") == 0)
+        permit_graph_svg(&q.survey, &out);
+    else
+        permit_graph_text(&q.survey, &out);
+    print(&out);
+    return YES;
+}

@@ -1,0 +1,9 @@
+lib = static_library(folder.underscorify(), files(
+  'doctor_ssh.c',
+  'hub.c',
+  'hub_audit.c',
+  'hub_query.c',
+  'relay.c',
+  'sshd_lint.c',
+  'tunnel.c',
+), kwargs: folder_options)

@@ -1,0 +1,92 @@
+/* slice - bytes that somebody else owns. */
+#ifndef MOAT_CORE_BASE_SLICE_H
+#define MOAT_CORE_BASE_SLICE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+struct slice {
+    const uint8_t *p;
+    size_t n;
+};
+
+/* The slice of a string literal, its zero left out. SLICE_INIT is for static initialisers. */
+#define SLICE_INIT(s)                                                                              \
+    {                                                                                              \
+        (const uint8_t *)(s), sizeof(s) - 1                                                        \
+    }
+#define SLICE_LIT(s) ((struct slice){(const uint8_t *)(s), sizeof(s) - 1})
+
+static inline struct slice slice_of(const void *p, size_t n)
+{
+    return (struct slice){p, n};
+}
+
+static inline struct slice slice_str(const char *s)
+{
+    return (struct slice){(const uint8_t *)s, strlen(s)};
+}
+
+static inline bool slice_eq(struct slice a, struct slice b)
+{
+    return a.n == b.n && (a.n == 0 || memcmp(a.p, b.p, a.n) == 0);
+}
+
+/* For looking through tables of short words: most differ early, and are never measured. */
+static inline bool slice_is(struct slice s, const char *word)
+{
+    size_t i = 0;
+    for (; word[i]; i++)
+        if (i == s.n || s.p[i] != (uint8_t)word[i])
+            return false;
+    return i == s.n;
+}
+
+/* Equal but for the case of ASCII's letters. */
+static inline bool slice_eq_fold(struct slice a, struct slice b)
+{
+    for (size_t i = 0; a.n == b.n && i < a.n; i++) {
+        uint8_t x = a.p[i] >= 'A' && a.p[i] <= 'Z' ? a.p[i] | 0x20 : a.p[i];
+        uint8_t y = b.p[i] >= 'A' && b.p[i] <= 'Z' ? b.p[i] | 0x20 : b.p[i];
+        if (x != y)
+            return false;
+    }
+    return a.n == b.n;
+}
+
+static inline bool slice_has_prefix_fold(struct slice s, struct slice prefix)
+{
+    return s.n >= prefix.n && slice_eq_fold((struct slice){s.p, prefix.n}, prefix);
+}
+
+/* The value of a hexadecimal digit; -1: it is none. */
+static inline int hex_digit(uint8_t c)
+{
+    if (c >= '0' && c <= '9')
+        return c - '0';
+    c |= 0x20;
+    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+/* Bytewise order, a prefix before what it begins; < 0, 0, > 0 as memcmp. */
+static inline int slice_cmp(struct slice a, struct slice b)
+{
+    size_t n = a.n < b.n ? a.n : b.n;
+    int c = n ? memcmp(a.p, b.p, n) : 0;
+    return c ? c : (a.n > b.n) - (a.n < b.n);
+}
+
+static inline bool slice_has_prefix(struct slice s, struct slice prefix)
+{
+    return s.n >= prefix.n && (prefix.n == 0 || memcmp(s.p, prefix.p, prefix.n) == 0);
+}
+
+/* Without the first n bytes; n <= s.n. */
+static inline struct slice slice_skip(struct slice s, size_t n)
+{
+    return (struct slice){n ? s.p + n : s.p, s.n - n}; /* NULL + 0 is undefined in C17 */
+}
+
+#endif

@@ -1,0 +1,35 @@
+/* value - parses numbers, sizes, durations and booleans, as people and programs write them.
+ *
+ * Blanks and quotation marks around a value are ignored (core/base/text.h). All spellings of Go's
+ * strconv and time packages are accepted, because command lines of etcd use them, and every other
+ * spelling with only one possible meaning; ambiguous ones are refused. On failure *out is
+ * unchanged, and err says only what is wrong with the value and what to write. */
+#ifndef MOAT_CORE_BASE_VALUE_H
+#define MOAT_CORE_BASE_VALUE_H
+
+#include "core/base/err.h"
+#include "core/base/slice.h"
+
+#include <stdbool.h>
+
+/* The unit of a plain number, which also decides the allowed unit suffixes. */
+enum value_unit {
+    VALUE_ONES,  /* no unit */
+    VALUE_BYTES, /* 8G */
+    VALUE_MS,    /* a duration of whole milliseconds: 2s is 2000 */
+    VALUE_S,     /* … of whole seconds */
+};
+
+/* Parse an integer in any spelling: 1000, 1_000, 0x3e8, 0b11, 0o17, 017 (octal, as in Go), 1e3,
+ * 8.589934592e+09, 1000.0. RC_LIMIT: it is above max. */
+MUST_USE enum rc value_uint(struct slice text, enum value_unit unit, uint64_t max, uint64_t *out,
+                            struct err *err);
+MUST_USE enum rc value_int(struct slice text, enum value_unit unit, int64_t *out, struct err *err);
+
+/* In nanoseconds, as time.ParseDuration: 90s, 1.5h, 1h30m; blanks may stand between the parts. */
+MUST_USE enum rc value_duration(struct slice text, int64_t *out, struct err *err);
+
+/* true, yes, on, t, y, 1 and their opposites, in any case. */
+MUST_USE enum rc value_bool(struct slice text, bool *out, struct err *err);
+
+#endif

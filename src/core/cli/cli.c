@@ -1,0 +1,237 @@
+#include "core/cli/cli.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/text.h"
+#include "core/cli/help.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static void print(struct buf *text, FILE *to)
+{
+    fwrite(text->p, 1, text->n, to);
+    buf_fini(text);
+}
+
+/* Escape invisible characters, except line feeds and tabs. */
+static void append_shown(struct buf *out, const char *text)
+{
+    while (*text) {
+        size_t n = strcspn(text, "\n\t");
+        size_t max = n * TEXT_SHOWN_MAX + 1;
+        char *shown = mem_alloc(max);
+        text_show(slice_of(text, n), shown, max);
+        buf_append_str(out, shown);
+        free(shown);
+        text += n;
+        if (*text)
+            buf_append_u8(out, (uint8_t)*text++);
+    }
+}
+
+static char *format(const char *fmt, va_list args) PRINTF(1, 0);
+static char *format(const char *fmt, va_list args)
+{
+    char *text = NULL;
+    must(vasprintf(&text, fmt, args) >= 0);
+    return text;
+}
+
+static void say(const char *before, const char *text)
+{
+    struct buf line = {0};
+    buf_append_str(&line, before);
+    append_shown(&line, text);
+    buf_append_u8(&line, '\n');
+    fflush(stdout);
+    print(&line, stderr);
+}
+
+void cli_say(const char *before, const char *fmt, va_list args)
+{
+    AUTO(mem_free_at) char *text = format(fmt, args);
+    say(before, text);
+}
+
+int cli_fail(int status, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    cli_say("Error: ", fmt, args);
+    va_end(args);
+    return status;
+}
+
+/* Say what is wrong, and what may help. */
+static int refuse(const struct cli *cli, const char *why, struct buf *help)
+{
+    const char *before = cli->program->etcds ? "Error: " : "moat: ";
+    say(before, why);
+    print(help, stderr);
+    if (cli->program->says_twice)
+        say(before, why);
+    return cli->program->etcds ? 1 : 2;
+}
+
+static void point_to_help(const struct cli *cli, struct buf *out)
+{
+    const struct command *c = cli->command;
+    buf_printf(out, "Run '%s%s%s --help' for usage.\n", cli->name, c ? " " : "", c ? c->path : "");
+}
+
+int cli_refuse(const struct cli *cli, const char *fmt, ...)
+{
+    struct buf help = {0};
+    va_list args;
+    va_start(args, fmt);
+    AUTO(mem_free_at) char *why = format(fmt, args);
+    va_end(args);
+    if (cli->program->etcds || !cli->command) {
+        help_usage(cli->program, cli->name, cli->command, &help);
+        buf_append_u8(&help, '\n');
+    } else {
+        point_to_help(cli, &help);
+    }
+    return refuse(cli, why, &help);
+}
+
+bool cli_is_etcdctl(const char *name)
+{
+    return strcmp(name, "etcdctl") == 0;
+}
+
+int cli_unknown_command(const struct cli *cli, const char *word)
+{
+    AUTO(buf_fini) struct buf why = {0};
+    struct buf help = {0};
+    const struct command *c = cli->command;
+    buf_printf(&why, "unknown command \"%s\" for \"%s%s%s\"", word, cli->name, c ? " " : "",
+               c ? c->path : "");
+    if (cli_is_etcdctl(cli->name))
+        help_suggest(cli->program, word, &why);
+    else
+        help_nearest(cli->program, c, word, &why);
+    buf_append_u8(&why, 0);
+    point_to_help(cli, &help);
+    return refuse(cli, (const char *)why.p, &help);
+}
+
+static void show_help(const struct cli *cli, const struct command *about)
+{
+    struct buf text = {0};
+    help_print(cli->program, cli->name, about, &text);
+    print(&text, stdout);
+}
+
+/* Is any word after c a mistake? etcdctl prints the help instead, and exits with status 0. */
+static bool wants_subcommand(const struct cli *cli, const struct command *c)
+{
+    return command_is_parent(cli->program, c) && !cli_is_etcdctl(cli->name);
+}
+
+int cli_help(struct cli *cli)
+{
+    const struct command *about = NULL;
+    const char *word = NULL;
+    int n = (int)cli->args.n;
+    enum rc rc = command_find(cli->program, &n, cli->args.v, &about, &word);
+    if (rc == RC_OK && wants_subcommand(cli, about))
+        word = command_first_word(cli->program, about, n, cli->args.v);
+    if (!word) {
+        show_help(cli, about);
+        return 0;
+    }
+    if (!cli_is_etcdctl(cli->name))
+        return cli_unknown_command(
+            &(struct cli){.program = cli->program, .name = cli->name, .command = about}, word);
+    struct buf usage = {0};
+    help_usage(cli->program, cli->name, NULL, &usage);
+    fprintf(stderr, "Unknown help topic [`%s`]\n", word);
+    print(&usage, stderr);
+    return 0;
+}
+
+static bool is_among(const char *const *choices, const char *word)
+{
+    while (*choices && strcmp(*choices, word) != 0)
+        choices++;
+    return *choices;
+}
+
+/* What the table says of options and arguments beyond their form. */
+static enum rc check(const struct cli *cli, struct err *err)
+{
+    const struct command *c = cli->command;
+    struct buf missing = {0};
+    if (!c)
+        return RC_OK;
+    for (size_t i = 0; i < c->flags_n; i++)
+        if (c->flags[i].required && !flag_changed(&cli->flags, c->flags[i].name))
+            buf_printf(&missing, "%s\"%s\"", missing.n ? ", " : "", c->flags[i].name);
+    if (missing.n > 0)
+        (void)err_set(err, RC_INVALID, "required flag(s) %.*s not set", (int)missing.n,
+                      (const char *)missing.p);
+    buf_fini(&missing);
+    if (c->choices && cli->args.n != 1)
+        (void)err_set(err, RC_INVALID, "accepts 1 arg(s), received %zu", cli->args.n);
+    else if (c->choices && !is_among(c->choices, cli->args.v[0]))
+        (void)err_set(err, RC_INVALID, "invalid argument \"%s\" for \"%s %s\"", cli->args.v[0],
+                      cli->name, c->path);
+    return err->rc;
+}
+
+bool cli_open(struct cli *cli, int argc, char *const *argv, int *status)
+{
+    const char *word = NULL;
+    struct err err = {0};
+    cli->words = mem_calloc((size_t)argc + 1, sizeof(*cli->words));
+    memcpy(cli->words, argv, (size_t)argc * sizeof(*argv));
+    *status = 0;
+    if (command_find(cli->program, &argc, cli->words, &cli->command, &word) != RC_OK) {
+        *status = cli_unknown_command(cli, word);
+        return false;
+    }
+    if (cli->command && cli->command->reads == READS_NOTHING) {
+        cli->args = (struct flag_args){.v = cli->words, .n = (size_t)argc};
+        cli->words = NULL;
+        return true;
+    }
+    bool incomplete = wants_subcommand(cli, cli->command);
+    /* Before the options are parsed: they belong to the command that was meant. */
+    if (incomplete && (word = command_first_word(cli->program, cli->command, argc, cli->words))) {
+        *status = cli_unknown_command(cli, word);
+        return false;
+    }
+    command_flags(cli->program, cli->command, &cli->flags);
+    cli->flags.own_words = !cli->program->etcds;
+    cli->flags.one_dash = cli->program->one_dash;
+    cli->flags.pass_on = cli->command && cli->command->reads == READS_KNOWN;
+    enum rc rc = flag_values_parse(&cli->flags, argc, cli->words, &cli->args, &err);
+    if (rc == RC_OK && incomplete && cli->args.n > 0) { /* an empty word, or one after -- */
+        *status = *cli->args.v[0] ? cli_refuse(cli, "the command must come before --")
+                                  : cli_unknown_command(cli, "");
+        return false;
+    }
+    if (rc == RC_OK &&
+        (command_is_parent(cli->program, cli->command) || flag_bool(&cli->flags, "help"))) {
+        show_help(cli, cli->command);
+        return false;
+    }
+    if (rc == RC_OK && check(cli, &err) == RC_OK)
+        return true;
+    *status = cli_refuse(cli, "%s", err.text);
+    return false;
+}
+
+int cli_close(struct cli *cli, int status)
+{
+    flag_args_fini(&cli->args);
+    flag_values_fini(&cli->flags);
+    free(cli->words);
+    if (fflush(stdout) == 0 && !ferror(stdout))
+        return status;
+    perror("moat: standard output");
+    clearerr(stdout); /* a program that has run this one need not say so again */
+    return status == 0 ? 1 : status;
+}

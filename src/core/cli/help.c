@@ -1,0 +1,193 @@
+#include "core/cli/help.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#define NAME_WIDTH_MIN 11
+#define COMMANDS_MAX   128 /* of one program */
+#define WORD_MAX       32  /* longer words resemble no command */
+#define NEAR_MAX       2   /* edits between a mistyped word and the command that is suggested */
+
+static int by_path(const void *a, const void *b)
+{
+    const struct command *const *x = a;
+    const struct command *const *y = b;
+    return strcmp((*x)->path, (*y)->path);
+}
+
+static void command_lines(const struct command *const *list, size_t n, int group, struct buf *out)
+{
+    int width = NAME_WIDTH_MIN;
+    for (size_t i = 0; i < n; i++) {
+        int len = (int)strlen(command_name(list[i]));
+        width = len > width ? len : width;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (group < 0 || (int)list[i]->group == group)
+            buf_printf(out, "  %-*s %s\n", width, command_name(list[i]), list[i]->brief);
+    }
+}
+
+/* The direct subcommands of parent, by name. */
+static void subcommands(const struct program *p, const struct command *parent, struct buf *out)
+{
+    const struct command *list[COMMANDS_MAX];
+    size_t n = 0;
+    for (const struct command *c = NULL; (c = command_next(p, c));) {
+        must(n < ARRAY_LEN(list));
+        if (command_is_below(c, parent))
+            list[n++] = c;
+    }
+    qsort(list, n, sizeof(const struct command *), by_path);
+    if (parent || !p->groups) {
+        buf_append_str(out, "\nAvailable Commands:\n");
+        command_lines(list, n, -1, out);
+        return;
+    }
+    for (unsigned g = 0; g < p->groups_n; g++) {
+        buf_printf(out, "\n%s\n", p->groups[g]);
+        command_lines(list, n, (int)g, out);
+    }
+}
+
+static void options(const char *title, struct flag_values *values, struct buf *out)
+{
+    if (values->n > 0) {
+        buf_printf(out, "\n%s:\n", title);
+        flags_usage(values, out);
+    }
+    flag_values_fini(values);
+}
+
+void help_usage(const struct program *p, const char *name, const struct command *c, struct buf *out)
+{
+    bool parent = command_is_parent(p, c);
+    const char *space = c ? " " : "";
+    const char *path = c ? c->path : "";
+    AUTO(mem_free_at) char *text = mem_printf("help for %s", c ? command_name(c) : name);
+    const struct flag help = {"help", FLAG_BOOL, NULL, text, 'h'};
+    const char *args = c ? c->args : p->args;
+    struct flag_values own = {.one_dash = p->one_dash};
+    struct flag_values common = {.one_dash = p->one_dash};
+    buf_printf(out, "Usage:\n  %s%s%s", name, space, path);
+    if (parent) {
+        buf_append_str(out, " [command]\n");
+        subcommands(p, c, out);
+    } else {
+        buf_printf(out, "%s%s%s\n", args ? " " : "", args ? args : "",
+                   c && c->choices ? "" : " [flags]");
+    }
+    if (c)
+        flag_values_add(&own, c->flags, c->flags_n);
+    for (const struct command *above = c; above && (above = command_parent(p, above));)
+        flag_values_add(&common, above->flags, above->flags_n);
+    if (!p->flags_apart)
+        flag_values_add(c ? &common : &own, p->flags, p->flags_n);
+    if (c || !p->flags_apart)
+        flag_values_add(&own, &help, 1);
+    options("Flags", &own, out);
+    options("Global Flags", &common, out);
+    if (parent)
+        buf_printf(out, "\nUse \"%s%s%s [command] --help\" for more information about a command.\n",
+                   name, space, path);
+}
+
+void help_print(const struct program *p, const char *name, const struct command *c, struct buf *out)
+{
+    if (p->about)
+        buf_printf(out, "%s\n\n", !c ? p->about : c->text ? c->text : c->brief);
+    help_usage(p, name, c, out);
+    if (p->flags_apart)
+        buf_printf(out,
+                   "Use \"%s options\" for a list of global command-line options (applies to all "
+                   "commands).\n",
+                   name);
+}
+
+/* Levenshtein's distance, without regard to case. */
+static size_t distance(const char *a, const char *b)
+{
+    size_t row[WORD_MAX + 1];
+    size_t n = strlen(b);
+    must(n <= WORD_MAX);
+    for (size_t j = 0; j <= n; j++)
+        row[j] = j;
+    for (size_t i = 1; a[i - 1]; i++) {
+        size_t corner = row[0];
+        row[0] = i;
+        for (size_t j = 1; j <= n; j++) {
+            size_t same = corner + ((a[i - 1] | 0x20) != (b[j - 1] | 0x20));
+            size_t step = 1 + (row[j] < row[j - 1] ? row[j] : row[j - 1]);
+            corner = row[j];
+            row[j] = same < step ? same : step;
+        }
+    }
+    return row[n];
+}
+
+void help_suggest(const struct program *p, const char *word, struct buf *out)
+{
+    const char *question = "\n\nDid you mean this?\n";
+    for (const struct command *c = NULL; (c = command_next(p, c));) {
+        const char *name = command_name(c);
+        if (!command_is_below(c, NULL) || c->own || strlen(name) > WORD_MAX)
+            continue;
+        if (distance(word, name) <= NEAR_MAX || strncasecmp(name, word, strlen(word)) == 0) {
+            buf_printf(out, "%s\t%s\n", question, name);
+            question = "";
+        }
+    }
+}
+
+/* Are the words equal except for two swapped neighbours? Levenshtein counts that typo twice. */
+static bool is_swapped(const char *a, const char *b)
+{
+    while (*a && *a == *b)
+        a++, b++;
+    return a[0] && b[0] && a[0] == b[1] && a[1] == b[0] && strcmp(a + 2, b + 2) == 0;
+}
+
+/* How unlikely it is that the word was meant to be c; above NEAR_MAX it was not. */
+static size_t remoteness(const struct command *c, const struct command *parent, const char *word)
+{
+    const char *name = command_name(c);
+    size_t n = parent ? strlen(parent->path) : 0;
+    if (!command_is_below(c, parent)) { /* a word may be missing: `revoke` for `pki revoke` */
+        bool within = !parent || (strncmp(c->path, parent->path, n) == 0 && c->path[n] == ' ');
+        return within && strcmp(name, word) == 0 ? 0 : SIZE_MAX;
+    }
+    if (!*word || strlen(name) > WORD_MAX)
+        return SIZE_MAX;
+    size_t edits = is_swapped(word, name) ? 1 : distance(word, name);
+    return edits > 1 && strncasecmp(name, word, strlen(word)) == 0 ? 1 : edits;
+}
+
+void help_nearest(const struct program *p, const struct command *parent, const char *word,
+                  struct buf *out)
+{
+    size_t least = SIZE_MAX;
+    for (const struct command *c = NULL; (c = command_next(p, c));) {
+        size_t r = remoteness(c, parent, word);
+        least = r < least ? r : least;
+    }
+    if (least > NEAR_MAX && !parent)
+        return;
+    buf_append_str(out,
+                   least > NEAR_MAX ? "\n\nAvailable commands:\n" : "\n\nDid you mean this?\n");
+    for (const struct command *c = NULL; (c = command_next(p, c));) {
+        if (least > NEAR_MAX ? command_is_below(c, parent) : remoteness(c, parent, word) == least)
+            buf_printf(out, "\t%s\n", c->path + (parent ? strlen(parent->path) + 1 : 0));
+    }
+}
+
+void help_options(const struct program *p, struct buf *out)
+{
+    struct flag_values all = {0};
+    flag_values_add(&all, p->flags, p->flags_n);
+    buf_append_str(out, "The following options can be passed to any command:\n\n");
+    flags_usage(&all, out);
+    flag_values_fini(&all);
+}

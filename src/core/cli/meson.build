@@ -1,0 +1,12 @@
+lib = static_library(folder.underscorify(), files(
+  'cli.c',
+  'command.c',
+  'completion.c',
+  'environment.c',
+  'flags.c',
+  'help.c',
+  'input.c',
+  'prompt.c',
+  'screen.c',
+  'table.c',
+), kwargs: folder_options)

@@ -1,0 +1,65 @@
+#include "core/cli/prompt.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <sys/signalfd.h>
+#include <termios.h>
+#include <unistd.h>
+
+/* Signals wait until the terminal's echo is on again. */
+static ssize_t read_answer(int fd, const struct termios *shown, const char *prompt, bool secret,
+                           char *text, size_t max)
+{
+    static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP};
+    struct termios hidden = *shown;
+    sigset_t before;
+    sigset_t waiting;
+    sigemptyset(&waiting);
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+        sigaddset(&waiting, numbers[i]);
+    sigprocmask(SIG_BLOCK, &waiting, &before); /* NOLINT(concurrency-mt-unsafe): one thread */
+    int signals = signalfd(-1, &waiting, SFD_CLOEXEC);
+    if (secret)
+        hidden.c_lflag &= ~(tcflag_t)ECHO;
+    tcsetattr(fd, TCSAFLUSH, &hidden);
+    dprintf(fd, "%s", prompt); /* only now: a quick answer would be shown, and thrown away */
+    struct pollfd ready[] = {{.fd = fd, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
+    ssize_t got =
+        poll(ready, ARRAY_LEN(ready), -1) > 0 && !ready[1].revents ? read(fd, text, max) : -1;
+    tcsetattr(fd, TCSAFLUSH, shown);
+    if (secret || got <= 0)
+        dprintf(fd, "\n");
+    close(signals);
+    sigprocmask(SIG_SETMASK, &before, NULL); /* NOLINT(concurrency-mt-unsafe) */
+    return got;
+}
+
+static enum rc ask(const char *prompt, bool secret, char *text, size_t max, size_t *n)
+{
+    struct termios shown;
+    int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
+    if (fd < 0 || tcgetattr(fd, &shown) < 0) {
+        if (fd >= 0)
+            close(fd);
+        return RC_NOT_FOUND;
+    }
+    ssize_t got = read_answer(fd, &shown, prompt, secret, text, max);
+    close(fd);
+    if (got < 0)
+        return RC_CANCELED;
+    *n = (size_t)got;
+    return RC_OK;
+}
+
+enum rc cli_ask(const char *prompt, char *text, size_t max, size_t *n)
+{
+    return ask(prompt, true, text, max, n);
+}
+
+enum rc cli_ask_openly(const char *prompt, char *text, size_t max, size_t *n)
+{
+    return ask(prompt, false, text, max, n);
+}

@@ -1,0 +1,230 @@
+#include "core/cli/table.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+void box_init(struct box *b, const char *const *head, size_t columns)
+{
+    must(columns > 0 && columns <= BOX_COLUMNS_MAX);
+    *b = (struct box){.head = head, .columns = columns};
+}
+
+void box_fini(struct box *b)
+{
+    for (size_t i = 0; i < b->cells_n; i++)
+        buf_fini(&b->cells[i]);
+    free(b->cells);
+    *b = (struct box){0};
+}
+
+struct buf *box_cell(struct box *b)
+{
+    b->cells = mem_realloc(b->cells, (b->cells_n + 1) * sizeof(*b->cells));
+    b->cells[b->cells_n] = (struct buf){0};
+    return &b->cells[b->cells_n++];
+}
+
+/* Columns on a terminal: one for each rune. */
+static size_t width_of(struct slice s)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < s.n; i++)
+        n += (s.p[i] & 0xc0) != 0x80;
+    return n;
+}
+
+static void line(const size_t *widths, size_t n, const char *const ends[3], struct buf *out)
+{
+    for (size_t c = 0; c < n; c++) {
+        buf_append_str(out, c == 0 ? ends[0] : ends[1]);
+        for (size_t i = 0; i < widths[c] + 2; i++)
+            buf_append_str(out, "─");
+    }
+    buf_printf(out, "%s\n", ends[2]);
+}
+
+static void spaces(size_t n, struct buf *out)
+{
+    while (n-- > 0)
+        buf_append_u8(out, ' ');
+}
+
+/* A name in capitals, its underscores as spaces. */
+static void capitals(const char *name, struct buf *out)
+{
+    for (; *name; name++)
+        buf_append_u8(out, (uint8_t)(*name == '_' ? ' ' : toupper(*name)));
+}
+
+static void head(const struct box *b, const size_t *widths, struct buf *out)
+{
+    for (size_t c = 0; c < b->columns; c++) {
+        size_t room = widths[c] - strlen(b->head[c]);
+        buf_append_str(out, "│ ");
+        spaces(room / 2, out);
+        capitals(b->head[c], out);
+        spaces(room - room / 2 + 1, out);
+    }
+    buf_append_str(out, "│\n");
+}
+
+static void measure(const struct box *b, size_t widths[BOX_COLUMNS_MAX])
+{
+    for (size_t c = 0; c < b->columns; c++) {
+        widths[c] = strlen(b->head[c]);
+        for (size_t i = c; i < b->cells_n; i += b->columns) {
+            size_t w = width_of(buf_slice(&b->cells[i]));
+            widths[c] = w > widths[c] ? w : widths[c];
+        }
+    }
+}
+
+void box_draw(const struct box *b, struct buf *out)
+{
+    static const char *const top[] = {"┌", "┬", "┐"};
+    static const char *const middle[] = {"├", "┼", "┤"};
+    static const char *const bottom[] = {"└", "┴", "┘"};
+    size_t widths[BOX_COLUMNS_MAX];
+    must(b->columns > 0);
+    measure(b, widths);
+    line(widths, b->columns, top, out);
+    head(b, widths, out);
+    if (b->cells_n > 0)
+        line(widths, b->columns, middle, out);
+    for (size_t i = 0; i < b->cells_n; i++) {
+        struct slice cell = buf_slice(&b->cells[i]);
+        buf_append_str(out, "│ ");
+        spaces(widths[i % b->columns] - width_of(cell), out);
+        buf_append_slice(out, cell);
+        buf_append_str(out, (i + 1) % b->columns == 0 ? " │\n" : " ");
+    }
+    line(widths, b->columns, bottom, out);
+}
+
+/* With the lines and blanks around it. */
+static size_t total_width(const size_t *widths, size_t n)
+{
+    size_t total = 1;
+    for (size_t c = 0; c < n; c++)
+        total += widths[c] + 3;
+    return total;
+}
+
+static size_t row_width(const struct box *b, size_t row)
+{
+    size_t widest = 0;
+    for (size_t c = 0; c < b->columns; c++) {
+        size_t w = width_of(buf_slice(&b->cells[row * b->columns + c]));
+        widest = w > widest ? w : widest;
+    }
+    return widest;
+}
+
+/* n rows side by side, behind their names; widths[0] is of those. */
+static void draw_turned(const struct box *b, size_t first, const size_t *widths, size_t n,
+                        struct buf *out)
+{
+    static const char *const top[] = {"┌", "┬", "┐"};
+    static const char *const bottom[] = {"└", "┴", "┘"};
+    line(widths, n + 1, top, out);
+    for (size_t c = 0; c < b->columns; c++) {
+        buf_append_str(out, "│ ");
+        capitals(b->head[c], out);
+        spaces(widths[0] - strlen(b->head[c]), out);
+        for (size_t i = 0; i < n; i++) {
+            struct slice cell = buf_slice(&b->cells[(first + i) * b->columns + c]);
+            buf_append_str(out, " │ ");
+            buf_append_slice(out, cell);
+            spaces(widths[i + 1] - width_of(cell), out);
+        }
+        buf_append_str(out, " │\n");
+    }
+    line(widths, n + 1, bottom, out);
+}
+
+void box_draw_within(const struct box *b, size_t columns, struct buf *out)
+{
+    size_t widths[BOX_COLUMNS_MAX];
+    size_t rows = b->cells_n / b->columns;
+    measure(b, widths);
+    if (rows == 0 || total_width(widths, b->columns) <= columns) {
+        box_draw(b, out);
+        return;
+    }
+    widths[0] = 0;
+    for (size_t c = 0; c < b->columns; c++)
+        widths[0] = strlen(b->head[c]) > widths[0] ? strlen(b->head[c]) : widths[0];
+    for (size_t first = 0, n = 0; first < rows; first += n) {
+        for (n = 0; first + n < rows && n + 1 < BOX_COLUMNS_MAX; n++) {
+            widths[n + 1] = row_width(b, first + n);
+            if (n > 0 && total_width(widths, n + 2) > columns)
+                break;
+        }
+        draw_turned(b, first, widths, n, out);
+    }
+}
+
+size_t box_room(void)
+{
+    struct winsize size = {0};
+    bool known = isatty(STDOUT_FILENO) && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0;
+    return known && size.ws_col > 0 ? size.ws_col : SIZE_MAX;
+}
+
+/* The first column, and those from `from` up to `to`. */
+static void draw_columns(const struct box *b, const size_t *widths, size_t from, size_t to,
+                         struct buf *out)
+{
+    for (size_t row = 0; row <= b->cells_n / b->columns; row++) { /* row 0 is the head */
+        for (size_t c = 0; c < to; c = c == 0 ? from : c + 1) {
+            struct slice cell =
+                row > 0 ? buf_slice(&b->cells[(row - 1) * b->columns + c]) : slice_str(b->head[c]);
+            if (c + 1 < b->columns)
+                spaces(widths[c] - width_of(cell), out);
+            if (row > 0)
+                buf_append_slice(out, cell);
+            else
+                capitals(b->head[c], out);
+            buf_append_str(out, c + 1 < to ? "  " : "\n");
+        }
+    }
+}
+
+void box_columns_within(const struct box *b, size_t columns, struct buf *out)
+{
+    size_t widths[BOX_COLUMNS_MAX];
+    size_t from = 1;
+    must(b->columns > 0);
+    measure(b, widths);
+    do {
+        size_t to = from;
+        for (size_t used = widths[0]; to < b->columns; to++) {
+            used += 2 + widths[to];
+            if (used > columns && to > from)
+                break;
+        }
+        if (from > 1)
+            buf_append_u8(out, '\n');
+        draw_columns(b, widths, from, to, out);
+        from = to;
+    } while (from < b->columns);
+}
+
+void box_columns(const struct box *b, struct buf *out)
+{
+    box_columns_within(b, SIZE_MAX, out);
+}
+
+void box_lines(const struct box *b, struct buf *out)
+{
+    must(b->columns > 0);
+    for (size_t i = 0; i < b->cells_n; i++) {
+        buf_append_slice(out, buf_slice(&b->cells[i]));
+        buf_append_str(out, (i + 1) % b->columns == 0 ? "\n" : ", ");
+    }
+}

@@ -1,0 +1,9 @@
+lib = static_library(folder.underscorify(), files(
+  'ca_overlap.c',
+  'digest.c',
+  'jwt.c',
+  'jwt_key.c',
+  'paths.c',
+  'pem_text.c',
+  'x509.c',
+), kwargs: folder_options)

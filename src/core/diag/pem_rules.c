@@ -1,0 +1,437 @@
+#include "core/diag/pem_rules.h"
+
+#include "core/diag/cert_text.h"
+
+#include <errno.h>
+#include <openssl/x509v3.h>
+#include <stdio.h>
+
+#define ROLE_ANY      (ROLE_CERT | ROLE_KEY | ROLE_CACERT | ROLE_CRL | ROLE_PUBLIC_KEY)
+#define WORD(to, ...) snprintf((to), sizeof(to), __VA_ARGS__)
+
+static const char *const kind_names[FILE_KIND_COUNT] = {
+    [FILE_CERTIFICATE] = "a certificate",       [FILE_KEY] = "a private key",
+    [FILE_CRL] = "a revocation list",           [FILE_REQUEST] = "a certificate request",
+    [FILE_PUBLIC_KEY] = "a public key",         [FILE_PKCS7] = "a PKCS#7 bundle",
+    [FILE_PKCS12] = "a PKCS#12 store",          [FILE_SSH_KEY] = "an OpenSSH key",
+    [FILE_OTHER] = "another kind of PEM block",
+};
+
+static enum file_kind wanted(const struct doctor_file *f)
+{
+    if (f->role == ROLE_KEY)
+        return FILE_KEY;
+    if (f->role == ROLE_PUBLIC_KEY) /* a certificate or a private key contains one, too */
+        return f->count[FILE_CERTIFICATE] ? FILE_CERTIFICATE : f->key ? FILE_KEY : FILE_PUBLIC_KEY;
+    return f->role == ROLE_CRL ? FILE_CRL : FILE_CERTIFICATE;
+}
+
+/* What it has; FILE_KIND_COUNT: nothing. */
+static enum file_kind first_kind(const struct doctor_file *f)
+{
+    enum file_kind kind = 0;
+    while (kind < FILE_KIND_COUNT && f->count[kind] == 0)
+        kind++;
+    return kind;
+}
+
+static const char *reason(int error, char *out, size_t max)
+{
+    return strerror_r(error, out, max);
+}
+
+/* ---- can it be read at all ---- */
+
+static bool is_missing(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    (void)w;
+    return s->file->error == ENOENT;
+}
+
+static bool is_unreadable(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    char text[128];
+    WORD(w->got, "%s", reason(s->file->error, text, sizeof(text)));
+    WORD(w->want, "%s",
+         s->file->error == EACCES
+             ? "run this as the user who is to use it, and give that user the right: ls -l "
+             : "give the path of a plain file: ls -ld ");
+    return s->file->error != 0;
+}
+
+static bool is_empty(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    (void)w;
+    return s->file->size == 0;
+}
+
+/* ---- its form ---- */
+
+/* {who} is the number of the line. */
+static bool has_flaw(const struct file_subject *s, enum pem_text_flaw flaw, struct doctor_words *w)
+{
+    WORD(w->who, "%u", pem_text_line_of(&s->file->flaws, flaw));
+    return s->file->flaws.bits & flaw;
+}
+
+static bool is_utf16(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_UTF16, w);
+}
+
+static bool has_bom(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_BOM, w);
+}
+
+static bool is_base64(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_BASE64, w);
+}
+
+static bool is_joined(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_JOINED, w);
+}
+
+static bool is_one_line(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_ONE_LINE, w);
+}
+
+static bool lacks_begin(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_NO_BEGIN, w);
+}
+
+static bool is_cut(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_CUT, w);
+}
+
+static bool is_damaged(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_DAMAGED, w);
+}
+
+static bool is_indented(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_INDENTED, w);
+}
+
+static bool has_crlf(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_CRLF, w);
+}
+
+static bool has_trailing(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_TRAILING, w);
+}
+
+static bool is_encrypted(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    return !s->file->key && has_flaw(s, FLAW_ENCRYPTED, w);
+}
+
+/* Go, and so etcd, reads a revocation list in DER, too. */
+static bool is_der(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    enum file_role role = s->file->role;
+    WORD(w->got, "%s",
+         role == ROLE_KEY          ? "pkey"
+         : role == ROLE_PUBLIC_KEY ? "pkey -pubin"
+                                   : "x509");
+    return role != ROLE_CRL && has_flaw(s, FLAW_DER, w);
+}
+
+static bool mixes_der(const void *subject, struct doctor_words *w)
+{
+    return has_flaw(subject, FLAW_DER, w) && strcmp(w->who, "1") != 0;
+}
+
+/* ---- what it holds ---- */
+
+static bool is_pkcs12(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    (void)w;
+    return s->file->count[FILE_PKCS12] > 0;
+}
+
+static bool has_pkcs7(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    (void)w;
+    return s->file->count[FILE_PKCS7] > 0;
+}
+
+static bool has_nothing(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    WORD(w->want, "%s", kind_names[wanted(s->file)]);
+    return first_kind(s->file) == FILE_KIND_COUNT;
+}
+
+/* Each holds what belongs into the other one. */
+static bool are_swapped(const struct doctor_file *f, const struct doctor_file *o)
+{
+    return o && f->count[wanted(f)] == 0 && f->count[wanted(o)] > 0 && o->count[wanted(f)] > 0;
+}
+
+static bool is_swapped(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    WORD(w->want, "%s", s->other ? s->other->path : "");
+    return are_swapped(s->file, s->other);
+}
+
+static bool is_of_other_kind(const void *subject, struct doctor_words *w)
+{
+    static const char *const cures[FILE_KIND_COUNT] = {
+        [FILE_REQUEST] = "have a CA sign the request, and give what comes back",
+        [FILE_PKCS7] = "openssl pkcs7 -print_certs -in FILE -out FILE.pem takes them out",
+        [FILE_PUBLIC_KEY] = "a public key is not enough",
+        [FILE_SSH_KEY] = "ssh-keygen -p -m PKCS8 -f FILE converts an RSA or ECDSA key",
+    };
+    const struct file_subject *s = subject;
+    enum file_kind kind = first_kind(s->file);
+    if (s->file->count[wanted(s->file)] > 0 || are_swapped(s->file, s->other))
+        return false;
+    WORD(w->got, "%s", kind_names[kind]);
+    WORD(w->want, "%s", kind_names[wanted(s->file)]);
+    WORD(w->who, "%s%s", cures[kind] ? ": " : "", cures[kind] ? cures[kind] : "");
+    return true;
+}
+
+/* As PostgreSQL has it: root's key may be read by a group, such as Debian's ssl-cert. */
+static bool is_exposed(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    const struct doctor_file *f = s->file;
+    WORD(w->got, "%04o", f->mode);
+    WORD(w->want, "%s", f->owner == 0 && f->mode & 040 && !(f->mode & 07) ? "0640" : "0600");
+    return f->count[FILE_KEY] > 0 && f->mode & (f->owner == 0 ? 027 : 077);
+}
+
+/* May it stand among the CAs? A self-signed one vouches for itself. */
+static bool vouches(X509 *x)
+{
+    return X509_check_ca(x) || X509_self_signed(x, 1) == 1;
+}
+
+static bool has_leaf(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    for (int i = 0; i < sk_X509_num(s->file->certs); i++) {
+        X509 *x = sk_X509_value(s->file->certs, i);
+        if (vouches(x))
+            continue;
+        show_name(X509_get_subject_name(x), w->who, sizeof(w->who));
+        show_name(X509_get_issuer_name(x), w->want, sizeof(w->want));
+        return true;
+    }
+    return false;
+}
+
+static bool has_only_leaves(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    for (int i = 0; i < sk_X509_num(s->file->certs); i++)
+        if (vouches(sk_X509_value(s->file->certs, i)))
+            return false;
+    return has_leaf(subject, w);
+}
+
+/* One CA that still counts is enough: old ones stay in the file while they are replaced. */
+static bool has_expired(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    for (int i = 0; i < sk_X509_num(s->file->certs); i++) {
+        const X509 *x = sk_X509_value(s->file->certs, i);
+        if (show_seconds_until(X509_get0_notAfter(x), s->now_s) >= 0)
+            return false;
+        show_name(X509_get_subject_name(x), w->who, sizeof(w->who));
+        show_date(X509_get0_notAfter(x), s->now_s, w->got, sizeof(w->got));
+    }
+    return true;
+}
+
+static bool is_outdated(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    for (int i = 0; i < sk_X509_CRL_num(s->file->crls); i++) {
+        const X509_CRL *crl = sk_X509_CRL_value(s->file->crls, i);
+        const ASN1_TIME *next = X509_CRL_get0_nextUpdate(crl);
+        if (!next || show_seconds_until(next, s->now_s) > 0)
+            continue;
+        show_name(X509_CRL_get_issuer(crl), w->who, sizeof(w->who));
+        show_date(next, s->now_s, w->got, sizeof(w->got));
+        return true;
+    }
+    return false;
+}
+
+/* Each of these is an error and ends the search. Whoever loads a file applies them (usable.h). */
+static const struct doctor_rule form_rules[] = {
+    {"file-missing", is_missing, "there is no such file",
+     "each file that is named is there, also for the user and the directory of whoever uses it",
+     "correct the path, which begins in the current directory unless it begins with a slash",
+     ROLE_ANY, .last = true},
+    {"file-unreadable", is_unreadable, "it cannot be read: {got}", "who uses a file can read it",
+     "{want}{path}", ROLE_ANY, .last = true},
+    {"file-empty", is_empty, "the file is empty", "it holds what it is named for",
+     "write the file again, and check whether the disk is full: df {path}", ROLE_ANY, .last = true},
+    {"file-utf16", is_utf16, "the file contains UTF-16 text, as Windows PowerShell writes it",
+     "PEM is plain ASCII (RFC 7468)", "iconv -f UTF-16 -t ASCII {path} >ascii.pem", ROLE_ANY,
+     .last = true},
+    {"file-base64", is_base64,
+     "line {who} is PEM that was base64-encoded again, as in a Kubernetes secret or a kubeconfig",
+     "a block begins with five dashes and BEGIN (RFC 7468)", "base64 -d {path} >decoded.pem",
+     ROLE_ANY, .last = true},
+    {"file-joined", is_joined,
+     "two files were joined without a newline: line {who} has both END and BEGIN",
+     "BEGIN and END stand on lines of their own (RFC 7468)",
+     "sed -i 's/----------BEGIN/-----\\n-----BEGIN/' {path}", ROLE_ANY, .last = true},
+    {"file-one-line", is_one_line,
+     "the block in line {who} has lost its line breaks, as in a JSON string or an unquoted shell "
+     "variable",
+     "BEGIN and END stand on lines of their own (RFC 7468)",
+     "write the file again with real line breaks, for example with jq -r or printf '%b\\n' "
+     "\"$PEM\"",
+     ROLE_ANY, .last = true},
+    {"file-begin", lacks_begin, "the BEGIN line of the block at line {who} is missing or malformed",
+     "a block begins with five dashes, BEGIN, a label and five dashes (RFC 7468)",
+     "start the block with a line such as -----BEGIN CERTIFICATE-----, or remove the block",
+     ROLE_ANY, .last = true},
+    {"file-cut", is_cut,
+     "the block that begins in line {who} has no END line: the file is incomplete",
+     "each block is there as a whole (RFC 7468)", "copy the file again from its source", ROLE_ANY,
+     .last = true},
+    {"file-mixed", mixes_der, "binary data (DER) follows the PEM text in line {who}",
+     "a file is either PEM or DER",
+     "convert each part to PEM (openssl x509 -inform DER) before you join them", ROLE_ANY,
+     .last = true},
+    {"file-pkcs12", is_pkcs12, "the file is a PKCS#12 store (.p12, .pfx)",
+     "certificates and keys are given as PEM",
+     "openssl pkcs12 -nodes -in {path} -out pair.pem, and give pair.pem as both", ROLE_ANY,
+     .last = true},
+    {"file-nothing", has_nothing, "the file contains no PEM block; expected {want}",
+     "a block begins with five dashes and BEGIN (RFC 7468)", "check what the file is: file {path}",
+     ROLE_ANY, .last = true},
+    {"file-swapped", is_swapped,
+     "the file contains the private key, and {want} contains the certificate",
+     "the certificate goes with --cert, its private key with --key", "swap the two files",
+     ROLE_CERT, .last = true},
+    {"file-kind", is_of_other_kind, "the file contains {got}, not {want}",
+     "--cert and --cacert take certificates, --key a private key, --crl revocation lists",
+     "give a file with {want}{who}", ROLE_ANY, .last = true},
+    {"file-pkcs7", has_pkcs7, "some of the certificates are in a PKCS#7 bundle",
+     "each certificate has a PEM block of its own",
+     "replace the PKCS7 block with the output of: openssl pkcs7 -print_certs -in {path}",
+     ROLE_CERT | ROLE_CACERT, .last = true},
+    {"key-encrypted", is_encrypted, "the key has a passphrase, and moat does not prompt for one",
+     "a server's or client's key is protected by its file's mode",
+     "umask 077; openssl pkey -in {path} -out plain.key", ROLE_KEY, .last = true},
+    {"file-der", is_der, "the file is binary (DER), not PEM",
+     "certificates and keys are given as PEM",
+     "openssl {got} -inform DER -in {path} -out {path}.pem", ROLE_ANY, .last = true},
+    {"file-damaged", is_damaged, "the block that begins in line {who} cannot be decoded",
+     "what stands between BEGIN and END is base64 of the whole (RFC 7468)",
+     "copy the file again from its source", ROLE_ANY, .last = true},
+};
+
+static const struct doctor_rule content_rules[] = {
+    {"file-bom", has_bom, "line {who} begins with a byte-order mark",
+     "moat ignores the mark, but etcd and other Go programs skip the block after it",
+     "sed -i 's/^\\xEF\\xBB\\xBF//' {path}", ROLE_ANY, .warning = true},
+    {"file-indented", is_indented, "the block that begins in line {who} is indented",
+     "moat reads an indented block, but etcd and OpenSSL skip it",
+     "sed -i 's/^[[:space:]]*//' {path}", ROLE_ANY, .warning = true},
+    {"key-exposed", is_exposed, "others can read the private key: its mode is {got}",
+     "a private key is for its user alone", "chmod {want} {path}", ROLE_CERT | ROLE_KEY,
+     .warning = true},
+    {"file-trailing", has_trailing, "text follows the last block, from line {who}",
+     "text outside of BEGIN and END is ignored", "look what it is, and remove it: tail {path}",
+     ROLE_ANY, .warning = true},
+    {"file-crlf", has_crlf, "its lines end as those of Windows (CRLF)",
+     "moat, etcd and OpenSSL read it all the same; scripts and comparisons stumble over it",
+     "sed -i 's/\\r$//' {path}", ROLE_ANY, .warning = true},
+    {"ca-none", has_only_leaves, "{who} is no CA, so it vouches for nobody",
+     "--cacert holds the certificates of CAs (basicConstraints CA:TRUE, RFC 5280 4.2.1.9)",
+     "give the certificate of its issuer instead: {want}", ROLE_CACERT, .last = true},
+    {"ca-leaf", has_leaf, "{who} stands among the CAs, and is none",
+     "--cacert holds the certificates of CAs (basicConstraints CA:TRUE, RFC 5280 4.2.1.9)",
+     "take it out of {file}", ROLE_CACERT, .warning = true},
+    {"ca-expired", has_expired, "the certificate of the CA {who} has expired: {got}",
+     "a certificate counts until its notAfter (RFC 5280 4.1.2.5)",
+     "renew the CA, have it issue new certificates, and put its own into {file}", ROLE_CACERT,
+     .last = true},
+    {"crl-expired", is_outdated, "the revocation list of {who} was to be renewed by {got}",
+     "a list says until when the next one comes (RFC 5280 5.1.2.5); moat and etcd go on with an "
+     "old one, others refuse everybody",
+     "have the CA issue a new one and put it in place of {file}", ROLE_CRL, .warning = true},
+};
+
+bool doctor_judge_form(const struct file_subject *s, struct doctor_report *out)
+{
+    return doctor_apply(form_rules, ARRAY_LEN(form_rules), s->file->role, s, s->file->path, out);
+}
+
+bool doctor_judge_file(const struct file_subject *s, struct doctor_report *out)
+{
+    return doctor_judge_form(s, out) && doctor_apply(content_rules, ARRAY_LEN(content_rules),
+                                                     s->file->role, s, s->file->path, out);
+}
+
+/* ---- the pair ---- */
+
+/* The place of the certificate that the key belongs to; -1: there is none. */
+static int place_of_key(const struct file_subject *s)
+{
+    for (int i = 0; i < sk_X509_num(s->file->certs); i++)
+        if (X509_check_private_key(sk_X509_value(s->file->certs, i), s->other->key) == 1)
+            return i;
+    return -1;
+}
+
+static bool is_of_later(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    int at = place_of_key(s);
+    if (at <= 0)
+        return false;
+    show_name(X509_get_subject_name(sk_X509_value(s->file->certs, at)), w->who, sizeof(w->who));
+    show_name(X509_get_subject_name(sk_X509_value(s->file->certs, 0)), w->got, sizeof(w->got));
+    return true;
+}
+
+static bool is_of_none(const void *subject, struct doctor_words *w)
+{
+    const struct file_subject *s = subject;
+    show_name(X509_get_subject_name(sk_X509_value(s->file->certs, 0)), w->who, sizeof(w->who));
+    WORD(w->want, "%s", s->other->path);
+    return place_of_key(s) < 0;
+}
+
+static const struct doctor_rule pair_rules[] = {
+    {"pair-order", is_of_later,
+     "the chain is in the wrong order: the key belongs to {who}, but {got} comes first",
+     "the first certificate of a file is the own one, its issuers follow (RFC 8446 4.4.2)",
+     "put {who} first, then its issuer, and so on", 1, .last = true},
+    {"pair-mismatch", is_of_none, "the key in {want} does not belong to the certificate of {who}",
+     "certificate and key are made together: both have the same public key",
+     "use the key that the certificate was requested with; for a pair these print the same: "
+     "openssl x509 -in {path} -noout -pubkey; openssl pkey -in KEY -pubout",
+     1, .last = true},
+};
+
+bool doctor_judge_pair(const struct file_subject *s, struct doctor_report *out)
+{
+    return doctor_apply(pair_rules, ARRAY_LEN(pair_rules), 1, s, s->file->path, out);
+}

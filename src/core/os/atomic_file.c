@@ -1,0 +1,158 @@
+#include "core/os/atomic_file.h"
+
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* In Go's words, which differ from the C library's in the first letter. */
+static enum rc failed(const char *what, const char *path, int error, struct err *err)
+{
+    char buf[128];
+    const char *why = strerror_r(error, buf, sizeof(buf));
+    return err_set(err, rc_of_errno(error), "%s %s: %c%s", what, path, tolower(why[0]), why + 1);
+}
+
+/* Give the new file the owner and the mode of the one that it replaces. */
+static int take_after(int fd, const struct stat *old, enum pki_file kind)
+{
+    mode_t mode = old->st_mode & 0777;
+    /* Only root can give files away; for others the file is theirs already, or becomes so. */
+    bool same_group =
+        fchown(fd, old->st_uid, old->st_gid) == 0 || fchown(fd, (uid_t)-1, old->st_gid) == 0;
+    if (!same_group && errno != EPERM)
+        return -1;
+    /* Only a file that was closed to others shows that its group was given access on purpose. */
+    if (kind == PKI_FILE_SECRET)
+        mode &= same_group && !(mode & 0007) ? 0660 : 0600;
+    return fchmod(fd, mode);
+}
+
+static enum rc fill(int fd, const char *path, struct slice bytes, struct err *err)
+{
+    enum rc rc = fd_write_all(fd, bytes);
+    if (rc == RC_OK && fsync(fd) != 0)
+        rc = rc_of_errno(errno);
+    return rc == RC_OK ? RC_OK : failed("write", path, errno, err);
+}
+
+static enum rc sync_parent(const char *path, struct err *err)
+{
+    const char *slash = strrchr(path, '/');
+    AUTO(mem_free_at)
+    char *dir = slash == path ? mem_strdup("/")
+                : slash       ? mem_printf("%.*s", (int)(slash - path), path)
+                              : mem_strdup(".");
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int bad = fd < 0 || fsync(fd) != 0 ? errno : 0;
+    if (fd >= 0)
+        close(fd);
+    return bad == 0 ? RC_OK : failed("sync", dir, bad, err);
+}
+
+enum rc pki_files_add(struct pki_files *f, const char *path, struct slice bytes, enum pki_file kind,
+                      struct err *err)
+{
+    struct stat old;
+    bool exists = stat(path, &old) == 0;
+    if (exists && !S_ISREG(old.st_mode))
+        return err_set(err, RC_INVALID, "write %s: it is there, and no file", path);
+    char *real = exists ? realpath(path, NULL) : mem_strdup(path);
+    if (!real)
+        return failed("write", path, errno, err);
+    char *part = mem_printf("%s.%d.part", real, (int)getpid());
+    f->v = mem_realloc(f->v, (f->n + 1) * sizeof(*f->v));
+    f->v[f->n++] = (struct pki_file_part){part, real};
+    unlink(part); /* of a process that is no more */
+    int fd =
+        open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kind == PKI_FILE_SECRET ? 0600 : 0666);
+    if (fd < 0)
+        return failed("write", path, errno, err);
+    enum rc rc = exists && take_after(fd, &old, kind) != 0 ? failed("write", path, errno, err)
+                                                           : fill(fd, path, bytes, err);
+    close(fd);
+    return rc;
+}
+
+enum rc pki_files_place(struct pki_files *f, struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < f->n; i++) {
+        if (rename(f->v[i].part, f->v[i].path) != 0)
+            return failed("write", f->v[i].path, errno, err);
+        free(f->v[i].part);
+        f->v[i].part = NULL;
+    }
+    for (size_t i = 0; i < f->n && rc == RC_OK; i++)
+        rc = sync_parent(f->v[i].path, err);
+    return rc;
+}
+
+void pki_files_fini(struct pki_files *f)
+{
+    for (size_t i = 0; i < f->n; i++) {
+        if (f->v[i].part)
+            unlink(f->v[i].part);
+        free(f->v[i].part);
+        free(f->v[i].path);
+    }
+    free(f->v);
+    *f = (struct pki_files){0};
+}
+
+enum rc pki_file_write(const char *path, struct slice bytes, enum pki_file kind, struct err *err)
+{
+    struct pki_files f = {0};
+    enum rc rc = pki_files_add(&f, path, bytes, kind, err);
+    if (rc == RC_OK)
+        rc = pki_files_place(&f, err);
+    pki_files_fini(&f);
+    return rc;
+}
+
+enum rc pki_dir_make(const char *path, struct err *err)
+{
+    struct stat st;
+    if (stat(path, &st) == 0)
+        return S_ISDIR(st.st_mode) ? RC_OK : failed("make directory", path, ENOTDIR, err);
+    const char *slash = strrchr(path, '/');
+    AUTO(mem_free_at) char *above = mem_printf("%.*s", slash ? (int)(slash - path) : 0, path);
+    enum rc rc = *above ? pki_dir_make(above, err) : RC_OK;
+    if (rc == RC_OK && mkdir(path, 0700) != 0 && errno != EEXIST)
+        return failed("make directory", path, errno, err);
+    return rc == RC_OK ? sync_parent(path, err) : rc;
+}
+
+enum rc pki_file_read(const char *path, struct buf *out, struct err *err)
+{
+    bool standard = strcmp(path, "-") == 0;
+    int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return failed("open", path, errno, err);
+    enum rc rc = RC_OK;
+    size_t before = out->n;
+    ssize_t n = 1;
+    while (n > 0 && rc == RC_OK) {
+        secret_buf_reserve(out, 4096);
+        n = read(fd, out->p + out->n, out->cap - out->n);
+        if (n > 0)
+            out->n += (size_t)n;
+        else if (n < 0 && errno == EINTR)
+            n = 1;
+        else if (n < 0)
+            rc = failed("read", path, errno, err);
+        if (out->n - before > PKI_FILE_MAX)
+            rc = err_set(err, RC_LIMIT, "read %s: it has more than %u bytes", path, PKI_FILE_MAX);
+    }
+    if (!standard)
+        close(fd);
+    return rc;
+}

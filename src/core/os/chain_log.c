@@ -1,0 +1,175 @@
+#include "core/os/chain_log.h"
+
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "core/crypto/digest.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define TRY_AGAIN_MS 20
+
+static enum rc failed(const struct record *r, const char *what, struct err *err)
+{
+    int error = errno;
+    char why[128];
+    return err_set(err, rc_of_errno(error), "%s %s: %s", what, r->path,
+                   strerror_r(error, why, sizeof(why)));
+}
+
+/* The hash of a line, behind one with the hash that out has. */
+static void chain(char out[RECORD_HASH_LEN + 1], struct slice json)
+{
+    uint8_t hash[DIGEST_SHA256_LEN];
+    struct digest *d = digest_begin();
+    digest_add(d, slice_str(out));
+    digest_add(d, json);
+    digest_end(d, hash);
+    for (size_t i = 0; i < sizeof(hash); i++)
+        snprintf(out + 2 * i, 3, "%02x", hash[i]);
+}
+
+/* Several processes may have work; each has it done within moments. */
+static enum rc lock(const struct record *r, struct err *err)
+{
+    for (int waited_ms = 0; flock(r->fd, LOCK_EX | LOCK_NB) != 0; waited_ms += TRY_AGAIN_MS) {
+        if (errno != EWOULDBLOCK && errno != EINTR)
+            return failed(r, "lock", err);
+        if (waited_ms >= RECORD_WAIT_MS)
+            return err_set(
+                err, RC_LOCKED,
+                "%s: another process has been writing for %d seconds: end it, or try again later",
+                r->path, RECORD_WAIT_MS / 1000);
+        poll(NULL, 0, TRY_AGAIN_MS);
+    }
+    return RC_OK;
+}
+
+static enum rc read_all(const struct record *r, int fd, struct buf *out, struct err *err)
+{
+    struct stat st;
+    if (fstat(fd, &st) != 0)
+        return failed(r, "read", err);
+    if (!S_ISREG(st.st_mode))
+        return err_set(err, RC_INVALID, "read %s: it is no file", r->path);
+    if (st.st_size > RECORD_BYTES_MAX)
+        return err_set(err, RC_LIMIT,
+                       "read %s: it has more than %u MiB: put a copy of the file in its place",
+                       r->path, RECORD_BYTES_MAX >> 20);
+    buf_reserve(out, (size_t)st.st_size);
+    while (out->n < (size_t)st.st_size) {
+        ssize_t n = pread(fd, out->p + out->n, (size_t)st.st_size - out->n, (off_t)out->n);
+        if (n == 0)
+            break;
+        if (n < 0 && errno != EINTR)
+            return failed(r, "read", err);
+        out->n += n > 0 ? (size_t)n : 0;
+    }
+    return RC_OK;
+}
+
+static enum rc take_line(struct record *r, struct slice line, record_line *pass, void *arg,
+                         struct err *err)
+{
+    struct slice json;
+    r->lines++;
+    r->bytes += (off_t)line.n + 1;
+    if (!record_follows(r->hash, line, &json))
+        return err_set(err, RC_CORRUPT,
+                       "%s:%zu: this line, or one before it, is not what was written there: put a "
+                       "copy of the file in its place",
+                       r->path, r->lines);
+    struct err why = {0};
+    enum rc rc = pass(arg, json, &why);
+    return rc == RC_OK ? RC_OK : err_set(err, rc, "%s:%zu: %s", r->path, r->lines, why.text);
+}
+
+static enum rc take_lines(struct record *r, struct slice text, record_line *pass, void *arg,
+                          struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (const uint8_t *end; rc == RC_OK && text.n > 0 && (end = memchr(text.p, '\n', text.n));) {
+        rc = take_line(r, slice_of(text.p, (size_t)(end - text.p)), pass, arg, err);
+        text = slice_skip(text, (size_t)(end - text.p) + 1);
+    }
+    return rc;
+}
+
+/* Take away what an append that failed, or was cut off, has left: it would spoil the next line. */
+static enum rc trim(const struct record *r, struct err *err)
+{
+    return ftruncate(r->fd, r->bytes) == 0 ? RC_OK : failed(r, "repair", err);
+}
+
+enum rc record_open(struct record *r, const char *path, enum record_mode mode, record_line *line,
+                    void *arg, struct err *err)
+{
+    static const int flags[] = {O_RDONLY, O_RDWR | O_APPEND, O_RDWR | O_APPEND | O_CREAT};
+    AUTO(buf_fini) struct buf text = {0};
+    int fd = open(path, flags[mode] | O_CLOEXEC, 0600);
+    *r = (struct record){.path = mem_strdup(path), .fd = -1};
+    if (fd < 0)
+        return failed(r, "open", err);
+    enum rc rc = RC_OK;
+    if (mode != RECORD_READ) {
+        r->fd = fd;
+        rc = lock(r, err);
+    }
+    if (rc == RC_OK)
+        rc = read_all(r, fd, &text, err);
+    if (rc == RC_OK)
+        rc = take_lines(r, buf_slice(&text), line, arg, err);
+    if (mode == RECORD_READ)
+        close(fd);
+    return rc;
+}
+
+enum rc record_append(struct record *r, struct slice json, struct err *err)
+{
+    char hash[RECORD_HASH_LEN + 1];
+    AUTO(buf_fini) struct buf line = {0};
+    memcpy(hash, r->hash, sizeof(hash));
+    record_chain(hash, json, &line);
+    enum rc rc = trim(r, err);
+    if (rc != RC_OK)
+        return rc;
+    if (fd_write_all(r->fd, buf_slice(&line)) != RC_OK || fsync(r->fd) != 0) {
+        rc = failed(r, "write", err);
+        (void)!trim(r, NULL); /* if that fails, too, the next append does it */
+        return rc;
+    }
+    memcpy(r->hash, hash, sizeof(hash));
+    r->bytes += (off_t)line.n;
+    r->lines++;
+    return RC_OK;
+}
+
+void record_close(struct record *r)
+{
+    if (r->path && r->fd >= 0)
+        close(r->fd); /* and so unlock it */
+    free(r->path);
+    *r = (struct record){.fd = -1};
+}
+
+void record_chain(char hash[RECORD_HASH_LEN + 1], struct slice json, struct buf *out)
+{
+    chain(hash, json);
+    buf_printf(out, "%s ", hash);
+    buf_append_slice(out, json);
+    buf_append_u8(out, '\n');
+}
+
+bool record_follows(char hash[RECORD_HASH_LEN + 1], struct slice line, struct slice *json)
+{
+    *json = slice_skip(line, line.n > RECORD_HASH_LEN ? RECORD_HASH_LEN + 1 : line.n);
+    chain(hash, *json);
+    return json->n > 0 && line.p[RECORD_HASH_LEN] == ' ' &&
+           memcmp(line.p, hash, RECORD_HASH_LEN) == 0;
+}

@@ -1,0 +1,34 @@
+#include "core/os/clock.h"
+
+#include "core/base/must.h"
+
+#include <time.h>
+
+static uint64_t read_ns(clockid_t id)
+{
+    struct timespec ts;
+    must(clock_gettime(id, &ts) == 0);
+    return (uint64_t)ts.tv_sec * NS_PER_S + (uint64_t)ts.tv_nsec;
+}
+
+uint64_t io_clock_now_ns(void)
+{
+    return read_ns(CLOCK_MONOTONIC);
+}
+
+static uint64_t mono_ns(struct clock *c)
+{
+    (void)c;
+    return io_clock_now_ns();
+}
+
+static uint64_t wall_ns(struct clock *c)
+{
+    (void)c;
+    return read_ns(CLOCK_REALTIME);
+}
+
+void io_clock_init(struct clock *c)
+{
+    *c = (struct clock){.mono_ns = mono_ns, .wall_ns = wall_ns};
+}

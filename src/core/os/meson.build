@@ -1,0 +1,10 @@
+lib = static_library(folder.underscorify(), files(
+  'atomic_file.c',
+  'chain_log.c',
+  'clock.c',
+  'disk.c',
+  'journal.c',
+  'notify.c',
+  'process.c',
+  'random.c',
+), kwargs: folder_options)

@@ -1,0 +1,23 @@
+/* evp - a key is OpenSSL's under a name of ours: for folders that work with OpenSSL themselves. */
+#ifndef MOAT_CORE_X509_EVP_H
+#define MOAT_CORE_X509_EVP_H
+
+#include "core/x509/key.h"
+
+#include <openssl/evp.h>
+
+static inline EVP_PKEY *pki_evp(const struct pki_key *key)
+{
+    union {
+        const struct pki_key *ours;
+        EVP_PKEY *theirs;
+    } of = {key};
+    return of.theirs;
+}
+
+static inline struct pki_key *pki_key_of(EVP_PKEY *key)
+{
+    return (struct pki_key *)(void *)key;
+}
+
+#endif

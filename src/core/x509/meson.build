@@ -1,0 +1,15 @@
+lib = static_library(folder.underscorify(), files(
+  'cert.c',
+  'chain.c',
+  'crl.c',
+  'extensions.c',
+  'extras.c',
+  'key.c',
+  'member.c',
+  'path.c',
+  'pkcs12.c',
+  'request.c',
+  'seal.c',
+  'serial.c',
+  'template.c',
+), kwargs: folder_options)

@@ -1,0 +1,211 @@
+#include "daemon/listen/auto_tls.h"
+
+#include "core/base/ip.h"
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "core/x509/member.h"
+#include "server/datadir/datadir.h"
+
+#include <stdlib.h>
+
+#define YEAR_S (365 * 86400LL)
+
+/* Who signs: the member's issuer. {0}: what is made signs itself. */
+struct signer {
+    struct buf pem; /* its certificate, and those above it, for peers to see */
+    struct pki_cert *cert;
+    struct pki_key *key;
+    struct pki_life life;
+};
+
+static enum rc read_signer(const char *dir, struct signer *by, struct err *err)
+{
+    AUTO(mem_free_at) char *cert = mem_printf("%s/cert.pem", dir);
+    AUTO(mem_free_at) char *key = mem_printf("%s/key.pem", dir);
+    AUTO(secret_buf_fini) struct buf secret = {0};
+    struct pki_template t = {0};
+    struct err why = {0};
+    enum rc rc = pki_file_read(cert, &by->pem, err);
+    if (rc == RC_OK)
+        rc = pki_file_read(key, &secret, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = pki_cert_read(buf_slice(&by->pem), &by->cert, &why);
+    if (rc == RC_OK)
+        rc = pki_cert_template(by->cert, &t, &why);
+    by->life = t.life;
+    pki_template_fini(&t);
+    if (rc != RC_OK)
+        return err_set(err, rc, "%s: %s", cert, why.text);
+    rc = pki_key_read(buf_slice(&secret), NULL, &by->key, &why);
+    if (rc == RC_OK && !pki_cert_is_of(by->cert, by->key))
+        rc = err_set(&why, RC_INVALID, "it does not belong to the certificate beside it");
+    return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", key, why.text);
+}
+
+static void signer_fini(struct signer *by)
+{
+    buf_fini(&by->pem);
+    pki_cert_free(by->cert);
+    pki_key_free(by->key);
+}
+
+/* A member's is renewed long before its end, unless the issuer ends then, too. Before the issuer's
+ * beginning it is our clock that is wrong, and nobody knows. */
+static bool lasts(const struct pki_template *t, const struct signer *by, int64_t now_s)
+{
+    if (!by->cert)
+        return t->ca && t->life.to_s > now_s + SELFCERT_LEFT_S;
+    if (now_s < by->life.from_s)
+        return true;
+    return t->life.from_s <= now_s && now_s < t->life.to_s &&
+           (now_s < pki_member_due_s(t) || t->life.to_s == by->life.to_s);
+}
+
+static bool ends_with(struct slice text, struct slice end)
+{
+    return text.n >= end.n && slice_eq(slice_skip(text, text.n - end.n), end);
+}
+
+/* Read the certificate, and see that the key is its own. */
+static bool read_pair(const struct selfcert *s, struct buf *pem, struct pki_template *t)
+{
+    AUTO(secret_buf_fini) struct buf key = {0};
+    struct pki_cert *c = NULL;
+    struct pki_key *k = NULL;
+    bool good = pki_file_read(s->cert, pem, NULL) == RC_OK &&
+                pki_file_read(s->key, &key, NULL) == RC_OK &&
+                pki_cert_read(buf_slice(pem), &c, NULL) == RC_OK &&
+                pki_key_read(buf_slice(&key), NULL, &k, NULL) == RC_OK && pki_cert_is_of(c, k) &&
+                pki_cert_template(c, t, NULL) == RC_OK;
+    pki_cert_free(c);
+    pki_key_free(k);
+    return good;
+}
+
+/* As etcd has it: its own CA, for servers. */
+static enum rc sign_itself(const struct selfcert_wish *wish, const struct pki_key *key,
+                           int64_t now_s, struct pki_cert **out, struct err *err)
+{
+    struct pki_template t = {.usages = TO(PKI_DIGITAL_SIGNATURE) | TO(PKI_KEY_ENCIPHERMENT) |
+                                       TO(PKI_CRL_SIGN) | TO(PKI_SERVER_AUTH),
+                             .ca = true,
+                             .life = {now_s, now_s + (int64_t)wish->years * YEAR_S}};
+    char address[IP_TEXT_MAX];
+    pki_list_add(&t.subject, PKI_ORGANIZATION, SLICE_LIT("etcd"));
+    for (size_t i = 0; i < wish->urls->n; i++)
+        if (!conf_url_is_socket(&wish->urls->v[i]))
+            pki_list_add_host(&t.names, slice_str(ip_without_zone(wish->urls->v[i].host, address)));
+    enum rc rc = pki_cert_issue(&t, key, &(struct pki_issuer){.key = key}, out, err);
+    pki_template_fini(&t);
+    return rc;
+}
+
+/* Other members may have pinned the key for peers (--peer-identity=tofu), so a renewal keeps it. It
+ * changes with the issuer's key, which is on the same machine and is replaced after a theft. NULL:
+ * make a new one. */
+static struct pki_key *key_to_keep(const struct selfcert *s, const struct selfcert_wish *wish,
+                                   const struct signer *by, struct slice old_chain)
+{
+    static const char end[] = "-----END CERTIFICATE-----";
+    AUTO(secret_buf_fini) struct buf secret = {0};
+    struct pki_cert *old_issuer = NULL;
+    struct pki_key *key = NULL;
+    const uint8_t *at = old_chain.n ? memmem(old_chain.p, old_chain.n, end, strlen(end)) : NULL;
+    if (!at || !by->cert || strcmp(wish->kind, "peer") != 0)
+        return NULL;
+    struct slice above = slice_skip(old_chain, (size_t)(at - old_chain.p) + strlen(end));
+    bool kept = pki_cert_read(above, &old_issuer, NULL) == RC_OK &&
+                pki_cert_is_of(old_issuer, by->key) &&
+                pki_file_read(s->key, &secret, NULL) == RC_OK &&
+                pki_key_read(buf_slice(&secret), NULL, &key, NULL) == RC_OK;
+    pki_cert_free(old_issuer);
+    return kept ? key : NULL;
+}
+
+static enum rc make(const struct selfcert *s, const struct selfcert_wish *wish,
+                    const struct signer *by, struct slice old_chain, int64_t now_s, struct err *err)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(secret_buf_fini) struct buf secret = {0};
+    struct pki_files files = {0};
+    struct pki_key *key = key_to_keep(s, wish, by, old_chain);
+    struct pki_cert *cert = NULL;
+    struct err why = {0};
+    enum rc rc = key ? RC_OK : pki_key_new(PKI_ECDSA, by->cert ? 256 : 521, &key, err);
+    if (rc == RC_OK && !by->cert)
+        rc = sign_itself(wish, key, now_s, &cert, err);
+    else if (rc == RC_OK &&
+             pki_member_issue(&(struct pki_issuer){by->cert, by->key}, key, now_s, &cert, &why))
+        rc = err_set(err, why.rc,
+                     "%s/cert.pem: %s: issue or renew it with `moat pki`, and copy it there",
+                     wish->issuer, why.text);
+    if (rc == RC_OK) {
+        pki_key_write(key, &secret);
+        pki_cert_write(cert, &text);
+        buf_append_slice(&text, buf_slice(&by->pem));
+        rc = pki_files_add(&files, s->key, buf_slice(&secret), PKI_FILE_SECRET, err);
+    }
+    if (rc == RC_OK)
+        rc = pki_files_add(&files, s->cert, buf_slice(&text), PKI_FILE_PUBLIC, err);
+    if (rc == RC_OK)
+        rc = pki_files_place(&files, err);
+    pki_files_fini(&files);
+    pki_cert_free(cert);
+    pki_key_free(key);
+    return rc;
+}
+
+void selfcert_log(const struct selfcert *s, const struct selfcert_wish *wish, struct log *log)
+{
+    if (!s->made)
+        return;
+    if (wish->issuer)
+        log_info(log, "tls.issued", "certificate", STR(s->cert), "issuer", STR(wish->issuer));
+    else
+        log_warn(log, "automatically generate certificates", "certificate", STR(s->cert), "years",
+                 U64(wish->years));
+}
+
+enum rc selfcert_renew(struct selfcert *s, struct env *env, const struct selfcert_wish *wish,
+                       struct err *err)
+{
+    AUTO(mem_free_at) char *place = mem_printf("%s/fixtures/%s", wish->dir, wish->kind);
+    AUTO(buf_fini) struct buf pem = {0};
+    int64_t now_s = (int64_t)(env->clock->wall_ns(env->clock) / NS_PER_S);
+    struct signer by = {0};
+    struct pki_template t = {0};
+    selfcert_fini(s);
+    s->cert = mem_printf("%s/cert.pem", place);
+    s->key = mem_printf("%s/key.pem", place);
+    enum rc rc = wish->issuer ? read_signer(wish->issuer, &by, err) : RC_OK;
+    s->issuer_life = by.life;
+    bool there = read_pair(s, &pem, &t);
+    s->usable = there && now_s < t.life.to_s && t.ca == !wish->issuer;
+    if (rc == RC_OK &&
+        !(there && ends_with(buf_slice(&pem), buf_slice(&by.pem)) && lasts(&t, &by, now_s))) {
+        rc = datadir_make_path(env->disk, place, err);
+        if (rc == RC_OK)
+            rc = make(s, wish, &by, buf_slice(&pem), now_s, err);
+        s->made = rc == RC_OK;
+    }
+    pki_template_fini(&t);
+    signer_fini(&by);
+    return rc;
+}
+
+enum rc selfcert_find(struct selfcert *s, struct env *env, const struct selfcert_wish *wish,
+                      struct err *err)
+{
+    enum rc rc = selfcert_renew(s, env, wish, err);
+    selfcert_log(s, wish, env->log);
+    return rc;
+}
+
+void selfcert_fini(struct selfcert *s)
+{
+    free(s->cert);
+    free(s->key);
+    *s = (struct selfcert){0};
+}

@@ -1,0 +1,96 @@
+#include "daemon/listen/cert_warnings.h"
+
+#include "net/io/address.h"
+#include "net/tls/own.h"
+
+#include <stdio.h>
+
+#define DAY_S 86400
+
+static int64_t now_s(const struct secure *s)
+{
+    return (int64_t)(s->env->clock->wall_ns(s->env->clock) / NS_PER_S);
+}
+
+static void check_start(const struct secure *s, const struct tls_own *own)
+{
+    int64_t wait_s = own->from_s - now_s(s);
+    if (wait_s > 0)
+        log_warn(s->env->log, "tls.not_yet_valid", "endpoint", STR(s->refusals.endpoint), "file",
+                 STR(own->file), "days", U64((uint64_t)wait_s / DAY_S), "seconds",
+                 U64((uint64_t)wait_s), "help",
+                 STR("the certificate is rejected until it becomes valid: check the clocks of this "
+                     "machine and of the CA"));
+}
+
+static bool is_wildcard(const char *host)
+{
+    struct io_address a = {.kind = IO_ADDRESS_TCP};
+    snprintf(a.host, sizeof(a.host), "%s", host);
+    return io_address_is_any(&a);
+}
+
+static bool has_url(const struct conf_urls *urls, const struct conf_url *url)
+{
+    for (size_t i = 0; urls && i < urls->n; i++)
+        if (strcmp(urls->v[i].text, url->text) == 0)
+            return true;
+    return false;
+}
+
+/* checked: URLs that need no second warning, or NULL. */
+static void check_urls(const struct secure *s, const struct conf_urls *urls,
+                       const struct conf_urls *checked)
+{
+    for (size_t i = 0; i < urls->n; i++) {
+        const struct conf_url *url = &urls->v[i];
+        if (url->scheme != CONF_HTTPS || is_wildcard(url->host) || has_url(checked, url) ||
+            tls_own_covers(s->tls, url->host))
+            continue;
+        log_warn(s->env->log, "tls.url_not_covered", "endpoint", STR(s->refusals.endpoint), "url",
+                 STR(url->text), "file", STR(s->issuer ? s->issuer : s->cert), "help",
+                 STR("whoever connects to this URL rejects the certificate: issue it for the "
+                     "URL's host, too, or use a host that it covers"));
+    }
+}
+
+void cert_warnings_served(const struct secure *s)
+{
+    const struct conf *c = s->all;
+    bool any_hosts = false;
+    struct tls_own own;
+    if (s->own.cert && !s->issuer)
+        return; /* --auto-tls: nobody can verify the certificate anyway */
+    for (size_t i = 0; tls_own_get(s->tls, i, &own); i++) {
+        check_start(s, &own);
+        any_hosts = any_hosts || own.has_hosts;
+        if (!own.has_hosts)
+            log_warn(
+                s->env->log, "tls.no_san", "endpoint", STR(s->refusals.endpoint), "file",
+                STR(own.file), "help",
+                STR("the certificate has no DNS name or IP address as a subject alternative "
+                    "name (SAN), and clients ignore the common name: issue it with its hosts"));
+    }
+    if (!any_hosts)
+        return;
+    if (s->conf == &c->peer_tls) { /* members dial only the advertised URLs */
+        check_urls(s, &c->initial_advertise_peer_urls, NULL);
+        return;
+    }
+    check_urls(s, &c->advertise_client_urls, NULL);
+    check_urls(s, &c->listen_client_urls, &c->advertise_client_urls);
+    check_urls(s, &c->listen_client_http_urls, &c->advertise_client_urls);
+}
+
+void cert_warnings_outgoing(const struct secure *peers, const struct tls *outgoing)
+{
+    struct tls_own own;
+    if (!tls_own_get(outgoing, 0, &own))
+        return;
+    check_start(peers, &own);
+    int64_t past_s = now_s(peers) - own.to_s;
+    if (past_s >= 0)
+        log_warn(peers->env->log, "tls.expired", "endpoint", STR(peers->refusals.endpoint), "file",
+                 STR(own.file), "days", U64((uint64_t)past_s / DAY_S), "help",
+                 STR("replace the file with a valid certificate"));
+}

@@ -1,0 +1,194 @@
+#include "daemon/listen/listeners.h"
+
+#include "core/base/mem.h"
+#include "daemon/listen/mixed_port.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* A URL, before it is listened on. */
+struct wish {
+    enum listeners_role role;
+    const struct conf_url *url;
+    struct io_address address;
+    bool tls; /* what its connections speak: one of these, or both */
+    bool plaintext;
+    bool served; /* another one's sockets take its connections */
+};
+
+static const char *const role_flags[LISTENERS_ROLE_COUNT] = {
+    [LISTENERS_PEER] = "--listen-peer-urls",
+    [LISTENERS_METRICS] = "--listen-metrics-urls",
+    [LISTENERS_CLIENT_HTTP] = "--listen-client-http-urls",
+    [LISTENERS_CLIENT] = "--listen-client-urls",
+};
+
+static enum rc make_wish(enum listeners_role role, const struct conf_url *url, struct wish *out,
+                         struct err *err)
+{
+    bool socket = conf_url_is_socket(url);
+    const char *text = socket ? url->path : url->host;
+    *out = (struct wish){
+        .role = role, .url = url, .tls = conf_url_is_tls(url), .plaintext = !conf_url_is_tls(url)};
+    char *to = socket ? out->address.path : out->address.host;
+    size_t cap = socket ? sizeof(out->address.path) : sizeof(out->address.host);
+    out->address.kind = socket ? IO_ADDRESS_UNIX : IO_ADDRESS_TCP;
+    out->address.port = url->port;
+    if (strlen(text) >= cap)
+        return err_set(err, RC_LIMIT, "cannot listen on %s: longer than %zu bytes", text, cap - 1);
+    memcpy(to, text, strlen(text) + 1);
+    return RC_OK;
+}
+
+/* Can a socket of that role also serve connections of this one? Client URLs serve everything that
+ * the metrics URLs do. */
+static bool finds_all(enum listeners_role role, enum listeners_role that, bool apart)
+{
+    return role == that || (role == LISTENERS_METRICS &&
+                            that == (apart ? LISTENERS_CLIENT_HTTP : LISTENERS_CLIENT));
+}
+
+static bool speaks_all_of(const struct wish *a, const struct wish *b)
+{
+    return (a->tls || !b->tls) && (a->plaintext || !b->plaintext);
+}
+
+/* As in etcd, a client address may be given with both schemes. The addresses must be equal:
+ * http://127.0.0.1 beside https://0.0.0.0 must not open plaintext to the network. */
+static void join_schemes(struct wish *a, struct wish *b)
+{
+    bool for_clients = a->role == LISTENERS_CLIENT || a->role == LISTENERS_CLIENT_HTTP;
+    if (a->served || b->served || !for_clients || a->role != b->role ||
+        !io_address_covers(&a->address, &b->address) ||
+        !io_address_covers(&b->address, &a->address))
+        return;
+    a->tls = a->tls || b->tls;
+    a->plaintext = a->plaintext || b->plaintext;
+    b->served = true;
+}
+
+/* The same address is often given twice, as 127.0.0.1 and localhost, or as 0.0.0.0 and a single
+ * address. One socket serves both, if possible. */
+static enum rc join_two(struct wish *a, struct wish *b, bool apart, struct err *err)
+{
+    if (a->served || b->served)
+        return RC_OK;
+    bool a_has_b = io_address_covers(&a->address, &b->address);
+    bool b_has_a = io_address_covers(&b->address, &a->address);
+    if (speaks_all_of(a, b) && a_has_b && finds_all(b->role, a->role, apart))
+        b->served = true;
+    else if (speaks_all_of(b, a) && b_has_a && finds_all(a->role, b->role, apart))
+        a->served = true;
+    else if (a_has_b || b_has_a)
+        return err_set(
+            err, RC_ADDR_IN_USE,
+            "cannot listen on %s for %s: it is where %s listens, on %s; give one of them "
+            "another port",
+            b->url->text, role_flags[b->role], role_flags[a->role], a->url->text);
+    return RC_OK;
+}
+
+static struct layer *on_accept(void *arg, struct io_conn *c, struct slice address)
+{
+    const struct listening *at = arg;
+    const struct http_peer peer = {.address = address, .local = at->local};
+    if (at->mixed)
+        return mixed_port_accept(at->secure, c, &peer, at->serve, at->arg);
+    return at->secure ? secure_accept_peer(at->secure, &peer, at->serve, at->arg)
+                      : at->serve(at->arg, &peer);
+}
+
+static bool is_local(const struct io_address *a)
+{
+    struct io_sockaddr sa[IO_SOCKADDRS_MAX];
+    size_t n;
+    return a->kind == IO_ADDRESS_UNIX ||
+           (io_address_resolve(a, sa, &n, &(struct err){0}) == RC_OK &&
+            io_sockaddr_is_loopback(sa));
+}
+
+static enum rc open_wish(struct listeners *l, const struct listeners_options *opt,
+                         const struct wish *w, struct err *err)
+{
+    struct listening *to = &l->v[l->n];
+    *to = (struct listening){
+        .role = w->role, .address = w->address, .serve = opt->serve[w->role], .arg = opt->arg};
+    to->local = is_local(&w->address);
+    to->mixed = w->tls && w->plaintext;
+    if (w->tls)
+        to->secure = w->role == LISTENERS_PEER ? opt->peers : opt->clients;
+    enum rc rc =
+        io_listener_bind(opt->loop,
+                         &(struct io_listener_options){.address = w->address,
+                                                       .limits = IO_LIMITS_DEFAULT,
+                                                       .reuse_port = opt->conf->socket_reuse_port,
+                                                       .arg = to,
+                                                       .on_accept = on_accept},
+                         &to->listener, err);
+    if (rc != RC_OK)
+        return rc;
+    to->address.port = io_listener_port(to->listener);
+    l->n++;
+    return RC_OK;
+}
+
+static enum rc make_wishes(struct wish *wishes, size_t *n, const struct conf *conf, struct err *err)
+{
+    const struct conf_urls *const urls[LISTENERS_ROLE_COUNT] = {
+        [LISTENERS_PEER] = &conf->listen_peer_urls,
+        [LISTENERS_METRICS] = &conf->listen_metrics_urls,
+        [LISTENERS_CLIENT_HTTP] = &conf->listen_client_http_urls,
+        [LISTENERS_CLIENT] = &conf->listen_client_urls,
+    };
+    enum rc rc = RC_OK;
+    for (size_t role = 0; role < LISTENERS_ROLE_COUNT; role++)
+        for (size_t i = 0; i < urls[role]->n && rc == RC_OK; i++)
+            rc = make_wish((enum listeners_role)role, &urls[role]->v[i], &wishes[(*n)++], err);
+    for (size_t i = 0; i < *n && rc == RC_OK; i++)
+        for (size_t j = i + 1; j < *n; j++)
+            join_schemes(&wishes[i], &wishes[j]);
+    for (size_t i = 0; i < *n; i++)
+        for (size_t j = i + 1; j < *n && rc == RC_OK; j++)
+            rc = join_two(&wishes[i], &wishes[j], conf->listen_client_http_urls.n > 0, err);
+    return rc;
+}
+
+enum rc listeners_open(struct listeners *l, const struct listeners_options *opt, struct err *err)
+{
+    struct wish *wishes = mem_calloc(LISTENERS_ROLE_COUNT * (size_t)CONF_URLS_MAX, sizeof(*wishes));
+    size_t n = 0;
+    enum rc rc = make_wishes(wishes, &n, opt->conf, err);
+    l->v = mem_calloc(n, sizeof(*l->v));
+    for (size_t i = 0; i < n && rc == RC_OK; i++)
+        if (!wishes[i].served)
+            rc = open_wish(l, opt, &wishes[i], err);
+    free(wishes);
+    return rc;
+}
+
+enum rc listeners_begin(struct listeners *l, struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < l->n && rc == RC_OK; i++)
+        rc = io_listener_begin(l->v[i].listener, err);
+    return rc;
+}
+
+void listeners_url(const struct listening *at, bool to_connect, char out[LISTENERS_URL_MAX])
+{
+    struct io_address address = at->address;
+    char text[LISTENERS_URL_MAX - sizeof("http://")];
+    if (to_connect && io_address_is_any(&address))
+        memcpy(address.host, "127.0.0.1", sizeof("127.0.0.1"));
+    io_address_text(&address, text, sizeof(text));
+    snprintf(out, LISTENERS_URL_MAX, "%s%s://%s", address.kind == IO_ADDRESS_UNIX ? "unix" : "http",
+             at->secure ? "s" : "", text);
+}
+
+void listeners_close(struct listeners *l)
+{
+    for (size_t i = 0; i < l->n; i++)
+        io_listener_close(l->v[i].listener);
+    free(l->v);
+    *l = (struct listeners){0};
+}

@@ -1,0 +1,11 @@
+lib = static_library(folder.underscorify(), files(
+  'auto_tls.c',
+  'cert_warnings.c',
+  'deferred.c',
+  'listeners.c',
+  'mixed_port.c',
+  'peer_san.c',
+  'tls_config.c',
+  'tls_errors.c',
+  'tls_reload.c',
+), kwargs: folder_options)

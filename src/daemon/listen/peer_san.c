@@ -1,0 +1,174 @@
+#include "daemon/listen/peer_san.h"
+
+#include "core/base/mem.h"
+#include "net/dns/verify_host.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+struct doorman {
+    struct layer layer;
+    struct layer *above; /* NULL: not decided yet */
+    struct lookup *lookup;
+    struct doorman_options opt;
+    struct tls_sans sans;
+    struct buf name;  /* who.name's */
+    struct buf early; /* what came meanwhile */
+};
+
+static struct doorman *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct doorman, layer);
+}
+
+/* ---- The layer: it steps aside once the door is open ---- */
+
+static enum rc door_feed(struct layer *l, struct slice in)
+{
+    struct doorman *d = of(l);
+    if (d->above)
+        return d->above->ops->feed(d->above, in);
+    buf_append_slice(&d->early, in);
+    l->below->pause(l->below, true);
+    return RC_OK;
+}
+
+static enum rc door_emit(struct layer *l, struct buf *out, size_t max)
+{
+    struct doorman *d = of(l);
+    return d->above ? d->above->ops->emit(d->above, out, max) : RC_OK;
+}
+
+static bool door_pending(const struct layer *l)
+{
+    const struct doorman *d = (const void *)((const char *)l - offsetof(struct doorman, layer));
+    return d->above && d->above->ops->pending(d->above);
+}
+
+static void door_close(struct layer *l, enum rc why)
+{
+    struct doorman *d = of(l);
+    if (d->lookup)
+        lookup_cancel(d->lookup);
+    if (d->above)
+        d->above->ops->close(d->above, why);
+    tls_sans_fini(&d->sans);
+    buf_fini(&d->name);
+    buf_fini(&d->early);
+    free(d);
+}
+
+/* ---- The decision ---- */
+
+static void refuse(const struct doorman_options *opt, const char *why)
+{
+    refusals_add(opt->refusals, opt->who.address,
+                 &(struct tls_failure){.why = why, .fault = TLS_FAULT_ADDRESS, .server_name = ""});
+}
+
+static void append_list(struct buf *out, char *const *v, size_t n, const char *between,
+                        const char *quote)
+{
+    for (size_t i = 0; i < n; i++)
+        buf_printf(out, "%s%s%s%s", i ? between : "", quote, v[i], quote);
+}
+
+static void refuse_names(struct doorman *d, const char *address, const char *why)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    buf_printf(&text, "tls: \"%s\" does not match any of DNSNames [", address);
+    append_list(&text, d->sans.dns, d->sans.dns_n, " ", "\"");
+    buf_printf(&text, "]%s%s%s", *why ? " (" : "", why, *why ? ")" : "");
+    buf_append_u8(&text, '\0');
+    refuse(&d->opt, (const char *)text.p);
+}
+
+static void open_door(struct doorman *d)
+{
+    struct layer_below *below = d->layer.below;
+    AUTO(buf_fini) struct buf early = d->early;
+    d->early = (struct buf){0};
+    d->above = d->opt.serve(d->opt.arg, &d->opt.who);
+    d->above->below = below;
+    below->pause(below, false);
+    if (early.n > 0 && d->above->ops->feed(d->above, buf_slice(&early)) != RC_OK)
+        below->finish(below);
+    if (d->above->ops->pending(d->above))
+        below->wake(below);
+}
+
+/* The address without its port and brackets. */
+static void host_of(struct slice address, char out[INET6_ADDRSTRLEN + 1])
+{
+    size_t n = address.n;
+    while (n > 0 && address.p[n - 1] != ':')
+        n--;
+    n -= n > 0;
+    struct slice host = slice_of(address.p, n);
+    if (n > 1 && host.p[0] == '[')
+        host = slice_of(host.p + 1, n - 2);
+    snprintf(out, INET6_ADDRSTRLEN + 1, "%.*s", (int)host.n, (const char *)host.p);
+}
+
+static void on_found(void *arg, bool named, const char *why)
+{
+    struct doorman *d = arg;
+    char host[INET6_ADDRSTRLEN + 1];
+    d->lookup = NULL;
+    if (named) {
+        open_door(d);
+        return;
+    }
+    host_of(d->opt.who.address, host);
+    refuse_names(d, host, why);
+    d->layer.below->finish(d->layer.below);
+}
+
+static bool has_address(const struct tls_sans *sans, const char *host)
+{
+    for (size_t i = 0; i < sans->ip_n; i++)
+        if (strcmp(sans->ip[i], host) == 0)
+            return true;
+    return false;
+}
+
+static struct layer *ask_names(const struct doorman_options *opt, struct tls_sans *sans,
+                               const char *host)
+{
+    static const struct layer_ops ops = {door_feed, door_emit, door_pending, door_close};
+    struct doorman *d = mem_zalloc(sizeof(*d));
+    *d = (struct doorman){.layer.ops = &ops, .opt = *opt, .sans = *sans};
+    buf_append_slice(&d->name, opt->who.name);
+    d->opt.who.name = buf_slice(&d->name);
+    d->opt.peer = NULL;
+    d->lookup =
+        named_ask(opt->loop, &(struct named_options){.address = host,
+                                                     .names = (const char *const *)sans->dns,
+                                                     .name_count = sans->dns_n,
+                                                     .resolve = getaddrinfo,
+                                                     .names_of = named_names_of,
+                                                     .found = on_found,
+                                                     .arg = d});
+    return &d->layer;
+}
+
+struct layer *doorman_ask(const struct doorman_options *opt)
+{
+    char host[INET6_ADDRSTRLEN + 1];
+    struct tls_sans sans;
+    tls_peer_sans(opt->peer, &sans);
+    host_of(opt->who.address, host);
+    bool known = has_address(&sans, host) || sans.ip_n + sans.dns_n == 0;
+    if (!known && sans.dns_n > 0)
+        return ask_names(opt, &sans, host);
+    if (!known) {
+        AUTO(buf_fini) struct buf text = {0};
+        buf_append_str(&text, "x509: certificate is valid for ");
+        append_list(&text, sans.ip, sans.ip_n, ", ", "");
+        buf_printf(&text, ", not %s", host);
+        buf_append_u8(&text, '\0');
+        refuse(opt, (const char *)text.p);
+    }
+    tls_sans_fini(&sans);
+    return known ? opt->serve(opt->arg, &opt->who) : NULL;
+}

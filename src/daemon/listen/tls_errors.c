@@ -1,0 +1,192 @@
+#include "daemon/listen/tls_errors.h"
+
+#include "core/base/metric.h"
+
+#include <stdio.h>
+
+/* What the rule behind a refusal comes from, and what helps. */
+static const struct {
+    const char *flag; /* without its beginning; NULL: none */
+    const char *help;
+} rules[TLS_FAULT_COUNT] = {
+    [TLS_FAULT_SLOW] = {NULL, "it sent nothing, or too little; a health check that only connects "
+                              "does so, too"},
+    [TLS_FAULT_PLAINTEXT] = {NULL, "write https:// where this address is used"},
+    [TLS_FAULT_VERSION] = {"tls-min-version", "the client has no version of TLS that this flag and "
+                                              "--tls-max-version allow; below 1.2 none is spoken"},
+    [TLS_FAULT_CIPHER] = {"cipher-suites", "allow a suite that the client offers, and that is for "
+                                           "this server's kind of key"},
+    [TLS_FAULT_DISTRUST] = {"cert-file", "the client does not accept this server's certificate: "
+                                         "give the client the right CA (--cacert), and check that "
+                                         "the certificate covers the address that it dials"},
+    [TLS_FAULT_NO_CERTIFICATE] = {"client-cert-auth", "give the client a certificate (--cert, "
+                                                      "--key)"},
+    [TLS_FAULT_UNKNOWN_CA] = {"trusted-ca-file"},
+    [TLS_FAULT_USAGE] = {"trusted-ca-file"},
+    [TLS_FAULT_EXPIRED] = {"trusted-ca-file"},
+    [TLS_FAULT_REVOKED] = {"crl-file"},
+    [TLS_FAULT_NOT_ALLOWED] = {"cert-allowed"},
+    [TLS_FAULT_ADDRESS] = {"skip-client-san-verification",
+                           "issue a certificate for the address that the peer comes from"},
+    [TLS_FAULT_CERTIFICATE] = {"trusted-ca-file"},
+};
+
+/* Advice by the cause, and by whose certificate has it. */
+static const struct {
+    const char *client; /* the client's own */
+    const char *ca;     /* that of a CA above it; NULL: the same advice */
+    const char *server; /* ours, which the client has refused */
+} advice[TLS_CAUSE_COUNT] = {
+    [TLS_CAUSE_UNKNOWN_CA] =
+        {.client = "give the client a certificate of a CA in that file, followed by its "
+                   "intermediate CAs, or add the client's CA to the file",
+         .server = "the client does not trust this server's CA: give it the right CA (--cacert), "
+                   "and put any intermediate CAs after the server's certificate"},
+    [TLS_CAUSE_OTHER_CA_KEY] =
+        {.client = "a CA in that file has the right name but another key, as after a CA was made "
+                   "again: issue a new certificate, or add the client's CA to the file"},
+    [TLS_CAUSE_WEAK] = {.client = "issue the certificate again with ECDSA, or RSA of at least 2048 "
+                                  "bits, and SHA-256",
+                        .ca = "this CA's key or digest is too weak: replace the CA with one that "
+                              "uses ECDSA, or RSA of at least 2048 bits, and SHA-256"},
+    [TLS_CAUSE_NOT_A_CA] = {.client = "this certificate may not sign the one below it: issue it "
+                                      "with CA:TRUE, keyCertSign and a sufficient path length"},
+    [TLS_CAUSE_NAME_CONSTRAINTS] = {.client = "this certificate has a name that the name "
+                                              "constraints of its CA do not permit: issue it "
+                                              "without that name"},
+    [TLS_CAUSE_MALFORMED] = {.client = "issue a new certificate",
+                             .ca = "issue this CA's certificate again"},
+    [TLS_CAUSE_EXPIRED] =
+        {.client = "renew the client's certificate, or correct this server's clock",
+         .ca = "this CA has expired, not the client's certificate: renew the CA's certificate, or "
+               "correct this server's clock",
+         .server = "this server's certificate, or a CA in its file, has expired: renew it"},
+    [TLS_CAUSE_NOT_YET_VALID] =
+        {.client = "this certificate is not valid yet: check the clocks of this server and of the "
+                   "machine that issued it",
+         .server = "this server's certificate, or a CA in its file, is not valid yet: check the "
+                   "clock of the machine that issued it"},
+    [TLS_CAUSE_USAGE] =
+        {.client = "issue a certificate with the extended key usage clientAuth: public CAs no "
+                   "longer do",
+         .ca = "this CA lacks the extended key usage clientAuth, so no certificate below it is "
+               "valid for a client: issue the CA again with clientAuth, or use another CA",
+         .server = "this server's certificate, and each CA above it, must allow the extended key "
+                   "usage serverAuth"},
+    [TLS_CAUSE_REVOKED] =
+        {.client = "issue a new certificate",
+         .ca = "this CA is revoked: issue the client a certificate from another CA",
+         .server = "the client's revocation list has this server's certificate or its CA: issue a "
+                   "new certificate"},
+    [TLS_CAUSE_HOST] = {.server = "this server's certificate does not cover server-name: add that "
+                                  "name to the certificate, or dial a name that it covers"},
+    [TLS_CAUSE_NOT_ALLOWED] = {.client = "its common name, or its hosts, are not among those that "
+                                         "are allowed"},
+    [TLS_CAUSE_CLOCK] = {.server =
+                             "the client reports an expired certificate, but this server's is "
+                             "valid: check both clocks, and whether the client's CA "
+                             "certificate has expired"},
+};
+
+static const char *help_for(const struct tls_failure *f)
+{
+    const char *help = advice[f->cause].client;
+    if (f->fault == TLS_FAULT_DISTRUST)
+        help = advice[f->cause].server;
+    else if (f->of_ca && advice[f->cause].ca)
+        help = advice[f->cause].ca;
+    return help ? help : rules[f->fault].help;
+}
+
+/* Of a client's list or hostnames the flag has "client-" in its name, too. */
+static void name_flag(const struct refusals *r, enum tls_fault fault, char out[64])
+{
+    bool of_peers = r->flags[2] != '\0';
+    bool longer = !of_peers && (fault == TLS_FAULT_REVOKED || fault == TLS_FAULT_NOT_ALLOWED);
+    const char *end = fault != TLS_FAULT_NOT_ALLOWED ? ""
+                      : r->conf->names.n > 0         ? "-cn"
+                                                     : "-hostname";
+    bool by_ca = fault == TLS_FAULT_NO_CERTIFICATE && !r->conf->ask; /* a CA asks for one, too */
+    if (fault == TLS_FAULT_CIPHER && r->suites)
+        snprintf(out, 64, "%s", r->suites);
+    else if (fault == TLS_FAULT_CIPHER || fault == TLS_FAULT_VERSION)
+        snprintf(out, 64, "--%s", rules[fault].flag);
+    else if (by_ca)
+        snprintf(out, 64, "%strusted-ca-file", r->flags);
+    else
+        snprintf(out, 64, "%s%s%s%s", r->flags, longer ? "client-" : "", rules[fault].flag, end);
+}
+
+static void log_refusal(struct refusals *r, struct slice address, const struct tls_failure *f)
+{
+    static const struct tls_shown nobody;
+    const struct tls_shown *x = f->shown ? f->shown : &nobody;
+    char event[64];
+    char flag[64] = "";
+    struct log_pair pairs[12] = {{"remote-addr", BYTES(address)},
+                                 {"server-name", STR(f->server_name)},
+                                 {"error", STR(f->why)}};
+    size_t n = 3;
+    if (f->shown) {
+        pairs[n++] = (struct log_pair){"subject", STR(x->subject)};
+        pairs[n++] = (struct log_pair){"issuer", STR(x->issuer)};
+        pairs[n++] = (struct log_pair){"valid-for", STR(x->hosts)};
+        pairs[n++] = (struct log_pair){"valid-from", STR(x->from)};
+        pairs[n++] = (struct log_pair){"valid-until", STR(x->until)};
+    }
+    if (rules[f->fault].flag) {
+        name_flag(r, f->fault, flag);
+        pairs[n++] = (struct log_pair){"rule", STR(flag)};
+    }
+    if (help_for(f))
+        pairs[n++] = (struct log_pair){"help", STR(help_for(f))};
+    snprintf(event, sizeof(event), "rejected connection on %s endpoint", r->endpoint);
+    log_event(r->env->log, f->fault == TLS_FAULT_GONE ? LOG_DEBUG : LOG_WARN, event, pairs);
+}
+
+/* Whoever connects again and again must not fill the log. */
+static bool may_log(struct refusals *r)
+{
+    uint64_t second = env_now_ns(r->env) / NS_PER_S;
+    if (second != r->second) {
+        if (r->lines > REFUSALS_LINES_MAX)
+            log_warn(r->env->log, "tls.more_refusals", "endpoint", STR(r->endpoint), "count",
+                     U64(r->lines - REFUSALS_LINES_MAX));
+        r->second = second;
+        r->lines = 0;
+    }
+    return ++r->lines <= REFUSALS_LINES_MAX;
+}
+
+void refusals_add(struct refusals *r, struct slice address, const struct tls_failure *f)
+{
+    r->counts[f->fault]++;
+    if (may_log(r))
+        log_refusal(r, address, f);
+}
+
+void refusals_metrics(const struct refusals *r, struct buf *out)
+{
+    static const char *const reasons[TLS_FAULT_COUNT] = {
+        [TLS_FAULT_OTHER] = "other",
+        [TLS_FAULT_GONE] = "gone",
+        [TLS_FAULT_SLOW] = "slow",
+        [TLS_FAULT_PLAINTEXT] = "plaintext",
+        [TLS_FAULT_VERSION] = "version",
+        [TLS_FAULT_CIPHER] = "cipher",
+        [TLS_FAULT_DISTRUST] = "distrusted",
+        [TLS_FAULT_NO_CERTIFICATE] = "no_certificate",
+        [TLS_FAULT_UNKNOWN_CA] = "unknown_ca",
+        [TLS_FAULT_USAGE] = "usage",
+        [TLS_FAULT_EXPIRED] = "expired",
+        [TLS_FAULT_REVOKED] = "revoked",
+        [TLS_FAULT_NOT_ALLOWED] = "not_allowed",
+        [TLS_FAULT_ADDRESS] = "address",
+        [TLS_FAULT_CERTIFICATE] = "certificate",
+    };
+    for (size_t i = 0; i < TLS_FAULT_COUNT; i++) {
+        char labels[64];
+        snprintf(labels, sizeof(labels), "endpoint=\"%s\",reason=\"%s\"", r->endpoint, reasons[i]);
+        metric_sample(out, "moat_tls_refused_total", labels, r->counts[i]);
+    }
+}

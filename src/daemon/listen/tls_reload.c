@@ -1,0 +1,67 @@
+#include "daemon/listen/tls_reload.h"
+
+#include "daemon/listen/deferred.h"
+
+static void run(struct job *job)
+{
+    struct rescan *r = CONTAINER_OF(job, struct rescan, job);
+    r->ops->read(r);
+}
+
+static void on_done(struct job *job)
+{
+    struct rescan *r = CONTAINER_OF(job, struct rescan, job);
+    timer_stop(r->env->timers, &r->deadline);
+    r->busy = false;
+    r->ops->apply(r);
+    deferred_release(&r->waiting);
+    for (struct list *item; (item = list_pop(&r->waiting_next));)
+        list_add_tail(&r->waiting, item);
+    if (r->again)
+        rescan_request(r);
+}
+
+static void on_deadline(struct timer *t)
+{
+    struct rescan *r = CONTAINER_OF(t, struct rescan, deadline);
+    r->ops->overdue(r);
+    deferred_release(&r->waiting);
+    deferred_release(&r->waiting_next);
+}
+
+void rescan_init(struct rescan *r, struct env *env, const struct rescan_ops *ops)
+{
+    *r = (struct rescan){.ops = ops, .env = env, .deadline.fire = on_deadline};
+    list_init(&r->waiting);
+    list_init(&r->waiting_next);
+}
+
+void rescan_request(struct rescan *r)
+{
+    r->again = r->busy;
+    if (r->busy)
+        return;
+    r->busy = true;
+    r->begun_ns = env_now_ns(r->env);
+    r->ops->prepare(r);
+    env_after(r->env, &r->deadline, RESCAN_WAIT_MS * (uint64_t)NS_PER_MS);
+    r->job = (struct job){.run = run, .done = on_done};
+    worker_submit(r->env->workers, QUEUE_FILES, &r->job);
+}
+
+struct layer *rescan_admit(struct rescan *r, struct layer *(*make)(void *arg), void *arg)
+{
+    bool fresh = env_now_ns(r->env) - r->begun_ns < RESCAN_FRESH_MS * (uint64_t)NS_PER_MS;
+    bool overdue = r->busy && !timer_active(&r->deadline);
+    if (overdue || (fresh && !r->busy))
+        return make(arg);
+    if (!fresh)
+        rescan_request(r);
+    return deferred_new(r->again ? &r->waiting_next : &r->waiting, make, arg);
+}
+
+void rescan_drain(struct rescan *r)
+{
+    while (r->busy)
+        worker_drain(r->env->workers, QUEUE_FILES);
+}

@@ -1,0 +1,4 @@
+lib = static_library(folder.underscorify(), files(
+  'reader.c',
+  'writer.c',
+), kwargs: folder_options)

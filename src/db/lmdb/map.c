@@ -1,0 +1,159 @@
+#include "db/lmdb/map.h"
+
+#include "core/base/must.h"
+#include "core/base/wr.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+/* The smallest page size of any machine; a map begins at a multiple of it. */
+#define PAGE_LEAST 4096u
+#define LMDB_MAGIC 0xBEEFC0DEu
+#define LINE_ROOM  4608 /* of /proc/self/maps: PATH_MAX and what stands before it */
+#define CHUNK      4096 /* pages asked about at once */
+#define TRIM_BYTES (4u << 20)
+
+/* Is the first header page of an LMDB file mapped there? Check that the address is mapped before
+ * reading it, with a system call that services may use (mincore is not in systemd's
+ * @system-service). */
+static bool begins_at(uintptr_t at)
+{
+    union {
+        uintptr_t number;
+        void *p;
+    } u = {.number = at};
+    if (msync(u.p, 1, MS_ASYNC)) /* also when it is no multiple of the machine's page */
+        return false;
+    const uint8_t *page = u.p;
+    return load_u64(page) == 0 && load_u32(page + 16) == LMDB_MAGIC;
+}
+
+uint8_t *map_base(void *within, uint32_t page_bytes)
+{
+    must(page_bytes > 0 && (page_bytes & (page_bytes - 1)) == 0);
+    uint32_t step = page_bytes < PAGE_LEAST ? page_bytes : PAGE_LEAST;
+    uint8_t *page = (uint8_t *)within - ((uintptr_t)within & (step - 1));
+    for (uint32_t n = 0; n < page_bytes; n += step, page -= step) {
+        uint64_t before = load_u64(page) * page_bytes;
+        if (before <= (uintptr_t)page && begins_at((uintptr_t)page - before))
+            return page - before;
+    }
+    return NULL;
+}
+
+struct slice map_page(const struct map *m, const void *within, uint32_t page_bytes)
+{
+    size_t at = (size_t)((const uint8_t *)within - m->base);
+    must(at < m->n);
+    return slice_of(m->base + at / page_bytes * page_bytes, page_bytes);
+}
+
+/* ---- SIGBUS. All of it async-signal-safe (signal-safety(7)) ---- */
+
+static void say(const char *text)
+{
+    ssize_t done = write(STDERR_FILENO, text, strlen(text));
+    (void)done; /* there is nobody left to tell */
+}
+
+static const char *parse_hex(const char *p, uintptr_t *out)
+{
+    *out = 0;
+    for (; hex_digit((uint8_t)*p) >= 0; p++)
+        *out = *out << 4 | (uintptr_t)hex_digit((uint8_t)*p);
+    return p;
+}
+
+/* The path in a line "begin-end mode offset device inode path", if at lies there. */
+static const char *path_at(const char *line, uintptr_t at)
+{
+    uintptr_t begin;
+    uintptr_t end;
+    const char *p = parse_hex(line, &begin);
+    if (*p++ != '-')
+        return NULL;
+    (void)parse_hex(p, &end);
+    return at >= begin && at < end ? strchr(p, '/') : NULL;
+}
+
+static void say_file_at(uintptr_t at)
+{
+    char line[LINE_ROOM];
+    size_t n = 0;
+    char c;
+    int fd = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
+    const char *path = NULL;
+    while (fd >= 0 && !path && read(fd, &c, 1) == 1) {
+        if (c != '\n') {
+            line[n] = c;
+            n += n < sizeof(line) - 1;
+            continue;
+        }
+        line[n] = 0;
+        n = 0;
+        path = path_at(line, at);
+    }
+    say(path ? path : "a mapped file");
+}
+
+static void on_sigbus(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    /* Not a page of a file: the signal comes again, and dumps core. */
+    if (info->si_code != BUS_ADRERR) {
+        (void)signal(number, SIG_DFL);
+        return;
+    }
+    say("moat: ");
+    say_file_at((uintptr_t)info->si_addr);
+    say(": a page of this file cannot be had (SIGBUS): it was cut short while in use, or the disk "
+        "is "
+        "full or failing. Stopped at once, and nothing was written. Look at the kernel's log and "
+        "the "
+        "disk; if the file is damaged, replace this member or restore it from a snapshot.\n");
+    _exit(1);
+}
+
+void map_catch_sigbus(void)
+{
+    struct sigaction sa = {.sa_sigaction = on_sigbus, .sa_flags = SA_SIGINFO};
+    must(sigemptyset(&sa.sa_mask) == 0);
+    must(sigaction(SIGBUS, &sa, NULL) == 0);
+}
+
+/* ---- What is in memory ---- */
+
+bool map_resident(const struct map *m, struct slice s)
+{
+    if (s.n == 0)
+        return true;
+    must(s.p >= m->base && (uint64_t)(s.p - m->base) + s.n <= m->n);
+    size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    size_t end = (size_t)(s.p - m->base) + s.n;
+    size_t at = (size_t)(s.p - m->base) & ~(page - 1);
+    unsigned char present[CHUNK];
+    while (at < end) {
+        size_t n = (end - at + page - 1) / page;
+        n = n < CHUNK ? n : CHUNK;
+        /* unknown: read it as if it were in memory */
+        if (mincore(m->base + at, n * page, present))
+            return true;
+        for (size_t i = 0; i < n; i++)
+            if (!(present[i] & 1))
+                return false;
+        at += n * page;
+    }
+    return true;
+}
+
+void map_trim(const struct map *m, uint64_t n)
+{
+    /* For a shared mapping this only drops our page table entries; the data stay in the page cache.
+     * A failure does no harm. It is done in parts, because other threads that change the address
+     * space wait meanwhile. */
+    n = n < m->n ? n : m->n;
+    for (uint64_t at = 0; at < n; at += TRIM_BYTES)
+        (void)madvise(m->base + at, n - at < TRIM_BYTES ? n - at : TRIM_BYTES, MADV_DONTNEED);
+}

@@ -1,0 +1,16 @@
+lib = static_library(folder.underscorify(), files(
+  'batch.c',
+  'compact.c',
+  'dbfile.c',
+  'image.c',
+  'map.c',
+  'open.c',
+  'punch_holes.c',
+  'rc.c',
+  'readers.c',
+  'reserve.c',
+  'row.c',
+  'store.c',
+  'tables.c',
+  'value_cache.c',
+), kwargs: folder_options)

@@ -1,0 +1,86 @@
+#include "db/lmdb/reserve.h"
+
+#include "core/base/must.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+/* The reserve is allocated in pieces of this size. btrfs frees the blocks of an allocation only
+ * when none of them is used. */
+#define PIECE_BYTES (1u << 20)
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static enum rc allocate(const struct room *r, uint64_t to)
+{
+    int rc;
+    do {
+        rc = fallocate(r->fd, FALLOC_FL_KEEP_SIZE, (off_t)r->end, (off_t)(to - r->end));
+    } while (rc && errno == EINTR);
+    if (rc && (errno == EOPNOTSUPP || errno == ENOSYS))
+        return RC_UNSUPPORTED;
+    return rc ? rc_of_errno(errno) : RC_OK;
+}
+
+static enum rc room_grow(struct room *r, uint64_t to)
+{
+    while (r->end < to) {
+        uint64_t next = least(to, r->end - r->end % PIECE_BYTES + PIECE_BYTES);
+        enum rc rc = allocate(r, next);
+        r->off = rc == RC_UNSUPPORTED;
+        if (rc != RC_OK)
+            return r->off ? RC_OK : rc;
+        r->end = next;
+    }
+    return RC_OK;
+}
+
+enum rc room_reserve(struct room *r, uint64_t used, uint64_t free, uint64_t need)
+{
+    must(r->max > 0 && r->ahead > 0);
+    if (r->end < used)
+        r->end = used;
+    uint64_t wanted = least(used + need + r->ahead, r->max);
+    /* Allocate a quarter more than needed, so that not every commit has to. */
+    uint64_t to = r->end < wanted ? least(wanted + r->ahead / 4, r->max) : 0;
+    enum rc rc = fault_hit(r->faults, "store.room") ? RC_NO_SPACE
+                 : r->off                           ? RC_OK
+                                                    : room_grow(r, to);
+    if (rc != RC_OK && rc != RC_NO_SPACE)
+        return rc;
+    /* Free pages help, too, but not always: a large value needs adjacent ones. */
+    uint64_t hand = r->end - used;
+    r->tight = rc == RC_NO_SPACE && r->end < wanted;
+    r->low = r->tight && (hand < r->ahead / 4 || hand + free < need + r->ahead);
+    return RC_OK;
+}
+
+uint64_t room_left(const struct room *r, uint64_t used)
+{
+    struct statvfs disk = {0};
+    uint64_t left = r->max > used ? r->max - used : 0;
+    uint64_t hand = r->end > used ? r->end - used : 0;
+    if (r->tight)
+        return least(hand, left);
+    /* Some file systems do not say how much they have. */
+    if (fstatvfs(r->fd, &disk) || disk.f_blocks == 0)
+        return left;
+    return least(hand + (uint64_t)disk.f_bfree * disk.f_frsize, left);
+}
+
+bool room_release(struct room *r)
+{
+    struct stat st;
+    /* Truncating the file to its size frees the blocks beyond it. */
+    if (r->off || fstat(r->fd, &st) || (uint64_t)st.st_size >= r->end ||
+        ftruncate(r->fd, st.st_size))
+        return false;
+    r->end = (uint64_t)st.st_size;
+    return true;
+}

@@ -1,0 +1,55 @@
+#include "db/member/advice.h"
+
+#include <inttypes.h>
+
+#define REPLACE_MEMBER                                                                             \
+    "run `moat ctl member remove %" PRIx64                                                         \
+    "` and `moat ctl member add` on the cluster, and start it with an empty data directory"
+
+void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss loss,
+                     const char *log_dir)
+{
+    static const char *const causes[] = {
+        [LOSS_EMPTY] = "it started with an empty data directory",
+        [LOSS_RESTORED] = "it was restored from a snapshot, and the others were not",
+        [LOSS_OLDER] = "its data directory is an older copy",
+    };
+    err_set(out, RC_FOREIGN,
+            "member %" PRIx64 " has already been bootstrapped and has lost data: %s (member "
+            "%" PRIx64 " has seen newer data). It must not vote. Mount or put back its current "
+            "data directory, or " REPLACE_MEMBER ". If the others have no quorum, see `moat "
+            "recover`. The log is in %s",
+            self, causes[loss], witness, self, log_dir);
+}
+
+void advise_peer_loss(struct err *out, uint64_t peer)
+{
+    err_set(out, RC_FOREIGN,
+            "member %" PRIx64 " has lost data (its data directory is empty, restored or an older "
+            "copy), so it does not count towards a quorum. Put back its current data directory, "
+            "or " REPLACE_MEMBER ". If there is no quorum without it, see `moat recover`",
+            peer, peer);
+}
+
+static const char *cause_of(enum divergence divergence, bool restored)
+{
+    if (divergence == DIVERGENCE_ORIGIN)
+        return restored ? "this member was restored from a snapshot, and the other was not "
+                          "restored from the same file"
+                        : "the other member was restored from a snapshot, and this one was not";
+    if (divergence == DIVERGENCE_FOUNDING)
+        return "the cluster was founded or restored twice with the same flags";
+    return "their logs differ, because some member has lost data";
+}
+
+void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum divergence divergence,
+                       bool restored)
+{
+    err_set(out, RC_FOREIGN,
+            "this member (%" PRIx64 ") and member %" PRIx64 " have different histories: %s. Both "
+            "keep their data. Stop the members whose data you do not want. If the rest are a "
+            "quorum, wait until they are healthy, then run `moat ctl member remove` and `member "
+            "add` for each stopped one and start it empty. If not, stop them too and run `moat "
+            "recover take` on one",
+            self, peer, cause_of(divergence, restored));
+}

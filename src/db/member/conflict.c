@@ -1,0 +1,590 @@
+#include "db/member/conflict.h"
+
+#include "core/base/mem.h"
+#include "core/base/wr.h"
+#include "db/member/advice.h"
+#include "db/member/inner.h"
+#include "db/member/level.h"
+#include "db/state/members.h"
+
+#include <stdlib.h>
+
+/* Another member. What it has reported holds for its newest connection. */
+struct contact {
+    uint64_t id;
+    bool connected; /* our stream to it is up */
+    bool reported;
+    struct lineage report;
+    uint64_t heard_ns;
+    bool log_differs; /* as consensus has found, like the next */
+    bool log_shrank;
+    enum divergence divergence; /* as this member has found */
+    bool lost;                  /* it has lost data */
+    bool rival; /* its history has had a quorum, and neither history is the older one */
+    bool logged;
+};
+
+struct conflict {
+    struct member *member;
+    void (*stop)(struct member *m, enum rc rc, const char *sentence);
+    struct history history; /* of the applied entries */
+    struct runs runs;
+    bool started;
+    bool save_failed;
+    uint64_t saved_ns;
+    struct timer tick;
+    struct timer stopping;
+    struct contact *contacts[RUNS_SEEN_MAX];
+    size_t n;
+    bool isolated; /* no message of any member has an effect */
+    bool blocked;  /* the members without a conflict are no quorum */
+    struct err warning;
+};
+
+static struct contact *find(const struct conflict *c, uint64_t id)
+{
+    for (size_t i = 0; i < c->n; i++)
+        if (c->contacts[i]->id == id)
+            return c->contacts[i];
+    return NULL;
+}
+
+/* IDs can be invented without limit. Forget the non-member that was heard longest ago, and return
+ * its place. NULL: all are members. */
+static struct contact *evict(struct conflict *c)
+{
+    struct contact *oldest = NULL;
+    for (size_t i = 0; i < c->n; i++)
+        if (!members_find(state_members(c->member->state), c->contacts[i]->id) &&
+            (!oldest || c->contacts[i]->heard_ns < oldest->heard_ns))
+            oldest = c->contacts[i];
+    if (oldest)
+        runs_note(&c->runs.now, (struct sighting){.member = oldest->id});
+    return oldest;
+}
+
+/* NULL: there are too many. */
+static struct contact *contact_of(struct conflict *c, uint64_t id)
+{
+    struct contact *p = find(c, id);
+    if (p)
+        return p;
+    if (c->n < ARRAY_LEN(c->contacts))
+        p = c->contacts[c->n++] = mem_zalloc(sizeof(*p));
+    else if (!(p = evict(c)))
+        return NULL;
+    *p = (struct contact){.id = id, .heard_ns = env_now_ns(c->member->env)};
+    return p;
+}
+
+static bool has_lost_data(const struct conflict *c)
+{
+    return c->runs.now.witness != 0;
+}
+
+static bool is_restored(const struct conflict *c)
+{
+    return c->history.origin > HISTORY_FOUNDED;
+}
+
+/* ---- This member's report ---- */
+
+static void add_mark(void *history, const struct wal_entry *e, uint64_t nonce)
+{
+    history_add(history, (struct history_mark){e->index, e->term, nonce, 0});
+}
+
+static void describe(const struct conflict *c, struct lineage *out)
+{
+    const struct quorum *q = c->member->quorum;
+    *out = (struct lineage){.unused =
+                                quorum_last_index(q) <= LINEAGE_FOUNDING_ENTRIES && !is_restored(c),
+                            .lost = has_lost_data(c),
+                            .has_leader = quorum_leader(q) != 0,
+                            .applied = quorum_applied(q),
+                            .applied_term = quorum_applied_term(q),
+                            .raise = state_level_mark(c->member->state).mark,
+                            .history = c->history,
+                            .runs = c->runs.durable.own};
+    uint64_t last = c->history.n > 0 ? c->history.marks[c->history.n - 1].index : 0;
+    quorum_each_mark(q, last + 1, add_mark, &out->history);
+}
+
+static void report_to(struct conflict *c, const struct contact *p, struct lineage *own)
+{
+    AUTO(buf_fini) struct buf message = {0};
+    if (!p->connected || member_support(c->member, p->id).protocol < MEMBER_PROTOCOL_LINEAGE)
+        return;
+    own->divergence = p->divergence;
+    own->seen = runs_sighting(&c->runs.now, p->id);
+    buf_append_u8(&message, MEMBER_MESSAGE_LINEAGE);
+    lineage_encode(own, &message);
+    quorum_say(c->member->quorum, p->id, buf_slice(&message));
+}
+
+static void report_to_all(struct conflict *c)
+{
+    struct lineage own;
+    describe(c, &own);
+    for (size_t i = 0; i < c->n; i++)
+        report_to(c, c->contacts[i], &own);
+}
+
+/* ---- Sightings ---- */
+
+static void save(struct conflict *c)
+{
+    c->saved_ns = env_now_ns(c->member->env);
+    runs_save(&c->runs);
+}
+
+static bool has_current_run(const struct run_list *runs)
+{
+    return runs->n > 0 && runs->v[runs->n - 1].last_index == RUN_IS_CURRENT;
+}
+
+static void on_saved(struct runs *r, enum rc rc)
+{
+    struct conflict *c = CONTAINER_OF(r, struct conflict, runs);
+    if (rc != RC_OK && !c->save_failed)
+        log_warn(c->member->env->log, "cluster.runs_not_saved", "directory", STR(r->dir), "why",
+                 STR(rc_text(rc)), "effect", STR("a member that loses data may go unnoticed"));
+    c->save_failed = rc != RC_OK;
+    if (rc == RC_OK && c->started)
+        report_to_all(c);
+}
+
+static enum divergence divergence_of(const struct contact *p)
+{
+    return p->divergence || !p->reported ? p->divergence : p->report.divergence;
+}
+
+static bool is_sound(const struct contact *p)
+{
+    return !p->lost && divergence_of(p) == DIVERGENCE_NONE;
+}
+
+/* A leader also knows what the member has confirmed. Only committed entries count, because a later
+ * leader may remove the others. */
+static void note_sighting(struct conflict *c, const struct contact *p)
+{
+    const struct quorum *q = c->member->quorum;
+    const struct run_list *runs = &p->report.runs;
+    if (!p->reported || !is_sound(p) || p->report.unused || !has_current_run(runs))
+        return;
+    struct sighting was = runs_sighting(&c->runs.now, p->id);
+    uint64_t match = quorum_match(q, p->id);
+    uint64_t index = match < quorum_committed(q) ? match : quorum_committed(q);
+    index = index > p->report.applied ? index : p->report.applied;
+    struct sighting now = {p->id, runs->first + runs->n - 1, runs->v[runs->n - 1].nonce,
+                           index > was.index ? index : was.index};
+    runs_note(&c->runs.now, now);
+    if (now.number != was.number)
+        save(c);
+}
+
+static bool has_unsaved_sightings(const struct conflict *c)
+{
+    const struct runs_record *now = &c->runs.now;
+    const struct runs_record *durable = &c->runs.durable;
+    for (size_t i = 0; i < now->seen_n; i++)
+        if (runs_sighting(durable, now->seen[i].member).index != now->seen[i].index)
+            return true;
+    return now->seen_n != durable->seen_n;
+}
+
+/* ---- Verdicts ---- */
+
+/* Only a member may accuse this one. A joining member knows no members yet. */
+static bool has_seen_more(const struct conflict *c, const struct contact *p)
+{
+    const struct members *ms = state_members(c->member->state);
+    bool member = ms->n == 0 || members_find(ms, p->id) || quorum_knows(c->member->quorum, p->id);
+    return member && p->reported && !run_list_contains(&c->runs.durable.own, p->report.seen);
+}
+
+/* A cluster that moat 0.2 founded has no recorded origin to compare. But a member of it that knows
+ * this restored member from before the restore, and is itself unknown here, was not restored with
+ * it. Taking its word as proof of lost data would stop a restored quorum for good. */
+static bool predates_restore(const struct conflict *c, const struct contact *p)
+{
+    return is_restored(c) && p->report.history.origin == HISTORY_UNKNOWN && has_seen_more(c, p) &&
+           runs_sighting(&c->runs.now, p->id).number == 0;
+}
+
+static enum divergence find_divergence(const struct conflict *c, const struct contact *p,
+                                       const struct lineage *own)
+{
+    const struct quorum *q = c->member->quorum;
+    const struct lineage *other = &p->report;
+    if (predates_restore(c, p))
+        return DIVERGENCE_ORIGIN;
+    bool agrees = !p->log_differs;
+    if (p->reported && !own->unused && !other->unused) {
+        enum divergence d = lineage_compare(own, other);
+        if (d != DIVERGENCE_NONE)
+            return d;
+        agrees = agrees && quorum_agrees(q, other->applied, other->applied_term) &&
+                 !unmarked_contradicts(&c->member->unmarked, other);
+    }
+    return agrees ? DIVERGENCE_NONE : DIVERGENCE_LOG;
+}
+
+static void advise(const struct conflict *c, const struct contact *p, struct err *out)
+{
+    if (divergence_of(p) != DIVERGENCE_NONE)
+        advise_divergence(out, c->member->id.member, p->id, divergence_of(p), is_restored(c));
+    else
+        advise_peer_loss(out, p->id);
+}
+
+static void advise_self(const struct conflict *c, struct err *out)
+{
+    const struct member *m = c->member;
+    enum loss loss = LOSS_OLDER;
+    bool first_run = c->runs.now.own.first + c->runs.now.own.n <= 2; /* no copy is that young */
+    if (first_run || c->runs.now.seen_n == 0 ||
+        quorum_last_index(m->quorum) <= LINEAGE_FOUNDING_ENTRIES)
+        loss = is_restored(c) ? LOSS_RESTORED : LOSS_EMPTY;
+    advise_own_loss(out, m->id.member, c->runs.now.witness, loss, m->opt.log_dir);
+}
+
+static void on_stopping(struct timer *t)
+{
+    struct conflict *c = CONTAINER_OF(t, struct conflict, stopping);
+    c->stop(c->member, RC_FOREIGN, c->warning.text);
+}
+
+/* The verdict is saved, because the next start may meet only members that have not seen more. */
+static void admit_loss(struct conflict *c, uint64_t witness)
+{
+    struct member *m = c->member;
+    bool alone = quorum_majority(m->quorum).voters == 1; /* it would go on committing */
+    c->runs.now.witness = witness;
+    c->isolated = c->blocked = true;
+    c->warning = (struct err){0};
+    advise_self(c, &c->warning);
+    log_error(m->env->log, "cluster.data_lost", "member-id", HEX64(m->id.member), "what",
+              STR(c->warning.text));
+    save(c);
+    env_after(m->env, &c->stopping, alone ? 0 : CONFLICT_STOP_MS * (uint64_t)NS_PER_MS);
+}
+
+/* Returns whether the other member must be told of a change. */
+static bool check_contact(struct conflict *c, struct contact *p, const struct lineage *own)
+{
+    enum divergence was = p->divergence;
+    p->divergence = find_divergence(c, p, own);
+    if (p->reported || p->log_shrank)
+        p->lost = p->log_shrank || p->report.lost ||
+                  !run_list_contains(&p->report.runs, runs_sighting(&c->runs.now, p->id));
+    p->rival = divergence_of(p) != DIVERGENCE_NONE &&
+               (p->rival || (p->report.has_leader && p->lost == has_seen_more(c, p)));
+    if (!is_sound(p) && !p->logged) {
+        struct err what = {0};
+        advise(c, p, &what);
+        log_error(c->member->env->log,
+                  divergence_of(p) ? "cluster.history_conflict" : "cluster.data_lost", "member-id",
+                  HEX64(p->id), "what", STR(what.text));
+    }
+    p->logged = !is_sound(p) || (p->logged && !p->reported);
+    if (divergence_of(p) == DIVERGENCE_NONE && has_seen_more(c, p))
+        admit_loss(c, p->id);
+    return p->divergence != was;
+}
+
+/* Must this member stop serving while that one is present, even with a quorum of its own? A member
+ * that has seen more of this one has the older history, and the younger history yields:
+ *
+ * - to a quorum, because two histories must not both be served;
+ * - to a single member, if empty members have founded the cluster again. Unlike a restore, that is
+ *   not the operator's choice. */
+static bool yields_to(const struct conflict *c, const struct contact *p)
+{
+    bool founded_again =
+        c->history.origin == HISTORY_FOUNDED && runs_sighting(&c->runs.now, p->id).number == 0;
+    return p->rival || (has_seen_more(c, p) && (p->report.has_leader || founded_again));
+}
+
+static void sum_up(struct conflict *c)
+{
+    const struct member *m = c->member;
+    const struct members *ms = state_members(m->state);
+    struct quorum_majority majority = quorum_majority(m->quorum);
+    size_t excluded = 0;
+    c->isolated = false;
+    c->warning = (struct err){0};
+    for (size_t i = 0; i < c->n; i++) {
+        const struct contact *p = c->contacts[i];
+        const struct pb_member *noted = members_find(ms, p->id);
+        bool silent = env_now_ns(m->env) - p->heard_ns > CONFLICT_SILENT_MS * (uint64_t)NS_PER_MS;
+        if (is_sound(p) || (silent && (divergence_of(p) != DIVERGENCE_NONE || !noted)))
+            continue;
+        advise(c, p, &c->warning);
+        excluded += quorum_is_voter(m->quorum, p->id);
+        c->isolated = c->isolated || yields_to(c, p);
+    }
+    c->blocked = c->isolated || (excluded > 0 && excluded + majority.needed > majority.voters);
+}
+
+/* Check every member again. Returns whether a verdict has changed. */
+static bool check_all(struct conflict *c)
+{
+    struct lineage own;
+    bool changed = false;
+    if (has_lost_data(c))
+        return false;
+    describe(c, &own);
+    for (size_t i = 0; i < c->n && !has_lost_data(c); i++)
+        changed = check_contact(c, c->contacts[i], &own) || changed;
+    if (has_lost_data(c))
+        return true;
+    sum_up(c);
+    return changed;
+}
+
+/* ---- Time ---- */
+
+static void forget_former_members(struct conflict *c)
+{
+    const struct member *m = c->member;
+    for (size_t i = c->runs.now.seen_n; i-- > 0;)
+        if (member_has_left(m, c->runs.now.seen[i].member))
+            runs_note(&c->runs.now, (struct sighting){.member = c->runs.now.seen[i].member});
+    for (size_t i = c->n; i-- > 0;) {
+        struct contact *p = c->contacts[i];
+        if (p->connected || !member_has_left(m, p->id))
+            continue;
+        c->contacts[i] = c->contacts[--c->n];
+        free(p);
+    }
+}
+
+static void on_tick(struct timer *t)
+{
+    struct conflict *c = CONTAINER_OF(t, struct conflict, tick);
+    struct env *env = c->member->env;
+    forget_former_members(c);
+    (void)check_all(c);
+    for (size_t i = 0; i < c->n && !has_lost_data(c); i++)
+        note_sighting(c, c->contacts[i]);
+    bool due = env_now_ns(env) - c->saved_ns >= CONFLICT_SAVE_MS * (uint64_t)NS_PER_MS;
+    if (c->save_failed || (due && has_unsaved_sightings(c)))
+        save(c);
+    report_to_all(c);
+    if (c->n > 0)
+        env_after(env, t, CONFLICT_REPORT_MS * (uint64_t)NS_PER_MS);
+}
+
+/* A member that never meets another one needs neither the file nor the timer. */
+static struct contact *meet(struct conflict *c, uint64_t id)
+{
+    if (!timer_active(&c->tick))
+        env_after(c->member->env, &c->tick, CONFLICT_REPORT_MS * (uint64_t)NS_PER_MS);
+    if (c->n == 0 && !has_current_run(&c->runs.durable.own))
+        save(c);
+    return contact_of(c, id);
+}
+
+/* ---- Events ---- */
+
+void conflict_applied(struct conflict *c, const struct wal_entry *e)
+{
+    uint64_t nonce = quorum_mark_of(e);
+    bool founding = e->index == 1 && e->term == 1; /* a restored log begins in term 2 */
+    if (nonce == 0 && !founding)
+        return;
+    if (founding)
+        c->history.origin = HISTORY_FOUNDED;
+    else
+        history_add(&c->history, (struct history_mark){e->index, e->term, nonce,
+                                                       quorum_applied_term(c->member->quorum)});
+    history_store(c->member->state, &c->history);
+}
+
+void conflict_marked(struct conflict *c)
+{
+    if (!c->started || c->n == 0)
+        return;
+    (void)check_all(c);
+    report_to_all(c);
+}
+
+void conflict_found(struct conflict *c, uint64_t id, enum quorum_conflict kind)
+{
+    struct contact *p = meet(c, id);
+    if (!p)
+        return;
+    p->heard_ns = env_now_ns(c->member->env);
+    p->log_differs = p->log_differs || kind == QUORUM_LOG_DIFFERS;
+    p->log_shrank = p->log_shrank || kind == QUORUM_LOG_SHRANK;
+    if (check_all(c))
+        report_to_all(c);
+}
+
+void conflict_connected(struct conflict *c, uint64_t to, bool up)
+{
+    struct contact *p = up ? meet(c, to) : find(c, to);
+    struct lineage own;
+    if (!p)
+        return;
+    p->connected = up;
+    describe(c, &own);
+    report_to(c, p, &own);
+}
+
+/* A member that cannot report its lineage gets a new chance with each connection. */
+void conflict_accepted(struct conflict *c, uint64_t from)
+{
+    struct contact *p = meet(c, from);
+    if (!p)
+        return;
+    note_sighting(c, p);
+    *p = (struct contact){.id = from,
+                          .connected = p->connected,
+                          .heard_ns = env_now_ns(c->member->env),
+                          .logged = p->logged};
+}
+
+enum rc conflict_receive(struct conflict *c, uint64_t from, struct slice body)
+{
+    struct contact *p = meet(c, from);
+    struct lineage report = {0};
+    if (lineage_decode(body, &report) != RC_OK)
+        return RC_MALFORMED;
+    if (!p)
+        return RC_LIMIT;
+    p->report = report;
+    p->reported = true;
+    p->heard_ns = env_now_ns(c->member->env);
+    if (check_all(c))
+        report_to_all(c);
+    if (!has_lost_data(c))
+        note_sighting(c, p);
+    return RC_OK;
+}
+
+bool conflict_admits(const struct conflict *c, uint64_t from)
+{
+    struct contact *p = find(c, from);
+    if (!p || is_sound(p))
+        return !c->isolated;
+    p->heard_ns = env_now_ns(c->member->env);
+    return false;
+}
+
+/* ---- Start and stop ---- */
+
+struct conflict *conflict_new(struct member *m, bool restored,
+                              void (*stop)(struct member *m, enum rc rc, const char *sentence))
+{
+    struct conflict *c = mem_zalloc(sizeof(*c));
+    c->member = m;
+    c->stop = stop;
+    c->runs.on_saved = on_saved;
+    c->tick.fire = on_tick;
+    c->stopping.fire = on_stopping;
+    if (!restored) {
+        history_load(m->storage, &c->history);
+        return c;
+    }
+    /* Members that were restored from the same file have the same digest. One that is alone shares
+     * its origin with nobody, and need not read all its data. */
+    bool alone = state_members(m->state)->n <= 1;
+    c->history.origin = (alone ? rng_u64(m->env->rng) : state_hash(m->state)) | 2;
+    history_store(m->state, &c->history);
+    return c;
+}
+
+bool conflict_lacks_marks(const struct conflict *c, uint64_t applied_term)
+{
+    return state_members(c->member->state)->n > 1 &&
+           unmarked_is_possible(&c->history, applied_term);
+}
+
+enum rc conflict_start(struct conflict *c, struct err *err)
+{
+    struct member *m = c->member;
+    enum rc rc = runs_open(&c->runs, m->env, m->opt.log_dir, m->id.member,
+                           quorum_last_index(m->quorum), err);
+    if (rc != RC_OK)
+        return rc;
+    bool has_others = state_members(m->state)->n != 1 || m->opt.joins;
+    if (has_lost_data(c) && !m->opt.alone && has_others) {
+        advise_self(c, err);
+        return RC_FOREIGN;
+    }
+    c->runs.now.witness = 0; /* the operator has chosen this data, and dropped the other members */
+    if (c->runs.durable.own.n > 0)
+        save(c);
+    c->started = true;
+    return RC_OK;
+}
+
+void conflict_flush(struct conflict *c)
+{
+    if (!c || !c->started)
+        return;
+    for (size_t i = 0; i < c->n && !has_lost_data(c); i++)
+        note_sighting(c, c->contacts[i]);
+    if (has_unsaved_sightings(c))
+        save(c);
+}
+
+void conflict_halt(struct conflict *c)
+{
+    if (!c)
+        return;
+    c->started = false;
+    timer_stop(c->member->env->timers, &c->tick);
+    timer_stop(c->member->env->timers, &c->stopping);
+}
+
+void conflict_free(struct conflict *c)
+{
+    if (!c)
+        return;
+    while (c->runs.busy)
+        worker_drain(c->member->env->workers, QUEUE_WAL);
+    for (size_t i = 0; i < c->n; i++)
+        free(c->contacts[i]);
+    free(c);
+}
+
+/* ---- For others ---- */
+
+const char *member_conflict(const struct member *m)
+{
+    return m->conflict->blocked ? m->conflict->warning.text : "";
+}
+
+const char *member_warning(const struct member *m)
+{
+    return m->conflict->warning.text;
+}
+
+void member_prove_history(const struct member *m, uint64_t out[MEMBER_PROOF_MARKS])
+{
+    const struct history *h = &m->conflict->history;
+    out[0] = h->n > 0 ? h->marks[0].nonce : 0;
+    out[1] = h->n > 0 ? h->marks[h->n - 1].nonce : 0;
+    out[2] = state_level_mark(m->state).mark;
+}
+
+bool member_shares_history(const struct member *m, const uint64_t marks[MEMBER_PROOF_MARKS])
+{
+    struct lineage own;
+    describe(m->conflict, &own);
+    bool shares = own.raise != 0 && own.raise == marks[2];
+    for (size_t i = 0; i < own.history.n; i++)
+        shares = shares || own.history.marks[i].nonce == marks[0] ||
+                 own.history.marks[i].nonce == marks[1];
+    return shares;
+}
+
+bool member_has_seen(const struct member *witness, const struct member *other)
+{
+    const struct run_list *runs = &other->conflict->runs.now.own;
+    struct sighting seen = runs_sighting(&witness->conflict->runs.durable, other->id.member);
+    return seen.number != 0 && seen.nonce == runs->v[runs->n - 1].nonce;
+}

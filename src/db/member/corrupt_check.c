@@ -1,0 +1,377 @@
+#include "db/member/corrupt_check.h"
+
+#include "core/base/mem.h"
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "db/mvcc/hash.h"
+#include "db/state/alarm.h"
+#include "db/state/members.h"
+#include "db/v2store/store.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define AGAIN_MS   1000u /* who has not answered may have been behind, or not connected */
+#define ROUNDS_MAX 5u    /* of asking */
+#define FIRST_MS   1000u /* after the start: by then there are connections */
+
+struct answer {
+    uint64_t id;
+    struct kv_hash_value hash;
+    bool has_v2; /* its history reached back to the index that was asked for */
+    uint64_t v2;
+};
+
+struct compare {
+    struct member *member;
+    struct timer all;         /* at our revision */
+    struct timer compactions; /* at the last one */
+    struct timer first;       /* our own data, after the start */
+    struct timer round;
+    void (*on_differs)(void *member, const char *sentence);
+    bool unproven;      /* our own data are yet to be judged */
+    int64_t compared;   /* the last compaction */
+    bool at_compaction; /* the present comparison is at that revision */
+    uint64_t number;    /* of the question; 0: none is out */
+    unsigned rounds;    /* in which it was asked */
+    size_t members;     /* that were asked, and this one */
+    struct kv_hash ours;
+    uint64_t v2_index; /* of the question */
+    bool hashing;
+    struct answer answers[MEMBERS_MAX];
+    size_t n;
+    struct list foreign; /* other members' questions */
+};
+
+/* ---- For others ---- */
+
+struct question {
+    struct list link;
+    struct compare *of;
+    struct kv_hash hash;
+    uint64_t from;
+    uint64_t number;
+    bool has_v2;
+    uint64_t v2;
+};
+
+static void say_hash(const struct question *q)
+{
+    const struct kv_hash_value *v = &q->hash.value;
+    struct buf message = {0};
+    buf_append_u8(&message, MEMBER_MESSAGE_HASHED);
+    buf_append_u64(&message, q->number);
+    buf_append_u32(&message, v->hash);
+    buf_append_u64(&message, (uint64_t)v->compacted);
+    buf_append_u64(&message, (uint64_t)v->revision);
+    buf_append_u8(&message, q->has_v2);
+    buf_append_u64(&message, q->v2);
+    quorum_say(q->of->member->quorum, q->from, buf_slice(&message));
+    buf_fini(&message);
+}
+
+static void question_done(struct kv_hash *hash, enum rc rc)
+{
+    struct question *q = CONTAINER_OF(hash, struct question, hash);
+    if (rc == RC_OK)
+        say_hash(q);
+    list_remove(&q->link);
+    free(q);
+}
+
+/* Who is behind that revision or v2 index, or has compacted the revision, says nothing. */
+static enum rc asked(struct compare *c, uint64_t from, struct rd *r)
+{
+    struct kv *kv = state_kv(c->member->state);
+    bool known;
+    uint64_t number = rd_u64(r);
+    int64_t revision = (int64_t)rd_u64(r);
+    uint64_t index = rd_u64(r);
+    struct v2_store *v2 = state_v2(c->member->state);
+    if (rd_done(r) != RC_OK || revision <= 0)
+        return RC_MALFORMED;
+    if (index > v2_index(v2))
+        return RC_OK;
+    list_each (item, &c->foreign) {
+        const struct question *begun = CONTAINER_OF(item, struct question, link);
+        if (begun->from == from && begun->number == number)
+            return RC_OK;
+    }
+    struct question *q = mem_zalloc(sizeof(*q));
+    *q =
+        (struct question){.of = c, .hash = {.done = question_done}, .from = from, .number = number};
+    q->has_v2 = v2_digest(v2, index, &q->v2);
+    list_add_tail(&c->foreign, &q->link);
+    enum etcd_error e = kv_hash_begin(kv, revision, &q->hash, &known);
+    if (e != ETCD_OK || known)
+        question_done(&q->hash, e == ETCD_OK ? RC_OK : RC_NOT_FOUND);
+    return RC_OK;
+}
+
+/* ---- The leader's ---- */
+
+/* id 0: nobody can be blamed, as in etcd. */
+static void raise_alarm(struct member *m, uint64_t id)
+{
+    const struct pb_alarm_request r = {
+        .action = PB_ALARM_ACTION_ACTIVATE, .member_id = id, .alarm = PB_ALARM_TYPE_CORRUPT};
+    background_propose(m, RAFT_REQUEST_ALARM, &wire_alarm_request, &r);
+    const char *what =
+        id ? "its data differ from those of most members, at the same revision"
+           : "members have different data at the same revision, and no majority agrees";
+    const char *todo =
+        id ? "remove it, and add it anew with an empty data directory; then: etcdctl alarm disarm"
+           : "remove nobody yet; start the members that are missing, and compare: etcdctl endpoint "
+             "hashkv --cluster";
+    log_error(m->env->log, "cluster.corrupt", "member-id", HEX64(id), "what", STR(what), "do",
+              STR(todo));
+}
+
+/* Hashes of different spans of history neither agree nor differ. */
+static bool are_comparable(const struct answer *a, const struct answer *b)
+{
+    return a->hash.compacted == b->hash.compacted && a->hash.revision == b->hash.revision;
+}
+
+static bool differ(const struct answer *a, const struct answer *b)
+{
+    return (are_comparable(a, b) && a->hash.hash != b->hash.hash) ||
+           (a->has_v2 && b->has_v2 && a->v2 != b->v2);
+}
+
+/* Who says nothing of v2 cannot settle a dispute about it. */
+static bool is_v2_disputed(const struct compare *c)
+{
+    for (size_t i = 1; i < c->n; i++)
+        if (c->answers[i].has_v2 && c->answers[i].v2 != c->answers[0].v2)
+            return true;
+    return false;
+}
+
+/* What more than half of all members say; NULL: there is no such answer. */
+static const struct answer *majority_answer(const struct compare *c)
+{
+    bool disputed = is_v2_disputed(c);
+    for (const struct answer *a = c->answers; a < c->answers + c->n; a++) {
+        size_t same = 0;
+        for (const struct answer *b = c->answers; b < c->answers + c->n; b++)
+            same +=
+                are_comparable(a, b) && !differ(a, b) && (!disputed || (a->has_v2 && b->has_v2));
+        if (same > c->members / 2)
+            return a;
+    }
+    return NULL;
+}
+
+static void judge_all(struct compare *c)
+{
+    const struct answer *right = majority_answer(c);
+    bool split = false;
+    for (size_t i = 0; i < c->n; i++) {
+        if (right && differ(right, &c->answers[i]) && !member_has_left(c->member, c->answers[i].id))
+            raise_alarm(c->member, c->answers[i].id);
+        for (size_t k = 0; k < i; k++)
+            split = split || differ(&c->answers[i], &c->answers[k]);
+    }
+    if (split && !right)
+        raise_alarm(c->member, 0);
+}
+
+/* As in etcd, one other member that differs is enough. */
+static void judge_ourselves(struct compare *c)
+{
+    char sentence[ERR_TEXT_MAX];
+    for (size_t i = 1; i < c->n; i++) {
+        if (!differ(&c->answers[0], &c->answers[i]))
+            continue;
+        snprintf(sentence, sizeof(sentence),
+                 "%" PRIx64 " found data inconsistency with peers: %" PRIx64
+                 " has other data at revision %" PRId64 " (--initial-corrupt-check); if most "
+                 "members agree with that one, remove this one, and add it anew with an empty data "
+                 "directory",
+                 c->answers[0].id, c->answers[i].id, c->answers[0].hash.revision);
+        c->on_differs(c->member, sentence);
+        return;
+    }
+    c->unproven = false;
+}
+
+static bool has_answered(const struct compare *c, uint64_t id)
+{
+    for (size_t i = 0; i < c->n; i++)
+        if (c->answers[i].id == id)
+            return true;
+    return false;
+}
+
+/* Returns whether there are any. */
+static bool ask_the_silent(struct compare *c)
+{
+    struct member *m = c->member;
+    struct quorum_server all[MEMBERS_MAX];
+    struct buf message = {0};
+    bool any = false;
+    c->members = quorum_servers(m->quorum, all, MEMBERS_MAX);
+    buf_append_u8(&message, MEMBER_MESSAGE_HASH);
+    buf_append_u64(&message, c->number);
+    buf_append_u64(&message, (uint64_t)c->ours.value.revision);
+    buf_append_u64(&message, c->v2_index);
+    for (size_t i = 0; i < c->members; i++)
+        if (!has_answered(c, all[i].id)) {
+            quorum_say(m->quorum, all[i].id, buf_slice(&message));
+            any = true;
+        }
+    buf_fini(&message);
+    return any;
+}
+
+static void on_round(struct timer *t)
+{
+    struct compare *c = CONTAINER_OF(t, struct compare, round);
+    if (c->rounds++ < ROUNDS_MAX && ask_the_silent(c)) {
+        env_after(c->member->env, t, (uint64_t)AGAIN_MS * NS_PER_MS);
+        return;
+    }
+    c->number = 0;
+    if (c->unproven)
+        judge_ourselves(c);
+    else if (quorum_is_leader(c->member->quorum))
+        judge_all(c);
+    if (c->at_compaction)
+        log_info(c->member->env->log, "finished compaction hash check", "revision",
+                 I64(c->compared), "members-checked", U64(c->n));
+}
+
+static void ours_done(struct kv_hash *hash, enum rc rc)
+{
+    struct compare *c = CONTAINER_OF(hash, struct compare, ours);
+    c->hashing = false;
+    if (rc != RC_OK) {
+        c->unproven = false;
+        return;
+    }
+    c->number = ++c->member->next_id;
+    c->answers[0] = (struct answer){.id = c->member->id.member, .hash = c->ours.value};
+    c->v2_index = v2_index(state_v2(c->member->state));
+    c->answers[0].has_v2 = v2_digest(state_v2(c->member->state), c->v2_index, &c->answers[0].v2);
+    c->n = 1;
+    c->rounds = 0;
+    on_round(&c->round);
+}
+
+/* One comparison at a time, and that of our own data first. */
+static bool may_judge_all(const struct compare *c)
+{
+    return !c->unproven && !c->hashing && c->number == 0 && quorum_is_leader(c->member->quorum);
+}
+
+static void begin(struct compare *c, int64_t revision)
+{
+    bool known;
+    c->at_compaction = revision == c->compared;
+    c->hashing = true;
+    c->ours = (struct kv_hash){.done = ours_done};
+    enum etcd_error e = kv_hash_begin(state_kv(c->member->state), revision, &c->ours, &known);
+    if (e != ETCD_OK || known)
+        ours_done(&c->ours, e == ETCD_OK ? RC_OK : RC_NOT_FOUND);
+}
+
+static void on_first(struct timer *t)
+{
+    struct compare *c = CONTAINER_OF(t, struct compare, first);
+    begin(c, kv_revision(state_kv(c->member->state)));
+}
+
+static void on_all(struct timer *t)
+{
+    struct compare *c = CONTAINER_OF(t, struct compare, all);
+    if (may_judge_all(c))
+        begin(c, kv_revision(state_kv(c->member->state)));
+    env_after(c->member->env, t, c->member->opt.compare_ns);
+}
+
+static void on_compactions(struct timer *t)
+{
+    struct compare *c = CONTAINER_OF(t, struct compare, compactions);
+    int64_t last = kv_hashed_compaction(state_kv(c->member->state));
+    if (last > c->compared && may_judge_all(c)) {
+        c->compared = last;
+        begin(c, last);
+    }
+    env_after(c->member->env, t, c->member->opt.compare_compactions_ns);
+}
+
+static enum rc answered(struct compare *c, uint64_t from, struct rd *r)
+{
+    struct answer a = {.id = from};
+    uint64_t number = rd_u64(r);
+    a.hash.hash = rd_u32(r);
+    a.hash.compacted = (int64_t)rd_u64(r);
+    a.hash.revision = (int64_t)rd_u64(r);
+    a.has_v2 = rd_u8(r) != 0;
+    a.v2 = rd_u64(r);
+    if (rd_done(r) != RC_OK)
+        return RC_MALFORMED;
+    if (number == c->number && number != 0 && c->n < MEMBERS_MAX && !has_answered(c, from))
+        c->answers[c->n++] = a;
+    return RC_OK;
+}
+
+/* ---- Both ---- */
+
+enum rc compare_receive(struct compare *c, uint64_t from, unsigned kind, struct slice body)
+{
+    struct rd r = {.in = body};
+    return kind == MEMBER_MESSAGE_HASH ? asked(c, from, &r) : answered(c, from, &r);
+}
+
+bool member_is_unproven(const struct member *m)
+{
+    struct quorum_server all[MEMBERS_MAX];
+    return m->compare && m->compare->unproven && quorum_servers(m->quorum, all, MEMBERS_MAX) > 1;
+}
+
+static void start(struct compare *c, struct timer *t, uint64_t after_ns)
+{
+    if (after_ns > 0)
+        env_after(c->member->env, t, after_ns);
+}
+
+struct compare *compare_new(struct member *m,
+                            void (*on_differs)(void *member, const char *sentence))
+{
+    struct compare *c = mem_zalloc(sizeof(*c));
+    *c = (struct compare){.member = m,
+                          .all = {.fire = on_all},
+                          .compactions = {.fire = on_compactions},
+                          .first = {.fire = on_first},
+                          .round = {.fire = on_round},
+                          .unproven = m->opt.verify,
+                          .on_differs = on_differs};
+    list_init(&c->foreign);
+    start(c, &c->all, m->opt.compare_ns);
+    start(c, &c->compactions, m->opt.compare_compactions_ns);
+    start(c, &c->first, m->opt.verify ? (uint64_t)FIRST_MS * NS_PER_MS : 0);
+    return c;
+}
+
+void compare_free(struct compare *c)
+{
+    if (!c)
+        return;
+    struct timers *timers = c->member->env->timers;
+    timer_stop(timers, &c->all);
+    timer_stop(timers, &c->compactions);
+    timer_stop(timers, &c->first);
+    timer_stop(timers, &c->round);
+    if (c->hashing)
+        kv_hash_cancel(&c->ours);
+    while (!list_empty(&c->foreign)) {
+        struct question *q = CONTAINER_OF(c->foreign.next, struct question, link);
+        kv_hash_cancel(&q->hash);
+        list_remove(&q->link);
+        free(q);
+    }
+    free(c);
+}

@@ -1,0 +1,251 @@
+/* Writes of a member that does not lead. It sends each to the leader. When the entry is applied
+ * here, like everywhere, it is found by its request's ID; so the leader need not answer, unless it
+ * refuses.
+ *
+ * No write is carried out twice, and none is lost with a leader: a write is sent for one term, and
+ * is in the log in that term or not at all. The terms of the log only rise. So once an entry of a
+ * later term is applied, a write that was not applied before it never will be, and may be sent
+ * again. The same holds for what a leader had in its own log, when another has replaced it there.
+ *
+ * A connection can also break while the leader stays. The member then asks the leader to finish all
+ * forwarded writes that have arrived, and to report its applied index (MEMBER_FORWARDS_DONE). The
+ * question travels on the new connection, so no earlier write can arrive after it. A write that is
+ * not applied by that index was lost, and is sent again. moat 0.2 answers that it has no such
+ * index; the write is then not sent again in this term.
+ */
+#include "core/base/mem.h"
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "db/member/inner.h"
+#include "db/state/entry.h"
+#include "db/state/members.h"
+
+#include <stdlib.h>
+
+/* ---- Of ours ---- */
+
+static struct slice key_of(const uint64_t *id)
+{
+    return slice_of(id, sizeof(*id));
+}
+
+static struct member_proposal *find(const struct member *m, uint64_t id)
+{
+    uint64_t hash = map_hash(&m->away, key_of(&id));
+    for (struct map_node *n = map_find(&m->away, hash); n; n = map_find_next(n)) {
+        struct member_proposal *p = CONTAINER_OF(n, struct member_proposal, by_id);
+        if (p->id == id)
+            return p;
+    }
+    return NULL;
+}
+
+void forward_keep(struct member *m, struct member_proposal *p, uint64_t term)
+{
+    p->away = true;
+    p->term = term;
+    map_add(&m->away, &p->by_id, map_hash(&m->away, key_of(&p->id)));
+    m->away_bytes += p->waiter.entry.n;
+}
+
+void forward_send(struct member *m, struct member_proposal *p)
+{
+    struct buf message = {0};
+    const struct buf *entry = &p->waiter.entry;
+    forward_keep(m, p, quorum_term(m->quorum));
+    buf_reserve(&message, 33 + entry->n);
+    buf_append_u8(&message, MEMBER_MESSAGE_FORWARD);
+    buf_append_u64(&message, p->term);
+    buf_append_u64(&message, p->new_bytes);
+    buf_append_u64(&message, p->deletes);
+    buf_append_u64(&message, p->origin);
+    buf_append_slice(&message, buf_slice(entry));
+    quorum_say(m->quorum, quorum_route(m->quorum), buf_slice(&message));
+    buf_fini(&message);
+}
+
+static void take_back(struct member *m, struct member_proposal *p)
+{
+    p->away = false;
+    map_remove(&m->away, &p->by_id);
+    m->away_bytes -= p->waiter.entry.n;
+}
+
+void forward_forget(struct member *m, struct member_proposal *p)
+{
+    if (!p->away)
+        return;
+    take_back(m, p);
+    buf_fini(&p->waiter.entry);
+}
+
+void forward_settle(struct member *m, uint64_t term)
+{
+    if (term <= m->settled_term)
+        return;
+    m->settled_term = term;
+    list_each (item, &m->proposed) {
+        struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
+        if (!p->away || p->term >= term)
+            continue;
+        take_back(m, p);
+        propose_again(m, p);
+    }
+}
+
+struct member_proposal *forward_find(struct member *m, const struct wal_entry *e)
+{
+    struct raft_request r;
+    if (m->away.n == 0 || e->kind != WAL_COMMAND || raft_request_parse(e->body, &r) != RC_OK)
+        return NULL;
+    return find(m, r.id);
+}
+
+static enum rc refused(struct member *m, struct rd *r)
+{
+    struct member_proposal *p = find(m, rd_u64(r));
+    uint64_t term = rd_u64(r);
+    unsigned why = rd_u8(r);
+    enum etcd_error known = etcd_error_of(r->in);
+    if (r->failed)
+        return RC_MALFORMED;
+    if (p && p->term == term) /* else another leader may have it by now */
+        propose_refused(m, p, known < ETCD_ERROR_COUNT ? known : ETCD_NOT_PROPOSED,
+                        why <= MEMBER_WHY_VOTERS ? (enum member_why)why : MEMBER_WHY_ERROR);
+    return RC_OK;
+}
+
+/* ---- After a broken connection ---- */
+
+/* A proposal that was away when the question was put. With a later term it was sent again since. */
+struct doubted {
+    uint64_t id;
+    uint64_t term;
+};
+
+void forward_resend_lost(struct member *m)
+{
+    if (m->doubt.index == 0 || state_applied(m->state) < m->doubt.index)
+        return;
+    const struct doubted *all = (const void *)m->doubt.proposals.p;
+    for (size_t i = 0; i < m->doubt.proposals.n / sizeof(*all); i++) {
+        struct member_proposal *p = find(m, all[i].id);
+        if (!p || p->term != all[i].term)
+            continue;
+        take_back(m, p);
+        propose_again(m, p);
+    }
+    m->doubt.index = 0;
+    buf_fini(&m->doubt.proposals);
+}
+
+static void forwards_done(struct member_ask *a, enum rc rc, int64_t index)
+{
+    struct member *m = CONTAINER_OF(a, struct member, doubt.ask);
+    if (rc == RC_OK) {
+        m->doubt.index = (uint64_t)index;
+        forward_resend_lost(m);
+    } else {
+        buf_fini(&m->doubt.proposals);
+    }
+}
+
+void forward_doubt(struct member *m)
+{
+    member_ask_cancel(&m->doubt.ask);
+    m->doubt.index = 0;
+    buf_fini(&m->doubt.proposals);
+    if (m->away.n == 0)
+        return;
+    list_each (item, &m->proposed) {
+        const struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
+        if (p->away)
+            buf_append(&m->doubt.proposals, &(struct doubted){p->id, p->term},
+                       sizeof(struct doubted));
+    }
+    m->doubt.ask.done = forwards_done;
+    member_ask(m, MEMBER_PROGRESS, MEMBER_FORWARDS_DONE, &m->doubt.ask);
+}
+
+/* ---- Of others ---- */
+
+/* A proposal that another member waits for. */
+struct foreign {
+    struct member_proposal proposal;
+    struct list link; /* in member.forwarded */
+    uint64_t number;  /* from member.next_id, as that of a question */
+    uint64_t from;
+    bool applied;
+};
+
+bool forward_pending_before(const struct member *m, uint64_t number)
+{
+    if (list_empty(&m->forwarded))
+        return false;
+    const struct foreign *oldest = CONTAINER_OF(m->forwarded.next, struct foreign, link);
+    return (int64_t)(number - oldest->number) > 0; /* the counter may wrap around */
+}
+
+static void foreign_begin(struct member_proposal *p, struct state_reply *reply)
+{
+    CONTAINER_OF(p, struct foreign, proposal)->applied = true;
+    reply->skip_body = true;
+}
+
+static void foreign_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct foreign *f = CONTAINER_OF(p, struct foreign, proposal);
+    struct buf message = {0};
+    buf_fini(&reply->body);
+    if (!f->applied && reply->error != ETCD_LEADER_CHANGED) {
+        buf_append_u8(&message, MEMBER_MESSAGE_REFUSED);
+        buf_append_u64(&message, p->id);
+        buf_append_u64(&message, p->term);
+        buf_append_u8(&message, (uint8_t)why);
+        buf_append_str(&message, etcd_error_text(reply->error));
+        quorum_say(p->member->quorum, f->from, buf_slice(&message));
+        buf_fini(&message);
+    }
+    list_remove(&f->link);
+    free(f);
+}
+
+static enum rc forwarded(struct member *m, uint64_t from, struct rd *r, struct err *err)
+{
+    static const struct member_proposal_ops ops = {.done = foreign_done, .begin = foreign_begin};
+    struct raft_request request;
+    uint64_t term = rd_u64(r);
+    uint64_t new_bytes = rd_u64(r);
+    uint64_t deletes = rd_u64(r);
+    uint64_t origin = rd_u64(r);
+    struct slice entry = r->in;
+    if (r->failed || entry.n > WAL_ENTRY_BYTES_MAX || raft_request_parse(entry, &request) != RC_OK)
+        return RC_MALFORMED;
+    enum rc rc = entry_check(entry, m->opt.level_max, err);
+    if (rc != RC_OK || !quorum_is_leader(m->quorum) || term != quorum_term(m->quorum))
+        return rc;
+    struct foreign *f = mem_zalloc(sizeof(*f));
+    *f = (struct foreign){.number = ++m->next_id, .from = from};
+    list_add_tail(&m->forwarded, &f->link);
+    f->proposal = (struct member_proposal){.ops = &ops,
+                                           .member = m,
+                                           .id = request.id,
+                                           .origin = origin ^ from,
+                                           .field = request.field,
+                                           .forwarded = true,
+                                           .stays = true,
+                                           .term = term,
+                                           .new_bytes = (size_t)new_bytes,
+                                           .deletes = deletes};
+    list_init(&f->proposal.link);
+    buf_append_slice(&f->proposal.waiter.entry, entry);
+    propose_entry(m, &f->proposal);
+    return RC_OK;
+}
+
+enum rc forward_receive(struct member *m, uint64_t from, unsigned kind, struct slice body,
+                        struct err *err)
+{
+    struct rd r = {.in = body};
+    return kind == MEMBER_MESSAGE_FORWARD ? forwarded(m, from, &r, err) : refused(m, &r);
+}

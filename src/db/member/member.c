@@ -1,0 +1,554 @@
+#include "db/member/corrupt_check.h"
+
+#include "core/base/mem.h"
+#include "core/env/metrics.h"
+#include "db/member/address.h"
+#include "db/member/conflict.h"
+#include "db/state/entry.h"
+#include "db/state/lessor.h"
+#include "db/state/members.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define NOBODY_TOLD UINT64_MAX
+/* The other half of its time is left to a write that waits, for the next leader. */
+#define STORAGE_HANGS_NS ((uint64_t)MEMBER_WAIT_MS_MAX / 2 * NS_PER_MS)
+
+/* ---- Time limits ---- */
+
+static void look_for_overdue(struct timer *t)
+{
+    struct member *m = CONTAINER_OF(t, struct member, overdue);
+    uint64_t now = env_now_ns(m->env);
+    propose_give_up(m, now);
+    read_give_up(m, now);
+    asks_give_up(m, now);
+    if (!waiting_empty(&m->waiting) || !list_empty(&m->proposed) || !list_empty(&m->reads) ||
+        !list_empty(&m->asks))
+        env_after(m->env, &m->overdue, (uint64_t)MEMBER_OVERDUE_LOOK_MS * NS_PER_MS);
+}
+
+/* ---- What cannot go on ---- */
+
+static void stop_for(struct member *m, enum rc rc, const char *sentence)
+{
+    if (m->stopped[0])
+        return;
+    m->fatal = rc;
+    snprintf(m->stopped, sizeof(m->stopped), "%s", sentence);
+    m->opt.on_stop(m->opt.arg, rc, sentence);
+}
+
+static void on_fatal(void *arg, const char *sentence)
+{
+    stop_for(arg, RC_CORRUPT, sentence);
+}
+
+/* ---- What the log says ---- */
+
+/* A follower whose storage does not keep up confirms no more entries. So it applies none, and the
+ * leader sends none, until there is room again (member_turn). */
+static void on_durable(void *arg, uint64_t index)
+{
+    struct member *m = arg;
+    m->holds_back = !quorum_is_leader(m->quorum) && state_congested(m->state);
+    quorum_durable(m->quorum, m->holds_back ? 0 : index);
+}
+
+/* Log or storage have run out of space, as the sentence says, or have some again. */
+static void note_space(struct member *m, bool *full, const char *sentence)
+{
+    if (*full == (sentence != NULL))
+        return;
+    *full = sentence;
+    m->filled = m->filled || sentence;
+    if (sentence)
+        log_warn(m->env->log, "server.no_space", "what", STR(sentence), "do", STR("delete keys"));
+    else
+        log_info(m->env->log, "server.room_again");
+}
+
+static void on_log_tight(void *arg)
+{
+    struct member *m = arg;
+    state_settle(m->state); /* on_flushed trims */
+}
+
+static void on_log_error(void *arg, enum rc rc, const char *sentence)
+{
+    struct member *m = arg;
+    if (rc == RC_NO_SPACE)
+        note_space(m, &m->log_full, sentence);
+    else
+        stop_for(m, rc, sentence);
+}
+
+static void on_log_room(void *arg)
+{
+    struct member *m = arg;
+    note_space(m, &m->log_full, NULL);
+}
+
+static void load_entry(void *arg, const struct wal_entry *e)
+{
+    struct member *m = arg;
+    if (e->index <= m->unmarked.applied)
+        unmarked_load(&m->unmarked, e);
+    else
+        quorum_load(m->quorum, e);
+}
+
+/* ---- What consensus says ---- */
+
+static bool on_apply(void *arg, const struct wal_entry *e, void *ctx)
+{
+    return propose_applied(arg, e, ctx);
+}
+
+static void on_drop(void *arg, void *ctx, struct buf *body, uint64_t term)
+{
+    propose_dropped(arg, ctx, body, term);
+}
+
+static void on_wake(void *arg, uint64_t to)
+{
+    const struct member *m = arg;
+    if (m->opt.wake)
+        m->opt.wake(m->opt.arg, to);
+}
+
+static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
+{
+    const struct member *m = arg;
+    if (m->opt.on_snapshot)
+        m->opt.on_snapshot(m->opt.arg, leader, index);
+}
+
+static void on_mark(void *arg)
+{
+    const struct member *m = arg;
+    conflict_marked(m->conflict);
+}
+
+static void on_conflict(void *arg, uint64_t from, enum quorum_conflict kind)
+{
+    const struct member *m = arg;
+    conflict_found(m->conflict, from, kind);
+}
+
+/* ---- What the state machine says ---- */
+
+static void configuration(void *arg, uint64_t *index, struct buf *out)
+{
+    struct member *m = arg;
+    quorum_configuration(m->quorum, index, out);
+}
+
+static void count_snapshot(struct env *env, uint64_t trim_ns)
+{
+    env_observe_ns(env, snap_fsync, env->metrics->last_commit_ns);
+    env_observe_ns(env, snap_save, env->metrics->last_commit_ns + trim_ns);
+}
+
+static void on_flushed(void *arg, uint64_t safe_index)
+{
+    struct member *m = arg;
+    bool tight = wal_is_tight(m->wal) || state_is_tight(m->state); /* keep but what is lacking */
+    wal_set_lean(m->wal, state_is_tight(m->state));
+    bool due = safe_index >= m->trimmed + m->opt.trim_step && env_now_ns(m->env) >= m->log_kept_ns;
+    if (due)
+        log_info(m->env->log, "saved snapshot", "snapshot-index", U64(safe_index));
+    if (tight || due) {
+        uint64_t begun_ns = env_now_ns(m->env);
+        quorum_trim(m->quorum, safe_index, tight ? 0 : m->opt.trailing);
+        m->trimmed = safe_index;
+        if (due)
+            count_snapshot(m->env, env_now_ns(m->env) - begun_ns);
+    }
+    propose_swept(m);
+    m->stored_ns = env_now_ns(m->env);
+}
+
+static void on_storage(void *arg, enum rc rc)
+{
+    struct member *m = arg;
+    if (rc != RC_OK && rc != RC_NO_SPACE) {
+        char sentence[ERR_TEXT_MAX];
+        snprintf(sentence, sizeof(sentence),
+                 "%s: %s; everything acknowledged is in the log and is applied again at the next "
+                 "start, once the disk is sound",
+                 m->opt.storage_name, rc_text(rc));
+        stop_for(m, rc, sentence);
+        return;
+    }
+    note_space(m, &m->storage_full, rc == RC_NO_SPACE ? m->opt.storage_name : NULL);
+}
+
+/* ---- Who it is ---- */
+
+static void take_address(struct member *m, char *address)
+{
+    free(m->address);
+    m->address = address;
+    m->id.address = address;
+}
+
+/* The members have the current peer URLs, which may differ from those of the first start. */
+static bool take_noted_address(struct member *m)
+{
+    const struct pb_member *noted = members_find(state_members(m->state), m->id.member);
+    if (noted)
+        take_address(m, address_join(noted->peer_urls, noted->peer_urls_n));
+    return noted;
+}
+
+/* All data are read. */
+static void settle_address(struct member *m)
+{
+    const char *first = quorum_address(m->quorum, m->id.member);
+    if (!take_noted_address(m) && first)
+        take_address(m, mem_strdup(first));
+}
+
+/* ---- Start ---- */
+
+static enum rc open_state(struct member *m, struct state_restored *restored, struct err *err)
+{
+    enum rc rc = m->opt.open_storage(m->opt.arg, &m->id, &m->storage, err);
+    m->id.address = m->address;
+    if (rc != RC_OK)
+        return rc;
+    size_t keys_at_once = m->opt.keys_at_once ? m->opt.keys_at_once : STATE_KEYS_AT_ONCE;
+    m->state = state_new(&(struct state_options){.env = m->env,
+                                                 .storage = m->storage,
+                                                 .cluster_id = m->id.cluster,
+                                                 .member_id = m->id.member,
+                                                 .quota_bytes = m->opt.quota_bytes,
+                                                 .verify = m->opt.verify,
+                                                 .token_ttl_ns = m->opt.token_ttl_ns,
+                                                 .keys_at_once = keys_at_once,
+                                                 .arg = m,
+                                                 .configuration = configuration,
+                                                 .on_flushed = on_flushed,
+                                                 .on_storage = on_storage});
+    rc = state_restore(m->state, restored, err);
+    if (rc == RC_OK && state_level(m->state) > m->opt.level_max)
+        rc = err_set(err, RC_VERSION,
+                     "%s is at cluster level %u, but this moat supports only level %u; run the "
+                     "version that wrote it, or a newer one",
+                     m->opt.storage_name, state_level(m->state), m->opt.level_max);
+    return m->opt.loaded ? m->opt.loaded(m->opt.arg, rc, restored->index, err) : rc;
+}
+
+/* Check an entry that a peer or an earlier run wrote. db/member/level.h explains the level used. */
+static enum rc check_entry(void *arg, struct slice body, struct err *err)
+{
+    struct member *m = arg;
+    enum rc rc = entry_check(body, m->opt.level_max, err);
+    if (rc == RC_OK && m->level.logged < m->opt.level_max &&
+        state_level(m->state) < m->opt.level_max)
+        level_note_entry(m, body);
+    return rc;
+}
+
+/* Restored data know with whom their new cluster begins. */
+static void take_beginning(struct member *m)
+{
+    const struct members *ms = state_members(m->state);
+    struct quorum_server *servers = arena_alloc(&m->arena, MEMBERS_MAX * sizeof(*servers));
+    for (size_t i = 0; i < ms->n; i++) {
+        AUTO(mem_free_at) char *urls = address_join(ms->v[i]->m.peer_urls, ms->v[i]->m.peer_urls_n);
+        size_t n = strlen(urls) + 1;
+        char *kept = arena_alloc(&m->arena, n);
+        memcpy(kept, urls, n);
+        servers[i] = (struct quorum_server){ms->v[i]->m.id, kept};
+    }
+    m->beginning = (struct quorum_beginning){.servers = servers, .server_n = ms->n};
+    m->opt.beginning = ms->n > 1 ? &m->beginning : NULL;
+    m->opt.joins = false;
+}
+
+static struct quorum *make_quorum(struct member *m)
+{
+    return quorum_new(&(struct quorum_options){.env = m->env,
+                                               .member_id = m->id.member,
+                                               .address = m->address,
+                                               .election_ms = m->opt.election_ms,
+                                               .heartbeat_ms = m->opt.heartbeat_ms,
+                                               .alone = m->opt.alone,
+                                               .beginning = m->opt.beginning,
+                                               .joins = m->opt.joins,
+                                               .no_pre_vote = m->opt.no_pre_vote,
+                                               .patient = m->opt.patient,
+                                               .arg = m,
+                                               .on_apply = on_apply,
+                                               .on_drop = on_drop,
+                                               .check = check_entry,
+                                               .removes = voters_removed_by,
+                                               .wake = on_wake,
+                                               .on_snapshot = on_snapshot,
+                                               .on_mark = on_mark,
+                                               .on_conflict = on_conflict,
+                                               .on_fatal = on_fatal});
+}
+
+/* Restored data have a log now: record that, so that no other log is accepted. */
+static enum rc know_log(struct member *m, struct err *err)
+{
+    enum rc rc = wal_sync(m->wal); /* its beginning is applied within */
+    if (rc == RC_OK)
+        rc = state_sync(m->state);
+    return rc == RC_OK ? rc : err_set(err, rc, "cannot write the data: %s", rc_text(rc));
+}
+
+/* --force-new-cluster: this member votes alone now. Next the other members are removed for good,
+ * before anybody is answered. After a crash in between all of them are still there. */
+static enum rc forget_others(struct member *m, struct err *err)
+{
+    background_forget_others(m);
+    quorum_flush(m->quorum);
+    enum rc rc = wal_sync(m->wal); /* applied within */
+    return rc == RC_OK ? rc : err_set(err, rc, "cannot write the log: %s", rc_text(rc));
+}
+
+static enum rc open_log(struct member *m, const struct state_restored *restored, struct err *err)
+{
+    struct wal_recovered found;
+    uint64_t from = conflict_lacks_marks(m->conflict, restored->term) ? 1 : restored->index + 1;
+    m->unmarked = (struct unmarked){.applied = restored->index, .applied_term = restored->term};
+    enum rc rc = wal_open(&(struct wal_options){.env = m->env,
+                                                .dir = m->opt.log_dir,
+                                                .cluster_id = m->id.cluster,
+                                                .member_id = m->id.member,
+                                                .segment_bytes = m->opt.segment_bytes,
+                                                .arg = m,
+                                                .on_durable = on_durable,
+                                                .on_error = on_log_error,
+                                                .on_tight = on_log_tight,
+                                                .on_room = on_log_room},
+                          from, load_entry, &m->wal, &found, err);
+    if (rc == RC_OK && found.torn)
+        log_info(m->env->log, "wal.torn_tail", "note",
+                 STR("the end of the log was cut: an unfinished write, never acknowledged"));
+    /* Term 1 is the term of the founding entries: the cluster has never had a leader. */
+    if (rc == RC_OK && m->opt.raises_new_cluster && !m->opt.joins &&
+        (restored->restored || found.hard.term <= 1))
+        state_set_founding_level(m->state, m->opt.level_max);
+    if (rc == RC_OK)
+        rc = quorum_start(m->quorum, m->wal, &found,
+                          &(struct quorum_snapshot){.index = restored->index,
+                                                    .term = restored->term,
+                                                    .conf_index = restored->conf_index,
+                                                    .conf = buf_slice(&restored->conf),
+                                                    .restored = restored->restored,
+                                                    .installed = restored->installed},
+                          err);
+    if (rc == RC_OK)
+        rc = conflict_start(m->conflict, err);
+    if (rc == RC_OK && restored->restored)
+        rc = know_log(m, err);
+    if (rc == RC_OK)
+        settle_address(m);
+    if (rc == RC_OK && m->opt.alone)
+        rc = forget_others(m, err);
+    return rc;
+}
+
+static void note_leader(struct member *m)
+{
+    uint64_t leader = quorum_leader(m->quorum);
+    if (leader == m->leader)
+        return;
+    m->leader = leader;
+    if (leader != 0)
+        env_count(m->env, leader_changes, 1);
+    list_each (item, &m->observers) {
+        struct member_observer *o = CONTAINER_OF(item, struct member_observer, link);
+        if (o->led)
+            o->led(o, leader);
+    }
+}
+
+/* An earlier leader may have renewed leases with entries that we have not applied yet. */
+static void mind_leases(struct member *m)
+{
+    bool leads = quorum_is_level_leader(m->quorum);
+    if (leads == m->minds_leases)
+        return;
+    m->minds_leases = leads;
+    background_lead(m, leads);
+}
+
+static void begin(struct member *m)
+{
+    m->stored_ns = env_now_ns(m->env);
+    m->members_seen = state_members(m->state)->changes - 1; /* also entries from before the start */
+    voters_follow(m);
+    background_compactor(m);
+    m->compare = compare_new(m, on_fatal);
+    note_leader(m);
+    mind_leases(m);
+    serving_begin(m);
+}
+
+enum rc member_open(const struct member_options *opt, struct member **out, struct err *err)
+{
+    struct member *m = mem_zalloc(sizeof(*m));
+    struct state_restored restored = {0};
+    *m = (struct member){.opt = *opt, .env = opt->env, .leader = NOBODY_TOLD};
+    m->opt.level_max = opt->level_max ? opt->level_max : LEVEL_NEWEST;
+    take_address(m, mem_strdup(opt->address));
+    m->overdue.fire = look_for_overdue;
+    m->next_id = rng_u64(opt->env->rng);
+    waiting_init(&m->waiting, opt->waiting ? opt->waiting : &waiting_usual);
+    list_init(&m->observers);
+    list_init(&m->proposed);
+    list_init(&m->late);
+    list_init(&m->sweeping);
+    list_init(&m->reads);
+    list_init(&m->asks);
+    list_init(&m->forwarded);
+    map_init(&m->away, opt->env->rng);
+    if (opt->observer)
+        list_add_tail(&m->observers, &opt->observer->link);
+    *out = m;
+    enum rc rc = open_state(m, &restored, err);
+    if (rc == RC_OK) {
+        (void)take_noted_address(m);
+        if (restored.restored)
+            take_beginning(m);
+        m->conflict = conflict_new(m, restored.restored, stop_for);
+        m->quorum = make_quorum(m);
+        rc = open_log(m, &restored, err);
+    }
+    buf_fini(&restored.conf);
+    /* Applying the log may have found damage; on_stop has the reason. */
+    if (rc == RC_OK)
+        rc = m->fatal;
+    if (rc == RC_OK)
+        begin(m);
+    return rc;
+}
+
+void member_observe(struct member *m, struct member_observer *o)
+{
+    list_add_tail(&m->observers, &o->link);
+    if (o->led)
+        o->led(o, m->leader);
+}
+
+/* Storage can hang while the log works (--wal-dir), which is all that consensus sees. Then a leader
+ * would keep everybody's writes waiting. A large batch takes its time on a sound disk, too. */
+static void leave_lead_if_storage_hangs(struct member *m)
+{
+    uint64_t now = env_now_ns(m->env);
+    if (state_unflushed_bytes(m->state) == 0)
+        m->stored_ns = now;
+    if (!waiting_empty(&m->waiting) && now - m->stored_ns >= STORAGE_HANGS_NS) {
+        enum rc rc = quorum_transfer(m->quorum, 0); /* tried again in the next turn */
+        (void)rc;
+    }
+}
+
+/* The end of a turn: first start the disk's next batch, then continue a long entry, then sweep. */
+bool member_turn(struct member *m)
+{
+    if (m->holds_back)
+        on_durable(m, wal_durable_index(m->wal));
+    note_leader(m);
+    mind_leases(m);
+    voters_leave(m);
+    asks_step(m);
+    level_step(m);
+    publish_step(m);
+    expiry_step(m);
+    background_renew_tokens(m);
+    propose_waiting(m);
+    quorum_flush(m->quorum);
+    leave_lead_if_storage_hangs(m);
+    bool began_serving = serving_step(m);
+    return state_turn(m->state) || began_serving;
+}
+
+/* ---- Stop ---- */
+
+void member_refuse_all(struct member *m)
+{
+    if (!m->state)
+        return;
+    lessor_follow(state_lessor(m->state));
+    asks_refuse_all(m);
+    read_refuse_all(m);
+    propose_refuse_all(m);
+}
+
+void member_stop(struct member *m)
+{
+    if (m->wal && !m->stopped[0]) {
+        propose_waiting(m); /* clients that went may have left proposals: keys of locks, leases */
+        quorum_flush(m->quorum);
+        conflict_flush(m->conflict);
+        worker_drain(m->env->workers, QUEUE_WAL);
+        quorum_finish(m->quorum);
+        enum rc rc = state_sync(m->state);
+        if (rc != RC_OK)
+            log_warn(m->env->log, "server.unfinished_flush", "why", STR(rc_text(rc)), "note",
+                     STR("nothing is lost: the next start applies the log again"));
+    }
+    worker_drain(m->env->workers, QUEUE_STORE);
+    member_refuse_all(m);
+}
+
+void member_free(struct member *m)
+{
+    if (!m)
+        return;
+    worker_drain(m->env->workers, QUEUE_STORE);
+    member_refuse_all(m);
+    timer_stop(m->env->timers, &m->overdue);
+    timer_stop(m->env->timers, &m->expiry.look);
+    compactor_free(m->compactor);
+    compare_free(m->compare);
+    conflict_halt(m->conflict);
+    quorum_free(m->quorum);
+    if (m->wal)
+        wal_close(m->wal);
+    conflict_free(m->conflict);
+    state_free(m->state);
+    map_fini(&m->away);
+    buf_fini(&m->doubt.proposals);
+    free(m->address);
+    arena_fini(&m->arena);
+    free(m);
+}
+
+/* ---- How it is ---- */
+
+struct member_identity member_identity(const struct member *m)
+{
+    return m->id;
+}
+
+struct state *member_state(struct member *m)
+{
+    return m->state;
+}
+
+const struct quorum *member_quorum(const struct member *m)
+{
+    return m->quorum;
+}
+
+size_t member_pending(const struct member *m)
+{
+    size_t n = 0;
+    list_each (item, &m->proposed)
+        n++;
+    return n;
+}
+
+const char *member_stopped(const struct member *m)
+{
+    return m->stopped;
+}

@@ -1,0 +1,84 @@
+/* What this member says to others and hears from them, for whoever has the connections. */
+#include "core/base/rd.h"
+#include "db/member/conflict.h"
+#include "db/member/corrupt_check.h"
+#include "db/state/members.h"
+
+enum rc member_receive(struct member *m, uint64_t from, struct slice message, struct err *err)
+{
+    struct rd r = {.in = message};
+    struct err why = {0};
+    enum rc rc;
+    if (m->stopped[0])
+        return RC_OK;
+    unsigned kind = rd_u8(&r);
+    if (kind != MEMBER_MESSAGE_LINEAGE && !conflict_admits(m->conflict, from))
+        return RC_OK;
+    if (message.n > 0 && kind < MEMBER_MESSAGE_FORWARD)
+        return quorum_receive(m->quorum, from, message, err);
+    if (kind == MEMBER_MESSAGE_LINEAGE)
+        rc = conflict_receive(m->conflict, from, r.in);
+    else if (kind == MEMBER_MESSAGE_FORWARD || kind == MEMBER_MESSAGE_REFUSED)
+        rc = forward_receive(m, from, kind, r.in, &why);
+    else if (kind == MEMBER_MESSAGE_HASH || kind == MEMBER_MESSAGE_HASHED)
+        rc = compare_receive(m->compare, from, kind, r.in);
+    else
+        rc = ask_receive(m, from, kind, r.in);
+    return rc == RC_OK
+               ? rc
+               : err_set(err, rc, "member %llx sends a message of kind %u that %s",
+                         (unsigned long long)from, kind, why.text[0] ? why.text : "cannot be read");
+}
+
+void member_connected(struct member *m, uint64_t to, bool up)
+{
+    asks_repeat(m, to);
+    quorum_connected(m->quorum, to, up);
+    conflict_connected(m->conflict, to, up);
+    if (up)
+        forward_doubt(m);
+}
+
+void member_accepted(struct member *m, uint64_t from)
+{
+    asks_repeat(m, from);
+    conflict_accepted(m->conflict, from);
+    quorum_accepted(m->quorum, from);
+    forward_doubt(m); /* a refusal may have been lost */
+}
+
+bool member_reaches(const struct member *m, uint64_t id)
+{
+    return id == m->id.member || quorum_is_connected(m->quorum, id);
+}
+
+void member_emit(struct member *m, uint64_t to, struct buf *out, size_t max)
+{
+    quorum_emit(m->quorum, to, out, max);
+}
+
+void member_say(struct member *m, uint64_t to, struct slice message)
+{
+    quorum_say(m->quorum, to, message);
+}
+
+bool member_has_output(const struct member *m, uint64_t to)
+{
+    return quorum_has_output(m->quorum, to);
+}
+
+void member_keep_log(struct member *m, uint64_t ns)
+{
+    m->log_kept_ns = env_now_ns(m->env) + ns;
+}
+
+uint64_t member_peers_version(const struct member *m)
+{
+    uint64_t configured = quorum_configuration_index(m->quorum) * 2 + quorum_is_changing(m->quorum);
+    return state_members(m->state)->changes << 40 ^ configured;
+}
+
+enum rc member_transfer(struct member *m, uint64_t to)
+{
+    return quorum_transfer(m->quorum, to);
+}

@@ -1,0 +1,59 @@
+/* Linearizable reads wait until consensus allows them, up to a time limit. It cannot allow them
+ * without a leader, or while a leader cannot write its first entry, and so does not know what is
+ * committed. */
+#include "core/env/metrics.h"
+#include "db/member/conflict.h"
+#include "db/member/inner.h"
+
+static void ready(struct read_waiter *w, enum rc rc)
+{
+    struct member_read *r = CONTAINER_OF(w, struct member_read, waiter);
+    list_remove(&r->link);
+    if (rc != RC_OK)
+        env_count(r->member->env, read_indexes_failed, 1);
+    if (rc == RC_OK && *member_conflict(r->member)) /* a sole voter is its own quorum even then */
+        r->done(r, RC_TIMEOUT);
+    else
+        r->done(r, rc == RC_OK ? RC_OK : RC_CLOSED);
+}
+
+void member_read(struct member *m, struct member_read *r)
+{
+    r->waiter = (struct read_waiter){.ready = ready};
+    r->member = m;
+    r->due_ns = member_due(m);
+    list_init(&r->link);
+    list_add_tail(&m->reads, &r->link);
+    quorum_read(m->quorum, &r->waiter); /* r may be gone after */
+}
+
+void member_read_cancel(struct member_read *r)
+{
+    if (!r->member || list_empty(&r->link))
+        return;
+    list_remove(&r->link);
+    quorum_read_cancel(&r->waiter);
+}
+
+static void end(struct member *m, enum rc rc)
+{
+    struct member_read *r = CONTAINER_OF(m->reads.next, struct member_read, link);
+    member_read_cancel(r);
+    r->done(r, rc);
+}
+
+void read_give_up(struct member *m, uint64_t now)
+{
+    while (!list_empty(&m->reads) &&
+           CONTAINER_OF(m->reads.next, struct member_read, link)->due_ns <= now) {
+        env_count(m->env, slow_read_indexes, 1);
+        env_count(m->env, read_indexes_failed, 1);
+        end(m, RC_TIMEOUT);
+    }
+}
+
+void read_refuse_all(struct member *m)
+{
+    while (!list_empty(&m->reads))
+        end(m, RC_CLOSED);
+}

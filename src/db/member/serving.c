@@ -1,0 +1,95 @@
+#include "db/member/serving.h"
+
+#include "db/member/conflict.h"
+#include "db/member/inner.h"
+#include "db/state/members.h"
+
+/* Nothing is committed without the only voter, so its own log is complete. It must not wait for a
+ * read or a publication: on a full disk neither would finish. */
+static bool is_only_voter(const struct member *m)
+{
+    return quorum_is_leader(m->quorum) && quorum_majority(m->quorum).voters == 1;
+}
+
+/* The first clients of a new server must not be served at the lowest cluster level. The wait is
+ * limited, because on a full disk the raise may never be proposed. */
+static bool awaits_level(const struct member *m)
+{
+    return env_now_ns(m->env) < m->serving.founding_until_ns && level_awaits_first_raise(m);
+}
+
+/* A name is not proof of a publication, because a restore writes the names of all members. */
+static bool has_ever_published(const struct member *m)
+{
+    const struct pb_member *self = members_find(state_members(m->state), m->id.member);
+    return self && self->client_urls_n > 0;
+}
+
+static bool has_caught_up(const struct member *m)
+{
+    bool publishes = m->opt.name && m->opt.client_url_count > 0;
+    return m->serving.confirmed && (!publishes || has_ever_published(m));
+}
+
+static void on_confirmed(struct read_waiter *w, enum rc rc)
+{
+    CONTAINER_OF(w, struct member, serving.read)->serving.confirmed = rc == RC_OK;
+}
+
+void serving_begin(struct member *m)
+{
+    m->serving.leaderless_ns = env_now_ns(m->env);
+    if (is_only_voter(m)) { /* quorum_start has applied its whole log */
+        m->serving.founding_until_ns =
+            env_now_ns(m->env) + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
+        m->serving.all = !awaits_level(m);
+        return;
+    }
+    m->serving.read = (struct read_waiter){.ready = on_confirmed};
+    quorum_read(m->quorum, &m->serving.read);
+}
+
+bool serving_step(struct member *m)
+{
+    if (m->serving.all)
+        return false;
+    if (quorum_leader(m->quorum) != 0)
+        m->serving.leaderless_ns = env_now_ns(m->env);
+    if (m->serving.founding_until_ns != 0)
+        m->serving.all = !awaits_level(m);
+    else
+        m->serving.all =
+            has_caught_up(m) || (is_only_voter(m) && quorum_is_level_leader(m->quorum));
+    return m->serving.all;
+}
+
+static bool finds_no_leader(const struct member *m)
+{
+    uint64_t election_ms = m->opt.election_ms ? m->opt.election_ms : QUORUM_ELECTION_MS;
+    uint64_t waited_ns = env_now_ns(m->env) - m->serving.leaderless_ns;
+    return quorum_leader(m->quorum) == 0 &&
+           waited_ns >= SERVING_LEADERLESS_MAX * election_ms * NS_PER_MS;
+}
+
+enum member_service member_service(const struct member *m)
+{
+    if (*member_conflict(m))
+        return member_has_joined(m) ? MEMBER_SERVES_LOCAL_READS : MEMBER_SERVES_NOTHING;
+    if (m->serving.all)
+        return MEMBER_SERVES_ALL;
+    return member_has_joined(m) && finds_no_leader(m) ? MEMBER_SERVES_LOCAL_READS
+                                                      : MEMBER_SERVES_NOTHING;
+}
+
+bool member_has_joined(const struct member *m)
+{
+    return m->serving.all || has_ever_published(m);
+}
+
+bool member_is_published(const struct member *m)
+{
+    const struct pb_member *self = members_find(state_members(m->state), m->id.member);
+    if (!self)
+        return m->serving.all && state_members(m->state)->n == 0;
+    return m->opt.name && publish_is_known(m, self);
+}

@@ -1,0 +1,39 @@
+/* What each member has announced that it supports (level.h). */
+#include "db/member/inner.h"
+#include "db/member/level.h"
+
+static size_t find(const struct member *m, uint64_t id)
+{
+    size_t i = 0;
+    while (i < m->level.peer_n && m->level.peers[i].id != id)
+        i++;
+    return i;
+}
+
+/* The table is larger than a cluster can be, so it has an entry that is not a member's. */
+static size_t find_unused(const struct member *m)
+{
+    size_t i = 0;
+    while (members_find(state_members(m->state), m->level.peers[i].id))
+        i++;
+    return i;
+}
+
+void member_set_support(struct member *m, uint64_t id, struct member_support support)
+{
+    size_t i = find(m, id);
+    if (i == ARRAY_LEN(m->level.peers))
+        i = find_unused(m);
+    else if (i == m->level.peer_n)
+        m->level.peer_n++;
+    m->level.peers[i] = (struct level_peer){id, support};
+}
+
+struct member_support member_support(const struct member *m, uint64_t id)
+{
+    if (id == m->id.member)
+        return (struct member_support){.level = m->opt.level_max,
+                                       .founding = state_founding_level(m->state)};
+    size_t i = find(m, id);
+    return i < m->level.peer_n ? m->level.peers[i].support : (struct member_support){0};
+}

@@ -1,0 +1,85 @@
+/* Writes of the v2 store: those of clients, and the leader's that let nodes expire. */
+#include "db/member/v2.h"
+
+#include "core/base/must.h"
+#include "db/member/inner.h"
+#include "db/state/alarm.h"
+#include "db/v2store/store.h"
+
+/* Counting a large directory takes long, and is needless while there is room to delete all nodes.
+ */
+static uint64_t deletes_of(struct member *m, const struct v2_request *r)
+{
+    const struct v2_store *s = state_v2(m->state);
+    uint64_t n = v2_deletes(s, r, STATE_DELETES_FREE + 1);
+    if (n <= STATE_DELETES_FREE)
+        return n;
+    return state_can_delete(m->state, m->deletes + v2_nodes(s)) ? v2_nodes(s)
+                                                                : v2_deletes(s, r, UINT64_MAX);
+}
+
+bool member_propose_v2(struct member *m, struct member_proposal *p, const struct v2_request *r,
+                       uint64_t origin)
+{
+    AUTO(buf_fini) struct buf body = {0};
+    struct state_reply refusal = {.error = alarm_refusal(m->state, RAFT_REQUEST_V2, 0)};
+    if (refusal.error == ETCD_OK && v2_request_encode(r, &body) != RC_OK)
+        refusal.error = ETCD_REQUEST_TOO_LARGE;
+    if (refusal.error != ETCD_OK) {
+        p->ops->done(p, &refusal, MEMBER_WHY_ERROR);
+        return false;
+    }
+    return member_propose(m, p,
+                          &(struct member_request){.field = RAFT_REQUEST_V2,
+                                                   .body = buf_slice(&body),
+                                                   .new_bytes = v2_request_cost(r),
+                                                   .deletes = deletes_of(m, r),
+                                                   .origin = origin});
+}
+
+/* ---- Expiry ---- */
+
+static void expired(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct member *m = CONTAINER_OF(p, struct member, expiry.proposal);
+    (void)why;
+    buf_fini(&reply->body);
+    m->expiry.out = false;
+    if (reply->error != ETCD_OK)
+        m->expiry.again_ns = env_now_ns(m->env) + EXPIRY_LOOK_NS;
+}
+
+static bool propose_expiry(struct member *m, int64_t now_ns)
+{
+    static const struct member_proposal_ops ops = {.done = expired};
+    AUTO(buf_fini) struct buf body = {0};
+    if (alarm_refusal(m->state, RAFT_REQUEST_V2, 0) != ETCD_OK)
+        return false;
+    enum rc rc =
+        v2_request_encode(&(struct v2_request){.method = V2_EXPIRE, .now_ns = now_ns}, &body);
+    must(rc == RC_OK);
+    m->expiry.proposal = (struct member_proposal){.ops = &ops};
+    return propose_now(m, &m->expiry.proposal, RAFT_REQUEST_V2, buf_slice(&body));
+}
+
+/* The turn that follows the timer looks. */
+static void wake(struct timer *t)
+{
+    (void)t;
+}
+
+void expiry_step(struct member *m)
+{
+    int64_t next_ns;
+    if (m->expiry.out || !m->minds_leases || !v2_next_expiration(state_v2(m->state), &next_ns))
+        return;
+    int64_t now_ns = (int64_t)m->env->clock->wall_ns(m->env->clock);
+    uint64_t wait_ns = EXPIRY_LOOK_NS;
+    if (next_ns > now_ns && (uint64_t)next_ns - (uint64_t)now_ns < wait_ns)
+        wait_ns = (uint64_t)next_ns - (uint64_t)now_ns;
+    if (next_ns <= now_ns && env_now_ns(m->env) >= m->expiry.again_ns)
+        m->expiry.out = propose_expiry(m, now_ns);
+    m->expiry.look.fire = wake;
+    if (!timer_active(&m->expiry.look) || m->expiry.look.due_ns > env_now_ns(m->env) + wait_ns)
+        env_after(m->env, &m->expiry.look, wait_ns);
+}

@@ -1,0 +1,178 @@
+/* Deletes keys and ranges. First each key of a range gets a tombstone in the index and in the ring,
+ * which nobody sees yet. Then all tombstones take effect at once, which takes almost no time. So
+ * the first step can be done before the transaction begins, piece by piece (kv_plan_delete). */
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "db/mvcc/inner.h"
+#include "wire/kv_codec.h"
+
+#include <stdlib.h>
+
+#define KEYS_AT_ONCE 64u
+
+static bool delete_one(struct kv *kv, struct slice key)
+{
+    struct revision rev = {kv->revision + 1, kv->sub};
+    must(kv->open && kv->plan.n == 0);
+    /* It is not there. */
+    if (index_tombstone(kv->index, key, rev) != RC_OK)
+        return false;
+    kv->sub++;
+    heat_note(&kv->heat, key);
+    ring_take(&kv->ring, 1, ring_end_ahead(&kv->ring, 0, rev, key));
+    return true;
+}
+
+void kv_delete_leased(struct kv *kv, struct slice key)
+{
+    bool deleted = delete_one(kv, key);
+    must(deleted);
+}
+
+/* ---- Ranges ---- */
+
+static void begin(struct kv *kv, struct deletion *d, int64_t sub)
+{
+    d->first = (struct revision){kv->revision + 1, sub};
+    index_iter_init(&d->walk, kv->index, &d->range, d->first.main);
+}
+
+/* Look at up to *max more keys, and write tombstones for those alive. True: the range is done. */
+static bool go_on(struct kv *kv, struct deletion *d, size_t *max)
+{
+    struct slice keys[KEYS_AT_ONCE];
+    int64_t next = kv->open ? kv->sub : 0; /* the ring's next entry */
+    while (*max > 0) {
+        unsigned want = *max < KEYS_AT_ONCE ? (unsigned)*max : KEYS_AT_ONCE;
+        struct revision rev = {d->first.main, d->first.sub + d->n};
+        unsigned n = index_end(&d->walk, kv->index, rev, keys, want);
+        for (unsigned i = 0; i < n; i++, rev.sub++) {
+            heat_note(&kv->heat, keys[i]);
+            d->bytes += ring_end_ahead(&kv->ring, (size_t)(rev.sub - next), rev, keys[i]);
+            void *binding = kv->lease_ops->find(kv->lease_arg, keys[i]);
+            if (binding)
+                buf_append(&d->leased, &binding, sizeof(void *));
+        }
+        d->n += n;
+        *max -= want;
+        if (d->walk.over)
+            return true;
+    }
+    return false;
+}
+
+static int64_t take_effect(struct kv *kv, struct deletion *d)
+{
+    must(kv->open && d->first.main == kv->revision + 1);
+    must(d->first.sub == kv->sub);
+    if (d->n == 0)
+        return 0;
+    ring_take(&kv->ring, (size_t)d->n, d->bytes);
+    kv->sub += d->n;
+    kv_show(kv);
+    index_settle(kv->index, &d->range);
+    if (d->leased.n > 0)
+        kv->lease_ops->ended(kv->lease_arg, (void *const *)(const void *)d->leased.p,
+                             d->leased.n / sizeof(void *));
+    return d->n;
+}
+
+static void deletion_fini(struct deletion *d)
+{
+    index_iter_fini(&d->walk);
+    buf_fini(&d->leased);
+    buf_fini(&d->bounds);
+}
+
+int64_t kv_delete(struct kv *kv, struct slice key, struct slice range_end)
+{
+    if (kv->plan.n > 0) {
+        must(kv->plan.done < kv->plan.ready);
+        struct deletion *d = &kv->plan.v[kv->plan.done++];
+        must(slice_eq(d->range.from, key));
+        return take_effect(kv, d);
+    }
+    if (kv_range_is_point(range_end)) {
+        if (!delete_one(kv, key))
+            return 0;
+        kv->lease_ops->named(kv->lease_arg, key, 0);
+        return 1;
+    }
+    struct deletion d = {.range = kv_index_range(key, range_end)};
+    begin(kv, &d, kv->sub);
+    size_t all = SIZE_MAX;
+    (void)go_on(kv, &d, &all);
+    int64_t n = take_effect(kv, &d);
+    deletion_fini(&d);
+    return n;
+}
+
+/* ---- Ahead of the transaction ---- */
+
+void kv_plan_delete(struct kv *kv, size_t puts, struct slice key, struct slice range_end)
+{
+    must(!kv->open && kv->plan.ready == 0);
+    if (kv->plan.n == kv->plan.cap) {
+        kv->plan.cap = kv->plan.cap ? kv->plan.cap * 2 : 4;
+        kv->plan.v = mem_realloc(kv->plan.v, kv->plan.cap * sizeof(*kv->plan.v));
+    }
+    struct deletion *d = &kv->plan.v[kv->plan.n++];
+    *d = (struct deletion){.puts = puts};
+    buf_append_slice(&d->bounds, key);
+    if (kv_range_is_point(range_end)) {
+        buf_append_slice(&d->bounds, key);
+        buf_append_u8(&d->bounds, 0); /* the key behind this one */
+    } else {
+        buf_append_slice(&d->bounds, range_end);
+    }
+    struct slice bounds = buf_slice(&d->bounds);
+    d->range = kv_index_range(slice_of(bounds.p, key.n), slice_skip(bounds, key.n));
+}
+
+bool kv_prepare(struct kv *kv, size_t keys)
+{
+    must(!kv->open);
+    for (; kv->plan.ready < kv->plan.n; kv->plan.ready++) {
+        struct deletion *d = &kv->plan.v[kv->plan.ready];
+        const struct deletion *before = kv->plan.ready > 0 ? d - 1 : NULL;
+        if (!d->walk.x) {
+            kv_show(kv);
+            begin(kv, d, (before ? before->first.sub + before->n : 0) + (int64_t)d->puts);
+        }
+        if (!go_on(kv, d, &keys))
+            return false;
+    }
+    return true;
+}
+
+bool kv_is_planned(const struct kv *kv)
+{
+    return kv->plan.n > 0;
+}
+
+const struct deletion *kv_deletion_of(const struct kv *kv, int64_t sub)
+{
+    size_t lo = 0;
+    size_t hi = kv->plan.n;
+    while (lo < hi) { /* the first that begins behind it */
+        size_t mid = lo + (hi - lo) / 2;
+        if (kv->plan.v[mid].first.sub <= sub)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    const struct deletion *d = lo > 0 ? &kv->plan.v[lo - 1] : NULL;
+    return d && sub < d->first.sub + d->n ? d : NULL;
+}
+
+void kv_drop_plan(struct kv *kv)
+{
+    for (size_t i = 0; i < kv->plan.n; i++) {
+        struct deletion *d = &kv->plan.v[i];
+        if (i >= kv->plan.done)
+            ring_forget(&kv->ring, (size_t)d->first.sub, (size_t)d->n);
+        deletion_fini(d);
+    }
+    free(kv->plan.v);
+    memset(&kv->plan, 0, sizeof(kv->plan));
+}

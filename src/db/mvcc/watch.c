@@ -1,0 +1,375 @@
+#include "db/mvcc/watch.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "db/mvcc/inner.h"
+#include "db/mvcc/watch_inner.h"
+#include "wire/kv_codec.h"
+
+#include <stdlib.h>
+
+/* How much faster it is to pass an interval on a walk than to search one. */
+#define WALK_GAIN  8u
+#define SHARED_MAX 8u /* encoded sets of events of one transaction that are kept for sharing */
+
+_Static_assert(WATCH_LIVE_CHANGES_MAX % 64 == 0, "sets of changes are words of bits");
+
+/* A set of a transaction's changes, by their number in it. */
+struct change_set {
+    uint64_t bits[WATCH_LIVE_CHANGES_MAX / 64];
+};
+
+struct touched {
+    struct interval *interval;
+    struct change_set set;
+};
+
+void watches_fini(struct watches *w)
+{
+    must(w->watcher_n == 0 && list_empty(&w->turns));
+    interval_tree_fini(&w->listeners);
+    interval_tree_fini(&w->watchers);
+    free(w->touched);
+}
+
+/* ---- Changes and events ---- */
+
+struct change change_of(const struct ring_entry *e)
+{
+    struct pb_key_value pair;
+    enum rc rc = codec_key_value_parse(ring_entry_value(e), &pair);
+    must(rc == RC_OK);
+    return (struct change){.key = pair.key,
+                           .rev = e->rev,
+                           .deleted = e->key_len == REVISION_TOMBSTONE_LEN,
+                           .created = pair.create_revision == e->rev.main,
+                           .encoded = ring_entry_value(e)};
+}
+
+bool change_is_filtered(const struct change *c, unsigned kind)
+{
+    return kind & (c->deleted ? WATCH_NO_DELETE : WATCH_NO_PUT);
+}
+
+/* The pair before the transaction. There is none if the transaction created the key, or if
+ * compaction has removed the pair. */
+static enum rc find_previous(struct kv *kv, const struct change *c, struct slice *encoded)
+{
+    struct index_hit hit;
+    int64_t before = c->rev.main - 1;
+    if (c->created || before < kv->compacted || index_get(kv->index, c->key, before, &hit) != RC_OK)
+        return RC_NOT_FOUND;
+    return kv_get_revision(kv, hit.mod, encoded);
+}
+
+enum rc event_append(struct kv *kv, const struct change *c, unsigned kind, struct buf *out)
+{
+    struct slice previous = {0};
+    enum rc rc = kind & WATCH_PREV_KV ? find_previous(kv, c, &previous) : RC_NOT_FOUND;
+    if (rc != RC_OK && rc != RC_NOT_FOUND)
+        return rc;
+    codec_event(c->deleted ? c->rev.main : 0, c->encoded, previous, out);
+    return RC_OK;
+}
+
+/* ---- From within ---- */
+
+void listener_begin(struct listener *l, struct kv *kv, struct slice key, struct slice range_end)
+{
+    must(!l->kv);
+    l->kv = kv;
+    l->interval = interval_tree_take(&kv->watches.listeners, key, range_end, 0);
+    list_add_tail(&l->interval->members, &l->link);
+}
+
+void listener_end(struct listener *l)
+{
+    if (!l->kv)
+        return;
+    list_remove(&l->link);
+    interval_tree_drop(&l->kv->watches.listeners, l->interval);
+    l->kv = NULL;
+}
+
+static void note_listeners(void *arg, struct interval *interval)
+{
+    struct watches *w = arg;
+    list_each (item, &interval->members) {
+        list_remove(item);
+        list_add_tail(&w->due, item);
+    }
+}
+
+/* Call the listeners for a change. They may begin and end other listeners; so those to be called
+ * are first moved to a list of their own. False: there were none. */
+static bool tell_listeners(struct watches *w, const struct change *c)
+{
+    interval_tree_find(&w->listeners, c->key, note_listeners, w);
+    bool any = !list_empty(&w->due);
+    for (struct list *item = list_pop(&w->due); item; item = list_pop(&w->due)) {
+        struct listener *l = CONTAINER_OF(item, struct listener, link);
+        list_add_tail(&l->interval->members, &l->link);
+        l->changed(l, c);
+    }
+    return any;
+}
+
+/* ---- Watchers ---- */
+
+void watcher_open(struct watcher *w, struct kv *kv, struct slice key, struct slice range_end,
+                  unsigned kind, int64_t from)
+{
+    must(!kv->open && w->state == WATCHER_CLOSED && from >= 0 && kind < WATCH_KINDS);
+    struct watches *all = &kv->watches;
+    w->kv = kv;
+    w->interval = interval_tree_take(&all->watchers, key, range_end, (uint8_t)kind);
+    w->at = (struct revision){.main = from};
+    list_init(&w->turn);
+    list_add_tail(&w->interval->members, &w->member);
+    all->watcher_n++;
+    /* Which may be a future revision. */
+    if (from == 0 || from > kv->revision)
+        w->state = WATCHER_CURRENT;
+    else
+        behind_add(w, WATCHER_BEHIND);
+}
+
+void watcher_close(struct watcher *w)
+{
+    if (w->state == WATCHER_CLOSED)
+        return;
+    struct watches *all = &w->kv->watches;
+    if (w->state != WATCHER_CURRENT)
+        behind_remove(w);
+    list_remove(&w->member);
+    interval_tree_drop(&all->watchers, w->interval);
+    all->watcher_n--;
+    w->state = WATCHER_CLOSED;
+}
+
+void watcher_go_on(struct watcher *w)
+{
+    if (w->state != WATCHER_STOPPED)
+        return;
+    behind_remove(w);
+    behind_add(w, WATCHER_BEHIND);
+}
+
+void watcher_give(struct watcher *w, int64_t revision, struct blob *encoded)
+{
+    const struct watch_events e = {.revision = revision, .encoded = encoded};
+    w->kv->watches.given++;
+    w->ops->events(w, &e);
+}
+
+void watch_stats(const struct kv *kv, struct watch_stats *out)
+{
+    const struct watches *all = &kv->watches;
+    *out = (struct watch_stats){.watchers = all->watcher_n,
+                                .slow = all->slow_n,
+                                .intervals = all->watchers.n,
+                                .events = all->given};
+}
+
+/* ---- A transaction has ended ---- */
+
+/* The changes at hand: the last n of the ring. */
+struct live {
+    struct kv *kv;
+    size_t n;
+    size_t at; /* the one looked at */
+    struct {
+        struct change_set set;
+        unsigned kind; /* of it, what decides about the bytes */
+        struct blob *encoded;
+    } shared[SHARED_MAX];
+    size_t shared_n;
+};
+
+static struct change live_change(const struct live *l, size_t i)
+{
+    return change_of(ring_at(&l->kv->ring, l->kv->ring.n - l->n + i));
+}
+
+/* The first of the changes [from, end), sorted by key, whose key is >= key. It is probably near the
+ * beginning. */
+static size_t find_change(const struct live *l, size_t from, size_t end, struct slice key)
+{
+    size_t lo = from;
+    size_t hi = from;
+    for (size_t step = 1; hi < end && slice_cmp(live_change(l, hi).key, key) < 0; step *= 2) {
+        lo = hi + 1;
+        hi = end - hi > step ? hi + step : end;
+    }
+    while (lo < hi) {
+        size_t mid = lo + (hi - lo) / 2;
+        if (slice_cmp(live_change(l, mid).key, key) < 0)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return lo;
+}
+
+static void touch(void *arg, struct interval *interval)
+{
+    struct live *l = arg;
+    struct watches *w = &l->kv->watches;
+    if (interval->mark != l->kv->revision) {
+        if (w->touched_n == w->touched_cap) {
+            w->touched_cap = w->touched_cap ? w->touched_cap * 2 : 64;
+            w->touched = mem_realloc(w->touched, w->touched_cap * sizeof(*w->touched));
+        }
+        interval->mark = l->kv->revision;
+        interval->slot = (uint32_t)w->touched_n;
+        w->touched[w->touched_n++] = (struct touched){.interval = interval};
+    }
+    if (l->at < WATCH_LIVE_CHANGES_MAX)
+        w->touched[interval->slot].set.bits[l->at / 64] |= (uint64_t)1 << l->at % 64;
+}
+
+/* For many changes in the order of their keys: walk them and the intervals, which are sorted by
+ * their beginnings, in parallel. */
+struct touching {
+    struct live *live;
+    size_t end;
+};
+
+static void touch_if_changed(void *arg, struct interval *interval)
+{
+    const struct touching *t = arg;
+    struct live *l = t->live;
+    l->at = find_change(l, l->at, t->end, interval->from);
+    if (l->at < t->end && interval_has(interval, live_change(l, l->at).key))
+        touch(l, interval);
+}
+
+/* The deletion that brought the change at l->at, if a walk takes less time than a search for each
+ * of its keys. */
+static const struct deletion *worth_a_walk(const struct live *l)
+{
+    const struct deletion *d =
+        l->n > WATCH_LIVE_CHANGES_MAX ? kv_deletion_of(l->kv, (int64_t)l->at) : NULL;
+    return d && (size_t)d->n > l->kv->watches.watchers.n / WALK_GAIN ? d : NULL;
+}
+
+static void touch_all(struct live *l)
+{
+    for (l->at = 0; l->at < l->n;) {
+        const struct deletion *d = worth_a_walk(l);
+        if (d) {
+            struct touching t = {l, l->at + (size_t)d->n};
+            interval_tree_each(&l->kv->watches.watchers, touch_if_changed, &t);
+            l->at = t.end;
+        } else {
+            interval_tree_find(&l->kv->watches.watchers, live_change(l, l->at).key, touch, l);
+            l->at++;
+        }
+    }
+}
+
+/* Encode the set's changes that pass the filters. NULL: none are left, or one cannot be read. */
+static struct blob *encode(const struct live *l, const struct change_set *set, unsigned kind,
+                           enum rc *rc)
+{
+    struct buf out = {0};
+    *rc = RC_OK;
+    for (size_t i = 0; i < l->n && *rc == RC_OK; i++) {
+        if (!(set->bits[i / 64] >> i % 64 & 1))
+            continue;
+        struct change c = live_change(l, i);
+        if (!change_is_filtered(&c, kind))
+            *rc = event_append(l->kv, &c, kind, &out);
+    }
+    if (*rc == RC_OK && out.n > 0)
+        return blob_new(&out);
+    buf_fini(&out);
+    return NULL;
+}
+
+/* Different intervals may have the same changes: encode them only once. */
+static struct blob *encode_shared(struct live *l, const struct touched *t, enum rc *rc)
+{
+    for (size_t i = 0; i < l->shared_n; i++)
+        if (l->shared[i].kind == t->interval->kind &&
+            memcmp(&l->shared[i].set, &t->set, sizeof(t->set)) == 0)
+            return blob_share(l->shared[i].encoded);
+    struct blob *b = encode(l, &t->set, t->interval->kind, rc);
+    if (b && l->shared_n < SHARED_MAX) {
+        l->shared[l->shared_n].set = t->set;
+        l->shared[l->shared_n].kind = t->interval->kind;
+        l->shared[l->shared_n++].encoded = blob_share(b);
+    }
+    return b;
+}
+
+static bool is_due(const struct watcher *w, int64_t revision)
+{
+    return w->state == WATCHER_CURRENT && w->at.main <= revision;
+}
+
+static void tell_members(struct kv *kv, struct interval *interval, struct blob *encoded)
+{
+    list_each (item, &interval->members) {
+        struct watcher *w = CONTAINER_OF(item, struct watcher, member);
+        if (!is_due(w, kv->revision))
+            continue;
+        w->at = (struct revision){.main = kv->revision};
+        if (encoded && w->ops->wants(w))
+            watcher_give(w, kv->revision, encoded);
+        else
+            behind_add(w, encoded ? WATCHER_STOPPED : WATCHER_BEHIND);
+    }
+}
+
+static void tell_interval(struct live *l, const struct touched *t)
+{
+    enum rc rc = RC_OK;
+    /* If the events cannot be read, or are very large, the watchers get them later as history, in
+     * turns. */
+    struct blob *b = l->n <= WATCH_LIVE_CHANGES_MAX ? encode_shared(l, t, &rc) : NULL;
+    if (b || rc != RC_OK || l->n > WATCH_LIVE_CHANGES_MAX)
+        tell_members(l->kv, t->interval, b);
+    blob_release(b);
+}
+
+static void tell_watchers(struct kv *kv, size_t changes)
+{
+    struct watches *w = &kv->watches;
+    struct live l = {.kv = kv, .n = changes};
+    w->touched_n = 0;
+    touch_all(&l);
+    for (size_t i = 0; i < w->touched_n; i++)
+        tell_interval(&l, &w->touched[i]);
+    for (size_t i = 0; i < l.shared_n; i++)
+        blob_release(l.shared[i].encoded);
+}
+
+/* The next change after i that may concern a listener. */
+static size_t next_change(const struct live *l, size_t i, bool heard)
+{
+    const struct deletion *d = heard ? NULL : kv_deletion_of(l->kv, (int64_t)i);
+    if (!d)
+        return i + 1;
+    size_t end = (size_t)(d->first.sub + d->n);
+    const struct interval *next =
+        interval_tree_behind(&l->kv->watches.listeners, live_change(l, i).key);
+    return next ? find_change(l, i + 1, end, next->from) : end;
+}
+
+static void tell_all_listeners(struct kv *kv, size_t changes)
+{
+    const struct live l = {.kv = kv, .n = changes};
+    for (size_t i = 0; i < changes && kv->watches.listeners.n > 0;) {
+        struct change c = live_change(&l, i);
+        i = next_change(&l, i, tell_listeners(&kv->watches, &c));
+    }
+}
+
+void watches_notify(struct kv *kv, size_t changes)
+{
+    if (kv->watches.watchers.n > 0)
+        tell_watchers(kv, changes);
+    if (kv->watches.listeners.n > 0)
+        tell_all_listeners(kv, changes);
+}

@@ -1,0 +1,261 @@
+#include "db/mvcc/write_buffer.h"
+
+#include "core/base/crc32c.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "wire/kv_codec.h"
+
+#include <stdlib.h>
+
+#define BLOCKS_MIN 4u
+
+struct ring_chunk {
+    size_t used;
+    size_t size;
+    size_t entries; /* that live in it */
+    uint8_t bytes[];
+};
+
+void ring_fini(struct ring *r)
+{
+    ring_pop(r, r->n);
+    for (size_t i = 0; i < r->cap; i++)
+        free(r->blocks[i]);
+    free(r->filling);
+    free(r->spare);
+    free(r->spare_block);
+    free(r->blocks);
+    *r = (struct ring){0};
+}
+
+static struct ring_entry **block_of(const struct ring *r, size_t number)
+{
+    return &r->blocks[number / RING_BLOCK & (r->cap - 1)];
+}
+
+static struct ring_entry *slot(const struct ring *r, size_t i)
+{
+    return &(*block_of(r, r->head + i))[(r->head + i) % RING_BLOCK];
+}
+
+/* Room for more blocks: each stays where it is. */
+static void grow(struct ring *r, size_t blocks)
+{
+    struct ring old = *r;
+    r->cap = old.cap ? old.cap : BLOCKS_MIN;
+    while (r->cap < blocks)
+        r->cap *= 2;
+    r->blocks = mem_calloc(r->cap, sizeof(struct ring_entry *));
+    for (size_t i = 0; i < old.cap; i++)
+        *block_of(r, r->head + i * RING_BLOCK) = *block_of(&old, r->head + i * RING_BLOCK);
+    free(old.blocks);
+}
+
+/* The i-th slot, behind those in use. */
+static struct ring_entry *new_slot(struct ring *r, size_t i)
+{
+    size_t blocks = (r->head + i) / RING_BLOCK - r->head / RING_BLOCK + 1;
+    if (blocks > r->cap)
+        grow(r, blocks);
+    struct ring_entry **block = block_of(r, r->head + i);
+    if (!*block) {
+        *block = r->spare_block ? r->spare_block : mem_alloc(RING_BLOCK * sizeof(**block));
+        r->spare_block = NULL;
+    }
+    return slot(r, i);
+}
+
+static void release_chunk(struct ring *r, struct ring_chunk *c)
+{
+    if (c == r->filling) {
+        c->used = 0;
+        return;
+    }
+    if (!r->spare && c->size == RING_CHUNK_BYTES) {
+        c->used = 0;
+        r->spare = c;
+        return;
+    }
+    free(c);
+}
+
+static struct ring_chunk *chunk_with_room(struct ring *r, size_t n)
+{
+    struct ring_chunk *c = r->filling;
+    if (c && c->size - c->used >= n)
+        return c;
+    if (c && c->entries == 0)
+        free(c);
+    r->filling = NULL; /* a chunk with entries is freed with the last of them */
+    if (n <= RING_CHUNK_BYTES && r->spare) {
+        c = r->spare;
+        r->spare = NULL;
+    } else {
+        size_t size = n > RING_CHUNK_BYTES ? n : RING_CHUNK_BYTES;
+        c = mem_alloc(sizeof(*c) + size);
+        c->used = c->entries = 0;
+        c->size = size;
+    }
+    r->filling = c;
+    return c;
+}
+
+static struct ring_entry *write(struct ring *r, size_t ahead, struct revision rev, bool tombstone,
+                                uint32_t value_len)
+{
+    must(r->n == 0 || revision_cmp(slot(r, r->n - 1)->rev, rev) < 0);
+    uint32_t key_len = tombstone ? REVISION_TOMBSTONE_LEN : REVISION_KEY_LEN;
+    size_t len = (size_t)key_len + value_len + STORED_CRC_LEN;
+    struct ring_chunk *c = chunk_with_room(r, REVISION_TOMBSTONE_LEN + len);
+    struct ring_entry *e = new_slot(r, r->n + ahead);
+    *e = (struct ring_entry){.rev = rev,
+                             .bytes = c->bytes + c->used,
+                             .key_len = key_len,
+                             .value_len = value_len,
+                             .chunk = c};
+    revision_key_store(e->bytes, rev, tombstone);
+    c->used += len;
+    c->entries++;
+    return e;
+}
+
+static size_t entry_len(const struct ring_entry *e)
+{
+    return (size_t)e->key_len + e->value_len + STORED_CRC_LEN;
+}
+
+static void seal(struct ring_entry *e)
+{
+    store_u32(e->bytes + e->key_len + e->value_len, crc32c(0, ring_entry_value(e)));
+}
+
+uint8_t *ring_push(struct ring *r, struct revision rev, bool tombstone, uint32_t value_len)
+{
+    struct ring_entry *e = write(r, 0, rev, tombstone, value_len);
+    ring_take(r, 1, entry_len(e));
+    return e->bytes + e->key_len;
+}
+
+void ring_seal_last(struct ring *r)
+{
+    seal(slot(r, r->n - 1));
+}
+
+size_t ring_end_ahead(struct ring *r, size_t ahead, struct revision rev, struct slice key)
+{
+    struct pb_key_value pair = {.key = key};
+    struct ring_entry *e = write(r, ahead, rev, true, (uint32_t)codec_key_value_len(&pair));
+    codec_key_value_store(e->bytes + e->key_len, &pair);
+    seal(e);
+    return entry_len(e);
+}
+
+void ring_take(struct ring *r, size_t n, size_t bytes)
+{
+    r->n += n;
+    r->bytes += bytes;
+}
+
+size_t ring_from(const struct ring *r, struct revision rev)
+{
+    size_t lo = 0;
+    size_t hi = r->n;
+    while (lo < hi) {
+        size_t mid = lo + (hi - lo) / 2;
+        if (revision_cmp(slot(r, mid)->rev, rev) < 0)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return lo;
+}
+
+const struct ring_entry *ring_find(const struct ring *r, struct revision rev)
+{
+    size_t i = ring_from(r, rev);
+    return i < r->n && revision_cmp(slot(r, i)->rev, rev) == 0 ? slot(r, i) : NULL;
+}
+
+const struct ring_entry *ring_at(const struct ring *r, size_t i)
+{
+    must(i < r->n);
+    return slot(r, i);
+}
+
+static void release(struct ring *r, const struct ring_entry *e)
+{
+    if (--e->chunk->entries == 0)
+        release_chunk(r, e->chunk);
+}
+
+void ring_forget(struct ring *r, size_t ahead, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        release(r, slot(r, r->n + ahead + i));
+}
+
+static void release_block(struct ring *r, struct ring_entry **block)
+{
+    if (r->spare_block)
+        free(*block);
+    else
+        r->spare_block = *block;
+    *block = NULL;
+}
+
+void ring_pop(struct ring *r, size_t n)
+{
+    must(n <= r->n);
+    for (size_t i = 0; i < n; i++) {
+        const struct ring_entry *e = slot(r, 0);
+        r->bytes -= entry_len(e);
+        release(r, e);
+        r->n--;
+        if (++r->head % RING_BLOCK == 0)
+            release_block(r, block_of(r, r->head - 1));
+    }
+}
+
+void ring_part(const struct ring *r, size_t from, struct ring_part *out)
+{
+    must(from <= r->n);
+    size_t first = (r->head + from) % RING_BLOCK;
+    size_t blocks = (first + r->n - from + RING_BLOCK - 1) / RING_BLOCK;
+    *out =
+        (struct ring_part){mem_calloc(blocks + 1, sizeof(struct ring_entry *)), first, r->n - from};
+    for (size_t i = 0; i < blocks; i++)
+        out->blocks[i] = *block_of(r, r->head + from + i * RING_BLOCK);
+}
+
+void revision_key_store(uint8_t out[REVISION_TOMBSTONE_LEN], struct revision rev, bool tombstone)
+{
+    store_u64_big(out, (uint64_t)rev.main);
+    out[8] = '_';
+    store_u64_big(out + 9, (uint64_t)rev.sub);
+    if (tombstone)
+        out[17] = 't';
+}
+
+enum rc revision_key_parse(struct slice key, struct revision *rev, bool *tombstone)
+{
+    bool dead = key.n == REVISION_TOMBSTONE_LEN && key.p[17] == 't';
+    if ((key.n != REVISION_KEY_LEN && !dead) || key.p[8] != '_')
+        return RC_CORRUPT;
+    rev->main = (int64_t)load_u64_big(key.p);
+    rev->sub = (int64_t)load_u64_big(key.p + 9);
+    *tombstone = dead;
+    return RC_OK;
+}
+
+enum rc stored_value(struct slice stored, struct slice *value)
+{
+    if (stored.n < STORED_CRC_LEN)
+        return RC_CORRUPT;
+    struct slice body = {stored.p, stored.n - STORED_CRC_LEN};
+    if (crc32c(0, body) != load_u32(stored.p + body.n))
+        return RC_CORRUPT;
+    *value = body;
+    return RC_OK;
+}

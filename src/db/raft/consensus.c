@@ -1,0 +1,565 @@
+#include "db/raft/consensus.h"
+#include "core/env/metrics.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "db/raft/configuration.h"
+#include "db/raft/driver.h"
+#include "db/raft/membership.h"
+#include "db/raft/progress.h"
+
+#include <stdlib.h>
+
+/* Entries that stay in memory for others, once they are applied, … */
+#define QUORUM_KEPT       10000u
+#define QUORUM_KEPT_BYTES (8u << 20) /* … and bytes of them */
+
+/* The synthetic candidate of R8: an ID no member can have by chance (a member ID is a hash). */
+#define NOBODY       1u
+#define ASK_AGAIN_MS 500u
+
+static void apply_entries(struct quorum *q);
+/* As in etcd, a heartbeat has failed if more than two intervals have passed since the last one. */
+static void count_late_heartbeats(struct quorum *q)
+{
+    uint64_t latest_ms = raft_timeout(&q->raft) + q->raft.heartbeat_timeout;
+    if (quorum_is_leader(q) && env_now_ns(q->env) / NS_PER_MS > latest_ms)
+        env_count(q->env, heartbeat_send_failures, q->link_n);
+}
+
+static void on_timeout(struct timer *t);
+static void ask_voters(void *arg, uint64_t number, uint64_t term);
+static void ask_leader(void *arg, uint64_t leader, uint64_t number);
+static void ask_again(struct timer *t);
+
+struct quorum *quorum_new(const struct quorum_options *opt)
+{
+    struct quorum *q = mem_zalloc(sizeof(*q));
+    q->opt = *opt;
+    q->env = opt->env;
+    int rv = raft_init(&q->raft, NULL, NULL, opt->member_id, opt->address);
+    must(rv == 0);         /* only memory can be missing */
+    q->raft.tracer = NULL; /* it would format text at every step */
+    raft_seed(&q->raft, (unsigned)rng_u64(q->env->rng));
+    raft_set_pre_vote(&q->raft, !opt->no_pre_vote);
+    raft_set_election_timeout(&q->raft, opt->election_ms ? opt->election_ms : QUORUM_ELECTION_MS);
+    raft_set_heartbeat_timeout(&q->raft,
+                               opt->heartbeat_ms ? opt->heartbeat_ms : QUORUM_HEARTBEAT_MS);
+    raft_set_max_inflight_entries(&q->raft, QUORUM_INFLIGHT_MAX); /* R10 */
+    q->timeout.fire = on_timeout;
+    q->ask_again.fire = ask_again;
+    read_index_init(&q->reads, opt->member_id, q, ask_voters);
+    q->reads.ask_leader = ask_leader;
+    q->reads.number = rng_u64(q->env->rng) >> 1; /* an answer to an earlier run must not count */
+    return q;
+}
+
+void quorum_free(struct quorum *q)
+{
+    if (!q)
+        return;
+    timer_stop(q->env->timers, &q->timeout);
+    timer_stop(q->env->timers, &q->ask_again);
+    read_index_fail(&q->reads);
+    links_free(q);
+    if (!q->started)
+        raft_configuration_close(&q->raft.configuration);
+    raft_close(&q->raft, NULL);
+    tail_fini(&q->tail);
+    for (size_t i = 0; i < q->proposal_n; i++)
+        buf_fini(&q->proposals[i].body);
+    free(q->proposals);
+    free(q->scratch);
+    free(q);
+}
+
+void quorum_propose(struct quorum *q, struct buf *body, void *ctx)
+{
+    if (q->proposal_n == q->proposal_cap) {
+        q->proposal_cap = q->proposal_cap ? q->proposal_cap * 2 : 64;
+        q->proposals = mem_realloc(q->proposals, q->proposal_cap * sizeof(*q->proposals));
+    }
+    q->proposals[q->proposal_n++] =
+        (struct proposal){.body = *body, .ctx = ctx, .term = q->raft.current_term};
+    q->proposal_bytes += body->n;
+    *body = (struct buf){0};
+}
+
+static void drop_proposals(struct quorum *q, size_t from, size_t to)
+{
+    for (size_t i = from; i < to; i++) {
+        struct proposal p = q->proposals[i]; /* on_drop may propose anew and move the array */
+        q->proposals[i] = (struct proposal){0};
+        q->proposal_bytes -= p.body.n;
+        if (p.ctx)
+            q->opt.on_drop(q->opt.arg, p.ctx, &p.body, 0);
+        buf_fini(&p.body);
+    }
+}
+
+/* Submit up to QUORUM_SUBMIT_MAX proposals in one step. The update returns our entries, where
+ * keep_entries moves their bodies into the tail; it finds them by position. */
+static void submit(struct quorum *q, size_t from, size_t n)
+{
+    if (n > q->scratch_cap) {
+        q->scratch_cap = n;
+        q->scratch = mem_realloc(q->scratch, n * sizeof(*q->scratch));
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct proposal *p = &q->proposals[from + i];
+        q->scratch[i] = (struct raft_entry){.term = raft_current_term(&q->raft),
+                                            .type = RAFT_COMMAND,
+                                            .buf = {p->body.p, p->body.n},
+                                            .batch = p};
+    }
+    struct raft_event event = {.type = RAFT_SUBMIT};
+    event.submit.entries = q->scratch;
+    event.submit.n = (unsigned)n;
+    driver_step(q, &event);
+    /* Proposals that the core refused; accepted ones are empty now. */
+    drop_proposals(q, from, from + n);
+}
+
+void quorum_flush(struct quorum *q)
+{
+    if (!q->started)
+        return;
+    size_t n = q->proposal_n;
+    for (size_t from = 0; from < n; from += QUORUM_SUBMIT_MAX) {
+        size_t count = n - from < QUORUM_SUBMIT_MAX ? n - from : QUORUM_SUBMIT_MAX;
+        /* Who proposes counts on the term (quorum_propose); the first has the oldest. */
+        bool timely = q->proposals[from].term == q->raft.current_term;
+        if (quorum_is_leader(q) && !raft_transferee(&q->raft) && timely)
+            submit(q, from, count);
+        else
+            drop_proposals(q, from, from + count);
+    }
+    /* Dropping a request may have caused new proposals: keep those for the next turn. */
+    if (n > 0)
+        memmove(q->proposals, q->proposals + n, (q->proposal_n - n) * sizeof(*q->proposals));
+    q->proposal_n -= n;
+    if (!q->failed)
+        wal_submit(q->wal);
+    if (q->unfinished) {
+        apply_entries(q);
+        driver_apply(q);
+    }
+}
+
+bool quorum_is_applying(const struct quorum *q)
+{
+    return q->unfinished;
+}
+
+void quorum_finish(struct quorum *q)
+{
+    while (q->unfinished && !q->failed)
+        apply_entries(q);
+    driver_apply(q);
+}
+
+void quorum_durable(struct quorum *q, uint64_t index)
+{
+    /* R2: report only entries that are in the log now, and that the core does not know as durable
+     * yet. wal reports indexes after any truncation; entries that the core has not appended yet do
+     * not concern it. */
+    if (!q->started || q->failed)
+        return;
+    links_wake(q); /* hard state may have held them back */
+    if (index <= q->raft.last_stored)
+        return;
+    struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES};
+    event.persisted_entries.index = index;
+    driver_step(q, &event);
+    driver_take_lead(q);
+    driver_apply(q);
+}
+
+/* The index up to which writes may have been acknowledged. A member without others acknowledges an
+ * entry only after applying it; a learner might have applied it before. So reads need not wait for
+ * an entry that is still being applied, once everything is applied that earlier leaders may have
+ * acknowledged. */
+static uint64_t acknowledged(const struct quorum *q)
+{
+    const struct raft *r = &q->raft;
+    bool alone = driver_sole_voter(q) && r->configuration.n == 1 &&
+                 r->configuration_uncommitted_index == 0 &&
+                 r->configuration_committed_index <= q->applied && q->applied >= q->leader_since;
+    return alone ? q->applied : raft_commit_index(&q->raft);
+}
+
+static void step_reads(struct quorum *q)
+{
+    uint64_t leader = quorum_route(q);
+    if (leader == 0) {
+        read_index_again(&q->reads);
+        return;
+    }
+    if (leader != q->opt.member_id) {
+        read_index_follow(&q->reads, leader, q->applied);
+        return;
+    }
+    /* A new leader does not know what is committed until its own first entry is (thesis 6.4). */
+    if (raft_commit_index(&q->raft) < q->leader_since)
+        return;
+    uint64_t ids[READ_INDEX_VOTERS_MAX];
+    struct read_voters voters = {ids, driver_voters(q, ids)};
+    read_index_step(&q->reads, raft_current_term(&q->raft), acknowledged(q), q->applied, voters);
+}
+
+/* Questions and answers may have been lost with a connection. */
+void driver_linked(struct quorum *q)
+{
+    read_index_again(&q->reads);
+    if (q->started && !q->failed)
+        step_reads(q);
+}
+
+void quorum_read(struct quorum *q, struct read_waiter *w)
+{
+    read_index_add(&q->reads, w);
+    step_reads(q);
+}
+
+void quorum_read_cancel(struct read_waiter *w)
+{
+    list_remove(&w->link); /* whichever of the lists it is in */
+}
+
+/* Send a question about reads, which is repeated until it is answered. */
+static void ask(struct quorum *q, uint64_t to, enum message_kind kind, struct message_pair pair)
+{
+    link_say_pair(q, to, kind, pair);
+    if (!timer_active(&q->ask_again))
+        env_after(q->env, &q->ask_again, ASK_AGAIN_MS * (uint64_t)NS_PER_MS);
+}
+
+static void ask_again(struct timer *t)
+{
+    read_index_repeat(&CONTAINER_OF(t, struct quorum, ask_again)->reads);
+}
+
+static void ask_voters(void *arg, uint64_t number, uint64_t term)
+{
+    struct quorum *q = arg;
+    uint64_t ids[READ_INDEX_VOTERS_MAX];
+    size_t n = driver_voters(q, ids);
+    for (size_t i = 0; i < n; i++)
+        if (ids[i] != q->opt.member_id)
+            ask(q, ids[i], MESSAGE_CHECK, (struct message_pair){number, term});
+}
+
+static void ask_leader(void *arg, uint64_t leader, uint64_t number)
+{
+    ask(arg, leader, MESSAGE_READ, (struct message_pair){number, 0});
+}
+
+void driver_keep_change(struct quorum *q, uint64_t index)
+{
+    struct raft_event event = {.type = RAFT_CONFIGURATION};
+    const struct buf *body = &tail_at(&q->tail, index)->body;
+    event.configuration.index = index;
+    if (configuration_decode(buf_slice(body), &event.configuration.conf) != RC_OK) {
+        driver_fail(q, "a configuration entry cannot be read", RAFT_MALFORMED);
+        return;
+    }
+    driver_step(q, &event);
+}
+
+/* R3: a follower's commit index may be ahead of its disk: apply only what is committed and on
+ * disk. */
+static bool has_more(const struct quorum *q)
+{
+    return q->applied < raft_commit_index(&q->raft) && q->applied < q->raft.last_stored;
+}
+
+/* Entries that are applied stay in memory for a while if there are others, who may need them. */
+static void forget_applied(struct quorum *q)
+{
+    bool alone = q->raft.configuration.n <= 1;
+    while (q->tail.first <= q->applied &&
+           (alone || q->tail.bytes - q->waiting_bytes > QUORUM_KEPT_BYTES ||
+            q->applied - q->tail.first >= QUORUM_KEPT))
+        tail_pop_first(&q->tail);
+}
+
+static void apply_entries(struct quorum *q)
+{
+    q->applying = true;
+    while (!q->failed && (q->unfinished || has_more(q))) {
+        uint64_t index = q->applied + 1;
+        const struct tail_entry *e = tail_at(&q->tail, index);
+        struct wal_entry entry = {index, e->term, e->kind, buf_slice(&e->body)};
+        if (!q->unfinished && e->kind == WAL_CHANGE)
+            driver_keep_change(q, index);
+        q->unfinished = true;
+        bool finished = q->opt.on_apply(q->opt.arg, &entry, e->ctx);
+        /* First others are served; at a start there are none. */
+        if (!finished && q->ready)
+            break;
+        if (!finished)
+            continue;
+        q->unfinished = false;
+        tail_at(&q->tail, index)->ctx = NULL; /* who proposed it may be gone */
+        q->applied = index;
+        q->applied_term = entry.term;
+        q->waiting_bytes -= entry.body.n;
+        forget_applied(q);
+    }
+    q->applying = false;
+}
+
+void driver_apply(struct quorum *q)
+{
+    if (q->applying) /* changes by the inner step are seen by the outer loop */
+        return;
+    if (!q->unfinished) /* else quorum_flush goes on with it */
+        apply_entries(q);
+    /* Before anything else can commit: who votes may have changed. */
+    membership_follow(q);
+    if (!q->failed)
+        step_reads(q);
+}
+
+/* A leader whose disk hangs can commit what others have, and apply nothing: another one had better
+ * lead. */
+static void leave_lead_if_stuck(struct quorum *q)
+{
+    uint64_t patience = (uint64_t)q->raft.election_timeout * NS_PER_MS / 2;
+    if (!quorum_is_leader(q) || driver_sole_voter(q) || wal_writing_ns(q->wal) < patience)
+        return;
+    enum rc rc = quorum_transfer(q, 0); /* tried again at the next heartbeat */
+    (void)rc;
+}
+
+/* R13: who does not vote by its own log never becomes a candidate, and the core would never forget
+ * a leader that is gone. It would refuse its vote to every other. */
+static void forget_lost_leader(struct quorum *q)
+{
+    bool over = env_now_ns(q->env) / NS_PER_MS >= raft_timeout(&q->raft);
+    if (raft_state(&q->raft) == RAFT_FOLLOWER && over)
+        q->raft.follower_state.current_leader.id = 0;
+}
+
+static void on_timeout(struct timer *t)
+{
+    struct quorum *q = CONTAINER_OF(t, struct quorum, timeout);
+    count_late_heartbeats(q);
+    leave_lead_if_stuck(q);
+    forget_lost_leader(q);
+    /* R8, when an election timeout makes a sole voter leader: a fake vote request for the next
+     * term, which cannot be granted, makes the core adopt that term first, durably. */
+    if (raft_state(&q->raft) == RAFT_FOLLOWER && driver_sole_voter(q)) {
+        struct raft_message m = {
+            .type = RAFT_REQUEST_VOTE, .server_id = NOBODY, .server_address = "nobody"};
+        m.request_vote = (struct raft_request_vote){.version = 2,
+                                                    .term = raft_current_term(&q->raft) + 1,
+                                                    .candidate_id = NOBODY,
+                                                    .disrupt_leader = true};
+        struct raft_event nudge = {.type = RAFT_RECEIVE};
+        nudge.receive.message = &m;
+        driver_step(q, &nudge);
+    }
+    struct raft_event event = {.type = RAFT_TIMEOUT};
+    driver_step(q, &event);
+    driver_apply(q);
+    uint64_t due = raft_timeout(&q->raft) * NS_PER_MS;
+    uint64_t soonest = env_now_ns(q->env) + NS_PER_MS;
+    if (!q->failed)
+        timer_start(q->env->timers, &q->timeout, due > soonest ? due : soonest);
+}
+
+static void core_trim(struct quorum *q, uint64_t index, uint64_t trailing)
+{
+    /* The configuration can be empty: the core uses it only if its index is newer than the
+     * committed one, which it never is. */
+    struct raft_event event = {.type = RAFT_SNAPSHOT};
+    event.snapshot.metadata.index = index;
+    event.snapshot.metadata.configuration_index = q->raft.configuration_committed_index;
+    event.snapshot.trailing = (unsigned)trailing;
+    raft_configuration_init(&event.snapshot.metadata.configuration);
+    driver_step(q, &event);
+}
+
+void quorum_trim(struct quorum *q, uint64_t index, uint64_t trailing)
+{
+    const struct raft_trail *t = &q->raft.trail;
+    if (index == 0 || index < t->snapshot.index || index > q->applied)
+        return;
+    if (index > t->snapshot.index || index > t->offset + trailing) /* it cannot remove nothing */
+        core_trim(q, index, trailing);
+    wal_trim(q->wal, index > trailing ? index - trailing : 0);
+}
+
+void quorum_configuration(const struct quorum *q, uint64_t *index, struct buf *out)
+{
+    *index = q->raft.configuration_committed_index;
+    buf_clear(out);
+    configuration_encode(&q->raft.configuration_committed, out);
+}
+
+uint64_t quorum_configuration_index(const struct quorum *q)
+{
+    const struct raft *r = &q->raft;
+    return r->configuration_uncommitted_index ? r->configuration_uncommitted_index
+                                              : r->configuration_committed_index;
+}
+
+bool quorum_is_changing(const struct quorum *q)
+{
+    return q->raft.configuration_uncommitted_index != 0;
+}
+
+size_t quorum_servers(const struct quorum *q, struct quorum_server *out, size_t max)
+{
+    const struct raft_configuration *c = &q->raft.configuration;
+    size_t n = 0;
+    while (n < c->n && n < max) {
+        out[n] = (struct quorum_server){c->servers[n].id, c->servers[n].address};
+        n++;
+    }
+    return n;
+}
+
+size_t quorum_voters_of(struct slice conf, struct arena *arena, struct quorum_server *out,
+                        size_t max)
+{
+    struct raft_configuration c;
+    size_t n = 0;
+    if (configuration_decode(conf, &c) != RC_OK)
+        return 0;
+    for (unsigned i = 0; i < c.n && n < max; i++) {
+        const struct raft_server *s = &c.servers[i];
+        struct slice address = slice_of((const uint8_t *)s->address, strlen(s->address) + 1);
+        if (s->role == RAFT_VOTER)
+            out[n++] = (struct quorum_server){s->id, (const char *)arena_copy(arena, address).p};
+    }
+    raft_configuration_close(&c);
+    return n;
+}
+
+const char *quorum_address(const struct quorum *q, uint64_t id)
+{
+    const struct raft_configuration *c = &q->raft.configuration;
+    for (unsigned i = 0; i < c->n; i++)
+        if (c->servers[i].id == id)
+            return c->servers[i].address;
+    return NULL;
+}
+
+bool quorum_knows(const struct quorum *q, uint64_t id)
+{
+    const struct raft_configuration *c = &q->raft.configuration_committed;
+    for (unsigned i = 0; i < c->n; i++)
+        if (c->servers[i].id == id)
+            return true;
+    return quorum_address(q, id);
+}
+
+void quorum_say(struct quorum *q, uint64_t to, struct slice message)
+{
+    link_say(q, to, message);
+}
+
+uint64_t quorum_match(const struct quorum *q, uint64_t id)
+{
+    raft_index index = 0;
+    if (!q->started || raft_match_index(&q->raft, id, &index) != 0)
+        return 0;
+    return index;
+}
+
+/* The voter whose log is the longest, of those that are connected. */
+static uint64_t furthest(const struct quorum *q)
+{
+    uint64_t ids[READ_INDEX_VOTERS_MAX];
+    size_t n = driver_voters(q, ids);
+    uint64_t best = 0;
+    for (size_t i = 0; i < n; i++)
+        if (ids[i] != q->opt.member_id && link_is_up(q, ids[i]) &&
+            (best == 0 || quorum_match(q, ids[i]) > quorum_match(q, best)))
+            best = ids[i];
+    return best;
+}
+
+enum rc quorum_transfer(struct quorum *q, uint64_t to)
+{
+    if (!quorum_is_leader(q) || raft_transferee(&q->raft))
+        return RC_NOT_LEADER;
+    to = to ? to : furthest(q);
+    if (to == 0)
+        return RC_NOT_FOUND;
+    struct raft_event event = {.type = RAFT_TRANSFER};
+    event.transfer.server_id = to;
+    driver_step(q, &event);
+    return !quorum_is_leader(q) || raft_transferee(&q->raft) ? RC_OK : RC_NOT_FOUND;
+}
+
+uint64_t quorum_transferee(const struct quorum *q)
+{
+    return quorum_is_leader(q) ? raft_transferee(&q->raft) : 0;
+}
+
+uint64_t quorum_transfer_term(const struct quorum *q)
+{
+    return q->transfer_term;
+}
+
+struct quorum_majority quorum_majority(const struct quorum *q)
+{
+    uint64_t ids[READ_INDEX_VOTERS_MAX];
+    size_t n = driver_voters(q, ids);
+    return (struct quorum_majority){n / 2 + 1, n};
+}
+
+bool quorum_is_leader(const struct quorum *q)
+{
+    return q->started && !q->failed && q->raft.state == RAFT_LEADER;
+}
+
+bool quorum_is_level_leader(const struct quorum *q)
+{
+    return quorum_is_leader(q) && q->applied >= q->leader_since;
+}
+
+uint64_t quorum_leader(const struct quorum *q)
+{
+    if (q->raft.state == RAFT_FOLLOWER) /* the core still names the one before an election */
+        return q->led_term == q->raft.current_term ? q->raft.follower_state.current_leader.id : 0;
+    return quorum_is_leader(q) ? q->opt.member_id : 0;
+}
+
+uint64_t quorum_route(const struct quorum *q)
+{
+    uint64_t leader = quorum_leader(q);
+    return leader == q->opt.member_id || link_is_up(q, leader) ? leader : 0;
+}
+
+uint64_t quorum_term(const struct quorum *q)
+{
+    return q->raft.current_term;
+}
+
+uint64_t quorum_applied(const struct quorum *q)
+{
+    return q->applied;
+}
+
+uint64_t quorum_committed(const struct quorum *q)
+{
+    return q->raft.commit_index;
+}
+
+size_t quorum_pending_bytes(const struct quorum *q)
+{
+    return q->proposal_bytes + q->waiting_bytes;
+}
+
+void quorum_check(const struct quorum *q)
+{
+    if (!q->started)
+        return;
+    must(q->applied <= q->raft.commit_index);
+    must(q->applied <= q->raft.last_stored);
+    must(q->tail.first <= q->applied + 1);
+}

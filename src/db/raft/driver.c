@@ -1,0 +1,215 @@
+#include "db/raft/driver.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/wr.h"
+#include "db/raft/progress.h"
+
+#include <stdio.h>
+
+void driver_fail(struct quorum *q, const char *what, int raft_code)
+{
+    if (q->failed)
+        return;
+    q->failed = true;
+    timer_stop(q->env->timers, &q->timeout);
+    char sentence[ERR_TEXT_MAX];
+    snprintf(sentence, sizeof(sentence), "consensus stopped: %s: %s", what,
+             raft_strerror(raft_code));
+    q->opt.on_fatal(q->opt.arg, sentence);
+}
+
+size_t driver_voters(const struct quorum *q, uint64_t ids[READ_INDEX_VOTERS_MAX])
+{
+    const struct raft_configuration *c = &q->raft.configuration;
+    size_t n = 0;
+    for (unsigned i = 0; i < c->n; i++)
+        if (c->servers[i].role == RAFT_VOTER && n < READ_INDEX_VOTERS_MAX)
+            ids[n++] = c->servers[i].id;
+    return n;
+}
+
+bool driver_sole_voter(const struct quorum *q)
+{
+    return configuration_sole_voter(&q->raft.configuration, q->opt.member_id);
+}
+
+/* Drop entries that a leader replaces, and tell their proposers. */
+static void truncate_tail(struct quorum *q, uint64_t from)
+{
+    must(from > q->applied);
+    while (tail_next(&q->tail) > from) {
+        const struct tail_entry e = *tail_at(&q->tail, tail_next(&q->tail) - 1);
+        AUTO(buf_fini) struct buf body = tail_pop_last(&q->tail);
+        q->waiting_bytes -= body.n;
+        if (e.ctx)
+            q->opt.on_drop(q->opt.arg, e.ctx, &body, e.term);
+    }
+}
+
+void driver_keep(struct quorum *q, enum wal_entry_kind kind, uint64_t term, struct buf *body,
+                 void *ctx)
+{
+    q->waiting_bytes += body->n;
+    const struct tail_entry *e = tail_push(&q->tail, term, kind, body, ctx);
+    const struct wal_entry entry = {tail_next(&q->tail) - 1, e->term, e->kind, buf_slice(&e->body)};
+    wal_append(q->wal, &entry, 1);
+}
+
+static void put_mark(struct quorum *q, struct buf *barrier)
+{
+    buf_append_u64(barrier, rng_u64(q->env->rng) | 1);
+}
+
+/*~ 5. Take over new entries, into the tail and into the log. For an entry that was proposed here,
+ * batch points at its proposal, whose body moves without a copy; other entries are copied. */
+static void keep_entries(struct quorum *q, const struct raft_update *u, bool submission)
+{
+    bool marked = false;
+    truncate_tail(q, u->entries.index);
+    for (unsigned i = 0; i < u->entries.n; i++) {
+        const struct raft_entry *e = &u->entries.batch[i];
+        struct buf body = {0};
+        void *ctx = NULL;
+        if (submission) {
+            struct proposal *p = e->batch;
+            body = p->body;
+            ctx = p->ctx;
+            q->proposal_bytes -= body.n;
+            *p = (struct proposal){0};
+        } else if (e->type == RAFT_BARRIER && q->raft.state == RAFT_LEADER) {
+            put_mark(q, &body);
+        } else {
+            buf_append(&body, e->buf.base, e->buf.len);
+        }
+        marked = marked || e->type == RAFT_BARRIER;
+        driver_keep(q, (enum wal_entry_kind)e->type, e->term, &body, ctx);
+    }
+    if (!submission) /* the core's own barrier, or what receive.c made */
+        raft_free(u->entries.batch[0].batch);
+    if (marked && q->opt.on_mark)
+        q->opt.on_mark(q->opt.arg);
+}
+
+/* R1: a new term or vote goes into the log before the entries that come with it, and no message
+ * leaves before it is on disk (quorum_emit). The loop waits for nothing. */
+static void keep_hard_state(struct quorum *q)
+{
+    wal_set_hard_state(
+        q->wal, (struct wal_hard_state){.term = q->raft.current_term, .vote = q->raft.voted_for});
+}
+
+/* A new leader's first entry tells it what is committed (raft thesis 6.4), and allows it to change
+ * the configuration (R9). The core makes one only if it knows of entries that may be uncommitted.
+ * A sole voter needs none. */
+static void note_state(struct quorum *q)
+{
+    if (q->raft.state != RAFT_LEADER) {
+        read_index_again(&q->reads);
+        return;
+    }
+    uint64_t last = tail_next(&q->tail) - 1;
+    const struct tail_entry *e = tail_at(&q->tail, last);
+    q->lacks_barrier = !driver_sole_voter(q) && !(e && e->term == q->raft.current_term);
+    q->leader_since = last + q->lacks_barrier;
+}
+
+static void send(struct quorum *q, struct raft_message *m)
+{
+    struct raft_append_entries_result *r = &m->append_entries_result;
+    struct raft_request_vote_result *v = &m->request_vote_result;
+    /* R15: before an election the core refuses as if in the asker's term. Then who has the longer
+     * log, in an older term, never hears of ours, and both ask for ever. */
+    if (m->type == RAFT_REQUEST_VOTE_RESULT && v->pre_vote && !v->vote_granted &&
+        v->term < raft_current_term(&q->raft))
+        v->term = raft_current_term(&q->raft);
+    if (m->type == RAFT_APPEND_ENTRIES_RESULT && q->answer == ANSWER_NONE)
+        return;
+    /* R7: the core leaves part of this answer unset, and it could be taken for a success. */
+    if (m->type == RAFT_APPEND_ENTRIES_RESULT && q->answer == ANSWER_STALE) {
+        r->rejected = UINT64_MAX;
+        r->last_log_index = 0;
+    }
+    link_queue(q, m);
+}
+
+static void carry_out(struct quorum *q, const struct raft_update *u, bool submission)
+{
+    if (u->flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR))
+        keep_hard_state(q);
+    if (u->flags & RAFT_UPDATE_ENTRIES)
+        keep_entries(q, u, submission);
+    must(!(u->flags & RAFT_UPDATE_SNAPSHOT)); /* receive.c does not tell the core of any */
+    if (u->flags & RAFT_UPDATE_MESSAGES)
+        for (unsigned i = 0; i < u->messages.n; i++)
+            send(q, &u->messages.batch[i]);
+    if (u->flags & RAFT_UPDATE_STATE)
+        note_state(q);
+    if (u->flags & (RAFT_UPDATE_TIMEOUT | RAFT_UPDATE_STATE))
+        timer_start(q->env->timers, &q->timeout, raft_timeout(&q->raft) * NS_PER_MS);
+    if (u->flags & RAFT_UPDATE_COMMIT_INDEX) {
+        driver_apply(q);
+        if (quorum_is_leader(q))
+            links_wake(q);
+    }
+}
+
+static void step(struct quorum *q, struct raft_event *event)
+{
+    struct raft_update update = {0};
+    bool submission = event->type == RAFT_SUBMIT;
+    event->time = env_now_ns(q->env) / NS_PER_MS;
+    event->capacity = UINT16_MAX;
+    int rv = raft_step(&q->raft, event, &update);
+    /* R11: any other code means a broken core, or no memory. */
+    if (rv != 0 && rv != RAFT_NOTLEADER && rv != RAFT_CANTCHANGE && rv != RAFT_NOSPACE &&
+        rv != RAFT_BADID && rv != RAFT_NOTFOUND) {
+        driver_fail(q, "the core refused an event", rv);
+        return;
+    }
+    carry_out(q, &update, submission);
+    CHECKED(quorum_check(q));
+}
+
+void driver_step(struct quorum *q, struct raft_event *event)
+{
+    struct buf barrier = {0};
+    if (!q->failed)
+        step(q, event);
+    if (!q->failed && q->lacks_barrier && quorum_is_leader(q)) {
+        q->lacks_barrier = false;
+        put_mark(q, &barrier);
+        driver_submit(q, WAL_BARRIER, &barrier);
+    }
+}
+
+void driver_submit(struct quorum *q, enum wal_entry_kind kind, struct buf *body)
+{
+    struct proposal p = {.body = *body};
+    *body = (struct buf){0};
+    q->proposal_bytes += p.body.n;
+    struct raft_entry entry = {.term = raft_current_term(&q->raft),
+                               .type = (enum raft_entry_type)kind,
+                               .buf = {p.body.p, p.body.n},
+                               .batch = &p};
+    struct raft_event event = {.type = RAFT_SUBMIT};
+    event.submit.entries = &entry;
+    event.submit.n = 1;
+    driver_step(q, &event);
+    q->proposal_bytes -= p.body.n; /* refused: else it is in the tail, and p is empty */
+    buf_fini(&p.body);
+}
+
+enum rc driver_check(const struct quorum *q, enum wal_entry_kind kind, struct slice body,
+                     struct err *err)
+{
+    struct raft_configuration conf;
+    if (kind == WAL_COMMAND && q->opt.check)
+        return q->opt.check(q->opt.arg, body, err);
+    if (kind != WAL_CHANGE)
+        return RC_OK;
+    if (configuration_decode(body, &conf) != RC_OK)
+        return err_set(err, RC_VERSION, "says who votes in a way that this version cannot read");
+    raft_configuration_close(&conf);
+    return RC_OK;
+}

@@ -1,0 +1,49 @@
+/* What others need to compare this log with theirs: the marks of terms, and committed terms. */
+#include "core/base/rd.h"
+#include "db/raft/driver.h"
+
+uint64_t quorum_mark_of(const struct wal_entry *e)
+{
+    struct rd r = {.in = e->body};
+    return e->kind == WAL_BARRIER && e->body.n == sizeof(uint64_t) ? rd_u64(&r) : 0;
+}
+
+void quorum_each_mark(const struct quorum *q, uint64_t from,
+                      void (*visit)(void *arg, const struct wal_entry *e, uint64_t mark), void *arg)
+{
+    for (uint64_t i = from > q->applied ? from : q->applied + 1; i < tail_next(&q->tail); i++) {
+        const struct tail_entry *t = tail_at(&q->tail, i);
+        const struct wal_entry e = {i, t->term, t->kind, buf_slice(&t->body)};
+        uint64_t mark = quorum_mark_of(&e);
+        if (mark != 0)
+            visit(arg, &e, mark);
+    }
+}
+
+bool quorum_agrees(const struct quorum *q, uint64_t index, uint64_t term)
+{
+    uint64_t oldest = wal_first_index(q->wal) - 1; /* whose term is still known */
+    /* While the core takes entries, its commit index may be ahead of the log. */
+    if (index == 0 || index > raft_commit_index(&q->raft) || index >= wal_next_index(q->wal))
+        return true;
+    return index >= oldest ? term == wal_term(q->wal, index) : term <= wal_term(q->wal, oldest);
+}
+
+bool quorum_is_voter(const struct quorum *q, uint64_t id)
+{
+    const struct raft_configuration *c = &q->raft.configuration;
+    for (unsigned i = 0; i < c->n; i++)
+        if (c->servers[i].id == id)
+            return c->servers[i].role == RAFT_VOTER;
+    return false;
+}
+
+uint64_t quorum_last_index(const struct quorum *q)
+{
+    return tail_next(&q->tail) - 1;
+}
+
+uint64_t quorum_applied_term(const struct quorum *q)
+{
+    return q->applied_term;
+}

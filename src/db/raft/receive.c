@@ -1,0 +1,381 @@
+/* Messages from other members, on their way to the core. It trusts them more than they deserve, so
+ * R5, R6, R7, R12 to R14, and R16 are kept here. */
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "db/raft/progress.h"
+
+#include <stdlib.h>
+
+/* The core keeps a server's address, and uses it for nothing. */
+#define NO_ADDRESS "-"
+
+static void step(struct quorum *q, struct raft_message *m, enum answer answer)
+{
+    struct raft_event event = {.type = RAFT_RECEIVE};
+    event.receive.message = m;
+    q->answer = answer;
+    driver_step(q, &event);
+    q->answer = ANSWER_GIVEN;
+}
+
+static enum rc report_conflict(const struct quorum *q, uint64_t from, enum quorum_conflict kind)
+{
+    if (q->opt.on_conflict)
+        q->opt.on_conflict(q->opt.arg, from, kind);
+    return RC_OK;
+}
+
+/* ---- Entries ---- */
+
+static enum rc check_entries(const struct quorum *q, const struct raft_message *m, struct err *err)
+{
+    const struct raft_append_entries *a = &m->append_entries;
+    struct err why = {0};
+    for (unsigned i = 0; i < a->n_entries; i++) {
+        const struct raft_entry *e = &a->entries[i];
+        struct slice body = {e->buf.base, e->buf.len};
+        enum rc rc = driver_check(q, (enum wal_entry_kind)e->type, body, &why);
+        if (rc != RC_OK)
+            return err_set(err, rc, "member %llx sends entry %llu, which %s",
+                           (unsigned long long)m->server_id,
+                           (unsigned long long)(a->prev_log_index + 1 + i), why.text);
+    }
+    return RC_OK;
+}
+
+/* R5: the leader of our term, or of a later one, has every committed entry, unless some member has
+ * lost data. The core cannot check entries that are skipped, and would end the process for others.
+ */
+static bool agrees_with_committed(const struct quorum *q, const struct raft_append_entries *a)
+{
+    uint64_t committed = raft_commit_index(&q->raft);
+    bool agrees = quorum_agrees(q, a->prev_log_index, a->prev_log_term);
+    for (unsigned i = 0; agrees && i < a->n_entries && a->prev_log_index + i < committed; i++)
+        agrees = quorum_agrees(q, a->prev_log_index + 1 + i, a->entries[i].term);
+    return agrees;
+}
+
+/* R5: the core would append committed entries again if it has forgotten them. They are the same
+ * here, so the message may as well begin behind them. */
+static void skip_committed(const struct quorum *q, struct raft_append_entries *a)
+{
+    uint64_t committed = raft_commit_index(&q->raft);
+    if (a->prev_log_index >= committed)
+        return;
+    uint64_t known = committed - a->prev_log_index;
+    unsigned skip = known < a->n_entries ? (unsigned)known : a->n_entries;
+    if (skip > 0) /* else there may be none */
+        a->entries += skip;
+    a->n_entries -= skip;
+    a->prev_log_index = committed;
+    a->prev_log_term = wal_term(q->wal, committed);
+}
+
+/* The same entries may come again, with new ones. The core hands over the new ones only, and loses
+ * what the first one's batch points at. */
+static void skip_known(const struct quorum *q, struct raft_append_entries *a)
+{
+    while (a->n_entries > 0 && a->prev_log_index + 1 < wal_next_index(q->wal) &&
+           wal_term(q->wal, a->prev_log_index + 1) == a->entries[0].term) {
+        a->prev_log_index++;
+        a->prev_log_term = a->entries[0].term;
+        a->entries++;
+        a->n_entries--;
+    }
+}
+
+/* R14: a leader changes the configuration only when the last change is committed (R9). The core
+ * does not conclude that: it would go back behind both if the later one is given up before the
+ * earlier one is applied here. */
+static void keep_last_change(struct quorum *q, const struct raft_append_entries *a)
+{
+    uint64_t last = q->raft.configuration_uncommitted_index;
+    if (a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE && last > 0 &&
+        last <= a->prev_log_index && a->prev_log_index < wal_next_index(q->wal) &&
+        a->prev_log_term == wal_term(q->wal, a->prev_log_index))
+        driver_keep_change(q, last);
+}
+
+/* The core frees what the first entry's batch points at, or gives it to keep_entries. */
+static void append_piece(struct quorum *q, struct raft_message *m, enum answer answer)
+{
+    struct raft_append_entries *a = &m->append_entries;
+    keep_last_change(q, a);
+    if (a->n_entries > 0) {
+        a->entries[0].batch = raft_malloc(1);
+        must(a->entries[0].batch);
+    }
+    step(q, m, answer);
+}
+
+/* R6: a change of the configuration is to be the first entry of its message: the core notes it
+ * under the first one's index. */
+static void append(struct quorum *q, struct raft_message *m, enum answer answer)
+{
+    struct raft_append_entries rest = m->append_entries;
+    do {
+        struct raft_append_entries *a = &m->append_entries;
+        unsigned n = rest.n_entries > 0;
+        while (n < rest.n_entries && rest.entries[n].type != RAFT_CHANGE)
+            n++;
+        *a = rest;
+        a->n_entries = n;
+        if (n < rest.n_entries) {
+            rest.prev_log_index += n;
+            rest.prev_log_term = rest.entries[n - 1].term;
+            rest.entries += n;
+        }
+        rest.n_entries -= n;
+        append_piece(q, m, answer);
+    } while (rest.n_entries > 0 && !q->failed);
+}
+
+/* The core never asks whether it leads itself in a leader's term: it would take its own state for a
+ * follower's. Two lead in one term only if somebody has lost a vote that he had given. */
+static enum rc check_leader(const struct quorum *q, const struct raft_message *m, uint64_t term,
+                            struct err *err)
+{
+    if (!quorum_is_leader(q) || term != raft_current_term(&q->raft))
+        return RC_OK;
+    return err_set(err, RC_CORRUPT,
+                   "member %llx also leads in term %llu: some member has lost what it had promised",
+                   (unsigned long long)m->server_id, (unsigned long long)term);
+}
+
+static enum rc receive_append(struct quorum *q, struct raft_message *m, bool answered,
+                              struct err *err)
+{
+    struct raft_append_entries *a = &m->append_entries;
+    enum answer answer = answered ? ANSWER_GIVEN : ANSWER_NONE;
+    enum rc rc = check_leader(q, m, a->term, err);
+    if (rc == RC_OK)
+        rc = check_entries(q, m, err);
+    if (rc != RC_OK)
+        return rc;
+    if (a->term < raft_current_term(&q->raft)) {
+        answer = answered ? ANSWER_STALE : ANSWER_NONE;
+    } else if (!agrees_with_committed(q, a)) {
+        return report_conflict(q, m->server_id, QUORUM_LOG_DIFFERS);
+    } else {
+        skip_committed(q, a);
+        skip_known(q, a);
+    }
+    append(q, m, answer);
+    if (a->term == raft_current_term(&q->raft))
+        q->led_term = a->term;
+    return RC_OK;
+}
+
+/* ---- Reads ---- */
+
+/* Another member's question, from which index on it may answer reads. */
+struct foreign_read {
+    struct read_waiter waiter;
+    struct quorum *quorum;
+    uint64_t from;
+    uint64_t number;
+};
+
+static void foreign_ready(struct read_waiter *w, enum rc rc)
+{
+    struct foreign_read *r = CONTAINER_OF(w, struct foreign_read, waiter);
+    if (rc == RC_OK)
+        link_say_pair(r->quorum, r->from, MESSAGE_READABLE,
+                      (struct message_pair){r->number, w->index});
+    free(r);
+}
+
+static void receive_pair(struct quorum *q, uint64_t from, enum message_kind kind,
+                         struct message_pair pair)
+{
+    if (kind == MESSAGE_CHECK && pair.value == raft_current_term(&q->raft))
+        link_say_pair(q, from, MESSAGE_CHECKED, pair);
+    if (kind == MESSAGE_CHECKED)
+        read_index_answer(&q->reads, from, pair.number, pair.value);
+    if (kind == MESSAGE_READABLE)
+        read_index_told(&q->reads, from, pair.number, pair.value);
+    if (kind == MESSAGE_READ) {
+        struct foreign_read *r = mem_zalloc(sizeof(*r));
+        *r = (struct foreign_read){.waiter = {.ready = foreign_ready, .elsewhere = true},
+                                   .quorum = q,
+                                   .from = from,
+                                   .number = pair.number};
+        quorum_read(q, &r->waiter);
+    }
+}
+
+/* ---- Votes ---- */
+
+/* R13: whoever our log calls the only voter has all that is committed, though its own log may be
+ * shorter: if this member led, and was removed by an entry that has not left it, neither could ever
+ * lead again. The core's removed members do not try, as those of the thesis do (4.2.2). */
+static void forgive_short_log(const struct quorum *q, struct raft_request_vote *v)
+{
+    uint64_t last = wal_next_index(q->wal) - 1;
+    if (last == 0 || !configuration_sole_voter(&q->raft.configuration, v->candidate_id))
+        return;
+    v->last_log_index = last;
+    v->last_log_term = wal_term(q->wal, last);
+}
+
+/* R13: a member votes whatever its own log says of it (raft thesis 4.1). It may lack the entry that
+ * has made a voter of it, and then whoever has that entry may need its vote. The core would refuse;
+ * so it is told meanwhile that we do vote. */
+static void vote(struct quorum *q, struct raft_message *m)
+{
+    struct raft_configuration own = q->raft.configuration;
+    bool votes = false;
+    forgive_short_log(q, &m->request_vote);
+    for (unsigned i = 0; i < own.n; i++)
+        votes =
+            votes || (own.servers[i].id == q->opt.member_id && own.servers[i].role == RAFT_VOTER);
+    if (votes || quorum_is_leader(q)) {
+        step(q, m, ANSWER_GIVEN);
+        return;
+    }
+    raft_configuration_init(&q->raft.configuration);
+    int rv =
+        raft_configuration_add(&q->raft.configuration, q->opt.member_id, NO_ADDRESS, RAFT_VOTER);
+    must(rv == 0); /* only memory can be missing */
+    step(q, m, ANSWER_GIVEN);
+    raft_configuration_close(&q->raft.configuration);
+    q->raft.configuration = own;
+}
+
+/* ---- Answers ---- */
+
+/* The core takes a follower for one that still gets the state until it has our newest snapshot, and
+ * that may have moved on. So ask whether we agree at its last entry: then the core goes on there.
+ */
+static void meet_follower(struct quorum *q, uint64_t id, const struct raft_append_entries_result *r)
+{
+    const struct raft_trail *t = &q->raft.trail;
+    struct raft_message m = {.type = RAFT_APPEND_ENTRIES, .server_id = id};
+    if (r->rejected == 0 || r->rejected != t->snapshot.index || r->last_log_index <= t->offset)
+        return;
+    m.append_entries =
+        (struct raft_append_entries){.term = r->term,
+                                     .prev_log_index = r->last_log_index,
+                                     .prev_log_term = wal_term(q->wal, r->last_log_index),
+                                     .leader_commit = raft_commit_index(&q->raft)};
+    link_queue(q, &m);
+}
+
+/* R16: streams are ordered (R4), so a follower's log never ends before what it has confirmed in
+ * this term, unless it has lost data. The core would ignore that for ever, or fail an assertion. */
+static bool has_shrunk(const struct quorum *q, uint64_t from,
+                       const struct raft_append_entries_result *r)
+{
+    return quorum_is_leader(q) && r->term == raft_current_term(&q->raft) && r->rejected > 0 &&
+           r->rejected != UINT64_MAX && r->last_log_index < quorum_match(q, from);
+}
+
+static void receive_answer(struct quorum *q, uint64_t from,
+                           const struct raft_append_entries_result *r)
+{
+    if (!quorum_is_leader(q) || r->term != raft_current_term(&q->raft))
+        return;
+    link_confirmed(q, from, r);
+    meet_follower(q, from, r);
+}
+
+/* ---- The lead ---- */
+
+/* A candidate names its last entry that is on disk, and is refused by who has later ones, on disk
+ * or not. So it waits for its own disk. Should the leader have changed meanwhile, the core ignores
+ * the message. */
+void driver_take_lead(struct quorum *q)
+{
+    struct raft_message m = q->invitation;
+    if (m.server_id == 0 || q->raft.last_stored + 1 < tail_next(&q->tail))
+        return;
+    q->invitation.server_id = 0;
+    if (!driver_sole_voter(q)) /* R8: on_timeout makes it lead, in a term of its own */
+        step(q, &m, ANSWER_GIVEN);
+}
+
+/* ---- Each message ---- */
+
+static enum rc receive_core(struct quorum *q, struct raft_message *m, bool answered,
+                            struct err *err)
+{
+    enum rc rc;
+    switch (m->type) {
+    case RAFT_APPEND_ENTRIES:
+        return receive_append(q, m, answered, err);
+    case RAFT_INSTALL_SNAPSHOT:
+        if (m->install_snapshot.term < raft_current_term(&q->raft))
+            return RC_OK; /* R7 */
+        rc = check_leader(q, m, m->install_snapshot.term, err);
+        if (rc != RC_OK)
+            return rc;
+        if (!quorum_agrees(q, m->install_snapshot.last_index, m->install_snapshot.last_term))
+            return report_conflict(q, m->server_id, QUORUM_LOG_DIFFERS);
+        if (m->install_snapshot.last_index <= raft_commit_index(&q->raft)) {
+            /* The core is to say that it has that, and so it has: all that is committed. */
+            m->install_snapshot.last_index = raft_commit_index(&q->raft);
+            m->install_snapshot.last_term = wal_term(q->wal, m->install_snapshot.last_index);
+            break;
+        }
+        /* The core would neither vote nor lead until it is here. So it is fetched first, and the
+         * core begins anew with it. */
+        if (q->opt.on_snapshot)
+            q->opt.on_snapshot(q->opt.arg, m->server_id, m->install_snapshot.last_index);
+        return RC_OK;
+    case RAFT_REQUEST_VOTE_RESULT: /* R12: else the core reads another state's memory */
+        if (raft_state(&q->raft) != RAFT_CANDIDATE)
+            return RC_OK;
+        break;
+    case RAFT_APPEND_ENTRIES_RESULT:
+        if (has_shrunk(q, m->server_id, &m->append_entries_result))
+            return report_conflict(q, m->server_id, QUORUM_LOG_SHRANK);
+        receive_answer(q, m->server_id, &m->append_entries_result);
+        break;
+    case RAFT_TIMEOUT_NOW:
+        q->invitation = *m;
+        q->transfer_term = m->timeout_now.term + 1;
+        driver_take_lead(q);
+        return RC_OK;
+    case RAFT_REQUEST_VOTE:
+        if (m->request_vote.disrupt_leader)
+            q->transfer_term = m->request_vote.term;
+        vote(q, m);
+        return RC_OK;
+    }
+    step(q, m, ANSWER_GIVEN);
+    return RC_OK;
+}
+
+enum rc quorum_receive(struct quorum *q, uint64_t from, struct slice message, struct err *err)
+{
+    enum message_kind kind = message.n > 0 ? (enum message_kind)message.p[0] : 0;
+    struct raft_message m;
+    struct message_pair pair;
+    enum rc rc;
+    if (!q->started || q->failed)
+        return RC_OK;
+    if (kind >= MESSAGE_CHECK) {
+        rc = message_decode_pair(message, &pair);
+        if (rc == RC_OK)
+            receive_pair(q, from, kind, pair);
+    } else {
+        rc = message_decode(message, &m);
+        m.server_id = from;
+        m.server_address = NO_ADDRESS;
+        struct raft_entry *entries =
+            m.type == RAFT_APPEND_ENTRIES ? m.append_entries.entries : NULL;
+        if (rc == RC_OK) {
+            if (m.type == RAFT_APPEND_ENTRIES && m.append_entries.n_entries > 0)
+                traffic_received(&q->traffic, message.n, env_now_ns(q->env));
+            rc = receive_core(q, &m, kind != MESSAGE_COMMITTED, err);
+            free(entries);
+            if (rc != RC_OK)
+                return rc;
+        }
+    }
+    if (rc != RC_OK)
+        return err_set(err, rc, "member %llx sends a message of kind %u that cannot be read",
+                       (unsigned long long)from, kind);
+    driver_apply(q);
+    return RC_OK;
+}

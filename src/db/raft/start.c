@@ -1,0 +1,288 @@
+/* A start: log and data must fit together, and the core learns what it needs of both. A new log is
+ * given its beginning. */
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "db/raft/membership.h"
+
+#include <stdlib.h>
+
+/* Entries before the stored state that the core knows of after a start. */
+#define QUORUM_TOLD 5000u
+
+void quorum_load(struct quorum *q, const struct wal_entry *e)
+{
+    must(!q->started);
+    if (q->tail.first == 0)
+        tail_init(&q->tail, e->index);
+    must(e->index == tail_next(&q->tail));
+    struct buf body = {0};
+    buf_append_slice(&body, e->body);
+    q->waiting_bytes += body.n;
+    tail_push(&q->tail, e->term, e->kind, &body, NULL);
+}
+
+/* A new cluster begins with its configuration as entry 1 of term 1, durable before anything else,
+ * because the core requires the first entry at its start, and the same one on all members. On
+ * restored state the term is 2, so that nobody takes the log for a complete history (lacks_past).
+ */
+static enum rc bootstrap(struct quorum *q, bool restored, struct wal_hard_state *hard)
+{
+    const struct quorum_server self = {q->opt.member_id, q->opt.address};
+    const struct quorum_beginning alone = {.servers = &self, .server_n = 1};
+    const struct quorum_beginning *b = q->opt.beginning ? q->opt.beginning : &alone;
+    struct raft_configuration conf;
+    struct buf body = {0};
+    raft_configuration_init(&conf);
+    for (size_t i = 0; i < b->server_n; i++) {
+        int rv = raft_configuration_add(&conf, b->servers[i].id, b->servers[i].address, RAFT_VOTER);
+        must(rv == 0); /* only memory can be missing */
+    }
+    configuration_encode(&conf, &body);
+    raft_configuration_close(&conf);
+    *hard = (struct wal_hard_state){.term = restored ? 2 : 1};
+    wal_set_hard_state(q->wal, *hard);
+    driver_keep(q, WAL_CHANGE, hard->term, &body, NULL);
+    buf_append_slice(&body, b->command);
+    if (body.n > 0)
+        driver_keep(q, WAL_COMMAND, hard->term, &body, NULL);
+    return wal_sync(q->wal);
+}
+
+/* Does the log go on from restored state, which is in storage alone? */
+static bool lacks_past(const struct quorum *q)
+{
+    return wal_first_index(q->wal) == 1 && wal_next_index(q->wal) > 1 && wal_term(q->wal, 1) != 1;
+}
+
+/* Who joins needs that state, too, and not just the log from entry 1 on. So the core begins with a
+ * snapshot and does not hear of entry 1. It can offer none that ends there: hence entry 2. */
+static enum rc add_second(struct quorum *q, uint64_t term)
+{
+    struct buf nothing = {0};
+    if (!lacks_past(q) || wal_next_index(q->wal) > 2)
+        return RC_OK;
+    driver_keep(q, WAL_BARRIER, term, &nothing, NULL);
+    return wal_sync(q->wal);
+}
+
+/* Every member has the first two entries. */
+static void settle_past(const struct quorum *q, struct quorum_snapshot *settled)
+{
+    if (!lacks_past(q) || settled->index >= 2)
+        return;
+    if (settled->index == 0) {
+        settled->conf_index = 1;
+        settled->conf = buf_slice(&tail_at(&q->tail, 1)->body);
+    }
+    settled->index = 2;
+    settled->term = wal_term(q->wal, 2);
+}
+
+/* What the core learns of the log: also of older entries than ours in memory, so that a follower
+ * that is only a little behind needs no snapshot. Of these it needs the terms. */
+static struct raft_entry *list_entries(const struct quorum *q, uint64_t first, size_t n)
+{
+    struct raft_entry *entries = mem_calloc(n, sizeof(*entries));
+    for (size_t i = 0; i < n; i++) {
+        const struct tail_entry *e = tail_at(&q->tail, first + i);
+        entries[i] = (struct raft_entry){.type = RAFT_COMMAND, .batch = entries};
+        entries[i].term = e ? e->term : wal_term(q->wal, first + i);
+        if (!e)
+            continue;
+        entries[i].type = (enum raft_entry_type)e->kind;
+        entries[i].buf = (struct raft_buffer){e->body.p, e->body.n};
+    }
+    return entries;
+}
+
+static uint64_t first_to_tell(const struct quorum *q)
+{
+    uint64_t first = wal_first_index(q->wal) + lacks_past(q);
+    uint64_t before = q->tail.first > QUORUM_TOLD ? q->tail.first - QUORUM_TOLD : 1;
+    return first > before ? first : before;
+}
+
+static void start_core(struct quorum *q, struct wal_hard_state hard,
+                       const struct quorum_snapshot *snap)
+{
+    struct raft_snapshot_metadata metadata = {
+        .index = snap->index, .term = snap->term, .configuration_index = snap->conf_index};
+    uint64_t first = snap->index > 0 ? first_to_tell(q) : q->tail.first;
+    size_t n = (size_t)(tail_next(&q->tail) - first);
+    struct raft_entry *entries = list_entries(q, first, n);
+    if (snap->index > 0) {
+        enum rc rc = configuration_decode(snap->conf, &metadata.configuration);
+        must(rc == RC_OK); /* check_log has seen it */
+    }
+    struct raft_event event = {.type = RAFT_START};
+    event.start.term = hard.term;
+    event.start.voted_for = hard.vote;
+    event.start.metadata = snap->index > 0 ? &metadata : NULL;
+    event.start.start_index = first;
+    event.start.entries = n > 0 ? entries : NULL;
+    event.start.n_entries = (unsigned)n;
+    q->started = true;
+    driver_step(q, &event);
+    free(entries);
+    if (!q->opt.patient && q->raft.state == RAFT_FOLLOWER) { /* nobody has been heard of anyway */
+        q->raft.election_timer_start -= q->raft.election_timeout / 2;
+        timer_start(q->env->timers, &q->timeout, raft_timeout(&q->raft) * NS_PER_MS);
+    }
+}
+
+static enum rc check_log(const struct wal_recovered *found, const struct quorum_snapshot *snap,
+                         struct err *err)
+{
+    if (found->created && snap->index > 0)
+        return err_set(
+            err, RC_CORRUPT,
+            "the log is missing, but the data beside it holds entries up to %llu; put the "
+            "log directory (--wal-dir, or wal below --data-dir) back, or restore a "
+            "snapshot into an empty data directory",
+            (unsigned long long)snap->index);
+    if (!found->created && found->first_index > snap->index + 1)
+        return err_set(
+            err, RC_CORRUPT,
+            "the log begins at entry %llu, but the data ends at %llu: entries between are "
+            "missing; put the data back that go with it (moat/db below --data-dir), or restore a "
+            "snapshot into an empty data directory",
+            (unsigned long long)found->first_index, (unsigned long long)snap->index);
+    if (!found->created && found->next_index <= snap->index)
+        return err_set(
+            err, RC_CORRUPT,
+            "the log ends at entry %llu, but the data holds entries up to %llu: the log is "
+            "older than the data; put the newer log back, or restore a snapshot, or "
+            "moat/db itself, into an empty data directory",
+            (unsigned long long)(found->next_index - 1), (unsigned long long)snap->index);
+    struct raft_configuration conf;
+    if (snap->index > 0) {
+        if (configuration_decode(snap->conf, &conf) != RC_OK)
+            return err_set(err, RC_CORRUPT,
+                           "the member configuration kept with the data cannot be read; restore a "
+                           "snapshot into an empty data directory");
+        raft_configuration_close(&conf);
+    }
+    return RC_OK;
+}
+
+/* Restored state gets a log of its own, which it records before anybody is served (quorum.h). If
+ * there is another log with requests, it belongs to the data before the restore. Applying it would
+ * undo the restore. */
+static enum rc check_restored(const struct quorum *q, const struct wal_recovered *found,
+                              const struct quorum_snapshot *snap, struct err *err)
+{
+    bool foreign = !found->created && found->first_index > 1;
+    for (uint64_t i = q->tail.first; i < tail_next(&q->tail); i++)
+        foreign = foreign || tail_at(&q->tail, i)->kind == WAL_COMMAND;
+    if (!snap->restored || !foreign)
+        return RC_OK;
+    return err_set(
+        err, RC_FOREIGN,
+        "the data were restored from a snapshot, and the log (in --wal-dir, or wal below "
+        "--data-dir) is of others, such as those that were here before: move it away, "
+        "and they begin one of their own");
+}
+
+/* A log can rebuild lost state, but not a snapshot from which the state was restored. */
+static enum rc check_beginning(const struct quorum *q, const struct quorum_snapshot *snap,
+                               struct err *err)
+{
+    if (snap->index > 0 || snap->restored || !lacks_past(q))
+        return RC_OK;
+    return err_set(
+        err, RC_CORRUPT,
+        "the log goes on from a restored snapshot, whose data are missing: put them back "
+        "(moat/db below --data-dir), or restore a snapshot into an empty data directory");
+}
+
+/* The core must never see a configuration that it cannot decode: a failed start frees the entries'
+ * memory (start_core), which is ours. And an applied entry can no longer be refused. */
+static enum rc check_entries(const struct quorum *q, struct err *err)
+{
+    struct err why = {0};
+    for (uint64_t i = q->tail.first; i < tail_next(&q->tail); i++) {
+        const struct tail_entry *e = tail_at(&q->tail, i);
+        if (driver_check(q, e->kind, buf_slice(&e->body), &why) != RC_OK)
+            return err_set(err, RC_VERSION,
+                           "entry %llu of the log %s; start the version of moat that wrote it",
+                           (unsigned long long)i, why.text);
+    }
+    return RC_OK;
+}
+
+static void forget_tail(struct quorum *q)
+{
+    tail_fini(&q->tail);
+    q->waiting_bytes = 0;
+}
+
+/* The leader's snapshot is here. A log that has its last entry goes on from there, with what comes
+ * after it. Any other one begins anew. */
+static enum rc take_installed(struct quorum *q, struct wal_recovered *found,
+                              const struct quorum_snapshot *snap, struct err *err)
+{
+    bool has = snap->index + 1 >= found->first_index && snap->index < found->next_index;
+    if (!snap->installed || (has && wal_term(q->wal, snap->index) == snap->term))
+        return RC_OK;
+    enum rc rc = wal_reset(q->wal, snap->index, snap->term);
+    if (rc != RC_OK)
+        return err_set(err, rc, "cannot begin the log anew after the leader's snapshot: %s",
+                       rc_text(rc));
+    forget_tail(q);
+    found->first_index = found->next_index = snap->index + 1;
+    found->prev_term = snap->term;
+    found->created = false;
+    return RC_OK;
+}
+
+enum rc quorum_start(struct quorum *q, struct wal *wal, const struct wal_recovered *recovered,
+                     const struct quorum_snapshot *snap, struct err *err)
+{
+    struct wal_recovered log = *recovered;
+    const struct wal_recovered *found = &log;
+    must(!q->started);
+    q->wal = wal;
+    enum rc rc = take_installed(q, &log, snap, err);
+    if (rc == RC_OK)
+        rc = check_restored(q, found, snap, err);
+    if (rc == RC_OK)
+        rc = check_log(found, snap, err);
+    if (rc == RC_OK)
+        rc = check_beginning(q, snap, err);
+    if (rc == RC_OK)
+        rc = check_entries(q, err);
+    if (rc != RC_OK)
+        return rc;
+    struct wal_hard_state hard = found->hard;
+    struct membership m;
+    q->applied = snap->index;
+    q->applied_term = snap->term;
+    if (snap->restored) /* its log begins now, also where another one had only begun */
+        forget_tail(q);
+    if (q->tail.first == 0)
+        tail_init(&q->tail, snap->index + 1);
+    if (snap->index == 0 && q->tail.n == 0 && !q->opt.joins)
+        rc = bootstrap(q, snap->restored, &hard);
+    if (rc == RC_OK)
+        rc = add_second(q, hard.term);
+    membership_read(q, snap, &m);
+    if (rc == RC_OK && q->opt.alone && !m.alone) {
+        rc = membership_force(q, &hard);
+        membership_read(q, snap, &m);
+    }
+    /* R8: a sole voter becomes leader without asking anyone, and the core does that in the old
+     * term, in which it may have voted for another member. So the term is increased first,
+     * durably. */
+    if (rc == RC_OK && m.alone) {
+        hard.term++;
+        hard.vote = 0;
+        wal_set_hard_state(wal, hard);
+        rc = wal_sync(wal);
+    }
+    if (rc != RC_OK)
+        return err_set(err, rc, "cannot write the log: %s", rc_text(rc));
+    settle_past(q, &m.settled);
+    start_core(q, hard, &m.settled);
+    q->ready = true;
+    return q->failed ? err_set(err, RC_CORRUPT, "the consensus core refused the log") : RC_OK;
+}

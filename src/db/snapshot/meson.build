@@ -1,0 +1,8 @@
+lib = static_library(folder.underscorify(), files(
+  'follow.c',
+  'import.c',
+  'member_json.c',
+  'rows.c',
+  'status.c',
+  'stream.c',
+), kwargs: folder_options)

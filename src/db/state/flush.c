@@ -1,0 +1,315 @@
+/* Writes applied changes to storage, in batches, one at a time. */
+#include "core/base/must.h"
+#include "core/env/metrics.h"
+#include "db/mvcc/hash.h"
+#include "db/state/inner.h"
+#include "db/state/meta.h"
+#include "db/v2store/rows.h"
+
+/* Together with a batch, give some free pages back to the disk, as many as are quick to free. If
+ * the batch had no room, that may provide it. */
+static bool shrink(struct state *s)
+{
+    uint64_t end = env_now_ns(s->env) + (uint64_t)STATE_SHRINK_MS * NS_PER_MS;
+    bool more = s->flush.shrinking || s->flush.rc == RC_NO_SPACE;
+    while (more && env_now_ns(s->env) < end)
+        more = storage_shrink(s->opt.storage);
+    return more;
+}
+
+static void run(struct job *job)
+{
+    struct state *s = CONTAINER_OF(job, struct state, flush.job);
+    uint64_t begun_ns = env_now_ns(s->env);
+    kv_flush_gather(&s->flush.batch);
+    s->flush.rc = fault_hit(s->env->faults, "state.flush")
+                      ? RC_IO
+                      : storage_commit(s->opt.storage, s->flush.batch.ops, s->flush.batch.n);
+    if (s->flush.rc == RC_OK && s->flush.settling)
+        s->flush.rc = storage_sync(s->opt.storage);
+    if (s->flush.rc == RC_OK && s->flush.batch.cap / 4 > STATE_FLUSH_OPS)
+        kv_flush_fini(&s->flush.batch); /* so many are seldom */
+    s->flush.ns = env_now_ns(s->env) - begun_ns;
+    s->flush.shrink_more = shrink(s);
+}
+
+static void submit(struct state *s)
+{
+    s->flush.out = true;
+    s->flush.settling = s->flush.settle || s->flush.low;
+    s->flush.settle = false;
+    s->flush.shrinking = s->flush.shrink == SHRINK_ON;
+    worker_submit(s->env->workers, QUEUE_STORE, &s->flush.job);
+}
+
+/*~ 11. Long after the answer: everything applied since the last batch goes to storage, in one
+ * transaction that also records the position. Two batches later the log may forget the entry
+ * (on_flushed). */
+static void begin(struct state *s)
+{
+    struct meta meta = {.applied_index = s->applied, .applied_term = s->applied_term};
+    struct buf conf = {0};
+    must(!s->flush.out && !s->flush.retry);
+    s->flush.batch.n = 0;
+    kv_flush_begin(s->kv, &s->flush.batch);
+    state_v2_save(s);
+    pending_take(&s->pending, &s->flush.batch);
+    kv_marks(s->kv, &meta.marks);
+    s->opt.configuration(s->opt.arg, &meta.conf_index, &conf);
+    meta.conf = buf_slice(&conf);
+    meta.applied_ns = s->flush.applied_ns;
+    meta_store(&meta, &s->flush.batch, &s->flush.meta);
+    buf_fini(&conf);
+    s->flush.index = s->applied;
+    s->flush.dirty = false;
+    timer_stop(s->env->timers, &s->flush.timer);
+    submit(s);
+}
+
+/* Does a compaction still free pages? */
+static bool is_sweeping(const struct state *s)
+{
+    return !kv_swept(s->kv, kv_compacted(s->kv)) && !kv_sweep_waits(s->kv) &&
+           !kv_sweep_is_damaged(s->kv);
+}
+
+/* A batch is in storage: decide about free pages. Unasked, they are given back when there are many,
+ * not counting those for which that failed last time. While the disk is full they are kept, because
+ * writing into them needs no new space; but when the reserve is used up, it is filled up again from
+ * them. */
+static void note_air(struct state *s, const struct storage_stats *stats)
+{
+    uint64_t air = stats->file_bytes - stats->used_bytes;
+    bool enough = s->flush.refill && !stats->room_tight;
+    if (s->flush.shrinking && (enough || !s->flush.shrink_more)) {
+        s->flush.shrink = s->flush.shrink_again ? SHRINK_WANTED : SHRINK_IDLE;
+        s->flush.shrink_again = false;
+        s->flush.air = air;
+    } else if (s->flush.shrink == SHRINK_WANTED && !is_sweeping(s)) {
+        s->flush.shrink = SHRINK_ON;
+    }
+    s->flush.air = air < s->flush.air ? air : s->flush.air;
+    uint64_t kept = s->flush.full ? STATE_AIR_BYTES / 2 : STATE_AIR_BYTES + stats->used_bytes / 2;
+    if (s->flush.shrink == SHRINK_IDLE && (!stats->room_tight || s->flush.full) &&
+        air > s->flush.air + kept) {
+        s->flush.shrink = SHRINK_WANTED;
+        s->flush.refill = s->flush.full;
+    }
+}
+
+/* When the next batch is due even if nothing was applied; 0: never. */
+static uint64_t next_ms(const struct state *s)
+{
+    if (s->flush.shrink == SHRINK_ON)
+        return STATE_SHRINK_MS;
+    if (s->flush.dirty || s->flush.settle || s->flush.shrink == SHRINK_WANTED ||
+        (s->flush.low && !s->flush.full))
+        return STATE_FLUSH_MS;
+    return s->flush.full ? STATE_RETRY_MS : 0; /* is there room again? */
+}
+
+/* Report when storage runs out of space, and when it has some again. Low space is reported only the
+ * second time, as the log may free enough meanwhile. */
+static void tell_room(struct state *s, bool was_low)
+{
+    bool full = s->flush.retry || (s->flush.low && (was_low || s->flush.full));
+    if (full == s->flush.full)
+        return;
+    s->flush.full = full;
+    s->opt.on_storage(s->opt.arg, full ? RC_NO_SPACE : RC_OK);
+}
+
+/* The previous commit can no longer be undone, because this one's sync made its meta page durable.
+ * Nor can this one, if it was synced completely (settle). */
+static void committed(struct state *s)
+{
+    struct storage_stats stats;
+    bool was_low = s->flush.low;
+    storage_refresh(s->opt.storage);
+    kv_flush_done(s->kv);
+    pending_done(&s->pending);
+    storage_stats(s->opt.storage, &stats);
+    s->used_bytes = stats.used_bytes;
+    s->room_bytes = stats.room_bytes;
+    s->flush.safe = s->flush.settling ? s->flush.index : s->flush.kept;
+    s->flush.kept = s->flush.index;
+    s->flush.retry = false;
+    s->flush.low = stats.room_low;
+    s->flush.tight = stats.room_tight;
+    tell_room(s, was_low);
+    note_air(s, &stats);
+    if (next_ms(s) > 0)
+        env_after(s->env, &s->flush.timer, next_ms(s) * NS_PER_MS);
+    s->opt.on_flushed(s->opt.arg, s->flush.safe);
+}
+
+/* A batch had no room, and free pages were given back to the disk. If the next batch fits,
+ * everything goes on as usual; if it does not, there is nothing more to free. */
+static void note_no_air(struct state *s)
+{
+    if (s->flush.shrink == SHRINK_IDLE || s->flush.shrink_more)
+        return;
+    s->flush.shrink = s->flush.shrinking ? SHRINK_IDLE : SHRINK_ON;
+    s->flush.shrink_again = !s->flush.shrinking;
+}
+
+static void done(struct job *job)
+{
+    struct state *s = CONTAINER_OF(job, struct state, flush.job);
+    s->flush.out = false;
+    if (s->flush.rc == RC_OK) {
+        env_observe_ns(s->env, backend_commit, s->flush.ns);
+        env_gauge(s->env, last_commit_ns, s->flush.ns);
+        committed(s);
+        return;
+    }
+    if (s->flush.rc == RC_NO_SPACE) {
+        /* Nothing was written. The log keeps every entry, and the same batch is repeated until it
+         * fits. */
+        s->flush.retry = true;
+        note_no_air(s);
+        env_after(s->env, &s->flush.timer, (uint64_t)STATE_RETRY_MS * NS_PER_MS);
+        tell_room(s, true);
+        s->opt.on_flushed(s->opt.arg, s->flush.safe); /* the log may be able to free space */
+        return;
+    }
+    s->flush.broken = true;
+    s->opt.on_storage(s->opt.arg, s->flush.rc);
+}
+
+/* The same batch. */
+static void again(struct state *s)
+{
+    storage_refresh(s->opt.storage); /* it may have to open its file anew */
+    submit(s);
+}
+
+/* Is everything safe from a power loss already, so that another batch would change nothing? */
+static bool is_settled(const struct state *s)
+{
+    return !s->flush.dirty && s->flush.safe == s->applied && !s->flush.low &&
+           s->flush.shrink == SHRINK_IDLE;
+}
+
+static void tell_settled(struct state *s)
+{
+    s->flush.settle = false;
+    s->opt.on_flushed(s->opt.arg, s->flush.safe);
+}
+
+static void due(struct timer *t)
+{
+    struct state *s = CONTAINER_OF(t, struct state, flush.timer);
+    if (s->flush.out || s->flush.broken)
+        return;
+    if (s->flush.retry)
+        again(s);
+    else if (s->flush.settle && is_settled(s))
+        tell_settled(s);
+    else if (!v2_is_tidy(s->v2)) /* a batch has all rows of a removal, or none */
+        env_after(s->env, t, NS_PER_MS);
+    else
+        begin(s);
+}
+
+void flush_init(struct state *s)
+{
+    s->flush.timer.fire = due;
+    s->flush.job.run = run;
+    s->flush.job.done = done;
+}
+
+void flush_fini(struct state *s)
+{
+    must(!s->flush.out);
+    timer_stop(s->env->timers, &s->flush.timer);
+    kv_flush_fini(&s->flush.batch);
+    buf_fini(&s->flush.meta);
+}
+
+void flush_note(struct state *s)
+{
+    bool first = !s->flush.dirty;
+    s->flush.dirty = true;
+    if (first)
+        s->flush.applied_ns = s->env->clock->wall_ns(s->env->clock);
+    if (first && !s->flush.out && !s->flush.retry)
+        env_after(s->env, &s->flush.timer, next_ms(s) * NS_PER_MS);
+}
+
+void flush_hurry(struct state *s)
+{
+    s->flush.settle = true;
+    if (!s->flush.out && !s->flush.retry)
+        env_after(s->env, &s->flush.timer, 0);
+}
+
+void state_settle(struct state *s)
+{
+    s->flush.settle = true;
+    if (!s->flush.out && !timer_active(&s->flush.timer))
+        env_after(s->env, &s->flush.timer, 0);
+}
+
+void state_shrink(struct state *s)
+{
+    s->flush.refill = false;
+    /* For what was freed since it began. */
+    if (s->flush.shrink == SHRINK_ON)
+        s->flush.shrink_again = true;
+    else
+        s->flush.shrink = SHRINK_WANTED;
+    if (!s->flush.out && !timer_active(&s->flush.timer))
+        env_after(s->env, &s->flush.timer, 0);
+}
+
+bool state_is_shrinking(const struct state *s)
+{
+    return s->flush.shrink != SHRINK_IDLE;
+}
+
+bool state_is_tight(const struct state *s)
+{
+    return s->flush.tight || s->flush.low || s->flush.retry;
+}
+
+static bool is_much(const struct state *s)
+{
+    return kv_flush_urgent(s->kv) ||
+           kv_unflushed_ops(s->kv) + pending_count(&s->pending) + v2_unsaved_rows(s->v2) >=
+               STATE_FLUSH_OPS ||
+           state_unflushed_bytes(s) >= STATE_FLUSH_BYTES;
+}
+
+bool state_turn(struct state *s)
+{
+    bool more = leases_tidy(&s->leases);
+    more = kv_tidy(s->kv) || more;
+    more = kv_sweep(s->kv) || more;
+    more = kv_hash_turn(s->kv) || more;
+    bool applying = state_v2_turn(s) || kv_is_planned(s->kv);
+    /* The job's end brings the next turn. */
+    if (s->flush.out || s->flush.retry || s->flush.broken)
+        return applying;
+    if (is_much(s) && v2_is_tidy(s->v2))
+        begin(s);
+    return more || applying;
+}
+
+enum rc state_sync(struct state *s)
+{
+    worker_drain(s->env->workers, QUEUE_STORE);
+    if (s->flush.broken)
+        return RC_IO;
+    if (s->flush.retry) {
+        again(s);
+        worker_drain(s->env->workers, QUEUE_STORE);
+    }
+    if (s->flush.dirty && !s->flush.retry) {
+        begin(s);
+        worker_drain(s->env->workers, QUEUE_STORE);
+    }
+    if (s->flush.retry || s->flush.broken)
+        return s->flush.rc;
+    return storage_sync(s->opt.storage);
+}

@@ -1,0 +1,110 @@
+#include "db/state/level.h"
+
+#include "core/base/rd.h"
+#include "db/state/inner.h"
+#include "db/state/meta.h"
+
+void level_raise_encode(const struct level_raise *r, struct buf *out)
+{
+    buf_append_u32(out, r->level);
+    buf_append_u64(out, r->mark);
+}
+
+enum rc level_raise_decode(struct slice body, struct level_raise *out)
+{
+    struct rd r = {.in = body};
+    struct level_raise raise;
+    raise.level = rd_u32(&r);
+    raise.mark = rd_u64(&r);
+    if (rd_done(&r) != RC_OK || raise.level <= LEVEL_BASE || raise.mark == 0)
+        return RC_MALFORMED;
+    *out = raise;
+    return RC_OK;
+}
+
+const char *level_release(unsigned level)
+{
+    static const char *const releases[LEVEL_NEWEST + 1] = {[LEVEL_BASE] = "0.2", [LEVEL_4] = "0.3"};
+    return level <= LEVEL_NEWEST ? releases[level] : NULL;
+}
+
+unsigned state_level(const struct state *s)
+{
+    return s->level.current ? s->level.current : LEVEL_BASE;
+}
+
+struct level_mark state_level_mark(const struct state *s)
+{
+    return s->level.first;
+}
+
+unsigned state_founding_level(const struct state *s)
+{
+    return s->level.founding;
+}
+
+void state_set_founding_level(struct state *s, unsigned level)
+{
+    struct buf row = {0};
+    s->level.founding = level;
+    buf_append_u32(&row, level);
+    buf_append_u64(&row, s->opt.member_id);
+    pending_put(&s->pending, TABLE_META, SLICE_LIT(META_FOUNDING_LEVEL), buf_slice(&row));
+    buf_fini(&row);
+}
+
+enum rc level_dispatch(struct state *s, const struct raft_request *r)
+{
+    struct level_raise raise;
+    struct buf row = {0};
+    enum rc rc = level_raise_decode(r->body, &raise);
+    if (rc != RC_OK || raise.level <= state_level(s))
+        return rc;
+    s->level.current = raise.level;
+    if (s->level.first.mark == 0)
+        s->level.first = (struct level_mark){raise.mark, s->applied};
+    buf_append_u32(&row, raise.level);
+    buf_append_u64(&row, s->level.first.mark);
+    buf_append_u64(&row, s->level.first.index);
+    pending_put(&s->pending, TABLE_META, SLICE_LIT(META_LEVEL), buf_slice(&row));
+    buf_fini(&row);
+    return RC_OK;
+}
+
+static enum rc restore_current(struct state *s)
+{
+    struct rd r = {0};
+    enum rc rc = storage_get(s->opt.storage, TABLE_META, SLICE_LIT(META_LEVEL), &r.in);
+    if (rc != RC_OK)
+        return rc == RC_NOT_FOUND ? RC_OK : rc;
+    s->level.current = rd_u32(&r);
+    s->level.first.mark = rd_u64(&r);
+    s->level.first.index = rd_u64(&r);
+    return rd_done(&r) == RC_OK && s->level.current > LEVEL_BASE ? RC_OK : RC_CORRUPT;
+}
+
+/* A state that was fetched from the leader has the leader's row, which does not count here. */
+static enum rc restore_founding(struct state *s)
+{
+    struct rd r = {0};
+    enum rc rc = storage_get(s->opt.storage, TABLE_META, SLICE_LIT(META_FOUNDING_LEVEL), &r.in);
+    if (rc != RC_OK)
+        return rc == RC_NOT_FOUND ? RC_OK : rc;
+    unsigned level = rd_u32(&r);
+    if (rd_u64(&r) == s->opt.member_id)
+        s->level.founding = level;
+    return rd_done(&r) == RC_OK ? RC_OK : RC_CORRUPT;
+}
+
+enum rc level_restore(struct state *s, struct err *err)
+{
+    enum rc rc = restore_current(s);
+    if (rc == RC_OK)
+        rc = restore_founding(s);
+    if (rc == RC_OK)
+        return RC_OK;
+    return err_set(err, rc,
+                   "the stored cluster level is damaged (%s); restore a snapshot into an empty "
+                   "data directory",
+                   rc_text(rc));
+}

@@ -1,0 +1,34 @@
+/* path - records which branch each transaction of a request takes, in the order in which they are
+ * met. It is filled once, and then read by the checks, by planning and by applying. */
+#ifndef MOAT_DB_STATE_PATH_H
+#define MOAT_DB_STATE_PATH_H
+
+#include "core/base/buf.h"
+#include "core/base/must.h"
+#include "wire/etcd.h"
+
+struct path {
+    struct buf taken; /* one byte for each transaction */
+    size_t at;
+};
+
+struct branch {
+    const struct pb_request_op *ops;
+    size_t n;
+};
+
+static inline struct branch branch_of(const struct pb_txn_request *r, bool success)
+{
+    return success ? (struct branch){r->success, r->success_n}
+                   : (struct branch){r->failure, r->failure_n};
+}
+
+static inline struct branch next_branch(struct path *p, const struct pb_txn_request *r,
+                                        bool *success)
+{
+    must(p->at < p->taken.n);
+    *success = p->taken.p[p->at++];
+    return branch_of(r, *success);
+}
+
+#endif

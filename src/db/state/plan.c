@@ -1,0 +1,139 @@
+#include "db/state/plan.h"
+
+#include "db/state/inner.h"
+
+#define PLAN_PAIRS_MAX 1000000u /* comparisons of a put with a later delete */
+
+/* The most keys that the delete has to look at. */
+static uint64_t keys_looked_at(const struct state *s, const struct pb_delete_range_request *r)
+{
+    return kv_range_is_point(r->range_end) ? 1 : kv_revisions(s->kv, r->key, r->range_end);
+}
+
+static bool deletes_many(const struct state *s, uint64_t keys)
+{
+    return s->opt.keys_at_once > 0 && keys > s->opt.keys_at_once && !kv_is_planned(s->kv);
+}
+
+static uint64_t txn_deletes(const struct state *s, struct path *path,
+                            const struct pb_txn_request *r)
+{
+    bool success;
+    struct branch b = next_branch(path, r, &success);
+    uint64_t keys = 0;
+    for (size_t i = 0; i < b.n; i++) {
+        if (b.ops[i].request_case == PB_OP_DELETE_RANGE)
+            keys += keys_looked_at(s, b.ops[i].request_delete_range);
+        else if (b.ops[i].request_case == PB_OP_TXN)
+            keys += txn_deletes(s, path, b.ops[i].request_txn);
+    }
+    return keys;
+}
+
+/* Pointers to all puts and deletes, in the order in which they will be carried out. */
+static void list_writes(struct path *path, const struct pb_txn_request *r, struct buf *out)
+{
+    bool success;
+    struct branch b = next_branch(path, r, &success);
+    for (size_t i = 0; i < b.n; i++) {
+        const struct pb_request_op *op = &b.ops[i];
+        if (op->request_case == PB_OP_TXN)
+            list_writes(path, op->request_txn, out);
+        else if (op->request_case != PB_OP_RANGE)
+            buf_append(out, &op, sizeof(struct pb_request_op *));
+    }
+}
+
+static bool covers(const struct pb_delete_range_request *r, struct slice key)
+{
+    int c = slice_cmp(r->key, key);
+    if (kv_range_is_point(r->range_end))
+        return c == 0;
+    return c <= 0 && (kv_range_is_open(r->range_end) || slice_cmp(key, r->range_end) < 0);
+}
+
+/* Is a key put and then deleted? Some transactions may do that (db/state/check.h), but it cannot be
+ * planned. The answer is also yes if checking takes too long. */
+static bool takes_back(const struct pb_request_op *const *writes, size_t n)
+{
+    size_t pairs = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (writes[i]->request_case != PB_OP_DELETE_RANGE)
+            continue;
+        for (size_t j = 0; j < i; j++)
+            if (writes[j]->request_case == PB_OP_PUT &&
+                (++pairs > PLAN_PAIRS_MAX ||
+                 covers(writes[i]->request_delete_range, writes[j]->request_put->key)))
+                return true;
+    }
+    return false;
+}
+
+bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body)
+{
+    struct previous *p = &s->previous;
+    if (!deletes_many(s, keys_looked_at(s, r)))
+        return false;
+    kv_plan_delete(s->kv, 0, r->key, r->range_end);
+    p->wanted = p->reading = r->prev_kv && with_body;
+    buf_append_slice(&p->from, r->key);
+    buf_append_slice(&p->end, r->range_end);
+    return true;
+}
+
+static bool keep_pair(void *arg, const struct index_hit *hit, struct slice encoded)
+{
+    struct previous *p = arg;
+    p->reading = p->left == 0;
+    if (p->reading) {
+        buf_clear(&p->from);
+        buf_append_slice(&p->from, hit->key);
+        return false;
+    }
+    p->left--;
+    append_message(&p->pairs, 3, encoded);
+    return p->pairs.n <= STATE_REPLY_BYTES_MAX;
+}
+
+bool plan_go_on(struct state *s)
+{
+    struct previous *p = &s->previous;
+    if (!p->reading)
+        return kv_prepare(s->kv, s->opt.keys_at_once);
+    p->left = s->opt.keys_at_once;
+    p->reading = false;
+    p->rc = kv_each(s->kv, buf_slice(&p->from), buf_slice(&p->end), keep_pair, p);
+    return false;
+}
+
+void plan_fini(struct state *s)
+{
+    buf_fini(&s->previous.from);
+    buf_fini(&s->previous.end);
+    buf_fini(&s->previous.pairs);
+    s->previous = (struct previous){0};
+}
+
+bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r)
+{
+    struct buf list = {0};
+    path->at = 0;
+    if (!deletes_many(s, txn_deletes(s, path, r)))
+        return false;
+    path->at = 0;
+    list_writes(path, r, &list);
+    const struct pb_request_op *const *writes = (const void *)list.p;
+    size_t n = list.n / sizeof(struct pb_request_op *);
+    bool plan = !takes_back(writes, n);
+    size_t puts = 0;
+    for (size_t i = 0; i < n && plan; i++) {
+        puts++;
+        if (writes[i]->request_case == PB_OP_PUT)
+            continue;
+        const struct pb_delete_range_request *d = writes[i]->request_delete_range;
+        kv_plan_delete(s->kv, puts - 1, d->key, d->range_end);
+        puts = 0;
+    }
+    buf_fini(&list);
+    return plan;
+}

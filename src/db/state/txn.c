@@ -1,0 +1,485 @@
+/* Applies writes: put, delete, transaction, compaction; and evaluates read-only transactions.
+ *
+ * A transaction has three steps. All comparisons, nested ones too, are evaluated on the state
+ * before it. Then every operation of the chosen branches is checked. Then all are carried out,
+ * which cannot fail any more. So either everything happens or nothing (etcd's
+ * server/etcdserver/txn/txn.go). Reads that only serve the answer are skipped when nobody waits for
+ * it, or when it has no room for them. */
+#include "core/base/must.h"
+#include "core/base/wr.h"
+#include "core/env/metrics.h"
+#include "db/state/check.h"
+#include "db/state/inner.h"
+#include "db/state/plan.h"
+#include "wire/kv_codec.h"
+
+/* ---- Comparisons ---- */
+
+struct comparing {
+    const struct pb_compare *c;
+    bool any;
+    bool holds;
+    enum rc rc;
+};
+
+static int compare_i64(int64_t a, int64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+/* A union member of another target reads as zero. An unknown target compares equal. */
+static int compare_pair(const struct pb_compare *c, const struct pb_key_value *pair)
+{
+    switch (c->target) {
+    case PB_COMPARE_TARGET_VERSION:
+        return compare_i64(pair->version, c->version);
+    case PB_COMPARE_TARGET_CREATE:
+        return compare_i64(pair->create_revision, c->create_revision);
+    case PB_COMPARE_TARGET_MOD:
+        return compare_i64(pair->mod_revision, c->mod_revision);
+    case PB_COMPARE_TARGET_VALUE:
+        return slice_cmp(pair->value, c->value);
+    case PB_COMPARE_TARGET_LEASE:
+        return compare_i64(pair->lease, c->lease);
+    default:
+        return 0;
+    }
+}
+
+static bool result_holds(int32_t result, int cmp)
+{
+    switch (result) {
+    case PB_COMPARE_RESULT_EQUAL:
+        return cmp == 0;
+    case PB_COMPARE_RESULT_GREATER:
+        return cmp > 0;
+    case PB_COMPARE_RESULT_LESS:
+        return cmp < 0;
+    case PB_COMPARE_RESULT_NOT_EQUAL:
+        return cmp != 0;
+    default:
+        return true;
+    }
+}
+
+static bool compare_one(void *arg, const struct index_hit *hit, struct slice encoded)
+{
+    struct comparing *now = arg;
+    struct pb_key_value pair;
+    (void)hit;
+    now->any = true;
+    now->rc = codec_key_value_parse(encoded, &pair);
+    now->holds = now->rc == RC_OK && result_holds(now->c->result, compare_pair(now->c, &pair));
+    return now->holds;
+}
+
+/* An unreadable value must not decide a comparison: a member with an intact copy would decide
+ * differently. */
+static enum rc compare_holds(struct state *s, const struct pb_compare *c, bool *holds)
+{
+    struct comparing now = {.c = c, .holds = true};
+    enum rc rc = kv_each(s->kv, c->key, c->range_end, compare_one, &now);
+    if (rc == RC_OK)
+        rc = now.rc == RC_OK ? RC_OK : RC_CORRUPT;
+    if (rc != RC_OK)
+        return rc;
+    /* No such key: a value never compares; everything else is zero. */
+    struct pb_key_value none = {0};
+    if (!now.any)
+        now.holds =
+            c->target != PB_COMPARE_TARGET_VALUE && result_holds(c->result, compare_pair(c, &none));
+    *holds = now.holds;
+    return RC_OK;
+}
+
+/* ---- The branches taken, and what they do ---- */
+
+static enum rc decide(struct state *s, const struct pb_txn_request *r, struct path *p)
+{
+    bool success = true;
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < r->compare_n && success && rc == RC_OK; i++)
+        rc = compare_holds(s, &r->compare[i], &success);
+    buf_append_u8(&p->taken, success);
+    struct branch b = branch_of(r, success);
+    for (size_t i = 0; i < b.n && rc == RC_OK; i++)
+        if (b.ops[i].request_case == PB_OP_TXN)
+            rc = decide(s, b.ops[i].request_txn, p);
+    return rc;
+}
+
+/* ---- Judging ---- */
+
+/* Which keys exist after the operations checked so far, for a later ignore_value. No transaction
+ * puts a key that it also deletes (db/state/check.h), except when the delete covers everything from
+ * a key on. */
+struct judging {
+    struct state *s;
+    struct path *path;
+    bool cut; /* every key from here on is deleted */
+    struct slice from;
+};
+
+static void note_delete(struct judging *j, const struct pb_delete_range_request *r)
+{
+    if (!kv_range_is_open(r->range_end) || (j->cut && slice_cmp(j->from, r->key) <= 0))
+        return;
+    j->cut = true;
+    j->from = r->key;
+}
+
+static bool will_exist(const struct judging *j, struct slice key)
+{
+    return !(j->cut && slice_cmp(j->from, key) <= 0) && kv_exists(j->s->kv, key);
+}
+
+static enum etcd_error judge_put(const struct judging *j, const struct pb_put_request *r)
+{
+    if (r->lease != 0 && !leases_find(&j->s->leases, r->lease))
+        return ETCD_LEASE_NOT_FOUND;
+    if ((r->ignore_value || r->ignore_lease) && !will_exist(j, r->key))
+        return ETCD_KEY_NOT_FOUND;
+    return ETCD_OK;
+}
+
+static enum etcd_error judge_range(const struct judging *j, const struct pb_range_request *r)
+{
+    if (r->revision == 0)
+        return ETCD_OK;
+    if (r->revision > kv_revision(j->s->kv))
+        return ETCD_FUTURE_REV;
+    return r->revision < kv_compacted(j->s->kv) ? ETCD_COMPACTED : ETCD_OK;
+}
+
+static enum etcd_error judge(struct judging *j, const struct pb_txn_request *r)
+{
+    bool success;
+    struct branch b = next_branch(j->path, r, &success);
+    enum etcd_error e = ETCD_OK;
+    for (size_t i = 0; i < b.n && e == ETCD_OK; i++) {
+        const struct pb_request_op *op = &b.ops[i];
+        if (op->request_case == PB_OP_RANGE) {
+            e = judge_range(j, op->request_range);
+        } else if (op->request_case == PB_OP_PUT) {
+            e = judge_put(j, op->request_put);
+        } else if (op->request_case == PB_OP_TXN) {
+            e = judge(j, op->request_txn);
+        } else if (op->request_case == PB_OP_DELETE_RANGE) {
+            note_delete(j, op->request_delete_range);
+        }
+    }
+    return e;
+}
+
+/* ---- Carrying out. Responses are written as they come: a message inside another goes into a
+ * buffer of its own first, since its length stands before it. ---- */
+
+struct carrying {
+    struct state *s;
+    struct path *path;
+    bool with_body; /* somebody waits for the answer */
+    bool cut;       /* it would have exceeded the room for it */
+    size_t room;    /* bytes of pairs that still fit */
+};
+
+/* May n more bytes of pairs go into the answer? */
+static bool take_room(struct carrying *c, size_t n)
+{
+    if (c->cut || n > c->room) {
+        c->cut = true;
+        return false;
+    }
+    c->room -= n;
+    return true;
+}
+
+/* The header inside a transaction's responses: the revision alone. */
+static void append_revision(struct buf *out, int64_t revision)
+{
+    struct pb_response_header h = {.revision = revision};
+    codec_header(&h, out);
+}
+
+static enum rc do_put(struct carrying *c, const struct pb_put_request *r,
+                      const struct pb_response_header *header, struct buf *out)
+{
+    struct state *s = c->s;
+    struct slice before = {0};
+    struct pb_key_value old = {0};
+    struct buf kept = {0};
+    bool show = r->prev_kv && c->with_body;
+    bool want = show || r->ignore_value || r->ignore_lease;
+    enum rc rc = want ? kv_get(s->kv, r->key, &before) : RC_NOT_FOUND;
+    bool had = rc == RC_OK;
+    if (had) { /* copied, because the bytes may move when the new revision is written */
+        buf_append_slice(&kept, before);
+        rc = codec_key_value_parse(buf_slice(&kept), &old);
+    }
+    kv_put(s->kv, r->key, r->ignore_value ? old.value : r->value,
+           r->ignore_lease ? old.lease : r->lease);
+    env_count(s->env, mvcc_puts, 1);
+    env_count(s->env, put_bytes, r->key.n + r->value.n);
+    struct pb_response_header h = *header;
+    h.revision = kv_revision(s->kv);
+    codec_header(&h, out);
+    if (show && had && take_room(c, kept.n))
+        append_message(out, 2, buf_slice(&kept));
+    buf_fini(&kept);
+    return rc == RC_NOT_FOUND ? RC_OK : rc;
+}
+
+struct finding {
+    struct carrying *c;
+    struct buf pairs;
+};
+
+static bool add_previous(void *arg, const struct index_hit *hit, struct slice encoded)
+{
+    struct finding *p = arg;
+    if (!take_room(p->c, hit->size))
+        return false;
+    append_message(&p->pairs, 3, encoded);
+    return true;
+}
+
+/* Find the pairs that are about to be deleted. For a planned delete they were read before. */
+static enum rc find_previous(struct carrying *c, const struct pb_delete_range_request *r,
+                             struct buf *pairs)
+{
+    struct previous *read = &c->s->previous;
+    struct finding f = {.c = c};
+    if (!r->prev_kv || !c->with_body || c->cut)
+        return RC_OK;
+    if (!read->wanted) {
+        enum rc rc = kv_each(c->s->kv, r->key, r->range_end, add_previous, &f);
+        *pairs = f.pairs;
+        return rc;
+    }
+    if (take_room(c, read->pairs.n)) {
+        *pairs = read->pairs;
+        read->pairs = (struct buf){0};
+    }
+    return read->rc;
+}
+
+/* Append `more` to out, and free it. If it is longer, out's bytes are put in front of it instead:
+ * many megabytes are not copied into new memory. */
+static void join(struct buf *out, struct buf *more)
+{
+    size_t n = out->n;
+    if (more->n <= n) {
+        buf_append_slice(out, buf_slice(more));
+        buf_fini(more);
+        return;
+    }
+    buf_extend(more, n);
+    memmove(more->p + n, more->p, more->n - n);
+    if (n > 0)
+        memcpy(more->p, out->p, n);
+    buf_fini(out);
+    *out = *more;
+}
+
+static enum rc do_delete(struct carrying *c, const struct pb_delete_range_request *r,
+                         const struct pb_response_header *header, struct buf *out)
+{
+    struct state *s = c->s;
+    struct buf pairs = {0};
+    enum rc rc = find_previous(c, r, &pairs);
+    int64_t deleted = kv_delete(s->kv, r->key, r->range_end);
+    env_count(s->env, mvcc_deletes, 1);
+    struct pb_response_header h = *header;
+    h.revision = kv_revision(s->kv);
+    codec_header(&h, out);
+    if (deleted) {
+        buf_append_varint(out, 2 << 3);
+        buf_append_varint(out, (uint64_t)deleted);
+    }
+    join(out, &pairs);
+    return rc;
+}
+
+static enum rc do_range(struct carrying *c, const struct pb_range_request *r, struct buf *out)
+{
+    struct kv_range range;
+    enum rc rc = RC_END;
+    if (!c->with_body || c->cut)
+        return RC_OK;
+    /* It was checked before, so only storage can have failed. */
+    if (kv_range_open(c->s->kv, r, &range) != ETCD_OK)
+        return RC_CORRUPT;
+    env_count(c->s->env, mvcc_ranges, 1);
+    append_revision(out, range.revision);
+    if (take_room(c, range.body_len))
+        rc = kv_range_read(&range, out, range.body_len);
+    kv_range_close(&range);
+    return rc == RC_END ? RC_OK : rc;
+}
+
+static enum rc do_txn(struct carrying *c, const struct pb_txn_request *r, struct buf *out);
+
+static enum rc do_nested(struct carrying *c, const struct pb_txn_request *r, struct buf *out)
+{
+    static const struct pb_response_header empty = {0};
+    codec_header(&empty, out); /* stays empty, as etcd's */
+    enum rc rc = do_txn(c, r, out);
+    /* Each enclosing transaction copies it again: refuse answers that are both deep and large. */
+    if (out->n > STATE_COPY_FREE && !take_room(c, out->n))
+        buf_clear(out);
+    return rc;
+}
+
+static enum rc do_op(struct carrying *c, const struct pb_request_op *op, struct buf *out)
+{
+    static const struct pb_response_header empty = {0};
+    switch (op->request_case) {
+    case PB_OP_RANGE:
+        return do_range(c, op->request_range, out);
+    case PB_OP_PUT:
+        return do_put(c, op->request_put, &empty, out);
+    case PB_OP_DELETE_RANGE:
+        return do_delete(c, op->request_delete_range, &empty, out);
+    default:
+        return do_nested(c, op->request_txn, out);
+    }
+}
+
+/* `succeeded` and the responses: all but the header. */
+static enum rc do_txn(struct carrying *c, const struct pb_txn_request *r, struct buf *out)
+{
+    bool success;
+    struct branch b = next_branch(c->path, r, &success);
+    struct buf inner = {0};
+    enum rc rc = RC_OK;
+    if (success) {
+        buf_append_varint(out, 2 << 3);
+        buf_append_varint(out, 1);
+    }
+    for (size_t i = 0; i < b.n; i++) { /* all of them, even if one cannot be answered */
+        buf_clear(&inner);
+        enum rc one = do_op(c, &b.ops[i], &inner);
+        rc = rc == RC_OK ? one : rc;
+        append_head(out, 3, 1 + varint_len(inner.n) + inner.n); /* a ResponseOp, around its one */
+        append_message(out, b.ops[i].request_case, buf_slice(&inner));
+    }
+    buf_fini(&inner);
+    return rc;
+}
+
+static struct carrying carrying_of(struct state *s, struct path *path,
+                                   const struct state_reply *reply)
+{
+    return (struct carrying){.s = s,
+                             .path = path,
+                             .with_body = !reply->skip_body,
+                             .room = reply->room ? reply->room : STATE_REPLY_BYTES_MAX};
+}
+
+/* Storage does not have what the index says. Nothing more can be applied, because this member would
+ * differ from the others. Changes in memory do not reach storage any more. */
+static void settle(const struct carrying *c, enum rc rc, struct state_reply *reply)
+{
+    reply->too_large = c->cut;
+    if (rc == RC_OK)
+        return;
+    reply->error = ETCD_CORRUPT;
+    c->s->flush.broken = true;
+    c->s->opt.on_storage(c->s->opt.arg, rc);
+}
+
+/* Choose the branches, and check their operations. True: carry them out. */
+static bool begin_txn(struct carrying *c, const struct pb_txn_request *r, struct state_reply *reply,
+                      enum rc *rc)
+{
+    struct judging j = {.s = c->s, .path = c->path};
+    *rc = decide(c->s, r, c->path);
+    if (*rc == RC_OK)
+        reply->error = judge(&j, r);
+    return *rc == RC_OK && reply->error == ETCD_OK;
+}
+
+/* The header is made last, when its revision is known, and put in front. */
+static enum rc carry_out(struct carrying *c, const struct pb_txn_request *r,
+                         struct state_reply *reply)
+{
+    struct buf responses = {0};
+    env_count(c->s->env, mvcc_txns, 1);
+    c->path->at = 0;
+    enum rc rc = do_txn(c, r, &responses);
+    struct pb_response_header h = state_header(c->s, reply->raft_term);
+    codec_header(&h, &reply->body);
+    buf_append_slice(&reply->body, buf_slice(&responses));
+    buf_fini(&responses);
+    return rc;
+}
+
+void apply_txn(struct state *s, const struct pb_txn_request *r, struct state_reply *reply)
+{
+    enum rc rc;
+    struct path path = {0};
+    struct carrying c = carrying_of(s, &path, reply);
+    bool goes = begin_txn(&c, r, reply, &rc);
+    if (!goes) {
+        settle(&c, rc, reply);
+    } else if (!plan_txn(s, &path, r)) {
+        kv_begin(s->kv);
+        settle(&c, carry_out(&c, r, reply), reply);
+        kv_end(s->kv);
+    }
+    buf_fini(&path.taken);
+}
+
+void state_read_txn(struct state *s, const struct pb_txn_request *r, struct state_reply *reply)
+{
+    must(txn_is_read_only(r));
+    struct path path = {0};
+    struct carrying c = carrying_of(s, &path, reply);
+    enum rc rc;
+    if (begin_txn(&c, r, reply, &rc))
+        rc = carry_out(&c, r, reply);
+    if (rc != RC_OK)
+        reply->error = ETCD_CORRUPT;
+    reply->too_large = c.cut;
+    buf_fini(&path.taken);
+}
+
+/*~ 8. The put takes effect. It is checked again, because earlier entries may have changed what it
+ * relies on, and then carried out. do_put also writes the answer. */
+void apply_put(struct state *s, const struct pb_put_request *r, struct state_reply *reply)
+{
+    struct judging j = {.s = s};
+    reply->error = judge_put(&j, r);
+    if (reply->error != ETCD_OK)
+        return;
+    struct pb_response_header h = state_header(s, reply->raft_term);
+    struct carrying c = carrying_of(s, NULL, reply);
+    kv_begin(s->kv);
+    settle(&c, do_put(&c, r, &h, &reply->body), reply);
+    kv_end(s->kv);
+}
+
+void apply_delete(struct state *s, const struct pb_delete_range_request *r,
+                  struct state_reply *reply)
+{
+    if (plan_delete(s, r, !reply->skip_body))
+        return;
+    struct pb_response_header h = state_header(s, reply->raft_term);
+    struct carrying c = carrying_of(s, NULL, reply);
+    kv_begin(s->kv);
+    settle(&c, do_delete(&c, r, &h, &reply->body), reply);
+    kv_end(s->kv);
+}
+
+void apply_compaction(struct state *s, const struct pb_compaction_request *r,
+                      struct state_reply *reply)
+{
+    reply->error = kv_compact(s->kv, r->revision);
+    if (reply->error != ETCD_OK)
+        return;
+    if (s->env->metrics)
+        s->env->metrics->compacted_last = s->env->clock->wall_ns(s->env->clock) / NS_PER_S;
+    struct pb_response_header h = state_header(s, reply->raft_term);
+    codec_header(&h, &reply->body);
+    if (r->physical)
+        reply->sweep = r->revision;
+}

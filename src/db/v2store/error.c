@@ -1,0 +1,42 @@
+#include "db/v2store/error.h"
+
+#include "core/base/must.h"
+#include "db/v2store/text.h"
+
+#define ROW(name, code, status, message) {V2_##name, status, message},
+static const struct row {
+    enum v2_code code;
+    unsigned status;
+    const char *message;
+} rows[] = {V2_ERROR_TABLE(ROW)};
+
+static const struct row *row_of(enum v2_code code)
+{
+    size_t i = 0;
+    while (i + 1 < ARRAY_LEN(rows) && rows[i].code != code)
+        i++;
+    must(rows[i].code == code);
+    return &rows[i];
+}
+
+unsigned v2_status(const struct v2_outcome *o)
+{
+    if (o->code != V2_OK)
+        return row_of(o->code)->status;
+    return o->created ? 201 : 200;
+}
+
+void v2_error_json(struct buf *out, enum v2_code code, struct slice cause, uint64_t index)
+{
+    buf_append_str(out, "{\"errorCode\":");
+    v2_text_number(out, code);
+    buf_append_str(out, ",\"message\":");
+    v2_text_string(out, slice_str(row_of(code)->message));
+    if (cause.n > 0) {
+        buf_append_str(out, ",\"cause\":");
+        v2_text_string(out, cause);
+    }
+    buf_append_str(out, ",\"index\":");
+    v2_text_number(out, index);
+    buf_append_str(out, "}\n");
+}

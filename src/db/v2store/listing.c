@@ -1,0 +1,377 @@
+/* A walk visits the nodes by name, parents first. It passes over those that are younger than the
+ * listing, and puts what was kept in the place of those that have changed or gone. */
+#include "db/v2store/listing.h"
+
+#include "core/base/mem.h"
+#include "db/v2store/inner.h"
+#include "db/v2store/path.h"
+
+#include <stdlib.h>
+
+/* The JSON of a node as it was, with all that the listing shows below it. */
+struct kept {
+    uint64_t parent; /* its ID */
+    size_t path_n;
+    size_t json_n;
+    uint8_t bytes[]; /* the path, then the JSON */
+};
+
+struct walk {
+    const struct node *top;
+    struct node *dir;  /* whose children are being listed; NULL: top has ended */
+    struct node *next; /* of these; NULL: no more */
+    struct buf path;   /* of the last node that was begun, or ended; … */
+    size_t dir_n;      /* … so many bytes of it are dir's */
+    bool childless;    /* dir, so far */
+    bool sorting;      /* dir; next is not known yet */
+    size_t sorted;     /* nodes, in the go at hand */
+    size_t at;         /* the first that was kept, and is not listed yet */
+};
+
+struct v2_listing {
+    struct list link; /* in the store's, as long as changes matter to it */
+    struct v2_store *store;
+    uint64_t young; /* nodes from this ID on have come later */
+    int64_t now_ns;
+    bool recursive;
+    bool lost;
+    void (*on_lost)(void *arg);
+    void *arg;
+    size_t top_n; /* bytes of the top's path */
+    struct walk walk;
+    struct kept **kept; /* by path */
+    size_t kept_n;
+    size_t kept_cap;
+    size_t kept_bytes;
+    struct buf text; /* made, and … */
+    size_t text_at;  /* … read up to here. Its last comma may yet become a bracket. */
+};
+
+/* ---- What is kept ---- */
+
+static struct slice path_of(const struct kept *k)
+{
+    return slice_of(k->bytes, k->path_n);
+}
+
+static size_t size_of(const struct kept *k)
+{
+    return sizeof(*k) + sizeof(struct kept *) + k->path_n + k->json_n;
+}
+
+/* In the order of a walk: name by name. */
+static int compare_paths(struct slice a, struct slice b)
+{
+    for (size_t i = 0; i < a.n && i < b.n; i++)
+        if (a.p[i] != b.p[i])
+            return a.p[i] == '/' || (b.p[i] != '/' && a.p[i] < b.p[i]) ? -1 : 1;
+    return (a.n > b.n) - (a.n < b.n);
+}
+
+static bool is_within(struct slice path, struct slice top)
+{
+    return slice_eq(path, top) || v2_path_is_below(path, top);
+}
+
+/* The first of those not listed yet that comes after the path. */
+static size_t kept_after(const struct v2_listing *l, struct slice path)
+{
+    size_t low = l->walk.at;
+    for (size_t high = l->kept_n; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (compare_paths(path_of(l->kept[middle]), path) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* Put k in the place of those from `begin` to `end`, which were freed. */
+static void kept_replace(struct v2_listing *l, size_t begin, size_t end, struct kept *k)
+{
+    if (l->kept_n == l->kept_cap) {
+        l->kept_cap = 2 * l->kept_cap + 16;
+        l->kept = mem_realloc(l->kept, l->kept_cap * sizeof(struct kept *));
+    }
+    memmove(l->kept + begin + 1, l->kept + end, (l->kept_n - end) * sizeof(struct kept *));
+    l->kept_n = l->kept_n + 1 - (end - begin);
+    l->kept[begin] = k;
+    l->kept_bytes += size_of(k);
+}
+
+/* ---- Walks ---- */
+
+static struct node *shown_after(const struct v2_listing *l, struct node *dir,
+                                const struct list *item)
+{
+    for (struct list *i = item->next; i != &dir->children; i = i->next) {
+        struct node *n = CONTAINER_OF(i, struct node, sibling);
+        if (!n->sorted) /* it is young, as all behind it */
+            break;
+        if (n->name[0] != '_' && n->id < l->young)
+            return n;
+    }
+    return NULL;
+}
+
+static void end_node(const struct v2_listing *l, struct walk *w, struct node *n, struct buf *out)
+{
+    v2_node_json_end(out, &n->is);
+    w->childless = false;
+    w->dir = n == w->top ? NULL : n->parent;
+    w->next = w->dir ? shown_after(l, w->dir, &n->sibling) : NULL;
+    w->dir_n = w->dir ? w->path.n - 1 - n->name_n : 0;
+}
+
+/* w->path is the node's. */
+static void begin_node(const struct v2_listing *l, struct walk *w, struct node *n, struct buf *out)
+{
+    v2_node_json_begin(out, buf_slice(&w->path), &n->is, true, l->now_ns);
+    if (!n->is.dir || !(l->recursive || n == l->walk.top)) {
+        end_node(l, w, n, out);
+        return;
+    }
+    w->dir = n;
+    w->dir_n = w->path.n;
+    w->childless = true;
+    w->sorting = true;
+    w->next = NULL;
+}
+
+static void sort_step(const struct v2_listing *l, struct walk *w)
+{
+    w->sorting = v2_tree_sort_one(w->dir, l->young);
+    w->sorted += w->sorting;
+    if (!w->sorting)
+        w->next = shown_after(l, w->dir, &w->dir->children);
+}
+
+/* May a walk go on that has made so many bytes? */
+static bool fits(const struct walk *w, size_t made, size_t room)
+{
+    return made + w->sorted * V2_NODE_WORK <= room;
+}
+
+/* Sort or list one more child of w->dir, or end it. */
+static void step(struct v2_listing *l, struct walk *w, struct buf *out)
+{
+    if (w->sorting) {
+        sort_step(l, w);
+        return;
+    }
+    struct kept *k = w->at < l->kept_n ? l->kept[w->at] : NULL;
+    if (k && k->parent != w->dir->id)
+        k = NULL;
+    w->path.n = w->dir_n;
+    if (!k && !w->next) {
+        if (!w->childless)
+            v2_json_close(out, ']');
+        end_node(l, w, w->dir, out);
+        return;
+    }
+    if (w->childless)
+        buf_append_str(out, "\"nodes\":[");
+    w->childless = false;
+    buf_append_u8(&w->path, '/');
+    struct slice name = k ? slice_skip(path_of(k), w->path.n) : node_name(w->next);
+    int order = k && w->next ? slice_cmp(name, node_name(w->next)) : -1;
+    if (!k || order > 0) {
+        buf_append_slice(&w->path, node_name(w->next));
+        begin_node(l, w, w->next, out);
+        return;
+    }
+    buf_append_slice(&w->path, name);
+    buf_append(out, k->bytes + k->path_n, k->json_n);
+    if (order == 0)
+        w->next = shown_after(l, w->dir, &w->next->sibling);
+    l->kept_bytes -= size_of(k);
+    free(k);
+    w->at++;
+}
+
+/* ---- A listing's life ---- */
+
+struct v2_listing *v2_listing_make(struct v2_store *s, const struct v2_query *q)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    struct slice path = v2_path_clean(q->path, &scratch);
+    struct slice rest;
+    struct node *top = v2_tree_walk(s, V2_KEYS, path, &rest);
+    if (rest.n > 0 || !top->is.dir)
+        return NULL;
+    struct v2_listing *l = mem_alloc(sizeof(*l));
+    *l = (struct v2_listing){.store = s,
+                             .young = s->next_id,
+                             .now_ns = q->now_ns,
+                             .recursive = q->recursive,
+                             .top_n = path.n,
+                             .walk.top = top};
+    list_init(&l->link);
+    buf_append_slice(&l->walk.path, path);
+    buf_append_str(&l->text, GET_JSON_BEGIN);
+    begin_node(l, &l->walk, top, &l->text);
+    return l;
+}
+
+struct v2_listing *v2_listing_new(struct v2_store *s, const struct v2_query *q)
+{
+    struct v2_listing *l = v2_listing_make(s, q);
+    s->counts[COUNT_GET] += l != NULL;
+    return l;
+}
+
+static void clear(struct v2_listing *l)
+{
+    l->store->listings_n -= !list_empty(&l->link);
+    list_remove(&l->link);
+    while (l->kept_n > l->walk.at)
+        free(l->kept[--l->kept_n]);
+    free(l->kept);
+    buf_fini(&l->walk.path);
+    buf_fini(&l->text);
+    *l = (struct v2_listing){.store = l->store, .lost = true};
+    list_init(&l->link);
+}
+
+static void lose(struct v2_listing *l)
+{
+    if (l->on_lost)
+        l->on_lost(l->arg);
+    clear(l);
+}
+
+void v2_listing_free(struct v2_listing *l)
+{
+    if (l)
+        clear(l);
+    free(l);
+}
+
+void v2_listing_on_lost(struct v2_listing *l, void (*fn)(void *arg), void *arg)
+{
+    l->on_lost = fn;
+    l->arg = arg;
+}
+
+enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out)
+{
+    struct v2_store *s = l->store;
+    if (l->lost)
+        return RC_LIMIT;
+    l->walk.sorted = 0;
+    while (l->walk.dir && fits(&l->walk, l->text.n - l->text_at, bytes))
+        step(l, &l->walk, &l->text);
+    size_t left = l->text.n - l->text_at - 1;
+    size_t n = left / 2 > bytes ? bytes : left;
+    buf_append(out, l->text.p + l->text_at, n);
+    l->text_at += n;
+    if (l->text_at > l->text.n / 2) {
+        buf_consume(&l->text, l->text_at);
+        l->text_at = 0;
+    }
+    if (!l->walk.dir && n == left) {
+        buf_append_str(out, "}\n");
+        return RC_END;
+    }
+    s->listings_n += list_empty(&l->link);
+    list_remove(&l->link);
+    list_add_tail(&s->listings, &l->link);
+    if (s->listings_n > V2_LISTINGS_MAX) /* readers that stall keep nobody out */
+        lose(CONTAINER_OF(s->listings.next, struct v2_listing, link));
+    return RC_OK;
+}
+
+/* ---- Changes ---- */
+
+static size_t bytes_of(const struct v2_listing *l)
+{
+    return l->kept_bytes + (l->text.n - l->text_at);
+}
+
+/* Is a node with this path, if it is old enough, a part of the listing that has not begun yet? */
+static bool is_to_come(const struct v2_listing *l, struct slice path)
+{
+    struct slice last = buf_slice(&l->walk.path);
+    if (!v2_path_is_below(path, slice_of(last.p, l->top_n)) || compare_paths(path, last) <= 0 ||
+        (!l->walk.childless && v2_path_is_below(path, last)))
+        return false;
+    struct slice rest = slice_skip(path, l->top_n);
+    return !memmem(rest.p, rest.n, "/_", 2) &&
+           (l->recursive || !memchr(rest.p + 1, '/', rest.n - 1));
+}
+
+/* room: bytes, beyond which the listing is lost. */
+static void keep(struct v2_listing *l, struct node *n, struct slice path, size_t room)
+{
+    size_t place = kept_after(l, path);
+    if (place > l->walk.at && is_within(path, path_of(l->kept[place - 1])))
+        return;
+    AUTO(buf_fini) struct buf json = {0};
+    struct walk w = {.top = n, .at = place};
+    buf_append_slice(&w.path, path);
+    for (begin_node(l, &w, n, &json); w.dir && fits(&w, json.n, room);)
+        step(l, &w, &json);
+    buf_fini(&w.path);
+    struct kept *k = mem_alloc(sizeof(*k) + path.n + json.n);
+    *k = (struct kept){.parent = n->parent->id, .path_n = path.n, .json_n = json.n};
+    memcpy(k->bytes, path.p, path.n);
+    memcpy(k->bytes + path.n, json.p, json.n);
+    kept_replace(l, place, w.at, k);
+    if (w.dir)
+        lose(l);
+}
+
+static bool is_open(const struct walk *w, struct slice path)
+{
+    return w->dir && is_within(slice_of(w->path.p, w->dir_n), path);
+}
+
+static void prepare(struct v2_listing *l, struct node *n, struct slice path, bool goes, size_t room)
+{
+    struct walk *w = &l->walk;
+    if (!w->dir || n->id >= l->young)
+        return;
+    /* A directory that was begun needs nothing but its indexes, and those never change. */
+    w->sorted = 0;
+    while (goes && is_open(w, path) && fits(w, l->text.n - l->text_at, room))
+        step(l, w, &l->text);
+    if (goes && is_open(w, path))
+        lose(l);
+    else if (w->dir && is_to_come(l, path))
+        keep(l, n, path, room);
+    if (goes && w->next == n)
+        w->next = shown_after(l, w->dir, &n->sibling);
+}
+
+/* Lose the largest until the others fit. */
+static void make_room(struct v2_store *s)
+{
+    for (;;) {
+        struct v2_listing *largest = NULL;
+        size_t sum = 0;
+        list_each (item, &s->listings) {
+            struct v2_listing *l = CONTAINER_OF(item, struct v2_listing, link);
+            sum += bytes_of(l);
+            if (!largest || bytes_of(l) > bytes_of(largest))
+                largest = l;
+        }
+        if (!largest || sum <= V2_LISTING_KEPT_BYTES_MAX)
+            return;
+        lose(largest);
+    }
+}
+
+void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, bool goes)
+{
+    size_t room = V2_LISTING_KEPT_BYTES_MAX; /* of this one change, for all together */
+    list_each (item, &s->listings) {
+        struct v2_listing *l = CONTAINER_OF(item, struct v2_listing, link);
+        size_t before = bytes_of(l);
+        prepare(l, n, path, goes, room);
+        size_t made = l->lost ? room : bytes_of(l) > before ? bytes_of(l) - before : 0;
+        room -= made < room ? made : room;
+    }
+    s->work += V2_LISTING_KEPT_BYTES_MAX - room;
+    make_room(s);
+}

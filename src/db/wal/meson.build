@@ -1,0 +1,13 @@
+lib = static_library(folder.underscorify(), files(
+  'batch.c',
+  'cursor.c',
+  'format.c',
+  'offset_index.c',
+  'owner.c',
+  'read.c',
+  'recover.c',
+  'segment.c',
+  'tail.c',
+  'terms.c',
+  'wal.c',
+), kwargs: folder_options)

@@ -1,0 +1,40 @@
+/* Finds out whose log it is, for a member whose other data are lost. The newest segment says so:
+ * older ones may be of before the log was handed over (wal_hand_over). */
+#include "db/wal/wal.h"
+
+#include "core/base/mem.h"
+#include "db/wal/access.h"
+#include "db/wal/format.h"
+
+#include <string.h>
+
+static void note_segment(void *arg, const char *name)
+{
+    uint64_t seq;
+    if (wal_segment_name_parse(name, &seq) && strcmp(name, arg) > 0)
+        memcpy(arg, name, WAL_NAME_BYTES);
+}
+
+enum rc wal_owner(struct env *env, const char *dir, uint64_t *cluster_id, uint64_t *member_id)
+{
+    char name[WAL_NAME_BYTES] = {0};
+    struct file *f = NULL;
+    struct wal_header header;
+    enum rc rc = disk_list(env->disk, dir, note_segment, name, NULL);
+    if (rc != RC_OK || !name[0])
+        return rc == RC_OK ? RC_NOT_FOUND : rc;
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
+    AUTO(buf_fini) struct buf block = {0};
+    rc = wal_open_file(env, path, 0, &f, NULL);
+    if (rc != RC_OK)
+        return rc;
+    rc = wal_file_pread(env, f, &block, WAL_HEADER_BYTES, 0);
+    file_close(f);
+    if (rc == RC_OK)
+        rc = block.n == WAL_HEADER_BYTES ? wal_header_parse(block.p, &header) : RC_CORRUPT;
+    if (rc != RC_OK)
+        return rc;
+    *cluster_id = header.cluster_id;
+    *member_id = header.member_id;
+    return RC_OK;
+}

@@ -1,0 +1,227 @@
+#include "etcd/client/connector.h"
+
+#include "core/base/mem.h"
+
+#include <stdlib.h>
+
+static void on_timer(struct timer *t)
+{
+    const struct connector *k = CONTAINER_OF(t, struct connector, timer);
+    if (k->opt->changed)
+        k->opt->changed(k->opt->arg);
+}
+
+void connector_init(struct connector *k, struct io_loop *loop, const struct client_options *opt)
+{
+    *k = (struct connector){.loop = loop, .opt = opt, .count = opt->endpoints_n};
+    k->timer.fire = on_timer;
+    k->rest_ms = CLIENT_RETRY_MS;
+    k->endpoints = mem_calloc(k->count, sizeof(*k->endpoints));
+    for (size_t i = 0; i < k->count; i++) {
+        struct client_endpoint *at = &k->endpoints[i];
+        client_endpoint_parse(opt->endpoints[i], at);
+        at->tls = at->tls || (at->bare && opt->secure);
+    }
+}
+
+static void start_timer(struct connector *k, uint64_t ms)
+{
+    timer_start(io_loop_env(k->loop)->timers, &k->timer, client_deadline(ms));
+}
+
+static void stop_timer(struct connector *k)
+{
+    timer_stop(io_loop_env(k->loop)->timers, &k->timer);
+}
+
+static void drop(struct connector *k)
+{
+    client_call_free(k->proof);
+    client_conn_free(k->conn);
+    k->proof = NULL;
+    k->conn = NULL;
+    stop_timer(k);
+}
+
+void connector_fini(struct connector *k)
+{
+    drop(k);
+    for (size_t i = 0; i < k->count; i++)
+        client_endpoint_fini(&k->endpoints[i]);
+    free(k->endpoints);
+}
+
+/* ---- what is known of the endpoints ---- */
+
+void connector_succeed(struct connector *k)
+{
+    k->proven = true;
+    k->failures = 0;
+    k->troubled = false;
+}
+
+static void complain(struct connector *k, const char *sentence)
+{
+    if (k->opt->trouble && !k->troubled)
+        k->opt->trouble(k->opt->arg, sentence);
+    k->troubled = true;
+}
+
+static void note_failure(struct connector *k, const char *sentence)
+{
+    if (++k->failures >= k->count)
+        complain(k, sentence);
+}
+
+/* The error text for an endpoint that has failed with this status. */
+static void refusal(const struct connector *k, const struct client_status *status, struct err *err)
+{
+    struct buf text = {0};
+    client_status_print(status, &text);
+    err_set(err, RC_CLOSED, "%s: %.*s", k->endpoints[k->at].text, (int)text.n,
+            text.n ? (const char *)text.p : "");
+    buf_fini(&text);
+}
+
+static enum rc no_answer(const struct connector *k, struct err *err)
+{
+    return err_set(err, RC_TIMEOUT, "%s: %s", k->endpoints[k->at].text,
+                   client_conn_missing(k->conn));
+}
+
+void connector_lose(struct connector *k, unsigned turn, bool served,
+                    const struct client_status *status)
+{
+    struct err err = {0};
+    if (turn != k->turn)
+        return;
+    refusal(k, status, &err);
+    if (served) /* which is no failure until it cannot be made again */
+        connector_succeed(k);
+    else
+        note_failure(k, err.text);
+    if (status->code != GRPC_UNAVAILABLE || k->count == 1)
+        return;
+    drop(k);
+    k->at = (k->at + 1) % k->count;
+    k->turn++;
+}
+
+/* ---- connecting ---- */
+
+static void dial(struct connector *k)
+{
+    const struct client_conn_options opt = {.keepalive_ms = k->opt->keepalive_ms,
+                                            .keepalive_timeout_ms = k->opt->keepalive_timeout_ms,
+                                            .recv_max = k->opt->recv_max,
+                                            .turn = ++k->turn,
+                                            .tls = k->opt->tls,
+                                            .reload = k->turn > 1,
+                                            .changed = k->opt->changed,
+                                            .arg = k->opt->arg};
+    k->conn = client_conn_new(k->loop, &k->endpoints[k->at], &opt);
+    k->used = k->proven = k->patient = false;
+    if (k->opt->dial_timeout_ms)
+        start_timer(k, k->opt->dial_timeout_ms);
+}
+
+static bool has_time(const struct connector *k)
+{
+    return timer_active(&k->timer) || k->patient || k->opt->dial_timeout_ms == 0;
+}
+
+/* A silent endpoint must not use up the time of the others. */
+static enum rc greeting(struct connector *k, struct err *err)
+{
+    enum rc rc = client_conn_state(k->conn, err);
+    if (rc != RC_AGAIN || has_time(k))
+        return rc;
+    rc = no_answer(k, err);
+    if (k->count > 1)
+        return rc;
+    note_failure(k, err->text);
+    k->patient = true;
+    return RC_AGAIN;
+}
+
+/* Test the endpoint with a harmless call, if there are others to try. */
+static enum rc prove(struct connector *k, struct err *err)
+{
+    struct client_status status = {0};
+    struct buf answer = {0};
+    if (k->proven || k->count == 1)
+        return RC_OK;
+    if (!k->proof) {
+        k->proof = client_call_new(k->conn, wire_methods[METHOD_HEALTH_CHECK].path, NULL, 0);
+        client_send(k->proof, METHOD_HEALTH_CHECK, &(struct pb_health_check_request){0});
+        client_call_finish(k->proof);
+        if (k->opt->dial_timeout_ms)
+            start_timer(k, k->opt->dial_timeout_ms);
+    }
+    enum rc rc = client_call_next(k->proof, &answer);
+    buf_fini(&answer);
+    if (rc == RC_AGAIN && has_time(k))
+        return rc;
+    if (rc == RC_END)
+        client_status_copy(&status, client_call_status(k->proof));
+    else if (rc == RC_AGAIN)
+        client_status_set(&status, GRPC_UNAVAILABLE, "no answer");
+    client_call_free(k->proof);
+    k->proof = NULL;
+    k->proven = status.code != GRPC_UNAVAILABLE;
+    if (!k->proven)
+        refusal(k, &status, err);
+    client_status_fini(&status);
+    return k->proven ? RC_OK : RC_CLOSED;
+}
+
+/* Go to the next endpoint; after the last one pause before the next round. */
+static void move_on(struct connector *k, const char *sentence)
+{
+    drop(k);
+    note_failure(k, sentence);
+    k->at = (k->at + 1) % k->count;
+    if (++k->tried < k->count)
+        return;
+    k->tried = 0;
+    start_timer(k, k->rest_ms);
+    k->rest_ms = k->rest_ms * 2 < CLIENT_RETRY_MS_MAX ? k->rest_ms * 2 : CLIENT_RETRY_MS_MAX;
+}
+
+enum rc connector_ready(struct connector *k, bool proven)
+{
+    while (k->conn || !timer_active(&k->timer)) {
+        struct err err = {0};
+        if (!k->conn)
+            dial(k);
+        enum rc rc = greeting(k, &err);
+        if (rc != RC_OK && k->used) { /* lost meanwhile, which is not a failure yet */
+            drop(k);
+            continue;
+        }
+        if (rc == RC_OK && proven)
+            rc = prove(k, &err);
+        if (rc == RC_AGAIN)
+            return rc;
+        if (rc != RC_OK) {
+            move_on(k, err.text);
+            continue;
+        }
+        if (!k->proof) /* which has its time */
+            stop_timer(k);
+        k->tried = 0;
+        k->rest_ms = CLIENT_RETRY_MS;
+        k->used = true;
+        return rc;
+    }
+    return RC_AGAIN;
+}
+
+void connector_expire(struct connector *k)
+{
+    struct err err = {0};
+    if (!k->conn) /* a rest, before which all have failed */
+        return;
+    (void)no_answer(k, &err);
+    complain(k, err.text);
+}

@@ -1,0 +1,15 @@
+lib = static_library(folder.underscorify(), files(
+  'client.c',
+  'conn.c',
+  'connector.c',
+  'discover.c',
+  'foreign.c',
+  'message.c',
+  'session.c',
+  'status.c',
+  'v2.c',
+  'v2_json.c',
+  'v2_keys.c',
+  'v2_members.c',
+  'watch.c',
+), kwargs: folder_options)

@@ -1,0 +1,133 @@
+#include "etcd/client/v2_json.h"
+
+/* Step into an object or an array before its first part, and on to the next. */
+static bool more(struct client_v2_json *j, const char brackets[2], bool *first)
+{
+    if (*first && json_take_word(&j->lex, "null"))
+        return false;
+    if (*first && !json_take(&j->lex, (uint8_t)brackets[0]))
+        json_fail_syntax(&j->lex, j->lex.at, "%c is expected", brackets[0]);
+    return j->lex.failed == RC_OK && json_more(&j->lex, (uint8_t)brackets[1], first);
+}
+
+bool client_v2_json_member(struct client_v2_json *j, bool *first, struct slice *name)
+{
+    if (!more(j, "{}", first))
+        return false;
+    *name = json_name(&j->lex, &j->scratch);
+    return j->lex.failed == RC_OK;
+}
+
+bool client_v2_json_element(struct client_v2_json *j, bool *first)
+{
+    return more(j, "[]", first);
+}
+
+/* Is the next value worth reading? It must begin with one of these bytes, or be null. */
+static bool begins(struct client_v2_json *j, const char *bytes)
+{
+    if (json_take_word(&j->lex, "null"))
+        return false;
+    uint8_t next = json_peek(&j->lex);
+    if (!next || !strchr(bytes, next))
+        json_fail_syntax(&j->lex, j->lex.at, "a value of another type is expected");
+    return j->lex.failed == RC_OK;
+}
+
+struct slice client_v2_json_text(struct client_v2_json *j)
+{
+    struct slice text = begins(j, "\"") ? json_string(&j->lex, &j->scratch) : SLICE_LIT("");
+    if (text.n == 0)
+        return SLICE_LIT("");
+    uint8_t *copy = arena_alloc(j->arena, text.n + 1);
+    memcpy(copy, text.p, text.n);
+    copy[text.n] = 0;
+    return slice_of(copy, text.n);
+}
+
+struct client_v2_texts client_v2_json_texts(struct client_v2_json *j)
+{
+    struct buf all = {0};
+    size_t n = 0;
+    for (bool first = true; client_v2_json_element(j, &first); n++) {
+        struct slice text = client_v2_json_text(j);
+        buf_append(&all, &text, sizeof(text));
+    }
+    return (struct client_v2_texts){client_v2_json_keep(j, &all), n};
+}
+
+uint64_t client_v2_json_number(struct client_v2_json *j)
+{
+    uint64_t v = 0;
+    bool negative = false;
+    if (!begins(j, "-0123456789"))
+        return 0;
+    struct slice digits = json_number(&j->lex);
+    if (j->lex.failed == RC_OK && !json_number_whole(digits, &negative, &v))
+        json_fail_syntax(&j->lex, j->lex.at, "a whole number is expected");
+    return negative ? 0 : v;
+}
+
+bool client_v2_json_bool(struct client_v2_json *j)
+{
+    if (!begins(j, "tf") || json_take_word(&j->lex, "false"))
+        return false;
+    if (!json_take_word(&j->lex, "true"))
+        json_fail_syntax(&j->lex, j->lex.at, "true or false is expected");
+    return true;
+}
+
+void client_v2_json_skip(struct client_v2_json *j)
+{
+    json_skip(&j->lex, &j->scratch);
+}
+
+void *client_v2_json_keep(struct client_v2_json *j, struct buf *elements)
+{
+    void *kept = NULL;
+    if (elements->n > 0)
+        kept = memcpy(arena_alloc(j->arena, elements->n), elements->p, elements->n);
+    buf_fini(elements);
+    return kept;
+}
+
+static bool is_html(struct slice body)
+{
+    return json_peek(&(struct json_lex){.all = body}) == '<';
+}
+
+enum rc client_v2_json_end(struct client_v2_json *j, struct client_v2_failure *f)
+{
+    (void)json_peek(&j->lex); /* steps over white space */
+    buf_fini(&j->scratch);
+    if (j->lex.failed == RC_OK && j->lex.at == j->lex.all.n)
+        return RC_OK;
+    if (j->lex.failed == RC_LIMIT)
+        return client_v2_fail(f, RC_LIMIT, "client: response is nested too deeply");
+    if (!j->of_keys && is_html(j->lex.all))
+        return client_v2_fail(f, RC_MALFORMED,
+                              "invalid character '<' looking for beginning of value");
+    return client_v2_fail(f, RC_MALFORMED,
+                          "client: response is invalid json. The endpoint is probably not valid "
+                          "etcd cluster endpoint");
+}
+
+enum rc client_v2_json_refusal(const struct client_v2_answer *a, struct client_v2_failure *f)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct client_v2_json j = {.lex.all = a->body, .arena = &arena};
+    struct slice message = {0};
+    struct slice name;
+    for (bool first = true; client_v2_json_member(&j, &first, &name);) {
+        if (slice_eq(name, SLICE_LIT("message")))
+            message = client_v2_json_text(&j);
+        else
+            client_v2_json_skip(&j);
+    }
+    enum rc rc = client_v2_json_end(&j, f);
+    if (is_html(a->body))
+        return RC_PROTOCOL;
+    if (rc != RC_OK || message.n == 0)
+        return client_v2_fail(f, RC_PROTOCOL, "unexpected status code %u", a->status);
+    return client_v2_fail(f, RC_INVALID, "%s", (const char *)message.p);
+}

@@ -1,0 +1,156 @@
+#include "etcd/client/v2_members.h"
+
+#include "wire/json_encode.h"
+
+static void read_member(struct client_v2_json *j, struct client_v2_member *out)
+{
+    struct slice name;
+    *out = (struct client_v2_member){.id = SLICE_LIT(""), .name = SLICE_LIT("")};
+    for (bool first = true; client_v2_json_member(j, &first, &name);) {
+        if (slice_eq(name, SLICE_LIT("id")))
+            out->id = client_v2_json_text(j);
+        else if (slice_eq(name, SLICE_LIT("name")))
+            out->name = client_v2_json_text(j);
+        else if (slice_eq(name, SLICE_LIT("peerURLs")))
+            out->peer_urls = client_v2_json_texts(j);
+        else if (slice_eq(name, SLICE_LIT("clientURLs")))
+            out->client_urls = client_v2_json_texts(j);
+        else
+            client_v2_json_skip(j);
+    }
+}
+
+/* etcd's client tells the server's message only for 404 and 409 of a change. */
+static enum rc unexpected(const struct client_v2_answer *answer, struct client_v2_failure *f)
+{
+    struct err said = {0};
+    if (client_v2_json_refusal(answer, f) == RC_INVALID)
+        (void)err_set(&said, RC_INVALID, "%s", (const char *)f->text.p);
+    client_v2_fail(f, RC_PROTOCOL, "unexpected status code %u", answer->status);
+    f->last = said;
+    return RC_PROTOCOL;
+}
+
+/* A request about one member, or about all (id is empty); with a body if there are peer URLs. */
+static enum rc ask(const struct client_v2_asking *a, const char *method, struct slice id,
+                   const struct client_v2_texts *peer_urls, struct client_v2_answer *out)
+{
+    AUTO(buf_fini) struct buf target = {0};
+    AUTO(buf_fini) struct buf body = {0};
+    buf_append_str(&target, CLIENT_V2_MEMBERS);
+    if (id.n > 0)
+        client_v2_append_path(id, &target);
+    if (peer_urls) {
+        buf_append_str(&body, "{\"peerURLs\":[");
+        for (size_t i = 0; i < peer_urls->n; i++) {
+            buf_append_str(&body, i ? "," : "");
+            json_append_string(&body, peer_urls->v[i]);
+        }
+        buf_append_str(&body, "]}");
+    }
+    const struct client_v2_request request = {.method = method,
+                                              .target = buf_slice(&target),
+                                              .content_type = peer_urls ? CLIENT_V2_JSON : NULL,
+                                              .body = buf_slice(&body),
+                                              .deadline_ns = a->deadline_ns};
+    return client_v2_do(a->client, &request, a->arena, out, a->failure);
+}
+
+static enum rc read_one(const struct client_v2_asking *a, const struct client_v2_answer *answer,
+                        unsigned status, struct client_v2_member *out)
+{
+    struct client_v2_json j = {.lex.all = answer->body, .arena = a->arena};
+    if (answer->status != status)
+        return unexpected(answer, a->failure);
+    read_member(&j, out);
+    return client_v2_json_end(&j, a->failure);
+}
+
+enum rc client_v2_members_list(const struct client_v2_asking *a, struct client_v2_members *out)
+{
+    struct client_v2_answer answer;
+    enum rc rc = ask(a, "GET", SLICE_LIT(""), NULL, &answer);
+    return rc == RC_OK ? client_v2_members_read(&answer, a->arena, out, a->failure) : rc;
+}
+
+enum rc client_v2_members_read(const struct client_v2_answer *answer, struct arena *arena,
+                               struct client_v2_members *out, struct client_v2_failure *f)
+{
+    struct client_v2_json j = {.lex.all = answer->body, .arena = arena};
+    struct buf all = {0};
+    struct slice name;
+    if (answer->status != 200)
+        return unexpected(answer, f);
+    for (bool first = true; client_v2_json_member(&j, &first, &name);) {
+        if (!slice_eq(name, SLICE_LIT("members"))) {
+            client_v2_json_skip(&j);
+            continue;
+        }
+        for (bool start = true; client_v2_json_element(&j, &start);) {
+            struct client_v2_member m;
+            read_member(&j, &m);
+            buf_append(&all, &m, sizeof(m));
+        }
+    }
+    struct client_v2_members found = {.n = all.n / sizeof(*found.v)};
+    found.v = client_v2_json_keep(&j, &all);
+    enum rc rc = client_v2_json_end(&j, f);
+    if (rc == RC_OK)
+        *out = found;
+    return rc;
+}
+
+enum rc client_v2_members_leader(const struct client_v2_asking *a, struct client_v2_member *out)
+{
+    struct client_v2_answer answer;
+    enum rc rc = ask(a, "GET", SLICE_LIT("leader"), NULL, &answer);
+    return rc == RC_OK ? read_one(a, &answer, 200, out) : rc;
+}
+
+enum rc client_v2_members_add(const struct client_v2_asking *a, struct client_v2_texts peer_urls,
+                              struct client_v2_member *out)
+{
+    struct client_v2_answer answer;
+    enum rc rc = ask(a, "POST", SLICE_LIT(""), &peer_urls, &answer);
+    if (rc != RC_OK)
+        return rc;
+    return answer.status == 409 ? client_v2_json_refusal(&answer, a->failure)
+                                : read_one(a, &answer, 201, out);
+}
+
+enum rc client_v2_members_update(const struct client_v2_asking *a, struct slice id,
+                                 struct client_v2_texts peer_urls)
+{
+    struct client_v2_answer answer;
+    enum rc rc = ask(a, "PUT", id, &peer_urls, &answer);
+    if (rc != RC_OK || answer.status == 204)
+        return rc;
+    return answer.status == 404 || answer.status == 409
+               ? client_v2_json_refusal(&answer, a->failure)
+               : unexpected(&answer, a->failure);
+}
+
+enum rc client_v2_members_remove(const struct client_v2_asking *a, struct slice id)
+{
+    struct client_v2_answer answer;
+    enum rc rc = ask(a, "DELETE", id, NULL, &answer);
+    if (rc != RC_OK || answer.status == 204 || answer.status == 410)
+        return rc;
+    return unexpected(&answer, a->failure);
+}
+
+enum rc client_v2_members_sync(const struct client_v2_asking *a)
+{
+    struct client_v2_members members = {0};
+    AUTO(buf_fini) struct buf urls = {0};
+    enum rc rc = client_v2_members_list(a, &members);
+    if (rc != RC_OK)
+        return rc;
+    for (size_t i = 0; i < members.n; i++)
+        for (size_t k = 0; k < members.v[i].client_urls.n; k++)
+            buf_append(&urls, &members.v[i].client_urls.v[k], sizeof(struct slice));
+    if (urls.n == 0)
+        return client_v2_fail(a->failure, RC_NOT_FOUND, "client: no endpoints available");
+    client_v2_set_endpoints(a->client, (const void *)urls.p, urls.n / sizeof(struct slice));
+    return RC_OK;
+}

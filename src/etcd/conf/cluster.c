@@ -1,0 +1,219 @@
+#include "etcd/conf/cluster.h"
+
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "etcd/conf/source.h"
+#include "etcd/conf/value.h"
+
+#include <stdlib.h>
+
+bool conf_discovers(const struct conf *conf)
+{
+    return conf_discovery_token(conf) || *conf->discovery.domain;
+}
+
+const char *conf_discovery_token(const struct conf *conf)
+{
+    const struct conf_discovery *d = &conf->discovery;
+    return *d->url ? d->url : *d->token ? d->token : NULL;
+}
+
+const char *conf_cluster_token(const struct conf *conf)
+{
+    const char *token = conf_discovery_token(conf);
+    return token ? token : conf->initial_cluster_token;
+}
+
+/* ---- Members ---- */
+
+struct members {
+    struct conf_member *v;
+    size_t n;
+};
+
+/* A new one if there is none of this name; NULL: there is no room for it. */
+static struct conf_member *find_member(struct members *all, struct slice name)
+{
+    size_t at = 0;
+    int order = 1;
+    while (at < all->n && (order = slice_cmp(slice_str(all->v[at].name), name)) < 0)
+        at++;
+    if (at < all->n && order == 0)
+        return &all->v[at];
+    if (all->n == CONF_MEMBERS_MAX)
+        return NULL;
+    all->v = mem_realloc(all->v, (all->n + 1) * sizeof(*all->v));
+    memmove(&all->v[at + 1], &all->v[at], (all->n - at) * sizeof(*all->v));
+    all->n++;
+    all->v[at] = (struct conf_member){mem_printf("%.*s", (int)name.n, (const char *)name.p)};
+    return &all->v[at];
+}
+
+/* NAME=URL, added to the URLs that the name has. */
+static enum rc add_member(struct members *all, struct slice pair, struct err *err)
+{
+    const uint8_t *equals = memchr(pair.p, '=', pair.n);
+    size_t name_n = equals ? (size_t)(equals - pair.p) : pair.n;
+    struct slice name = text_trim(slice_of(pair.p, name_n));
+    struct slice url = equals ? slice_skip(pair, name_n + 1) : slice_of(pair.p, 0);
+    struct conf_urls one = {0};
+    struct err why = {0};
+    if (conf_urls_parse(url, &one, &why) != RC_OK)
+        return err_set(err, why.rc, "error setting up initial cluster: %s", why.text);
+    struct conf_member *member = find_member(all, name);
+    if (!member) {
+        conf_urls_fini(&one);
+        return err_set(err, RC_LIMIT, "--initial-cluster has more than %d members",
+                       CONF_MEMBERS_MAX);
+    }
+    enum rc rc = conf_urls_merge(&member->peer_urls, &one);
+    if (rc != RC_OK)
+        return err_set(err, rc, "--initial-cluster has more than %d URLs for %s", CONF_URLS_MAX,
+                       member->name);
+    return RC_OK;
+}
+
+enum rc conf_members_parse(struct slice text, struct conf_member **out, size_t *n, struct err *err)
+{
+    struct members all = {0};
+    while (text.n > 0) {
+        const uint8_t *comma = memchr(text.p, ',', text.n);
+        size_t length = comma ? (size_t)(comma - text.p) : text.n;
+        struct slice pair = text_trim(slice_of(text.p, length));
+        enum rc rc = pair.n ? add_member(&all, pair, err) : RC_OK;
+        if (rc != RC_OK) {
+            conf_members_free(all.v, all.n);
+            return rc;
+        }
+        text = slice_skip(text, length + (comma != NULL));
+    }
+    *out = all.v;
+    *n = all.n;
+    return RC_OK;
+}
+
+void conf_members_free(struct conf_member *members, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        free(members[i].name);
+        conf_urls_fini(&members[i].peer_urls);
+    }
+    free(members);
+}
+
+enum rc conf_set_cluster(struct conf *conf, const char *text, struct err *err)
+{
+    struct members all;
+    enum rc rc = conf_members_parse(slice_str(text), &all.v, &all.n, err);
+    if (rc != RC_OK)
+        return rc;
+    conf_members_free(conf->members, conf->member_count);
+    free(conf->initial_cluster);
+    conf->initial_cluster = mem_strdup(text);
+    conf->members = all.v;
+    conf->member_count = all.n;
+    return RC_OK;
+}
+
+/* ---- Flags ---- */
+
+/* names ends with NULL. */
+static void note_unused(struct conf_values *values, const char *const *names, const char *without)
+{
+    for (; *names; names++) {
+        const struct conf_flag *flag = conf_flag_find(slice_str(*names));
+        const struct conf_value *given = conf_values_given(values, *names);
+        if (given && *given->text && !conf_value_same(flag, given->text, flag->initial))
+            conf_note(&values->notes, LOG_WARN, "%s changes nothing without %s", given->where,
+                      without);
+    }
+}
+
+static void note_all_unused(struct conf_values *values, const struct conf *conf)
+{
+    static const char *const of_url[] = {"discovery-fallback", "discovery-proxy", NULL};
+    static const char *const of_domain[] = {"discovery-srv-name", "discovery-srv-require-domain",
+                                            NULL};
+    static const char *const of_endpoints[] = {
+        "discovery-dial-timeout", "discovery-insecure-transport", "discovery-keepalive-time",
+        "discovery-keepalive-timeout", NULL};
+    static const char *const of_token[] = {"discovery-cacert",
+                                           "discovery-cert",
+                                           "discovery-insecure-skip-tls-verify",
+                                           "discovery-key",
+                                           "discovery-password",
+                                           "discovery-request-timeout",
+                                           "discovery-user",
+                                           NULL};
+    const struct conf_discovery *d = &conf->discovery;
+    const struct conf_value *token = conf_values_given(values, "initial-cluster-token");
+    if (!*d->url)
+        note_unused(values, of_url, "--discovery");
+    if (!*d->domain)
+        note_unused(values, of_domain, "--discovery-srv");
+    if (!*d->token)
+        note_unused(values, of_endpoints, "--discovery-endpoints");
+    if (!conf_discovery_token(conf))
+        note_unused(values, of_token, "--discovery or --discovery-endpoints");
+    else if (token)
+        conf_note(&values->notes, LOG_WARN,
+                  "%s changes nothing: IDs depend on the token of discovery", token->where);
+}
+
+/* One way of finding the other members, not two. */
+enum rc conf_check_discovery(struct conf_values *values, const struct conf *conf, struct err *err)
+{
+    const struct conf_discovery *d = &conf->discovery;
+    bool endpoints = d->endpoints.n > 0;
+    if ((*conf->initial_cluster != 0) + (*d->url != 0) + endpoints + (*d->domain != 0) > 1)
+        return err_set(err, RC_INVALID,
+                       "multiple discovery or bootstrap flags are set. Choose one of "
+                       "\"initial-cluster\", \"discovery\", \"discovery-endpoints\" or "
+                       "\"discovery-srv\"");
+    if ((*d->token != 0) != endpoints)
+        return err_set(err, RC_INVALID,
+                       "both --discovery-token and --discovery-endpoints must be set");
+    for (size_t i = 0; i < d->endpoints.n; i++)
+        if (!*d->endpoints.v[i])
+            return err_set(err, RC_INVALID,
+                           "--discovery-endpoints must not contain empty endpoints");
+    note_all_unused(values, conf);
+    return RC_OK;
+}
+
+/* The member's own URLs are always those of --initial-advertise-peer-urls. etcd leaves them out
+ * unless --name is set, too, and then refuses to start. */
+static void derive_cluster(struct conf *conf)
+{
+    struct buf text = {0};
+    if (*conf->initial_cluster)
+        return;
+    for (size_t i = 0; i < conf->initial_advertise_peer_urls.n; i++)
+        buf_printf(&text, "%s%s=%s", i ? "," : "", *conf->name ? conf->name : "default",
+                   conf->initial_advertise_peer_urls.v[i].text);
+    buf_append_u8(&text, '\0');
+    free(conf->initial_cluster);
+    conf->initial_cluster = (char *)text.p;
+}
+
+void conf_resolve_cluster(struct conf_values *values, struct conf *conf)
+{
+    const struct conf_value *token = conf_values_given(values, "initial-cluster-token");
+    struct err why = {0};
+    /* Clusters were made with such tokens, and are known by them. */
+    if (token && text_check(slice_str(token->text), &why) != RC_OK)
+        conf_note(&values->notes, LOG_WARN, "%s is taken as it stands, but %s", token->where,
+                  why.text);
+    derive_cluster(conf);
+    conf->cluster_err.rc = conf_members_parse(slice_str(conf->initial_cluster), &conf->members,
+                                              &conf->member_count, &conf->cluster_err);
+}
+
+void conf_discovery_fini(struct conf_discovery *d)
+{
+    char *const texts[] = {d->url, d->proxy, d->token, d->domain, d->service,
+                           d->ca,  d->cert,  d->key,   d->user,   d->password};
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        free(texts[i]);
+    conf_strings_fini(&d->endpoints);
+}

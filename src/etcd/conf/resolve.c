@@ -1,0 +1,505 @@
+#include "etcd/conf/resolve.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/text.h"
+#include "core/base/value.h"
+#include "etcd/conf/auth_token.h"
+#include "etcd/conf/cluster.h"
+#include "etcd/conf/gates.h"
+#include "etcd/conf/output.h"
+#include "etcd/conf/proxy.h"
+#include "etcd/conf/rotation.h"
+#include "etcd/conf/security.h"
+#include "etcd/conf/v2.h"
+#include "etcd/conf/value.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <unistd.h>
+
+#define WATCH_PROGRESS_DEFAULT  600000000000 /* ns */
+#define WATCH_PROGRESS_MIN      100000000    /* ns: etcd's */
+#define SNAPSHOT_COUNT_DEFAULT  10000
+#define ELECTION_HEARTBEATS_MIN 5          /* etcd: an election timeout outlasts this many */
+#define ELECTION_MS_MAX         50000      /* etcd: maxElectionMs */
+#define REQUEST_BYTES_WARN      (10 << 20) /* etcd: recommendedMaxRequestBytes */
+#define BCRYPT_COST_MIN         4
+#define BCRYPT_COST_MAX         31
+#define BCRYPT_COST_DEFAULT     10
+#define TOKEN_TTL_S_DEFAULT     300
+#define TOKEN_TTL_S_MAX         (10ull * 365 * 86400) /* in nanoseconds it is below 2^63 */
+#define TXN_OPS_MAX             UINT32_MAX
+#define HOUR_NS                 (3600LL * 1000000000LL)
+/* A larger number was probably not meant as hours. */
+#define RETENTION_HOURS_WARN   (10LL * 365 * 24)
+#define REQUEST_BYTES_SENSIBLE 1024
+
+/* Choices that etcd judges after all flags were read. */
+static enum rc check_choices(const struct conf_values *values, struct err *err)
+{
+    for (size_t i = 0; i < conf_flag_count; i++) {
+        const struct conf_flag *flag = &conf_flags[i];
+        const char *text = values->v[i].text;
+        char quoted[TEXT_QUOTED_MAX];
+        unsigned choice;
+        if (!text || !flag->bad || conf_parse_choice(flag->choices, text, &choice) == RC_OK)
+            continue;
+        bool file = values->v[i].origin == CONF_FROM_FILE;
+        return err_set(err, RC_INVALID, "%s%s%s %s, supported values are %s",
+                       file ? values->v[i].where : "", file ? ": " : "", flag->bad,
+                       text_quote(slice_str(text), quoted), flag->choices);
+    }
+    return RC_OK;
+}
+
+static void store_all(const struct conf_values *values, struct conf *out)
+{
+    for (size_t i = 0; i < conf_flag_count; i++) {
+        const struct conf_flag *flag = &conf_flags[i];
+        const char *text = values->v[i].text;
+        if (flag->field == CONF_NO_FIELD)
+            continue;
+        if (!text || (flag->type == CONF_URLS && *text == '\0'))
+            text = flag->initial;
+        conf_value_store(flag, text, out);
+    }
+}
+
+#define FILE_URL "file://"
+
+/* A file, or one of the words that etcd has for something else. */
+static enum rc resolve_output(char **text, bool alone, struct err *err)
+{
+    static const char *const words[] = {CONF_OUTPUT_JOURNAL, "default", "stderr", "stdout"};
+    struct err why = {0};
+    size_t i = 0;
+    while (i < ARRAY_LEN(words) && strcasecmp(*text, words[i]) != 0)
+        i++;
+    if (i == 1 && !alone)
+        return err_set(err, RC_INVALID, "multi logoutput for \"default\" is not supported yet");
+    if (strncmp(*text, FILE_URL "/", strlen(FILE_URL "/")) == 0) /* etcd's log library accepts it */
+        memmove(*text, *text + strlen(FILE_URL), strlen(*text) - strlen(FILE_URL) + 1);
+    if (i < ARRAY_LEN(words)) {
+        free(*text);
+        *text = mem_strdup(words[i == 1 ? 2 : i]);
+    } else if (conf_path_check(*text, &why) != RC_OK) {
+        return err_set(err, RC_INVALID, "--log-outputs=%s: %s", *text, why.text);
+    }
+    return RC_OK;
+}
+
+static enum rc resolve_log(struct conf_values *values, struct conf *out, struct err *err)
+{
+    struct conf_strings *outputs = &out->log_outputs;
+    for (size_t i = 0; i < outputs->n; i++) {
+        enum rc rc = resolve_output(&outputs->v[i], outputs->n == 1, err);
+        if (rc != RC_OK)
+            return rc;
+    }
+    if (outputs->n == 0)
+        conf_parse_strings("stderr", outputs);
+    if (out->debug) {
+        const struct conf_value *level = conf_values_given(values, "log-level");
+        if (level && out->log_level != LOG_DEBUG)
+            conf_note(&values->notes, LOG_WARN, "%s changes nothing beside --debug", level->where);
+        out->log_level = LOG_DEBUG;
+    }
+    if (out->logger == CONF_LOGGER_CAPNSLOG && !conf_values_given(values, "log-format"))
+        out->log_format = CONF_LOG_CONSOLE;
+    return RC_OK;
+}
+
+/* One file, and nothing else that could not be rotated in its place. */
+static enum rc resolve_rotation(struct conf_values *values, struct conf *conf, struct err *err)
+{
+    const struct conf_value *given = conf_values_given(values, "log-rotation-config-json");
+    size_t files = 0;
+    if (!conf->enable_log_rotation) {
+        if (given)
+            conf_note(&values->notes, LOG_WARN, "%s changes nothing without --enable-log-rotation",
+                      given->where);
+        return RC_OK;
+    }
+    for (size_t i = 0; i < conf->log_outputs.n; i++)
+        files += conf_output_is_file(conf->log_outputs.v[i]);
+    if (files != 1)
+        return err_set(err, RC_INVALID,
+                       "--log-outputs requires a single file path when --log-rotate-config-json is "
+                       "defined");
+    return conf_rotation_parse(conf->log_rotation_json, &conf->log_rotation, &values->notes, err);
+}
+
+typedef enum rc url_check(const struct conf_url *url, struct err *err);
+
+static enum rc check_each(const struct conf_urls *urls, url_check *check, struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; rc == RC_OK && i < urls->n; i++)
+        rc = check(&urls->v[i], err);
+    return rc;
+}
+
+static enum rc check_advertised(const char *flag, const char *form, const struct conf_urls *urls,
+                                struct err *err)
+{
+    struct err why = {0};
+    if (check_each(urls, conf_url_check_host, &why) == RC_OK)
+        return RC_OK;
+    struct buf list = {0};
+    char quoted[TEXT_QUOTED_MAX];
+    for (size_t i = 0; i < urls->n; i++)
+        buf_printf(&list, "%s%s", i ? "," : "", urls->v[i].text);
+    enum rc rc = err_set(err, RC_INVALID, "--%s %s must be %s (%s)", flag,
+                         text_quote(buf_slice(&list), quoted), form, why.text);
+    buf_fini(&list);
+    return rc;
+}
+
+static enum rc check_urls(const struct conf *conf, struct err *err)
+{
+    enum rc rc = check_each(&conf->listen_peer_urls, conf_url_check_bind, err);
+    if (rc == RC_OK)
+        rc = check_each(&conf->listen_client_urls, conf_url_check_bind, err);
+    if (rc == RC_OK)
+        rc = check_each(&conf->listen_client_http_urls, conf_url_check_bind, err);
+    if (rc == RC_OK)
+        rc = check_each(&conf->listen_metrics_urls, conf_url_check_bind, err);
+    if (rc == RC_OK)
+        rc = check_advertised("initial-advertise-peer-urls", "\"host:port\"",
+                              &conf->initial_advertise_peer_urls, err);
+    if (rc == RC_OK)
+        rc = check_advertised("advertise-client-urls",
+                              "in the format \"host:port\", \"unix:/path/to/socket\" or "
+                              "\"unixs:/path/to/socket\"",
+                              &conf->advertise_client_urls, err);
+    return rc;
+}
+
+/* The names are those of `moat pki` (pki/ca/ca.h). */
+static void take_pki(const char *dir, const char *ca, const char *crl, struct conf_tls *tls)
+{
+    if (*tls->cert || *tls->key)
+        return;
+    tls->automatic = true;
+    if (!*tls->ca) {
+        free(tls->ca);
+        tls->ca = mem_printf("%s/%s", dir, ca);
+    }
+    if (!*tls->crl) {
+        free(tls->crl);
+        tls->crl = mem_printf("%s/%s", dir, crl);
+    }
+}
+
+/* Where no certificate is given, it comes from --pki, with all that belongs to it. */
+static void resolve_pki(struct conf_values *values, struct conf *conf)
+{
+    if (!*conf->pki)
+        return;
+    if (!*conf->client_tls.cert && !*conf->client_tls.key) {
+        /* Otherwise `auth enable` would lock out a root user who has only a certificate. */
+        conf->implied_cert_auth = !conf_values_given(values, "client-cert-auth");
+        conf->client_tls.ask = conf->client_tls.ask || conf->implied_cert_auth;
+        conf->default_client_urls = !conf_values_given(values, "listen-client-urls") &&
+                                    !conf_values_given(values, "advertise-client-urls");
+    }
+    take_pki(conf->pki, "ca.pem", "crl.pem", &conf->client_tls);
+    take_pki(conf->pki, "members.pem", "members-crl.pem", &conf->peer_tls);
+    if (!conf->client_tls.automatic && !conf->peer_tls.automatic)
+        conf_note(&values->notes, LOG_WARN,
+                  "--pki changes nothing beside --cert-file and --peer-cert-file");
+}
+
+/* With --auto-tls alone, what nobody has named is served so, too. */
+static void prefer_tls(const struct conf_values *values, struct conf *conf)
+{
+    struct conf_urls *const urls[] = {&conf->listen_client_urls, &conf->advertise_client_urls};
+    if (!conf->client_tls.automatic || *conf->client_tls.cert ||
+        conf_values_given(values, "listen-client-urls") ||
+        conf_values_given(values, "advertise-client-urls"))
+        return;
+    for (size_t i = 0; i < ARRAY_LEN(urls); i++) {
+        conf_urls_fini(urls[i]);
+        enum rc rc = conf_urls_parse(SLICE_LIT("https://localhost:2379"), urls[i], NULL);
+        must(rc == RC_OK);
+    }
+}
+
+static bool has_text(const struct conf_values *values, const char *name)
+{
+    return *conf_values_text(values, name) != '\0';
+}
+
+/* What a member would show others: a certificate and its key, or neither. */
+static enum rc check_outgoing(const struct conf_values *values, struct err *err)
+{
+    static const char *const pairs[][2] = {{"client-cert-file", "client-key-file"},
+                                           {"peer-client-cert-file", "peer-client-key-file"}};
+    for (size_t i = 0; i < ARRAY_LEN(pairs); i++)
+        if (has_text(values, pairs[i][0]) != has_text(values, pairs[i][1]))
+            return err_set(err, RC_INVALID,
+                           "ClientKeyFile and ClientCertFile must both be present or both absent: "
+                           "key: %s, cert: %s] (--%s, --%s)",
+                           conf_values_text(values, pairs[i][1]),
+                           conf_values_text(values, pairs[i][0]), pairs[i][0], pairs[i][1]);
+    return RC_OK;
+}
+
+static enum rc check_ticks(const struct conf *conf, struct err *err)
+{
+    uint64_t heartbeat = conf->heartbeat_interval_ms;
+    uint64_t election = conf->election_timeout_ms;
+    if (heartbeat == 0)
+        return err_set(err, RC_INVALID, "--heartbeat-interval must be >0 (set to 0ms)");
+    if (election == 0)
+        return err_set(err, RC_INVALID, "--election-timeout must be >0 (set to 0ms)");
+    if (heartbeat > election / ELECTION_HEARTBEATS_MIN)
+        return err_set(err, RC_INVALID,
+                       "--election-timeout[%llums] should be at least as %d times as "
+                       "--heartbeat-interval[%llums]",
+                       (unsigned long long)election, ELECTION_HEARTBEATS_MIN,
+                       (unsigned long long)heartbeat);
+    if (election > ELECTION_MS_MAX)
+        return err_set(err, RC_INVALID,
+                       "--election-timeout[%llums] is too long, and should be set less than %dms",
+                       (unsigned long long)election, ELECTION_MS_MAX);
+    return RC_OK;
+}
+
+/* On the command line etcd requires both; in a file it silently keeps the default, so we log it. */
+static enum rc check_advertise(struct conf_values *values, struct err *err)
+{
+    const struct conf_value *listen = conf_values_given(values, "listen-client-urls");
+    if (!listen || conf_values_given(values, "advertise-client-urls"))
+        return RC_OK;
+    if (listen->origin != CONF_FROM_FILE)
+        return err_set(err, RC_INVALID,
+                       "--advertise-client-urls is required when --listen-client-urls is set "
+                       "explicitly");
+    conf_note(&values->notes, LOG_WARN,
+              "%s is set but advertise-client-urls is not: clients "
+              "that ask are sent to %s",
+              listen->where, conf_values_text(values, "advertise-client-urls"));
+    return RC_OK;
+}
+
+/* Warn about a host name or origin that can never match. */
+static void note_unmatched(struct conf_values *values, const char *flag,
+                           const struct conf_strings *names)
+{
+    char quoted[TEXT_QUOTED_MAX];
+    for (size_t i = 0; i < names->n; i++)
+        if (strpbrk(names->v[i], " ;=\\\"'#"))
+            conf_note(&values->notes, LOG_WARN, "--%s: nobody can match %s", flag,
+                      text_quote(slice_str(names->v[i]), quoted));
+}
+
+/* Warn about a byte count that was probably meant as MB or GB. */
+static void note_tiny_sizes(struct conf_values *values, const struct conf *conf)
+{
+    if (conf->max_request_bytes < REQUEST_BYTES_SENSIBLE)
+        conf_note(&values->notes, LOG_WARN,
+                  "--max-request-bytes=%llu counts bytes, and so refuses almost every request: "
+                  "write a unit, such as 2M",
+                  (unsigned long long)conf->max_request_bytes);
+    if (conf->quota_backend_bytes > 0 &&
+        (uint64_t)conf->quota_backend_bytes < conf->max_request_bytes)
+        conf_note(&values->notes, LOG_WARN,
+                  "--quota-backend-bytes=%lld counts bytes, and is less than a single request may "
+                  "have (--max-request-bytes=%llu): write a unit, such as 8G",
+                  (long long)conf->quota_backend_bytes,
+                  (unsigned long long)conf->max_request_bytes);
+}
+
+static enum rc check_limits(struct conf_values *values, struct conf *conf, struct err *err)
+{
+    note_tiny_sizes(values, conf);
+    if (conf->quota_backend_bytes == 0)
+        conf->quota_backend_bytes = CONF_QUOTA_BYTES;
+    if (conf->quota_backend_bytes < 0)
+        conf->quota_backend_bytes = CONF_QUOTA_NONE;
+    if (conf->quota_backend_bytes > CONF_QUOTA_BYTES_WARN)
+        conf_note(&values->notes, LOG_WARN,
+                  "--quota-backend-bytes=%lld exceeds the recommended maximum of %lld (8 GiB): "
+                  "snapshots for other members take long to send",
+                  (long long)conf->quota_backend_bytes, CONF_QUOTA_BYTES_WARN);
+    if (conf->max_request_bytes > CONF_REQUEST_BYTES_MAX)
+        return err_set(err, RC_LIMIT,
+                       "--max-request-bytes=%llu is more than moat takes: at most %d (32 MiB)",
+                       (unsigned long long)conf->max_request_bytes, CONF_REQUEST_BYTES_MAX);
+    if (conf->max_request_bytes > REQUEST_BYTES_WARN)
+        conf_note(&values->notes, LOG_WARN,
+                  "--max-request-bytes=%llu exceeds the recommended maximum of %d (10 MiB)",
+                  (unsigned long long)conf->max_request_bytes, REQUEST_BYTES_WARN);
+    if (conf->max_txn_ops > TXN_OPS_MAX)
+        return err_set(err, RC_LIMIT, "--max-txn-ops=%llu is more than moat takes: at most %llu",
+                       (unsigned long long)conf->max_txn_ops, (unsigned long long)TXN_OPS_MAX);
+    if (conf->snapshot_count == 0)
+        conf->snapshot_count = SNAPSHOT_COUNT_DEFAULT;
+    if (conf->watch_progress_ns <= 0) {
+        conf->watch_progress_ns = WATCH_PROGRESS_DEFAULT;
+    } else if (conf->watch_progress_ns < WATCH_PROGRESS_MIN) {
+        conf->watch_progress_ns = WATCH_PROGRESS_MIN;
+        conf_note(&values->notes, LOG_WARN,
+                  "adjusting watch progress notify interval to minimum period (100ms)");
+    }
+    return RC_OK;
+}
+
+/* etcd takes its defaults for what makes no sense here. */
+static enum rc resolve_auth(struct conf_values *values, struct conf *conf, struct err *err)
+{
+    if (conf->bcrypt_cost < BCRYPT_COST_MIN || conf->bcrypt_cost > BCRYPT_COST_MAX) {
+        conf_note(&values->notes, LOG_WARN, "--bcrypt-cost=%llu is not from %d to %d: %d is used",
+                  (unsigned long long)conf->bcrypt_cost, BCRYPT_COST_MIN, BCRYPT_COST_MAX,
+                  BCRYPT_COST_DEFAULT);
+        conf->bcrypt_cost = BCRYPT_COST_DEFAULT;
+    }
+    if (conf->auth_token_ttl_s == 0)
+        conf->auth_token_ttl_s = TOKEN_TTL_S_DEFAULT;
+    if (conf->auth_token_ttl_s > TOKEN_TTL_S_MAX)
+        conf->auth_token_ttl_s = TOKEN_TTL_S_MAX;
+    enum rc rc = conf_auth_token_parse(conf->auth_token, &values->notes, &conf->jwt, err);
+    const struct conf_value *ttl = conf_values_given(values, "auth-token-ttl");
+    if (rc == RC_OK && ttl && conf->jwt.sign_method)
+        conf_note(&values->notes, LOG_WARN,
+                  "%s changes nothing beside --auth-token=jwt, which has a ttl of its own",
+                  ttl->where);
+    return rc;
+}
+
+/* A bare number: revisions, or hours. Decimal, as etcd has it: 010 is ten. */
+static enum rc retention_number(struct slice text, int64_t *out)
+{
+    while (text.n > 1 && text.p[0] == '0' && text.p[1] >= '0' && text.p[1] <= '9')
+        text = slice_skip(text, 1);
+    return value_int(text, VALUE_ONES, out, NULL);
+}
+
+/* etcd takes a duration for revisions, too, and then keeps 3.6 trillion of them for "1h". */
+static enum rc resolve_compaction(struct conf_values *values, struct conf *conf, struct err *err)
+{
+    struct slice text = slice_str(conf->auto_compaction_retention);
+    bool periodic = conf->auto_compaction_mode == CONF_COMPACT_PERIODIC;
+    int64_t value = 0;
+    bool number = retention_number(text, &value) == RC_OK;
+    enum rc rc = number ? RC_OK : value_duration(text, &value, NULL);
+    if (number && periodic && value > RETENTION_HOURS_WARN)
+        conf_note(&values->notes, LOG_WARN,
+                  "--auto-compaction-retention=%lld keeps the history of so many hours; for "
+                  "revisions, set --auto-compaction-mode=revision",
+                  (long long)value);
+    if (number && periodic && __builtin_mul_overflow(value, HOUR_NS, &value))
+        rc = RC_LIMIT;
+    if (rc != RC_OK || value < 0)
+        return err_set(err, RC_INVALID,
+                       "error parsing CompactionRetention: \"%s\" is neither a number nor a "
+                       "duration such as 1h30m (--auto-compaction-retention)",
+                       conf->auto_compaction_retention);
+    if (!number && !periodic && value > 0)
+        return err_set(err, RC_INVALID,
+                       "--auto-compaction-retention=%s is a time, but "
+                       "--auto-compaction-mode=revision counts revisions: write how many to keep, "
+                       "such as 10000, or set the mode to periodic",
+                       conf->auto_compaction_retention);
+    conf->auto_compaction = value;
+    return RC_OK;
+}
+
+/* Refuse flags that ask for something that this version does not support. */
+static enum rc check_states(struct conf_values *values, struct err *err)
+{
+    for (size_t i = 0; i < conf_flag_count; i++) {
+        const struct conf_flag *flag = &conf_flags[i];
+        const struct conf_value *value = &values->v[i];
+        if (!value->text || *value->text == '\0' ||
+            conf_value_same(flag, value->text, flag->initial))
+            continue;
+        if (flag->state == CONF_LATER)
+            return err_set(err, RC_UNSUPPORTED, "%s does not work in this version of moat yet: %s",
+                           value->where, flag->why);
+        if (flag->state == CONF_NO_EFFECT)
+            conf_note(&values->notes, LOG_WARN, "%s changes nothing here: %s", value->where,
+                      flag->why);
+    }
+    return RC_OK;
+}
+
+/* Without a data directory the default is NAME.etcd. But an unset variable in a script, or a file
+ * truncated by a full disk, has the same effect, and must not start an empty store beside the real
+ * one. */
+static enum rc derive_data_dir(struct conf_values *values, struct conf *conf, struct err *err)
+{
+    static const char *const places[] = {"data-dir", "config-file", "name"};
+    AUTO(mem_free_at) char *why = values->unclear ? mem_strdup(values->unclear) : NULL;
+    if (*conf->data_dir)
+        return RC_OK;
+    free(conf->data_dir);
+    conf->data_dir = mem_printf("%s.etcd", conf->name);
+    for (size_t i = 0; i < ARRAY_LEN(places) && !why; i++) {
+        const struct conf_value *given = conf_values_given(values, places[i]);
+        if (given && *given->text == '\0')
+            why = mem_printf("%s is empty", given->where);
+    }
+    if (!why || access(conf->data_dir, F_OK) == 0)
+        return RC_OK;
+    /* etcd.conf.yml.sample has an empty data-dir, and many files are copies of it. */
+    const struct conf_value *key = conf_values_given(values, "data-dir");
+    if (values->as_etcd && !values->unclear && key && key->origin == CONF_FROM_FILE) {
+        conf_note(&values->notes, LOG_WARN, "%s; a new store is created in %s", why,
+                  conf->data_dir);
+        return RC_OK;
+    }
+    return err_set(err, RC_INVALID,
+                   "%s, and so a new store would begin in %s: name the directory, or make this one "
+                   "if it is meant",
+                   why, conf->data_dir);
+}
+
+enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *err)
+{
+    enum rc rc = check_choices(values, err);
+    if (rc != RC_OK)
+        return rc;
+    store_all(values, out);
+    conf_proxy_resolve(values, out);
+    resolve_pki(values, out);
+    prefer_tls(values, out);
+    conf_resolve_v2(values, out);
+    rc = resolve_log(values, out, err);
+    if (rc == RC_OK)
+        rc = resolve_rotation(values, out, err);
+    if (rc == RC_OK)
+        rc = conf_gates_resolve(&out->gates, &values->notes, err);
+    note_unmatched(values, "cors", &out->cors);
+    note_unmatched(values, "host-whitelist", &out->host_whitelist);
+    if (rc == RC_OK)
+        rc = check_urls(out, err);
+    if (rc == RC_OK)
+        rc = conf_check_discovery(values, out, err);
+    if (rc == RC_OK)
+        rc = check_outgoing(values, err);
+    if (rc == RC_OK)
+        rc = check_ticks(out, err);
+    if (rc == RC_OK && !conf_may_be_proxy(out))
+        rc = check_advertise(values, err);
+    if (rc == RC_OK)
+        rc = check_limits(values, out, err);
+    if (rc == RC_OK)
+        rc = resolve_compaction(values, out, err);
+    if (rc == RC_OK)
+        rc = resolve_auth(values, out, err);
+    if (rc == RC_OK)
+        rc = check_states(values, err);
+    if (rc == RC_OK)
+        conf_resolve_cluster(values, out);
+    if (rc == RC_OK)
+        rc = conf_check_security(out, &values->notes, err);
+    if (out->gates.on[CONF_GATE_INITIAL_CORRUPT_CHECK])
+        out->initial_corrupt_check = true;
+    if (out->gates.on[CONF_GATE_COMPACT_HASH_CHECK])
+        out->compact_hash_check = true;
+    return rc == RC_OK ? derive_data_dir(values, out, err) : rc;
+}

@@ -1,0 +1,11 @@
+/* rotation - parses the JSON of --log-rotation-config-json, as etcd's logger (lumberjack) does. */
+#ifndef MOAT_ETCD_CONF_ROTATION_H
+#define MOAT_ETCD_CONF_ROTATION_H
+
+#include "etcd/conf/conf.h"
+
+/* Ignored members are noted. */
+MUST_USE enum rc conf_rotation_parse(const char *text, struct conf_rotation *out,
+                                     struct conf_notes *notes, struct err *err);
+
+#endif

@@ -1,0 +1,196 @@
+#include "etcd/conf/security.h"
+
+#include "etcd/conf/source.h"
+
+#include <string.h>
+
+#define YEARS_MAX 1000u /* certificates have years of four digits */
+
+/* The flags of one kind of URLs. */
+struct kind {
+    const struct conf_tls *tls;
+    const char *cert; /* the names of its flags */
+    const char *ask;
+};
+
+static bool is_empty(const struct conf_tls *tls)
+{
+    return *tls->cert == '\0' && *tls->key == '\0';
+}
+
+/* Is there no certificate to show, nor will there be? */
+static bool is_bare(const struct conf_tls *tls)
+{
+    return is_empty(tls) && !tls->automatic;
+}
+
+/* Certificates of our own making. */
+static enum rc check_automatic(const struct conf *conf, struct conf_notes *notes, struct err *err)
+{
+    const struct conf_tls *const kinds[] = {&conf->client_tls, &conf->peer_tls};
+    for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+        if (!kinds[i]->automatic)
+            continue;
+        if (!is_empty(kinds[i]))
+            conf_note(notes, LOG_WARN, "ignoring %s auto TLS since certs given",
+                      i == 0 ? "client" : "peer");
+        else if (conf->self_signed_years == 0 || conf->self_signed_years > YEARS_MAX)
+            return err_set(err, RC_INVALID,
+                           "selfSignedCertValidity is invalid,it should be greater than 0 "
+                           "(--self-signed-cert-validity, in years, at most %u)",
+                           YEARS_MAX);
+    }
+    return RC_OK;
+}
+
+static bool is_version(const char *text)
+{
+    return *text == '\0' || strcmp(text, "TLS1.2") == 0 || strcmp(text, "TLS1.3") == 0;
+}
+
+static enum rc check_versions(const struct conf *conf, struct err *err)
+{
+    const char *min = conf->tls_min_version;
+    const char *max = conf->tls_max_version;
+    const char *wrong = !is_version(min) ? min : !is_version(max) ? max : NULL;
+    if (wrong)
+        return err_set(err, RC_INVALID,
+                       "unexpected TLS version \"%s\" (must be one of: TLS1.2, TLS1.3)", wrong);
+    if (*max && strcmp(min, max) > 0)
+        return err_set(err, RC_INVALID, "min version (%s) is greater than max version (%s)", min,
+                       max);
+    if (strcmp(min, "TLS1.3") == 0 && conf->cipher_suites.n > 0)
+        return err_set(err, RC_INVALID,
+                       "cipher suites cannot be configured when only TLS1.3 is enabled");
+    return RC_OK;
+}
+
+/* Plaintext URLs work beside certificates, which then do nothing for them. */
+static void note_plaintext(const struct conf *conf, struct conf_notes *notes,
+                           const struct kind *kind, const struct conf_url *url)
+{
+    if (*conf->pki && kind->tls == &conf->client_tls)
+        conf_note(notes, LOG_WARN, "scheme is HTTP while --pki is given: %s is not protected",
+                  url->text);
+    if (!is_empty(kind->tls))
+        conf_note(notes, LOG_WARN,
+                  "scheme is HTTP while key and cert files are present; ignoring key and cert "
+                  "files for %s (--%s)",
+                  url->text, kind->cert);
+    if (kind->tls->ask && !(conf->implied_cert_auth && kind->tls == &conf->client_tls))
+        conf_note(notes, LOG_WARN,
+                  "scheme is HTTP while --%s is enabled; ignoring client cert auth for this URL: "
+                  "%s",
+                  kind->ask, url->text);
+}
+
+static enum rc check_pair(const struct kind *kind, struct err *err)
+{
+    const struct conf_tls *tls = kind->tls;
+    if ((*tls->cert && *tls->key) || (is_empty(tls) && tls->automatic))
+        return RC_OK;
+    return err_set(
+        err, RC_INVALID,
+        "KeyFile and CertFile must both be present[key: %s, cert: %s]: give --%s and its key",
+        tls->key, tls->cert, kind->cert);
+}
+
+static enum rc check_allowed(const struct kind *kind, struct err *err)
+{
+    const struct conf_tls *tls = kind->tls;
+    if (tls->names.n == 0 || tls->hostnames.n == 0)
+        return RC_OK;
+    return err_set(err, RC_INVALID,
+                   "AllowedCN and AllowedHostname are mutually exclusive (cn=\"%s\", "
+                   "hostname=\"%s\")",
+                   tls->names.v[0], tls->hostnames.v[0]);
+}
+
+/* Said of a URL where clients are asked for no certificate. */
+static void note_unasked(struct conf_notes *notes, const struct kind *kind,
+                         const struct conf_url *url)
+{
+    const struct conf_tls *tls = kind->tls;
+    bool chooses = *tls->crl || tls->names.n > 0 || tls->hostnames.n > 0;
+    if (chooses && !tls->ask && !*tls->ca)
+        conf_note(notes, LOG_WARN,
+                  "everybody may connect to %s: whose certificates are allowed, or revoked, counts "
+                  "only with --%s",
+                  url->text, kind->ask);
+}
+
+static enum rc check_kind(const struct conf *conf, struct conf_notes *notes,
+                          const struct kind *kind, const struct conf_urls *urls, struct err *err)
+{
+    for (size_t i = 0; i < urls->n; i++) {
+        const struct conf_url *url = &urls->v[i];
+        if (!conf_url_is_tls(url)) {
+            if (urls != &conf->listen_metrics_urls) /* plain probes are the purpose of these */
+                note_plaintext(conf, notes, kind, url);
+            continue;
+        }
+        if (is_bare(kind->tls) && urls == &conf->listen_client_urls)
+            return err_set(err, RC_INVALID,
+                           "TLS key/cert (--cert-file, --key-file) must be provided for client url "
+                           "%s with HTTPS scheme",
+                           url->text);
+        if (is_bare(kind->tls) && urls == &conf->listen_metrics_urls)
+            return err_set(err, RC_INVALID,
+                           "client TLS key/cert (--cert-file, --key-file) must be provided for "
+                           "metrics secure url %s",
+                           url->text);
+        if (is_bare(kind->tls))
+            return err_set(err, RC_INVALID,
+                           "cannot listen on TLS for %s: KeyFile and CertFile are not presented "
+                           "(--%s)",
+                           url->text, kind->cert);
+        enum rc rc = check_pair(kind, err);
+        if (rc == RC_OK)
+            rc = check_allowed(kind, err);
+        if (rc != RC_OK)
+            return rc;
+        note_unasked(notes, kind, url);
+    }
+    return RC_OK;
+}
+
+/* Given by hand, it is not to do nothing without a word. */
+static enum rc check_identity(const struct conf *conf, struct err *err)
+{
+    const struct conf_tls *tls = &conf->peer_tls;
+    bool bound = conf->peer_identity == CONF_PEER_TOFU || conf->peer_identity == CONF_PEER_SAN;
+    for (size_t i = 0; bound && i < conf->listen_peer_urls.n; i++) {
+        const struct conf_url *url = &conf->listen_peer_urls.v[i];
+        if (!conf_url_is_tls(url) || !(tls->ask || *tls->ca))
+            return err_set(err, RC_INVALID,
+                           "--peer-identity binds members to their certificates, and at %s nobody "
+                           "must show one: give %s",
+                           url->text,
+                           conf_url_is_tls(url) ? "--peer-trusted-ca-file" : "an https URL");
+    }
+    return RC_OK;
+}
+
+enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, struct err *err)
+{
+    const struct kind client = {&conf->client_tls, "cert-file", "client-cert-auth"};
+    const struct kind peer = {&conf->peer_tls, "peer-cert-file", "peer-client-cert-auth"};
+    if (conf->trusted_proxies.n > 0 && !conf->client_tls.ask)
+        conf_note(notes, LOG_WARN,
+                  "--trusted-proxy has no effect: certificates name users only with "
+                  "--client-cert-auth");
+    enum rc rc = check_versions(conf, err);
+    if (rc == RC_OK)
+        rc = check_automatic(conf, notes, err);
+    if (rc == RC_OK && conf->proxy.mode == CONF_PROXY_OFF) /* no peer calls a proxy */
+        rc = check_kind(conf, notes, &peer, &conf->listen_peer_urls, err);
+    if (rc == RC_OK)
+        rc = check_identity(conf, err);
+    if (rc == RC_OK)
+        rc = check_kind(conf, notes, &client, &conf->listen_client_urls, err);
+    if (rc == RC_OK)
+        rc = check_kind(conf, notes, &client, &conf->listen_client_http_urls, err);
+    if (rc == RC_OK)
+        rc = check_kind(conf, notes, &client, &conf->listen_metrics_urls, err);
+    return rc;
+}

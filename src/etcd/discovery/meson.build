@@ -1,0 +1,10 @@
+lib = static_library(folder.underscorify(), files(
+  'discovery.c',
+  'link.c',
+  'records.c',
+  'registrants.c',
+  'registry.c',
+  'search.c',
+  'v2.c',
+  'v3.c',
+), kwargs: folder_options)

@@ -1,0 +1,158 @@
+#include "etcd/discovery/registrants.h"
+
+#include "core/base/text.h"
+#include "etcd/conf/cluster.h"
+
+#include <stdlib.h>
+
+#define ANEW "do not reuse discovery token; generate a new one to bootstrap a cluster"
+
+static enum rc read_size(struct slice text, size_t *out, struct err *err)
+{
+    char quoted[TEXT_QUOTED_MAX];
+    struct slice digits = text_trim_blanks(text); /* echo adds a line end */
+    size_t size = 0;
+    size_t i = 0;
+    for (; i < digits.n && digits.p[i] >= '0' && digits.p[i] <= '9' && size <= CONF_MEMBERS_MAX;
+         i++)
+        size = size * 10 + (size_t)(digits.p[i] - '0');
+    if (i < digits.n || size == 0 || size > CONF_MEMBERS_MAX)
+        return err_set(err, RC_INVALID,
+                       "discovery: size key is bad: the token's _config/size is %s, and must be a "
+                       "number from 1 to %d",
+                       text_quote(text, quoted), CONF_MEMBERS_MAX);
+    *out = size;
+    return RC_OK;
+}
+
+static int by_order(const void *a, const void *b)
+{
+    const struct roster_entry *x = a;
+    const struct roster_entry *y = b;
+    return x->order != y->order ? (x->order > y->order) - (x->order < y->order)
+                                : slice_cmp(x->id, y->id);
+}
+
+/* An entry must name one member. *out is to be freed. */
+static enum rc read_entry(const struct roster_entry *e, struct conf_member **out, struct err *err)
+{
+    char quoted[2][TEXT_QUOTED_MAX];
+    struct conf_member *m = NULL;
+    size_t n = 0;
+    bool whole = e->value.n > 0 && !memchr(e->value.p, 0, e->value.n);
+    if (whole && conf_members_parse(e->value, &m, &n, NULL) == RC_OK && n == 1) {
+        *out = m;
+        return RC_OK;
+    }
+    conf_members_free(m, n);
+    return err_set(err, RC_INVALID,
+                   "discovery: invalid URL: the token's entry %s is %s, and not NAME=URL; remove "
+                   "it, or make a new token",
+                   text_quote(e->id, quoted[0]), text_quote(e->value, quoted[1]));
+}
+
+static enum rc check_apart(const struct conf_member *a, const struct conf_member *b,
+                           struct err *err)
+{
+    if (strcmp(a->name, b->name) == 0)
+        return err_set(err, RC_INVALID,
+                       "discovery: found duplicate name: the members at %s and at %s are both "
+                       "called \"%s\"; give each a --name of its own",
+                       a->peer_urls.v[0].text, b->peer_urls.v[0].text, a->name);
+    for (size_t i = 0; i < a->peer_urls.n; i++)
+        for (size_t k = 0; k < b->peer_urls.n; k++)
+            if (conf_url_same(&a->peer_urls.v[i], &b->peer_urls.v[k]))
+                return err_set(err, RC_INVALID,
+                               "discovery cluster has duplicate url: both \"%s\" and \"%s\" have "
+                               "%s; give each --initial-advertise-peer-urls of its own",
+                               a->name, b->name, a->peer_urls.v[i].text);
+    return RC_OK;
+}
+
+/* Anybody who knows the token can register, and a plaintext peer shows no certificate. */
+static enum rc check_tls(const struct roster_entry *e, const struct conf_member *m, struct err *err)
+{
+    char quoted[2][TEXT_QUOTED_MAX];
+    for (size_t i = 0; i < m->peer_urls.n; i++)
+        if (conf_url_is_tls(&m->peer_urls.v[i]))
+            return RC_OK;
+    return err_set(err, RC_INVALID,
+                   "discovery: scheme mismatch: the token's entry %s is %s, without TLS, and this "
+                   "member requires certificates of its peers; make a new token, and give every "
+                   "member an https peer URL",
+                   text_quote(e->id, quoted[0]), text_quote(e->value, quoted[1]));
+}
+
+/* The first n entries, and one more if that is not NULL, can be members of one cluster. */
+static enum rc check_entries(const struct roster *r, size_t n, const struct roster_entry *more,
+                             struct err *err)
+{
+    struct conf_member *all[CONF_MEMBERS_MAX + 1] = {0};
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < n + (more != NULL) && rc == RC_OK; i++) {
+        const struct roster_entry *e = i < n ? &r->v[i] : more;
+        rc = read_entry(e, &all[i], err);
+        if (all[i] && r->tls_only)
+            rc = check_tls(e, all[i], err);
+        for (size_t k = 0; k < i && all[k] && all[i] && rc == RC_OK; k++)
+            rc = check_apart(all[k], all[i], err);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(all) && all[i]; i++)
+        conf_members_free(all[i], 1);
+    return rc;
+}
+
+/* RC_NOT_FOUND: it has no place, and there is room. An entry that is exactly the member's is from
+ * an earlier start of its own, which has ended before there were data. */
+static enum rc find_self(const struct roster *r, const struct roster_view *view,
+                         const struct roster_entry *self, struct err *err)
+{
+    char quoted[TEXT_QUOTED_MAX];
+    for (size_t i = 0; i < view->found; i++) {
+        if (!slice_eq(r->v[i].id, self->id))
+            continue;
+        if (slice_eq(text_trim_blanks(r->v[i].value), self->value))
+            return RC_OK;
+        return err_set(err, RC_INVALID,
+                       "discovery: found duplicate id: %s has registered with this member's peer "
+                       "URLs; give each member --initial-advertise-peer-urls of its own, or, if "
+                       "that was this one, its old --name",
+                       text_quote(r->v[i].value, quoted));
+    }
+    if (view->found < view->size)
+        return RC_NOT_FOUND;
+    return err_set(err, RC_EXISTS,
+                   "discovery: cluster is full: the token is for %zu, and so many others have "
+                   "registered. To be one more, use `member add`; else " ANEW,
+                   view->size);
+}
+
+enum rc roster_judge(struct roster *r, const struct roster_entry *self, struct roster_view *out,
+                     struct err *err)
+{
+    struct roster_view view = {0};
+    enum rc rc = read_size(r->size, &view.size, err);
+    if (rc != RC_OK)
+        return rc;
+    if (r->n > 0)
+        qsort(r->v, r->n, sizeof(*r->v), by_order);
+    view.found = r->n < view.size ? r->n : view.size;
+    rc = self ? find_self(r, &view, self, err) : RC_OK;
+    bool enters = rc == RC_NOT_FOUND;
+    /* Before it registers: a member with a wrong name must not spoil the token for all. */
+    if (rc == RC_OK || enters)
+        rc = check_entries(r, view.found, enters ? self : NULL, err);
+    view.verdict = enters ? ROSTER_ENTER : view.found < view.size ? ROSTER_WAIT : ROSTER_COMPLETE;
+    if (rc == RC_OK)
+        *out = view;
+    return rc;
+}
+
+void roster_write(const struct roster *r, size_t n, struct buf *out)
+{
+    for (size_t i = 0; i < n; i++) {
+        buf_append_str(out, i ? "," : "");
+        buf_append_slice(out, text_trim_blanks(r->v[i].value));
+    }
+    buf_append_u8(out, 0);
+}

@@ -1,0 +1,121 @@
+#include "etcd/discovery/registry.h"
+
+#include "etcd/conf/peers.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+struct meeting {
+    struct registry *registry;
+    struct log *log;
+    const struct roster_entry *self; /* NULL: a proxy */
+    bool entered;                    /* it has tried to, since this start */
+    size_t told;                     /* so many entries are in the log */
+    bool waiting;                    /* and so is that we wait */
+    uint64_t retry_ms;
+};
+
+static void tell_entries(struct meeting *m, const struct roster *roster, size_t found)
+{
+    for (size_t i = m->told; i < found; i++) {
+        const struct roster_entry *e = &roster->v[i];
+        if (m->self && slice_eq(e->id, m->self->id))
+            log_info(m->log, "found self from discovery server", "self", BYTES(e->id),
+                     "of-an-earlier-start", BOOL(!m->entered));
+        else
+            log_info(m->log, "found peer from discovery server", "peer", BYTES(e->id), "member",
+                     BYTES(e->value));
+    }
+    m->waiting &= m->told == found;
+    m->told = found;
+}
+
+static enum rc enter(struct meeting *m, struct err *err)
+{
+    bool again = m->entered;
+    m->entered = true;
+    enum rc rc = m->registry->ops->enter(m->registry, m->self, err);
+    /* A service that forgets each entry is not written to without a pause. */
+    return rc == RC_OK && again ? search_rest(m->registry->search, m->retry_ms) : rc;
+}
+
+static enum rc await_others(struct meeting *m, uint64_t index, const struct roster_view *view,
+                            struct err *err)
+{
+    struct registry *r = m->registry;
+    if (!m->waiting)
+        log_info(m->log, "found peers from discovery server; waiting for more", "found-peers",
+                 U64(view->found), "needed-peers", U64(view->size - view->found));
+    m->waiting = true;
+    enum rc rc = r->ops->wait(r, index, client_deadline(REGISTRY_WAIT_MS), err);
+    if (rc == RC_OK)
+        m->retry_ms = REGISTRY_RETRY_MS;
+    return rc == RC_OK ? search_rest(r->search, REGISTRY_REST_MS) : rc;
+}
+
+/* A member that has lost its data finds its old entry, too. The others then know that it has run,
+ * and refuse it (server/run/join.h); but one that was alone has nobody to ask. */
+static enum rc conclude(const struct meeting *m, const struct roster *roster, size_t size,
+                        struct buf *out, struct err *err)
+{
+    if (m->self && !m->entered && size == 1 && m->registry->once)
+        return err_set(err, RC_INVALID,
+                       "discovery: found duplicate id: this member has registered with the token "
+                       "before, and %s has no data: mount its volume, or make a new token to begin "
+                       "an empty store",
+                       m->registry->search->conf->data_dir);
+    log_info(m->log, "found all needed peers from discovery server", "found-peers", U64(size));
+    roster_write(roster, size, out);
+    return RC_END;
+}
+
+/* RC_END: out has the cluster. */
+static enum rc take_turn(struct meeting *m, struct buf *out, struct err *err)
+{
+    struct roster roster = {0};
+    struct roster_view view = {0};
+    enum rc rc = m->registry->ops->read(m->registry, &roster, err);
+    roster.tls_only = m->self && conf_peers_need_certificates(m->registry->search->conf);
+    if (rc == RC_OK)
+        rc = roster_judge(&roster, m->self, &view, err);
+    if (rc == RC_OK) {
+        tell_entries(m, &roster, view.found);
+        rc = view.verdict == ROSTER_ENTER  ? enter(m, err)
+             : view.verdict == ROSTER_WAIT ? await_others(m, roster.index, &view, err)
+                                           : conclude(m, &roster, view.size, out, err);
+    }
+    arena_fini(&roster.arena);
+    return rc;
+}
+
+static enum rc back_off(struct meeting *m, const struct err *why)
+{
+    uint64_t ms = m->retry_ms;
+    log_warn(m->log, "retry connecting to discovery service", "url", STR(m->registry->place),
+             "reason", STR(why->text), "backoff", NS(ms * NS_PER_MS));
+    m->retry_ms = ms < REGISTRY_RETRY_MS_MAX / 2 ? ms * 2 : REGISTRY_RETRY_MS_MAX;
+    return search_rest(m->registry->search, ms);
+}
+
+enum rc registry_meet(struct registry *r, struct buf *out, struct err *err)
+{
+    const struct search *s = r->search;
+    char id[17];
+    snprintf(id, sizeof(id), "%" PRIx64, s->self);
+    const struct roster_entry self = {slice_str(id), slice_str(s->conf->initial_cluster)};
+    struct meeting m = {.registry = r,
+                        .log = s->log,
+                        .self = s->joins ? &self : NULL,
+                        .retry_ms = REGISTRY_RETRY_MS};
+    log_info(s->log, "discovery.begins", "url", STR(r->place));
+    for (;;) {
+        struct err why = {0};
+        enum rc rc = take_turn(&m, out, &why);
+        if (rc == RC_AGAIN)
+            rc = back_off(&m, &why);
+        if (rc == RC_END || rc == RC_CANCELED)
+            return rc == RC_END ? RC_OK : rc;
+        if (rc != RC_OK)
+            return err_set(err, rc, "%s", why.text);
+    }
+}

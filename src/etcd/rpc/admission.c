@@ -1,0 +1,103 @@
+#include "etcd/rpc/admission.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+
+#include <stdlib.h>
+
+#define LOOK_NS ((uint64_t)200 * NS_PER_MS)
+
+static bool has_room(const struct admission *in, size_t bytes)
+{
+    return in->bytes == 0 || in->bytes + bytes <= ADMISSION_BYTES_MAX;
+}
+
+static void open_item(struct admission *in, struct admission_item *i)
+{
+    i->open = true;
+    i->counted = i->bytes;
+    in->bytes += i->counted;
+    i->due_ns = env_now_ns(in->env) +
+                (ADMISSION_MS + i->bytes / ADMISSION_BYTES_PER_MS) * (uint64_t)NS_PER_MS;
+    list_add_tail(&in->coming, &i->coming);
+}
+
+static void uncount(struct admission *in, struct admission_item *i)
+{
+    in->bytes -= i->counted;
+    i->counted = 0;
+    list_remove(&i->coming);
+}
+
+static void ask_next(struct admission *in)
+{
+    struct fair_item *next;
+    while ((next = fair_first(&in->waiting)) && has_room(in, next->size)) {
+        struct admission_item *i = CONTAINER_OF(next, struct admission_item, fair);
+        fair_remove(&in->waiting, next);
+        open_item(in, i);
+        i->ask(i->arg);
+    }
+}
+
+/* While others wait, stop counting requests that are late, so that a slow client cannot block the
+ * queue. */
+static void look(struct timer *t)
+{
+    struct admission *in = CONTAINER_OF(t, struct admission, look);
+    uint64_t now = env_now_ns(in->env);
+    list_each (at, &in->coming) {
+        struct admission_item *i = CONTAINER_OF(at, struct admission_item, coming);
+        if (i->due_ns <= now)
+            uncount(in, i);
+    }
+    ask_next(in);
+    if (!fair_empty(&in->waiting))
+        env_after(in->env, t, LOOK_NS);
+}
+
+void admission_init(struct admission *in, struct env *env)
+{
+    *in = (struct admission){.env = env, .look.fire = look};
+    fair_init(&in->waiting);
+    list_init(&in->coming);
+}
+
+void admission_fini(struct admission *in)
+{
+    must(in->bytes == 0 && fair_empty(&in->waiting) && list_empty(&in->coming));
+    timer_stop(in->env->timers, &in->look);
+}
+
+struct admission_item *admission_enter(struct admission *in, void (*ask)(void *arg), void *arg,
+                                       uint64_t origin, size_t bytes)
+{
+    struct admission_item *i = mem_zalloc(sizeof(*i));
+    i->ask = ask;
+    i->arg = arg;
+    i->bytes = bytes;
+    list_init(&i->coming);
+    if (fair_empty(&in->waiting) && has_room(in, bytes)) {
+        open_item(in, i);
+        return i;
+    }
+    fair_push(&in->waiting, &i->fair, origin, bytes);
+    if (!timer_active(&in->look))
+        env_after(in->env, &in->look, LOOK_NS);
+    return i;
+}
+
+void admission_whole(struct admission_item *i)
+{
+    list_remove(&i->coming);
+}
+
+void admission_leave(struct admission *in, struct admission_item *i)
+{
+    if (i->open)
+        uncount(in, i);
+    else
+        fair_remove(&in->waiting, &i->fair);
+    free(i);
+    ask_next(in);
+}

@@ -1,0 +1,596 @@
+/* The service's side of a call (etcd/rpc/transport.h): its lifetime, the messages for its method,
+ * and the method's answers. */
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/secret.h"
+#include "etcd/rpc/inbox.h"
+#include "etcd/rpc/inner.h"
+
+#include <stdlib.h>
+
+/* ---- Calls come from a free list: a call is made and ended for every put ---- */
+
+/* The token lives as long as the call; the arena of a call with many messages does not. */
+static void keep_names(struct rpc_call *call, const struct rpc_opening *o)
+{
+    struct slice bearer = SLICE_LIT("Bearer ");
+    struct slice token = o->token;
+    if (slice_has_prefix_fold(token, bearer))
+        token = slice_skip(token, bearer.n);
+    if (call_takes_one(call)) {
+        if (token.p)
+            call->token = arena_copy(&call->arena, token);
+        if (o->name.n > 0)
+            call->name = arena_copy(&call->arena, o->name);
+        return;
+    }
+    struct buf *names = &call->in.names;
+    buf_reserve(names, token.n + o->peer.n + o->name.n + 1); /* an empty token is one, too */
+    buf_append_slice(names, token);
+    buf_append_slice(names, o->peer);
+    buf_append_slice(names, o->name);
+    if (token.p)
+        call->token = slice_of(names->p, token.n);
+    call->in.peer = slice_of(names->p + token.n, o->peer.n);
+    call->name = slice_of(names->p + token.n + o->peer.n, o->name.n);
+}
+
+static struct rpc_call *new_call(struct rpc_server *s, const struct rpc_opening *o)
+{
+    struct rpc_call *call = s->free_calls;
+    if (call) {
+        s->free_calls = call->in.next_free;
+        s->free_count--;
+    } else {
+        call = mem_alloc(sizeof(*call));
+    }
+    call->server = s;
+    call->method = o->method;
+    call->token = (struct slice){0};
+    call->name = (struct slice){0};
+    call->user = NULL;
+    call->needs_leader = o->needs_leader;
+    call->in = (struct call_inner){
+        .ops = o->ops, .transport = o->transport, .origin = o->origin, .leader = o->needs_leader};
+    list_init(&call->in.link);
+    list_init(&call->in.inbox);
+    if (o->method->stream)
+        list_add_tail(&s->streams, &call->in.link);
+    arena_init(&call->arena, call->arena_first, sizeof(call->arena_first));
+    keep_names(call, o);
+    s->open++;
+    counts_start(call);
+    return call;
+}
+
+static void give_back(struct rpc_call *call)
+{
+    struct rpc_server *s = call->server;
+    s->open--;
+    list_remove(&call->in.link);
+    if (s->free_count >= RPC_FREE_CALLS_MAX) {
+        free(call);
+        return;
+    }
+    call->in.next_free = s->free_calls;
+    s->free_calls = call;
+    s->free_count++;
+}
+
+static void charge(struct rpc_call *call, size_t n)
+{
+    struct http_budget *budget = call->server->opt.budget;
+    if (budget && n != call->in.charged)
+        budget->used += n - call->in.charged;
+    call->in.charged = n;
+}
+
+static void drop(struct rpc_call *call, struct buf *message)
+{
+    if (call->method->spec->secret)
+        secret_wipe(message->p, message->cap);
+    buf_fini(message);
+}
+
+static void drop_inbox(struct rpc_call *call)
+{
+    while (!list_empty(&call->in.inbox)) {
+        struct buf message = inbox_take(call);
+        drop(call, &message);
+    }
+}
+
+/* Free the call's memory once the method has finished, and the call itself once the transport has
+ * closed it, too. */
+static void settle(struct rpc_call *call)
+{
+    struct call_inner *in = &call->in;
+    if (!in->finished || in->busy > 0)
+        return;
+    drop(call, &in->message);
+    drop_inbox(call);
+    buf_fini(&in->names);
+    arena_fini(&call->arena);
+    charge(call, 0);
+    if (in->closed)
+        give_back(call);
+}
+
+static void catch_up(struct rpc_call *call);
+
+/* Between enter and leave, callbacks may do anything with the call: it is not freed before leave,
+ * … */
+static void enter(struct rpc_call *call)
+{
+    call->in.busy++;
+}
+
+/* … which also does what has become possible meanwhile. */
+static void leave(struct rpc_call *call)
+{
+    if (call->in.busy == 1)
+        catch_up(call);
+    call->in.busy--;
+    settle(call);
+}
+
+static void mark_answered(struct rpc_call *call, enum grpc_code code)
+{
+    if (!call->in.answered)
+        counts_handle(call, code);
+    call->in.answered = true;
+}
+
+/* ---- Answers ---- */
+
+/* Send the error, unless the call is answered or its client is gone. */
+static void refuse(struct rpc_call *call, enum grpc_code code, const char *text,
+                   const char *explain)
+{
+    if (call->in.answered)
+        return;
+    mark_answered(call, code);
+    call->in.ops->end(call->in.transport, code, text, explain);
+}
+
+void rpc_fail(struct rpc_call *call, enum grpc_code code, const char *text, const char *explain)
+{
+    must(!call->in.finished);
+    enter(call);
+    call->in.finished = true;
+    refuse(call, code, text, explain);
+    leave(call);
+}
+
+void rpc_fail_etcd(struct rpc_call *call, enum etcd_error error, const char *explain)
+{
+    rpc_fail(call, etcd_error_code(error), etcd_error_text(error), explain);
+}
+
+void rpc_fail_early(struct rpc_call *call, enum etcd_error error, const char *explain)
+{
+    must(!call->in.finished);
+    enter(call);
+    refuse(call, etcd_error_code(error), etcd_error_text(error), explain);
+    leave(call);
+}
+
+void rpc_message_done(struct rpc_call *call)
+{
+    drop(call, &call->in.message);
+    charge(call, call->in.unread);
+}
+
+uint64_t rpc_call_origin(const struct rpc_call *call)
+{
+    return call->in.origin;
+}
+
+struct slice rpc_call_peer(const struct rpc_call *call)
+{
+    return call->in.peer;
+}
+
+bool rpc_gone(const struct rpc_call *call)
+{
+    return call->in.answered;
+}
+
+void rpc_body_begin(struct buf *body)
+{
+    memset(buf_extend(body, RPC_FRAME_LEN), 0, RPC_FRAME_LEN);
+}
+
+void rpc_reply(struct rpc_call *call, struct buf *body)
+{
+    must(!call->in.finished && body->n >= RPC_FRAME_LEN);
+    enter(call);
+    call->in.finished = true;
+    if (call->in.answered) {
+        buf_fini(body);
+    } else {
+        mark_answered(call, GRPC_OK);
+        counts_send(call, body->n - RPC_FRAME_LEN);
+        call->in.ops->message(call->in.transport, body, true);
+    }
+    leave(call);
+}
+
+/* ---- A large one, made as its client takes it ---- */
+
+static void end_source(struct rpc_call *call)
+{
+    struct rpc_source *src = call->in.source;
+    if (!src)
+        return;
+    call->in.source = NULL;
+    call->server->sources--;
+    src->ops->release(src);
+}
+
+static void cut_short(struct rpc_call *call)
+{
+    call->in.ops->end(call->in.transport, GRPC_INTERNAL, "the answer was cut short", NULL);
+    end_source(call);
+}
+
+/* How many bytes of a large answer may wait: few for a client that takes nothing, more for one that
+ * takes everything, and of all answers together about what stays in the CPU's caches. */
+static size_t ahead(const struct rpc_call *call)
+{
+    const struct rpc_server *s = call->server;
+    size_t share = RPC_PART_MAX / s->sources;
+    size_t most = share > RPC_PART_FIRST ? share : RPC_PART_FIRST;
+    if (s->opt.budget && s->opt.budget->used > s->opt.budget->max / 2)
+        return RPC_PART_SHORT;
+    return call->in.ahead < most ? call->in.ahead : most;
+}
+
+/* Send one part. False: there is nothing more, or nothing now. */
+static bool send_part(struct rpc_call *call)
+{
+    struct call_inner *in = &call->in;
+    struct buf part = {0};
+    size_t max = ahead(call) - in->queued;
+    buf_reserve(&part, in->left < max ? (size_t)in->left : max);
+    enum rc rc = in->source->ops->pull(in->source, &part, max);
+    must(part.n <= in->left);
+    in->left -= part.n;
+    in->queued += part.n;
+    if (rc == RC_END && in->left == 0) {
+        in->ops->part(in->transport, &part, true);
+        end_source(call);
+        return false;
+    }
+    if (part.n > 0)
+        in->ops->part(in->transport, &part, false);
+    else
+        buf_fini(&part);
+    if (in->source && rc != RC_OK && rc != RC_AGAIN)
+        cut_short(call);
+    return in->source && rc == RC_OK;
+}
+
+void rpc_reply_source(struct rpc_call *call, struct rpc_source *src, uint64_t len)
+{
+    struct call_inner *in = &call->in;
+    must(!in->finished);
+    src->call = call;
+    if (in->answered || len > UINT32_MAX) {
+        src->ops->release(src);
+        rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: response is too large",
+                 "a gRPC message ends at 4 GiB: use limit");
+        return;
+    }
+    mark_answered(call, GRPC_OK);
+    counts_send(call, len);
+    in->finished = true;
+    in->source = src;
+    call->server->sources++;
+    in->left = len;
+    in->queued += RPC_FRAME_LEN;
+    in->ahead = RPC_PART_FIRST;
+    enter(call);
+    in->ops->begin(in->transport, len);
+    leave(call);
+}
+
+void rpc_source_resume(struct rpc_source *src)
+{
+    enter(src->call);
+    leave(src->call);
+}
+
+void rpc_source_break(struct rpc_source *src)
+{
+    struct rpc_call *call = src->call;
+    enter(call);
+    cut_short(call);
+    leave(call);
+}
+
+/* ---- Answers of several messages ---- */
+
+static void must_be_open(const struct rpc_call *call)
+{
+    must(call->method->stream && !call->in.finished);
+}
+
+/* Count n sent bytes, frame included. */
+static void count_out(struct rpc_call *call, size_t n)
+{
+    counts_send(call, n - RPC_FRAME_LEN);
+    call->in.queued += n;
+    call->in.high = call->in.high || call->in.queued > RPC_QUEUED_LOW;
+}
+
+void rpc_send(struct rpc_call *call, struct buf *body)
+{
+    must_be_open(call);
+    must(body->n >= RPC_FRAME_LEN);
+    if (call->in.answered) {
+        buf_fini(body);
+        return;
+    }
+    count_out(call, body->n);
+    call->in.ops->message(call->in.transport, body, false);
+}
+
+void rpc_send_shared(struct rpc_call *call, struct slice head, struct blob *tail)
+{
+    must_be_open(call);
+    if (call->in.answered)
+        return;
+    count_out(call, RPC_FRAME_LEN + head.n + tail->n);
+    if (call->in.ops->shared) {
+        call->in.ops->shared(call->in.transport, head, tail);
+        return;
+    }
+    struct buf body = {0};
+    buf_reserve(&body, RPC_FRAME_LEN + head.n + tail->n);
+    rpc_body_begin(&body);
+    buf_append_slice(&body, head);
+    buf_append_slice(&body, blob_slice(tail));
+    call->in.ops->message(call->in.transport, &body, false);
+}
+
+size_t rpc_queued(const struct rpc_call *call)
+{
+    return call->in.answered ? 0 : call->in.queued;
+}
+
+void rpc_end(struct rpc_call *call)
+{
+    must_be_open(call);
+    rpc_fail(call, GRPC_OK, "", NULL);
+}
+
+/* ---- Messages that come ---- */
+
+/* Are further messages ignored? Yes if the call is over, or has the only message that it takes. */
+static bool ignores_input(const struct rpc_call *call)
+{
+    const struct call_inner *in = &call->in;
+    return in->answered || in->finished || ((in->served || in->deferred) && call_takes_one(call));
+}
+
+/* Messages wait while the method holds them, while an earlier one is deferred, or while the client
+ * does not read its answers. */
+static bool is_holding(const struct rpc_call *call)
+{
+    return call->in.held || call->in.deferred || rpc_queued(call) > RPC_QUEUED_MAX;
+}
+
+static void deliver(struct rpc_call *call, struct buf *message)
+{
+    struct call_inner *in = &call->in;
+    const struct rpc_options *opt = &call->server->opt;
+    size_t n = message->n;
+    in->served = true;
+    in->message = *message;
+    *message = (struct buf){0};
+    charge(call, in->unread + in->message.cap);
+    counts_receive(call, n);
+    if (opt->admit && !opt->admit(opt->arg, call, buf_slice(&in->message))) {
+        if (!call_takes_one(call)) /* its method knows the call since it was opened */
+            call->method->stream->closed(opt->arg, call);
+        return;
+    }
+    if (call_takes_one(call)) {
+        call->method->serve(opt->arg, call, buf_slice(&in->message));
+        return;
+    }
+    call->method->stream->message(opt->arg, call, buf_slice(&in->message));
+    if (in->finished)
+        return;
+    arena_fini(&call->arena);
+    arena_init(&call->arena, call->arena_first, sizeof(call->arena_first));
+    rpc_message_done(call);
+    if (in->ops->consumed)
+        in->ops->consumed(in->transport, n + RPC_MESSAGE_COST);
+}
+
+static void deliver_or_defer(struct rpc_call *call, struct buf *message)
+{
+    if (inbox_defer(call, message))
+        charge(call, call->in.unread + call->in.message.cap);
+    else
+        deliver(call, message);
+}
+
+static void deliver_deferred(struct rpc_call *call)
+{
+    struct buf message = inbox_take(call);
+    enter(call);
+    deliver(call, &message);
+    leave(call);
+}
+
+void rpc_retry_deferred(struct rpc_server *s)
+{
+    inbox_retry(s, deliver_deferred);
+}
+
+/* Do the next thing for a streaming method: drained, message or half_close. False: there is nothing
+ * to do. */
+static bool go_on(struct rpc_call *call)
+{
+    struct call_inner *in = &call->in;
+    const struct rpc_stream_ops *stream = call->method->stream;
+    void *arg = call->server->opt.arg;
+    if (in->high && in->queued <= RPC_QUEUED_LOW) {
+        in->high = false;
+        if (stream->drained)
+            stream->drained(arg, call);
+        return true;
+    }
+    if (call_takes_one(call) || is_holding(call))
+        return false;
+    if (!list_empty(&in->inbox)) {
+        struct buf message = inbox_take(call);
+        deliver_or_defer(call, &message);
+        return true;
+    }
+    if (!in->ended || in->half_closed)
+        return false;
+    in->half_closed = true;
+    if (stream->half_close)
+        stream->half_close(arg, call);
+    return true;
+}
+
+static void catch_up(struct rpc_call *call)
+{
+    struct call_inner *in = &call->in;
+    while (in->source && in->queued <= ahead(call) / 2 && send_part(call))
+        ;
+    while (call->method->stream && !in->answered && !in->finished && go_on(call))
+        ;
+}
+
+static void call_message(void *arg, struct buf *message)
+{
+    struct rpc_call *call = arg;
+    struct call_inner *in = &call->in;
+    if (ignores_input(call)) {
+        drop(call, message);
+        return;
+    }
+    if (in->busy > 0 || is_holding(call) || !list_empty(&in->inbox)) {
+        inbox_append(call, message);
+        charge(call, in->unread + in->message.cap);
+        return;
+    }
+    enter(call);
+    deliver_or_defer(call, message);
+    leave(call);
+}
+
+static void call_end(void *arg)
+{
+    struct rpc_call *call = arg;
+    enter(call);
+    call->in.ended = true;
+    leave(call);
+}
+
+void rpc_hold(struct rpc_call *call)
+{
+    call->in.held = true;
+}
+
+void rpc_unhold(struct rpc_call *call)
+{
+    enter(call);
+    call->in.held = false;
+    leave(call);
+}
+
+/* ---- Clients that take, and that go ---- */
+
+static void call_taken(void *arg, size_t n)
+{
+    struct rpc_call *call = arg;
+    must(call->in.queued >= n);
+    enter(call);
+    call->in.queued -= n;
+    if (call->in.source && call->in.source->ops->taken)
+        call->in.source->ops->taken(call->in.source);
+    if (call->in.source && call->in.queued == 0 && call->in.ahead < RPC_PART_MAX)
+        call->in.ahead *= 2;
+    leave(call);
+}
+
+/* The client is gone. A streaming method is told, which ends the call; a unary method still
+ * finishes it. */
+static void lose_client(struct rpc_call *call)
+{
+    struct call_inner *in = &call->in;
+    if (in->finished || (in->served && !call->method->stream))
+        return;
+    in->finished = true;
+    if (in->served)
+        call->method->stream->closed(call->server->opt.arg, call);
+}
+
+static void call_close(void *arg, enum grpc_code code)
+{
+    struct rpc_call *call = arg;
+    must(!call->in.closed);
+    enter(call);
+    call->in.closed = true;
+    mark_answered(call, code);
+    end_source(call);
+    lose_client(call);
+    leave(call);
+}
+
+static void reject(struct rpc_call *call, enum grpc_code code, const char *text,
+                   const char *explain)
+{
+    enter(call);
+    refuse(call, code, text, explain);
+    lose_client(call);
+    leave(call);
+}
+
+void rpc_end_streams(struct rpc_server *s, enum etcd_error error)
+{
+    struct list *item;
+    while ((item = list_pop(&s->streams)))
+        reject(CONTAINER_OF(item, struct rpc_call, in.link), etcd_error_code(error),
+               etcd_error_text(error), NULL);
+}
+
+/* Unary calls are left out: they have a time limit of their own, or wait for something else than a
+ * leader. */
+void rpc_refuse_leaderless(struct rpc_server *s, enum grpc_code code, const char *text,
+                           const char *explain)
+{
+    list_each (item, &s->streams) {
+        struct rpc_call *call = CONTAINER_OF(item, struct rpc_call, in.link);
+        if (call->in.leader && rpc_method_streams(call->method))
+            reject(call, code, text, explain);
+    }
+}
+
+/* ---- The way in ---- */
+
+static void *call_open(void *arg, const struct rpc_opening *o)
+{
+    struct rpc_call *call = new_call(arg, o);
+    if (call_takes_one(call))
+        return call;
+    call->in.served = true;
+    enter(call);
+    if (call->method->stream->open)
+        call->method->stream->open(call->server->opt.arg, call);
+    leave(call);
+    return call;
+}
+
+const struct rpc_dispatch_ops rpc_calls = {.open = call_open,
+                                           .message = call_message,
+                                           .end = call_end,
+                                           .taken = call_taken,
+                                           .close = call_close};

@@ -1,0 +1,428 @@
+/* The gateway's answers: messages become JSON, errors a status and a body. */
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "etcd/rpc/access.h"
+#include "etcd/rpc/gateway.h"
+#include "etcd/rpc/outbox.h"
+#include "wire/json_encode.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define COPY_MAX (4u << 10) /* bytes that are cheaper copied than kept track of */
+
+/* A piece of the answer: text of its own, then a shared blob. */
+struct piece {
+    struct list link;
+    struct buf text;
+    size_t at; /* sent */
+    struct blob *blob;
+    size_t blob_at;
+    size_t bytes; /* size of the protobuf message it was made from, which the service counts */
+};
+
+/* ---- Status and headers ---- */
+
+/* grpc-gateway's table (v2, as in etcd 3.7). */
+static unsigned status_of(enum grpc_code code)
+{
+    static const unsigned short table[] = {
+        [GRPC_OK] = 200,
+        [GRPC_CANCELED] = 499,
+        [GRPC_UNKNOWN] = 500,
+        [GRPC_INVALID_ARGUMENT] = 400,
+        [GRPC_DEADLINE_EXCEEDED] = 504,
+        [GRPC_NOT_FOUND] = 404,
+        [GRPC_ALREADY_EXISTS] = 409,
+        [GRPC_PERMISSION_DENIED] = 403,
+        [GRPC_RESOURCE_EXHAUSTED] = 429,
+        [GRPC_FAILED_PRECONDITION] = 400,
+        [GRPC_ABORTED] = 409,
+        [GRPC_OUT_OF_RANGE] = 400,
+        [GRPC_UNIMPLEMENTED] = 501,
+        [GRPC_INTERNAL] = 500,
+        [GRPC_UNAVAILABLE] = 503,
+        [GRPC_DATA_LOSS] = 500,
+        [GRPC_UNAUTHENTICATED] = 401,
+    };
+    return (unsigned)code < ARRAY_LEN(table) ? table[code] : 500;
+}
+
+static void send_headers(const struct rpc_server *s, struct http_stream *stream,
+                         const struct http_request *request, enum grpc_code code, const char *text,
+                         int64_t length)
+{
+    struct http_header h[ACCESS_HEADERS_MAX + 2];
+    size_t n = access_headers(&s->opt.access, request, h);
+    h[n++] = (struct http_header){SLICE_LIT("content-type"), SLICE_LIT("application/json")};
+    if (code == GRPC_OK)
+        h[n++] = (struct http_header){SLICE_LIT("grpc-metadata-content-type"),
+                                      SLICE_LIT("application/grpc")};
+    else if (code == GRPC_UNAUTHENTICATED)
+        h[n++] = (struct http_header){SLICE_LIT("www-authenticate"), slice_str(text)};
+    http_stream_headers(stream, status_of(code), h, n, length);
+}
+
+/* ---- Errors ---- */
+
+static void append_member(struct buf *out, const char *name, const char *value)
+{
+    buf_printf(out, ",\"%s\":", name);
+    json_append_string(out, slice_str(value));
+}
+
+/* Clients of 3.4 read "error", those of 3.7 "message" and "code". */
+static void append_error(struct buf *out, enum grpc_code code, const char *text,
+                         const char *explain)
+{
+    buf_append_str(out, "{\"error\":");
+    json_append_string(out, slice_str(text));
+    append_member(out, "message", text);
+    buf_printf(out, ",\"code\":%u", (unsigned)code);
+    if (explain)
+        append_member(out, "explain", explain);
+    buf_append_str(out, "}");
+}
+
+/* In a stream, clients of 3.4 read grpc_code and its kin, those of 3.7 code. */
+static void append_stream_error(struct buf *out, enum grpc_code code, const char *text,
+                                const char *explain)
+{
+    unsigned status = status_of(code);
+    buf_printf(out, "{\"error\":{\"grpc_code\":%u,\"http_code\":%u", (unsigned)code, status);
+    append_member(out, "message", text);
+    append_member(out, "http_status", http_reason(status));
+    buf_printf(out, ",\"code\":%u", (unsigned)code);
+    if (explain)
+        append_member(out, "explain", explain);
+    buf_append_str(out, "}}\n");
+}
+
+void gateway_refuse_request(const struct rpc_server *s, struct http_stream *stream,
+                            const struct http_request *request, enum grpc_code code,
+                            const char *text)
+{
+    struct buf body = {0};
+    append_error(&body, code, text, NULL);
+    send_headers(s, stream, request, code, text, (int64_t)body.n);
+    http_stream_send(stream, buf_slice(&body));
+    buf_fini(&body);
+}
+
+/* ---- What waits ---- */
+
+static void charge(struct gateway *g, size_t n)
+{
+    if (g->server->opt.budget)
+        g->server->opt.budget->used += n;
+}
+
+static void uncharge(struct gateway *g, size_t n)
+{
+    if (g->server->opt.budget)
+        g->server->opt.budget->used -= n;
+}
+
+static struct piece *first(const struct gateway *g)
+{
+    return list_empty(&g->pieces) ? NULL : CONTAINER_OF(g->pieces.next, struct piece, link);
+}
+
+static void add_blob(struct gateway *g, struct piece *p, struct blob *b)
+{
+    p->blob = blob_share(b);
+    outbox_enter(g->server->opt.budget, b);
+}
+
+static void drop_blob(struct gateway *g, struct piece *p)
+{
+    struct blob *b = p->blob;
+    if (!b)
+        return;
+    outbox_leave(g->server->opt.budget, b);
+    blob_release(b);
+    p->blob = NULL;
+}
+
+static void drop(struct gateway *g, struct piece *p)
+{
+    uncharge(g, p->text.n - p->at);
+    drop_blob(g, p);
+    list_remove(&p->link);
+    buf_fini(&p->text);
+    free(p);
+}
+
+/* Add a piece with this text, which is taken over; bytes: see struct piece. */
+static struct piece *add(struct gateway *g, struct buf *text, size_t bytes)
+{
+    struct piece *p = mem_zalloc(sizeof(*p));
+    p->text = *text;
+    *text = (struct buf){0};
+    p->bytes = bytes;
+    list_add_tail(&g->pieces, &p->link);
+    charge(g, p->text.n);
+    return p;
+}
+
+/* Move bytes of the piece to out, and drop the piece when it is empty. */
+static void take(struct gateway *g, struct piece *p, struct buf *out, size_t max)
+{
+    size_t left = p->text.n - p->at;
+    size_t n = left < max ? left : max;
+    buf_append(out, p->text.p + p->at, n);
+    p->at += n;
+    uncharge(g, n);
+    if (p->blob && n < max) {
+        left = p->blob->n - p->blob_at;
+        n = left < max - n ? left : max - n;
+        buf_append(out, p->blob->p + p->blob_at, n);
+        p->blob_at += n;
+        if (n == left)
+            drop_blob(g, p);
+    }
+    if (p->at < p->text.n || p->blob)
+        return;
+    if (g->call)
+        credit_add(&g->server->credits, &g->credit, p->bytes);
+    drop(g, p);
+}
+
+/* Each pull takes from one piece only, which so becomes one chunk. */
+static enum http_pull pull(struct http_source *source, struct buf *out, size_t max)
+{
+    struct gateway *g = CONTAINER_OF(source, struct gateway, source);
+    struct piece *p = first(g);
+    if (!p && g->ended)
+        return g->torn ? HTTP_PULL_FAIL : HTTP_PULL_END;
+    if (!p)
+        return HTTP_PULL_WAIT;
+    take(g, p, out, max);
+    return g->ended && !first(g) && !g->torn ? HTTP_PULL_END : HTTP_PULL_MORE;
+}
+
+static void release(struct http_source *source)
+{
+    gateway_out_drop(CONTAINER_OF(source, struct gateway, source));
+}
+
+static size_t whole(const struct http_source *source)
+{
+    const struct gateway *g =
+        (const struct gateway *)(const void *)((const char *)source -
+                                               offsetof(struct gateway, source));
+    const struct piece *p = first(g);
+    return !p ? 0 : p->text.n - p->at + (p->blob ? p->blob->n - p->blob_at : 0);
+}
+
+void gateway_out_init(struct gateway *g)
+{
+    static const struct http_source_ops ops = {pull, release, whole};
+    g->source.ops = &ops;
+    list_init(&g->pieces);
+}
+
+void gateway_out_drop(struct gateway *g)
+{
+    while (first(g))
+        drop(g, first(g));
+    json_encoder_fini(&g->encoder);
+}
+
+/* ---- Sending ---- */
+
+/* Send the headers if that was not done, and wake the stream. */
+static void begin(struct gateway *g, enum grpc_code code, const char *text, int64_t length)
+{
+    if (g->answering) {
+        http_stream_resume(g->exchange.stream);
+        return;
+    }
+    g->answering = true;
+    if (!g->socket)
+        send_headers(g->server, g->exchange.stream, g->request, code, text, length);
+    http_stream_source(g->exchange.stream, &g->source);
+}
+
+/* End the answer with an error, in the form for streams or for single answers. */
+static void refuse(struct gateway *g, bool stream, enum grpc_code code, const char *text,
+                   const char *explain)
+{
+    struct buf body = {0};
+    if (g->ended)
+        return;
+    if (stream)
+        append_stream_error(&body, code, text, explain);
+    else
+        append_error(&body, code, text, explain);
+    int64_t length = stream ? -1 : (int64_t)body.n;
+    add(g, &body, 0);
+    g->ended = true;
+    begin(g, code, text, length);
+}
+
+void gateway_refuse(struct gateway *g, enum grpc_code code, const char *text)
+{
+    refuse(g, g->answering, code, text, NULL);
+}
+
+/* The service has ended the call. If it is still being opened, the opener closes it. */
+static void finish(struct gateway *g)
+{
+    g->answered = true;
+    if (g->call)
+        gateway_hang_up(g, GRPC_OK);
+}
+
+static void send_message(void *transport, struct buf *body, bool last)
+{
+    struct gateway *g = transport;
+    struct buf text = {0};
+    size_t bytes = body->n;
+    struct slice message = slice_skip(buf_slice(body), RPC_FRAME_LEN);
+    if (last)
+        finish(g);
+    if (g->ended) { /* refused meanwhile */
+        buf_fini(body);
+        return;
+    }
+    if (rpc_method_streams(g->method))
+        buf_append_str(&text, "{\"result\":");
+    enum rc rc = json_encode(g->method->spec->response, message, &text);
+    buf_fini(body);
+    if (rc != RC_OK) { /* an answer may be nested one deeper than the request was */
+        buf_fini(&text);
+        g->ignoring = true;
+        refuse(g, rpc_method_streams(g->method), GRPC_INTERNAL, "failed to marshal the answer",
+               rc_text(rc));
+        return;
+    }
+    if (rpc_method_streams(g->method))
+        buf_append_str(&text, "}\n");
+    int64_t length = rpc_method_streams(g->method) ? -1 : (int64_t)text.n;
+    add(g, &text, bytes);
+    g->ended = g->ended || last;
+    begin(g, GRPC_OK, "", length);
+}
+
+/* The rest of a message as JSON, behind its head: a comma, its fields, the end. */
+static struct blob *json_of(const struct gateway *g, struct blob *tail)
+{
+    struct buf text = {0};
+    struct json_encoder e;
+    struct blob *json = tail->json;
+    if (json)
+        return json;
+    json_encoder_init(&e, g->method->spec->response, &text);
+    buf_clear(&text);
+    e.count = 1; /* what the head has */
+    enum rc rc = json_encoder_feed(&e, blob_slice(tail), &text);
+    must(rc == RC_OK && json_encoder_end(&e, &text) == RC_OK);
+    json_encoder_fini(&e);
+    buf_append_str(&text, "}\n");
+    struct blob *made = blob_new(&text);
+    if (atomic_compare_exchange_strong(&tail->json, &json, made))
+        return made;
+    blob_release(made); /* another thread was first */
+    return json;
+}
+
+/* A shared message is converted to JSON once. */
+static void send_shared(void *transport, struct slice head, struct blob *tail)
+{
+    struct gateway *g = transport;
+    size_t bytes = RPC_FRAME_LEN + head.n + tail->n;
+    struct buf text = {0};
+    struct json_encoder e;
+    if (g->ended)
+        return;
+    must(rpc_method_streams(g->method));
+    buf_append_str(&text, "{\"result\":");
+    json_encoder_init(&e, g->method->spec->response, &text);
+    enum rc rc = json_encoder_feed(&e, head, &text);
+    must(rc == RC_OK && e.count > 0 && !e.list && !e.rest.n);
+    struct blob *json = json_of(g, tail);
+    if (json->n <= COPY_MAX) {
+        buf_append_slice(&text, blob_slice(json));
+        add(g, &text, bytes);
+    } else {
+        add_blob(g, add(g, &text, bytes), json);
+    }
+    begin(g, GRPC_OK, "", -1);
+}
+
+static void send_begin(void *transport, uint64_t len)
+{
+    struct gateway *g = transport;
+    struct buf text = {0};
+    (void)len;
+    gateway_request_over(g);
+    g->cut = true;
+    json_encoder_init(&g->encoder, g->method->spec->response, &text);
+    add(g, &text, RPC_FRAME_LEN);
+    begin(g, GRPC_OK, "", -1);
+}
+
+/* If a part cannot be converted, the answer is cut short. */
+static void send_part(void *transport, struct buf *part, bool last)
+{
+    struct gateway *g = transport;
+    struct buf text = {0};
+    size_t bytes = part->n;
+    bool good = json_encoder_feed(&g->encoder, buf_slice(part), &text) == RC_OK;
+    buf_fini(part);
+    if (good && last)
+        good = json_encoder_end(&g->encoder, &text) == RC_OK;
+    if (text.n > 0)
+        add(g, &text, bytes);
+    else if (g->call) /* it has no complete pair yet */
+        credit_add(&g->server->credits, &g->credit, bytes);
+    g->cut = !last || !good;
+    g->ended = last && good;
+    http_stream_resume(g->exchange.stream);
+    if (!good)
+        gateway_transport.end(g, GRPC_INTERNAL, "failed to marshal the answer", NULL);
+    else if (last)
+        finish(g);
+}
+
+/* Should the body be cut off after an error? Scripts that save a result in parts check curl's exit
+ * status, not whether the last line is an error. */
+static bool is_torn(const struct gateway *g)
+{
+    const struct rpc_stream_ops *stream = g->method->stream;
+    return g->answering && !g->socket && stream && stream->parts;
+}
+
+static void send_end(void *transport, enum grpc_code code, const char *text, const char *explain)
+{
+    struct gateway *g = transport;
+    g->torn = code != GRPC_OK && is_torn(g);
+    finish(g);
+    if (g->cut) { /* half of a message is out: only a reset tells the client */
+        g->ended = true;
+        http_stream_reset(g->exchange.stream, HTTP_RESET_INTERNAL);
+    } else if (code != GRPC_OK) {
+        refuse(g, rpc_method_streams(g->method), code, text, explain);
+    } else if (!g->ended) {
+        g->ended = true;
+        begin(g, GRPC_OK, "", -1);
+    }
+}
+
+static void consumed(void *transport, size_t n)
+{
+    struct gateway *g = transport;
+    g->unread -= n;
+    gateway_give_back(g);
+}
+
+const struct rpc_transport_ops gateway_transport = {
+    .message = send_message,
+    .shared = send_shared,
+    .begin = send_begin,
+    .part = send_part,
+    .end = send_end,
+    .consumed = consumed,
+};

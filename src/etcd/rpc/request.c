@@ -1,0 +1,519 @@
+/* Turns the headers and bytes of an HTTP/2 request into the messages of a gRPC call. */
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/secret.h"
+#include "core/base/wr.h"
+#include "etcd/rpc/access.h"
+#include "etcd/rpc/grpc.h"
+#include "etcd/rpc/gzip.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define NO_TIMEOUT    UINT64_MAX
+#define MARGIN_NS_MAX (250 * (uint64_t)NS_PER_MS)
+#define UNREAD_MAX    (64u << 10) /* bytes of messages that may wait for a method */
+/* Memory that a call costs, including that of HTTP and of the service. */
+#define GRPC_COST (sizeof(struct grpc) + sizeof(struct rpc_call) + 1024)
+#define SMALL_MAX (16u << 10) /* bytes that an open stream may hold when the budget is used up */
+
+/* ---- Headers ---- */
+
+static int compare_method(const void *key, const void *element)
+{
+    const struct slice *path = key;
+    const struct rpc_method *m = element;
+    return slice_cmp(*path, slice_str(m->spec->path));
+}
+
+const struct rpc_method *rpc_method_at(const struct rpc_server *s, struct slice path)
+{
+    if (s->opt.method_count == 0) /* bsearch takes no NULL */
+        return NULL;
+    return bsearch(&path, s->opt.methods, s->opt.method_count, sizeof(*s->opt.methods),
+                   compare_method);
+}
+
+/* Explain an unknown "/service/method": malformed, or an unknown method, or an unknown service. */
+void request_describe_unknown(const struct rpc_server *s, struct slice path, struct buf *text)
+{
+    const uint8_t *slash = path.n > 1 ? memrchr(path.p + 1, '/', path.n - 1) : NULL;
+    if (path.p[0] != '/' || !slash) {
+        buf_printf(text, "malformed method name: \"%.*s\"", (int)path.n, (const char *)path.p);
+    } else {
+        struct slice service = {path.p + 1, (size_t)(slash - path.p) - 1};
+        struct slice method = {slash + 1, path.n - service.n - 2};
+        struct slice prefix = {path.p, service.n + 2};
+        bool known = false;
+        for (size_t i = 0; i < s->opt.method_count; i++)
+            known = known || slice_has_prefix(slice_str(s->opt.methods[i].spec->path), prefix);
+        if (known)
+            buf_printf(text, "unknown method %.*s for service %.*s", (int)method.n,
+                       (const char *)method.p, (int)service.n, (const char *)service.p);
+        else
+            buf_printf(text, "unknown service %.*s", (int)service.n, (const char *)service.p);
+    }
+    buf_append_u8(text, 0);
+}
+
+static bool refuse_headers(struct http_stream *stream, const struct http_request *request,
+                           uint64_t *timeout_ns)
+{
+    char text[256];
+    struct slice timeout = http_request_header(request, "grpc-timeout");
+    struct slice encoding = http_request_header(request, "grpc-encoding");
+    if (!slice_eq(request->method, SLICE_LIT("POST"))) {
+        snprintf(text, sizeof(text),
+                 "Received a HEADERS frame with :method \"%.*s\" which should be POST",
+                 (int)(request->method.n < 32 ? request->method.n : 32),
+                 (const char *)request->method.p);
+        grpc_refuse(stream, 405, GRPC_INTERNAL, text, NULL);
+        return true;
+    }
+    if (timeout.p && metadata_timeout(timeout, timeout_ns) != RC_OK) {
+        snprintf(text, sizeof(text), "malformed grpc-timeout: \"%.*s\"",
+                 (int)(timeout.n < 32 ? timeout.n : 32), (const char *)timeout.p);
+        grpc_refuse(stream, 400, GRPC_INTERNAL, text, NULL);
+        return true;
+    }
+    if (encoding.n > 0 && !slice_eq(encoding, SLICE_LIT("identity")) &&
+        !slice_eq(encoding, SLICE_LIT("gzip"))) {
+        snprintf(text, sizeof(text),
+                 "grpc: Decompressor is not installed for grpc-encoding \"%.*s\"",
+                 (int)(encoding.n < 32 ? encoding.n : 32), (const char *)encoding.p);
+        grpc_refuse(stream, 200, GRPC_UNIMPLEMENTED, text, NULL);
+        return true;
+    }
+    return false;
+}
+
+/* etcd accepts the token under either name. */
+static struct slice token_of(const struct http_request *request)
+{
+    struct slice token = http_request_header(request, "token");
+    return token.p ? token : http_request_header(request, "authorization");
+}
+
+/* ---- The exchange ---- */
+
+static const struct exchange_ops exchange_ops;
+
+static void charge(struct grpc *g)
+{
+    struct http_budget *budget = g->server->opt.budget;
+    size_t held = GRPC_COST + g->message.cap + g->waiting.cap;
+    if (budget && g->charged != held)
+        budget->used += held - g->charged;
+    g->charged = held;
+}
+
+/* Is there memory for the received bytes? A stream is not ended for a small message, because
+ * reopening its watches would cost more. A whole message is counted by the service, which gets it
+ * at once. */
+static bool afford(struct grpc *g, bool whole)
+{
+    const struct http_budget *budget = g->server->opt.budget;
+    size_t held = g->message.cap + g->waiting.cap;
+    if (!whole)
+        charge(g);
+    if (!budget || budget->used + GRPC_COST + held - g->charged <= budget->max)
+        return true;
+    return !g->method->serve && held <= SMALL_MAX;
+}
+
+static void deadline_passed(struct timer *t)
+{
+    struct grpc *g = CONTAINER_OF(t, struct grpc, deadline);
+    const struct rpc_options *opt = &g->server->opt;
+    const char *why = opt->stalled ? opt->stalled(opt->arg) : NULL;
+    if (!why && g->margin_ns > 0) { /* the call may still finish in time */
+        env_after(opt->env, &g->deadline, g->margin_ns);
+        g->margin_ns = 0;
+    } else if (!g->answered) {
+        grpc_transport.end(g, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded", why);
+    }
+}
+
+/* A client stops listening at its deadline, so an explanation must leave earlier. Go's clients are
+ * not answered early: etcd's clientv3 would send the request again, even a write. */
+static void start_deadline(struct grpc *g, const struct http_request *request, uint64_t timeout_ns)
+{
+    const struct rpc_options *opt = &g->server->opt;
+    struct slice agent = http_request_header(request, "user-agent");
+    bool is_go = agent.n > 0 && memmem(agent.p, agent.n, "grpc-go", strlen("grpc-go"));
+    if (opt->stalled && !is_go && !rpc_method_streams(g->method))
+        g->margin_ns = timeout_ns / 10 < MARGIN_NS_MAX ? timeout_ns / 10 : MARGIN_NS_MAX;
+    env_after(opt->env, &g->deadline, timeout_ns - g->margin_ns);
+}
+
+static struct grpc *new_grpc(struct rpc_server *s)
+{
+    struct grpc *g = s->free_grpc;
+    if (g) {
+        s->free_grpc = g->next_free;
+        s->free_grpc_n--;
+    } else {
+        g = mem_alloc(sizeof(*g));
+    }
+    return g;
+}
+
+static void free_grpc(struct grpc *g)
+{
+    struct rpc_server *s = g->server;
+    if (s->free_grpc_n >= RPC_FREE_CALLS_MAX) {
+        free(g);
+        return;
+    }
+    g->next_free = s->free_grpc;
+    s->free_grpc = g;
+    s->free_grpc_n++;
+}
+
+static void drop_message(struct grpc *g)
+{
+    if (g->method->spec->secret)
+        secret_wipe(g->message.p, g->message.cap);
+    buf_fini(&g->message);
+}
+
+void grpc_free_all(struct rpc_server *s)
+{
+    while (s->free_grpc) {
+        struct grpc *g = s->free_grpc;
+        s->free_grpc = g->next_free;
+        free(g);
+    }
+}
+
+static void on_close(struct exchange *x)
+{
+    struct grpc *g = CONTAINER_OF(x, struct grpc, exchange);
+    grpc_hang_up(g, GRPC_CANCELED);
+    if (g->begun)
+        outbox_fini(&g->box);
+    if (g->server->opt.budget)
+        g->server->opt.budget->used -= g->charged;
+    free_grpc(g);
+}
+
+static void tell_taken(struct credit *c, size_t n)
+{
+    struct grpc *g = CONTAINER_OF(c, struct grpc, credit);
+    g->server->opt.dispatch->taken(g->call, n);
+}
+
+/* The user that the client's certificate names. A proxy that turns JSON into gRPC, and says so, has
+ * one, too, but calls for others, who must log in. */
+static struct slice name_of(const struct rpc_options *opt, const struct http_peer *peer,
+                            const struct http_request *request, struct buf *scratch)
+{
+    if (http_request_header(request, "grpcgateway-accept").p)
+        return (struct slice){0};
+    return access_user(&opt->access, peer, request, scratch);
+}
+
+static void open_call(struct grpc *g, const struct http_request *request)
+{
+    struct http_stream *stream = g->exchange.stream;
+    const struct rpc_options *opt = &g->server->opt;
+    const struct http_peer *peer = http_conn_peer(http_stream_conn(stream));
+    bool leader = slice_eq(http_request_header(request, "hasleader"), SLICE_LIT("true"));
+    struct buf name = {0};
+    void *call = opt->dispatch->open(
+        opt->dispatch_arg, &(struct rpc_opening){.method = g->method,
+                                                 .ops = &grpc_transport,
+                                                 .transport = g,
+                                                 .token = token_of(request),
+                                                 .peer = peer->address,
+                                                 .name = name_of(opt, peer, request, &name),
+                                                 .origin = (uintptr_t)http_stream_conn(stream),
+                                                 .needs_leader = leader});
+    buf_fini(&name);
+    g->call = call;
+    if (g->answered) /* at once */
+        grpc_hang_up(g, GRPC_OK);
+}
+
+struct exchange *request_begin(struct rpc_server *s, struct http_stream *stream,
+                               const struct http_request *request)
+{
+    uint64_t timeout_ns = NO_TIMEOUT;
+    if (refuse_headers(stream, request, &timeout_ns))
+        return NULL;
+    const struct rpc_method *method = rpc_method_at(s, request->path);
+    if (!method) {
+        struct buf text = {0};
+        request_describe_unknown(s, request->path, &text);
+        grpc_refuse(stream, 200, GRPC_UNIMPLEMENTED, (const char *)text.p, NULL);
+        buf_fini(&text);
+        return NULL;
+    }
+    struct grpc *g = new_grpc(s);
+    *g = (struct grpc){.exchange = {&exchange_ops, stream},
+                       .server = s,
+                       .method = method,
+                       .deadline.fire = deadline_passed,
+                       .credit.tell = tell_taken};
+    g->gzip = slice_eq(http_request_header(request, "grpc-encoding"), SLICE_LIT("gzip"));
+    client_versions_count(&s->clients, http_request_header(request, "client-api-version"),
+                          !method->serve || rpc_method_streams(method));
+    if (method->stream && method->stream->urgent)
+        http_stream_class(stream, HTTP_CLASS_URGENT);
+    if (timeout_ns != NO_TIMEOUT)
+        start_deadline(g, request, timeout_ns);
+    charge(g); /* an idle stream costs memory, too */
+    open_call(g, request);
+    return &g->exchange;
+}
+
+void grpc_request_over(struct grpc *g)
+{
+    timer_stop(g->server->opt.env->timers, &g->deadline);
+    if (g->large)
+        admission_leave(&g->server->admission, g->large);
+    g->large = NULL;
+}
+
+void grpc_hang_up(struct grpc *g, enum grpc_code code)
+{
+    void *call = g->call;
+    g->call = NULL;
+    g->answered = true;
+    grpc_request_over(g);
+    credit_drop(&g->server->credits, &g->credit);
+    drop_message(g);
+    buf_fini(&g->waiting);
+    charge(g);
+    if (call)
+        g->server->opt.dispatch->close(call, code);
+}
+
+void grpc_reject(struct grpc *g, enum grpc_code code, const char *text)
+{
+    if (!g->answered)
+        grpc_transport.end(g, code, text, NULL);
+}
+
+/* ---- Messages ---- */
+
+static bool head_is_fine(struct grpc *g)
+{
+    char text[96];
+    uint32_t len = __builtin_bswap32(load_u32(g->head + 1));
+    if (g->head[0] == 1 && !g->gzip) {
+        grpc_reject(g, GRPC_INTERNAL, "grpc: compressed flag set with identity or empty encoding");
+    } else if (g->head[0] > 1) {
+        snprintf(text, sizeof(text), "grpc: received unexpected payload format %u",
+                 (unsigned)g->head[0]);
+        grpc_reject(g, GRPC_INTERNAL, text);
+    } else if (len > g->server->opt.message_max) {
+        snprintf(text, sizeof(text), "grpc: received message larger than max (%u vs. %zu)", len,
+                 g->server->opt.message_max);
+        grpc_reject(g, GRPC_RESOURCE_EXHAUSTED, text);
+    } else {
+        return true;
+    }
+    return false;
+}
+
+/* Are further bytes ignored? Yes if the call is over, or has the only message that it takes. */
+static bool ignores_input(const struct grpc *g)
+{
+    return g->answered || (g->handed && g->method->serve);
+}
+
+/* Must the next message wait, because the method has not consumed earlier ones? */
+static bool is_holding(const struct grpc *g)
+{
+    size_t next = g->head_done ? __builtin_bswap32(load_u32(g->head + 1)) : 0;
+    return g->unread > 0 && g->unread + next > UNREAD_MAX;
+}
+
+/* The large message is complete. If it came without being admitted (padding lets a client send more
+ * than a window), it leaves the queue. */
+static void settle_admission(struct grpc *g)
+{
+    struct admission_item *large = g->large;
+    if (large && large->open) {
+        admission_whole(large);
+    } else if (large) {
+        g->large = NULL;
+        http_stream_consumed(g->exchange.stream, large->held);
+        admission_leave(&g->server->admission, large);
+    }
+}
+
+static void hand_over(struct grpc *g)
+{
+    struct buf message = g->message;
+    g->message = (struct buf){0};
+    g->handed = true;
+    g->unread += message.n + RPC_MESSAGE_COST;
+    g->head_n = 0;
+    g->head_done = false;
+    settle_admission(g);
+    charge(g); /* the service counts it from now on */
+    g->server->opt.dispatch->message(g->call, &message);
+}
+
+/* A message is complete: decompress it if necessary. False: it was refused. */
+static bool unpack(struct grpc *g)
+{
+    size_t max = g->server->opt.message_max;
+    struct buf message = {0};
+    char text[96];
+    if (g->head[0] == 0)
+        return true;
+    enum rc rc = gzip_unpack(buf_slice(&g->message), max, &message);
+    secret_buf_fini(&g->message);
+    g->message = message;
+    if (rc == RC_OK && afford(g, true))
+        return true;
+    if (rc == RC_OK) {
+        grpc_reject(g, GRPC_RESOURCE_EXHAUSTED, etcd_error_text(ETCD_REQUEST_TOO_MANY_REQUESTS));
+    } else if (rc == RC_LIMIT) {
+        snprintf(text, sizeof(text),
+                 "grpc: received message after decompression larger than max %zu", max);
+        grpc_reject(g, GRPC_RESOURCE_EXHAUSTED, text);
+    } else {
+        grpc_reject(g, GRPC_INTERNAL, "grpc: failed to decompress the received message");
+    }
+    return false;
+}
+
+/* The large message is admitted: let the client send the rest. */
+static void ask(void *arg)
+{
+    struct grpc *g = arg;
+    http_stream_expect(g->exchange.stream);
+    http_stream_consumed(g->exchange.stream, g->large->held);
+    g->large->held = 0;
+}
+
+/* Announce a message that does not fit the first window. Streaming methods are exempt: they take
+ * small messages, over a long time. */
+static void announce(struct grpc *g, size_t len)
+{
+    if (len + RPC_FRAME_LEN <= HTTP_WINDOW_FIRST || g->method->stream)
+        return;
+    g->large = admission_enter(&g->server->admission, ask, g,
+                               (uintptr_t)http_stream_conn(g->exchange.stream), len);
+    if (g->large->open)
+        ask(g);
+}
+
+/* Consume bytes up to the end of the current message, and pass that on when it is complete; returns
+ * the rest. */
+static struct slice take_some(struct grpc *g, struct slice piece)
+{
+    while (g->head_n < RPC_FRAME_LEN && piece.n > 0) {
+        g->head[g->head_n++] = piece.p[0];
+        piece = slice_skip(piece, 1);
+    }
+    if (g->head_n < RPC_FRAME_LEN || (!g->head_done && !head_is_fine(g)))
+        return piece;
+    size_t len = __builtin_bswap32(load_u32(g->head + 1));
+    if (!g->head_done)
+        announce(g, len);
+    g->head_done = true;
+    if (is_holding(g))
+        return piece;
+    size_t missing = len - g->message.n;
+    size_t n = piece.n < missing ? piece.n : missing;
+    /* Memory for the whole message is allocated once a quarter of it has arrived: announcing a
+     * large message must not be enough to use much memory. */
+    size_t room = g->message.n + n < len / 4 ? n : missing;
+    if (g->method->spec->secret)
+        secret_buf_reserve(&g->message, room);
+    else
+        buf_reserve(&g->message, room);
+    if (n > 0)
+        buf_append(&g->message, piece.p, n);
+    if (!afford(g, g->message.n == len))
+        grpc_reject(g, GRPC_RESOURCE_EXHAUSTED, etcd_error_text(ETCD_REQUEST_TOO_MANY_REQUESTS));
+    else if (g->message.n == len && unpack(g))
+        hand_over(g);
+    return slice_skip(piece, n);
+}
+
+static struct slice take(struct grpc *g, struct slice piece)
+{
+    g->taking = true;
+    while (piece.n > 0 && !ignores_input(g) && !is_holding(g))
+        piece = take_some(g, piece);
+    g->taking = false;
+    /* Bytes after the message of a unary call are ignored, as by grpc-go. */
+    return ignores_input(g) ? (struct slice){0} : piece;
+}
+
+static void consumed(struct grpc *g, size_t n)
+{
+    if (g->large && !g->large->open)
+        g->large->held += n;
+    else if (n > 0)
+        http_stream_consumed(g->exchange.stream, n);
+}
+
+/* The only message is missing or incomplete: refuse it in the words of grpc-go in etcd 3.7. */
+static void reject_end(struct grpc *g)
+{
+    bool streams = rpc_method_streams(g->method);
+    if (g->head_done)
+        grpc_reject(g, streams ? GRPC_INTERNAL : GRPC_UNKNOWN, "unexpected EOF");
+    else if (streams)
+        grpc_reject(g, GRPC_INTERNAL,
+                    "cardinality violation: received no request message from non-client-streaming "
+                    "RPC");
+    else
+        grpc_reject(g, GRPC_UNKNOWN, "EOF");
+}
+
+/* Tell the method about the end, once every byte was consumed. */
+static void take_end(struct grpc *g)
+{
+    if (!g->ended || g->told || g->waiting.n > 0 || ignores_input(g))
+        return;
+    g->told = true;
+    if (g->method->serve)
+        reject_end(g);
+    else if (g->head_n > 0)
+        grpc_reject(g, GRPC_INTERNAL, "unexpected EOF");
+    else
+        g->server->opt.dispatch->end(g->call);
+}
+
+/*~ 2. A client's bytes arrive: io has read them (net/io/conn.c, on_readable), and http has decoded
+ * HTTP/2 (net/http/h2.c). Once the message is complete, it is passed to its method at once. */
+static void on_data(struct exchange *x, struct slice piece)
+{
+    struct grpc *g = CONTAINER_OF(x, struct grpc, exchange);
+    struct slice rest = g->waiting.n > 0 && !ignores_input(g) ? piece : take(g, piece);
+    /* What waits keeps the client's window closed. */
+    buf_append_slice(&g->waiting, rest);
+    consumed(g, piece.n - rest.n);
+    if (rest.n > 0 && !afford(g, false))
+        grpc_reject(g, GRPC_RESOURCE_EXHAUSTED, etcd_error_text(ETCD_REQUEST_TOO_MANY_REQUESTS));
+}
+
+static void on_end(struct exchange *x)
+{
+    struct grpc *g = CONTAINER_OF(x, struct grpc, exchange);
+    g->ended = true;
+    take_end(g);
+}
+
+static const struct exchange_ops exchange_ops = {on_data, on_end, on_close};
+
+void grpc_go_on(struct grpc *g)
+{
+    if (g->taking || g->answered)
+        return;
+    if (g->waiting.n > 0) {
+        struct slice rest = take(g, buf_slice(&g->waiting));
+        size_t n = g->waiting.n - rest.n;
+        buf_consume(&g->waiting, n);
+        consumed(g, n);
+    }
+    take_end(g);
+}

@@ -1,9 +1,0 @@
-/* serve - the keeper's process (keeper/keeper.h). Only for this folder. */
-#ifndef MOAT_KEEPER_SERVE_H
-#define MOAT_KEEPER_SERVE_H
-
-/* Send news of the configuration, and answer until the hub has gone. An answer has a code, whether
- * a descriptor was sent with it, and a sentence. options: struct keeper_options. */
-void keeper_serve(int socket, const void *options);
-
-#endif

@@ -1,0 +1,28 @@
+#include "net/fetch/get.h"
+
+#include "net/fetch/request.h"
+
+enum rc client_page_get(struct client_loop *loop, const struct client_endpoint *at,
+                        const struct client_page *page, uint64_t deadline_ns, struct buf *out,
+                        struct err *err)
+{
+    bool post = page->json.n > 0;
+    const struct client_exchange_options opt = {.method = post ? "POST" : "GET",
+                                                .target = slice_str(page->path),
+                                                .content_type = post ? "application/json" : NULL,
+                                                .body = page->json,
+                                                .answer_max = CLIENT_PAGE_MAX,
+                                                .tls = page->tls};
+    struct client_exchange *x = client_exchange_new(loop->io, at, &opt);
+    while (x->rc == RC_AGAIN && client_now_ns() < deadline_ns)
+        (void)client_loop_wait(loop, deadline_ns, -1);
+    enum rc rc = x->rc == RC_AGAIN ? RC_TIMEOUT : x->rc;
+    if (rc == RC_OK)
+        buf_append_slice(out, buf_slice(&x->body));
+    else if (rc == RC_CLOSED || rc == RC_PROTOCOL) /* the other sentences name the endpoint */
+        err_set(err, rc, "%s: %s", at->text, x->why.text);
+    else if (rc != RC_TIMEOUT)
+        err_set(err, rc, "%s", x->why.text);
+    client_exchange_free(x);
+    return rc;
+}

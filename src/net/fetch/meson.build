@@ -1,0 +1,7 @@
+lib = static_library(folder.underscorify(), files(
+  'endpoint.c',
+  'get.c',
+  'pool.c',
+  'request.c',
+  'via.c',
+), kwargs: folder_options)

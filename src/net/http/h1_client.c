@@ -1,0 +1,136 @@
+/* The client's side of HTTP/1.1: sends requests and receives answers, one at a time. */
+#include "net/http/h1.h"
+
+#include "core/base/must.h"
+
+void h1_client_refuse(struct h1 *h, const char *why)
+{
+    h->stream = NULL;
+    h1_move(h, H1_DEAD);
+    http_conn_lose(h->conn, RC_PROTOCOL, why);
+}
+
+void h1_begin_answer(struct h1 *h, size_t n)
+{
+    struct http_stream *s = h->stream;
+    struct h1_refusal no = h1_parse_answer(slice_of(h->in.p + h->in_at, n), s, &h->head);
+    h->in_at += n;
+    h->scan = (struct h1_scan){0};
+    if (no.status) {
+        h1_client_refuse(h, no.why);
+        return;
+    }
+    http_stream_respond(s);
+    if (s->status < 200 || h->state == H1_DEAD) /* its handler wants no more */
+        return;
+    h->close_after |= !h->head.keep_alive;
+    h->body_left = h->head.framing == H1_TO_END ? UINT64_MAX : h->head.length;
+    h->chunks = (struct h1_chunks){0};
+    if (h->head.framing == H1_NO_BODY)
+        h1_answer_over(h);
+    else
+        h1_move(h, H1_BODY);
+}
+
+/* A request that is not sent completely can only be cancelled by closing the connection. And what
+ * stands behind the answer must not be taken for that to a next request. */
+void h1_answer_over(struct h1 *h)
+{
+    struct http_stream *s = h->stream;
+    h->close_after |= !s->ended || h->in_at < h->in.n;
+    h->stream = NULL;
+    if (h->close_after)
+        h1_die(h);
+    else if (h->state == H1_BODY)
+        h1_move(h, H1_HEAD);
+    http_stream_end(s);
+    http_stream_over(s, RC_OK);
+}
+
+void h1_append_request(struct h1 *h, struct buf *out)
+{
+    struct http_stream *s = h->stream;
+    buf_append_slice(out, buf_slice(&s->body)); /* the head, as client_request made it */
+    buf_fini(&s->body);
+    h->out_chunked = s->length < 0;
+    h->out_left = s->length < 0 ? 0 : (uint64_t)s->length;
+    s->submitted = true;
+    s->ended = !s->source;
+}
+
+/* The content-length that the caller has given, or -1. */
+static int64_t length_of(const struct http_request *r)
+{
+    struct slice digits = http_request_header(r, "content-length");
+    int64_t length = 0;
+    if (!digits.p)
+        return -1;
+    for (size_t i = 0; i < digits.n; i++) {
+        must(i < 18 && digits.p[i] >= '0' && digits.p[i] <= '9');
+        length = length * 10 + (digits.p[i] - '0');
+    }
+    return length;
+}
+
+static void client_request(struct http_stream *s, const struct http_request *r)
+{
+    struct h1 *h = s->conn->h1;
+    struct buf *head = &s->body;
+    must(!h->stream);
+    h->stream = s;
+    buf_append_slice(head, r->method);
+    buf_append_u8(head, ' ');
+    buf_append_slice(head, r->path);
+    buf_append_str(head, " HTTP/1.1\r\n");
+    h1_append_header(head, &(struct http_header){SLICE_LIT("host"), r->authority});
+    for (size_t i = 0; i < r->header_count; i++)
+        h1_append_header(head, &r->headers[i]);
+    h->close_after |= h1_has_token(r, "connection", "close");
+    s->length = s->source ? length_of(r) : 0;
+    buf_append_str(head, s->length < 0 ? "Transfer-Encoding: chunked\r\n\r\n" : "\r\n");
+}
+
+static bool client_takes_request(const struct http_conn *c)
+{
+    return !c->h1->stream && c->h1->state == H1_HEAD;
+}
+
+/* Which is how some answers end. */
+static void client_ended(struct http_conn *c)
+{
+    struct h1 *h = c->h1;
+    if (h->stream && h->state == H1_BODY && h->head.framing == H1_TO_END)
+        h1_answer_over(h);
+}
+
+static void client_timeout(struct http_conn *c)
+{
+    (void)c; /* deadlines are the caller's */
+}
+
+static void client_shutdown(struct http_conn *c)
+{
+    h1_die(c->h1);
+}
+
+static const struct http_proto h1_client_proto = {
+    .feed = h1_feed,
+    .emit = h1_emit,
+    .pending = h1_pending,
+    .timeout = client_timeout,
+    .shutdown = client_shutdown,
+    .fini = h1_fini,
+    .respond = h1_respond,
+    .consumed = h1_consumed,
+    .expect = h1_expect,
+    .reset = h1_reset,
+    .set_class = h1_set_class,
+    .request = client_request,
+    .takes_request = client_takes_request,
+    .ended = client_ended,
+};
+
+void h1_client_attach(struct http_conn *c)
+{
+    (void)h1_new(c, &h1_client_proto);
+}

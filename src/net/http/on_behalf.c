@@ -1,0 +1,55 @@
+#include "net/http/on_behalf.h"
+
+static bool is_unreserved(uint8_t c)
+{
+    uint8_t lower = c | 0x20;
+    return (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '.' ||
+           c == '_' || c == '~';
+}
+
+void behalf_encode(struct slice user, struct buf *out)
+{
+    for (size_t i = 0; i < user.n; i++) {
+        if (is_unreserved(user.p[i]))
+            buf_append_u8(out, user.p[i]);
+        else
+            buf_printf(out, "%%%02X", user.p[i]);
+    }
+}
+
+static bool unescape(struct slice value, struct buf *out)
+{
+    for (size_t i = 0; i < value.n; i++) {
+        if (value.p[i] != '%') {
+            buf_append_u8(out, value.p[i]);
+            continue;
+        }
+        if (value.n - i < 3 || hex_digit(value.p[i + 1]) < 0 || hex_digit(value.p[i + 2]) < 0)
+            return false;
+        buf_append_u8(out, (uint8_t)(hex_digit(value.p[i + 1]) * 16 + hex_digit(value.p[i + 2])));
+        i += 2;
+    }
+    return true;
+}
+
+bool behalf_decode(const struct http_request *request, struct buf *out)
+{
+    struct slice value = {0};
+    size_t found = 0;
+    size_t before = out->n;
+    for (size_t i = 0; i < request->header_count; i++) {
+        if (slice_eq(request->headers[i].name, SLICE_LIT(BEHALF_HEADER))) {
+            value = request->headers[i].value;
+            found++;
+        }
+    }
+    if (found == 1 && !unescape(value, out))
+        out->n = before;
+    return found > 0;
+}
+
+bool behalf_is_believed(struct slice version)
+{
+    struct slice member = SLICE_LIT(BEHALF_BELIEVED);
+    return version.n > 0 && memmem(version.p, version.n, member.p, member.n);
+}

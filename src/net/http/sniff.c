@@ -1,0 +1,88 @@
+/* Detects from a client's first bytes which version of HTTP it speaks. Until then this is the
+ * connection's protocol. */
+#include "net/http/conn.h"
+
+/* RFC 9113 3.4: HTTP/2 with prior knowledge begins with this. Any other beginning is taken for
+ * HTTP/1, whose parser reports errors. */
+static const char h2_first_line[] = "PRI * HTTP/2.0\r\n";
+_Static_assert(sizeof(h2_first_line) - 1 == sizeof(((struct http_conn *)0)->sniffed),
+               "sniffed holds the first line of the preface");
+
+/* Feed the bytes held back, then the rest. */
+static enum rc decide(struct http_conn *c, void (*attach)(struct http_conn *), struct slice rest)
+{
+    attach(c);
+    if (c->shutting)
+        c->proto->shutdown(c);
+    if (c->sniffed_count) {
+        enum rc rc = c->proto->feed(c, slice_of(c->sniffed, c->sniffed_count));
+        if (rc != RC_OK)
+            return rc;
+    }
+    return rest.n ? c->proto->feed(c, rest) : RC_OK;
+}
+
+static enum rc sniff_feed(struct http_conn *c, struct slice in)
+{
+    if (c->sniffed_count == 0)
+        http_conn_timer(c, c->limits.preface_ms);
+    while (in.n) {
+        if (c->sniffed_count == sizeof(c->sniffed))
+            return decide(c, h2_attach, in);
+        if (in.p[0] != (uint8_t)h2_first_line[c->sniffed_count])
+            return decide(c, h1_attach, in);
+        c->sniffed[c->sniffed_count++] = in.p[0];
+        in = slice_skip(in, 1);
+    }
+    return RC_OK;
+}
+
+static enum rc sniff_emit(struct http_conn *c, struct buf *out, size_t max)
+{
+    (void)c;
+    (void)out;
+    (void)max;
+    return RC_OK;
+}
+
+static bool sniff_pending(const struct http_conn *c)
+{
+    (void)c;
+    return false;
+}
+
+static void sniff_timeout(struct http_conn *c)
+{
+    http_conn_limited(c, c->sniffed_count ? "HTTP_PREFACE_MS_MAX" : "HTTP_SILENT_MS_MAX");
+    http_conn_finish(c);
+}
+
+/* A client that has begun a request gets an error in its own protocol. */
+static void sniff_shutdown(struct http_conn *c)
+{
+    if (c->sniffed_count == 0)
+        http_conn_finish(c);
+}
+
+static void sniff_fini(struct http_conn *c)
+{
+    (void)c;
+}
+
+struct layer *http_conn_new(const struct http_options *opt)
+{
+    static const struct http_proto sniffing = {.feed = sniff_feed,
+                                               .emit = sniff_emit,
+                                               .pending = sniff_pending,
+                                               .timeout = sniff_timeout,
+                                               .shutdown = sniff_shutdown,
+                                               .fini = sniff_fini};
+    struct http_conn *c = http_conn_alloc(opt);
+    c->proto = &sniffing;
+    if (c->conns && !c->conns->open.next)
+        list_init(&c->conns->open);
+    if (c->conns)
+        list_add_tail(&c->conns->open, &c->in_conns);
+    http_conn_timer(c, c->limits.silent_ms);
+    return &c->layer;
+}

@@ -1,0 +1,335 @@
+/* The part of a stream that both versions of HTTP share: request headers and the response. */
+#include "net/http/conn.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+
+#include <stdlib.h>
+
+static void stream_charge(struct http_stream *s, size_t n)
+{
+    if (n == 0) /* the budget is atomic */
+        return;
+    s->held += n;
+    http_conn_charge(s->conn, n);
+}
+
+static size_t first_bytes(const struct http_conn *c)
+{
+    return c->h1 ? HTTP_STREAM_FIRST_H1 : HTTP_STREAM_FIRST;
+}
+
+struct http_stream *http_stream_new(struct http_conn *c)
+{
+    struct http_stream *s = mem_alloc(sizeof(*s) + first_bytes(c));
+    memset(s, 0, sizeof(*s));
+    s->conn = c;
+    s->length = -1;
+    list_init(&s->link);
+    list_init(&s->ready);
+    list_add_tail(&c->streams, &s->link);
+    c->stream_count++;
+    arena_init(&s->arena, s->first, first_bytes(s->conn));
+    stream_charge(s, sizeof(*s) + first_bytes(c));
+    return s;
+}
+
+bool http_stream_count(struct http_stream *s, size_t name, size_t value)
+{
+    s->list_size += name + value + HTTP_HEADER_OVERHEAD;
+    return s->list_size <= s->conn->limits.header_list;
+}
+
+static void stream_grow_headers(struct http_stream *s)
+{
+    size_t cap = s->header_cap ? s->header_cap * 2 : HTTP_HEADER_COUNT_FIRST;
+    struct http_header *h = arena_alloc(&s->arena, cap * sizeof(*h));
+    if (s->request.header_count)
+        memcpy(h, s->headers, s->request.header_count * sizeof(*h));
+    s->headers = h;
+    s->request.headers = h;
+    s->header_cap = cap;
+}
+
+bool http_stream_add(struct http_stream *s, struct slice name, struct slice value)
+{
+    if (!http_stream_count(s, name.n, value.n))
+        return false;
+    if (s->request.header_count == s->header_cap)
+        stream_grow_headers(s);
+    uint8_t *p = arena_alloc(&s->arena, name.n + value.n);
+    memcpy(p, name.p, name.n);
+    if (value.n)
+        memcpy(p + name.n, value.p, value.n);
+    s->headers[s->request.header_count++] =
+        (struct http_header){{p, name.n}, {p + name.n, value.n}};
+    return true;
+}
+
+void http_stream_open(struct http_stream *s)
+{
+    stream_charge(s, s->arena.total);
+    s->bodiless = slice_eq(s->request.method, SLICE_LIT("HEAD"));
+    s->opened = true;
+    s->ctx = s->conn->handler->ops->on_request(s->conn->handler, s, &s->request);
+}
+
+void http_stream_respond(struct http_stream *s)
+{
+    struct http_handler *h = s->conn->handler;
+    const struct http_client_ops *ops = h->ops->client;
+    const struct http_response r = {s->status, s->headers, s->request.header_count};
+    s->heard = true;
+    if (!s->dead && s->answered && ops->on_trailers)
+        ops->on_trailers(h, s->ctx, r.headers, r.header_count);
+    else if (!s->dead && !s->answered && s->status >= 200 && ops->on_response)
+        ops->on_response(h, s->ctx, &r);
+    s->answered |= s->status >= 200;
+    /* Reset for the next head: interim answers may come without a limit. */
+    arena_fini(&s->arena);
+    arena_init(&s->arena, s->first, first_bytes(s->conn));
+    s->headers = NULL;
+    s->header_cap = s->request.header_count = s->list_size = 0;
+}
+
+/* Is the handler still to hear of the other end? A server's is through with its answer. */
+static bool is_heard(const struct http_stream *s)
+{
+    return s->opened && !s->dead && (!s->ended || s->conn->asks);
+}
+
+void http_stream_data(struct http_stream *s, struct slice piece)
+{
+    s->unconsumed += piece.n;
+    if (is_heard(s))
+        s->conn->handler->ops->on_data(s->conn->handler, s->ctx, piece);
+    else
+        http_stream_consumed(s, piece.n);
+}
+
+void http_stream_end(struct http_stream *s)
+{
+    s->request_ended = true;
+    if (is_heard(s))
+        s->conn->handler->ops->on_end(s->conn->handler, s->ctx);
+}
+
+void http_stream_over(struct http_stream *s, enum rc why)
+{
+    struct http_conn *c = s->conn;
+    s->dead = true;
+    if (s->source)
+        s->source->ops->release(s->source);
+    if (s->opened)
+        c->handler->ops->on_close(c->handler, s->ctx, why);
+    timer_stop(c->env->timers, &s->linger);
+    list_remove(&s->link);
+    list_remove(&s->ready);
+    c->stream_count--;
+    http_conn_uncharge(c, s->held);
+    buf_fini(&s->body);
+    arena_fini(&s->arena);
+    free(s);
+}
+
+void http_stream_kill(struct http_stream *s)
+{
+    s->dead = true;
+    list_remove(&s->ready);
+}
+
+enum http_pull http_stream_pull(struct http_stream *s, struct buf *out, size_t max)
+{
+    if (s->source) {
+        size_t before = out->n;
+        enum http_pull more = s->source->ops->pull(s->source, out, max);
+        must(out->n >= before && out->n - before <= max);
+        must(more != HTTP_PULL_MORE || out->n > before);
+        return more;
+    }
+    if (!s->body_set)
+        return HTTP_PULL_WAIT;
+    size_t left = s->body.n - s->body_at;
+    size_t n = left < max ? left : max;
+    if (n)
+        buf_append(out, s->body.p + s->body_at, n);
+    s->body_at += n;
+    return s->body_at == s->body.n ? HTTP_PULL_END : HTTP_PULL_MORE;
+}
+
+bool http_stream_headers_only(const struct http_stream *s)
+{
+    return s->bodiless || (s->body_set && s->body.n == 0 && s->trailer_count == 0 && !s->grpc);
+}
+
+struct slice http_request_header(const struct http_request *r, const char *name)
+{
+    for (size_t i = 0; i < r->header_count; i++)
+        if (slice_is(r->headers[i].name, name))
+            return r->headers[i].value;
+    return (struct slice){0};
+}
+
+/* Replace control characters in a value, which may come from a key or an error text. CR and LF
+ * would let an attacker add headers (response splitting); RFC 9110 5.5 allows spaces instead. */
+static void clean_value(uint8_t *p, size_t n)
+{
+    if (http_value_is_fine(slice_of(p, n)))
+        return;
+    for (size_t i = 0; i < n; i++)
+        if ((p[i] < ' ' && p[i] != '\t') || p[i] == 0x7f)
+            p[i] = ' ';
+}
+
+/* Returns the copy, and moves *to behind it. */
+static struct slice copy_to(uint8_t **to, struct slice in)
+{
+    uint8_t *p = *to;
+    if (in.n > 0)
+        memcpy(p, in.p, in.n);
+    *to += in.n;
+    return slice_of(p, in.n);
+}
+
+static struct http_header *copy_headers(struct http_stream *s, const struct http_header *h,
+                                        size_t n)
+{
+    must(n <= HTTP_RESPONSE_HEADERS);
+    size_t before = s->arena.total;
+    size_t bytes = n * sizeof(*h);
+    for (size_t i = 0; i < n; i++)
+        bytes += h[i].name.n + h[i].value.n;
+    struct http_header *copy = arena_alloc(&s->arena, bytes);
+    uint8_t *to = (uint8_t *)(copy + n);
+    for (size_t i = 0; i < n; i++) {
+        copy[i].name = copy_to(&to, h[i].name);
+        copy[i].value = copy_to(&to, h[i].value);
+        clean_value(to - h[i].value.n, h[i].value.n);
+    }
+    stream_charge(s, s->arena.total - before);
+    return copy;
+}
+
+void http_stream_headers(struct http_stream *s, unsigned status, const struct http_header *h,
+                         size_t n, int64_t length)
+{
+    must(status >= 200 && status <= 999);
+    must(length >= -1);
+    if (s->dead)
+        return;
+    must(s->status == 0);
+    s->status = (uint16_t)status;
+    s->length = length;
+    s->response = copy_headers(s, h, n);
+    s->response_count = n;
+    if (status == 204 || status == 304)
+        s->bodiless = true;
+    if (length == 0)
+        s->body_set = true;
+    s->conn->proto->respond(s);
+}
+
+void http_stream_source(struct http_stream *s, struct http_source *src)
+{
+    if (s->dead || s->bodiless || (s->body_set && s->length == 0)) {
+        src->ops->release(src);
+        return;
+    }
+    must(s->status != 0 && !s->source && !s->body_set);
+    s->source = src;
+    src->stream = s;
+    s->conn->proto->respond(s);
+}
+
+/* Note the length of the whole body. False: no body is sent. */
+static bool takes_body(struct http_stream *s, size_t n)
+{
+    if (s->dead)
+        return false;
+    must(s->status != 0 && !s->source);
+    /* Known after all; also what HEAD announces. */
+    if (s->length < 0 && !s->submitted)
+        s->length = (int64_t)n;
+    must(s->length < 0 || s->bodiless || (size_t)s->length == n);
+    must(!s->body_set || n == 0);
+    return !s->bodiless;
+}
+
+void http_stream_send(struct http_stream *s, struct slice body)
+{
+    struct buf copy = {0};
+    buf_append_slice(&copy, body);
+    http_stream_give(s, &copy);
+}
+
+void http_stream_give(struct http_stream *s, struct buf *body)
+{
+    if (!takes_body(s, body->n)) {
+        buf_fini(body);
+        return;
+    }
+    buf_fini(&s->body);
+    s->body = *body;
+    *body = (struct buf){0};
+    stream_charge(s, s->body.cap);
+    s->body_set = true;
+    s->conn->proto->respond(s);
+}
+
+void http_stream_grpc_reply(struct http_stream *s, struct buf *body)
+{
+    if (s->dead) {
+        buf_fini(body);
+        return;
+    }
+    must(s->status == 0);
+    s->status = 200;
+    s->grpc = true;
+    s->body = *body;
+    *body = (struct buf){0};
+    s->body_set = true;
+    stream_charge(s, s->body.cap);
+    s->conn->proto->respond(s);
+}
+
+void http_stream_trailers(struct http_stream *s, const struct http_header *h, size_t n)
+{
+    if (s->dead || s->ended)
+        return;
+    s->trailers = copy_headers(s, h, n);
+    s->trailer_count = n;
+}
+
+void http_stream_resume(struct http_stream *s)
+{
+    if (!s->dead)
+        s->conn->proto->respond(s);
+}
+
+void http_stream_consumed(struct http_stream *s, size_t n)
+{
+    must(n <= s->unconsumed);
+    s->unconsumed -= n;
+    s->conn->proto->consumed(s, n);
+}
+
+void http_stream_expect(struct http_stream *s)
+{
+    s->expected = true;
+    if (!s->dead)
+        s->conn->proto->expect(s);
+}
+
+void http_stream_class(struct http_stream *s, enum http_class class)
+{
+    if (!s->dead)
+        s->conn->proto->set_class(s, class);
+}
+
+void http_stream_reset(struct http_stream *s, enum http_reset why)
+{
+    if (s->dead)
+        return;
+    http_stream_kill(s);
+    s->conn->proto->reset(s, why);
+}

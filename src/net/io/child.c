@@ -1,0 +1,258 @@
+#include "net/io/child.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "net/io/conn_private.h"
+#include "net/io/fd_watch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* Its end is looked for so often. SIGCHLD belongs to the whole process, not to a loop. */
+#define LOOK_MS 50u
+#define PIECE   (16u << 10)
+
+struct child {
+    struct conn_owner owner;
+    struct list item;
+    struct io_loop *loop;
+    struct timer look;
+    uint32_t waited_ms;
+    pid_t pid;
+};
+
+static void forget(struct child *c)
+{
+    timer_stop(&c->loop->timers, &c->look);
+    list_remove(&c->item);
+    free(c);
+}
+
+static bool runs(const struct child *c)
+{
+    return waitpid(c->pid, NULL, WNOHANG) == 0;
+}
+
+static void on_look(struct timer *t)
+{
+    struct child *c = CONTAINER_OF(t, struct child, look);
+    if (!runs(c)) {
+        forget(c);
+        return;
+    }
+    c->waited_ms += LOOK_MS;
+    if (c->waited_ms % IO_CHILD_GRACE_MS == 0)
+        (void)kill(c->pid, c->waited_ms == IO_CHILD_GRACE_MS ? SIGTERM : SIGKILL);
+    env_after(&c->loop->env, t, (uint64_t)LOOK_MS * NS_PER_MS);
+}
+
+static void on_gone(struct conn_owner *owner, struct io_conn *conn)
+{
+    (void)conn;
+    on_look(&CONTAINER_OF(owner, struct child, owner)->look);
+}
+
+static struct child *child_new(struct io_loop *loop, pid_t pid)
+{
+    struct child *c = mem_alloc(sizeof(*c));
+    *c = (struct child){.owner.gone = on_gone, .loop = loop, .look.fire = on_look, .pid = pid};
+    list_add_tail(&loop->children, &c->item);
+    return c;
+}
+
+/* 0, or an errno. The signals that we block, or ignore for our own sake, work for the program. */
+static int spawn(const char *const *argv, int fd, bool has_input, pid_t *pid)
+{
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the cast only drops a const */
+    char *const *words = (char *const *)(uintptr_t)argv;
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attr;
+    sigset_t signals;
+    must(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attr) == 0);
+    must(posix_spawn_file_actions_adddup2(&files, fd, STDOUT_FILENO) == 0);
+    if (has_input)
+        must(posix_spawn_file_actions_adddup2(&files, fd, STDIN_FILENO) == 0);
+    else
+        must(posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0) == 0);
+    sigemptyset(&signals);
+    posix_spawnattr_setsigmask(&attr, &signals);
+    sigaddset(&signals, SIGPIPE);
+    posix_spawnattr_setsigdefault(&attr, &signals);
+    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    int errnum = posix_spawnp(pid, argv[0], &files, &attr, words, environ);
+    posix_spawnattr_destroy(&attr);
+    posix_spawn_file_actions_destroy(&files);
+    return errnum;
+}
+
+static enum rc cannot_run(const char *program, int errnum, struct err *err)
+{
+    char why[128];
+    return err_set(err, rc_of_errno(errnum), "cannot run %s: %s", program,
+                   strerror_r(errnum, why, sizeof(why)));
+}
+
+enum rc io_child_start(struct io_loop *loop, const char *const *argv,
+                       struct layer *(*started)(void *arg, struct io_conn *c), void *arg,
+                       struct err *err)
+{
+    int pair[2];
+    pid_t pid = 0;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
+        return cannot_run(argv[0], errno, err);
+    int errnum = spawn(argv, pair[1], true, &pid);
+    close(pair[1]);
+    if (errnum) {
+        close(pair[0]);
+        return cannot_run(argv[0], errnum, err);
+    }
+    struct child *c = child_new(loop, pid);
+    struct io_conn *conn = conn_new(loop, pair[0], &(struct io_sockaddr){0}, &c->owner);
+    if (!conn) {
+        close(pair[0]);
+        on_look(&c->look);
+        return cannot_run(argv[0], EMFILE, err);
+    }
+    struct layer *layer = started(arg, conn);
+    if (layer)
+        conn_start(conn, layer, 0);
+    else
+        conn_close(conn, RC_CANCELED);
+    return RC_OK;
+}
+
+/* ---- Collecting output ---- */
+
+struct io_capture {
+    struct io_capture_options opt;
+    struct io_loop *loop;
+    char *program;
+    pid_t pid; /* 0: it has been waited for */
+    int fd;
+    struct io_watch *watch; /* NULL: the output has ended */
+    struct buf output;
+    struct timer limit;
+    struct timer look;
+    uint32_t look_ms;
+};
+
+void io_capture_cancel(struct io_capture *c)
+{
+    if (c->pid > 0) {
+        struct child *child = child_new(c->loop, c->pid);
+        (void)kill(c->pid, SIGTERM);
+        child->waited_ms = IO_CHILD_GRACE_MS;
+        on_look(&child->look);
+    }
+    timer_stop(&c->loop->timers, &c->limit);
+    timer_stop(&c->loop->timers, &c->look);
+    io_watch_free(c->watch);
+    close(c->fd);
+    buf_fini(&c->output);
+    free(c->program);
+    free(c);
+}
+
+static void conclude(struct io_capture *c, const struct err *err)
+{
+    c->opt.done(c->opt.arg, err->rc == RC_OK ? buf_slice(&c->output) : (struct slice){0}, err);
+    io_capture_cancel(c);
+}
+
+static void on_limit(struct timer *t)
+{
+    struct io_capture *c = CONTAINER_OF(t, struct io_capture, limit);
+    struct err err = {0};
+    err_set(&err, RC_TIMEOUT, "%s timed out after %g s", c->program, c->opt.limit_ms / 1000.0);
+    conclude(c, &err);
+}
+
+/* The exit usually follows the end of the output at once, so the first looks are close together. */
+static void on_exit_look(struct timer *t)
+{
+    struct io_capture *c = CONTAINER_OF(t, struct io_capture, look);
+    struct err err = {0};
+    int how = 0;
+    pid_t pid = waitpid(c->pid, &how, WNOHANG);
+    if (pid == 0) {
+        c->look_ms += c->look_ms < LOOK_MS;
+        env_after(&c->loop->env, t, (uint64_t)c->look_ms * NS_PER_MS);
+        return;
+    }
+    c->pid = 0;
+    if (pid < 0 || !WIFEXITED(how))
+        err_set(&err, RC_CANCELED, "%s exited abnormally", c->program);
+    else if (WEXITSTATUS(how) != 0)
+        err_set(&err, RC_INVALID, "%s exited with status %d", c->program, WEXITSTATUS(how));
+    conclude(c, &err);
+}
+
+static void on_output(void *arg, unsigned events)
+{
+    struct io_capture *c = arg;
+    struct err err = {0};
+    (void)events;
+    buf_reserve(&c->output, PIECE);
+    ssize_t n = read(c->fd, c->output.p + c->output.n, PIECE);
+    if (n == 0) {
+        io_watch_free(c->watch);
+        c->watch = NULL;
+        on_exit_look(&c->look);
+        return;
+    }
+    if (n > 0)
+        c->output.n += (size_t)n;
+    else if (errno != EINTR)
+        err_set(&err, rc_of_errno(errno), "cannot read the output of %s: %s", c->program,
+                strerrordesc_np(errno));
+    if (c->output.n > c->opt.output_max)
+        err_set(&err, RC_LIMIT, "the output of %s is larger than %zu bytes", c->program,
+                c->opt.output_max);
+    if (err.rc != RC_OK)
+        conclude(c, &err);
+}
+
+/* A pipe, because a script cannot open /dev/stdout if that is a socket. */
+struct io_capture *io_capture_start(struct io_loop *loop, const struct io_capture_options *opt,
+                                    struct err *err)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        cannot_run(opt->argv[0], errno, err);
+        return NULL;
+    }
+    struct io_capture *c = mem_alloc(sizeof(*c));
+    *c = (struct io_capture){.opt = *opt,
+                             .loop = loop,
+                             .program = mem_strdup(opt->argv[0]),
+                             .fd = ends[0],
+                             .watch = io_watch_new(loop, ends[0], on_output, c),
+                             .limit.fire = on_limit,
+                             .look.fire = on_exit_look};
+    pid_t pid = 0;
+    int errnum = c->watch ? spawn(opt->argv, ends[1], false, &pid) : EMFILE;
+    close(ends[1]);
+    if (errnum) {
+        io_capture_cancel(c);
+        cannot_run(opt->argv[0], errnum, err);
+        return NULL;
+    }
+    c->pid = pid;
+    env_after(&loop->env, &c->limit, (uint64_t)opt->limit_ms * NS_PER_MS);
+    return c;
+}
+
+void children_close(struct io_loop *loop)
+{
+    for (struct list *item; (item = list_pop(&loop->children));) {
+        struct child *c = CONTAINER_OF(item, struct child, item);
+        if (runs(c))
+            (void)kill(c->pid, SIGTERM);
+        forget(c);
+    }
+}

@@ -1,0 +1,598 @@
+#include "net/io/conn.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "net/io/conn_private.h"
+
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* If the host's congestion control paces (as BBR does), the kernel sets a timer for each piece,
+ * which takes a third of the time of a large answer. Within one host pacing is useless, so Reno is
+ * used there, which every Linux has and allows. Between hosts the host's choice stays. */
+#define UNPACED "reno"
+
+static void conn_move(struct io_conn *c, enum conn_state next)
+{
+    static const unsigned moves[CONN_STATE_COUNT] = {
+        [CONN_CONNECTING] = TO(CONN_OPEN) | TO(CONN_CLOSED),
+        [CONN_OPEN] = TO(CONN_FINISHING) | TO(CONN_CLOSED),
+        [CONN_FINISHING] = TO(CONN_LINGERING) | TO(CONN_CLOSED),
+        [CONN_LINGERING] = TO(CONN_CLOSED),
+        [CONN_CLOSED] = 0,
+    };
+    must(moves[c->state] & TO(next));
+    c->state = next;
+}
+
+static void mark_dirty(struct io_conn *c)
+{
+    if (list_empty(&c->in_dirty))
+        list_add_tail(&c->loop->dirty, &c->in_dirty);
+}
+
+static void on_event(uv_poll_t *h, int status, int events);
+
+/* Wait for the events that the state needs, with as few system calls as possible. */
+static void update_interest(struct io_conn *c)
+{
+    int want = c->unsent.n > 0 || c->state == CONN_CONNECTING ? UV_WRITABLE : 0;
+    if (c->state == CONN_LINGERING || (c->state == CONN_OPEN && !c->paused && !c->in_ended))
+        want |= UV_READABLE;
+    /* While paused, still detect once that the peer has gone. */
+    if (c->state == CONN_OPEN && c->paused && !c->peer_ended && !c->in_ended)
+        want |= UV_DISCONNECT;
+    /* Half closed, too, it may be gone altogether: which is told whatever we wait for. */
+    if (c->state == CONN_OPEN && c->in_ended)
+        want |= UV_PRIORITIZED;
+    if (want == c->interest || !list_empty(&c->event.link))
+        return;
+    c->interest = want;
+    must(uv_poll_start(&c->poll, want, on_event) == 0);
+}
+
+/* ---- the layer's side ---- */
+
+static struct io_conn *conn_of(struct layer_below *b)
+{
+    return CONTAINER_OF(b, struct io_conn, below);
+}
+
+static void below_wake(struct layer_below *b)
+{
+    struct io_conn *c = conn_of(b);
+    /* With bytes unsent the connection is flushed when the kernel has taken them. */
+    if (c->state <= CONN_FINISHING && c->unsent.n == 0)
+        mark_dirty(c);
+}
+
+static void below_pause(struct layer_below *b, bool paused)
+{
+    struct io_conn *c = conn_of(b);
+    c->paused = paused;
+    /* Pausing is lazy: the next event stops the polling, if the connection is still paused then. */
+    if (!paused && c->layer && c->state == CONN_OPEN)
+        update_interest(c);
+}
+
+/* Stop reading; the end of the turn emits the rest. Only the first reason is kept. */
+static void conn_finish(struct io_conn *c, enum rc why)
+{
+    if (c->state != CONN_OPEN)
+        return;
+    conn_move(c, CONN_FINISHING);
+    c->why = why;
+    if (c->unsent.n == 0)
+        mark_dirty(c);
+}
+
+static void below_finish(struct layer_below *b)
+{
+    conn_finish(conn_of(b), RC_OK);
+}
+
+static void below_end(struct layer_below *b)
+{
+    struct io_conn *c = conn_of(b);
+    c->ending = true;
+    below_wake(b);
+}
+
+static void below_share(struct layer_below *b, struct blob *blob, struct slice bytes)
+{
+    gather_share(&conn_of(b)->loop->out, blob, bytes);
+}
+
+/* ---- sending ---- */
+
+static bool is_patient(const struct io_conn *c)
+{
+    return c->stall_ns == 0 && c->state == CONN_OPEN && !c->in_ended;
+}
+
+/* The socket has failed. */
+static void conn_break(struct io_conn *c, enum rc why)
+{
+    if (!is_patient(c)) {
+        conn_close(c, why);
+        return;
+    }
+    c->broken = why;
+    c->peer_ended = true;
+    buf_fini(&c->unsent);
+    update_interest(c);
+    mark_dirty(c);
+}
+
+static void set_timer(struct io_conn *c, uint64_t delay_ns)
+{
+    env_after(&c->loop->env, &c->timer, delay_ns);
+}
+
+static void on_timer(struct timer *t)
+{
+    struct io_conn *c = CONTAINER_OF(t, struct io_conn, timer);
+    if (c->state == CONN_LINGERING) {
+        conn_close(c, RC_OK);
+        return;
+    }
+    if (c->unsent.n == 0) {
+        if (c->pace)
+            mark_dirty(c);
+        return;
+    }
+    if (c->stall_ns == 0)
+        return;
+    /* Sending only records the time; the timer checks how long ago that was. */
+    uint64_t waited_ns = env_now_ns(&c->loop->env) - c->progress_ns;
+    if (waited_ns < c->stall_ns) {
+        set_timer(c, c->stall_ns - waited_ns);
+        return;
+    }
+    log_info(c->loop->env.log, "io.write_stalled", "limit", STR("IO_WRITE_STALL_MS_MAX"), "peer",
+             STR(c->peer), "unsent", U64(c->unsent.n - c->unsent_at), "waited", NS(waited_ns));
+    conn_close(c, RC_TIMEOUT);
+}
+
+/* The layer has nothing more to send: shut down our half. For a moment the peer's input is read and
+ * dropped, because closing with unread input resets the connection and may lose our last bytes (RFC
+ * 9112 9.6). */
+static void conn_end(struct io_conn *c)
+{
+    if (c->why == RC_END || shutdown(c->fd, SHUT_WR) < 0) {
+        conn_close(c, c->why);
+        return;
+    }
+    conn_move(c, CONN_LINGERING);
+    struct layer *layer = c->layer;
+    c->layer = NULL;
+    list_remove(&c->in_dirty); /* emit may have asked for another turn */
+    set_timer(c, (uint64_t)IO_LINGER_MS * NS_PER_MS);
+    update_interest(c);
+    layer->ops->close(layer, c->why);
+}
+
+/* Our half is closed. The peer may go on sending for as long as it likes. */
+static void send_end(struct io_conn *c)
+{
+    c->out_ended = true;
+    if (shutdown(c->fd, SHUT_WR) < 0)
+        conn_break(c, RC_CLOSED);
+    else if (c->in_ended)
+        conn_close(c, RC_END);
+}
+
+/* What send said. RC_OK with fewer bytes sent than there were: the kernel takes no more now. */
+static enum rc count_sent(struct io_conn *c, ssize_t n, size_t *sent)
+{
+    c->loop->stats.sends++;
+    if (n < 0 && errno != EAGAIN && errno != EINTR)
+        return rc_of_errno(errno);
+    *sent = n < 0 ? 0 : (size_t)n;
+    c->loop->stats.send_bytes += *sent;
+    return RC_OK;
+}
+
+static void wait_to_send(struct io_conn *c)
+{
+    c->unsent_at = 0;
+    c->emit_max = IO_EMIT_MIN; /* a slow reader need not cost more than that next time */
+    c->progress_ns = env_now_ns(&c->loop->env);
+    if (c->stall_ns)
+        set_timer(c, c->stall_ns);
+    update_interest(c);
+}
+
+/* Has a paced connection sent all that it may? Then the timer comes back to it. */
+static bool is_ahead(struct io_conn *c)
+{
+    const uint64_t late_ns = (uint64_t)IO_PACE_LATE_MS * NS_PER_MS;
+    uint64_t now = env_now_ns(&c->loop->env);
+    if (c->even_ns > now) {
+        set_timer(c, c->even_ns - now);
+        return true;
+    }
+    if (now - c->even_ns > late_ns)
+        c->even_ns = now - late_ns;
+    return false;
+}
+
+/* Send what emit gave. */
+static void send_out(struct io_conn *c, struct gather *out)
+{
+    size_t sent = 0;
+    if (c->pace)
+        c->even_ns += gather_len(out) * NS_PER_S / c->pace;
+    enum rc rc = count_sent(c, gather_send(out, c->fd), &sent);
+    if (rc != RC_OK) {
+        conn_break(c, rc);
+        return;
+    }
+    if (is_patient(c)) /* a download is not idle, though its reader says nothing */
+        admit_heard(&c->silent);
+    if (sent < gather_len(out)) {
+        gather_rest(out, sent, &c->unsent);
+        wait_to_send(c);
+        return;
+    }
+    c->emit_max = c->emit_max < IO_EMIT_MAX ? c->emit_max * 2 : IO_EMIT_MAX;
+    if (c->state == CONN_FINISHING || c->ending || c->layer->ops->pending(c->layer))
+        mark_dirty(c);
+}
+
+void conn_flush(struct io_conn *c)
+{
+    must(c->state <= CONN_FINISHING && (c->layer || c->cut));
+    if (c->cut) {
+        conn_close(c, RC_CANCELED);
+        return;
+    }
+    /* Finish may mark a connection that waits; on_writable marks it again. */
+    if (c->unsent.n > 0)
+        return;
+    if (c->pace && is_ahead(c))
+        return;
+    struct gather *out = &c->loop->out;
+    if (!c->emit_failed) {
+        enum rc rc = c->layer->ops->emit(c->layer, &out->own, c->pace ? IO_EMIT_MIN : c->emit_max);
+        c->emit_failed = rc != RC_OK;
+        if (rc != RC_OK)
+            conn_finish(c, rc);
+    }
+    if (gather_len(out) > 0)
+        send_out(c, out);
+    else if (c->state == CONN_FINISHING)
+        conn_end(c);
+    else if (c->ending && !c->out_ended && !c->layer->ops->pending(c->layer))
+        send_end(c);
+    gather_clear(out);
+}
+
+static void on_writable(struct io_conn *c)
+{
+    size_t sent = 0;
+    struct slice rest = slice_skip(buf_slice(&c->unsent), c->unsent_at);
+    enum rc rc = count_sent(c, send(c->fd, rest.p, rest.n, MSG_NOSIGNAL), &sent);
+    if (rc != RC_OK) {
+        conn_break(c, rc);
+        return;
+    }
+    if (sent > 0)
+        c->progress_ns = env_now_ns(&c->loop->env);
+    c->unsent_at += sent;
+    if (c->unsent_at < c->unsent.n)
+        return;
+    buf_fini(&c->unsent);
+    update_interest(c);
+    mark_dirty(c);
+}
+
+/* ---- receiving ---- */
+
+static ssize_t receive(struct io_conn *c)
+{
+    c->loop->stats.recvs++;
+    ssize_t n = recv(c->fd, c->loop->in, IO_READ_MAX, 0);
+    if (n <= 0)
+        return n;
+    c->last_read = (size_t)n;
+    c->loop->stats.recv_bytes += (uint64_t)n;
+    admit_heard(&c->silent);
+    return n;
+}
+
+static void read_end(struct io_conn *c)
+{
+    if (c->broken != RC_OK) {
+        conn_close(c, c->broken);
+        return;
+    }
+    if (!c->layer->ops->ended || c->out_ended) {
+        conn_finish(c, RC_END);
+    } else {
+        c->in_ended = true;
+        c->layer->ops->ended(c->layer);
+    }
+    update_interest(c);
+}
+
+static void on_readable(struct io_conn *c)
+{
+    for (int i = 0; i < IO_READS_PER_TURN; i++) {
+        if (c->state != CONN_OPEN || c->paused) {
+            update_interest(c);
+            return;
+        }
+        if (conn_pour(c))
+            return;
+        ssize_t n = receive(c);
+        if (n < 0) {
+            if (errno != EAGAIN && errno != EINTR)
+                conn_close(c, rc_of_errno(errno));
+            return;
+        }
+        if (n == 0) {
+            read_end(c);
+            return;
+        }
+        enum rc rc = c->layer->ops->feed(c->layer, slice_of(c->loop->in, (size_t)n));
+        if (rc != RC_OK)
+            conn_finish(c, rc);
+        if ((size_t)n < IO_READ_MAX)
+            return;
+    }
+}
+
+static void on_discard(struct io_conn *c)
+{
+    for (int i = 0; i < IO_READS_PER_TURN; i++) {
+        ssize_t n = receive(c);
+        if (n < 0 && (errno == EAGAIN || errno == EINTR))
+            return;
+        if (n <= 0) {
+            conn_close(c, RC_OK);
+            return;
+        }
+    }
+}
+
+static int socket_error(const struct io_conn *c)
+{
+    int errnum = 0;
+    socklen_t len = sizeof(errnum);
+    (void)getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &errnum, &len);
+    return errnum;
+}
+
+static void serve_event(struct io_conn *c, int status, int events)
+{
+    if (c->state == CONN_CONNECTING) {
+        int errnum = socket_error(c);
+        if (errnum == 0)
+            conn_move(c, CONN_OPEN);
+        c->owner->connected(c->owner, c, errnum);
+        return;
+    }
+    if (status < 0) {
+        int errnum = socket_error(c);
+        /* What came before a reset is still there, and may say why, as an alert of TLS does. */
+        if (c->state == CONN_OPEN && !c->in_ended && !is_patient(c))
+            on_readable(c);
+        c->interest = 0; /* libuv has stopped the handle */
+        conn_break(c, errnum ? rc_of_errno(errnum) : RC_CLOSED);
+        return;
+    }
+    if (c->state == CONN_LINGERING) {
+        on_discard(c);
+        return;
+    }
+    if ((events & UV_PRIORITIZED) && c->in_ended) {
+        conn_close(c, RC_CLOSED);
+        return;
+    }
+    if ((events & UV_WRITABLE) && c->unsent.n > 0)
+        on_writable(c);
+    if ((events & UV_READABLE) && c->state <= CONN_FINISHING)
+        on_readable(c);
+    if ((events & UV_DISCONNECT) && c->state == CONN_OPEN && c->paused) {
+        c->peer_ended = true;
+        update_interest(c);
+    }
+}
+
+static void stop_polling(struct io_conn *c)
+{
+    c->interest = 0;
+    uv_poll_stop(&c->poll);
+}
+
+static void on_share(struct share_event *e)
+{
+    struct io_conn *c = CONTAINER_OF(e, struct io_conn, event);
+    serve_event(c, c->event_status, c->event_mask);
+    if (c->interest == 0 && c->state != CONN_CLOSED)
+        update_interest(c);
+}
+
+static void on_event(uv_poll_t *h, int status, int events)
+{
+    struct io_conn *c = h->data;
+    c->event_status = status;
+    c->event_mask = events;
+    if (!c->share)
+        serve_event(c, status, events);
+    else if (share_defers(c->share, &c->event))
+        stop_polling(c);
+}
+
+/* ---- life ---- */
+
+struct io_conn *conn_new(struct io_loop *loop, int fd, const struct io_sockaddr *peer,
+                         struct conn_owner *owner)
+{
+    struct io_conn *c = mem_zalloc(sizeof(*c));
+    if (uv_poll_init(&loop->uv, &c->poll, fd) < 0) {
+        free(c);
+        return NULL;
+    }
+    c->poll.data = c;
+    c->below = (struct layer_below){below_wake, below_pause, below_finish, below_end,
+                                    .share = below_share};
+    c->state = owner && owner->connected ? CONN_CONNECTING : CONN_OPEN;
+    c->loop = loop;
+    c->owner = owner;
+    c->fd = fd;
+    c->emit_max = IO_EMIT_MAX;
+    c->timer.fire = on_timer;
+    c->event.serve = on_share;
+    list_init(&c->event.link);
+    list_init(&c->in_dirty);
+    list_init(&c->silent.in_all);
+    list_init(&c->silent.in_source);
+    list_add_tail(&loop->conns, &c->in_conns);
+    io_sockaddr_text(peer, c->peer);
+    trim_count(&loop->trim, ++loop->stats.connections);
+    if (c->state == CONN_CONNECTING)
+        update_interest(c);
+    return c;
+}
+
+void conn_start(struct io_conn *c, struct layer *layer, uint32_t write_stall_ms)
+{
+    must(!c->layer && c->state <= CONN_FINISHING);
+    c->layer = layer;
+    layer->below = &c->below;
+    c->stall_ns = (uint64_t)write_stall_ms * NS_PER_MS;
+    update_interest(c);
+    if (layer->ops->pending(layer))
+        mark_dirty(c);
+}
+
+void io_conn_replace_layer(struct io_conn *c, struct layer *next)
+{
+    must(c->layer && c->state <= CONN_FINISHING);
+    c->layer = next;
+    next->below = &c->below;
+    if (next->ops->pending(next))
+        mark_dirty(c);
+}
+
+static void on_closed(uv_handle_t *h)
+{
+    free(h->data);
+}
+
+void conn_close(struct io_conn *c, enum rc why)
+{
+    if (c->state == CONN_CLOSED)
+        return;
+    conn_move(c, CONN_CLOSED);
+    struct layer *layer = c->layer;
+    c->layer = NULL;
+    timer_stop(&c->loop->timers, &c->timer);
+    list_remove(&c->in_dirty);
+    list_remove(&c->event.link);
+    io_share_drop(c->share);
+    c->share = NULL;
+    list_remove(&c->in_conns);
+    if (c->twin)
+        c->twin->twin = NULL;
+    admit_heard(&c->silent);
+    buf_fini(&c->unsent);
+    uv_close((uv_handle_t *)&c->poll, on_closed);
+    close(c->fd);
+    c->fd = -1;
+    if (layer)
+        layer->ops->close(layer, why);
+    if (c->owner)
+        c->owner->gone(c->owner, c);
+    trim_count(&c->loop->trim, --c->loop->stats.connections);
+}
+
+void conn_abandon(struct io_conn *c)
+{
+    c->owner = NULL;
+    if (!c->share) {
+        conn_close(c, RC_CANCELED);
+        return;
+    }
+    list_remove(&c->event.link);
+    stop_polling(c);
+    io_conn_cut(c);
+}
+
+void conn_unpace(int fd, const struct io_sockaddr *peer)
+{
+    if (io_sockaddr_is_loopback(peer)) /* a kernel that refuses is merely slower */
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, UNPACED, sizeof(UNPACED) - 1);
+}
+
+static struct io_sockaddr address_of(int fd, bool remote)
+{
+    struct io_sockaddr sa = {.len = sizeof(sa.un)};
+    int r = remote ? getpeername(fd, &sa.any, &sa.len) : getsockname(fd, &sa.any, &sa.len);
+    return r == 0 ? sa : (struct io_sockaddr){0};
+}
+
+struct io_conn *io_conn_adopt(struct io_loop *loop, int fd, struct layer *layer)
+{
+    const struct io_sockaddr peer = address_of(fd, true);
+    struct io_conn *c = conn_new(loop, fd, &peer, NULL); /* libuv makes it non-blocking */
+    if (c)
+        conn_start(c, layer, 0);
+    else
+        close(fd);
+    return c;
+}
+
+void io_conn_cut(struct io_conn *c)
+{
+    if (c->state > CONN_FINISHING)
+        return;
+    conn_finish(c, RC_CANCELED);
+    c->cut = true;
+    mark_dirty(c);
+}
+
+struct io_sockaddr io_conn_local(const struct io_conn *c)
+{
+    return address_of(c->fd, false);
+}
+
+struct io_sockaddr io_conn_remote(const struct io_conn *c)
+{
+    return address_of(c->fd, true);
+}
+
+int io_conn_fd(const struct io_conn *c)
+{
+    return c->fd;
+}
+
+struct layer_below *io_conn_below(struct io_conn *c)
+{
+    return &c->below;
+}
+
+struct io_conn *io_conn_of(struct layer_below *b)
+{
+    must(b->wake == below_wake);
+    return conn_of(b);
+}
+
+struct slice io_conn_peer(const struct io_conn *c)
+{
+    return slice_str(c->peer);
+}
+
+void io_conn_pace(struct io_conn *c, uint64_t bytes_per_s)
+{
+    c->pace = bytes_per_s;
+    c->even_ns = env_now_ns(&c->loop->env);
+    /* A pause of the old pace is over. */
+    if (c->layer)
+        below_wake(&c->below);
+}

@@ -1,0 +1,61 @@
+/* conn_limit - limits the number of connections, in total and per source address.
+ *
+ * A source is an IPv4 address, an IPv6 /64 (one customer has at least that many addresses, RFC
+ * 6177), or all Unix peers together. A source is kept only while it has connections, so memory is
+ * bounded by their number. The hash is seeded: nobody can fill one chain on purpose.
+ *
+ * Proxies and pools open connections before they need them, and such a connection costs little. So
+ * a connection may stay silent for long, but when places run out it is closed to make room. */
+#ifndef MOAT_NET_IO_CONN_LIMIT_H
+#define MOAT_NET_IO_CONN_LIMIT_H
+
+#include "core/base/list.h"
+#include "core/base/rng.h"
+#include "net/io/address.h"
+
+#define ADMIT_CHAINS 1024u /* a power of two */
+/* A connection that was silent for less is not closed to make room. */
+#define IO_SILENT_MS_MIN 5000u
+
+/* For a connection that has not sent a byte yet; else empty. */
+struct admit_silent {
+    struct list in_all;
+    struct list in_source;
+    uint64_t since_ns;
+};
+
+struct admit_source {
+    struct admit_source *next;
+    uint64_t key[2];
+    uint32_t count;
+    struct list silent;
+};
+
+struct admit {
+    uint32_t total_max;      /* 0: off */
+    uint32_t per_source_max; /* 0: off */
+    uint32_t total;
+    struct list silent; /* the longest silent first */
+    uint64_t seed;
+    struct admit_source *chains[ADMIT_CHAINS];
+};
+
+/* The reason to refuse a connection. */
+enum admit_verdict { ADMIT_OK, ADMIT_TOTAL, ADMIT_PER_SOURCE };
+
+void admit_init(struct admit *a, uint32_t total_max, uint32_t per_source_max, struct rng *rng);
+/* ADMIT_OK counts the connection; *out goes to admit_leave. With ADMIT_PER_SOURCE it is the source
+ * that has too many. */
+enum admit_verdict admit_enter(struct admit *a, const struct io_sockaddr *peer,
+                               struct admit_source **out);
+/* Every connection must have left at the end. */
+void admit_leave(struct admit *a, struct admit_source *s);
+
+/* A connection of s begins, silent, … */
+void admit_listen(struct admit *a, struct admit_source *s, struct admit_silent *c, uint64_t now_ns);
+/* … and has sent something, or is gone; may be repeated */
+void admit_heard(struct admit_silent *c);
+/* The connection to close to make room, among all (s NULL) or those of a source. NULL: none. */
+struct admit_silent *admit_idlest(struct admit *a, struct admit_source *s, uint64_t now_ns);
+
+#endif

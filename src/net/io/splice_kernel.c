@@ -1,0 +1,69 @@
+#include "net/io/splice_kernel.h"
+
+#include "core/base/must.h"
+#include "net/io/conn_private.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+void io_pipe_open(struct io_pipe *p)
+{
+    if (pipe2(p->fds, O_CLOEXEC | O_NONBLOCK) != 0)
+        p->fds[0] = p->fds[1] = -1;
+    else /* a kernel that refuses is merely slower */
+        (void)fcntl(p->fds[0], F_SETPIPE_SZ, 2 * IO_POUR_MAX);
+}
+
+void io_pipe_close(struct io_pipe *p)
+{
+    for (size_t i = 0; i < 2 && p->fds[i] >= 0; i++)
+        close(p->fds[i]);
+}
+
+void io_pour_between(struct io_conn *a, struct io_conn *b, const struct io_pipe *p)
+{
+    if (p->fds[0] < 0)
+        return;
+    a->twin = b;
+    b->twin = a;
+    a->pipe = b->pipe = p;
+}
+
+static bool takes_bytes(const struct io_conn *c)
+{
+    return c->state == CONN_OPEN && c->layer && c->broken == RC_OK && !c->ending &&
+           c->unsent.n == 0 && !c->layer->ops->pending(c->layer);
+}
+
+static void feed_rest(struct io_conn *c, size_t left)
+{
+    while (left > 0) {
+        ssize_t n = read(c->pipe->fds[0], c->loop->in, IO_READ_MAX);
+        must(n > 0); /* they are in the pipe, and nobody else reads it */
+        left -= (size_t)n;
+        if (c->state == CONN_OPEN &&
+            c->layer->ops->feed(c->layer, slice_of(c->loop->in, (size_t)n)) != RC_OK)
+            c->below.finish(&c->below);
+    }
+}
+
+bool conn_pour(struct io_conn *c)
+{
+    if (!c->twin || c->last_read < IO_POUR_MIN || !takes_bytes(c->twin))
+        return false;
+    ssize_t n = splice(c->fd, NULL, c->pipe->fds[1], NULL, IO_POUR_MAX, SPLICE_F_NONBLOCK);
+    if (n < 0 && (errno == ECONNRESET || errno == ETIMEDOUT)) { /* which is told only once */
+        conn_close(c, rc_of_errno(errno));
+        return true;
+    }
+    c->last_read = n > 0 ? (size_t)n : 0;
+    if (n <= 0)
+        return false;
+    admit_heard(&c->silent);
+    admit_heard(&c->twin->silent);
+    /* If the other socket has failed, sending the rest finds that out again. */
+    ssize_t sent = splice(c->pipe->fds[0], NULL, c->twin->fd, NULL, (size_t)n, SPLICE_F_NONBLOCK);
+    feed_rest(c, (size_t)(sent > 0 ? n - sent : n));
+    return true;
+}

@@ -1,0 +1,211 @@
+#include "net/io/std_streams.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "net/io/conn.h"
+#include "net/io/fd_watch.h"
+#include "net/io/loop_private.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define PIPE_BYTES (64u << 10) /* what a pipe takes at once */
+
+/* Whatever happens leads to one step: a read, a write, and then a look at what to wait for. */
+struct io_stdio {
+    struct layer_below below;
+    struct layer *layer;
+    struct io_loop *loop;
+    struct io_watch *in; /* NULL: it is always ready, as a file is */
+    struct io_watch *out;
+    struct timer soon;
+    struct buf unsent;
+    enum rc why; /* once it is finishing */
+    bool input;
+    bool paused;
+    bool finishing;
+    bool emit_failed;
+    bool in_ended;
+    bool ending;
+    bool out_ended;
+};
+
+/* ---- the layer's side ---- */
+
+static struct io_stdio *of(struct layer_below *b)
+{
+    return CONTAINER_OF(b, struct io_stdio, below);
+}
+
+static void below_wake(struct layer_below *b)
+{
+    if (!timer_active(&of(b)->soon))
+        env_after(&of(b)->loop->env, &of(b)->soon, 0);
+}
+
+static void below_pause(struct layer_below *b, bool paused)
+{
+    if (paused != of(b)->paused)
+        below_wake(b);
+    of(b)->paused = paused;
+}
+
+static void finish(struct io_stdio *s, enum rc why)
+{
+    if (s->finishing)
+        return;
+    s->finishing = s->ending = true;
+    s->why = why;
+    below_wake(&s->below);
+}
+
+static void below_finish(struct layer_below *b)
+{
+    finish(of(b), RC_OK);
+}
+
+static void below_end(struct layer_below *b)
+{
+    of(b)->ending = true;
+    below_wake(b);
+}
+
+/* ---- the descriptors ---- */
+
+/* Read the input or write the output, without waiting. How many bytes, or minus an errno. */
+static ssize_t transfer(int fd, uint8_t *p, size_t n)
+{
+    int flags = fcntl(fd, F_GETFL);
+    (void)fcntl(fd, F_SETFL, flags | O_NONBLOCK);
+    ssize_t done = fd == STDIN_FILENO ? read(fd, p, n) : write(fd, p, n);
+    if (done < 0)
+        done = errno == EINTR ? -EAGAIN : -errno;
+    (void)fcntl(fd, F_SETFL, flags);
+    return done;
+}
+
+static bool is_reading(const struct io_stdio *s)
+{
+    return !s->paused && !s->finishing && !s->in_ended;
+}
+
+static void read_some(struct io_stdio *s)
+{
+    ssize_t n = s->input ? transfer(STDIN_FILENO, s->loop->in, IO_READ_MAX) : 0;
+    enum rc rc = RC_OK;
+    if (n == -EAGAIN)
+        return;
+    s->in_ended = n <= 0; /* a terminal that has hung up says EIO */
+    if (n > 0)
+        rc = s->layer->ops->feed(s->layer, slice_of(s->loop->in, (size_t)n));
+    else if (s->layer->ops->ended)
+        s->layer->ops->ended(s->layer);
+    else
+        rc = RC_END;
+    if (rc != RC_OK)
+        finish(s, rc);
+}
+
+/* The descriptor stays taken, or the next file that is opened would become the output. */
+static void end_output(struct io_stdio *s)
+{
+    if (s->out_ended)
+        return;
+    s->out_ended = true;
+    io_watch_free(s->out);
+    s->out = NULL;
+    (void)shutdown(STDOUT_FILENO, SHUT_WR); /* a socket may be the input, too */
+    int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (null >= 0) {
+        (void)dup2(null, STDOUT_FILENO);
+        close(null);
+    }
+}
+
+static enum rc write_some(struct io_stdio *s)
+{
+    if (s->unsent.n == 0 && !s->emit_failed) {
+        enum rc rc = s->layer->ops->emit(s->layer, &s->unsent, PIPE_BYTES);
+        s->emit_failed = rc != RC_OK;
+        if (rc != RC_OK)
+            finish(s, rc);
+    }
+    if (s->unsent.n == 0) {
+        if (s->ending)
+            end_output(s);
+        return RC_OK;
+    }
+    ssize_t n = transfer(STDOUT_FILENO, s->unsent.p, s->unsent.n);
+    if (n < 0)
+        return n == -EAGAIN ? RC_OK : rc_of_errno((int)-n);
+    buf_consume(&s->unsent, (size_t)n);
+    if (s->unsent.n == 0 && (s->ending || s->layer->ops->pending(s->layer)))
+        below_wake(&s->below);
+    return RC_OK;
+}
+
+/* ---- life ---- */
+
+static void let_go(struct io_stdio *s, enum rc why)
+{
+    s->loop->stdio = NULL;
+    end_output(s);
+    io_watch_free(s->in);
+    s->layer->ops->close(s->layer, why);
+    timer_stop(&s->loop->timers, &s->soon);
+    buf_fini(&s->unsent);
+    free(s);
+}
+
+static void wait_for(struct io_stdio *s, struct io_watch *w, unsigned events)
+{
+    if (w)
+        io_watch_for(w, events);
+    else if (events)
+        below_wake(&s->below);
+}
+
+static void step(void *arg, unsigned events)
+{
+    struct io_stdio *s = arg;
+    if (is_reading(s) && (!s->in || (events & IO_READABLE)))
+        read_some(s);
+    enum rc rc = s->out_ended ? RC_OK : write_some(s);
+    if (rc != RC_OK) {
+        let_go(s, rc);
+    } else if (s->out_ended && (s->finishing || s->in_ended)) {
+        let_go(s, s->finishing ? s->why : RC_END);
+    } else {
+        wait_for(s, s->in, is_reading(s) ? IO_READABLE : 0);
+        wait_for(s, s->out, s->unsent.n > 0 ? IO_WRITABLE : 0);
+    }
+}
+
+static void on_soon(struct timer *t)
+{
+    step(CONTAINER_OF(t, struct io_stdio, soon), 0);
+}
+
+void io_stdio_start(struct io_loop *loop, struct layer *layer, bool input)
+{
+    must(!loop->stdio);
+    struct io_stdio *s = loop->stdio = mem_alloc(sizeof(*s));
+    *s = (struct io_stdio){.below = {below_wake, below_pause, below_finish, below_end},
+                           .layer = layer,
+                           .loop = loop,
+                           .soon.fire = on_soon,
+                           .input = input};
+    s->in = input ? io_watch_new(loop, STDIN_FILENO, step, s) : NULL;
+    s->out = io_watch_new(loop, STDOUT_FILENO, step, s);
+    wait_for(s, s->out, 0);
+    layer->below = &s->below;
+    below_wake(&s->below);
+}
+
+void stdio_close(struct io_loop *loop)
+{
+    if (loop->stdio)
+        let_go(loop->stdio, RC_CLOSED);
+}

@@ -1,0 +1,60 @@
+#include "net/io/trim.h"
+
+#include <malloc.h>
+
+/* Nobody is served meanwhile; so the longer it takes, the longer the pause until the next time. */
+static void give_back(struct trim *t)
+{
+    uint64_t begun_ns = env_now_ns(t->env);
+    timer_stop(t->env->timers, &t->timer);
+    if (begun_ns < t->next_ns) {
+        env_after(t->env, &t->timer, t->next_ns - begun_ns);
+        return;
+    }
+    t->most = t->now;
+#ifdef __GLIBC__ /* others have no such heap */
+    (void)malloc_trim(0);
+#endif
+    uint64_t ended_ns = env_now_ns(t->env);
+    t->next_ns = ended_ns + (ended_ns - begun_ns) * TRIM_REST;
+}
+
+static void nobody_left(struct timer *timer)
+{
+    give_back(CONTAINER_OF(timer, struct trim, timer));
+}
+
+static void look(struct timer *timer)
+{
+    struct trim *t = CONTAINER_OF(timer, struct trim, look);
+    bool quiet = *t->reads - t->reads_seen < TRIM_READS;
+    if (quiet && t->busy)
+        give_back(t);
+    t->busy = !quiet;
+    t->reads_seen = *t->reads;
+    env_after(t->env, timer, (uint64_t)TRIM_LOOK_MS * NS_PER_MS);
+}
+
+void trim_init(struct trim *t, struct env *env, const uint64_t *reads)
+{
+    *t = (struct trim){.env = env, .timer.fire = nobody_left, .look.fire = look, .reads = reads};
+    env_after(env, &t->look, (uint64_t)TRIM_LOOK_MS * NS_PER_MS);
+}
+
+void trim_fini(struct trim *t)
+{
+    timer_stop(t->env->timers, &t->timer);
+    timer_stop(t->env->timers, &t->look);
+}
+
+void trim_count(struct trim *t, uint64_t connections)
+{
+    bool left = connections < t->now;
+    t->now = connections;
+    if (connections > t->most)
+        t->most = connections;
+    if (left && t->most - connections >= TRIM_AT_ONCE)
+        give_back(t);
+    else if (left && t->most - connections >= TRIM_MIN)
+        env_after(t->env, &t->timer, (uint64_t)TRIM_MS * NS_PER_MS);
+}

@@ -1,0 +1,226 @@
+#include "net/stream/splice.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+
+#include <stdlib.h>
+
+#define BURST_NS (100ull * NS_PER_MS) /* so far a rate may be ahead of the clock */
+#define BULK     (16u << 10) /* more follows such a piece, and a buffer that grows is copied */
+
+struct end {
+    struct layer layer; /* below is NULL before it has a stream, and after its close */
+    struct splice *splice;
+    struct end *other;
+    struct buf waiting; /* to be emitted, … */
+    size_t at;          /* … from here on */
+    uint64_t fed;
+    struct timer ahead; /* of a rate, while this runs */
+    bool paused;
+    bool ended; /* nothing more will be fed */
+    bool closed;
+    bool told; /* its stream knows of the other's end */
+};
+
+struct splice {
+    struct splice_options opt;
+    struct end ends[2];
+    struct timer left;
+    bool cut;
+    enum rc why;
+};
+
+static struct end *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct end, layer);
+}
+
+static size_t waiting(const struct end *e)
+{
+    return e->waiting.n - e->at;
+}
+
+static void drop(struct end *e)
+{
+    buf_fini(&e->waiting);
+    e->at = 0;
+}
+
+/* Tell an end's stream how things are. */
+static void steer(struct end *e)
+{
+    const struct splice *s = e->splice;
+    struct layer_below *below = e->layer.below;
+    size_t max = s->opt.lean ? 1 : SPLICE_WAITING_MAX;
+    bool pause = waiting(e->other) >= max || timer_active(&e->ahead);
+    if (!below)
+        return;
+    if (pause != e->paused)
+        below->pause(below, pause);
+    e->paused = pause;
+    /* Until all is sent it is read, too: its peer may be writing before it reads on. */
+    if (s->cut || (e->other->closed && waiting(e) == 0))
+        below->finish(below);
+    else if (e->other->ended && !e->told)
+        below->end(below);
+    e->told = e->other->ended;
+}
+
+static void on_even(struct timer *t)
+{
+    steer(CONTAINER_OF(t, struct end, ahead));
+}
+
+static void charge(struct end *e, size_t n)
+{
+    const struct splice *s = e->splice;
+    uint64_t until_ns = 0;
+    for (size_t i = 0; i < 2; i++) {
+        struct splice_rate *rate = s->opt.rates[i];
+        if (!rate || rate->bytes_per_s == 0)
+            continue;
+        uint64_t now_ns = env_now_ns(s->opt.env);
+        uint64_t *even_ns = &rate->even_ns[e != &s->ends[i]];
+        *even_ns = (*even_ns > now_ns ? *even_ns : now_ns) + n * NS_PER_S / rate->bytes_per_s;
+        if (*even_ns > now_ns + BURST_NS && *even_ns > until_ns)
+            until_ns = *even_ns;
+    }
+    if (until_ns > 0)
+        timer_start(s->opt.env->timers, &e->ahead, until_ns - BURST_NS / 2);
+}
+
+static void on_left(struct timer *t)
+{
+    splice_cut(CONTAINER_OF(t, struct splice, left));
+}
+
+static void watch_rest(const struct end *e)
+{
+    struct splice *s = e->splice;
+    if (waiting(e) > (size_t)2 * SPLICE_WAITING_MAX)
+        env_after(s->opt.env, &s->left, (uint64_t)SPLICE_LEFT_MS * NS_PER_MS);
+    else
+        timer_stop(s->opt.env->timers, &s->left);
+}
+
+static void put(struct end *e, struct slice bytes)
+{
+    if (e->closed || e->splice->cut)
+        return;
+    if (e->at > waiting(e)) {
+        buf_consume(&e->waiting, e->at);
+        e->at = 0;
+    }
+    if (e->waiting.n == 0 && bytes.n >= BULK)
+        buf_reserve(&e->waiting, SPLICE_WAITING_MAX);
+    buf_append_slice(&e->waiting, bytes);
+    if (e->layer.below)
+        e->layer.below->wake(e->layer.below);
+}
+
+/* ---- The layers ---- */
+
+static enum rc end_feed(struct layer *l, struct slice in)
+{
+    struct end *e = of(l);
+    e->fed += in.n;
+    put(e->other, in);
+    charge(e, in.n);
+    steer(e);
+    return RC_OK;
+}
+
+static enum rc end_emit(struct layer *l, struct buf *out, size_t max)
+{
+    struct end *e = of(l);
+    size_t n = waiting(e) < max ? waiting(e) : max;
+    if (n > 0)
+        buf_append(out, e->waiting.p + e->at, n);
+    e->at += n;
+    if (waiting(e) == 0)
+        drop(e);
+    if (e->other->closed)
+        watch_rest(e);
+    steer(e);
+    steer(e->other);
+    return RC_OK;
+}
+
+/* An end that came late to its stream has that to hear what happened before. */
+static bool end_pending(const struct layer *l)
+{
+    const struct end *e = (const void *)l;
+    return waiting(e) > 0 || (e->other->ended && !e->told) ||
+           (timer_active(&e->ahead) && !e->paused);
+}
+
+static void end_ended(struct layer *l)
+{
+    of(l)->ended = true;
+    steer(of(l)->other);
+}
+
+static void end_close(struct layer *l, enum rc why)
+{
+    struct end *e = of(l);
+    struct splice *s = e->splice;
+    must(!e->closed);
+    e->closed = e->ended = true;
+    l->below = NULL;
+    timer_stop(s->opt.env->timers, &e->ahead);
+    drop(e);
+    if (!e->other->closed) {
+        s->why = why;
+        watch_rest(e->other);
+        steer(e->other);
+        return;
+    }
+    if (s->opt.done)
+        s->opt.done(s->opt.arg, s, s->why);
+    timer_stop(s->opt.env->timers, &s->left);
+    free(s);
+}
+
+/* ---- From outside ---- */
+
+struct splice *splice_new(const struct splice_options *opt)
+{
+    static const struct layer_ops ops = {end_feed, end_emit, end_pending, end_close, end_ended};
+    struct splice *s = mem_alloc(sizeof(*s));
+    *s = (struct splice){.opt = *opt, .left.fire = on_left};
+    for (size_t i = 0; i < 2; i++) {
+        s->ends[i] = (struct end){
+            .layer.ops = &ops, .splice = s, .other = &s->ends[1 - i], .ahead.fire = on_even};
+        charge(&s->ends[i], 0); /* a new splice waits for what those before it have used */
+    }
+    return s;
+}
+
+struct layer *splice_end(struct splice *s, unsigned end)
+{
+    return &s->ends[end].layer;
+}
+
+void splice_say(struct splice *s, unsigned end, struct slice bytes)
+{
+    put(&s->ends[end], bytes);
+}
+
+void splice_cut(struct splice *s)
+{
+    s->cut = s->ends[0].ended = s->ends[1].ended = true;
+    for (size_t i = 0; i < 2; i++) {
+        drop(&s->ends[i]);
+        steer(&s->ends[i]);
+    }
+}
+
+uint64_t splice_fed(const struct splice *s, unsigned end)
+{
+    return s->ends[end].fed;
+}
+
+size_t splice_waiting(const struct splice *s)
+{
+    return waiting(&s->ends[0]) + waiting(&s->ends[1]);
+}

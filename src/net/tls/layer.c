@@ -1,0 +1,553 @@
+#include "net/tls/layer.h"
+
+#include "core/base/ip.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/secret.h"
+#include "net/tls/inner.h"
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct tls_layer {
+    struct layer layer;
+    struct layer_below below; /* of the layer above */
+    struct layer *above;      /* NULL: the handshake is not complete, or has failed */
+    struct tls_layer_options opt;
+    SSL *ssl;               /* NULL: a server's, whose client has not yet spoken */
+    struct shake *shake;    /* NULL: not begun, or over */
+    struct verdict verdict; /* on the other end's certificate, once the handshake is over */
+    struct slice in;        /* while it is fed */
+    struct buf out;         /* encrypted, to be emitted */
+    struct list in_tls;     /* tls->layers */
+    struct timer deadline;  /* of a server's handshake */
+    struct job step;        /* of the handshake, … */
+    bool away;              /* … which a worker takes: all from ssl to out is the worker's */
+    atomic_bool gone;       /* the connection ended meanwhile: the step need not be taken */
+    struct buf held;        /* the bytes that the worker is given … */
+    struct buf early;       /* … and those that come meanwhile */
+    uint64_t left_ns;       /* of the deadline: what a worker takes is not the client's time */
+    enum rc failed;         /* what the layer below could not be told within feed */
+    unsigned key_updates;   /* of the peer, since its last data */
+    bool told;              /* one of opt's functions was called */
+    bool in_over;           /* nothing is fed any more */
+    bool ending;            /* our close_notify follows what there is to emit … */
+    bool out_over;          /* … and was sent, or cannot be */
+    bool heard_end;         /* the peer's last word */
+    bool cut;               /* the connection ended without it */
+};
+
+static struct tls_layer *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct tls_layer, layer);
+}
+
+/* ---- bytes to and from OpenSSL ---- */
+
+static int bio_write(BIO *bio, const char *p, int n)
+{
+    struct tls_layer *t = BIO_get_data(bio);
+    buf_append(&t->out, p, (size_t)n);
+    return n;
+}
+
+static int bio_read(BIO *bio, char *p, int max)
+{
+    struct tls_layer *t = BIO_get_data(bio);
+    size_t n = t->in.n < (size_t)max ? t->in.n : (size_t)max;
+    BIO_clear_retry_flags(bio);
+    if (n == 0) {
+        BIO_set_retry_read(bio);
+        return -1;
+    }
+    memcpy(p, t->in.p, n);
+    t->in = slice_skip(t->in, n);
+    return (int)n;
+}
+
+static long bio_ctrl(BIO *bio, int what, long number, void *p)
+{
+    (void)bio;
+    (void)number;
+    (void)p;
+    return what == BIO_CTRL_FLUSH; /* what was written is on its way */
+}
+
+BIO_METHOD *tls_bio_method(void)
+{
+    BIO_METHOD *method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "layer");
+    must(method); /* only memory can be missing */
+    BIO_meth_set_write(method, bio_write);
+    BIO_meth_set_read(method, bio_read);
+    BIO_meth_set_ctrl(method, bio_ctrl);
+    return method;
+}
+
+/* ---- the handshake ---- */
+
+/* One of opt's functions is about to be called. */
+static void tell(struct tls_layer *t)
+{
+    t->told = true;
+    if (t->opt.env)
+        timer_stop(t->opt.env->timers, &t->deadline);
+}
+
+static void fail(struct tls_layer *t, const struct tls_failure *failure)
+{
+    t->in_over = t->out_over = true;
+    if (t->told)
+        return;
+    tell(t);
+    t->opt.on_fail(t->opt.arg, failure);
+}
+
+static void on_deadline(struct timer *timer)
+{
+    struct tls_layer *t = CONTAINER_OF(timer, struct tls_layer, deadline);
+    fail(t,
+         &(struct tls_failure){.why = "i/o timeout", .fault = TLS_FAULT_SLOW, .server_name = ""});
+    t->layer.below->finish(t->layer.below);
+}
+
+/* Who speaks HTTP to this port is told so, in the words of Go's servers. */
+static void answer_plaintext(struct tls_layer *t)
+{
+    int reason = ERR_GET_REASON(ERR_peek_error());
+    if (reason != SSL_R_HTTP_REQUEST)
+        return;
+    buf_clear(&t->out);
+    buf_append_str(&t->out,
+                   "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS "
+                   "server.\n");
+}
+
+static enum rc handshake_failed(struct tls_layer *t)
+{
+    AUTO(buf_fini) struct buf why = {0};
+    struct tls_shown shown;
+    struct tls_failure failure = failure_of(t->shake, t->ssl, &why, &shown);
+    if (t->opt.tls->opt.server)
+        answer_plaintext(t);
+    fail(t, &failure);
+    return RC_CLOSED;
+}
+
+static void on_state(const SSL *ssl, int where, int value)
+{
+    struct tls_layer *t = BIO_get_data(SSL_get_rbio(ssl));
+    OSSL_HANDSHAKE_STATE state = SSL_get_state(ssl);
+    (void)value;
+    if (where & SSL_CB_LOOP && (state == TLS_ST_SR_KEY_UPDATE || state == TLS_ST_CR_KEY_UPDATE) &&
+        ++t->key_updates > TLS_KEY_UPDATES_MAX)
+        t->in.n = 0; /* OpenSSL would go through all of them in one call */
+}
+
+static enum rc ready(struct tls_layer *t)
+{
+    const unsigned char *protocol;
+    unsigned protocol_n;
+    AUTO(buf_fini) struct buf name = {0};
+    const X509 *x = SSL_get0_peer_certificate(t->ssl);
+    if (SSL_get_verify_mode(t->ssl) == SSL_VERIFY_NONE)
+        x = NULL; /* nobody has checked it */
+    if (x)
+        names_user(x, t->opt.tls->opt.clients.user, &name);
+    SSL_get0_alpn_selected(t->ssl, &protocol, &protocol_n);
+    const struct tls_peer peer = {
+        .protocol = slice_of(protocol, protocol_n), .name = buf_slice(&name), .certificate = x};
+    t->verdict = t->shake->verdict;
+    t->shake->verdict = (struct verdict){0};
+    tell(t);
+    t->above = t->opt.on_ready(t->opt.arg, &peer);
+    if (!t->above)
+        return RC_CANCELED;
+    t->above->below = &t->below;
+    SSL_set_info_callback(t->ssl, on_state);
+    list_add_tail(&t->opt.tls->layers, &t->in_tls);
+    if (t->opt.tls->opt.server && t->shake->loaded->pairs.n > 1)
+        SSL_certs_clear(t->ssl); /* its key would else stay for as long as the connection */
+    if (t->above->ops->pending(t->above))
+        t->layer.below->wake(t->layer.below);
+    return RC_OK;
+}
+
+static void expect_host(struct tls_layer *t, const char *host)
+{
+    size_t n = strlen(host);
+    n -= n > 1 && host[n - 1] == '.'; /* which is not part of a certificate's name */
+    if (strchr(host, ':'))
+        n = strcspn(host, "%"); /* nor is the zone of an IPv6 address */
+    t->shake->host = n ? mem_printf("%.*s", (int)n, host) : mem_strdup("localhost");
+    if (!ip_is_address(t->shake->host))
+        SSL_set_tlsext_host_name(t->ssl, t->shake->host);
+}
+
+/* With the settings as they are now. */
+static void begin(struct tls_layer *t)
+{
+    struct tls *tls = t->opt.tls;
+    BIO *bio = BIO_new(tls->method);
+    t->shake = mem_zalloc(sizeof(*t->shake));
+    t->shake->opt = &tls->opt;
+    t->shake->loaded = tls->loaded;
+    tls->loaded->refs++;
+    t->ssl = SSL_new(tls->loaded->ctx); /* which keeps it */
+    must(bio && t->ssl);                /* only memory can be missing */
+    SSL_set_app_data(t->ssl, t->shake);
+    BIO_set_data(bio, t);
+    BIO_set_init(bio, 1);
+    SSL_set_bio(t->ssl, bio, bio); /* which owns it now */
+    if (tls->opt.server)
+        SSL_set_accept_state(t->ssl);
+    else
+        SSL_set_connect_state(t->ssl);
+    if (t->opt.host)
+        expect_host(t, t->opt.host);
+}
+
+static void end_shake(struct tls_layer *t)
+{
+    struct shake *s = t->shake;
+    if (!s)
+        return;
+    t->shake = NULL;
+    SSL_set_app_data(t->ssl, NULL);
+    verdict_fini(&s->verdict);
+    free(s->host);
+    loaded_unref(s->loaded);
+    free(s);
+}
+
+/* On whatever thread. */
+static void take_step(struct tls_layer *t)
+{
+    struct shake *s = t->shake;
+    must(s);
+    ERR_clear_error(); /* others of this thread may have left some */
+    int rv = SSL_do_handshake(t->ssl);
+    s->result = SSL_get_error(t->ssl, rv);
+    s->error = ERR_peek_error();
+}
+
+/* What has the step come to? RC_AGAIN: it needs more from the peer. */
+static enum rc judge_step(struct tls_layer *t)
+{
+    struct shake *s = t->shake;
+    enum rc rc = RC_AGAIN;
+    if (s->result == SSL_ERROR_WANT_READ)
+        return rc;
+    /* The files may have been read again since the handshake began. */
+    bool accepted = s->result == SSL_ERROR_NONE && verify_again(t->opt.tls, t->ssl, &s->verdict);
+    rc = accepted ? ready(t) : handshake_failed(t);
+    end_shake(t);
+    return rc;
+}
+
+static enum rc shake_hands(struct tls_layer *t)
+{
+    take_step(t);
+    return judge_step(t);
+}
+
+/* A client, which speaks first and has not yet. */
+static bool is_to_begin(const struct tls_layer *t)
+{
+    return !t->told && !t->opt.tls->opt.server && SSL_in_before(t->ssl);
+}
+
+/* ---- the layer above ---- */
+
+static struct tls_layer *above_of(struct layer_below *b)
+{
+    return CONTAINER_OF(b, struct tls_layer, below);
+}
+
+static void below_wake(struct layer_below *b)
+{
+    struct layer_below *below = above_of(b)->layer.below;
+    below->wake(below);
+}
+
+static void below_pause(struct layer_below *b, bool paused)
+{
+    struct layer_below *below = above_of(b)->layer.below;
+    below->pause(below, paused);
+}
+
+static void below_finish(struct layer_below *b)
+{
+    struct tls_layer *t = above_of(b);
+    t->in_over = t->ending = true;
+    t->layer.below->finish(t->layer.below);
+}
+
+static void below_end(struct layer_below *b)
+{
+    struct tls_layer *t = above_of(b);
+    t->ending = true;
+    t->layer.below->end(t->layer.below);
+}
+
+/* ---- the layer ---- */
+
+/* One record, if it is there as a whole. */
+static enum rc read_record(struct tls_layer *t)
+{
+    uint8_t plain[SSL3_RT_MAX_PLAIN_LENGTH];
+    int n = SSL_read(t->ssl, plain, sizeof(plain));
+    if (t->key_updates > TLS_KEY_UPDATES_MAX) {
+        t->below.why =
+            "the other end changes its keys again and again, and sends nothing with them";
+        return RC_LIMIT;
+    }
+    if (n > 0) {
+        t->key_updates = 0;
+        return t->above->ops->feed(t->above, slice_of(plain, (size_t)n));
+    }
+    switch (SSL_get_error(t->ssl, n)) {
+    case SSL_ERROR_WANT_READ:
+        return RC_AGAIN;
+    case SSL_ERROR_ZERO_RETURN:
+        t->in_over = t->heard_end = true;
+        if (!t->above->ops->ended)
+            return RC_END;
+        t->above->ops->ended(t->above);
+        return RC_OK;
+    default: /* such as an alert: with TLS 1.3 it may come after the handshake */
+        t->below.why = tls_reason();
+        t->out_over = true;
+        return RC_CLOSED;
+    }
+}
+
+/* Read what there is, or finish reading after an error. */
+static enum rc read_on(struct tls_layer *t, enum rc rc)
+{
+    while (rc == RC_OK && !t->in_over) {
+        ERR_clear_error(); /* others of this thread may have left some */
+        rc = t->above ? read_record(t) : shake_hands(t);
+    }
+    t->in = (struct slice){0};
+    /* TLS sends answers by itself, for example to a request for another handshake. Emit sends them,
+     * too. */
+    if (t->out.n > TLS_UNREAD_MAX) {
+        t->below.why = "the other end makes TLS answer, and does not read it";
+        rc = RC_LIMIT;
+    }
+    if (rc != RC_OK && rc != RC_AGAIN) /* then the layer below finishes */
+        t->in_over = t->ending = true;
+    if (t->out.n > 0)
+        t->layer.below->wake(t->layer.below);
+    return rc == RC_AGAIN ? RC_OK : rc;
+}
+
+static void layer_free(struct tls_layer *t)
+{
+    end_shake(t);
+    verdict_fini(&t->verdict);
+    list_remove(&t->in_tls);
+    SSL_free(t->ssl);
+    tls_unref(t->opt.tls);
+    buf_fini(&t->held);
+    buf_fini(&t->early);
+    buf_fini(&t->out);
+    free(t);
+}
+
+/* ---- a handshake's steps, on a worker ---- */
+
+static void on_worker(struct job *job)
+{
+    struct tls_layer *t = CONTAINER_OF(job, struct tls_layer, step);
+    if (!t->gone)
+        take_step(t);
+}
+
+/* Will our private key be used? To sign, in the answer to the hello, in whatever pieces that comes;
+ * or to decrypt, if RSA exchanges the keys. All else is cheaper than a worker; and an alert, or
+ * what is no TLS, must be read at once: its sender may be gone before a worker looks at it. */
+static bool takes_key(const SSL *ssl, struct slice in)
+{
+    uint8_t none;
+    if (in.p[0] == SSL3_RT_ALERT || (SSL_in_before(ssl) && in.p[0] != SSL3_RT_HANDSHAKE))
+        return false;
+    if (SSL_get_state(ssl) == TLS_ST_SW_SRVR_DONE) /* of TLS 1.2 */
+        return SSL_CIPHER_get_kx_nid(SSL_get_pending_cipher(ssl)) == NID_kx_rsa;
+    return SSL_get_finished(ssl, &none, 0) == 0;
+}
+
+static void hand_over(struct tls_layer *t, struct slice in)
+{
+    struct env *env = t->opt.env;
+    uint64_t now_ns = env_now_ns(env);
+    buf_append_slice(&t->held, in);
+    t->in = buf_slice(&t->held);
+    t->left_ns = t->deadline.due_ns > now_ns ? t->deadline.due_ns - now_ns : 0;
+    timer_stop(env->timers, &t->deadline);
+    t->away = true;
+    worker_submit(env->workers, QUEUE_KEYS, &t->step);
+}
+
+static enum rc layer_feed(struct layer *l, struct slice in)
+{
+    struct tls_layer *t = of(l);
+    if (t->away) { /* it is not paused, so that we notice when the client gives up */
+        buf_append_slice(&t->early, in);
+        if (t->early.n > TLS_EARLY_MAX)
+            t->layer.below->pause(t->layer.below, true);
+        return RC_OK;
+    }
+    if (!t->ssl)
+        begin(t);
+    if (t->shake && t->opt.env && t->opt.env->workers && takes_key(t->ssl, in)) {
+        hand_over(t, in);
+        return RC_OK;
+    }
+    t->in = in;
+    return read_on(t, RC_OK);
+}
+
+static void on_back(struct job *job)
+{
+    struct tls_layer *t = CONTAINER_OF(job, struct tls_layer, step);
+    t->away = false;
+    if (t->gone) {
+        layer_free(t);
+        return;
+    }
+    env_after(t->opt.env, &t->deadline, t->left_ns);
+    t->layer.below->pause(t->layer.below, false);
+    /* OpenSSL keeps errors by thread: this one goes on with the worker's. */
+    ERR_clear_error();
+    if (t->shake->error)
+        ERR_raise(ERR_GET_LIB(t->shake->error), ERR_GET_REASON(t->shake->error));
+    enum rc rc = read_on(t, judge_step(t));
+    buf_fini(&t->held);
+    AUTO(buf_fini) struct buf early = t->early;
+    t->early = (struct buf){0};
+    if (rc == RC_OK && early.n > 0)
+        rc = layer_feed(&t->layer, buf_slice(&early));
+    t->failed = rc;
+    if (t->failed != RC_OK)
+        t->layer.below->finish(t->layer.below);
+}
+
+static enum rc seal(struct tls_layer *t, struct slice plain)
+{
+    if (plain.n == 0 || t->out_over)
+        return RC_OK;
+    ERR_clear_error();
+    t->out_over = SSL_write(t->ssl, plain.p, (int)plain.n) != (int)plain.n;
+    return t->out_over ? RC_CLOSED : RC_OK;
+}
+
+/* Send close_notify, without waiting for the peer's. */
+static void say_goodbye(struct tls_layer *t)
+{
+    t->out_over = true;
+    ERR_clear_error();
+    (void)SSL_shutdown(t->ssl);
+}
+
+static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
+{
+    struct tls_layer *t = of(l);
+    struct buf *plain = &t->opt.tls->plain;
+    enum rc rc = RC_OK;
+    if (t->away)
+        return rc;
+    if (is_to_begin(t)) {
+        ERR_clear_error();
+        rc = shake_hands(t) == RC_AGAIN ? RC_OK : RC_CLOSED;
+    }
+    if (t->above && t->out.n < max) {
+        secret_buf_reserve(plain, 2 * max); /* it may be more than max, by a frame */
+        if (!t->verdict.cause)              /* else a busy watch would keep the connection open */
+            rc = t->above->ops->emit(t->above, plain, max - t->out.n);
+        if (plain->n == 0 && t->ending && !t->out_over)
+            say_goodbye(t);
+    }
+    if (seal(t, buf_slice(plain)) != RC_OK)
+        rc = RC_CLOSED;
+    buf_append_slice(out, buf_slice(&t->out));
+    buf_fini(&t->out);
+    secret_wipe(plain->p, plain->n);
+    buf_clear(plain);
+    return rc;
+}
+
+static bool layer_pending(const struct layer *l)
+{
+    const struct tls_layer *t = (const void *)((const char *)l - offsetof(struct tls_layer, layer));
+    return !t->away && (t->out.n > 0 || is_to_begin(t) ||
+                        (t->above && !t->out_over && t->above->ops->pending(t->above)));
+}
+
+/* The socket's end, which is expected after the peer's close_notify. */
+static void layer_ended(struct layer *l)
+{
+    struct tls_layer *t = of(l);
+    if (t->heard_end)
+        return;
+    t->cut = t->in_over = t->ending = true;
+    l->below->finish(l->below);
+}
+
+static void layer_close(struct layer *l, enum rc why)
+{
+    struct tls_layer *t = of(l);
+    if (why == RC_OK)
+        why = t->failed;
+    /* Without close_notify the rest may have been cut off on the way. */
+    if (t->cut || (why == RC_END && !t->heard_end))
+        why = RC_CLOSED;
+    if (t->above)
+        t->above->ops->close(t->above, why);
+    else
+        fail(t, &(struct tls_failure){
+                    .why = t->opt.tls->opt.server ? "EOF" : "the server ended the TLS handshake",
+                    .fault = TLS_FAULT_GONE,
+                    .server_name = ""});
+    t->gone = true;
+    if (!t->away)
+        layer_free(t);
+}
+
+size_t tls_end_untrusted(struct tls *tls)
+{
+    size_t n = 0;
+    list_each (item, &tls->layers) {
+        struct tls_layer *t = CONTAINER_OF(item, struct tls_layer, in_tls);
+        if (t->verdict.cause || verify_again(tls, t->ssl, &t->verdict))
+            continue;
+        t->below.why = failure_of_open(t->verdict.cause, tls->opt.server);
+        below_finish(&t->below);
+        n++;
+    }
+    return n;
+}
+
+/* ---- beginning ---- */
+
+struct layer *tls_layer_new(const struct tls_layer_options *opt)
+{
+    static const struct layer_ops ops = {layer_feed, layer_emit, layer_pending, layer_close,
+                                         layer_ended};
+    struct tls_layer *t = mem_zalloc(sizeof(*t));
+    t->layer.ops = &ops;
+    t->below = (struct layer_below){below_wake, below_pause, below_finish, below_end};
+    t->opt = *opt;
+    list_init(&t->in_tls);
+    t->opt.tls->refs++;
+    t->deadline.fire = on_deadline;
+    t->step = (struct job){on_worker, on_back};
+    if (!opt->tls->opt.server)
+        begin(t);
+    else if (opt->env)
+        env_after(opt->env, &t->deadline, (uint64_t)TLS_HANDSHAKE_MS * NS_PER_MS);
+    return &t->layer;
+}

@@ -1,0 +1,170 @@
+/* Our own certificates with their keys, and which of them a client gets. */
+#include "core/base/mem.h"
+#include "core/crypto/x509.h"
+#include "core/diag/pem_load.h"
+#include "net/tls/inner.h"
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <stdlib.h>
+
+/* ---- Of several, those for the host that a client names ---- */
+
+/* For TLS 1.2 a suite, too, says which kind of key it takes. */
+static bool has_suite(const SSL *ssl, const EVP_PKEY *key)
+{
+    const STACK_OF(SSL_CIPHER) *offered = SSL_get_client_ciphers(ssl);
+    STACK_OF(SSL_CIPHER) *ours = SSL_get_ciphers(ssl);
+    bool rsa = EVP_PKEY_is_a(key, "RSA") || EVP_PKEY_is_a(key, "RSA-PSS");
+    for (int i = 0; i < sk_SSL_CIPHER_num(offered); i++) {
+        const SSL_CIPHER *c = sk_SSL_CIPHER_value(offered, i);
+        if (SSL_CIPHER_get_auth_nid(c) == (rsa ? NID_auth_rsa : NID_auth_ecdsa) &&
+            sk_SSL_CIPHER_find(ours, c) >= 0)
+            return true;
+    }
+    return false;
+}
+
+/* Does the client's offer allow this kind of key? */
+static bool suits(SSL *ssl, const struct pair *p)
+{
+    int found = SSL_check_chain(ssl, p->cert, p->key, p->chain);
+    if (SSL_version(ssl) >= TLS1_3_VERSION)
+        return found & CERT_PKEY_EE_SIGNATURE;
+    return (found & CERT_PKEY_SIGN) && (found & CERT_PKEY_EE_PARAM) && has_suite(ssl, p->key);
+}
+
+/* How well a certificate fits, beyond the kind of its key. One that has ended is better than
+ * another host's: who sees it knows what to do. */
+static unsigned fitness(X509 *x, const char *host)
+{
+    bool valid = X509_cmp_current_time(X509_get0_notBefore(x)) < 0 &&
+                 X509_cmp_current_time(X509_get0_notAfter(x)) > 0;
+    return 1u + valid + (host && x509_is_for(x, host) ? 2u : 0u);
+}
+
+/* OpenSSL asks before it chooses among our certificates; not for a session that is resumed. */
+static int choose(SSL *ssl, void *arg)
+{
+    const struct shake *s = SSL_get_app_data(ssl);
+    const struct pairs *p = &s->loaded->pairs;
+    const char *host = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+    const struct pair *best = NULL;
+    unsigned most = 0;
+    (void)arg;
+    for (size_t i = 0; i < p->n; i++) {
+        unsigned fits = suits(ssl, &p->v[i]) ? fitness(p->v[i].cert, host) : 0;
+        if (fits > most)
+            best = &p->v[i];
+        most = fits > most ? fits : most;
+    }
+    if (best) {
+        SSL_certs_clear(ssl);
+        (void)SSL_use_cert_and_key(ssl, best->cert, best->key, best->chain, 0);
+    }
+    ERR_clear_error();
+    return 1;
+}
+
+void pairs_on_hello(const struct pairs *p, SSL *ssl)
+{
+    unsigned char name[SSL_MAX_SID_CTX_LENGTH];
+    const unsigned char *sent;
+    size_t n;
+    _Static_assert(sizeof(name) == 32, "a SHA-256 fits");
+    if (p->n > 1 && SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_server_name, &sent, &n) == 1 &&
+        EVP_Digest(sent, n, name, NULL, EVP_sha256(), NULL) == 1)
+        SSL_set_session_id_context(ssl, name, sizeof(name));
+}
+
+/* ---- Reading them ---- */
+
+void pairs_fini(struct pairs *p)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        free(p->v[i].file);
+        X509_free(p->v[i].cert);
+        EVP_PKEY_free(p->v[i].key);
+        sk_X509_pop_free(p->v[i].chain, X509_free);
+    }
+    p->n = 0;
+}
+
+/* A key that we had before stays the one in memory: connections hold on to it, and there is little
+ * room for keys. */
+static EVP_PKEY *find_key(const struct loaded *before, EVP_PKEY *key)
+{
+    for (size_t i = 0; before && i < before->pairs.n; i++)
+        if (EVP_PKEY_eq(before->pairs.v[i].key, key) == 1)
+            return before->pairs.v[i].key;
+    return key;
+}
+
+static enum rc load_pair(const struct loaded *before, const char *cert, const char *key,
+                         struct pair *out, struct err *err)
+{
+    AUTO(doctor_file_fini) struct doctor_file certs = {0};
+    AUTO(doctor_file_fini) struct doctor_file keys = {0};
+    doctor_file_read(&certs, cert, ROLE_CERT);
+    doctor_file_read(&keys, key, ROLE_KEY);
+    enum rc rc = doctor_require_pair(&certs, &keys, err);
+    if (rc != RC_OK)
+        return rc;
+    *out = (struct pair){.file = mem_strdup(cert),
+                         .cert = sk_X509_shift(certs.certs),
+                         .key = find_key(before, keys.key)};
+    if (sk_X509_num(certs.certs) > 0)
+        out->chain = X509_chain_up_ref(certs.certs);
+    EVP_PKEY_up_ref(out->key);
+    ERR_clear_error(); /* keys were compared, and not all are alike */
+    return RC_OK;
+}
+
+static enum rc load_next(const struct tls *t, struct loaded *l, const char *cert, const char *key,
+                         struct err *err)
+{
+    struct pairs *to = &l->pairs;
+    if ((cert && !*cert) || (key && !*key))
+        return err_set(err, RC_INVALID, "a name in the list of %s is empty: %s",
+                       cert && !*cert ? "certificates" : "keys",
+                       cert && !*cert ? t->opt.cert : t->opt.key);
+    if (!cert || !key)
+        return err_set(err, RC_INVALID, "%s has no %s: list as many keys as certificates",
+                       cert ? cert : key, cert ? "key" : "certificate");
+    if (to->n == TLS_PAIRS_MAX)
+        return err_set(err, RC_LIMIT, "%s is one certificate too many: there can be %u", cert,
+                       TLS_PAIRS_MAX);
+    enum rc rc = load_pair(t->loaded, cert, key, &to->v[to->n], err);
+    to->n += rc == RC_OK;
+    return rc;
+}
+
+enum rc pairs_load(const struct tls *t, struct loaded *to, struct err *err)
+{
+    const struct pairs *all = &to->pairs;
+    const char *certs = t->opt.cert;
+    const char *keys = t->opt.key;
+    enum rc rc = RC_OK;
+    if (!*certs && !*keys && !t->opt.server)
+        return RC_OK;
+    if (!*certs || !*keys)
+        return err_set(err, RC_INVALID,
+                       "KeyFile and CertFile must both be present[key: %s, cert: %s]", keys, certs);
+    while (rc == RC_OK && (*certs || *keys)) {
+        char *cert = tls_next_file(&certs);
+        char *key = tls_next_file(&keys);
+        rc = load_next(t, to, cert, key, err);
+        free(cert);
+        free(key);
+    }
+    for (size_t i = all->n; rc == RC_OK && i-- > 0;) { /* the first of each kind of key stays */
+        const struct pair *p = &all->v[i];
+        if (SSL_CTX_use_cert_and_key(to->ctx, p->cert, p->key, p->chain, 1) != 1)
+            rc = files_bad(p->file, err);
+    }
+    if (t->opt.server && all->n > 1)
+        SSL_CTX_set_cert_cb(to->ctx, choose, NULL);
+    if (rc == RC_OK)
+        ERR_clear_error(); /* keys were compared, and not all are alike */
+    return rc;
+}

@@ -1,0 +1,244 @@
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/secret.h"
+#include "net/tls/inner.h"
+
+#include <errno.h>
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Memory for private keys, and for what is computed with them: a few KiB each. Powers of two. */
+#define KEYS_BYTES (256u << 10)
+#define KEYS_PIECE 32u
+
+/* A server's for TLS 1.2, unless told others: none that a scanner has a word against. */
+#define SUITES_12 "ECDHE+AESGCM:ECDHE+CHACHA20"
+
+static bool given(const char *word)
+{
+    return word && *word;
+}
+
+static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
+{
+    if (opt->server && !opt->clients.ask && !given(opt->cacert))
+        return RC_OK; /* it trusts nobody, and asks for nothing */
+    if (!given(opt->cacert) && opt->skip_verify)
+        return RC_OK; /* the system's CAs take long to load, and would not be used */
+    if (!given(opt->cacert)) {
+        SSL_CTX_set_default_verify_paths(ctx); /* none there: nobody is trusted, which is told */
+        return RC_OK;
+    }
+    return files_load_cas(opt->cacert, opt->server, ctx, err);
+}
+
+void tls_guard_keys(void)
+{
+    if (!CRYPTO_secure_malloc_initialized()) /* if this fails, keys are on the heap */
+        (void)CRYPTO_secure_malloc_init(KEYS_BYTES, KEYS_PIECE);
+}
+
+/* RFC 7301 3.1: a byte says how long each is. */
+static void encode_protocols(struct tls *t)
+{
+    const char *list = t->opt.protocols;
+    while (*list) {
+        size_t n = strcspn(list, ",");
+        must(n > 0 && t->protocols_n + 1 + n <= sizeof(t->protocols));
+        t->protocols[t->protocols_n++] = (unsigned char)n;
+        memcpy(t->protocols + t->protocols_n, list, n);
+        t->protocols_n += (unsigned)n;
+        list += n + (list[n] == ',');
+    }
+}
+
+/* A server's: the first of ours that the client has, too. */
+static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *n,
+                           const unsigned char *in, unsigned in_n, void *arg)
+{
+    const struct tls *t = arg;
+    unsigned char *chosen;
+    (void)ssl;
+    if (SSL_select_next_proto(&chosen, n, t->protocols, t->protocols_n, in, in_n) !=
+        OPENSSL_NPN_NEGOTIATED)
+        return SSL_TLSEXT_ERR_ALERT_FATAL; /* RFC 7301 3.2 */
+    *out = chosen;
+    return SSL_TLSEXT_ERR_OK;
+}
+
+/* ---- Reading it all ---- */
+
+static enum rc set_versions(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
+{
+    static const int numbers[] = {[TLS_VERSION_ANY] = 0,
+                                  [TLS_VERSION_12] = TLS1_2_VERSION,
+                                  [TLS_VERSION_13] = TLS1_3_VERSION};
+    struct buf list = {0};
+    enum tls_version min = opt->min ? opt->min : TLS_VERSION_12;
+    enum rc rc = ciphers_list(opt->ciphers, opt->cipher_count, &list, err);
+    const char *allowed = opt->cipher_count > 0 ? (const char *)list.p
+                          : opt->server         ? SUITES_12
+                                                : NULL;
+    if (rc == RC_OK && allowed && SSL_CTX_set_cipher_list(ctx, allowed) != 1) {
+        min = TLS_VERSION_13; /* none of them is for TLS 1.2 */
+        ERR_clear_error();    /* it is no reason for what may fail later */
+    }
+    buf_fini(&list);
+    SSL_CTX_set_min_proto_version(ctx, numbers[min]);
+    SSL_CTX_set_max_proto_version(ctx, numbers[opt->max]);
+    return rc;
+}
+
+static void set_server(struct tls *t, struct loaded *to)
+{
+    SSL_CTX *ctx = to->ctx;
+    hello_listen(ctx);
+    if (t->protocols_n > 0)
+        SSL_CTX_set_alpn_select_cb(ctx, choose_protocol, t);
+    SSL_CTX_set_options(ctx, SSL_OP_CIPHER_SERVER_PREFERENCE);
+    ciphers_order(ctx);
+    sessions_install(to);
+}
+
+bool tls_is_stale(const struct tls *t)
+{
+    return !t->reading && files_stamp(t) != t->stamp;
+}
+
+void loaded_unref(struct loaded *l)
+{
+    must(l->refs > 0);
+    if (--l->refs > 0)
+        return;
+    pairs_fini(&l->pairs);
+    sessions_fini(&l->issuers);
+    SSL_CTX_free(l->ctx);
+    X509_STORE_free(l->revoked);
+    free(l);
+}
+
+static enum rc load(struct tls *t, struct loaded *to, struct err *err)
+{
+    SSL_CTX *ctx = to->ctx;
+    SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION); /* RFC 9113, 9.2.1 */
+    SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);   /* what is idle keeps none */
+    /* The chain is what the file has. OpenSSL would look for one anew in each handshake. */
+    SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_session_id_context(ctx, (const unsigned char *)"moat", 4);
+    verify_install(ctx, &t->opt);
+    if (t->opt.server)
+        set_server(t, to);
+    else if (t->protocols_n > 0)
+        must(SSL_CTX_set_alpn_protos(ctx, t->protocols, t->protocols_n) == 0);
+    enum rc rc = set_versions(ctx, &t->opt, err);
+    if (rc == RC_OK)
+        rc = load_trusted(ctx, &t->opt, err);
+    if (rc == RC_OK)
+        rc = pairs_load(t, to, err);
+    if (rc == RC_OK && *t->opt.clients.crl)
+        rc = files_load_crls(t->opt.clients.crl, &to->revoked, err);
+    return rc;
+}
+
+struct tls_reading tls_reading_begin(struct tls *t, bool forced)
+{
+    must(!t->reading);
+    t->reading = true;
+    return (struct tls_reading){.tls = t, .forced = forced};
+}
+
+void tls_reading_run(struct tls_reading *r)
+{
+    struct tls *t = r->tls;
+    r->stamp = files_stamp(t); /* first: what changes while it is read is read again */
+    r->tried = r->forced || r->stamp != t->stamp;
+    if (!r->tried)
+        return;
+    ERR_clear_error();
+    SSL_CTX *ctx = SSL_CTX_new(t->opt.server ? TLS_server_method() : TLS_client_method());
+    if (!ctx) {
+        r->rc = err_set(&r->err, RC_INVALID, "OpenSSL cannot be set up (openssl.cnf?): %s",
+                        tls_reason());
+        return;
+    }
+    r->loaded = mem_zalloc(sizeof(*r->loaded));
+    r->loaded->ctx = ctx;
+    r->loaded->refs = 1;
+    r->loaded->generation = t->loaded ? t->loaded->generation + 1 : 1;
+    r->rc = load(t, r->loaded, &r->err);
+}
+
+void tls_reading_end(struct tls_reading *r)
+{
+    struct tls *t = r->tls;
+    struct loaded *left = r->loaded;
+    t->reading = false;
+    t->stamp = r->stamp;
+    if (r->tried && r->rc == RC_OK) {
+        left = t->loaded;
+        t->loaded = r->loaded;
+    }
+    if (left)
+        loaded_unref(left);
+    r->loaded = NULL;
+}
+
+enum rc tls_reload(struct tls *t, struct err *err)
+{
+    if (t->reading)
+        return RC_OK;
+    struct tls_reading r = tls_reading_begin(t, true);
+    tls_reading_run(&r);
+    tls_reading_end(&r);
+    return r.rc == RC_OK ? RC_OK : err_set(err, r.rc, "%s", r.err.text);
+}
+
+struct tls *tls_new(const struct tls_options *opt, struct err *err)
+{
+    struct tls *t = mem_zalloc(sizeof(*t));
+    const char *const words[] = {opt->cacert,      opt->cert,      opt->key,
+                                 opt->clients.crl, opt->protocols, opt->domain};
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
+        t->words[i] = mem_strdup(words[i] ? words[i] : "");
+    t->opt = *opt;
+    t->opt.cacert = t->words[0];
+    t->opt.cert = t->words[1];
+    t->opt.key = t->words[2];
+    t->opt.clients.crl = t->words[3];
+    t->opt.protocols = t->words[4];
+    t->opt.domain = t->words[5];
+    size_t n = strlen(t->opt.domain);
+    if (n > 1 && t->opt.domain[n - 1] == '.') /* which is not part of a certificate's name */
+        t->words[5][n - 1] = '\0';
+    encode_protocols(t);
+    t->method = tls_bio_method();
+    t->refs = 1;
+    list_init(&t->layers);
+    if (tls_reload(t, err) == RC_OK)
+        return t;
+    tls_free(t);
+    return NULL;
+}
+
+void tls_unref(struct tls *t)
+{
+    must(t->refs > 0);
+    if (--t->refs > 0)
+        return;
+    if (t->loaded)
+        loaded_unref(t->loaded);
+    BIO_meth_free(t->method);
+    secret_buf_fini(&t->plain);
+    for (size_t i = 0; i < ARRAY_LEN(t->words); i++)
+        free(t->words[i]);
+    free(t);
+}
+
+void tls_free(struct tls *t)
+{
+    if (t)
+        tls_unref(t);
+}

@@ -1,0 +1,310 @@
+#include "pki/ca/ca.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+char *authority_path(const struct authority *a, const char *fmt, ...)
+{
+    AUTO(mem_free_at) char *rest = NULL;
+    va_list args;
+    va_start(args, fmt);
+    must(vasprintf(&rest, fmt, args) >= 0);
+    va_end(args);
+    return mem_printf("%s/%s", a->dir, rest);
+}
+
+/* ---- From events to what is ---- */
+
+const struct authority_names authority_names[AUTHORITY_ROLES] = {
+    [AUTHORITY_TLS] = {"tls", "ca.pem", "crl.pem", "crl.der"},
+    [AUTHORITY_MEMBERS] = {"members", "members.pem", "members-crl.pem", NULL}};
+
+const char *const authority_ssh_ids[SSH_CERT_KINDS] = {
+    "", [SSH_CERT_USER] = "ssh-user-1", [SSH_CERT_HOST] = "ssh-host-1"};
+
+/* An ID has the role and a number. */
+static enum authority_role role_of(const char *id)
+{
+    return strncmp(id, "members-", 8) == 0 ? AUTHORITY_MEMBERS : AUTHORITY_TLS;
+}
+
+static struct authority_ca *find_ca(const struct authority *a, const char *id)
+{
+    for (size_t i = 0; i < a->cas_n; i++)
+        if (strcmp(a->cas[i].id, id) == 0)
+            return &a->cas[i];
+    return NULL;
+}
+
+static enum rc add_ca(struct authority *a, const struct event *e, struct err *err)
+{
+    struct authority_ca ca = {.id = e->ca,
+                              .role = role_of(e->ca),
+                              .pem = e->cert,
+                              .until_s = e->until_s,
+                              .signs = e->kind == EVENT_CA};
+    enum rc rc = pki_chain_read(slice_str(e->cert ? e->cert : ""), &ca.chain, err);
+    if (rc != RC_OK)
+        return rc;
+    pki_chain_write_between(&ca.chain, &ca.between);
+    a->cas = mem_realloc(a->cas, (a->cas_n + 1) * sizeof(*a->cas));
+    a->cas[a->cas_n++] = ca;
+    return RC_OK;
+}
+
+static struct issued *add_issued(struct issued_list *list, const struct event *e)
+{
+    if (list->n % 64 == 0)
+        list->v = mem_realloc(list->v, (list->n + 64) * sizeof(*list->v));
+    list->v[list->n] = (struct issued){.name = e->name,
+                                       .profile = e->profile,
+                                       .ca = e->ca,
+                                       .serial = e->serial,
+                                       .cert = e->cert,
+                                       .at_s = e->at_s,
+                                       .until_s = e->until_s,
+                                       .order = list->n};
+    return &list->v[list->n++];
+}
+
+static enum rc take_issued(struct issued_list *list, const struct event *e, struct err *err)
+{
+    struct issued *is = NULL;
+    if (!e->serial || (e->kind == EVENT_ISSUE && !(e->name && e->profile && e->cert)))
+        return err_set(err, RC_CORRUPT, "it does not say which certificate");
+    for (size_t i = 0; i < list->n && e->kind == EVENT_REVOKE && !is; i++)
+        if (strcmp(list->v[i].serial, e->serial) == 0 && strcmp(list->v[i].ca, e->ca) == 0)
+            is = &list->v[i];
+    if (!is && e->kind == EVENT_REVOKE) /* a CA that was adopted may revoke what is not here */
+        is = add_issued(list,
+                        &(struct event){.ca = e->ca, .serial = e->serial, .until_s = e->until_s});
+    if (is)
+        is->revoked_s = e->at_s;
+    else
+        (void)add_issued(list, e);
+    return RC_OK;
+}
+
+static enum rc apply_ssh(struct authority *a, enum ssh_cert_kind kind, const struct event *e,
+                         struct err *err)
+{
+    if (e->kind == EVENT_CA && e->cert && !a->ssh_cas[kind]) {
+        a->ssh_cas[kind] = e->cert;
+        return RC_OK;
+    }
+    return a->ssh_cas[kind] && (e->kind == EVENT_ISSUE || e->kind == EVENT_REVOKE)
+               ? take_issued(&a->ssh, e, err)
+               : err_set(err, RC_CORRUPT, "%s cannot have done this", e->ca);
+}
+
+static enum rc apply(struct authority *a, const struct event *e, struct err *err)
+{
+    for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS; k++)
+        if (strcmp(e->ca, authority_ssh_ids[k]) == 0)
+            return apply_ssh(a, k, e, err);
+    struct authority_ca *ca = find_ca(a, e->ca);
+    if (!ca && (e->kind == EVENT_CA || e->kind == EVENT_TRUST))
+        return add_ca(a, e, err);
+    if (!ca)
+        return err_set(err, RC_CORRUPT, "there is no CA %s", e->ca);
+    if (e->kind == EVENT_CA || e->kind == EVENT_TRUST || e->kind == EVENT_RETIRE) {
+        ca->signs = ca->signs || e->kind == EVENT_CA;
+        ca->retired = e->kind == EVENT_RETIRE;
+        ca->unlisted = e->kind == EVENT_CA; /* its list has to have what others revoked, too */
+        return RC_OK;
+    }
+    if (e->kind == EVENT_CRL) {
+        ca->unlisted = false;
+        ca->crl_number = e->number;
+        ca->crl_until_s = e->until_s;
+        return RC_OK;
+    }
+    enum rc rc = take_issued(&a->issued, e, err);
+    struct authority_ca *signer = authority_signer(a, ca->role);
+    if (rc == RC_OK && e->kind == EVENT_REVOKE && signer && !ca->retired)
+        ca->unlisted = signer->unlisted = true;
+    return rc;
+}
+
+static enum rc take_line(void *arg, struct slice json, struct err *err)
+{
+    struct authority *a = arg;
+    struct event e;
+    enum rc rc = event_read(json, &a->arena, &e, err);
+    return rc == RC_OK ? apply(a, &e, err) : rc;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct issued *x = a;
+    const struct issued *y = b;
+    int c = strcmp(x->name ? x->name : "", y->name ? y->name : "");
+    return c ? c : (x->order > y->order) - (x->order < y->order);
+}
+
+static void sort(struct issued_list *list)
+{
+    if (list->n > 0)
+        qsort(list->v, list->n, sizeof(*list->v), by_name);
+    for (size_t i = 0; i < list->n; i++)
+        list->v[i].replaced =
+            i + 1 < list->n && list->v[i].name && strcmp(list->v[i].name, list->v[i + 1].name) == 0;
+}
+
+enum rc authority_log(struct authority *a, struct event *e, struct err *err)
+{
+    AUTO(buf_fini) struct buf json = {0};
+    e->at_s = a->now_s;
+    event_write(e, &json);
+    enum rc rc = record_append(&a->record, buf_slice(&json), err);
+    if (rc == RC_OK)
+        rc = take_line(a, buf_slice(&json), err);
+    sort(&a->issued);
+    sort(&a->ssh);
+    return rc;
+}
+
+/* ---- Looking ---- */
+
+const struct issued *issued_find(const struct issued_list *list, const char *name)
+{
+    const struct issued *found = NULL;
+    for (size_t i = 0; i < list->n; i++)
+        if (list->v[i].name && strcmp(list->v[i].name, name) == 0)
+            found = &list->v[i];
+    return found;
+}
+
+const struct issued *authority_find(const struct authority *a, const char *name)
+{
+    return issued_find(&a->issued, name);
+}
+
+const struct authority_ca *authority_ca_of(const struct authority *a, const struct issued *i)
+{
+    return find_ca(a, i->ca);
+}
+
+struct authority_ca *authority_signer(const struct authority *a, enum authority_role role)
+{
+    struct authority_ca *found = NULL;
+    for (size_t i = 0; i < a->cas_n; i++)
+        if (a->cas[i].role == role && a->cas[i].signs && !a->cas[i].retired)
+            found = &a->cas[i];
+    return found;
+}
+
+/* ---- Opening and closing ---- */
+
+static enum rc read_policy(struct authority *a, bool make, struct err *err)
+{
+    AUTO(mem_free_at) char *path = authority_path(a, "policy.yaml");
+    AUTO(buf_fini) struct buf text = {0};
+    enum rc rc = RC_OK;
+    if (make && access(path, F_OK) != 0)
+        rc = pki_file_write(path, slice_str(rules_initial), PKI_FILE_PUBLIC, err);
+    if (!make && access(path, F_OK) != 0 && errno == ENOENT)
+        return err_set(err, RC_NOT_FOUND,
+                       "%s is not there: put a copy in its place, or have `moat pki init` write a "
+                       "new one",
+                       path);
+    if (rc == RC_OK)
+        rc = pki_file_read(path, &text, err);
+    return rc == RC_OK ? rules_parse(path, buf_slice(&text), &a->rules, err) : rc;
+}
+
+enum rc authority_open(struct authority *a, const char *dir, enum record_mode mode, int64_t now_s,
+                       struct err *err)
+{
+    *a = (struct authority){.dir = dir, .now_s = now_s, .record.fd = -1};
+    AUTO(mem_free_at) char *path = authority_path(a, "record");
+    if (mode != RECORD_CREATE && access(path, F_OK) != 0 && errno == ENOENT)
+        return err_set(
+            err, RC_NOT_FOUND,
+            "there is no CA in %s: name its directory with --dir, or make one with `moat "
+            "pki init`",
+            dir);
+    enum rc rc = record_open(&a->record, path, mode, take_line, a, err);
+    sort(&a->issued);
+    sort(&a->ssh);
+    if (rc == RC_OK)
+        rc = read_policy(a, mode == RECORD_CREATE, err);
+    if (rc == RC_OK && a->cas_n == 0 && mode != RECORD_CREATE)
+        return err_set(err, RC_NOT_FOUND, "%s has no CA yet: repeat `moat pki init`", dir);
+    if (rc == RC_OK && mode != RECORD_READ)
+        (void)!authority_settle(a, NULL);
+    return rc;
+}
+
+void authority_close(struct authority *a)
+{
+    for (size_t i = 0; i < a->cas_n; i++) {
+        pki_chain_fini(&a->cas[i].chain);
+        buf_fini(&a->cas[i].between);
+        pki_key_free(a->cas[i].key);
+    }
+    free(a->cas);
+    free(a->issued.v);
+    free(a->ssh.v);
+    record_close(&a->record);
+    rules_fini(&a->rules);
+    arena_fini(&a->arena);
+    *a = (struct authority){.record.fd = -1};
+}
+
+enum rc authority_read_key(const struct authority *a, const char *ca, const char *passphrase,
+                           struct pki_key **out, struct err *err)
+{
+    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", ca);
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    struct err why = {0};
+    enum rc rc = pki_file_read(path, &pem, &why);
+    if (rc != RC_OK)
+        return err_set(err, rc == RC_PERMISSION ? RC_IO : rc, "the CA's key is needed: %s",
+                       why.text);
+    rc = pki_key_read(buf_slice(&pem), passphrase, out, &why);
+    return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", path, why.text);
+}
+
+static enum rc unlock(const struct authority *a, struct authority_ca *ca, const char *passphrase,
+                      struct err *err)
+{
+    struct pki_key *key = NULL;
+    enum rc rc = authority_read_key(a, ca->id, passphrase, &key, err);
+    if (rc == RC_OK && !pki_cert_is_of(ca->chain.v[0], key))
+        rc =
+            err_set(err, RC_INVALID, "%s/ca/%s/key.pem: it is not the key of this CA's certificate",
+                    a->dir, ca->id);
+    if (rc != RC_OK) {
+        pki_key_free(key);
+        return rc;
+    }
+    pki_key_free(ca->key);
+    ca->key = key;
+    return RC_OK;
+}
+
+enum rc authority_unlock(struct authority *a, const char *passphrase, struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
+        struct authority_ca *ca = &a->cas[i];
+        struct err why = {0};
+        if (ca->retired)
+            continue;
+        rc = unlock(a, ca, passphrase, &why);
+        if (rc == RC_NOT_FOUND && ca != authority_signer(a, ca->role))
+            rc = RC_OK; /* somebody has put it away */
+        if (rc != RC_OK)
+            (void)err_set(err, rc, "%s", why.text);
+    }
+    return rc;
+}

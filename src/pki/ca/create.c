@@ -1,0 +1,353 @@
+#include "pki/ca/create.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "core/x509/seal.h"
+#include "pki/ca/names.h"
+#include "pki/ca/revoke.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* A CA to be, not yet on disk. */
+struct founding {
+    struct pki_key *key;
+    struct buf pem; /* its certificate, and those above it; for SSH its public key */
+    int64_t until_s;
+};
+
+/* ---- A new one ---- */
+
+static enum rc check_permitted(const struct pki_list *permitted, struct err *err)
+{
+    for (size_t i = 0; i < permitted->n; i++) {
+        const struct pki_item *host = &permitted->v[i];
+        if (host->kind != PKI_IP && !(host->kind == PKI_DNS && names_is_domain(host->text)))
+            return err_set(err, RC_INVALID,
+                           "\"%s\" is neither a domain such as example.org nor a network such as "
+                           "10.0.0.0/8: %s",
+                           host->text, names_host_hint(host->text));
+    }
+    return RC_OK;
+}
+
+/* Make a key, and a certificate that it signs itself. */
+static enum rc make(struct pki_template *t, const struct rules_key *kind, struct founding *out,
+                    struct err *err)
+{
+    struct pki_cert *cert = NULL;
+    t->usages = TO(PKI_CERT_SIGN) | TO(PKI_CRL_SIGN);
+    t->ca = true;
+    t->path_limited = true;
+    enum rc rc = pki_key_new(kind->type, kind->bits, &out->key, err);
+    if (rc == RC_OK)
+        rc = pki_cert_issue(t, out->key, &(struct pki_issuer){.key = out->key}, &cert, err);
+    if (rc == RC_OK)
+        pki_cert_write(cert, &out->pem);
+    out->until_s = t->life.to_s;
+    pki_cert_free(cert);
+    return rc;
+}
+
+static const struct rules_key usual = {PKI_ECDSA, 256};
+
+static enum rc make_first(const struct create_options *opt, int64_t now_s, struct founding *out,
+                          struct err *err)
+{
+    struct pki_template t = {.life = {now_s - AUTHORITY_BACKDATE_S, now_s + opt->life_s}};
+    pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(opt->name ? opt->name : "moat CA"));
+    names_constrain(&t, opt->permitted);
+    enum rc rc = make(&t, opt->key ? opt->key : &usual, out, err);
+    pki_template_fini(&t);
+    return rc;
+}
+
+static enum rc make_like(const struct authority_ca *like, const struct new_ca *new, int64_t now_s,
+                         struct founding *out, struct err *err)
+{
+    struct pki_template t = {0};
+    enum rc rc = pki_cert_template(like->chain.v[0], &t, err);
+    if (rc != RC_OK)
+        return rc;
+    struct pki_key *key = pki_cert_key(like->chain.v[0]);
+    struct rules_key kind = key ? (struct rules_key){pki_key_type(key), pki_key_bits(key)} : usual;
+    int64_t life_s = t.life.to_s - t.life.from_s;
+    pki_list_fini(&t.subject);
+    pki_list_fini(&t.names);
+    pki_list_fini(&t.urls);
+    pki_list_fini(&t.permitted);
+    pki_list_fini(&t.excluded);
+    names_limits(&like->chain, &t.permitted, &t.excluded);
+    pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(new->name));
+    t.path_len = new->role == AUTHORITY_MEMBERS; /* how many CAs may be below it, in a row */
+    t.serial_n = 0;
+    t.life.from_s = now_s - AUTHORITY_BACKDATE_S;
+    t.life.to_s = t.life.from_s + life_s;
+    rc = make(&t, &kind, out, NULL);
+    if (rc != RC_OK) { /* one that was adopted may have a kind that we do not make */
+        pki_key_free(out->key);
+        out->key = NULL;
+        rc = make(&t, &usual, out, err);
+    }
+    pki_key_free(key);
+    pki_template_fini(&t);
+    return rc;
+}
+
+/* ---- One that is there ---- */
+
+static enum rc check_ca(const struct pki_chain *chain, const struct pki_key *key, int64_t now_s,
+                        int64_t *until_s, struct err *err)
+{
+    struct pki_template t = {0};
+    struct err why = {0};
+    enum rc rc = pki_cert_template(chain->v[0], &t, err);
+    if (rc == RC_OK && !t.ca)
+        rc =
+            err_set(err, RC_INVALID, "it is no CA's certificate: nobody would trust what it signs");
+    else if (rc == RC_OK && !pki_cert_is_of(chain->v[0], key))
+        rc = err_set(err, RC_INVALID, "the key is not the one of this certificate");
+    else if (rc == RC_OK && pki_chain_judge(chain, chain->v[0], 0, now_s, &why) != RC_OK)
+        rc = err_set(err, RC_INVALID,
+                     "it would not be trusted: %s (a CA that another one has signed needs the "
+                     "certificates of all above it, in the same file)",
+                     why.text);
+    *until_s = t.life.to_s;
+    pki_template_fini(&t);
+    return rc;
+}
+
+static enum rc adopt(const struct create_options *opt, int64_t now_s, struct founding *out,
+                     struct err *err)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(secret_buf_fini) struct buf key = {0};
+    struct pki_chain chain = {0};
+    struct err why = {0};
+    enum rc rc = pki_file_read(opt->cert, &text, err);
+    if (rc == RC_OK)
+        rc = pki_file_read(opt->cert_key, &key, err);
+    if (rc != RC_OK)
+        return rc == RC_PERMISSION ? RC_IO : rc; /* which no passphrase mends */
+    rc = pki_key_read(buf_slice(&key), opt->passphrase, &out->key, &why);
+    if (rc != RC_OK)
+        return err_set(err, rc, "%s: %s", opt->cert_key, why.text);
+    rc = pki_chain_read(buf_slice(&text), &chain, &why);
+    if (rc == RC_OK)
+        rc = check_ca(&chain, out->key, now_s, &out->until_s, &why);
+    for (size_t i = 0; i < chain.n && rc == RC_OK; i++)
+        pki_cert_write(chain.v[i], &out->pem);
+    pki_chain_fini(&chain);
+    return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", opt->cert, why.text);
+}
+
+/* ---- The directory ---- */
+
+/* Ours, or nobody's: the directory of something else is not to be filled. The record comes first
+ * into it, so it is looked for last: another process may be at work. */
+static enum rc check_place(const char *dir, struct err *err)
+{
+    AUTO(mem_free_at) char *record = mem_printf("%s/record", dir);
+    size_t names = 0;
+    DIR *d = opendir(dir);
+    if (!d && errno == ENOENT)
+        return RC_OK;
+    if (!d)
+        return err_set(err, rc_of_errno(errno), "read %s: %s", dir, rc_text(rc_of_errno(errno)));
+    while (readdir(d)) /* NOLINT(concurrency-mt-unsafe): the stream is our own */
+        names++;
+    closedir(d);
+    if (names <= 2 || access(record, F_OK) == 0)
+        return RC_OK;
+    return err_set(err, RC_EXISTS, "%s has other files in it: name a new directory with --dir",
+                   dir);
+}
+
+static enum rc found(struct authority *a, const struct new_ca *new, const struct founding *f,
+                     struct err *err)
+{
+    AUTO(mem_free_at) char *dir = authority_path(a, "ca/%s", new->id);
+    AUTO(mem_free_at) char *issued = authority_path(a, "issued");
+    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", new->id);
+    AUTO(secret_buf_fini) struct buf key = {0};
+    AUTO(buf_fini) struct buf pem = {0};
+    if (new->passphrase)
+        pki_key_seal(f->key, new->passphrase, &key);
+    else
+        pki_key_write(f->key, &key);
+    buf_append_slice(&pem, buf_slice(&f->pem));
+    buf_append_u8(&pem, '\0');
+    enum rc rc = pki_dir_make(issued, err);
+    if (rc == RC_OK)
+        rc = pki_dir_make(dir, err);
+    if (rc == RC_OK)
+        rc = pki_file_write(path, buf_slice(&key), PKI_FILE_SECRET, err);
+    struct event e = {
+        .kind = new->event, .ca = new->id, .until_s = f->until_s, .cert = (const char *)pem.p};
+    return rc == RC_OK ? authority_log(a, &e, err) : rc;
+}
+
+/* A file that may not be written is no matter of passphrases. */
+static enum rc not_sealed(enum rc rc)
+{
+    return rc == RC_PERMISSION ? RC_IO : rc;
+}
+
+/* Does its key need no passphrase? */
+static bool is_open(const struct authority *a, const struct authority_ca *ca)
+{
+    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", ca->id);
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    struct pki_key *key = NULL;
+    bool open = pki_file_read(path, &pem, NULL) == RC_OK &&
+                pki_key_read(buf_slice(&pem), NULL, &key, NULL) == RC_OK;
+    pki_key_free(key);
+    return open;
+}
+
+enum rc authority_add_ca(struct authority *a, const struct new_ca *new, struct err *err)
+{
+    const struct authority_ca *like = authority_signer(a, new->role);
+    like = like ? like : authority_signer(a, AUTHORITY_TLS);
+    struct new_ca one = *new;
+    struct founding f = {0};
+    if (is_open(a, like))
+        one.passphrase = NULL; /* whoever works with one works with both */
+    enum rc rc = make_like(like, &one, a->now_s, &f, err);
+    if (rc == RC_OK)
+        rc = found(a, &one, &f, err);
+    if (rc == RC_OK)
+        rc = authority_unlock(a, new->passphrase, err);
+    pki_key_free(f.key);
+    buf_fini(&f.pem);
+    return not_sealed(rc);
+}
+
+enum rc authority_add_ssh_ca(struct authority *a, const char *id, const char *passphrase,
+                             struct err *err)
+{
+    bool open = is_open(a, authority_signer(a, AUTHORITY_TLS));
+    struct founding f = {0};
+    AUTO(buf_fini) struct buf blob = {0};
+    enum rc rc = pki_key_new(PKI_ED25519, 0, &f.key, err);
+    if (rc == RC_OK) {
+        ssh_key_write(f.key, &blob);
+        ssh_line_write(buf_slice(&blob), id, &f.pem);
+        buf_append_u8(&f.pem, '\n');
+        rc = found(
+            a,
+            &(struct new_ca){.id = id, .event = EVENT_CA, .passphrase = open ? NULL : passphrase},
+            &f, err);
+    }
+    pki_key_free(f.key);
+    buf_fini(&f.pem);
+    return not_sealed(rc);
+}
+
+/* Who gives a passphrase relies on it. */
+static enum rc check_sealed(struct authority *a, const char *passphrase, struct err *err)
+{
+    for (size_t i = 0; i < a->cas_n; i++)
+        if (!a->cas[i].retired && is_open(a, &a->cas[i]))
+            return err_set(
+                err, RC_EXISTS,
+                "the CA %s is there already, and its key has no passphrase: seal it with "
+                "`openssl pkcs8 -topk8 -scrypt -in %s/ca/%s/key.pem -out sealed.pem`, and "
+                "put that in its place",
+                a->cas[i].id, a->dir, a->cas[i].id);
+    return authority_unlock(a, passphrase, err);
+}
+
+/* Is what is asked for what is there? */
+static enum rc compare(struct authority *a, const struct create_options *opt,
+                       const struct founding *f, struct err *err)
+{
+    const struct authority_ca *ca = &a->cas[0]; /* whatever has followed it */
+    struct pki_key *key = pki_cert_key(ca->chain.v[0]);
+    struct pki_template t = {0};
+    enum rc rc = pki_cert_template(ca->chain.v[0], &t, err);
+    const char *name = pki_list_find(&t.subject, PKI_COMMON_NAME);
+    const char *other = NULL;
+    name = name ? name : "without a name";
+    if ((opt->cert && !slice_eq(buf_slice(&f->pem), slice_str(ca->pem))) ||
+        (opt->name && strcmp(name, opt->name) != 0))
+        other = "another CA";
+    else if (opt->key && key &&
+             (pki_key_type(key) != opt->key->type ||
+              (opt->key->bits && pki_key_bits(key) != opt->key->bits)))
+        other = "a CA with another kind of key";
+    else if (opt->permitted->n > 0 && !names_equal(opt->permitted, &t.permitted))
+        other = "a CA that is trusted for other hosts";
+    if (rc == RC_OK && other)
+        rc = err_set(err, RC_EXISTS, "%s has %s, \"%s\": name a new directory with --dir", a->dir,
+                     other, name);
+    else if (rc == RC_OK && opt->passphrase)
+        rc = check_sealed(a, opt->passphrase, err);
+    pki_key_free(key);
+    pki_template_fini(&t);
+    return rc;
+}
+
+/* Its key gets the passphrase of the one that is there. */
+static enum rc add_members(struct authority *a, const char *passphrase, struct err *err)
+{
+    if (authority_signer(a, AUTHORITY_MEMBERS))
+        return RC_OK;
+    enum rc rc = authority_unlock(a, passphrase, err);
+    return rc == RC_OK ? authority_add_ca(a,
+                                          &(struct new_ca){.id = "members-1",
+                                                           .name = "moat members",
+                                                           .role = AUTHORITY_MEMBERS,
+                                                           .event = EVENT_CA,
+                                                           .passphrase = passphrase},
+                                          err)
+                       : rc;
+}
+
+/* The first lists need the keys; if these are sealed, the next command that has them makes the
+ * lists. */
+static enum rc complete(struct authority *a, const char *passphrase, struct err *err)
+{
+    bool listed = true;
+    for (size_t i = 0; i < a->cas_n; i++)
+        listed = listed && (a->cas[i].retired || (a->cas[i].crl_number > 0 && !a->cas[i].unlisted));
+    if (!listed && authority_unlock(a, passphrase, NULL) == RC_OK)
+        return authority_finish(a, err);
+    return authority_settle(a, err);
+}
+
+enum rc authority_create(struct authority *a, const char *dir, int64_t now_s,
+                         const struct create_options *opt, bool *made, struct err *err)
+{
+    struct founding f = {0};
+    *a = (struct authority){.record.fd = -1};
+    *made = false;
+    enum rc rc = check_place(dir, err);
+    if (rc == RC_OK)
+        rc = opt->cert ? adopt(opt, now_s, &f, err) : check_permitted(opt->permitted, err);
+    if (rc == RC_OK)
+        rc = not_sealed(pki_dir_make(dir, err));
+    if (rc == RC_OK)
+        rc = not_sealed(authority_open(a, dir, RECORD_CREATE, now_s, err));
+    if (rc == RC_OK && a->cas_n > 0) {
+        rc = compare(a, opt, &f, err);
+    } else if (rc == RC_OK) {
+        rc = opt->cert ? RC_OK : make_first(opt, now_s, &f, err);
+        if (rc == RC_OK)
+            rc = not_sealed(found(
+                a,
+                &(struct new_ca){.id = "tls-1", .event = EVENT_CA, .passphrase = opt->passphrase},
+                &f, err));
+        *made = rc == RC_OK;
+    }
+    if (rc == RC_OK)
+        rc = add_members(a, opt->passphrase, err);
+    if (rc == RC_OK)
+        rc = not_sealed(complete(a, opt->passphrase, err));
+    pki_key_free(f.key);
+    buf_fini(&f.pem);
+    return rc;
+}

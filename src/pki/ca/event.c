@@ -1,0 +1,160 @@
+#include "pki/ca/event.h"
+
+#include "core/base/must.h"
+#include "core/text/json_lex.h"
+#include "wire/json_encode.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define TIME_FORMAT "%Y-%m-%dT%H:%M:%SZ"
+
+enum field_kind { FIELD_TEXT, FIELD_TIME, FIELD_NUMBER };
+
+static const struct field {
+    const char *name;
+    enum field_kind kind;
+    size_t at;
+} fields[] = {
+    {"at", FIELD_TIME, offsetof(struct event, at_s)},
+    {"name", FIELD_TEXT, offsetof(struct event, name)},
+    {"profile", FIELD_TEXT, offsetof(struct event, profile)},
+    {"ca", FIELD_TEXT, offsetof(struct event, ca)},
+    {"serial", FIELD_TEXT, offsetof(struct event, serial)},
+    {"until", FIELD_TIME, offsetof(struct event, until_s)},
+    {"number", FIELD_NUMBER, offsetof(struct event, number)},
+    {"cert", FIELD_TEXT, offsetof(struct event, cert)},
+};
+
+static const char *const kinds[EVENT_KINDS] = {
+    [EVENT_CA] = "ca",       [EVENT_TRUST] = "trust",   [EVENT_RETIRE] = "retire",
+    [EVENT_ISSUE] = "issue", [EVENT_REVOKE] = "revoke", [EVENT_CRL] = "crl"};
+
+void event_time(int64_t at_s, char out[EVENT_TIME_LEN + 1])
+{
+    time_t t = (time_t)at_s;
+    struct tm tm = {0};
+    gmtime_r(&t, &tm);
+    if (strftime(out, EVENT_TIME_LEN + 1, TIME_FORMAT, &tm) == 0)
+        snprintf(out, EVENT_TIME_LEN + 1, "?");
+}
+
+void event_serial(struct slice serial, char out[EVENT_SERIAL_LEN + 1])
+{
+    must(serial.n <= EVENT_SERIAL_LEN / 2);
+    out[0] = '\0';
+    for (size_t i = 0; i < serial.n; i++)
+        snprintf(out + 2 * i, 3, "%02X", serial.p[i]);
+}
+
+static void write_field(const struct field *f, const struct event *e, struct buf *out)
+{
+    const char *at = (const char *)e + f->at;
+    char when[EVENT_TIME_LEN + 1] = "";
+    const char *text = when;
+    int64_t number = 0;
+    if (f->kind == FIELD_TEXT)
+        memcpy(&text, at, sizeof(text));
+    else
+        memcpy(&number, at, sizeof(number));
+    if (f->kind == FIELD_TEXT ? !text : number == 0)
+        return;
+    buf_printf(out, ",\"%s\":", f->name);
+    if (f->kind == FIELD_TIME)
+        event_time(number, when);
+    if (f->kind == FIELD_NUMBER)
+        buf_printf(out, "%" PRId64, number);
+    else
+        json_append_string(out, slice_str(text));
+}
+
+void event_write(const struct event *e, struct buf *out)
+{
+    buf_printf(out, "{\"did\":\"%s\"", kinds[e->kind]);
+    for (size_t i = 0; i < ARRAY_LEN(fields); i++)
+        write_field(&fields[i], e, out);
+    buf_append_u8(out, '}');
+}
+
+/* The text with a zero behind it, in the arena. */
+static const char *keep(struct arena *arena, struct slice text)
+{
+    char *copy = arena_alloc(arena, text.n + 1);
+    if (text.n > 0)
+        memcpy(copy, text.p, text.n);
+    copy[text.n] = '\0';
+    return copy;
+}
+
+static void read_field(const struct field *f, struct json_lex *l, struct arena *arena,
+                       struct buf *scratch, struct event *out)
+{
+    char *at = (char *)out + f->at;
+    struct tm tm = {0};
+    if (f->kind == FIELD_NUMBER) {
+        const char *digits = keep(arena, json_number(l));
+        uint64_t number = strtoull(digits, NULL, 10);
+        memcpy(at, &number, sizeof(number));
+        return;
+    }
+    size_t pos = l->at;
+    const char *text = keep(arena, json_string(l, scratch));
+    if (f->kind == FIELD_TEXT) {
+        memcpy(at, &text, sizeof(text));
+        return;
+    }
+    const char *end = strptime(text, TIME_FORMAT, &tm);
+    int64_t when = end && !*end ? (int64_t)timegm(&tm) : 0;
+    if (when == 0)
+        json_fail(l, RC_MALFORMED, pos, "\"%s\" is no time", text);
+    memcpy(at, &when, sizeof(when));
+}
+
+static void read_kind(struct json_lex *l, struct buf *scratch, struct event *out)
+{
+    size_t pos = l->at;
+    struct slice word = json_string(l, scratch);
+    out->kind = 0;
+    while (out->kind < EVENT_KINDS && !slice_eq(word, slice_str(kinds[out->kind])))
+        out->kind++;
+    if (out->kind == EVENT_KINDS)
+        json_fail(l, RC_VERSION, pos, "a newer version of moat did \"%.*s\": use that", (int)word.n,
+                  (const char *)word.p);
+}
+
+static void read_member(struct json_lex *l, struct arena *arena, struct event *out)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    AUTO(buf_fini) struct buf value = {0};
+    struct slice name = json_name(l, &scratch);
+    if (slice_eq(name, SLICE_LIT("did"))) {
+        read_kind(l, &value, out);
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
+        if (slice_eq(name, slice_str(fields[i].name))) {
+            read_field(&fields[i], l, arena, &value, out);
+            return;
+        }
+    }
+    json_skip(l, &value);
+}
+
+enum rc event_read(struct slice json, struct arena *arena, struct event *out, struct err *err)
+{
+    struct json_lex l = {.all = json};
+    struct event e = {.kind = EVENT_KINDS};
+    bool first = true;
+    if (!json_take(&l, '{'))
+        json_fail_unexpected(&l, l.at);
+    while (json_more(&l, '}', &first))
+        read_member(&l, arena, &e);
+    if (l.failed == RC_OK && (e.kind == EVENT_KINDS || !e.ca || !e.at_s))
+        json_fail(&l, RC_MALFORMED, 0, "it does not say what was done, when, or by which CA");
+    if (l.failed != RC_OK)
+        return err_set(err, l.failed, "%s", l.why);
+    *out = e;
+    return RC_OK;
+}

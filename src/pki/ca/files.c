@@ -1,0 +1,239 @@
+/* files - what lies beside the record, and follows it. */
+#include "pki/ca/ca.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "pki/ca/ssh.h"
+
+#include <dirent.h>
+#include <unistd.h>
+
+static enum rc first(enum rc before, enum rc now)
+{
+    return before == RC_OK ? now : before;
+}
+
+/* Write what others may read, unless it is there already. */
+static enum rc follow(const char *path, struct slice want, struct err *err)
+{
+    AUTO(buf_fini) struct buf is = {0};
+    if (pki_file_read(path, &is, NULL) == RC_OK && slice_eq(buf_slice(&is), want))
+        return RC_OK;
+    return pki_file_write(path, want, PKI_FILE_PUBLIC, err);
+}
+
+/* Take away what a command that was killed in the middle of a file has left
+ * (core/os/atomic_file.h): nobody else writes here now. It may have a key in it. */
+static void sweep(const char *dir)
+{
+    DIR *d = opendir(dir);
+    const struct dirent *e;
+    while (d && (e = readdir(d))) { /* NOLINT(concurrency-mt-unsafe): the stream is our own */
+        const char *end = strrchr(e->d_name, '.');
+        if (end && strcmp(end, ".part") == 0)
+            unlinkat(dirfd(d), e->d_name, 0);
+    }
+    if (d)
+        closedir(d);
+}
+
+/* The same below a directory of ours, also where the record knows of nobody yet, or any more. */
+static void sweep_below(const struct authority *a, const char *name)
+{
+    AUTO(mem_free_at) char *path = authority_path(a, "%s", name);
+    DIR *d = opendir(path);
+    const struct dirent *e;
+    while (d && (e = readdir(d))) { /* NOLINT(concurrency-mt-unsafe): the stream is our own */
+        AUTO(mem_free_at) char *dir = mem_printf("%s/%s", path, e->d_name);
+        if (e->d_name[0] != '.')
+            sweep(dir);
+    }
+    if (d)
+        closedir(d);
+}
+
+/* A key that was written down before its certificate was: if that is this one, it takes its place.
+ * Else the command was cut off before the certificate was in the record, and nobody has it. */
+static enum rc take_next_key(const struct authority *a, const struct issued *i, struct err *err)
+{
+    AUTO(mem_free_at) char *next = authority_path(a, AUTHORITY_NEXT_KEY, i->name);
+    AUTO(mem_free_at) char *path = authority_path(a, "issued/%s/key.pem", i->name);
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    struct pki_key *key = NULL;
+    struct pki_cert *cert = NULL;
+    if (access(next, F_OK) != 0)
+        return RC_OK;
+    enum rc rc = pki_file_read(next, &pem, err);
+    if (rc == RC_OK && pki_key_read(buf_slice(&pem), NULL, &key, NULL) == RC_OK &&
+        pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK && pki_cert_is_of(cert, key))
+        rc = pki_file_write(path, buf_slice(&pem), PKI_FILE_SECRET, err);
+    pki_key_free(key);
+    pki_cert_free(cert);
+    return rc;
+}
+
+/* Who signs comes first: some programs read no further. */
+static const struct authority_ca *in_turn(const struct authority *a, enum authority_role role,
+                                          size_t turn)
+{
+    const struct authority_ca *signer = authority_signer(a, role);
+    if (turn == 0)
+        return signer;
+    const struct authority_ca *ca = &a->cas[turn - 1];
+    return ca->role == role && !ca->retired && ca != signer ? ca : NULL;
+}
+
+void authority_trusted(const struct authority *a, enum authority_role role, struct buf *out)
+{
+    for (size_t i = 0; i <= a->cas_n; i++) {
+        const struct authority_ca *ca = in_turn(a, role, i);
+        buf_append_str(out, ca ? ca->pem : "");
+    }
+}
+
+enum rc authority_revoked(const struct authority *a, enum authority_role role, struct buf *out,
+                          struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i <= a->cas_n && rc == RC_OK; i++) {
+        const struct authority_ca *ca = in_turn(a, role, i);
+        AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.pem", ca ? ca->id : "");
+        if (ca && ca->crl_number > 0)
+            rc = pki_file_read(path, out, err);
+    }
+    return rc;
+}
+
+/* Whom to trust: as a client of ours, as a server, as another member. A member's issuer could sign
+ * for any user, so that the first is never the second. */
+struct trusted {
+    struct buf of[AUTHORITY_ROLES];
+    struct buf revoked[AUTHORITY_ROLES];
+    struct buf servers;
+};
+
+/* A member reads all that it needs where its issuer is. */
+static enum rc deliver_to_member(const struct authority *a, const struct issued *i,
+                                 const struct trusted *trusted, struct err *err)
+{
+    AUTO(mem_free_at) char *members = authority_path(a, "issued/%s/members.pem", i->name);
+    enum rc rc = follow(members, buf_slice(&trusted->of[AUTHORITY_MEMBERS]), err);
+    for (enum authority_role r = 0; r < AUTHORITY_ROLES && rc == RC_OK; r++) {
+        AUTO(mem_free_at)
+        char *to = authority_path(a, "issued/%s/%s", i->name, authority_names[r].revoked);
+        if (trusted->revoked[r].n > 0)
+            rc = follow(to, buf_slice(&trusted->revoked[r]), err);
+    }
+    return rc;
+}
+
+/* The key first: who loads the files between sees that they do not match, and keeps what he has. */
+static enum rc deliver(const struct authority *a, const struct issued *i,
+                       const struct trusted *trusted, struct err *err)
+{
+    AUTO(mem_free_at) char *next = authority_path(a, AUTHORITY_NEXT_KEY, i->name);
+    AUTO(mem_free_at) char *cert = authority_path(a, "issued/%s/cert.pem", i->name);
+    AUTO(mem_free_at) char *ca = authority_path(a, "issued/%s/ca.pem", i->name);
+    AUTO(mem_free_at) char *servers = authority_path(a, "issued/%s/servers.pem", i->name);
+    AUTO(buf_fini) struct buf chain = {0};
+    buf_append_str(&chain, i->cert);
+    buf_append_slice(&chain, buf_slice(&authority_ca_of(a, i)->between));
+    enum rc rc = take_next_key(a, i, err);
+    if (rc == RC_OK)
+        rc = follow(cert, buf_slice(&chain), err);
+    if (rc == RC_OK)
+        rc = follow(ca, buf_slice(&trusted->of[AUTHORITY_TLS]), err);
+    if (rc == RC_OK)
+        rc = follow(servers, buf_slice(&trusted->servers), err);
+    if (rc == RC_OK && authority_ca_of(a, i)->role == AUTHORITY_MEMBERS)
+        rc = deliver_to_member(a, i, trusted, err);
+    if (rc == RC_OK)
+        unlink(next);
+    return rc;
+}
+
+bool authority_may_fill(const char *dir)
+{
+    return euidaccess(dir, W_OK | X_OK) == 0;
+}
+
+/* What everybody gets of the CAs of a role. */
+static enum rc publish(const struct authority *a, enum authority_role role, struct trusted *out,
+                       struct err *err)
+{
+    const struct authority_names *names = &authority_names[role];
+    const struct authority_ca *signer = authority_signer(a, role);
+    AUTO(mem_free_at) char *certs = authority_path(a, "%s", names->trusted);
+    AUTO(mem_free_at) char *lists = authority_path(a, "%s", names->revoked);
+    if (!signer)
+        return RC_OK;
+    authority_trusted(a, role, &out->of[role]);
+    /* While a list is missing, or lacks somebody, what was published stays. */
+    enum rc listed = authority_revoked(a, role, &out->revoked[role], err);
+    bool complete = listed == RC_OK && !signer->unlisted;
+    if (!complete)
+        buf_clear(&out->revoked[role]);
+    buf_append_slice(&out->servers, buf_slice(&out->of[role]));
+    enum rc rc = first(listed, follow(certs, buf_slice(&out->of[role]), err));
+    if (out->revoked[role].n > 0)
+        rc = first(rc, follow(lists, buf_slice(&out->revoked[role]), err));
+    if (names->revoked_der && complete) {
+        AUTO(mem_free_at) char *from = authority_path(a, "ca/%s/crl.der", signer->id);
+        AUTO(mem_free_at) char *to = authority_path(a, "%s", names->revoked_der);
+        AUTO(buf_fini) struct buf der = {0};
+        if (pki_file_read(from, &der, NULL) == RC_OK)
+            rc = first(rc, follow(to, buf_slice(&der), err));
+    }
+    return rc;
+}
+
+static enum rc publish_ssh(const struct authority *a, struct err *err)
+{
+    AUTO(mem_free_at) char *dir = authority_path(a, "ssh");
+    if (!a->ssh_cas[SSH_CERT_USER] || !a->ssh_cas[SSH_CERT_HOST])
+        return RC_OK;
+    enum rc rc = pki_dir_make(dir, err);
+    for (size_t i = 0; i < SSH_FILES && rc == RC_OK; i++) {
+        AUTO(mem_free_at) char *path = authority_path(a, "%s", ssh_files[i].path);
+        AUTO(buf_fini) struct buf text = {0};
+        ssh_files[i].write(a, &text);
+        rc = follow(path, buf_slice(&text), err);
+    }
+    return rc;
+}
+
+/* Directories that somebody took away stay away, and those given to others are theirs. A file that
+ * cannot be written holds up no other. */
+enum rc authority_settle(const struct authority *a, struct err *err)
+{
+    AUTO(mem_free_at) char *servers = authority_path(a, "servers.pem");
+    AUTO(mem_free_at) char *ssh = authority_path(a, "ssh");
+    struct trusted trusted = {0};
+    enum rc rc = RC_OK;
+    sweep(a->dir);
+    sweep(ssh);
+    sweep_below(a, "ca");
+    sweep_below(a, "issued");
+    for (size_t i = 0; i < a->cas_n; i++) {
+        AUTO(mem_free_at) char *cert = authority_path(a, "ca/%s/cert.pem", a->cas[i].id);
+        rc = first(rc, follow(cert, slice_str(a->cas[i].pem), err));
+    }
+    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++)
+        rc = first(rc, publish(a, r, &trusted, err));
+    if (trusted.servers.n > 0)
+        rc = first(rc, follow(servers, buf_slice(&trusted.servers), err));
+    rc = first(rc, publish_ssh(a, err));
+    for (size_t i = 0; i < a->issued.n; i++) {
+        const struct issued *one = &a->issued.v[i];
+        AUTO(mem_free_at) char *dir = authority_path(a, "issued/%s", one->name ? one->name : "");
+        if (one->name && one->revoked_s == 0 && !one->replaced && authority_may_fill(dir))
+            rc = first(rc, deliver(a, one, &trusted, err));
+    }
+    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
+        buf_fini(&trusted.of[r]);
+        buf_fini(&trusted.revoked[r]);
+    }
+    buf_fini(&trusted.servers);
+    return rc;
+}

@@ -1,0 +1,370 @@
+#include "pki/ca/issue.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/base/text.h"
+#include "core/os/atomic_file.h"
+#include "core/x509/member.h"
+#include "pki/ca/names.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+/* ---- What is asked for ---- */
+
+static enum rc check_host(const struct pki_item *host, struct err *err)
+{
+    const char *text = host->text;
+    bool url =
+        host->kind == PKI_URI && (strncmp(text, "http", 4) == 0 || strncmp(text, "unix", 4) == 0);
+    if (host->kind == PKI_DNS ? names_is_domain(text) : !url && !strchr(text, ' '))
+        return RC_OK;
+    char quoted[TEXT_QUOTED_MAX];
+    return err_set(err, RC_INVALID, "%s is no host: %s", text_quote(slice_str(text), quoted),
+                   names_host_hint(text));
+}
+
+/* A member's issuer is for hosts that can be written as constraints. These count for a common name,
+ * too, that looks like a host where there is no other. */
+static enum rc check_member(const char *name, const struct pki_list *hosts, struct err *err)
+{
+    if (strchr(name, '.') && names_is_domain(name) && !pki_list_find(hosts, PKI_DNS))
+        return err_set(err, RC_INVALID,
+                       "%s looks like a host: add it with --host, or choose a name without a dot",
+                       name);
+    for (size_t i = 0; i < hosts->n; i++)
+        if ((hosts->v[i].kind != PKI_DNS && hosts->v[i].kind != PKI_IP) ||
+            strchr(hosts->v[i].text, '*'))
+            return err_set(err, RC_INVALID,
+                           "\"%s\" is no host of a member: name it, or give its address",
+                           hosts->v[i].text);
+    return RC_OK;
+}
+
+static void add_hosts(const struct rules_profile *profile, const struct pki_list *hosts,
+                      struct pki_template *out)
+{
+    struct pki_list permitted = {0};
+    for (size_t i = 0; i < hosts->n; i++) {
+        if (profile->issuer)
+            names_permit(&permitted, hosts->v[i].text);
+        else
+            pki_list_add(&out->names, hosts->v[i].kind, slice_str(hosts->v[i].text));
+    }
+    names_constrain(out, &permitted);
+    pki_list_fini(&permitted);
+}
+
+/* What it says, but for its life. */
+static enum rc follow_profile(const char *name, const struct rules_profile *profile,
+                              const struct pki_list *hosts, struct pki_template *out,
+                              struct err *err)
+{
+    if (hosts->n == 0 && profile->usages & TO(PKI_SERVER_AUTH))
+        return err_set(err, RC_INVALID,
+                       "a certificate of profile %s needs the hosts at which %s is reached: issue "
+                       "it with --host NAME --host ADDRESS",
+                       profile->name, name);
+    enum rc rc = profile->issuer ? check_member(name, hosts, err) : RC_OK;
+    *out = (struct pki_template){.ca = profile->issuer, .path_limited = profile->issuer};
+    out->usages =
+        profile->usages | (profile->issuer ? TO(PKI_CERT_SIGN) : TO(PKI_DIGITAL_SIGNATURE));
+    if (!profile->nameless)
+        pki_list_add(&out->subject, PKI_COMMON_NAME, slice_str(name));
+    if (profile->issuer) /* another subject than of what it issues */
+        pki_list_add(&out->subject, PKI_ORGANIZATION, SLICE_LIT("issuer of a member"));
+    add_hosts(profile, hosts, out);
+    return rc;
+}
+
+static enum rc read_hosts(const struct issue_request *r, struct pki_list *out, struct err *err)
+{
+    enum rc rc = names_check(r->name, err);
+    for (size_t i = 0; i < r->host_count && rc == RC_OK; i++) {
+        pki_list_add_host(out, slice_str(r->hosts[i]));
+        rc = check_host(&out->v[i], err);
+    }
+    return rc;
+}
+
+static const struct authority_ca *signer(const struct authority *a,
+                                         const struct rules_profile *profile)
+{
+    return authority_signer(a, profile->issuer ? AUTHORITY_MEMBERS : AUTHORITY_TLS);
+}
+
+/* Nobody believes a certificate for longer than its CA's. */
+static enum rc set_life(const struct authority *a, const struct rules_profile *profile,
+                        struct pki_life *out, struct err *err)
+{
+    const struct authority_ca *by = signer(a, profile);
+    if (!by)
+        return err_set(err, RC_NOT_FOUND,
+                       "%s has no CA for members yet: `moat pki init --dir %s` adds it", a->dir,
+                       a->dir);
+    int64_t end_s = by->until_s;
+    char day[EVENT_TIME_LEN + 1];
+    event_time(end_s, day);
+    if (end_s <= a->now_s)
+        return err_set(err, RC_INVALID,
+                       "the CA has ended on %.10s: nobody trusts what it issues now", day);
+    int64_t until_s = a->now_s + profile->life_s;
+    *out = (struct pki_life){a->now_s - AUTHORITY_BACKDATE_S, until_s < end_s ? until_s : end_s};
+    return RC_OK;
+}
+
+/* ---- Signing ---- */
+
+/* Is it good in the eyes of others? */
+static enum rc judge(const struct authority_ca *by, const struct pki_cert *cert,
+                     const struct pki_template *t, int64_t now_s, struct err *err)
+{
+    struct err why = {0};
+    enum rc rc = pki_chain_judge(&by->chain, cert, t->ca ? 0 : t->usages, now_s, &why);
+    return rc == RC_OK ? RC_OK : err_set(err, rc, "nobody would trust it: %s", why.text);
+}
+
+static enum rc sign(const struct authority *a, const struct authority_ca *by,
+                    const struct pki_template *t, const struct pki_key *key, struct pki_cert **out,
+                    struct err *err)
+{
+    struct pki_cert *cert = NULL;
+    enum rc rc = pki_cert_issue(t, key, &(struct pki_issuer){by->chain.v[0], by->key}, &cert, err);
+    if (rc == RC_OK)
+        rc = judge(by, cert, t, a->now_s, err);
+    if (rc == RC_OK)
+        *out = cert;
+    else
+        pki_cert_free(cert);
+    return rc;
+}
+
+/* The CA's own certificate forbids a name in this one: say which, by trying each alone. If none is
+ * to blame, it is the common name, which counts as a host where there is no other domain. */
+static enum rc explain(const struct authority *a, const struct authority_ca *by,
+                       const struct pki_template *t, const struct pki_key *key, struct err *err)
+{
+    const char *culprit = pki_list_find(&t->subject, PKI_COMMON_NAME);
+    struct pki_list limits[2] = {{0}};
+    AUTO(buf_fini) struct buf permitted = {0};
+    for (size_t i = 0; i < t->names.n; i++) {
+        struct pki_template one = *t;
+        struct pki_cert *cert = NULL;
+        one.subject = (struct pki_list){0};
+        one.names = (struct pki_list){&t->names.v[i], 1};
+        if (sign(a, by, &one, key, &cert, NULL) == RC_PERMISSION) {
+            culprit = one.names.v[0].text;
+            break;
+        }
+        pki_cert_free(cert);
+    }
+    names_limits(&by->chain, &limits[0], &limits[1]);
+    for (size_t i = 0; i < limits[0].n; i++)
+        buf_printf(&permitted, "%s%s", i ? ", " : "", limits[0].v[i].text);
+    pki_list_fini(&limits[0]);
+    pki_list_fini(&limits[1]);
+    return err_set(err, RC_PERMISSION,
+                   "this CA is not trusted for \"%s\": its own certificate permits %.*s", culprit,
+                   (int)permitted.n, (const char *)permitted.p);
+}
+
+static enum rc sign_or_explain(const struct authority *a, const struct authority_ca *by,
+                               const struct pki_template *t, const struct pki_key *key,
+                               struct pki_cert **out, struct err *err)
+{
+    struct err why = {0};
+    enum rc rc = sign(a, by, t, key, out, &why);
+    if (rc == RC_PERMISSION)
+        return explain(a, by, t, key, err);
+    return rc == RC_OK ? RC_OK : err_set(err, rc, "%s", why.text);
+}
+
+/* Would the CA be trusted for what this issuer is to issue? */
+static enum rc try_issuer(const struct authority *a, const char *name,
+                          const struct rules_profile *profile, const struct pki_list *hosts,
+                          const struct pki_key *key, struct err *err)
+{
+    struct rules_profile plain = *profile;
+    struct pki_template t = {0};
+    struct pki_cert *cert = NULL;
+    plain.issuer = false;
+    enum rc rc = follow_profile(name, &plain, hosts, &t, err);
+    if (rc == RC_OK)
+        rc = set_life(a, profile, &t.life, err);
+    if (rc == RC_OK)
+        rc = sign_or_explain(a, signer(a, profile), &t, key, &cert, err);
+    pki_template_fini(&t);
+    pki_cert_free(cert);
+    return rc;
+}
+
+enum rc issue_check_room(const struct authority *a, struct err *err)
+{
+    return a->record.bytes <= ISSUE_BYTES_MAX
+               ? RC_OK
+               : err_set(
+                     err, RC_LIMIT,
+                     "%s has more than %u MiB: make a new CA, in another directory, for what is "
+                     "issued from now on; this one can still revoke",
+                     a->record.path, ISSUE_BYTES_MAX >> 20);
+}
+
+/* Write the new key down, if there is one, and record the certificate. */
+static enum rc enroll(struct authority *a, const char *name, const struct rules_profile *profile,
+                      const struct pki_cert *cert, const struct pki_key *key, struct err *err)
+{
+    AUTO(mem_free_at) char *dir = authority_path(a, "issued/%s", name);
+    AUTO(mem_free_at) char *next = authority_path(a, AUTHORITY_NEXT_KEY, name);
+    AUTO(secret_buf_fini) struct buf secret = {0};
+    AUTO(buf_fini) struct buf pem = {0};
+    char serial[EVENT_SERIAL_LEN + 1];
+    struct pki_template t = {0};
+    enum rc rc = pki_cert_template(cert, &t, err);
+    event_serial(slice_of(t.serial, t.serial_n), serial);
+    pki_cert_write(cert, &pem);
+    buf_append_u8(&pem, '\0');
+    if (rc == RC_OK)
+        rc = pki_dir_make(dir, err);
+    if (rc == RC_OK)
+        rc = issue_check_room(a, err);
+    if (rc == RC_OK && !authority_may_fill(dir))
+        rc = err_set(
+            err, RC_IO,
+            "%s cannot be written: if it was given to another user, take it away from here", dir);
+    if (rc == RC_OK && key) {
+        pki_key_write(key, &secret);
+        rc = pki_file_write(next, buf_slice(&secret), PKI_FILE_SECRET, err);
+    }
+    struct event e = {.kind = EVENT_ISSUE,
+                      .name = name,
+                      .profile = profile->name,
+                      .ca = signer(a, profile)->id,
+                      .serial = serial,
+                      .until_s = t.life.to_s,
+                      .cert = (const char *)pem.p};
+    if (rc == RC_OK)
+        rc = authority_log(a, &e, err);
+    pki_template_fini(&t);
+    return rc;
+}
+
+/* ---- New ones ---- */
+
+/* RC_OK: the name is free; *same: it has what is asked for. */
+static enum rc look(const struct authority *a, const struct issue_request *r,
+                    const struct pki_template *t, bool *same, struct err *err)
+{
+    const struct issued *is = authority_find(a, r->name);
+    AUTO(mem_free_at) char *key = authority_path(a, "issued/%s/key.pem", r->name);
+    struct pki_cert *cert = NULL;
+    struct pki_template old = {0};
+    char day[EVENT_TIME_LEN + 1];
+    if (r->replace || !is || is->revoked_s || is->until_s <= a->now_s)
+        return RC_OK;
+    if (pki_cert_read(slice_str(is->cert), &cert, NULL) == RC_OK &&
+        pki_cert_template(cert, &old, NULL) == RC_OK)
+        *same = strcmp(is->profile, r->profile) == 0 && old.usages == t->usages &&
+                old.subject.n == t->subject.n && names_equal(&old.names, &t->names) &&
+                names_equal(&old.permitted, &t->permitted) && access(key, F_OK) == 0;
+    pki_template_fini(&old);
+    pki_cert_free(cert);
+    event_time(is->until_s, day);
+    return *same ? RC_OK
+                 : err_set(err, RC_EXISTS,
+                           "%s has a certificate of profile %s, good until %.10s: to issue another "
+                           "in its place, add --replace",
+                           r->name, is->profile, day);
+}
+
+enum rc authority_issue(struct authority *a, const struct issue_request *r, bool *made,
+                        struct err *err)
+{
+    const struct rules_profile *profile = NULL;
+    struct pki_list hosts = {0};
+    struct pki_template t = {0};
+    struct pki_key *key = NULL;
+    struct pki_cert *cert = NULL;
+    bool same = false;
+    *made = false;
+    enum rc rc = rules_find(&a->rules, r->profile, &profile, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = read_hosts(r, &hosts, err);
+    if (rc == RC_OK)
+        rc = follow_profile(r->name, profile, &hosts, &t, err);
+    if (rc == RC_OK)
+        rc = look(a, r, &t, &same, err);
+    if (rc == RC_OK && !same) {
+        rc = set_life(a, profile, &t.life, err);
+        if (rc == RC_OK)
+            rc = pki_key_new(a->rules.key.type, a->rules.key.bits, &key, err);
+        if (rc == RC_OK && profile->issuer)
+            rc = try_issuer(a, r->name, profile, &hosts, key, err);
+        if (rc == RC_OK)
+            rc = sign_or_explain(a, signer(a, profile), &t, key, &cert, err);
+        if (rc == RC_OK)
+            rc = enroll(a, r->name, profile, cert, key, err);
+        *made = rc == RC_OK;
+    }
+    pki_cert_free(cert);
+    pki_key_free(key);
+    pki_template_fini(&t);
+    pki_list_fini(&hosts);
+    return rc;
+}
+
+/* ---- The same again ---- */
+
+static enum rc read_old(const struct issued *is, struct pki_cert **cert, struct pki_list *hosts,
+                        struct err *err)
+{
+    struct pki_template t = {0};
+    enum rc rc = pki_cert_read(slice_str(is->cert), cert, err);
+    if (rc == RC_OK)
+        rc = pki_cert_template(*cert, &t, err);
+    if (t.ca) {
+        pki_member_hosts(&t, hosts);
+    } else {
+        *hosts = t.names;
+        t.names = (struct pki_list){0};
+    }
+    pki_template_fini(&t);
+    return rc;
+}
+
+enum rc authority_renew(struct authority *a, const char *name, bool new_key, struct err *err)
+{
+    const struct issued *is = authority_find(a, name);
+    const struct rules_profile *profile = NULL;
+    struct pki_cert *old = NULL;
+    struct pki_cert *cert = NULL;
+    struct pki_key *key = NULL;
+    struct pki_list hosts = {0};
+    struct pki_template t = {0};
+    if (!is)
+        return err_set(err, RC_NOT_FOUND,
+                       "nothing was issued for %s: `moat pki list` has all names", name);
+    if (is->revoked_s)
+        return err_set(err, RC_INVALID, "%s was revoked: issue a new certificate", name);
+    enum rc rc = rules_find(&a->rules, is->profile, &profile, err);
+    if (rc == RC_OK)
+        rc = read_old(is, &old, &hosts, err);
+    if (rc == RC_OK)
+        rc = follow_profile(name, profile, &hosts, &t, err);
+    if (rc == RC_OK)
+        rc = set_life(a, profile, &t.life, err);
+    if (rc == RC_OK && new_key)
+        rc = pki_key_new(a->rules.key.type, a->rules.key.bits, &key, err);
+    else if (rc == RC_OK)
+        key = pki_cert_key(old);
+    if (rc == RC_OK)
+        rc = sign(a, signer(a, profile), &t, key, &cert, err);
+    if (rc == RC_OK)
+        rc = enroll(a, name, profile, cert, new_key ? key : NULL, err);
+    pki_template_fini(&t);
+    pki_list_fini(&hosts);
+    pki_cert_free(old);
+    pki_cert_free(cert);
+    pki_key_free(key);
+    return rc;
+}

@@ -1,0 +1,67 @@
+#include "pki/ca/lint.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define DAY_S 86400
+
+static void say_who(const struct pki_template *t, struct doctor_words *w)
+{
+    const char *name = pki_list_find(&t->subject, PKI_COMMON_NAME);
+    snprintf(w->who, sizeof(w->who), "%s",
+             name         ? name
+             : t->names.n ? t->names.v[0].text
+                          : "nobody");
+}
+
+static bool has_no_host(const void *subject, struct doctor_words *w)
+{
+    const struct pki_template *t = subject;
+    say_who(t, w);
+    return t->usages & TO(PKI_SERVER_AUTH) && !pki_list_find(&t->names, PKI_DNS) &&
+           !pki_list_find(&t->names, PKI_IP);
+}
+
+static bool is_ca(const void *subject, struct doctor_words *w)
+{
+    const struct pki_template *t = subject;
+    say_who(t, w);
+    return t->ca;
+}
+
+static bool is_for_all(const void *subject, struct doctor_words *w)
+{
+    const struct pki_template *t = subject;
+    say_who(t, w);
+    return t->usages & TO(PKI_ANY_USAGE) || t->usages < TO(PKI_ANY_USAGE);
+}
+
+static bool lives_long(const void *subject, struct doctor_words *w)
+{
+    const struct pki_template *t = subject;
+    int64_t days = (t->life.to_s - t->life.from_s) / DAY_S;
+    say_who(t, w);
+    snprintf(w->got, sizeof(w->got), "%" PRId64, days);
+    return days > LINT_DAYS_MAX;
+}
+
+static const struct doctor_rule rules[] = {
+    {"lint-host", has_no_host,
+     "the certificate of {who} is for servers, and names no host but in its common name, if at all",
+     "clients look for the host in subjectAltName alone (RFC 6125 6.4.4)",
+     "issue it anew with the hosts at which it is reached (--host)", 1},
+    {"lint-ca", is_ca, "the certificate of {who} is a CA's",
+     "a machine's or a person's key issues nothing: who steals it could be anybody",
+     "issue it anew with basicConstraints = CA:FALSE", 1, .warning = true},
+    {"lint-usage", is_for_all, "the certificate of {who} is for every use",
+     "who has a client's certificate cannot pose as a server by it",
+     "issue it anew with extendedKeyUsage = serverAuth, clientAuth or both", 1, .warning = true},
+    {"lint-life", lives_long, "the certificate of {who} lives {got} days",
+     "a stolen key is of use until its certificate ends; some programs refuse more than 825 days",
+     "issue it anew for a year or less, and renew it before that ends", 1, .warning = true},
+};
+
+void lint_certificate(const struct pki_template *t, const char *where, struct doctor_report *out)
+{
+    (void)doctor_apply(rules, ARRAY_LEN(rules), 1, t, where, out);
+}

@@ -1,0 +1,201 @@
+#include "pki/ca/revoke.h"
+
+#include "core/base/mem.h"
+#include "core/os/atomic_file.h"
+#include "core/x509/crl.h"
+
+#include <stdlib.h>
+
+/* ---- Revoking ---- */
+
+static enum rc revoke_one(struct authority *a, const struct issued *i, struct err *err)
+{
+    struct event e = {.kind = EVENT_REVOKE,
+                      .name = i->name,
+                      .profile = i->profile,
+                      .ca = i->ca,
+                      .serial = i->serial,
+                      .until_s = i->until_s};
+    return authority_log(a, &e, err);
+}
+
+/* The next one of a name that is still good; NULL: none. */
+static const struct issued *find_good(const struct authority *a, const char *name)
+{
+    for (size_t i = 0; i < a->issued.n; i++)
+        if (a->issued.v[i].name && strcmp(a->issued.v[i].name, name) == 0 &&
+            !a->issued.v[i].revoked_s && a->issued.v[i].until_s > a->now_s)
+            return &a->issued.v[i];
+    return NULL;
+}
+
+enum rc authority_revoke(struct authority *a, const char *name, size_t *count, struct err *err)
+{
+    const struct issued *i;
+    enum rc rc = RC_OK;
+    *count = 0;
+    if (!authority_find(a, name) && issued_find(&a->ssh, name))
+        return err_set(err, RC_NOT_FOUND,
+                       "%s has certificates for SSH alone: `moat pki ssh revoke %s`", name, name);
+    if (!authority_find(a, name))
+        return err_set(err, RC_NOT_FOUND,
+                       "nothing was issued for %s: `moat pki list` has all names", name);
+    while (rc == RC_OK && (i = find_good(a, name))) {
+        rc = revoke_one(a, i, err);
+        ++*count;
+    }
+    return rc;
+}
+
+/* People copy it from where it is hexadecimal, with 0x, with colons, or plain. */
+static enum rc read_serial(const char *text, char out[EVENT_SERIAL_LEN + 1], struct err *err)
+{
+    struct pki_serial serial;
+    bool marked = strncasecmp(text, "0x", 2) == 0 || strncmp(text, "serial=", 7) == 0;
+    AUTO(mem_free_at) char *hex = mem_printf("%s%s", marked ? "" : "0x", text);
+    if (pki_serial_read(slice_str(hex), &serial) != RC_OK)
+        return err_set(err, RC_INVALID,
+                       "\"%s\" is no serial number: write it in hexadecimal, as `openssl x509 "
+                       "-serial` does",
+                       text);
+    event_serial(slice_of(serial.p, serial.n), out);
+    return RC_OK;
+}
+
+enum rc authority_revoke_serial(struct authority *a, const char *serial, size_t *count,
+                                struct err *err)
+{
+    char text[EVENT_SERIAL_LEN + 1];
+    enum rc rc = read_serial(serial, text, err);
+    *count = 0;
+    if (rc != RC_OK)
+        return rc;
+    for (size_t i = 0; i < a->issued.n; i++) {
+        if (strcmp(a->issued.v[i].serial, text) != 0)
+            continue;
+        if (a->issued.v[i].revoked_s)
+            return RC_OK;
+        ++*count;
+        return revoke_one(a, &a->issued.v[i], err);
+    }
+    /* Issued elsewhere, by whichever. */
+    for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
+        const struct authority_ca *ca = &a->cas[i];
+        if (ca->role == AUTHORITY_TLS && ca->signs && !ca->retired)
+            rc = revoke_one(a, &(struct issued){.ca = ca->id, .serial = text}, err);
+    }
+    *count += rc == RC_OK;
+    return rc;
+}
+
+/* ---- The lists ---- */
+
+/* What has ended is not trusted anyway. Who signs lists what the others of its role have revoked,
+ * too: etcd reads one list, and looks at serial numbers alone. */
+static size_t collect(const struct authority *a, const struct authority_ca *ca,
+                      struct pki_revoked *out)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < a->issued.n; i++) {
+        const struct issued *is = &a->issued.v[i];
+        const struct authority_ca *by = authority_ca_of(a, is);
+        bool listed = by == ca ||
+                      (ca == authority_signer(a, ca->role) && by->role == ca->role && !by->retired);
+        AUTO(mem_free_at) char *hex = mem_printf("0x%s", is->serial);
+        if (is->revoked_s && listed && (is->until_s == 0 || is->until_s > a->now_s) &&
+            pki_serial_read(slice_str(hex), &out[n].serial) == RC_OK)
+            out[n++].when_s = is->revoked_s;
+    }
+    return n;
+}
+
+enum rc authority_check_list(const struct authority *a, const struct authority_ca *ca,
+                             struct err *err)
+{
+    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.pem", ca->id);
+    AUTO(buf_fini) struct buf list = {0};
+    uint64_t number = 0;
+    enum rc rc = pki_file_read(path, &list, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = pki_crl_number(buf_slice(&list), true, ca->chain.v[0], &number, NULL);
+    return rc == RC_OK && number == ca->crl_number
+               ? RC_OK
+               : err_set(err, RC_CORRUPT, "%s: it is not the CA's last list", path);
+}
+
+/* etcd 3.4 and moat read both forms, etcd 3.7 the plain one alone. */
+static enum rc write_list(const struct authority *a, const struct authority_ca *ca,
+                          const struct pki_crl *crl, bool pem, struct err *err)
+{
+    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.%s", ca->id, pem ? "pem" : "der");
+    AUTO(buf_fini) struct buf text = {0};
+    enum rc rc = pki_crl_write(crl, &(struct pki_issuer){ca->chain.v[0], ca->key}, pem, &text, err);
+    return rc == RC_OK ? pki_file_write(path, buf_slice(&text), PKI_FILE_PUBLIC, err) : rc;
+}
+
+/* The files first: a list that is not in the record is none the worse, and is made again. */
+static enum rc list_revoked(struct authority *a, const struct authority_ca *ca, struct err *err)
+{
+    struct pki_revoked *v = mem_calloc(a->issued.n + 1, sizeof(*v));
+    struct pki_crl crl = {.v = v,
+                          .n = collect(a, ca, v),
+                          .life = {a->now_s - AUTHORITY_BACKDATE_S, a->now_s + a->rules.crl_life_s},
+                          .number = ca->crl_number + 1};
+    struct event e = {
+        .kind = EVENT_CRL, .ca = ca->id, .until_s = crl.life.to_s, .number = crl.number};
+    enum rc rc = write_list(a, ca, &crl, false, err);
+    if (rc == RC_OK)
+        rc = write_list(a, ca, &crl, true, err);
+    if (rc == RC_OK)
+        rc = authority_log(a, &e, err);
+    free(v);
+    return rc;
+}
+
+bool authority_owes_list(const struct authority *a, const struct authority_ca *ca)
+{
+    for (size_t i = 0; i < a->issued.n && ca->unlisted; i++)
+        if (a->issued.v[i].revoked_s && strcmp(a->issued.v[i].ca, ca->id) == 0 &&
+            (a->issued.v[i].until_s == 0 || a->issued.v[i].until_s > a->now_s))
+            return true;
+    return false;
+}
+
+static bool is_due(const struct authority *a, const struct authority_ca *ca)
+{
+    return ca->unlisted || ca->crl_until_s - a->now_s < a->rules.crl_life_s / 2 ||
+           authority_check_list(a, ca, NULL) != RC_OK;
+}
+
+/* One whose key was put away has revoked all that it will, until that is back. It holds up no
+ * other. */
+static enum rc list_all(struct authority *a, bool only_due, struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < a->cas_n; i++) {
+        const struct authority_ca *ca = &a->cas[i];
+        enum rc one = RC_OK;
+        if (ca->retired || (only_due && !is_due(a, ca)))
+            continue;
+        if (ca->key)
+            one = list_revoked(a, ca, err);
+        else if (ca->unlisted)
+            one =
+                err_set(err, RC_NOT_FOUND, "what %s revokes needs its key: put it back to %s/ca/%s",
+                        ca->id, a->dir, ca->id);
+        rc = rc == RC_OK ? one : rc;
+    }
+    enum rc settled = authority_settle(a, err);
+    return rc == RC_OK ? settled : rc;
+}
+
+enum rc authority_list_revoked(struct authority *a, struct err *err)
+{
+    return list_all(a, false, err);
+}
+
+enum rc authority_finish(struct authority *a, struct err *err)
+{
+    return list_all(a, true, err);
+}

@@ -1,0 +1,109 @@
+#include "pki/ca/rotate.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "pki/ca/create.h"
+
+#include <stdlib.h>
+
+#define NAME_BYTES 56 /* of a common name's 64, the rest for a number */
+
+static bool needs(const struct authority *a, const struct issued *i, const struct authority_ca *ca)
+{
+    return i->name && !i->revoked_s && i->until_s > a->now_s && !i->replaced &&
+           strcmp(i->ca, ca->id) == 0;
+}
+
+void rotation_look(const struct authority *a, enum authority_role role, struct rotation *out)
+{
+    *out = (struct rotation){.signer = authority_signer(a, role)};
+    for (size_t i = 0; i < a->cas_n; i++) {
+        const struct authority_ca *ca = &a->cas[i];
+        if (ca->role != role || ca->retired || ca == out->signer)
+            continue;
+        *(ca->signs ? &out->old : &out->next) = ca;
+    }
+    for (size_t i = 0; i < a->issued.n && out->old; i++)
+        out->left += needs(a, &a->issued.v[i], out->old);
+}
+
+static bool is_taken(const struct authority *a, const char *name)
+{
+    bool taken = false;
+    for (size_t i = 0; i < a->cas_n; i++) {
+        struct pki_template t = {0};
+        const char *has = pki_cert_template(a->cas[i].chain.v[0], &t, NULL) == RC_OK
+                              ? pki_list_find(&t.subject, PKI_COMMON_NAME)
+                              : NULL;
+        taken = taken || (has && strcmp(has, name) == 0);
+        pki_template_fini(&t);
+    }
+    return taken;
+}
+
+/* "moat CA" is followed by "moat CA 2", and that by "moat CA 3": servers tell CAs by their names.
+ */
+static char *next_name(const struct authority *a, const struct authority_ca *ca)
+{
+    struct pki_template t = {0};
+    const char *name = NULL;
+    char *next = NULL;
+    if (pki_cert_template(ca->chain.v[0], &t, NULL) == RC_OK)
+        name = pki_list_find(&t.subject, PKI_COMMON_NAME);
+    name = name ? name : "CA";
+    size_t n = strlen(name);
+    while (n > 0 && name[n - 1] >= '0' && name[n - 1] <= '9')
+        n--;
+    n = n > 1 && name[n] && name[n - 1] == ' ' ? n - 1 : strlen(name);
+    while (n > NAME_BYTES || (n > 0 && ((uint8_t)name[n] & 0xc0) == 0x80)) /* whole letters */
+        n--;
+    for (unsigned number = 2; !next || is_taken(a, next); number++) {
+        free(next);
+        next = mem_printf("%.*s %u", (int)n, name, number);
+    }
+    pki_template_fini(&t);
+    return next;
+}
+
+enum rc rotation_begin(struct authority *a, enum authority_role role, const char *passphrase,
+                       struct err *err)
+{
+    struct rotation r;
+    unsigned number = 1;
+    rotation_look(a, role, &r);
+    must(!r.next && !r.old);
+    for (size_t i = 0; i < a->cas_n; i++)
+        number += a->cas[i].role == role;
+    AUTO(mem_free_at) char *id = mem_printf("%s-%u", authority_names[role].id, number);
+    AUTO(mem_free_at) char *name = next_name(a, r.signer);
+    return authority_add_ca(
+        a,
+        &(struct new_ca){
+            .id = id, .name = name, .role = role, .event = EVENT_TRUST, .passphrase = passphrase},
+        err);
+}
+
+enum rc rotation_switch(struct authority *a, enum authority_role role, struct err *err)
+{
+    struct rotation r;
+    rotation_look(a, role, &r);
+    must(r.next);
+    if (!r.next->key)
+        return err_set(err, RC_NOT_FOUND, "the key of %s is needed: put it back to %s/ca/%s",
+                       r.next->id, a->dir, r.next->id);
+    struct event e = {.kind = EVENT_CA, .ca = r.next->id, .until_s = r.next->until_s};
+    return authority_log(a, &e, err);
+}
+
+enum rc rotation_end(struct authority *a, enum authority_role role, struct err *err)
+{
+    struct rotation r;
+    rotation_look(a, role, &r);
+    must(r.old);
+    if (r.left > 0)
+        return err_set(err, RC_EXISTS,
+                       "%zu certificates are still of %s: `moat pki renew --all` issues them anew",
+                       r.left, r.old->id);
+    struct event e = {.kind = EVENT_RETIRE, .ca = r.old->id};
+    return authority_log(a, &e, err);
+}

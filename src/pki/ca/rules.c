@@ -1,0 +1,262 @@
+#include "pki/ca/rules.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/value.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <yaml.h>
+
+#define NS_PER_S 1000000000
+#define LIFE_MIN 3600                 /* seconds */
+#define LIFE_MAX (100L * 365 * 86400) /* before the year 9999 */
+
+const char rules_initial[] =
+    "# What is issued here. Change it as you like: each command reads it anew.\n"
+    "# The manual moat-pki(1) says more.\n"
+    "\n"
+    "key: ecdsa-256  # new keys: ecdsa-256, -384 or -521, rsa-2048 to rsa-8192, ed25519\n"
+    "crl: 90d        # how long a list of revoked certificates is good\n"
+    "\n"
+    "# use: what others may take a certificate for. life: how long it is good.\n"
+    "profiles:\n"
+    "  server: {use: [server], life: 365d}\n"
+    "  client: {use: [client], life: 365d}\n"
+    "  peer: {use: [server, client], life: 365d}\n"
+    "  # moat server --pki: a member gets an issuer, with which it makes what it needs.\n"
+    "  member: {use: [server, client], life: 3650d, issuer: yes}\n"
+    "  # etcd's grpc-proxy wants a certificate without a common name.\n"
+    "  proxy: {use: [server, client], life: 365d, common-name: no}\n";
+
+struct reader {
+    const char *path;
+    yaml_document_t doc;
+    struct rules *out;
+    struct err *err;
+};
+
+/* Takes a member of a mapping. */
+typedef enum rc take_member(struct reader *r, const char *key, yaml_node_t *value, void *arg);
+
+/* ---- Keys ---- */
+
+enum rc rules_key_parse(const char *text, struct rules_key *out, struct err *err)
+{
+    static const struct {
+        const char *name;
+        struct rules_key key;
+    } keys[] = {{"ecdsa", {PKI_ECDSA, 256}},     {"ecdsa-256", {PKI_ECDSA, 256}},
+                {"ecdsa-384", {PKI_ECDSA, 384}}, {"ecdsa-521", {PKI_ECDSA, 521}},
+                {"ed25519", {PKI_ED25519, 0}},   {"rsa", {PKI_RSA, 2048}}};
+    uint64_t bits = 0;
+    for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+        if (strcmp(text, keys[i].name) == 0) {
+            *out = keys[i].key;
+            return RC_OK;
+        }
+    }
+    if (strncmp(text, "rsa-", 4) != 0 ||
+        value_uint(slice_str(text + 4), VALUE_ONES, PKI_RSA_BITS_MAX, &bits, NULL) != RC_OK ||
+        bits < PKI_RSA_BITS_MIN)
+        return err_set(err, RC_INVALID,
+                       "\"%s\" is no kind of key: use ecdsa-256, ecdsa-384, ecdsa-521, ed25519, or "
+                       "rsa-%d to rsa-%d",
+                       text, PKI_RSA_BITS_MIN, PKI_RSA_BITS_MAX);
+    *out = (struct rules_key){PKI_RSA, (unsigned)bits};
+    return RC_OK;
+}
+
+/* ---- The file ---- */
+
+PRINTF(3, 4)
+static enum rc fail(const struct reader *r, const yaml_node_t *at, const char *fmt, ...)
+{
+    char why[ERR_TEXT_MAX];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(why, sizeof(why), fmt, args);
+    va_end(args);
+    return err_set(r->err, RC_INVALID, "%s:%zu: %s", r->path, at->start_mark.line + 1, why);
+}
+
+/* libyaml ends each value with a zero. */
+static enum rc read_text(const struct reader *r, const char *key, const yaml_node_t *node,
+                         const char **out)
+{
+    if (node->type != YAML_SCALAR_NODE)
+        return fail(r, node, "%s takes a single value", key);
+    *out = (const char *)node->data.scalar.value;
+    return RC_OK;
+}
+
+static enum rc each(struct reader *r, const char *what, const yaml_node_t *node, take_member *take,
+                    void *arg)
+{
+    enum rc rc = RC_OK;
+    if (node->type != YAML_MAPPING_NODE)
+        return fail(r, node, "%s must have lines such as \"name: value\"", what);
+    const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
+    for (; rc == RC_OK && pair < node->data.mapping.pairs.top; pair++) {
+        const char *key = "";
+        rc = read_text(r, "a name", yaml_document_get_node(&r->doc, pair->key), &key);
+        if (rc == RC_OK)
+            rc = take(r, key, yaml_document_get_node(&r->doc, pair->value), arg);
+    }
+    return rc;
+}
+
+static enum rc read_life(const struct reader *r, const char *key, const yaml_node_t *node,
+                         int64_t *out_s)
+{
+    const char *text = "";
+    int64_t ns = 0;
+    struct err why = {0};
+    enum rc rc = read_text(r, key, node, &text);
+    if (rc != RC_OK)
+        return rc;
+    if (*text && *text != '0' && !text[strspn(text, "0123456789")])
+        return fail(r, node, "%s: \"%s\" has no unit: write %sd for days, or %sh for hours", key,
+                    text, text, text);
+    if (value_duration(slice_str(text), &ns, &why) != RC_OK)
+        return fail(r, node, "%s: \"%s\": %s", key, text, why.text);
+    if (ns / NS_PER_S < LIFE_MIN || ns / NS_PER_S > LIFE_MAX)
+        return fail(r, node, "%s: \"%s\" is not between an hour and 100 years%s", key, text,
+                    strchr(text, 'm') ? ": m means minutes; write 30d for a month" : "");
+    *out_s = ns / NS_PER_S;
+    return RC_OK;
+}
+
+static enum rc read_uses(struct reader *r, const yaml_node_t *node, uint32_t *out)
+{
+    const yaml_node_item_t *item = node->data.sequence.items.start;
+    if (node->type != YAML_SEQUENCE_NODE || item == node->data.sequence.items.top)
+        return fail(r, node, "use takes [server], [client] or [server, client]");
+    for (; item < node->data.sequence.items.top; item++) {
+        const yaml_node_t *use = yaml_document_get_node(&r->doc, *item);
+        const char *word = "";
+        (void)!read_text(r, "use", use, &word);
+        if (strcmp(word, "server") == 0)
+            *out |= TO(PKI_SERVER_AUTH);
+        else if (strcmp(word, "client") == 0)
+            *out |= TO(PKI_CLIENT_AUTH);
+        else
+            return fail(r, use, "use: \"%s\" is neither server nor client", word);
+    }
+    return RC_OK;
+}
+
+static enum rc take_of_profile(struct reader *r, const char *key, yaml_node_t *value, void *arg)
+{
+    struct rules_profile *p = arg;
+    const char *text = "";
+    bool issuer = strcmp(key, "issuer") == 0;
+    bool yes = true;
+    if (strcmp(key, "use") == 0)
+        return read_uses(r, value, &p->usages);
+    if (strcmp(key, "life") == 0)
+        return read_life(r, key, value, &p->life_s);
+    if (!issuer && strcmp(key, "common-name") != 0)
+        return fail(r, value, "a profile has use, life, issuer and common-name, but no \"%s\"",
+                    key);
+    enum rc rc = read_text(r, key, value, &text);
+    if (rc == RC_OK && value_bool(slice_str(text), &yes, NULL) != RC_OK)
+        return fail(r, value, "%s takes yes or no", key);
+    *(issuer ? &p->issuer : &p->nameless) = yes == issuer;
+    return rc;
+}
+
+static enum rc take_profile(struct reader *r, const char *key, yaml_node_t *value, void *arg)
+{
+    struct rules *out = r->out;
+    const struct rules_profile *before = NULL;
+    (void)arg;
+    if (rules_find(out, key, &before, NULL) == RC_OK)
+        return fail(r, value, "the profile %s stands here twice", key);
+    out->v = mem_realloc(out->v, (out->n + 1) * sizeof(*out->v));
+    struct rules_profile *p = &out->v[out->n++];
+    *p = (struct rules_profile){.name = mem_strdup(key)};
+    enum rc rc = each(r, "a profile", value, take_of_profile, p);
+    if (rc == RC_OK && (p->usages == 0 || p->life_s == 0))
+        return fail(r, value, "the profile %s lacks %s", key, p->usages ? "life" : "use");
+    if (rc == RC_OK && p->issuer && (p->nameless || !(p->usages & TO(PKI_SERVER_AUTH))))
+        return fail(r, value,
+                    "the profile %s is for an issuer, which has a common name and use: "
+                    "[server, client]",
+                    key);
+    return rc;
+}
+
+static enum rc take_top(struct reader *r, const char *key, yaml_node_t *value, void *arg)
+{
+    const char *text = "";
+    struct err why = {0};
+    (void)arg;
+    if (strcmp(key, "profiles") == 0)
+        return each(r, "profiles", value, take_profile, NULL);
+    if (strcmp(key, "crl") == 0)
+        return read_life(r, key, value, &r->out->crl_life_s);
+    if (strcmp(key, "key") != 0)
+        return fail(r, value, "there are key, crl and profiles here, but no \"%s\"", key);
+    enum rc rc = read_text(r, key, value, &text);
+    if (rc == RC_OK && rules_key_parse(text, &r->out->key, &why) != RC_OK)
+        return fail(r, value, "key: %s", why.text);
+    return rc;
+}
+
+enum rc rules_parse(const char *path, struct slice text, struct rules *out, struct err *err)
+{
+    yaml_parser_t parser;
+    struct reader r = {.path = path, .out = out, .err = err};
+    int ok = yaml_parser_initialize(&parser);
+    must(ok == 1);
+    yaml_parser_set_input_string(&parser, text.p, text.n);
+    out->key = (struct rules_key){PKI_ECDSA, 256};
+    out->crl_life_s = 90 * 86400L;
+    if (yaml_parser_load(&parser, &r.doc) != 1) {
+        enum rc rc = err_set(err, RC_MALFORMED, "%s:%zu: %s", path, parser.problem_mark.line + 1,
+                             parser.problem ? parser.problem : "it is no YAML");
+        yaml_parser_delete(&parser);
+        return rc;
+    }
+    yaml_parser_delete(&parser);
+    const yaml_node_t *root = yaml_document_get_root_node(&r.doc);
+    enum rc rc = root ? each(&r, "the file", root, take_top, NULL)
+                      : err_set(err, RC_INVALID, "%s: it is empty", path);
+    yaml_document_delete(&r.doc);
+    return rc;
+}
+
+void rules_fini(struct rules *p)
+{
+    for (size_t i = 0; i < p->n; i++)
+        free(p->v[i].name);
+    free(p->v);
+    *p = (struct rules){0};
+}
+
+void rules_names(const struct rules *p, struct buf *out)
+{
+    for (size_t i = 0; i < p->n; i++)
+        buf_printf(out, "%s%s", i ? ", " : "", p->v[i].name);
+}
+
+enum rc rules_find(const struct rules *p, const char *name, const struct rules_profile **out,
+                   struct err *err)
+{
+    AUTO(buf_fini) struct buf known = {0};
+    for (size_t i = 0; i < p->n; i++) {
+        if (strcmp(p->v[i].name, name) == 0) {
+            *out = &p->v[i];
+            return RC_OK;
+        }
+    }
+    rules_names(p, &known);
+    return err_set(
+        err, RC_NOT_FOUND, "policy.yaml has no profile \"%s\", but %.*s%s", name, (int)known.n,
+        (const char *)known.p,
+        strcmp(name, "member") == 0
+            ? ": add the line `  member: {use: [server, client], life: 3650d, issuer: yes}`"
+            : "");
+}

@@ -1,0 +1,233 @@
+#include "pki/ca/verify.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "pki/ca/revoke.h"
+#include "pki/ca/ssh.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct search {
+    struct record record;
+    const char *hash;
+    bool found;
+};
+
+PRINTF(2, 3)
+static void fault(struct pki_list *faults, const char *fmt, ...)
+{
+    AUTO(mem_free_at) char *text = NULL;
+    va_list args;
+    va_start(args, fmt);
+    must(vasprintf(&text, fmt, args) >= 0);
+    va_end(args);
+    pki_list_add(faults, 0, slice_str(text));
+}
+
+/* ---- The record ---- */
+
+static enum rc compare_hash(void *arg, struct slice json, struct err *err)
+{
+    struct search *s = arg;
+    (void)json;
+    (void)err;
+    s->found = s->found || strcmp(s->record.hash, s->hash) == 0;
+    return RC_OK;
+}
+
+bool authority_had_hash(const struct authority *a, const char *hash)
+{
+    struct search s = {.hash = hash};
+    enum rc rc = record_open(&s.record, a->record.path, RECORD_READ, compare_hash, &s, NULL);
+    record_close(&s.record);
+    return rc == RC_OK && s.found;
+}
+
+/* A line says in words what its certificate says, and the CA did issue that. */
+static void check_issued(const struct authority *a, const struct issued *i, struct pki_list *faults)
+{
+    char serial[EVENT_SERIAL_LEN + 1] = "";
+    struct pki_cert *cert = NULL;
+    struct pki_template t = {0};
+    struct err why = {0};
+    if (!i->cert)
+        return;
+    enum rc rc = pki_cert_read(slice_str(i->cert), &cert, &why);
+    if (rc == RC_OK)
+        rc = pki_cert_template(cert, &t, &why);
+    if (rc == RC_OK)
+        event_serial(slice_of(t.serial, t.serial_n), serial);
+    if (rc == RC_OK && (strcmp(serial, i->serial) != 0 || t.life.to_s != i->until_s))
+        rc = err_set(&why, RC_CORRUPT, "its line tells another serial number or end");
+    if (rc == RC_OK)
+        rc = pki_chain_judge(&authority_ca_of(a, i)->chain, cert, 0, i->at_s, &why);
+    if (rc != RC_OK)
+        fault(faults, "%s: the certificate %s of %s: %s", a->record.path, i->serial, i->name,
+              why.text);
+    pki_template_fini(&t);
+    pki_cert_free(cert);
+}
+
+/* ---- The files ---- */
+
+/* Others, or a group, may have been given a certificate's key on purpose; everybody not. */
+static void check_key(const char *path, const struct pki_key *public, bool may_group,
+                      const char *remedy, struct pki_list *faults)
+{
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    struct pki_key *key = NULL;
+    struct stat st;
+    if (stat(path, &st) != 0)
+        return; /* it may be where it is used alone */
+    if (st.st_mode & (may_group ? 0007 : 0077))
+        fault(faults, "%s: others can read this key: chmod 600 %s", path, path);
+    struct err why = {0};
+    enum rc rc = pki_file_read(path, &pem, &why);
+    if (rc == RC_OK)
+        rc = pki_key_read(buf_slice(&pem), NULL, &key, &why);
+    if (rc == RC_OK && public && !pki_key_same(public, key))
+        rc = err_set(&why, RC_INVALID, "it does not belong to the certificate beside it");
+    if (rc != RC_OK && rc != RC_PERMISSION) /* a passphrase is no fault */
+        fault(faults, "%s: %s: %s", path, why.text, remedy);
+    pki_key_free(key);
+}
+
+static void check_text(const char *path, struct slice want, bool whole, struct pki_list *faults)
+{
+    AUTO(buf_fini) struct buf is = {0};
+    struct err why = {0};
+    if (pki_file_read(path, &is, &why) != RC_OK)
+        fault(faults, "%s: any command that issues something makes it anew", why.text);
+    else if (whole ? !slice_eq(buf_slice(&is), want) : !slice_has_prefix(buf_slice(&is), want))
+        fault(faults,
+              "%s: it is not what the record has: any command that issues something puts "
+              "that in its place",
+              path);
+}
+
+/* Whom to trust, by the name of the file. */
+static void check_trusted(const struct authority *a, const char *dir, struct pki_list *faults)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/servers.pem", dir);
+    AUTO(buf_fini) struct buf all = {0};
+    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
+        AUTO(mem_free_at) char *one = mem_printf("%s/%s", dir, authority_names[r].trusted);
+        AUTO(buf_fini) struct buf of = {0};
+        authority_trusted(a, r, &of);
+        buf_append_slice(&all, buf_slice(&of));
+        if (of.n > 0 && (r == AUTHORITY_TLS || access(one, F_OK) == 0))
+            check_text(one, buf_slice(&of), true, faults);
+    }
+    check_text(path, buf_slice(&all), true, faults);
+}
+
+static void check_files(const struct authority *a, const struct issued *i, struct pki_list *faults)
+{
+    AUTO(mem_free_at) char *dir = authority_path(a, "issued/%s", i->name);
+    AUTO(mem_free_at) char *cert = authority_path(a, "issued/%s/cert.pem", i->name);
+    AUTO(mem_free_at) char *key = authority_path(a, "issued/%s/key.pem", i->name);
+    AUTO(mem_free_at) char *remedy = mem_printf("moat pki renew %s --new-key", i->name);
+    struct pki_cert *read = NULL;
+    if (euidaccess(dir, X_OK) != 0)
+        return; /* taken to its machine, or given to another user */
+    check_text(cert, slice_str(i->cert), false, faults);
+    check_trusted(a, dir, faults);
+    if (pki_cert_read(slice_str(i->cert), &read, NULL) == RC_OK) {
+        struct pki_key *public = pki_cert_key(read);
+        check_key(key, public, true, remedy, faults);
+        pki_key_free(public);
+    }
+    pki_cert_free(read);
+}
+
+static void check_lists(const struct authority *a, enum authority_role role,
+                        struct pki_list *faults)
+{
+    AUTO(buf_fini) struct buf lists = {0};
+    AUTO(mem_free_at) char *path = authority_path(a, "%s", authority_names[role].revoked);
+    /* One that is missing is told by check_list. */
+    if (authority_signer(a, role) && authority_revoked(a, role, &lists, NULL) == RC_OK)
+        check_text(path, buf_slice(&lists), true, faults);
+}
+
+static void check_list(const struct authority *a, const struct authority_ca *ca,
+                       struct pki_list *faults)
+{
+    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.pem", ca->id);
+    AUTO(mem_free_at) char *key = authority_path(a, "ca/%s/key.pem", ca->id);
+    const char *remedy = access(key, F_OK) == 0 ? "" : "put its key back, and then: ";
+    struct err why = {0};
+    if (authority_check_list(a, ca, &why) != RC_OK)
+        fault(faults, "%s: %smoat pki crl", why.text, remedy);
+    if (authority_owes_list(a, ca) || ca->crl_until_s <= a->now_s)
+        fault(faults, "%s: %s: %smoat pki crl", path,
+              ca->unlisted ? "it lacks what was revoked last" : "it is out of date", remedy);
+}
+
+static void check_ca_key(const struct authority *a, const char *id, struct pki_key *public,
+                         struct pki_list *faults)
+{
+    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", id);
+    check_key(path, public, false, "put a copy of the CA's key in its place", faults);
+    pki_key_free(public);
+}
+
+static void check_ssh(const struct authority *a, struct pki_list *faults)
+{
+    for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS; k++) {
+        AUTO(buf_fini) struct buf blob = {0};
+        struct ssh_key key;
+        struct pki_key *public = NULL;
+        if (a->ssh_cas[k] && ssh_line_read(slice_str(a->ssh_cas[k]), &blob, NULL) == RC_OK &&
+            ssh_key_parse(buf_slice(&blob), &key, NULL) == RC_OK &&
+            ssh_key_load(&key, &public, NULL) == RC_OK)
+            check_ca_key(a, authority_ssh_ids[k], public, faults);
+    }
+    for (size_t i = 0; i < a->ssh.n; i++) {
+        const struct issued *is = &a->ssh.v[i];
+        AUTO(buf_fini) struct buf blob = {0};
+        struct ssh_cert cert;
+        struct err why = {0};
+        if (is->cert && authority_ssh_read(a, is, &blob, &cert, &why) != RC_OK)
+            fault(faults, "%s: the certificate %s of %s: %s", a->record.path, is->serial, is->name,
+                  why.text);
+    }
+    for (size_t i = 0; i < SSH_FILES; i++) {
+        AUTO(mem_free_at) char *path = authority_path(a, "%s", ssh_files[i].path);
+        AUTO(buf_fini) struct buf text = {0};
+        if (!a->ssh_cas[SSH_CERT_USER] || !a->ssh_cas[SSH_CERT_HOST])
+            continue;
+        ssh_files[i].write(a, &text);
+        check_text(path, buf_slice(&text), true, faults);
+    }
+}
+
+void authority_verify(const struct authority *a, struct pki_list *faults)
+{
+    struct stat st;
+    if (stat(a->dir, &st) == 0 && st.st_mode & S_IWOTH)
+        fault(faults, "%s: everybody can write here, and so replace what is in it: chmod 700 %s",
+              a->dir, a->dir);
+    for (size_t i = 0; i < a->cas_n; i++) {
+        AUTO(mem_free_at) char *cert = authority_path(a, "ca/%s/cert.pem", a->cas[i].id);
+        check_text(cert, slice_str(a->cas[i].pem), true, faults);
+        check_ca_key(a, a->cas[i].id, pki_cert_key(a->cas[i].chain.v[0]), faults);
+        if (!a->cas[i].retired)
+            check_list(a, &a->cas[i], faults);
+    }
+    for (size_t i = 0; i < a->issued.n; i++) {
+        check_issued(a, &a->issued.v[i], faults);
+        if (a->issued.v[i].name && !a->issued.v[i].revoked_s && !a->issued.v[i].replaced)
+            check_files(a, &a->issued.v[i], faults);
+    }
+    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++)
+        check_lists(a, r, faults);
+    check_trusted(a, a->dir, faults);
+    check_ssh(a, faults);
+}

@@ -1,0 +1,221 @@
+#include "pki/cfssl/bundle_json.h"
+
+#include "core/base/must.h"
+#include "core/base/secret.h"
+#include "core/text/gotext.h"
+#include "core/x509/extras.h"
+#include "pki/cfssl/commands.h"
+#include "pki/cfssl/rank.h"
+
+#define SOON_S        (30 * 86400L)
+#define ED25519_BYTES 32 /* cfssl reports this size in bytes, and all others in bits */
+
+/* Bits of "status"."code". */
+enum { STATUS_EXPIRING = 1, STATUS_NOT_UBIQUITOUS = 2 };
+
+/* Scripts match these texts, so they are cfssl's. */
+static const char sha2_warning[] =
+    "The bundle contains certificates signed with advanced hash functions such as SHA2, which are "
+    "problematic for certain operating systems, e.g. Windows XP SP2.";
+static const char ecdsa_warning[] =
+    "The bundle contains ECDSA signatures, which are problematic for certain operating systems, "
+    "e.g. Windows XP, Android 2.2 and Android 2.3.";
+static const char metadata_warning[] =
+    "Unable to measure bundle ubiquity: No platform metadata present.";
+
+static void begin(struct buf *out, const char *name)
+{
+    buf_printf(out, "%s\"%s\":", out->p[out->n - 1] == '{' ? "" : ",", name);
+}
+
+static void add_text(struct buf *out, const char *name, struct slice text)
+{
+    begin(out, name);
+    go_json_string(text, out);
+}
+
+static void add_bool(struct buf *out, const char *name, bool value)
+{
+    begin(out, name);
+    buf_append_str(out, value ? "true" : "false");
+}
+
+static void add_time(struct buf *out, const char *name, int64_t at_s)
+{
+    char text[CFSSL_TIME_MAX];
+    add_text(out, name, slice_str(cfssl_time(at_s, text)));
+}
+
+/* The items of one kind as an array; without any, the JSON text `none`. */
+static void add_list(struct buf *out, const char *name, const struct pki_list *list, unsigned kind,
+                     const char *none)
+{
+    size_t n = 0;
+    begin(out, name);
+    for (size_t i = 0; i < list->n; i++) {
+        if (list->v[i].kind != kind)
+            continue;
+        buf_append_u8(out, n++ ? ',' : '[');
+        go_json_string(slice_str(list->v[i].text), out);
+    }
+    buf_append_str(out, n ? "]" : none);
+}
+
+static struct slice without_last_newline(const struct buf *pem)
+{
+    return slice_of(pem->p, pem->n - (pem->n > 0));
+}
+
+static void add_certs(struct buf *out, const char *name, const struct pki_cert *const *v, size_t n)
+{
+    AUTO(buf_fini) struct buf pem = {0};
+    for (size_t i = 0; i < n; i++)
+        pki_cert_write(v[i], &pem);
+    add_text(out, name, without_last_newline(&pem));
+}
+
+static void add_name(struct buf *out, const char *name, const struct pki_list *attributes)
+{
+    static const char *const labels[PKI_ATTRIBUTES] = {
+        [PKI_COUNTRY] = "Country",           [PKI_PROVINCE] = "Province",
+        [PKI_LOCALITY] = "Locality",         [PKI_STREET] = "StreetAddress",
+        [PKI_POSTAL_CODE] = "PostalCode",    [PKI_ORGANIZATION] = "Organization",
+        [PKI_UNIT] = "OrganizationalUnit",   [PKI_COMMON_NAME] = "CommonName",
+        [PKI_SERIAL_NUMBER] = "SerialNumber"};
+    AUTO(buf_fini) struct buf text = {0};
+    for (size_t i = 0; i < attributes->n; i++) {
+        const char *label = labels[attributes->v[i].kind];
+        const char *value = pki_attribute_value(&attributes->v[i]);
+        buf_printf(&text, "/%s=%s", label ? label : "", value ? value : "");
+    }
+    add_text(out, name, buf_slice(&text));
+}
+
+static void add_once(struct pki_list *hosts, const char *host)
+{
+    for (size_t i = 0; i < hosts->n; i++)
+        if (strcmp(hosts->v[i].text, host) == 0)
+            return;
+    pki_list_add(hosts, PKI_DNS, slice_str(host));
+}
+
+static void add_hostnames(struct buf *out, const struct pki_template *leaf)
+{
+    struct pki_list hosts = {0};
+    const char *name = pki_list_find(&leaf->subject, PKI_COMMON_NAME);
+    if (name && *name)
+        add_once(&hosts, name);
+    for (size_t i = 0; i < leaf->names.n; i++)
+        if (leaf->names.v[i].kind == PKI_DNS)
+            add_once(&hosts, leaf->names.v[i].text);
+    add_list(out, "hostnames", &hosts, PKI_DNS, "[]");
+    pki_list_fini(&hosts);
+}
+
+static void add_key(struct buf *out, const struct bundle *b)
+{
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    struct pki_key *its = pki_cert_key(b->path.v[0]);
+    must(its);
+    enum pki_key_type type = pki_key_type(its);
+    unsigned size = type == PKI_ED25519 ? ED25519_BYTES : pki_key_bits(its);
+    pki_key_free(its);
+    if (b->key)
+        pki_key_write(b->key, &pem);
+    add_text(out, "key", without_last_newline(&pem));
+    buf_printf(out, ",\"key_size\":%u,\"key_type\":", size);
+    if (type == PKI_ED25519)
+        buf_append_str(out, "\"Ed25519\"");
+    else
+        buf_printf(out, "\"%u-bit %s\"", size, type == PKI_RSA ? "RSA" : "ECDSA");
+}
+
+/* Collect the key IDs of the certificates that expire soon, and the message about them. */
+static void find_expiring(const struct pki_path *path, int64_t now_s, struct pki_list *ids,
+                          struct pki_list *messages)
+{
+    AUTO(buf_fini) struct buf places = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    for (size_t i = 0; i < path->n; i++) {
+        if (pki_cert_end_s(path->v[i]) - now_s >= SOON_S)
+            continue;
+        struct slice id = pki_cert_key_id(path->v[i], false);
+        buf_reserve(&text, 1);
+        for (size_t k = 0; k < id.n; k++)
+            buf_printf(&text, "%02X", id.p[k]);
+        pki_list_add(ids, 0, buf_slice(&text));
+        buf_clear(&text);
+        buf_printf(&places, " #%zu", i + 1);
+    }
+    if (ids->n == 0)
+        return;
+    buf_printf(&text, "The bundle is expiring within 30 days.The expiring %s%.*s in the chain.",
+               ids->n > 1 ? "certs are" : "cert is", (int)places.n, (const char *)places.p);
+    pki_list_add(messages, 0, buf_slice(&text));
+}
+
+static bool differs_from_input(const struct pki_path *served, const struct pki_chain *given)
+{
+    for (size_t i = 0; i < served->n && i < given->n; i++)
+        if (!pki_path_same(served->v[i], given->v[i]))
+            return true;
+    return served->n != given->n;
+}
+
+static void add_status(struct buf *out, const struct bundle *b, const struct pki_path *served,
+                       int64_t now_s)
+{
+    struct pki_list ids = {0};
+    struct pki_list messages = {0};
+    find_expiring(&b->path, now_s, &ids, &messages);
+    size_t about_expiry = messages.n;
+    if (!rank_has_old_digests(&b->path))
+        pki_list_add(&messages, 0, slice_str(sha2_warning));
+    if (!rank_has_old_keys(&b->path))
+        pki_list_add(&messages, 0, slice_str(ecdsa_warning));
+    if (b->rooted)
+        pki_list_add(&messages, 0, slice_str(metadata_warning));
+    buf_append_str(out, ",\"status\":{");
+    add_bool(out, "rebundled", differs_from_input(served, b->given));
+    add_list(out, "expiring_SKIs", &ids, 0, "null");
+    buf_printf(out, ",\"untrusted_root_stores\":%s", b->rooted ? "[]" : "null");
+    add_list(out, "messages", &messages, 0, "null");
+    buf_printf(out, ",\"code\":%d}",
+               (about_expiry ? STATUS_EXPIRING : 0) |
+                   (messages.n > about_expiry ? STATUS_NOT_UBIQUITOUS : 0));
+    pki_list_fini(&ids);
+    pki_list_fini(&messages);
+}
+
+void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out)
+{
+    const struct pki_cert *leaf = b->path.v[0];
+    bool ocsp = pki_list_find(&b->leaf->urls, PKI_URL_OCSP);
+    struct pki_path served = b->path;
+    struct pki_list issuer = {0};
+    /* Clients have the root. It stays only if a server needs it to staple OCSP responses. */
+    if (b->rooted && served.n > 1 && !(ocsp && !b->leaf->ca && served.n == 2))
+        served.n--;
+    pki_cert_issuer(leaf, &issuer);
+    buf_append_u8(out, '{');
+    add_certs(out, "bundle", served.v, served.n);
+    add_bool(out, "crl_support", pki_list_find(&b->leaf->urls, PKI_URL_CRL));
+    add_certs(out, "crt", &leaf, 1);
+    add_time(out, "expires", rank_expiry_s(&served));
+    add_hostnames(out, b->leaf);
+    add_name(out, "issuer", &issuer);
+    AUTO(buf_fini) struct buf rest = {0};
+    buf_append_u8(&rest, '{');
+    add_time(&rest, "leaf_expires", pki_cert_end_s(leaf));
+    add_list(&rest, "ocsp", &b->leaf->urls, PKI_URL_OCSP, "null");
+    add_bool(&rest, "ocsp_support", ocsp);
+    add_certs(&rest, "root", &b->path.v[b->path.n - 1], b->rooted);
+    add_text(&rest, "signature", slice_str(cfssl_algorithm(leaf)));
+    add_status(&rest, b, &served, now_s);
+    add_name(&rest, "subject", &b->leaf->subject);
+    /* The buffer must not move after the key is in it: that would leave a copy in freed memory. */
+    secret_buf_reserve(out, rest.n + (b->key ? 2 * (size_t)pki_key_bits(b->key) + 1024 : 0));
+    add_key(out, b);
+    buf_printf(out, ",%.*s}", (int)rest.n - 1, (const char *)rest.p + 1);
+    pki_list_fini(&issuer);
+}

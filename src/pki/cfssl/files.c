@@ -1,0 +1,156 @@
+/* cfssljson: writes into files what cfssl has printed, or its server answered. */
+#include "core/base/base64.h"
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "pki/cfssl/cfssl.h"
+#include "pki/cfssl/doc.h"
+
+#include <stdio.h>
+#include <time.h>
+
+static const struct output {
+    const char *names[2];
+    const char *ending;
+    enum pki_file kind;
+    bool binary;
+} files[] = {
+    {{"cert", "certificate"}, ".pem", PKI_FILE_PUBLIC},
+    {{"key", "private_key"}, "-key.pem", PKI_FILE_SECRET},
+    {{"encrypted_key"}, "-key.enc", PKI_FILE_SECRET},
+    {{"csr", "certificate_request"}, ".csr", PKI_FILE_PUBLIC},
+    {{"ocspResponse"}, "-response.der", PKI_FILE_PUBLIC, true},
+};
+
+/* The part that holds the texts: all, or the result in a server's answer. */
+static enum rc find_result(struct cfssl *c, const struct doc *t, const struct node **out)
+{
+    bool success = false;
+    struct buf why = {0};
+    *out = t->root;
+    if (flag_bool(c->flags, "bare"))
+        return RC_OK;
+    enum rc rc = doc_bool(c, t, t->root, "success", &success);
+    *out = doc_member(t->root, "result");
+    if (rc != RC_OK || success)
+        return rc;
+    const struct node *errors = doc_member(t->root, "errors");
+    for (const struct node *n = errors ? errors->first : NULL; n && rc == RC_OK; n = n->next) {
+        const char *text = "";
+        rc = doc_string(c, t, n, "message", &text);
+        buf_printf(&why, "\n\t%s", text);
+    }
+    if (doc_member(t->root, "cert") || doc_member(t->root, "csr"))
+        doc_help(c, t, t->root, "this is what cfssl itself prints: give -bare");
+    fprintf(stderr, "Request failed:%.*s\n", (int)why.n, (const char *)why.p);
+    buf_fini(&why);
+    return RC_INVALID;
+}
+
+static enum rc put(struct cfssl *c, const char *base, const struct output *file, const char *text,
+                   struct pki_files *out)
+{
+    struct buf bytes = {0};
+    struct err err = {0};
+    enum rc rc = RC_OK;
+    if (flag_bool(c->flags, "stdout")) {
+        printf("%s\n", text);
+        return RC_OK;
+    }
+    AUTO(mem_free_at) char *path = mem_printf("%s%s", base, file->ending);
+    if (!file->binary)
+        buf_append_str(&bytes, text);
+    else if (base64_decode(slice_str(text), &bytes) != RC_OK)
+        rc = cfssl_fail(c, CFSSL_PLAIN, "Failed to parse %s: it is not in base64", file->names[0]);
+    if (rc == RC_OK && pki_files_add(out, path, buf_slice(&bytes), file->kind, &err) != RC_OK)
+        rc = cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
+    secret_buf_fini(&bytes);
+    return rc;
+}
+
+/* `cfssl bundle` prints the chain as a string. A server that was asked to sign and bundle answers
+ * with an object, from which cfssljson writes the chain with its root, and the root alone. */
+static enum rc put_bundle(struct cfssl *c, const struct doc *t, const char *base,
+                          const struct node *result, struct pki_files *out)
+{
+    static const struct output chain_file = {{"bundle"}, "-bundle.pem", PKI_FILE_PUBLIC};
+    static const struct output root_file = {{"root"}, "-root.pem", PKI_FILE_PUBLIC};
+    const struct node *inner = doc_member(result, "result");
+    const struct node *bundle = doc_member(inner ? inner : result, "bundle");
+    const char *chain = "";
+    const char *root = "";
+    if (!bundle || bundle->kind != NODE_OBJECT) {
+        enum rc rc = doc_string(c, t, result, "bundle", &chain);
+        return rc == RC_OK && *chain ? put(c, base, &chain_file, chain, out) : rc;
+    }
+    enum rc rc = doc_string(c, t, bundle, "bundle", &chain);
+    if (rc == RC_OK)
+        rc = doc_string(c, t, bundle, "root", &root);
+    if (rc == RC_OK && (!*chain || !*root))
+        return cfssl_fail(c, CFSSL_PLAIN, "%s parsing failed!", *chain ? "root" : "inner bundle");
+    AUTO(mem_free_at) char *both = mem_printf("%s\n%s", chain, root);
+    if (rc == RC_OK)
+        rc = put(c, base, &chain_file, both, out);
+    return rc == RC_OK ? put(c, base, &root_file, root, out) : rc;
+}
+
+static enum rc write_files(struct cfssl *c, const struct doc *t, const char *base)
+{
+    const struct node *result = NULL;
+    struct pki_files written = {0};
+    struct err err = {0};
+    enum rc rc = find_result(c, t, &result);
+    for (size_t i = 0; i < ARRAY_LEN(files) && rc == RC_OK; i++) {
+        const char *text = "";
+        rc = doc_string(c, t, result, files[i].names[0], &text);
+        if (rc == RC_OK && !*text && files[i].names[1])
+            rc = doc_string(c, t, result, files[i].names[1], &text);
+        if (rc == RC_OK && *text)
+            rc = put(c, base, &files[i], text, &written);
+    }
+    if (rc == RC_OK)
+        rc = put_bundle(c, t, base, result, &written);
+    if (rc == RC_OK && pki_files_place(&written, &err) != RC_OK)
+        rc = cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
+    pki_files_fini(&written);
+    return rc;
+}
+
+static const struct flag flags[] = {
+    {"bare", FLAG_BOOL, NULL, "the input is what cfssl prints, not an answer of its server"},
+    {"f", FLAG_STRING, "-", "file to read, - for standard input"},
+    {"stdout", FLAG_BOOL, NULL, "print the texts instead of writing files"},
+    {"version", FLAG_BOOL, NULL, "print the version"},
+};
+
+const struct program cfssljson_program = {
+    .about = "Writes what cfssl prints into NAME.pem, NAME-key.pem and NAME.csr (NAME: cert).",
+    .args = "[NAME]",
+    .flags = flags,
+    .flags_n = ARRAY_LEN(flags),
+    .one_dash = true,
+};
+
+int cfssljson_main(const char *name, int argc, char **argv)
+{
+    struct cli cli = {.program = &cfssljson_program, .name = name};
+    struct cfssl c = {.cli = &cli, .flags = &cli.flags, .now_s = time(NULL)};
+    struct doc t = {0};
+    int status = 0;
+    if (!cli_open(&cli, argc, argv, &status))
+        return cli_close(&cli, status);
+    if (flag_bool(c.flags, "version")) {
+        puts(CFSSL_VERSION_TEXT);
+    } else {
+        enum rc rc =
+            doc_read(&c, flag_string(c.flags, "f"), CFSSL_PLAIN, "Failed to parse input: ", &t);
+        if (rc == RC_OK)
+            rc = doc_expect(&c, &t, t.root, "the input", NODE_OBJECT);
+        if (rc == RC_OK)
+            rc = write_files(&c, &t, cli.args.n > 0 ? cli.args.v[0] : "cert");
+        if (rc != RC_OK)
+            status = cfssl_report(&c);
+        doc_fini(&t);
+    }
+    return cli_close(&cli, status);
+}

@@ -1,0 +1,18 @@
+lib = static_library(folder.underscorify(), files(
+  'bundle.c',
+  'bundle_json.c',
+  'cfssl.c',
+  'doc.c',
+  'files.c',
+  'generate.c',
+  'handlers.c',
+  'info.c',
+  'policy.c',
+  'rank.c',
+  'remote.c',
+  'report.c',
+  'request.c',
+  'serve.c',
+  'sign.c',
+  'whitelist.c',
+), kwargs: folder_options)

@@ -1,0 +1,236 @@
+#include "pki/cfssl/remote.h"
+
+#include "core/base/base64.h"
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/crypto/digest.h"
+#include "core/text/gotext.h"
+#include "net/fetch/get.h"
+#include "net/tls/tls.h"
+#include "pki/cfssl/doc.h"
+
+#include <stdlib.h>
+
+/* ---- Asking ---- */
+
+static enum rc ask_at(struct cfssl *c, const struct client_endpoint *at,
+                      const struct client_page *page, struct buf *out)
+{
+    struct client_loop loop = {.stop_fd = -1};
+    struct err err = {0};
+    enum rc rc = client_loop_init(&loop, &err);
+    if (rc == RC_OK)
+        rc = client_page_get(&loop, at, page, client_deadline(REMOTE_MS), out, &err);
+    client_loop_fini(&loop);
+    return rc == RC_OK ? RC_OK
+                       : cfssl_fail(c, CFSSL_HTTP, "failed POST to %s: %s", at->text,
+                                    err.text[0] ? err.text : rc_text(rc));
+}
+
+/* The text of an answer's body. */
+static enum rc post(struct cfssl *c, const struct remote *r, const char *path, struct slice json,
+                    struct buf *out)
+{
+    struct client_endpoint at;
+    struct client_page page = {.path = path, .json = json};
+    struct err err = {0};
+    enum rc rc = RC_OK;
+    client_endpoint_parse(slice_str(r->url), &at);
+    if (at.host && !*at.port) {
+        free(at.port);
+        at.port = mem_strdup(REMOTE_PORT);
+    }
+    if (at.tls) {
+        page.tls =
+            tls_new(&(struct tls_options){.cacert = flag_string(c->flags, "tls-remote-ca"),
+                                          .cert = flag_string(c->flags, "mutual-tls-client-cert"),
+                                          .key = flag_string(c->flags, "mutual-tls-client-key"),
+                                          .protocols = "http/1.1"},
+                    &err);
+        rc = page.tls ? RC_OK : cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
+    }
+    if (rc == RC_OK)
+        rc = ask_at(c, &at, &page, out);
+    tls_free(page.tls);
+    client_endpoint_fini(&at);
+    return rc;
+}
+
+/* Post a request, and find the result in the answer, which t keeps. */
+static enum rc call_one(struct cfssl *c, const struct remote *r, const char *path,
+                        struct slice json, struct doc *t, const struct node **result)
+{
+    bool success = false;
+    const char *why = "Server request failed";
+    *t = (struct doc){.path = r->url};
+    enum rc rc = post(c, r, path, json, &t->bytes);
+    struct slice text = text_trim(buf_slice(&t->bytes));
+    if (rc == RC_OK && !slice_has_prefix(text, SLICE_LIT("{"))) {
+        (void)err_set(&c->help, RC_INVALID, "so says %s, which does not answer as cfssl does",
+                      r->url);
+        return cfssl_fail(c, CFSSL_HTTP, "%.*s", (int)text.n, (const char *)text.p);
+    }
+    if (rc == RC_OK)
+        rc = doc_parse(c, CFSSL_HTTP, "", t);
+    if (rc == RC_OK)
+        rc = doc_bool(c, t, t->root, "success", &success);
+    *result = doc_member(t->root, "result");
+    if (rc != RC_OK || (success && *result))
+        return rc;
+    const struct node *errors = doc_member(t->root, "errors");
+    if (errors && errors->first)
+        rc = doc_string(c, t, errors->first, "message", &why);
+    (void)err_set(&c->help, RC_INVALID, "so says %s", r->url);
+    return rc == RC_OK ? cfssl_fail(c, CFSSL_HTTP, "%s", why) : rc;
+}
+
+/* r->url may list several servers, comma-separated. They are tried in order until one succeeds. */
+static enum rc call(struct cfssl *c, const struct remote *r, const char *path, struct slice json,
+                    struct doc *t, const struct node **result)
+{
+    for (const char *rest = r->url;; rest += strcspn(rest, ",") + 1) {
+        size_t n = strcspn(rest, ",");
+        struct slice word = text_trim(slice_of(rest, n));
+        AUTO(mem_free_at) char *url = mem_printf("%.*s", (int)word.n, (const char *)word.p);
+        struct cfssl attempt = *c;
+        enum rc rc = call_one(&attempt, &(struct remote){.url = url}, path, json, t, result);
+        t->path = r->url;
+        if (rc == RC_OK || !rest[n]) {
+            *c = attempt;
+            return rc;
+        }
+        cfssl_log(c, CFSSL_WARNING, "%s: %s; trying the next server", url, attempt.text.text);
+        doc_fini(t);
+    }
+}
+
+/* ---- What is asked ---- */
+
+static void add_member(struct buf *out, const char *name, struct slice value)
+{
+    buf_printf(out, "%s\"%s\":", out->p[out->n - 1] == '{' ? "" : ",", name);
+    go_json_string(value, out);
+}
+
+/* As cfssl's own requests have it: {"CN":…,"names":[{"O":…},…]}. */
+static void add_subject(struct buf *out, const struct pki_list *subject)
+{
+    static const char *const names[PKI_ATTRIBUTES] = {
+        [PKI_COUNTRY] = "C",      [PKI_PROVINCE] = "ST", [PKI_LOCALITY] = "L",
+        [PKI_ORGANIZATION] = "O", [PKI_UNIT] = "OU",
+    };
+    const char *name = pki_list_find(subject, PKI_COMMON_NAME);
+    const char *serial = pki_list_find(subject, PKI_SERIAL_NUMBER);
+    const char *comma = "";
+    buf_append_str(out, ",\"subject\":{");
+    add_member(out, "CN", slice_str(name ? name : ""));
+    if (serial)
+        add_member(out, "SerialNumber", slice_str(serial));
+    buf_append_str(out, ",\"names\":[");
+    for (size_t i = 0; i < subject->n; i++) {
+        if (!names[subject->v[i].kind])
+            continue;
+        buf_printf(out, "%s{", comma);
+        add_member(out, names[subject->v[i].kind], slice_str(subject->v[i].text));
+        buf_append_u8(out, '}');
+        comma = ",";
+    }
+    buf_append_str(out, "]}");
+}
+
+/* The subject and the hosts are sent only if they override the CSR: a server that gets a subject
+ * drops the attributes that this JSON cannot express. */
+static void write_request(const struct cfssl *c, const struct remote *r,
+                          const struct pki_template *asked, const char *profile, struct slice csr,
+                          struct buf *out)
+{
+    buf_append_u8(out, '{');
+    add_member(out, "certificate_request", csr);
+    add_member(out, "profile", slice_str(profile));
+    add_member(out, "label", slice_str(flag_string(c->flags, "label")));
+    add_member(out, "crl_override", slice_str(flag_string(c->flags, "crl")));
+    if (r->sets_subject)
+        add_subject(out, &asked->subject);
+    if (cfssl_flag(c, "hostname")) {
+        buf_append_str(out, ",\"hosts\":[");
+        for (size_t i = 0; i < asked->names.n; i++) {
+            buf_append_str(out, i ? "," : "");
+            go_json_string(slice_str(asked->names.v[i].text), out);
+        }
+        buf_append_u8(out, ']');
+    }
+    buf_append_u8(out, '}');
+}
+
+/* Wrap a request together with what proves it. */
+static void prove(const struct remote *r, struct buf *request)
+{
+    uint8_t token[DIGEST_SHA256_LEN];
+    struct buf out = {0};
+    digest_hmac(secret_slice(&r->key), buf_slice(request), token);
+    buf_append_str(&out, "{\"token\":\"");
+    base64_encode(slice_of(token, sizeof(token)), &out);
+    buf_append_str(&out, "\",\"request\":\"");
+    base64_encode(buf_slice(request), &out);
+    buf_append_str(&out, "\"}");
+    buf_fini(request);
+    *request = out;
+}
+
+enum rc remote_sign(struct cfssl *c, const struct remote *r, const char *profile,
+                    const struct pki_template *asked, struct slice csr, struct buf *out)
+{
+    struct buf request = {0};
+    struct doc t = {0};
+    const struct node *result = NULL;
+    const char *cert = "";
+    bool proved = r->key.n > 0;
+    write_request(c, r, asked, profile, csr, &request);
+    if (proved)
+        prove(r, &request);
+    enum rc rc = call(c, r, proved ? "/api/v1/cfssl/authsign" : "/api/v1/cfssl/sign",
+                      buf_slice(&request), &t, &result);
+    if (rc == RC_OK)
+        rc = doc_string(c, &t, result, "certificate", &cert);
+    if (rc == RC_OK && !*cert)
+        rc = cfssl_fail(c, CFSSL_HTTP, "response doesn't contain certificate.");
+    if (rc == RC_OK)
+        buf_append_str(out, cert);
+    doc_fini(&t);
+    buf_fini(&request);
+    return rc;
+}
+
+enum rc remote_info(struct cfssl *c, const struct remote *r, const char *profile, struct buf *out)
+{
+    struct buf request = {0};
+    struct doc t = {0};
+    const struct node *result = NULL;
+    const char *cert = "";
+    const char *life = "";
+    buf_append_u8(&request, '{');
+    add_member(&request, "label", slice_str(flag_string(c->flags, "label")));
+    add_member(&request, "profile", slice_str(profile));
+    buf_append_u8(&request, '}');
+    enum rc rc = call(c, r, "/api/v1/cfssl/info", buf_slice(&request), &t, &result);
+    if (rc == RC_OK)
+        rc = doc_string(c, &t, result, "certificate", &cert);
+    if (rc == RC_OK)
+        rc = doc_string(c, &t, result, "expiry", &life);
+    if (rc == RC_OK) {
+        const struct node *usages = doc_member(result, "usages");
+        buf_append_u8(out, '{');
+        add_member(out, "certificate", slice_str(cert));
+        buf_append_str(out, ",\"usages\":[");
+        for (const struct node *n = usages ? usages->first : NULL; n; n = n->next) {
+            go_json_string(slice_str(n->text ? n->text : ""), out);
+            buf_append_str(out, n->next ? "," : "");
+        }
+        buf_append_u8(out, ']');
+        add_member(out, "expiry", slice_str(life));
+        buf_append_u8(out, '}');
+    }
+    doc_fini(&t);
+    buf_fini(&request);
+    return rc;
+}

@@ -1,0 +1,74 @@
+#include "pki/cfssl/inner.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/text.h"
+#include "core/text/gotext.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+/* What strangers have sent may be in a text: it is no line of ours, and no order to a terminal. */
+static char *harmless(const char *text)
+{
+    size_t max = strlen(text) * TEXT_SHOWN_MAX + 1;
+    char *shown = mem_alloc(max);
+    text_show(slice_str(text), shown, max);
+    return shown;
+}
+
+void cfssl_log(const struct cfssl *c, enum cfssl_level level, const char *fmt, ...)
+{
+    static const char *const names[] = {"DEBUG", "INFO", "WARNING", "ERROR"};
+    char when[32];
+    struct tm local;
+    time_t now = c->now_s;
+    va_list args;
+    AUTO(mem_free_at) char *text = NULL;
+    if (level < c->level)
+        return;
+    va_start(args, fmt);
+    must(vasprintf(&text, fmt, args) >= 0);
+    va_end(args);
+    AUTO(mem_free_at) char *shown = harmless(text);
+    localtime_r(&now, &local);
+    strftime(when, sizeof(when), "%Y/%m/%d %H:%M:%S", &local);
+    fflush(stdout);
+    fprintf(stderr, "%s [%s] %s\n", when, names[level], shown);
+}
+
+enum rc cfssl_fail(struct cfssl *c, enum cfssl_code code, const char *fmt, ...)
+{
+    va_list args;
+    if (c->text.text[0])
+        return RC_INVALID;
+    c->code = code;
+    va_start(args, fmt);
+    char *text = NULL;
+    if (vasprintf(&text, fmt, args) >= 0)
+        (void)err_set(&c->text, RC_INVALID, "%s", text);
+    va_end(args);
+    free(text);
+    return RC_INVALID;
+}
+
+int cfssl_report(const struct cfssl *c)
+{
+    AUTO(mem_free_at) char *text = harmless(c->text.text);
+    AUTO(mem_free_at) char *help = harmless(c->help.text);
+    struct buf json = {0};
+    fflush(stdout);
+    if (c->code != CFSSL_PLAIN) {
+        go_json_string(slice_str(c->text.text), &json);
+        fprintf(stderr, "{\"code\":%d,\"message\":%.*s}\n", c->code, (int)json.n,
+                (const char *)json.p);
+        buf_fini(&json);
+    } else if (*text) {
+        fprintf(stderr, "%s\n", text);
+    }
+    if (*help)
+        fprintf(stderr, "%s\n", help);
+    return 1;
+}

@@ -1,0 +1,283 @@
+/* serve: the desk, behind a socket. Layers as in src/server/run: TLS if there is a certificate,
+ * then HTTP.
+ */
+#include "core/base/mem.h"
+#include "net/http/http.h"
+#include "net/io/listener.h"
+#include "net/tls/layer.h"
+#include "pki/cfssl/commands.h"
+#include "pki/cfssl/handlers.h"
+
+#include <signal.h>
+#include <stdlib.h>
+
+#define LOOK_MS 1000u /* between checks of the TLS files and of open connections */
+
+struct serve {
+    struct http_handler handler;
+    struct cfssl *c;
+    struct desk *desk;
+    struct io_loop *loop;
+    struct tls *tls;           /* NULL: plaintext */
+    struct whitelist *clients; /* -mutual-tls-cn; NULL: any common name */
+    struct timer look;
+    struct http_budget budget;
+    struct http_conns conns;
+};
+
+/* A connection whose handshake is under way. */
+struct guest {
+    struct serve *serve;
+    struct slice address;
+};
+
+struct call {
+    struct http_stream *stream;
+    struct buf method;
+    struct buf path;
+    struct buf body;
+    size_t held;      /* bytes of it that are counted in the budget */
+    unsigned refused; /* the HTTP status of it; 0: it is not */
+};
+
+/* ---- Requests ---- */
+
+static void *on_request(struct http_handler *h, struct http_stream *s, const struct http_request *r)
+{
+    struct call *call = mem_zalloc(sizeof(*call));
+    (void)h;
+    call->stream = s;
+    buf_append_slice(&call->method, r->method);
+    buf_append_slice(&call->path, r->path);
+    return call;
+}
+
+/* Count what the body takes now; HTTP refuses new requests when that is too much. */
+static void count(struct serve *s, struct call *call)
+{
+    s->budget.used += call->body.cap;
+    s->budget.used -= call->held;
+    call->held = call->body.cap;
+}
+
+static void on_data(struct http_handler *h, void *ctx, struct slice piece)
+{
+    struct serve *s = CONTAINER_OF(h, struct serve, handler);
+    struct call *call = ctx;
+    if (!call->refused) {
+        buf_append_slice(&call->body, piece);
+        count(s, call);
+        call->refused = call->body.n > DESK_BODY_MAX     ? 413
+                        : s->budget.used > s->budget.max ? 503
+                                                         : 0;
+    }
+    if (call->refused) {
+        buf_fini(&call->body);
+        count(s, call);
+    }
+    http_stream_consumed(call->stream, piece.n);
+}
+
+static void on_end(struct http_handler *h, void *ctx)
+{
+    static const struct http_header type = {SLICE_INIT("content-type"),
+                                            SLICE_INIT("application/json")};
+    struct serve *s = CONTAINER_OF(h, struct serve, handler);
+    struct call *call = ctx;
+    struct clock *clock = io_loop_env(s->loop)->clock;
+    struct slice peer = http_conn_peer(http_stream_conn(call->stream))->address;
+    struct buf out = {0};
+    unsigned status = call->refused;
+    s->c->now_s = (int64_t)(clock->wall_ns(clock) / NS_PER_S);
+    if (!status)
+        status = desk_answer(s->desk, buf_slice(&call->method), buf_slice(&call->path),
+                             buf_slice(&call->body), s->c->now_s, &out);
+    cfssl_log(s->c, CFSSL_INFO, "%.*s - \"%.*s %.*s\" %u", (int)peer.n, (const char *)peer.p,
+              (int)call->method.n, (const char *)call->method.p, (int)call->path.n,
+              (const char *)call->path.p, status);
+    http_stream_headers(call->stream, status, &type, 1, (int64_t)out.n);
+    http_stream_send(call->stream, buf_slice(&out));
+    buf_fini(&out);
+}
+
+static void on_close(struct http_handler *h, void *ctx, enum rc why)
+{
+    struct call *call = ctx;
+    (void)why;
+    buf_fini(&call->method);
+    buf_fini(&call->path);
+    buf_fini(&call->body);
+    count(CONTAINER_OF(h, struct serve, handler), call);
+    free(call);
+}
+
+/* ---- Connections ---- */
+
+static struct layer *talk(struct serve *s, struct slice address)
+{
+    return http_conn_new(&(struct http_options){.env = io_loop_env(s->loop),
+                                                .handler = &s->handler,
+                                                .budget = &s->budget,
+                                                .conns = &s->conns,
+                                                .peer = {.address = address, .tls = s->tls}});
+}
+
+static struct layer *on_ready(void *arg, const struct tls_peer *peer)
+{
+    struct guest g = *(struct guest *)arg;
+    free(arg);
+    AUTO(mem_free_at)
+    char *name =
+        mem_printf("%.*s", (int)peer->name.n, peer->name.n ? (const char *)peer->name.p : "");
+    if (g.serve->clients &&
+        (strlen(name) != peer->name.n || !whitelist_has(g.serve->clients, name))) {
+        cfssl_log(g.serve->c, CFSSL_WARNING,
+                  "Rejected client cert CN \"%s\" does not match regex %s", name,
+                  flag_string(g.serve->c->flags, "mutual-tls-cn"));
+        return NULL;
+    }
+    return talk(g.serve, g.address);
+}
+
+static void on_fail(void *arg, const struct tls_failure *f)
+{
+    struct guest *g = arg;
+    cfssl_log(g->serve->c, CFSSL_WARNING, "%.*s - %s", (int)g->address.n,
+              (const char *)g->address.p, f->why);
+    free(g);
+}
+
+static void reload_if_changed(struct serve *s)
+{
+    struct err err = {0};
+    if (!tls_is_stale(s->tls))
+        return;
+    if (tls_reload(s->tls, &err) != RC_OK)
+        cfssl_log(s->c, CFSSL_WARNING, "%s; what was read before stays in force", err.text);
+    (void)tls_end_untrusted(s->tls);
+}
+
+/* Files change and certificates expire also while nobody connects. */
+static void on_look(struct timer *t)
+{
+    struct serve *s = CONTAINER_OF(t, struct serve, look);
+    reload_if_changed(s);
+    (void)tls_end_untrusted(s->tls);
+    env_after(io_loop_env(s->loop), t, LOOK_MS * (uint64_t)NS_PER_MS);
+}
+
+static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice address)
+{
+    struct serve *s = arg;
+    (void)conn;
+    if (!s->tls)
+        return talk(s, address);
+    reload_if_changed(s);
+    struct guest *g = mem_alloc(sizeof(*g));
+    *g = (struct guest){s, address};
+    return tls_layer_new(&(struct tls_layer_options){.tls = s->tls,
+                                                     .arg = g,
+                                                     .on_ready = on_ready,
+                                                     .on_fail = on_fail,
+                                                     .env = io_loop_env(s->loop)});
+}
+
+/* ---- The server ---- */
+
+static void on_signal(void *arg, int signum)
+{
+    if (signum != SIGHUP) /* files are read again by themselves */
+        io_loop_stop(arg);
+}
+
+static enum rc open_tls(struct serve *s)
+{
+    const char *cert = flag_string(s->c->flags, "tls-cert");
+    const char *key = flag_string(s->c->flags, "tls-key");
+    const char *ca = flag_string(s->c->flags, "mutual-tls-ca");
+    const char *names = cfssl_flag(s->c, "mutual-tls-cn");
+    const char *min = flag_string(s->c->flags, "min-tls-version");
+    struct err err = {0};
+    if (names && !*ca)
+        return cfssl_fail(s->c, CFSSL_PLAIN,
+                          "-mutual-tls-cn needs -mutual-tls-ca, or no client would be checked");
+    if (names && whitelist_new(names, &s->clients, &err) != RC_OK)
+        return cfssl_fail(s->c, CFSSL_PLAIN, "malformed CN regex: %s", err.text);
+    if (*min && (strlen(min) != 3 || strcmp(min, "1.0") < 0 || strcmp(min, "1.3") > 0))
+        return cfssl_fail(s->c, CFSSL_PLAIN, "-min-tls-version \"%s\" is unknown: use 1.2 or 1.3",
+                          min);
+    if (!*cert && !*key && !*ca)
+        return RC_OK;
+    s->tls = tls_new(
+        &(struct tls_options){.cert = cert,
+                              .key = key,
+                              .cacert = ca,
+                              .clients.ask = *ca,
+                              .min = strcmp(min, "1.3") == 0 ? TLS_VERSION_13 : TLS_VERSION_ANY,
+                              .server = true,
+                              .protocols = "h2,http/1.1"},
+        &err);
+    return s->tls ? RC_OK : cfssl_fail(s->c, CFSSL_PLAIN, "%s", err.text);
+}
+
+static enum rc listen_and_run(struct serve *s)
+{
+    struct io_listener_options opt = {
+        .limits = IO_LIMITS_DEFAULT, .arg = s, .on_accept = on_accept};
+    const char *host = flag_string(s->c->flags, "address");
+    uint64_t port = flag_uint(s->c->flags, "port");
+    struct io_listener *listener = NULL;
+    struct err err = {0};
+    if (strlen(host) >= sizeof(opt.address.host) || port > UINT16_MAX)
+        return cfssl_fail(s->c, CFSSL_PLAIN, "-address and -port name no place to listen on");
+    memcpy(opt.address.host, host, strlen(host) + 1);
+    opt.address.port = (uint16_t)port;
+    enum rc rc = io_listener_bind(s->loop, &opt, &listener, &err);
+    if (rc == RC_OK)
+        rc = io_listener_begin(listener, &err);
+    if (rc == RC_OK)
+        rc = io_loop_on_signal(s->loop, on_signal, s->loop, &err);
+    if (rc == RC_OK) {
+        cfssl_log(s->c, CFSSL_INFO, "Now listening on %s%s:%u", s->tls ? "https://" : "", host,
+                  io_listener_port(listener));
+        if (s->tls)
+            on_look(&s->look);
+        io_loop_run(s->loop);
+        timer_stop(io_loop_env(s->loop)->timers, &s->look);
+    }
+    if (listener)
+        io_listener_close(listener);
+    http_conns_shutdown(&s->conns);
+    io_loop_drain(s->loop, IO_GOODBYE_MS);
+    io_loop_close_conns(s->loop);
+    return rc == RC_OK ? RC_OK : cfssl_fail(s->c, CFSSL_PLAIN, "%s", err.text);
+}
+
+enum rc cfssl_serve(struct cfssl *c)
+{
+    static const struct http_handler_ops ops = {
+        .on_request = on_request, .on_data = on_data, .on_end = on_end, .on_close = on_close};
+    struct serve s = {
+        .handler = {&ops}, .c = c, .look.fire = on_look, .budget = {.max = DESK_HELD_MAX}};
+    struct signer signer = {0};
+    struct err err = {0};
+    tls_guard_keys();
+    enum rc rc = cfssl_signer_open(c, &signer);
+    if (rc == RC_OK && signer.remote.url)
+        rc = cfssl_fail(c, CFSSL_PLAIN, "a server signs itself: leave -remote out");
+    if (rc == RC_OK)
+        rc = desk_new(c, &signer, &s.desk);
+    if (rc == RC_OK)
+        rc = open_tls(&s);
+    if (rc == RC_OK && io_loop_new(&(struct io_loop_options){0}, &s.loop, &err) != RC_OK)
+        rc = cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
+    if (rc == RC_OK)
+        rc = listen_and_run(&s);
+    if (s.loop)
+        io_loop_free(s.loop);
+    tls_free(s.tls);
+    whitelist_free(s.clients);
+    desk_free(s.desk);
+    cfssl_signer_close(&signer);
+    return rc;
+}

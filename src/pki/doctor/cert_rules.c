@@ -1,0 +1,489 @@
+#include "pki/doctor/cert_rules.h"
+
+#include "core/base/must.h"
+#include "core/crypto/paths.h"
+#include "core/diag/cert_text.h"
+#include "pki/doctor/name.h"
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <stdio.h>
+
+#define DAY_S         86400
+#define STRENGTH_BITS 112 /* RSA of 2048 bits, SHA-224: OpenSSL's security level 2 */
+
+#define WORD(to, ...) snprintf((to), sizeof(to), __VA_ARGS__)
+
+/* For doctor_rule.about. */
+enum cert_part { PART_SERVER = 1, PART_CLIENT = 2, PART_ISSUER = 4, PART_NAMED = 8, PART_CA = 16 };
+#define PART_LEAF (PART_SERVER | PART_CLIENT)
+#define PART_OWN  (PART_LEAF | PART_CA) /* the first one, to which the others lead */
+#define PART_ANY  (PART_OWN | PART_ISSUER)
+
+/* The way from a certificate to one that is trusted, as far as it was found. */
+struct path {
+    int error; /* X509_V_OK: it leads there */
+    STACK_OF(X509) *certs;
+};
+
+struct cert_subject {
+    const struct doctor_shown *shown;
+    const struct path *path;
+    X509 *x; /* the one that is judged */
+};
+
+struct finder {
+    X509_STORE *trusted;
+    bool server;
+    int64_t now_s;
+    struct path *best;
+};
+
+/* The usages of the certificate itself, dates and strength have rules of their own. */
+static int path_error(const struct finder *f, STACK_OF(X509) *path)
+{
+    uint32_t usage = XKU_ANYEKU | (f->server ? XKU_SSL_SERVER | XKU_SGC : XKU_SSL_CLIENT);
+    int use = f->server ? X509_TRUST_SSL_SERVER : X509_TRUST_SSL_CLIENT;
+    int depth;
+    if (paths_find_rejected(f->trusted, path, use) >= 0)
+        return X509_V_ERR_CERT_REJECTED;
+    for (int i = 1; i < sk_X509_num(path); i++)
+        if (!(X509_get_extended_key_usage(sk_X509_value(path, i)) & usage))
+            return X509_V_ERR_INVALID_PURPOSE;
+    return paths_validate(path, 0, &depth);
+}
+
+static bool has_current_issuers(const STACK_OF(X509) *path, int64_t now_s)
+{
+    for (int i = 1; i < sk_X509_num(path); i++) {
+        const X509 *x = sk_X509_value(path, i);
+        if (show_seconds_until(X509_get0_notAfter(x), now_s) < 0 ||
+            show_seconds_until(X509_get0_notBefore(x), now_s) > 0)
+            return false;
+    }
+    return true;
+}
+
+/* Keep the path that a server would accept, or else the first that comes closest. */
+static bool try_path(void *arg, STACK_OF(X509) *path)
+{
+    const struct finder *f = arg;
+    if (!paths_is_signed(path))
+        return false;
+    int error = path_error(f, path);
+    bool accepted = error == X509_V_OK && has_current_issuers(path, f->now_s);
+    if (accepted || !f->best->certs || (error == X509_V_OK && f->best->error != X509_V_OK)) {
+        sk_X509_pop_free(f->best->certs, X509_free);
+        *f->best = (struct path){error, X509_chain_up_ref(path)};
+        must(f->best->certs); /* only memory can be missing */
+    }
+    return accepted;
+}
+
+/* No path leads to a trusted CA. OpenSSL says how far the chain goes. */
+static void find_gap(const struct doctor_shown *s, X509_STORE *to, struct path *out)
+{
+    X509 *leaf = sk_X509_value(s->chain, 0);
+    X509_STORE_CTX *ctx = X509_STORE_CTX_new();
+    must(ctx && X509_STORE_CTX_init(ctx, to, leaf, s->chain) == 1);
+    X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+    (void)X509_verify_cert(ctx);
+    out->error = X509_STORE_CTX_get_error(ctx);
+    out->certs = X509_STORE_CTX_get1_chain(ctx);
+    X509_STORE_CTX_free(ctx);
+    if (out->error == X509_V_OK) /* a path that is longer than a server accepts */
+        out->error = X509_V_ERR_CERT_CHAIN_TOO_LONG;
+    /* OpenSSL takes a certificate that has its CA's subject for a self-signed one. */
+    if (out->error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT && X509_self_signed(leaf, 1) != 1)
+        out->error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
+}
+
+/* server: the issuers must be allowed to issue for servers, otherwise for clients. */
+static void find_path(const struct doctor_shown *s, X509_STORE *to, bool server, struct path *out)
+{
+    struct finder f = {to, server, s->now_s, out};
+    (void)paths_search(&(struct paths_search){to, s->chain, try_path, &f},
+                       sk_X509_value(s->chain, 0));
+    if (!out->certs)
+        find_gap(s, to, out);
+    ERR_clear_error();
+}
+
+static void say_who(const struct cert_subject *s, struct doctor_words *w)
+{
+    show_name(X509_get_subject_name(s->x), w->who, sizeof(w->who));
+}
+
+/* ---- its order ---- */
+
+static bool issued(X509 *issuer, X509 *x)
+{
+    return X509_check_issued(issuer, x) == X509_V_OK;
+}
+
+/* An issuer stands before what it has issued. */
+static bool is_out_of_order(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    const STACK_OF(X509) *chain = s->shown->chain;
+    for (int i = 1; i < sk_X509_num(chain); i++) {
+        X509 *x = sk_X509_value(chain, i);
+        X509 *before = sk_X509_value(chain, i - 1);
+        if (!issued(before, x) || X509_self_signed(x, 1) == 1)
+            continue;
+        show_name(X509_get_subject_name(before), w->got, sizeof(w->got));
+        show_name(X509_get_subject_name(x), w->want, sizeof(w->want));
+        return true;
+    }
+    return false;
+}
+
+/* ---- dates ---- */
+
+static bool is_expired(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    const ASN1_TIME *end = X509_get0_notAfter(s->x);
+    say_who(s, w);
+    show_date(end, s->shown->now_s, w->got, sizeof(w->got));
+    return show_seconds_until(end, s->shown->now_s) < 0;
+}
+
+static bool is_of_future(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    const ASN1_TIME *begin = X509_get0_notBefore(s->x);
+    say_who(s, w);
+    show_date(begin, s->shown->now_s, w->got, sizeof(w->got));
+    return show_seconds_until(begin, s->shown->now_s) > 0;
+}
+
+/* Certificates that live for weeks are renewed in their last third: that is no reason to worry. */
+static bool ends_soon(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    const ASN1_TIME *end = X509_get0_notAfter(s->x);
+    int64_t left = show_seconds_until(end, s->shown->now_s);
+    int64_t life = left - show_seconds_until(X509_get0_notBefore(s->x), s->shown->now_s);
+    say_who(s, w);
+    show_date(end, s->shown->now_s, w->got, sizeof(w->got));
+    return left >= 0 && left < (int64_t)CERT_SOON_DAYS * DAY_S && left < life / 4;
+}
+
+/* ---- strength ---- */
+
+static bool has_weak_key(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    const EVP_PKEY *pkey = X509_get0_pubkey(s->x);
+    say_who(s, w);
+    if (pkey)
+        WORD(w->got, "%s with %d bits", EVP_PKEY_get0_type_name(pkey), EVP_PKEY_get_bits(pkey));
+    return pkey && EVP_PKEY_get_security_bits(pkey) < STRENGTH_BITS;
+}
+
+/* What a root says of itself proves nothing, so its digest does not matter. */
+static bool has_weak_digest(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    int digest = NID_undef;
+    int bits = STRENGTH_BITS;
+    say_who(s, w);
+    if (X509_self_signed(s->x, 1) == 1 ||
+        X509_get_signature_info(s->x, &digest, NULL, &bits, NULL) != 1)
+        return false;
+    WORD(w->got, "%s", digest == NID_undef ? "a weak digest" : OBJ_nid2ln(digest));
+    return bits < STRENGTH_BITS;
+}
+
+/* ---- names ---- */
+
+static bool has_verdict(const void *subject, enum name_verdict verdict, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    const char *host = s->shown->host;
+    say_who(s, w);
+    name_list(s->x, w->got, sizeof(w->got));
+    WORD(w->want, "%s", !host ? "the server's name" : *host ? host : "localhost");
+    return name_check(s->x, host) == verdict;
+}
+
+static bool has_no_name(const void *subject, struct doctor_words *w)
+{
+    return has_verdict(subject, NAME_ABSENT, w);
+}
+
+static bool has_address_as_text(const void *subject, struct doctor_words *w)
+{
+    return has_verdict(subject, NAME_AS_TEXT, w);
+}
+
+static bool has_short_wildcard(const void *subject, struct doctor_words *w)
+{
+    return has_verdict(subject, NAME_WILDCARD, w);
+}
+
+static bool has_other_names(const void *subject, struct doctor_words *w)
+{
+    return has_verdict(subject, NAME_OTHER, w);
+}
+
+/* ---- usages: a certificate without any is for all ---- */
+
+static bool lacks_usage(const struct cert_subject *s, uint32_t usage, struct doctor_words *w)
+{
+    say_who(s, w);
+    return !(X509_get_extended_key_usage(s->x) & (usage | XKU_ANYEKU));
+}
+
+static bool is_not_for_servers(const void *subject, struct doctor_words *w)
+{
+    return lacks_usage(subject, XKU_SSL_SERVER, w);
+}
+
+static bool is_public(const struct doctor_shown *s)
+{
+    struct path path = {.error = X509_V_ERR_UNSPECIFIED};
+    if (s->system)
+        find_path(s, s->system, true, &path);
+    sk_X509_pop_free(path.certs, X509_free);
+    return path.error == X509_V_OK;
+}
+
+static bool is_public_for_servers(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    show_name(X509_get_issuer_name(s->x), w->got, sizeof(w->got));
+    return lacks_usage(subject, XKU_SSL_CLIENT, w) && is_public(s->shown);
+}
+
+static bool is_not_for_clients(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    return lacks_usage(subject, XKU_SSL_CLIENT, w) && !is_public(s->shown);
+}
+
+static bool may_not_sign(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    say_who(s, w);
+    return !(X509_get_key_usage(s->x) & KU_DIGITAL_SIGNATURE);
+}
+
+/* ---- the way to a CA ---- */
+
+/* A CA of the name that x has as its issuer's, if none of that name has signed it. */
+static const X509 *namesake(X509 *x, const STACK_OF(X509) *among)
+{
+    const X509 *found = NULL;
+    for (int i = 0; i < sk_X509_num(among); i++) {
+        const X509 *ca = sk_X509_value(among, i);
+        if (X509_NAME_cmp(X509_get_issuer_name(x), X509_get_subject_name(ca)) != 0)
+            continue;
+        if (X509_verify(x, X509_get0_pubkey(ca)) == 1)
+            return NULL;
+        found = ca;
+    }
+    return found;
+}
+
+static bool has_namesake(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    const struct doctor_file *cacert = s->shown->cacert;
+    if (s->path->error == X509_V_OK || !cacert)
+        return false;
+    for (int i = 0; i < sk_X509_num(s->shown->chain); i++) {
+        X509 *x = sk_X509_value(s->shown->chain, i);
+        const X509 *ca = namesake(x, cacert->certs);
+        if (!ca)
+            continue;
+        show_name(X509_get_subject_name(x), w->who, sizeof(w->who));
+        show_name(X509_get_subject_name(ca), w->got, sizeof(w->got));
+        WORD(w->want, "%s", cacert->path);
+        return true;
+    }
+    return false;
+}
+
+static void say_trusted(const struct cert_subject *s, struct doctor_words *w)
+{
+    say_who(s, w);
+    WORD(w->want, "%s", s->shown->cacert ? s->shown->cacert->path : "this system's CAs");
+}
+
+static bool is_alone(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    say_trusted(s, w);
+    return s->path->error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
+}
+
+static bool has_other_root(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    say_trusted(s, w);
+    if (s->path->error != X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN)
+        return false;
+    const X509 *root = sk_X509_value(s->path->certs, sk_X509_num(s->path->certs) - 1);
+    show_name(X509_get_subject_name(root), w->got, sizeof(w->got));
+    return true;
+}
+
+static bool has_gap(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    int error = s->path->error;
+    say_trusted(s, w);
+    if (error != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY &&
+        error != X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE &&
+        error != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT)
+        return false;
+    const X509 *last = sk_X509_value(s->path->certs, sk_X509_num(s->path->certs) - 1);
+    show_name(X509_get_issuer_name(last), w->got, sizeof(w->got));
+    return true;
+}
+
+static bool is_refused(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    say_who(s, w);
+    WORD(w->got, "%s", X509_verify_cert_error_string(s->path->error));
+    return s->path->error != X509_V_OK;
+}
+
+/* ---- revocation ---- */
+
+bool crl_covers(X509_CRL *crl, X509 *x, const STACK_OF(X509) *known)
+{
+    if (X509_NAME_cmp(X509_CRL_get_issuer(crl), X509_get_issuer_name(x)) != 0)
+        return false;
+    for (int i = 0; i < sk_X509_num(known); i++) {
+        X509 *ca = sk_X509_value(known, i);
+        if (issued(ca, x) && X509_verify(x, X509_get0_pubkey(ca)) == 1)
+            return X509_CRL_verify(crl, X509_get0_pubkey(ca)) == 1;
+    }
+    return true;
+}
+
+static bool is_revoked(const void *subject, struct doctor_words *w)
+{
+    const struct cert_subject *s = subject;
+    const struct doctor_file *list = s->shown->crl;
+    for (int i = 0; list && i < sk_X509_CRL_num(list->crls); i++) {
+        X509_CRL *crl = sk_X509_CRL_value(list->crls, i);
+        X509_REVOKED *entry = NULL;
+        if (!crl_covers(crl, s->x, s->path->certs) || X509_CRL_get0_by_cert(crl, &entry, s->x) != 1)
+            continue;
+        say_who(s, w);
+        show_date(X509_REVOKED_get0_revocationDate(entry), s->shown->now_s, w->got, sizeof(w->got));
+        WORD(w->want, "%s", list->path);
+        return true;
+    }
+    return false;
+}
+
+/* ---- the table ---- */
+
+static const struct doctor_rule cert_rules[] = {
+    {"chain-order", is_out_of_order, "{got} stands before {want}, which it has issued",
+     "the own certificate comes first, then its issuer, and so on (RFC 8446 4.4.2)",
+     "put {want} before {got}", PART_OWN, .last = true},
+    {"cert-expired", is_expired, "the certificate of {who} has expired: {got}",
+     "a certificate counts until its notAfter (RFC 5280 4.1.2.5)",
+     "have a new one issued and put it in place of {file}", PART_ANY},
+    {"cert-future", is_of_future, "the certificate of {who} is not valid yet: {got}",
+     "a certificate counts from its notBefore on (RFC 5280 4.1.2.5)",
+     "compare the clocks here and where it was issued: date -u; if both are right, wait", PART_ANY},
+    {"cert-soon", ends_soon, "the certificate of {who} expires soon: {got}",
+     "who renews in time has no outage", "have a new one issued and put it in place of {file}",
+     PART_ANY, .warning = true},
+    {"cert-weak-key", has_weak_key, "the key of {who} is too weak: {got}",
+     "RSA has 2048 bits or more, a curve 224 (NIST SP 800-57)",
+     "make a new key, for example on P-256, and have a certificate issued for it", PART_ANY},
+    {"cert-weak-digest", has_weak_digest, "the certificate of {who} is signed with {got}",
+     "MD5 and SHA-1 can be forged, and are refused", "have it issued anew, with SHA-256", PART_ANY},
+    {"name-none", has_no_name, "the certificate of {who} has no subjectAltName with a host",
+     "the host stands in subjectAltName; the common name counts for nothing (RFC 6125 6.4.4)",
+     "have it issued anew with a subjectAltName, DNS or IP, for {want}", PART_NAMED},
+    {"name-address", has_address_as_text, "an address stands among the DNS names: {got}",
+     "addresses are compared with IP entries only (RFC 6125 1.7.2, RFC 5280 4.2.1.6)",
+     "have it issued anew with IP: in place of DNS: before the address", PART_NAMED},
+    {"name-wildcard", has_short_wildcard, "no wildcard reaches {want}: {got}",
+     "a wildcard is the whole first label and stands for one (RFC 6125 6.4.3); two follow it",
+     "have it issued anew with DNS:{want}, or use a name that it reaches", PART_NAMED},
+    {"name-other", has_other_names, "the certificate is not for {want}, but for {got}",
+     "the host in the URL stands in the certificate's subjectAltName (RFC 6125 6.4)",
+     "use one of its names in the URL, or have it issued anew with {want} among them", PART_NAMED},
+    {"usage-server", is_not_for_servers, "the certificate of {who} is not for servers",
+     "extendedKeyUsage, if there is one, has serverAuth (RFC 5280 4.2.1.12)",
+     "have it issued anew with extendedKeyUsage = serverAuth", PART_SERVER},
+    {"usage-public", is_public_for_servers,
+     "the certificate of {who} is not for clients, and its issuer is a CA that the system trusts: "
+     "{got}",
+     "public CAs issue no certificates with clientAuth any more, since July 2026",
+     "have a CA of your own issue clients' certificates, and give the server that CA's",
+     PART_CLIENT},
+    {"usage-client", is_not_for_clients, "the certificate of {who} is not for clients",
+     "extendedKeyUsage, if there is one, has clientAuth (RFC 5280 4.2.1.12)",
+     "have it issued anew with extendedKeyUsage = clientAuth; a server's is examined with --server",
+     PART_CLIENT},
+    {"usage-signature", may_not_sign, "the key of {who} may not sign",
+     "keyUsage, if there is one, has digitalSignature (RFC 8446 4.4.2.2)",
+     "have it issued anew with keyUsage = digitalSignature", PART_LEAF},
+    {"path-namesake", has_namesake, "{who} was signed by another CA that is also called {got}",
+     "a CA is its key: one that was made anew under the old name is another one",
+     "put the certificate of the CA that signed it into {want}, or have it issued anew by that CA",
+     PART_OWN, .last = true},
+    {"path-self", is_alone, "{who} has signed itself, and is not in {want}",
+     "a certificate is issued by a CA that is trusted, or is trusted itself",
+     "copy the certificate from where it was made, and give it as --cacert", PART_OWN,
+     .last = true},
+    {"path-root", has_other_root, "{who} comes from {got}, which is not in {want}",
+     "the way from a certificate ends at a CA that is trusted (RFC 5280 6)",
+     "give the certificate of {got} as --cacert", PART_OWN, .last = true},
+    {"path-gap", has_gap,
+     "the certificate of {got} is missing: it neither comes with {who} nor is in {want}",
+     "a certificate comes with its issuers, up to one that is trusted (RFC 8446 4.4.2)",
+     "append that of {got} to the file of {who}, or, if it is the topmost CA, give it as --cacert",
+     PART_OWN, .last = true},
+    {"path-refused", is_refused, "one of the issuers of {who} may not issue it: {got}",
+     "a CA keeps to what its own certificate allows (RFC 5280 6.1)",
+     "have it issued by a CA that may, or change that CA's certificate", PART_OWN, .last = true},
+    {"cert-revoked", is_revoked, "the certificate of {who} was revoked: {got}, says {want}",
+     "what its CA has revoked is refused (RFC 5280 3.3)",
+     "find out why; then make a new key, and have a certificate issued for it", PART_ANY},
+};
+
+static bool judge(const struct cert_subject *s, unsigned part, struct doctor_report *out)
+{
+    const struct doctor_shown *shown = s->shown;
+    const char *where = shown->where;
+    bool known = false;
+    for (int i = 0; i < sk_X509_num(shown->chain); i++)
+        known = known || X509_cmp(sk_X509_value(shown->chain, i), s->x) == 0;
+    if (!known)
+        where = shown->cacert ? shown->cacert->path : "this system's CAs";
+    return doctor_apply(cert_rules, ARRAY_LEN(cert_rules), part, s, where, out);
+}
+
+bool doctor_judge_shown(const struct doctor_shown *s, struct doctor_report *out)
+{
+    struct path path = {0};
+    struct cert_subject subject = {s, &path, sk_X509_value(s->chain, 0)};
+    if (s->trusted)
+        find_path(s, s->trusted, s->server, &path);
+    unsigned part = s->ca         ? PART_CA
+                    : !s->server  ? PART_CLIENT
+                    : s->nameless ? PART_SERVER
+                                  : PART_SERVER | PART_NAMED;
+    bool good = judge(&subject, part, out);
+    /* Without a way to a CA its issuers are those that came with it. */
+    const STACK_OF(X509) *certs = path.certs ? path.certs : s->chain;
+    for (int i = 1; i < sk_X509_num(certs); i++) {
+        subject.x = sk_X509_value(certs, i);
+        good &= judge(&subject, PART_ISSUER, out);
+    }
+    sk_X509_pop_free(path.certs, X509_free);
+    return good;
+}

@@ -1,0 +1,8 @@
+lib = static_library(folder.underscorify(), files(
+  'cert_rules.c',
+  'name.c',
+  'probe.c',
+  'report.c',
+  'tls.c',
+  'trust.c',
+), kwargs: folder_options)

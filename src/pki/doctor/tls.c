@@ -1,0 +1,388 @@
+#include "pki/doctor/tls.h"
+
+#include "core/base/must.h"
+#include "core/diag/cert_text.h"
+#include "core/diag/pem_rules.h"
+#include "pki/doctor/cert_rules.h"
+#include "pki/doctor/name.h"
+
+#include <stdio.h>
+
+#define WORD(to, ...) snprintf((to), sizeof(to), __VA_ARGS__)
+
+struct link_subject {
+    const struct doctor_case *c;
+    bool own_good; /* nothing is wrong with our certificate, as far as we can tell */
+};
+
+/* ---- which way to probe ---- */
+
+static bool is_http(const struct probe *plain)
+{
+    return plain->answered && !plain->foreign && !plain->complains;
+}
+
+enum probe_way doctor_next_probe(const struct doctor_link *link)
+{
+    const struct probe *tls = &link->tries[PROBE_TLS];
+    const struct probe *loose = &link->tries[PROBE_LOOSE];
+    const struct probe *plain = &link->tries[PROBE_PLAIN];
+    if (tls->lost || plain->lost || loose->lost || tls->agreed || tls->asked)
+        return PROBE_WAY_COUNT;
+    if (!link->secure && !plain->tried)
+        return PROBE_PLAIN;
+    if (!tls->tried)
+        return link->secure || !is_http(plain) ? PROBE_TLS : PROBE_WAY_COUNT;
+    if (!link->secure || loose->tried || plain->tried || tls->foreign)
+        return PROBE_WAY_COUNT;
+    return tls->answered ? PROBE_LOOSE : PROBE_PLAIN;
+}
+
+/* ---- the connection ---- */
+
+static const struct probe *tls_of(const void *subject)
+{
+    const struct link_subject *s = subject;
+    return &s->c->link->tries[PROBE_TLS];
+}
+
+static const struct probe *plain_of(const void *subject)
+{
+    const struct link_subject *s = subject;
+    return &s->c->link->tries[PROBE_PLAIN];
+}
+
+static const struct probe *loose_of(const void *subject)
+{
+    const struct link_subject *s = subject;
+    return &s->c->link->tries[PROBE_LOOSE];
+}
+
+static bool is_secure(const void *subject)
+{
+    const struct link_subject *s = subject;
+    return s->c->link->secure;
+}
+
+static bool is_unreachable(const void *subject, struct doctor_words *w)
+{
+    const struct probe *first = is_secure(subject) ? tls_of(subject) : plain_of(subject);
+    WORD(w->got, "%s", first->why);
+    return first->lost;
+}
+
+/* got is the scheme for plaintext, want that for TLS. */
+static void say_schemes(const void *subject, struct doctor_words *w)
+{
+    const struct link_subject *s = subject;
+    WORD(w->got, "%s", s->c->host ? "http://" : "unix://, without certificate files");
+    WORD(w->want, "%s", s->c->host ? "https://" : "unixs://");
+}
+
+static bool is_plaintext(const void *subject, struct doctor_words *w)
+{
+    say_schemes(subject, w);
+    return is_secure(subject) && (tls_of(subject)->foreign || is_http(plain_of(subject)));
+}
+
+static bool is_encrypted(const void *subject, struct doctor_words *w)
+{
+    const struct probe *tls = tls_of(subject);
+    say_schemes(subject, w);
+    return !is_secure(subject) && tls->answered && !tls->foreign;
+}
+
+static bool is_foreign(const void *subject, struct doctor_words *w)
+{
+    (void)w;
+    return !is_secure(subject) && plain_of(subject)->foreign;
+}
+
+static bool is_silent(const void *subject, struct doctor_words *w)
+{
+    const struct probe *tls = tls_of(subject);
+    (void)w;
+    return tls->tried && !tls->answered && !plain_of(subject)->answered;
+}
+
+static bool speaks_old_version(const void *subject, struct doctor_words *w)
+{
+    const struct probe *loose = loose_of(subject);
+    WORD(w->got, "%s", loose->agreed ? loose->protocol : "");
+    return strcmp(w->got, "TLSv1") == 0 || strcmp(w->got, "TLSv1.1") == 0;
+}
+
+static bool has_weak_cipher(const void *subject, struct doctor_words *w)
+{
+    const struct probe *loose = loose_of(subject);
+    WORD(w->got, "%s", loose->agreed ? loose->cipher : "");
+    return loose->agreed;
+}
+
+/* It asked for a certificate and did not go on with us afterwards. */
+static bool has_refused(const struct probe *tls)
+{
+    return tls->asked && !tls->settled && !tls->silent;
+}
+
+static void list_authorities(const struct probe *tls, char *out, size_t max)
+{
+    size_t n = 0;
+    snprintf(out, max, "a CA that the server trusts");
+    for (int i = 0; i < sk_X509_NAME_num(tls->authorities) && n < max; i++) {
+        char name[256];
+        show_name(sk_X509_NAME_value(tls->authorities, i), name, sizeof(name));
+        n += (size_t)snprintf(out + n, max - n, "%s%s", i ? ", or " : "", name);
+    }
+}
+
+static bool wants_certificate(const void *subject, struct doctor_words *w)
+{
+    const struct link_subject *s = subject;
+    list_authorities(tls_of(subject), w->want, sizeof(w->want));
+    return !s->c->cert && !s->c->key && has_refused(tls_of(subject));
+}
+
+/* Our certificate's issuers are none of those that the server names. */
+static bool wants_other_issuer(const void *subject, struct doctor_words *w)
+{
+    const struct link_subject *s = subject;
+    const struct probe *tls = tls_of(subject);
+    const STACK_OF(X509) *chain = s->c->cert ? s->c->cert->certs : NULL;
+    if (!s->own_good || !has_refused(tls) || !tls->authorities || sk_X509_num(chain) < 1)
+        return false;
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        for (int k = 0; k < sk_X509_NAME_num(tls->authorities); k++)
+            if (X509_NAME_cmp(X509_get_issuer_name(sk_X509_value(chain, i)),
+                              sk_X509_NAME_value(tls->authorities, k)) == 0)
+                return false;
+    show_name(X509_get_issuer_name(sk_X509_value(chain, 0)), w->got, sizeof(w->got));
+    list_authorities(tls, w->want, sizeof(w->want));
+    return true;
+}
+
+static bool refuses_certificate(const void *subject, struct doctor_words *w)
+{
+    const struct link_subject *s = subject;
+    const struct probe *tls = tls_of(subject);
+    WORD(w->got, "%s",
+         tls->alert ? SSL_alert_desc_string_long(tls->alert) : "it ends the connection");
+    return s->own_good && s->c->cert && has_refused(tls);
+}
+
+static bool is_broken(const void *subject, struct doctor_words *w)
+{
+    const struct probe *tls = tls_of(subject);
+    WORD(w->got, "%s",
+         tls->alert    ? SSL_alert_desc_string_long(tls->alert)
+         : tls->why[0] ? tls->why
+                       : "the server ends the connection");
+    return tls->tried && !tls->agreed && !tls->asked;
+}
+
+static bool lacks_http2(const void *subject, struct doctor_words *w)
+{
+    const struct probe *tls = tls_of(subject);
+    WORD(w->got, "%s", tls->alpn[0] ? tls->alpn : "nothing");
+    return tls->agreed && strcmp(tls->alpn, "h2") != 0;
+}
+
+static bool wastes_files(const void *subject, struct doctor_words *w)
+{
+    const struct link_subject *s = subject;
+    (void)w;
+    return !is_secure(subject) && (s->c->cert || s->c->key || s->c->cacert);
+}
+
+static const struct doctor_rule link_rules[] = {
+    {"link-unreachable", is_unreachable, "no connection: {got}",
+     "a server listens where the URL leads",
+     "start it, or correct the URL: its --listen-client-urls say where it listens", 1,
+     .last = true},
+    {"link-plaintext", is_plaintext, "the server speaks plaintext, and the client TLS",
+     "the URL's scheme is that of the server's --listen-client-urls",
+     "write {got}, or start the server with {want} there, --cert-file and --key-file", 1,
+     .last = true},
+    {"link-encrypted", is_encrypted, "the server speaks TLS, and the client plaintext",
+     "the URL's scheme is that of the server's --listen-client-urls", "write {want}", 1,
+     .last = true},
+    {"link-foreign", is_foreign, "something answers there, and speaks neither HTTP nor TLS",
+     "a server listens where the URL leads",
+     "correct the URL: the server's --listen-client-urls say where it listens", 1, .last = true},
+    {"link-silent", is_silent, "somebody takes the connection, and says nothing",
+     "a server answers a greeting",
+     "look whether the server hangs, or a proxy or tunnel stands there without one", 1,
+     .last = true},
+    {"link-version", speaks_old_version, "the server speaks nothing newer than {got}",
+     "TLS 1.2 or later: what came before is broken (RFC 8996)",
+     "update the server, or let it speak TLS 1.2 (--tls-min-version, --tls-max-version)", 1,
+     .last = true},
+    {"link-cipher", has_weak_cipher,
+     "the server and clients have no cipher in common; the best it has is {got}",
+     "both sides have one cipher that is not broken",
+     "remove --cipher-suites from the server, or add ECDHE suites to it", 1, .last = true},
+    {"link-wants-certificate", wants_certificate,
+     "the server wants a certificate from its clients, and none was given",
+     "a server with --client-cert-auth talks only to clients that show one",
+     "give --cert and --key; the certificate is to be issued by {want}", 1, .last = true},
+    {"link-other-issuer", wants_other_issuer,
+     "the server refuses the client's certificate: it is from {got}",
+     "a server takes clients' certificates from the CAs of its --trusted-ca-file",
+     "give a certificate that is issued by {want}", 1, .last = true},
+    {"link-refused", refuses_certificate, "the server refuses the client's certificate: {got}",
+     "it is issued by a CA of the server's --trusted-ca-file, with all issuers between, is not "
+     "revoked, and has a name that the server allows",
+     "look into the server's log, which has the reason", 1, .last = true},
+    {"link-broken", is_broken, "the TLS handshake fails: {got}", "client and server agree on TLS",
+     "look into the server's log, which has its side of it", 1, .last = true},
+    {"link-http2", lacks_http2, "the server agrees on {got}, and not on HTTP/2",
+     "gRPC needs HTTP/2, agreed on by ALPN (h2, RFC 7301)",
+     "if a proxy stands before the server, switch HTTP/2 on there", 1, .warning = true},
+    {"link-unprotected", wastes_files, "the files are of no use: http:// is plaintext",
+     "TLS begins with https://", "write https://, if the server speaks TLS", 1, .warning = true},
+};
+
+/* ---- what concerns several files ---- */
+
+static bool is_half(const void *subject, struct doctor_words *w)
+{
+    const struct link_subject *s = subject;
+    const struct doctor_case *c = s->c;
+    WORD(w->got, "--%s", c->cert ? "cert" : "key");
+    WORD(w->want, "--%s", c->cert ? "key" : "cert");
+    return !c->cert != !c->key;
+}
+
+/* Does one of the lists apply to a certificate of this chain? */
+static bool is_covered(const struct doctor_case *c, const STACK_OF(X509) *chain)
+{
+    for (int i = 0; i < sk_X509_CRL_num(c->crl->crls); i++)
+        for (int k = 0; k < sk_X509_num(chain); k++)
+            if (crl_covers(sk_X509_CRL_value(c->crl->crls, i), sk_X509_value(chain, k),
+                           c->cacert ? c->cacert->certs : NULL))
+                return true;
+    return false;
+}
+
+static bool is_foreign_list(const void *subject, struct doctor_words *w)
+{
+    const struct link_subject *s = subject;
+    const struct doctor_case *c = s->c;
+    const STACK_OF(X509) *own = c->cert ? c->cert->certs : NULL;
+    const STACK_OF(X509) *served = c->link ? c->link->tries[PROBE_TLS].chain : NULL;
+    const STACK_OF(X509) *any = sk_X509_num(served) > 0 ? served : own;
+    for (const struct doctor_case *pair = c->next; pair; pair = pair->next)
+        if (c->crl && pair->cert && sk_X509_num(pair->cert->certs) > 0 &&
+            is_covered(c, pair->cert->certs))
+            return false;
+    if (!c->crl || sk_X509_CRL_num(c->crl->crls) < 1 || sk_X509_num(any) < 1 ||
+        (sk_X509_num(own) > 0 && is_covered(c, own)) || is_covered(c, any))
+        return false;
+    show_name(X509_CRL_get_issuer(sk_X509_CRL_value(c->crl->crls, 0)), w->got, sizeof(w->got));
+    show_name(X509_get_issuer_name(sk_X509_value(any, 0)), w->want, sizeof(w->want));
+    return true;
+}
+
+static const struct doctor_rule half_rules[] = {
+    {"pair-half", is_half, "{got} was given without {want}",
+     "a certificate is shown together with a proof of its key", "give {want} too", 1},
+};
+
+static const struct doctor_rule list_rules[] = {
+    {"crl-foreign", is_foreign_list,
+     "it is the revocation list of {got}, and says nothing of what another CA has issued",
+     "a certificate is looked up in the list of its own issuer (RFC 5280 6.3)",
+     "give the list of {want}", 1},
+};
+
+/* ---- all together ---- */
+
+static bool judge_file(int64_t now_s, const struct doctor_file *f, const struct doctor_file *other,
+                       struct doctor_report *out)
+{
+    return f && doctor_judge_file(&(struct file_subject){f, other, now_s}, out);
+}
+
+static X509_STORE *store_of(const struct doctor_file *cacert)
+{
+    X509_STORE *store = X509_STORE_new();
+    must(store);
+    for (int i = 0; i < sk_X509_num(cacert->certs); i++)
+        must(X509_STORE_add_cert(store, sk_X509_value(cacert->certs, i)) == 1);
+    return store;
+}
+
+/* One certificate for the host is enough; the others are for other names. */
+static bool has_host(const struct doctor_case *c)
+{
+    for (const struct doctor_case *pair = c; pair; pair = pair->next)
+        if (pair->cert && sk_X509_num(pair->cert->certs) > 0 &&
+            name_check(sk_X509_value(pair->cert->certs, 0), c->host) == NAME_FITS)
+            return true;
+    return false;
+}
+
+/* Our certificate and its key. False: something is wrong with them. */
+static bool judge_own(const struct doctor_case *pair, struct doctor_shown *shown,
+                      struct doctor_report *out)
+{
+    const struct doctor_file *cert = pair->cert;
+    bool readable = judge_file(shown->now_s, cert, pair->key, out);
+    bool key = judge_file(shown->now_s, pair->key, cert, out);
+    bool good = readable || !cert;
+    if (readable && key)
+        good = doctor_judge_pair(&(struct file_subject){cert, pair->key, shown->now_s}, out);
+    if (readable && good) {
+        shown->where = cert->path;
+        shown->chain = cert->certs;
+        good = doctor_judge_shown(shown, out);
+    }
+    return good && (key || !pair->key);
+}
+
+/* Of several a server wants each with its key. */
+static void judge_half(const struct doctor_case *pair, struct doctor_report *out)
+{
+    const struct doctor_file *any = pair->cert ? pair->cert : pair->key;
+    (void)doctor_apply(half_rules, ARRAY_LEN(half_rules), 1, &(struct link_subject){.c = pair},
+                       any->path, out);
+}
+
+void doctor_examine_tls(const struct doctor_case *c, struct doctor_report *out)
+{
+    bool cacert = judge_file(c->now_s, c->cacert, NULL, out);
+    (void)judge_file(c->now_s, c->crl, NULL, out);
+    X509_STORE *trusted = cacert ? store_of(c->cacert) : NULL;
+    struct link_subject subject = {.c = c, .own_good = true};
+    /* The server may trust others than we do. */
+    struct doctor_shown shown = {.now_s = c->now_s,
+                                 .server = c->server,
+                                 .ca = c->ca,
+                                 .host = c->server && !(c->next && has_host(c)) ? c->host : NULL,
+                                 .trusted = c->link ? NULL : trusted,
+                                 .cacert = c->cacert,
+                                 .system = c->system,
+                                 .crl = c->crl};
+    for (const struct doctor_case *pair = c; pair; pair = pair->next) {
+        subject.own_good &= judge_own(pair, &shown, out);
+        if (c->next && c->key)
+            judge_half(pair, out);
+    }
+    if (c->link) {
+        subject.own_good &=
+            doctor_apply(half_rules, ARRAY_LEN(half_rules), 1, &subject, c->link->url, out);
+        (void)doctor_apply(link_rules, ARRAY_LEN(link_rules), 1, &subject, c->link->url, out);
+    }
+    if (c->link && c->link->secure && sk_X509_num(c->link->tries[PROBE_TLS].chain) > 0) {
+        shown.where = "the server's certificate";
+        shown.chain = c->link->tries[PROBE_TLS].chain;
+        shown.server = true;
+        shown.host = c->host;
+        shown.nameless = !c->host;
+        shown.trusted = c->cacert ? trusted : c->system;
+        (void)doctor_judge_shown(&shown, out);
+    }
+    if (c->crl)
+        (void)doctor_apply(list_rules, ARRAY_LEN(list_rules), 1, &subject, c->crl->path, out);
+    X509_STORE_free(trusted);
+}

@@ -1,0 +1,101 @@
+#include "pki/etcdca/depot.h"
+
+#include "core/base/mem.h"
+#include "core/os/atomic_file.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define ENDING_LEN (sizeof(".host.crt") - 1)
+
+static char *path_of(const char *dir, const char *host, const char *ending)
+{
+    return host ? mem_printf("%s/%s.host.%s", dir, host, ending)
+                : mem_printf("%s/ca.%s", dir, ending);
+}
+
+char *depot_path(const char *dir, const char *host, enum depot_file file)
+{
+    static const char *const endings[] = {"crt", "csr", "key"};
+    char *path = path_of(dir, host, endings[file]);
+    char *old = file == DEPOT_KEY ? path_of(dir, host, "priv.key") : NULL; /* of early versions */
+    bool is_old = old && access(path, F_OK) != 0 && access(old, F_OK) == 0;
+    free(is_old ? path : old);
+    return is_old ? old : path;
+}
+
+enum rc depot_lacks(const char *dir, const char *host, enum depot_file file, struct err *err)
+{
+    struct stat st;
+    AUTO(mem_free_at) char *path = depot_path(dir, host, file);
+    return lstat(path, &st) != 0
+               ? RC_OK
+               : err_set(err, RC_EXISTS, "%s is there already, and stays as it is.", path);
+}
+
+static enum rc add(struct pki_files *files, const char *dir, const char *host,
+                   const struct depot_part *part, struct err *err)
+{
+    bool secret = part->file == DEPOT_KEY;
+    AUTO(mem_free_at) char *path = depot_path(dir, host, part->file);
+    enum rc rc = depot_lacks(dir, host, part->file, err);
+    if (rc == RC_OK)
+        rc = pki_files_add(files, path, part->bytes, secret ? PKI_FILE_SECRET : PKI_FILE_PUBLIC,
+                           err);
+    /* As the original has them: a host's key may be for a server's group. */
+    mode_t mode = !secret ? 0444 : host ? 0440 : 0400;
+    if (rc == RC_OK && chmod(files->v[files->n - 1].part, mode) != 0)
+        rc = err_set(err, rc_of_errno(errno), "%s cannot be made read-only", path);
+    return rc;
+}
+
+enum rc depot_write(const char *dir, const char *host, const struct depot_part *parts, size_t n,
+                    struct err *err)
+{
+    struct pki_files files = {0};
+    enum rc rc = pki_dir_make(dir, err);
+    if (rc != RC_OK)
+        return rc;
+    /* Others who write wait, so that what is not there now is not there in the end. On a file
+     * system without locks only those who come at the same moment are not seen. */
+    int lock = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock >= 0)
+        (void)flock(lock, LOCK_EX);
+    for (size_t i = 0; i < n && rc == RC_OK; i++)
+        rc = add(&files, dir, host, &parts[i], err);
+    if (rc == RC_OK)
+        rc = pki_files_place(&files, err);
+    pki_files_fini(&files);
+    if (lock >= 0)
+        close(lock);
+    return rc;
+}
+
+static int is_hosts(const struct dirent *entry)
+{
+    size_t n = strlen(entry->d_name);
+    const char *end = n > ENDING_LEN ? entry->d_name + n - ENDING_LEN : "";
+    return strcmp(end, ".host.crt") == 0 || strcmp(end, ".host.csr") == 0;
+}
+
+enum rc depot_hosts(const char *dir, struct pki_list *out, struct err *err)
+{
+    struct dirent **entries = NULL;
+    int n = scandir(dir, &entries, is_hosts, alphasort);
+    if (n < 0)
+        return err_set(err, rc_of_errno(errno), "%s cannot be read: %s", dir,
+                       rc_text(rc_of_errno(errno)));
+    for (int i = 0; i < n; i++) {
+        struct slice name = slice_of(entries[i]->d_name, strlen(entries[i]->d_name) - ENDING_LEN);
+        if (out->n == 0 || !slice_eq(slice_str(out->v[out->n - 1].text), name))
+            pki_list_add(out, 0, name);
+        free(entries[i]);
+    }
+    free(entries);
+    return RC_OK;
+}

@@ -1,0 +1,16 @@
+lib = static_library(folder.underscorify(), files(
+  'cache.c',
+  'caller.c',
+  'grpcproxy.c',
+  'keep_alive.c',
+  'namespace.c',
+  'resolver.c',
+  'response.c',
+  'routes.c',
+  'run.c',
+  'unary.c',
+  'upstream.c',
+  'upstream_call.c',
+  'watch.c',
+  'watch_broadcast.c',
+), kwargs: folder_options)

@@ -1,0 +1,199 @@
+/* The proxy's plain HTTP: the cluster's health and metrics, and its own. */
+#include "core/base/mem.h"
+#include "core/base/metric.h"
+#include "net/fetch/get.h"
+#include "net/fetch/request.h"
+#include "proxy/grpc/inner.h"
+#include "proxy/grpc/namespace.h"
+#include "wire/json_encode.h"
+
+#include <stdlib.h>
+
+/* A request that waits for the cluster. */
+struct errand {
+    struct grpcproxy *proxy;
+    struct rpc_http_request *req;
+    struct timer limit;
+    struct list link;                 /* among those for health, … */
+    struct client_exchange *exchange; /* … or for metrics */
+};
+
+static struct errand *errand_new(struct grpcproxy *p, struct rpc_http_request *req,
+                                 void (*late)(struct timer *t), uint64_t ms)
+{
+    struct errand *e = mem_alloc(sizeof(*e));
+    *e = (struct errand){.proxy = p, .req = req, .limit.fire = late};
+    list_init(&e->link);
+    req->user = e;
+    env_after(p->env, &e->limit, ms * NS_PER_MS);
+    return e;
+}
+
+static void errand_free(struct errand *e)
+{
+    e->proxy->scrapes -= e->exchange != NULL;
+    timer_stop(e->proxy->env->timers, &e->limit);
+    list_remove(&e->link);
+    client_exchange_free(e->exchange);
+    free(e);
+}
+
+static void errand_answer(struct errand *e, struct rpc_http_reply *reply)
+{
+    struct rpc_http_request *req = e->req;
+    errand_free(e);
+    rpc_http_answer(req, reply);
+}
+
+static void on_closed(void *arg, struct rpc_http_request *req)
+{
+    (void)arg;
+    errand_free(req->user);
+}
+
+/* ---- Health: does a linearizable read get an answer, if only that we may not read? ---- */
+
+static void tell_health(struct errand *e, const struct client_status *status)
+{
+    struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8"};
+    AUTO(buf_fini) struct buf reason = {0};
+    if (status->code == GRPC_OK || client_status_is(status, ETCD_PERMISSION_DENIED) ||
+        client_status_is(status, ETCD_USER_EMPTY)) {
+        buf_append_str(&out.body, "{\"health\":\"true\",\"reason\":\"\"}");
+    } else {
+        out.status = 503;
+        buf_append_str(&reason, "GET ERROR:");
+        client_status_print(status, &reason);
+        buf_append_str(&out.body, "{\"health\":\"false\",\"reason\":");
+        json_append_string(&out.body, buf_slice(&reason));
+        buf_append_str(&out.body, "}\n");
+    }
+    errand_answer(e, &out);
+}
+
+static void on_health(struct ask *a, const struct client_status *status)
+{
+    struct grpcproxy *p = CONTAINER_OF(a, struct grpcproxy, health);
+    while (!list_empty(&p->health_errands))
+        tell_health(CONTAINER_OF(p->health_errands.next, struct errand, link), status);
+}
+
+static void on_health_late(struct timer *t)
+{
+    AUTO(client_status_fini) struct client_status status = {0};
+    client_status_set(&status, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+    tell_health(CONTAINER_OF(t, struct errand, limit), &status);
+}
+
+/* One read serves all who ask meanwhile, and is not canceled when they go. */
+static void serve_health(void *arg, struct rpc_http_request *req)
+{
+    struct grpcproxy *p = arg;
+    struct errand *e = errand_new(p, req, on_health_late, GRPCPROXY_HEALTH_MS);
+    AUTO(arena_fini) struct arena arena = {0};
+    struct pb_range_request range = {.key = SLICE_LIT("a"), .count_only = true};
+    list_add_tail(&p->health_errands, &e->link);
+    if (p->health.leg.call && client_call_turn(p->health.leg.call) != p->up.turn)
+        leg_close(&p->health.leg); /* it waits for a member that was left */
+    if (p->health.leg.active)
+        return;
+    namespace_enter(p->opt.prefix, &arena, &range.key, NULL);
+    p->health.done = on_health;
+    ask_own(&p->health, &p->up, METHOD_RANGE, &range);
+}
+
+/* ---- The cluster's metrics: those of the endpoint in use ---- */
+
+static void fail_scrape(struct errand *e, const char *why)
+{
+    struct rpc_http_reply out = {.status = 500, .content_type = "text/plain; charset=utf-8"};
+    buf_printf(&out.body, "Internal server error\nno metrics of the cluster: %s\n", why);
+    errand_answer(e, &out);
+}
+
+static void on_scrape(void *arg)
+{
+    struct errand *e = arg;
+    struct client_exchange *x = e->exchange;
+    struct rpc_http_reply out = {.content_type = "text/plain; version=0.0.4"};
+    if (x->rc == RC_AGAIN)
+        return;
+    if (x->rc != RC_OK || x->status != 200) {
+        fail_scrape(e, x->rc != RC_OK ? x->why.text : http_reason(x->status));
+        return;
+    }
+    out.body = x->body;
+    x->body = (struct buf){0};
+    errand_answer(e, &out);
+}
+
+static void on_scrape_late(struct timer *t)
+{
+    fail_scrape(CONTAINER_OF(t, struct errand, limit), "no answer");
+}
+
+static void serve_metrics(void *arg, struct rpc_http_request *req)
+{
+    struct grpcproxy *p = arg;
+    struct errand *e = errand_new(p, req, on_scrape_late, GRPCPROXY_METRICS_MS);
+    if (p->scrapes >= GRPCPROXY_SCRAPES_MAX) {
+        fail_scrape(e, "too many requests for them at once");
+        return;
+    }
+    p->scrapes++;
+    e->exchange =
+        client_exchange_new(p->up.opt.loop, uplink_endpoint(&p->up),
+                            &(struct client_exchange_options){.method = "GET",
+                                                              .target = SLICE_LIT("/metrics"),
+                                                              .answer_max = CLIENT_PAGE_MAX,
+                                                              .tls = p->opt.page_tls,
+                                                              .changed = on_scrape,
+                                                              .arg = e});
+}
+
+/* ---- Our own ---- */
+
+static void serve_own_metrics(void *arg, struct rpc_http_request *req)
+{
+    struct grpcproxy *p = arg;
+    const struct grpcproxy_counts *c = &p->counts;
+    struct rpc_http_reply out = {.content_type = METRIC_CONTENT_TYPE};
+    cache_expire(&p->cache, env_now_ns(p->env));
+    const struct {
+        const char *name;
+        enum metric_type type;
+        uint64_t value;
+        const char *help;
+    } rows[] = {
+        {"etcd_grpc_proxy_cache_hits_total", METRIC_COUNTER, c->cache_hits,
+         "Serializable ranges that the cache has answered."},
+        {"etcd_grpc_proxy_cache_keys_total", METRIC_UNTYPED, p->cache.by_key.n,
+         "Ranges in the cache."},
+        {"etcd_grpc_proxy_cache_misses_total", METRIC_COUNTER, c->cache_misses,
+         "Serializable ranges that went to the cluster."},
+        {"etcd_grpc_proxy_events_coalescing_total", METRIC_COUNTER, c->events_shared,
+         "Events for clients that the cluster did not have to send."},
+        {"etcd_grpc_proxy_watchers_coalescing_total", METRIC_UNTYPED,
+         c->watchers > c->feeds ? c->watchers - c->feeds : 0,
+         "Watches of clients that cost the cluster none."},
+        {"moat_grpc_proxy_cluster_watchers", METRIC_GAUGE, c->feeds, "Watches at the cluster."},
+        {"moat_grpc_proxy_connected", METRIC_GAUGE, p->up.state == UPLINK_READY,
+         "Whether an endpoint of the cluster is in use."},
+        {"moat_grpc_proxy_renewals_coalescing_total", METRIC_COUNTER, c->renewals_shared,
+         "Keep-alives of clients that cost the cluster none."},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        metric_family(&out.body, rows[i].name, rows[i].type, rows[i].help);
+        metric_sample(&out.body, rows[i].name, "", rows[i].value);
+    }
+    rpc_server_metrics(p->rpc, &out.body);
+    p->opt.more_metrics(p->opt.arg, &out.body);
+    rpc_http_answer(req, &out);
+}
+
+const struct rpc_route grpcproxy_routes[GRPCPROXY_ROUTE_COUNT] = {
+    {.path = "/health", .serve = serve_health, .methods = "GET", .closed = on_closed},
+    {.path = "/metrics", .serve = serve_metrics, .closed = on_closed},
+    {.path = "/proxy/health", .serve = serve_health, .methods = "GET", .closed = on_closed},
+    {.path = "/proxy/metrics", .serve = serve_own_metrics},
+};

@@ -1,0 +1,581 @@
+#include "proxy/grpc/upstream.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/os/random.h"
+#include "net/http/on_behalf.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct side {
+    struct list link;
+    struct client_conn *conn; /* NULL: it is given up, and is freed with its last leg */
+    struct greeting greeting;
+    size_t legs;
+    uint64_t calm_ns; /* then none of its cancels counts any more */
+};
+
+static void stir(void *arg)
+{
+    struct uplink *up = arg;
+    up->stirred = true;
+    io_loop_again(up->opt.loop);
+}
+
+static void note_trouble(void *arg, const char *sentence)
+{
+    struct uplink *up = arg;
+    if (strncmp(up->trouble.text, sentence, sizeof(up->trouble.text) - 1) != 0)
+        log_warn(up->env->log, "grpc_proxy.no_endpoint", "why", STR(sentence));
+    up->trouble = (struct err){0};
+    err_set(&up->trouble, RC_CLOSED, "%s", sentence);
+}
+
+const struct client_endpoint *uplink_endpoint(const struct uplink *up)
+{
+    return &up->connector.endpoints[up->connector.at];
+}
+
+/* ---- The greeting ---- */
+
+static void greeting_begin(struct greeting *g, const struct uplink *up, struct client_conn *conn)
+{
+    char service[sizeof(UPLINK_PROBE) + sizeof(up->id)];
+    snprintf(service, sizeof(service), UPLINK_PROBE "%s", up->id);
+    g->believed = false;
+    g->probe = client_call_new(conn, wire_methods[METHOD_HEALTH_CHECK].path, NULL, 0);
+    client_send(g->probe, METHOD_HEALTH_CHECK,
+                &(struct pb_health_check_request){slice_str(service)});
+    client_call_finish(g->probe);
+    if (*up->opt.cert && uplink_endpoint(up)->tls)
+        g->version = client_call_get(conn, "/version");
+}
+
+static void greeting_end(struct greeting *g)
+{
+    client_call_free(g->probe);
+    client_call_free(g->version);
+    g->probe = g->version = NULL;
+}
+
+static enum rc refuse_name(const struct uplink *up, struct slice version, struct err *err)
+{
+    bool silent = !slice_has_prefix(version, SLICE_LIT("{"));
+    return err_set(err, RC_INVALID,
+                   "cert has non empty Common Name (%s): %s: at %s every client %s; if it is a "
+                   "moat, start it %swith --client-cert-auth and --trusted-proxy=%s; else use a "
+                   "certificate without a common name",
+                   up->opt.name, up->opt.cert, uplink_endpoint(up)->text,
+                   silent ? "may be that user: this port has no /version, which would tell"
+                          : "would be that user",
+                   silent ? "without --listen-client-http-urls, and " : "", up->opt.name);
+}
+
+/* RC_AGAIN: not over yet. RC_CLOSED: it cannot serve now. RC_INVALID: it must not be used as it is
+ * set up. */
+static enum rc greeting_judge(struct greeting *g, const struct uplink *up,
+                              const struct client_conn *conn, struct err *err)
+{
+    const char *at = uplink_endpoint(up)->text;
+    const struct client_status *s = client_call_status(g->probe);
+    if (!client_call_is_over(g->probe) || (g->version && !client_call_is_over(g->version)))
+        return RC_AGAIN;
+    if (slice_eq(buf_slice(&s->text), SLICE_LIT(UPLINK_LOOP)))
+        return err_set(err, RC_INVALID,
+                       "the endpoint %s leads back to this proxy: give --endpoints the members of "
+                       "the cluster",
+                       at);
+    if (s->code == GRPC_UNAVAILABLE)
+        return err_set(err, RC_CLOSED, "%s: %.*s", at, (int)s->text.n,
+                       s->text.n ? (const char *)s->text.p : "");
+    if (!g->version)
+        return RC_OK;
+    if (client_conn_state(conn, err) != RC_OK)
+        return RC_CLOSED;
+    g->believed = behalf_is_believed(client_call_unread(g->version));
+    return g->believed || !*up->opt.name ? RC_OK
+                                         : refuse_name(up, client_call_unread(g->version), err);
+}
+
+static enum rc no_answer(const struct uplink *up, struct err *err)
+{
+    return err_set(err, RC_CLOSED, "%s: no answer", uplink_endpoint(up)->text);
+}
+
+/* ---- Sides ---- */
+
+/* Its legs go on. */
+static void side_drop(struct side *s)
+{
+    greeting_end(&s->greeting);
+    client_conn_free(s->conn);
+    s->conn = NULL;
+    list_remove(&s->link);
+    if (s->legs == 0)
+        free(s);
+}
+
+static void drop_sides(struct uplink *up)
+{
+    list_each (item, &up->sides)
+        side_drop(CONTAINER_OF(item, struct side, link));
+    if (up->next_side)
+        side_drop(up->next_side);
+    up->next_side = NULL;
+    timer_stop(up->env->timers, &up->side_limit);
+}
+
+static void side_dial(struct uplink *up)
+{
+    const struct client_conn_options opt = {.keepalive_ms = up->opt.keepalive_ms,
+                                            .keepalive_timeout_ms = up->opt.keepalive_timeout_ms,
+                                            .recv_max = up->opt.recv_max,
+                                            .turn = up->turn,
+                                            .tls = up->opt.tls,
+                                            .reload = up->opt.tls && tls_is_stale(up->opt.tls),
+                                            .changed = stir,
+                                            .arg = up};
+    up->next_side = mem_zalloc(sizeof(*up->next_side));
+    list_init(&up->next_side->link);
+    up->next_side->conn = client_conn_new(up->opt.loop, uplink_endpoint(up), &opt);
+    env_after(up->env, &up->side_limit, UPLINK_GREETING_MS * (uint64_t)NS_PER_MS);
+}
+
+/* NULL: none has room; then *full is their number. */
+static struct side *side_with_room(struct uplink *up, size_t *full)
+{
+    uint64_t now_ns = env_now_ns(up->env);
+    *full = 0;
+    list_each (item, &up->sides) {
+        struct side *s = CONTAINER_OF(item, struct side, link);
+        uint64_t calm_ms = s->calm_ns > now_ns ? (s->calm_ns - now_ns) / NS_PER_MS : 0;
+        if (client_conn_state(s->conn, NULL) != RC_OK)
+            side_drop(s);
+        else if (s->legs < client_conn_calls_max(s->conn) &&
+                 s->legs + calm_ms / UPLINK_CANCEL_MS < UPLINK_SIDE_LEGS_MAX)
+            return s;
+        else
+            ++*full;
+    }
+    return NULL;
+}
+
+/* Before the leg's call is freed. */
+static void side_leave(struct leg *l)
+{
+    struct side *s = l->side;
+    uint64_t now_ns = env_now_ns(l->up->env);
+    l->side = NULL;
+    if (!client_call_is_over(l->call))
+        s->calm_ns =
+            (s->calm_ns > now_ns ? s->calm_ns : now_ns) + UPLINK_CANCEL_MS * (uint64_t)NS_PER_MS;
+    if (--s->legs == 0 && !s->conn)
+        free(s);
+    if (!list_empty(&l->up->lasting))
+        stir(l->up);
+}
+
+static void on_side_limit(struct timer *t)
+{
+    stir(CONTAINER_OF(t, struct uplink, side_limit));
+}
+
+static void on_side_retry(struct timer *t)
+{
+    stir(CONTAINER_OF(t, struct uplink, side_retry));
+}
+
+/* ---- The endpoint ---- */
+
+static void go_down(struct uplink *up)
+{
+    greeting_end(&up->greeting);
+    drop_sides(up);
+    up->state = UPLINK_DOWN;
+    timer_stop(up->env->timers, &up->limit);
+    stir(up);
+}
+
+static void move_on(struct uplink *up)
+{
+    const struct client_status status = {.code = GRPC_UNAVAILABLE};
+    go_down(up);
+    connector_lose(&up->connector, up->turn, true, &status);
+}
+
+static void greet(struct uplink *up)
+{
+    go_down(up);
+    up->state = UPLINK_GREETING;
+    up->turn = up->connector.turn;
+    greeting_begin(&up->greeting, up, up->connector.conn);
+    env_after(up->env, &up->limit, UPLINK_GREETING_MS * (uint64_t)NS_PER_MS);
+}
+
+static void become_ready(struct uplink *up)
+{
+    go_down(up);
+    up->state = UPLINK_READY;
+    up->served = true;
+    up->trouble = (struct err){0};
+    connector_succeed(&up->connector);
+    log_info(up->env->log, "grpc_proxy.connected", "endpoint", STR(uplink_endpoint(up)->text),
+             "keeps-identity", BOOL(up->greeting.believed));
+    struct list all;
+    list_init(&all);
+    list_move_all(&all, &up->open);
+    for (struct list *item; (item = list_pop(&all));) {
+        struct leg *l = CONTAINER_OF(item, struct leg, link);
+        list_add_tail(&up->open, item);
+        if (l->ops->left_behind && client_call_turn(l->call) != up->turn)
+            l->ops->left_behind(l);
+    }
+}
+
+static void hear_greeting(struct uplink *up)
+{
+    struct err err = {0};
+    enum rc rc = greeting_judge(&up->greeting, up, up->connector.conn, &err);
+    if (rc == RC_AGAIN && timer_active(&up->limit))
+        return;
+    if (rc == RC_AGAIN)
+        rc = no_answer(up, &err);
+    if (rc == RC_OK) {
+        become_ready(up);
+        return;
+    }
+    if (rc == RC_INVALID && !up->served)
+        up->opt.refused(up->opt.arg, err.text);
+    else
+        note_trouble(up, err.text);
+    move_on(up);
+    env_after(up->env, &up->limit, UPLINK_REST_MS * (uint64_t)NS_PER_MS);
+}
+
+/* A side is greeted, too: behind one address there may be several members. */
+static void hear_next_side(struct uplink *up)
+{
+    struct side *s = up->next_side;
+    struct err err = {0};
+    enum rc rc = client_conn_state(s->conn, &err);
+    if (rc == RC_OK && !s->greeting.probe)
+        greeting_begin(&s->greeting, up, s->conn);
+    if (rc == RC_OK)
+        rc = greeting_judge(&s->greeting, up, s->conn, &err);
+    if (rc == RC_AGAIN && timer_active(&up->side_limit))
+        return;
+    up->next_side = NULL;
+    if (rc == RC_OK) {
+        greeting_end(&s->greeting);
+        list_add_tail(&up->sides, &s->link);
+        timer_stop(up->env->timers, &up->side_limit);
+        up->trouble = (struct err){0};
+        return;
+    }
+    if (rc == RC_AGAIN)
+        (void)no_answer(up, &err);
+    note_trouble(up, err.text);
+    side_drop(s);
+    if (list_empty(&up->sides) && up->connector.count > 1)
+        move_on(up);
+    env_after(up->env, &up->side_limit, UPLINK_REST_MS * (uint64_t)NS_PER_MS);
+}
+
+static void on_limit(struct timer *t)
+{
+    stir(CONTAINER_OF(t, struct uplink, limit));
+}
+
+static void advance(struct uplink *up)
+{
+    if (up->state == UPLINK_GREETING)
+        hear_greeting(up);
+    if (up->state == UPLINK_DOWN && timer_active(&up->limit))
+        return;
+    if (connector_ready(&up->connector, false) != RC_OK) {
+        if (up->state != UPLINK_DOWN)
+            go_down(up);
+    } else if (up->state == UPLINK_DOWN || up->turn != up->connector.turn) {
+        greet(up);
+    } else if (up->next_side) {
+        hear_next_side(up);
+    }
+}
+
+/* ---- Legs ---- */
+
+static void fail_leg(struct leg *l, enum grpc_code code, const char *text, const char *why)
+{
+    struct client_status status = {0};
+    client_status_set(&status, code, "%s%s", text, why);
+    leg_close(l);
+    l->ops->failed(l, &status);
+    client_status_fini(&status);
+}
+
+static void give_up(struct leg *l)
+{
+    struct uplink *up = l->up;
+    char text[160];
+    size_t full = 0;
+    if (l->lasts && !side_with_room(up, &full) && full == UPLINK_SIDES_MAX) {
+        snprintf(text, sizeof(text),
+                 "grpc-proxy: its %u connections for streams are full: raise the members' "
+                 "--max-concurrent-streams, or add a proxy",
+                 UPLINK_SIDES_MAX);
+        fail_leg(l, GRPC_UNAVAILABLE, text, "");
+        return;
+    }
+    fail_leg(l, GRPC_UNAVAILABLE, "grpc-proxy: no endpoint of the cluster serves: ",
+             up->trouble.rc != RC_OK ? up->trouble.text : "no answer");
+}
+
+/* Returns when the next one's time is over. */
+static uint64_t expire(struct uplink *up, struct list *legs)
+{
+    while (!list_empty(legs)) {
+        struct leg *l = CONTAINER_OF(legs->next, struct leg, link);
+        uint64_t due_ns = l->since_ns + UPLINK_WAIT_MS * (uint64_t)NS_PER_MS;
+        if (due_ns > env_now_ns(up->env))
+            return due_ns;
+        give_up(l);
+    }
+    return TIMERS_NEVER;
+}
+
+static void on_patience(struct timer *t)
+{
+    struct uplink *up = CONTAINER_OF(t, struct uplink, patience);
+    struct list *const queues[] = {&up->probes, &up->waiting, &up->lasting};
+    uint64_t due_ns = TIMERS_NEVER;
+    for (size_t i = 0; i < ARRAY_LEN(queues); i++) {
+        uint64_t next_ns = expire(up, queues[i]);
+        due_ns = next_ns < due_ns ? next_ns : due_ns;
+    }
+    if (due_ns != TIMERS_NEVER)
+        timer_start(up->env->timers, t, due_ns);
+}
+
+static void enqueue(struct leg *l)
+{
+    struct uplink *up = l->up;
+    l->since_ns = env_now_ns(up->env);
+    list_add_tail(l->probe ? &up->probes : l->lasts ? &up->lasting : &up->waiting, &l->link);
+    if (!timer_active(&up->patience))
+        env_after(up->env, &up->patience, UPLINK_WAIT_MS * (uint64_t)NS_PER_MS);
+    stir(up);
+}
+
+static void on_pause(struct timer *t)
+{
+    enqueue(CONTAINER_OF(t, struct leg, pause));
+}
+
+static void begin(struct leg *l, uint64_t pause_ms)
+{
+    must(!l->active);
+    l->active = true;
+    l->pause.fire = on_pause;
+    list_init(&l->link);
+    list_init(&l->due);
+    if (pause_ms > 0)
+        env_after(l->up->env, &l->pause, pause_ms * NS_PER_MS);
+    else
+        enqueue(l);
+}
+
+void leg_open(struct leg *l)
+{
+    begin(l, 0);
+}
+
+void leg_close(struct leg *l)
+{
+    if (!l->active)
+        return;
+    l->active = false;
+    if (l->side)
+        side_leave(l);
+    client_call_free(l->call);
+    l->call = NULL;
+    list_remove(&l->link);
+    list_remove(&l->due);
+    timer_stop(l->up->env->timers, &l->pause);
+}
+
+void leg_wake(struct leg *l)
+{
+    if (l->call && list_empty(&l->due))
+        list_add_tail(&l->up->due, &l->due);
+    stir(l->up);
+}
+
+static void on_news(void *arg)
+{
+    leg_wake(arg);
+}
+
+static void leave_endpoint(const struct leg *l)
+{
+    struct uplink *up = l->up;
+    if (up->state == UPLINK_READY && client_call_turn(l->call) == up->turn &&
+        up->connector.count > 1)
+        move_on(up);
+}
+
+/* Each endpoint gets a try, and the first a second one: its connection may just have been old. */
+static bool try_again(struct leg *l)
+{
+    if (l->failures >= l->up->connector.count)
+        return false;
+    leg_close(l);
+    begin(l, l->failures++ > 0 ? CLIENT_RETRY_MS : 0);
+    return true;
+}
+
+bool leg_recover(struct leg *l, bool repeatable)
+{
+    const struct client_status *s = client_call_status(l->call);
+    bool learner = client_status_is(s, ETCD_NOT_SUPPORTED_FOR_LEARNER);
+    bool unseen = learner || client_call_is_unseen(l->call);
+    /* An etcd that stops cancels its streams. */
+    bool lost = s->code == GRPC_UNAVAILABLE || s->code == GRPC_CANCELED;
+    if (learner || (s->code == GRPC_UNAVAILABLE && !client_status_is(s, ETCD_LEADER_CHANGED)))
+        leave_endpoint(l);
+    return (unseen || (lost && repeatable)) && try_again(l);
+}
+
+bool leg_shun(struct leg *l)
+{
+    leave_endpoint(l);
+    return try_again(l);
+}
+
+/* side: NULL for the first connection. */
+static void send_leg(struct leg *l, struct side *side)
+{
+    struct uplink *up = l->up;
+    if (l->client && rpc_gone(l->client)) {
+        fail_leg(l, GRPC_CANCELED, "context canceled", "");
+        return;
+    }
+    struct client_header headers[3];
+    struct buf name = {0};
+    size_t n = 0;
+    if (l->who.token.p)
+        headers[n++] = (struct client_header){"token", l->who.token};
+    if (l->who.needs_leader)
+        headers[n++] = (struct client_header){"hasleader", SLICE_LIT("true")};
+    behalf_encode(l->who.name, &name);
+    if (!l->who.own && (side ? side->greeting : up->greeting).believed)
+        headers[n++] =
+            (struct client_header){BEHALF_HEADER, name.n ? buf_slice(&name) : SLICE_LIT("")};
+    else if (!l->who.own && *up->opt.cert)
+        /* With this header etcd and moat take no user from our certificate, whichever of its names
+         * they look at, and whatever it has become by a renewal. */
+        headers[n++] = (struct client_header){"grpcgateway-accept", SLICE_LIT("*/*")};
+    l->call = client_call_new(side ? side->conn : up->connector.conn, l->method->path, headers, n);
+    l->side = side;
+    if (side)
+        side->legs++;
+    buf_fini(&name);
+    client_call_notify(l->call, on_news, l);
+    list_add_tail(&up->open, &l->link);
+    l->ops->opened(l);
+}
+
+static void send_all(struct list *legs)
+{
+    for (struct list *item; (item = list_pop(legs));)
+        send_leg(CONTAINER_OF(item, struct leg, link), NULL);
+}
+
+static void send_lasting(struct uplink *up)
+{
+    size_t full = 0;
+    for (struct side *s; !list_empty(&up->lasting) && (s = side_with_room(up, &full));)
+        send_leg(CONTAINER_OF(list_pop(&up->lasting), struct leg, link), s);
+    if (list_empty(&up->lasting))
+        return;
+    if (full < UPLINK_SIDES_MAX && !up->next_side && !timer_active(&up->side_limit))
+        side_dial(up);
+    if (!timer_active(&up->side_retry))
+        env_after(up->env, &up->side_retry, UPLINK_REST_MS * (uint64_t)NS_PER_MS);
+}
+
+/* ---- The whole ---- */
+
+void uplink_turn(struct uplink *up)
+{
+    while (up->stirred) {
+        up->stirred = false;
+        for (struct list *item; (item = list_pop(&up->due));) {
+            struct leg *l = CONTAINER_OF(item, struct leg, due);
+            l->ops->news(l);
+        }
+        advance(up);
+        if (up->state != UPLINK_DOWN)
+            send_all(&up->probes);
+        if (up->state == UPLINK_READY)
+            send_all(&up->waiting);
+        if (up->state == UPLINK_READY)
+            send_lasting(up);
+    }
+}
+
+static void connect_to(struct uplink *up, const struct slice *endpoints, size_t n)
+{
+    unsigned turn = up->connector.turn;
+    up->client.endpoints = endpoints;
+    up->client.endpoints_n = n;
+    connector_init(&up->connector, up->opt.loop, &up->client);
+    up->connector.turn = turn; /* calls of earlier turns may still be open */
+    stir(up);
+}
+
+void uplink_init(struct uplink *up, const struct uplink_options *opt)
+{
+    uint64_t id = 0;
+    *up = (struct uplink){.opt = *opt,
+                          .env = io_loop_env(opt->loop),
+                          .client = {.tls = opt->tls,
+                                     .secure = opt->secure,
+                                     .dial_timeout_ms = UPLINK_DIAL_MS,
+                                     .keepalive_ms = opt->keepalive_ms,
+                                     .keepalive_timeout_ms = opt->keepalive_timeout_ms,
+                                     .recv_max = opt->recv_max,
+                                     .trouble = note_trouble,
+                                     .changed = stir,
+                                     .arg = up},
+                          .limit.fire = on_limit,
+                          .side_limit.fire = on_side_limit,
+                          .side_retry.fire = on_side_retry,
+                          .patience.fire = on_patience};
+    io_random(&id, sizeof(id));
+    snprintf(up->id, sizeof(up->id), ",%016" PRIx64, id);
+    list_init(&up->sides);
+    list_init(&up->waiting);
+    list_init(&up->lasting);
+    list_init(&up->probes);
+    list_init(&up->open);
+    list_init(&up->due);
+    connect_to(up, opt->endpoints, opt->endpoints_n);
+}
+
+void uplink_replace(struct uplink *up, const struct slice *endpoints, size_t n)
+{
+    go_down(up);
+    connector_fini(&up->connector);
+    connect_to(up, endpoints, n);
+}
+
+void uplink_fini(struct uplink *up)
+{
+    must(list_empty(&up->waiting) && list_empty(&up->lasting) && list_empty(&up->open));
+    go_down(up);
+    timer_stop(up->env->timers, &up->patience);
+    timer_stop(up->env->timers, &up->side_retry);
+    connector_fini(&up->connector);
+}

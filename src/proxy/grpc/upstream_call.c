@@ -1,0 +1,95 @@
+#include "proxy/grpc/upstream_call.h"
+
+#include "core/base/secret.h"
+
+static struct ask *ask_of(struct leg *l)
+{
+    return CONTAINER_OF(l, struct ask, leg);
+}
+
+static void opened(struct leg *l)
+{
+    client_call_send(l->call, ask_of(l)->request);
+    client_call_finish(l->call);
+}
+
+static void failed(struct leg *l, const struct client_status *status)
+{
+    ask_of(l)->done(ask_of(l), status);
+}
+
+/* Fill status with the call's outcome. False: there is none yet, as it is made again. */
+static bool conclude(struct ask *a, struct client_status *status)
+{
+    struct leg *l = &a->leg;
+    const struct client_status *said = client_call_status(l->call);
+    bool served = client_call_is_served(l->call);
+    if (said->code != GRPC_OK && leg_recover(l, l->method->repeatable && !(a->part && served)))
+        return false;
+    client_status_copy(status, said);
+    if (said->code != GRPC_OK || a->part)
+        return true;
+    if (!served) {
+        client_status_set(status, GRPC_INTERNAL, "grpc-proxy: the cluster has sent no answer");
+    } else if (a->is_fresh && !a->is_fresh(a)) {
+        client_status_set(status, GRPC_UNAVAILABLE,
+                          "etcdclient: no cluster members have a revision higher than the "
+                          "previously received revision");
+        return !leg_shun(l);
+    }
+    return true;
+}
+
+static void news(struct leg *l)
+{
+    struct ask *a = ask_of(l);
+    AUTO(client_status_fini) struct client_status status = {0};
+    enum rc rc = RC_OK;
+    while (rc == RC_OK && !a->paused) {
+        rc = client_call_next(l->call, &a->answer);
+        if (rc == RC_OK && a->part && !a->part(a))
+            rc = RC_MALFORMED;
+    }
+    if (rc == RC_MALFORMED)
+        client_status_set(&status, GRPC_INTERNAL, "grpc-proxy: the cluster's answer is malformed");
+    else if (rc != RC_END && a->affords &&
+             !a->affords(a, a->answer.n + client_call_unread(l->call).n))
+        client_status_set(
+            &status, GRPC_RESOURCE_EXHAUSTED,
+            "grpc-proxy: too many large answers at once: there is no room for this one");
+    else if (rc != RC_END || !conclude(a, &status))
+        return;
+    leg_close(l);
+    a->done(a, &status);
+}
+
+void ask_begin(struct ask *a)
+{
+    static const struct leg_ops ops = {.opened = opened, .news = news, .failed = failed};
+    a->leg.ops = &ops;
+    a->leg.failures = 0;
+    leg_open(&a->leg);
+}
+
+void ask_own(struct ask *a, struct uplink *up, enum wire_method_id m, const void *request)
+{
+    a->leg = (struct leg){.up = up, .method = &wire_methods[m], .who.own = true};
+    buf_clear(&a->own);
+    wire_encode(wire_methods[m].request, request, &a->own);
+    a->request = buf_slice(&a->own);
+    ask_begin(a);
+}
+
+bool ask_read(const struct ask *a, struct arena *arena, void *out)
+{
+    return wire_decode(a->leg.method->response, buf_slice(&a->answer), arena, out) == RC_OK;
+}
+
+void ask_fini(struct ask *a)
+{
+    leg_close(&a->leg);
+    if (a->leg.method && a->leg.method->secret) /* a login's answer has the token */
+        secret_buf_fini(&a->answer);
+    buf_fini(&a->answer);
+    buf_fini(&a->own);
+}

@@ -1,0 +1,268 @@
+#include "proxy/tcp/run.h"
+
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/os/notify.h"
+#include "core/os/process.h"
+#include "daemon/life/signals.h"
+#include "net/dns/srv.h"
+#include "net/fetch/endpoint.h"
+#include "proxy/tcp/gateway.h"
+#include "server/run/announce.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define LAST_RESORT  (UINT16_MAX + 1u) /* a priority behind that of any record */
+#define RETRY_MS_MIN 10u
+
+struct station {
+    const struct gateway_flags *flags;
+    struct io_loop *loop;
+    struct log *log;
+    struct signals signals;
+    struct io_address address;
+    struct tcp_gateway_endpoint endpoints[BALANCE_MAX];
+    size_t count;
+    bool too_many;
+    bool secure;     /* the records that are asked for are those with TLS */
+    size_t ignored;  /* others */
+    bool answered;   /* the lookup is over, … */
+    struct err none; /* … and has found nothing */
+    struct tls *tls;
+    struct tcp_gateway *gateway;
+};
+
+/* ---- Addresses ---- */
+
+/* HOST:PORT, with a scheme or without. */
+static bool split(const char *text, char host[IO_HOST_MAX], uint16_t *port)
+{
+    AUTO(client_endpoint_fini) struct client_endpoint at;
+    char *end;
+    client_endpoint_parse(text_trim(slice_str(text)), &at);
+    if (!at.host || strlen(at.host) >= IO_HOST_MAX || *at.port < '0' || *at.port > '9')
+        return false;
+    unsigned long number = strtoul(at.port, &end, 10);
+    memcpy(host, at.host, strlen(at.host) + 1);
+    *port = (uint16_t)number;
+    return *end == '\0' && number <= UINT16_MAX;
+}
+
+static int resolve(const char *host, struct addrinfo **out)
+{
+    return getaddrinfo(*host ? host : NULL, "0", &(struct addrinfo){.ai_socktype = SOCK_STREAM},
+                       out);
+}
+
+static struct io_sockaddr sockaddr_of(const struct addrinfo *a, uint16_t port)
+{
+    struct io_sockaddr at = {.len = a->ai_addrlen};
+    memcpy(&at.in6, a->ai_addr, a->ai_addrlen < sizeof(at.in6) ? a->ai_addrlen : sizeof(at.in6));
+    io_sockaddr_set_port(&at, port);
+    return at;
+}
+
+static enum rc find_address(struct station *s, struct err *err)
+{
+    struct io_address *a = &s->address;
+    struct addrinfo *all;
+    if (!split(s->flags->listen, a->host, &a->port))
+        return err_set(err, RC_INVALID,
+                       "failed to validate listen address: %s (--listen-addr takes HOST:PORT)",
+                       s->flags->listen);
+    if (io_address_is_any(a) || io_host_is_localhost(a->host))
+        return RC_OK;
+    int error = resolve(a->host, &all);
+    if (error)
+        return err_set(err, RC_NOT_FOUND, "failed to resolve listen host: %s (%s)", a->host,
+                       gai_strerror(error));
+    const struct io_sockaddr first = sockaddr_of(all, 0);
+    io_sockaddr_host(&first, a->host);
+    freeaddrinfo(all);
+    return RC_OK;
+}
+
+/* CVE-2020-15114: each connection would make another one, until no descriptor is left. */
+static enum rc check_endpoint(const struct station *s, const struct tcp_gateway_endpoint *e,
+                              struct err *err)
+{
+    struct addrinfo *all;
+    enum rc rc = RC_OK;
+    int error = resolve(e->host, &all);
+    if (error)
+        return err_set(err, RC_NOT_FOUND, "failed to resolve endpoint host: %s (%s)", e->host,
+                       gai_strerror(error));
+    for (const struct addrinfo *a = all; a && rc == RC_OK; a = a->ai_next) {
+        const struct io_sockaddr at = sockaddr_of(a, e->port);
+        char host[IO_PEER_TEXT_MAX];
+        io_sockaddr_host(&at, host);
+        if (tcp_gateway_is_own(&s->address, &at))
+            rc = err_set(err, RC_INVALID,
+                         "SRV or endpoint (%s:%u->%s:%u) should not resolve to the gateway listen "
+                         "addr (%s)",
+                         e->host, e->port, host, e->port, s->flags->listen);
+    }
+    freeaddrinfo(all);
+    return rc;
+}
+
+/* ---- Endpoints ---- */
+
+static void add(struct station *s, const struct tcp_gateway_endpoint *e)
+{
+    s->too_many |= s->count == BALANCE_MAX;
+    if (!s->too_many)
+        s->endpoints[s->count++] = *e;
+}
+
+static void on_records(void *arg, const struct srv *all, size_t n, const struct err *why)
+{
+    struct station *s = arg;
+    s->answered = true;
+    s->none = why ? *why : (struct err){0};
+    for (size_t i = 0; i < n; i++) {
+        struct tcp_gateway_endpoint e = {.port = all[i].port,
+                                         .priority = all[i].priority,
+                                         .weight = all[i].weight,
+                                         .unproven = !s->flags->insecure};
+        bool taken = s->secure || s->flags->insecure;
+        snprintf(e.host, sizeof(e.host), "%s", all[i].host);
+        log_info(s->log, taken ? "discovered endpoint from SRV" : "ignoring insecure endpoint",
+                 "host", STR(e.host), "port", U64(e.port), "priority", U64(e.priority), "weight",
+                 U64(e.weight), "dnssec", BOOL(all[i].validated));
+        if (taken)
+            add(s, &e);
+        else
+            s->ignored++;
+    }
+}
+
+static bool has_answer(void *arg)
+{
+    const struct station *s = arg;
+    return s->answered;
+}
+
+static void ask_records(struct station *s, bool secure)
+{
+    const struct gateway_flags *f = s->flags;
+    AUTO(mem_free_at)
+    char *name = mem_printf("_etcd-client%s%s%s._tcp.%s", secure ? "-ssl" : "",
+                            *f->service ? "-" : "", f->service, f->domain);
+    s->secure = secure;
+    s->answered = false;
+    struct lookup *lookup = lookup_srv(s->loop, srv_ask, name, on_records, s);
+    while (!s->answered && !s->signals.ended)
+        io_loop_run_until(s->loop, GATEWAY_DIAL_MS, has_answer, s);
+    if (!s->answered)
+        lookup_cancel(lookup);
+}
+
+static enum rc discover(struct station *s, struct err *err)
+{
+    ask_records(s, true);
+    const struct err secure = s->none;
+    ask_records(s, false);
+    if (secure.rc != RC_OK && s->none.rc != RC_OK)
+        return err_set(err, RC_NOT_FOUND, "dns lookup errors: %s and %s", secure.text,
+                       s->none.text);
+    if (s->flags->insecure || s->count == 0)
+        return RC_OK;
+    s->tls = tls_new(&(struct tls_options){.cacert = s->flags->ca}, err);
+    return s->tls ? RC_OK : err->rc;
+}
+
+static enum rc find_endpoints(struct station *s, struct err *err)
+{
+    const struct gateway_flags *f = s->flags;
+    enum rc rc = *f->domain ? discover(s, err) : RC_OK;
+    char quoted[TEXT_QUOTED_MAX];
+    for (size_t i = 0; rc == RC_OK && i < f->endpoint_count; i++) {
+        struct tcp_gateway_endpoint e = {.priority = LAST_RESORT};
+        if (!split(f->endpoints[i], e.host, &e.port) || e.port == 0)
+            return err_set(err, RC_INVALID,
+                           "error parsing endpoint %s: write HOST:PORT, such as 10.0.1.10:2379",
+                           text_quote(slice_str(f->endpoints[i]), quoted));
+        add(s, &e);
+    }
+    if (rc == RC_OK && s->too_many)
+        return err_set(err, RC_LIMIT, "a gateway has at most %u endpoints", BALANCE_MAX);
+    if (rc == RC_OK && s->count == 0)
+        return err_set(err, RC_NOT_FOUND, "no endpoints found%s",
+                       s->ignored > 0 ? ": the domain has only records without TLS, which nothing "
+                                        "vouches for; --insecure-discovery takes them"
+                                      : "");
+    for (size_t i = 0; rc == RC_OK && i < s->count; i++)
+        rc = check_endpoint(s, &s->endpoints[i], err);
+    return rc;
+}
+
+/* ---- Start and stop ---- */
+
+static bool has_asked(void *arg)
+{
+    const struct station *s = arg;
+    return !tcp_gateway_is_asking(s->gateway);
+}
+
+static uint64_t retry_ns(int64_t given_ns)
+{
+    const uint64_t least_ns = (uint64_t)RETRY_MS_MIN * NS_PER_MS;
+    if (given_ns <= 0)
+        return (uint64_t)GATEWAY_RETRY_S * NS_PER_S;
+    return (uint64_t)given_ns < least_ns ? least_ns : (uint64_t)given_ns;
+}
+
+static enum rc serve(struct station *s, struct err *err)
+{
+    enum rc rc = signals_begin(&s->signals, s->loop, err);
+    if (rc == RC_OK)
+        rc = find_address(s, err);
+    if (rc == RC_OK)
+        rc = find_endpoints(s, err);
+    if (rc == RC_OK)
+        rc = tcp_gateway_open(&(struct tcp_gateway_options){s->loop, s->address, s->endpoints,
+                                                            s->count, retry_ns(s->flags->retry_ns),
+                                                            s->tls, s->flags->domain},
+                              &s->gateway, err);
+    if (rc == RC_OK && !has_asked(s) && !s->signals.ended)
+        io_loop_run_until(s->loop, 2 * GATEWAY_DIAL_MS, has_asked, s);
+    if (s->signals.ended)
+        return RC_OK;
+    if (rc == RC_OK)
+        rc = tcp_gateway_begin(s->gateway, err);
+    if (rc != RC_OK)
+        return rc;
+    announce_state(IO_NOTIFY_READY, s->log);
+    io_loop_run(s->loop);
+    announce_state(IO_NOTIFY_STOPPING, s->log);
+    return RC_OK;
+}
+
+static void on_hangup(void *arg)
+{
+    (void)arg; /* there is no file to open again */
+}
+
+enum rc gateway_run(const struct gateway_flags *flags, struct err *err)
+{
+    static const struct conf no_files;
+    struct logger logger;
+    struct station s = {.flags = flags, .log = &logger.log};
+    enum rc rc = logger_init(&logger, LOG_INFO, true, (char *[]){(char[]){"stderr"}}, 1, err);
+    if (rc != RC_OK)
+        return rc;
+    signals_prepare(&s.signals, &logger, &no_files);
+    s.signals.on_hangup = on_hangup;
+    io_raise_fd_limit();
+    rc = io_loop_new(&(struct io_loop_options){.log = s.log}, &s.loop, err);
+    if (rc == RC_OK) {
+        rc = serve(&s, err);
+        tcp_gateway_close(s.gateway);
+        tls_free(s.tls);
+        io_loop_free(s.loop);
+    }
+    logger_fini(&logger);
+    return rc;
+}

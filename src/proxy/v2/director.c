@@ -1,0 +1,95 @@
+#include "proxy/v2/director.h"
+
+_Static_assert(LINEUP_URLS_MAX <= 64, "a request has a bit for each endpoint");
+
+static bool has_url(const struct director *d, const char *url)
+{
+    for (size_t i = 0; i < LINEUP_URLS_MAX; i++)
+        if (d->v[i].up && strcmp(backend_url(d->v[i].up), url) == 0)
+            return true;
+    return false;
+}
+
+bool director_set(struct director *d, const struct lineup_urls *urls)
+{
+    const char *fresh[LINEUP_URLS_MAX];
+    size_t n = 0;
+    bool changed = false;
+    for (size_t i = 0; i < urls->n; i++)
+        if (!has_url(d, urls->v[i]))
+            fresh[n++] = urls->v[i];
+    for (struct director_endpoint *e = d->v; e < d->v + LINEUP_URLS_MAX; e++) {
+        if (e->up && !lineup_urls_have(urls, backend_url(e->up))) {
+            backend_release(e->up);
+            e->up = NULL;
+            changed = true;
+        }
+        if (e->up || n == 0)
+            continue;
+        size_t at = (size_t)rng_below(io_loop_env(d->opt.loop)->rng, n);
+        *e = (struct director_endpoint){backend_new(&d->opt, fresh[at]), ++d->last_rank};
+        fresh[at] = fresh[--n];
+        changed = true;
+    }
+    return changed;
+}
+
+void director_fini(struct director *d)
+{
+    (void)director_set(d, &(struct lineup_urls){0});
+}
+
+struct director_endpoint *director_pick(struct director *d, uint64_t *tried)
+{
+    uint64_t now_ns = env_now_ns(io_loop_env(d->opt.loop));
+    struct director_endpoint *best = NULL;
+    for (size_t i = 0; i < LINEUP_URLS_MAX; i++) {
+        struct director_endpoint *e = &d->v[i];
+        if (e->up && e->held_ns <= now_ns && !(*tried >> i & 1) && (!best || e->rank < best->rank))
+            best = e;
+    }
+    if (best)
+        *tried |= (uint64_t)1 << (best - d->v);
+    return best;
+}
+
+size_t director_count(const struct director *d)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < LINEUP_URLS_MAX; i++)
+        n += d->v[i].up != NULL;
+    return n;
+}
+
+struct director_endpoint *director_find(struct director *d, const struct backend *up)
+{
+    for (size_t i = 0; i < LINEUP_URLS_MAX; i++)
+        if (d->v[i].up == up)
+            return &d->v[i];
+    return NULL;
+}
+
+void director_demote(struct director *d, const struct backend *up)
+{
+    struct director_endpoint *e = director_find(d, up);
+    if (e)
+        e->rank = ++d->last_rank;
+}
+
+void director_fail(struct director *d, const struct backend *up, const char *why)
+{
+    struct env *env = io_loop_env(d->opt.loop);
+    struct director_endpoint *e = director_find(d, up);
+    uint64_t now_ns = env_now_ns(env);
+    uint64_t hold_ns = (uint64_t)d->hold_ms * NS_PER_MS;
+    d->failure = (struct err){0};
+    err_set(&d->failure, RC_CLOSED, "%s: %s", backend_url(up), why);
+    if (!e || e->held_ns > now_ns)
+        return;
+    /* Without a hold every request would leave a line. */
+    if (hold_ns >= LOG_SPARSE_NS || e->held_ns == 0 || now_ns - e->held_ns >= LOG_SPARSE_NS)
+        log_warn(env->log, "marked endpoint unavailable", "endpoint", STR(backend_url(up)), "why",
+                 STR(why), "for", NS(hold_ns));
+    e->rank = ++d->last_rank;
+    e->held_ns = now_ns + hold_ns;
+}

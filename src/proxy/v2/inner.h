@@ -1,0 +1,44 @@
+/* inner - what the proxy's handler (proxy.c) and its errands (errand.c) share. Private to this
+ * folder. */
+#ifndef MOAT_PROXY_V2_INNER_H
+#define MOAT_PROXY_V2_INNER_H
+
+#include "proxy/v2/proxy.h"
+#include "proxy/v2/stats.h"
+
+struct proxy {
+    struct http_handler handler;
+    struct http_handler metrics_handler;
+    struct proxy_options opt;
+    struct env *env;
+    struct director director;
+    struct scout *scout; /* NULL: it was stopped */
+    struct list errands;
+    size_t errand_count;
+    struct log_sparse refused;
+    char via_text[32];
+    struct slice via;
+    struct proxy_stats stats;
+};
+
+/* One request that is passed on, and its answer. */
+struct errand;
+
+/* For the functions of an http_handler. The stream is the errand's until errand_close. */
+struct errand *errand_new(struct proxy *p, struct http_stream *s, const struct http_request *r);
+void errand_data(struct errand *x, struct slice piece);
+void errand_end(struct errand *x);
+void errand_close(struct errand *x);
+void errands_abort(struct proxy *p);
+
+/* An error as etcd's proxy sends it, {"message":"httpproxy: …"}, with the reason in moat-explain.
+ */
+struct proxy_error {
+    unsigned status;
+    const char *message;
+    const char *why;
+};
+void proxy_refuse(struct proxy *p, struct http_stream *s, const struct http_request *r,
+                  struct proxy_error e);
+
+#endif

@@ -1,0 +1,187 @@
+#include "proxy/v2/member_urls.h"
+
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/text/json_lex.h"
+#include "wire/json_encode.h"
+
+#include <stdlib.h>
+
+static bool is_url(struct slice url)
+{
+    static const char *const schemes[] = {"http://", "https://", "unix:", "unixs:"};
+    for (size_t i = 0; i < url.n; i++)
+        if (url.p[i] <= ' ' || url.p[i] >= 0x7f)
+            return false;
+    for (size_t i = 0; i < ARRAY_LEN(schemes); i++)
+        if (slice_has_prefix(url, slice_str(schemes[i])))
+            return url.n > strlen(schemes[i]) && url.n <= LINEUP_URL_BYTES_MAX;
+    return false;
+}
+
+bool lineup_urls_add(struct lineup_urls *urls, struct slice url)
+{
+    size_t at = 0;
+    if (!is_url(url))
+        return false;
+    while (at < urls->n && slice_cmp(slice_str(urls->v[at]), url) < 0)
+        at++;
+    if (urls->n == LINEUP_URLS_MAX || (at < urls->n && slice_eq(slice_str(urls->v[at]), url)))
+        return true;
+    memmove(urls->v + at + 1, urls->v + at, (urls->n++ - at) * sizeof(*urls->v));
+    urls->v[at] = mem_printf("%.*s", (int)url.n, (const char *)url.p);
+    return true;
+}
+
+void lineup_urls_drop_http(struct lineup_urls *urls)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < urls->n; i++) {
+        if (slice_has_prefix(slice_str(urls->v[i]), SLICE_LIT("http://")))
+            free(urls->v[i]);
+        else
+            urls->v[kept++] = urls->v[i];
+    }
+    urls->n = kept;
+}
+
+bool lineup_urls_have(const struct lineup_urls *urls, const char *url)
+{
+    for (size_t i = 0; i < urls->n; i++)
+        if (strcmp(urls->v[i], url) == 0)
+            return true;
+    return false;
+}
+
+bool lineup_urls_equal(const struct lineup_urls *a, const struct lineup_urls *b)
+{
+    for (size_t i = 0; a->n == b->n && i < a->n; i++)
+        if (strcmp(a->v[i], b->v[i]) != 0)
+            return false;
+    return a->n == b->n;
+}
+
+char *lineup_urls_text(const struct lineup_urls *urls, const char *quote)
+{
+    struct buf text = {0};
+    buf_append_u8(&text, '[');
+    for (size_t i = 0; i < urls->n; i++)
+        buf_printf(&text, "%s%s%s%s", i ? " " : "", quote, urls->v[i], quote);
+    buf_append(&text, "]", 2);
+    return (char *)text.p;
+}
+
+void lineup_urls_fini(struct lineup_urls *urls)
+{
+    for (size_t i = 0; i < urls->n; i++)
+        free(urls->v[i]);
+    urls->n = 0;
+}
+
+void lineup_fini(struct lineup *r)
+{
+    lineup_urls_fini(&r->peers);
+    lineup_urls_fini(&r->clients);
+    r->incomplete = false;
+}
+
+static void expect(struct json_lex *l, uint8_t c)
+{
+    if (!json_take(l, c))
+        json_fail_unexpected(l, l->at);
+}
+
+/* strict: what is no URL is an error; else it is left out, and the other members still count. */
+static void read_urls(struct json_lex *l, bool strict, struct lineup_urls *out)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    char quoted[TEXT_QUOTED_MAX];
+    bool first = true;
+    if (json_take_word(l, "null"))
+        return;
+    expect(l, '[');
+    while (json_more(l, ']', &first)) {
+        size_t at = l->at;
+        struct slice url = json_string(l, &scratch);
+        if (l->failed == RC_OK && !lineup_urls_add(out, url) && strict)
+            json_fail(l, RC_MALFORMED, at, "%s is no URL", text_quote(url, quoted));
+    }
+}
+
+static void read_member(struct json_lex *l, struct lineup *out)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    AUTO(lineup_urls_fini) struct lineup_urls clients = {0};
+    bool first = true;
+    bool learner = false;
+    expect(l, '{');
+    while (json_more(l, '}', &first)) {
+        struct slice name = json_name(l, &scratch);
+        if (slice_eq_fold(name, SLICE_LIT("peerURLs")))
+            read_urls(l, false, &out->peers);
+        else if (slice_eq_fold(name, SLICE_LIT("clientURLs")))
+            read_urls(l, false, &clients);
+        else if (slice_eq_fold(name, SLICE_LIT("isLearner")) && json_take_word(l, "true"))
+            learner = true;
+        else
+            json_skip(l, &scratch);
+    }
+    out->incomplete |= !learner && clients.n == 0;
+    for (size_t i = 0; !learner && i < clients.n; i++)
+        (void)lineup_urls_add(&out->clients, slice_str(clients.v[i]));
+}
+
+static enum rc judge(struct json_lex *l, const struct lineup_urls *peers, struct err *err)
+{
+    (void)json_peek(l);
+    if (l->at < l->all.n)
+        json_fail_unexpected(l, l->at);
+    const struct slice mark = SLICE_LIT("proto: "); /* of Go's package, whose words these are */
+    bool marked = slice_has_prefix(slice_str(l->why), mark);
+    if (l->failed != RC_OK)
+        return err_set(err, RC_MALFORMED, "%s", l->why + (marked ? mark.n : 0));
+    return peers->n > 0 ? RC_OK : err_set(err, RC_MALFORMED, "it names no peer URL");
+}
+
+enum rc lineup_read_members(struct slice text, struct lineup *out, struct err *err)
+{
+    struct json_lex l = {.all = text};
+    bool first = true;
+    expect(&l, '[');
+    while (json_more(&l, ']', &first))
+        read_member(&l, out);
+    enum rc rc = judge(&l, &out->peers, err);
+    if (rc != RC_OK)
+        lineup_fini(out);
+    return rc;
+}
+
+enum rc lineup_read_file(struct slice text, struct lineup_urls *out, struct err *err)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    bool marked = slice_has_prefix(text, SLICE_LIT(JSON_MARK));
+    struct json_lex l = {.all = slice_skip(text, marked ? sizeof(JSON_MARK) - 1 : 0)};
+    bool first = true;
+    expect(&l, '{');
+    while (json_more(&l, '}', &first)) {
+        if (slice_eq_fold(json_name(&l, &scratch), SLICE_LIT("PeerURLs")))
+            read_urls(&l, true, out);
+        else
+            json_skip(&l, &scratch);
+    }
+    enum rc rc = judge(&l, out, err);
+    if (rc != RC_OK)
+        lineup_urls_fini(out);
+    return rc;
+}
+
+void lineup_write_file(const struct lineup_urls *peers, struct buf *out)
+{
+    buf_append_str(out, "{\"PeerURLs\":[");
+    for (size_t i = 0; i < peers->n; i++) {
+        if (i > 0)
+            buf_append_u8(out, ',');
+        json_append_string(out, slice_str(peers->v[i]));
+    }
+    buf_append_str(out, "]}");
+}

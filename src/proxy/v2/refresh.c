@@ -1,0 +1,312 @@
+#include "proxy/v2/refresh.h"
+
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "net/http/on_behalf.h"
+#include "proxy/v2/headers.h"
+
+#include <stdlib.h>
+
+struct scout;
+/* Goes on with an answer, or without one: then why is not NULL. */
+typedef void step(struct scout *s, const char *why);
+
+struct scout {
+    struct scout_options opt;
+    struct env *env;
+    struct lineup_urls peers;
+    struct timer rest; /* between rounds */
+    /* The question under way. */
+    struct backend_call call;
+    struct http_header via;
+    struct backend *asked; /* the director's, which only we change; or … */
+    struct backend *peer;  /* … one for this question */
+    step *then;
+    struct timer deadline;
+    unsigned status;
+    struct buf answer;
+    /* The round. */
+    size_t turn;    /* of the peers: one that is cut off must not be the only one to be asked */
+    size_t refused; /* peers that gave no list */
+    uint64_t tried; /* endpoints that were asked for their version */
+    struct err why; /* of the first of those peers */
+    struct err trouble;
+    bool amiss;
+    bool looked;
+    bool saved;
+    bool ill; /* the last endpoint that was asked for its health */
+};
+
+/* ---- Questions ---- */
+
+static void go_on(struct scout *s, const char *why)
+{
+    backend_cancel(&s->call);
+    timer_stop(s->env->timers, &s->deadline);
+    s->then(s, why);
+}
+
+static void on_response(struct backend_call *call, const struct http_response *r)
+{
+    struct scout *s = CONTAINER_OF(call, struct scout, call);
+    s->status = r->status;
+    if (headers_tell_of_loop(r, s->opt.via))
+        go_on(s, HEADERS_LOOP_WHY);
+}
+
+static void on_data(struct backend_call *call, struct slice piece)
+{
+    struct scout *s = CONTAINER_OF(call, struct scout, call);
+    backend_consumed(call, piece.n);
+    if (s->answer.n + piece.n > SCOUT_ANSWER_MAX)
+        go_on(s, "its answer is too large");
+    else
+        buf_append_slice(&s->answer, piece);
+}
+
+static void on_over(struct backend_call *call, const struct backend_end *end)
+{
+    go_on(CONTAINER_OF(call, struct scout, call), end->why);
+}
+
+static void on_deadline(struct timer *t)
+{
+    go_on(CONTAINER_OF(t, struct scout, deadline), "no answer in time");
+}
+
+static void ask(struct scout *s, struct backend *up, const char *path, step *then)
+{
+    static const struct backend_call_ops ops = {on_response, on_data, on_over};
+    s->call = (struct backend_call){.ops = &ops,
+                                    .request = {.method = SLICE_LIT("GET"),
+                                                .path = slice_str(path),
+                                                .headers = &s->via,
+                                                .header_count = 1},
+                                    .repeatable = true};
+    s->asked = up;
+    s->then = then;
+    buf_fini(&s->answer);
+    env_after(s->env, &s->deadline, (uint64_t)SCOUT_ASK_MS * NS_PER_MS);
+    backend_ask(up, &s->call);
+}
+
+static bool answer_begins(const struct scout *s, uint8_t c)
+{
+    struct slice text = text_trim_blanks(buf_slice(&s->answer));
+    return text.n > 0 && text.p[0] == c;
+}
+
+/* ---- The last step: who believes us ---- */
+
+static void rest(struct scout *s)
+{
+    uint32_t ms = s->opt.interval_ms;
+    if (s->amiss && ms > SCOUT_SOON_MS)
+        ms = SCOUT_SOON_MS;
+    buf_fini(&s->answer);
+    env_after(s->env, &s->rest, (uint64_t)(ms > SCOUT_REST_MS ? ms : SCOUT_REST_MS) * NS_PER_MS);
+}
+
+static step on_version;
+
+static void ask_version(struct scout *s)
+{
+    const struct director_endpoint *e = NULL;
+    if (s->opt.shows_certificate)
+        do
+            e = director_pick(s->opt.director, &s->tried);
+        while (e && !backend_is_tls(e->up));
+    if (e)
+        ask(s, e->up, "/version", on_version);
+    else
+        rest(s);
+}
+
+static void on_version(struct scout *s, const char *why)
+{
+    struct director_endpoint *e = director_find(s->opt.director, s->asked);
+    if (e && !why && s->status == 200 && s->answer.n > 0) {
+        bool trusted = behalf_is_believed(buf_slice(&s->answer));
+        if (trusted && e->trust != DIRECTOR_TRUSTED)
+            log_info(s->env->log, "proxy.trusted", "endpoint", STR(backend_url(e->up)));
+        if (!trusted && e->trust != DIRECTOR_NOT_TRUSTED)
+            log_warn(s->env->log, "proxy.not_trusted", "endpoint", STR(backend_url(e->up)), "why",
+                     STR("if this member takes users from certificates, every client without a "
+                         "password has the rights of the proxy's certificate"),
+                     "help",
+                     STR("give a member of moat's --client-cert-auth, and --trusted-proxy with the "
+                         "name in that certificate"));
+        e->trust = trusted ? DIRECTOR_TRUSTED : DIRECTOR_NOT_TRUSTED;
+    }
+    ask_version(s);
+}
+
+/* ---- The second step: is the endpoint in use well ---- */
+
+static void on_health(struct scout *s, const char *why)
+{
+    if (!why && !answer_begins(s, '{'))
+        why = "it does not answer /health with JSON: is this a client URL of a member?";
+    if (!why && s->status != 200)
+        why = "it says that it is not healthy";
+    if (why && !s->ill)
+        log_warn(s->env->log, "proxy.endpoint_unhealthy", "endpoint", STR(backend_url(s->asked)),
+                 "why", STR(why), "effect", STR("the other endpoints go first"));
+    if (why)
+        director_demote(s->opt.director, s->asked);
+    s->ill = why;
+    s->amiss |= s->ill && director_count(s->opt.director) > 1;
+    ask_version(s);
+}
+
+static void ask_health(struct scout *s)
+{
+    uint64_t none = 0;
+    const struct director_endpoint *e = director_pick(s->opt.director, &none);
+    s->looked = true;
+    s->amiss |= !e;
+    if (e)
+        ask(s, e->up, "/health", on_health);
+    else
+        rest(s);
+}
+
+/* ---- The first step: who the members are ---- */
+
+static void follow(struct scout *s, struct lineup *found)
+{
+    AUTO(mem_free_at) char *clients = lineup_urls_text(&found->clients, "\"");
+    AUTO(mem_free_at) char *what = mem_printf("endpoints found %s", clients);
+    if (director_set(s->opt.director, &found->clients) || s->trouble.rc != RC_OK)
+        log_info(s->env->log, "endpoints found", "what", STR(what));
+    if (s->opt.no_http_peers)
+        lineup_urls_drop_http(&found->peers);
+    if (found->peers.n > 0 && !lineup_urls_equal(&s->peers, &found->peers)) {
+        AUTO(mem_free_at) char *from = lineup_urls_text(&s->peers, "");
+        AUTO(mem_free_at) char *to = lineup_urls_text(&found->peers, "");
+        log_info(s->env->log, "proxy updated peer URLs", "from", STR(from), "to", STR(to));
+        lineup_urls_fini(&s->peers);
+        s->peers = found->peers;
+        found->peers.n = 0;
+        s->saved = false;
+    }
+    s->saved = s->saved || s->opt.save(s->opt.arg, &s->peers);
+    s->amiss |= found->incomplete;
+    s->trouble = (struct err){0};
+}
+
+static enum rc read_members(struct scout *s, const char *why, struct lineup *out)
+{
+    const char *url = backend_url(s->asked);
+    struct err wrong = {0};
+    if (why)
+        return err_set(&s->why, RC_CLOSED, "%s: %s", url, why);
+    if (answer_begins(s, '<'))
+        return err_set(&s->why, RC_MALFORMED,
+                       "%s answers /members with HTML (status %u): a web server is there, not a "
+                       "member",
+                       url, s->status);
+    if (slice_has_prefix(buf_slice(&s->answer), SLICE_LIT("{\"message\":\"httpproxy: ")))
+        return err_set(&s->why, RC_MALFORMED,
+                       "%s is another proxy: give each proxy the peer URLs of members", url);
+    if (s->status != 200)
+        return err_set(&s->why, RC_MALFORMED, "%s answers /members with status %u%s", url,
+                       s->status, s->status == 404 ? ": is it a client URL, not a peer URL?" : "");
+    if (lineup_read_members(buf_slice(&s->answer), out, &wrong) != RC_OK)
+        return err_set(&s->why, RC_MALFORMED, "%s answers /members with no list of members: %s",
+                       url, wrong.text);
+    return RC_OK;
+}
+
+static void give_up(struct scout *s)
+{
+    if (s->trouble.rc == RC_OK) {
+        AUTO(mem_free_at) char *peers = lineup_urls_text(&s->peers, "");
+        log_warn(s->env->log, "failed to get cluster from remote peers", "peer-urls", STR(peers),
+                 "from", STR(s->saved ? "the cluster" : s->opt.origin), "why", STR(s->why.text));
+    }
+    s->trouble = s->why;
+    s->amiss = true;
+}
+
+static step on_members;
+
+static void ask_members(struct scout *s)
+{
+    s->peer = backend_new(&s->opt.peers, s->peers.v[s->turn++ % s->peers.n]);
+    ask(s, s->peer, "/members", on_members);
+}
+
+static void on_members(struct scout *s, const char *why)
+{
+    AUTO(lineup_fini) struct lineup found = {0};
+    enum rc rc = read_members(s, why, &found);
+    backend_release(s->peer);
+    s->peer = NULL;
+    if (rc != RC_OK && ++s->refused < s->peers.n) {
+        ask_members(s);
+        return;
+    }
+    if (rc == RC_OK)
+        follow(s, &found);
+    else
+        give_up(s);
+    ask_health(s);
+}
+
+static void begin_round(struct timer *t)
+{
+    struct scout *s = CONTAINER_OF(t, struct scout, rest);
+    s->refused = 0;
+    s->tried = 0;
+    s->why = (struct err){0};
+    s->amiss = false;
+    ask_members(s);
+}
+
+/* ---- From outside ---- */
+
+struct scout *scout_new(const struct scout_options *opt)
+{
+    struct scout *s = mem_zalloc(sizeof(*s));
+    s->opt = *opt;
+    s->env = io_loop_env(opt->peers.loop);
+    s->via = (struct http_header){SLICE_LIT("via"), opt->via};
+    s->rest.fire = begin_round;
+    s->deadline.fire = on_deadline;
+    for (size_t i = 0; i < opt->first->n; i++)
+        (void)lineup_urls_add(&s->peers, slice_str(opt->first->v[i]));
+    begin_round(&s->rest);
+    return s;
+}
+
+void scout_free(struct scout *s)
+{
+    if (!s)
+        return;
+    backend_cancel(&s->call);
+    backend_release(s->peer);
+    timer_stop(s->env->timers, &s->rest);
+    timer_stop(s->env->timers, &s->deadline);
+    lineup_urls_fini(&s->peers);
+    buf_fini(&s->answer);
+    free(s);
+}
+
+void scout_hurry(struct scout *s)
+{
+    uint64_t soon_ns = env_now_ns(s->env) + (uint64_t)SCOUT_SOON_MS * NS_PER_MS;
+    s->amiss = true;
+    if (timer_active(&s->rest) && s->rest.due_ns > soon_ns)
+        timer_start(s->env->timers, &s->rest, soon_ns);
+}
+
+bool scout_has_looked(const struct scout *s)
+{
+    return s->looked;
+}
+
+const char *scout_trouble(const struct scout *s)
+{
+    return s->trouble.text;
+}

@@ -1,0 +1,276 @@
+/* One request on its way: read whole, tried on endpoints, and its answer passed back. */
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "etcd/rpc/access.h"
+#include "proxy/v2/headers.h"
+#include "proxy/v2/inner.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define ARENA_FIRST 512u /* bytes: the headers of a usual request */
+
+struct errand {
+    struct proxy *proxy;
+    struct list in_proxy;
+    struct http_stream *stream;
+    const struct http_request *request;
+    struct proxy_counts *counts;
+    uint64_t begun_ns;
+    struct timer silence; /* while the body comes */
+    struct buf body;
+    size_t charged; /* to the budget */
+    bool refused;
+    struct backend_call call;
+    const struct backend *up; /* of the call, while that is under way */
+    uint64_t tried;
+    unsigned tries;
+    bool answering;
+    struct http_source source;
+    struct buf answer; /* what the client has not taken, … */
+    size_t answer_at;  /* … from here on */
+    enum http_pull then;
+    struct arena arena;
+    uint8_t first[ARENA_FIRST];
+};
+
+/* ---- Memory ---- */
+
+static void charge(struct errand *x)
+{
+    size_t now = x->body.cap + x->answer.cap;
+    x->proxy->opt.budget->used += (uint64_t)now - x->charged;
+    x->charged = now;
+}
+
+static void drop_body(struct errand *x)
+{
+    secret_buf_fini(&x->body); /* a password may be in it */
+    charge(x);
+}
+
+static void refuse(struct errand *x, struct proxy_error e)
+{
+    x->refused = true;
+    timer_stop(x->proxy->env->timers, &x->silence);
+    drop_body(x);
+    proxy_refuse(x->proxy, x->stream, x->request, e);
+}
+
+/* ---- The answer ---- */
+
+static enum http_pull pull(struct http_source *source, struct buf *out, size_t max)
+{
+    struct errand *x = CONTAINER_OF(source, struct errand, source);
+    size_t left = x->answer.n - x->answer_at;
+    size_t n = left < max ? left : max;
+    if (n == 0)
+        return x->then;
+    buf_append(out, x->answer.p + x->answer_at, n);
+    x->answer_at += n;
+    backend_consumed(&x->call, n);
+    if (n < left)
+        return HTTP_PULL_MORE;
+    buf_fini(&x->answer); /* a wait that is quiet keeps no buffer */
+    x->answer_at = 0;
+    charge(x);
+    return x->then == HTTP_PULL_END ? HTTP_PULL_END : HTTP_PULL_MORE;
+}
+
+static void release(struct http_source *source)
+{
+    (void)source; /* a part of the errand */
+}
+
+static void on_data(struct backend_call *call, struct slice piece)
+{
+    struct errand *x = CONTAINER_OF(call, struct errand, call);
+    if (x->answer_at > x->answer.n / 2) {
+        buf_consume(&x->answer, x->answer_at);
+        x->answer_at = 0;
+    }
+    buf_append_slice(&x->answer, piece);
+    charge(x);
+    http_stream_resume(x->stream);
+}
+
+static void try_next(struct errand *x, const char *why);
+
+static void on_response(struct backend_call *call, const struct http_response *r)
+{
+    static const struct http_source_ops ops = {.pull = pull, .release = release};
+    struct errand *x = CONTAINER_OF(call, struct errand, call);
+    struct proxy *p = x->proxy;
+    struct http_header headers[HEADERS_ANSWER_MAX];
+    int64_t length;
+    if (headers_tell_of_loop(r, p->via)) { /* so no member has seen it */
+        director_fail(&p->director, x->up, HEADERS_LOOP_WHY);
+        backend_cancel(call);
+        x->counts->dropped[STATS_NOT_SENT]++;
+        try_next(x, p->director.failure.text);
+        return;
+    }
+    if (r->status >= 500)
+        scout_hurry(p->scout);
+    x->counts->handled[r->status]++;
+    metric_observe_ns(&x->counts->seconds, env_now_ns(p->env) - x->begun_ns);
+    bool cors = access_headers(&p->opt.access, x->request, headers) > 0;
+    size_t n = headers_of_answer(r, cors, headers, &length);
+    x->answering = true;
+    x->source.ops = &ops;
+    http_stream_headers(x->stream, r->status, headers, n, length);
+    http_stream_source(x->stream, &x->source);
+}
+
+/* ---- Endpoints ---- */
+
+static void give_up(struct errand *x, const char *why)
+{
+    char message[64];
+    snprintf(message, sizeof(message), "unable to get response from %u endpoint(s)", x->tries);
+    x->counts->dropped[STATS_NO_ANSWER]++;
+    refuse(x, (struct proxy_error){502, message, why});
+}
+
+static void find_none(struct errand *x)
+{
+    const struct proxy *p = x->proxy;
+    const char *trouble = scout_trouble(p->scout);
+    struct err why = {0};
+    if (director_count(&p->director) > 0)
+        err_set(&why, RC_CLOSED, "all have failed within --proxy-failure-wait; the last was %s",
+                p->director.failure.text);
+    else if (*trouble)
+        err_set(&why, RC_CLOSED, "no peer URL says who the members are; %s", trouble);
+    else
+        err_set(&why, RC_CLOSED, "no member has told of its client URLs yet");
+    x->counts->dropped[STATS_NO_ENDPOINT]++;
+    refuse(x, (struct proxy_error){503, "zero endpoints currently available", why.text});
+}
+
+/* why: of the last try; NULL: there was none. */
+static void try_next(struct errand *x, const char *why)
+{
+    const struct director_endpoint *e = director_pick(&x->proxy->director, &x->tried);
+    if (!e && why) {
+        give_up(x, why);
+    } else if (!e) {
+        find_none(x);
+    } else {
+        x->tries++;
+        x->up = e->up;
+        backend_ask(e->up, &x->call);
+    }
+}
+
+static void on_over(struct backend_call *call, const struct backend_end *end)
+{
+    struct errand *x = CONTAINER_OF(call, struct errand, call);
+    struct proxy *p = x->proxy;
+    if (end->outcome != BACKEND_DONE)
+        scout_hurry(p->scout);
+    if (x->answering) { /* an answer that breaks off must not look whole */
+        x->then = end->outcome == BACKEND_DONE ? HTTP_PULL_END : HTTP_PULL_FAIL;
+        drop_body(x);
+        http_stream_resume(x->stream);
+        return;
+    }
+    bool again = end->outcome == BACKEND_UNSENT || call->repeatable;
+    struct err why = {0};
+    err_set(&why, RC_CLOSED, "%s: %s%s", backend_url(end->of), end->why,
+            again ? "" : "; the request may have been carried out, and so was not sent again");
+    x->counts->dropped[STATS_NOT_SENT]++;
+    if (end->blamed)
+        director_fail(&p->director, end->of, end->why);
+    if (again)
+        try_next(x, why.text);
+    else
+        give_up(x, why.text);
+}
+
+/* ---- The request ---- */
+
+static void on_silence(struct timer *t)
+{
+    refuse(CONTAINER_OF(t, struct errand, silence),
+           (struct proxy_error){408, "failed to read request body: i/o timeout",
+                                "no byte of it has come within PROXY_BODY_MS"});
+}
+
+struct errand *errand_new(struct proxy *p, struct http_stream *s, const struct http_request *r)
+{
+    struct errand *x = mem_alloc(sizeof(*x));
+    memset(x, 0, offsetof(struct errand, first));
+    x->proxy = p;
+    x->stream = s;
+    x->request = r;
+    x->counts = proxy_stats_of(&p->stats, r->method);
+    x->begun_ns = env_now_ns(p->env);
+    x->silence.fire = on_silence;
+    x->then = HTTP_PULL_WAIT;
+    arena_init(&x->arena, x->first, sizeof(x->first));
+    list_add_tail(&p->errands, &x->in_proxy);
+    p->errand_count++;
+    x->counts->requests++;
+    env_after(p->env, &x->silence, (uint64_t)PROXY_BODY_MS * NS_PER_MS);
+    return x;
+}
+
+void errand_data(struct errand *x, struct slice piece)
+{
+    const struct http_budget *budget = x->proxy->opt.budget;
+    http_stream_consumed(x->stream, piece.n);
+    if (x->refused)
+        return;
+    if (x->body.n + piece.n > PROXY_BODY_MAX) {
+        refuse(x, (struct proxy_error){413, "failed to read request body: it is too large",
+                                       "a proxy takes at most 16 MiB (PROXY_BODY_MAX)"});
+    } else if (budget->used >= budget->max) {
+        refuse(x, (struct proxy_error){503, "too many requests are in flight",
+                                       "their bodies take all the memory that they may"});
+    } else {
+        secret_buf_reserve(&x->body, piece.n);
+        buf_append_slice(&x->body, piece);
+        charge(x);
+        env_after(x->proxy->env, &x->silence, (uint64_t)PROXY_BODY_MS * NS_PER_MS);
+    }
+}
+
+void errand_end(struct errand *x)
+{
+    static const struct backend_call_ops ops = {on_response, on_data, on_over};
+    const struct http_request *r = x->request;
+    if (x->refused)
+        return;
+    timer_stop(x->proxy->env->timers, &x->silence);
+    const struct headers_origin origin = {http_conn_peer(http_stream_conn(x->stream)),
+                                          x->proxy->via, x->body.n};
+    x->call = (struct backend_call){.ops = &ops,
+                                    .request = headers_of_request(r, &origin, &x->arena),
+                                    .body = buf_slice(&x->body),
+                                    .repeatable = slice_eq(r->method, SLICE_LIT("GET")) ||
+                                                  slice_eq(r->method, SLICE_LIT("HEAD"))};
+    try_next(x, NULL);
+}
+
+void errand_close(struct errand *x)
+{
+    backend_cancel(&x->call);
+    timer_stop(x->proxy->env->timers, &x->silence);
+    buf_fini(&x->answer);
+    drop_body(x);
+    arena_fini(&x->arena);
+    list_remove(&x->in_proxy);
+    x->proxy->errand_count--;
+    free(x);
+}
+
+void errands_abort(struct proxy *p)
+{
+    list_each (item, &p->errands) {
+        struct errand *x = CONTAINER_OF(item, struct errand, in_proxy);
+        x->refused = true;
+        backend_cancel(&x->call);
+        http_stream_reset(x->stream, HTTP_RESET_CANCEL);
+    }
+}

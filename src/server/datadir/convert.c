@@ -1,0 +1,182 @@
+#include "server/datadir/convert.h"
+
+#include "core/base/mem.h"
+#include "core/os/disk.h"
+#include "core/text/shell_quote.h"
+#include "server/datadir/layout.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DB "member/snap/db"
+
+/* What a restore creates in a data directory, the contents of each directory first. */
+static const char *const made[] = {
+    "moat", "member/moat", "member/snap/wal", DB, "member/snap", "member/wal", "member", "",
+};
+
+/* In the server's own environment, as in its container, these would conflict with the flags. */
+static void append_unset(struct buf *out)
+{
+    static const char *const names[] = {"ETCD_DATA_DIR", "ETCD_WAL_DIR", "ETCD_CONFIG_FILE"};
+    const char *program = "env ";
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        if (!getenv(names[i])) /* NOLINT(concurrency-mt-unsafe): the server has ended */
+            continue;
+        buf_printf(out, "%s-u %s ", program, names[i]);
+        program = "";
+    }
+}
+
+void convert_advise(const struct conf *conf, struct buf *out)
+{
+    const char *data_dir = conf->data_dir;
+    AUTO(mem_free_at) char *dir = layout_is_convertible(data_dir) ? realpath(data_dir, NULL) : NULL;
+    if (!dir)
+        return;
+    AUTO(mem_free_at) char *db = mem_printf("%s/" DB, dir);
+    AUTO(mem_free_at) char *db_word = shell_word(db);
+    AUTO(mem_free_at) char *dir_word = shell_word(dir);
+    AUTO(mem_free_at) char *wal = *conf->wal_dir ? realpath(conf->wal_dir, NULL) : NULL;
+    AUTO(mem_free_at) char *wal_word = wal ? shell_word(wal) : NULL;
+    buf_append_str(out, "To convert it, run this command. It keeps etcd's files in " CONVERT_BACKUP
+                        "/.\n  ");
+    append_unset(out);
+    buf_printf(out,
+               "moat import --snapshot %s --skip-hash-check --data-dir %s%s%s\n"
+               "Then start the server with --initial-cluster naming all members.\n"
+               "If etcd has run there, it must have stopped cleanly. If it ran in a cluster, "
+               "restore the same snapshot on every member instead.\n",
+               db_word, dir_word, wal ? " --wal-dir " : "", wal ? wal_word : "");
+}
+
+bool convert_is_meant(const char *data_dir, const char *snapshot)
+{
+    AUTO(mem_free_at) char *db = mem_printf("%s/" DB, data_dir);
+    struct stat one;
+    struct stat other;
+    return stat(db, &one) == 0 && stat(snapshot, &other) == 0 && one.st_dev == other.st_dev &&
+           one.st_ino == other.st_ino && layout_is_convertible(data_dir);
+}
+
+static enum rc fail(struct err *err, const char *action, const char *path)
+{
+    int code = errno;
+    return err_set(err, rc_of_errno(code),
+                   "cannot %s %s: %s. Import into another --data-dir instead", action, path,
+                   strerrordesc_np(code));
+}
+
+/* The server must be able to open the result, also if root runs the command. */
+static enum rc copy_owner(const char *original, const char *work, struct err *err)
+{
+    struct stat st;
+    if (geteuid() != 0 || stat(original, &st) != 0)
+        return RC_OK;
+    for (size_t i = 0; i < ARRAY_LEN(made); i++) {
+        AUTO(mem_free_at) char *path = mem_printf("%s/%s", work, made[i]);
+        if (lchown(path, st.st_uid, st.st_gid) != 0 && errno != ENOENT)
+            return fail(err, "change the owner of", path);
+    }
+    return RC_OK;
+}
+
+static void discard(const char *work)
+{
+    for (size_t i = 0; i < ARRAY_LEN(made); i++) {
+        AUTO(mem_free_at) char *path = mem_printf("%s/%s", work, made[i]);
+        (void)remove(path);
+    }
+}
+
+static enum rc import_and_exchange(const struct conf *conf, const struct restore_options *opt,
+                                   char *work, struct import_result *out, struct err *err)
+{
+    AUTO(mem_free_at) char *original = mem_printf("%s/member", conf->data_dir);
+    AUTO(mem_free_at) char *converted = mem_printf("%s/member", work);
+    char no_wal_dir[] = ""; /* a restore writes no log */
+    struct conf beside = *conf;
+    struct restore_options as_etcd = *opt;
+    beside.data_dir = work;
+    beside.wal_dir = no_wal_dir;
+    as_etcd.as_etcd = true;
+    enum rc rc = restore_snapshot(&beside, &as_etcd, out, err);
+    if (rc == RC_OK)
+        rc = copy_owner(original, work, err);
+    if (rc == RC_OK && renameat2(AT_FDCWD, converted, AT_FDCWD, original, RENAME_EXCHANGE) != 0)
+        rc = fail(err, "replace", original);
+    if (rc != RC_OK)
+        discard(work);
+    return rc;
+}
+
+static void note_etcds_log(void *arg, const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    if (dot && strcmp(dot, ".wal") == 0)
+        buf_append(arg, name, strlen(name) + 1);
+}
+
+/* The files stay inside --wal-dir, which is usually a volume of its own. */
+static enum rc move_log_aside(struct disk *disk, const char *wal_dir, struct err *err)
+{
+    AUTO(mem_free_at) char *backup = mem_printf("%s/" CONVERT_BACKUP, wal_dir);
+    AUTO(buf_fini) struct buf names = {0};
+    if (disk_list(disk, wal_dir, note_etcds_log, &names, NULL) != RC_OK || names.n == 0)
+        return RC_OK;
+    enum rc rc = disk_mkdir(disk, backup, err);
+    for (size_t at = 0; rc == RC_OK && at < names.n; at += strlen((char *)names.p + at) + 1) {
+        AUTO(mem_free_at) char *from = mem_printf("%s/%s", wal_dir, (char *)names.p + at);
+        AUTO(mem_free_at) char *to = mem_printf("%s/%s", backup, (char *)names.p + at);
+        rc = disk_rename(disk, from, to, err);
+    }
+    return rc;
+}
+
+static enum rc check_unused(const char *dir, struct err *err)
+{
+    AUTO(mem_free_at) char *backup = mem_printf("%s/" CONVERT_BACKUP, dir);
+    if (!*dir || access(backup, F_OK) != 0)
+        return RC_OK;
+    return err_set(err, RC_EXISTS, "%s is left from an earlier conversion: move it away", backup);
+}
+
+static enum rc finish(struct disk *disk, const char *data_dir, const char *work, struct err *err)
+{
+    AUTO(mem_free_at) char *link = mem_printf("%s/moat", work);
+    (void)disk_unlink(disk, link, NULL);
+    enum rc rc = disk_sync_dir(disk, work, err);
+    if (rc == RC_OK)
+        rc = disk_sync_dir(disk, data_dir, err);
+    return rc == RC_OK ? layout_complete(disk, data_dir, true, err) : rc;
+}
+
+enum rc convert_run(const struct conf *conf, const struct restore_options *opt,
+                    struct import_result *out, struct err *err)
+{
+    AUTO(mem_free_at) char *work = mem_printf("%s/" CONVERT_BACKUP, conf->data_dir);
+    struct disk disk;
+    struct file *db = NULL;
+    io_disk_init(&disk);
+    enum rc rc = disk_open(&disk, opt->path, DISK_READ, &db, err);
+    if (rc == RC_OK && file_lock(db) == RC_LOCKED) /* the lock also keeps etcd from starting */
+        rc = err_set(err, RC_LOCKED, "etcd is running on %s: stop it first", conf->data_dir);
+    if (rc == RC_OK)
+        rc = check_unused(conf->data_dir, err);
+    if (rc == RC_OK)
+        rc = check_unused(conf->wal_dir, err);
+    if (rc == RC_OK)
+        rc = disk_mkdir(&disk, work, err);
+    if (rc == RC_OK)
+        rc = import_and_exchange(conf, opt, work, out, err);
+    if (rc == RC_OK)
+        rc = finish(&disk, conf->data_dir, work, err);
+    if (rc == RC_OK && *conf->wal_dir)
+        rc = move_log_aside(&disk, conf->wal_dir, err);
+    file_close(db);
+    return rc;
+}

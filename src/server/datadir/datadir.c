@@ -1,0 +1,239 @@
+#include "server/datadir/datadir.h"
+
+#include "core/base/buf.h"
+#include "core/base/mem.h"
+#include "core/text/shell_quote.h"
+#include "server/datadir/volume.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define TEMPORARY "aside"
+
+static bool exists(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0;
+}
+
+static char *parent_of(const char *path)
+{
+    char *copy = mem_strdup(path);
+    size_t n = strlen(copy);
+    while (n > 1 && copy[n - 1] == '/')
+        copy[--n] = '\0';
+    char *slash = strrchr(copy, '/');
+    if (!slash) {
+        free(copy);
+        return mem_strdup(".");
+    }
+    slash[slash == copy ? 1 : 0] = '\0';
+    return copy;
+}
+
+enum rc datadir_make_path(struct disk *disk, const char *path, struct err *err)
+{
+    if (exists(path))
+        return RC_OK;
+    char *parent = parent_of(path);
+    enum rc rc = strcmp(parent, path) == 0 ? RC_OK : datadir_make_path(disk, parent, err);
+    if (rc == RC_OK) {
+        rc = disk_mkdir(disk, path, err);
+        if (rc == RC_EXISTS)
+            rc = RC_OK;
+    }
+    if (rc == RC_OK)
+        rc = disk_sync_dir(disk, parent, err);
+    free(parent);
+    return rc;
+}
+
+static void set_paths(struct datadir *d, const char *data_dir, const char *wal_dir)
+{
+    bool etcds = d->layout == LAYOUT_ETCD;
+    d->data = mem_strdup(data_dir);
+    d->home = mem_printf("%s/%s", data_dir, etcds ? "member" : "moat");
+    d->root = mem_printf("%s%s", d->home, etcds ? "/snap" : "");
+    d->db = mem_printf("%s/db", d->root);
+    d->part = mem_printf("%s/db.part", d->root);
+    d->unused = mem_printf("%s/db.unused", d->root);
+    d->wal_apart = *wal_dir;
+    d->wal = d->wal_apart ? mem_strdup(wal_dir) : mem_printf("%s/wal", d->home);
+    d->keys = mem_printf("%s/peer-keys", d->root);
+    d->spool = mem_printf("%s/" TEMPORARY, d->root);
+}
+
+enum rc datadir_find_as(const char *data_dir, const char *wal_dir, bool as_etcd,
+                        struct datadir *out, struct err *err)
+{
+    *out = (struct datadir){0};
+    enum rc rc = layout_find(data_dir, wal_dir, &out->layout, err);
+    if (out->layout == LAYOUT_NONE)
+        out->layout = as_etcd ? LAYOUT_ETCD : LAYOUT_MOAT;
+    set_paths(out, data_dir, wal_dir);
+    out->fresh = !exists(out->db) && (errno == ENOENT || errno == ENOTDIR); /* else: cannot look */
+    return rc;
+}
+
+enum rc datadir_find(const char *data_dir, const char *wal_dir, struct datadir *out,
+                     struct err *err)
+{
+    return datadir_find_as(data_dir, wal_dir, false, out, err);
+}
+
+static bool is_segment(const char *name)
+{
+    size_t n = strlen(name);
+    return n > 4 && strcmp(name + n - 4, ".seg") == 0;
+}
+
+static void note_segment(void *arg, const char *name)
+{
+    *(bool *)arg |= is_segment(name);
+}
+
+static bool has_segment(struct disk *disk, const char *dir)
+{
+    bool any = false;
+    return disk_list(disk, dir, note_segment, &any, NULL) == RC_OK && any;
+}
+
+bool datadir_has_log(const struct datadir *d, struct disk *disk)
+{
+    return has_segment(disk, d->wal);
+}
+
+enum rc datadir_check(const struct datadir *d, struct disk *disk, struct err *err)
+{
+    AUTO(mem_free_at) char *usual = mem_printf("%s/wal", d->home);
+    if (datadir_has_log(d, disk))
+        return RC_OK;
+    if (has_segment(disk, usual))
+        return err_set(err, RC_NOT_FOUND,
+                       "%s has no log: that of these data is in %s; start without --wal-dir, or "
+                       "move all that is there to %s first",
+                       d->wal, usual, d->wal);
+    if (d->fresh && exists(d->part))
+        return err_set(err, RC_INVALID,
+                       "%s is of a restore that did not end: make it again, or remove that file to "
+                       "begin an empty store",
+                       d->part);
+    return RC_OK;
+}
+
+enum rc datadir_check_log(const struct datadir *d, struct disk *disk, uint64_t index,
+                          struct err *err)
+{
+    AUTO(mem_free_at) char *db = shell_word(d->db);
+    if (index == 0 || datadir_has_log(d, disk))
+        return RC_OK;
+    return err_set(err, RC_NOT_FOUND,
+                   "%s has no log, and the data in %s need theirs: give the --wal-dir that they "
+                   "had, mount its volume, or put the log back there. If it is lost, all but the "
+                   "last writes are in "
+                   "%s: moat etcdutl snapshot restore %s --skip-hash-check --data-dir NEW",
+                   d->wal, d->root, d->db, db);
+}
+
+enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err)
+{
+    AUTO(mem_free_at) char *parent = parent_of(d->wal);
+    enum rc rc = d->fresh && !datadir_has_log(d, disk) ? volume_check(d->root, d->wal, err) : RC_OK;
+    if (rc == RC_OK)
+        rc = datadir_make_path(disk, d->home, err);
+    if (rc == RC_OK && d->layout == LAYOUT_ETCD)
+        rc = layout_complete(disk, d->data, !d->wal_apart, err);
+    return rc == RC_OK ? datadir_make_path(disk, parent, err) : rc;
+}
+
+static void note_oldest(void *arg, const char *name)
+{
+    char *oldest = arg;
+    if (is_segment(name) && (!*oldest || strcmp(name, oldest) < 0))
+        snprintf(oldest, DISK_NAME_MAX + 1, "%s", name);
+}
+
+enum rc datadir_remove_log(const struct datadir *d, struct disk *disk, struct err *err)
+{
+    enum rc rc = RC_OK;
+    while (rc == RC_OK && exists(d->wal)) {
+        char oldest[DISK_NAME_MAX + 1] = "";
+        rc = disk_list(disk, d->wal, note_oldest, oldest, err);
+        if (rc == RC_OK) /* makes the previous removal durable, even one before a crash */
+            rc = disk_sync_dir(disk, d->wal, err);
+        if (rc != RC_OK || !*oldest)
+            break;
+        AUTO(mem_free_at) char *path = mem_printf("%s/%s", d->wal, oldest);
+        rc = disk_unlink(disk, path, err);
+    }
+    return rc;
+}
+
+static void note_temporary(void *arg, const char *name)
+{
+    if (strncmp(name, TEMPORARY "-", sizeof(TEMPORARY)) == 0)
+        buf_append(arg, name, strlen(name) + 1);
+}
+
+void datadir_sweep(const struct datadir *d, struct disk *disk)
+{
+    AUTO(buf_fini) struct buf names = {0};
+    (void)disk_list(disk, d->root, note_temporary, &names, NULL);
+    for (size_t at = 0; at < names.n;) {
+        const char *name = (const char *)names.p + at;
+        AUTO(mem_free_at) char *path = mem_printf("%s/%s", d->root, name);
+        (void)disk_unlink(disk, path, NULL); /* one that stays takes space, and does no harm */
+        at += strlen(name) + 1;
+    }
+}
+
+static void add_advice(struct err *err, const char *text)
+{
+    size_t n = strlen(err->text);
+    if (n > 0 && err->text[n - 1] == '.')
+        n--;
+    snprintf(err->text + n, sizeof(err->text) - n, "; %s", text);
+}
+
+void datadir_advise(struct err *err)
+{
+    static const struct {
+        enum rc rc;
+        const char *text;
+    } advice[] = {
+        {RC_NO_SPACE, "free some space there, or name a data directory on another disk"},
+        {RC_READ_ONLY, "make that file system writable, or name another data directory"},
+        {RC_PERMISSION, "give the user that runs moat the right to it (chown), or name another "
+                        "data directory"},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(advice); i++)
+        if (advice[i].rc == err->rc)
+            add_advice(err, advice[i].text);
+}
+
+void datadir_advise_damaged(const struct datadir *d, struct disk *disk, struct err *err)
+{
+    if (datadir_has_log(d, disk))
+        add_advice(err,
+                   d->layout == LAYOUT_ETCD
+                       ? "or move member/snap/db away and start: the log makes it again, if it "
+                         "still has everything"
+                       : "or move moat/db away and start: the log makes it again, if it still has "
+                         "everything");
+}
+
+void datadir_fini(struct datadir *d)
+{
+    free(d->data);
+    free(d->home);
+    free(d->root);
+    free(d->db);
+    free(d->part);
+    free(d->unused);
+    free(d->wal);
+    free(d->keys);
+    free(d->spool);
+    *d = (struct datadir){0};
+}

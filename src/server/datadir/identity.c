@@ -1,0 +1,140 @@
+#include "server/datadir/identity.h"
+
+#include "core/base/mem.h"
+#include "db/member/address.h"
+#include "db/wal/wal.h"
+#include "etcd/conf/cluster.h"
+#include "etcd/conf/table.h"
+#include "server/datadir/bootstrap.h"
+#include "server/datadir/ids.h"
+
+#include <stdlib.h>
+
+#define URLS  "initial-advertise-peer-urls"
+#define TOKEN "initial-cluster-token"
+#define ONCE  "--initial-... flags count at the first start only"
+
+static char *flags_address(const struct conf *conf)
+{
+    const struct conf_urls *urls = &conf->initial_advertise_peer_urls;
+    struct slice *texts = mem_calloc(urls->n, sizeof(*texts));
+    for (size_t i = 0; i < urls->n; i++)
+        texts[i] = slice_str(urls->v[i].text);
+    char *address = address_join(texts, urls->n);
+    free(texts);
+    return address;
+}
+
+static uint64_t id_with_token(const struct identity *id, const char *token)
+{
+    return ids_member((const char *const *)id->peer_urls, id->peer_url_count, token);
+}
+
+void identity_of_flags(const struct conf *conf, struct identity *out)
+{
+    AUTO(mem_free_at) char *address = flags_address(conf);
+    *out = (struct identity){0};
+    identity_set_address(out, address);
+    if (conf->member_count > 1 && conf->cluster_err.rc == RC_OK) {
+        bootstrap_ids(conf, &out->member_id, &out->cluster_id);
+        return;
+    }
+    out->member_id = id_with_token(out, conf_cluster_token(conf));
+    uint64_t members[1] = {out->member_id};
+    out->cluster_id = ids_cluster(members, 1);
+}
+
+enum rc identity_of_log(struct identity *id, struct env *env, const struct datadir *dir,
+                        struct err *err)
+{
+    enum rc rc = wal_owner(env, dir->wal, &id->cluster_id, &id->member_id);
+    if (rc != RC_OK)
+        return err_set(err, rc,
+                       "%s is missing, and the log in %s does not say whose it is (%s): put that "
+                       "file back, or restore a snapshot",
+                       dir->db, dir->wal, rc_text(rc));
+    log_warn(env->log, "server.state_missing", "file", STR(dir->db), "note",
+             STR("it is made again from the log"));
+    return RC_OK;
+}
+
+static bool is_default(const char *flag, const char *value)
+{
+    return strcmp(value, conf_flag_find(slice_str(flag))->initial) == 0;
+}
+
+bool identity_is_chosen(const struct conf *conf)
+{
+    AUTO(mem_free_at) char *address = flags_address(conf);
+    return !is_default(URLS, address) || !is_default(TOKEN, conf->initial_cluster_token);
+}
+
+void identity_set_address(struct identity *id, const char *address)
+{
+    char *whole = mem_strdup(address);
+    char *parts = mem_strdup(address);
+    identity_fini(id);
+    id->address = whole;
+    id->parts = parts;
+    for (char *url; (url = strsep(&parts, ","));) {
+        id->peer_urls =
+            mem_realloc(id->peer_urls, (id->peer_url_count + 1) * sizeof(*id->peer_urls));
+        id->peer_urls[id->peer_url_count++] = url;
+    }
+}
+
+void identity_set_member(struct identity *id, const struct pb_member *m)
+{
+    AUTO(mem_free_at) char *address = address_join(m->peer_urls, m->peer_urls_n);
+    identity_set_address(id, address);
+}
+
+void identity_fini(struct identity *id)
+{
+    free(id->peer_urls);
+    free(id->parts);
+    free(id->address);
+    id->peer_urls = NULL;
+    id->peer_url_count = 0;
+    id->parts = id->address = NULL;
+}
+
+static void warn(struct log *log, const char *flag, const char *given, const char *why)
+{
+    log_warn(log, "server.flag_without_effect", "flag", STR(flag), "given", STR(given), "why",
+             STR(why));
+}
+
+/* Who has joined a cluster has an ID that no token went into, and no URLs there (first). */
+static bool is_of_token(const struct identity *id, const char *first, const char *token)
+{
+    struct identity begun = {0};
+    if (!first || !strstr(first, "://"))
+        return true;
+    identity_set_address(&begun, first);
+    bool same = id_with_token(&begun, token) == id->member_id;
+    identity_fini(&begun);
+    return same;
+}
+
+void identity_compare(const struct identity *id, const char *first, size_t members,
+                      const struct conf *conf, struct log *log)
+{
+    AUTO(mem_free_at) char *given = flags_address(conf);
+    AUTO(mem_free_at) char *why = NULL;
+    const char *token = conf->initial_cluster_token;
+    /* With SRV records a member has its record's URL, and may advertise its address. */
+    if (!*conf->discovery.domain && !is_default(URLS, given) && strcmp(given, id->address) != 0) {
+        why = mem_printf(ONCE "; this member's data say %s, until it hears of a `member update`",
+                         id->address);
+        warn(log, "--" URLS, given, why);
+    }
+    if (!conf_discovery_token(conf) && !is_default(TOKEN, token) && !is_of_token(id, first, token))
+        warn(log, "--" TOKEN, token, ONCE "; this member keeps its IDs");
+    if (conf->cluster_err.rc != RC_OK)
+        warn(log, "--initial-cluster", conf->initial_cluster,
+             ONCE ", where this one would be refused");
+    else if (members > 0 && conf->member_count > members)
+        warn(log, "--initial-cluster", conf->initial_cluster,
+             ONCE "; `member list` shows who belongs to the cluster");
+}

@@ -1,0 +1,189 @@
+#include "server/datadir/inspect.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/wr.h"
+#include "db/lmdb/store.h"
+#include "db/state/meta.h"
+#include "db/wal/wal.h"
+#include "server/datadir/ids.h"
+#include "wire/etcd.h"
+#include "wire/raft_request.h"
+
+#include <unistd.h>
+
+/* ---- The store ---- */
+
+struct row_search {
+    struct slice except; /* a key that does not count */
+    bool found;
+};
+
+static bool note_row(void *arg, struct slice key, struct slice value)
+{
+    struct row_search *search = arg;
+    (void)value;
+    search->found = !slice_eq(key, search->except);
+    return !search->found;
+}
+
+/* A table that cannot be read counts as having rows. */
+static bool has_rows(struct storage *storage, enum table table, struct slice except)
+{
+    struct row_search search = {.except = except};
+    return storage_scan(storage, table, (struct slice){0}, note_row, &search) != RC_OK ||
+           search.found;
+}
+
+static bool has_meta(struct storage *storage, const char *key)
+{
+    struct slice value;
+    return storage_get(storage, TABLE_META, slice_str(key), &value) != RC_NOT_FOUND;
+}
+
+static bool store_is_unwritten(const struct survey *s, const struct meta *meta)
+{
+    uint8_t self[sizeof(s->member)];
+    store_u64_big(self, s->member);
+    bool written = meta->marks.revision > 1 || has_meta(s->storage, META_FOLLOWING);
+    for (enum table t = 0; t < TABLE_COUNT && !written; t++)
+        if (t != TABLE_META)
+            written = has_rows(s->storage, t, slice_of(self, t == TABLE_MEMBER ? sizeof(self) : 0));
+    return !written;
+}
+
+/* ---- The log ---- */
+
+static bool lists_alarms(struct slice body)
+{
+    struct arena arena = {0};
+    struct pb_alarm_request request;
+    bool lists = wire_decode(&wire_alarm_request, body, &arena, &request) == RC_OK &&
+                 request.action == PB_ALARM_ACTION_GET;
+    arena_fini(&arena);
+    return lists;
+}
+
+/* Every kind of entry that is not listed here counts as a write, including future ones. */
+static bool is_write(const struct wal_entry *e)
+{
+    struct raft_request r;
+    if (e->kind != WAL_COMMAND)
+        return e->kind == WAL_CHANGE && e->index > 1;
+    if (raft_request_parse(e->body, &r) != RC_OK)
+        return true;
+    switch (r.field) {
+    case RAFT_REQUEST_ALARM: /* `endpoint health` lists the alarms through the log */
+        return !lists_alarms(r.body);
+    case RAFT_REQUEST_COMPACTION: /* automatic; without keys there is nothing to compact */
+    case RAFT_REQUEST_LEVEL_RAISE:
+    case RAFT_REQUEST_MEMBER_BEGIN:
+    case RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET:
+        return false;
+    default:
+        return true;
+    }
+}
+
+static void note_entry(void *arg, const struct wal_entry *e)
+{
+    *(bool *)arg |= is_write(e);
+}
+
+static enum rc read_log(const struct survey *s, struct env *env, const struct datadir *dir,
+                        struct wal_recovered *found, bool *written, struct err *err)
+{
+    struct wal_options options = {
+        .env = env, .dir = dir->wal, .cluster_id = s->cluster, .member_id = s->member};
+    options.arg = written;
+    *found = (struct wal_recovered){.next_index = 1};
+    return datadir_has_log(dir, env->disk) ? wal_look(&options, 1, note_entry, found, err) : RC_OK;
+}
+
+static enum rc open_store(struct survey *s, struct env *env, const char *db, struct err *err)
+{
+    *s = (struct survey){0};
+    enum rc rc = store_open(&(struct store_options){.path = db, .log = env->log}, &s->storage, err);
+    if (rc == RC_OK)
+        store_owner(s->storage, &s->cluster, &s->member);
+    return rc;
+}
+
+enum rc survey_open(struct survey *s, struct env *env, const struct datadir *dir, const char *db,
+                    struct err *err)
+{
+    struct meta meta;
+    struct wal_recovered log;
+    bool written = false;
+    enum rc rc = open_store(s, env, db, err);
+    if (rc == RC_OK)
+        rc = meta_load(s->storage, &meta, err);
+    if (rc != RC_OK)
+        return rc;
+    bool restored = meta.applied_index == 0 && has_meta(s->storage, META_APPLIED);
+    s->unowned = restored && s->member == 0 && !has_meta(s->storage, META_FOLLOWING);
+    if (restored || s->member == 0 || !store_is_unwritten(s, &meta))
+        return RC_OK;
+    rc = read_log(s, env, dir, &log, &written, err);
+    /* If entries are missing from the log, they may have been writes. */
+    if (rc != RC_OK || written || log.next_index <= meta.applied_index ||
+        log.first_index > meta.applied_index + 1)
+        return rc;
+    uint64_t founder = s->member;
+    s->unwritten = true;
+    s->single = ids_cluster(&founder, 1) == s->cluster;
+    s->isolated = log.last_term <= 1 && (log.hard.vote == 0 || log.hard.vote == s->member);
+    s->empty_log = log.next_index == 1;
+    return RC_OK;
+}
+
+void survey_close(struct survey *s)
+{
+    storage_close(s->storage);
+    s->storage = NULL;
+}
+
+/* ---- Discarding ---- */
+
+static enum rc finish_discard(struct env *env, const struct datadir *dir, struct err *err)
+{
+    AUTO(mem_free_at) char *lock = mem_printf("%s-lock", dir->unused);
+    enum rc rc = datadir_remove_log(dir, env->disk, err);
+    (void)disk_unlink(env->disk, lock, NULL);
+    if (rc == RC_OK)
+        rc = disk_unlink(env->disk, dir->unused, err);
+    return rc == RC_OK ? disk_sync_dir(env->disk, dir->root, err) : rc;
+}
+
+enum rc survey_discard(struct survey *s, struct env *env, struct datadir *dir, struct err *err)
+{
+    must(s->unwritten && s->storage);
+    enum rc rc = disk_rename(env->disk, dir->db, dir->unused, err);
+    if (rc == RC_OK)
+        rc = disk_sync_dir(env->disk, dir->root, err);
+    if (rc == RC_OK)
+        rc = finish_discard(env, dir, err);
+    survey_close(s);
+    dir->fresh = rc == RC_OK;
+    return rc;
+}
+
+enum rc survey_resume_discard(struct env *env, const struct datadir *dir, struct err *err)
+{
+    AUTO(survey_close) struct survey s = {0};
+    struct wal_recovered log;
+    bool written = false;
+    if (!dir->fresh || access(dir->unused, F_OK) != 0)
+        return RC_OK;
+    /* Check the log again: the operator may have put another one there since the crash. */
+    enum rc rc = open_store(&s, env, dir->unused, err);
+    if (rc != RC_OK)
+        return rc;
+    if (read_log(&s, env, dir, &log, &written, NULL) != RC_OK || written)
+        return err_set(err, RC_FOREIGN,
+                       "an interrupted start left the empty store %s, but the log in %s is not "
+                       "empty or belongs to another store. To keep that log, remove %s; otherwise "
+                       "move the log away",
+                       dir->unused, dir->wal, dir->unused);
+    return finish_discard(env, dir, err);
+}

@@ -1,0 +1,213 @@
+#include "server/datadir/layout.h"
+
+#include "core/base/mem.h"
+#include "db/lmdb/dbfile.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define STORE_DIR "member/snap"
+#define LOG_DIR   "member/wal"
+#define MARK      "member/moat" /* a link to snap, which etcd never creates */
+/* A restore writes the links DATA/moat and MARK with this prefix, and the first start removes it.
+ * So a link that was moved out of a restored directory can be recognized. */
+#define RESTORED "./"
+
+#define BBOLT_MAGIC    0xED0CDAEDu
+#define BBOLT_MAGIC_AT 16
+
+/* ---- Looking ---- */
+
+static bool has(const char *data_dir, const char *below)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", data_dir, below);
+    struct stat st;
+    return lstat(path, &st) == 0;
+}
+
+static bool has_suffix_in(const char *data_dir, const char *below, const char *suffix)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", data_dir, below);
+    DIR *dir = opendir(path);
+    bool found = false;
+    if (!dir)
+        return false;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream */
+    for (const struct dirent *e; !found && (e = readdir(dir));) {
+        const char *dot = strrchr(e->d_name, '.');
+        found = dot && strcmp(dot, suffix) == 0;
+    }
+    closedir(dir);
+    return found;
+}
+
+static bool is_bbolt(int fd)
+{
+    uint32_t magic = 0;
+    return pread(fd, &magic, sizeof(magic), BBOLT_MAGIC_AT) == sizeof(magic) &&
+           magic == BBOLT_MAGIC;
+}
+
+static bool member_db_is(const char *data_dir, bool (*has_format)(int fd))
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/" STORE_DIR "/db", data_dir);
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return false;
+    bool is = has_format(fd);
+    close(fd);
+    return is;
+}
+
+/* Directories with etcd's names count as etcd's unless something shows that moat made them. */
+static bool member_is_etcds(const char *data_dir)
+{
+    if (member_db_is(data_dir, is_bbolt) || has_suffix_in(data_dir, LOG_DIR, ".wal") ||
+        has_suffix_in(data_dir, STORE_DIR, ".snap"))
+        return true;
+    if (has(data_dir, MARK) || member_db_is(data_dir, dbfile_is_ours) ||
+        has_suffix_in(data_dir, LOG_DIR, ".seg"))
+        return false;
+    return has(data_dir, STORE_DIR) || has(data_dir, LOG_DIR);
+}
+
+static bool links_to(const char *data_dir, const char *below, const char *target)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", data_dir, below);
+    char found[sizeof(RESTORED STORE_DIR) + 1] = "";
+    return readlink(path, found, sizeof(found) - 1) > 0 && strcmp(found, target) == 0;
+}
+
+/* Is DATA/moat there, and more than a link to the store of etcd's layout? */
+static bool moat_is_separate(const char *data_dir)
+{
+    AUTO(mem_free_at) char *moat = mem_printf("%s/moat", data_dir);
+    AUTO(mem_free_at) char *store = mem_printf("%s/" STORE_DIR, data_dir);
+    struct stat one;
+    struct stat other;
+    if (links_to(data_dir, "moat", STORE_DIR) || links_to(data_dir, "moat", RESTORED STORE_DIR))
+        return false;
+    if (stat(moat, &one) == 0 && stat(store, &other) == 0)
+        return one.st_dev != other.st_dev || one.st_ino != other.st_ino;
+    return has(data_dir, "moat");
+}
+
+/* A directory that cannot be read, or a link to a volume that is not mounted, may have data. */
+static bool moat_has_data(const char *data_dir)
+{
+    AUTO(mem_free_at) char *moat = mem_printf("%s/moat", data_dir);
+    return moat_is_separate(data_dir) &&
+           (access(moat, R_OK | X_OK) != 0 || has(data_dir, "moat/db") ||
+            has_suffix_in(data_dir, "moat/wal", ".seg"));
+}
+
+static enum rc refuse_etcd(const char *data_dir, struct err *err)
+{
+    if (moat_has_data(data_dir))
+        return err_set(err, RC_FOREIGN,
+                       "%s has both moat's data (in moat/) and a data directory of etcd (member/). "
+                       "Move away the one that you do not want, or use another --data-dir",
+                       data_dir);
+    return err_set(err, RC_FOREIGN,
+                   "%s is a data directory of etcd (it has member/), which moat does not open in "
+                   "place: convert it, or give moat a directory of its own with --data-dir",
+                   data_dir);
+}
+
+enum rc layout_find(const char *data_dir, const char *wal_dir, enum layout *out, struct err *err)
+{
+    /* With --wal-dir, a log in member/wal may belong to the store in DATA/moat. */
+    bool member_has_data =
+        has(data_dir, STORE_DIR "/db") || (!*wal_dir && has_suffix_in(data_dir, LOG_DIR, ".seg"));
+    if (moat_is_separate(data_dir) && !member_has_data)
+        *out = LAYOUT_MOAT;
+    else
+        *out = has(data_dir, "member") || has(data_dir, "moat") ? LAYOUT_ETCD : LAYOUT_NONE;
+    if (member_is_etcds(data_dir))
+        return refuse_etcd(data_dir, err);
+    if (member_has_data && moat_has_data(data_dir))
+        return err_set(err, RC_FOREIGN,
+                       "%s has two sets of data, one in moat/ and one in member/. Move away the "
+                       "one that you do not want",
+                       data_dir);
+    return RC_OK;
+}
+
+bool layout_is_convertible(const char *data_dir)
+{
+    return member_db_is(data_dir, is_bbolt) && !moat_has_data(data_dir) &&
+           !has_suffix_in(data_dir, LOG_DIR, ".seg");
+}
+
+enum rc layout_check_link(const char *data_dir, struct log *log, struct err *err)
+{
+    if (links_to(data_dir, "moat", RESTORED STORE_DIR) &&
+        !links_to(data_dir, MARK, RESTORED "snap"))
+        return err_set(err, RC_FOREIGN,
+                       "%s/moat is only a symbolic link from a restored data directory; the "
+                       "restored data is in that directory's member/. Move member/ here, or remove "
+                       "the link to start without that data",
+                       data_dir);
+    if (links_to(data_dir, "moat", STORE_DIR) && !has(data_dir, "member"))
+        log_warn(
+            log, "server.member_dir_missing", "data-dir", STR(data_dir), "what",
+            STR("the member starts without data, because member/ is missing; if this directory "
+                "is a copy, copy member/ too: moat is only a symbolic link into it"));
+    return RC_OK;
+}
+
+/* ---- Creating ---- */
+
+/* A link that cannot be made, as on a file system without links, does not stop the server. */
+static bool make_link(const char *data_dir, const char *below, const char *target)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", data_dir, below);
+    return symlink(target, path) == 0;
+}
+
+static void change_link(const char *data_dir, const char *below, const char *from, const char *to)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", data_dir, below);
+    if (links_to(data_dir, below, from) && unlink(path) == 0)
+        make_link(data_dir, below, to);
+}
+
+/* The order here and in layout_complete leaves no state that layout_check_link refuses. */
+void layout_mark_restored(const char *data_dir)
+{
+    change_link(data_dir, MARK, "snap", RESTORED "snap");
+    if (links_to(data_dir, MARK, RESTORED "snap"))
+        change_link(data_dir, "moat", STORE_DIR, RESTORED STORE_DIR);
+}
+
+static enum rc make_dir(struct disk *disk, const char *data_dir, const char *below, struct err *err)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", data_dir, below);
+    return has(data_dir, below) ? RC_OK : disk_mkdir(disk, path, err);
+}
+
+enum rc layout_complete(struct disk *disk, const char *data_dir, bool has_wal, struct err *err)
+{
+    AUTO(mem_free_at) char *member = mem_printf("%s/member", data_dir);
+    AUTO(mem_free_at) char *moat = mem_printf("%s/moat", data_dir);
+    change_link(data_dir, "moat", RESTORED STORE_DIR, STORE_DIR);
+    change_link(data_dir, MARK, RESTORED "snap", "snap");
+    /* The mark is durable first: after a crash, empty directories must not look like etcd's. */
+    enum rc rc = make_link(data_dir, MARK, "snap") ? disk_sync_dir(disk, member, err) : RC_OK;
+    if (rc == RC_OK)
+        rc = make_dir(disk, data_dir, STORE_DIR, err);
+    if (rc == RC_OK && has_wal)
+        rc = make_dir(disk, data_dir, LOG_DIR, err);
+    if (rc == RC_OK)
+        rc = disk_sync_dir(disk, member, err);
+    if (rc != RC_OK)
+        return rc;
+    if (has_wal)
+        make_link(data_dir, STORE_DIR "/wal", "../wal");
+    (void)rmdir(moat); /* only if it is an empty directory */
+    make_link(data_dir, "moat", STORE_DIR);
+    return RC_OK;
+}

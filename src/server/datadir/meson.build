@@ -1,0 +1,17 @@
+lib = static_library(folder.underscorify(), files(
+  'bootstrap.c',
+  'convert.c',
+  'datadir.c',
+  'identity.c',
+  'ids.c',
+  'inspect.c',
+  'install.c',
+  'layout.c',
+  'pairing.c',
+  'peer_urls.c',
+  'recover.c',
+  'recover_reports.c',
+  'resident.c',
+  'restore.c',
+  'volume.c',
+), kwargs: folder_options)

@@ -1,0 +1,364 @@
+#include "server/datadir/recover.h"
+
+#include "core/base/mem.h"
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "db/lmdb/store.h"
+#include "db/member/address.h"
+#include "db/member/lineage.h"
+#include "db/member/member.h"
+#include "db/state/members.h"
+#include "db/state/meta.h"
+#include "net/io/loop.h"
+#include "server/datadir/datadir.h"
+#include "server/datadir/install.h"
+
+#include <pwd.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define TIME_BYTES 32 /* 2026-01-31T23:59:59Z */
+
+/* The data of a stopped member. */
+struct site {
+    struct datadir dir;
+    struct log quiet;
+    struct io_loop *loop;
+    struct env *env;
+    struct storage *storage;
+    uint64_t log_cluster; /* of the log, while that is another one than the storage's */
+    struct err *err;
+};
+
+static enum rc check_user(const char *root, struct err *err)
+{
+    struct stat st;
+    if (stat(root, &st) != 0 || st.st_uid == geteuid())
+        return RC_OK;
+    const struct passwd *pw = getpwuid(st.st_uid); /* NOLINT(concurrency-mt-unsafe): one thread */
+    const char *name = pw ? pw->pw_name : "that user";
+    return err_set(err, RC_PERMISSION,
+                   "%s belongs to %s, whose server could not open what another user leaves there: "
+                   "run this as %s (runuser -u %s -- moat recover ...)",
+                   root, name, name, name);
+}
+
+static enum rc enter(const struct recover_place *at, struct site *s, struct err *err)
+{
+    *s = (struct site){.quiet.level = LOG_FATAL, .err = err};
+    enum rc rc = datadir_find(at->data_dir, at->wal_dir, &s->dir, err);
+    if (rc == RC_OK && s->dir.fresh)
+        rc = err_set(err, RC_NOT_FOUND,
+                     "%s is not there: name the directory that the server has as its --data-dir",
+                     s->dir.db);
+    if (rc == RC_OK)
+        rc = check_user(s->dir.root, err);
+    if (rc == RC_OK)
+        rc = io_loop_new(&(struct io_loop_options){.log = &s->quiet}, &s->loop, err);
+    if (rc == RC_OK)
+        s->env = io_loop_env(s->loop);
+    return rc;
+}
+
+static void leave(struct site *s)
+{
+    storage_close(s->storage);
+    io_loop_free(s->loop);
+    datadir_fini(&s->dir);
+}
+
+static enum rc open_store(struct site *s, struct err *err)
+{
+    return store_open(&(struct store_options){.path = s->dir.db}, &s->storage, err);
+}
+
+/* ---- Report ---- */
+
+static struct slice time_text(struct arena *arena, uint64_t wall_ns)
+{
+    time_t at = (time_t)(wall_ns / NS_PER_S);
+    struct tm tm;
+    char text[TIME_BYTES];
+    if (wall_ns == 0 || !gmtime_r(&at, &tm))
+        return (struct slice){0};
+    size_t n = strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
+    return arena_copy(arena, slice_of((const uint8_t *)text, n));
+}
+
+struct reading {
+    struct arena *arena;
+    struct pb_recover_report *out;
+    struct buf conf; /* the last configuration */
+    enum rc rc;
+};
+
+static bool read_member(void *arg, struct slice key, struct slice value)
+{
+    struct reading *r = arg;
+    struct pb_recover_report *out = r->out;
+    if (key.n != sizeof(uint64_t)) /* a former one */
+        return true;
+    if (out->members_n == MEMBERS_MAX)
+        return false;
+    struct pb_member *m = &out->members[out->members_n];
+    r->rc = wire_decode(&wire_member, arena_copy(r->arena, value), r->arena, m);
+    if (r->rc != RC_OK)
+        return false;
+    if (m->id == out->member_id)
+        out->name = m->name;
+    out->members_n++;
+    return true;
+}
+
+/* As the member would report it to the others, but only as far as storage has it. */
+static void read_lineage(struct site *s, const struct meta *meta, struct reading *r)
+{
+    AUTO(buf_fini) struct buf encoded = {0};
+    AUTO(mem_free_at) struct runs *runs = mem_zalloc(sizeof(*runs));
+    struct lineage l = {
+        .applied = meta->applied_index, .applied_term = meta->applied_term, .runs.first = 1};
+    history_load(s->storage, &l.history);
+    l.unused = l.applied <= LINEAGE_FOUNDING_ENTRIES && l.history.origin <= HISTORY_FOUNDED;
+    if (runs_open(runs, s->env, s->dir.wal, r->out->member_id, 0, &(struct err){0}) == RC_OK) {
+        l.lost = runs->now.witness != 0;
+        runs_record_encode(&runs->durable, &encoded);
+        r->out->runs = arena_copy(r->arena, buf_slice(&encoded));
+        buf_clear(&encoded);
+    }
+    lineage_encode(&l, &encoded);
+    r->out->lineage = arena_copy(r->arena, buf_slice(&encoded));
+}
+
+static enum rc read_store(struct site *s, struct reading *r, struct err *err)
+{
+    struct pb_recover_report *out = r->out;
+    struct meta meta;
+    struct slice left;
+    store_owner(s->storage, &out->cluster_id, &out->member_id);
+    enum rc rc = meta_load(s->storage, &meta, err);
+    if (rc != RC_OK)
+        return rc;
+    out->members = arena_zalloc(r->arena, MEMBERS_MAX * sizeof(*out->members));
+    rc = storage_scan(s->storage, TABLE_MEMBER, (struct slice){0}, read_member, r);
+    if (rc != RC_OK || r->rc != RC_OK)
+        return err_set(err, RC_CORRUPT, "the members stored in %s cannot be read", s->dir.db);
+    buf_append_slice(&r->conf, meta.conf);
+    out->applied_index = meta.applied_index;
+    out->applied_at = time_text(r->arena, meta.applied_ns);
+    out->revision = meta.marks.revision;
+    read_lineage(s, &meta, r);
+    if (storage_get(s->storage, TABLE_META, SLICE_LIT(META_RECOVERED), &left) == RC_OK &&
+        left.n == sizeof(uint64_t))
+        s->log_cluster = load_u64(left.p);
+    return RC_OK;
+}
+
+/* Whose log is it? While recover_take is not done it is still the old cluster's. */
+static enum rc find_log(struct site *s, struct pb_recover_report *out, struct err *err)
+{
+    uint64_t cluster;
+    uint64_t member;
+    enum rc rc = wal_owner(s->env, s->dir.wal, &cluster, &member);
+    if (rc != RC_OK)
+        return err_set(err, rc,
+                       "%s has no log that can be read (%s): give the --wal-dir that the "
+                       "server has",
+                       s->dir.wal, rc_text(rc));
+    if (member != out->member_id || (cluster != out->cluster_id && cluster != s->log_cluster))
+        return err_set(err, RC_FOREIGN,
+                       "the log in %s is another member's than the data in %s: give the --wal-dir "
+                       "that the server has",
+                       s->dir.wal, s->dir.db);
+    out->left_cluster_id = cluster != out->cluster_id ? cluster : 0;
+    s->log_cluster = cluster;
+    return RC_OK;
+}
+
+static void note_change(void *arg, const struct wal_entry *e)
+{
+    struct reading *r = arg;
+    if (e->kind != WAL_CHANGE)
+        return;
+    buf_clear(&r->conf);
+    buf_append_slice(&r->conf, e->body);
+}
+
+static enum rc read_log(struct site *s, struct reading *r, struct err *err)
+{
+    struct pb_recover_report *out = r->out;
+    struct wal_recovered found;
+    enum rc rc = find_log(s, out, err);
+    if (rc == RC_OK)
+        rc = wal_look(&(struct wal_options){.env = s->env,
+                                            .dir = s->dir.wal,
+                                            .cluster_id = s->log_cluster,
+                                            .member_id = out->member_id,
+                                            .arg = r},
+                      out->applied_index + 1, note_change, &found, err);
+    if (rc != RC_OK)
+        return rc;
+    out->term = found.hard.term;
+    out->last_index = found.next_index - 1;
+    out->last_term = found.last_term;
+    return RC_OK;
+}
+
+/* A cluster of one stores no members until the first change. */
+static void list_voters(struct reading *r)
+{
+    struct pb_recover_report *out = r->out;
+    struct quorum_server voters[MEMBERS_MAX];
+    bool noted = out->members_n > 0;
+    out->voters_n = quorum_voters_of(buf_slice(&r->conf), r->arena, voters, MEMBERS_MAX);
+    out->voters = arena_alloc(r->arena, MEMBERS_MAX * sizeof(*out->voters));
+    for (size_t i = 0; i < out->voters_n; i++) {
+        out->voters[i] = voters[i].id;
+        if (noted)
+            continue;
+        struct pb_member *m = &out->members[out->members_n++];
+        m->id = voters[i].id;
+        m->peer_urls = address_split(voters[i].address, r->arena, &m->peer_urls_n);
+    }
+}
+
+enum rc recover_report(const struct recover_place *at, struct arena *arena,
+                       struct pb_recover_report *out, struct err *err)
+{
+    struct site s;
+    struct reading r = {.arena = arena, .out = out};
+    *out = (struct pb_recover_report){0};
+    enum rc rc = enter(at, &s, err);
+    if (rc == RC_OK)
+        rc = open_store(&s, err);
+    if (rc == RC_OK)
+        rc = read_store(&s, &r, err);
+    if (rc == RC_OK)
+        rc = read_log(&s, &r, err);
+    if (rc == RC_OK) {
+        list_voters(&r);
+        out->reported_at = time_text(arena, s.env->clock->wall_ns(s.env->clock));
+    }
+    buf_fini(&r.conf);
+    leave(&s);
+    return rc;
+}
+
+/* ---- Take ---- */
+
+/* From here on the data are the new cluster's, and the log is not: no server starts before the rest
+ * is done. First it is noted which log belongs to them meanwhile. */
+static enum rc change_cluster(struct site *s, struct pb_recover_report *r, struct err *err)
+{
+    uint8_t old[sizeof(uint64_t)];
+    const struct storage_op note = {TABLE_META, STORAGE_PUT, SLICE_INIT(META_RECOVERED),
+                                    slice_of(old, sizeof(old))};
+    store_u64(old, r->cluster_id);
+    enum rc rc = open_store(s, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = storage_commit(s->storage, &note, 1);
+    if (rc == RC_OK)
+        rc = storage_sync(s->storage);
+    storage_close(s->storage);
+    s->storage = NULL;
+    if (rc != RC_OK)
+        return err_set(err, rc, "cannot write to %s: %s", s->dir.db, rc_text(rc));
+    uint64_t next = rng_u64(s->env->rng) | 1;
+    rc = received_adopt(s->dir.db, s->env->disk, next, r->member_id, NULL, err);
+    if (rc == RC_OK)
+        r->cluster_id = next;
+    return rc;
+}
+
+static enum rc give_storage(void *arg, struct member_identity *id, struct storage **out,
+                            struct err *err)
+{
+    struct site *s = arg;
+    enum rc rc = open_store(s, err);
+    if (rc != RC_OK)
+        return rc;
+    store_owner(s->storage, &id->cluster, &id->member);
+    id->cluster = s->log_cluster;
+    *out = s->storage;
+    return RC_OK;
+}
+
+static void on_stop(void *arg, enum rc rc, const char *sentence)
+{
+    const struct site *s = arg;
+    err_set(s->err, rc, "%s", sentence);
+}
+
+static void on_log_error(void *arg, enum rc rc, const char *sentence)
+{
+    on_stop(arg, rc, sentence);
+}
+
+/* What --force-new-cluster does: all that the log has counts, and the other members are removed.
+ * Then storage has everything. */
+static enum rc go_alone(struct site *s, const struct pb_recover_report *r, struct err *err)
+{
+    struct member *m = NULL;
+    AUTO(mem_free_at) char *address = NULL;
+    for (size_t i = 0; i < r->members_n && !address; i++)
+        if (r->members[i].id == r->member_id)
+            address = address_join(r->members[i].peer_urls, r->members[i].peer_urls_n);
+    enum rc rc = member_open(&(struct member_options){.env = s->env,
+                                                      .address = address ? address : "",
+                                                      .log_dir = s->dir.wal,
+                                                      .trim_step = UINT64_MAX / 2,
+                                                      .entry_bytes_max = WAL_ENTRY_BYTES_MAX,
+                                                      .alone = true,
+                                                      .storage_name = s->dir.db,
+                                                      .name = "",
+                                                      .arg = s,
+                                                      .open_storage = give_storage,
+                                                      .on_stop = on_stop},
+                             &m, err);
+    if (rc == RC_OK)
+        member_stop(m);
+    member_free(m);
+    return rc;
+}
+
+/* Nothing in the log is needed any more: the new cluster's begins behind it. */
+static enum rc begin_log(struct site *s, const struct pb_recover_report *r, struct err *err)
+{
+    struct wal *wal = NULL;
+    struct wal_recovered found;
+    struct meta meta;
+    enum rc rc = meta_load(s->storage, &meta, err);
+    if (rc == RC_OK)
+        rc = wal_open(&(struct wal_options){.env = s->env,
+                                            .dir = s->dir.wal,
+                                            .cluster_id = s->log_cluster,
+                                            .member_id = r->member_id,
+                                            .arg = s,
+                                            .on_error = on_log_error},
+                      UINT64_MAX, NULL, &wal, &found, err);
+    if (rc == RC_OK && found.next_index != meta.applied_index + 1)
+        rc =
+            err_set(err, RC_IO, "%s could not take all that is in the log; repeat this", s->dir.db);
+    if (rc == RC_OK)
+        rc = wal_hand_over(wal, r->cluster_id, meta.applied_index, meta.applied_term);
+    wal_close(wal);
+    return rc == RC_OK ? rc
+                       : err_set(err, rc, "cannot begin a log in %s: %s", s->dir.wal, rc_text(rc));
+}
+
+enum rc recover_take(const struct recover_place *at, struct pb_recover_report *r, struct err *err)
+{
+    struct site s;
+    enum rc rc = enter(at, &s, err);
+    s.log_cluster = r->left_cluster_id ? r->left_cluster_id : r->cluster_id;
+    if (rc == RC_OK && !r->left_cluster_id)
+        rc = change_cluster(&s, r, err);
+    if (rc == RC_OK)
+        rc = go_alone(&s, r, err);
+    if (rc == RC_OK)
+        rc = begin_log(&s, r, err);
+    leave(&s);
+    return rc;
+}

@@ -1,0 +1,381 @@
+#include "server/datadir/restore.h"
+
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "core/crypto/digest.h"
+#include "db/lmdb/dbfile.h"
+#include "db/lmdb/store.h"
+#include "db/snapshot/stream.h"
+#include "db/state/meta.h"
+#include "etcd/conf/cluster.h"
+#include "net/io/loop.h"
+#include "server/datadir/bootstrap.h"
+#include "server/datadir/datadir.h"
+#include "server/datadir/identity.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* If a file is longer than a multiple of this by a SHA-256, it ends with one. */
+#define HASH_ALIGNMENT 512
+
+static enum rc map_file(const char *path, struct slice *out, struct err *err)
+{
+    struct stat st;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) < 0) {
+        int code = errno;
+        if (fd >= 0)
+            close(fd);
+        return err_set(err, rc_of_errno(code), "cannot open %s: %s", path,
+                       rc_text(rc_of_errno(code)));
+    }
+    void *p = st.st_size > 0 ? mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0) : NULL;
+    close(fd);
+    if (p == MAP_FAILED)
+        return err_set(err, RC_IO, "cannot read %s: %s", path, rc_text(rc_of_errno(errno)));
+    *out = slice_of(p, (size_t)st.st_size);
+    return RC_OK;
+}
+
+/* "expected sha256" is etcdutl's text, which scripts search for. */
+static enum rc verify_hash(const char *path, struct slice map, struct err *err)
+{
+    uint8_t sum[DIGEST_SHA256_LEN];
+    char stored[2 * DIGEST_SHA256_LEN + 1];
+    char found[2 * DIGEST_SHA256_LEN + 1];
+    size_t n = map.n - DIGEST_SHA256_LEN;
+    digest_sha256(slice_of(map.p, n), sum);
+    if (memcmp(sum, map.p + n, sizeof(sum)) == 0)
+        return RC_OK;
+    for (size_t i = 0; i < sizeof(sum); i++) {
+        snprintf(stored + 2 * i, 3, "%02x", map.p[n + i]);
+        snprintf(found + 2 * i, 3, "%02x", sum[i]);
+    }
+    return err_set(err, RC_CORRUPT,
+                   "expected sha256 %s, got %s: %s is damaged; use another copy of the snapshot",
+                   stored, found, path);
+}
+
+/* The database of a moat? */
+static bool is_store(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool is = fd >= 0 && dbfile_is_ours(fd);
+    if (fd >= 0)
+        close(fd);
+    return is;
+}
+
+enum rc restore_open(const char *path, bool check_hash, struct restore_file *out, struct err *err)
+{
+    struct restore_file f = {0};
+    enum rc rc = map_file(path, &f.map, err);
+    if (rc != RC_OK)
+        return rc;
+    f.has_hash = f.map.p && f.map.n % HASH_ALIGNMENT == DIGEST_SHA256_LEN;
+    struct slice body = slice_of(f.map.p, f.map.n - (f.has_hash ? DIGEST_SHA256_LEN : 0));
+    if (f.has_hash && check_hash)
+        rc = verify_hash(path, f.map, err);
+    if (rc == RC_OK)
+        rc = bbolt_open(body, &f.bbolt);
+    if (rc == RC_OK) {
+        *out = f;
+        return RC_OK;
+    }
+    restore_close(&f);
+    if (is_store(path))
+        return err_set(err, RC_FOREIGN,
+                       "%s is moat's own database, not a snapshot: `moat etcdutl hashkv` tells its "
+                       "revision, and `snapshot restore --skip-hash-check` takes it",
+                       path);
+    return err_set(err, rc == RC_MALFORMED ? RC_FOREIGN : rc, "%s is no snapshot of etcd's (%s)",
+                   path, rc_text(rc));
+}
+
+void restore_close(struct restore_file *f)
+{
+    union {
+        const void *ours;
+        void *theirs;
+    } p = {.ours = f->map.p};
+    if (p.theirs)
+        munmap(p.theirs, f->map.n);
+    *f = (struct restore_file){0};
+}
+
+/* For the member that the flags have chosen, if they have. */
+static enum rc open_store(const struct conf *conf, const char *path, struct env *env,
+                          struct storage **out, struct err *err)
+{
+    struct store_options options = {.path = path, .log = env->log};
+    struct identity id = {0};
+    options.quota_bytes = conf->quota_backend_bytes > 0 ? (uint64_t)conf->quota_backend_bytes : 0;
+    if (identity_is_chosen(conf)) {
+        identity_of_flags(conf, &id);
+        options.cluster_id = id.cluster_id;
+        options.member_id = id.member_id;
+        identity_fini(&id);
+    }
+    return store_open(&options, out, err);
+}
+
+enum rc restore_storage(const struct conf *conf, struct env *env, struct storage **out,
+                        struct err *err)
+{
+    struct datadir dir = {0};
+    enum rc rc = datadir_find(conf->data_dir, conf->wal_dir, &dir, err);
+    if (rc == RC_OK)
+        rc = open_store(conf, dir.db, env, out, err);
+    datadir_fini(&dir);
+    return rc;
+}
+
+struct filling {
+    const struct conf *conf;
+    const struct restore_options *opt;
+    struct restore_file file;
+    struct datadir dir;
+    struct env *env;
+};
+
+/* ---- From moat's own file ---- */
+
+static enum rc write_snapshot(struct storage *from, int fd, struct err *err)
+{
+    struct buf piece = {0};
+    const struct snapshot_source source = {.member.name = "", .storage_version = ""};
+    struct snapshot_stream *stream = snapshot_stream_new(from, &source, &piece);
+    enum rc rc = RC_OK;
+    while (rc == RC_OK) {
+        rc = snapshot_stream_step(stream, err);
+        enum rc written = fd_write_all(fd, buf_slice(&piece));
+        if (written != RC_OK)
+            rc = err_set(err, written, "cannot copy it: %s", rc_text(written));
+        buf_clear(&piece);
+    }
+    snapshot_stream_free(stream);
+    buf_fini(&piece);
+    return rc == RC_END ? RC_OK : rc;
+}
+
+/* The log is lost, with the entries that storage did not have yet. Everything else is converted to
+ * a temporary snapshot, and restored from that. */
+static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
+{
+    struct storage *from = NULL;
+    struct slice mark;
+    const char *path = f->dir.part;
+    enum rc rc = store_open(&(struct store_options){.path = f->opt->path}, &from, err);
+    if (rc != RC_OK)
+        return rc;
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (storage_get(from, TABLE_META, SLICE_LIT(META_FOLLOWING), &mark) == RC_OK)
+        rc =
+            err_set(err, RC_INVALID,
+                    "%s is of a moat import --from that did not end: begin it again", f->opt->path);
+    else if (fd < 0)
+        rc = err_set(err, rc_of_errno(errno), "cannot write %s: %s", path,
+                     rc_text(rc_of_errno(errno)));
+    else
+        rc = write_snapshot(from, fd, err);
+    if (fd >= 0)
+        close(fd);
+    storage_close(from);
+    if (rc == RC_OK)
+        rc = restore_open(path, false, &f->file, err);
+    unlink(path);
+    return rc;
+}
+
+/* ---- Into a new directory ---- */
+
+/* Fill a new store at that path. */
+static enum rc fill(const struct filling *f, const char *path, struct import_result *out,
+                    struct err *err)
+{
+    struct storage *storage = NULL;
+    enum rc rc = open_store(f->conf, path, f->env, &storage, err);
+    if (rc == RC_OK)
+        rc = snapshot_import(&f->file.bbolt, &f->opt->import, f->env, storage, out, err);
+    /* Members that the flags name stay the same, whatever flags the servers get later. */
+    if (rc == RC_OK && identity_is_chosen(f->conf))
+        rc = bootstrap_store_members(f->conf, storage, err);
+    storage_close(storage);
+    return rc;
+}
+
+/* Restore under a temporary name, then rename. */
+static enum rc fill_whole(const struct filling *f, struct import_result *out, struct err *err)
+{
+    struct disk *disk = f->env->disk;
+    const char *part = f->dir.part;
+    AUTO(mem_free_at) char *lock = mem_printf("%s-lock", part);
+    (void)disk_unlink(disk, part, NULL); /* of a run that was broken off */
+    enum rc rc = fill(f, part, out, err);
+    (void)disk_unlink(disk, lock, NULL);
+    if (rc == RC_OK)
+        rc = disk_rename(disk, part, f->dir.db, err);
+    else
+        (void)disk_unlink(disk, part, NULL);
+    return rc == RC_OK ? disk_sync_dir(disk, f->dir.root, err) : rc;
+}
+
+static void note_entry(void *arg, const char *name)
+{
+    *(bool *)arg |= strcmp(name, "lost+found") != 0; /* a file system of its own */
+}
+
+/* The text of etcdutl, then the explanation that it lacks. */
+static enum rc refuse_data(const struct conf *conf, const struct datadir *dir, struct disk *disk,
+                           struct err *err)
+{
+    static const char refusal[] = "not empty or could not be read";
+    struct file *db = NULL;
+    struct err why = {0};
+    if (disk_open(disk, dir->db, DISK_READ, &db, &why) != RC_OK)
+        return err_set(err, RC_EXISTS, "data-dir \"%s\" %s: %s", conf->data_dir, refusal, why.text);
+    bool used = file_lock(db) == RC_LOCKED;
+    file_close(db);
+    return err_set(err, RC_EXISTS, "data-dir \"%s\" %s: %s move %s away, or name another directory",
+                   conf->data_dir, refusal,
+                   used ? "a server runs on it; stop that, then" : "it has data;", dir->home);
+}
+
+static enum rc check_empty(const struct conf *conf, const struct datadir *dir, struct disk *disk,
+                           struct err *err)
+{
+    bool any = false;
+    if (!dir->fresh)
+        return refuse_data(conf, dir, disk, err);
+    if (disk_list(disk, dir->wal, note_entry, &any, NULL) == RC_OK && any)
+        return err_set(err, RC_EXISTS,
+                       "wal-dir \"%s\" exists: what is in it may be the log of other data; move it "
+                       "away, or name another directory",
+                       dir->wal);
+    return RC_OK;
+}
+
+/* Discovery is not asked, so the flags would name this member alone. */
+static enum rc check_members(const struct conf *conf, struct err *err)
+{
+    if (conf_discovers(conf))
+        return err_set(
+            err, RC_INVALID,
+            "with --discovery, --discovery-token or --discovery-srv each restored member "
+            "would be a cluster of its own: name the members with --initial-cluster");
+    return conf_check_bootstrap(conf, err);
+}
+
+enum rc restore_snapshot(const struct conf *conf, const struct restore_options *opt,
+                         struct import_result *out, struct err *err)
+{
+    struct log quiet = {.level = LOG_FATAL};
+    struct filling f = {.conf = conf, .opt = opt};
+    struct io_loop *loop = NULL;
+    enum rc rc = check_members(conf, err);
+    bool own = is_store(opt->path);
+    if (rc == RC_OK && !own)
+        rc = restore_open(opt->path, !opt->skip_hash_check, &f.file, err);
+    if (rc == RC_OK && !f.file.has_hash && !opt->skip_hash_check)
+        rc = err_set(err, RC_INVALID, "snapshot missing hash but --skip-hash-check=false");
+    if (rc == RC_OK)
+        rc = io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, err);
+    if (rc == RC_OK) {
+        f.env = io_loop_env(loop);
+        rc = datadir_find_as(conf->data_dir, conf->wal_dir, opt->as_etcd, &f.dir, err);
+        if (rc == RC_OK)
+            rc = check_empty(conf, &f.dir, f.env->disk, err);
+        if (rc == RC_OK)
+            rc = datadir_make(&f.dir, f.env->disk, err);
+        if (rc == RC_OK && own)
+            rc = open_store_as_snapshot(&f, err);
+        if (rc == RC_OK)
+            rc = fill_whole(&f, out, err);
+        if (rc == RC_OK)
+            layout_mark_restored(conf->data_dir);
+    }
+    io_loop_free(loop);
+    datadir_fini(&f.dir);
+    restore_close(&f.file);
+    return rc;
+}
+
+/* ---- HashKV ---- */
+
+struct hashing {
+    struct kv_hash hash;
+    bool done;
+    enum rc rc;
+};
+
+static void note_hash(struct kv_hash *hash, enum rc rc)
+{
+    struct hashing *h = CONTAINER_OF(hash, struct hashing, hash);
+    h->done = true;
+    h->rc = rc;
+}
+
+static enum etcd_error hash_storage(struct env *env, struct storage *storage, int64_t revision,
+                                    struct kv_hash_value *out, struct err *err)
+{
+    struct hashing h = {.hash.done = note_hash};
+    struct meta meta;
+    bool known = false;
+    if (meta_load(storage, &meta, err) != RC_OK)
+        return ETCD_CORRUPT;
+    struct kv *kv = kv_new(env, storage);
+    enum etcd_error e = kv_restore(kv, &meta.marks, false, err) == RC_OK
+                            ? kv_hash_begin(kv, revision, &h.hash, &known)
+                            : ETCD_CORRUPT;
+    while (e == ETCD_OK && !h.done)
+        (void)kv_hash_turn(kv);
+    kv_free(kv);
+    if (e == ETCD_OK && h.rc != RC_OK) {
+        err_set(err, h.rc, "what is stored is damaged (%s)", rc_text(h.rc));
+        e = ETCD_CORRUPT;
+    }
+    if (e == ETCD_OK)
+        *out = h.hash.value;
+    return e;
+}
+
+static enum etcd_error hash_store(const char *path, int64_t revision, struct kv_hash_value *out,
+                                  struct err *err)
+{
+    struct log quiet = {.level = LOG_FATAL};
+    struct io_loop *loop = NULL;
+    struct storage *storage = NULL;
+    enum etcd_error e = ETCD_CORRUPT;
+    enum rc rc = io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, err);
+    if (rc == RC_OK)
+        rc = store_open(&(struct store_options){.path = path}, &storage, err);
+    if (rc == RC_OK)
+        e = hash_storage(io_loop_env(loop), storage, revision, out, err);
+    storage_close(storage);
+    io_loop_free(loop);
+    return e;
+}
+
+enum etcd_error restore_hash_kv(const char *path, int64_t revision, struct kv_hash_value *out,
+                                struct err *err)
+{
+    struct restore_file file = {0};
+    struct err why = {0};
+    struct stat st;
+    enum rc rc = restore_open(path, false, &file, &why);
+    if (rc == RC_OK) {
+        enum etcd_error e = snapshot_hash_kv(&file.bbolt, revision, out, err);
+        restore_close(&file);
+        return e;
+    }
+    if (rc == RC_FOREIGN && stat(path, &st) == 0 && st.st_size > 0)
+        return hash_store(path, revision, out, err);
+    err_set(err, rc, "%s", why.text);
+    return ETCD_CORRUPT;
+}

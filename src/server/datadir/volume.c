@@ -1,0 +1,52 @@
+#include "server/datadir/volume.h"
+
+#include "core/base/mem.h"
+#include "db/lmdb/store.h"
+#include "db/wal/wal.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+/* The reserve of storage, and room for the first data. */
+#define DB_BYTES (STORE_ROOM_BYTES + (8u << 20))
+
+/* The part of the path that exists already. */
+static char *nearest(const char *path)
+{
+    struct stat st;
+    char *dir = mem_strdup(path);
+    while (stat(dir, &st)) {
+        char *slash = strrchr(dir, '/');
+        if (!slash) {
+            free(dir);
+            return mem_strdup(".");
+        }
+        slash[slash == dir] = '\0';
+    }
+    return dir;
+}
+
+static enum rc check(const char *path, const char *dir, uint64_t need, struct err *err)
+{
+    struct statvfs st;
+    if (statvfs(dir, &st) || st.f_blocks == 0) /* no file system that could say */
+        return RC_OK;
+    uint64_t free_bytes = (uint64_t)st.f_bavail * st.f_frsize;
+    if (free_bytes >= need)
+        return RC_OK;
+    return err_set(err, RC_NO_SPACE,
+                   "%s: no space left for a new store: it takes %llu MiB, and %llu MiB are free",
+                   path, (unsigned long long)need >> 20, (unsigned long long)free_bytes >> 20);
+}
+
+enum rc volume_check(const char *db, const char *log, struct err *err)
+{
+    AUTO(mem_free_at) char *db_dir = nearest(db);
+    AUTO(mem_free_at) char *log_dir = nearest(log);
+    struct stat one;
+    struct stat other;
+    bool same = stat(db_dir, &one) == 0 && stat(log_dir, &other) == 0 && one.st_dev == other.st_dev;
+    enum rc rc = check(db, db_dir, DB_BYTES + (same ? WAL_DISK_BYTES : 0), err);
+    return rc == RC_OK && !same ? check(log, log_dir, WAL_DISK_BYTES, err) : rc;
+}

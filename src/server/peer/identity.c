@@ -1,0 +1,91 @@
+#include "server/peer/identity.h"
+
+#include "core/text/url.h"
+#include "db/state/members.h"
+#include "server/peer/inner.h"
+#include "server/peer/pins.h"
+
+#include <inttypes.h>
+
+/* ---- Strangers ---- */
+
+static bool is_recorded(const struct peers *p, uint64_t member)
+{
+    return members_find(state_members(member_state(p->opt.member)), member);
+}
+
+bool identity_is_stranger(const struct peers *p, uint64_t member)
+{
+    return !quorum_knows(member_quorum(p->opt.member), member) && !is_recorded(p, member);
+}
+
+bool identity_is_alone(const struct peers *p)
+{
+    return state_members(member_state(p->opt.member))->n <= 1 &&
+           quorum_is_leader(member_quorum(p->opt.member));
+}
+
+/* A learner never starts an election, so consensus names its last leader for ever. */
+bool identity_has_known_leader(const struct peers *p)
+{
+    uint64_t leader = quorum_leader(member_quorum(p->opt.member));
+    if (leader == 0 || identity_is_stranger(p, leader))
+        return false;
+    return leader == p->opt.self ||
+           env_now_ns(p->env) - p->led_ns < IDENTITY_LEADER_SILENT_MS * (uint64_t)NS_PER_MS;
+}
+
+/* ---- By host ---- */
+
+static enum rc judge_hosts(const struct peers *p, uint64_t member, struct x509_st *certificate,
+                           struct err *why)
+{
+    const struct pb_member *m = members_find(state_members(member_state(p->opt.member)), member);
+    if (!m) /* it is judged again when its URLs are known */
+        return RC_OK;
+    for (size_t i = 0; i < m->peer_urls_n; i++) {
+        struct conf_url url;
+        struct err unused = {0};
+        if (conf_url_parse(m->peer_urls[i], &url, &unused) != RC_OK)
+            continue;
+        bool is = conf_url_is_socket(&url) || tls_certificate_is_for(certificate, url.host);
+        conf_url_fini(&url);
+        if (is)
+            return RC_OK;
+    }
+    return err_set(why, RC_FOREIGN,
+                   "its certificate is not valid for a host of member %" PRIx64
+                   "'s peer URLs (%.*s), so it may be another's: --peer-identity=san",
+                   member, m->peer_urls_n ? (int)m->peer_urls[0].n : 0,
+                   m->peer_urls_n ? (const char *)m->peer_urls[0].p : "");
+}
+
+/* ---- All checks ---- */
+
+enum rc identity_judge(struct peers *p, struct identity_claim *claim, struct err *why)
+{
+    enum rc rc = RC_OK;
+    if (!claim->certificate)
+        return RC_OK;
+    /* A known leader reports every new member. An outgoing connection to a stranger carries only
+     * answers to what an incoming one was allowed to say. */
+    if (!claim->dialled && identity_is_stranger(p, claim->member) && identity_has_known_leader(p) &&
+        !identity_is_alone(p))
+        return err_set(why, RC_FOREIGN,
+                       "%" PRIx64 " is not known here as a member: if it has just been added, it "
+                       "is accepted when that entry arrives from the leader",
+                       claim->member);
+    if (p->opt.identity == PEERS_IDENTITY_HOSTS)
+        rc = judge_hosts(p, claim->member, claim->certificate, why);
+    if (p->opt.identity == PEERS_IDENTITY_FIRST_KEY)
+        rc = pins_check(p, claim, why);
+    claim->bound = rc == RC_OK && is_recorded(p, claim->member);
+    return rc;
+}
+
+/* A connection that would have to wait for the key files is closed; the next one waits. */
+bool identity_holds(struct peers *p, struct identity_claim *claim)
+{
+    struct err unused = {0};
+    return claim->bound || identity_judge(p, claim, &unused) == RC_OK;
+}

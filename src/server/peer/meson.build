@@ -1,0 +1,13 @@
+lib = static_library(folder.underscorify(), files(
+  'hello.c',
+  'identity.c',
+  'peers.c',
+  'pins.c',
+  'receiver.c',
+  'removal.c',
+  'sender.c',
+  'snapshot_recv.c',
+  'snapshot_send.c',
+  'sniff.c',
+  'stats.c',
+), kwargs: folder_options)

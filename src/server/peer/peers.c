@@ -1,0 +1,213 @@
+#include "server/peer/peers.h"
+
+#include "core/base/mem.h"
+#include "core/text/url.h"
+#include "db/member/address.h"
+#include "db/state/members.h"
+#include "server/peer/inner.h"
+#include "server/peer/pins.h"
+#include "server/peer/receiver.h"
+
+#include <stdlib.h>
+
+struct peers *peers_new(const struct peers_options *opt)
+{
+    struct peers *p = mem_zalloc(sizeof(*p));
+    *p = (struct peers){.opt = *opt, .env = io_loop_env(opt->loop), .seen = UINT64_MAX};
+    list_init(&p->inlets);
+    list_init(&p->sources);
+    return p;
+}
+
+static size_t find(const struct peers *p, uint64_t id)
+{
+    size_t i = 0;
+    while (i < p->n && outlet_id(p->outlets[i]) != id)
+        i++;
+    return i;
+}
+
+void peers_free(struct peers *p)
+{
+    if (!p)
+        return;
+    fetch_close(p->fetch);
+    sources_close(p);
+    while (p->n > 0)
+        outlet_close(p->outlets[--p->n]);
+    inlets_close(p);
+    io_loop_close_conns(p->opt.loop);
+    worker_drain(p->env->workers, QUEUE_POOL);
+    pins_free(p->pins);
+    for (size_t i = 0; i < p->guest_n; i++)
+        free(p->guests[i].urls);
+    free(p);
+}
+
+/* ---- Who is there ---- */
+
+static const char *guest_urls(const struct peers *p, uint64_t id)
+{
+    for (size_t i = 0; i < p->guest_n; i++)
+        if (p->guests[i].id == id)
+            return p->guests[i].urls;
+    return NULL;
+}
+
+void peers_note_guest(struct peers *p, uint64_t id, struct slice urls)
+{
+    size_t i = 0;
+    struct err unused = {0};
+    struct conf_urls parsed = {0};
+    if (conf_urls_parse(urls, &parsed, &unused) != RC_OK)
+        return;
+    conf_urls_fini(&parsed);
+    while (i < p->guest_n && p->guests[i].id != id)
+        i++;
+    if (i == PEERS_MAX) { /* the first may have left long ago */
+        free(p->guests[0].urls);
+        memmove(p->guests, p->guests + 1, --p->guest_n * sizeof(*p->guests));
+        i--;
+    }
+    if (i == p->guest_n)
+        p->guests[p->guest_n++] = (struct guest){.id = id};
+    free(p->guests[i].urls);
+    p->guests[i].urls = mem_printf("%.*s", (int)urls.n, (const char *)urls.p);
+    peers_review(p);
+}
+
+bool peers_is_connected(const struct peers *p, uint64_t id)
+{
+    size_t at = find(p, id);
+    return at < p->n && outlet_is_up(p->outlets[at]);
+}
+
+struct wanted {
+    uint64_t id;
+    char *urls;
+};
+
+static void want(const struct peers *p, struct wanted *v, size_t *n, uint64_t id, char *urls)
+{
+    bool known = id == p->opt.self || !urls || *n == PEERS_MAX;
+    for (size_t i = 0; i < *n; i++)
+        known = known || v[i].id == id;
+    if (known)
+        free(urls);
+    else
+        v[(*n)++] = (struct wanted){id, urls};
+}
+
+/* A member may have moved while this one was away, and only say so in an entry that this one cannot
+ * get without answering it. So where it says that it is comes first. */
+static void add_own_urls(const struct peers *p, struct wanted *w)
+{
+    const char *own = guest_urls(p, w->id);
+    if (!own || strcmp(own, w->urls) == 0)
+        return;
+    char *both = mem_printf("%s,%s", own, w->urls);
+    free(w->urls);
+    w->urls = both;
+}
+
+/* The state's members; whom consensus still knows beside them; and who has connected: this member
+ * may lack the entry that has added the leader. */
+static size_t list_wanted(const struct peers *p, struct wanted v[PEERS_MAX])
+{
+    const struct members *ms = state_members(member_state(p->opt.member));
+    const struct quorum *q = member_quorum(p->opt.member);
+    struct quorum_server servers[PEERS_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < ms->n; i++)
+        want(p, v, &n, ms->v[i]->m.id,
+             address_join(ms->v[i]->m.peer_urls, ms->v[i]->m.peer_urls_n));
+    size_t configured = quorum_servers(q, servers, PEERS_MAX);
+    for (size_t i = 0; i < configured; i++)
+        if (strstr(servers[i].address, "://"))
+            want(p, v, &n, servers[i].id, mem_strdup(servers[i].address));
+    for (size_t i = 0; i < n; i++)
+        add_own_urls(p, &v[i]);
+    for (size_t i = p->guest_n; i-- > 0;) /* for the newest there is room */
+        if (!member_has_left(p->opt.member, p->guests[i].id))
+            want(p, v, &n, p->guests[i].id, mem_strdup(p->guests[i].urls));
+    return n;
+}
+
+static bool is_wanted(const struct wanted *v, size_t n, uint64_t id)
+{
+    for (size_t i = 0; i < n; i++)
+        if (v[i].id == id)
+            return true;
+    return false;
+}
+
+void peers_turn(struct peers *p)
+{
+    struct wanted v[PEERS_MAX];
+    uint64_t now = member_peers_version(p->opt.member);
+    if (now == p->seen)
+        return;
+    p->seen = now;
+    inlets_part(p);
+    size_t n = list_wanted(p, v);
+    for (size_t i = p->n; i-- > 0;)
+        if (!is_wanted(v, n, outlet_id(p->outlets[i]))) {
+            outlet_close(p->outlets[i]);
+            p->outlets[i] = p->outlets[--p->n];
+        }
+    for (size_t i = 0; i < n; i++) {
+        size_t at = find(p, v[i].id);
+        if (at < p->n)
+            outlet_move(p->outlets[at], v[i].urls);
+        else
+            p->outlets[p->n++] = outlet_new(p, v[i].id, v[i].urls);
+        sources_locate(p, v[i].id, v[i].urls);
+        free(v[i].urls);
+    }
+}
+
+/* ---- Each ---- */
+
+bool peers_is_fetching(const struct peers *p)
+{
+    return p->fetch || env_now_ns(p->env) < p->rest_ns;
+}
+
+void peers_fetch(struct peers *p, uint64_t leader, uint64_t index)
+{
+    fetch_begin(p, leader, index);
+}
+
+void peers_decline(struct peers *p)
+{
+    fetch_decline(p->fetch);
+}
+
+void peers_wake(struct peers *p, uint64_t to)
+{
+    size_t at = find(p, to);
+    if (at < p->n)
+        outlet_wake(p->outlets[at]);
+}
+
+void peers_metrics(const struct peers *p, struct buf *out)
+{
+    tallies_print(&p->tallies, p->opt.self, out);
+}
+
+struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st *certificate)
+{
+    return inlet_new(p, address, certificate);
+}
+
+uint64_t peers_rtt_ns(const struct peers *p, uint64_t id)
+{
+    size_t at = find(p, id);
+    return at < p->n ? outlet_rtt_ns(p->outlets[at]) : 0;
+}
+
+const char *peers_trouble(const struct peers *p, uint64_t id)
+{
+    size_t at = find(p, id);
+    return at < p->n ? outlet_trouble(p->outlets[at]) : "";
+}

@@ -1,0 +1,216 @@
+#include "server/peer/pins.h"
+
+#include "core/base/mem.h"
+#include "server/peer/inner.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define ID_BYTES   17u                                       /* "MEMBER " */
+#define LINE_BYTES (ID_BYTES + 2u * TLS_KEY_HASH_BYTES + 1u) /* "MEMBER KEY\n" */
+
+enum pin_file { PINS_CLIENT, PINS_SERVER, PINS_FILES };
+
+struct pins {
+    struct peers *peers;
+    char *paths[PINS_FILES];
+    struct buf lines[PINS_FILES]; /* as last read */
+    uint64_t readings;            /* jobs that have finished */
+    struct err failure;           /* of the last one */
+    bool busy;                    /* a worker owns the fields below */
+
+    struct job job;
+    char line[LINE_BYTES + 1]; /* to write before reading; "": none */
+    enum pin_file target;
+    struct buf read[PINS_FILES];
+    struct err err;
+};
+
+/* Offset of the line about the same member, or the end. */
+static size_t offset_of(const struct buf *lines, const char *line)
+{
+    size_t at = 0;
+    while (at < lines->n && memcmp(lines->p + at, line, ID_BYTES) != 0)
+        at += LINE_BYTES;
+    return at;
+}
+
+/* ---- In a worker ---- */
+
+static enum rc read_file(struct pins *s, enum pin_file which)
+{
+    char line[LINE_BYTES];
+    struct buf *out = &s->read[which];
+    struct file *file = NULL;
+    size_t got = 0;
+    buf_clear(out);
+    enum rc rc = disk_open(s->peers->env->disk, s->paths[which], DISK_READ, &file, NULL);
+    while (rc == RC_OK && (rc = file_pread(file, line, LINE_BYTES, out->n, &got)) == RC_OK &&
+           got == LINE_BYTES)
+        buf_append(out, line, LINE_BYTES);
+    file_close(file);
+    if (rc == RC_OK || rc == RC_NOT_FOUND)
+        return RC_OK;
+    return err_set(&s->err, rc, "cannot read the keys of members in %s: %s", s->paths[which],
+                   rc_text(rc));
+}
+
+static enum rc write_line(struct pins *s)
+{
+    const char *path = s->paths[s->target];
+    struct file *file = NULL;
+    enum rc rc = read_file(s, s->target);
+    if (rc != RC_OK)
+        return rc;
+    rc = disk_open(s->peers->env->disk, path, DISK_CREATE, &file, NULL);
+    if (rc == RC_OK)
+        rc = file_pwrite(file, s->line, LINE_BYTES, offset_of(&s->read[s->target], s->line));
+    if (rc == RC_OK)
+        rc = file_sync(file);
+    file_close(file);
+    if (rc == RC_OK)
+        return RC_OK;
+    return err_set(&s->err, rc, "cannot write the keys of members to %s: %s", path, rc_text(rc));
+}
+
+static void run(struct job *job)
+{
+    struct pins *s = CONTAINER_OF(job, struct pins, job);
+    s->err = (struct err){0};
+    if ((!s->line[0] || write_line(s) == RC_OK) && read_file(s, PINS_CLIENT) == RC_OK)
+        (void)read_file(s, PINS_SERVER); /* a failure is in s->err */
+}
+
+/* ---- On the loop ---- */
+
+static void on_done(struct job *job)
+{
+    struct pins *s = CONTAINER_OF(job, struct pins, job);
+    for (size_t i = 0; i < PINS_FILES && s->err.rc == RC_OK; i++) {
+        buf_clear(&s->lines[i]);
+        buf_append_slice(&s->lines[i], buf_slice(&s->read[i]));
+    }
+    s->failure = s->err;
+    s->busy = false;
+    s->readings++;
+    peers_review(s->peers);
+}
+
+/* Start a job unless one is running. Its end has all waiting claims checked again. */
+static enum rc await_disk(struct pins *s, enum pin_file which, const char *line, struct err *why)
+{
+    if (!s->busy) {
+        s->busy = true;
+        s->target = which;
+        snprintf(s->line, sizeof(s->line), "%s", line);
+        s->job = (struct job){.run = run, .done = on_done};
+        worker_submit(s->peers->env->workers, QUEUE_POOL, &s->job);
+    }
+    return err_set(why, RC_AGAIN,
+                   "timed out waiting for %s: check that disk (--peer-identity=tofu)",
+                   s->paths[which]);
+}
+
+static bool has_line(const struct buf *lines, const char *line)
+{
+    size_t at = offset_of(lines, line);
+    return at < lines->n && memcmp(lines->p + at, line, LINE_BYTES) == 0;
+}
+
+/* Another member that has this key, or 0. A member that was removed and added again under a new ID
+ * may keep its key. */
+static uint64_t other_owner(const struct pins *s, const struct buf *lines, uint64_t member,
+                            const char *line)
+{
+    for (size_t at = 0; at < lines->n; at += LINE_BYTES) {
+        char id[ID_BYTES] = "";
+        if (memcmp(lines->p + at + ID_BYTES, line + ID_BYTES, LINE_BYTES - ID_BYTES) != 0)
+            continue;
+        memcpy(id, lines->p + at, ID_BYTES - 1);
+        uint64_t owner = strtoull(id, NULL, 16);
+        if (owner != member && (identity_is_stranger(s->peers, member) ||
+                                !member_has_left(s->peers->opt.member, owner)))
+            return owner;
+    }
+    return 0;
+}
+
+static enum rc check_conflicts(const struct pins *s, enum pin_file which, uint64_t member,
+                               const char *line, struct err *why)
+{
+    if (offset_of(&s->lines[which], line) < s->lines[which].n)
+        return err_set(why, RC_FOREIGN,
+                       "its key is not the one with which member %" PRIx64
+                       " came first: if it has a new one, remove its line from %s "
+                       "(--peer-identity=tofu)",
+                       member, s->paths[which]);
+    /* Members may share one certificate for serving, if each has its own for connecting. */
+    uint64_t owner = other_owner(s, &s->lines[PINS_CLIENT], member, line);
+    if (owner == 0)
+        return RC_OK;
+    return err_set(why, RC_FOREIGN,
+                   "its key is that of member %016" PRIx64 ": give member %" PRIx64
+                   " a key of its own, or remove the other's line from %s (--peer-identity=tofu)",
+                   owner, member, s->paths[PINS_CLIENT]);
+}
+
+static bool format_line(const struct identity_claim *claim, char out[LINE_BYTES + 1])
+{
+    uint8_t key[TLS_KEY_HASH_BYTES];
+    if (!tls_certificate_key(claim->certificate, key))
+        return false;
+    int n = snprintf(out, LINE_BYTES + 1, "%016" PRIx64 " ", claim->member);
+    for (size_t i = 0; i < TLS_KEY_HASH_BYTES; i++)
+        n += snprintf(out + n, 3, "%02x", key[i]);
+    snprintf(out + n, 2, "\n");
+    return true;
+}
+
+static struct pins *pins_of(struct peers *p)
+{
+    if (!p->pins) {
+        p->pins = mem_alloc(sizeof(*p->pins));
+        *p->pins = (struct pins){
+            .peers = p, .paths = {mem_strdup(p->opt.keys), mem_printf("%s-server", p->opt.keys)}};
+    }
+    return p->pins;
+}
+
+enum rc pins_check(struct peers *p, struct identity_claim *claim, struct err *why)
+{
+    struct pins *s = pins_of(p);
+    enum pin_file which = claim->dialled ? PINS_SERVER : PINS_CLIENT;
+    char line[LINE_BYTES + 1];
+    if (!format_line(claim, line))
+        return err_set(why, RC_MALFORMED, "its certificate has no key that can be read");
+    if (has_line(&s->lines[which], line))
+        return RC_OK;
+    if (claim->reading == 0) /* a running job may have read the files before the operator's edit */
+        claim->reading = s->readings + s->busy + 1;
+    bool stranger = identity_is_stranger(p, claim->member);
+    /* A stranger is checked again at each message, and must not be cut off by another's job. */
+    if (s->readings < claim->reading || (s->busy && !stranger))
+        return await_disk(s, which, "", why);
+    if (s->failure.rc != RC_OK) /* a key that cannot be read or stored is not trusted */
+        return err_set(why, s->failure.rc, "%s", s->failure.text);
+    /* The key with which a member connects replaces its server key: one edit allows a new key. */
+    if (!has_line(&s->lines[PINS_CLIENT], line) &&
+        check_conflicts(s, which, claim->member, line, why) != RC_OK)
+        return RC_FOREIGN;
+    if (stranger) /* invented IDs must not fill the file */
+        return RC_OK;
+    return await_disk(s, which, line, why);
+}
+
+void pins_free(struct pins *pins)
+{
+    if (!pins)
+        return;
+    for (size_t i = 0; i < PINS_FILES; i++) {
+        free(pins->paths[i]);
+        buf_fini(&pins->lines[i]);
+        buf_fini(&pins->read[i]);
+    }
+    free(pins);
+}

@@ -1,0 +1,399 @@
+#include "server/peer/receiver.h"
+
+#include "core/base/mem.h"
+#include "db/member/conflict.h"
+#include "db/member/level.h"
+#include "server/peer/identity.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct inlet {
+    struct layer layer;
+    struct list link; /* in peers.inlets */
+    struct peers *peers;
+    struct slice address;
+    struct identity_claim claim;
+    struct buf hello; /* while its answer waits for the checks */
+    uint64_t from;    /* 0: no hello has been accepted */
+    bool postponed;   /* the deadline is that of the checks */
+    bool for_state;   /* as its hello says */
+    bool feeding;
+    bool over;             /* refused, or replaced: nothing of it counts any more */
+    struct timer deadline; /* for its hello */
+    struct frames in;
+    struct buf out;
+};
+
+static struct inlet *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct inlet, layer);
+}
+
+static void end(struct inlet *i)
+{
+    i->over = true;
+    if (!i->feeding) /* else the message that is being read may lie in this buffer */
+        frames_fini(&i->in);
+    fetch_disconnected(i->peers->fetch, i);
+    i->layer.below->finish(i->layer.below);
+}
+
+/* ---- Hello ---- */
+
+static enum rc call_back(struct peers *p, struct identity_claim *claim, struct slice urls,
+                         struct err *why)
+{
+    if (!claim->called_back)
+        peers_note_guest(p, claim->member, urls);
+    claim->called_back = true;
+    if (peers_is_connected(p, claim->member))
+        return RC_OK;
+    const char *trouble = peers_trouble(p, claim->member);
+    return err_set(why, RC_AGAIN,
+                   "%" PRIx64 " is not known here as a member, and could not be verified at its "
+                   "peer URL: %s",
+                   claim->member, *trouble ? trouble : "no answer");
+}
+
+/* A stranger with a certificate must also answer at its peer URLs (identity.h). */
+static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice urls,
+                     struct err *why)
+{
+    enum rc rc = identity_judge(p, claim, why);
+    if (rc != RC_OK || !claim->certificate || !identity_is_stranger(p, claim->member))
+        return rc;
+    return call_back(p, claim, urls, why);
+}
+
+/* Why we cannot talk; why is a sentence then, with RC_AGAIN if that may change soon. */
+static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, struct err *why)
+{
+    struct peers *p = i->peers;
+    const struct peers_options *opt = &p->opt;
+    bool removed = member_has_left(opt->member, h->from);
+    if (peer_version(h) == 0)
+        err_set(why, RC_VERSION,
+                "it speaks versions %u to %u of the protocol between members, this member %u to "
+                "%u: upgrade one version after the other",
+                h->oldest, h->newest, PEER_VERSION_OLDEST, PEER_VERSION_NEWEST);
+    else if (removed && h->cluster != opt->cluster && h->to == opt->self)
+        err_set(why, RC_FOREIGN,
+                "member %" PRIx64 " belongs to a cluster that lost its majority; this one, %" PRIx64
+                ", has gone on without it " REMOVAL_BY_RECOVERY,
+                h->from, opt->cluster);
+    else if (removed)
+        err_set(why, RC_FOREIGN, "member %" PRIx64 " was removed from the cluster", h->from);
+    else if (h->cluster != opt->cluster)
+        err_set(why, RC_FOREIGN,
+                PEER_OTHER_CLUSTER
+                ": member %" PRIx64 " belongs to cluster %" PRIx64 ", member %" PRIx64
+                " to cluster %" PRIx64 "; compare the --initial-cluster and "
+                "--initial-cluster-token of their first starts, correct the flags of the wrong "
+                "member, and restart it",
+                h->from, h->cluster, opt->self, opt->cluster);
+    else if (h->to != opt->self)
+        err_set(why, RC_FOREIGN,
+                "it looks for member %" PRIx64 ", and this is %" PRIx64
+                ": two members have the same address, or one has lost its data and began anew",
+                h->to, opt->self);
+    else if (h->from == opt->self)
+        err_set(why, RC_FOREIGN, "it says that it is member %" PRIx64 ", as this one is", h->from);
+    if (removed)
+        return PEER_REMOVED;
+    return why->rc == RC_OK && admit(p, &i->claim, h->urls, why) == RC_OK &&
+                   member_check_support(opt->member, h->from, h->level, why) == RC_OK
+               ? PEER_TAKEN
+               : PEER_REFUSED;
+}
+
+/* Of each member only the newest connection for each purpose counts. */
+static void replace(struct inlet *by)
+{
+    list_each (item, &by->peers->inlets) {
+        struct inlet *i = CONTAINER_OF(item, struct inlet, link);
+        if (i != by && i->from == by->from && i->for_state == by->for_state && !i->over)
+            end(i);
+    }
+}
+
+/* A refused member tries again every second, so a repeated reason is not logged. Returns whether
+ * a line was written. */
+static bool log_refusal(struct inlet *i, uint64_t from, const char *why)
+{
+    struct peers *p = i->peers;
+    if (strcmp(p->refusal, why) == 0)
+        return false;
+    snprintf(p->refusal, sizeof(p->refusal), "%s", why);
+    log_warn(p->env->log, "peer.refused", "remote-peer-id", HEX64(from), "address",
+             BYTES(i->address), "why", STR(why));
+    return true;
+}
+
+/* etcd's lines for a hello that is meant for another cluster, or for another member. */
+static void log_mismatch(const struct peers *p, const struct peer_hello *h)
+{
+    if (h->cluster != p->opt.cluster)
+        log_warn(p->env->log, "request cluster ID mismatch", "local-member-id", HEX64(p->opt.self),
+                 "local-member-cluster-id", HEX64(p->opt.cluster), "remote-peer-cluster-id",
+                 HEX64(h->cluster));
+    else if (h->to != p->opt.self && !member_has_left(p->opt.member, h->from))
+        log_warn(p->env->log, "ignored streaming request; ID mismatch", "local-member-id",
+                 HEX64(p->opt.self), "remote-peer-id-header", HEX64(h->to), "remote-peer-id-from",
+                 HEX64(h->from), "cluster-id", HEX64(p->opt.cluster));
+}
+
+static void postpone(struct inlet *i, struct slice message)
+{
+    buf_append_slice(&i->hello, message);
+    if (!i->postponed)
+        env_after(i->peers->env, &i->deadline, INLET_CHECK_MS * (uint64_t)NS_PER_MS);
+    i->postponed = true;
+}
+
+static enum rc take_hello(struct inlet *i, struct slice message, bool may_wait)
+{
+    struct peers *p = i->peers;
+    struct peer_hello h;
+    struct err why = {0};
+    if (peer_hello_decode(message, &h) != RC_OK)
+        return RC_MALFORMED;
+    i->claim.member = h.from;
+    struct peer_answer a = {.refusal = judge(i, &h, &why), .version = peer_version(&h)};
+    if (why.rc == RC_AGAIN && may_wait) {
+        postpone(i, message);
+        return RC_OK;
+    }
+    const struct member_support own = member_support(p->opt.member, p->opt.self);
+    a.why = slice_str(why.text);
+    a.level = own.level;
+    a.founding_level = own.founding;
+    /* A member that was itself replaced at this URL must not stop the cluster that replaced it. */
+    if (h.to == p->opt.self)
+        member_prove_history(p->opt.member, a.marks);
+    peer_answer_encode(&a, &i->out);
+    i->layer.below->wake(i->layer.below);
+    if (a.refusal != PEER_TAKEN) {
+        if (log_refusal(i, h.from, why.text))
+            log_mismatch(p, &h);
+        if (h.cluster != p->opt.cluster && p->opt.on_foreign)
+            p->opt.on_foreign(p->opt.arg, h.cluster, h.to, h.urls);
+        end(i);
+        return RC_OK;
+    }
+    timer_stop(p->env->timers, &i->deadline);
+    i->from = h.from;
+    i->for_state = h.for_state;
+    replace(i);
+    if (i->for_state)
+        return RC_OK;
+    peers_note_guest(p, h.from, h.urls);
+    member_set_support(p->opt.member, h.from,
+                       (struct member_support){a.version, h.level, h.founding_level});
+    member_accepted(p->opt.member, h.from);
+    return RC_OK;
+}
+
+static void resume_hello(struct inlet *i, bool may_wait)
+{
+    AUTO(buf_fini) struct buf hello = i->hello;
+    i->hello = (struct buf){0};
+    if (take_hello(i, buf_slice(&hello), may_wait) != RC_OK)
+        end(i);
+}
+
+/* ---- The layer ---- */
+
+static enum rc answer_ping(struct inlet *i, struct slice message)
+{
+    if (message.n > PEER_WORD_MAX || i->out.n > INLET_UNREAD_MAX)
+        return RC_LIMIT;
+    inlet_say(i, message);
+    return RC_OK;
+}
+
+/* What no leader or candidate needs to say to a member that lags (docs/formats/peer.md). */
+static bool is_for_members(struct slice message)
+{
+    enum { READ = 10, FORWARD = 64, ASK = 66, HASH = 68, HASHED = 69 };
+    static const uint8_t kinds[] = {READ, FORWARD, ASK, HASH, HASHED, TRANSFER_ASK};
+    return message.n > 0 && memchr(kinds, message.p[0], sizeof(kinds));
+}
+
+/* A server that is alone has no leader to follow, so a stranger may only report its lineage. */
+static bool is_open_to_strangers(const struct inlet *i, struct slice message)
+{
+    enum { LINEAGE = 70 };
+    if (i->claim.certificate && identity_is_alone(i->peers))
+        return message.n > 0 && message.p[0] == LINEAGE;
+    return !is_for_members(message);
+}
+
+/* By what is known now; if not, it hears why when it connects again. */
+static bool may_stay(struct inlet *i)
+{
+    return !member_has_left(i->peers->opt.member, i->from) && identity_holds(i->peers, &i->claim);
+}
+
+static void note_leader(struct inlet *i, struct slice message)
+{
+    enum { APPEND = 1 };
+    struct peers *p = i->peers;
+    if (message.n > 0 && message.p[0] == APPEND &&
+        i->from == quorum_leader(member_quorum(p->opt.member)))
+        p->led_ns = env_now_ns(p->env);
+}
+
+static enum rc take(struct inlet *i, struct slice message)
+{
+    struct err err = {0};
+    if (i->from == 0) /* a member says nothing more until its hello is answered */
+        return i->postponed ? RC_MALFORMED : take_hello(i, message, true);
+    if (message.n > 0 && message.p[0] == PEER_PING)
+        return answer_ping(i, message);
+    if (identity_is_stranger(i->peers, i->from)) {
+        if (!may_stay(i))
+            end(i);
+        if (i->over || !is_open_to_strangers(i, message))
+            return RC_OK;
+    }
+    if (i->for_state)
+        return fetch_receive(i->peers->fetch, i, i->from, message);
+    if (message.n > 0 && message.p[0] == TRANSFER_ASK)
+        return sources_asked(i->peers, i->from, message);
+    enum rc rc = member_receive(i->peers->opt.member, i->from, message, &err);
+    if (rc != RC_OK)
+        log_error(i->peers->env->log, "peer.not_understood", "remote-peer-id", HEX64(i->from),
+                  "why", STR(err.text));
+    else
+        note_leader(i, message);
+    return rc;
+}
+
+static size_t stranger_bytes(const struct inlet *i)
+{
+    bool counts = !i->over && i->from != 0 && identity_is_stranger(i->peers, i->from);
+    return counts ? i->in.part.n + i->out.n : 0;
+}
+
+/* IDs can be invented without limit. The connection that is sending stays, so that one which has
+ * stalled in mid-message cannot keep a real leader out. */
+static void limit_strangers(struct inlet *sending)
+{
+    size_t bytes = stranger_bytes(sending);
+    if (bytes == 0)
+        return;
+    list_each (item, &sending->peers->inlets) {
+        struct inlet *i = CONTAINER_OF(item, struct inlet, link);
+        size_t held = i == sending ? 0 : stranger_bytes(i);
+        if (held == 0 || bytes + held <= INLET_STRANGERS_BYTES_MAX) {
+            bytes += held;
+            continue;
+        }
+        log_refusal(i, i->from, "unknown members hold too many bytes of unfinished messages");
+        end(i);
+        buf_fini(&i->out);
+    }
+}
+
+static enum rc inlet_feed(struct layer *l, struct slice in)
+{
+    struct inlet *i = of(l);
+    struct slice message;
+    if (i->from != 0)
+        tally_of(&i->peers->tallies, i->from)->received += in.n;
+    enum rc rc = RC_OK;
+    i->feeding = true;
+    while (!i->over) {
+        i->in.max = i->from == 0 ? PEER_WORD_MAX : INLET_MESSAGE_MAX;
+        rc = frames_next(&i->in, &in, &message);
+        if (rc == RC_OK)
+            rc = take(i, message);
+        if (rc != RC_OK)
+            break;
+    }
+    i->feeding = false;
+    if (rc != RC_AGAIN) /* the connection ends, but its last answer may wait long to be read */
+        frames_fini(&i->in);
+    limit_strangers(i);
+    return rc == RC_AGAIN ? RC_OK : rc;
+}
+
+static enum rc inlet_emit(struct layer *l, struct buf *out, size_t max)
+{
+    struct inlet *i = of(l);
+    (void)max;
+    buf_append_slice(out, buf_slice(&i->out));
+    buf_fini(&i->out);
+    return RC_OK;
+}
+
+static bool inlet_pending(const struct layer *l)
+{
+    const struct inlet *i = (const void *)((const char *)l - offsetof(struct inlet, layer));
+    return i->out.n > 0;
+}
+
+static void inlet_closed(struct layer *l, enum rc why)
+{
+    struct inlet *i = of(l);
+    if (why != RC_END && i->from != 0 && !i->over)
+        tally_of(&i->peers->tallies, i->from)->receive_failures++;
+    timer_stop(i->peers->env->timers, &i->deadline);
+    fetch_disconnected(i->peers->fetch, i);
+    list_remove(&i->link);
+    frames_fini(&i->in);
+    buf_fini(&i->out);
+    buf_fini(&i->hello);
+    free(i);
+}
+
+static void on_deadline(struct timer *t)
+{
+    struct inlet *i = CONTAINER_OF(t, struct inlet, deadline);
+    if (i->hello.n > 0 && !i->over)
+        resume_hello(i, false);
+    else
+        end(i);
+}
+
+struct layer *inlet_new(struct peers *p, struct slice address, struct x509_st *certificate)
+{
+    static const struct layer_ops ops = {inlet_feed, inlet_emit, inlet_pending, inlet_closed, NULL};
+    struct inlet *i = mem_zalloc(sizeof(*i));
+    *i = (struct inlet){
+        .layer.ops = &ops, .peers = p, .address = address, .claim.certificate = certificate};
+    i->deadline.fire = on_deadline;
+    env_after(p->env, &i->deadline, PEER_SILENT_MS * (uint64_t)NS_PER_MS);
+    list_add_tail(&p->inlets, &i->link);
+    return &i->layer;
+}
+
+void inlet_say(struct inlet *i, struct slice message)
+{
+    size_t begun = frame_begin(&i->out);
+    buf_append_slice(&i->out, message);
+    frame_end(&i->out, begun);
+    i->layer.below->wake(i->layer.below);
+}
+
+void inlets_part(struct peers *p)
+{
+    list_each (item, &p->inlets) {
+        struct inlet *i = CONTAINER_OF(item, struct inlet, link);
+        if (!i->over && i->hello.n > 0)
+            resume_hello(i, true);
+        else if (!i->over && i->from != 0 && !may_stay(i))
+            end(i);
+    }
+}
+
+void inlets_close(struct peers *p)
+{
+    list_each (item, &p->inlets) {
+        struct inlet *i = CONTAINER_OF(item, struct inlet, link);
+        if (!i->over)
+            end(i);
+    }
+}

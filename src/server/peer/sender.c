@@ -1,0 +1,589 @@
+#include "server/peer/sender.h"
+
+#include "core/base/ip.h"
+#include "core/base/mem.h"
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "core/text/url.h"
+#include "db/member/address.h"
+#include "db/member/conflict.h"
+#include "db/member/level.h"
+#include "db/state/members.h"
+#include "net/io/address.h"
+#include "net/io/dial.h"
+#include "net/tls/layer.h"
+#include "server/peer/identity.h"
+#include "server/peer/inner.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum outlet_state { OUTLET_RESTS, OUTLET_DIALS, OUTLET_GREETS, OUTLET_SPEAKS };
+
+/* Nothing is sent to, or believed from, a server that is not trusted. */
+enum outlet_trust { TRUST_PENDING, TRUST_GRANTED, TRUST_DENIED };
+
+#define FAILURES_TOLD 4u
+
+struct outlet {
+    struct layer layer; /* while it greets or speaks */
+    struct peers *peers;
+    uint64_t id;
+    struct source *source; /* that speaks here until it is gone; NULL: consensus does */
+    struct buf out;        /* what is said beside that source's parts */
+    struct conf_urls urls;
+    size_t next; /* URL to try */
+    enum outlet_state state;
+    bool gone; /* free it when the connection has ended */
+    bool greeted;
+    enum outlet_trust trust;
+    struct identity_claim claim; /* owns its certificate */
+    struct io_dial *dial;
+    struct layer *bottom; /* once it is connected: TLS, or our own */
+    struct frames in;
+    struct timer timer; /* the next try, the end of this one, or the next ping */
+    uint64_t rest_ms;
+    uint64_t heard_ns;
+    uint64_t rtt_ns;
+    char address[IO_PEER_TEXT_MAX]; /* that its name had last */
+    char trouble[ERR_TEXT_MAX];
+    bool told;         /* trouble is in the log */
+    bool explained;    /* it is of the present connection */
+    unsigned failures; /* since it was connected */
+};
+
+static void try_next(struct outlet *o);
+
+static void start_timer(struct outlet *o, uint64_t ms)
+{
+    env_after(o->peers->env, &o->timer, ms * NS_PER_MS);
+}
+
+static void outlet_free(struct outlet *o)
+{
+    timer_stop(o->peers->env->timers, &o->timer);
+    conf_urls_fini(&o->urls);
+    frames_fini(&o->in);
+    free(o);
+}
+
+/* ---- Trouble ---- */
+
+static const struct conf_url *url_of(const struct outlet *o)
+{
+    return &o->urls.v[o->next % o->urls.n];
+}
+
+/* Say what is new. The same again is no news, and members seldom start all at once. */
+static void complain(struct outlet *o, const char *why)
+{
+    bool same = strcmp(o->trouble, why) == 0;
+    o->explained = true;
+    if (!same)
+        snprintf(o->trouble, sizeof(o->trouble), "%s", why);
+    if ((o->told && same) || ++o->failures < FAILURES_TOLD)
+        return;
+    o->told = true;
+    log_warn(o->peers->env->log, "peer.unreachable", "remote-peer-id", HEX64(o->id), "url",
+             STR(o->urls.n > 0 ? url_of(o)->text : ""), "why", STR(why));
+}
+
+static void lose_link(struct outlet *o)
+{
+    struct tally *tally = tally_of(&o->peers->tallies, o->id);
+    if (o->state == OUTLET_SPEAKS)
+        member_connected(o->peers->opt.member, o->id, false);
+    tally->lost += tally->connected;
+    tally->send_failures++;
+    tally->connected = false;
+}
+
+static void rest(struct outlet *o, const char *why)
+{
+    if (!o->source)
+        lose_link(o);
+    buf_fini(&o->out);
+    o->state = OUTLET_RESTS;
+    o->rtt_ns = 0;
+    o->next++;
+    if (o->gone) {
+        outlet_free(o);
+        return;
+    }
+    complain(o, why);
+    start_timer(o, o->rest_ms + rng_below(o->peers->env->rng, o->rest_ms));
+    o->rest_ms = o->rest_ms * 2 < OUTLET_RETRY_MS_MAX ? o->rest_ms * 2 : OUTLET_RETRY_MS_MAX;
+}
+
+/* ---- The layer ---- */
+
+static struct outlet *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct outlet, layer);
+}
+
+static void greet(struct outlet *o, struct buf *out)
+{
+    const struct peers_options *opt = &o->peers->opt;
+    const struct pb_member *noted =
+        members_find(state_members(member_state(opt->member)), opt->self);
+    AUTO(mem_free_at)
+    char *urls = noted ? address_join(noted->peer_urls, noted->peer_urls_n) : mem_strdup(opt->urls);
+    const struct member_support own = member_support(opt->member, opt->self);
+    o->greeted = true;
+    buf_append_str(out, PEER_PREFACE);
+    peer_hello_encode(&(struct peer_hello){.oldest = PEER_VERSION_OLDEST,
+                                           .newest = PEER_VERSION_NEWEST,
+                                           .cluster = opt->cluster,
+                                           .from = opt->self,
+                                           .to = o->id,
+                                           .urls = slice_str(urls),
+                                           .for_state = o->source,
+                                           .level = own.level,
+                                           .founding_level = own.founding},
+                      out);
+}
+
+static bool has_parts(const struct outlet *o)
+{
+    return !o->gone && o->state == OUTLET_SPEAKS && source_has_output(o->source);
+}
+
+static void emit_state(struct outlet *o, struct buf *out)
+{
+    buf_append_slice(out, buf_slice(&o->out));
+    buf_clear(&o->out);
+    if (has_parts(o))
+        source_emit(o->source, out);
+}
+
+static enum rc outlet_emit(struct layer *l, struct buf *out, size_t max)
+{
+    struct outlet *o = of(l);
+    size_t before = out->n;
+    if (o->trust != TRUST_GRANTED)
+        return RC_OK;
+    if (!o->greeted)
+        greet(o, out);
+    else if (o->source)
+        emit_state(o, out);
+    else if (o->state == OUTLET_SPEAKS)
+        member_emit(o->peers->opt.member, o->id, out, max);
+    tally_of(&o->peers->tallies, o->id)->sent += out->n - before;
+    return RC_OK;
+}
+
+static bool outlet_pending(const struct layer *l)
+{
+    const struct outlet *o = (const void *)((const char *)l - offsetof(struct outlet, layer));
+    if (o->trust != TRUST_GRANTED)
+        return false;
+    if (o->source)
+        return !o->greeted || o->out.n > 0 || has_parts(o);
+    return !o->greeted ||
+           (o->state == OUTLET_SPEAKS && member_has_output(o->peers->opt.member, o->id));
+}
+
+static void begin_speech(struct outlet *o)
+{
+    struct peers *p = o->peers;
+    o->state = OUTLET_SPEAKS;
+    o->rest_ms = OUTLET_RETRY_MS_MIN;
+    o->heard_ns = env_now_ns(p->env);
+    if (o->told)
+        log_info(p->env->log, "peer.connected", "remote-peer-id", HEX64(o->id), "url",
+                 STR(url_of(o)->text));
+    o->told = false;
+    o->failures = 0;
+    o->trouble[0] = '\0';
+    start_timer(o, OUTLET_PING_MS);
+    if (o->source) {
+        source_connected(o->source);
+        return;
+    }
+    /* Start scripts take etcd's line as proof that the cluster still accepts this member. */
+    log_info(p->env->log, "established TCP streaming connection with remote peer",
+             "local-member-id", HEX64(p->opt.self), "remote-peer-id", HEX64(o->id));
+    tally_of(&p->tallies, o->id)->connected = true;
+    member_connected(p->opt.member, o->id, true);
+    fetch_again(p->fetch, o->id);
+    if (identity_is_stranger(p, o->id)) /* its hello waits for this */
+        peers_review(p);
+}
+
+/* An older member accepts the connection, because it does not know the cluster's level. */
+static enum rc take_welcome(struct outlet *o, const struct peer_answer *a)
+{
+    struct member *m = o->peers->opt.member;
+    struct err why = {0};
+    member_set_support(m, o->id, (struct member_support){a->version, a->level, a->founding_level});
+    if (a->version < PEER_VERSION_OLDEST || a->version > PEER_VERSION_NEWEST)
+        err_set(&why, RC_VERSION,
+                "the member chose peer protocol version %u, which was not offered", a->version);
+    if (why.rc != RC_OK || member_check_support(m, o->id, a->level, &why) != RC_OK) {
+        complain(o, why.text);
+        return RC_CLOSED;
+    }
+    begin_speech(o);
+    return RC_OK;
+}
+
+static enum rc take_answer(struct outlet *o, struct slice message)
+{
+    struct peer_answer a;
+    char why[ERR_TEXT_MAX];
+    if (peer_answer_decode(message, &a) != RC_OK)
+        return RC_MALFORMED;
+    if (a.refusal == PEER_TAKEN)
+        return take_welcome(o, &a);
+    snprintf(why, sizeof(why), "it refuses us: %.*s", (int)a.why.n, (const char *)a.why.p);
+    /* Start scripts delete the data after this error, so only the refused member logs it. */
+    if (slice_has_prefix(a.why, SLICE_LIT(PEER_OTHER_CLUSTER)) && strcmp(o->trouble, why) != 0)
+        log_warn(o->peers->env->log,
+                 "request sent was ignored by remote peer due to cluster ID mismatch",
+                 "remote-peer-id", HEX64(o->id), "local-member-id", HEX64(o->peers->opt.self),
+                 "local-member-cluster-id", HEX64(o->peers->opt.cluster), "error",
+                 STR(PEER_OTHER_CLUSTER));
+    complain(o, why);
+    if (a.refusal == PEER_REMOVED && member_shares_history(o->peers->opt.member, a.marks))
+        removal_proved(o->peers, o->id);
+    else if (a.refusal == PEER_REMOVED)
+        removal_reported(o->peers, o->id, o->claim.certificate, why);
+    return RC_CLOSED;
+}
+
+static void take_pong(struct outlet *o, struct slice message)
+{
+    struct rd r = {.in = message};
+    unsigned kind = rd_u8(&r);
+    uint64_t sent_ns = rd_u64(&r);
+    o->heard_ns = env_now_ns(o->peers->env);
+    if (kind != PEER_PING || rd_done(&r) != RC_OK || sent_ns > o->heard_ns)
+        return;
+    o->rtt_ns = o->heard_ns - sent_ns;
+    metric_observe_ns(&tally_of(&o->peers->tallies, o->id)->rtt, o->rtt_ns);
+}
+
+/* Pings wait behind parts here, so they tell nothing of the distance. */
+static enum rc take_progress(struct outlet *o, struct slice message)
+{
+    o->heard_ns = env_now_ns(o->peers->env);
+    if (message.n > 0 && message.p[0] == PEER_PING)
+        return RC_OK;
+    return source_receive(o->source, message);
+}
+
+static enum rc outlet_feed(struct layer *l, struct slice in)
+{
+    struct outlet *o = of(l);
+    struct slice message;
+    enum rc rc;
+    if (o->trust != TRUST_GRANTED)
+        return RC_CLOSED;
+    o->in.max = PEER_WORD_MAX;
+    while ((rc = frames_next(&o->in, &in, &message)) == RC_OK) {
+        if (o->gone)
+            return RC_OK;
+        if (o->state == OUTLET_GREETS)
+            rc = take_answer(o, message);
+        else if (o->source)
+            rc = take_progress(o, message);
+        else
+            take_pong(o, message);
+        if (rc != RC_OK)
+            return rc;
+    }
+    if (rc == RC_AGAIN)
+        return RC_OK;
+    complain(o, "what answers there is no moat (an etcd, perhaps, or a proxy)");
+    return rc;
+}
+
+/* Who refuses a connection before it has read our hello tells his own log why. */
+static void outlet_closed(struct layer *l, enum rc why)
+{
+    struct outlet *o = of(l);
+    const char *known = l->below->why;
+    char text[ERR_TEXT_MAX + 64];
+    if (o->explained)
+        snprintf(text, sizeof(text), "%s", o->trouble);
+    else if (o->state == OUTLET_GREETS && known && conf_url_is_tls(url_of(o))) /* TLS 1.3 */
+        snprintf(text, sizeof(text),
+                 "it refuses this member's certificate, and its log says why: %s", known);
+    else if (o->state == OUTLET_GREETS && !known)
+        snprintf(text, sizeof(text), "it refuses the connection, and its log says why");
+    else
+        snprintf(text, sizeof(text), "the connection has ended: %s", known ? known : rc_text(why));
+    frames_fini(&o->in);
+    tls_certificate_drop(o->claim.certificate);
+    o->claim.certificate = NULL;
+    rest(o, text);
+}
+
+/* ---- Connecting ---- */
+
+static void hang_up(struct outlet *o)
+{
+    o->bottom->below->finish(o->bottom->below);
+}
+
+static void check_identity(struct outlet *o)
+{
+    struct err why = {0};
+    enum rc rc = identity_judge(o->peers, &o->claim, &why);
+    if (rc == RC_OK) {
+        o->trust = TRUST_GRANTED;
+    } else if (rc != RC_AGAIN || o->trust == TRUST_GRANTED) {
+        o->trust = TRUST_DENIED;
+        complain(o, why.text);
+        hang_up(o);
+    }
+}
+
+static struct layer *speak(struct outlet *o, const struct x509_st *certificate)
+{
+    static const struct layer_ops ops = {outlet_feed, outlet_emit, outlet_pending, outlet_closed,
+                                         NULL};
+    o->layer = (struct layer){.ops = &ops};
+    o->state = OUTLET_GREETS;
+    o->greeted = false;
+    o->trust = TRUST_PENDING;
+    o->claim = (struct identity_claim){
+        .member = o->id, .certificate = tls_certificate_keep(certificate), .dialled = true};
+    check_identity(o);
+    return &o->layer;
+}
+
+static struct layer *on_secure(void *arg, const struct tls_peer *peer)
+{
+    return speak(arg, peer->certificate);
+}
+
+static void on_insecure(void *arg, const struct tls_failure *failure)
+{
+    rest(arg, failure->why);
+}
+
+/* What a name has turned out to be, when that is news; in the words of etcd's log. */
+static void tell_address(struct outlet *o, const struct conf_url *url, struct slice address)
+{
+    if (conf_url_is_socket(url) || ip_is_address(url->host) ||
+        slice_eq(address, slice_str(o->address)))
+        return;
+    snprintf(o->address, sizeof(o->address), "%.*s", (int)address.n, (const char *)address.p);
+    AUTO(mem_free_at)
+    char *line = mem_printf("resolving %s:%u to %s", url->host, url->port, o->address);
+    log_info(o->peers->env->log, line, "remote-peer-id", HEX64(o->id));
+}
+
+static struct layer *on_connect(void *arg, struct io_conn *c, struct slice address)
+{
+    struct outlet *o = arg;
+    const struct conf_url *url = url_of(o);
+    if (c) /* else an SSH host has looked the name up */
+        tell_address(o, url, address);
+    o->dial = NULL;
+    start_timer(o, OUTLET_DIAL_MS);
+    if (!conf_url_is_tls(url))
+        o->bottom = speak(o, NULL);
+    else
+        o->bottom = tls_layer_new(
+            &(struct tls_layer_options){.tls = o->peers->opt.tls,
+                                        .host = conf_url_is_socket(url) ? "" : url->host,
+                                        .arg = o,
+                                        .on_ready = on_secure,
+                                        .on_fail = on_insecure});
+    return o->bottom;
+}
+
+static void on_no_connection(void *arg, enum rc rc, const char *why)
+{
+    struct outlet *o = arg;
+    (void)rc;
+    o->dial = NULL;
+    rest(o, why);
+}
+
+static void dial(struct outlet *o)
+{
+    const struct conf_url *url = url_of(o);
+    char port[8];
+    bool socket = conf_url_is_socket(url);
+    snprintf(port, sizeof(port), "%u", url->port);
+    o->state = OUTLET_DIALS;
+    o->explained = false;
+    o->trust = TRUST_PENDING;
+    o->dial =
+        io_dial(o->peers->opt.loop, &(struct io_dial_options){.path = socket ? url->path : NULL,
+                                                              .host = url->host,
+                                                              .port = port,
+                                                              .timeout_ms = OUTLET_DIAL_MS,
+                                                              .stall_ms = OUTLET_SILENT_MS,
+                                                              .arg = o,
+                                                              .on_connect = on_connect,
+                                                              .on_fail = on_no_connection});
+}
+
+static bool is_forbidden(const struct outlet *o)
+{
+    return o->peers->opt.tls_only && !conf_url_is_tls(url_of(o));
+}
+
+static void try_next(struct outlet *o)
+{
+    if (o->urls.n == 0)
+        return; /* until outlet_move */
+    for (size_t i = 1; i < o->urls.n && is_forbidden(o); i++)
+        o->next++;
+    if (is_forbidden(o)) {
+        rest(o, "the peer URL has no TLS, and this member requires certificates of its peers: give "
+                "that member an https URL with `moat ctl member update`, or remove it");
+        return;
+    }
+    if (conf_url_is_tls(url_of(o)) && !o->peers->opt.tls) {
+        rest(o, "its URL is https, and this member has no TLS for peers: give it "
+                "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file");
+        return;
+    }
+    dial(o);
+}
+
+static void ping(struct outlet *o)
+{
+    struct env *env = o->peers->env;
+    struct buf message = {0};
+    if (env_now_ns(env) - o->heard_ns > (uint64_t)OUTLET_SILENT_MS * NS_PER_MS) {
+        complain(o, "it does not answer any more");
+        hang_up(o);
+        return;
+    }
+    buf_append_u8(&message, PEER_PING);
+    buf_append_u64(&message, env_now_ns(env));
+    outlet_say(o, buf_slice(&message));
+    buf_fini(&message);
+    start_timer(o, OUTLET_PING_MS);
+}
+
+static void on_timer(struct timer *t)
+{
+    struct outlet *o = CONTAINER_OF(t, struct outlet, timer);
+    if (o->state == OUTLET_RESTS) {
+        try_next(o);
+    } else if (o->state == OUTLET_SPEAKS) {
+        ping(o);
+    } else {
+        complain(o, o->state == OUTLET_GREETS && o->trust == TRUST_PENDING
+                        ? "timed out waiting for the file of members' keys (--peer-identity=tofu)"
+                        : "it does not answer");
+        hang_up(o);
+    }
+}
+
+/* ---- From outside ---- */
+
+static void stop_dialling(struct outlet *o)
+{
+    if (!o->dial)
+        return;
+    io_dial_cancel(o->dial);
+    o->dial = NULL;
+    o->state = OUTLET_RESTS;
+}
+
+static bool are_same(const struct conf_urls *a, const struct conf_urls *b)
+{
+    bool same = a->n == b->n;
+    for (size_t i = 0; same && i < a->n; i++)
+        same = strcmp(a->v[i].text, b->v[i].text) == 0;
+    return same;
+}
+
+static void review(struct outlet *o)
+{
+    if (!o->claim.certificate || o->claim.bound || o->trust == TRUST_DENIED)
+        return;
+    check_identity(o);
+    if (o->trust == TRUST_GRANTED)
+        o->layer.below->wake(o->layer.below);
+}
+
+void outlet_move(struct outlet *o, const char *urls)
+{
+    struct err err = {0};
+    struct conf_urls next = {0};
+    review(o);
+    if (conf_urls_parse(slice_str(urls), &next, &err) != RC_OK)
+        return; /* it was checked when the member was added */
+    bool moved = !are_same(&o->urls, &next);
+    if (moved)
+        stop_dialling(o);
+    conf_urls_fini(&o->urls);
+    o->urls = next;
+    /* Checks of a refused key end in a review, which must not cut the pause short each time. */
+    if (o->state == OUTLET_RESTS && (moved || o->trust != TRUST_DENIED))
+        start_timer(o, 0);
+}
+
+struct outlet *outlet_new(struct peers *p, uint64_t id, const char *urls)
+{
+    struct outlet *o = mem_zalloc(sizeof(*o));
+    *o = (struct outlet){.peers = p, .id = id, .rest_ms = OUTLET_RETRY_MS_MIN};
+    o->timer.fire = on_timer;
+    outlet_move(o, urls);
+    return o;
+}
+
+struct outlet *outlet_for_state(struct peers *p, uint64_t id, const char *urls, struct source *s)
+{
+    struct outlet *o = outlet_new(p, id, urls);
+    o->source = s;
+    return o;
+}
+
+void outlet_close(struct outlet *o)
+{
+    o->gone = true;
+    stop_dialling(o);
+    if (o->state == OUTLET_RESTS)
+        outlet_free(o);
+    else
+        hang_up(o);
+}
+
+void outlet_wake(struct outlet *o)
+{
+    if (o->state == OUTLET_SPEAKS)
+        o->layer.below->wake(o->layer.below);
+}
+
+void outlet_say(struct outlet *o, struct slice message)
+{
+    if (!o->source) {
+        member_say(o->peers->opt.member, o->id, message);
+    } else if (o->state == OUTLET_SPEAKS) {
+        size_t begun = frame_begin(&o->out);
+        buf_append_slice(&o->out, message);
+        frame_end(&o->out, begun);
+        outlet_wake(o);
+    }
+}
+
+uint64_t outlet_id(const struct outlet *o)
+{
+    return o->id;
+}
+
+bool outlet_is_up(const struct outlet *o)
+{
+    return o->state == OUTLET_SPEAKS && o->trust == TRUST_GRANTED;
+}
+
+uint64_t outlet_rtt_ns(const struct outlet *o)
+{
+    return o->rtt_ns;
+}
+
+const char *outlet_trouble(const struct outlet *o)
+{
+    return o->trouble;
+}

@@ -1,0 +1,439 @@
+#include "server/peer/snapshot_recv.h"
+
+#include "core/base/crc32c.h"
+#include "core/base/mem.h"
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "core/env/metrics.h"
+#include "server/peer/receiver.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define PORTION_BYTES_MAX (TRANSFER_WINDOW_BYTES / 4)
+
+/* Something that a worker does. */
+struct step {
+    struct job job;
+    struct fetch *fetch;
+    bool busy;
+    uint64_t goal;    /* the offset that it works towards, … */
+    uint64_t reached; /* … and that of the last time */
+    bool full;        /* a whole portion lies between the two */
+    uint64_t began_ns;
+    struct err err;
+};
+
+struct fetch {
+    struct peers *peers;
+    uint64_t from;
+    uint64_t lacked;     /* the last entry that was missing */
+    struct inlet *inlet; /* where the leader has named its image; NULL: none now */
+    uint64_t number;     /* of that image; 0: not known yet */
+    uint64_t size;
+    struct transfer_place received;
+    struct buf waiting; /* parts, as frames */
+    struct timer look;
+    bool over; /* nothing is left to do but to remove the file */
+    bool here; /* the file is on_state's, and this member about to begin anew */
+    uint64_t began_ns;
+    struct step writing;
+    struct step syncing;
+    unsigned syncs_timed;
+    uint64_t quickest_ns;
+
+    /* The workers'. */
+    char *path;
+    struct file *file;
+    struct buf parts;
+    struct slice unwritten; /* of these */
+    size_t portion_bytes;
+    uint32_t crc;   /* of all that were written */
+    uint64_t index; /* the last entry in the state */
+};
+
+/* ---- In a worker ---- */
+
+static struct step *step_of(struct job *job)
+{
+    return CONTAINER_OF(job, struct step, job);
+}
+
+static void note(struct step *s, enum rc rc)
+{
+    if (rc != RC_OK)
+        err_set(&s->err, rc, "cannot write %s: %s", s->fetch->path,
+                rc == RC_NO_SPACE ? "the disk is full" : rc_text(rc));
+}
+
+/* All zeros, for the parts that come without bytes. */
+static enum rc make_file(struct fetch *f)
+{
+    enum rc rc = disk_open(f->peers->env->disk, f->path, DISK_CREATE, &f->file, NULL);
+    if (rc == RC_OK)
+        rc = file_truncate(f->file, 0);
+    return rc == RC_OK ? file_truncate(f->file, f->size) : rc;
+}
+
+static void write_part(struct step *s, struct slice part)
+{
+    struct fetch *f = s->fetch;
+    struct rd r = {.in = slice_skip(part, 1)};
+    uint32_t crc = rd_u32(&r);
+    f->crc = crc32c(f->crc, r.in);
+    uint64_t at = rd_u64(&r);
+    s->goal = at + transfer_part_bytes(f->size, at);
+    if (crc != f->crc)
+        err_set(&s->err, RC_CORRUPT,
+                "it was damaged on its way: the checksum is another from byte %" PRIu64 " on", at);
+    else if (r.in.n > 0)
+        note(s, file_pwrite(f->file, r.in.p, r.in.n, at));
+}
+
+static void write_portion(struct job *job)
+{
+    struct step *s = step_of(job);
+    struct fetch *f = s->fetch;
+    struct rd r = {.in = f->unwritten};
+    if (!f->file)
+        note(s, make_file(f));
+    for (s->full = false; s->err.rc == RC_OK && r.in.n > 0 && !s->full;) {
+        write_part(s, rd_bytes(&r, rd_u32(&r)));
+        s->full = f->unwritten.n - r.in.n >= f->portion_bytes;
+    }
+    f->unwritten = r.in;
+}
+
+static void sync_file(struct job *job)
+{
+    struct step *s = step_of(job);
+    note(s, file_sync(s->fetch->file));
+}
+
+static void adopt_file(struct job *job)
+{
+    struct step *s = step_of(job);
+    struct fetch *f = s->fetch;
+    const struct peers_options *opt = &f->peers->opt;
+    file_close(f->file);
+    f->file = NULL;
+    note(s, opt->adopt(opt->arg, f->path, &f->index, &s->err));
+}
+
+static void remove_file(struct job *job)
+{
+    struct fetch *f = step_of(job)->fetch;
+    file_close(f->file);
+    if (!f->here)
+        (void)disk_unlink(f->peers->env->disk, f->path, NULL);
+}
+
+/* ---- On the loop ---- */
+
+static void go_on(struct fetch *f);
+
+static void submit(struct step *s, void (*run)(struct job *job), void (*done)(struct job *job))
+{
+    s->busy = true;
+    s->began_ns = env_now_ns(s->fetch->peers->env);
+    s->job = (struct job){.run = run, .done = done};
+    worker_submit(s->fetch->peers->env->workers, QUEUE_POOL, &s->job);
+}
+
+static void give_up(struct fetch *f, const char *why)
+{
+    if (!f->over)
+        log_warn(f->peers->env->log, "peer.state_not_received", "remote-peer-id", HEX64(f->from),
+                 "why", STR(why), "effect", STR("it is asked for again"));
+    fetch_close(f);
+}
+
+static void ask(struct fetch *f)
+{
+    AUTO(buf_fini) struct buf message = {0};
+    buf_append_u8(&message, TRANSFER_ASK);
+    buf_append_u64(&message, f->number);
+    member_say(f->peers->opt.member, f->from, buf_slice(&message));
+}
+
+static void tell_progress(struct fetch *f)
+{
+    AUTO(buf_fini) struct buf message = {0};
+    buf_append_u8(&message, TRANSFER_HAVE);
+    buf_append_u64(&message, f->received.at);
+    buf_append_u32(&message, f->received.crc);
+    buf_append_u64(&message, f->syncing.reached);
+    if (f->inlet)
+        inlet_say(f->inlet, buf_slice(&message));
+}
+
+static void say_enough(struct inlet *inlet)
+{
+    inlet_say(inlet, slice_of(&(uint8_t){TRANSFER_ENOUGH}, 1));
+}
+
+static void hang_up(struct fetch *f)
+{
+    timer_stop(f->peers->env->timers, &f->look);
+    if (f->inlet)
+        say_enough(f->inlet);
+    f->inlet = NULL;
+}
+
+static bool is_whole(const struct fetch *f)
+{
+    return f->size > 0 && f->syncing.reached == f->size;
+}
+
+static bool awaits(const struct fetch *f, uint64_t member)
+{
+    return f && f->from == member && !f->over && !is_whole(f);
+}
+
+/* Only an upgrade helps, and that restarts this member. */
+static void give_up_for_good(struct fetch *f, const char *why)
+{
+    struct peers *p = f->peers;
+    p->rest_ns = UINT64_MAX;
+    log_error(p->env->log, "peer.state_not_received", "remote-peer-id", HEX64(f->from), "why",
+              STR(why), "effect",
+              STR("this member cannot catch up and does not fetch the state again; upgrade it"));
+    fetch_close(f);
+}
+
+/* False: it has failed. That may happen again, and each time the leader would send all: so the
+ * pauses grow. */
+static bool end_step(struct step *s)
+{
+    struct peers *p = s->fetch->peers;
+    s->busy = false;
+    if (s->err.rc == RC_OK) {
+        s->reached = s->goal;
+        return true;
+    }
+    if (s->err.rc == RC_VERSION) {
+        give_up_for_good(s->fetch, s->err.text);
+        return false;
+    }
+    p->rest_ms = p->rest_ms ? 2 * p->rest_ms : FETCH_LOOK_MS;
+    if (p->rest_ms > FETCH_REST_MS)
+        p->rest_ms = FETCH_REST_MS;
+    p->rest_ns = env_now_ns(p->env) + p->rest_ms * NS_PER_MS;
+    give_up(s->fetch, s->err.text);
+    return false;
+}
+
+static void on_written(struct job *job)
+{
+    if (end_step(step_of(job)))
+        go_on(step_of(job)->fetch);
+}
+
+static void time_sync(struct fetch *f)
+{
+    uint64_t took_ns = env_now_ns(f->peers->env) - f->syncing.began_ns;
+    if (f->syncs_timed++ == 0 || took_ns < f->quickest_ns)
+        f->quickest_ns = took_ns;
+}
+
+static size_t portion_bytes(const struct fetch *f)
+{
+    uint64_t bytes = f->quickest_ns / NS_PER_MS * FETCH_PORTION_BYTES;
+    if (f->syncs_timed < FETCH_SYNCS_TIMED || bytes == 0)
+        return FETCH_PORTION_BYTES;
+    return bytes < PORTION_BYTES_MAX ? (size_t)bytes : PORTION_BYTES_MAX;
+}
+
+static void on_synced(struct job *job)
+{
+    struct fetch *f = step_of(job)->fetch;
+    if (!end_step(step_of(job)))
+        return;
+    struct env *env = f->peers->env;
+    env_observe_ns(env, snap_db_fsync, env_now_ns(env) - f->syncing.began_ns);
+    if (f->syncing.full && f->syncs_timed < FETCH_SYNCS_TIMED)
+        time_sync(f);
+    tell_progress(f);
+    go_on(f);
+}
+
+static void on_adopted(struct job *job)
+{
+    struct fetch *f = step_of(job)->fetch;
+    struct peers *p = f->peers;
+    if (!end_step(step_of(job)))
+        return;
+    if (f->over) {
+        fetch_close(f);
+        return;
+    }
+    log_info(p->env->log, "peer.state_received", "remote-peer-id", HEX64(f->from), "bytes",
+             U64(f->size));
+    env_observe_ns(p->env, snap_db_save, env_now_ns(p->env) - f->began_ns);
+    f->here = true;
+    p->opt.on_state(p->opt.arg, f->path, f->index);
+}
+
+static void on_removed(struct job *job)
+{
+    struct fetch *f = step_of(job)->fetch;
+    f->peers->fetch = NULL;
+    env_gauge(f->peers->env, snapshot_applying, 0);
+    buf_fini(&f->waiting);
+    buf_fini(&f->parts);
+    free(f->path);
+    free(f);
+}
+
+/* Parts without bytes do not fill a portion, but they do fill the window. */
+static bool has_portion(const struct fetch *f)
+{
+    return f->waiting.n >= f->portion_bytes || f->received.at == f->size ||
+           f->received.at - f->writing.reached >= PORTION_BYTES_MAX;
+}
+
+static void write_more(struct fetch *f)
+{
+    f->portion_bytes = portion_bytes(f);
+    if (f->unwritten.n == 0 && has_portion(f)) {
+        struct buf spare = f->parts;
+        f->parts = f->waiting;
+        f->waiting = spare;
+        buf_clear(&f->waiting);
+        f->unwritten = buf_slice(&f->parts);
+    }
+    if (f->unwritten.n > 0)
+        submit(&f->writing, write_portion, on_written);
+}
+
+/* Writing stays one portion ahead: a sync takes along all that it finds. */
+static void store_more(struct fetch *f)
+{
+    if (f->writing.busy)
+        return;
+    if (!f->syncing.busy && f->syncing.goal < f->writing.reached) {
+        f->syncing.goal = f->writing.reached;
+        f->syncing.full = f->writing.full;
+        submit(&f->syncing, sync_file, on_synced);
+    }
+    if (f->syncing.goal == f->writing.reached)
+        write_more(f);
+}
+
+static void go_on(struct fetch *f)
+{
+    if (!f->over && !is_whole(f)) {
+        store_more(f);
+        return;
+    }
+    hang_up(f);
+    if (f->writing.busy || f->syncing.busy)
+        return;
+    if (f->over)
+        submit(&f->writing, remove_file, on_removed);
+    else
+        submit(&f->writing, adopt_file, on_adopted);
+}
+
+static void on_look(struct timer *t)
+{
+    struct fetch *f = CONTAINER_OF(t, struct fetch, look);
+    env_after(f->peers->env, t, FETCH_LOOK_MS * (uint64_t)NS_PER_MS);
+    if (quorum_applied(member_quorum(f->peers->opt.member)) >= f->lacked)
+        fetch_close(f); /* another leader's log has reached back */
+    else                /* also with a connection: nothing tells when its other end has gone */
+        ask(f);
+}
+
+void fetch_begin(struct peers *p, uint64_t from, uint64_t index)
+{
+    if (p->fetch && p->fetch->from != from && !is_whole(p->fetch))
+        give_up(p->fetch, "another member leads now");
+    if (peers_is_fetching(p))
+        return;
+    struct fetch *f = mem_alloc(sizeof(*f));
+    *f = (struct fetch){.peers = p, .from = from, .lacked = index, .look.fire = on_look};
+    f->writing.fetch = f->syncing.fetch = f;
+    f->path = mem_printf("%s-state", p->opt.spool);
+    f->began_ns = env_now_ns(p->env);
+    p->fetch = f;
+    env_gauge(p->env, snapshot_applying, 1);
+    ask(f);
+    env_after(p->env, &f->look, FETCH_LOOK_MS * (uint64_t)NS_PER_MS);
+    log_info(p->env->log, "peer.state_asked", "remote-peer-id", HEX64(from), "index", U64(index),
+             "why", STR("the leader's log no longer has what this member lacks"));
+}
+
+void fetch_close(struct fetch *f)
+{
+    if (!f)
+        return;
+    f->over = true;
+    go_on(f);
+}
+
+void fetch_decline(struct fetch *f)
+{
+    f->here = false;
+    fetch_close(f);
+}
+
+void fetch_again(struct fetch *f, uint64_t member)
+{
+    if (awaits(f, member) && !f->inlet)
+        ask(f);
+}
+
+static enum rc take_image(struct fetch *f, struct inlet *inlet, struct slice message)
+{
+    struct rd r = {.in = message};
+    unsigned kind = rd_u8(&r);
+    uint64_t number = rd_u64(&r);
+    uint64_t size = rd_u64(&r);
+    if (kind != TRANSFER_IMAGE || rd_done(&r) != RC_OK || number == 0 || size == 0 ||
+        size > TRANSFER_BYTES_MAX)
+        return RC_MALFORMED;
+    if (f->number == 0) {
+        f->number = number;
+        f->size = size;
+    }
+    f->inlet = inlet;
+    if (f->number != number)
+        give_up(f, "the leader no longer has the state that it began to send");
+    else
+        tell_progress(f);
+    return RC_OK;
+}
+
+static enum rc take_part(struct fetch *f, struct slice message)
+{
+    struct rd r = {.in = message};
+    unsigned kind = rd_u8(&r);
+    uint32_t crc = rd_u32(&r);
+    uint64_t at = rd_u64(&r);
+    size_t n = transfer_part_bytes(f->size, f->received.at);
+    if (kind != TRANSFER_PART || r.failed || at != f->received.at || n == 0 ||
+        (r.in.n != n && r.in.n != 0))
+        return RC_MALFORMED;
+    if (at >= f->syncing.reached + TRANSFER_WINDOW_BYTES)
+        return RC_LIMIT;
+    f->received = (struct transfer_place){at + n, crc};
+    buf_append_u32(&f->waiting, (uint32_t)message.n);
+    buf_append_slice(&f->waiting, message);
+    go_on(f);
+    return RC_OK;
+}
+
+enum rc fetch_receive(struct fetch *f, struct inlet *inlet, uint64_t from, struct slice message)
+{
+    if (awaits(f, from))
+        return f->inlet == inlet ? take_part(f, message) : take_image(f, inlet, message);
+    say_enough(inlet);
+    return RC_CLOSED;
+}
+
+void fetch_disconnected(struct fetch *f, const struct inlet *inlet)
+{
+    if (f && f->inlet == inlet)
+        f->inlet = NULL;
+}

@@ -1,0 +1,38 @@
+#include "server/run/api_options.h"
+
+#include "etcd/conf/durations.h"
+#include "etcd/conf/peers.h"
+
+_Static_assert((int)CONF_V2_LOCAL == API_V2_LOCAL && (int)CONF_V2_TLS == API_V2_TLS &&
+                   (int)CONF_V2_PLAIN == API_V2_PLAIN,
+               "a set of the one is a set of the other");
+
+void services_configure(const struct conf *c, struct api_options *opt)
+{
+    opt->request_bytes_max = c->max_request_bytes;
+    opt->txn_ops_max = (unsigned)c->max_txn_ops;
+    opt->quota_bytes = c->quota_backend_bytes;
+    opt->lease_ttl_min = durations_lease_ttl_min(c);
+    opt->etcd_version = CONF_ETCD_VERSION;
+    opt->watch_progress_ns = (uint64_t)c->watch_progress_ns;
+    opt->json = c->enable_grpc_gateway;
+    opt->v3alpha = c->enable_v3alpha;
+    opt->v2 = c->v2;
+    opt->access = (struct rpc_access){.cors = true,
+                                      .origins = (const char *const *)c->cors.v,
+                                      .origin_count = c->cors.n,
+                                      .hosts = (const char *const *)c->host_whitelist.v,
+                                      .host_count = c->host_whitelist.n,
+                                      .proxies = (const char *const *)c->trusted_proxies.v,
+                                      .proxy_count = c->trusted_proxies.n,
+                                      .json_with_names = c->implied_cert_auth};
+    opt->apply_warn_ns = (uint64_t)(c->warning_apply_ns > 0 ? c->warning_apply_ns : 0);
+    opt->request_warn_ns = (uint64_t)(c->warning_request_ns > 0 ? c->warning_request_ns : 0);
+    opt->method_seconds = c->metrics == CONF_METRICS_EXTENSIVE;
+    opt->bcrypt_cost = (unsigned)c->bcrypt_cost;
+    opt->member_list = (enum api_member_list)c->auth_member_list;
+    opt->election_ms = (uint32_t)c->election_timeout_ms;
+    opt->peers_tls_only = conf_peers_need_certificates(c);
+    opt->strict_reconfig = c->strict_reconfig_check;
+    opt->max_learners = (uint64_t)(c->max_learners > 0 ? c->max_learners : 0);
+}

@@ -1,0 +1,195 @@
+#include "server/run/conflict.h"
+
+#include "core/base/mem.h"
+#include "db/state/members.h"
+#include "etcd/conf/cluster.h"
+#include "server/datadir/bootstrap.h"
+#include "server/datadir/peer_urls.h"
+#include "server/run/remote_members.h"
+
+#include <inttypes.h>
+
+#define ASK_MS 1000u /* for each URL; short, because it delays a restart */
+
+/* ---- Another member's directory ---- */
+
+/* A member that has moved to the address of a former member keeps its name, so both must differ. */
+static enum rc check_member(const struct conf *conf, const struct members *ms,
+                            const struct pb_member *self, struct err *err)
+{
+    const struct conf_urls *urls = &conf->initial_advertise_peer_urls;
+    if (slice_eq(self->name, slice_str(conf->name)) || urls_equal(urls, self) ||
+        self->peer_urls_n == 0)
+        return RC_OK;
+    for (size_t i = 0; i < ms->n; i++) {
+        if (!urls_equal(urls, &ms->v[i]->m))
+            continue;
+        return err_set(err, RC_FOREIGN,
+                       "%s belongs to member %" PRIx64 " (%.*s), but this server is configured as "
+                       "member %" PRIx64 " (%s, %s). Use the data directory of %s. If it is lost, "
+                       "run `moat ctl member remove %" PRIx64 "` and `moat ctl member add`, and "
+                       "start with an empty data directory",
+                       conf->data_dir, self->id, (int)self->peer_urls[0].n,
+                       (const char *)self->peer_urls[0].p, ms->v[i]->m.id, conf->name,
+                       urls->v[0].text, conf->name, ms->v[i]->m.id);
+    }
+    return RC_OK;
+}
+
+/* ---- Another cluster's directory ---- */
+
+static bool lists_known_peer(const struct conf *conf, const struct members *ms, uint64_t self)
+{
+    for (size_t i = 0; i < conf->member_count; i++)
+        for (size_t k = 0; k < ms->n; k++)
+            if (ms->v[k]->m.id != self && urls_equal(&conf->members[i].peer_urls, &ms->v[k]->m))
+                return true;
+    return false;
+}
+
+/* An ordinary restart must not wait for the other members, so ask them only if this is false. */
+static bool fits_flags(const struct conf *conf, const struct members *ms,
+                       const struct pb_member *self)
+{
+    uint64_t member;
+    uint64_t cluster;
+    bootstrap_ids(conf, &member, &cluster);
+    return urls_equal(&conf->initial_advertise_peer_urls, self) &&
+           lists_known_peer(conf, ms, self->id) &&
+           (conf->initial_cluster_state == CONF_CLUSTER_EXISTING || member == self->id);
+}
+
+/* Stop at this member's own cluster, or at a working cluster that has a member at this address. A
+ * server always reports its own client URLs; those of a second member needed a quorum. */
+static bool is_decisive(void *arg, const struct roster *r)
+{
+    const struct first *f = arg;
+    size_t started = 0;
+    for (size_t i = 0; i < r->n; i++)
+        started += r->v[i].client_urls_n > 0;
+    return r->cluster == f->id->cluster_id ||
+           (started > 1 && roster_find(r, &f->conf->initial_advertise_peer_urls));
+}
+
+static bool find_other_cluster(struct first *f, struct roster *out)
+{
+    struct err unused = {0};
+    const struct roster_query query = {f->conf, f->others->tls, ASK_MS, is_decisive, f};
+    return roster_fetch(&query, out, &unused) == RC_OK && out->cluster != f->id->cluster_id;
+}
+
+static enum rc check_cluster(struct first *f, struct err *err)
+{
+    AUTO(roster_fini) struct roster r = {0};
+    if (!find_other_cluster(f, &r))
+        return RC_OK;
+    return err_set(err, RC_FOREIGN,
+                   "cluster ID mismatch: %s belongs to cluster %" PRIx64 ", but --initial-cluster "
+                   "names cluster %" PRIx64 ", which is running at %s. Use this member's own data "
+                   "directory. If there is none, move %s away and start again",
+                   f->conf->data_dir, f->id->cluster_id, r.cluster, r.url, f->dir->home);
+}
+
+/* ---- A single member with the configuration of a cluster ---- */
+
+static bool is_single(const struct first *f, struct member *m)
+{
+    struct quorum_server servers[MEMBERS_MAX];
+    return state_members(member_state(m))->n <= 1 &&
+           quorum_servers(member_quorum(m), servers, MEMBERS_MAX) == 1 &&
+           servers[0].id == f->id->member_id;
+}
+
+/* The advice is not `member add`: if the new member does not join, the only server that has the
+ * data loses its quorum. */
+static void log_single(const struct first *f, struct slice other_urls)
+{
+    AUTO(mem_free_at)
+    char *why =
+        mem_printf("the configuration names a cluster of several members, but %s holds a "
+                   "single-member cluster; this server keeps its data and runs alone%s%.*s",
+                   f->conf->data_dir,
+                   other_urls.n > 0 ? ", separate from the cluster that is running at " : "",
+                   (int)other_urls.n, (const char *)other_urls.p);
+    AUTO(mem_free_at)
+    char *fix = mem_printf("to keep this data, follow \"From single servers to a cluster\" in "
+                           "OPERATIONS.md; to join the configured cluster without this data, stop "
+                           "the server, move %s away and start it again",
+                           f->dir->home);
+    log_error(f->env->log, "server.cluster_conflict", "why", STR(why), "do", STR(fix));
+}
+
+/* Only members that were founded with this server's own flags derive these two IDs. A member that
+ * is added later takes the ID of the cluster that it joins. */
+static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice urls)
+{
+    struct first *f = arg;
+    uint64_t configured_member;
+    uint64_t configured_cluster;
+    if (f->split || !is_single(f, f->others->member))
+        return;
+    bootstrap_ids(f->conf, &configured_member, &configured_cluster);
+    if (cluster != configured_cluster || to != configured_member)
+        return;
+    f->split = true;
+    log_single(f, urls);
+}
+
+static bool on_round(struct singles *s, const char *url)
+{
+    struct first *f = CONTAINER_OF(s, struct first, singles);
+    bool single = is_single(f, f->others->member);
+    if (single && url && !f->beside_single)
+        log_single(f, slice_str(url));
+    f->beside_single = single && url;
+    return single;
+}
+
+static void report_single(struct first *f)
+{
+    AUTO(roster_fini) struct roster r = {0};
+    f->split = find_other_cluster(f, &r);
+    log_single(f, slice_str(f->split ? r.url : ""));
+    if (f->conf->member_count > 1) {
+        f->others->on_foreign = on_foreign;
+        f->others->foreign_arg = f;
+        f->singles = (struct singles){.others = f->others, .on_round = on_round};
+        singles_begin(&f->singles);
+    }
+}
+
+bool conflict_is_split(const struct first *f, struct member *m)
+{
+    return (f->split || f->beside_single) && is_single(f, m);
+}
+
+static bool expects_others(const struct first *f)
+{
+    const struct conf *conf = f->conf;
+    struct identity configured;
+    if (!conf_discovers(conf) || conf->member_count > 1)
+        return conf->member_count > 1;
+    /* Discovery may have found a cluster of one. Then the member's ID came from these flags. */
+    identity_of_flags(conf, &configured);
+    identity_fini(&configured);
+    return configured.member_id != f->id->member_id;
+}
+
+enum rc conflict_check(struct first *f, struct member *m, struct err *err)
+{
+    const struct conf *conf = f->conf;
+    const struct members *ms = state_members(member_state(m));
+    const struct pb_member *self = members_find(ms, f->id->member_id);
+    if (conf->force_new_cluster)
+        return RC_OK;
+    bool single = is_single(f, m);
+    /* A cluster that has shrunk to one member usually still has its old configuration. */
+    if (single && ms->removed_n == 0 && expects_others(f))
+        report_single(f);
+    if (single || !self)
+        return RC_OK;
+    enum rc rc = check_member(conf, ms, self, err);
+    if (rc != RC_OK || conf->member_count < 2 || fits_flags(conf, ms, self))
+        return rc;
+    return check_cluster(f, err);
+}

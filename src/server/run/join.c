@@ -1,0 +1,194 @@
+#include "server/run/join.h"
+
+#include "etcd/conf/cluster.h"
+#include "etcd/conf/table.h"
+#include "server/datadir/bootstrap.h"
+#include "server/datadir/ids.h"
+#include "server/run/remote_members.h"
+
+#include <inttypes.h>
+
+#define ASK_MS 5000u /* for the answers of one URL */
+
+struct starter {
+    const struct conf *conf;
+    const struct identity *id;
+};
+
+static const struct pb_member *find_id(const struct roster *r, uint64_t id)
+{
+    for (size_t i = 0; i < r->n; i++)
+        if (r->v[i].id == id)
+            return &r->v[i];
+    return NULL;
+}
+
+/* A founder has the ID that the flags describe. A member that was added has only the same URLs. */
+static const struct pb_member *find_self(const struct starter *s, const struct roster *r)
+{
+    const struct pb_member *self = find_id(r, s->id->member_id);
+    return self ? self : roster_find(r, &s->conf->initial_advertise_peer_urls);
+}
+
+static bool has_run(const struct pb_member *m)
+{
+    return m && m->client_urls_n > 0;
+}
+
+/* A member that lost its data has forgotten its votes, so it must not vote again. */
+static enum rc refuse_lost(const struct conf *conf, const struct roster *r,
+                           const struct pb_member *self, struct identity *id, struct err *err)
+{
+    id->cluster_id = r->cluster;
+    id->member_id = self->id;
+    return err_set(err, RC_FOREIGN,
+                   "member %" PRIx64 " has already been bootstrapped, and %s has no data: "
+                   "mount its volume, or put its data back. If they are lost, `member "
+                   "remove %" PRIx64 "`, `member add`, and start with what that prints",
+                   self->id, conf->data_dir, self->id);
+}
+
+/* ---- Joining ---- */
+
+static enum rc take_identity(const struct conf *conf, const struct roster *r, struct identity *id,
+                             struct err *err)
+{
+    bool matched[CONF_MEMBERS_MAX] = {0};
+    uint64_t member = 0;
+    if (r->n != conf->member_count)
+        return err_set(err, RC_INVALID,
+                       "error validating peerURLs: member count is unequal: the cluster has %zu "
+                       "members, and --initial-cluster names %zu; `member add` prints what to give",
+                       r->n, conf->member_count);
+    for (size_t i = 0; i < conf->member_count; i++) {
+        const struct conf_member *m = &conf->members[i];
+        const struct pb_member *found = roster_find(r, &m->peer_urls);
+        if (!found || matched[found - r->v])
+            return err_set(err, RC_INVALID,
+                           "error validating peerURLs: unmatched member while checking PeerURLs: "
+                           "no member of the cluster has those of %s (%s)",
+                           m->name, m->peer_urls.v[0].text);
+        matched[found - r->v] = true;
+        if (strcmp(m->name, conf->name) != 0)
+            continue;
+        if (has_run(found))
+            return refuse_lost(conf, r, found, id, err);
+        member = found->id;
+    }
+    id->cluster_id = r->cluster;
+    id->member_id = member;
+    return RC_OK;
+}
+
+enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, struct err *err)
+{
+    AUTO(roster_fini) struct roster r = {0};
+    struct err why = {0};
+    enum rc rc = roster_fetch(&(struct roster_query){conf, tls, ASK_MS}, &r, &why);
+    if (rc == RC_FOREIGN)
+        return err_set(err, rc, "%s", why.text);
+    if (rc != RC_OK)
+        return err_set(err, rc,
+                       "cannot fetch cluster info from peer urls: %s "
+                       "(--initial-cluster-state=existing, and %s has no data: if it had, is its "
+                       "volume mounted? A new cluster begins with --initial-cluster-state=new)",
+                       why.text, conf->data_dir);
+    const struct pb_member *self = find_self(&(struct starter){conf, id}, &r);
+    return has_run(self) ? refuse_lost(conf, &r, self, id, err) : take_identity(conf, &r, id, err);
+}
+
+/* ---- Founding ---- */
+
+/* A cluster's ID is computed from the IDs of its founders. */
+static bool has_only_founders(const struct roster *r)
+{
+    uint64_t ids[CONF_MEMBERS_MAX];
+    for (size_t i = 0; i < r->n; i++)
+        ids[i] = r->v[i].id;
+    return ids_cluster(ids, r->n) == r->cluster;
+}
+
+/* Was the cluster founded with the configured token? Its ID differs from the configured one as soon
+ * as --initial-cluster lists a member that was added later, but a founder's ID reveals the token.
+ * The first member may have begun alone, with the default peer URL. */
+static bool has_same_token(const struct conf *conf, const struct roster *r)
+{
+    struct arena arena = {0};
+    const char *url = conf_flag_find(SLICE_LIT("initial-advertise-peer-urls"))->initial;
+    const struct pb_member *configured = bootstrap_members(conf, &arena);
+    bool same = find_id(r, ids_member(&url, 1, conf_cluster_token(conf)));
+    for (size_t i = 0; i < conf->member_count; i++)
+        same = same || find_id(r, configured[i].id);
+    arena_fini(&arena);
+    return same;
+}
+
+/* Skip servers of unrelated clusters, and of a cluster that is being rebuilt with a new token. */
+static bool concerns_founder(void *arg, const struct roster *r)
+{
+    const struct starter *s = arg;
+    if (r->cluster == s->id->cluster_id)
+        return true;
+    const struct pb_member *self = find_self(s, r);
+    return self && (has_same_token(s->conf, r) || (!has_run(self) && !has_only_founders(r)));
+}
+
+enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity *id,
+                       enum join_outcome *out, struct err *err)
+{
+    AUTO(roster_fini) struct roster r = {0};
+    struct starter s = {conf, id};
+    struct err why = {0};
+    enum rc rc =
+        roster_fetch(&(struct roster_query){conf, tls, ASK_MS, concerns_founder, &s}, &r, &why);
+    *out = JOIN_UNCONFIRMED;
+    if (rc == RC_FOREIGN)
+        return err_set(err, rc, "%s", why.text);
+    if (rc != RC_OK) /* usual for the first founder */
+        return RC_OK;
+    const struct pb_member *self = find_self(&s, &r);
+    if (has_run(self))
+        return refuse_lost(conf, &r, self, id, err);
+    bool founds = r.cluster == id->cluster_id && (!self || self->id == id->member_id);
+    rc = founds ? RC_OK : take_identity(conf, &r, id, err);
+    if (rc == RC_OK)
+        *out = founds ? JOIN_FOUNDER : JOIN_ADDED;
+    return rc;
+}
+
+/* ---- Restored data ---- */
+
+static bool conflicts_with_restored(void *arg, const struct roster *r)
+{
+    const struct starter *s = arg;
+    const struct pb_member *self = find_self(s, r);
+    if (s->conf->initial_cluster_state == CONF_CLUSTER_EXISTING) /* it would run alone */
+        return self || r->cluster == s->id->cluster_id;
+    if (r->cluster == s->id->cluster_id)
+        return !self || has_run(self);
+    return concerns_founder(arg, r);
+}
+
+enum rc join_check_restored(const struct conf *conf, struct tls *tls, const struct identity *id,
+                            struct err *err)
+{
+    AUTO(roster_fini) struct roster r = {0};
+    struct starter s = {conf, id};
+    struct err why = {0};
+    enum rc rc = roster_fetch(
+        &(struct roster_query){conf, tls, ASK_MS, conflicts_with_restored, &s}, &r, &why);
+    if (rc == RC_FOREIGN && conf->initial_cluster_state == CONF_CLUSTER_NEW)
+        return err_set(err, RC_FOREIGN,
+                       "cannot start a cluster from the data in %s: %s is an etcd. Stop etcd "
+                       "first, or use other peer ports in --initial-cluster",
+                       conf->data_dir, r.url);
+    if (rc != RC_OK)
+        return RC_OK;
+    return err_set(
+        err, RC_FOREIGN,
+        "%s was restored from a snapshot and cannot join cluster %" PRIx64
+        ", which is running at %s. To restore the cluster, stop all members, restore "
+        "the same snapshot on each, and start them with --initial-cluster-state=new. To "
+        "join the running cluster, use `moat ctl member add` and an empty data directory",
+        conf->data_dir, r.cluster, r.url);
+}

@@ -1,0 +1,16 @@
+lib = static_library(folder.underscorify(), files(
+  'announce.c',
+  'api_options.c',
+  'cluster_log.c',
+  'conflict.c',
+  'first_start.c',
+  'installing.c',
+  'join.c',
+  'jwt_load.c',
+  'peer_transport.c',
+  'pki_dir.c',
+  'remote_members.c',
+  'server.c',
+  'shared_ca.c',
+  'standalone.c',
+), kwargs: folder_options)

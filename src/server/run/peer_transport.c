@@ -1,0 +1,153 @@
+#include "server/run/peer_transport.h"
+
+#include "core/base/mem.h"
+#include "db/lmdb/image.h"
+#include "etcd/conf/peers.h"
+#include "net/io/source_address.h"
+#include "net/tls/certificate.h"
+#include "server/datadir/install.h"
+#include "server/peer/sniff.h"
+#include "server/run/shared_ca.h"
+#include "ssh/client/bastion.h"
+
+#include <stdlib.h>
+
+/* ---- The way to them ---- */
+
+enum rc others_route(struct io_loop *loop, const struct conf *conf, struct err *err)
+{
+    const struct bastion_options opt = {.url = {conf->ssh_url, conf->ssh_hostkey, conf->ssh_id},
+                                        .command = conf->ssh_command,
+                                        .try_names = conf->ssh_try_names,
+                                        .unattended = true};
+    bool wanted = *conf->ssh_url || *conf->ssh_hostkey || *conf->ssh_id || *conf->ssh_command;
+    if (!wanted && conf_peers_source_address(conf))
+        io_dial_from(loop, conf_peers_source_address(conf));
+    return wanted ? bastion_open(loop, &opt, err) : RC_OK;
+}
+
+static enum peers_identity identity_kind(const struct conf *c)
+{
+    static const enum peers_identity kinds[] = {[CONF_PEER_OFF] = PEERS_IDENTITY_OFF,
+                                                [CONF_PEER_TOFU] = PEERS_IDENTITY_FIRST_KEY,
+                                                [CONF_PEER_SAN] = PEERS_IDENTITY_HOSTS};
+    if (c->peer_identity == CONF_PEER_AUTO)
+        return *c->pki ? PEERS_IDENTITY_HOSTS : PEERS_IDENTITY_OFF;
+    return kinds[c->peer_identity];
+}
+
+enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,
+                    struct err *err)
+{
+    struct tunnel_seed seed;
+    o->loop = loop;
+    o->conf = conf;
+    for (size_t i = 0; i < conf->seeds.n; i++)
+        if (tunnel_seed_parse(conf->seeds.v[i], &seed, err) != RC_OK)
+            return RC_INVALID;
+    shared_ca_warn(conf, identity_kind(conf) != PEERS_IDENTITY_OFF, io_loop_env(loop)->log);
+    return others_route(loop, conf, err);
+}
+
+enum rc others_secure(struct others *o, struct secure *peers, struct err *err)
+{
+    enum rc rc = secure_begin(peers, err);
+    return rc == RC_OK && !o->tls ? secure_outgoing(peers, &o->tls, err) : rc;
+}
+
+/* ---- Connections to peer URLs ---- */
+
+/* Who has connected, until it is known whether it is a member. */
+struct caller {
+    struct others *others;
+    struct http_peer peer;
+    struct x509_st *certificate;
+};
+
+static struct layer *on_known(void *arg, bool member)
+{
+    const struct caller *c = arg;
+    struct others *o = c->others;
+    if (member && !o->peers) /* between two states; it will come again */
+        return NULL;
+    return member ? peers_accept(o->peers, c->peer.address, c->certificate)
+                  : o->serve(o->arg, &c->peer);
+}
+
+static void on_gone(void *arg)
+{
+    struct caller *c = arg;
+    tls_certificate_drop(c->certificate);
+    free(c);
+}
+
+struct layer *others_accept(struct others *o, const struct http_peer *peer)
+{
+    struct caller *c = mem_alloc(sizeof(*c));
+    *c = (struct caller){o, *peer, tls_certificate_keep(peer->certificate)};
+    c->peer.certificate = NULL; /* these borrow for this call, and nobody asks for them here */
+    c->peer.name = (struct slice){0};
+    return fork_new(&(struct fork_options){
+        .arg = c, .next = on_known, .free_arg = on_gone, .env = io_loop_env(o->loop)});
+}
+
+/* ---- The links ---- */
+
+static enum rc adopt(void *arg, const char *path, uint64_t *index, struct err *err)
+{
+    const struct others *o = arg;
+    return received_adopt(path, io_loop_env(o->loop)->disk, o->id->cluster_id, o->id->member_id,
+                          index, err);
+}
+
+static void on_state(void *arg, const char *path, uint64_t index)
+{
+    struct others *o = arg;
+    o->received = mem_strdup(path);
+    o->received_index = index;
+    io_loop_stop(o->loop);
+}
+
+static void on_removed(void *arg)
+{
+    const struct others *o = arg;
+    o->on_removed(o->arg);
+}
+
+static void on_stop(void *arg, enum rc rc, const char *sentence)
+{
+    const struct others *o = arg;
+    o->on_stop(o->arg, rc, sentence);
+}
+
+static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice urls)
+{
+    const struct others *o = arg;
+    if (o->on_foreign)
+        o->on_foreign(o->foreign_arg, cluster, to, urls);
+}
+
+void others_open(struct others *o)
+{
+    static const struct peers_images images = {image_open, image_read, image_close};
+    datadir_sweep(o->dir, io_loop_env(o->loop)->disk);
+    o->peers = peers_new(&(struct peers_options){.loop = o->loop,
+                                                 .member = o->member,
+                                                 .cluster = o->id->cluster_id,
+                                                 .self = o->id->member_id,
+                                                 .urls = o->id->address,
+                                                 .tls = o->tls,
+                                                 .tls_only = conf_peers_need_certificates(o->conf),
+                                                 .identity = identity_kind(o->conf),
+                                                 .keys = o->dir->keys,
+                                                 .spool = o->dir->spool,
+                                                 .rate = o->conf->snapshot_send_rate,
+                                                 .storage = o->storage,
+                                                 .images = &images,
+                                                 .arg = o,
+                                                 .adopt = adopt,
+                                                 .on_state = on_state,
+                                                 .on_removed = on_removed,
+                                                 .on_stop = on_stop,
+                                                 .on_foreign = on_foreign});
+}

@@ -1,0 +1,225 @@
+#include "server/run/remote_members.h"
+
+#include "core/text/json_lex.h"
+#include "etcd/conf/cluster.h"
+#include "etcd/conf/peers.h"
+#include "net/fetch/get.h"
+#include "server/datadir/peer_urls.h"
+#include "server/run/peer_transport.h"
+#include "ssh/client/url.h"
+
+#include <stdlib.h>
+
+/* ---- Parsing ---- */
+
+static struct slice keep(struct arena *a, struct slice s)
+{
+    uint8_t *p = arena_alloc(a, s.n + 1);
+    if (s.n > 0)
+        memcpy(p, s.p, s.n);
+    return slice_of(p, s.n);
+}
+
+static struct slice *read_urls(struct json_lex *l, struct arena *a, size_t *n)
+{
+    struct slice *urls = arena_alloc(a, CONF_URLS_MAX * sizeof(*urls));
+    struct buf scratch = {0};
+    bool first = true;
+    if (!json_take(l, '['))
+        json_fail_unexpected(l, l->at);
+    while (json_more(l, ']', &first)) {
+        struct slice url = json_string(l, &scratch);
+        if (*n < CONF_URLS_MAX && l->failed == RC_OK)
+            urls[(*n)++] = keep(a, url);
+    }
+    buf_fini(&scratch);
+    return urls;
+}
+
+/* A member as etcd has it there (db/snapshot/member_json.h). */
+static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m)
+{
+    struct buf name = {0};
+    struct buf scratch = {0};
+    bool first = true;
+    bool negative;
+    if (!json_take(l, '{'))
+        json_fail_unexpected(l, l->at);
+    while (json_more(l, '}', &first)) {
+        struct slice key = json_name(l, &name);
+        if (slice_eq_fold(key, SLICE_LIT("id"))) {
+            struct slice id = json_peek(l) == '"' ? json_string(l, &scratch) : json_number(l);
+            if (id.n == 0 || json_number_len(id) != id.n ||
+                !json_number_whole(id, &negative, &m->id))
+                json_fail_syntax(l, l->at, "an ID is no number");
+        } else if (slice_eq(key, SLICE_LIT("name"))) {
+            m->name = keep(a, json_string(l, &scratch));
+        } else if (slice_eq(key, SLICE_LIT("peerURLs"))) {
+            m->peer_urls = read_urls(l, a, &m->peer_urls_n);
+        } else if (slice_eq(key, SLICE_LIT("clientURLs"))) {
+            m->client_urls = read_urls(l, a, &m->client_urls_n);
+        } else {
+            json_skip(l, &scratch);
+        }
+    }
+    buf_fini(&name);
+    buf_fini(&scratch);
+}
+
+/* In the answer to a client the list is one field of several. */
+static void skip_to_members(struct json_lex *l)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    bool first = true;
+    while (json_more(l, '}', &first) && !slice_eq(json_name(l, &scratch), SLICE_LIT("members")))
+        json_skip(l, &scratch);
+}
+
+bool roster_parse(struct slice page, struct roster *out)
+{
+    struct json_lex l = {.all = page};
+    bool first = true;
+    out->v = arena_zalloc(&out->arena, CONF_MEMBERS_MAX * sizeof(*out->v));
+    out->n = 0; /* an earlier page may have been cut short */
+    if (json_take(&l, '{'))
+        skip_to_members(&l);
+    if (!json_take(&l, '['))
+        return false;
+    while (json_more(&l, ']', &first) && out->n < CONF_MEMBERS_MAX)
+        read_member(&l, &out->arena, &out->v[out->n++]);
+    return l.failed == RC_OK && out->n > 0;
+}
+
+/* ---- Asking ---- */
+
+struct asking {
+    struct client_loop loop;
+    const struct roster_query *query;
+    uint64_t deadline_ns;
+};
+
+static enum rc get(struct asking *a, const char *url, struct client_page page, struct buf *out,
+                   struct err *err)
+{
+    struct client_endpoint at;
+    page.tls = a->query->tls;
+    buf_clear(out);
+    client_endpoint_parse(slice_str(url), &at);
+    enum rc rc = client_page_get(&a->loop, &at, &page, a->deadline_ns, out, err);
+    client_endpoint_fini(&at);
+    return rc;
+}
+
+/* The cluster's ID is in /version, which an etcd does not say there. 0: it is none of ours. */
+static uint64_t cluster_in(struct buf *version)
+{
+    static const char name[] = "\"moat_cluster\":\"";
+    buf_append_u8(version, 0);
+    const char *at = strstr((const char *)version->p, name);
+    return at ? strtoull(at + sizeof(name) - 1, NULL, 16) : 0;
+}
+
+static enum rc ask_one(struct asking *a, const char *url, struct roster *out, struct err *err)
+{
+    AUTO(buf_fini) struct buf version = {0};
+    AUTO(buf_fini) struct buf page = {0};
+    a->deadline_ns = client_deadline(a->query->timeout_ms);
+    enum rc rc = get(a, url, (struct client_page){"/version"}, &version, err);
+    if (rc != RC_OK)
+        return rc;
+    out->cluster = cluster_in(&version);
+    if (out->cluster == 0 && !strstr((const char *)version.p, "\"etcdserver\""))
+        return err_set(err, RC_MALFORMED,
+                       "%s is no member: its /version is neither moat's nor etcd's; check the port",
+                       url);
+    if (out->cluster == 0)
+        return err_set(
+            err, RC_FOREIGN,
+            "%s is an etcd, and moat is no member of a cluster of etcd's: `moat import --from` "
+            "copies that while it runs",
+            url);
+    rc = get(a, url, (struct client_page){"/members"}, &page, err);
+    if (rc != RC_OK || roster_parse(buf_slice(&page), out))
+        return rc;
+    /* A seed may be a URL for clients. */
+    rc = get(a, url, (struct client_page){"/v3/cluster/member/list", SLICE_INIT("{}")}, &page, err);
+    if (rc == RC_OK && !roster_parse(buf_slice(&page), out))
+        rc = err_set(err, RC_MALFORMED, "%s does not say who the members are", url);
+    return rc;
+}
+
+/* RC_END: the server answered, but the caller wants to hear the next one. */
+static enum rc consult(struct asking *a, const char *url, struct roster *out, struct err *why)
+{
+    const struct roster_query *q = a->query;
+    *why = (struct err){0}; /* report the last failure */
+    out->url = url;
+    enum rc rc = ask_one(a, url, out, why);
+    return rc == RC_OK && q->accept && !q->accept(q->arg, out) ? RC_END : rc;
+}
+
+static enum rc consult_peer(struct asking *a, const struct conf_url *url, struct roster *out,
+                            struct err *why)
+{
+    if (conf_url_is_tls(url) || !conf_peers_need_certificates(a->query->conf))
+        return consult(a, url->text, out, why);
+    *why = (struct err){0};
+    return err_set(why, RC_PERMISSION,
+                   "%s has no TLS, and this member requires certificates of its peers: name an "
+                   "https URL in --initial-cluster",
+                   url->text);
+}
+
+static bool is_settled(enum rc rc)
+{
+    return rc == RC_OK || rc == RC_FOREIGN;
+}
+
+static enum rc ask_all(struct asking *a, struct roster *out, struct err *why)
+{
+    const struct conf *conf = a->query->conf;
+    enum rc rc = RC_NOT_FOUND;
+    for (size_t i = 0; i < conf->seeds.n && !is_settled(rc); i++) {
+        const char *url;
+        *why = (struct err){0};
+        rc = tunnel_seed_url(conf->seeds.v[i], &out->arena, &url, why);
+        if (rc == RC_OK)
+            rc = consult(a, url, out, why);
+    }
+    for (size_t i = 0; i < conf->member_count && !is_settled(rc); i++) {
+        const struct conf_member *m = &conf->members[i];
+        bool self = strcmp(m->name, conf->name) == 0;
+        for (size_t k = 0; !self && k < m->peer_urls.n && !is_settled(rc); k++)
+            rc = consult_peer(a, &m->peer_urls.v[k], out, why);
+    }
+    return rc == RC_OK ? rc : err_set(why, rc, "--initial-cluster names no other member");
+}
+
+enum rc roster_fetch(const struct roster_query *query, struct roster *out, struct err *why)
+{
+    struct asking a = {.query = query};
+    enum rc rc = client_loop_init(&a.loop, why);
+    if (rc == RC_OK)
+        rc = others_route(a.loop.io, query->conf, why);
+    if (rc == RC_OK)
+        rc = ask_all(&a, out, why);
+    client_loop_fini(&a.loop);
+    return rc;
+}
+
+void roster_fini(struct roster *r)
+{
+    arena_fini(&r->arena);
+}
+
+const struct pb_member *roster_find(const struct roster *r, const struct conf_urls *urls)
+{
+    /* Compare the texts first, so that the usual case needs no name server. */
+    for (size_t i = 0; i < r->n; i++)
+        if (urls_equal(urls, &r->v[i]))
+            return &r->v[i];
+    for (size_t i = 0; i < r->n; i++)
+        if (urls_resolve_equal(urls, &r->v[i]))
+            return &r->v[i];
+    return NULL;
+}

@@ -1,0 +1,596 @@
+/*~ 1. The server is put together here; docs/ARCHITECTURE.md continues with the way of a put. Only
+ * src/net/io talks to the outside world; everything else gets an env and knows nothing beyond it.
+ */
+#include "server/run/server.h"
+
+#include "core/base/mem.h"
+#include "core/env/metrics.h"
+#include "core/os/notify.h"
+#include "core/os/process.h"
+#include "core/os/random.h"
+#include "daemon/life/signals.h"
+#include "daemon/listen/listeners.h"
+#include "daemon/log/logger.h"
+#include "db/lmdb/store.h"
+#include "db/member/serving.h"
+#include "db/state/members.h"
+#include "etcd/conf/durations.h"
+#include "server/datadir/bootstrap.h"
+#include "server/datadir/datadir.h"
+#include "server/datadir/identity.h"
+#include "server/datadir/install.h"
+#include "server/datadir/pairing.h"
+#include "server/datadir/peer_urls.h"
+#include "server/datadir/resident.h"
+#include "server/run/announce.h"
+#include "server/run/api_options.h"
+#include "server/run/cluster_log.h"
+#include "server/run/conflict.h"
+#include "server/run/first_start.h"
+#include "server/run/installing.h"
+#include "server/run/jwt_load.h"
+#include "server/run/peer_transport.h"
+#include "server/v3/api.h"
+
+#include <stdlib.h>
+
+#define REMOVED_MS  500u           /* for the answer to who has removed this member */
+#define HTTP_BUDGET (512ull << 20) /* bytes that may wait in connections */
+
+struct server {
+    struct conf *conf;
+    struct logger logger;
+    struct io_loop *loop;
+    struct env *env;
+    struct datadir dir;
+    struct identity id;
+    struct first first;
+    struct storage *storage;
+    uint64_t pairing; /* of the storage and the log */
+    struct member *member;
+    struct others others;
+    struct cluster_log cluster_log;
+    struct api *api;        /* NULL between two states: … */
+    struct interim interim; /* … then this answers */
+    struct jwt *jwt;        /* NULL: tokens are simple ones */
+    struct http_budget budget;
+    struct http_conns conns;
+    struct metrics metrics;
+    struct http_limits http_limits;
+    bool strict;           /* about who can read keys */
+    struct secure clients; /* TLS */
+    struct secure peers;
+    struct listeners listeners;
+    struct timer removed;     /* runs when this member was removed from the cluster */
+    const char **client_urls; /* texts, for the member list */
+    struct signals signals;
+    struct resident resident;
+    const char *program; /* server_run's */
+    bool published;      /* the log says so */
+    bool ready;          /* likewise */
+    enum rc fatal;
+    struct err *err; /* server_run's */
+};
+
+/* Nothing can be written safely any more: log why, and stop. What was acknowledged is on disk. */
+static void on_stop(void *arg, enum rc rc, const char *sentence)
+{
+    struct server *s = arg;
+    s->fatal = rc;
+    err_set(s->err, rc, "%s", sentence);
+    log_error(s->env->log, "server.stopping", "why", STR(sentence));
+    io_loop_stop(s->loop);
+}
+
+static void on_hangup(void *arg)
+{
+    struct server *s = arg;
+    secure_reload(&s->clients);
+    secure_reload(&s->peers);
+}
+
+/* ---- The loop ---- */
+
+/* Programs wait for these lines, so each is logged when it has become true, and only once. */
+static void announce_progress(struct server *s)
+{
+    if ((s->published && s->ready) || member_service(s->member) != MEMBER_SERVES_ALL)
+        return;
+    const struct announce a = {s->conf,       s->id.member_id, s->id.cluster_id,
+                               &s->listeners, s->dir.root,     s->program};
+    if (!s->published && member_is_published(s->member)) {
+        s->published = true;
+        announce_published(&a, s->env->log);
+    }
+    if (!s->ready)
+        announce_ready(&a, s->env->log);
+    s->ready = true;
+}
+
+/* After this io flushes every connection that has something to send, once. */
+static void on_turn(void *arg)
+{
+    struct server *s = arg;
+    api_turn(s->api);
+    if (member_turn(s->member))
+        io_loop_again(s->loop);
+    peers_turn(s->others.peers);
+    cluster_log_turn(&s->cluster_log);
+    announce_progress(s);
+}
+
+static struct layer *serve(struct server *s, struct http_handler *handler,
+                           const struct http_peer *peer)
+{
+    return http_conn_new(&(struct http_options){.env = s->env,
+                                                .handler = handler ? handler : &s->interim.handler,
+                                                .limits = s->http_limits,
+                                                .budget = &s->budget,
+                                                .conns = &s->conns,
+                                                .peer = *peer});
+}
+
+static struct layer *on_client(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->api ? api_handler(s->api, RPC_PROTOCOLS_ALL) : NULL, peer);
+}
+
+static struct layer *on_grpc_client(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->api ? api_handler(s->api, RPC_PROTOCOLS_GRPC) : NULL, peer);
+}
+
+static struct layer *on_http_client(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->api ? api_handler(s->api, RPC_PROTOCOLS_HTTP) : NULL, peer);
+}
+
+static struct layer *on_metrics(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->api ? api_metrics_handler(s->api) : NULL, peer);
+}
+
+/* ---- Other members ---- */
+
+static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->api ? api_peer_handler(s->api) : NULL, peer);
+}
+
+static struct layer *on_peer(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return others_accept(&s->others, peer);
+}
+
+static void on_peer_output(void *arg, uint64_t to)
+{
+    struct server *s = arg;
+    if (s->others.peers)
+        peers_wake(s->others.peers, to);
+}
+
+static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
+{
+    struct server *s = arg;
+    if (s->others.peers)
+        peers_fetch(s->others.peers, leader, index);
+}
+
+/* Nothing has failed: so, as an etcd, it ends with status 0, and is not started again. */
+static void stop_removed(struct timer *t)
+{
+    struct server *s = CONTAINER_OF(t, struct server, removed);
+    log_warn(s->env->log, "server.stopping", "why",
+             STR("the member has been permanently removed from the cluster; its data are of no use "
+                 "any more: to come back, add it anew, and start it with an empty data directory"));
+    io_loop_stop(s->loop);
+}
+
+static void on_removed(void *arg)
+{
+    struct server *s = arg;
+    s->removed.fire = stop_removed;
+    if (!timer_active(&s->removed))
+        env_after(s->env, &s->removed, REMOVED_MS * (uint64_t)NS_PER_MS);
+}
+
+/* ---- Start ---- */
+
+static enum rc open_store(struct server *s, struct err *err)
+{
+    int64_t quota = s->conf->quota_backend_bytes;
+    enum rc rc = store_open(&(struct store_options){.path = s->dir.db,
+                                                    .cluster_id = s->id.cluster_id,
+                                                    .member_id = s->id.member_id,
+                                                    .quota_bytes = quota > 0 ? (uint64_t)quota : 0,
+                                                    .log = s->env->log,
+                                                    .faults = s->env->faults},
+                            &s->storage, err);
+    if (rc == RC_CORRUPT)
+        datadir_advise_damaged(&s->dir, s->env->disk, err);
+    return rc;
+}
+
+static enum rc open_storage(void *arg, struct member_identity *id, struct storage **out,
+                            struct err *err)
+{
+    struct server *s = arg;
+    enum rc rc = s->storage ? RC_OK : open_store(s, err);
+    *out = s->storage;
+    if (rc != RC_OK)
+        return rc;
+    store_owner(s->storage, &id->cluster, &id->member);
+    return pairing_check(s->env, &s->dir, s->storage, &s->pairing, err);
+}
+
+static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
+{
+    struct server *s = arg;
+    store_on_row(s->storage, NULL, NULL); /* from here on the member has timers */
+    if (rc == RC_CORRUPT)
+        datadir_advise_damaged(&s->dir, s->env->disk, err);
+    /* Loading all revisions has mapped the whole file. */
+    if (rc == RC_OK && !s->conf->memory_mlock)
+        store_trim_resident(s->storage);
+    return rc == RC_OK ? datadir_check_log(&s->dir, s->env->disk, index, err) : rc;
+}
+
+static enum rc open_member(struct server *s, struct err *err)
+{
+    const struct conf *c = s->conf;
+    struct bootstrap plan;
+    bootstrap_plan(c, &plan);
+    enum rc rc = member_open(
+        &(struct member_options){
+            .env = s->env,
+            .address = s->id.address,
+            .log_dir = s->dir.wal,
+            .trim_step = c->snapshot_count,
+            .trailing = c->snapshot_catchup_entries,
+            .entry_bytes_max = c->max_request_bytes,
+            .quota_bytes = c->quota_backend_bytes,
+            .verify = c->initial_corrupt_check,
+            .token_ttl_ns = durations_token_ttl_ns(c),
+            .election_ms = (uint32_t)c->election_timeout_ms,
+            .heartbeat_ms = (uint32_t)c->heartbeat_interval_ms,
+            .alone = c->force_new_cluster && !s->others.received, /* not at an install */
+            .no_pre_vote = !c->pre_vote,
+            .raises_new_cluster = true,
+            .patient = !c->initial_election_tick_advance,
+            .compare_ns = durations_positive(c->corrupt_check_ns),
+            .compare_compactions_ns =
+                c->compact_hash_check ? durations_positive(c->compact_hash_check_ns) : 0,
+            .compact_by_revision = c->auto_compaction_mode == CONF_COMPACT_REVISION,
+            .compact_retention = c->auto_compaction,
+            .storage_name = s->dir.db,
+            .name = c->name,
+            .client_urls = s->client_urls,
+            .client_url_count = c->advertise_client_urls.n,
+            .beginning = plan.servers ? &plan.beginning : NULL,
+            .joins = plan.joins || s->first.undiscovered,
+            .arg = s,
+            .open_storage = open_storage,
+            .loaded = loaded,
+            .wake = on_peer_output,
+            .on_snapshot = on_snapshot,
+            .on_removed = on_removed,
+            .on_stop = on_stop},
+        &s->member, err);
+    bootstrap_fini(&plan);
+    return rc;
+}
+
+/* The stored data decide who this member is, whatever the flags say. */
+static void settle_identity(struct server *s)
+{
+    const struct quorum *q = member_quorum(s->member);
+    struct member_identity id = member_identity(s->member);
+    struct quorum_server voters[MEMBERS_MAX];
+    size_t noted = state_members(member_state(s->member))->n;
+    s->id.cluster_id = id.cluster;
+    s->id.member_id = id.member;
+    identity_set_address(&s->id, id.address);
+    identity_compare(&s->id, quorum_address(q, id.member),
+                     noted ? noted : quorum_servers(q, voters, MEMBERS_MAX), s->conf, s->env->log);
+}
+
+static void write_metrics(void *arg, struct buf *out)
+{
+    const struct server *s = arg;
+    secure_metrics(&s->clients, &s->peers, out);
+    if (s->others.peers)
+        peers_metrics(s->others.peers, out);
+    io_process_metrics(out);
+}
+
+/* For /health: a member that gets the leader's state serves old data meanwhile. */
+static const char *tell_trouble(void *arg)
+{
+    const struct server *s = arg;
+    if (conflict_is_split(&s->first, s->member))
+        return CONFLICT_REASON;
+    return s->others.peers && peers_is_fetching(s->others.peers) ? "MEMBER LAGS BEHIND" : NULL;
+}
+
+static void make_api(struct server *s)
+{
+    const struct conf *c = s->conf;
+    s->http_limits.streams = c->max_concurrent_streams;
+    s->http_limits.keepalive_ms = durations_ms(c->grpc_keepalive_interval_ns);
+    s->http_limits.keepalive_timeout_ms = durations_ms(c->grpc_keepalive_timeout_ns);
+    s->http_limits.ping_min_ms = durations_ms(c->grpc_keepalive_min_time_ns);
+    struct api_options opt = {.env = s->env,
+                              .member = s->member,
+                              .cluster_id = s->id.cluster_id,
+                              .storage = s->storage,
+                              .self = {.id = s->id.member_id,
+                                       .name = c->name,
+                                       .peer_urls = (const char *const *)s->id.peer_urls,
+                                       .peer_url_count = s->id.peer_url_count,
+                                       .client_urls = s->client_urls,
+                                       .client_url_count = c->advertise_client_urls.n},
+                              .budget = &s->budget,
+                              .spool_path = s->dir.spool,
+                              .more_metrics = write_metrics,
+                              .trouble = tell_trouble,
+                              .around = s,
+                              .jwt = s->jwt,
+                              .random = io_random};
+    services_configure(c, &opt);
+    s->api = api_new(&opt);
+}
+
+static enum rc take_addresses(struct server *s, struct err *err)
+{
+    bool apart = s->conf->listen_client_http_urls.n > 0;
+    return listeners_open(&s->listeners,
+                          &(struct listeners_options){
+                              .loop = s->loop,
+                              .conf = s->conf,
+                              .clients = &s->clients,
+                              .peers = &s->peers,
+                              .serve = {[LISTENERS_PEER] = on_peer,
+                                        [LISTENERS_METRICS] = on_metrics,
+                                        [LISTENERS_CLIENT_HTTP] = on_http_client,
+                                        [LISTENERS_CLIENT] = apart ? on_grpc_client : on_client},
+                              .arg = s},
+                          err);
+}
+
+static enum rc open_member_anew(struct server *s, struct err *err)
+{
+    struct member_identity was = member_identity(s->member);
+    member_free(s->member);
+    s->member = NULL;
+    enum rc rc = first_resume(&s->first, was, err);
+    return rc == RC_OK ? open_member(s, err) : rc;
+}
+
+static void open_others(struct server *s)
+{
+    s->others.id = &s->id;
+    s->others.dir = &s->dir;
+    s->others.storage = s->storage;
+    s->others.member = s->member;
+    s->others.arg = s;
+    s->others.serve = on_peer_client;
+    s->others.on_removed = on_removed;
+    s->others.on_stop = on_stop;
+    others_open(&s->others);
+}
+
+static enum rc open_data(struct server *s, struct err *err)
+{
+    enum rc rc = datadir_make(&s->dir, s->env->disk, err);
+    if (rc == RC_OK)
+        rc = open_member(s, err);
+    if (rc == RC_OK && first_was_cut(&s->first, s->member))
+        rc = open_member_anew(s, err);
+    if (rc != RC_OK) {
+        datadir_advise(err);
+        return rc;
+    }
+    pairing_mark_log(s->env, &s->dir, s->pairing);
+    settle_identity(s);
+    make_api(s);
+    rc = others_secure(&s->others, &s->peers, err);
+    if (rc == RC_OK && !s->others.received) /* not at an install */
+        rc = conflict_check(&s->first, s->member, err);
+    if (rc != RC_OK)
+        return rc;
+    open_others(s);
+    cluster_log_follow(&s->cluster_log, s->member, s->env->log);
+    io_loop_on_turn(s->loop, on_turn, s);
+    if (!s->conf->memory_mlock)
+        resident_begin(&s->resident, s->env, s->storage, RESIDENT_MAX);
+    return RC_OK;
+}
+
+static enum rc start(struct server *s, struct err *err)
+{
+    enum rc rc = jwt_load(&s->conf->jwt, &s->jwt, err);
+    s->first = (struct first){s->conf, s->env, &s->dir, &s->id, &s->others, &s->peers};
+    s->client_urls = urls_texts(&s->conf->advertise_client_urls);
+    if (rc == RC_OK)
+        rc = secure_open(&s->clients, s->loop, s->conf, false, s->strict, err);
+    if (rc == RC_OK)
+        rc = secure_open(&s->peers, s->loop, s->conf, true, s->strict, err);
+    if (rc == RC_OK)
+        rc = others_init(&s->others, s->loop, s->conf, err);
+    if (rc == RC_OK)
+        rc = first_look(&s->first, err);
+    if (rc == RC_OK) /* before data are created: a failed first start leaves nothing behind */
+        rc = take_addresses(s, err);
+    if (rc == RC_OK) /* only a member that can listen takes a place */
+        rc = first_prepare(&s->first, err);
+    if (rc == RC_OK)
+        rc = open_data(s, err);
+    if (rc == RC_OK)
+        rc = secure_begin(&s->clients, err);
+    if (rc == RC_OK) /* before anybody can know that we run, and stop us */
+        rc = signals_begin(&s->signals, s->loop, err);
+    return rc == RC_OK ? listeners_begin(&s->listeners, err) : rc;
+}
+
+/* ---- The leader's state in the place of ours ---- */
+
+static void disconnect(struct server *s)
+{
+    singles_end(&s->first.singles);
+    peers_free(s->others.peers);
+    s->others.peers = NULL;       /* the member may still have something to say */
+    io_loop_close_conns(s->loop); /* a client that leaves the queue for a lock deletes its key */
+    resident_end(&s->resident);
+}
+
+/* In a worker: it takes long to remove a large file. */
+static enum rc replace_store(void *arg, struct err *err)
+{
+    struct server *s = arg;
+    storage_close(s->storage);
+    s->storage = NULL;
+    enum rc rc = received_install(s->others.received, s->env->disk, &s->dir, err);
+    return rc == RC_OK ? open_store(s, err) : rc;
+}
+
+static enum rc install(struct server *s, struct err *err)
+{
+    disconnect(s);
+    io_loop_on_turn(s->loop, NULL, NULL);
+    member_refuse_all(s->member); /* calls outlive their connections */
+    api_free(s->api);
+    s->api = NULL;
+    member_free(s->member);
+    s->member = NULL;
+    interim_init(&s->interim, s->loop);
+    enum rc rc = interim_await(&s->interim, replace_store, s, err);
+    if (rc != RC_OK)
+        return rc;
+    store_on_row(s->storage, interim_yield, &s->interim);
+    rc = open_data(s, err);
+    http_conns_shutdown(&s->conns); /* those of the interim */
+    if (rc == RC_OK)
+        log_info(s->env->log, "server.state_installed", "revision",
+                 I64(kv_revision(state_kv(member_state(s->member)))), "what",
+                 STR("applied snapshot"));
+    return rc;
+}
+
+/* Until the server is to stop. */
+static enum rc run(struct server *s, struct err *err)
+{
+    enum rc rc = RC_OK;
+    while (rc == RC_OK && s->fatal == RC_OK && !s->signals.ended) {
+        io_loop_run(s->loop);
+        if (!s->others.received || s->fatal != RC_OK || s->signals.ended)
+            break;
+        /* Another leader may have had the entries that were lacking. What was confirmed to it since
+         * must not be lost. */
+        if (s->others.received_index > state_applied(member_state(s->member)))
+            rc = install(s, err);
+        else
+            peers_decline(s->others.peers);
+        free(s->others.received);
+        s->others.received = NULL;
+    }
+    return rc;
+}
+
+/* ---- Stop ---- */
+
+static bool follows(void *arg)
+{
+    const struct server *s = arg;
+    return !quorum_is_leader(member_quorum(s->member));
+}
+
+static bool has_no_clients(void *arg)
+{
+    const struct server *s = arg;
+    return !s->conns.open.next || list_empty(&s->conns.open);
+}
+
+/* First let another member lead: nobody has to find out that this one is gone. */
+static void say_goodbye(struct server *s)
+{
+    if (member_transfer(s->member, 0) == RC_OK)
+        io_loop_run_until(s->loop, (uint32_t)s->conf->election_timeout_ms, follows, s);
+    listeners_close(&s->listeners);
+    api_end_streams(s->api);
+    http_conns_shutdown(&s->conns);
+    io_loop_run_until(s->loop, IO_GOODBYE_MS, has_no_clients, s);
+}
+
+/* Finish what is in flight, so that the next start has nothing to replay. */
+static void finish(struct server *s)
+{
+    if (s->api && s->fatal == RC_OK)
+        say_goodbye(s);
+    listeners_close(&s->listeners);
+    disconnect(s);
+    free(s->others.received);
+    if (s->member)
+        member_stop(s->member);
+    api_free(s->api);
+    jwt_free(s->jwt);
+    secure_close(&s->clients);
+    secure_close(&s->peers);
+    tls_free(s->others.tls);
+    member_free(s->member);
+    cluster_log_fini(&s->cluster_log);
+    storage_close(s->storage);
+    first_fini(&s->first);
+    datadir_fini(&s->dir);
+    identity_fini(&s->id);
+    free(s->client_urls);
+}
+
+enum rc server_run(struct conf *conf, const char *program, struct err *err)
+{
+    struct server s = {.conf = conf, .program = program, .err = err, .budget.max = HTTP_BUDGET};
+    /* Under the name etcd keys are taken as Kubernetes mounts them. */
+    s.strict = program && !conf->allow_loose_keys;
+    enum rc rc = logger_open(&s.logger, conf, err);
+    if (rc != RC_OK)
+        return rc;
+    signals_prepare(&s.signals, &s.logger, conf);
+    s.signals.on_hangup = on_hangup;
+    s.signals.arg = &s;
+    store_catch_sigbus();
+    io_raise_fd_limit();
+    if (conf->memory_mlock)
+        rc = io_lock_memory(err);
+    if (rc == RC_OK)
+        rc = io_loop_new(&(struct io_loop_options){.log = &s.logger.log}, &s.loop, err);
+    if (rc == RC_OK) {
+        s.env = io_loop_env(s.loop);
+        metrics_init(&s.metrics);
+        s.env->metrics = &s.metrics;
+        logger_workers(&s.logger, s.env->workers);
+        announce_notes(conf, s.env->log);
+        rc = start(&s, err);
+        if (rc == RC_OK) {
+            announce_progress(&s);
+            /* Without waiting for a quorum: `systemctl start` of a first member must return. */
+            announce_state(IO_NOTIFY_READY, s.env->log);
+            rc = run(&s, err);
+            announce_state(IO_NOTIFY_STOPPING, s.env->log);
+        }
+        rc = rc == RC_CANCELED ? RC_OK : rc; /* by a signal, while it waited for the others */
+        logger_workers(&s.logger, NULL);
+        finish(&s);
+        if (rc == RC_OK) /* finishing what is in flight may fail, too */
+            rc = s.fatal;
+        if (rc == RC_OK)
+            log_info(s.env->log, "server.stopped");
+        io_loop_free(s.loop);
+    }
+    logger_fini(&s.logger);
+    return rc;
+}

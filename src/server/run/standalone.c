@@ -1,0 +1,80 @@
+#include "server/run/standalone.h"
+
+#include "etcd/conf/peers.h"
+#include "server/run/remote_members.h"
+
+#define ANSWER_MAX (64u << 10)
+
+/* A member's URLs take turns. */
+static const struct conf_url *url_of(const struct singles *s, const struct conf_member *m)
+{
+    return &m->peer_urls.v[s->round % m->peer_urls.n];
+}
+
+static struct client_exchange *ask(const struct singles *s, const struct conf_member *m)
+{
+    const struct others *o = s->others;
+    const struct conf_url *url = url_of(s, m);
+    const struct client_exchange_options opt = {.method = "GET",
+                                                .target = SLICE_LIT("/members?complete"),
+                                                .answer_max = ANSWER_MAX,
+                                                .tls = o->tls};
+    struct client_endpoint at;
+    if (strcmp(m->name, o->conf->name) == 0 ||
+        (!conf_url_is_tls(url) && conf_peers_need_certificates(o->conf)))
+        return NULL;
+    client_endpoint_parse(slice_str(url->text), &at);
+    struct client_exchange *x = client_exchange_new(o->loop, &at, &opt);
+    client_endpoint_fini(&at);
+    return x;
+}
+
+/* The name is compared, because servers that were started with default flags have equal IDs, and
+ * because the URL may lead back to this server. */
+static bool is_single(const struct client_exchange *x, const struct conf_member *m)
+{
+    AUTO(roster_fini) struct roster r = {0};
+    return x && x->rc == RC_OK && x->status == 200 && roster_parse(buf_slice(&x->body), &r) &&
+           r.n == 1 && slice_eq(r.v[0].name, slice_str(m->name));
+}
+
+static void begin_round(struct singles *s)
+{
+    const struct conf *conf = s->others->conf;
+    s->round++;
+    for (size_t i = 0; i < conf->member_count; i++)
+        s->asked[i] = ask(s, &conf->members[i]);
+    env_after(io_loop_env(s->others->loop), &s->timer, (uint64_t)s->wait_ms * NS_PER_MS);
+}
+
+static void end_round(struct timer *t)
+{
+    struct singles *s = CONTAINER_OF(t, struct singles, timer);
+    const struct conf *conf = s->others->conf;
+    const char *found = NULL;
+    for (size_t i = 0; i < conf->member_count && !found; i++)
+        if (is_single(s->asked[i], &conf->members[i]))
+            found = url_of(s, &conf->members[i])->text;
+    singles_end(s);
+    s->wait_ms = s->wait_ms * 2 < SINGLES_MAX_MS ? s->wait_ms * 2 : SINGLES_MAX_MS;
+    if (s->on_round(s, found))
+        begin_round(s);
+}
+
+void singles_begin(struct singles *s)
+{
+    s->timer.fire = end_round;
+    s->wait_ms = SINGLES_FIRST_MS;
+    begin_round(s);
+}
+
+void singles_end(struct singles *s)
+{
+    if (!s->others)
+        return;
+    timer_stop(io_loop_env(s->others->loop)->timers, &s->timer);
+    for (size_t i = 0; i < ARRAY_LEN(s->asked); i++) {
+        client_exchange_free(s->asked[i]);
+        s->asked[i] = NULL;
+    }
+}

@@ -1,0 +1,163 @@
+#include "server/v2/change.h"
+
+#include "db/member/v2.h"
+#include "db/state/v2.h"
+#include "db/v2store/text.h"
+#include "server/v2/rights.h"
+
+/* ---- Failures ---- */
+
+static struct v2_reply failure(enum etcd_error e, const char *explain)
+{
+    AUTO(buf_fini) struct buf why = {0};
+    struct v2_reply reply = {.status = 500, .cluster = true};
+    if (e != ETCD_ERROR_COUNT)
+        buf_printf(&why, "%s%s", etcd_error_text(e), explain ? ": " : "");
+    buf_append_str(&why, explain ? explain : "");
+    buf_append_str(&reply.body, "{\"message\":\"Internal Server Error\",\"explain\":");
+    v2_text_string(&reply.body, buf_slice(&why));
+    buf_append_u8(&reply.body, '}');
+    return reply;
+}
+
+void v2_change_fail(struct v2_call *call, enum etcd_error e, const char *explain)
+{
+    struct v2_reply reply = failure(e, explain);
+    v2_call_answer(call, &reply);
+}
+
+void v2_change_late(struct v2_call *call, enum member_why why)
+{
+    struct v2_reply reply = failure(ETCD_TIMEOUT, api_explain_late(call->api, why));
+    v2_call_answer_early(call, &reply);
+}
+
+bool v2_change_may_go_on(struct v2_call *call, enum rc read)
+{
+    if (read == RC_OK && call->http)
+        return true;
+    if (read == RC_TIMEOUT)
+        v2_change_fail(call, ETCD_TIMEOUT, api_explain_voters(call->api));
+    else
+        v2_change_fail(call, ETCD_STOPPED, NULL);
+    return false;
+}
+
+/* ---- One after another ---- */
+
+static struct v2_change *of(struct member_proposal *p)
+{
+    return CONTAINER_OF(p, struct v2_change, proposal);
+}
+
+static struct v2_change *take_next(struct api *a)
+{
+    struct list *at = list_pop(&a->v2_changes.waiting);
+    a->v2_changes.n -= at != NULL;
+    return at ? CONTAINER_OF(at, struct v2_change, link) : NULL;
+}
+
+static void fail_waiting(struct api *a, enum etcd_error e, const char *explain)
+{
+    for (struct v2_change *c; (c = take_next(a));)
+        v2_change_fail(c->call, e, explain);
+}
+
+static void go_on(struct api *a);
+
+static void answer(struct v2_change *c)
+{
+    struct v2_reply reply = {.status = c->status, .type = "application/json", .cluster = true};
+    buf_append_slice(&reply.body, c->body);
+    v2_call_answer(c->call, &reply);
+}
+
+static void written(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct v2_change *c = of(p);
+    struct api *a = c->call->api;
+    enum etcd_error e = reply->error;
+    buf_fini(&reply->body);
+    a->v2_changes.busy = false;
+    if (e != ETCD_OK) {
+        v2_change_fail(c->call, e, api_explain_refusal(a, NULL, why));
+    } else if (reply->v2.code == V2_TEST_FAILED || (reply->v2.code == V2_OK && c->status == 0)) {
+        list_add_tail(a->v2_changes.waiting.next, &c->link); /* it keeps its turn */
+        a->v2_changes.n++;
+    } else if (reply->v2.code == V2_OK) {
+        answer(c);
+    } else {
+        v2_change_fail(c->call, ETCD_ERROR_COUNT, "the v2 store has refused the change");
+    }
+    if (e == ETCD_STOPPED)
+        fail_waiting(a, e, NULL);
+    go_on(a);
+}
+
+static void late(struct member_proposal *p, enum member_why why)
+{
+    struct api *a = of(p)->call->api;
+    v2_change_late(of(p)->call, why);
+    fail_waiting(a, ETCD_TIMEOUT, "nothing was changed: an earlier change is not through yet");
+}
+
+static bool is_gone(struct member_proposal *p)
+{
+    return !of(p)->call->http;
+}
+
+static void take_turn(struct api *a, struct v2_change *c)
+{
+    static const struct member_proposal_ops ops = {.done = written, .late = late, .gone = is_gone};
+    AUTO(arena_fini) struct arena scratch = {0};
+    struct v2_request write = {.root = V2_ADMIN};
+    if (!c->call->http || env_now_ns(a->opt.env) > c->due_ns) {
+        v2_change_fail(c->call, ETCD_TIMEOUT,
+                       "nothing was changed: too many others change users and roles; try again");
+        return;
+    }
+    c->status = 0;
+    if (!v2_rights_need_root(c->call) ||
+        (!v2_rights_lapsed(a, &write) && !c->plan(c, &scratch, &write)))
+        return;
+    state_v2_note_rights(a->state, &write);
+    a->v2_changes.busy = true;
+    c->proposal.ops = &ops;
+    (void)member_propose_v2(a->member, &c->proposal, &write, c->call->origin);
+}
+
+/* A proposal may end at once, and come back here. */
+static void go_on(struct api *a)
+{
+    if (a->v2_changes.going)
+        return;
+    a->v2_changes.going = true;
+    for (struct v2_change *c; !a->v2_changes.busy && (c = take_next(a));)
+        take_turn(a, c);
+    a->v2_changes.going = false;
+}
+
+/* A refusal writes nothing, so only this read makes it one of the present. */
+static void read_done(struct member_read *read, enum rc rc)
+{
+    struct v2_change *c = CONTAINER_OF(read, struct v2_change, read);
+    struct api *a = c->call->api;
+    if (!v2_change_may_go_on(c->call, rc))
+        return;
+    if (a->v2_changes.n >= V2_CHANGES_MAX) {
+        v2_change_fail(c->call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+                       "too many changes of users and roles wait here; try again");
+        return;
+    }
+    list_add_tail(&a->v2_changes.waiting, &c->link);
+    a->v2_changes.n++;
+    go_on(a);
+}
+
+void v2_change_begin(struct v2_change *c)
+{
+    struct api *a = c->call->api;
+    c->due_ns = env_now_ns(a->opt.env) + (uint64_t)V2_CHANGE_MS_MAX * NS_PER_MS;
+    c->read.done = read_done;
+    member_read(a->member, &c->read);
+}

@@ -1,0 +1,101 @@
+#include "server/v2/form.h"
+
+#define INVALID(name) "invalid value for \"" name "\""
+
+/* The first refusal sticks. */
+struct reader {
+    struct form form;
+    struct v2_refusal no;
+};
+
+static void refuse(struct reader *r, enum v2_code code, const char *cause, const char *explain)
+{
+    if (r->no.code == V2_OK)
+        r->no = (struct v2_refusal){code, cause, explain};
+}
+
+/* As Go's strconv.ParseUint. */
+static uint64_t number(struct reader *r, const char *name, enum v2_code code, const char *cause)
+{
+    struct slice text = form_value(&r->form, name);
+    uint64_t v = 0;
+    if (!text.p)
+        return 0;
+    bool good = text.n > 0;
+    for (size_t i = 0; good && i < text.n; i++) {
+        unsigned digit = (uint8_t)(text.p[i] - '0');
+        good = digit <= 9 && v <= (UINT64_MAX - digit) / 10;
+        v = v * 10 + digit;
+    }
+    if (!good)
+        refuse(r, code, cause, "it takes a whole number, without sign or unit");
+    return v;
+}
+
+/* As Go's strconv.ParseBool. */
+static bool truth(struct reader *r, const char *name, const char *cause)
+{
+    static const char *const words[] = {"false", "true", "0",     "1",    "f",     "t",
+                                        "F",     "T",    "False", "True", "FALSE", "TRUE"};
+    struct slice text = form_value(&r->form, name);
+    if (!text.p)
+        return false;
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
+        if (slice_is(text, words[i]))
+            return i % 2 == 1;
+    refuse(r, V2_INVALID_FIELD, cause, "it takes true or false");
+    return false;
+}
+
+static void read_fields(struct reader *r, enum v2_call_method method, struct v2_form *out)
+{
+    struct v2_request *q = &out->request;
+    q->prev_index = number(r, "prevIndex", V2_INDEX_NAN, INVALID("prevIndex"));
+    out->wait_index = number(r, "waitIndex", V2_INDEX_NAN, INVALID("waitIndex"));
+    q->recursive = truth(r, "recursive", INVALID("recursive"));
+    (void)truth(r, "sorted", INVALID("sorted")); /* listings always are */
+    out->wait = truth(r, "wait", INVALID("wait"));
+    q->dir = truth(r, "dir", INVALID("dir"));
+    out->quorum = truth(r, "quorum", INVALID("quorum"));
+    out->stream = truth(r, "stream", INVALID("stream"));
+    if (out->wait && method != V2_CALL_GET)
+        refuse(r, V2_INVALID_FIELD, "\"wait\" can only be used with GET requests", NULL);
+    q->prev_value = form_value(&r->form, "prevValue");
+    if (q->prev_value.p && q->prev_value.n == 0)
+        refuse(r, V2_PREV_VALUE_REQUIRED, "\"prevValue\" cannot be empty", NULL);
+    q->no_value = truth(r, "noValueOnSuccess", INVALID("noValueOnSuccess"));
+    out->has_ttl = form_value(&r->form, "ttl").n > 0;
+    if (out->has_ttl)
+        out->ttl_s = number(r, "ttl", V2_TTL_NAN, INVALID("ttl"));
+    if (form_value(&r->form, "prevExist").p)
+        q->prev_exist =
+            truth(r, "prevExist", "invalid value for prevExist") ? V2_EXIST_YES : V2_EXIST_NO;
+    q->value = form_value(&r->form, "value");
+    q->refresh = truth(r, "refresh", "invalid value for refresh");
+    if (q->refresh && q->value.n > 0)
+        refuse(r, V2_REFRESH_VALUE, "A value was provided on a refresh", NULL);
+    if (q->refresh && !out->has_ttl)
+        refuse(r, V2_REFRESH_TTL_REQUIRED, "No TTL value set", NULL);
+}
+
+struct v2_refusal v2_form_read(const struct rpc_http_request *http, enum v2_call_method method,
+                               struct arena *arena, struct v2_form *out)
+{
+    struct reader r = {0};
+    *out = (struct v2_form){0};
+    if (http->too_large)
+        return (struct v2_refusal){V2_INVALID_FORM, "http: POST too large",
+                                   "a body may have 10 MiB"};
+    if (method == V2_CALL_PUT || method == V2_CALL_POST)
+        form_parse_body(&r.form, http_request_header(http->head, "content-type"), http->body,
+                        arena);
+    form_parse(&r.form, http->query, arena);
+    if (r.form.error)
+        return (struct v2_refusal){V2_INVALID_FORM, r.form.error, r.form.explain};
+    if (r.form.n > 0)
+        read_fields(&r, method, out);
+    /* As in etcd: only a GET asks the quorum, and then it does not wait. */
+    out->quorum = out->quorum && method == V2_CALL_GET;
+    out->wait = out->wait && !out->quorum;
+    return r.no;
+}

@@ -1,0 +1,329 @@
+#include "server/v2/keys.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "db/member/v2.h"
+#include "db/state/v2.h"
+#include "db/v2store/store.h"
+#include "db/v2store/text.h"
+#include "server/v2/gate.h"
+#include "server/v2/list.h"
+#include "server/v2/rights.h"
+#include "server/v2/stream.h"
+
+#include <stdlib.h>
+
+struct asked { /* in its call's arena */
+    struct v2_call *call;
+    struct v2_form form;
+    enum v2_counted kind;
+    uint64_t begun_ns;
+    union {
+        struct member_proposal proposal;
+        struct member_read read;
+    };
+};
+
+void v2_keys_open(struct api *a)
+{
+    a->v2_keys = mem_zalloc(sizeof(*a->v2_keys));
+    list_init(&a->v2_keys->streams);
+}
+
+void v2_keys_close(struct api *a)
+{
+    must(list_empty(&a->v2_keys->streams));
+    free(a->v2_keys);
+}
+
+/* ---- Answers ---- */
+
+static struct v2_reply refusal(struct v2_refusal no)
+{
+    struct v2_reply reply = {.status = v2_status(&(struct v2_outcome){.code = no.code}),
+                             .cluster = true,
+                             .indexed = true};
+    v2_error_json(&reply.body, no.code, slice_str(no.cause), 0);
+    if (no.explain) {
+        reply.body.n -= strlen("}\n");
+        buf_append_str(&reply.body, ",\"explain\":");
+        v2_text_string(&reply.body, slice_str(no.explain));
+        buf_append_str(&reply.body, "}\n");
+    }
+    return reply;
+}
+
+void v2_keys_refuse(struct v2_call *call, struct v2_refusal no)
+{
+    struct v2_reply reply = refusal(no);
+    v2_call_answer(call, &reply);
+}
+
+/* False: the call has ended. */
+static bool is_allowed(const struct asked *q)
+{
+    if (v2_rights_key(q->call, q->form.request.recursive))
+        return true;
+    v2_rights_log_key(q->call);
+    v2_keys_refuse(q->call, (struct v2_refusal){V2_UNAUTHORIZED, "Insufficient credentials"});
+    return false;
+}
+
+static void count_end(struct api *a, const struct asked *q, unsigned status)
+{
+    v2_counts_end(&a->v2_keys->counts, q->kind, status, env_now_ns(a->opt.env) - q->begun_ns);
+}
+
+static void answer(struct asked *q, const struct v2_outcome *outcome, struct buf *body)
+{
+    struct v2_reply reply = {.status = v2_status(outcome),
+                             .cluster = true,
+                             .indexed = true,
+                             .raft = outcome->code == V2_OK,
+                             .index = outcome->index,
+                             .body = *body};
+    *body = (struct buf){0};
+    count_end(q->call->api, q, reply.status);
+    v2_call_answer(q->call, &reply);
+}
+
+static struct v2_refusal of_member(enum etcd_error e, const char *explain)
+{
+    /* Clients try a 500 again at each member, which would be of no use here. */
+    if (e == ETCD_REQUEST_TOO_LARGE)
+        return (struct v2_refusal){V2_INVALID_FORM, etcd_error_text(e), explain};
+    if (e == ETCD_NOT_PROPOSED) /* etcd's v2 has no other word for it */
+        e = ETCD_TIMEOUT;
+    return (struct v2_refusal){V2_RAFT_INTERNAL, etcd_error_text(e), explain};
+}
+
+static void fail(struct asked *q, enum etcd_error e, const char *explain)
+{
+    struct v2_reply reply = refusal(of_member(e, explain));
+    count_end(q->call->api, q, reply.status);
+    v2_call_answer(q->call, &reply);
+}
+
+/* Requests that came while there was memory can fall due all at once, each for a large value. */
+static bool is_short_of_memory(const struct api *a)
+{
+    return api_reply_room(a) < API_WHOLE_BYTES_MAX;
+}
+
+static int64_t wall_ns(const struct api *a)
+{
+    return (int64_t)a->opt.env->clock->wall_ns(a->opt.env->clock);
+}
+
+/* ---- Reads ---- */
+
+/* Its JSON would be made for nobody. As in etcd, the head of a long answer has no length. */
+static bool answers_long_head(struct asked *q, const struct v2_query *query)
+{
+    struct v2_call *call = q->call;
+    struct v2_store *store = state_v2(call->api->state);
+    struct v2_outcome outcome;
+    struct v2_node node;
+    if (call->method != V2_CALL_HEAD || !v2_find(store, V2_KEYS, query->path, &node) ||
+        node.value.n <= API_WHOLE_BYTES_MAX)
+        return false;
+    v2_get(store, query, &outcome, NULL);
+    count_end(call->api, q, v2_status(&outcome));
+    call->closed = NULL;
+    v2_call_begin(call, &(struct v2_reply){.status = v2_status(&outcome),
+                                           .cluster = true,
+                                           .indexed = true,
+                                           .raft = true,
+                                           .index = outcome.index});
+    v2_call_end(call, true);
+    return true;
+}
+
+static void get(struct asked *q)
+{
+    struct api *a = q->call->api;
+    struct v2_outcome outcome;
+    struct buf body = {0};
+    const struct v2_query query = {
+        .path = q->call->path, .recursive = q->form.request.recursive, .now_ns = wall_ns(a)};
+    if (is_short_of_memory(a)) {
+        fail(q, ETCD_REQUEST_TOO_MANY_REQUESTS,
+             "answers that clients have not read fill the memory for them; try again");
+        return;
+    }
+    a->v2_keys->counts.reads[query.recursive]++;
+    if (answers_long_head(q, &query))
+        return;
+    if (v2_get_value(state_v2(a->state), &query, &outcome, &body)) {
+        answer(q, &outcome, &body);
+        return;
+    }
+    count_end(a, q, 200);
+    v2_list_answer(q->call, v2_listing_new(state_v2(a->state), &query));
+}
+
+static void read_done(struct member_read *read, enum rc rc)
+{
+    struct asked *q = CONTAINER_OF(read, struct asked, read);
+    if (rc == RC_OK && !is_allowed(q)) /* by what this member has learned meanwhile */
+        return;
+    if (rc == RC_OK)
+        get(q);
+    else if (rc == RC_TIMEOUT)
+        fail(q, ETCD_TIMEOUT, api_explain_voters(q->call->api));
+    else
+        fail(q, ETCD_STOPPED, NULL);
+}
+
+static void read_closed(struct v2_call *call)
+{
+    struct asked *q = call->user;
+    member_read_cancel(&q->read);
+    v2_call_end(call, false);
+}
+
+/* ---- Writes ---- */
+
+static void write_begin(struct member_proposal *p, struct state_reply *reply)
+{
+    const struct v2_call *call = CONTAINER_OF(p, struct asked, proposal)->call;
+    reply->skip_body = !call->http;
+    reply->room = is_short_of_memory(call->api) ? API_WHOLE_BYTES_MAX : 0;
+}
+
+static void write_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct asked *q = CONTAINER_OF(p, struct asked, proposal);
+    if (reply->v2.code == V2_TEST_FAILED &&
+        state_v2_is_outdated(q->call->api->state, &q->form.request)) {
+        buf_fini(&reply->body);
+        if (!v2_gate_again(q->call, q))
+            fail(q, ETCD_REQUEST_TOO_MANY_REQUESTS, V2_GATE_RESTLESS);
+        return;
+    }
+    if (reply->too_large ||
+        (reply->body.n > API_WHOLE_BYTES_MAX && is_short_of_memory(q->call->api))) {
+        buf_fini(&reply->body);
+        count_end(q->call->api, q, v2_status(&reply->v2));
+        v2_call_end(q->call, false); /* an error would deny what has happened */
+        return;
+    }
+    if (reply->error == ETCD_OK) {
+        answer(q, &reply->v2, &reply->body);
+        return;
+    }
+    buf_fini(&reply->body);
+    fail(q, reply->error, api_explain_refusal(q->call->api, NULL, why));
+}
+
+static void write_late(struct member_proposal *p, enum member_why why)
+{
+    struct v2_call *call = CONTAINER_OF(p, struct asked, proposal)->call;
+    struct v2_reply reply = refusal(of_member(ETCD_TIMEOUT, api_explain_late(call->api, why)));
+    v2_call_answer_early(call, &reply);
+}
+
+static bool write_gone(struct member_proposal *p)
+{
+    return !CONTAINER_OF(p, struct asked, proposal)->call->http;
+}
+
+static void propose(struct asked *q, enum v2_method method)
+{
+    static const struct member_proposal_ops ops = {
+        .done = write_done, .late = write_late, .begin = write_begin, .gone = write_gone};
+    struct v2_call *call = q->call;
+    struct v2_request *r = &q->form.request;
+    r->method = method;
+    r->path = call->path;
+    r->now_ns = wall_ns(call->api);
+    if (q->form.has_ttl)
+        r->expiration_ns = v2_expiration(r->now_ns, q->form.ttl_s);
+    state_v2_note_rights(call->api->state, r);
+    q->proposal.ops = &ops;
+    (void)member_propose_v2(call->api->member, &q->proposal, r, call->origin);
+}
+
+/* ---- The way in ---- */
+
+static enum v2_counted kind_of(const struct asked *q)
+{
+    static const enum v2_counted kinds[] = {[V2_CALL_HEAD] = V2_COUNTED_HEAD,
+                                            [V2_CALL_GET] = V2_COUNTED_GET,
+                                            [V2_CALL_PUT] = V2_COUNTED_PUT,
+                                            [V2_CALL_POST] = V2_COUNTED_POST,
+                                            [V2_CALL_DELETE] = V2_COUNTED_DELETE};
+    return q->form.quorum ? V2_COUNTED_QUORUM_GET : kinds[q->call->method];
+}
+
+static void count_begin(struct api *a, struct asked *q)
+{
+    if (q->call->earlier)
+        return;
+    q->kind = kind_of(q);
+    q->begun_ns = env_now_ns(a->opt.env);
+    v2_counts_begin(&a->v2_keys->counts, q->kind);
+}
+
+/* A member that has just joined would also tell a reader that there are no keys. */
+static bool must_catch_up(const struct v2_call *call)
+{
+    bool reads = call->method == V2_CALL_GET || call->method == V2_CALL_HEAD;
+    return !call->api->v2_keys->caught_up &&
+           (!reads || v2_index(state_v2(call->api->state)) == V2_FIRST_INDEX);
+}
+
+static void not_caught_up(struct v2_call *call, enum etcd_error e, const char *explain)
+{
+    count_begin(call->api, call->user);
+    fail(call->user, e, explain);
+}
+
+/* The caller may do what it asks for. */
+static void carry_out(struct v2_call *call)
+{
+    struct asked *q = call->user;
+    struct api *a = call->api;
+    if (!call->http) { /* and with it the form */
+        v2_call_end(call, false);
+        return;
+    }
+    if (must_catch_up(call)) {
+        v2_gate_catch_up(call, not_caught_up);
+        return;
+    }
+    if (q->form.wait) {
+        v2_stream_begin(call, &q->form);
+        return;
+    }
+    count_begin(a, q);
+    if (call->method == V2_CALL_PUT) {
+        propose(q, V2_PUT);
+    } else if (call->method == V2_CALL_POST) {
+        propose(q, V2_POST);
+    } else if (call->method == V2_CALL_DELETE) {
+        propose(q, V2_DELETE);
+    } else if (q->form.quorum) {
+        q->read = (struct member_read){.done = read_done};
+        call->closed = read_closed;
+        member_read(a->member, &q->read);
+    } else {
+        get(q);
+    }
+}
+
+void v2_keys_serve(struct v2_call *call)
+{
+    struct asked *q = call->earlier;
+    struct v2_refusal no = {V2_OK};
+    if (!q) {
+        q = arena_alloc(&call->arena, sizeof(*q));
+        q->call = call;
+        no = v2_form_read(call->http, call->method, &call->arena, &q->form);
+    }
+    call->user = q;
+    if (no.code != V2_OK)
+        v2_keys_refuse(call, no);
+    else if (is_allowed(q))
+        carry_out(call);
+}

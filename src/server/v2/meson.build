@@ -1,0 +1,18 @@
+lib = static_library(folder.underscorify(), files(
+  'accounts.c',
+  'auth.c',
+  'call.c',
+  'change.c',
+  'counts.c',
+  'form.c',
+  'gate.c',
+  'keys.c',
+  'list.c',
+  'login.c',
+  'members.c',
+  'record.c',
+  'rights.c',
+  'stats.c',
+  'stream.c',
+  'token.c',
+), kwargs: folder_options)

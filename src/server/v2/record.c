@@ -1,0 +1,326 @@
+#include "server/v2/record.h"
+
+#include "core/base/secret.h"
+#include "db/v2store/text.h"
+
+#include <stdlib.h>
+
+/* ---- Reading ---- */
+
+struct reader {
+    struct json_lex lex;
+    struct arena *arena;
+    struct buf scratch;
+    struct slice member; /* the name that was read last */
+};
+
+/* null leaves it as it is, as in Go. */
+static void read_string(struct json_lex *l, struct arena *arena, struct slice *out)
+{
+    struct buf scratch = {0}; /* perhaps of a password */
+    if (json_take_word(l, "null"))
+        return;
+    struct slice s = json_string(l, &scratch);
+    *out = scratch.n > 0 ? arena_copy(arena, s) : s.n > 0 ? s : (struct slice){0};
+    secret_buf_fini(&scratch);
+}
+
+/* A copy with room for so many more. */
+static void make_room(struct v2_names *names, size_t more, struct arena *arena)
+{
+    struct slice *v = arena_alloc(arena, (names->n + more + 1) * sizeof(*v));
+    for (size_t i = 0; i < names->n; i++)
+        v[i] = names->v[i];
+    names->v = v;
+    names->given = true;
+}
+
+/* Step into an object or a list. False: it is null, or something else. */
+static bool enter(struct json_lex *l, uint8_t bracket)
+{
+    if (json_take(l, bracket))
+        return true;
+    if (!json_take_word(l, "null"))
+        json_fail_unexpected(l, l->at);
+    return false;
+}
+
+void v2_names_parse(struct json_lex *l, struct arena *arena, struct v2_names *out)
+{
+    size_t room = 0;
+    *out = (struct v2_names){.given = enter(l, '[')};
+    for (bool first = true; out->given && json_more(l, ']', &first);) {
+        if (out->n == V2_RECORD_NAMES_MAX) {
+            json_fail(l, RC_LIMIT, l->at, "a list has more than %u names", V2_RECORD_NAMES_MAX);
+            return;
+        }
+        if (out->n == room) {
+            room = room * 2 + 2;
+            make_room(out, room - out->n, arena);
+        }
+        out->v[out->n] = (struct slice){0};
+        read_string(l, arena, &out->v[out->n++]);
+    }
+}
+
+static bool next_member(struct reader *r, bool *first)
+{
+    if ((*first && !enter(&r->lex, '{')) || !json_more(&r->lex, '}', first))
+        return false;
+    r->member = json_name(&r->lex, &r->scratch);
+    return true;
+}
+
+static bool member_is(const struct reader *r, const char *name)
+{
+    return slice_eq_fold(r->member, slice_str(name));
+}
+
+static void read_patterns(struct reader *r, struct v2_permissions *out)
+{
+    for (bool first = true; next_member(r, &first);) {
+        if (member_is(r, "read"))
+            v2_names_parse(&r->lex, r->arena, &out->read);
+        else if (member_is(r, "write"))
+            v2_names_parse(&r->lex, r->arena, &out->write);
+        else
+            json_skip(&r->lex, &r->scratch);
+    }
+}
+
+static void read_permissions(struct reader *r, struct v2_permissions *out)
+{
+    out->given |= json_peek(&r->lex) == '{';
+    for (bool first = true; next_member(r, &first);) {
+        if (member_is(r, "kv"))
+            read_patterns(r, out);
+        else
+            json_skip(&r->lex, &r->scratch);
+    }
+}
+
+struct json_lex v2_record_lex(struct slice json)
+{
+    struct slice mark = SLICE_LIT(JSON_MARK);
+    return (struct json_lex){.all = json,
+                             .at = slice_has_prefix(json, mark) ? mark.n : 0,
+                             .failed = json.n > V2_RECORD_BYTES_MAX ? RC_LIMIT : RC_OK};
+}
+
+enum rc v2_user_parse(struct slice json, struct arena *arena, struct v2_user *out)
+{
+    struct reader r = {.lex = v2_record_lex(json), .arena = arena};
+    struct v2_user u = {0};
+    for (bool first = true; next_member(&r, &first);) {
+        if (member_is(&r, "user"))
+            read_string(&r.lex, arena, &u.name);
+        else if (member_is(&r, "password"))
+            read_string(&r.lex, arena, &u.password);
+        else if (member_is(&r, "roles"))
+            v2_names_parse(&r.lex, arena, &u.roles);
+        else if (member_is(&r, "grant"))
+            v2_names_parse(&r.lex, arena, &u.grant);
+        else if (member_is(&r, "revoke"))
+            v2_names_parse(&r.lex, arena, &u.revoke);
+        else
+            json_skip(&r.lex, &r.scratch);
+    }
+    buf_fini(&r.scratch);
+    if (r.lex.failed == RC_OK)
+        *out = u;
+    return r.lex.failed;
+}
+
+enum rc v2_role_parse(struct slice json, struct arena *arena, struct v2_role *out)
+{
+    struct reader r = {.lex = v2_record_lex(json), .arena = arena};
+    struct v2_role role = {0};
+    for (bool first = true; next_member(&r, &first);) {
+        if (member_is(&r, "role"))
+            read_string(&r.lex, arena, &role.name);
+        else if (member_is(&r, "permissions"))
+            read_permissions(&r, &role.permissions);
+        else if (member_is(&r, "grant"))
+            read_permissions(&r, &role.grant);
+        else if (member_is(&r, "revoke"))
+            read_permissions(&r, &role.revoke);
+        else
+            json_skip(&r.lex, &r.scratch);
+    }
+    buf_fini(&r.scratch);
+    if (r.lex.failed == RC_OK)
+        *out = role;
+    return r.lex.failed;
+}
+
+/* ---- Writing ---- */
+
+void v2_names_json(struct buf *out, const struct v2_names *names)
+{
+    buf_append_str(out, names->given ? "[" : "null");
+    for (size_t i = 0; i < names->n; i++) {
+        buf_append_str(out, i > 0 ? "," : "");
+        v2_text_string(out, names->v[i]);
+    }
+    buf_append_str(out, names->given ? "]" : "");
+}
+
+void v2_user_json(struct buf *out, const struct v2_user *u)
+{
+    buf_append_str(out, "{\"user\":");
+    v2_text_string(out, u->name);
+    if (u->password.n > 0) {
+        buf_append_str(out, ",\"password\":");
+        v2_text_string(out, u->password);
+    }
+    buf_append_str(out, ",\"roles\":");
+    v2_names_json(out, &u->roles);
+    buf_append_u8(out, '}');
+}
+
+static void permissions_json(struct buf *out, const char *member, const struct v2_permissions *p)
+{
+    buf_printf(out, ",\"%s\":{\"kv\":{\"read\":", member);
+    v2_names_json(out, &p->read);
+    buf_append_str(out, ",\"write\":");
+    v2_names_json(out, &p->write);
+    buf_append_str(out, "}}");
+}
+
+void v2_role_json(struct buf *out, const struct v2_role *r)
+{
+    buf_append_str(out, "{\"role\":");
+    v2_text_string(out, r->name);
+    permissions_json(out, "permissions", &r->permissions);
+    if (r->grant.given)
+        permissions_json(out, "grant", &r->grant);
+    if (r->revoke.given)
+        permissions_json(out, "revoke", &r->revoke);
+    buf_append_u8(out, '}');
+}
+
+/* ---- Changes ---- */
+
+static size_t place_of(const struct v2_names *names, struct slice name)
+{
+    size_t at = 0;
+    while (at < names->n && !slice_eq(names->v[at], name))
+        at++;
+    return at;
+}
+
+bool v2_names_have(const struct v2_names *names, struct slice name)
+{
+    return place_of(names, name) < names->n;
+}
+
+void v2_user_attach_root(struct v2_user *u, struct arena *arena)
+{
+    struct slice root = SLICE_LIT("root");
+    if (!slice_eq(u->name, root) || v2_names_have(&u->roles, root))
+        return;
+    make_room(&u->roles, 1, arena);
+    u->roles.v[u->roles.n++] = root;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+void v2_names_sort(struct v2_names *names)
+{
+    qsort(names->v, names->n, sizeof(*names->v), compare_names);
+}
+
+/* Sort them, and keep each once. */
+static void make_set(struct v2_names *names)
+{
+    size_t n = 0;
+    v2_names_sort(names);
+    for (size_t i = 0; i < names->n; i++)
+        if (n == 0 || !slice_eq(names->v[n - 1], names->v[i]))
+            names->v[n++] = names->v[i];
+    names->n = n;
+}
+
+/* Returns the first that was there already; NULL: none. */
+static const struct slice *add_all(struct v2_names *to, const struct v2_names *more,
+                                   struct arena *arena)
+{
+    make_room(to, more->n, arena);
+    for (size_t i = 0; i < more->n; i++) {
+        if (v2_names_have(to, more->v[i]))
+            return &more->v[i];
+        to->v[to->n++] = more->v[i];
+    }
+    make_set(to);
+    return NULL;
+}
+
+/* Returns the first that was not there; NULL: none. */
+static const struct slice *remove_all(struct v2_names *from, const struct v2_names *less,
+                                      struct arena *arena)
+{
+    const struct slice *missing = NULL;
+    make_room(from, 0, arena);
+    make_set(from);
+    for (size_t i = 0; i < less->n; i++) {
+        size_t at = place_of(from, less->v[i]);
+        if (at < from->n)
+            from->v[at] = from->v[--from->n];
+        else if (!missing)
+            missing = &less->v[i];
+    }
+    make_set(from);
+    return missing;
+}
+
+bool v2_user_merge(struct v2_user *u, const struct v2_user *request, struct arena *arena,
+                   struct buf *why)
+{
+    const struct slice *twice = add_all(&u->roles, &request->grant, arena);
+    const struct slice *role = twice ? twice : remove_all(&u->roles, &request->revoke, arena);
+    if (!role)
+        return true;
+    buf_append_str(why, twice ? "Granting duplicate role " : "Revoking ungranted role ");
+    buf_append_slice(why, *role);
+    buf_append_str(why, " for user ");
+    buf_append_slice(why, u->name);
+    return false;
+}
+
+static bool grant_patterns(struct v2_names *to, const struct v2_names *more, const char *kind,
+                           struct arena *arena, struct buf *why)
+{
+    const struct slice *twice = add_all(to, more, arena);
+    if (twice) {
+        buf_printf(why, "Granting duplicate %s permission ", kind);
+        buf_append_slice(why, *twice);
+    }
+    return !twice;
+}
+
+bool v2_role_merge(struct v2_role *r, const struct v2_role *request, struct arena *arena,
+                   struct buf *why)
+{
+    struct v2_permissions *p = &r->permissions;
+    r->grant = r->revoke = (struct v2_permissions){0};
+    if (!grant_patterns(&p->read, &request->grant.read, "read", arena, why) ||
+        !grant_patterns(&p->write, &request->grant.write, "write", arena, why))
+        return false;
+    remove_all(&p->read, &request->revoke.read, arena);
+    remove_all(&p->write, &request->revoke.write, arena);
+    return true;
+}
+
+bool v2_patterns_match(const struct v2_names *patterns, struct slice key, bool recursive)
+{
+    for (size_t i = 0; i < patterns->n; i++) {
+        struct slice p = patterns->v[i];
+        if (p.n > 0 && p.p[p.n - 1] == '*' ? slice_has_prefix(key, slice_of(p.p, p.n - 1))
+                                           : !recursive && slice_eq(key, p))
+            return true;
+    }
+    return false;
+}

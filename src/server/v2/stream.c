@@ -1,0 +1,98 @@
+#include "server/v2/stream.h"
+
+#include "db/v2store/wait.h"
+#include "server/v2/keys.h"
+#include "server/v2/rights.h"
+
+struct stream { /* in its call's arena */
+    struct v2_waiter waiter;
+    struct v2_call *call;
+    struct list link;
+};
+
+static void end(struct stream *s, bool complete)
+{
+    v2_wait_cancel(&s->waiter);
+    list_remove(&s->link);
+    s->call->api->v2_keys->counts.waiting--;
+    v2_call_end(s->call, complete);
+}
+
+/* Each waiter gets a copy, so a large event for many could take any amount of memory. */
+static bool has_room(const struct api *a, size_t bytes)
+{
+    const struct http_budget *budget = a->opt.budget;
+    return !budget || budget->used + bytes <= budget->max;
+}
+
+static bool on_event(struct v2_waiter *w, struct slice json)
+{
+    struct stream *s = CONTAINER_OF(w, struct stream, waiter);
+    struct rpc_http_request *http = s->call->http;
+    if (!has_room(s->call->api, json.n)) {
+        end(s, false);
+        return false;
+    }
+    rpc_http_send(http, json);
+    if (w->stream)
+        return rpc_http_queued(http) < RPC_QUEUED_MAX;
+    end(s, true);
+    return false;
+}
+
+static void on_closed(struct v2_call *call)
+{
+    end(call->user, false);
+}
+
+static void go_on(struct v2_call *call)
+{
+    struct stream *s = call->user;
+    if (!v2_wait_resume(&s->waiter))
+        end(s, true); /* as in etcd; asked again from its index, it is told error 401 */
+}
+
+void v2_stream_begin(struct v2_call *call, const struct v2_form *form)
+{
+    struct v2_keys *keys = call->api->v2_keys;
+    struct stream *s = arena_alloc(&call->arena, sizeof(*s));
+    struct v2_reply reply = {.cluster = true, .indexed = true};
+    struct v2_outcome outcome;
+    *s = (struct stream){.waiter = {.event = on_event,
+                                    .recursive = form->request.recursive,
+                                    .stream = form->stream,
+                                    .since = form->wait_index},
+                         .call = call};
+    keys->counts.waits++;
+    v2_wait(state_v2(call->api->state), &s->waiter, call->path, &outcome, &reply.body);
+    reply.status = v2_status(&outcome);
+    reply.index = outcome.index;
+    reply.raft = outcome.code == V2_OK;
+    if (outcome.code != V2_OK) {
+        v2_counts_end(&keys->counts, V2_COUNTED_GET, reply.status, 0);
+        v2_call_answer(call, &reply);
+        return;
+    }
+    list_add_tail(&keys->streams, &s->link);
+    keys->counts.waiting++;
+    call->user = s;
+    call->closed = on_closed;
+    call->drained = go_on;
+    v2_call_begin(call, &reply);
+    go_on(call);
+}
+
+void v2_streams_end(struct api *a)
+{
+    list_each (item, &a->v2_keys->streams)
+        end(CONTAINER_OF(item, struct stream, link), true);
+}
+
+void v2_streams_judge(struct api *a)
+{
+    list_each (item, &a->v2_keys->streams) {
+        struct stream *s = CONTAINER_OF(item, struct stream, link);
+        if (!v2_rights_key(s->call, s->waiter.recursive))
+            end(s, true);
+    }
+}

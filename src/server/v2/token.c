@@ -1,0 +1,233 @@
+#include "server/v2/token.h"
+
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/base/value.h"
+#include "db/member/v2.h"
+#include "db/state/members.h"
+#include "db/state/v2.h"
+#include "db/v2store/store.h"
+#include "server/v2/gate.h"
+#include "server/v2/keys.h"
+#include "server/v2/rights.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define REGISTRY "/_etcd/registry"
+#define FAILED   "Unable to generate token"
+
+struct token { /* in its call's arena; the call's path is its directory */
+    struct v2_call *call;
+    struct slice origin; /* "https://host:port" */
+    char size[4];
+    struct member_proposal steps[2]; /* the directory, and then the size in it */
+};
+
+static void refuse(struct v2_call *call, unsigned status, const char *why)
+{
+    AUTO(mem_free_at) char *text = mem_printf(FAILED ": %s", why);
+    v2_call_refuse_text(call, status, text, NULL);
+}
+
+/* ---- Writing it. The directory comes first: it expires, also if the size never follows. ---- */
+
+/* False: the call has ended. */
+static bool is_done(struct token *t, struct state_reply *reply)
+{
+    buf_fini(&reply->body);
+    if (reply->error != ETCD_OK)
+        refuse(t->call, 500, etcd_error_text(reply->error));
+    else if (reply->v2.code != V2_OK)
+        refuse(t->call, 500, "the v2 store has a value where " REGISTRY " must be a directory");
+    return reply->error == ETCD_OK && reply->v2.code == V2_OK;
+}
+
+static void propose(struct token *t, struct member_proposal *p, struct v2_request r)
+{
+    struct api *a = t->call->api;
+    r.method = V2_PUT;
+    r.prev_exist = V2_EXIST_NO;
+    r.now_ns = (int64_t)a->opt.env->clock->wall_ns(a->opt.env->clock);
+    r.expiration_ns = r.dir ? v2_expiration(r.now_ns, V2_TOKEN_TTL_S) : 0;
+    if (r.dir) /* the size belongs to what was allowed then */
+        state_v2_note_rights(a->state, &r);
+    (void)member_propose_v2(a->member, p, &r, t->call->origin);
+}
+
+static void on_size(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct token *t = CONTAINER_OF(p, struct token, steps[1]);
+    struct v2_reply answer = {.type = "text/plain; charset=utf-8"};
+    (void)why;
+    if (!is_done(t, reply))
+        return;
+    buf_append_slice(&answer.body, t->origin);
+    buf_append_str(&answer.body, "/v2/keys");
+    buf_append_slice(&answer.body, t->call->path);
+    v2_call_answer(t->call, &answer);
+}
+
+static void on_late(struct token *t)
+{
+    struct v2_reply answer = {.status = 500, .type = "text/plain; charset=utf-8"};
+    buf_printf(&answer.body, FAILED ": %s\n", etcd_error_text(ETCD_TIMEOUT));
+    v2_call_answer_early(t->call, &answer);
+}
+
+static void on_size_late(struct member_proposal *p, enum member_why why)
+{
+    (void)why;
+    on_late(CONTAINER_OF(p, struct token, steps[1]));
+}
+
+static void on_directory_late(struct member_proposal *p, enum member_why why)
+{
+    (void)why;
+    on_late(CONTAINER_OF(p, struct token, steps[0]));
+}
+
+static void on_directory(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    static const struct member_proposal_ops ops = {.done = on_size, .late = on_size_late};
+    struct token *t = CONTAINER_OF(p, struct token, steps[0]);
+    AUTO(buf_fini) struct buf path = {0};
+    (void)why;
+    if (reply->v2.code == V2_TEST_FAILED) {
+        buf_fini(&reply->body);
+        if (!v2_gate_again(t->call, t))
+            refuse(t->call, 500, V2_GATE_RESTLESS);
+        return;
+    }
+    if (!is_done(t, reply))
+        return;
+    if (!t->call->http) { /* nobody will hear of it */
+        v2_call_end(t->call, false);
+        return;
+    }
+    buf_append_slice(&path, t->call->path);
+    buf_append_str(&path, "/_config/size");
+    t->steps[1].ops = &ops;
+    propose(t, &t->steps[1],
+            (struct v2_request){.path = buf_slice(&path), .value = slice_str(t->size)});
+}
+
+/* ---- The request ---- */
+
+static bool read_size(struct v2_call *call, struct token *t)
+{
+    const struct rpc_http_request *http = call->http;
+    struct form form = {0};
+    uint64_t size = V2_TOKEN_SIZE;
+    if (!slice_eq_fold(http->method, SLICE_LIT("GET")))
+        form_parse_body(&form, http_request_header(http->head, "content-type"), http->body,
+                        &call->arena);
+    form_parse(&form, http->query, &call->arena);
+    struct slice text = form_value(&form, "size");
+    if (form.error || http->too_large ||
+        (text.n > 0 && value_uint(text, VALUE_ONES, MEMBERS_MAX, &size, NULL) != RC_OK))
+        return false;
+    snprintf(t->size, sizeof(t->size), "%u", (unsigned)size);
+    return size > 0;
+}
+
+/* A browser sends no Origin for an image or a link, but says whose page has caused the request
+ * (Fetch Metadata; over plain HTTP only for loopback, so elsewhere a Referer must do). */
+static bool is_of_another_page(const struct http_request *head)
+{
+    struct slice site = http_request_header(head, "sec-fetch-site");
+    if (http_request_header(head, "origin").p)
+        return false; /* --cors decides */
+    if (site.p)
+        return !slice_eq(site, SLICE_LIT("none")) && !slice_eq(site, SLICE_LIT("same-origin"));
+    return http_request_header(head, "referer").p;
+}
+
+/* Anybody is believed that it came by https: it changes no more than its own answer, and never to
+ * less. Of several proxies the first has met the client. */
+static bool came_by_https(const struct rpc_http_request *http)
+{
+    struct slice said = http_request_header(http->head, "x-forwarded-proto");
+    const uint8_t *comma = said.n > 0 ? memchr(said.p, ',', said.n) : NULL;
+    if (comma)
+        said.n = (size_t)(comma - said.p);
+    return http->peer->tls || slice_eq_fold(text_trim_blanks(said), SLICE_LIT("https"));
+}
+
+/* The answer is pasted into command lines: so nothing but a host and a port is repeated. */
+static bool read_origin(struct v2_call *call, struct token *t)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyz0123456789.-_:[]";
+    struct slice host = call->http->head->authority;
+    AUTO(buf_fini) struct buf text = {0};
+    for (size_t i = 0; i < host.n; i++)
+        if (!memchr(allowed, host.p[i] >= 'A' && host.p[i] <= 'Z' ? 'a' : host.p[i],
+                    sizeof(allowed) - 1))
+            return false;
+    buf_append_str(&text, came_by_https(call->http) ? "https://" : "http://");
+    buf_append_slice(&text, host);
+    t->origin = arena_copy(&call->arena, buf_slice(&text));
+    return host.n > 0;
+}
+
+static bool count(void *arg, const struct v2_node *child)
+{
+    (void)child;
+    return ++*(size_t *)arg < V2_TOKENS_MAX;
+}
+
+static bool has_room(struct api *a)
+{
+    size_t n = 0;
+    v2_each(state_v2(a->state), V2_KEYS, SLICE_LIT(REGISTRY), count, &n);
+    return n < V2_TOKENS_MAX;
+}
+
+static void choose_path(struct v2_call *call)
+{
+    uint64_t random[2];
+    char path[sizeof(REGISTRY "/") + 32];
+    call->api->opt.random(random, sizeof(random));
+    snprintf(path, sizeof(path), REGISTRY "/%016" PRIx64 "%016" PRIx64, random[0], random[1]);
+    call->path = arena_copy(&call->arena, slice_str(path));
+}
+
+static void not_caught_up(struct v2_call *call, enum etcd_error e, const char *explain)
+{
+    (void)explain;
+    refuse(call, 500, etcd_error_text(e));
+}
+
+void v2_token_serve(struct v2_call *call)
+{
+    static const struct member_proposal_ops ops = {.done = on_directory, .late = on_directory_late};
+    if (!call->api->v2_keys->caught_up) {
+        v2_gate_catch_up(call, not_caught_up);
+        return;
+    }
+    struct token *t = arena_zalloc(&call->arena, sizeof(*t));
+    t->call = call;
+    t->steps[0].ops = &ops;
+    bool sized = read_size(call, t);
+    choose_path(call);
+    call->method = V2_CALL_PUT; /* for the rights: a GET writes, too */
+    if (call->http->foreign) {
+        refuse(call, 403, "this origin is not among those of --cors");
+    } else if (is_of_another_page(call->http->head)) {
+        refuse(call, 403, "another site's page has asked for it; enter the URL, or use curl");
+    } else if (!v2_rights_key(call, true)) {
+        v2_rights_log_key(call);
+        refuse(call, 401, "Insufficient credentials: it takes the right to write " REGISTRY "/*");
+    } else if (!sized) {
+        _Static_assert(MEMBERS_MAX == 64, "the sentence");
+        refuse(call, 400, "size is the number of members, from 1 to 64");
+    } else if (!read_origin(call, t)) {
+        refuse(call, 400, "the header Host must say by which name members reach this server");
+    } else if (!has_room(call->api)) {
+        refuse(call, 429,
+               "there are too many; wait until some expire, or delete them below " REGISTRY);
+    } else {
+        propose(t, &t->steps[0], (struct v2_request){.path = call->path, .dir = true});
+    }
+}

@@ -1,0 +1,255 @@
+#include "server/v3/access.h"
+
+#include "db/authz/simple_token.h"
+#include "db/state/members.h"
+#include "server/v3/token_cache.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SHOWN_MAX 64u /* bytes of a name or key that an explanation shows */
+
+static const struct slice none = {0};
+
+/* ---- Who ---- */
+
+enum etcd_error access_identify(struct api *a, struct slice token, struct slice name,
+                                struct auth_who *out)
+{
+    struct auth *auth = state_auth(a->state);
+    *out = (struct auth_who){0};
+    if (!auth_is_enabled(auth))
+        return ETCD_OK;
+    if (!token.p) {
+        if (name.n > 0)
+            *out = (struct auth_who){.user = name, .revision = auth_revision(auth)};
+        return ETCD_OK;
+    }
+    bool known = a->opt.jwt ? token_cache_verify(a, token, out) : auth_find_token(auth, token, out);
+    return known ? ETCD_OK : ETCD_INVALID_AUTH_TOKEN;
+}
+
+enum etcd_error access_who(struct api *a, struct rpc_call *call, struct auth_who *out)
+{
+    return access_identify(a, call->token, call->name, out);
+}
+
+bool access_awaits_login(struct api *a, const struct rpc_call *call, uint64_t waited_ns)
+{
+    return call->token.p && simple_token_index(call->token) > state_applied(a->state) &&
+           waited_ns < (uint64_t)ACCESS_LOGIN_WAIT_MS * NS_PER_MS &&
+           state_members(a->state)->n > 1 &&
+           call->method->spec != &wire_methods[METHOD_AUTHENTICATE];
+}
+
+bool access_has_users(void *arg)
+{
+    const struct api *a = arg;
+    return auth_is_enabled(state_auth(a->state));
+}
+
+/* ---- What a refusal says ---- */
+
+/* Printable, quoted, cut when long. */
+static void append_quoted(struct buf *out, struct slice s)
+{
+    buf_append_u8(out, '"');
+    for (size_t i = 0; i < s.n && i < SHOWN_MAX; i++) {
+        if (s.p[i] < ' ' || s.p[i] > '~' || s.p[i] == '"' || s.p[i] == '\\')
+            buf_printf(out, "\\x%02x", (unsigned)s.p[i]);
+        else
+            buf_append_u8(out, s.p[i]);
+    }
+    buf_append_str(out, s.n > SHOWN_MAX ? "\"…" : "\"");
+}
+
+static void append_keys(struct buf *out, const struct auth_denial *why)
+{
+    bool open = kv_range_is_open(why->range_end);
+    append_quoted(out, why->key);
+    if (open) {
+        buf_append_str(out, " and all keys after it");
+    } else if (why->range_end.n > 0) {
+        buf_append_str(out, " up to, without, ");
+        append_quoted(out, why->range_end);
+    }
+}
+
+static void explain_denial(struct buf *out, const struct auth_denial *why)
+{
+    buf_append_str(out, "user ");
+    append_quoted(out, why->user);
+    if (why->need != AUTH_READ && why->need != AUTH_WRITE) {
+        buf_append_str(out, " has not got the role root");
+        return;
+    }
+    buf_printf(out, " has no %s permission on ", why->need == AUTH_READ ? "READ" : "WRITE");
+    append_keys(out, why);
+}
+
+static const char *explain_error(enum etcd_error e)
+{
+    if (e == ETCD_USER_EMPTY)
+        return "authentication is on, and the call has no token: log in";
+    if (e == ETCD_INVALID_AUTH_TOKEN)
+        return "the token is not known here, or no longer: log in again";
+    return e == ETCD_AUTH_OLD_REVISION ? "users or roles were changed meanwhile: log in again"
+                                       : NULL;
+}
+
+static void log_denial(struct api *a, struct rpc_call *call, const struct auth_denial *why)
+{
+    struct buf keys = {0};
+    if (!log_limit_first(&a->denials, why->user, call->method->spec->path))
+        return;
+    bool root = why->need != AUTH_READ && why->need != AUTH_WRITE;
+    if (!root)
+        append_keys(&keys, why);
+    log_warn(a->opt.env->log, a->denials.event, "user", BYTES(why->user), "method",
+             STR(call->method->spec->path), "needs",
+             STR(root                     ? "root"
+                 : why->need == AUTH_READ ? "read"
+                                          : "write"),
+             "keys", BYTES(buf_slice(&keys)));
+    buf_fini(&keys);
+}
+
+void access_refuse(struct api *a, struct rpc_call *call, enum etcd_error e,
+                   const struct auth_denial *why)
+{
+    struct buf text = {0};
+    if (!why || e != ETCD_PERMISSION_DENIED || why->need == AUTH_NOTHING) {
+        rpc_fail_etcd(call, e, explain_error(e));
+        return;
+    }
+    log_denial(a, call, why);
+    explain_denial(&text, why);
+    buf_append_u8(&text, 0);
+    rpc_fail_etcd(call, e, (const char *)text.p);
+    buf_fini(&text);
+}
+
+/* ---- May he ---- */
+
+static enum etcd_error judge_keys(struct api *a, struct rpc_call *call, enum auth_need need,
+                                  struct slice key, struct slice range_end, struct auth_denial *why)
+{
+    struct auth *auth = state_auth(a->state);
+    struct auth_who who;
+    enum etcd_error e = access_who(a, call, &who);
+    if (e == ETCD_OK)
+        e = auth_may(auth, &who, need, key, range_end, why);
+    if (e == ETCD_OK && who.revision != 0 && who.revision != auth_revision(auth))
+        e = ETCD_AUTH_OLD_REVISION; /* a future revision: the token is from another cluster */
+    return e;
+}
+
+enum etcd_error access_to_keys(struct api *a, struct rpc_call *call, enum auth_need need,
+                               struct slice key, struct slice range_end)
+{
+    struct auth_denial why = {0};
+    enum etcd_error e = judge_keys(a, call, need, key, range_end, &why);
+    if (e == ETCD_PERMISSION_DENIED)
+        log_denial(a, call, &why);
+    return e;
+}
+
+bool access_allows(struct api *a, struct rpc_call *call, enum auth_need need, struct slice key,
+                   struct slice range_end)
+{
+    struct auth_denial why = {0};
+    enum etcd_error e = judge_keys(a, call, need, key, range_end, &why);
+    if (e != ETCD_OK)
+        access_refuse(a, call, e, &why);
+    return e == ETCD_OK;
+}
+
+enum etcd_error access_to_lease(struct api *a, struct rpc_call *call, enum auth_need need,
+                                struct lease *l)
+{
+    struct auth_denial why = {0};
+    struct auth_who who;
+    enum etcd_error e = access_who(a, call, &who);
+    if (e == ETCD_OK)
+        e = auth_may_lease(state_auth(a->state), &who, need, l, &why);
+    if (e == ETCD_PERMISSION_DENIED)
+        log_denial(a, call, &why);
+    return e;
+}
+
+bool access_allows_txn(struct api *a, struct rpc_call *call, const struct pb_txn_request *r)
+{
+    struct auth_denial why = {0};
+    struct auth_who who;
+    enum etcd_error e = access_who(a, call, &who);
+    if (e == ETCD_OK)
+        e = auth_judge_txn(a->state, &who, r, &why);
+    if (e == ETCD_OK && who.revision != 0 && who.revision != auth_revision(state_auth(a->state)))
+        e = ETCD_AUTH_OLD_REVISION;
+    if (e != ETCD_OK)
+        access_refuse(a, call, e, &why);
+    return e == ETCD_OK;
+}
+
+/* ---- Methods ---- */
+
+static enum auth_need need_of(struct rpc_call *call, struct slice message)
+{
+    struct pb_alarm_request alarm;
+    switch (call->method->spec->guard) {
+    case WIRE_OPEN:
+        return AUTH_NOTHING;
+    case WIRE_LOGIN:
+        return AUTH_LOGIN;
+    case WIRE_LOOK:
+        return wire_decode(&wire_alarm_request, message, &call->arena, &alarm) == RC_OK &&
+                       alarm.action == PB_ALARM_ACTION_GET
+                   ? AUTH_LOGIN
+                   : AUTH_ROOT;
+    case WIRE_ROOT:
+        break;
+    }
+    return AUTH_ROOT;
+}
+
+/* A learner may lag far behind, so it serves what says so, as in etcd. */
+static bool is_for_learners(struct rpc_call *call, struct slice message)
+{
+    const struct wire_method *m = call->method->spec;
+    struct pb_range_request range;
+    if (m == &wire_methods[METHOD_RANGE])
+        return wire_decode(&wire_range_request, message, &call->arena, &range) == RC_OK &&
+               range.serializable;
+    return m == &wire_methods[METHOD_STATUS] || m == &wire_methods[METHOD_SNAPSHOT] ||
+           m == &wire_methods[METHOD_HEALTH_CHECK] || m == &wire_methods[METHOD_HEALTH_WATCH] ||
+           m == &wire_methods[METHOD_HEALTH_LIST];
+}
+
+bool access_admit(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct api *a = arg;
+    struct auth *auth = state_auth(a->state);
+    struct auth_denial why = {0};
+    struct auth_who who;
+    if (call->needs_leader && quorum_leader(a->quorum) == 0) {
+        rpc_fail_etcd(call, ETCD_NO_LEADER, api_explain_voters(a));
+        return false;
+    }
+    call->needs_leader = false; /* checked when a stream opens, as in etcd; later the leader may be
+                                   missing for some time */
+    if (!readiness_admit(a, call, message))
+        return false;
+    if (api_is_learner(a) && !is_for_learners(call, message)) {
+        rpc_fail_etcd(call, ETCD_NOT_SUPPORTED_FOR_LEARNER, NULL);
+        return false;
+    }
+    if (!auth_is_enabled(auth))
+        return true;
+    enum auth_need need = need_of(call, message);
+    enum etcd_error e = need == AUTH_NOTHING ? ETCD_OK : access_who(a, call, &who);
+    if (e == ETCD_OK)
+        e = auth_may(auth, &who, need, none, none, &why);
+    if (e != ETCD_OK)
+        access_refuse(a, call, e, &why);
+    return e == ETCD_OK;
+}

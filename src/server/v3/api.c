@@ -1,0 +1,153 @@
+#include "server/v3/api.h"
+
+#include "core/base/mem.h"
+#include "server/v2/keys.h"
+#include "server/v2/rights.h"
+#include "server/v2/stream.h"
+#include "server/v3/access.h"
+#include "server/v3/inner.h"
+#include "server/v3/token_cache.h"
+
+#include <stdlib.h>
+
+static void applied(struct member_observer *o, struct state *s, const struct wal_entry *e,
+                    struct member_proposal *p, const struct state_reply *reply, uint64_t took_ns)
+{
+    struct api *a = CONTAINER_OF(o, struct api, observer);
+    (void)s;
+    if (api_is_write(p))
+        metrics_applied(a, e->body, took_ns, reply->error == ETCD_OK);
+    if (v2_rights_changed(a)) /* before the next entry tells a waiter anything */
+        v2_streams_judge(a);
+}
+
+static struct api_moment now(const struct api *a)
+{
+    struct clock *clock = a->opt.env->clock;
+    return (struct api_moment){clock->mono_ns(clock), clock->wall_ns(clock)};
+}
+
+static void led(struct member_observer *o, uint64_t leader)
+{
+    struct api *a = CONTAINER_OF(o, struct api, observer);
+    a->led = now(a);
+    a->v2_keys->caught_up = false;
+    api_led(o, leader);
+}
+
+static const char *explain_stall(void *arg)
+{
+    struct api *a = arg;
+    if (!readiness_allows(a, false))
+        return readiness_explain(a);
+    if (api_lacks_quorum(a))
+        return api_explain_voters(a);
+    if (!member_has_room(a->member) && member_pending(a->member) > 0)
+        return api_explain_late(a, MEMBER_WHY_DISK_FULL);
+    return NULL;
+}
+
+struct api *api_new(const struct api_options *opt)
+{
+    struct api *a = mem_zalloc(sizeof(*a));
+    a->opt = *opt;
+    a->member = opt->member;
+    a->state = member_state(a->member);
+    a->quorum = member_quorum(a->member);
+    list_init(&a->defrags);
+    list_init(&a->hashing);
+    list_init(&a->moving);
+    user_queue_init(&a->passwords);
+    log_limit_init(&a->denials, a->opt.env, "auth.denied");
+    log_limit_init(&a->failed_logins, a->opt.env, "auth.login_failed");
+    list_init(&a->views);
+    a->view_growth_max = API_VIEW_GROWTH_MAX;
+    list_init(&a->range_streams);
+    range_cursors_init(&a->cursors, opt->env, opt->budget, opt->spool_path, opt->storage);
+    a->cursors.kv = state_kv(a->state);
+    a->leaderless.fire = api_leaderless;
+    readiness_init(a);
+    probes_init(a);
+    a->rpc = rpc_server_new(&(struct rpc_options){
+        .env = opt->env,
+        .methods = api_methods,
+        .method_count = METHOD_COUNT,
+        .routes = api_routes,
+        .route_count = api_route_count,
+        .json = opt->json,
+        .v3alpha = opt->v3alpha,
+        .access = opt->access,
+        .arg = a,
+        .has_users = access_has_users,
+        .defers = readiness_defers,
+        .admit = access_admit,
+        .stalled = explain_stall,
+        .message_max = opt->request_bytes_max + RPC_MESSAGE_OVERHEAD,
+        .budget = opt->budget,
+        .slow = metrics_slow_request,
+        .slow_ns = opt->request_warn_ns,
+        .method_seconds = opt->method_seconds,
+    });
+    routes_open(a);
+    v2_keys_open(a);
+    list_init(&a->v2_changes.waiting);
+    a->started = now(a);
+    a->observer = (struct member_observer){.applied = applied, .led = led};
+    member_observe(a->member, &a->observer);
+    return a;
+}
+
+struct http_handler *api_handler(struct api *a, enum rpc_protocols protocols)
+{
+    return rpc_server_handler(a->rpc, protocols);
+}
+
+size_t api_open_calls(const struct api *a)
+{
+    return rpc_server_calls(a->rpc);
+}
+
+void api_turn(struct api *a)
+{
+    readiness_turn(a);
+    probes_turn(a);
+    rpc_server_turn(a->rpc);
+    api_begin_views(a);
+    api_end_defrags(a, false);
+}
+
+void api_end_streams(struct api *a)
+{
+    readiness_stop(a);
+    probes_stop(a);
+    rpc_end_streams(a->rpc, ETCD_STOPPED);
+    v2_streams_end(a);
+}
+
+void api_free(struct api *a)
+{
+    if (!a)
+        return;
+    list_remove(&a->observer.link);
+    timer_stop(a->opt.env->timers, &a->leaderless);
+    readiness_stop(a);
+    probes_stop(a);
+    atomic_store(&a->closing, true);
+    worker_drain(a->opt.env->workers, QUEUE_POOL);
+    api_stop_passwords(a);
+    api_stop_maintenance(a);
+    api_end_defrags(a, true);
+    api_stop_views(a);
+    api_stop_range_streams(a);
+    range_cursors_fini(&a->cursors);
+    rpc_server_free(a->rpc);
+    routes_close(a);
+    v2_keys_close(a);
+    v2_logins_free(a);
+    buf_fini(&a->space.text);
+    buf_fini(&a->missing);
+    token_cache_free(a);
+    log_limit_fini(&a->denials);
+    log_limit_fini(&a->failed_logins);
+    free(a);
+}

@@ -1,0 +1,453 @@
+/* The Auth service (etcd's rpc.proto, service Auth).
+ *
+ * Passwords take turns in the pool (server/v3/passwords.h). A password exists in its request and in
+ * the copy that waits for a worker; both are wiped. The log has hashes only. */
+#include "core/base/base64.h"
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/secret.h"
+#include "core/base/wr.h"
+#include "core/crypto/jwt.h"
+#include "db/authz/password.h"
+#include "db/authz/simple_token.h"
+#include "db/member/v2.h"
+#include "db/state/level.h"
+#include "server/v2/rights.h"
+#include "server/v3/access.h"
+#include "server/v3/passwords.h"
+#include "wire/raft_request.h"
+
+#include <stdlib.h>
+
+/* ---- What needs no password ---- */
+
+struct auth_read {
+    uint32_t field;
+    struct slice request;
+};
+
+static void read_now(struct api *a, struct rpc_call *call, void *request)
+{
+    const struct auth_read *r = request;
+    struct auth_denial why = {0};
+    struct auth_who who;
+    enum etcd_error e = access_who(a, call, &who);
+    if (e == ETCD_OK)
+        e = auth_judge(a->state, &who, r->field, r->request, &why);
+    if (e != ETCD_OK) {
+        access_refuse(a, call, e, &why);
+        return;
+    }
+    struct state_reply reply = {.raft_term = quorum_term(a->quorum)};
+    rpc_body_begin(&reply.body);
+    state_read_auth(a->state, r->field, r->request, &reply);
+    if (reply.error != ETCD_OK)
+        api_refuse_reply(a, call, &reply);
+    else if (api_has_room(a, call, reply.body.n))
+        rpc_reply(call, &reply.body);
+    else
+        buf_fini(&reply.body);
+}
+
+/* They are kept in memory, and no quota counts them. */
+static bool has_room(struct api *a, struct rpc_call *call, uint32_t field)
+{
+    bool grows = field == RAFT_REQUEST_AUTH_USER_ADD || field == RAFT_REQUEST_AUTH_ROLE_ADD ||
+                 field == RAFT_REQUEST_AUTH_USER_GRANT_ROLE ||
+                 field == RAFT_REQUEST_AUTH_ROLE_GRANT_PERMISSION;
+    if (!grows || auth_bytes(state_auth(a->state)) < API_AUTH_BYTES_MAX)
+        return true;
+    rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+                  "users and roles fill the memory that they may take: delete some");
+    return false;
+}
+
+/* AuthEnable closes the v2 API even if that was opened under an earlier one. In its call's arena.
+ */
+struct enabling {
+    struct member_proposal proposal;
+    struct api *api;
+    struct rpc_call *call;
+    struct slice request;
+};
+
+static void enable_now(struct api *a, struct rpc_call *call, void *request);
+
+static void v2_closed(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct enabling *e = CONTAINER_OF(p, struct enabling, proposal);
+    buf_fini(&reply->body);
+    if (reply->error == ETCD_OK)
+        enable_now(e->api, e->call, e);
+    else
+        rpc_fail_etcd(e->call, reply->error, api_explain_refusal(e->api, e->call, why));
+}
+
+static void v2_closes_late(struct member_proposal *p, enum member_why why)
+{
+    struct enabling *e = CONTAINER_OF(p, struct enabling, proposal);
+    rpc_fail_early(e->call, ETCD_TIMEOUT, api_explain_late(e->api, why));
+}
+
+static void enable_now(struct api *a, struct rpc_call *call, void *request)
+{
+    static const struct member_proposal_ops ops = {.done = v2_closed, .late = v2_closes_late};
+    struct enabling *e = request;
+    struct v2_request closing;
+    e->proposal.ops = &ops;
+    if (rpc_gone(call))
+        rpc_fail_etcd(call, ETCD_CANCELED, NULL);
+    else if (v2_rights_lapsed(a, &closing))
+        (void)member_propose_v2(a->member, &e->proposal, &closing, rpc_call_origin(call));
+    else
+        api_propose(a, call, RAFT_REQUEST_AUTH_ENABLE, e->request, 0);
+}
+
+void serve_auth(void *arg, struct rpc_call *call, struct slice message)
+{
+    const struct wire_method *m = call->method->spec;
+    if (!api_decode(call, m->request, message, arena_alloc(&call->arena, wire_size(m->request))))
+        return;
+    if (m->entry == RAFT_REQUEST_AUTH_ENABLE) {
+        struct enabling *e = arena_alloc(&call->arena, sizeof(*e));
+        *e = (struct enabling){.api = arg, .call = call, .request = message};
+        api_read(arg, call, false, enable_now, e);
+        return;
+    }
+    if (!m->repeatable) {
+        if (has_room(arg, call, m->entry))
+            api_propose(arg, call, m->entry, message, 0);
+        return;
+    }
+    struct auth_read *r = arena_alloc(&call->arena, sizeof(*r));
+    *r = (struct auth_read){m->entry, message};
+    api_read(arg, call, false, read_now, r);
+}
+
+/* ---- The pool ---- */
+
+/* A job: a password to hash or compare, or a token to sign. It has its own memory, because that of
+ * the call is not wiped. */
+struct pool_work {
+    struct password_job job;
+    struct rpc_call *call;
+    struct secret name;
+    struct secret password;
+    uint32_t field;
+    bool no_password;
+    enum rc rc;
+    struct secret hash; /* to compare with */
+    uint64_t revision;  /* of auth, when that was taken */
+    uint8_t salt[PASSWORD_SALT_LEN];
+    char made[PASSWORD_HASH_LEN + 1];
+    struct secret letters; /* of a simple token, if the entry has only their digest */
+    uint64_t now_s;
+    struct buf body; /* an answer that waits for its token */
+};
+
+static struct pool_work *of(struct password_job *j)
+{
+    return CONTAINER_OF(j, struct pool_work, job);
+}
+
+static void pool_work_free(struct pool_work *w)
+{
+    password_job_fini(&w->job);
+    secret_fini(&w->name);
+    secret_fini(&w->password);
+    secret_fini(&w->hash);
+    secret_fini(&w->letters);
+    secret_buf_fini(&w->body);
+    secret_wipe(w->made, sizeof(w->made));
+    free(w);
+}
+
+static void pool_refuse(struct pool_work *w, enum etcd_error e, const char *explain)
+{
+    rpc_fail_etcd(w->call, e, explain);
+    pool_work_free(w);
+}
+
+static void job_refused(struct password_job *j, enum etcd_error e, const char *explain)
+{
+    pool_refuse(of(j), e, explain);
+}
+
+static bool job_is_gone(struct password_job *j)
+{
+    return rpc_gone(of(j)->call);
+}
+
+static struct pool_work *pool_work_new(struct api *a, struct rpc_call *call, struct slice name,
+                                       struct slice password)
+{
+    static const struct password_job_ops ops = {.gone = job_is_gone, .refuse = job_refused};
+    struct pool_work *w = mem_zalloc(sizeof(*w));
+    password_job_init(&w->job, a, &ops);
+    w->call = call;
+    w->name = secret_copy(name);
+    w->password = secret_copy(password);
+    rpc_message_done(call); /* wiped */
+    return w;
+}
+
+/* ---- New passwords ---- */
+
+static void hash_password(struct password_job *j)
+{
+    struct pool_work *w = of(j);
+    w->rc =
+        password_hash(secret_slice(&w->password), w->job.api->opt.bcrypt_cost, w->salt, w->made);
+}
+
+/* The request for the log: with a hash, in base64, instead of the password. */
+static void propose_hashed(struct pool_work *w)
+{
+    struct pb_user_add_options options = {.no_password = w->no_password};
+    struct buf hash = {0};
+    struct buf request = {0};
+    base64_encode(slice_str(w->made), &hash);
+    if (w->field == RAFT_REQUEST_AUTH_USER_ADD) {
+        struct pb_auth_user_add_request r = {.name = secret_slice(&w->name),
+                                             .options = &options,
+                                             .hashed_password = buf_slice(&hash)};
+        wire_encode(&wire_auth_user_add_request, &r, &request);
+    } else {
+        struct pb_auth_user_change_password_request r = {.name = secret_slice(&w->name),
+                                                         .hashed_password = buf_slice(&hash)};
+        wire_encode(&wire_auth_user_change_password_request, &r, &request);
+    }
+    api_propose(w->job.api, w->call, w->field, buf_slice(&request), 0);
+    secret_buf_fini(&hash);
+    secret_buf_fini(&request);
+    pool_work_free(w);
+}
+
+static void password_hashed(struct password_job *j)
+{
+    struct pool_work *w = of(j);
+    if (w->rc == RC_OK) {
+        propose_hashed(w);
+        return;
+    }
+    if (w->rc == RC_LIMIT)
+        rpc_fail_etcd(w->call, ETCD_PASSWORD_TOO_LONG, NULL);
+    else if (w->rc == RC_INVALID)
+        rpc_fail(w->call, GRPC_INVALID_ARGUMENT, "etcdserver: invalid auth management",
+                 "a password must not have a zero byte in it");
+    else
+        rpc_fail(w->call, GRPC_UNKNOWN, "bcrypt is not available",
+                 "the system's libcrypt lacks it");
+    pool_work_free(w);
+}
+
+/* Check the permission before hashing, which takes long, and not only when the entry is proposed. A
+ * password that is too long is refused before that, as in etcd. */
+static bool may_set_passwords(struct api *a, struct rpc_call *call, struct slice password)
+{
+    static const struct slice none = {0};
+    struct auth_denial why = {0};
+    struct auth_who who;
+    if (password.n > PASSWORD_BYTES_MAX)
+        return true;
+    enum etcd_error e = access_who(a, call, &who);
+    if (e == ETCD_OK)
+        e = auth_may(state_auth(a->state), &who, AUTH_ROOT, none, none, &why);
+    if (e != ETCD_OK)
+        access_refuse(a, call, e, &why);
+    return e == ETCD_OK;
+}
+
+static void take_password(struct api *a, struct rpc_call *call, uint32_t field, struct slice name,
+                          struct slice password)
+{
+    if (!may_set_passwords(a, call, password))
+        return;
+    struct pool_work *w = pool_work_new(a, call, name, password);
+    w->field = field;
+    a->opt.random(w->salt, sizeof(w->salt));
+    /* All of them count as one user: an administrator could otherwise take turns under any number
+     * of names. */
+    password_job_wait(&w->job, (struct slice){0}, rpc_call_origin(call), hash_password,
+                      password_hashed);
+}
+
+void serve_user_add(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct api *a = arg;
+    struct pb_auth_user_add_request r;
+    if (!api_decode(call, &wire_auth_user_add_request, message, &r) ||
+        !has_room(a, call, RAFT_REQUEST_AUTH_USER_ADD))
+        return;
+    if (!r.options || !r.options->no_password) {
+        take_password(a, call, RAFT_REQUEST_AUTH_USER_ADD, r.name, r.password);
+        return;
+    }
+    r.password = r.hashed_password = (struct slice){0}; /* it has none, the log neither */
+    struct buf request = {0};
+    wire_encode(&wire_auth_user_add_request, &r, &request);
+    api_propose(a, call, RAFT_REQUEST_AUTH_USER_ADD, buf_slice(&request), 0);
+    buf_fini(&request);
+}
+
+void serve_user_change_password(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_auth_user_change_password_request r;
+    if (!api_decode(call, &wire_auth_user_change_password_request, message, &r))
+        return;
+    if (r.password.n > 0)
+        take_password(arg, call, RAFT_REQUEST_AUTH_USER_CHANGE_PASSWORD, r.name, r.password);
+    else /* etcd: a hash of the client's own, or none: then no password matches any more */
+        api_propose(arg, call, RAFT_REQUEST_AUTH_USER_CHANGE_PASSWORD, message, 0);
+}
+
+/* ---- Login. The password is checked against the hash of one moment; if the auth revision is
+ * another when the entry is applied, that is done again (etcd's Authenticate). ---- */
+
+static void compare_password(struct password_job *j)
+{
+    struct pool_work *w = of(j);
+    bool ok = password_matches(secret_slice(&w->password), secret_slice(&w->hash));
+    w->rc = ok ? RC_OK : RC_PERMISSION;
+}
+
+static void check_password(struct pool_work *w);
+
+/* Complete an AuthenticateResponse. The token is wiped. */
+static void append_token(struct buf *body, struct buf *token)
+{
+    buf_append_varint(body, 2 << 3 | 2); /* AuthenticateResponse.token */
+    buf_append_varint(body, token->n);
+    buf_append_slice(body, buf_slice(token));
+    secret_buf_fini(token);
+}
+
+static void sign_token(struct password_job *j)
+{
+    struct pool_work *w = of(j);
+    struct buf token = {0};
+    w->rc = jwt_sign(w->job.api->opt.jwt, secret_slice(&w->name), w->revision, w->now_s, &token);
+    append_token(&w->body, &token);
+}
+
+static void token_signed(struct password_job *j)
+{
+    struct pool_work *w = of(j);
+    if (w->rc == RC_OK)
+        rpc_reply(w->call, &w->body);
+    else
+        rpc_fail_etcd(w->call, ETCD_AUTH_FAILED, "the token could not be signed");
+    pool_work_free(w);
+}
+
+static void logged_in(void *arg, struct state_reply *reply)
+{
+    struct pool_work *w = arg;
+    struct api *a = w->job.api;
+    struct clock *clock = a->opt.env->clock;
+    if (reply->error != ETCD_OK) {
+        buf_fini(&reply->body);
+        pool_refuse(w, reply->error, NULL);
+        return;
+    }
+    if (w->revision != auth_revision(state_auth(a->state))) {
+        secret_buf_fini(&reply->body);
+        check_password(w);
+        return;
+    }
+    if (secret_slice(&w->letters).n > 0) {
+        struct buf token = {0};
+        simple_token_text(secret_slice(&w->letters), state_applied(a->state), &token);
+        append_token(&reply->body, &token);
+    }
+    if (!a->opt.jwt) {
+        rpc_reply(w->call, &reply->body);
+        pool_work_free(w);
+        return;
+    }
+    w->body = reply->body;
+    w->now_s = clock->wall_ns(clock) / NS_PER_S;
+    if (jwt_may_sign(a->opt.jwt))
+        password_job_run(&w->job, sign_token, token_signed);
+    else
+        pool_refuse(w, ETCD_TOKEN_VERIFY_ONLY, NULL);
+}
+
+/* Draw a simple token, and append what the log gets of it. Below cluster level 4 that is the
+ * letters themselves, because a member may run moat 0.2, which cannot use their digest. */
+static void draw_token(struct pool_work *w, struct buf *out)
+{
+    struct api *a = w->job.api;
+    uint8_t random[SIMPLE_TOKEN_LETTERS];
+    char letters[SIMPLE_TOKEN_LETTERS + 1];
+    a->opt.random(random, sizeof(random));
+    simple_token_letters(random, letters);
+    secret_fini(&w->letters);
+    if (state_level(a->state) >= LEVEL_4) {
+        w->letters = secret_copy(slice_str(letters));
+        simple_token_conceal(slice_str(letters), out);
+    } else {
+        buf_append_str(out, letters);
+    }
+    secret_wipe(letters, sizeof(letters));
+    secret_wipe(random, sizeof(random));
+}
+
+static void password_checked(struct password_job *j)
+{
+    struct pool_work *w = of(j);
+    struct buf token = {0};
+    if (w->rc != RC_OK) {
+        struct log_limit *failed = &w->job.api->failed_logins;
+        if (log_limit_first(failed, secret_slice(&w->name), w->call->method->spec->path))
+            log_warn(w->job.api->opt.env->log, failed->event, "user",
+                     BYTES(secret_slice(&w->name)));
+        pool_refuse(w, ETCD_AUTH_FAILED, NULL);
+        return;
+    }
+    if (!w->job.api->opt.jwt)
+        draw_token(w, &token);
+    struct pb_internal_authenticate_request r = {.name = secret_slice(&w->name),
+                                                 .simple_token = buf_slice(&token)};
+    struct buf request = {0};
+    wire_encode(&wire_internal_authenticate_request, &r, &request);
+    api_propose_then(w->job.api, w->call, RAFT_REQUEST_AUTHENTICATE, buf_slice(&request), logged_in,
+                     w);
+    secret_buf_fini(&request);
+    secret_buf_fini(&token);
+}
+
+static void check_password(struct pool_work *w)
+{
+    struct auth *auth = state_auth(w->job.api->state);
+    struct slice hash;
+    enum etcd_error e = auth_password_of(auth, secret_slice(&w->name), &hash);
+    if (e != ETCD_OK) {
+        pool_refuse(w, e, NULL);
+        return;
+    }
+    secret_fini(&w->hash);
+    w->hash = secret_copy(hash);
+    w->revision = auth_revision(auth);
+    password_job_wait(&w->job, secret_slice(&w->name), rpc_call_origin(w->call), compare_password,
+                      password_checked);
+}
+
+static void login_now(struct api *a, struct rpc_call *call, void *request)
+{
+    const struct pb_authenticate_request *r = request;
+    struct slice hash;
+    enum etcd_error e = auth_password_of(state_auth(a->state), r->name, &hash);
+    if (e != ETCD_OK) {
+        rpc_fail_etcd(call, e, NULL);
+        return;
+    }
+    check_password(pool_work_new(a, call, r->name, r->password));
+}
+
+void serve_authenticate(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_authenticate_request *r = arena_alloc(&call->arena, sizeof(*r));
+    if (api_decode(call, &wire_authenticate_request, message, r))
+        api_read(arg, call, false, login_now, r);
+}

@@ -1,0 +1,436 @@
+/* The Cluster service: etcd's rules for who may come and go. */
+#include "server/v3/cluster.h"
+
+#include "core/base/wr.h"
+#include "core/crypto/digest.h"
+#include "core/env/metrics.h"
+#include "db/state/members.h"
+#include "server/v3/access.h"
+#include "server/v3/peer_url.h"
+#include "wire/raft_request.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+static struct slice *slices_of(struct arena *arena, const char *const *strings, size_t n)
+{
+    struct slice *out = arena_alloc(arena, n * sizeof(*out));
+    for (size_t i = 0; i < n; i++)
+        out[i] = slice_str(strings[i]);
+    return out;
+}
+
+/* This member: its record in the state, completed with its own settings. */
+static struct pb_member own_member(const struct api *a, struct arena *arena)
+{
+    const struct api_member *m = &a->opt.self;
+    const struct pb_member *noted = members_find(state_members(a->state), m->id);
+    return (struct pb_member){
+        .id = m->id,
+        .name = slice_str(m->name),
+        .peer_urls = noted ? noted->peer_urls : slices_of(arena, m->peer_urls, m->peer_url_count),
+        .peer_urls_n = noted ? noted->peer_urls_n : m->peer_url_count,
+        .client_urls = slices_of(arena, m->client_urls, m->client_url_count),
+        .client_urls_n = m->client_url_count,
+    };
+}
+
+struct pb_member *api_members(const struct api *a, struct arena *arena, size_t *n)
+{
+    const struct members *ms = state_members(a->state);
+    struct pb_member *out = arena_alloc(arena, (ms->n + 1) * sizeof(*out));
+    struct pb_member own = own_member(a, arena);
+    size_t before = 0;
+    *n = 0;
+    while (before < ms->n && ms->v[before]->m.id < own.id)
+        out[(*n)++] = ms->v[before++]->m;
+    out[(*n)++] = own;
+    for (size_t i = before; i < ms->n; i++)
+        if (ms->v[i]->m.id != own.id)
+            out[(*n)++] = ms->v[i]->m;
+    return out;
+}
+
+/* etcd's cluster service does not say the revision. */
+static struct pb_response_header cluster_header(const struct api *a)
+{
+    struct pb_response_header header = api_header(a);
+    header.revision = 0;
+    return header;
+}
+
+/* Clients ask for the members before they log in, to know where (Patroni). */
+static bool knows_caller(struct api *a, struct rpc_call *call, bool *stranger)
+{
+    struct auth_who who;
+    enum etcd_error e = access_who(a, call, &who);
+    bool nobody = auth_is_enabled(state_auth(a->state)) && who.revision == 0 && who.user.n == 0;
+    if (e == ETCD_OK && nobody && a->opt.member_list == API_MEMBERS_NONE)
+        e = ETCD_USER_EMPTY;
+    if (e != ETCD_OK)
+        access_refuse(a, call, e, NULL);
+    *stranger = nobody && a->opt.member_list == API_MEMBERS_CLIENT_URLS;
+    return e == ETCD_OK;
+}
+
+static void member_list_now(struct api *a, struct rpc_call *call, void *request)
+{
+    struct pb_response_header header = cluster_header(a);
+    struct pb_member_list_response out = {.header = &header};
+    bool stranger = false;
+    (void)request;
+    if (!knows_caller(a, call, &stranger))
+        return;
+    out.members = api_members(a, &call->arena, &out.members_n);
+    for (size_t i = 0; stranger && i < out.members_n; i++) { /* enough to log in elsewhere */
+        out.members[i].name = (struct slice){0};
+        out.members[i].peer_urls_n = 0;
+    }
+    api_reply(call, &wire_member_list_response, &out);
+}
+
+void serve_member_list(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_member_list_request r;
+    if (api_decode(call, &wire_member_list_request, message, &r))
+        api_read(arg, call, !r.linearizable, member_list_now, NULL);
+}
+
+/* ---- Changes ---- */
+
+/* A proposed change; in its call's arena. */
+struct change {
+    struct api *api;
+    struct rpc_call *call;
+    uint64_t id;
+    uint32_t field;
+};
+
+static struct pb_member *find(struct pb_member *members, size_t n, uint64_t id)
+{
+    for (size_t i = 0; i < n; i++)
+        if (members[i].id == id)
+            return &members[i];
+    return NULL;
+}
+
+static void count_promotion_failure(struct api *a, enum etcd_error e)
+{
+    enum metrics_promotion_failure reason = e == ETCD_LEARNER_NOT_READY    ? PROMOTION_NOT_READY
+                                            : e == ETCD_MEMBER_NOT_LEARNER ? PROMOTION_NOT_LEARNER
+                                            : e == ETCD_MEMBER_NOT_FOUND   ? PROMOTION_NOT_FOUND
+                                                                           : PROMOTION_TIMED_OUT;
+    env_count(a->opt.env, promotion_failures[reason], 1);
+}
+
+/* Answers with the members as the entry left them. */
+static void changed(void *arg, struct state_reply *reply)
+{
+    const struct change *c = arg;
+    size_t n;
+    buf_fini(&reply->body);
+    if (reply->error != ETCD_OK) {
+        if (c->field == RAFT_REQUEST_MEMBER_PROMOTE)
+            count_promotion_failure(c->api, reply->error);
+        rpc_fail_etcd(c->call, reply->error,
+                      reply->error == ETCD_NOT_PROPOSED ? api_explain_voters(c->api) : NULL);
+        return;
+    }
+    struct pb_response_header header = cluster_header(c->api);
+    struct pb_member *members = api_members(c->api, &c->call->arena, &n);
+    if (c->field == RAFT_REQUEST_MEMBER_ADD) {
+        struct pb_member_add_response out = {&header, find(members, n, c->id), members, n};
+        api_reply(c->call, &wire_member_add_response, &out);
+    } else if (c->field == RAFT_REQUEST_MEMBER_UPDATE) {
+        struct pb_member_update_response out = {&header, members, n};
+        api_reply(c->call, &wire_member_update_response, &out);
+    } else if (c->field == RAFT_REQUEST_MEMBER_PROMOTE) {
+        struct pb_member_promote_response out = {&header, members, n};
+        api_reply(c->call, &wire_member_promote_response, &out);
+    } else {
+        struct pb_member_remove_response out = {&header, members, n};
+        api_reply(c->call, &wire_member_remove_response, &out);
+    }
+}
+
+static void refuse(struct rpc_call *call, const struct cluster_refusal *why)
+{
+    if (why->error == ETCD_ERROR_COUNT)
+        rpc_fail(call, GRPC_FAILED_PRECONDITION, why->explain, NULL);
+    else
+        rpc_fail_etcd(call, why->error, why->explain);
+}
+
+static void propose(struct api *a, struct rpc_call *call, uint32_t field, struct pb_member *member)
+{
+    AUTO(buf_fini) struct buf request = {0};
+    struct cluster_refusal why;
+    if (!cluster_change(a, field, member, &request, &why)) {
+        refuse(call, &why);
+        return;
+    }
+    struct change *c = arena_alloc(&call->arena, sizeof(*c));
+    *c = (struct change){.api = a, .call = call, .id = member->id, .field = field};
+    api_propose_then(a, call, field, buf_slice(&request), changed, c);
+}
+
+static bool refused(struct cluster_refusal *why, enum etcd_error e, const char *explain)
+{
+    *why = (struct cluster_refusal){e, explain};
+    return false;
+}
+
+static bool fits(const struct slice *urls, size_t n, struct cluster_refusal *why)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < n; i++)
+        bytes += urls[i].n;
+    return (n <= MEMBER_URLS_MAX && bytes <= MEMBER_URL_BYTES_MAX) ||
+           refused(why, ETCD_MEMBER_BAD_URLS, "too many peer URLs, or too long ones");
+}
+
+static int compare_urls(const void *a, const void *b)
+{
+    const struct slice *x = a;
+    const struct slice *y = b;
+    return slice_cmp(*x, *y);
+}
+
+bool cluster_read_urls(struct slice *urls, size_t n, struct arena *arena,
+                       struct cluster_refusal *why)
+{
+    bool good = n > 0;
+    if (!fits(urls, n, why))
+        return false;
+    for (size_t i = 0; good && i < n; i++) {
+        urls[i] = peer_url_parse(urls[i], arena);
+        good = urls[i].p;
+    }
+    if (good)
+        qsort(urls, n, sizeof(*urls), compare_urls);
+    return good || refused(why, ETCD_MEMBER_BAD_URLS, NULL);
+}
+
+/* etcd's: the first 8 bytes of SHA-1 over the peer URLs and the second. */
+static uint64_t new_id(const struct api *a, const struct slice *urls, size_t n)
+{
+    struct clock *clock = a->opt.env->clock;
+    uint8_t sum[DIGEST_SHA1_LEN];
+    struct buf b = {0};
+    for (size_t i = 0; i < n; i++)
+        buf_append_slice(&b, urls[i]);
+    buf_printf(&b, "%" PRIu64, clock->wall_ns(clock) / NS_PER_S);
+    digest_sha1(buf_slice(&b), sum);
+    buf_fini(&b);
+    return load_u64_big(sum);
+}
+
+/* ---- --strict-reconfig-check: etcd's, before anything is proposed ---- */
+
+/* The voters without one of them: how many there are, how many were started (these have told their
+ * name), and how many are connected. */
+struct electorate {
+    size_t voters;
+    size_t started;
+    size_t connected;
+};
+
+static struct electorate electorate(const struct api *a, const struct pb_member *members, size_t n,
+                                    uint64_t but)
+{
+    struct electorate e = {0};
+    for (size_t i = 0; i < n; i++) {
+        if (members[i].is_learner || members[i].id == but)
+            continue;
+        e.voters++;
+        e.started += members[i].name.n > 0;
+        e.connected += member_reaches(a->member, members[i].id);
+    }
+    return e;
+}
+
+static size_t majority_of(size_t voters)
+{
+    return voters / 2 + 1;
+}
+
+/* Say what the change would leave. */
+static const char *explain_loss(struct api *a, size_t voters, size_t left)
+{
+    buf_clear(&a->missing);
+    buf_printf(&a->missing,
+               "afterwards %zu of %zu voters must agree, and %zu would be there: start, or remove, "
+               "what is missing first",
+               majority_of(voters), voters, left);
+    buf_append_u8(&a->missing, 0);
+    return (const char *)a->missing.p;
+}
+
+static bool has_room(struct api *a, struct cluster_refusal *why)
+{
+    if (state_members(a->state)->n < MEMBERS_MAX)
+        return true;
+    buf_clear(&a->missing);
+    buf_printf(&a->missing, "moat: a cluster has at most %u members", MEMBERS_MAX);
+    buf_append_u8(&a->missing, 0);
+    return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
+}
+
+/* One voter may become two, although nothing commits until the second one is started: that is how a
+ * cluster grows from one member. */
+static bool may_add(struct api *a, struct arena *arena, bool learner, struct cluster_refusal *why)
+{
+    size_t n;
+    const struct pb_member *members = api_members(a, arena, &n);
+    struct electorate e = electorate(a, members, n, 0);
+    bool first = e.voters == 1 && e.started == 1;
+    if (!a->opt.strict_reconfig || first)
+        return true;
+    if (!learner && e.started < majority_of(e.voters + 1))
+        return refused(why, ETCD_MEMBER_NOT_ENOUGH_STARTED,
+                       explain_loss(a, e.voters + 1, e.started));
+    /* Not all voters are needed (etcd#21667). As in etcd 3.7, a learner counts as the voter that it
+     * is going to be. */
+    if (e.connected >= majority_of(e.voters + 1) || (learner && e.voters == 1))
+        return true;
+    return refused(why, ETCD_UNHEALTHY,
+                   e.connected >= majority_of(e.voters) ? explain_loss(a, e.voters + 1, e.connected)
+                                                        : api_explain_voters(a));
+}
+
+/* Who is not there can always go. */
+static bool may_remove(struct api *a, struct arena *arena, uint64_t id, struct cluster_refusal *why)
+{
+    size_t n;
+    struct pb_member *members = api_members(a, arena, &n);
+    const struct pb_member *m = find(members, n, id);
+    struct electorate e = electorate(a, members, n, id);
+    if (!a->opt.strict_reconfig || (m && m->is_learner))
+        return true;
+    if (e.started < majority_of(e.voters))
+        return refused(why, ETCD_MEMBER_NOT_ENOUGH_STARTED, explain_loss(a, e.voters, e.started));
+    return !member_reaches(a->member, id) || e.connected >= majority_of(e.voters) ||
+           refused(why, ETCD_UNHEALTHY, explain_loss(a, e.voters, e.connected));
+}
+
+/* This member would never dial such a peer, so the change could only cost the quorum. */
+static bool is_dialable(const struct api *a, const struct pb_member *m, struct cluster_refusal *why)
+{
+    for (size_t i = 0; i < m->peer_urls_n; i++)
+        if (slice_has_prefix(m->peer_urls[i], SLICE_LIT("https://")) ||
+            slice_has_prefix(m->peer_urls[i], SLICE_LIT("unixs:")))
+            return true;
+    return !a->opt.peers_tls_only ||
+           refused(why, ETCD_MEMBER_BAD_URLS,
+                   "this member requires certificates of its peers, and never connects to one "
+                   "without TLS: give an https peer URL");
+}
+
+/* The limit of learners is a flag of this server, so it is part of the entry. */
+bool cluster_change(struct api *a, uint32_t field, struct pb_member *member, struct buf *request,
+                    struct cluster_refusal *why)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    if (field == RAFT_REQUEST_MEMBER_REMOVE && !may_remove(a, &arena, member->id, why))
+        return false;
+    if (field == RAFT_REQUEST_MEMBER_UPDATE && !fits(member->peer_urls, member->peer_urls_n, why))
+        return false;
+    if ((field == RAFT_REQUEST_MEMBER_ADD || field == RAFT_REQUEST_MEMBER_UPDATE) &&
+        !is_dialable(a, member, why))
+        return false;
+    if (field == RAFT_REQUEST_MEMBER_ADD) {
+        if (!has_room(a, why) || !may_add(a, &arena, member->is_learner, why))
+            return false;
+        member->id = new_id(a, member->peer_urls, member->peer_urls_n);
+    }
+    struct pb_member self = own_member(a, &arena);
+    struct pb_member_change_request r = {
+        .self = &self, .member = member, .max_learners = a->opt.max_learners};
+    wire_encode(&wire_member_change_request, &r, request);
+    return true;
+}
+
+void serve_member_add(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_member_add_request r;
+    struct cluster_refusal why;
+    if (!api_decode(call, &wire_member_add_request, message, &r))
+        return;
+    struct pb_member member = {
+        .peer_urls = r.peer_urls, .peer_urls_n = r.peer_urls_n, .is_learner = r.is_learner};
+    if (cluster_read_urls(r.peer_urls, r.peer_urls_n, &call->arena, &why))
+        propose(arg, call, RAFT_REQUEST_MEMBER_ADD, &member);
+    else
+        refuse(call, &why);
+}
+
+void serve_member_remove(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_member_remove_request r;
+    if (api_decode(call, &wire_member_remove_request, message, &r))
+        propose(arg, call, RAFT_REQUEST_MEMBER_REMOVE, &(struct pb_member){.id = r.id});
+}
+
+/* The URLs are taken as they come, as etcd does. */
+void serve_member_update(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_member_update_request r;
+    if (!api_decode(call, &wire_member_update_request, message, &r))
+        return;
+    struct pb_member member = {.id = r.id, .peer_urls = r.peer_urls, .peer_urls_n = r.peer_urls_n};
+    propose(arg, call, RAFT_REQUEST_MEMBER_UPDATE, &member);
+}
+
+/* A learner that has nine tenths of the log is as good as level, as in etcd; in its call's arena.
+ */
+#define READY_PERMILLE 900
+
+struct promotion {
+    struct member_ask ask;
+    struct api *api;
+    struct rpc_call *call;
+    uint64_t id;
+};
+
+static void refuse_promotion(struct api *a, struct rpc_call *call, enum etcd_error e,
+                             const char *explain)
+{
+    count_promotion_failure(a, e);
+    rpc_fail_etcd(call, e, explain);
+}
+
+static void on_progress(struct member_ask *ask, enum rc rc, int64_t permille)
+{
+    struct promotion *p = CONTAINER_OF(ask, struct promotion, ask);
+    struct pb_member member = {.id = p->id};
+    if (rc == RC_TIMEOUT || rc == RC_CLOSED)
+        refuse_promotion(p->api, p->call, rc == RC_TIMEOUT ? ETCD_TIMEOUT : ETCD_STOPPED,
+                         api_explain_voters(p->api));
+    else if (rc != RC_OK || permille < READY_PERMILLE)
+        refuse_promotion(p->api, p->call, ETCD_LEARNER_NOT_READY,
+                         "it lacks too much of the log: wait, and see that it runs");
+    else
+        propose(p->api, p->call, RAFT_REQUEST_MEMBER_PROMOTE, &member);
+}
+
+static void promote_now(struct api *a, struct rpc_call *call, void *request)
+{
+    const struct pb_member_promote_request *r = request;
+    size_t n;
+    struct pb_member *members = api_members(a, &call->arena, &n);
+    const struct pb_member *m = find(members, n, r->id);
+    if (!m || !m->is_learner) {
+        refuse_promotion(a, call, m ? ETCD_MEMBER_NOT_LEARNER : ETCD_MEMBER_NOT_FOUND, NULL);
+        return;
+    }
+    struct promotion *p = arena_alloc(&call->arena, sizeof(*p));
+    *p = (struct promotion){.ask.done = on_progress, .api = a, .call = call, .id = r->id};
+    member_ask(a->member, MEMBER_PROGRESS, (int64_t)r->id, &p->ask);
+}
+
+void serve_member_promote(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_member_promote_request *r = arena_alloc(&call->arena, sizeof(*r));
+    if (api_decode(call, &wire_member_promote_request, message, r))
+        api_read(arg, call, false, promote_now, r);
+}

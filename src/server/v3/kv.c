@@ -1,0 +1,311 @@
+/* The KV service (etcd's rpc.proto, service KV). */
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/base/wr.h"
+#include "core/env/metrics.h"
+#include "db/state/check.h"
+#include "db/state/work.h"
+#include "server/v3/access.h"
+#include "server/v3/latency.h"
+#include "wire/kv_codec.h"
+#include "wire/raft_request.h"
+#include "wire/scan.h"
+
+#include <stdlib.h>
+
+#define API_TXN_MEMORY_MAX (8u << 20) /* bytes of decoded txn: some 50,000 nested operations */
+
+/* ---- Range ---- */
+
+/* An answer that is too large to build in one piece: it is encoded as its client takes it. */
+struct lazy_range {
+    struct rpc_source source;
+    struct range_cursor cursor;
+    struct api *api;
+    struct kv_range range;
+    struct buf header;
+    size_t charged; /* bytes counted in the budget */
+};
+
+static struct lazy_range *lazy_of(struct range_cursor *a)
+{
+    return CONTAINER_OF(a, struct lazy_range, cursor);
+}
+
+static enum rc read_range(struct range_cursor *a, struct buf *out, size_t max)
+{
+    struct lazy_range *l = lazy_of(a);
+    enum rc rc = kv_range_read(&l->range, out, max);
+    l->api->damaged = l->api->damaged || (rc != RC_OK && rc != RC_END);
+    return rc;
+}
+
+static void unpin_range(struct range_cursor *a)
+{
+    kv_range_close(&lazy_of(a)->range);
+}
+
+static void range_ready(struct range_cursor *a)
+{
+    rpc_source_resume(&lazy_of(a)->source);
+}
+
+/* Release its place and its bytes of the budget. May be repeated. */
+static void vacate(struct lazy_range *l)
+{
+    if (l->charged == 0)
+        return;
+    kv_range_close(&l->range);
+    buf_fini(&l->header);
+    api_give_range_place(l->api, l->charged);
+    l->charged = 0;
+}
+
+/* Half of a message is out, so the stream must end with an error. Its source may live on for a
+ * while, but the place is released now. */
+static void range_lost(struct range_cursor *a, const char *explain)
+{
+    struct lazy_range *l = lazy_of(a);
+    (void)explain;
+    vacate(l);
+    rpc_source_break(&l->source);
+}
+
+static enum rc pull_range(struct rpc_source *source, struct buf *out, size_t max)
+{
+    struct lazy_range *l = CONTAINER_OF(source, struct lazy_range, source);
+    size_t n = l->header.n;
+    buf_append_slice(out, buf_slice(&l->header));
+    buf_fini(&l->header);
+    return range_cursor_read(&l->cursor, out, max > n ? max - n : 1);
+}
+
+static void release_range(struct rpc_source *source)
+{
+    struct lazy_range *l = CONTAINER_OF(source, struct lazy_range, source);
+    range_cursor_end(&l->cursor);
+    vacate(l);
+    free(l);
+}
+
+static void range_taken(struct rpc_source *source)
+{
+    range_cursor_moved(&CONTAINER_OF(source, struct lazy_range, source)->cursor);
+}
+
+bool api_take_range_place(struct api *a, size_t bytes)
+{
+    struct http_budget *budget = a->opt.budget;
+    if (a->lazy_ranges >= API_LAZY_RANGES_MAX)
+        range_cursors_make_room(&a->cursors);
+    if (a->lazy_ranges >= API_LAZY_RANGES_MAX || (budget && budget->used + bytes > budget->max))
+        return false;
+    a->lazy_ranges++;
+    if (budget)
+        budget->used += bytes;
+    return true;
+}
+
+void api_give_range_place(struct api *a, size_t bytes)
+{
+    if (a->opt.budget)
+        a->opt.budget->used -= bytes;
+    a->lazy_ranges--;
+}
+
+static void reply_lazily(struct api *a, struct rpc_call *call, struct kv_range *range,
+                         const struct pb_response_header *header)
+{
+    static const struct rpc_source_ops ops = {pull_range, release_range, range_taken};
+    static const struct range_cursor_ops cursor_ops = {
+        .read = read_range, .unpin = unpin_range, .ready = range_ready, .lost = range_lost};
+    size_t bytes = sizeof(struct lazy_range) + kv_range_held(range);
+    if (!api_take_range_place(a, bytes)) {
+        kv_range_close(range);
+        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+                      "too many large answers are being sent at once; use limit, or try again");
+        return;
+    }
+    struct lazy_range *l = mem_zalloc(sizeof(*l));
+    l->source.ops = &ops;
+    l->api = a;
+    l->range = *range;
+    l->charged = bytes;
+    codec_header(header, &l->header);
+    kv_range_pin(&l->range);
+    range_cursor_begin(&l->cursor, &a->cursors, &cursor_ops, l->range.at);
+    rpc_reply_source(call, &l->source, l->header.n + l->range.body_len);
+}
+
+/* False: the call was refused. */
+static bool answer_range(struct api *a, struct rpc_call *call,
+                         const struct pb_range_request *request)
+{
+    struct kv_range range;
+    enum etcd_error e = kv_range_open(state_kv(a->state), request, &range);
+    if (e != ETCD_OK) {
+        a->damaged = a->damaged || e == ETCD_CORRUPT;
+        rpc_fail_etcd(call, e, NULL);
+        return false;
+    }
+    env_count(a->opt.env, mvcc_ranges, 1);
+    struct pb_response_header header = api_header(a);
+    header.revision = range.revision;
+    if (range.body_len > API_WHOLE_BYTES_MAX) {
+        reply_lazily(a, call, &range, &header);
+        return true;
+    }
+    struct buf body = {0};
+    buf_reserve(&body, RPC_FRAME_LEN + codec_header_len(&header) + range.body_len);
+    rpc_body_begin(&body);
+    codec_header(&header, &body);
+    enum rc rc = kv_range_read(&range, &body, range.body_len);
+    kv_range_close(&range);
+    if (rc == RC_END) {
+        rpc_reply(call, &body);
+        return true;
+    }
+    buf_fini(&body);
+    a->damaged = true;
+    rpc_fail_etcd(call, ETCD_CORRUPT, "what is stored for a key in the range is damaged");
+    return false;
+}
+
+static void range_now(struct api *a, struct rpc_call *call, void *request)
+{
+    const struct pb_range_request *r = request;
+    uint64_t begun_ns = call->in.begun_ns; /* the call is gone after its answer */
+    if (!access_allows(a, call, AUTH_READ, r->key, r->range_end)) {
+        latency_read(a, &wire_methods[METHOD_RANGE], begun_ns, false);
+        return;
+    }
+    uint64_t reading_ns = env_now_ns(a->opt.env);
+    latency_range(a, begun_ns, reading_ns, answer_range(a, call, r));
+}
+
+void serve_range(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct api *a = arg;
+    struct pb_range_request *r = arena_alloc(&call->arena, sizeof(*r));
+    enum rc rc = codec_range_request_parse(message, r);
+    if (rc != RC_OK) {
+        api_bad_message(call, rc);
+        return;
+    }
+    enum etcd_error e = check_range(r);
+    if (e != ETCD_OK)
+        rpc_fail_etcd(call, e, NULL);
+    else
+        api_read(a, call, r->serializable, range_now, r);
+}
+
+/* ---- Writes ---- */
+
+/*~ 3. A put: decode it, check what does not depend on earlier log entries, and propose it. The
+ * client's own message goes into the log; the decoded one is only for the checks. */
+void serve_put(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_put_request r;
+    enum rc rc = codec_put_request_parse(message, &r);
+    if (rc != RC_OK) {
+        api_bad_message(call, rc);
+        return;
+    }
+    enum etcd_error e = check_put(&r);
+    if (e != ETCD_OK)
+        rpc_fail_etcd(call, e, NULL);
+    else
+        api_propose(arg, call, RAFT_REQUEST_PUT, message, put_cost(&r));
+}
+
+void serve_delete_range(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct api *a = arg;
+    struct pb_delete_range_request r;
+    if (!api_decode(call, &wire_delete_range_request, message, &r))
+        return;
+    enum etcd_error e = check_delete(&r);
+    if (e != ETCD_OK)
+        rpc_fail_etcd(call, e, NULL);
+    else
+        api_propose_deletes(a, call, RAFT_REQUEST_DELETE_RANGE, message, 0,
+                            work_deletions_of(state_kv(a->state), &r));
+}
+
+static void read_txn_now(struct api *a, struct rpc_call *call, void *request)
+{
+    uint64_t begun_ns = call->in.begun_ns;
+    if (!access_allows_txn(a, call, request)) {
+        latency_read(a, &wire_methods[METHOD_TXN], begun_ns, false);
+        return;
+    }
+    struct state_reply reply = {.raft_term = quorum_term(a->quorum),
+                                .room = api_reply_room(a),
+                                .skip_body = rpc_gone(call)};
+    rpc_body_begin(&reply.body);
+    state_read_txn(a->state, request, &reply);
+    a->damaged = a->damaged || reply.error == ETCD_CORRUPT;
+    latency_read(a, &wire_methods[METHOD_TXN], begun_ns, reply.error == ETCD_OK);
+    if (reply.error == ETCD_OK && !reply.too_large)
+        rpc_reply(call, &reply.body);
+    else
+        api_refuse_reply(a, call, &reply);
+}
+
+/* The largest of a txn's lists: comparisons, or the operations of one branch. */
+static size_t txn_width(struct slice txn)
+{
+    size_t counts[3] = {0};
+    struct scan_field f;
+    while (scan_next(&txn, &f) == RC_OK)
+        if (f.tag >= SCAN_TAG(1, SCAN_BYTES) && f.tag <= SCAN_TAG(3, SCAN_BYTES) &&
+            (f.tag & 7) == SCAN_BYTES)
+            counts[(f.tag >> 3) - 1]++;
+    size_t most = counts[0] > counts[1] ? counts[0] : counts[1];
+    return most > counts[2] ? most : counts[2];
+}
+
+/* 1.5 MB can hold 700,000 operations, so they are counted before they are decoded. Whatever passes
+ * here can also be decoded when the entry is applied. */
+static bool decode_txn(struct api *a, struct rpc_call *call, struct slice message,
+                       struct pb_txn_request *out)
+{
+    size_t most = wire_memory_max(message.n);
+    const struct wire_limits limits = {WIRE_DEPTH_MAX,
+                                       most < API_TXN_MEMORY_MAX ? most : API_TXN_MEMORY_MAX};
+    if (txn_width(message) > a->opt.txn_ops_max) {
+        rpc_fail_etcd(call, ETCD_TOO_MANY_OPS, NULL);
+        return false;
+    }
+    enum rc rc = wire_decode_limited(&wire_txn_request, message, &limits, &call->arena, out);
+    if (rc != RC_OK)
+        api_bad_message(call, rc);
+    return rc == RC_OK;
+}
+
+void serve_txn(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct api *a = arg;
+    struct pb_txn_request *r = arena_alloc(&call->arena, sizeof(*r));
+    if (!decode_txn(a, call, message, r))
+        return;
+    enum etcd_error e = check_txn(r, a->opt.txn_ops_max);
+    if (e != ETCD_OK)
+        rpc_fail_etcd(call, e, NULL);
+    else if (!work_is_bearable(state_kv(a->state), r))
+        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+                      "the transaction would look at more keys than one may: the same ones again "
+                      "and again; split it, or use limit");
+    else if (txn_is_read_only(r))
+        api_read(a, call, txn_is_serializable(r), read_txn_now, r);
+    else
+        api_propose_deletes(a, call, RAFT_REQUEST_TXN, message, txn_cost(r),
+                            work_deletions(state_kv(a->state), r));
+}
+
+void serve_compact(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_compaction_request r;
+    if (api_decode(call, &wire_compaction_request, message, &r))
+        api_propose(arg, call, RAFT_REQUEST_COMPACTION, message, 0);
+}

@@ -1,0 +1,272 @@
+/* The Lease service (etcd's rpc.proto, service Lease). */
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "db/state/leases.h"
+#include "server/v3/access.h"
+#include "wire/raft_request.h"
+
+#include <stdlib.h>
+
+/* ---- Grant, revoke ---- */
+
+/* A positive one, as etcd makes them: some clients take a negative number for an error. */
+static int64_t free_id(struct api *a)
+{
+    int64_t id = 0;
+    while (id == 0 || leases_find(state_leases(a->state), id))
+        id = (int64_t)(rng_u64(a->opt.env->rng) & INT64_MAX);
+    return id;
+}
+
+/* ID and TTL are decided here and are part of the entry, so that members with different flags
+ * agree. */
+void serve_lease_grant(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct api *a = arg;
+    struct pb_lease_grant_request r;
+    if (!api_decode(call, &wire_lease_grant_request, message, &r))
+        return;
+    if (leases_count(state_leases(a->state)) >= API_LEASES_MAX) {
+        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+                      "there are a million leases already: several keys can share one");
+        return;
+    }
+    int64_t ttl_min = a->opt.lease_ttl_min > 0 ? a->opt.lease_ttl_min : API_LEASE_TTL_MIN;
+    if (r.id == 0)
+        r.id = free_id(a);
+    if (r.ttl < ttl_min)
+        r.ttl = ttl_min;
+    struct buf request = {0};
+    wire_encode(&wire_lease_grant_request, &r, &request);
+    api_propose(a, call, RAFT_REQUEST_LEASE_GRANT, buf_slice(&request), LEASE_COST);
+    buf_fini(&request);
+}
+
+void serve_lease_revoke(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_lease_revoke_request r;
+    if (api_decode(call, &wire_lease_revoke_request, message, &r))
+        api_propose(arg, call, RAFT_REQUEST_LEASE_REVOKE, message, 0);
+}
+
+/* ---- Time to live, list ---- */
+
+/* What the leader knows is still to come; in its call's arena. */
+struct time_to_live {
+    struct member_ask ask;
+    struct api *api;
+    struct rpc_call *call;
+    const struct pb_lease_time_to_live_request *request;
+};
+
+static void time_to_live_known(struct member_ask *ask, enum rc rc, int64_t left_ns)
+{
+    struct time_to_live *t = CONTAINER_OF(ask, struct time_to_live, ask);
+    const struct lease *l = leases_find(state_leases(t->api->state), t->request->id);
+    if (rc == RC_TIMEOUT || rc == RC_CLOSED) {
+        rpc_fail_etcd(t->call, rc == RC_TIMEOUT ? ETCD_TIMEOUT : ETCD_STOPPED, NULL);
+        return;
+    }
+    struct pb_response_header header = api_header(t->api);
+    struct pb_lease_time_to_live_response out = {
+        .header = &header, .id = t->request->id, .ttl = -1};
+    if (l && rc == RC_OK) {
+        out.ttl = left_ns / NS_PER_S;
+        out.granted_ttl = l->ttl;
+        out.keys = t->request->keys ? lease_keys(l, &t->call->arena) : NULL;
+        out.keys_n = t->request->keys ? l->key_n : 0;
+    }
+    if (api_has_room(t->api, t->call, wire_encoded_len(&wire_lease_time_to_live_response, &out)))
+        api_reply(t->call, &wire_lease_time_to_live_response, &out);
+}
+
+static void time_to_live_now(struct api *a, struct rpc_call *call, void *request)
+{
+    const struct pb_lease_time_to_live_request *r = request;
+    struct lease *l = leases_find(state_leases(a->state), r->id);
+    enum etcd_error e = r->keys ? access_to_lease(a, call, AUTH_READ, l) : ETCD_OK;
+    if (e != ETCD_OK) { /* etcd#15814 */
+        access_refuse(a, call, e, NULL);
+        return;
+    }
+    struct time_to_live *t = arena_alloc(&call->arena, sizeof(*t));
+    *t = (struct time_to_live){
+        .ask = {.done = time_to_live_known}, .api = a, .call = call, .request = r};
+    member_ask(a->member, MEMBER_TIME_LEFT, r->id, &t->ask);
+}
+
+void serve_lease_time_to_live(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_lease_time_to_live_request *r = arena_alloc(&call->arena, sizeof(*r));
+    if (api_decode(call, &wire_lease_time_to_live_request, message, r))
+        api_read(arg, call, false, time_to_live_now, r);
+}
+
+struct listed {
+    uint64_t deadline_ns;
+    int64_t id;
+};
+
+static int compare_ends(const void *a, const void *b)
+{
+    const struct listed *x = a;
+    const struct listed *y = b;
+    if (x->deadline_ns != y->deadline_ns)
+        return x->deadline_ns < y->deadline_ns ? -1 : 1;
+    return (x->id > y->id) - (x->id < y->id);
+}
+
+/* IDs and times in the arena: sorting a million of them takes a fifth of the time of sorting
+ * pointers. */
+static struct pb_lease_status *list_by_end(const struct leases *all, struct arena *arena)
+{
+    size_t n = 0;
+    struct listed *listed = mem_calloc(leases_count(all) + 1, sizeof(*listed));
+    for (const struct lease *l = leases_after(all, NULL); l; l = leases_after(all, l))
+        listed[n++] = (struct listed){l->term.deadline_ns, l->id};
+    qsort(listed, n, sizeof(*listed), compare_ends);
+    struct pb_lease_status *out = arena_alloc(arena, (n + 1) * sizeof(*out));
+    for (size_t i = 0; i < n; i++)
+        out[i] = (struct pb_lease_status){.id = listed[i].id};
+    free(listed);
+    return out;
+}
+
+/* Those that end first come first, as etcd has it. */
+void serve_lease_leases(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct api *a = arg;
+    const struct leases *all = state_leases(a->state);
+    struct pb_lease_leases_request r;
+    if (!api_decode(call, &wire_lease_leases_request, message, &r))
+        return;
+    for (struct lease *l = leases_after(all, NULL); l; l = leases_after(all, l)) {
+        enum etcd_error e = access_to_lease(a, call, AUTH_READ, l);
+        if (e == ETCD_OK)
+            continue;
+        access_refuse(a, call, e, NULL);
+        return;
+    }
+    struct pb_response_header header = api_header(a);
+    struct pb_lease_leases_response out = {.header = &header, .leases_n = leases_count(all)};
+    out.leases = list_by_end(all, &call->arena);
+    if (api_has_room(a, call, wire_encoded_len(&wire_lease_leases_response, &out)))
+        api_reply(call, &wire_lease_leases_response, &out);
+}
+
+/* ---- Keep-alive: a stream; its requests are answered one after the other ---- */
+
+struct keeper {
+    struct api *api;
+    struct rpc_call *call;
+    struct member_read leading; /* first it must be known which leases there are */
+    struct member_ask renewal;
+    struct pb_response_header header;
+    int64_t id;
+};
+
+static void forget(struct keeper *k)
+{
+    k->call->user = NULL;
+    free(k);
+}
+
+static void fail(struct keeper *k, enum etcd_error e, const char *explain)
+{
+    struct rpc_call *call = k->call;
+    forget(k);
+    rpc_fail_etcd(call, e, explain);
+}
+
+static void renewed(struct member_ask *ask, enum rc rc, int64_t ttl)
+{
+    struct keeper *k = CONTAINER_OF(ask, struct keeper, renewal);
+    if (rc == RC_TIMEOUT) {
+        fail(k, ETCD_TIMEOUT, api_explain_voters(k->api));
+        return;
+    }
+    if (rc == RC_CLOSED) {
+        fail(k, ETCD_STOPPED, NULL);
+        return;
+    }
+    if (rc == RC_AGAIN) {
+        fail(k, ETCD_REQUEST_TOO_MANY_REQUESTS,
+             "what a checkpoint of this lease says must be taken back in the log, which takes "
+             "nothing now");
+        return;
+    }
+    const struct pb_lease_keep_alive_response out = {.header = &k->header, .id = k->id, .ttl = ttl};
+    struct buf body = {0};
+    rpc_body_begin(&body);
+    wire_encode(&wire_lease_keep_alive_response, &out, &body);
+    rpc_send(k->call, &body);
+    rpc_unhold(k->call); /* perhaps the next request is answered within, or the client ends */
+}
+
+/* Everything that was committed when the request came is applied now. So a lease that does not
+ * exist was not granted before (etcd#13932). */
+static void may_renew(struct member_read *r, enum rc rc)
+{
+    struct keeper *k = CONTAINER_OF(r, struct keeper, leading);
+    if (rc != RC_OK) {
+        bool leaderless = rc == RC_TIMEOUT;
+        fail(k, leaderless ? ETCD_NO_LEADER : ETCD_STOPPED,
+             leaderless ? api_explain_voters(k->api) : NULL);
+        return;
+    }
+    struct lease *l = leases_find(state_leases(k->api->state), k->id);
+    enum etcd_error e = access_to_lease(k->api, k->call, AUTH_WRITE, l);
+    if (e == ETCD_OK)
+        member_ask(k->api->member, MEMBER_RENEW, k->id, &k->renewal);
+    else
+        fail(k, e, NULL);
+}
+
+/* The header has the revision before the renewal: a client must not be told that its lease is alive
+ * at a revision at which it was revoked. */
+static void keep_alive_message(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct keeper *k = call->user;
+    struct pb_lease_keep_alive_request r;
+    (void)arg;
+    if (wire_decode(&wire_lease_keep_alive_request, message, &call->arena, &r) != RC_OK) {
+        forget(k);
+        (void)!api_decode(call, &wire_lease_keep_alive_request, message, &r);
+        return;
+    }
+    k->id = r.id;
+    k->header = api_header(k->api);
+    rpc_hold(call);
+    member_read(k->api->member, &k->leading);
+}
+
+static void keep_alive_open(void *arg, struct rpc_call *call)
+{
+    struct keeper *k = mem_zalloc(sizeof(*k));
+    *k = (struct keeper){
+        .api = arg, .call = call, .leading = {.done = may_renew}, .renewal = {.done = renewed}};
+    call->user = k;
+}
+
+static void keep_alive_half_close(void *arg, struct rpc_call *call)
+{
+    (void)arg;
+    forget(call->user);
+    rpc_end(call);
+}
+
+static void keep_alive_closed(void *arg, struct rpc_call *call)
+{
+    struct keeper *k = call->user;
+    (void)arg;
+    member_read_cancel(&k->leading);
+    member_ask_cancel(&k->renewal);
+    forget(k);
+}
+
+const struct rpc_stream_ops lease_keep_alive = {
+    .open = keep_alive_open,
+    .message = keep_alive_message,
+    .half_close = keep_alive_half_close,
+    .closed = keep_alive_closed,
+};

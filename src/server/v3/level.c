@@ -1,0 +1,121 @@
+#include "server/v3/level.h"
+
+#include "db/member/level.h"
+#include "server/v3/inner.h"
+
+#include <inttypes.h>
+
+static const struct pb_level_feature features[] = {
+    {LEVEL_4, SLICE_INIT("login tokens that stay out of the log and are renewed on every member")},
+    {LEVEL_4, SLICE_INIT("a history mark for clusters that were founded by moat 0.2")},
+};
+
+/* Empty for a level that is newer than this program. */
+static struct slice release_of(unsigned level)
+{
+    const char *release = level_release(level);
+    return slice_str(release ? release : "");
+}
+
+static void reply_level(struct api *a, struct rpc_call *call, void *request)
+{
+    struct pb_response_header header = api_header(a);
+    struct pb_level_feature waiting[ARRAY_LEN(features)];
+    unsigned level = state_level(a->state);
+    struct pb_level_response out = {
+        .header = &header, .level = level, .release = release_of(level), .waiting = waiting};
+    const struct pb_member *members = api_members(a, &call->arena, &out.members_n);
+    (void)request;
+    out.members = arena_alloc(&call->arena, out.members_n * sizeof(*out.members));
+    for (size_t i = 0; i < out.members_n; i++) {
+        uint64_t id = members[i].id;
+        unsigned supported =
+            member_reaches(a->member, id) ? member_support(a->member, id).level : 0;
+        out.members[i] =
+            (struct pb_level_member){id, members[i].name, supported, release_of(supported)};
+    }
+    for (size_t i = 0; i < ARRAY_LEN(features); i++)
+        if (features[i].level > level)
+            waiting[out.waiting_n++] = features[i];
+    api_reply(call, &wire_level_response, &out);
+}
+
+void serve_level_get(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_level_request r;
+    if (api_decode(call, &wire_level_request, message, &r))
+        api_read(arg, call, false, reply_level, NULL);
+}
+
+/* ---- Raise ---- */
+
+struct raise { /* in its call's arena */
+    struct member_proposal proposal;
+    struct api *api;
+    struct rpc_call *call;
+    unsigned level;
+};
+
+static void refuse_raise(const struct raise *r)
+{
+    struct err why = {0};
+    if (member_check_raise(r->api->member, r->level, &why) == RC_OK)
+        err_set(&why, RC_AGAIN,
+                "cannot raise the cluster level to %u: the leader is not connected to every "
+                "member; run `moat ctl level` against the leader to see which one is missing",
+                r->level);
+    rpc_fail(r->call, GRPC_FAILED_PRECONDITION, why.text, NULL);
+}
+
+static void on_late(struct member_proposal *p, enum member_why why)
+{
+    struct raise *r = CONTAINER_OF(p, struct raise, proposal);
+    rpc_fail_early(r->call, ETCD_TIMEOUT, api_explain_late(r->api, why));
+}
+
+static void on_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct raise *r = CONTAINER_OF(p, struct raise, proposal);
+    buf_fini(&reply->body);
+    if (reply->error == ETCD_OK)
+        reply_level(r->api, r->call, NULL);
+    else if (reply->error == ETCD_NOT_CAPABLE)
+        refuse_raise(r);
+    else
+        rpc_fail_etcd(r->call, reply->error, api_explain_refusal(r->api, r->call, why));
+}
+
+static void raise_now(struct api *a, struct rpc_call *call, void *request)
+{
+    static const struct member_proposal_ops ops = {.done = on_done, .late = on_late};
+    const struct pb_level_raise_request *wanted = request;
+    unsigned level = state_level(a->state);
+    struct err why = {0};
+    if (wanted->level < level)
+        err_set(&why, RC_INVALID,
+                "the cluster is at level %u, and the level cannot be lowered; to go back to an "
+                "older release, restore a snapshot with that release",
+                level);
+    else if (wanted->level > LEVEL_NEWEST)
+        err_set(&why, RC_VERSION,
+                "cannot raise the cluster level to %" PRIu64
+                ": this member supports only level %u; upgrade all members first",
+                wanted->level, LEVEL_NEWEST);
+    if (why.rc != RC_OK) {
+        rpc_fail(call, GRPC_FAILED_PRECONDITION, why.text, NULL);
+    } else if (wanted->level == level) {
+        reply_level(a, call, NULL);
+    } else {
+        struct raise *r = arena_alloc(&call->arena, sizeof(*r));
+        *r = (struct raise){
+            .proposal.ops = &ops, .api = a, .call = call, .level = (unsigned)wanted->level};
+        (void)member_raise_level(a->member, &r->proposal, r->level);
+    }
+}
+
+void serve_level_raise(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_level_raise_request *r = arena_alloc(&call->arena, sizeof(*r));
+    if (api_decode(call, &wire_level_raise_request, message, r))
+        api_read(arg, call, false, raise_now, r);
+}

@@ -1,0 +1,10 @@
+/* level - the Level service, which is moat's own: reports the cluster level, and raises it. */
+#ifndef MOAT_SERVER_V3_LEVEL_H
+#define MOAT_SERVER_V3_LEVEL_H
+
+#include "etcd/rpc/rpc.h"
+
+void serve_level_get(void *arg, struct rpc_call *call, struct slice message);
+void serve_level_raise(void *arg, struct rpc_call *call, struct slice message);
+
+#endif

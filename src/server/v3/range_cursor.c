@@ -1,0 +1,208 @@
+#include "server/v3/range_cursor.h"
+
+#include "core/base/must.h"
+
+#define LOOK_NS ((uint64_t)RANGE_CURSOR_LOOK_MS * NS_PER_MS)
+
+static struct env *env_of(const struct range_cursors *all)
+{
+    return all->spools.env;
+}
+
+/* Reading the range is over, successfully or not. */
+static void read_up(struct range_cursor *a, enum rc end)
+{
+    a->end = end;
+    list_remove(&a->link);
+    list_add_tail(&a->all->others, &a->link);
+    a->ops->unpin(a);
+}
+
+/* Drop the rest of the range. limit: the name of the limit in docs/LIMITS.md, or another cause. */
+static void lose(struct range_cursor *a, const char *limit, const char *explain)
+{
+    log_info(env_of(a->all)->log, "api.slow_reader_ended", "limit", STR(limit), "revision",
+             I64(a->revision), "why", STR(explain));
+    if (a->end == RC_OK)
+        read_up(a, RC_CANCELED);
+    a->end = RC_CANCELED;
+    list_remove(&a->link);
+    spool_free(a->spool);
+    a->spool = NULL;
+    a->ops->lost(a, explain);
+}
+
+static void on_ready(void *arg)
+{
+    struct range_cursor *a = arg;
+    a->ops->ready(a);
+}
+
+static void on_lost(void *arg, enum rc why)
+{
+    const char *explain = "what was kept for a slow reader cannot be read back from the disk";
+    const char *limit = why == RC_LIMIT ? "SPOOL_FILES_MAX" : "disk";
+    if (why == RC_NO_SPACE)
+        explain = "a compaction went on, and the disk has no room for what was not read yet; read "
+                  "faster, or less at once";
+    else if (why == RC_LIMIT)
+        explain = "a compaction went on, and too much is kept for slow readers already; read "
+                  "faster, or less at once";
+    lose(arg, limit, explain);
+}
+
+/* ---- Spooling ---- */
+
+/* Spool one piece. The cursor may be gone afterwards. */
+static void spool_piece(struct range_cursor *a)
+{
+    static const struct spool_ops ops = {on_ready, on_lost};
+    struct buf piece = {0};
+    if (!a->spool)
+        a->spool = spool_new(&a->all->spools, &ops, a);
+    buf_reserve(&piece, RANGE_CURSOR_PIECE_BYTES);
+    enum rc rc = a->ops->read(a, &piece, RANGE_CURSOR_PIECE_BYTES);
+    if (rc != RC_OK)
+        read_up(a, rc);
+    if (piece.n == 0)
+        buf_fini(&piece);
+    else
+        (void)!spool_add(a->spool, &piece);
+}
+
+/* Find a cursor that reads below the last compaction, and so holds up its sweep. One that has just
+ * begun gets some time to finish by itself. */
+static struct range_cursor *next_to_spool(const struct range_cursors *all, uint64_t now)
+{
+    list_each (item, &all->pinned) {
+        struct range_cursor *a = CONTAINER_OF(item, struct range_cursor, link);
+        if (a->revision < kv_compacted(all->kv) && a->begun_ns + LOOK_NS <= now)
+            return a;
+    }
+    return NULL;
+}
+
+static void go_on(struct timer *t)
+{
+    struct range_cursors *all = CONTAINER_OF(t, struct range_cursors, slice);
+    struct env *env = env_of(all);
+    uint64_t begun = env_now_ns(env);
+    uint64_t now = begun;
+    struct storage_stats stats;
+    struct range_cursor *a;
+    storage_stats(all->storage, &stats);
+    all->spools.disk_low = stats.room_low;
+    while ((a = next_to_spool(all, now))) {
+        bool busy = spools_busy(&all->spools);
+        if (busy || now - begun >= RANGE_CURSOR_SLICE_NS) {
+            env_after(env, t, busy ? NS_PER_MS : 0);
+            return;
+        }
+        spool_piece(a);
+        now = env_now_ns(env);
+    }
+}
+
+/* ---- Looking after them ---- */
+
+static void end_stopped(const struct list *cursors, uint64_t now)
+{
+    list_each (item, cursors) {
+        struct range_cursor *a = CONTAINER_OF(item, struct range_cursor, link);
+        if (a->moved_ns + (uint64_t)RANGE_CURSOR_STOPPED_MS * NS_PER_MS <= now)
+            lose(a, "RANGE_CURSOR_STOPPED_MS", "nothing of the answer was taken for ten minutes");
+    }
+}
+
+static struct range_cursor *stalest(struct range_cursors *all)
+{
+    const struct list *lists[] = {&all->pinned, &all->others};
+    struct range_cursor *stalest = NULL;
+    for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+        list_each (item, lists[i]) {
+            struct range_cursor *a = CONTAINER_OF(item, struct range_cursor, link);
+            if (!stalest || a->moved_ns < stalest->moved_ns)
+                stalest = a;
+        }
+    return stalest;
+}
+
+void range_cursors_make_room(struct range_cursors *all)
+{
+    struct range_cursor *a = stalest(all);
+    uint64_t now = env_now_ns(env_of(all));
+    if (a && a->moved_ns + (uint64_t)RANGE_CURSOR_GIVE_WAY_MS * NS_PER_MS <= now)
+        lose(a, "API_LAZY_RANGES_MAX",
+             "nothing of the answer was taken for a while, and others needed its place");
+}
+
+static void look(struct timer *t)
+{
+    struct range_cursors *all = CONTAINER_OF(t, struct range_cursors, look);
+    struct env *env = env_of(all);
+    uint64_t now = env_now_ns(env);
+    end_stopped(&all->others, now);
+    end_stopped(&all->pinned, now);
+    if (!timer_active(&all->slice) && kv_sweep_waits(all->kv))
+        env_after(env, &all->slice, 0);
+    if (!list_empty(&all->pinned) || !list_empty(&all->others))
+        env_after(env, t, LOOK_NS);
+}
+
+void range_cursors_init(struct range_cursors *all, struct env *env, struct http_budget *budget,
+                        const char *path, struct storage *storage)
+{
+    *all = (struct range_cursors){.storage = storage, .look.fire = look, .slice.fire = go_on};
+    spools_init(&all->spools, env, budget, path);
+    list_init(&all->pinned);
+    list_init(&all->others);
+}
+
+void range_cursors_fini(struct range_cursors *all)
+{
+    must(list_empty(&all->pinned) && list_empty(&all->others));
+    timer_stop(env_of(all)->timers, &all->look);
+    timer_stop(env_of(all)->timers, &all->slice);
+    spools_fini(&all->spools);
+}
+
+void range_cursor_begin(struct range_cursor *a, struct range_cursors *all,
+                        const struct range_cursor_ops *ops, int64_t revision)
+{
+    uint64_t now = env_now_ns(env_of(all));
+    *a = (struct range_cursor){
+        .all = all, .ops = ops, .revision = revision, .begun_ns = now, .moved_ns = now};
+    list_add_tail(&all->pinned, &a->link);
+    if (!timer_active(&all->look))
+        env_after(env_of(all), &all->look, LOOK_NS);
+}
+
+void range_cursor_moved(struct range_cursor *a)
+{
+    a->moved_ns = env_now_ns(env_of(a->all));
+}
+
+enum rc range_cursor_read(struct range_cursor *a, struct buf *out, size_t max)
+{
+    enum rc rc = a->spool ? spool_take(a->spool, out, a->ops->whole ? SIZE_MAX : max) : RC_END;
+    if (rc == RC_AGAIN)
+        return rc;
+    range_cursor_moved(a);
+    if (rc == RC_OK)
+        return a->end == RC_END && spool_empty(a->spool) ? RC_END : RC_OK;
+    if (a->end != RC_OK)
+        return a->end;
+    rc = a->ops->read(a, out, max);
+    if (rc != RC_OK)
+        read_up(a, rc);
+    return rc;
+}
+
+void range_cursor_end(struct range_cursor *a)
+{
+    if (!a->all)
+        return;
+    list_remove(&a->link);
+    spool_free(a->spool);
+    a->spool = NULL;
+}

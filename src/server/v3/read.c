@@ -1,0 +1,39 @@
+/* Linearizable reads of clients wait until the member says that they may be served. */
+#include "server/v3/inner.h"
+#include "server/v3/latency.h"
+
+struct read { /* in its call's arena */
+    struct member_read waiting;
+    struct api *api;
+    struct rpc_call *call;
+    void (*fn)(struct api *a, struct rpc_call *call, void *request);
+    void *request;
+};
+
+static void read_done(struct member_read *waiting, enum rc rc)
+{
+    struct read *r = CONTAINER_OF(waiting, struct read, waiting);
+    bool leaderless = r->call->method->spec->leader && quorum_leader(r->api->quorum) == 0;
+    if (rc != RC_OK || r->call->method->spec->entry) /* Range and Txn count their own success */
+        latency_read(r->api, r->call->method->spec, r->call->in.begun_ns, rc == RC_OK);
+    if (rc == RC_OK)
+        r->fn(r->api, r->call, r->request);
+    else if (rc == RC_TIMEOUT)
+        rpc_fail_etcd(r->call, leaderless ? ETCD_NO_LEADER : ETCD_TIMEOUT,
+                      api_explain_voters(r->api));
+    else
+        rpc_fail_etcd(r->call, ETCD_STOPPED, NULL);
+}
+
+void api_read(struct api *a, struct rpc_call *call, bool serializable,
+              void (*fn)(struct api *a, struct rpc_call *call, void *request), void *request)
+{
+    if (serializable) {
+        fn(a, call, request);
+        return;
+    }
+    struct read *r = arena_alloc(&call->arena, sizeof(*r));
+    *r = (struct read){
+        .waiting.done = read_done, .api = a, .call = call, .fn = fn, .request = request};
+    member_read(a->member, &r->waiting);
+}

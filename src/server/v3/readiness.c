@@ -1,0 +1,190 @@
+#include "server/v3/readiness.h"
+
+#include "db/member/conflict.h"
+#include "db/state/check.h"
+#include "server/v3/access.h"
+#include "server/v3/inner.h"
+
+#define WAIT_NS_MAX ((uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS)
+/* Every founder writes them itself: the first configuration, and the first members. */
+#define FOUNDING_ENTRIES 2u
+
+/* ---- What may be served ---- */
+
+bool readiness_allows(const struct api *a, bool local)
+{
+    enum member_service service = member_service(a->member);
+    return service == MEMBER_SERVES_ALL || (local && service == MEMBER_SERVES_LOCAL_READS);
+}
+
+bool readiness_is_founding(const struct api *a)
+{
+    const struct quorum *q = a->quorum;
+    return quorum_leader(q) == 0 && quorum_applied(q) <= FOUNDING_ENTRIES &&
+           quorum_configuration_index(q) == 1 && quorum_address(q, a->opt.self.id);
+}
+
+static bool is_method(const struct rpc_call *call, enum wire_method_id id)
+{
+    return call->method->spec == &wire_methods[id];
+}
+
+/* A watch is not a local read. It is authorized once, and would go on to deliver the changes that
+ * arrive when the member catches up. */
+static bool is_local_read(const struct rpc_call *call, struct slice message)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct pb_range_request range;
+    struct pb_txn_request txn;
+    struct pb_member_list_request list;
+    if (is_method(call, METHOD_RANGE) || is_method(call, METHOD_RANGE_STREAM))
+        return wire_decode(&wire_range_request, message, &arena, &range) == RC_OK &&
+               range.serializable;
+    if (is_method(call, METHOD_TXN))
+        return wire_decode(&wire_txn_request, message, &arena, &txn) == RC_OK &&
+               txn_is_serializable(&txn);
+    if (is_method(call, METHOD_MEMBER_LIST))
+        return wire_decode(&wire_member_list_request, message, &arena, &list) == RC_OK &&
+               !list.linearizable;
+    return is_method(call, METHOD_SNAPSHOT) || is_method(call, METHOD_HASH) ||
+           is_method(call, METHOD_HASH_KV) || is_method(call, METHOD_TOP) ||
+           is_method(call, METHOD_USAGE);
+}
+
+/* gRPC's health service does not read the state. Status shows operators how far a restarted member
+ * has come, that a new cluster has no leader, and why a member is in conflict. */
+static bool is_exempt(const struct api *a, const struct rpc_call *call)
+{
+    if (is_method(call, METHOD_STATUS))
+        return member_has_joined(a->member) || readiness_is_founding(a) ||
+               *member_conflict(a->member);
+    return is_method(call, METHOD_HEALTH_CHECK) || is_method(call, METHOD_HEALTH_LIST) ||
+           is_method(call, METHOD_HEALTH_WATCH);
+}
+
+static bool allows_call(const struct api *a, const struct rpc_call *call, struct slice message)
+{
+    enum member_service service = member_service(a->member);
+    return service == MEMBER_SERVES_ALL || is_exempt(a, call) ||
+           (service == MEMBER_SERVES_LOCAL_READS && is_local_read(call, message));
+}
+
+const char *readiness_explain(struct api *a)
+{
+    if (*member_conflict(a->member))
+        return member_conflict(a->member);
+    const char *voters = quorum_leader(a->quorum) == 0 ? api_explain_voters(a) : NULL;
+    return voters ? voters
+                  : "this member has not caught up with the leader since it started; try again "
+                    "later, or use another member";
+}
+
+/* ---- Waiting ---- */
+
+static void retry_later(struct api *a)
+{
+    if (!timer_active(&a->readiness.retry))
+        env_after(a->opt.env, &a->readiness.retry, (uint64_t)READINESS_RETRY_MS * NS_PER_MS);
+}
+
+bool readiness_defers(void *arg, struct rpc_call *call, struct slice message, uint64_t waited_ns)
+{
+    struct api *a = arg;
+    if (!a->readiness.stopping && access_awaits_login(a, call, waited_ns)) {
+        retry_later(a);
+        return true;
+    }
+    if (a->readiness.all || a->readiness.stopping || waited_ns >= WAIT_NS_MAX ||
+        *member_conflict(a->member))
+        return false;
+    if (allows_call(a, call, message) || (call->needs_leader && quorum_leader(a->quorum) == 0))
+        return false;
+    retry_later(a);
+    return true;
+}
+
+/* The errors are those that the same call gets from a running member without a quorum. */
+static enum etcd_error error_for(const struct api *a, const struct rpc_call *call,
+                                 struct slice message)
+{
+    const struct wire_method *spec = call->method->spec;
+    if ((spec->leader && quorum_leader(a->quorum) == 0) || *member_conflict(a->member))
+        return ETCD_NO_LEADER;
+    bool reads = spec->repeatable || spec->leader || is_local_read(call, message);
+    return reads ? ETCD_TIMEOUT : ETCD_NOT_PROPOSED;
+}
+
+bool readiness_admit(struct api *a, struct rpc_call *call, struct slice message)
+{
+    if (a->readiness.all || allows_call(a, call, message))
+        return true;
+    if (a->readiness.stopping)
+        rpc_fail_etcd(call, ETCD_STOPPED, NULL);
+    else
+        rpc_fail_etcd(call, error_for(a, call, message), readiness_explain(a));
+    return false;
+}
+
+void readiness_wait(struct api *a, struct readiness_waiter *w)
+{
+    w->since_ns = env_now_ns(a->opt.env);
+    list_add_tail(&a->readiness.waiters, &w->link);
+    retry_later(a);
+}
+
+void readiness_cancel(struct readiness_waiter *w)
+{
+    list_remove(&w->link);
+}
+
+static void retry_waiter(struct api *a, struct readiness_waiter *w)
+{
+    if (readiness_allows(a, w->local)) {
+        w->done(w, ETCD_OK);
+    } else if (a->readiness.stopping) {
+        w->done(w, ETCD_STOPPED);
+    } else if (*member_conflict(a->member)) {
+        w->done(w, ETCD_NO_LEADER);
+    } else if (env_now_ns(a->opt.env) - w->since_ns >= WAIT_NS_MAX) {
+        w->done(w, ETCD_TIMEOUT);
+    } else {
+        list_add_tail(&a->readiness.waiters, &w->link);
+        retry_later(a);
+    }
+}
+
+static void retry_all(struct api *a)
+{
+    struct list waiters;
+    list_init(&waiters);
+    list_move_all(&waiters, &a->readiness.waiters);
+    for (struct list *item = list_pop(&waiters); item; item = list_pop(&waiters))
+        retry_waiter(a, CONTAINER_OF(item, struct readiness_waiter, link));
+    rpc_retry_deferred(a->rpc);
+}
+
+static void on_retry(struct timer *t)
+{
+    retry_all(CONTAINER_OF(t, struct api, readiness.retry));
+}
+
+void readiness_init(struct api *a)
+{
+    list_init(&a->readiness.waiters);
+    a->readiness.retry.fire = on_retry;
+}
+
+void readiness_turn(struct api *a)
+{
+    bool before = a->readiness.all;
+    a->readiness.all = member_service(a->member) == MEMBER_SERVES_ALL;
+    if (a->readiness.all && !before)
+        retry_all(a);
+}
+
+void readiness_stop(struct api *a)
+{
+    a->readiness.stopping = true;
+    retry_all(a);
+    timer_stop(a->opt.env->timers, &a->readiness.retry);
+}

@@ -1,0 +1,67 @@
+/* Answers calls: with a message, or with an error if the request is malformed or there is no memory
+ * for the answer. */
+#include "server/v3/access.h"
+
+#include <stdio.h>
+
+struct pb_response_header api_header(const struct api *a)
+{
+    return state_header(a->state, quorum_term(a->quorum));
+}
+
+void api_reply(struct rpc_call *call, const struct wire_message *m, const void *msg)
+{
+    struct buf body = {0};
+    rpc_body_begin(&body);
+    wire_encode(m, msg, &body);
+    rpc_reply(call, &body);
+}
+
+/* As grpc-go answers it: streaming methods have a text of their own. */
+void api_bad_message(struct rpc_call *call, enum rc rc)
+{
+    char text[128];
+    snprintf(text, sizeof(text), "grpc: %s: %s",
+             rpc_method_streams(call->method) ? "failed to unmarshal the received message"
+                                              : "error unmarshalling request",
+             rc == RC_INVALID ? "string field contains invalid UTF-8"
+                              : "proto: cannot parse invalid wire-format data");
+    rpc_fail(call, GRPC_INTERNAL, text,
+             rc == RC_LIMIT ? "the message is nested too deeply, or has too many parts" : NULL);
+}
+
+bool api_decode(struct rpc_call *call, const struct wire_message *m, struct slice in, void *out)
+{
+    enum rc rc = wire_decode(m, in, &call->arena, out);
+    if (rc != RC_OK)
+        api_bad_message(call, rc);
+    return rc == RC_OK;
+}
+
+size_t api_reply_room(const struct api *a)
+{
+    const struct http_budget *budget = a->opt.budget;
+    uint64_t left = budget && budget->used < budget->max ? budget->max - budget->used : 1;
+    return !budget || left > STATE_REPLY_BYTES_MAX ? STATE_REPLY_BYTES_MAX : (size_t)left;
+}
+
+bool api_has_room(struct api *a, struct rpc_call *call, size_t bytes)
+{
+    struct state_reply none = {.too_large = true};
+    if (bytes <= API_WHOLE_BYTES_MAX || bytes <= api_reply_room(a))
+        return true;
+    api_refuse_reply(a, call, &none);
+    return false;
+}
+
+void api_refuse_reply(struct api *a, struct rpc_call *call, struct state_reply *reply)
+{
+    buf_fini(&reply->body);
+    if (reply->error == ETCD_NO_SPACE) /* the alarm was on its way when this was proposed */
+        rpc_fail_etcd(call, reply->error, api_explain_space(a, call));
+    else if (reply->error != ETCD_OK)
+        access_refuse(a, call, reply->error, &reply->denial);
+    else /* the text is that of ranges beyond 4 GiB (rpc_reply_source) */
+        rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: response is too large",
+                 "what the request writes has been written; ask for less in one answer");
+}

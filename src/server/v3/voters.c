@@ -1,0 +1,100 @@
+/* Explains errors that are due to missing voters, and ends streams that need a leader. */
+#include "db/member/conflict.h"
+#include "db/state/auth.h"
+#include "db/state/members.h"
+#include "server/v3/inner.h"
+
+#include <inttypes.h>
+
+/* Append who is missing, if names, and return how many are. */
+static size_t find_missing(struct api *a, bool names)
+{
+    const struct members *ms = state_members(a->state);
+    struct quorum_server all[MEMBERS_MAX];
+    size_t n = quorum_servers(a->quorum, all, MEMBERS_MAX);
+    size_t missing = 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct pb_member *m = members_find(ms, all[i].id);
+        if ((m && m->is_learner) || member_reaches(a->member, all[i].id))
+            continue;
+        struct slice url = m && m->peer_urls_n > 0 ? m->peer_urls[0] : slice_str(all[i].address);
+        struct slice name = m && m->name.n > 0 ? m->name : SLICE_LIT("");
+        if (names)
+            buf_printf(&a->missing, "%s %" PRIx64 " (%.*s%s%.*s)",
+                       missing ? "" : "missing are:", all[i].id, (int)name.n, (const char *)name.p,
+                       name.n > 0 ? ", " : "", (int)url.n, (const char *)url.p);
+        missing++;
+    }
+    return missing;
+}
+
+/* NULL: it votes alone. */
+static const char *explain(struct api *a, bool names)
+{
+    struct quorum_majority majority = quorum_majority(a->quorum);
+    if (*member_conflict(a->member))
+        return member_conflict(a->member);
+    /* It has no log yet, or the leader's state of before it was added. */
+    if (!quorum_address(a->quorum, a->opt.self.id))
+        return "this member has joined the cluster, and has not heard from its leader yet";
+    if (majority.needed == 1 && !api_is_learner(a))
+        return NULL;
+    buf_clear(&a->missing);
+    bool reachable = majority.voters - find_missing(a, false) >= majority.needed;
+    if (!reachable || quorum_leader(a->quorum) == 0)
+        buf_append_str(&a->missing, reachable ? "no leader: " : "no quorum: ");
+    buf_printf(&a->missing, "%zu of %zu voting members must agree, and ", majority.needed,
+               majority.voters);
+    size_t missing = find_missing(a, names);
+    if (missing == 0)
+        buf_append_str(&a->missing, "they have not agreed on a leader yet");
+    else
+        buf_printf(&a->missing, "%s; start what is missing", names ? "" : "some do not answer");
+    if (!reachable)
+        buf_append_str(&a->missing,
+                       "; if that is lost for good, `moat recover` goes on with what is left");
+    buf_append_u8(&a->missing, 0);
+    return (const char *)a->missing.p;
+}
+
+/* With authentication on, only MemberList names the members (--auth-member-list). */
+const char *api_explain_voters(struct api *a)
+{
+    return explain(a, !auth_is_enabled(state_auth(a->state)));
+}
+
+bool api_lacks_quorum(struct api *a)
+{
+    struct quorum_majority majority = quorum_majority(a->quorum);
+    if (!quorum_is_leader(a->quorum))
+        return quorum_route(a->quorum) == 0;
+    return majority.voters - find_missing(a, false) < majority.needed;
+}
+
+/* etcd's monitorLeader. A new leader is found in less time, so it is not told of before. */
+void api_leaderless(struct timer *t)
+{
+    struct api *a = CONTAINER_OF(t, struct api, leaderless);
+    const char *why = explain(a, true);
+    if (why && !member_stopped(a->member)[0])
+        log_warn(a->opt.env->log, "cluster.no_leader", "why", STR(why), "effect",
+                 STR("writes and linearizable reads wait, and are given up; others go on"));
+    rpc_refuse_leaderless(a->rpc, etcd_error_code(ETCD_NO_LEADER), etcd_error_text(ETCD_NO_LEADER),
+                          api_explain_voters(a));
+}
+
+void api_led(struct member_observer *o, uint64_t leader)
+{
+    struct api *a = CONTAINER_OF(o, struct api, observer);
+    uint64_t election_ms = a->opt.election_ms ? a->opt.election_ms : QUORUM_ELECTION_MS;
+    if (leader != 0)
+        timer_stop(a->opt.env->timers, &a->leaderless);
+    else if (!timer_active(&a->leaderless))
+        env_after(a->opt.env, &a->leaderless, API_LEADERLESS_MAX * election_ms * NS_PER_MS);
+}
+
+bool api_is_learner(const struct api *a)
+{
+    const struct pb_member *self = members_find(state_members(a->state), a->opt.self.id);
+    return self && self->is_learner;
+}

@@ -1,0 +1,163 @@
+/* Clients' writes: proposes them to the member, and answers in etcd's words. */
+#include "db/member/size.h"
+#include "db/state/auth.h"
+#include "server/v3/access.h"
+#include "server/v3/inner.h"
+#include "server/v3/latency.h"
+
+struct write { /* in its call's arena */
+    struct member_proposal proposal;
+    struct api *api;
+    struct rpc_call *call;
+    void (*then)(void *arg, struct state_reply *reply); /* NULL: the call is answered here */
+    void *arg;
+    uint64_t begun_ns;
+    bool timed; /* its duration has been counted */
+};
+
+const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum member_why why)
+{
+    switch (why) {
+    case MEMBER_WHY_ERROR:
+        return NULL;
+    case MEMBER_WHY_TOO_LARGE:
+        return "larger than --max-request-bytes";
+    case MEMBER_WHY_STOPPED:
+        return member_stopped(a->member);
+    case MEMBER_WHY_DISK_FULL:
+        return "the disk is full: free some space; compaction and deletes are still taken";
+    case MEMBER_WHY_DELETES:
+        return "there is too little disk space to delete so many keys: compact, or delete fewer at "
+               "once";
+    case MEMBER_WHY_QUOTA:
+        return api_explain_space(a, call);
+    case MEMBER_WHY_SLOW_DISK:
+        return "it was not written: the disk does not keep up with the writes";
+    case MEMBER_WHY_MANY_KEYS:
+        return "a request that deletes very many keys is not done yet";
+    case MEMBER_WHY_VOTERS:
+        return api_explain_voters(a);
+    }
+    return NULL;
+}
+
+const char *api_explain_late(struct api *a, enum member_why why)
+{
+    return why == MEMBER_WHY_DISK_FULL ? "the disk is full; the request stays in the log and may "
+                                         "still take effect when there is room"
+                                       : api_explain_refusal(a, NULL, why);
+}
+
+static void write_begin(struct member_proposal *p, struct state_reply *reply)
+{
+    const struct write *w = CONTAINER_OF(p, struct write, proposal);
+    reply->room = api_reply_room(w->api);
+    reply->skip_body = rpc_gone(w->call);
+    rpc_body_begin(&reply->body);
+}
+
+static void count_duration(struct write *w, bool success)
+{
+    if (!w->timed)
+        latency_write(w->api, w->proposal.field, w->begun_ns, success);
+    w->timed = true;
+}
+
+static void write_late(struct member_proposal *p, enum member_why why)
+{
+    struct write *w = CONTAINER_OF(p, struct write, proposal);
+    count_duration(w, false);
+    rpc_fail_early(w->call, ETCD_TIMEOUT, api_explain_late(w->api, why));
+}
+
+static void write_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct write *w = CONTAINER_OF(p, struct write, proposal);
+    count_duration(w, why == MEMBER_WHY_ERROR && reply->error != ETCD_LEADER_CHANGED);
+    if (w->then)
+        w->then(w->arg, reply);
+    else if (why != MEMBER_WHY_ERROR)
+        rpc_fail_etcd(w->call, reply->error, api_explain_refusal(w->api, w->call, why));
+    else if (reply->error != ETCD_OK || reply->too_large)
+        api_refuse_reply(w->api, w->call, reply);
+    else
+        rpc_reply(w->call, &reply->body);
+}
+
+static bool write_gone(struct member_proposal *p)
+{
+    return rpc_gone(CONTAINER_OF(p, struct write, proposal)->call);
+}
+
+static const struct member_proposal_ops ops = {
+    .done = write_done, .late = write_late, .begin = write_begin, .gone = write_gone};
+
+bool api_is_write(const struct member_proposal *p)
+{
+    return p && p->ops == &ops;
+}
+
+static struct write *make_write(struct api *a, struct rpc_call *call)
+{
+    struct write *w = arena_alloc(&call->arena, sizeof(*w));
+    *w = (struct write){
+        .proposal.ops = &ops, .api = a, .call = call, .begun_ns = env_now_ns(a->opt.env)};
+    return w;
+}
+
+static void propose(struct write *w, const struct auth_who *who, uint32_t field,
+                    struct slice request, size_t new_bytes, uint64_t deletes)
+{
+    const struct member_request r = {.field = field,
+                                     .body = request,
+                                     .who = who,
+                                     .new_bytes = new_bytes,
+                                     .deletes = deletes,
+                                     .origin = rpc_call_origin(w->call)};
+    struct rpc_call *call = w->call;
+    /* The entry has it. */
+    if (member_propose(w->api->member, &w->proposal, &r))
+        rpc_message_done(call);
+}
+
+/* etcd counts the name in a client's certificate even while authentication is off. */
+static bool fits_with_name(struct api *a, const struct rpc_call *call, uint32_t field,
+                           struct slice request)
+{
+    if (call->name.n == 0 || access_has_users(a))
+        return true;
+    const struct auth_who who = {.user = call->name,
+                                 .revision = auth_revision(state_auth(a->state))};
+    return size_is_allowed(a->member, &who, field, request);
+}
+
+/* Propose the client's request unchanged, in its user's name. The call then waits for
+ * write_done. */
+void api_propose_deletes(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
+                         size_t new_bytes, uint64_t deletes)
+{
+    struct auth_who who;
+    enum etcd_error e = access_who(a, call, &who);
+    if (e != ETCD_OK)
+        access_refuse(a, call, e, NULL);
+    else if (!fits_with_name(a, call, field, request))
+        rpc_fail_etcd(call, ETCD_REQUEST_TOO_LARGE,
+                      api_explain_refusal(a, call, MEMBER_WHY_TOO_LARGE));
+    else
+        propose(make_write(a, call), &who, field, request, new_bytes, deletes);
+}
+
+void api_propose(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
+                 size_t new_bytes)
+{
+    api_propose_deletes(a, call, field, request, new_bytes, 0);
+}
+
+void api_propose_then(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
+                      void (*then)(void *arg, struct state_reply *reply), void *arg)
+{
+    struct write *w = make_write(a, call);
+    w->then = then;
+    w->arg = arg;
+    propose(w, NULL, field, request, 0, 0);
+}

@@ -1,0 +1,241 @@
+/* /health, /livez, /readyz: etcd 3.7's, byte for byte where tools parse them. */
+#include "core/env/metrics.h"
+#include "db/member/conflict.h"
+#include "server/v3/inner.h"
+#include "wire/json_encode.h"
+
+#include <stdio.h>
+
+static bool has_leader(const struct api *a)
+{
+    return quorum_leader(a->quorum) != 0;
+}
+
+bool api_lacks_space(const struct api *a)
+{
+    return !member_has_room(a->member) || state_has_alarm(a->state, PB_ALARM_TYPE_NOSPACE);
+}
+
+static bool is_corrupt(const struct api *a)
+{
+    return a->damaged || state_has_alarm(a->state, PB_ALARM_TYPE_CORRUPT);
+}
+
+/* NULL: none. */
+static const char *trouble(const struct api *a)
+{
+    if (member_is_unproven(a->member))
+        return "INITIAL CORRUPT CHECK PENDING";
+    return a->opt.trouble ? a->opt.trouble(a->opt.around) : NULL;
+}
+
+/* ---- /health ---- */
+
+static bool is_serializable(const struct rpc_http_request *req)
+{
+    return form_has(&req->form, "serializable", SLICE_LIT("true"));
+}
+
+/* Why /health fails, whatever a read would say. NULL: there is no such reason. */
+static const char *known_reason(const struct api *a, const struct rpc_http_request *req)
+{
+    if (api_lacks_space(a) && !form_has(&req->form, "exclude", SLICE_LIT("NOSPACE")))
+        return "ALARM NOSPACE";
+    if (is_corrupt(a) && !form_has(&req->form, "exclude", SLICE_LIT("CORRUPT")))
+        return "ALARM CORRUPT";
+    if (is_serializable(req))
+        return NULL;
+    if (*member_conflict(a->member))
+        return "DATA CONFLICT";
+    return has_leader(a) ? trouble(a) : "RAFT NO LEADER";
+}
+
+static void answer_health(struct api *a, struct rpc_http_request *req, enum etcd_error read)
+{
+    struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8"};
+    AUTO(buf_fini) struct buf reason = {0};
+    const char *known = known_reason(a, req);
+    if (known)
+        buf_append_str(&reason, known);
+    else if (read != ETCD_OK)
+        buf_printf(&reason, "RANGE ERROR:%s", etcd_error_text(read));
+    bool healthy = reason.n == 0;
+    if (*member_warning(a->member)) /* also on the side that has a quorum, and stays healthy */
+        buf_printf(&reason, "%s%s", healthy ? "" : ": ", member_warning(a->member));
+    out.status = healthy ? 200 : 503;
+    buf_printf(&out.body, "{\"health\":\"%s\",\"reason\":", healthy ? "true" : "false");
+    json_append_string(&out.body, buf_slice(&reason));
+    buf_append_str(&out.body, healthy ? "}" : "}\n"); /* Go's http.Error ends in a newline */
+    if (healthy)
+        env_count(a->opt.env, health_success, 1);
+    else
+        env_count(a->opt.env, health_failures, 1);
+    rpc_http_answer(req, &out);
+}
+
+/* serializable=true is for liveness probes, so it passes while the member catches up. */
+void serve_health(void *arg, struct rpc_http_request *req)
+{
+    if (is_serializable(req) || known_reason(arg, req))
+        answer_health(arg, req, ETCD_OK);
+    else
+        probe_begin(arg, req, answer_health);
+}
+
+/* ---- /livez and /readyz ---- */
+
+/* The checks that a path runs. */
+struct asked {
+    enum health_type type;
+    size_t first;
+    size_t n;
+    bool all;             /* of the type: some may be excluded */
+    enum etcd_error read; /* the outcome of the linearizable read, if there was one */
+};
+
+/* Run a named check: NULL when it passes, else the reason. */
+struct check {
+    const char *name;
+    const char *(*run)(const struct api *a, const struct asked *asked);
+};
+
+#define NOT_CAUGHT_UP "the member has not caught up with the cluster yet"
+
+static const char *check_corruption(const struct api *a, const struct asked *asked)
+{
+    (void)asked;
+    return is_corrupt(a) ? "alarm activated: CORRUPT" : NULL;
+}
+
+static const char *check_linearizable(const struct api *a, const struct asked *asked)
+{
+    if (*member_conflict(a->member))
+        return member_conflict(a->member);
+    const char *known = has_leader(a) ? trouble(a) : etcd_error_text(ETCD_NO_LEADER);
+    return known || asked->read == ETCD_OK ? known : etcd_error_text(asked->read);
+}
+
+static const char *check_learner(const struct api *a, const struct asked *asked)
+{
+    (void)asked;
+    if (api_is_learner(a))
+        return "not supported for learner";
+    return member_has_joined(a->member) || readiness_is_founding(a) ? NULL : NOT_CAUGHT_UP;
+}
+
+/* /livez passes while the member catches up: a restart would only make that take longer. */
+static const char *check_serializable(const struct api *a, const struct asked *asked)
+{
+    return asked->type == HEALTH_LIVEZ || readiness_allows(a, true) ? NULL : NOT_CAUGHT_UP;
+}
+
+static const struct check checks[] = {
+    {"data_corruption", check_corruption},
+    {"linearizable_read", check_linearizable},
+    {"non_learner", check_learner},
+    {"serializable_read", check_serializable},
+};
+_Static_assert(ARRAY_LEN(checks) == HEALTH_CHECKS, "struct api counts each");
+
+#define LINEARIZABLE_CHECK 1u
+#define LIVEZ_FIRST        3u /* /livez has those from here on */
+
+/* "/readyz", "/livez", or a path of its own for each check, such as "/readyz/non_learner". */
+static struct asked asked_by(struct slice path)
+{
+    bool live = slice_has_prefix(path, SLICE_LIT("/livez"));
+    enum health_type type = live ? HEALTH_LIVEZ : HEALTH_READYZ;
+    const uint8_t *slash = memrchr(path.p, '/', path.n);
+    struct slice name = slice_skip(path, (size_t)(slash - path.p) + 1);
+    size_t first = live ? LIVEZ_FIRST : 0;
+    for (size_t i = first; i < HEALTH_CHECKS; i++)
+        if (slice_eq(slice_str(checks[i].name), name))
+            return (struct asked){.type = type, .first = i, .n = 1};
+    return (struct asked){.type = type, .first = first, .n = HEALTH_CHECKS - first, .all = true};
+}
+
+static bool includes(const struct asked *asked, const struct rpc_http_request *req, size_t i)
+{
+    return i >= asked->first && i < asked->first + asked->n &&
+           !(asked->all && form_has(&req->form, "exclude", slice_str(checks[i].name)));
+}
+
+static void answer_checks(struct api *a, struct rpc_http_request *req, enum etcd_error read)
+{
+    struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8", .nosniff = true};
+    struct asked asked = asked_by(req->path);
+    struct buf report = {0};
+    bool ok = true;
+    asked.read = read;
+    for (size_t i = 0; i < HEALTH_CHECKS; i++) {
+        if (!includes(&asked, req, i))
+            continue;
+        const char *why = checks[i].run(a, &asked);
+        struct health_count *count = &a->health[asked.type][i];
+        ok = ok && !why;
+        count->passed = !why;
+        if (why) {
+            count->error++;
+            buf_printf(&report, "[-]%s failed: %s\n", checks[i].name, why);
+        } else {
+            count->success++;
+            buf_printf(&report, "[+]%s ok\n", checks[i].name);
+        }
+    }
+    out.status = ok ? 200 : 503;
+    if (!ok || form_value(&req->form, "verbose").p)
+        buf_append_slice(&out.body, buf_slice(&report));
+    buf_append_str(&out.body, ok ? "ok\n" : "\n");
+    buf_fini(&report);
+    rpc_http_answer(req, &out);
+}
+
+void serve_checks(void *arg, struct rpc_http_request *req)
+{
+    const struct asked asked = asked_by(req->path);
+    if (includes(&asked, req, LINEARIZABLE_CHECK) && !check_linearizable(arg, &asked))
+        probe_begin(arg, req, answer_checks);
+    else
+        answer_checks(arg, req, ETCD_OK);
+}
+
+/* ---- Counted ---- */
+
+static void labels_of(char *out, size_t cap, unsigned type, size_t check, const char *status)
+{
+    static const char *const types[HEALTH_TYPES] = {"livez", "readyz"};
+    snprintf(out, cap, "name=\"%s\"%s%s%s,type=\"%s\"", checks[check].name,
+             status ? ",status=\"" : "", status ? status : "", status ? "\"" : "", types[type]);
+}
+
+static bool was_run(const struct health_count *c)
+{
+    return c->success + c->error > 0;
+}
+
+void health_metrics(const struct api *a, struct buf *out)
+{
+    char labels[128];
+    metric_family(out, "etcd_server_healthcheck", METRIC_GAUGE,
+                  "The result of each kind of healthcheck.");
+    for (unsigned type = 0; type < HEALTH_TYPES; type++) {
+        for (size_t i = 0; i < HEALTH_CHECKS; i++) {
+            labels_of(labels, sizeof(labels), type, i, NULL);
+            if (was_run(&a->health[type][i]))
+                metric_sample(out, "etcd_server_healthcheck", labels, a->health[type][i].passed);
+        }
+    }
+    metric_family(out, "etcd_server_healthchecks_total", METRIC_COUNTER,
+                  "The total number of each kind of healthcheck.");
+    for (unsigned type = 0; type < HEALTH_TYPES; type++) {
+        for (size_t i = 0; i < HEALTH_CHECKS; i++) {
+            const struct health_count *c = &a->health[type][i];
+            labels_of(labels, sizeof(labels), type, i, "success");
+            if (c->success)
+                metric_sample(out, "etcd_server_healthchecks_total", labels, c->success);
+            labels_of(labels, sizeof(labels), type, i, "error");
+            if (c->error)
+                metric_sample(out, "etcd_server_healthchecks_total", labels, c->error);
+        }
+    }
+}

@@ -1,0 +1,159 @@
+/* The plain HTTP routes of each port, and /version, /members and /debug/vars: etcd 3.7's, byte for
+ * byte where tools parse them. */
+#include "db/snapshot/member_json.h"
+#include "db/state/members.h"
+#include "net/http/on_behalf.h"
+#include "server/v2/gate.h"
+#include "server/v2/token.h"
+#include "server/v3/inner.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static void serve_version(void *arg, struct rpc_http_request *req)
+{
+    const struct api *a = arg;
+    const char *v = a->opt.etcd_version;
+    const char *cluster = api_cluster_version(a);
+    struct rpc_http_reply out = {.content_type = "application/json"};
+    /* Clients parse the first three members as plain versions; so our name has a member of its
+     * own. */
+    buf_printf(&out.body,
+               "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%s\",\"storage\":\"%s\",\"moat\":\"%s\","
+               "\"moat_cluster\":\"%" PRIx64 "\"%s}",
+               v, cluster, cluster, MOAT_VERSION, a->opt.cluster_id,
+               rpc_http_trusts(req) ? "," BEHALF_BELIEVED : "");
+    rpc_http_answer(req, &out);
+}
+
+/* A list from before this member was added would mislead a member that joins by it. A founder lists
+ * only itself until its cluster has had a leader, which a caller can refuse with ?complete. */
+static bool knows_members(const struct api *a, struct slice query)
+{
+    if (slice_eq(query, SLICE_LIT("complete")) && state_members(a->state)->n == 0 &&
+        quorum_majority(a->quorum).voters > 1)
+        return false;
+    return member_has_joined(a->member) || readiness_is_founding(a) ||
+           members_find(state_members(a->state), a->opt.self.id);
+}
+
+static void serve_members(void *arg, struct rpc_http_request *req)
+{
+    const struct api *a = arg;
+    if (!knows_members(a, req->query)) {
+        struct rpc_http_reply no = {.status = 503, .content_type = "text/plain; charset=utf-8"};
+        buf_append_str(&no.body, "this member is still joining the cluster; ask another member\n");
+        rpc_http_answer(req, &no);
+        return;
+    }
+    struct arena arena = {0};
+    size_t n;
+    const struct pb_member *members = api_members(a, &arena, &n);
+    struct rpc_http_reply out = {.content_type = "application/json",
+                                 .extra_name = "x-etcd-cluster-id"};
+    snprintf(out.extra_value, sizeof(out.extra_value), "%" PRIx64, a->opt.cluster_id);
+    for (size_t i = 0; i < n; i++) {
+        buf_append_u8(&out.body, i ? ',' : '[');
+        member_json(&out.body, &members[i]);
+    }
+    buf_append_str(&out.body, "]\n");
+    arena_fini(&arena);
+    rpc_http_answer(req, &out);
+}
+
+const char *api_raft_state(const struct api *a)
+{
+    return quorum_is_leader(a->quorum) ? "StateLeader"
+           : quorum_leader(a->quorum)  ? "StateFollower"
+                                       : "StateCandidate";
+}
+
+/* Of what Go's expvar shows there, the part that etcd's users look for: the state of raft. */
+static void serve_vars(void *arg, struct rpc_http_request *req)
+{
+    const struct api *a = arg;
+    struct rpc_http_reply out = {.content_type = "application/json; charset=utf-8"};
+    buf_printf(&out.body,
+               "{\n\"raft.status\": {\"id\":\"%" PRIx64 "\",\"term\":%" PRIu64
+               ",\"commit\":%" PRIu64 ",\"lead\":\"%" PRIx64
+               "\",\"raftState\":\"%s\",\"applied\":%" PRIu64 "}\n}\n",
+               a->opt.self.id, quorum_term(a->quorum), quorum_committed(a->quorum),
+               quorum_leader(a->quorum), api_raft_state(a), quorum_applied(a->quorum));
+    rpc_http_answer(req, &out);
+}
+
+/* An etcd that takes this member for one of its own. It logs what it makes of the answer, and tries
+ * for ever. */
+static void serve_etcd(void *arg, struct rpc_http_request *req)
+{
+    struct api *a = arg;
+    struct rpc_http_reply out = {.status = 412, .content_type = "text/plain; charset=utf-8"};
+    buf_append_str(&out.body, "incompatible version\n");
+    if (!a->met_etcd)
+        log_warn(a->opt.env->log, "peer.etcd", "remote-peer-id",
+                 BYTES(http_request_header(req->head, "x-server-from")), "why",
+                 STR("an etcd wants to be a member together with this one, which cannot be: stop "
+                     "it, and remove it from the members; `moat import --from` copies a cluster "
+                     "of etcds while it runs"));
+    a->met_etcd = true;
+    rpc_http_answer(req, &out);
+}
+
+const struct rpc_route api_peer_routes[] = {
+    {"/members", serve_members, "GET"},
+    {"/raft", serve_etcd},
+    {"/raft/", serve_etcd},
+    {"/version", serve_version, "GET"},
+};
+const size_t api_peer_route_count = ARRAY_LEN(api_peer_routes);
+
+/* --listen-metrics-urls serves all but the last four, as in etcd. */
+const struct rpc_route api_routes[] = {
+    {"/health", serve_health, "GET", .closed = probe_closed},
+    {"/livez", serve_checks, "GET"},
+    {"/livez/serializable_read", serve_checks, "GET"},
+    {"/metrics", serve_metrics},
+    {"/readyz", serve_checks, "GET", .closed = probe_closed},
+    {"/readyz/data_corruption", serve_checks, "GET"},
+    {"/readyz/linearizable_read", serve_checks, "GET", .closed = probe_closed},
+    {"/readyz/non_learner", serve_checks, "GET"},
+    {"/readyz/serializable_read", serve_checks, "GET"},
+    {"/debug/vars", serve_vars},
+    {"/new", v2_gate_serve, .body_max = V2_TOKEN_BODY_MAX, .closed = v2_gate_closed,
+     .classic = true},
+    {"/v2/", v2_gate_serve, .body_max = V2_CALL_BODY_MAX, .closed = v2_gate_closed,
+     .drained = v2_gate_drained, .classic = true},
+    {"/version", serve_version, "GET"},
+};
+const size_t api_route_count = ARRAY_LEN(api_routes);
+const size_t api_metrics_route_count = ARRAY_LEN(api_routes) - 4;
+
+/* ---- Ports that have routes and nothing else ---- */
+
+void routes_open(struct api *a)
+{
+    struct rpc_options opt = {.env = a->opt.env, .arg = a, .budget = a->opt.budget};
+    opt.routes = api_routes;
+    opt.route_count = api_metrics_route_count;
+    a->metrics_rpc = rpc_server_new(&opt);
+    opt.routes = api_peer_routes;
+    opt.route_count = api_peer_route_count;
+    a->peer_rpc = rpc_server_new(&opt);
+}
+
+void routes_close(struct api *a)
+{
+    rpc_server_free(a->peer_rpc);
+    rpc_server_free(a->metrics_rpc);
+}
+
+struct http_handler *api_peer_handler(struct api *a)
+{
+    return rpc_server_handler(a->peer_rpc, RPC_PROTOCOLS_ALL);
+}
+
+struct http_handler *api_metrics_handler(struct api *a)
+{
+    return rpc_server_handler(a->metrics_rpc, RPC_PROTOCOLS_ALL);
+}

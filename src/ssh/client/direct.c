@@ -1,0 +1,158 @@
+#include "ssh/client/direct.h"
+
+#include "core/base/mem.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define NO_REASON "open failed" /* all that OpenSSH says */
+
+static const char *const loopback_names[] = {"localhost", "127.0.0.1", "::1"};
+
+struct direct {
+    struct direct_options opt;
+    struct ssh_session *session;
+    struct ssh_channel *channel;
+    struct ssh_place trying;
+    size_t next;       /* of loopback_names; 0 while the name that was given is tried */
+    char *prohibition; /* what the server has said to that name */
+};
+
+static void ask(struct direct *d);
+
+static void let_go(struct direct *d)
+{
+    free(d->prohibition);
+    free(d);
+}
+
+/* Takes over `cause`, which may be NULL. */
+static void refuse(struct direct *d, enum ssh_refusal refusal, const char *text, char *cause)
+{
+    /* What a hub adds to OpenSSH's words stands behind the bracket, for those who look for them. */
+    bool explained = slice_has_prefix(slice_str(text), SLICE_LIT(NO_REASON));
+    int n = (int)strlen(explained ? NO_REASON : text);
+    char *why = mem_printf("ssh: rejected: %s (%.*s)%s%s%s", ssh_refusal_text(refusal), n, text,
+                           text + n, cause ? ": " : "", cause ? cause : "");
+    d->opt.refused(d->opt.arg, refusal, explained ? NO_REASON : text,
+                   refusal == SSH_REFUSAL_LOST ? text : why);
+    free(why);
+    free(cause);
+    let_go(d);
+}
+
+/* The server has let another name pass than the one that was given. */
+static char *of_other_name(const struct direct *d)
+{
+    char given[SSH_PLACE_TEXT_MAX];
+    char other[SSH_PLACE_TEXT_MAX];
+    ssh_place_text(&d->opt.place, given);
+    ssh_place_text(&d->trying, other);
+    if (d->opt.names == DIRECT_TRY)
+        return mem_printf("the SSH server accepts %s but not %s, because it compares host names "
+                          "literally; using %s",
+                          other, given, other);
+    return mem_printf("the SSH server would accept %s but not %s, because it compares host names "
+                      "literally; use the accepted name, or set --ssh-try-loopback-names, or add "
+                      "permitopen=\"%s\" to this key's line in authorized_keys",
+                      other, given, given);
+}
+
+static char *of_prohibition(const struct direct *d)
+{
+    char given[SSH_PLACE_TEXT_MAX];
+    ssh_place_text(&d->opt.place, given);
+    if (strcmp(d->prohibition, NO_REASON) != 0)
+        return NULL;
+    if (d->opt.place.is_path)
+        return mem_printf("the SSH server does not allow this key to connect to %s; see "
+                          "AllowStreamLocalForwarding in the server's sshd_config",
+                          given);
+    return mem_printf("the SSH server does not allow this key to connect to %s%s; if the key's "
+                      "line in authorized_keys has permitopen, add permitopen=\"%s\" to it; "
+                      "otherwise check that line for restrict and no-port-forwarding, and "
+                      "sshd_config for AllowTcpForwarding, DisableForwarding and PermitOpen",
+                      given, d->next > 0 ? " by any name (localhost, 127.0.0.1, ::1)" : "", given);
+}
+
+static struct layer *on_opened(void *arg, struct ssh_channel *c)
+{
+    struct direct *d = arg;
+    char *note = d->next > 0 ? of_other_name(d) : NULL;
+    if (note && d->opt.names == DIRECT_EXPLAIN) {
+        refuse(d, SSH_REFUSAL_PROHIBITED, d->prohibition, note);
+        return NULL;
+    }
+    struct layer *layer = d->opt.opened(d->opt.arg, c, &d->trying, note);
+    free(note);
+    let_go(d);
+    return layer;
+}
+
+/* Only a hub gives these reasons, and they hold for all three names. Another try would only repeat
+ * the line in its log. */
+static bool is_final(const char *prohibition)
+{
+    return strstr(prohibition, "grants: [") || strstr(prohibition, "forwards are off") ||
+           strstr(prohibition, "may not forward");
+}
+
+static bool take_next_name(struct direct *d)
+{
+    const struct ssh_place *given = &d->opt.place;
+    if (d->opt.names == DIRECT_LITERAL || given->is_path || !ssh_host_is_localhost(given->name))
+        return false;
+    while (d->next < ARRAY_LEN(loopback_names)) {
+        snprintf(d->trying.name, sizeof(d->trying.name), "%s", loopback_names[d->next++]);
+        if (!ssh_place_eq(&d->trying, given))
+            return true;
+    }
+    return false;
+}
+
+static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
+{
+    struct direct *d = arg;
+    char place[SSH_PLACE_TEXT_MAX];
+    if (refusal == SSH_REFUSAL_PROHIBITED) {
+        if (!d->prohibition)
+            d->prohibition = mem_strdup(text);
+        if (!is_final(text) && take_next_name(d))
+            ask(d);
+        else
+            refuse(d, refusal, d->prohibition, of_prohibition(d));
+    } else if (refusal != SSH_REFUSAL_CONNECT_FAILED) {
+        refuse(d, refusal, text, NULL);
+    } else if (d->next > 0 && d->opt.names == DIRECT_EXPLAIN) {
+        refuse(d, SSH_REFUSAL_PROHIBITED, d->prohibition, of_other_name(d));
+    } else if (d->trying.is_path && strcmp(text, NO_REASON) == 0) { /* sshd's answer to any cause */
+        refuse(d, refusal, text,
+               mem_printf("the SSH server could not reach %s, or does not permit it "
+                          "(AllowStreamLocalForwarding, or the key's options)",
+                          ssh_place_text(&d->trying, place)));
+    } else {
+        refuse(d, refusal, text,
+               mem_printf("the SSH server could not reach %s", ssh_place_text(&d->trying, place)));
+    }
+}
+
+static void ask(struct direct *d)
+{
+    static const struct ssh_opener opener = {on_opened, on_refused};
+    const struct ssh_open open = {SSH_CHANNEL_DIRECT, d->trying, d->opt.origin};
+    d->channel = ssh_channel_open(d->session, &open, &opener, d);
+}
+
+struct direct *direct_open(struct ssh_session *s, const struct direct_options *opt)
+{
+    struct direct *d = mem_alloc(sizeof(*d));
+    *d = (struct direct){.opt = *opt, .session = s, .trying = opt->place};
+    ask(d);
+    return d;
+}
+
+void direct_cancel(struct direct *d)
+{
+    ssh_channel_cancel(d->channel);
+    let_go(d);
+}

@@ -1,0 +1,454 @@
+/* A passage is a splice. Its front is whoever has come to a forward, its back the target: one of
+ * them a socket, the other a channel. What the front sends early waits in the splice. */
+#include "core/base/ip.h"
+#include "core/base/mem.h"
+#include "core/base/wr.h"
+#include "net/io/dial.h"
+#include "net/stream/socks.h"
+#include "net/stream/splice.h"
+#include "ssh/client/inner.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { FRONT, BACK };
+
+struct passage {
+    struct layer greeter; /* stands before the front, if that speaks SOCKS */
+    struct socks *socks;
+    bool is_asking; /* its SOCKS request is not complete */
+    struct tunnel *tunnel;
+    struct forward *forward;
+    struct splice *splice;
+    struct ssh_channel *offered; /* a front that is accepted only once the target has answered */
+    struct ssh_place origin;
+    struct ssh_place target;
+    uint64_t number;
+    struct list in_forward;
+    struct list in_waiting;
+    struct timer patience;
+};
+
+static struct layer *end_of(const struct passage *p, unsigned end)
+{
+    return splice_end(p->splice, end);
+}
+
+static void close_end(const struct passage *p, unsigned end)
+{
+    end_of(p, end)->ops->close(end_of(p, end), RC_CLOSED);
+}
+
+static void stop_waiting(struct passage *p)
+{
+    p->tunnel->n_waiting -= !list_empty(&p->in_waiting);
+    list_remove(&p->in_waiting);
+    timer_stop(p->tunnel->env->timers, &p->patience);
+    p->is_asking = false;
+}
+
+static void reply(const struct passage *p, enum socks_reply how)
+{
+    AUTO(buf_fini) struct buf bytes = {0};
+    if (!p->socks)
+        return;
+    socks_reply(p->socks, how, &bytes);
+    splice_say(p->splice, FRONT, buf_slice(&bytes));
+}
+
+/* There will be no back. If the front has gone already, this frees the passage. */
+PRINTF(3, 4) static void refuse(struct passage *p, enum socks_reply how, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(p->forward->failure, sizeof(p->forward->failure), fmt, args);
+    va_end(args);
+    if (!p->tunnel->is_over)
+        tunnel_say(p->tunnel, SSHCONF_LOG_INFO, "%s", p->forward->failure);
+    if (!p->is_asking)
+        reply(p, how);
+    stop_waiting(p);
+    if (p->offered) { /* where the forward leads here is nothing that the server needs to know */
+        if (how == SOCKS_NOT_ALLOWED)
+            ssh_channel_refuse(
+                p->offered, SSH_REFUSAL_PROHIBITED,
+                "open failed: the client that created the tunnel does not allow this target");
+        else
+            ssh_channel_refuse(p->offered, SSH_REFUSAL_CONNECT_FAILED,
+                               "open failed: the tunnel's client cannot connect to the target");
+        close_end(p, FRONT);
+    }
+    close_end(p, BACK);
+}
+
+/* ---- To a target beyond a host ---- */
+
+static bool has_forward(const struct sshconf_host *host, const struct sshconf_forward *f)
+{
+    for (size_t i = 0; i < host->n_forwards; i++)
+        if (sshconf_forward_eq(&host->forwards[i], f))
+            return true;
+    return false;
+}
+
+static struct ssh_session *session_for(const struct passage *p)
+{
+    const struct uplink *first = p->forward->uplink;
+    for (const struct uplink *u = first; u < p->tunnel->uplinks + p->tunnel->opt.n_hosts; u++)
+        if (uplink_session(u) && (u == first || has_forward(u->host, p->forward->is)))
+            return uplink_session(u);
+    return NULL;
+}
+
+static void turn_away(struct passage *p)
+{
+    char text[SSH_PLACE_TEXT_MAX];
+    const struct uplink *u = p->forward->uplink;
+    const char *why = u->failure ? u->failure : "the login has not finished yet";
+    refuse(p, SOCKS_NO_NETWORK,
+           "Rejected a connection to %s because the tunnel to %s is down: %.*s",
+           ssh_place_text(&p->forward->listen, text), u->host->alias, (int)strcspn(why, "\n"), why);
+}
+
+static void wait_for_host(struct passage *p)
+{
+    struct tunnel *t = p->tunnel;
+    if (t->is_over || t->n_waiting == TUNNEL_WAITING_MAX) {
+        turn_away(p);
+        return;
+    }
+    t->n_waiting++;
+    list_add_tail(&t->waiting, &p->in_waiting);
+    env_after(t->env, &p->patience, t->opt.wait_ns);
+}
+
+static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
+                               const char *note)
+{
+    struct passage *p = arg;
+    (void)c;
+    if (note && !ssh_place_eq(&p->forward->target, accepted)) {
+        tunnel_say(p->tunnel, SSHCONF_LOG_INFO, "%s", note);
+        p->forward->target = *accepted;
+    }
+    reply(p, SOCKS_GRANTED);
+    return end_of(p, BACK);
+}
+
+static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
+{
+    struct passage *p = arg;
+    if (refusal == SSH_REFUSAL_LOST) { /* none of its bytes has left, so it can go another way */
+        tunnel_changed(p->tunnel);
+        wait_for_host(p);
+        return;
+    }
+    tunnel_say(p->tunnel, SSHCONF_LOG_INFO, "channel %" PRIu64 ": open failed: %s: %s", p->number,
+               ssh_refusal_text(refusal), text);
+    refuse(p,
+           refusal == SSH_REFUSAL_PROHIBITED       ? SOCKS_NOT_ALLOWED
+           : refusal == SSH_REFUSAL_CONNECT_FAILED ? SOCKS_REFUSED
+                                                   : SOCKS_FAILED,
+           "%s", why);
+}
+
+static void open_channel(struct passage *p)
+{
+    struct ssh_session *session = session_for(p);
+    const struct direct_options opt = {.place = p->target,
+                                       .origin = p->origin,
+                                       .names = p->tunnel->opt.names,
+                                       .arg = p,
+                                       .opened = on_opened,
+                                       .refused = on_refused};
+    if (session)
+        direct_open(session, &opt);
+    else
+        wait_for_host(p);
+}
+
+/* ---- To a target here ---- */
+
+static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
+{
+    struct passage *p = arg;
+    (void)c;
+    (void)peer;
+    if (p->offered)
+        ssh_channel_accept(p->offered, end_of(p, FRONT));
+    reply(p, SOCKS_GRANTED);
+    return end_of(p, BACK);
+}
+
+static void on_no_connection(void *arg, enum rc rc, const char *why)
+{
+    struct passage *p = arg;
+    (void)rc;
+    if (p->target.is_path)
+        refuse(p, SOCKS_REFUSED, "connect_to %s: failed. %s", p->target.name, why);
+    else
+        refuse(p, SOCKS_REFUSED, "connect_to %s port %u: failed. %s", p->target.name,
+               p->target.port, why);
+}
+
+/* Permissions are compared with the normalized name, which may stand for more than they name. So
+ * the place is made as specific as the permissions that fit it, if they agree. */
+static bool permits(const struct sshconf_texts *permissions, struct ssh_place *place)
+{
+    struct ssh_place agreed = *place;
+    bool found = false;
+    for (size_t i = 0; i < permissions->n; i++) {
+        struct ssh_place narrowed = *place;
+        if (!sshconf_forward_permits(permissions->at[i], place))
+            continue;
+        sshconf_forward_narrow(permissions->at[i], &narrowed);
+        if (found && !ssh_place_eq(&narrowed, &agreed)) {
+            ssh_place_tidy(place);
+            return true;
+        }
+        agreed = narrowed;
+        found = true;
+    }
+    *place = agreed;
+    return found || permissions->n == 0;
+}
+
+static void dial(struct passage *p)
+{
+    char text[SSH_PLACE_TEXT_MAX];
+    char port[sizeof("65535")];
+    bool by_option = permits(&p->tunnel->opt.permitted, &p->target);
+    if (!by_option ||
+        (p->socks && !permits(&p->forward->uplink->host->permit_remote_open, &p->target))) {
+        refuse(p, SOCKS_NOT_ALLOWED, "Rejected a connection from %s; to allow it, add %s to %s",
+               p->forward->uplink->host->alias, ssh_place_text(&p->target, text),
+               by_option ? "PermitRemoteOpen" : "--permit-remote-open");
+        return;
+    }
+    snprintf(port, sizeof(port), "%u", p->target.port);
+    const struct io_dial_options opt = {.path = p->target.is_path ? p->target.name : NULL,
+                                        .host = p->target.name,
+                                        .port = port,
+                                        .timeout_ms = TUNNEL_STEP_MS,
+                                        .stall_ms = IO_STALL_NEVER,
+                                        .pin_localhost = true,
+                                        .keepalive = true,
+                                        .arg = p,
+                                        .on_connect = on_connect,
+                                        .on_fail = on_no_connection};
+    io_dial(p->tunnel->loop, &opt);
+}
+
+static void set_out(struct passage *p)
+{
+    stop_waiting(p);
+    if (p->forward->is->remote)
+        dial(p);
+    else
+        open_channel(p);
+}
+
+/* ---- A front that speaks SOCKS ---- */
+
+static struct passage *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct passage, greeter);
+}
+
+static struct layer *front_of(struct layer *l)
+{
+    struct layer *front = end_of(of(l), FRONT);
+    front->below = l->below;
+    return front;
+}
+
+static void refuse_request(struct passage *p)
+{
+    char text[SSH_PLACE_TEXT_MAX];
+    refuse(p, SOCKS_FAILED,
+           "Rejected a connection to %s: expected a SOCKS4 or SOCKS5 CONNECT request without "
+           "authentication",
+           ssh_place_text(&p->forward->listen, text));
+}
+
+static enum rc greeter_feed(struct layer *l, struct slice in)
+{
+    struct passage *p = of(l);
+    struct layer *front = front_of(l);
+    if (p->is_asking) {
+        AUTO(buf_fini) struct buf answer = {0};
+        enum rc rc = socks_read(p->socks, &in, &answer, &p->target);
+        splice_say(p->splice, FRONT, buf_slice(&answer));
+        if (rc == RC_OK)
+            set_out(p);
+        else if (rc != RC_AGAIN)
+            refuse_request(p);
+    }
+    return front->ops->feed(front, in);
+}
+
+static enum rc greeter_emit(struct layer *l, struct buf *out, size_t max)
+{
+    return front_of(l)->ops->emit(front_of(l), out, max);
+}
+
+static bool greeter_pending(const struct layer *l)
+{
+    const struct layer *front = end_of((const void *)l, FRONT);
+    return front->ops->pending(front);
+}
+
+static void give_up_asking(struct passage *p)
+{
+    if (!p->is_asking)
+        return;
+    stop_waiting(p);
+    close_end(p, BACK);
+}
+
+static void greeter_ended(struct layer *l)
+{
+    front_of(l)->ops->ended(front_of(l));
+    give_up_asking(of(l));
+}
+
+static void greeter_close(struct layer *l, enum rc why)
+{
+    (void)why;
+    end_of(of(l), FRONT)->below = NULL;
+    give_up_asking(of(l));
+    close_end(of(l), FRONT);
+}
+
+/* ---- Life ---- */
+
+static void on_impatient(struct timer *t)
+{
+    struct passage *p = CONTAINER_OF(t, struct passage, patience);
+    if (p->is_asking) {
+        (void)front_of(&p->greeter); /* it may not have said a word */
+        refuse_request(p);
+    } else {
+        turn_away(p);
+    }
+}
+
+static void on_done(void *arg, const struct splice *s, enum rc why)
+{
+    struct passage *p = arg;
+    (void)why;
+    p->forward->bytes[FRONT] += splice_fed(s, FRONT);
+    p->forward->bytes[BACK] += splice_fed(s, BACK);
+    list_remove(&p->in_forward);
+    if (--p->tunnel->n_passages == 0 && p->tunnel->is_done)
+        tunnel_changed(p->tunnel);
+    free(p->socks);
+    free(p);
+}
+
+/* HAProxy's "The PROXY protocol", 2.2. An origin that is no address is told as unknown. */
+static void announce(const struct passage *p, const struct ssh_place *entrance)
+{
+    enum { VERSION_2_PROXY = 0x21, UNKNOWN = 0, TCP_4 = 0x11, TCP_6 = 0x21 };
+    AUTO(buf_fini) struct buf header = {0};
+    uint8_t from[16];
+    uint8_t to[16];
+    size_t n = ip_parse(p->origin.name, from);
+    buf_append_slice(&header, SLICE_LIT("\r\n\r\n\0\r\nQUIT\n"));
+    buf_append(&header,
+               (uint8_t[]){VERSION_2_PROXY,
+                           n == 4 ? TCP_4
+                           : n    ? TCP_6
+                                  : UNKNOWN,
+                           0, (uint8_t)(n ? 2 * n + 4 : 0)},
+               4);
+    if (n > 0) {
+        const char *loopback = n == 4 ? "127.0.0.1" : "::1";
+        if (ip_parse(ssh_host_is_localhost(entrance->name) ? loopback : entrance->name, to) != n)
+            memset(to, 0, sizeof(to));
+        buf_append(&header, from, n);
+        buf_append(&header, to, n);
+        buf_append_u32_big(&header, (uint32_t)p->origin.port << 16 | entrance->port);
+    }
+    splice_say(p->splice, BACK, buf_slice(&header));
+}
+
+static struct passage *passage_new(struct forward *f, const struct ssh_open *open)
+{
+    static const struct layer_ops ops = {greeter_feed, greeter_emit, greeter_pending, greeter_close,
+                                         greeter_ended};
+    struct tunnel *t = f->uplink->tunnel;
+    struct passage *p = mem_alloc(sizeof(*p));
+    *p = (struct passage){.greeter.ops = &ops,
+                          .tunnel = t,
+                          .forward = f,
+                          .origin = open->origin,
+                          .target = f->target,
+                          .number = f->connections++,
+                          .patience.fire = on_impatient};
+    p->splice = splice_new(&(struct splice_options){.env = t->env, .arg = p, .done = on_done});
+    list_init(&p->in_waiting);
+    list_add_tail(&f->passages, &p->in_forward);
+    t->n_passages++;
+    if (f->is->socks) {
+        p->socks = mem_zalloc(sizeof(*p->socks));
+        p->is_asking = true;
+        env_after(t->env, &p->patience, (uint64_t)TUNNEL_STEP_MS * NS_PER_MS);
+    } else if (t->opt.proxy_protocol) {
+        announce(p, &open->place);
+    }
+    return p;
+}
+
+static struct ssh_place place_of(struct io_sockaddr address)
+{
+    struct ssh_place place = {.port = io_sockaddr_port(&address)};
+    io_sockaddr_host(&address, place.name);
+    return place;
+}
+
+struct layer *passage_from_socket(void *forward, struct io_conn *c, struct slice peer)
+{
+    const struct ssh_open open = {.place = place_of(io_conn_local(c)),
+                                  .origin = place_of(io_conn_remote(c))};
+    struct passage *p = passage_new(forward, &open);
+    (void)peer;
+    if (p->socks)
+        return &p->greeter;
+    set_out(p);
+    return end_of(p, FRONT);
+}
+
+void passage_from_channel(struct forward *f, struct ssh_channel *c, const struct ssh_open *open)
+{
+    struct passage *p = passage_new(f, open);
+    if (p->socks) {
+        ssh_channel_accept(c, &p->greeter);
+        return;
+    }
+    p->offered = c;
+    set_out(p);
+}
+
+void passages_resume(struct tunnel *t)
+{
+    list_each (item, &t->waiting) {
+        struct passage *p = CONTAINER_OF(item, struct passage, in_waiting);
+        if (t->is_over || session_for(p))
+            set_out(p);
+    }
+}
+
+size_t passages_count(const struct forward *f, uint64_t bytes[2])
+{
+    size_t n = 0;
+    memcpy(bytes, f->bytes, sizeof(f->bytes));
+    list_each (item, &f->passages) {
+        const struct splice *s = CONTAINER_OF(item, struct passage, in_forward)->splice;
+        bytes[FRONT] += splice_fed(s, FRONT);
+        bytes[BACK] += splice_fed(s, BACK);
+        n++;
+    }
+    return n;
+}

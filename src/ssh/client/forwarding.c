@@ -1,0 +1,323 @@
+/* Where forwards listen: on sockets of ours, or, at our request, on a host's (RFC 4254 7.1). */
+#include "core/base/mem.h"
+#include "core/base/rd.h"
+#include "ssh/client/inner.h"
+#include "ssh/proto/request.h"
+
+#include <netdb.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static struct forward *of(struct list *item)
+{
+    return CONTAINER_OF(item, struct forward, item);
+}
+
+/* ---- Here ---- */
+
+static enum rc listen_at(struct forward *f, struct io_listener_options *opt, struct err *err)
+{
+    struct io_listener *l;
+    opt->limits.connections = IO_CONNECTIONS_MAX;
+    opt->arg = f;
+    opt->on_accept = passage_from_socket;
+    enum rc rc = io_listener_bind(f->uplink->tunnel->loop, opt, &l, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = io_listener_begin(l, err);
+    if (rc == RC_OK)
+        f->listeners[f->n_listeners++] = l;
+    else
+        io_listener_close(l);
+    return rc;
+}
+
+static void listen_on_path(struct forward *f, struct err *err)
+{
+    const struct sshconf_host *host = f->uplink->host;
+    struct io_listener_options opt = {.address.kind = IO_ADDRESS_UNIX,
+                                      .mode = S_IRUSR | (0777 & ~host->bind_mask)};
+    const char *path = f->listen.name;
+    struct stat st;
+    if (!memccpy(opt.address.path, path, '\0', IO_PATH_MAX)) {
+        (void)err_set(err, RC_LIMIT,
+                      "cannot listen on %s: a socket path must be at most %d bytes long", path,
+                      IO_PATH_MAX - 1);
+        return;
+    }
+    if (host->bind_unlink && lstat(path, &st) == 0 && S_ISSOCK(st.st_mode))
+        (void)unlink(path);
+    if (listen_at(f, &opt, err) == RC_OK)
+        tunnel_say(f->uplink->tunnel, SSHCONF_LOG_DEBUG, "Local forwarding listening on path %s.",
+                   path);
+}
+
+/* As with ssh it is enough that one of a name's addresses is free. But whoever has another gets
+ * some of our visitors, so that is always told. */
+static void listen_on_port(struct forward *f, struct err *err)
+{
+    static const int families[] = {AF_UNSPEC, AF_INET, AF_INET6};
+    const struct tunnel *t = f->uplink->tunnel;
+    const char *name = f->listen.name;
+    bool is_any = strcmp(name, "*") == 0;
+    struct addrinfo hints = {.ai_flags = is_any ? AI_PASSIVE : 0,
+                             .ai_family = families[f->uplink->host->family],
+                             .ai_socktype = SOCK_STREAM};
+    struct addrinfo *all;
+    int error = getaddrinfo(is_any || io_host_is_localhost(name) ? NULL : name, "0", &hints, &all);
+    if (error) {
+        (void)err_set(err, RC_NOT_FOUND, "cannot listen on %s: %s", name, gai_strerror(error));
+        return;
+    }
+    for (const struct addrinfo *a = all; a && f->n_listeners < FORWARD_LISTENERS; a = a->ai_next) {
+        struct io_listener_options opt = {.address = {.port = f->listen.port, .exact = true}};
+        const char *host = opt.address.host;
+        struct err why = {0};
+        if (getnameinfo(a->ai_addr, a->ai_addrlen, opt.address.host, IO_HOST_MAX, NULL, 0,
+                        NI_NUMERICHOST) != 0)
+            continue;
+        if (listen_at(f, &opt, &why) == RC_OK)
+            tunnel_say(t, SSHCONF_LOG_DEBUG, "Local forwarding listening on %s port %u.", host,
+                       f->listen.port);
+        else if (err->rc == RC_OK || err->rc == RC_INVALID) /* that IPv6 is missing says least */
+            *err = why;
+        if (why.rc == RC_ADDR_IN_USE)
+            tunnel_say(t, SSHCONF_LOG_ERROR, "bind [%s]:%u: Address already in use", host,
+                       f->listen.port);
+    }
+    freeaddrinfo(all);
+}
+
+static void listen_here(struct forward *f)
+{
+    struct tunnel *t = f->uplink->tunnel;
+    bool is_fatal = f->uplink->host->exit_on_forward_failure;
+    struct err err = {0};
+    if (f->listen.is_path)
+        listen_on_path(f, &err);
+    else
+        listen_on_port(f, &err);
+    f->listens = f->n_listeners > 0;
+    if (f->listens)
+        return;
+    snprintf(f->failure, sizeof(f->failure), "%s", err.text);
+    if (!f->listen.is_path)
+        tunnel_say(t, SSHCONF_LOG_ERROR, "cannot listen to port: %u", f->listen.port);
+    tunnel_say(t, SSHCONF_LOG_ERROR, "Could not request local forwarding.\n%s: %s",
+               is_fatal ? "Error" : "Warning", err.text);
+    if (is_fatal)
+        tunnel_end(t, TUNNEL_FAILED);
+}
+
+/* ---- There ---- */
+
+static struct ssh_place on_the_wire(const struct forward *f)
+{
+    return strcmp(f->listen.name, "*") == 0 ? (struct ssh_place){"", f->listen.port} : f->listen;
+}
+
+static void pass_on_said(struct uplink *u)
+{
+    if (*u->said)
+        tunnel_say(u->tunnel, u->said_shows ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG, "Remote: %s",
+                   u->said);
+    *u->said = '\0';
+}
+
+static void take_grant(struct forward *f, struct slice body)
+{
+    char listen[SSH_PLACE_TEXT_MAX];
+    char text[SSH_PLACE_TEXT_MAX];
+    const struct tunnel *t = f->uplink->tunnel;
+    const char *target = f->is->socks ? "socks:0" : ssh_place_text(&f->target, text);
+    if (!f->listen.is_path && f->listen.port == 0) {
+        f->listen.port = (uint16_t)rd_u32_big(&(struct rd){.in = body});
+        tunnel_say(t, SSHCONF_LOG_INFO, "Allocated port %u for remote forward to %s",
+                   f->listen.port, target);
+    }
+    tunnel_say(t, f->pause_ms ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG,
+               "remote forward success for: listen %s, connect %s",
+               ssh_place_text(&f->listen, listen), target);
+    f->uplink->said_shows &= !f->has_listened;
+    pass_on_said(f->uplink);
+    f->listens = f->has_listened = true;
+    *f->failure = '\0';
+}
+
+static const char *reason_for_refusal(const struct forward *f)
+{
+    if (*f->uplink->said)
+        return f->uplink->said;
+    if (f->listen.is_path)
+        return "The server gave no reason. An old socket file may exist (set StreamLocalBindUnlink "
+               "yes in the server's sshd_config to replace it), or the account may not create a "
+               "socket at that path.";
+    return "The server gave no reason. The port may be in use, possibly by an earlier session that "
+           "has not timed out yet; ports below 1024 require root; or this key may not listen on "
+           "the port (permitlisten, or PermitListen in sshd_config).";
+}
+
+/* What we have had before is likely held by our own last session, which will not live long. */
+static void take_refusal(struct forward *f)
+{
+    struct uplink *u = f->uplink;
+    struct tunnel *t = u->tunnel;
+    bool is_fatal = u->host->exit_on_forward_failure && !f->has_listened;
+    bool is_near =
+        f->has_listened && env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_NEAR_S * NS_PER_S;
+    AUTO(mem_free_at)
+    char *where = f->listen.is_path ? mem_printf("path %s", f->listen.name)
+                                    : mem_printf("port %u", f->listen.port);
+    snprintf(f->failure, sizeof(f->failure), "%s", reason_for_refusal(f));
+    *u->said = '\0';
+    tunnel_say(t,
+               is_fatal      ? SSHCONF_LOG_ERROR
+               : f->pause_ms ? SSHCONF_LOG_DEBUG
+                             : SSHCONF_LOG_INFO,
+               "%s: remote port forwarding failed for listen %s\n%s: %s",
+               is_fatal ? "Error" : "Warning", where, u->host->alias, f->failure);
+    f->listen.port = f->is->listen.port; /* if the server has chosen it, any other will do */
+    if (!f->has_listened)
+        f->pause_ms = TUNNEL_PAUSE_MS_MAX;
+    if (is_fatal)
+        tunnel_end(t, TUNNEL_FAILED);
+    else if (t->opt.reconnect)
+        tunnel_back_off(t, &f->again, &f->pause_ms,
+                        is_near ? TUNNEL_PAUSE_MS_NEAR : TUNNEL_PAUSE_MS_MAX);
+}
+
+static void on_answer(void *arg, enum rc rc, struct slice body)
+{
+    struct forward *f = arg;
+    if (rc == RC_CLOSED)
+        return;
+    f->uplink->asked--;
+    if (rc == RC_OK)
+        take_grant(f, body);
+    else
+        take_refusal(f);
+    tunnel_changed(f->uplink->tunnel);
+}
+
+static void on_caught_up(void *arg, enum rc rc, struct slice body)
+{
+    (void)rc;
+    (void)body;
+    pass_on_said(arg);
+}
+
+static void ask(struct timer *again)
+{
+    struct forward *f = CONTAINER_OF(again, struct forward, again);
+    struct ssh_session *s = uplink_session(f->uplink);
+    if (!s)
+        return;
+    /* What the host says before it answers this probe is about the login, and explains no forward.
+     */
+    if (f->uplink->asked++ == 0)
+        ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_caught_up, f->uplink);
+    ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_LISTEN, on_the_wire(f)}, on_answer, f);
+}
+
+/* ---- All of them ---- */
+
+static bool listens_already(struct tunnel *t, const struct sshconf_forward *is)
+{
+    list_each (item, &t->forwards)
+        if (!is->remote && sshconf_forward_eq(of(item)->is, is))
+            return true;
+    return false;
+}
+
+void forwards_open(struct uplink *u)
+{
+    struct tunnel *t = u->tunnel;
+    for (size_t i = 0; i < u->host->n_forwards && !t->is_over; i++) {
+        const struct sshconf_forward *is = &u->host->forwards[i];
+        if (listens_already(t, is))
+            continue;
+        struct forward *f = mem_alloc(sizeof(*f));
+        *f = (struct forward){
+            .is = is, .uplink = u, .listen = is->listen, .target = is->target, .again.fire = ask};
+        list_init(&f->passages);
+        list_add_tail(&t->forwards, &f->item);
+        if (!*f->listen.name)
+            snprintf(f->listen.name, sizeof(f->listen.name), "%s",
+                     !is->remote && u->host->gateway_ports ? "*" : "localhost");
+        if (!is->remote)
+            listen_here(f);
+    }
+}
+
+void forwards_close(struct tunnel *t)
+{
+    list_each (item, &t->forwards)
+        while (of(item)->n_listeners > 0)
+            io_listener_close(of(item)->listeners[--of(item)->n_listeners]);
+}
+
+void forwards_ask(struct uplink *u)
+{
+    list_each (item, &u->tunnel->forwards)
+        if (of(item)->uplink == u && of(item)->is->remote)
+            ask(&of(item)->again);
+}
+
+void forwards_lose(struct uplink *u)
+{
+    pass_on_said(u);
+    u->asked = 0;
+    list_each (item, &u->tunnel->forwards) {
+        struct forward *f = of(item);
+        if (f->uplink != u || !f->is->remote)
+            continue;
+        f->listens = false;
+        f->pause_ms = 0;
+        timer_stop(u->tunnel->env->timers, &f->again);
+    }
+}
+
+void forwards_hear(void *arg, const char *line, bool show)
+{
+    struct uplink *u = arg;
+    pass_on_said(u);
+    u->said_shows = show;
+    if (u->asked > 0)
+        snprintf(u->said, sizeof(u->said), "%s", line);
+    else
+        tunnel_say(u->tunnel, show ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG, "%s", line);
+}
+
+/* Some servers name the address that they have bound, and not the one that they were asked for. */
+static struct forward *find_granted(const struct uplink *u, const struct ssh_place *place)
+{
+    struct forward *by_port = NULL;
+    list_each (item, &u->tunnel->forwards) {
+        struct forward *f = of(item);
+        if (f->uplink != u || !f->is->remote || !f->listens || f->listen.port != place->port)
+            continue;
+        const struct ssh_place asked = on_the_wire(f);
+        if (ssh_place_eq(&asked, place))
+            return f;
+        if (!by_port && place->port > 0)
+            by_port = f;
+    }
+    return by_port;
+}
+
+void forwards_take(void *arg, struct ssh_channel *c, const struct ssh_open *open)
+{
+    struct uplink *u = arg;
+    struct forward *f = open->kind == SSH_CHANNEL_FORWARDED ? find_granted(u, &open->place) : NULL;
+    char text[SSH_PLACE_TEXT_MAX];
+    if (f) {
+        passage_from_channel(f, c, open);
+        return;
+    }
+    tunnel_say(u->tunnel, SSHCONF_LOG_ERROR,
+               "WARNING: Server requests forwarding for unknown %s; the request was rejected",
+               open->kind == SSH_CHANNEL_SESSION ? "program" : ssh_place_text(&open->place, text));
+    ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED,
+                       "open failed: the client did not request this forwarding");
+}

@@ -1,0 +1,339 @@
+/* What is known of a host before its key is checked: the lines of known_hosts and of
+ * KnownHostsCommand, the revoked keys, and from these the order in which key types are asked for.
+ */
+#include "core/base/base64.h"
+#include "core/base/mem.h"
+#include "ssh/client/hostkey_inner.h"
+#include "ssh/config/files.h"
+#include "ssh/config/utf16.h"
+#include "ssh/proto/algorithms.h"
+#include "ssh/proto/krl.h"
+#include "ssh/proto/pattern.h"
+#include "ssh/proto/wire.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define REPORTS_MAX 10u /* bad lines that are reported for one login */
+
+/* CheckHostIP. As in ssh, it does not apply on this machine, or to a host given by its address. */
+static void name_address(struct trust *t)
+{
+    const char *peer = t->opt.peer;
+    const char *colon = peer ? strrchr(peer, ':') : NULL;
+    if (!t->opt.host->check_host_ip || !colon)
+        return;
+    int bracket = *peer == '[';
+    char *address = mem_printf("%.*s", (int)(colon - peer) - 2 * bracket, peer + bracket);
+    if (strncmp(address, "127.", 4) != 0 && strcmp(address, "::1") != 0 &&
+        strcmp(address, t->opt.host->hostname) != 0) {
+        t->names[TRUST_ADDRESS] = known_hosts_name(address, t->opt.host->port);
+        t->names[TRUST_BARE_ADDRESS] = t->names[TRUST_BARE] ? mem_strdup(address) : NULL;
+    }
+    free(address);
+}
+
+static void name_host(struct trust *t)
+{
+    const struct sshconf_host *host = t->opt.host;
+    char *bare = known_hosts_name(host->host_key_alias ? host->host_key_alias : host->hostname, 22);
+    bool is_exact = host->host_key_alias || host->port == 22;
+    t->names[is_exact ? TRUST_EXACT : TRUST_BARE] = bare;
+    t->names[is_exact ? TRUST_MISTAKE : TRUST_EXACT] = mem_printf("[%s]:%u", bare, host->port);
+    name_address(t);
+}
+
+/* A file that cannot be opened is skipped, as by ssh. One that ssh could read and moat cannot is
+ * not skipped: a changed key would pass for a new one. */
+static void read_known(struct trust *t, const char *path)
+{
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    struct err err = {0};
+    struct stat st;
+    enum rc rc = sshconf_files_read(&files, path, NULL, &text, &err);
+    struct slice kept = arena_copy(&t->arena, buf_slice(&text));
+    for (size_t i = 0; rc == RC_OK && i < TRUST_NAMES; i++)
+        if (t->names[i])
+            known_hosts_collect(&t->known[i], t->names[i], path, kept);
+    if (rc == RC_LIMIT || rc == RC_NO_FDS ||
+        (rc == RC_INVALID && stat(path, &st) == 0 && S_ISFIFO(st.st_mode)))
+        err_set(&t->broken, rc, "%s", err.text);
+    else if (rc != RC_OK && rc != RC_NOT_FOUND)
+        buf_printf(&t->hints, "Note: %s.\n", err.text);
+}
+
+static struct slice read_revoked(struct trust *t, const char *path)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    struct err err = {0};
+    if (sshconf_files_read(&files, path, NULL, &text, &err) != RC_OK ||
+        ssh_krl_check(buf_slice(&text), (struct slice){0}, &err) != RC_OK)
+        err_set(&t->broken, err.rc, "Error checking host key in revoked keys file %s: %s", path,
+                err.text);
+    return arena_copy(&t->arena, buf_slice(&text));
+}
+
+/* Before the server has shown its key, the key's tokens are "NONE". */
+static void append_token(const struct trust *t, char letter, struct buf *out)
+{
+    if (letter == '%')
+        buf_append_u8(out, '%');
+    else if (t->blob.n == 0)
+        buf_append_str(out, "NONE");
+    else if (letter == 'f')
+        buf_append_str(out, t->fingerprint);
+    else if (letter == 'K')
+        base64_encode(t->blob, out);
+    else
+        buf_append_slice(out, ssh_rd_string(&(struct rd){.in = t->blob}));
+}
+
+static const char *expand_word(struct trust *t, const char *word, const char *reason,
+                               const char *name)
+{
+    AUTO(buf_fini) struct buf out = {0};
+    for (const char *c = word; *c; c++) {
+        if (*c != '%' || !c[1])
+            buf_append_u8(&out, (uint8_t)*c);
+        else if (*++c == 'H' || *c == 'I')
+            buf_append_str(&out, *c == 'H' ? name : reason);
+        else
+            append_token(t, *c, &out);
+    }
+    buf_append_u8(&out, '\0');
+    return (const char *)arena_copy(&t->arena, buf_slice(&out)).p;
+}
+
+static void on_command_done(void *arg, struct slice output, const struct err *err)
+{
+    struct trust *t = arg;
+    t->command = NULL;
+    if (err->rc != RC_OK)
+        err_set(&t->broken, err->rc, "KnownHostsCommand failed: %s", err->text);
+    else
+        known_hosts_collect(&t->known[t->asked], t->names[t->asked], "KnownHostsCommand",
+                            arena_copy(&t->arena, output));
+    t->then(t);
+}
+
+/* As in ssh, a KnownHostsCommand that is not installed is skipped, and one that fails is fatal. */
+static void start_command(struct trust *t, const char *reason)
+{
+    const struct sshconf_texts *words = &t->opt.host->known_hosts_command;
+    struct err err = {0};
+    struct stat st;
+    if (words->n == 0 || t->broken.rc != RC_OK)
+        return;
+    if (words->at[0][0] != '/' || stat(words->at[0], &st) != 0) {
+        user_tell(&t->user, strcmp(reason, "HOSTNAME") == 0,
+                  "Warning: ignoring KnownHostsCommand: %s is not the absolute path of a program.",
+                  words->at[0]);
+        return;
+    }
+    const char **argv = arena_zalloc(&t->arena, (words->n + 1) * sizeof(*argv));
+    argv[0] = words->at[0];
+    for (size_t i = 1; i < words->n; i++)
+        argv[i] = expand_word(t, words->at[i], reason, t->names[t->asked]);
+    const struct io_capture_options opt = {argv, TRUST_COMMAND_S * 1000, SSHCONF_FILE_MAX,
+                                           on_command_done, t};
+    t->command = io_capture_start(t->opt.loop, &opt, &err);
+    if (!t->command)
+        err_set(&t->broken, err.rc, "KnownHostsCommand failed: %s", err.text);
+}
+
+/* `then` is called when the command has ended, or at once if it does not run. */
+static void ask_command(struct trust *t, const char *reason, enum trust_name name,
+                        void (*then)(struct trust *t))
+{
+    t->asked = name;
+    t->then = then;
+    start_command(t, reason);
+    if (!t->command)
+        then(t);
+}
+
+void trust_advise_on_utf16(const struct trust *t, const char *only, struct buf *out)
+{
+    const struct known_hosts *exact = &t->known[TRUST_EXACT];
+    const char *last = "";
+    for (size_t i = 0; exact->at && i < exact->n; i++) {
+        const char *file = exact->at[i].at.file;
+        if (!exact->at[i].is_utf16 || (only && strcmp(file, only) != 0) ||
+            strcmp(file, last) == 0 || strcmp(file, "KnownHostsCommand") == 0)
+            continue;
+        AUTO(mem_free_at) char *command = sshconf_utf16_command(file);
+        buf_printf(out,
+                   "%s contains UTF-16 text, so a line appended to it is not recognized. Convert "
+                   "the file:\n"
+                   "%s\n",
+                   file, command);
+        last = file;
+    }
+}
+
+static void report_bad_lines(const struct trust *t)
+{
+    const struct known_hosts *exact = &t->known[TRUST_EXACT];
+    unsigned n = 0;
+    for (const struct known_host *h = exact->at; h && h < exact->at + exact->n; h++)
+        if (h->is_bad && h->kind != KNOWN_HOST_BAD_REVOCATION && n++ < REPORTS_MAX)
+            user_tell(&t->user, true, "Warning: %s:%u is skipped: %s.", h->at.file, h->at.line,
+                      h->flaw);
+    if (n > REPORTS_MAX)
+        user_tell(&t->user, true, "Warning: %u more lines are skipped.", n - REPORTS_MAX);
+    AUTO(buf_fini) struct buf advice = {0};
+    trust_advise_on_utf16(t, NULL, &advice);
+    if (advice.n > 0)
+        user_tell(&t->user, true, "%.*s", (int)advice.n, (const char *)advice.p);
+}
+
+static void hint_at_idle_lines(struct trust *t)
+{
+    const struct known_hosts *exact = &t->known[TRUST_EXACT];
+    const struct known_hosts *mistaken = &t->known[TRUST_MISTAKE];
+    for (size_t i = 0; i < exact->n; i++)
+        if (exact->at[i].flaw && !exact->at[i].is_bad)
+            buf_printf(&t->hints, "%s:%u is skipped: %s.\n", exact->at[i].at.file,
+                       exact->at[i].at.line, exact->at[i].flaw);
+    for (size_t i = 0; i < mistaken->n; i++) {
+        const struct known_host *h = &mistaken->at[i];
+        if (!h->flaw && !known_host_has_patterns(h))
+            buf_printf(&t->hints,
+                       "%s:%u lists %s, which never matches: %s must be written without brackets "
+                       "and port. Change it to %s.\n",
+                       h->at.file, h->at.line, t->names[TRUST_MISTAKE],
+                       t->opt.host->host_key_alias ? "a HostKeyAlias" : "a host on port 22",
+                       t->names[TRUST_EXACT]);
+    }
+}
+
+static bool is_certified(const char *algorithm)
+{
+    return strcmp(algorithm, ssh_algorithm_plain(algorithm)) != 0;
+}
+
+/* Would the server show a key of this type, maybe within a certificate? */
+static bool brings(const char *algorithm, const struct ssh_key_type *type)
+{
+    AUTO(buf_fini) struct buf blob = {0};
+    ssh_key_blob(&(struct ssh_key){.type = type}, &blob);
+    return ssh_algorithm_fits(ssh_algorithm_plain(algorithm), buf_slice(&blob));
+}
+
+/* Lower is better: the first name under which something is known that this algorithm may bring. */
+static enum trust_name rank(const struct trust *t, const char *algorithm)
+{
+    enum trust_name otherwise = TRUST_NAMES;
+    bool certified = is_certified(algorithm);
+    if (t->opt.host->pinned_host_key)
+        return !certified && (!t->pin.type || brings(algorithm, t->pin.type)) ? TRUST_EXACT
+                                                                              : TRUST_NAMES;
+    if (t->opt.host->host_keys_in_order)
+        return TRUST_EXACT;
+    for (enum trust_name name = TRUST_EXACT; name <= TRUST_BARE; name++)
+        for (size_t i = 0; i < t->known[name].n; i++) {
+            const struct known_host *h = &t->known[name].at[i];
+            if (h->kind == KNOWN_HOST_AUTHORITY && certified)
+                return name;
+            if (h->kind != KNOWN_HOST_KEY || !brings(algorithm, h->key.type))
+                continue;
+            if (!trust_revocation(t, &h->key) && !trust_is_too_short(t, &h->key))
+                return name;
+            otherwise = TRUST_MISTAKE; /* it will be refused, but for the true reason */
+        }
+    return otherwise;
+}
+
+static char *order_algorithms(const struct trust *t)
+{
+    AUTO(mem_free_at)
+    char *all = ssh_algorithms_select(SSH_FOR_HOSTS, t->opt.host->offer.host_keys);
+    struct buf out = {0};
+    for (enum trust_name name = TRUST_EXACT; name <= TRUST_NAMES; name++)
+        for (struct slice one, list = slice_str(all); ssh_names_next(&list, &one);) {
+            const char *algorithm = ssh_algorithm_find(SSH_FOR_HOSTS, one);
+            if (algorithm && rank(t, algorithm) == name)
+                buf_printf(&out, "%s%s", out.n > 0 ? "," : "", algorithm);
+        }
+    buf_append_u8(&out, '\0');
+    return (char *)out.p;
+}
+
+void trust_read_known(struct trust *t)
+{
+    const struct sshconf_host *host = t->opt.host;
+    name_host(t);
+    t->revoked = arena_zalloc(&t->arena, (host->revoked_host_keys.n + 1) * sizeof(*t->revoked));
+    for (size_t i = 0; i < host->revoked_host_keys.n; i++)
+        t->revoked[i] = read_revoked(t, host->revoked_host_keys.at[i]);
+    for (size_t i = 0; i < host->user_known_hosts.n; i++)
+        read_known(t, host->user_known_hosts.at[i]);
+    for (size_t i = 0; i < host->global_known_hosts.n; i++)
+        read_known(t, host->global_known_hosts.at[i]);
+    t->from_files = t->known[TRUST_EXACT].n;
+}
+
+/* As in ssh, the command's first answer decides only the order. */
+static void finish_order(struct trust *t)
+{
+    t->algorithms = order_algorithms(t);
+    t->known[TRUST_EXACT].n = t->from_files;
+    t->opt.ordered(t->opt.arg, t->algorithms);
+}
+
+void trust_order(struct trust *t)
+{
+    if (t->opt.host->host_keys_in_order)
+        finish_order(t);
+    else
+        ask_command(t, "ORDER", TRUST_EXACT, finish_order);
+}
+
+static void finish_known(struct trust *t)
+{
+    report_bad_lines(t);
+    hint_at_idle_lines(t);
+    for (size_t i = 0; i < TRUST_NAMES; i++) {
+        const struct known_host *h =
+            known_hosts_find(&t->known[i], KNOWN_HOST_BAD_REVOCATION, NULL);
+        if (h && i != TRUST_MISTAKE)
+            err_set(&t->broken, RC_MALFORMED,
+                    "%s:%u revokes a key of %s, but %s. Fix or remove that line.", h->at.file,
+                    h->at.line, t->names[i], h->flaw);
+    }
+    trust_decide(t);
+}
+
+static void ask_for_address(struct trust *t)
+{
+    if (t->names[TRUST_ADDRESS] && !t->ca.type)
+        ask_command(t, "ADDRESS", TRUST_ADDRESS, finish_known);
+    else
+        finish_known(t);
+}
+
+void trust_complete_known(struct trust *t)
+{
+    ask_command(t, "HOSTNAME", TRUST_EXACT, ask_for_address);
+}
+
+const char *trust_revoking_file(const struct trust *t, struct slice blob)
+{
+    const struct sshconf_texts *files = &t->opt.host->revoked_host_keys;
+    for (size_t i = 0; i < files->n; i++)
+        if (ssh_krl_search(t->revoked[i], blob, NULL) != RC_OK)
+            return files->at[i];
+    return NULL;
+}
+
+bool trust_allows_plain_key(const struct trust *t)
+{
+    for (struct slice one, list = slice_str(t->algorithms); ssh_names_next(&list, &one);) {
+        const char *algorithm = ssh_algorithm_find(SSH_FOR_HOSTS, one);
+        if (algorithm && !is_certified(algorithm) && brings(algorithm, t->key.type))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,511 @@
+/* A link first gets a stream to its host, and then logs in over it. At any time it waits for one
+ * thing: a dial, a proxy, the link to the host before it, a channel of that, or its own session. To
+ * give up is to end that thing; the link is over when that is. */
+#include "ssh/client/link.h"
+
+#include "core/base/mem.h"
+#include "net/io/child.h"
+#include "net/io/dial.h"
+#include "net/io/transit.h"
+#include "net/stream/proxy_connect.h"
+#include "ssh/client/direct.h"
+#include "ssh/client/hostkey.h"
+#include "ssh/config/shell.h"
+#include "ssh/proto/client.h"
+#include "ssh/proto/request.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define LOOK_S 5u /* between two looks at a step that may take long */
+
+struct link {
+    struct link_options opt; /* ops NULL: the link that went through this one is over */
+    struct env *env;
+    struct ssh_place place;
+    struct egress_proxy proxy;
+    char from[SSH_PLACE_NAME_MAX]; /* the address of BindInterface */
+    char peer[SSH_PLACE_TEXT_MAX]; /* the server's address and port; "": behind a proxy */
+    struct io_dial *dial;
+    struct link *jump;
+    struct direct *opening;
+    struct io_conn *conn; /* NULL on a channel */
+    struct ssh_session *session;
+    struct trust *trust;
+    struct keyring_offer *offer; /* from the host key's verdict until it is ready */
+    struct timer timer;          /* the end of a step's time; with a reason, of the link */
+    uint64_t step_ns;            /* when the step began */
+    bool greeted;                /* the server's version was there at the last look */
+    bool ready;
+    enum rc rc; /* the first reason to end, … */
+    char *why;  /* … or NULL */
+};
+
+static uint32_t ms_of(uint32_t s)
+{
+    return s < UINT32_MAX / 1000 ? s * 1000 : UINT32_MAX;
+}
+
+static void on_said(void *arg, const char *line, bool show)
+{
+    const struct link *l = arg;
+    if (l->opt.ops && l->opt.ops->said)
+        l->opt.ops->said(l->opt.arg, line, show);
+}
+
+/* This and the next functions take over the text that they are given. */
+static void debug(struct link *l, char *line)
+{
+    on_said(l, line, false);
+    free(line);
+}
+
+/* ---- The end ---- */
+
+static void give_up(struct link *l, enum rc rc, char *why)
+{
+    if (l->why) {
+        free(why);
+        return;
+    }
+    l->rc = rc;
+    l->why = why;
+    env_after(l->env, &l->timer, 0);
+}
+
+/* What it has waited for is gone. */
+static void finish(struct link *l, enum rc rc, char *why)
+{
+    give_up(l, rc, why);
+    if (l->jump) {
+        l->jump->opt.ops = NULL;
+        give_up(l->jump, RC_CANCELED,
+                mem_strdup("the connection to the jump host is not needed any more"));
+    }
+    trust_free(l->trust);
+    keyring_offer_free(l->offer);
+    if (l->opt.ops)
+        l->opt.ops->closed(l->opt.arg, l->rc, l->why);
+    timer_stop(l->env->timers, &l->timer);
+    free(l->why);
+    free(l);
+}
+
+static char *unreachable(const struct link *l, const char *why)
+{
+    char proxy[SSH_PLACE_TEXT_MAX];
+    if (l->opt.host->proxy_url)
+        return mem_printf("ssh: connect to host %s port %u: proxy %s: %s", l->place.name,
+                          l->place.port, ssh_place_text(&l->proxy.place, proxy), why);
+    return mem_printf("ssh: connect to host %s port %u: %s", l->place.name, l->place.port, why);
+}
+
+static char *too_late(const struct link *l)
+{
+    if (!l->session)
+        return unreachable(l, "Connection timed out");
+    bool greeted = *ssh_session_facts(l->session)->version;
+    return mem_printf("%sConnection to %s port %u timed out",
+                      greeted ? "" : "Connection timed out during banner exchange\n", l->place.name,
+                      l->place.port);
+}
+
+static struct transit on_transit(void *arg)
+{
+    const struct link *l = arg;
+    if (l->conn)
+        return io_conn_transit(l->conn);
+    return l->jump && l->jump->ready ? ssh_session_transit(l->jump->session) : (struct transit){0};
+}
+
+static uint32_t step_limit_s(struct link *l)
+{
+    const struct sshconf_host *host = l->opt.host;
+    if (l->offer) /* as in ssh, ConnectTimeout ends with the key exchange */
+        return on_transit(l).failing ? LINK_STEP_S : LINK_ANSWER_S;
+    if (host->connect_timeout_s > 0)
+        return host->connect_timeout_s;
+    if (l->opening && ssh_place_needs_lookup(&l->place))
+        return LINK_ANSWER_S;
+    return l->session && host->proxy_command && !host->jump && !l->greeted ? LINK_SIGN_ON_S
+                                                                           : LINK_STEP_S;
+}
+
+static void look_at_step(struct link *l)
+{
+    uint64_t now_ns = env_now_ns(l->env);
+    const struct ssh_facts *facts = l->session ? ssh_session_facts(l->session) : NULL;
+    if (facts && *facts->version && !l->greeted && l->opt.host->connect_timeout_s == 0) {
+        l->greeted = true; /* the key exchange gets its own time */
+        l->step_ns = now_ns;
+    }
+    uint64_t until_ns = l->step_ns + (uint64_t)step_limit_s(l) * NS_PER_S;
+    uint64_t look_ns = now_ns + (uint64_t)LOOK_S * NS_PER_S;
+    if (now_ns >= until_ns) {
+        give_up(l, RC_TIMEOUT, too_late(l));
+        return;
+    }
+    timer_start(l->env->timers, &l->timer, look_ns < until_ns ? look_ns : until_ns);
+}
+
+static void on_timer(struct timer *t)
+{
+    struct link *l = CONTAINER_OF(t, struct link, timer);
+    if (!l->why) {
+        if (l->offer)
+            ssh_session_nudge(l->session);
+        look_at_step(l);
+    } else if (l->session) {
+        link_close(l);
+    } else if (l->conn) {
+        io_conn_cut(l->conn);
+    } else if (l->jump && !l->jump->ready) {
+        link_close(l->jump);
+    } else {
+        if (l->dial)
+            io_dial_cancel(l->dial);
+        if (l->opening)
+            direct_cancel(l->opening);
+        finish(l, l->rc, NULL);
+    }
+}
+
+static void begin_step(struct link *l)
+{
+    l->step_ns = env_now_ns(l->env);
+    if (!l->why)
+        look_at_step(l);
+}
+
+/* ---- The session ---- */
+
+static void on_ordered(void *arg, const char *algorithms)
+{
+    struct link *l = arg;
+    struct ssh_offer offer = l->opt.host->offer;
+    if (l->why)
+        return;
+    offer.host_keys = algorithms;
+    ssh_client_offer(l->session, &offer);
+    begin_step(l);
+}
+
+static void on_verdict(void *arg, const char *refusal)
+{
+    struct link *l = arg;
+    if (refusal)
+        give_up(l, RC_FOREIGN, mem_strdup(refusal));
+    if (l->why)
+        return;
+    const struct ssh_binding binding = ssh_client_binding(l->session);
+    l->offer = keyring_offer_new(l->opt.keyring,
+                                 &(struct keyring_options){l->opt.host, on_said, l, &binding});
+    begin_step(l);
+    ssh_client_trust(l->session);
+}
+
+static void on_host_key(void *arg, struct slice blob)
+{
+    struct link *l = arg;
+    const struct ssh_facts *facts = ssh_session_facts(l->session);
+    debug(l, mem_printf("Remote version %s", facts->version));
+    debug(l, mem_printf("kex: algorithm: %s", facts->kex));
+    debug(l, mem_printf("kex: host key algorithm: %s", facts->host_key));
+    if (l->why)
+        return;
+    timer_stop(l->env->timers, &l->timer); /* name servers and commands have their own limits */
+    trust_check(l->trust, blob);
+}
+
+static struct slice on_key(void *arg, size_t number)
+{
+    struct link *l = arg;
+    struct slice blob = keyring_offer_key(l->offer, number);
+    begin_step(l);
+    return blob;
+}
+
+static bool on_sign(void *arg, size_t number, const char *algorithm, struct slice data,
+                    struct buf *out)
+{
+    struct link *l = arg;
+    bool done = keyring_offer_sign(l->offer, number, algorithm, data, out);
+    begin_step(l);
+    return done;
+}
+
+static void on_ready(void *arg)
+{
+    struct link *l = arg;
+    const struct sshconf_host *host = l->opt.host;
+    if (l->why)
+        return;
+    l->ready = true;
+    timer_stop(l->env->timers, &l->timer);
+    keyring_offer_free(l->offer);
+    l->offer = NULL;
+    ssh_session_keep_alive(l->session, ms_of(host->alive_interval_s), host->alive_count_max);
+    ssh_session_rekey_after(l->session, host->rekey_bytes, host->rekey_s);
+    debug(l, mem_printf("kex: client->server cipher: %s", ssh_session_facts(l->session)->cipher));
+    debug(l, mem_printf("Authenticated to %s ([%s]:%u) using \"publickey\".", host->alias,
+                        l->place.name, l->place.port));
+    l->opt.ops->ready(l->opt.arg);
+}
+
+static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open)
+{
+    const struct link *l = arg;
+    if (!l->why && l->opt.ops->channel)
+        l->opt.ops->channel(l->opt.arg, c, open);
+    else
+        ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, "open failed");
+}
+
+static void on_request(void *arg, const struct ssh_request *request)
+{
+    struct link *l = arg;
+    if (!l->why && request->kind == SSH_REQUEST_HOST_KEYS)
+        trust_update(l->trust, l->session, request->keys);
+    ssh_request_answer(l->session, false, (struct slice){0});
+}
+
+static char *with_keys(const struct link *l, enum rc rc, char *why)
+{
+    const struct ssh_denial denial = ssh_client_denial(l->session);
+    struct buf text = {0};
+    buf_printf(&text, "%s\n", why);
+    free(why);
+    keyring_offer_explain(l->offer, &denial, rc == RC_END, &text);
+    buf_append_u8(&text, '\0');
+    return (char *)text.p;
+}
+
+/* Why a session has ended, as ssh says it. */
+static char *in_words(const struct link *l, enum rc rc, const char *why)
+{
+    const char *name = l->place.name;
+    unsigned port = l->place.port;
+    const char *detail = strstr(why, ": ");
+    bool greeted = *ssh_session_facts(l->session)->version;
+    if (rc == RC_PERMISSION)
+        return mem_printf("%s@%s: %s.", l->opt.host->user, name, why);
+    if (rc == RC_UNSUPPORTED)
+        return mem_printf("Unable to negotiate with %s port %u: %s", name, port, why);
+    if (rc == RC_END && detail)
+        return mem_printf("Received disconnect from %s port %u:%s", name, port, detail + 2);
+    if (rc == RC_TIMEOUT)
+        return mem_printf("Timeout, server %s not responding.", name);
+    if (rc != RC_CLOSED || detail)
+        return mem_printf("Connection to %s port %u: %s", name, port, why);
+    if (l->ready)
+        return mem_printf("Connection to %s closed by remote host.", name);
+    if (greeted)
+        return mem_printf("Connection closed by %s port %u", name, port);
+    if (l->opt.host->proxy_command)
+        return mem_printf("kex_exchange_identification: %s\n"
+                          "The ProxyCommand for %s exited.",
+                          why, name);
+    return mem_printf("kex_exchange_identification: %s\nConnection closed by %s port %u", why, name,
+                      port);
+}
+
+/* At MaxAuthTries sshd hangs up as for a protocol error: only its words tell the difference. */
+static bool is_denial(enum rc rc, const char *why)
+{
+    return rc == RC_PERMISSION || (rc == RC_END && strstr(why, "Too many authentication failures"));
+}
+
+static void on_closed(void *arg, enum rc rc, const char *why)
+{
+    struct link *l = arg;
+    if (l->conn && (rc == RC_TIMEOUT || l->rc == RC_TIMEOUT)) /* nobody would take the rest */
+        io_conn_cut(l->conn);
+    if (l->offer && is_denial(rc, why))
+        finish(l, RC_PERMISSION, with_keys(l, rc, in_words(l, rc, why)));
+    else
+        finish(l, rc, l->why ? NULL : in_words(l, rc, why));
+}
+
+static struct layer *log_in(void *arg)
+{
+    static const struct ssh_session_ops ops = {on_ready,   on_closed, on_channel,
+                                               on_request, on_said,   on_transit};
+    static const struct ssh_client_ops client = {on_host_key, on_key, on_sign};
+    struct link *l = arg;
+    const struct sshconf_host *host = l->opt.host;
+    struct ssh_session_options opt = {.env = l->env, .ops = &ops, .arg = l};
+    debug(l, mem_strdup("Connection established."));
+    l->trust = trust_new(&(struct trust_options){.loop = l->opt.loop,
+                                                 .host = host,
+                                                 .peer = *l->peer ? l->peer : NULL,
+                                                 .ordered = on_ordered,
+                                                 .verdict = on_verdict,
+                                                 .said = on_said,
+                                                 .arg = l});
+    l->session = ssh_client_new_waiting(&opt, &client, host->user);
+    ssh_client_sign_with(l->session, host->user_algorithms,
+                         host->pubkey_authentication != SSHCONF_PUBKEY_UNBOUND);
+    if (!l->why)
+        timer_stop(l->env->timers, &l->timer); /* KnownHostsCommand has its own limit */
+    trust_order(l->trust);
+    return ssh_session_layer(l->session);
+}
+
+/* ---- By a socket, to the host or a proxy ---- */
+
+static void on_no_way_out(void *arg, enum rc rc, const char *why)
+{
+    finish(arg, rc, unreachable(arg, why));
+}
+
+static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
+{
+    struct link *l = arg;
+    if (!l->opt.host->proxy_url)
+        snprintf(l->peer, sizeof(l->peer), "%.*s", (int)peer.n, (const char *)peer.p);
+    l->dial = NULL;
+    l->conn = c;
+    if (!l->opt.host->proxy_url)
+        return log_in(l);
+    return egress_new(&(struct egress_options){l->proxy, l->place, l, log_in, on_no_way_out});
+}
+
+static void on_no_connection(void *arg, enum rc rc, const char *why)
+{
+    struct link *l = arg;
+    if (rc == RC_NOT_FOUND && !l->opt.host->proxy_url)
+        finish(l, rc, mem_printf("ssh: Could not resolve hostname %s: %s", l->place.name, why));
+    else
+        on_no_way_out(l, RC_CLOSED, why);
+}
+
+static void dial(struct link *l, const struct ssh_place *to)
+{
+    static const int families[] = {
+        [SSHCONF_FAMILY_INET] = AF_INET, [SSHCONF_FAMILY_INET6] = AF_INET6};
+    const struct sshconf_host *host = l->opt.host;
+    const char *name = host->dial_name && !host->proxy_url ? host->dial_name : to->name;
+    bool by_interface = host->bind_interface && !host->bind_address;
+    const char *from = by_interface ? l->from : host->bind_address;
+    if (by_interface && !sshconf_interface_address(host, to->name, l->from)) {
+        AUTO(mem_free_at)
+        char *why = mem_printf("BindInterface %s has no suitable address", host->bind_interface);
+        give_up(l, RC_CLOSED, unreachable(l, why));
+        return;
+    }
+    char port[8];
+    snprintf(port, sizeof(port), "%u", to->port);
+    begin_step(l);
+    l->dial =
+        io_dial(l->opt.loop, &(struct io_dial_options){.host = name,
+                                                       .port = port,
+                                                       .stall_ms = IO_STALL_NEVER,
+                                                       .family = families[l->opt.host->family],
+                                                       .pin_localhost = true,
+                                                       .keepalive = host->tcp_keep_alive,
+                                                       .from = from,
+                                                       .direct = true,
+                                                       .arg = l,
+                                                       .on_connect = on_connect,
+                                                       .on_fail = on_no_connection});
+}
+
+/* ---- By another host ---- */
+
+static struct layer *on_jumped(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
+                               const char *note)
+{
+    struct link *l = arg;
+    (void)c;
+    (void)accepted;
+    (void)note;
+    l->opening = NULL;
+    return log_in(l);
+}
+
+static void on_jump_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
+{
+    struct link *l = arg;
+    finish(l, refusal == SSH_REFUSAL_PROHIBITED ? RC_PERMISSION : RC_CLOSED,
+           mem_printf(
+               "channel 0: open failed: %s: %s\nstdio forwarding failed\nAt the jump host %s: %s",
+               ssh_refusal_text(refusal), text, l->jump->place.name, why));
+}
+
+static void on_jump_ready(void *arg)
+{
+    struct link *l = arg;
+    l->opening = direct_open(
+        l->jump->session,
+        &(struct direct_options){
+            .place = l->place, .arg = l, .opened = on_jumped, .refused = on_jump_refused});
+    begin_step(l);
+}
+
+/* Only before it was ready: later its channel ends first, and this link with that. */
+static void on_jump_closed(void *arg, enum rc rc, const char *why)
+{
+    struct link *l = arg;
+    l->jump = NULL;
+    finish(l, rc, mem_strdup(why));
+}
+
+static void jump(struct link *l)
+{
+    static const struct ssh_session_ops ops = {on_jump_ready, on_jump_closed, .said = on_said};
+    l->jump =
+        link_open(&(struct link_options){l->opt.loop, l->opt.host->jump, l->opt.keyring, &ops, l});
+}
+
+/* ---- By a command ---- */
+
+static struct layer *on_started(void *arg, struct io_conn *c)
+{
+    ((struct link *)arg)->conn = c;
+    return log_in(arg);
+}
+
+static void run_command(struct link *l)
+{
+    AUTO(mem_free_at) char *line = mem_printf("exec %s", l->opt.host->proxy_command);
+    const char *const argv[] = {sshconf_shell(), "-c", line, NULL};
+    struct err err = {0};
+    if (io_child_start(l->opt.loop, argv, on_started, l, &err) != RC_OK)
+        give_up(l, RC_CLOSED, unreachable(l, err.text));
+}
+
+/* ---- From outside ---- */
+
+struct link *link_open(const struct link_options *opt)
+{
+    struct link *l = mem_alloc(sizeof(*l));
+    const struct sshconf_host *host = opt->host;
+    struct err err = {0};
+    *l = (struct link){.opt = *opt, .env = io_loop_env(opt->loop), .timer.fire = on_timer};
+    debug(l, mem_printf("Connecting to %s port %u.", host->hostname, host->port));
+    if (!ssh_place_set(slice_str(host->hostname), host->port, false, &l->place))
+        give_up(l, RC_INVALID, mem_strdup("hostname contains invalid characters"));
+    else if (host->jump)
+        jump(l);
+    else if (host->proxy_command)
+        run_command(l);
+    else if (!host->proxy_url)
+        dial(l, &l->place);
+    else if (egress_parse(host->proxy_url, &l->proxy, &err) == RC_OK)
+        dial(l, &l->proxy.place);
+    else
+        give_up(l, RC_INVALID, mem_printf("Bad ProxyURL: %s", err.text));
+    return l;
+}
+
+struct ssh_session *link_session(const struct link *l)
+{
+    return l->ready ? l->session : NULL;
+}
+
+void link_close(struct link *l)
+{
+    give_up(l, RC_CANCELED, mem_printf("Connection to %s closed.", l->place.name));
+    if (l->session)
+        ssh_session_end(l->session, SSH_REASON_APPLICATION, "disconnected by user");
+}

@@ -1,0 +1,244 @@
+/* What standard input and output are spliced to: a program on the host (RFC 4254 6.5), or with -W a
+ * place beyond it. A program that runs anew at each login cannot have them for itself: it gets no
+ * input, and its output is written as it comes. */
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "net/io/std_streams.h"
+#include "net/stream/splice.h"
+#include "ssh/client/inner.h"
+#include "ssh/proto/wire.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+/* It stands between the channel and the splice, which would hang up once both directions have
+ * ended. But the exit status comes only after that. */
+struct far_program {
+    struct layer layer;
+    struct layer_below below;
+    struct layer *above; /* NULL: there is no splice */
+    struct uplink *uplink;
+    bool has_ended; /* its output */
+    int status;
+};
+
+static void program_free(struct far_program *p, bool is_done)
+{
+    struct tunnel *t = p->uplink->tunnel;
+    if (is_done && !t->is_over)
+        t->status = p->status;
+    t->is_done |= is_done;
+    t->n_programs--;
+    tunnel_changed(t);
+    free(p);
+}
+
+static void print(struct far_program *p, int fd, struct slice bytes)
+{
+    if (fd_write_all(fd, bytes) != RC_OK && fd == STDOUT_FILENO)
+        tunnel_end(p->uplink->tunnel, TUNNEL_FAILED);
+}
+
+/* ---- Towards the channel ---- */
+
+static struct layer_below *channel_of(struct layer_below *b)
+{
+    return CONTAINER_OF(b, struct far_program, below)->layer.below;
+}
+
+static void below_wake(struct layer_below *b)
+{
+    channel_of(b)->wake(channel_of(b));
+}
+
+static void below_pause(struct layer_below *b, bool paused)
+{
+    channel_of(b)->pause(channel_of(b), paused);
+}
+
+static void below_end(struct layer_below *b)
+{
+    channel_of(b)->end(channel_of(b));
+}
+
+static void below_finish(struct layer_below *b)
+{
+    if (CONTAINER_OF(b, struct far_program, below)->has_ended)
+        below_end(b);
+    else /* nobody reads our output any more */
+        channel_of(b)->finish(channel_of(b));
+}
+
+/* ---- Towards the splice ---- */
+
+static struct far_program *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct far_program, layer);
+}
+
+static enum rc program_feed(struct layer *l, struct slice in)
+{
+    if (of(l)->above)
+        return of(l)->above->ops->feed(of(l)->above, in);
+    print(of(l), STDOUT_FILENO, in);
+    return RC_OK;
+}
+
+static enum rc program_emit(struct layer *l, struct buf *out, size_t max)
+{
+    if (of(l)->above)
+        return of(l)->above->ops->emit(of(l)->above, out, max);
+    l->below->end(l->below);
+    return RC_OK;
+}
+
+static bool program_pending(const struct layer *l)
+{
+    const struct far_program *p = (const void *)l;
+    return p->above && p->above->ops->pending(p->above);
+}
+
+static void program_ended(struct layer *l)
+{
+    of(l)->has_ended = true;
+    if (of(l)->above)
+        of(l)->above->ops->ended(of(l)->above);
+    /* ssh -W ends here. A program's input is seen to its end, but a person's is not waited for. */
+    if (of(l)->uplink->tunnel->opt.stdio && isatty(STDIN_FILENO))
+        l->below->finish(l->below);
+}
+
+static void program_close(struct layer *l, enum rc why)
+{
+    struct far_program *p = of(l);
+    if (p->uplink->tunnel->opt.stdio && why != RC_CLOSED)
+        p->status = 0;
+    if (p->above)
+        p->above->ops->close(p->above, why);
+    else
+        program_free(p, why != RC_CLOSED);
+}
+
+static void on_done(void *arg, const struct splice *s, enum rc why)
+{
+    struct far_program *p = arg;
+    (void)s;
+    if (why != RC_OK && why != RC_END && why != RC_CLOSED) {
+        tunnel_say(p->uplink->tunnel, SSHCONF_LOG_ERROR, "cannot write to standard output: %s",
+                   rc_text(why));
+        p->status = TUNNEL_FAILED;
+    }
+    program_free(p, true);
+}
+
+static void splice_to_stdio(struct far_program *p)
+{
+    struct tunnel *t = p->uplink->tunnel;
+    struct splice *s =
+        splice_new(&(struct splice_options){.env = t->env, .arg = p, .done = on_done});
+    p->above = splice_end(s, 1);
+    p->above->below = &p->below;
+    io_stdio_start(t->loop, splice_end(s, 0), !p->uplink->host->stdin_null);
+}
+
+/* ---- A program ---- */
+
+static const char *kind_of(const struct sshconf_host *host)
+{
+    return !host->remote_command ? "shell" : host->subsystem ? "subsystem" : "exec";
+}
+
+static bool on_request(void *arg, struct slice name, struct slice body)
+{
+    struct far_program *p = arg;
+    struct rd r = {.in = body};
+    uint32_t status = rd_u32_big(&r);
+    if (!slice_eq(name, SLICE_LIT("exit-status")) || r.failed)
+        return false;
+    p->status = status < TUNNEL_FAILED ? (int)status : TUNNEL_FAILED;
+    return true;
+}
+
+static void on_answered(void *arg, bool yes)
+{
+    const struct uplink *u = ((struct far_program *)arg)->uplink;
+    if (yes)
+        return;
+    tunnel_say(u->tunnel, SSHCONF_LOG_ERROR,
+               "%s request failed on channel 0\n"
+               "If you only need port forwarding, add -N.",
+               kind_of(u->host));
+    tunnel_end(u->tunnel, TUNNEL_FAILED);
+}
+
+static void on_errors(void *arg, struct slice bytes)
+{
+    print(arg, STDERR_FILENO, bytes);
+}
+
+static struct layer *on_session(void *arg, struct ssh_channel *c)
+{
+    static const struct ssh_program_ops ops = {on_request, on_answered, on_errors};
+    AUTO(buf_fini) struct buf body = {0};
+    struct far_program *p = arg;
+    const struct sshconf_host *host = p->uplink->host;
+    if (host->remote_command)
+        ssh_wr_string(&body, slice_str(host->remote_command));
+    ssh_channel_attend(c, &ops, p);
+    ssh_channel_request(c, kind_of(host), buf_slice(&body), true);
+    if (!p->uplink->tunnel->opt.reconnect)
+        splice_to_stdio(p);
+    return &p->layer;
+}
+
+static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
+{
+    struct far_program *p = arg;
+    const struct tunnel *t = p->uplink->tunnel;
+    if (refusal != SSH_REFUSAL_LOST)
+        tunnel_say(t, SSHCONF_LOG_ERROR, "channel 0: open failed: %s: %s\n%s%s",
+                   ssh_refusal_text(refusal), text, t->opt.stdio ? "stdio forwarding failed\n" : "",
+                   why);
+    program_free(p, refusal != SSH_REFUSAL_LOST);
+}
+
+static void on_no_session(void *arg, enum ssh_refusal refusal, const char *text)
+{
+    on_refused(arg, refusal, text, "If you only need port forwarding, add -N.");
+}
+
+/* ---- A place ---- */
+
+static struct layer *on_place(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
+                              const char *note)
+{
+    struct far_program *p = arg;
+    (void)c;
+    (void)accepted;
+    if (note)
+        tunnel_say(p->uplink->tunnel, SSHCONF_LOG_INFO, "%s", note);
+    splice_to_stdio(p);
+    return &p->layer;
+}
+
+void program_start(struct uplink *u)
+{
+    static const struct layer_ops ops = {program_feed, program_emit, program_pending, program_close,
+                                         program_ended};
+    static const struct ssh_opener opener = {on_session, on_no_session};
+    struct tunnel *t = u->tunnel;
+    struct far_program *p = mem_alloc(sizeof(*p));
+    *p = (struct far_program){.layer.ops = &ops,
+                              .below = {below_wake, below_pause, below_finish, below_end},
+                              .uplink = u,
+                              .status = TUNNEL_FAILED};
+    t->n_programs++;
+    if (t->opt.stdio)
+        direct_open(uplink_session(u), &(struct direct_options){.place = *t->opt.stdio,
+                                                                .names = t->opt.names,
+                                                                .arg = p,
+                                                                .opened = on_place,
+                                                                .refused = on_refused});
+    else
+        ssh_channel_open(uplink_session(u), &(struct ssh_open){SSH_CHANNEL_SESSION}, &opener, p);
+}

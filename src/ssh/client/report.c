@@ -1,0 +1,164 @@
+/* What `moat tunnel status` prints of one tunnel. */
+#include "core/base/text.h"
+#include "ssh/client/inner.h"
+#include "wire/json_encode.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+static bool answers(const struct uplink *u)
+{
+    return uplink_session(u) && u->round_trip_ns > 0;
+}
+
+/* On a slow link the answer to the probe waits behind the data, but other bytes arrive. */
+static bool is_heard(const struct uplink *u)
+{
+    const struct ssh_session *s = uplink_session(u);
+    return answers(u) || (s && ssh_session_facts(s)->bytes_in != u->asked_at_byte);
+}
+
+static const char *state_of_host(const struct uplink *u)
+{
+    return is_heard(u) ? "up" : uplink_session(u) ? "silent" : "away";
+}
+
+static uint64_t seconds_so(const struct uplink *u)
+{
+    return (env_now_ns(u->tunnel->env) - u->since_ns) / NS_PER_S;
+}
+
+static uint64_t reconnects(const struct uplink *u)
+{
+    return u->logins - (u->logins > 0);
+}
+
+static const char *state_of_forward(const struct forward *f)
+{
+    if (f->listens)
+        return "listening";
+    return !f->is->remote || (f->uplink->is_up && *f->failure) ? "refused" : "waiting";
+}
+
+static const char *target_of(const struct forward *f, char text[SSH_PLACE_TEXT_MAX])
+{
+    return f->is->socks ? "SOCKS" : ssh_place_text(&f->target, text);
+}
+
+bool report_is_well(const struct tunnel *t)
+{
+    bool well = true;
+    for (size_t i = 0; i < t->opt.n_hosts; i++)
+        well &= is_heard(&t->uplinks[i]);
+    list_each (item, &t->forwards)
+        well &= CONTAINER_OF(item, struct forward, item)->listens;
+    return well;
+}
+
+/* ---- Text ---- */
+
+static void failure_as_text(const char *failure, struct buf *out)
+{
+    for (const char *label = "last failure:"; failure && *failure; label = "") {
+        char shown[SSH_TEXT_MAX];
+        size_t n = strcspn(failure, "\n");
+        text_show(slice_of(failure, n), shown, sizeof(shown));
+        buf_printf(out, "    %13s %s\n", label, shown);
+        failure += n + (failure[n] == '\n');
+    }
+}
+
+static void host_as_text(const struct uplink *u, struct buf *out)
+{
+    uint64_t s = seconds_so(u);
+    buf_printf(out, "  %s (%s@%s port %u): %s", u->host->alias, u->host->user, u->host->hostname,
+               u->host->port, state_of_host(u));
+    if (is_heard(u) || !uplink_session(u))
+        buf_printf(out, " for %" PRIu64 ":%02" PRIu64 ":%02" PRIu64, s / 3600, s / 60 % 60, s % 60);
+    if (answers(u))
+        buf_printf(out, ", round trip %.1f ms", (double)u->round_trip_ns / NS_PER_MS);
+    buf_printf(out, ", reconnects %" PRIu64 "\n", reconnects(u));
+    failure_as_text(u->failure, out);
+}
+
+static void forward_as_text(const struct forward *f, struct buf *out)
+{
+    char text[SSH_PLACE_TEXT_MAX];
+    uint64_t bytes[2];
+    size_t open = passages_count(f, bytes);
+    buf_printf(out, "  forward %s", ssh_place_text(&f->listen, text));
+    if (f->is->remote)
+        buf_printf(out, " on %s", f->uplink->host->alias);
+    buf_printf(out,
+               " -> %s: %s, connections %" PRIu64 " (%zu open), %" PRIu64
+               " bytes to the target, %" PRIu64 " from it\n",
+               target_of(f, text), state_of_forward(f), f->connections, open, bytes[0], bytes[1]);
+    failure_as_text(f->failure, out);
+}
+
+void report_as_text(const struct tunnel *t, struct buf *out)
+{
+    buf_printf(out, "tunnel, process %d\n", getpid());
+    for (size_t i = 0; i < t->opt.n_hosts; i++)
+        host_as_text(&t->uplinks[i], out);
+    list_each (item, &t->forwards)
+        forward_as_text(CONTAINER_OF(item, struct forward, item), out);
+}
+
+/* ---- JSON ---- */
+
+static void member(const char *name, const char *text, struct buf *out)
+{
+    buf_printf(out, "\"%s\":", name);
+    if (text && *text)
+        json_append_string(out, slice_str(text));
+    else
+        buf_append_str(out, "null");
+    buf_append_u8(out, ',');
+}
+
+static void host_as_json(const struct uplink *u, struct buf *out)
+{
+    member("host", u->host->alias, out);
+    member("hostname", u->host->hostname, out);
+    buf_printf(out, "\"port\":%u,", u->host->port);
+    member("user", u->host->user, out);
+    member("state", state_of_host(u), out);
+    member("last_failure", u->failure, out);
+    if (answers(u))
+        buf_printf(out, "\"round_trip_ms\":%.3f,", (double)u->round_trip_ns / NS_PER_MS);
+    else
+        member("round_trip_ms", NULL, out);
+    buf_printf(out, "\"since_s\":%" PRIu64 ",\"reconnects\":%" PRIu64 "}", seconds_so(u),
+               reconnects(u));
+}
+
+static void forward_as_json(const struct forward *f, struct buf *out)
+{
+    char text[SSH_PLACE_TEXT_MAX];
+    uint64_t bytes[2];
+    size_t open = passages_count(f, bytes);
+    member("listen", ssh_place_text(&f->listen, text), out);
+    member("on", f->is->remote ? f->uplink->host->alias : NULL, out);
+    member("target", target_of(f, text), out);
+    member("state", state_of_forward(f), out);
+    member("last_failure", f->failure, out);
+    buf_printf(out, "\"connections\":%" PRIu64 ",\"open\":%zu,", f->connections, open);
+    buf_printf(out, "\"bytes_to_target\":%" PRIu64 ",\"bytes_back\":%" PRIu64 "}", bytes[0],
+               bytes[1]);
+}
+
+void report_as_json(const struct tunnel *t, struct buf *out)
+{
+    buf_printf(out, "{\"pid\":%d,\"hosts\":[", getpid());
+    for (size_t i = 0; i < t->opt.n_hosts; i++) {
+        buf_append_str(out, i == 0 ? "{" : ",{");
+        host_as_json(&t->uplinks[i], out);
+    }
+    buf_append_str(out, "],\"forwards\":[");
+    list_each (item, &t->forwards) {
+        buf_append_str(out, item == t->forwards.next ? "{" : ",{");
+        forward_as_json(CONTAINER_OF(item, struct forward, item), out);
+    }
+    buf_append_str(out, "]}");
+}

@@ -1,0 +1,261 @@
+/* The question is one letter, for the form. The answer is one letter, for whether all is well, and
+ * then the report. */
+#include "ssh/client/status.h"
+
+#include "core/base/mem.h"
+#include "net/io/dial.h"
+#include "ssh/client/inner.h"
+#include "ssh/proto/request.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LOOK_NS (5ull * NS_PER_MS) /* between two looks at the probes */
+#define ASKERS  16u
+#define FOLDERS 3u
+
+enum { AS_TEXT = 't', AS_JSON = 'j', WELL = '+', UNWELL = '-' };
+
+/* Where such sockets are, best first; to be freed. NULL: there is no such folder that is the
+ * user's alone. A service and a shell seldom have the same environment, so all are searched. */
+static char *folder_at(unsigned number, bool make)
+{
+    const char *runtime = getenv("XDG_RUNTIME_DIR"); /* NOLINT(concurrency-mt-unsafe): never set */
+    AUTO(mem_free_at) char *usual = mem_printf("/run/user/%u", geteuid());
+    struct stat st;
+    if (number == 0 && (!runtime || runtime[0] != '/' || strcmp(runtime, usual) == 0))
+        return NULL;
+    char *path = number < 2 ? mem_printf("%s/moat", number == 0 ? runtime : usual)
+                            : mem_printf("/tmp/moat-%u", geteuid());
+    if (make)
+        (void)mkdir(path, S_IRWXU);
+    if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
+        !(st.st_mode & (S_IWGRP | S_IWOTH)))
+        return path;
+    free(path);
+    return NULL;
+}
+
+/* Either end of a connection to the socket. */
+struct talk {
+    struct layer layer;
+    struct buf unsent;
+    struct buf heard;
+    struct tunnel *tunnel; /* the one that answers */
+    struct timer look;
+    uint64_t until_ns;
+    struct err outcome; /* for the one that asks */
+    bool is_stale;
+};
+
+static struct talk *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct talk, layer);
+}
+
+static enum rc talk_emit(struct layer *l, struct buf *out, size_t max)
+{
+    (void)max;
+    buf_append_slice(out, buf_slice(&of(l)->unsent));
+    buf_fini(&of(l)->unsent);
+    return RC_OK;
+}
+
+static bool talk_pending(const struct layer *l)
+{
+    return ((const struct talk *)(const void *)l)->unsent.n > 0;
+}
+
+/* ---- Answering ---- */
+
+static void on_probed(void *arg, enum rc rc, struct slice body)
+{
+    struct uplink *u = arg;
+    (void)rc;
+    (void)body;
+    u->round_trip_ns = env_now_ns(u->tunnel->env) - u->probed_ns;
+    u->probed_ns = 0;
+}
+
+/* Has each host that is there answered since the question came? If not, it is being asked. */
+static bool probe(struct tunnel *t)
+{
+    bool all = true;
+    for (struct uplink *u = t->uplinks; u < t->uplinks + t->opt.n_hosts; u++) {
+        if (!uplink_session(u) || u->round_trip_ns > 0)
+            continue;
+        all = false;
+        if (u->probed_ns > 0)
+            continue;
+        u->probed_ns = env_now_ns(t->env);
+        ssh_request_send(uplink_session(u), &(struct ssh_request){SSH_REQUEST_PROBE}, on_probed, u);
+    }
+    return all;
+}
+
+static void on_look(struct timer *timer)
+{
+    struct talk *k = CONTAINER_OF(timer, struct talk, look);
+    struct tunnel *t = k->tunnel;
+    if (!probe(t) && env_now_ns(t->env) < k->until_ns) {
+        env_after(t->env, timer, LOOK_NS);
+        return;
+    }
+    buf_append_u8(&k->unsent, report_is_well(t) ? WELL : UNWELL);
+    (k->heard.p[0] == AS_JSON ? report_as_json : report_as_text)(t, &k->unsent);
+    k->layer.below->finish(k->layer.below);
+}
+
+static enum rc take_question(struct layer *l, struct slice in)
+{
+    struct talk *k = of(l);
+    if (k->heard.n > 0)
+        return RC_OK;
+    buf_append(&k->heard, in.p, 1);
+    for (size_t i = 0; i < k->tunnel->opt.n_hosts; i++) {
+        struct uplink *u = &k->tunnel->uplinks[i];
+        u->round_trip_ns = 0;
+        u->asked_at_byte = uplink_session(u) ? ssh_session_facts(uplink_session(u))->bytes_in : 0;
+    }
+    k->until_ns = env_now_ns(k->tunnel->env) + (uint64_t)TUNNEL_PROBE_MS * NS_PER_MS;
+    on_look(&k->look);
+    return RC_OK;
+}
+
+static void forget_asker(struct layer *l, enum rc why)
+{
+    (void)why;
+    timer_stop(of(l)->tunnel->env->timers, &of(l)->look);
+    buf_fini(&of(l)->unsent);
+    buf_fini(&of(l)->heard);
+    free(of(l));
+}
+
+static struct layer *on_asker(void *arg, struct io_conn *c, struct slice peer)
+{
+    static const struct layer_ops ops = {take_question, talk_emit, talk_pending, forget_asker};
+    struct talk *k = mem_alloc(sizeof(*k));
+    (void)c;
+    (void)peer;
+    *k = (struct talk){.layer.ops = &ops, .tunnel = arg, .look.fire = on_look};
+    return &k->layer;
+}
+
+enum rc status_listen(struct tunnel *t, struct err *err)
+{
+    struct io_listener_options opt = {
+        .address.kind = IO_ADDRESS_UNIX,
+        .limits = {.connections = ASKERS, .write_stall_ms = TUNNEL_STATUS_MS},
+        .mode = S_IRUSR | S_IWUSR,
+        .arg = t,
+        .on_accept = on_asker};
+    AUTO(mem_free_at) char *path = t->opt.control ? mem_strdup(t->opt.control) : NULL;
+    for (unsigned i = 0; !path && i < FOLDERS; i++) {
+        AUTO(mem_free_at) char *folder = folder_at(i, true);
+        path = folder ? mem_printf("%s/tunnel-%d.sock", folder, getpid()) : NULL;
+    }
+    if (!path)
+        return err_set(err, RC_PERMISSION,
+                       "/tmp/moat-%u must be a directory that only this user can access",
+                       geteuid());
+    if (!memccpy(opt.address.path, path, '\0', IO_PATH_MAX))
+        return err_set(err, RC_LIMIT, "%s is longer than %d bytes", path, IO_PATH_MAX - 1);
+    enum rc rc = io_listener_bind(t->loop, &opt, &t->control, err);
+    return rc == RC_OK ? io_listener_begin(t->control, err) : rc;
+}
+
+/* ---- Asking ---- */
+
+static enum rc take_answer(struct layer *l, struct slice in)
+{
+    buf_append_slice(&of(l)->heard, in);
+    return of(l)->heard.n > TUNNEL_STATUS_MAX ? RC_LIMIT : RC_OK;
+}
+
+static void on_hung_up(struct layer *l, enum rc why)
+{
+    const struct buf *heard = &of(l)->heard;
+    bool is_report = heard->n > 0 && (heard->p[0] == WELL || heard->p[0] == UNWELL);
+    (void)err_set(&of(l)->outcome, why == RC_END && is_report ? RC_END : RC_PROTOCOL,
+                  "no status report was received");
+}
+
+static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
+{
+    (void)c;
+    (void)peer;
+    return &((struct talk *)arg)->layer;
+}
+
+static void on_fail(void *arg, enum rc rc, const char *why)
+{
+    struct talk *k = arg;
+    k->is_stale = strcmp(why, strerrordesc_np(ECONNREFUSED)) == 0;
+    (void)err_set(&k->outcome, rc, "%s", why);
+}
+
+/* Its outcome is RC_END if there is a report. */
+static void ask(const char *path, bool json, struct talk *k)
+{
+    static const struct layer_ops ops = {take_answer, talk_emit, talk_pending, on_hung_up};
+    struct io_loop *loop;
+    *k = (struct talk){.layer.ops = &ops};
+    if (io_loop_new(&(struct io_loop_options){.command = true}, &loop, &k->outcome) != RC_OK)
+        return;
+    buf_append_u8(&k->unsent, json ? AS_JSON : AS_TEXT);
+    io_dial(loop, &(struct io_dial_options){
+                      .path = path, .arg = k, .on_connect = on_connect, .on_fail = on_fail});
+    k->until_ns = env_now_ns(io_loop_env(loop)) + (uint64_t)TUNNEL_STATUS_MS * NS_PER_MS;
+    while (k->outcome.rc == RC_OK && env_now_ns(io_loop_env(loop)) < k->until_ns)
+        (void)io_loop_wait(loop, k->until_ns, -1);
+    io_loop_free(loop);
+    buf_fini(&k->unsent);
+}
+
+static void find_sockets(struct buf *paths)
+{
+    AUTO(sshconf_files_fini) struct sshconf_files disk = {0};
+    for (unsigned i = 0; i < FOLDERS; i++) {
+        AUTO(mem_free_at) char *folder = folder_at(i, false);
+        AUTO(mem_free_at) char *pattern = folder ? mem_printf("%s/tunnel-*.sock", folder) : NULL;
+        if (pattern)
+            sshconf_files_glob(&disk, pattern, paths);
+    }
+}
+
+enum rc tunnel_status(const char *control, bool json, struct buf *out, bool *well, struct err *err)
+{
+    AUTO(buf_fini) struct buf paths = {0};
+    enum rc rc = RC_OK;
+    size_t reports = 0;
+    if (control)
+        buf_append(&paths, control, strlen(control) + 1);
+    else
+        find_sockets(&paths);
+    *well = true;
+    buf_append_str(out, json ? "[" : "");
+    for (size_t at = 0; at < paths.n; at += strlen((const char *)paths.p + at) + 1) {
+        const char *path = (const char *)paths.p + at;
+        struct talk k;
+        ask(path, json, &k);
+        if (k.outcome.rc == RC_END && k.heard.p) {
+            buf_append_str(out, reports++ == 0 ? "" : json ? "," : "\n");
+            buf_append_slice(out, slice_skip(buf_slice(&k.heard), 1));
+            *well &= k.heard.p[0] == WELL;
+        } else if (k.is_stale && !control) { /* of a tunnel that was killed */
+            (void)unlink(path);
+        } else {
+            rc = err_set(err, k.outcome.rc, "cannot get the status of a tunnel at %s: %s", path,
+                         k.outcome.text);
+        }
+        buf_fini(&k.heard);
+    }
+    buf_append_str(out, json ? "]\n" : "");
+    if (rc == RC_OK && reports == 0)
+        return err_set(err, RC_NOT_FOUND,
+                       "this user has no running tunnel; if the tunnel was started with --control, "
+                       "pass the same --control here");
+    return rc;
+}

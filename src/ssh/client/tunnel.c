@@ -1,0 +1,255 @@
+#include "ssh/client/tunnel.h"
+
+#include "core/base/mem.h"
+#include "core/os/notify.h"
+#include "core/os/process.h"
+#include "ssh/client/inner.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define STEADY_NS (2ull * NS_PER_S)  /* a session that ends sooner does not end the backing off */
+#define LOOK_NS   (5ull * NS_PER_MS) /* between two looks at channels that are closing */
+
+static void notify(const struct tunnel *t, const char *state)
+{
+    enum rc rc = t->is_service ? io_notify(state) : RC_OK;
+    if (rc != RC_OK)
+        tunnel_say(t, SSHCONF_LOG_DEBUG, "cannot send %s to $NOTIFY_SOCKET: %s", state,
+                   rc_text(rc));
+}
+
+/* ---- A host ---- */
+
+static void on_login(void *arg)
+{
+    struct uplink *u = arg;
+    uint64_t now_ns = env_now_ns(u->tunnel->env);
+    if (u->failure)
+        tunnel_say(u->tunnel, SSHCONF_LOG_INFO, "%s to %s after %.1f s.",
+                   u->logins ? "Reconnected" : "Connected", u->host->alias,
+                   (double)(now_ns - u->since_ns) / NS_PER_S);
+    u->is_up = true;
+    u->logins++;
+    u->failures = 0;
+    u->since_ns = now_ns;
+    forwards_ask(u);
+    tunnel_changed(u->tunnel);
+}
+
+/* The host is there, and one of us does not want the other: a person has to look at that. */
+static bool is_refusal(enum rc rc)
+{
+    return rc == RC_FOREIGN || rc == RC_PERMISSION || rc == RC_UNSUPPORTED || rc == RC_INVALID;
+}
+
+static bool tries_again(const struct uplink *u, enum rc rc)
+{
+    const struct tunnel_options *opt = &u->tunnel->opt;
+    if (u->logins > 0)
+        return opt->reconnect;
+    return !is_refusal(rc) && u->failures != opt->first_attempts;
+}
+
+static void try_later(struct uplink *u, enum rc rc)
+{
+    struct tunnel *t = u->tunnel;
+    bool is_near = env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_NEAR_S * NS_PER_S;
+    bool is_counted = u->logins == 0 && t->opt.first_attempts > 0;
+    if ((is_refusal(rc) || is_counted) && u->pause_ms < TUNNEL_PAUSE_MS_NEAR)
+        u->pause_ms = TUNNEL_PAUSE_MS_NEAR;
+    tunnel_back_off(t, &u->again, &u->pause_ms,
+                    is_refusal(rc) ? TUNNEL_PAUSE_MS_MAX
+                    : is_near      ? TUNNEL_PAUSE_MS_NEAR
+                                   : TUNNEL_PAUSE_MS_FAR);
+}
+
+static void on_closed(void *arg, enum rc rc, const char *why)
+{
+    struct uplink *u = arg;
+    struct tunnel *t = u->tunnel;
+    bool is_news = u->failures++ == 0 || strcmp(u->failure, why) != 0;
+    if (u->is_up) {
+        u->pause_ms = env_now_ns(t->env) - u->since_ns < STEADY_NS ? u->pause_ms : 0;
+        u->since_ns = env_now_ns(t->env);
+    }
+    u->link = NULL;
+    u->is_up = u->has_begun = false;
+    free(u->failure);
+    u->failure = mem_strdup(why);
+    forwards_lose(u);
+    tunnel_changed(t);
+    if (t->is_over || t->is_done)
+        return;
+    tunnel_say(t, is_news ? SSHCONF_LOG_ERROR : SSHCONF_LOG_DEBUG, "%s", why);
+    if (!tries_again(u, rc))
+        return;
+    if (u->failures == 1)
+        tunnel_say(t, SSHCONF_LOG_INFO, "Reconnecting to %s.", u->host->alias);
+    try_later(u, rc);
+}
+
+static void connect_now(struct timer *again)
+{
+    static const struct ssh_session_ops ops = {
+        .ready = on_login, .closed = on_closed, .channel = forwards_take, .said = forwards_hear};
+    struct uplink *u = CONTAINER_OF(again, struct uplink, again);
+    const struct tunnel *t = u->tunnel;
+    if (!t->is_over)
+        u->link = link_open(&(struct link_options){
+            .loop = t->loop, .host = u->host, .keyring = t->keyring, .ops = &ops, .arg = u});
+}
+
+/* A command may count on the forwards, so it starts when they are answered. */
+static void begin(struct uplink *u)
+{
+    struct tunnel *t = u->tunnel;
+    u->has_begun = true;
+    tunnel_say(t, SSHCONF_LOG_DEBUG, "Entering interactive session.");
+    if (!t->is_ready) {
+        t->is_ready = true;
+        notify(t, IO_NOTIFY_READY);
+        if (t->opt.ready)
+            t->opt.ready(t->opt.arg);
+    }
+    if (t->opt.stdio || !u->host->no_session)
+        program_start(u);
+}
+
+/* ---- The whole ---- */
+
+static void on_changed(struct timer *soon)
+{
+    struct tunnel *t = CONTAINER_OF(soon, struct tunnel, soon);
+    bool has_hope = false;
+    bool has_channels = false;
+    for (struct uplink *u = t->uplinks; u < t->uplinks + t->opt.n_hosts; u++) {
+        if (uplink_session(u) && u->asked == 0 && !u->has_begun)
+            begin(u);
+        has_hope |= u->link || timer_active(&u->again);
+        has_channels |= uplink_session(u) && ssh_session_facts(uplink_session(u))->channels > 0;
+    }
+    /* As with ssh, connections that have come while the command ran are seen to their end. */
+    bool is_through = t->n_programs == 0 && (!has_hope || (t->is_done && t->n_passages == 0));
+    /* Until a host has closed a channel, too, it may hold bytes that our leaving would drop. */
+    if (is_through && has_channels)
+        env_after(t->env, soon, LOOK_NS);
+    else if (is_through)
+        t->is_over = true;
+    passages_resume(t);
+}
+
+static void on_signal(void *arg, int signum)
+{
+    struct tunnel *t = arg;
+    tunnel_say(t, SSHCONF_LOG_DEBUG, "Killed by signal %d.", signum);
+    tunnel_end(
+        t, t->opt.reconnect || (t->opt.hosts[0]->no_session && !t->opt.stdio) ? 0 : TUNNEL_FAILED);
+}
+
+/* sd_watchdog_enabled(3). It tells that the loop turns: a restart would bring no host back. */
+static void on_watchdog(struct timer *timer)
+{
+    struct tunnel *t = CONTAINER_OF(timer, struct tunnel, watchdog);
+    notify(t, "WATCHDOG=1");
+    env_after(t->env, timer, t->watchdog_ns);
+}
+
+static void start_watchdog(struct tunnel *t)
+{
+    const char *usec = getenv("WATCHDOG_USEC"); /* NOLINT(concurrency-mt-unsafe): never set */
+    const char *pid = getenv("WATCHDOG_PID");   /* NOLINT(concurrency-mt-unsafe) */
+    if (usec && (!pid || strtol(pid, NULL, 10) == getpid()))
+        t->watchdog_ns = strtoull(usec, NULL, 10) * 1000 / 3;
+    if (t->watchdog_ns > 0)
+        env_after(t->env, &t->watchdog, t->watchdog_ns);
+}
+
+static void start(struct tunnel *t)
+{
+    struct err err = {0};
+    t->uplinks = mem_calloc(t->opt.n_hosts, sizeof(*t->uplinks));
+    for (size_t i = 0; i < t->opt.n_hosts; i++) {
+        struct uplink *u = &t->uplinks[i];
+        *u = (struct uplink){.tunnel = t,
+                             .host = t->opt.hosts[i],
+                             .again.fire = connect_now,
+                             .since_ns = env_now_ns(t->env)};
+        forwards_open(u);
+        env_after(t->env, &u->again, 0);
+    }
+    /* A mere command, or another's ProxyCommand, is no service that anybody would ask about. */
+    t->is_service = t->opt.control || t->opt.reconnect || !list_empty(&t->forwards);
+    if (t->is_service && status_listen(t, &err) != RC_OK) {
+        tunnel_say(t, SSHCONF_LOG_ERROR,
+                   "%s: cannot create the control socket for `moat tunnel status` (--control): %s",
+                   t->opt.control ? "Error" : "Warning", err.text);
+        if (t->opt.control)
+            tunnel_end(t, TUNNEL_FAILED);
+    }
+    start_watchdog(t);
+}
+
+static void stop_when_over(void *arg)
+{
+    struct tunnel *t = arg;
+    if (t->is_over)
+        io_loop_stop(t->loop);
+}
+
+static bool has_hung_up(void *arg)
+{
+    const struct tunnel *t = arg;
+    for (size_t i = 0; i < t->opt.n_hosts; i++)
+        if (t->uplinks[i].link)
+            return false;
+    return t->n_passages == 0;
+}
+
+static void stop(struct tunnel *t)
+{
+    notify(t, IO_NOTIFY_STOPPING);
+    forwards_close(t);
+    if (t->control)
+        io_listener_close(t->control);
+    for (size_t i = 0; i < t->opt.n_hosts; i++)
+        if (t->uplinks[i].link)
+            link_close(t->uplinks[i].link);
+    passages_resume(t);
+    if (!has_hung_up(t))
+        io_loop_run_until(t->loop, IO_GOODBYE_MS, has_hung_up, t);
+    io_loop_free(t->loop);
+    list_each (item, &t->forwards)
+        free(CONTAINER_OF(item, struct forward, item));
+    for (size_t i = 0; i < t->opt.n_hosts; i++)
+        free(t->uplinks[i].failure);
+    free(t->uplinks);
+    keyring_free(t->keyring);
+}
+
+int tunnel_run(const struct tunnel_options *opt)
+{
+    struct tunnel t = {.opt = *opt,
+                       .soon.fire = on_changed,
+                       .watchdog.fire = on_watchdog,
+                       .status = TUNNEL_FAILED};
+    struct err err = {0};
+    if (io_loop_new(&(struct io_loop_options){.command = true}, &t.loop, &err) != RC_OK ||
+        io_loop_on_signal(t.loop, on_signal, &t, &err) != RC_OK) {
+        io_loop_free(t.loop);
+        return cli_fail(TUNNEL_FAILED, "%s", err.text);
+    }
+    (void)signal(SIGPIPE, SIG_IGN);
+    (void)io_raise_fd_limit();
+    t.env = io_loop_env(t.loop);
+    t.keyring = keyring_new();
+    list_init(&t.forwards);
+    list_init(&t.waiting);
+    start(&t);
+    io_loop_on_turn(t.loop, stop_when_over, &t);
+    io_loop_run(t.loop);
+    io_loop_on_turn(t.loop, NULL, NULL);
+    stop(&t);
+    return t.status;
+}

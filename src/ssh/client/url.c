@@ -1,0 +1,219 @@
+#include "ssh/client/url.h"
+
+#include "core/base/ip.h"
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "ssh/client/hostkey.h"
+
+#include <stdlib.h>
+
+#define SSH_PORT  22u
+#define PARAMETER SLICE_LIT("hostkey=")
+#define SEED_PORT 2379u
+
+/* End a text at `at`, and return what follows; "" if at is NULL. */
+static char *cut(char *text, char *at)
+{
+    if (!at)
+        return text + strlen(text);
+    *at = '\0';
+    return at + 1;
+}
+
+/* In place. A + stays what it is: keys are pasted into URLs as they are. */
+static const char *unescape(char *text)
+{
+    char *to = text;
+    for (const char *at = text; *at; at++) {
+        int high = *at == '%' ? hex_digit((uint8_t)at[1]) : -1;
+        int low = high >= 0 ? hex_digit((uint8_t)at[2]) : -1;
+        *to++ = (char)(low >= 0 ? high * 16 + low : *at);
+        at += low >= 0 ? 2 : 0;
+    }
+    *to = '\0';
+    return text;
+}
+
+static enum rc read_place(char *host, struct ssh_place *out, struct err *err)
+{
+    const char *port = "";
+    char *bracket = *host == '[' ? strchr(host, ']') : NULL;
+    if (*cut(host, strchr(host, '/')))
+        return err_set(err, RC_INVALID, "the URL must not have a path");
+    if (bracket && (bracket[1] == ':' || !bracket[1])) {
+        port = cut(host++, bracket);
+        port += *port == ':';
+    } else if (!ip_is_address(host)) {
+        port = cut(host, strchr(host, ':'));
+    }
+    unsigned long number = strtoul(port, NULL, 10);
+    if (*port && (port[strspn(port, "0123456789")] || number == 0 || number > UINT16_MAX))
+        return err_set(err, RC_INVALID, "invalid port: expected a number from 1 to 65535");
+    if (!*host)
+        return err_set(err, RC_INVALID, "empty hostname");
+    if (*host == '-' || strpbrk(host, "[] ") ||
+        !ssh_place_set(slice_str(host), (uint32_t)number, false, out))
+        return err_set(err, RC_INVALID, "invalid hostname");
+    return RC_OK;
+}
+
+enum rc tunnel_url_split(const char *text, struct arena *arena, struct tunnel_url_parts *out,
+                         struct err *err)
+{
+    struct slice trimmed = text_trim(slice_str(text));
+    struct tunnel_url_parts parts = {"", "", ""};
+    char *rest = memcpy(arena_zalloc(arena, trimmed.n + 1), trimmed.p, trimmed.n);
+    parts.query = unescape(cut(rest, strchr(rest, '?')));
+    char *mark = strstr(rest, "://");
+    if (mark) {
+        for (parts.scheme = rest; rest < mark; rest++)
+            *rest = (char)(*rest >= 'A' && *rest <= 'Z' ? *rest - 'A' + 'a' : *rest);
+        rest = cut(rest, mark) + 2;
+    }
+    mark = strrchr(rest, '@');
+    if (mark) {
+        char *user = rest;
+        rest = cut(user, mark);
+        parts.password = unescape(cut(user, strchr(user, ':')));
+        parts.user = unescape(user);
+    }
+    enum rc rc = read_place(rest, &parts.place, err);
+    if (rc == RC_OK)
+        *out = parts;
+    return rc;
+}
+
+/* ---- The SSH host ---- */
+
+static bool is_given(const char *text)
+{
+    return text && *text;
+}
+
+static enum rc check_parts(const struct tunnel_url_parts *parts, struct err *err)
+{
+    if (*parts->scheme && strcmp(parts->scheme, "ssh") != 0)
+        return err_set(err, RC_INVALID, "invalid scheme: %s", parts->scheme);
+    if (*parts->password)
+        return err_set(
+            err, RC_INVALID,
+            "the URL must not have a password: moat supports only public key authentication");
+    if (*parts->query && !slice_has_prefix(slice_str(parts->query), PARAMETER))
+        return err_set(err, RC_INVALID, "the only supported URL parameter is hostkey");
+    return RC_OK;
+}
+
+enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena,
+                         struct tunnel_url_parts *out, const char **hostkey, struct err *err)
+{
+    struct err why = {0};
+    struct tunnel_url_parts parts;
+    if (tunnel_url_split(url->url ? url->url : "", arena, &parts, &why) != RC_OK ||
+        check_parts(&parts, &why) != RC_OK)
+        return err_set(err, RC_INVALID, "--ssh-url: %s; expected [USER@]HOST[:PORT][?hostkey=KEY]",
+                       why.text);
+    bool apart = is_given(url->hostkey);
+    const char *key = apart ? url->hostkey : parts.query + (*parts.query ? PARAMETER.n : 0);
+    if (*key && trust_pin_check(key, &why) != RC_OK)
+        return err_set(err, RC_INVALID, "%s: %s", apart ? "--ssh-hostkey" : "--ssh-url", why.text);
+    *out = parts;
+    *hostkey = *key ? (const char *)arena_copy(arena, slice_of(key, strlen(key) + 1)).p : NULL;
+    return RC_OK;
+}
+
+/* A path as it is, but for ~/: a shell leaves that alone behind "--ssh-id=". */
+static void take_identity(struct sshconf_host *host, struct arena *arena, const char *path)
+{
+    bool at_home = slice_has_prefix(slice_str(path), SLICE_LIT("~/"));
+    AUTO(mem_free_at) char *whole = mem_printf("%s%s", at_home ? host->home : "", path + at_home);
+    host->identity_files = (struct sshconf_texts){0};
+    sshconf_texts_add(&host->identity_files, arena, whole);
+    host->default_identities = false;
+    host->identities_only = true;
+}
+
+enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_query *more,
+                           struct arena *arena, struct sshconf_host **out, struct err *err)
+{
+    struct tunnel_url_parts parts = {.user = ""};
+    const char *hostkey = NULL;
+    if (tunnel_url_parse(url, arena, &parts, &hostkey, err) != RC_OK)
+        return RC_INVALID;
+    AUTO(mem_free_at)
+    char *destination = mem_printf("%s@%s", *parts.user ? parts.user : "root", parts.place.name);
+    AUTO(mem_free_at)
+    char *port = mem_printf("Port=%u", parts.place.port ? parts.place.port : SSH_PORT);
+    struct sshconf_query query = {.destination = destination,
+                                  .file = more && more->file ? more->file : "none",
+                                  .files = more ? more->files : NULL};
+    if (more) {
+        query.piped = more->piped;
+        query.is_stdio = more->is_stdio;
+    }
+    for (size_t i = 0; more && i < more->options.n; i++)
+        sshconf_texts_add(&query.options, arena, more->options.at[i]);
+    sshconf_texts_add(&query.options, arena, port);
+    sshconf_texts_add(&query.options, arena, "StrictHostKeyChecking=yes");
+    sshconf_texts_add(&query.options, arena, "UpdateHostKeys=no");
+    enum rc rc = sshconf_host_resolve(&query, arena, out, err);
+    if (rc != RC_OK)
+        return rc;
+    (*out)->pinned_host_key = hostkey;
+    (*out)->scan_identities = !is_given(url->id) && (*out)->default_identities;
+    if (is_given(url->id))
+        take_identity(*out, arena, url->id);
+    return RC_OK;
+}
+
+/* ---- The servers ---- */
+
+static enum rc read_seed(const char *text, struct tunnel_seed *out, struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct tunnel_url_parts parts;
+    out->tls = slice_has_prefix(slice_str(text), SLICE_LIT("unixs:"));
+    if (out->tls || slice_has_prefix(slice_str(text), SLICE_LIT("unix:"))) {
+        const char *path = text + strcspn(text, ":") + 1;
+        path += slice_has_prefix(slice_str(path), SLICE_LIT("//")) ? 2 : 0;
+        bool fine = *path && ssh_place_set(slice_str(path), 0, true, &out->place);
+        return fine ? RC_OK : err_set(err, RC_INVALID, "invalid path");
+    }
+    if (tunnel_url_split(text, &arena, &parts, err) != RC_OK)
+        return RC_INVALID;
+    out->tls = strcmp(parts.scheme, "https") == 0;
+    if (*parts.scheme && !out->tls && strcmp(parts.scheme, "http") != 0)
+        return err_set(err, RC_INVALID, "invalid scheme: %s", parts.scheme);
+    if (*parts.user || *parts.query)
+        return err_set(err, RC_INVALID, "the URL must not have a user name or a query");
+    out->place = parts.place;
+    out->place.port = parts.place.port ? parts.place.port : SEED_PORT;
+    return RC_OK;
+}
+
+enum rc tunnel_seed_parse(const char *text, struct tunnel_seed *out, struct err *err)
+{
+    struct tunnel_seed seed = {0};
+    struct err why = {0};
+    if (read_seed(text, &seed, &why) != RC_OK)
+        return err_set(
+            err, RC_INVALID,
+            "--seeds %s: %s (expected http://HOST[:PORT], https://HOST[:PORT] or unix://PATH)",
+            text, why.text);
+    *out = seed;
+    return RC_OK;
+}
+
+enum rc tunnel_seed_url(const char *text, struct arena *arena, const char **out, struct err *err)
+{
+    struct tunnel_seed seed = {0};
+    char place[SSH_PLACE_TEXT_MAX];
+    if (tunnel_seed_parse(text, &seed, err) != RC_OK)
+        return RC_INVALID;
+    const char *scheme = seed.tls ? "https://" : "http://";
+    AUTO(mem_free_at)
+    char *url = seed.place.is_path ? mem_strdup(text)
+                                   : mem_printf("%s%s", strstr(text, "://") ? scheme : "",
+                                                ssh_place_text(&seed.place, place));
+    *out = (const char *)arena_copy(arena, slice_of(url, strlen(url) + 1)).p;
+    return RC_OK;
+}

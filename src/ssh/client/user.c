@@ -1,0 +1,85 @@
+#include "ssh/client/user.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/cli/prompt.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <spawn.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+void user_tell(const struct user *u, bool show, const char *fmt, ...)
+{
+    AUTO(mem_free_at) char *text = NULL;
+    va_list args;
+    va_start(args, fmt);
+    int n = vasprintf(&text, fmt, args);
+    va_end(args);
+    must(n >= 0);
+    for (char *rest = text; u->said && rest && *rest;)
+        u->said(u->arg, strsep(&rest, "\n"), show);
+}
+
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name); /* NOLINT(concurrency-mt-unsafe): nobody sets any */
+    return value ? value : "";
+}
+
+static enum rc ask_program(const char *question, char *answer, size_t *n)
+{
+    const char *named = variable("SSH_ASKPASS");
+    AUTO(mem_free_at) char *program = mem_strdup(*named ? named : "ssh-askpass");
+    AUTO(mem_free_at) char *argument = mem_strdup(question);
+    posix_spawn_file_actions_t actions;
+    int ends[2];
+    pid_t child;
+    int status = -1;
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return RC_NO_FDS;
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
+    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    char *const argv[] = {program, argument, NULL};
+    bool runs = posix_spawnp(&child, program, &actions, NULL, argv, environ) == 0;
+    posix_spawn_file_actions_destroy(&actions);
+    close(ends[1]);
+    for (ssize_t got; (got = read(ends[0], answer + *n, USER_ANSWER_MAX - 1 - *n)) > 0;)
+        *n += (size_t)got;
+    close(ends[0]);
+    while (runs && waitpid(child, &status, 0) < 0 && errno == EINTR)
+        continue;
+    return status == 0 ? RC_OK : RC_CANCELED;
+}
+
+bool user_ask(const struct user *u, const char *question, bool secret, char answer[USER_ANSWER_MAX])
+{
+    const char *require = variable("SSH_ASKPASS_REQUIRE");
+    bool forced = strcasecmp(require, "force") == 0;
+    bool display = *variable("DISPLAY") || *variable("WAYLAND_DISPLAY");
+    bool allowed = forced || (display && strcasecmp(require, "never") != 0);
+    bool preferred = forced || (display && strcasecmp(require, "prefer") == 0);
+    enum rc rc = RC_NOT_FOUND;
+    size_t n = 0;
+    if (u->absent)
+        return false;
+    if (!preferred)
+        rc = (secret ? cli_ask : cli_ask_openly)(question, answer, USER_ANSWER_MAX - 1, &n);
+    if (rc == RC_NOT_FOUND && allowed)
+        rc = ask_program(question, answer, &n);
+    answer[n] = '\0';
+    answer[strcspn(answer, "\r\n")] = '\0';
+    return rc == RC_OK;
+}
+
+bool user_agrees(const struct user *u, const char *question)
+{
+    char answer[USER_ANSWER_MAX];
+    return user_ask(u, question, false, answer) && strcasecmp(answer, "yes") == 0;
+}

@@ -1,0 +1,281 @@
+/* The record is a row of entries: a kind, a name, an outcome, and the bytes or the reason. */
+#include "ssh/config/files.h"
+
+#include "core/base/mem.h"
+#include "ssh/config/budget.h"
+#include "ssh/proto/wire.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <threads.h>
+#include <unistd.h>
+
+#define PIECE     (16u << 10)
+#define ENTRY_MAX (16u << 10) /* bytes of an account's entry, or of a group's with one member */
+
+enum kind { ANY_FILE, OWNED_FILE, GLOB, HOME };
+
+static void remember(struct sshconf_files *f, enum kind kind, const char *name, enum rc rc,
+                     struct slice bytes)
+{
+    buf_append_u8(&f->record, (uint8_t)kind);
+    ssh_wr_string(&f->record, slice_str(name));
+    buf_append_u8(&f->record, (uint8_t)rc);
+    ssh_wr_string(&f->record, bytes);
+}
+
+static bool recall(const struct sshconf_files *f, enum kind kind, const char *name, enum rc *rc,
+                   struct slice *bytes)
+{
+    for (struct rd r = {.in = buf_slice(&f->record)}; r.in.n > 0 && !r.failed;) {
+        bool same = rd_u8(&r) == kind;
+        same = slice_eq(ssh_rd_string(&r), slice_str(name)) && same;
+        *rc = rd_u8(&r);
+        *bytes = ssh_rd_string(&r);
+        if (same && !r.failed && *rc < RC_COUNT)
+            return true;
+    }
+    return false;
+}
+
+static enum rc unreadable(const char *path, struct err *err)
+{
+    int errnum = errno;
+    return err_set(err, rc_of_errno(errnum), "cannot read %s: %s", path, strerrordesc_np(errnum));
+}
+
+/* getpwent has one position for the whole process, and several threads may read files. */
+static mtx_t accounts_lock;
+static once_flag accounts_once = ONCE_FLAG_INIT;
+
+static void init_accounts_lock(void)
+{
+    (void)mtx_init(&accounts_lock, mtx_plain);
+}
+
+/* Has the file's group a member, and none but the user? A group without members usually belongs to
+ * a setgid program. */
+static bool has_private_group(const struct stat *st, uid_t uid)
+{
+    AUTO(mem_free_at) char *room = mem_alloc(2 * (size_t)ENTRY_MAX);
+    struct group group;
+    struct group *found = NULL;
+    struct passwd account;
+    struct passwd *owner = NULL;
+    if (getgrgid_r(st->st_gid, &group, room, ENTRY_MAX, &found) != 0 || !found ||
+        getpwuid_r(st->st_uid, &account, room + ENTRY_MAX, ENTRY_MAX, &owner) != 0 || !owner)
+        return false;
+    bool has_member = group.gr_mem[0] != NULL;
+    bool is_shared =
+        has_member && (strcmp(group.gr_mem[0], owner->pw_name) != 0 || group.gr_mem[1]);
+    /* NOLINTBEGIN(concurrency-mt-unsafe): under the lock */
+    call_once(&accounts_once, init_accounts_lock);
+    (void)mtx_lock(&accounts_lock);
+    setpwent();
+    for (const struct passwd *entry; !is_shared && (entry = getpwent());) {
+        has_member = has_member || entry->pw_gid == st->st_gid;
+        is_shared = entry->pw_gid == st->st_gid && entry->pw_uid != uid;
+    }
+    endpwent();
+    (void)mtx_unlock(&accounts_lock);
+    /* NOLINTEND(concurrency-mt-unsafe) */
+    return has_member && !is_shared;
+}
+
+static bool others_can_write(struct sshconf_files *f, const struct stat *st, uid_t uid)
+{
+    if (st->st_mode & S_IWOTH || !(st->st_mode & S_IWGRP))
+        return st->st_mode & S_IWOTH;
+    if (!f->group.known || f->group.uid != uid || f->group.owner != st->st_uid ||
+        f->group.gid != st->st_gid) {
+        f->group.known = true;
+        f->group.is_private = has_private_group(st, uid);
+        f->group.uid = uid;
+        f->group.owner = st->st_uid;
+        f->group.gid = st->st_gid;
+    }
+    return !f->group.is_private;
+}
+
+static enum rc check_modes(struct sshconf_files *f, const struct stat *st, const char *path,
+                           uid_t uid, struct err *err)
+{
+    bool foreign = st->st_uid != uid && st->st_uid != 0;
+    if (!foreign && !others_can_write(f, st, uid))
+        return RC_OK;
+    return err_set(err, RC_PERMISSION, "bad ownership or modes for %s %s: %s",
+                   S_ISDIR(st->st_mode) ? "directory" : "file", path,
+                   foreign ? "it belongs to another user; change its owner with chown"
+                           : "other users can write to it; run chmod go-w on it");
+}
+
+/* To be freed; NULL with errno. realpath(3) makes a system call for each component of each link,
+ * which can take seconds, so it is used only where /proc has no answer. */
+static char *real_path_of(int fd, const char *path)
+{
+    char real[PATH_MAX];
+    AUTO(mem_free_at) char *link = mem_printf("/proc/self/fd/%d", fd);
+    ssize_t n = readlink(link, real, sizeof(real));
+    if (n > 0 && n < PATH_MAX && real[0] == '/')
+        return mem_printf("%.*s", (int)n, real);
+    return n < 0 && errno == ENAMETOOLONG ? NULL : realpath(path, NULL);
+}
+
+static enum rc check_owner(struct sshconf_files *f, int fd, const struct stat *of_file,
+                           const char *path, const struct sshconf_owner *owner, struct err *err)
+{
+    AUTO(mem_free_at) char *home = realpath(owner->home, NULL);
+    AUTO(mem_free_at) char *real = real_path_of(fd, path);
+    if (!real)
+        return unreadable(path, err);
+    enum rc rc = check_modes(f, of_file, real, owner->uid, err);
+    while (rc == RC_OK && real[1] && (!home || strcmp(real, home) != 0)) {
+        struct stat st;
+        char *slash = strrchr(real, '/');
+        slash[slash == real] = '\0';
+        rc = stat(real, &st) == 0 ? check_modes(f, &st, real, owner->uid, err)
+                                  : unreadable(real, err);
+    }
+    return rc;
+}
+
+static enum rc read_open(struct sshconf_files *f, int fd, const char *path,
+                         const struct sshconf_owner *owner, struct buf *out, struct err *err)
+{
+    struct stat st;
+    if (fd < 0 || fstat(fd, &st) != 0)
+        return unreadable(path, err);
+    if (!S_ISREG(st.st_mode))
+        return err_set(err, RC_INVALID, "cannot read %s: it is not a regular file", path);
+    enum rc rc = owner ? check_owner(f, fd, &st, path, owner, err) : RC_OK;
+    (void)sshconf_budget_charge(f->budget);
+    while (rc == RC_OK) {
+        buf_reserve(out, PIECE);
+        ssize_t n = read(fd, out->p + out->n, PIECE);
+        if (n <= 0)
+            return n == 0 ? RC_OK : unreadable(path, err);
+        out->n += (size_t)n;
+        if (out->n > SSHCONF_FILE_MAX)
+            rc = err_set(err, RC_LIMIT, "%s is larger than %u MiB", path, SSHCONF_FILE_MAX >> 20);
+    }
+    return rc;
+}
+
+static void read_disk(struct sshconf_files *f, const char *path, const struct sshconf_owner *owner)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct err err = {0};
+    sshconf_budget_resume(f->budget);
+    if (!sshconf_budget_charge(f->budget)) {
+        err_set(&err, RC_LIMIT,
+                "cannot read %s: finding the account's files took too long; use fewer files and "
+                "symbolic links",
+                path);
+        remember(f, owner ? OWNED_FILE : ANY_FILE, path, err.rc, slice_str(err.text));
+        return;
+    }
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC); /* a FIFO must not hold us */
+    int errnum = errno;
+    (void)sshconf_budget_charge(f->budget);
+    errno = errnum;
+    enum rc rc = fd < 0 || f->record.n < SSHCONF_RECORD_MAX
+                     ? read_open(f, fd, path, owner, &text, &err)
+                     : err_set(&err, RC_LIMIT,
+                               "cannot read %s: the files read before it already total %u MiB, "
+                               "which is the limit",
+                               path, SSHCONF_RECORD_MAX >> 20);
+    remember(f, owner ? OWNED_FILE : ANY_FILE, path, rc,
+             rc == RC_OK ? buf_slice(&text) : slice_str(err.text));
+    if (fd >= 0)
+        close(fd);
+}
+
+enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
+                           const struct sshconf_owner *owner, struct buf *out, struct err *err)
+{
+    struct slice bytes;
+    enum rc rc;
+    if (strcmp(path, "/dev/null") == 0) /* how people say "none" */
+        return RC_OK;
+    while (!recall(f, owner ? OWNED_FILE : ANY_FILE, path, &rc, &bytes)) {
+        if (f->replays)
+            return err_set(err, RC_INVALID, "%s is not among the files that were read", path);
+        read_disk(f, path, owner);
+    }
+    if (rc != RC_OK)
+        return err_set(err, rc, "%.*s", (int)bytes.n, (const char *)bytes.p);
+    buf_append_slice(out, bytes);
+    return RC_OK;
+}
+
+enum rc sshconf_files_home(struct sshconf_files *f, const char *user, struct buf *out)
+{
+    struct slice home;
+    enum rc rc;
+    while (!recall(f, HOME, user, &rc, &home)) {
+        if (f->replays)
+            return RC_NOT_FOUND;
+        AUTO(mem_free_at) char *room = mem_alloc(ENTRY_MAX);
+        struct passwd entry;
+        struct passwd *found = NULL;
+        (void)(*user ? getpwnam_r(user, &entry, room, ENTRY_MAX, &found)
+                     : getpwuid_r(getuid(), &entry, room, ENTRY_MAX, &found));
+        remember(f, HOME, user, found ? RC_OK : RC_NOT_FOUND,
+                 slice_str(found ? found->pw_dir : ""));
+    }
+    buf_append_slice(out, home);
+    return rc;
+}
+
+void sshconf_files_glob(struct sshconf_files *f, const char *pattern, struct buf *out)
+{
+    struct slice known;
+    enum rc rc;
+    size_t before = out->n;
+    if (recall(f, GLOB, pattern, &rc, &known)) {
+        buf_append_slice(out, known);
+        return;
+    }
+    if (f->replays)
+        return;
+    sshconf_budget_glob(f->budget, pattern, out);
+    remember(f, GLOB, pattern, RC_OK, slice_skip(buf_slice(out), before));
+}
+
+void sshconf_files_paths(struct slice record, struct sshconf_budget *budget, struct buf *out)
+{
+    for (struct rd r = {.in = record}; r.in.n > 0 && !r.failed;) {
+        AUTO(buf_fini) struct buf name = {0};
+        enum kind kind = rd_u8(&r);
+        buf_append_slice(&name, ssh_rd_string(&r));
+        buf_append_u8(&name, 0);
+        rd_u8(&r);
+        ssh_rd_string(&r);
+        if (kind == GLOB)
+            sshconf_budget_glob(budget, (const char *)name.p, out);
+        else if (kind != HOME)
+            buf_append_slice(out, buf_slice(&name));
+    }
+}
+
+bool sshconf_files_have_pattern(struct slice record)
+{
+    for (struct rd r = {.in = record}; r.in.n > 0 && !r.failed;) {
+        if (rd_u8(&r) == GLOB)
+            return true;
+        ssh_rd_string(&r);
+        rd_u8(&r);
+        ssh_rd_string(&r);
+    }
+    return false;
+}
+
+void sshconf_files_fini(struct sshconf_files *f)
+{
+    buf_fini(&f->record);
+}

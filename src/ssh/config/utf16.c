@@ -1,0 +1,25 @@
+#include "ssh/config/utf16.h"
+
+#include "core/base/buf.h"
+#include "core/base/mem.h"
+
+bool sshconf_follows_utf16(struct slice line)
+{
+    return line.n > 2 && line.p[0] == '\0' && !memchr(line.p + 1, '\0', line.n - 1);
+}
+
+/* iconv would garble the plain lines of a file that has both encodings. Keys, options and host
+ * names are ASCII, so removing zero bytes and byte-order marks converts them. */
+char *sshconf_utf16_command(const char *path)
+{
+    AUTO(buf_fini) struct buf out = {0};
+    buf_append_str(&out, "LC_ALL=C sed -i 's/[\\x00\\xfe\\xff]//g; s/\\r$//' ");
+    buf_append_str(&out, *path == '-' ? "'./" : "'");
+    for (const char *c = path; *c; c++) {
+        if (*c == '\'')
+            buf_append_str(&out, "'\\''");
+        else
+            buf_append_u8(&out, (uint8_t)*c);
+    }
+    return mem_printf("%.*s'", (int)out.n, (const char *)out.p);
+}

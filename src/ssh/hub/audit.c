@@ -1,0 +1,233 @@
+#include "ssh/hub/audit.h"
+
+#include "core/base/mem.h"
+#include "core/os/chain_log.h"
+#include "wire/json_encode.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+/* Five texts, in which a byte may take six. */
+_Static_assert(5 * 6 * AUDIT_TEXT_MAX + 1024 <= AUDIT_LINE_MAX, "a line holds every event");
+
+static const struct kind {
+    const char *name;
+    bool has_totals;
+    uint64_t every_ms; /* its ration, once the burst is spent; 0: it has none */
+} kinds[] = {
+    [AUDIT_LOGIN] = {"login"},
+    [AUDIT_LOGOUT] = {"logout", true},
+    [AUDIT_LISTEN] = {"listen"},
+    [AUDIT_UNLISTEN] = {"unlisten", true},
+    [AUDIT_FORWARD] = {"forward"},
+    [AUDIT_CLOSE] = {"close", true},
+    [AUDIT_ALLOW] = {"allow"},
+    [AUDIT_RELEASE] = {"release"},
+    [AUDIT_DENIED] = {"denied", .every_ms = AUDIT_DENIED_MS},
+    [AUDIT_STRANGER] = {"login-denied", .every_ms = AUDIT_STRANGER_MS},
+};
+
+struct audit {
+    struct env *env;
+    char *path;
+    int fd;
+    char hash[RECORD_HASH_LEN + 1];             /* of the last line */
+    struct buf rest;                            /* of that line: the disk has not taken it yet */
+    uint64_t spent_until_ms[AUDIT_RATIONS + 1]; /* the last is the strangers' */
+    uint64_t omitted, lost, torn_bytes;         /* since that line */
+    bool failing;
+};
+
+static enum rc unusable(const struct audit *a, struct err *err)
+{
+    return err_set(err, rc_of_errno(errno), "cannot use the audit log %s: %s", a->path,
+                   strerrordesc_np(errno));
+}
+
+/* Where the line begins that has no end before `at`. -1: the file cannot be read. */
+static off_t line_start(int fd, off_t at)
+{
+    char piece[4096];
+    while (at > 0) {
+        size_t n = at < (off_t)sizeof(piece) ? (size_t)at : sizeof(piece);
+        at -= (off_t)n;
+        if (pread(fd, piece, n, at) != (ssize_t)n)
+            return -1;
+        const char *end = memrchr(piece, '\n', n);
+        if (end)
+            return at + (end - piece) + 1;
+    }
+    return at;
+}
+
+/* Only the end is read: damage further up must not keep the hub from starting. */
+static enum rc resume(struct audit *a, struct err *err)
+{
+    if (flock(a->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return err_set(
+            err, RC_LOCKED,
+            "another hub is writing to %s; stop that hub, or use a different --state-dir", a->path);
+    off_t size = lseek(a->fd, 0, SEEK_END);
+    off_t whole = line_start(a->fd, size);
+    if (whole < 0 || (whole < size && ftruncate(a->fd, whole) != 0) ||
+        (whole > 0 && pread(a->fd, a->hash, RECORD_HASH_LEN, line_start(a->fd, whole - 1)) < 0))
+        return unusable(a, err);
+    a->torn_bytes = (uint64_t)(size - whole);
+    if (a->torn_bytes > 0)
+        log_warn(a->env->log, "audit.torn_line_removed", "path", STR(a->path), "bytes",
+                 U64(a->torn_bytes));
+    return RC_OK;
+}
+
+static void audit_free(struct audit *a)
+{
+    if (a->fd >= 0)
+        close(a->fd);
+    buf_fini(&a->rest);
+    free(a->path);
+    free(a);
+}
+
+enum rc audit_open(struct env *env, const char *path, struct audit **out, struct err *err)
+{
+    struct audit *a = mem_alloc(sizeof(*a));
+    *a = (struct audit){.env = env, .path = mem_strdup(path)};
+    a->fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    enum rc rc = a->fd < 0 ? unusable(a, err) : resume(a, err);
+    if (rc == RC_OK)
+        *out = a;
+    else
+        audit_free(a);
+    return rc;
+}
+
+static size_t ration_of(const struct audit_event *e)
+{
+    size_t sum = 0;
+    for (const char *c = e->key; c && *c; c++) /* a fingerprint is a hash already */
+        sum += (uint8_t)*c;
+    return e->kind == AUDIT_STRANGER ? AUDIT_RATIONS : sum % AUDIT_RATIONS;
+}
+
+static bool within_ration(struct audit *a, const struct audit_event *e)
+{
+    uint64_t every_ms = kinds[e->kind].every_ms;
+    if (every_ms == 0)
+        return true;
+    uint64_t *until_ms = &a->spent_until_ms[ration_of(e)];
+    uint64_t now_ms = env_now_ns(a->env) / NS_PER_MS;
+    uint64_t spent_ms = *until_ms > now_ms ? *until_ms - now_ms : 0;
+    if (spent_ms + every_ms > AUDIT_BURST * every_ms)
+        return false;
+    *until_ms = now_ms + spent_ms + every_ms;
+    struct statvfs disk;
+    return e->kind != AUDIT_STRANGER || fstatvfs(a->fd, &disk) != 0 ||
+           disk.f_bavail >= disk.f_blocks / 10 || disk.f_bavail * disk.f_frsize >= AUDIT_RESERVE;
+}
+
+static bool flush(struct audit *a)
+{
+    while (a->rest.n > 0) {
+        ssize_t n = write(a->fd, a->rest.p, a->rest.n);
+        if (n <= 0) {
+            if (!a->failing)
+                log_error(a->env->log, "audit.cannot_write", "path", STR(a->path), "error",
+                          STR(strerrordesc_np(errno)));
+            a->failing = true;
+            return false;
+        }
+        buf_consume(&a->rest, (size_t)n);
+    }
+    if (a->failing)
+        log_warn(a->env->log, "audit.writes_again", "path", STR(a->path), "lost", U64(a->lost));
+    a->failing = false;
+    return true;
+}
+
+static void add_text(struct buf *json, const char *name, const char *text)
+{
+    if (!text || !text[0])
+        return;
+    buf_printf(json, ",\"%s\":", name);
+    size_t n = strlen(text);
+    json_append_string(json, slice_of(text, n < AUDIT_TEXT_MAX ? n : AUDIT_TEXT_MAX));
+}
+
+static void add_count(struct buf *json, const char *name, uint64_t count)
+{
+    if (count > 0)
+        buf_printf(json, ",\"%s\":%" PRIu64, name, count);
+}
+
+static void describe(const struct audit *a, const struct kind *kind, const struct audit_event *e,
+                     struct buf *json)
+{
+    char date[32];
+    uint64_t ms = a->env->clock->wall_ns(a->env->clock) / NS_PER_MS;
+    time_t seconds = (time_t)(ms / 1000);
+    (void)strftime(date, sizeof(date), "%FT%T", gmtime_r(&seconds, &(struct tm){0}));
+    buf_printf(json, "{\"time\":\"%s.%03" PRIu64 "Z\"", date, ms % 1000);
+    add_text(json, "event", kind->name);
+    add_count(json, "session", e->session);
+    add_text(json, "from", e->from);
+    add_text(json, "account", e->account);
+    add_text(json, "key", e->key);
+    add_text(json, "place", e->place);
+    add_text(json, "reason", e->reason);
+    if (kind->has_totals)
+        buf_printf(json,
+                   ",\"bytes_in\":%" PRIu64 ",\"bytes_out\":%" PRIu64 ",\"duration_ms\":%" PRIu64,
+                   e->bytes_in, e->bytes_out, e->duration_ms);
+    add_count(json, "omitted", a->omitted);
+    add_count(json, "lost", a->lost);
+    add_count(json, "torn_bytes", a->torn_bytes);
+}
+
+static void append(struct audit *a, const struct kind *kind, const struct audit_event *e)
+{
+    AUTO(buf_fini) struct buf json = {0};
+    bool is_first = lseek(a->fd, 0, SEEK_END) == 0; /* also after logrotate's copytruncate */
+    if (is_first && a->rest.n > 0) {
+        buf_clear(&a->rest);
+        a->lost++;
+    }
+    if (a->rest.n > 0 && !flush(a)) {
+        a->lost++;
+        return;
+    }
+    describe(a, kind, e, &json);
+    if (is_first) {
+        add_text(&json, "follows", a->hash);
+        a->hash[0] = '\0';
+    }
+    buf_append_u8(&json, '}');
+    record_chain(a->hash, buf_slice(&json), &a->rest);
+    if (flush(a) || lseek(a->fd, 0, SEEK_END) > 0) /* else this line will be given up, above */
+        a->omitted = a->lost = a->torn_bytes = 0;
+}
+
+void audit_write(struct audit *a, const struct audit_event *e)
+{
+    if (a && within_ration(a, e))
+        append(a, &kinds[e->kind], e);
+    else if (a)
+        a->omitted++;
+}
+
+void audit_close(struct audit *a)
+{
+    if (!a)
+        return;
+    if (a->omitted > 0 || a->lost > 0 || a->torn_bytes > 0 || a->rest.n > 0)
+        append(a, &(struct kind){"stop"}, &(struct audit_event){0});
+    fdatasync(a->fd);
+    if (a->hash[0])
+        log_info(a->env->log, "audit.closed", "path", STR(a->path), "last_hash", STR(a->hash));
+    audit_free(a);
+}

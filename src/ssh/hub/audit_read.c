@@ -1,0 +1,87 @@
+/* Reading an audit log, which anybody may have changed. */
+#include "core/base/text.h"
+#include "core/text/json_lex.h"
+#include "ssh/hub/audit.h"
+
+/* Strangers have written parts of it: they must neither steer the terminal nor forge a field. */
+static void print_value(FILE *out, struct slice value)
+{
+    char shown[AUDIT_TEXT_MAX * TEXT_SHOWN_MAX];
+    text_show(value, shown, sizeof(shown));
+    if (!strpbrk(shown, " \"")) {
+        fputs(shown, out);
+        return;
+    }
+    putc('"', out);
+    for (const char *c = shown; *c; c++)
+        fprintf(out, "%s%c", *c == '"' || *c == '\\' ? "\\" : "", *c);
+    putc('"', out);
+}
+
+static void print_event(FILE *out, struct slice json)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    struct json_lex l = {.all = json};
+    bool first = true;
+    if (!json_take(&l, '{'))
+        return;
+    for (size_t i = 0; json_more(&l, '}', &first); i++) {
+        struct slice name = json_name(&l, &scratch);
+        if (i > 0)
+            putc(' ', out);
+        if (i > 1) { /* the time and the event speak for themselves */
+            print_value(out, name);
+            putc('=', out);
+        }
+        print_value(out, json_peek(&l) == '"' ? json_string(&l, &scratch) : json_number(&l));
+    }
+    putc('\n', out);
+}
+
+static void take_line(struct audit_reading *r, struct slice line)
+{
+    struct slice json;
+    r->lines++;
+    if (!record_follows(r->hash, line, &json)) {
+        r->damaged++;
+        if (r->shown)
+            fflush(r->shown);
+        fprintf(r->complaints,
+                "%s:%zu: the hash chain is broken at line %zu: the line was changed or added, or "
+                "earlier lines were removed\n",
+                r->path, r->lines, r->lines);
+        if (line.n >= RECORD_HASH_LEN) /* so that what follows is judged by itself */
+            memcpy(r->hash, line.p, RECORD_HASH_LEN);
+    }
+    if (r->shown)
+        print_event(r->shown, json);
+}
+
+/* No torn write leaves a whole line with another byte in the place of its end. */
+static bool has_wrong_end(struct audit_reading r, struct slice line)
+{
+    return line.n > 0 && record_follows(r.hash, slice_of(line.p, line.n - 1), &(struct slice){0});
+}
+
+bool audit_read(struct audit_reading *r, FILE *file)
+{
+    AUTO(buf_fini) struct buf line = {0};
+    for (int c; (c = getc(file)) != EOF;) {
+        if (c == '\n') {
+            take_line(r, buf_slice(&line));
+            buf_clear(&line);
+        } else if (line.n < AUDIT_LINE_MAX) {
+            buf_append_u8(&line, (uint8_t)c);
+        }
+    }
+    if (ferror(file))
+        return false;
+    if (has_wrong_end(*r, buf_slice(&line)))
+        take_line(r, buf_slice(&line));
+    else if (line.n > 0)
+        fprintf(
+            r->complaints,
+            "%s:%zu: ignoring the incomplete last line, which a crash or a full disk can cause\n",
+            r->path, r->lines + 1);
+    return true;
+}

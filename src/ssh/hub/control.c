@@ -1,0 +1,234 @@
+/* The hub's end of its control socket (docs/formats/hub.md): one request, one answer. Only the
+ * user who has started the hub can connect to it. */
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "ssh/hub/inner.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define REQUEST_MAX 1024
+
+struct control {
+    struct layer layer;
+    struct hub *hub;
+    char request[REQUEST_MAX];
+    size_t n;
+    struct buf answer;
+    struct layer *stream; /* after "connect" all goes there */
+};
+
+/* [ACCOUNT/]PORT, [ACCOUNT/]HOST:PORT, [ACCOUNT/]unix:PATH, or PATH */
+static struct endpoint *find(struct hub *hub, const char *text, struct err *err)
+{
+    size_t n = strcspn(text, "/:");
+    struct slice account = slice_of(text, text[n] == '/' ? n : 0);
+    const char *rest = account.n > 0 ? text + n + 1 : text;
+    AUTO(mem_free_at)
+    char *whole = mem_printf("%s%s", strpbrk(rest, ":/") ? "" : "localhost:", rest);
+    const struct permit_endpoint *found = NULL;
+    struct ssh_place asked;
+    struct ssh_place name;
+    bool is_name = ssh_place_parse(whole, &asked, NULL) == RC_OK && permit_name(&asked, &name);
+    for (const struct permit_endpoint *e = NULL; is_name && (e = endpoints_next(hub, &name, e));) {
+        if (account.n > 0 && !slice_eq(account, slice_str(e->account)))
+            continue;
+        if (found && strcmp(found->account, e->account) != 0) {
+            err_set(err, RC_INVALID,
+                    "several accounts have an endpoint with that name; specify the account: %s/%s "
+                    "or %s/%s",
+                    found->account, whole, e->account, whole);
+            return NULL;
+        }
+        found = e;
+    }
+    if (!found)
+        err_set(err, RC_NOT_FOUND,
+                "there is no endpoint %s; run `moat hub status` to list the endpoints", text);
+    return endpoint_of(found);
+}
+
+static void serve_connect(struct control *c, const char *name, struct err *err)
+{
+    struct endpoint *e = find(c->hub, name, err);
+    if (e && list_empty(&e->claims)) {
+        err_set(err, RC_CLOSED, "the owner of endpoint %s (key %s) is not connected", name,
+                e->is.owner);
+    } else if (e) {
+        c->stream = forward_accept(e, NULL, "");
+        c->stream->below = c->layer.below;
+        c->layer.below->wake(c->layer.below);
+    }
+}
+
+static void serve_release(struct control *c, const char *name, struct err *err)
+{
+    char place[SSH_PLACE_TEXT_MAX];
+    struct endpoint *e = find(c->hub, name, err);
+    if (!e)
+        return;
+    ssh_place_text(&e->is.name, place);
+    audit_write(c->hub->audit, &(struct audit_event){AUDIT_RELEASE, .account = e->is.account,
+                                                     .key = e->is.owner, .place = place});
+    buf_printf(&c->answer, "released %s/%s, which was owned by %s\n", e->is.account, place,
+               e->is.owner);
+    listen_release(e, "an administrator has released it");
+}
+
+static void serve_status(const struct hub *hub, struct buf *out)
+{
+    char place[SSH_PLACE_TEXT_MAX];
+    buf_printf(out, "sessions %" PRIu64 ", logging in %u, endpoints %zu, channels %" PRIu64 "\n",
+               hub->counts.sessions, hub->lobby.n, hub->by_name.n, hub->counts.channels);
+    list_each (item, &hub->guests) {
+        const struct guest *g = CONTAINER_OF(item, struct guest, link);
+        const struct ssh_facts *facts = ssh_session_facts(g->session);
+        if (g->ready)
+            buf_printf(out,
+                       "session %" PRIu64 " %s %s from %s for %" PRIu64
+                       " s, channels %u, bytes in %" PRIu64 " out %" PRIu64 "\n",
+                       g->number, g->account->name, g->tenant->key, ssh_place_text(&g->from, place),
+                       hub_ms_since(hub, g->since_ns) / 1000, facts->channels, facts->bytes_in,
+                       facts->bytes_out);
+    }
+    list_each (item, &hub->endpoints) {
+        const struct endpoint *e = CONTAINER_OF(item, struct endpoint, link);
+        buf_printf(out, "endpoint %s/%s %s %s, %s", e->is.account,
+                   ssh_place_text(&e->is.name, place), e->is.owner,
+                   e->is.published ? "published" : "virtual",
+                   list_empty(&e->claims) ? "owner away" : "served by session");
+        list_each (claim, &e->claims)
+            buf_printf(out, " %" PRIu64,
+                       CONTAINER_OF(claim, struct claim, in_endpoint)->guest->number);
+        buf_append_u8(out, '\n');
+    }
+}
+
+static void serve_endpoints(const struct hub *hub, struct buf *out)
+{
+    char place[SSH_PLACE_TEXT_MAX];
+    char file[SSHCONF_WHERE_MAX];
+    list_each (item, &hub->endpoints) {
+        const struct permit_endpoint *e = &CONTAINER_OF(item, struct endpoint, link)->is;
+        text_show(slice_str(e->at.file ? e->at.file : ""), file, sizeof(file));
+        buf_printf(out, "%s\t%s\t%s\t%d\t%d\t%s\t%u\t", e->account, ssh_place_text(&e->name, place),
+                   e->owner, e->published, e->invites, file, e->at.line);
+        for (size_t i = 0; e->allowed && i < e->allowed->n; i++)
+            buf_printf(out, "%s%s", i > 0 ? "," : "", e->allowed->keys[i]);
+        buf_append_u8(out, '\n');
+    }
+}
+
+static void add_setting(char kind, const char *value, struct buf *out)
+{
+    if (!value)
+        return;
+    buf_append_u8(out, (uint8_t)kind);
+    buf_append(out, value, strlen(value) + 1);
+}
+
+static void serve_settings(const struct hub *hub, struct buf *out)
+{
+    const struct sshconf_server_args *args = &hub->opt->args;
+    add_setting('f', hub->opt->config_path, out);
+    add_setting('s', args->strict ? "" : NULL, out);
+    for (size_t i = 0; i < args->n_options; i++)
+        add_setting('o', args->options[i], out);
+    for (size_t i = 0; i < args->n_ports; i++)
+        add_setting('p', args->ports[i], out);
+    for (size_t i = 0; i < args->n_host_keys; i++)
+        add_setting('h', args->host_keys[i], out);
+    add_setting('P', hub->opt->policy_path, out);
+    buf_append_u8(out, '\0');
+    buf_append_slice(out, hub->config.policy.text);
+}
+
+static void serve(struct control *c)
+{
+    char *name = c->request;
+    const char *verb = strsep(&name, " ");
+    struct err err = {0};
+    buf_append_str(&c->answer, "ok\n");
+    if (strcmp(verb, "connect") == 0 && name)
+        serve_connect(c, name, &err);
+    else if (strcmp(verb, "release") == 0 && name)
+        serve_release(c, name, &err);
+    else if (strcmp(verb, "status") == 0)
+        serve_status(c->hub, &c->answer);
+    else if (strcmp(verb, "endpoints") == 0)
+        serve_endpoints(c->hub, &c->answer);
+    else if (strcmp(verb, "settings") == 0)
+        serve_settings(c->hub, &c->answer);
+    else
+        err_set(&err, RC_INVALID, "the hub does not support this control request");
+    if (err.rc != RC_OK) {
+        buf_clear(&c->answer);
+        buf_printf(&c->answer, "%s\n", err.text);
+    }
+}
+
+/* ---- The layer ---- */
+
+static struct control *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct control, layer);
+}
+
+static enum rc layer_feed(struct layer *l, struct slice in)
+{
+    struct control *c = of(l);
+    for (; !c->stream && in.n > 0; in = slice_skip(in, 1)) {
+        if (in.p[0] != '\n' && c->n < REQUEST_MAX - 1) {
+            c->request[c->n++] = (char)in.p[0];
+            continue;
+        }
+        serve(c);
+        if (!c->stream)
+            return RC_CLOSED; /* once the answer is out */
+    }
+    return in.n > 0 ? c->stream->ops->feed(c->stream, in) : RC_OK;
+}
+
+static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
+{
+    struct control *c = of(l);
+    if (c->stream)
+        return c->stream->ops->emit(c->stream, out, max);
+    buf_append_slice(out, buf_slice(&c->answer));
+    buf_fini(&c->answer);
+    return RC_OK;
+}
+
+static bool layer_pending(const struct layer *l)
+{
+    const struct control *c = (const void *)l;
+    return c->stream ? c->stream->ops->pending(c->stream) : c->answer.n > 0;
+}
+
+static void layer_close(struct layer *l, enum rc why)
+{
+    struct control *c = of(l);
+    if (c->stream)
+        c->stream->ops->close(c->stream, why);
+    buf_fini(&c->answer);
+    free(c);
+}
+
+static void layer_ended(struct layer *l)
+{
+    if (of(l)->stream)
+        of(l)->stream->ops->ended(of(l)->stream);
+    else
+        l->below->finish(l->below);
+}
+
+struct layer *control_accept(void *hub, struct io_conn *conn, struct slice peer)
+{
+    static const struct layer_ops ops = {layer_feed, layer_emit, layer_pending, layer_close,
+                                         layer_ended};
+    struct control *c = mem_alloc(sizeof(*c));
+    (void)conn;
+    (void)peer;
+    *c = (struct control){.layer.ops = &ops, .hub = hub};
+    return &c->layer;
+}

@@ -1,0 +1,85 @@
+/* The certificate with which a key has claimed endpoints. It is kept once, however many endpoints
+ * there are, and counts towards the key's memory. Their lines have a reference in its place
+ * (docs/formats/hub.md). */
+#include "core/base/mem.h"
+#include "core/crypto/digest.h"
+#include "ssh/hub/inner.h"
+#include "ssh/proto/cert.h"
+#include "ssh/proto/wire.h"
+
+#include <stdlib.h>
+
+#define REFERENCE     "moat-reference"
+#define PLAIN_KEY_MAX 1100u /* bytes; an RSA key of 8,192 bits is smaller */
+
+static bool is_shared(struct slice blob)
+{
+    return ssh_is_cert(blob) || blob.n > PLAIN_KEY_MAX;
+}
+
+static bool is_reference(struct slice blob)
+{
+    return slice_eq(ssh_rd_string(&(struct rd){.in = blob}), SLICE_LIT(REFERENCE));
+}
+
+static struct buf reference_to(struct slice blob)
+{
+    uint8_t hash[DIGEST_SHA256_LEN];
+    struct buf reference = {0};
+    digest_sha256(blob, hash);
+    ssh_wr_string(&reference, SLICE_LIT(REFERENCE));
+    ssh_wr_string(&reference, slice_of(hash, sizeof(hash)));
+    return reference;
+}
+
+/* By its blob, or by a reference. */
+static struct credential *find(const struct tenant *t, struct slice wanted)
+{
+    bool by_reference = is_reference(wanted);
+    list_each (item, &t->credentials) {
+        struct credential *c = CONTAINER_OF(item, struct credential, link);
+        if (slice_eq(buf_slice(by_reference ? &c->reference : &c->blob), wanted))
+            return c;
+    }
+    return NULL;
+}
+
+enum rc credential_has_room(const struct tenant *t, struct slice blob, struct err *err)
+{
+    bool by_policy = t->limits.memory > 0 && t->limits.memory < HUB_CREDENTIALS_MAX;
+    uint64_t max = by_policy ? t->limits.memory : HUB_CREDENTIALS_MAX;
+    if (!is_shared(blob) || t->kept + blob.n <= max || find(t, blob))
+        return RC_OK;
+    return err_set(
+        err, RC_LIMIT,
+        "the certificates stored for this key's endpoints would exceed the limit of %u KiB; %s",
+        (unsigned)(max >> 10),
+        by_policy ? "raise \"memory:\" under \"limits:\" in the hub's policy"
+                  : "release unused endpoints with `moat hub release`");
+}
+
+struct credential *credential_hold(struct tenant *t, struct slice blob)
+{
+    struct credential *c = find(t, blob);
+    if (!c && is_shared(blob)) {
+        c = mem_alloc(sizeof(*c));
+        *c = (struct credential){.owner = t, .reference = reference_to(blob)};
+        buf_append_slice(&c->blob, blob);
+        list_add_tail(&t->credentials, &c->link);
+        t->kept += blob.n;
+    }
+    if (c)
+        c->refs++;
+    return c;
+}
+
+void credential_drop(struct credential *c)
+{
+    if (!c || --c->refs > 0)
+        return;
+    c->owner->kept -= c->blob.n;
+    list_remove(&c->link);
+    buf_fini(&c->blob);
+    buf_fini(&c->reference);
+    free(c);
+}

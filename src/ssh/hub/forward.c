@@ -1,0 +1,561 @@
+/* One stream through the hub: from a guest's channel or from a socket, to a place that is dialled
+ * or to a guest that serves an endpoint. The far end is connected before the near one hears a yes.
+ */
+#include "core/base/ip.h"
+#include "core/base/mem.h"
+#include "net/io/dial.h"
+#include "ssh/hub/inner.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* Also where an endpoint is not for this key, or its owner is away. */
+#define NOTHING_LISTENS "Connection refused"
+
+enum { NEAR, FAR }; /* sides, and the splice's ends */
+
+struct side {
+    struct list link;
+    struct forward *forward;
+    struct guest *guest;         /* NULL: it is a socket */
+    struct ssh_channel *channel; /* once it is open: while its end of the splice has a stream */
+    uint64_t fed;                /* as far as it is counted */
+};
+
+struct forward {
+    struct hub *hub;
+    struct side sides[2];
+    struct ssh_place place, origin;
+    struct ssh_place target; /* the place before it was normalized, or the listener's address */
+    char *rule;
+    char *if_absent; /* as permit_opening's; may be NULL */
+    bool for_admin;
+    struct endpoint *endpoint;
+    struct tenant *payer; /* of its socket */
+    struct io_dial *dial;
+    struct keeper_call *call;
+    struct ssh_mark asked; /* of the request to the endpoint's owner */
+    unsigned waits;        /* times that HUB_CONNECT_MS has passed */
+    struct timer patience; /* with the guest that was asked */
+    size_t tries;          /* that are left, among the guests of a pool */
+    struct splice *splice;
+    bool joined;
+    const char *cut; /* why; NULL: it was not */
+    size_t held;     /* its part of its holder's */
+    uint64_t since_ns, active_ns;
+};
+
+static void ask_next(struct forward *f, const char *why);
+
+/* ---- Life ---- */
+
+static void side_take(struct forward *f, unsigned which, struct guest *g, struct ssh_channel *c)
+{
+    f->sides[which] = (struct side){.forward = f, .guest = g, .channel = c};
+    list_add_tail(&g->sides, &f->sides[which].link);
+    g->refs++;
+    g->tenant->channels++;
+    g->used_ns = g->active_ns = env_now_ns(f->hub->env);
+}
+
+static void side_clear(struct side *s)
+{
+    if (!s->guest)
+        return;
+    list_remove(&s->link);
+    s->guest->tenant->channels--;
+    s->guest->used_ns = env_now_ns(s->guest->hub->env);
+    guest_drop(s->guest);
+    *s = (struct side){0};
+}
+
+static void charge_socket(struct forward *f, struct tenant *payer)
+{
+    if (f->payer)
+        f->payer->sockets--;
+    f->payer = payer;
+    if (payer)
+        payer->sockets++;
+}
+
+static void stop_trying(struct forward *f)
+{
+    if (f->dial)
+        io_dial_cancel(f->dial);
+    if (f->sides[FAR].channel && !f->joined)
+        ssh_channel_cancel(f->sides[FAR].channel);
+    keeper_cancel(f->call);
+    f->dial = NULL;
+    f->call = NULL;
+    side_clear(&f->sides[FAR]);
+    timer_stop(f->hub->env->timers, &f->patience);
+}
+
+/* On a slow link the request, or the owner's answer, waits behind other streams' data. */
+static bool is_delayed(struct forward *f)
+{
+    const struct ssh_session *s = f->sides[FAR].guest->session;
+    uint64_t moving_ns = ssh_session_transit(s).moving_ns;
+    return f->waits++ < SSH_BACKLOG_S * 1000 / HUB_CONNECT_MS &&
+           (ssh_session_nears(s, &f->asked) ||
+            (moving_ns > 0 && hub_ms_since(f->hub, moving_ns) < HUB_CONNECT_MS / 2));
+}
+
+static void on_patience(struct timer *t)
+{
+    struct forward *f = CONTAINER_OF(t, struct forward, patience);
+    if (f->tries == 0 && f->sides[FAR].channel && is_delayed(f)) {
+        env_after(f->hub->env, t, (uint64_t)HUB_CONNECT_MS * NS_PER_MS);
+        return;
+    }
+    if (f->tries > 0)
+        guest_doubt(f->sides[FAR].guest);
+    ask_next(f, "Connection timed out");
+}
+
+static struct forward *forward_new(struct hub *hub, struct endpoint *e, const char *rule)
+{
+    struct forward *f = mem_alloc(sizeof(*f));
+    *f = (struct forward){
+        .hub = hub, .endpoint = e, .rule = mem_strdup(rule), .patience.fire = on_patience};
+    if (e)
+        e->refs++;
+    return f;
+}
+
+static void forward_free(struct forward *f)
+{
+    charge_socket(f, NULL);
+    stop_trying(f);
+    side_clear(&f->sides[NEAR]);
+    endpoint_drop(f->endpoint);
+    free(f->rule);
+    free(f->if_absent);
+    free(f);
+}
+
+/* ---- The stream ---- */
+
+static void count(struct forward *f)
+{
+    for (unsigned i = NEAR; f->joined && i <= FAR; i++) {
+        uint64_t more = splice_fed(f->splice, i) - f->sides[i].fed;
+        f->sides[i].fed += more;
+        f->hub->counts.bytes += more;
+        if (f->sides[FAR].guest)
+            *(i == FAR ? &f->endpoint->bytes_in : &f->endpoint->bytes_out) += more;
+        if (more > 0)
+            f->active_ns = env_now_ns(f->hub->env);
+    }
+    for (unsigned i = NEAR; i <= FAR; i++)
+        if (f->sides[i].guest && f->sides[i].guest->active_ns < f->active_ns)
+            f->sides[i].guest->active_ns = f->active_ns;
+}
+
+/* Who answers for it. A stream that came by a socket is that of the guest that serves it. */
+static struct guest *holder(const struct forward *f)
+{
+    return f->sides[f->sides[NEAR].guest ? NEAR : FAR].guest;
+}
+
+static void hold(struct forward *f, size_t bytes)
+{
+    struct tenant *t = holder(f)->tenant;
+    t->held = t->held - f->held + bytes;
+    f->held = bytes;
+}
+
+static void cut(struct forward *f, const char *why)
+{
+    f->cut = why;
+    hold(f, 0);
+    splice_cut(f->splice);
+    /* A socket whose reader has stalled would keep its descriptor and its unsent bytes for ever. */
+    for (unsigned i = NEAR; i <= FAR; i++)
+        if (!f->sides[i].guest && splice_end(f->splice, i)->below)
+            io_conn_cut(io_conn_of(splice_end(f->splice, i)->below));
+}
+
+/* Windows bound each stream, but a key may have thousands. */
+static void limit_memory(struct forward *f)
+{
+    const struct tenant *t = holder(f)->tenant;
+    size_t bytes = splice_waiting(f->splice);
+    for (unsigned i = NEAR; i <= FAR; i++)
+        if (f->sides[i].channel && splice_end(f->splice, i)->below)
+            bytes += ssh_channel_backlog(f->sides[i].channel);
+    hold(f, bytes);
+    if (bytes == 0 || t->held + t->kept <= (t->limits.memory ? t->limits.memory : HUB_MEMORY_MAX))
+        return;
+    guest_denied(holder(f), "Closed a forwarded connection.", &f->place,
+                 "too much data is buffered for slow readers on this key's connections; raise "
+                 "\"memory:\" under \"limits:\" in the hub's policy");
+    cut(f, "the limit of memory");
+}
+
+static void audit(const struct forward *f, enum audit_kind kind, const char *reason)
+{
+    char place[SSH_PLACE_TEXT_MAX];
+    char from[SSH_PLACE_TEXT_MAX];
+    struct audit_event event = {.kind = kind,
+                                .from =
+                                    f->origin.port > 0 ? ssh_place_text(&f->origin, from) : "local",
+                                .place = ssh_place_text(&f->place, place),
+                                .reason = reason,
+                                .bytes_in = f->sides[NEAR].fed,
+                                .bytes_out = f->sides[FAR].fed,
+                                .duration_ms = hub_ms_since(f->hub, f->since_ns)};
+    if (kind == AUDIT_CLOSE)
+        guest_audit_paced(holder(f), event);
+    else
+        guest_audit(holder(f), event);
+}
+
+static void on_done(void *arg, const struct splice *s, enum rc why)
+{
+    struct forward *f = arg;
+    (void)s;
+    count(f);
+    if (f->joined) {
+        f->hub->counts.channels--;
+        audit(f, AUDIT_CLOSE, f->cut ? f->cut : rc_text(why));
+        hold(f, 0);
+    }
+    forward_free(f);
+}
+
+/* Either may be NULL. */
+static void make_splice(struct forward *f, struct tenant *near, struct tenant *far)
+{
+    f->splice = splice_new(&(struct splice_options){
+        .env = f->hub->env,
+        .rates = {near ? &near->rate : NULL, far && far != near ? &far->rate : NULL},
+        .arg = f,
+        .done = on_done});
+}
+
+/* The far end is there. Returns its layer. */
+static struct layer *join(struct forward *f)
+{
+    struct side *near = &f->sides[NEAR];
+    struct side *far = &f->sides[FAR];
+    timer_stop(f->hub->env->timers, &f->patience);
+    if (near->guest) {
+        make_splice(f, near->guest->tenant, far->guest ? far->guest->tenant : NULL);
+        ssh_channel_accept(near->channel, splice_end(f->splice, NEAR));
+    }
+    if (f->for_admin)
+        splice_say(f->splice, NEAR, SLICE_LIT("ok\n"));
+    f->joined = true;
+    f->since_ns = f->active_ns = env_now_ns(f->hub->env);
+    f->hub->counts.forwards++;
+    f->hub->counts.channels++;
+    audit(f, AUDIT_FORWARD, f->rule);
+    return splice_end(f->splice, FAR);
+}
+
+static void fail(struct forward *f, enum ssh_refusal refusal, const char *why)
+{
+    char place[SSH_PLACE_TEXT_MAX];
+    const struct side *near = &f->sides[NEAR];
+    AUTO(mem_free_at)
+    char *text = mem_printf("open failed: %s: %.600s",
+                            ssh_place_text(near->guest ? &f->target : &f->place, place), why);
+    stop_trying(f);
+    if (near->guest) {
+        AUTO(mem_free_at)
+        char *headline =
+            mem_printf("connect_to %s port %u: failed.", f->target.name, f->place.port);
+        bool bare = f->hub->permit.strict && refusal == SSH_REFUSAL_CONNECT_FAILED;
+        guest_denied(near->guest, headline, &f->place, text);
+        ssh_channel_refuse(near->channel, refusal, bare ? why : text);
+        forward_free(f);
+        return;
+    }
+    HUB_VERBOSE(&f->hub->log, "%s", text);
+    if (f->for_admin)
+        splice_say(f->splice, NEAR, slice_str(text));
+    struct layer *far = splice_end(f->splice, FAR);
+    far->ops->close(far, RC_CLOSED);
+}
+
+/* ---- To an endpoint ---- */
+
+static struct layer *on_opened(void *arg, struct ssh_channel *c)
+{
+    (void)c;
+    return join(arg);
+}
+
+static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
+{
+    struct forward *f = arg;
+    AUTO(mem_free_at) char *why = mem_printf("the endpoint's owner reported: %s", text);
+    f->sides[FAR].channel = NULL;
+    ask_next(f, refusal == SSH_REFUSAL_LOST ? NOTHING_LISTENS : why);
+}
+
+/* Would a listener that was asked for like this get the stream? */
+static bool listens_at(const struct claim *c, const char *address)
+{
+    struct ssh_place asked = c->asked;
+    if (c->binds[0][0])
+        return claim_binds(c, address) || claim_binds(c, strchr(address, ':') ? "::" : "0.0.0.0");
+    ssh_place_tidy(&asked);
+    return strcmp(asked.name, address) == 0;
+}
+
+/* A session may forward one port on several addresses, each to another target. */
+static bool serves(const struct claim *c, const struct forward *f)
+{
+    const char *address = f->target.name;
+    if (f->place.is_path || !ip_is_address(address))
+        return true;
+    if (!f->sides[NEAR].guest)
+        return claim_binds(c, address);
+    if (listens_at(c, address))
+        return true;
+    list_each (item, &f->endpoint->claims) {
+        const struct claim *other = CONTAINER_OF(item, struct claim, in_endpoint);
+        if (other->guest == c->guest && listens_at(other, address))
+            return false;
+    }
+    return true;
+}
+
+/* Takes the next claim to ask out of the endpoint's list; NULL: there is none. */
+static struct list *take_claim(const struct forward *f)
+{
+    if (!f->endpoint || f->tries == 0)
+        return NULL;
+    list_each (item, &f->endpoint->claims) {
+        if (serves(CONTAINER_OF(item, struct claim, in_endpoint), f)) {
+            list_remove(item);
+            return item;
+        }
+    }
+    return NULL;
+}
+
+/* The guests of a pool take turns; one that refuses, or is slow to answer, is passed over. */
+static void ask_next(struct forward *f, const char *why)
+{
+    static const struct ssh_opener opener = {on_opened, on_refused};
+    struct list *item = take_claim(f);
+    if (!item) {
+        fail(f, SSH_REFUSAL_CONNECT_FAILED, why);
+        return;
+    }
+    const struct claim *c = CONTAINER_OF(item, struct claim, in_endpoint);
+    struct ssh_open open = {SSH_CHANNEL_FORWARDED, c->asked, f->origin};
+    list_add_tail(&f->endpoint->claims, item);
+    stop_trying(f);
+    side_take(f, FAR, c->guest, ssh_channel_open(c->guest->session, &open, &opener, f));
+    f->asked = ssh_session_mark(c->guest->session);
+    uint64_t wait_ms = --f->tries > 0 ? HUB_PROBE_MS : HUB_CONNECT_MS;
+    env_after(f->hub->env, &f->patience, wait_ms * NS_PER_MS);
+}
+
+static void ask_endpoint(struct forward *f)
+{
+    struct err err = {0};
+    const struct guest *asker = f->sides[NEAR].guest;
+    struct endpoint *e = f->endpoint;
+    if (e && (!asker || asker->tenant != e->owner) &&
+        tenant_has_room(e->owner, TENANT_CHANNEL, &err) != RC_OK) {
+        AUTO(mem_free_at)
+        char *why = mem_printf("the endpoint's owner cannot accept more connections: %s", err.text);
+        fail(f, SSH_REFUSAL_SHORTAGE, why);
+        return;
+    }
+    if (e) {
+        charge_socket(f, asker ? NULL : e->owner);
+        list_each (item, &e->claims)
+            f->tries += serves(CONTAINER_OF(item, struct claim, in_endpoint), f);
+    }
+    AUTO(mem_free_at)
+    char *why = f->if_absent ? mem_printf(NOTHING_LISTENS " (%s)", f->if_absent) : NULL;
+    ask_next(f, why ? why : NOTHING_LISTENS);
+}
+
+/* ---- To a real port or socket ---- */
+
+/* Only this machine's addresses can be bound. In doubt it is one. */
+static bool is_this_machine(struct io_sockaddr at)
+{
+    int fd = socket(at.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return true;
+    io_sockaddr_set_port(&at, 0);
+    bool foreign = bind(fd, &at.any, at.len) != 0 && errno == EADDRNOTAVAIL;
+    close(fd);
+    return !foreign;
+}
+
+static bool is_not_published(void *arg, const struct io_sockaddr *at)
+{
+    const struct forward *f = arg;
+    struct ssh_place name = {"localhost", io_sockaddr_port(at)};
+    for (const struct permit_endpoint *e = NULL; (e = endpoints_next(f->hub, &name, e));)
+        if (e->published)
+            return !is_this_machine(*at);
+    return true;
+}
+
+static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
+{
+    struct forward *f = arg;
+    (void)c;
+    (void)peer;
+    f->dial = NULL;
+    return join(f);
+}
+
+static void on_dial_failed(void *arg, enum rc rc, const char *why)
+{
+    struct forward *f = arg;
+    bool unknown = rc == RC_TIMEOUT || rc == RC_NO_FDS; /* a real service may well be there */
+    f->dial = NULL;
+    if (rc == RC_PERMISSION || (ssh_host_is_localhost(f->place.name) && !unknown))
+        ask_endpoint(f);
+    else
+        fail(f, SSH_REFUSAL_CONNECT_FAILED, why);
+}
+
+static void dial(struct forward *f, bool shuns_published)
+{
+    char port[sizeof("65535")];
+    const struct tenant *t = f->sides[NEAR].guest->tenant;
+    snprintf(port, sizeof(port), "%u", f->place.port);
+    f->dial = io_dial(f->hub->loop,
+                      &(struct io_dial_options){.host = f->target.name,
+                                                .port = port,
+                                                .timeout_ms = HUB_CONNECT_MS,
+                                                .stall_ms = IO_STALL_NEVER,
+                                                .family = hub_family(f->hub),
+                                                .pin_localhost = true,
+                                                .keepalive = true,
+                                                .owner = {t->account->node.hash, t->node.hash},
+                                                .share = t->account->io,
+                                                .arg = f,
+                                                .allows = shuns_published ? is_not_published : NULL,
+                                                .on_connect = on_connect,
+                                                .on_fail = on_dial_failed});
+}
+
+static void on_socket(void *arg, int fd, const struct err *err)
+{
+    struct forward *f = arg;
+    f->call = NULL;
+    if (err->rc == RC_OK) {
+        struct layer *far = join(f);
+        struct io_conn *c = io_conn_adopt(f->hub->loop, fd, far);
+        if (c)
+            io_conn_share(c, holder(f)->account->io);
+        else
+            far->ops->close(far, RC_NO_FDS);
+    } else if (err->rc == RC_NOT_FOUND || (f->endpoint && err->rc != RC_AGAIN)) {
+        ask_endpoint(f);
+    } else {
+        fail(f, err->rc == RC_PERMISSION ? SSH_REFUSAL_PROHIBITED : SSH_REFUSAL_CONNECT_FAILED,
+             err->text);
+    }
+}
+
+/* ---- From outside ---- */
+
+void forward_open(struct guest *g, struct ssh_channel *c, const struct ssh_open *open)
+{
+    char headline[PERMIT_TEXT_MAX];
+    struct permit_opening o;
+    struct err err = {0};
+    permit_open(&g->hub->permit, &g->login, &open->place, &o);
+    if (!o.verdict.allowed) {
+        permit_open_log(&o.verdict, &open->place, &g->from, &open->origin, headline);
+        guest_denied(g, headline, &open->place, o.verdict.text);
+        ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, o.verdict.text);
+        return;
+    }
+    enum rc room = tenant_has_room(g->tenant, TENANT_CHANNEL, &err);
+    struct forward *f = forward_new(g->hub, endpoint_of(o.endpoint), o.verdict.rule);
+    f->place = o.place;
+    f->target = o.target;
+    f->if_absent = o.if_absent[0] ? mem_strdup(o.if_absent) : NULL;
+    f->origin = g->from; /* what the guest claims is not passed on as if the hub had seen it */
+    side_take(f, NEAR, g, c);
+    charge_socket(f, g->tenant);
+    if (room != RC_OK)
+        fail(f, SSH_REFUSAL_SHORTAGE, err.text);
+    else if (!o.dials)
+        ask_endpoint(f);
+    else if (!o.place.is_path)
+        dial(f, o.shuns_published);
+    else
+        f->call = keeper_connect(
+            g->hub->keeper,
+            &(struct keeper_socket){g->account->name, f->place.name, .from = guest_way(g)},
+            on_socket, f);
+}
+
+struct layer *forward_accept(struct endpoint *e, const struct ssh_place *from, const char *bound)
+{
+    struct forward *f = forward_new(e->hub, e, from ? "published" : "moat hub connect");
+    f->place = e->is.name;
+    snprintf(f->target.name, sizeof(f->target.name), "%s", bound);
+    f->origin = from ? *from : (struct ssh_place){0};
+    f->for_admin = !from;
+    make_splice(f, NULL, e->owner);
+    struct layer *near = splice_end(f->splice, NEAR);
+    ask_endpoint(f);
+    return near;
+}
+
+void forwards_tick(struct guest *g)
+{
+    static const char *const types[2][2] = {
+        [NEAR] = {"direct-tcpip", "direct-streamlocal@openssh.com"},
+        [FAR] = {"forwarded-tcpip", "forwarded-streamlocal@openssh.com"}};
+    list_each (item, &g->sides)
+        count(CONTAINER_OF(item, struct side, link)->forward);
+    list_each (item, &g->sides) {
+        const struct side *s = CONTAINER_OF(item, struct side, link);
+        struct forward *f = s->forward;
+        if (!f->joined || f->cut)
+            continue;
+        if (g->login.rules.channel_timeout.n > 0 &&
+            guest_finds_idle(g, types[s - f->sides][f->place.is_path], f->active_ns))
+            cut(f, "ChannelTimeout");
+        else
+            limit_memory(f);
+    }
+}
+
+void forwards_tick_left(struct hub *hub)
+{
+    list_each (item, &hub->left_sides) {
+        const struct side *s = CONTAINER_OF(item, struct side, link);
+        if (s->forward->cut)
+            continue;
+        if (s->guest->revoked)
+            cut(s->forward, "its key is no longer authorized");
+        else
+            limit_memory(s->forward);
+    }
+}
+
+/* Streams that are open end by themselves, when the other side has had the rest. */
+void forwards_leave(struct guest *g)
+{
+    for (struct list *item; (item = list_pop(&g->sides));) {
+        const struct side *s = CONTAINER_OF(item, struct side, link);
+        count(s->forward);
+        if (s->forward->joined) {
+            list_add_tail(&g->hub->left_sides, item);
+            continue;
+        }
+        ssh_channel_refuse(s->channel, SSH_REFUSAL_LOST, "");
+        forward_free(s->forward);
+    }
+}

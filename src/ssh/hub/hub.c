@@ -1,0 +1,507 @@
+/* The hub's start, what it does when files change, and its stop. */
+#include "ssh/hub/hub.h"
+
+#include "core/base/mem.h"
+#include "core/os/notify.h"
+#include "core/os/process.h"
+#include "ssh/config/usable.h"
+#include "ssh/config/wrappers.h"
+#include "ssh/hub/admin.h"
+#include "ssh/hub/inner.h"
+#include "ssh/hub/penalty.h"
+#include "ssh/policy/lockout.h"
+#include "ssh/privsep/sandbox.h"
+#include "ssh/privsep/signer.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define RESTORE_MS   10000 /* for the keeper to read the accounts that own names */
+#define SCRAPERS_MAX 64
+
+struct process {
+    struct hub hub;
+    struct keeper_options keeper;
+    struct privileges privileges;
+    struct permit_account starter; /* the user who has started it */
+    struct io_listener *control, *metrics;
+    struct exporter *exporter;
+    int control_dir, state;
+    struct timer tick;
+    size_t lookups; /* that have no answer yet */
+    bool serving, stopping;
+    int status;
+};
+
+static void stop(struct process *p, int status)
+{
+    if (p->stopping)
+        return;
+    p->stopping = true;
+    p->status = status;
+    io_loop_stop(p->hub.loop);
+}
+
+/* ---- The configuration ---- */
+
+static void on_looked_up(void *arg, int fd, const struct err *err)
+{
+    struct process *p = arg;
+    (void)fd;
+    (void)err;
+    p->lookups--;
+}
+
+static void look_up(struct process *p, const struct account *a)
+{
+    p->lookups++;
+    (void)keeper_look_up(p->hub.keeper, a->name, on_looked_up, p);
+}
+
+static void take_config(struct hub *hub, const struct keeper_config *config)
+{
+    sshconf_server_free(hub->config.server);
+    permit_policy_fini(&hub->config.policy);
+    hub->config = *config;
+    hub->log.level = config->server->rules.log_level.value;
+    hub_log_notes(&hub->log, &config->server->notes);
+}
+
+static struct slice host_key(const void *signer, size_t number)
+{
+    return signer_key(signer, number);
+}
+
+/* The signer reads its keys once, so only the hub can tell whether a new setting fits them. */
+static enum rc take_host_key_algorithms(struct hub *hub, struct err *err)
+{
+    enum rc rc = sshconf_check_host_keys(hub->config.server, host_key, hub->signer, err);
+    if (rc != RC_OK)
+        return rc;
+    free(hub->host_key_algorithms);
+    hub->host_key_algorithms = mem_strdup(hub->config.server->offer.host_keys);
+    return RC_OK;
+}
+
+static void apply_config(struct process *p)
+{
+    struct hub *hub = &p->hub;
+    const struct sshconf_server *s = hub->config.server;
+    uint32_t all = s->max_startups.full;
+    uint64_t crowd = 2ull * all > LOBBY_CROWD_MAX ? 2ull * all : LOBBY_CROWD_MAX;
+    hub->lobby.limits = (struct lobby_limits){
+        .all = all,
+        .per_source = s->per_source_max_startups.value,
+        .crowd = (uint32_t)(crowd < hub->descriptors_max / 2 ? crowd : hub->descriptors_max / 2),
+        .bits4 = s->per_source_net_block_size.bits4,
+        .bits6 = s->per_source_net_block_size.bits6};
+    if (s->has_banner && !hub->house && p->starter.name)
+        look_up(p, hub->house = account_hold(hub, p->starter.name));
+}
+
+static bool same_strings(const struct sshconf_strings *a, const struct sshconf_strings *b)
+{
+    for (size_t i = 0; a->n == b->n && i < a->n; i++)
+        if (strcmp(a->values[i], b->values[i]) != 0)
+            return false;
+    return a->n == b->n;
+}
+
+static void on_config(void *arg, struct keeper_config *config, const struct err *err)
+{
+    struct process *p = arg;
+    struct hub *hub = &p->hub;
+    const struct sshconf_server *old = hub->config.server;
+    struct err why = {0};
+    if (!config) {
+        hub->counts.reloads_failed++;
+        HUB_ERROR(&hub->log, "Reload failed; the previous configuration stays in effect: %s",
+                  err->text);
+        return;
+    }
+    if (!same_strings(&old->host_keys, &config->server->host_keys) ||
+        !same_strings(&old->host_certificates, &config->server->host_certificates))
+        HUB_ERROR(&hub->log,
+                  "Changes to HostKey and HostCertificate take effect when the hub restarts.");
+    take_config(hub, config);
+    apply_config(p);
+    struct err unfit = {0};
+    if (take_host_key_algorithms(hub, &unfit) != RC_OK) {
+        hub->counts.reloads_failed++;
+        HUB_ERROR(&hub->log,
+                  "Reload failed for HostKeyAlgorithms; the previous value stays in effect: %s",
+                  unfit.text);
+    }
+    if (p->serving && (doors_bind(hub, &why) != RC_OK || doors_begin(hub, &why) != RC_OK))
+        HUB_ERROR(&hub->log,
+                  "%s Changes to Port and ListenAddress take effect when the hub restarts.",
+                  why.text);
+    accounts_reload(hub);
+}
+
+static void on_account(void *arg, const char *name, struct permit_account *account,
+                       struct sshconf_files *files)
+{
+    struct process *p = arg;
+    update_account(&p->hub, name, account, files);
+}
+
+static void on_lockout(void *arg, struct slice line)
+{
+    struct process *p = arg;
+    HUB_ERROR(&p->hub.log, "%.*s", (int)line.n, (const char *)line.p);
+}
+
+/* ---- While it runs ---- */
+
+static void on_lost(void *arg)
+{
+    struct process *p = arg;
+    if (!p->stopping)
+        HUB_ERROR(&p->hub.log, "A helper process exited; the hub cannot continue without it.");
+    stop(p, HUB_EXIT_FAILED);
+}
+
+static void on_signal(void *arg, int signum)
+{
+    struct process *p = arg;
+    if (signum == SIGHUP) {
+        HUB_INFO(&p->hub.log, "Received SIGHUP; reloading.");
+        keeper_reload(p->hub.keeper);
+    } else {
+        HUB_INFO(&p->hub.log, "Received signal %d; terminating.", signum);
+        stop(p, 0);
+    }
+}
+
+static void on_tick(struct timer *t)
+{
+    struct hub *hub = &CONTAINER_OF(t, struct process, tick)->hub;
+    uint64_t until_ns = env_now_ns(hub->env) + HUB_SLICE_US * 1000ull;
+    if (!hub->next_ticked)
+        hub->next_ticked = hub->guests.next;
+    /* In slices, because a tick visits every stream, and a key may have very many. */
+    while (hub->next_ticked != &hub->guests) {
+        struct guest *g = CONTAINER_OF(hub->next_ticked, struct guest, link);
+        hub->next_ticked = g->link.next;
+        session_tick(g);
+        if (env_now_ns(hub->env) >= until_ns) {
+            env_after(hub->env, t, 0);
+            return;
+        }
+    }
+    hub->next_ticked = NULL;
+    forwards_tick_left(hub);
+    env_after(hub->env, t, (uint64_t)HUB_TICK_MS * NS_PER_MS);
+}
+
+/* ---- The start ---- */
+
+static enum rc open_signer(const struct sshconf_server *s, const struct privileges *as,
+                           struct buf *warnings, struct signer **out, struct err *err)
+{
+    struct signer_options keys = {s->host_keys.values, s->host_keys.at.file ? s->host_keys.n : 0,
+                                  s->host_certificates.values, s->host_certificates.n, as};
+    return signer_open(&keys, warnings, out, err);
+}
+
+/* Log each bad line of the configuration but the last, which replaces err. */
+static void log_faults(struct hub *hub, struct err *err)
+{
+    AUTO(sshconf_notes_fini) struct sshconf_notes faults = {0};
+    char where[SSHCONF_WHERE_MAX];
+    sshconf_server_faults(&hub->opt->args, &faults);
+    for (const struct sshconf_note *n = faults.first; n && (n = n->next);) {
+        hub_log(&hub->log, SSHCONF_LEVEL_QUIET, "%s", err->text);
+        *err = (struct err){0};
+        err_set(err, RC_INVALID, "%s: %s", sshconf_where(n->at, where), n->text);
+    }
+}
+
+static enum rc open_helpers(struct process *p, struct err *err)
+{
+    AUTO(buf_fini) struct buf warnings = {0};
+    struct hub *hub = &p->hub;
+    struct keeper_config config;
+    p->keeper = (struct keeper_options){hub->opt->args, hub->opt->policy, hub->opt->control};
+    p->privileges = privileges_choose();
+    enum rc rc = keeper_open(&p->keeper, &config, &hub->keeper, err);
+    if (rc != RC_OK) {
+        log_faults(hub, err);
+        return rc;
+    }
+    struct sshconf_at at;
+    struct err why = {0};
+    if (permit_lockout_check(config.server, &at, &why) != RC_OK)
+        sshconf_note(&config.server->notes, SSHCONF_DEAD, at, "%s", why.text);
+    sshconf_wrappers_review(SSHCONF_WRAPPERS_DIR, &config.server->notes);
+    take_config(hub, &config);
+    const struct sshconf_server *s = config.server;
+    rc = open_signer(s, &p->privileges, &warnings, &hub->signer, err);
+    buf_append_u8(&warnings, '\0');
+    for (char *rest = (char *)warnings.p; rest && *rest;)
+        HUB_ERROR(&hub->log, "%s", strsep(&rest, "\n"));
+    if (rc == RC_NOT_FOUND)
+        p->status = HUB_EXIT_NO_KEYS;
+    return rc == RC_OK ? take_host_key_algorithms(hub, err) : rc;
+}
+
+static enum rc open_loop(struct process *p, struct err *err)
+{
+    static const struct keeper_events events = {on_config, on_account, on_lost, on_lockout};
+    struct hub *hub = &p->hub;
+    sandbox_prepare();
+    enum rc rc = io_loop_new(&(struct io_loop_options){.log = &hub->log.events, .command = true},
+                             &hub->loop, err);
+    if (rc != RC_OK)
+        return rc;
+    hub->env = io_loop_env(hub->loop);
+    hub->permit = (struct permit_hub){&hub->config.policy, hub->opt->args.strict, endpoints_next,
+                                      hub, accounts_expect};
+    hub->penalties = penalties_new(hub->env->rng);
+    list_init(&hub->doors);
+    list_init(&hub->guests);
+    list_init(&hub->endpoints);
+    list_init(&hub->left_sides);
+    map_init(&hub->accounts, hub->env->rng);
+    map_init(&hub->tenants, hub->env->rng);
+    map_init(&hub->by_name, hub->env->rng);
+    work_init(hub);
+    ssh_share_init(&hub->strangers, hub->env);
+    lobby_init(&hub->lobby, hub->env, session_evicted);
+    keeper_attach(hub->keeper, hub->loop, &events, p);
+    signer_attach(hub->signer, hub->loop, on_lost, p);
+    (void)!permit_account_find(NULL, &p->starter, NULL);
+    apply_config(p);
+    signal(SIGHUP, SIG_DFL); /* it reloads under nohup, too */
+    rc = io_loop_on_signal(hub->loop, on_signal, p, err);
+    return rc == RC_OK ? doors_bind(hub, err) : rc;
+}
+
+static enum rc open_state(struct process *p, struct err *err)
+{
+    const struct hub_options *opt = p->hub.opt;
+    AUTO(mem_free_at) char *audit = mem_printf("%s/" AUDIT_FILE, opt->state_dir);
+    enum rc rc = hub_options_make_state(opt, err);
+    if (rc == RC_OK)
+        rc = audit_open(p->hub.env, audit, &p->hub.audit, err);
+    return rc == RC_OK ? privileges_open_state(&p->privileges, opt->state_dir, &p->state, err) : rc;
+}
+
+static enum rc open_control(struct process *p, struct err *err)
+{
+    struct io_listener_options opt = {.mode = 0600, .arg = &p->hub, .on_accept = control_accept};
+    p->control_dir = hub_admin_address(p->hub.opt->control, &opt.address);
+    enum rc rc = io_listener_bind(p->hub.loop, &opt, &p->control, err);
+    return rc == RC_OK ? io_listener_begin(p->control, err) : rc;
+}
+
+static enum rc open_metrics(struct process *p, struct err *err)
+{
+    const char *given = p->hub.opt->metrics;
+    struct ssh_place at;
+    if (!given)
+        return RC_OK;
+    given += slice_has_prefix(slice_str(given), SLICE_LIT("http://")) ? strlen("http://") : 0;
+    AUTO(mem_free_at)
+    char *whole = mem_printf("%s%s",
+                             *given == ':'        ? "[::]"
+                             : strchr(given, ':') ? ""
+                                                  : "localhost:",
+                             given);
+    if (ssh_place_parse(whole, &at, NULL) != RC_OK || at.is_path)
+        return err_set(err, RC_INVALID, "--metrics %s: expected PORT or ADDRESS:PORT", given);
+    p->exporter = exporter_new(&p->hub);
+    struct io_listener_options opt = {.address.port = at.port,
+                                      .limits = {SCRAPERS_MAX, 0, IO_WRITE_STALL_MS_MAX},
+                                      .arg = p->exporter,
+                                      .on_accept = exporter_accept};
+    snprintf(opt.address.host, sizeof(opt.address.host), "%s", at.name);
+    enum rc rc = io_listener_bind(p->hub.loop, &opt, &p->metrics, err);
+    return rc == RC_OK ? io_listener_begin(p->metrics, err) : rc;
+}
+
+static void write_pid(struct hub *hub, const char *path)
+{
+    FILE *f = fopen(path, "we");
+    if (f)
+        fprintf(f, "%d\n", getpid());
+    if (!f || fclose(f) != 0)
+        HUB_ERROR(&hub->log, "Couldn't create pid file \"%s\": %s", path, strerrordesc_np(errno));
+}
+
+static enum rc confine(struct process *p, struct err *err)
+{
+    if (p->hub.config.server->pid_file.value)
+        write_pid(&p->hub, p->hub.config.server->pid_file.value);
+    enum rc rc = privileges_drop(&p->privileges, err);
+    if (rc == RC_OK)
+        sandbox_hub(p->state, &p->hub.log.events);
+    return rc;
+}
+
+static bool is_restored(void *arg)
+{
+    struct process *p = arg;
+    return p->lookups == 0 && work_is_done(&p->hub);
+}
+
+/* The news of each account have its endpoints judged, and published, before anybody can come. */
+static enum rc restore(struct process *p, struct err *err)
+{
+    struct hub *hub = &p->hub;
+    enum rc rc = hub->permit.strict ? RC_OK : endpoints_open(hub, p->state, err);
+    if (rc != RC_OK)
+        return rc;
+    for (struct map_node *n = NULL; (n = map_after(&hub->accounts, n));)
+        look_up(p, CONTAINER_OF(n, struct account, node));
+    if (!is_restored(p))
+        io_loop_run_until(hub->loop, RESTORE_MS, is_restored, p);
+    HUB_INFO(&hub->log, "State directory is %s; endpoints restored: %zu.", hub->opt->state_dir,
+             hub->by_name.n);
+    return doors_begin(hub, err);
+}
+
+/* ---- The stop ---- */
+
+static void close_all(struct process *p)
+{
+    struct hub *hub = &p->hub;
+    p->serving = false;
+    p->stopping = hub->stopping = true;
+    timer_stop(hub->env->timers, &p->tick);
+    doors_close(hub);
+    if (p->control)
+        io_listener_close(p->control);
+    if (p->metrics)
+        io_listener_close(p->metrics);
+    list_each (item, &hub->guests)
+        guest_end(CONTAINER_OF(item, struct guest, link), SSH_REASON_APPLICATION,
+                  "the hub is shutting down");
+    io_loop_drain(hub->loop, IO_GOODBYE_MS);
+    io_loop_close_conns(hub->loop);
+    while (!work_is_done(hub)) /* a thread may still use an account */
+        io_loop_run_until(hub->loop, RESTORE_MS, work_is_done, hub);
+    names_close(hub->names);
+    hub->names = NULL; /* so they stay in the file */
+    list_each (item, &hub->endpoints) {
+        unpublish(CONTAINER_OF(item, struct endpoint, link));
+        endpoint_remove(CONTAINER_OF(item, struct endpoint, link));
+    }
+    map_fini(&hub->by_name);
+    accounts_close(hub);
+    ssh_share_fini(&hub->strangers);
+    lobby_fini(&hub->lobby);
+    penalties_free(hub->penalties);
+    if (hub->audit)
+        audit_close(hub->audit);
+}
+
+/* Say what has failed, if anything, and give all back. Returns the exit status. */
+static int finish(struct process *p, const struct err *err)
+{
+    struct hub *hub = &p->hub;
+    if (err->rc != RC_OK) {
+        hub_log(&hub->log, SSHCONF_LEVEL_QUIET, "%s", err->text);
+        p->status = p->status ? p->status : HUB_EXIT_FAILED;
+    }
+    if (hub->loop)
+        close_all(p);
+    if (hub->signer)
+        signer_close(hub->signer);
+    if (hub->keeper)
+        keeper_close(hub->keeper);
+    if (hub->loop)
+        io_loop_free(hub->loop);
+    if (p->control_dir >= 0)
+        close(p->control_dir);
+    if (p->state >= 0)
+        close(p->state);
+    free(p->exporter);
+    free(hub->host_key_algorithms);
+    permit_account_fini(&p->starter);
+    sshconf_server_free(hub->config.server);
+    permit_policy_fini(&hub->config.policy);
+    hub_log_close(&hub->log);
+    return p->status;
+}
+
+int hub_run(const struct hub_options *opt)
+{
+    static enum rc (*const steps[])(struct process *, struct err *) = {
+        open_helpers, open_loop, open_state, open_control, open_metrics, confine, restore};
+    struct process p = {.hub.opt = opt, .control_dir = -1, .state = -1, .tick.fire = on_tick};
+    struct err err = {0};
+    int starter = STDERR_FILENO;
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN);
+    p.hub.serves_all = geteuid() == 0;
+    p.hub.descriptors_max = io_raise_fd_limit();
+    enum rc rc = opt->foreground ? RC_OK : daemon_begin(opt->log_to_stderr, &starter, &err);
+    if (hub_log_open(&p.hub.log, opt, starter, &err) != RC_OK)
+        rc = err.rc;
+    for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(steps); i++)
+        rc = steps[i](&p, &err);
+    if (rc != RC_OK || p.stopping) {
+        int status = finish(&p, &err);
+        if (starter != STDERR_FILENO)
+            daemon_report(starter, status);
+        return status;
+    }
+    if (starter != STDERR_FILENO)
+        daemon_report(starter, 0);
+    p.hub.log.starter = -1;
+    p.serving = true;
+    if (io_notify(IO_NOTIFY_READY) != RC_OK)
+        HUB_ERROR(&p.hub.log, "Cannot send the readiness notification to $NOTIFY_SOCKET.");
+    on_tick(&p.tick);
+    io_loop_run(p.hub.loop);
+    (void)!io_notify(IO_NOTIFY_STOPPING);
+    return finish(&p, &err);
+}
+
+static enum rc print_config(const struct sshconf_server *s, const char *connection, struct err *err)
+{
+    AUTO(permit_account_fini) struct permit_account account = {0};
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    struct sshconf_connection c = {0};
+    if (connection && sshconf_connection_parse(connection, &arena, &c, err) != RC_OK)
+        return err->rc;
+    if (c.user && permit_account_find(c.user, &account, NULL) == RC_OK) {
+        c.groups = account.groups;
+        c.n_groups = account.n_groups;
+    }
+    sshconf_server_print(s, connection ? &c : NULL, &text);
+    fwrite(text.p, 1, text.n, stdout);
+    return RC_OK;
+}
+
+int hub_test(const struct hub_options *opt, bool print, const char *connection)
+{
+    struct hub_options own = {.args = opt->args, .policy = opt->policy, .log_to_stderr = true};
+    struct process p = {.hub.opt = &own, .control_dir = -1, .state = -1};
+    struct err err = {0};
+    if (hub_log_open(&p.hub.log, &own, -1, &err) != RC_OK || open_helpers(&p, &err) != RC_OK)
+        return finish(&p, &err);
+    if (print)
+        (void)print_config(p.hub.config.server, connection, &err);
+    else if (p.hub.config.server->notes.n[SSHCONF_DEAD] > 0)
+        p.status = HUB_EXIT_FAILED; /* the configuration's notes have said why */
+    return finish(&p, &err);
+}
+
+enum rc hub_check_host_keys(const struct sshconf_server *s, struct err *err)
+{
+    AUTO(buf_fini) struct buf warnings = {0};
+    struct privileges as = privileges_choose();
+    struct signer *signer;
+    if (open_signer(s, &as, &warnings, &signer, &(struct err){0}) != RC_OK)
+        return RC_OK;
+    enum rc rc = warnings.n > 0 ? RC_OK : sshconf_check_host_keys(s, host_key, signer, err);
+    signer_close(signer);
+    return rc;
+}

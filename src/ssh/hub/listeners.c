@@ -1,0 +1,218 @@
+/* Where the hub listens for SSH: Port and ListenAddress. As for sshd, one address is enough.
+ *
+ * After a reload the hub may lack the right to bind a port below 1024 again. Then a socket on all
+ * addresses stays open, and hangs up on connections to the addresses that are no longer listed. */
+#include "core/base/mem.h"
+#include "ssh/hub/inner.h"
+
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct door {
+    struct list link;
+    struct hub *hub;
+    struct io_address address;
+    struct io_listener *listener;
+    struct buf only; /* the hosts that it serves, each followed by a zero; empty: all */
+    bool begun;
+};
+
+static void door_close(struct door *d)
+{
+    io_listener_close(d->listener);
+    list_remove(&d->link);
+    buf_fini(&d->only);
+    free(d);
+}
+
+static struct door *door_find(const struct list *doors, const struct io_address *a)
+{
+    list_each (item, doors) {
+        struct door *d = CONTAINER_OF(item, struct door, link);
+        /* NOLINTNEXTLINE(clang-analyzer-core.Undefined*): it takes the head for a door */
+        if (d->address.port == a->port && strcmp(d->address.host, a->host) == 0)
+            return d;
+    }
+    return NULL;
+}
+
+static void complain(struct hub *hub, const struct io_address *a, const struct err *err)
+{
+    HUB_ERROR(&hub->log, "Bind to port %u on %s failed: %s%s", a->port, a->host,
+              err->rc == RC_ADDR_IN_USE ? "Address already in use: " : "", err->text);
+}
+
+static bool serves(const struct door *d, const struct io_conn *conn)
+{
+    char host[IO_PEER_TEXT_MAX];
+    struct io_sockaddr local = io_conn_local(conn);
+    io_sockaddr_host_and_zone(&local, host);
+    for (size_t at = 0; at < d->only.n; at += strlen((const char *)d->only.p + at) + 1)
+        if (strcmp((const char *)d->only.p + at, host) == 0)
+            return true;
+    return false;
+}
+
+static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice peer)
+{
+    const struct door *d = arg;
+    if (d->only.n == 0 || serves(d, conn))
+        return session_accept(d->hub, conn, peer);
+    if (hub_log_bears(&d->hub->log, &d->hub->noise))
+        HUB_INFO(&d->hub->log,
+                 "Refused a connection from %.*s: its destination address matches no ListenAddress",
+                 (int)peer.n, (const char *)peer.p);
+    return NULL;
+}
+
+static enum rc door_open(struct hub *hub, const struct io_address *a, struct list *doors,
+                         struct err *err)
+{
+    struct door *d = mem_alloc(sizeof(*d));
+    struct io_listener_options opt = {.address = *a, .arg = d, .on_accept = on_accept};
+    *d = (struct door){.hub = hub, .address = *a};
+    enum rc rc = io_listener_bind(hub->loop, &opt, &d->listener, err);
+    if (rc == RC_OK)
+        list_add_tail(doors, &d->link);
+    else
+        free(d);
+    return rc;
+}
+
+static bool covers(const struct io_address *all, const struct io_address *a)
+{
+    return all->port == a->port && strcmp(all->host, strchr(a->host, ':') ? "::" : "0.0.0.0") == 0;
+}
+
+/* Move to `to` those of the doors that cannot be open together with a socket at this address. */
+static void take_overlapping(struct list *doors, const struct io_address *a, struct list *to)
+{
+    list_each (item, doors) {
+        struct door *d = CONTAINER_OF(item, struct door, link);
+        if (covers(&d->address, a) || covers(a, &d->address)) {
+            list_remove(&d->link);
+            list_add_tail(to, &d->link);
+        }
+    }
+}
+
+static void close_all(struct list *doors)
+{
+    list_each (item, doors)
+        door_close(CONTAINER_OF(item, struct door, link));
+}
+
+/* Let an open socket on all addresses serve this one. False: there is none. */
+static bool serve_by_wider(struct hub *hub, const struct io_address *a, struct list *wanted)
+{
+    struct io_address all = {.port = a->port};
+    snprintf(all.host, sizeof(all.host), "%s", strchr(a->host, ':') ? "::" : "0.0.0.0");
+    struct door *d = door_find(&hub->doors, &all);
+    if (d) {
+        list_remove(&d->link);
+        list_add_tail(wanted, &d->link);
+        buf_clear(&d->only);
+    } else if (!(d = door_find(wanted, &all))) {
+        return false;
+    } else if (d->only.n == 0) {
+        return true; /* a ListenAddress of its own wants all addresses */
+    }
+    buf_append(&d->only, a->host, strlen(a->host) + 1);
+    HUB_INFO(&hub->log,
+             "Server listening on %s port %u. Until the hub restarts, the socket stays bound to %s "
+             "and closes connections to addresses that no ListenAddress lists.",
+             a->host, a->port, all.host);
+    return true;
+}
+
+static void want(struct hub *hub, const struct io_address *a, struct list *wanted)
+{
+    struct door *d = door_find(wanted, a);
+    struct list in_the_way;
+    struct err err = {0};
+    if (!d && (d = door_find(&hub->doors, a))) {
+        list_remove(&d->link);
+        list_add_tail(wanted, &d->link);
+    }
+    if (d) {
+        buf_clear(&d->only);
+        return;
+    }
+    enum rc rc = door_open(hub, a, wanted, &err);
+    list_init(&in_the_way);
+    if (rc == RC_ADDR_IN_USE)
+        take_overlapping(&hub->doors, a, &in_the_way);
+    if (!list_empty(&in_the_way)) {
+        close_all(&in_the_way);
+        err = (struct err){0};
+        rc = door_open(hub, a, wanted, &err);
+    }
+    if (rc == RC_OK || serve_by_wider(hub, a, wanted))
+        return;
+    complain(hub, a, &err);
+    take_overlapping(&hub->doors, a, wanted); /* they serve a part of what is wanted */
+}
+
+static void want_all(struct hub *hub, const struct sshconf_listen *l, struct list *wanted)
+{
+    char where[SSHCONF_WHERE_MAX];
+    struct addrinfo hints = {.ai_family = hub_family(hub), .ai_socktype = SOCK_STREAM};
+    struct addrinfo *all;
+    int error = getaddrinfo(l->host, "0", &hints, &all); /* glibc reads "*" only with a port */
+    if (error) {
+        HUB_ERROR(&hub->log, "%s: bad addr or host: %s (%s)", sshconf_where(l->at, where), l->host,
+                  gai_strerror(error));
+        return;
+    }
+    for (const struct addrinfo *i = all; i; i = i->ai_next) {
+        struct io_address a = {.port = l->port, .exact = true};
+        if (getnameinfo(i->ai_addr, i->ai_addrlen, a.host, IO_HOST_MAX, NULL, 0, NI_NUMERICHOST) ==
+            0)
+            want(hub, &a, wanted);
+    }
+    freeaddrinfo(all);
+}
+
+static enum rc have_any(const struct list *doors, struct err *err)
+{
+    return list_empty(doors) ? err_set(err, RC_ADDR_IN_USE, "Cannot bind any address.") : RC_OK;
+}
+
+enum rc doors_bind(struct hub *hub, struct err *err)
+{
+    struct list wanted;
+    list_init(&wanted);
+    for (size_t i = 0; i < hub->config.server->n_listens; i++)
+        want_all(hub, &hub->config.server->listens[i], &wanted);
+    enum rc rc = have_any(&wanted, err);
+    if (rc == RC_OK)
+        doors_close(hub);
+    list_move_all(&hub->doors, &wanted);
+    return rc;
+}
+
+enum rc doors_begin(struct hub *hub, struct err *err)
+{
+    list_each (item, &hub->doors) {
+        struct door *d = CONTAINER_OF(item, struct door, link);
+        struct err why = {0};
+        if (!d->begun && io_listener_begin(d->listener, &why) != RC_OK) {
+            complain(hub, &d->address, &why);
+            door_close(d);
+        }
+    }
+    list_each (item, &hub->doors) { /* whoever waits for the first of these lines finds all open */
+        struct door *d = CONTAINER_OF(item, struct door, link);
+        if (!d->begun)
+            HUB_INFO(&hub->log, "Server listening on %s port %u.", d->address.host,
+                     io_listener_port(d->listener));
+        d->begun = true;
+    }
+    return have_any(&hub->doors, err);
+}
+
+void doors_close(struct hub *hub)
+{
+    close_all(&hub->doors);
+}

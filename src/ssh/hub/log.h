@@ -1,0 +1,39 @@
+/* log - the hub's log: plain lines as sshd's, to standard error, a file, or syslog. */
+#ifndef MOAT_SSH_HUB_LOG_H
+#define MOAT_SSH_HUB_LOG_H
+
+#include "core/base/log.h"
+#include "ssh/hub/options.h"
+
+#define HUB_LOG_LINE_MAX    2048
+#define HUB_LOG_NOISE_PER_S 200u /* lines about strangers, or about refusals to one key */
+
+struct hub_log {
+    struct log events; /* for the libraries */
+    unsigned level;    /* SSHCONF_LEVEL_… */
+    int fd;
+    bool to_syslog;
+    int starter; /* errors go there, too, while somebody waits for the start; -1: nobody */
+};
+
+/* Lines that a client can cause at no cost. {0} is the beginning. */
+struct hub_noise {
+    uint64_t second;
+    uint64_t lines;
+};
+
+MUST_USE enum rc hub_log_open(struct hub_log *l, const struct hub_options *opt, int starter,
+                              struct err *err);
+void hub_log_close(struct hub_log *l);
+
+/* What cannot be seen is escaped. */
+void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...) PRINTF(3, 4);
+#define HUB_ERROR(l, ...)   hub_log(l, SSHCONF_LEVEL_ERROR, __VA_ARGS__)
+#define HUB_INFO(l, ...)    hub_log(l, SSHCONF_LEVEL_INFO, __VA_ARGS__)
+#define HUB_VERBOSE(l, ...) hub_log(l, SSHCONF_LEVEL_VERBOSE, __VA_ARGS__)
+
+void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes);
+/* May one more such line be written? The log tells of those that were left out. */
+bool hub_log_bears(struct hub_log *l, struct hub_noise *noise);
+
+#endif

@@ -1,0 +1,110 @@
+/* /metrics, for Prometheus. It names no account, key or endpoint, since anybody may ask. */
+#include "core/base/mem.h"
+#include "core/base/metric.h"
+#include "core/os/process.h"
+#include "net/http/http.h"
+#include "ssh/hub/inner.h"
+
+#define STREAMS_MAX 8
+#define IDLE_MS     120000
+
+struct exporter {
+    struct http_handler handler;
+    struct hub *hub;
+};
+
+static void write_metrics(const struct hub *hub, struct buf *out)
+{
+    const struct hub_counts *c = &hub->counts;
+    const struct {
+        const char *name;
+        uint64_t value;
+        const char *help;
+    } rows[] = {
+        {"moat_hub_sessions", c->sessions, "Number of authenticated SSH sessions."},
+        {"moat_hub_startups", hub->lobby.n,
+         "Number of connections that have not authenticated yet."},
+        {"moat_hub_endpoints", hub->by_name.n,
+         "Number of endpoints owned by a key, whether or not the owner is connected."},
+        {"moat_hub_reverse_tunnels", c->claims, "Number of active reverse tunnels."},
+        {"moat_hub_channels", c->channels, "Number of open forwarded connections."},
+        {"moat_hub_connections_total", c->connections, "Total number of SSH connections accepted."},
+        {"moat_hub_logins_total", c->logins, "Logins."},
+        {"moat_hub_login_failures_total", c->strangers,
+         "Total number of connections closed without a successful login."},
+        {"moat_hub_evictions_total", c->evictions,
+         "Total number of unauthenticated connections closed because of MaxStartups."},
+        {"moat_hub_penalties_total", c->penalties,
+         "Total number of penalties imposed on source addresses (PerSourcePenalties)."},
+        {"moat_hub_forwards_total", c->forwards, "Total number of forwarded connections."},
+        {"moat_hub_forwarded_bytes_total", c->bytes,
+         "Total number of bytes forwarded, in both directions."},
+        {"moat_hub_denials_total", c->denials,
+         "Total number of requests from authenticated clients that were denied."},
+        {"moat_hub_takeovers_total", c->takeovers,
+         "Total number of unresponsive sessions replaced by a session with the same key."},
+        {"moat_hub_reloads_total", c->reloads, "Total number of successful configuration reloads."},
+        {"moat_hub_reload_failures_total", c->reloads_failed,
+         "Total number of failed configuration reloads."},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        bool counts = strstr(rows[i].name, "_total");
+        metric_family(out, rows[i].name, counts ? METRIC_COUNTER : METRIC_GAUGE, rows[i].help);
+        metric_sample(out, rows[i].name, "", rows[i].value);
+    }
+    io_process_metrics(out);
+}
+
+static void *on_request(struct http_handler *h, struct http_stream *s, const struct http_request *r)
+{
+    static const struct http_header type = {SLICE_INIT("content-type"),
+                                            SLICE_INIT(METRIC_CONTENT_TYPE)};
+    AUTO(buf_fini) struct buf body = {0};
+    bool found = slice_eq(r->path, SLICE_LIT("/metrics")) ||
+                 slice_has_prefix(r->path, SLICE_LIT("/metrics?"));
+    if (found)
+        write_metrics(CONTAINER_OF(h, struct exporter, handler)->hub, &body);
+    else
+        buf_append_str(&body, "Not found. The only path served here is /metrics.\n");
+    http_stream_headers(s, found ? 200 : 404, &type, 1, (int64_t)body.n);
+    http_stream_send(s, buf_slice(&body));
+    return s;
+}
+
+static void on_data(struct http_handler *h, void *stream, struct slice piece)
+{
+    (void)h;
+    http_stream_consumed(stream, piece.n);
+}
+
+static void on_end(struct http_handler *h, void *stream)
+{
+    (void)h;
+    (void)stream;
+}
+
+static void on_close(struct http_handler *h, void *stream, enum rc why)
+{
+    (void)h;
+    (void)stream;
+    (void)why;
+}
+
+struct exporter *exporter_new(struct hub *hub)
+{
+    static const struct http_handler_ops ops = {on_request, on_data, on_end, on_close};
+    struct exporter *e = mem_alloc(sizeof(*e));
+    *e = (struct exporter){{&ops}, hub};
+    return e;
+}
+
+struct layer *exporter_accept(void *exporter, struct io_conn *conn, struct slice peer)
+{
+    struct exporter *e = exporter;
+    (void)conn;
+    return http_conn_new(
+        &(struct http_options){.env = e->hub->env,
+                               .handler = &e->handler,
+                               .limits = {.streams = STREAMS_MAX, .idle_ms = IDLE_MS},
+                               .peer.address = peer});
+}

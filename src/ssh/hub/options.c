@@ -1,0 +1,116 @@
+#include "ssh/hub/options.h"
+
+#include "core/base/fnv.h"
+#include "core/base/mem.h"
+#include "core/os/atomic_file.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define SYSTEM_STATE "/var/lib/moat-hub"
+
+static const char *keep(struct hub_options *opt, char *text)
+{
+    struct slice copy = arena_copy(&opt->arena, slice_of(text, strlen(text) + 1));
+    free(text);
+    return (const char *)copy.p;
+}
+
+static uint32_t hash_of(uint32_t before, const char *text)
+{
+    return (uint32_t)fnv_hash(before, slice_str(text));
+}
+
+static char *parent_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return mem_printf("%.*s.", slash ? (int)(slash + 1 - path) : 0, path);
+}
+
+/* Only the directory is resolved: the file may be a link that is turned to each new version. */
+static char *absolute(const char *path)
+{
+    AUTO(mem_free_at) char *parent = parent_of(path);
+    AUTO(mem_free_at) char *dir = realpath(parent, NULL);
+    const char *slash = strrchr(path, '/');
+    if (!dir || strcmp(path, "none") == 0)
+        return mem_strdup(path);
+    return mem_printf("%s/%s", dir, slash ? slash + 1 : path);
+}
+
+static bool is_systems(const char *path)
+{
+    static const char *const places[] = {"/etc/", "/usr/", "/proc/", "/dev/null", "/dev/stdin"};
+    for (size_t i = 0; i < ARRAY_LEN(places); i++)
+        if (slice_has_prefix(slice_str(path), slice_str(places[i])))
+            return true;
+    return path[0] != '/';
+}
+
+static bool can_have(const char *dir)
+{
+    AUTO(mem_free_at) char *parent = parent_of(dir);
+    return access(access(dir, F_OK) == 0 ? dir : parent, W_OK) == 0;
+}
+
+static char *default_state(const char *file)
+{
+    AUTO(mem_free_at) char *config = absolute(file ? file : SSHCONF_SERVER_FILE);
+    AUTO(mem_free_at) char *beside = mem_printf("%s.state", config);
+    const char *home = getenv("HOME"); /* NOLINT(concurrency-mt-unsafe): nobody sets any */
+    uint32_t hash = hash_of(0, config);
+    if (!is_systems(config) && can_have(beside))
+        return mem_strdup(beside);
+    if (geteuid() == 0 && strcmp(config, SSHCONF_SERVER_FILE) == 0)
+        return mem_strdup(SYSTEM_STATE);
+    if (geteuid() == 0)
+        return mem_printf(SYSTEM_STATE "/%08x", hash);
+    if (home && access(home, W_OK) == 0)
+        return mem_printf("%s/.local/state/moat-hub/%08x", home, hash);
+    return mem_printf("/var/tmp/moat-hub-%u-%08x", geteuid(), hash);
+}
+
+void hub_options_complete(struct hub_options *opt)
+{
+    opt->config_path = opt->args.file ? keep(opt, absolute(opt->args.file)) : NULL;
+    opt->policy_path = opt->policy ? keep(opt, absolute(opt->policy)) : NULL;
+    if (!opt->state_dir)
+        opt->state_dir = keep(opt, default_state(opt->args.file));
+    if (!opt->control)
+        opt->control = keep(opt, mem_printf("%s/control", opt->state_dir));
+}
+
+void hub_options_step_aside(struct hub_options *opt)
+{
+    uint32_t hash = 0;
+    for (size_t i = 0; i < opt->args.n_ports; i++)
+        hash = hash_of(hash, opt->args.ports[i]);
+    for (size_t i = 0; i < opt->args.n_options; i++)
+        hash = hash_of(hash, opt->args.options[i]);
+    opt->state_dir = keep(opt, mem_printf("%s/%08x", opt->state_dir, hash));
+    opt->control = NULL;
+    hub_options_complete(opt);
+}
+
+void hub_options_fini(struct hub_options *opt)
+{
+    arena_fini(&opt->arena);
+}
+
+enum rc hub_options_make_state(const struct hub_options *opt, struct err *err)
+{
+    AUTO(mem_free_at) char *parent = parent_of(opt->state_dir);
+    struct err why = {0};
+    struct stat own;
+    struct stat above;
+    if (pki_dir_make(opt->state_dir, &why) != RC_OK)
+        return err_set(err, why.rc, "%s; choose another directory with --state-dir", why.text);
+    if (lstat(opt->state_dir, &own) == 0 && stat(parent, &above) == 0 &&
+        (own.st_uid == geteuid() || own.st_uid == 0 || !(above.st_mode & S_IWOTH)))
+        return RC_OK;
+    return err_set(err, RC_PERMISSION,
+                   "%s belongs to another user and is in a world-writable directory; remove it, or "
+                   "choose another directory with --state-dir",
+                   opt->state_dir);
+}

@@ -1,0 +1,178 @@
+/* Session channels (RFC 4254 6). Nothing runs on them: each gets one line and an exit status, but
+ * for "allow=…", which stays open for as long as it is to count. */
+#include "core/base/mem.h"
+#include "ssh/hub/inner.h"
+#include "ssh/proto/wire.h"
+
+#include <stdlib.h>
+
+#define NOTHING_RUNS                                                                               \
+    "This hub only forwards connections; it does not run shells or commands (use ssh -N)."
+
+struct session_channel {
+    struct layer layer;
+    struct list link;
+    struct guest *guest; /* whose session closes it before it ends */
+    struct ssh_channel *channel;
+    struct buf output;
+    bool started;
+    uint32_t status;
+    struct timer exit; /* so that the status comes behind the answer to the request */
+    uint64_t since_ns;
+    struct permit_allowed allowed;
+};
+
+static struct session_channel *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct session_channel, layer);
+}
+
+static void denied(struct guest *g, const char *what, const char *text)
+{
+    AUTO(mem_free_at)
+    char *headline = mem_printf("Refused %s from %s port %u.", what, g->from.name, g->from.port);
+    guest_denied(g, headline, NULL, text);
+}
+
+static void on_exit_due(struct timer *t)
+{
+    struct session_channel *p = CONTAINER_OF(t, struct session_channel, exit);
+    uint8_t status[4];
+    store_u32_big(status, p->status);
+    ssh_channel_request(p->channel, "exit-status", slice_of(status, sizeof(status)), false);
+    p->layer.below->finish(p->layer.below);
+}
+
+static bool echoes(const struct guest *g, struct slice *text)
+{
+    return g->login.command && sshconf_command_echoes(g->login.command, text);
+}
+
+static void start(struct session_channel *p, struct slice command)
+{
+    struct guest *g = p->guest;
+    struct err err = {0};
+    struct slice text;
+    enum rc rc = permit_allow(&g->hub->permit, &g->login, command, &p->allowed, &err);
+    p->started = true;
+    p->layer.below->wake(p->layer.below);
+    if (rc == RC_OK) {
+        claims_allow(g, &p->allowed);
+        for (size_t i = 0; i < p->allowed.n; i++) {
+            buf_printf(&p->output, "Key %s is allowed to connect until this session ends.\n",
+                       p->allowed.keys[i]);
+            guest_audit(g, (struct audit_event){AUDIT_ALLOW, .reason = p->allowed.keys[i]});
+            if (hub_log_bears(&g->hub->log, &g->tenant->noise))
+                HUB_INFO(&g->hub->log, "User %s %s allowed key %s to connect to its endpoints",
+                         g->account->name, g->tenant->key, p->allowed.keys[i]);
+        }
+        return;
+    }
+    if (rc != RC_NOT_FOUND || !echoes(g, &text)) {
+        const char *why = rc == RC_NOT_FOUND ? NOTHING_RUNS : err.text;
+        denied(g, command.n > 0 ? "a command" : "a shell", why);
+        text = slice_str(why);
+        p->status = 1;
+    }
+    buf_append_slice(&p->output, text);
+    buf_append_u8(&p->output, '\n');
+    env_after(g->hub->env, &p->exit, 0);
+}
+
+static bool on_request(void *arg, struct slice name, struct slice body)
+{
+    static const char *const absent[] = {"pty-req", "x11-req", "auth-agent-req@openssh.com",
+                                         "subsystem"};
+    struct session_channel *p = arg;
+    struct rd r = {.in = body};
+    struct slice text;
+    bool is_exec = slice_eq(name, SLICE_LIT("exec"));
+    if (p->started)
+        return false;
+    if (is_exec || slice_eq(name, SLICE_LIT("shell")) ||
+        (slice_eq(name, SLICE_LIT("subsystem")) && echoes(p->guest, &text))) {
+        start(p, is_exec ? ssh_rd_string(&r) : SLICE_LIT(""));
+        return true;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(absent); i++) {
+        if (slice_eq(name, slice_str(absent[i]))) {
+            denied(p->guest, absent[i], NOTHING_RUNS);
+            ssh_session_say(p->guest->session, NOTHING_RUNS);
+        }
+    }
+    return false;
+}
+
+/* ---- The layer ---- */
+
+static enum rc layer_feed(struct layer *l, struct slice in)
+{
+    (void)l;
+    (void)in;
+    return RC_OK;
+}
+
+static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
+{
+    (void)max;
+    buf_append_slice(out, buf_slice(&of(l)->output));
+    buf_fini(&of(l)->output);
+    return RC_OK;
+}
+
+static bool layer_pending(const struct layer *l)
+{
+    return ((const struct session_channel *)(const void *)l)->output.n > 0;
+}
+
+static void layer_close(struct layer *l, enum rc why)
+{
+    struct session_channel *p = of(l);
+    struct guest *g = p->guest;
+    (void)why;
+    if (g->allowed == &p->allowed)
+        claims_allow(g, NULL);
+    g->used_ns = env_now_ns(g->hub->env);
+    timer_stop(g->hub->env->timers, &p->exit);
+    list_remove(&p->link);
+    buf_fini(&p->output);
+    free(p);
+}
+
+static void layer_ended(struct layer *l)
+{
+    (void)l; /* ssh -n ends its input at once, and means to stay */
+}
+
+void program_open(struct guest *g, struct ssh_channel *c)
+{
+    static const struct layer_ops ops = {layer_feed, layer_emit, layer_pending, layer_close,
+                                         layer_ended};
+    static const struct ssh_program_ops requests = {.request = on_request};
+    static const char too_many[] =
+        "open failed: too many sessions; use ssh -N, or raise MaxSessions";
+    uint32_t n = 0;
+    list_each (item, &g->programs)
+        n++;
+    if (n >= g->login.rules.max_sessions.value) {
+        denied(g, "a session", too_many);
+        ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, too_many);
+        return;
+    }
+    struct session_channel *p = mem_alloc(sizeof(*p));
+    *p = (struct session_channel){
+        .layer.ops = &ops, .guest = g, .channel = c, .exit.fire = on_exit_due};
+    p->since_ns = g->active_ns = env_now_ns(g->hub->env);
+    list_add_tail(&g->programs, &p->link);
+    ssh_channel_accept(c, &p->layer);
+    ssh_channel_attend(c, &requests, p);
+}
+
+void programs_tick(struct guest *g)
+{
+    list_each (item, &g->programs) {
+        const struct session_channel *p = CONTAINER_OF(item, struct session_channel, link);
+        if (guest_finds_idle(g, "session", p->since_ns))
+            ssh_channel_cut(p->channel, "ChannelTimeout");
+    }
+}

@@ -1,0 +1,229 @@
+/* An endpoint as a real port or socket. It stays bound while its owner is away, so that no other
+ * program takes its place, and hangs up on whoever comes then. */
+#include "core/base/mem.h"
+#include "ssh/hub/inner.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SOCKETS 2 /* that a listener costs, with its spare descriptor */
+
+struct binding {
+    struct list link;
+    struct endpoint *endpoint;
+    struct io_listener *listener;
+    char address[]; /* "" for a socket */
+};
+
+struct publication {
+    struct list bindings;
+    size_t n_bindings;
+    uint32_t mask; /* of a socket */
+    struct keeper_call *call;
+    struct err failure; /* of that call */
+};
+
+static bool is_claimed(const struct binding *b)
+{
+    list_each (item, &b->endpoint->claims)
+        if (!*b->address || claim_binds(CONTAINER_OF(item, struct claim, in_endpoint), b->address))
+            return true;
+    return false;
+}
+
+static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
+{
+    const struct binding *b = arg;
+    struct io_sockaddr remote = io_conn_remote(c);
+    struct ssh_place from = {.port = io_sockaddr_port(&remote)};
+    (void)peer;
+    if (!is_claimed(b) || tenant_has_room(b->endpoint->owner, TENANT_CHANNEL, NULL) != RC_OK)
+        return NULL;
+    io_sockaddr_host(&remote, from.name);
+    return forward_accept(b->endpoint, &from, b->address);
+}
+
+static struct binding *binding_new(struct endpoint *e, const char *address)
+{
+    struct binding *b = mem_zalloc(sizeof(*b) + strlen(address) + 1);
+    b->endpoint = e;
+    memcpy(b->address, address, strlen(address) + 1);
+    list_add_tail(&e->publication->bindings, &b->link);
+    e->publication->n_bindings++;
+    e->owner->sockets += SOCKETS;
+    return b;
+}
+
+static void binding_free(struct binding *b)
+{
+    if (b->listener)
+        io_listener_close(b->listener);
+    list_remove(&b->link);
+    b->endpoint->publication->n_bindings--;
+    b->endpoint->owner->sockets -= SOCKETS;
+    free(b);
+}
+
+/* ---- Ports ---- */
+
+static enum rc bind_port(struct endpoint *e, const char *host, struct err *err)
+{
+    list_each (item, &e->publication->bindings)
+        if (strcmp(CONTAINER_OF(item, struct binding, link)->address, host) == 0)
+            return RC_OK;
+    if (e->publication->n_bindings == HUB_ADDRESSES_MAX)
+        return err_set(err, RC_LIMIT,
+                       "port %u is already published on %u addresses; choose another port",
+                       e->is.name.port, HUB_ADDRESSES_MAX);
+    if (e->publication->n_bindings >= 2 && tenant_has_room(e->owner, TENANT_CHANNEL, err) != RC_OK)
+        return RC_LIMIT;
+    struct binding *b = binding_new(e, host);
+    struct io_listener_options opt = {.address = {.port = e->is.name.port, .exact = true},
+                                      .share = e->owner->account->io,
+                                      .arg = b,
+                                      .on_accept = on_accept};
+    snprintf(opt.address.host, sizeof(opt.address.host), "%s", host);
+    enum rc rc = io_listener_bind(e->hub->loop, &opt, &b->listener, err);
+    if (rc == RC_OK)
+        rc = io_listener_begin(b->listener, err);
+    if (rc != RC_OK)
+        binding_free(b);
+    return rc;
+}
+
+/* Unbind the addresses that neither a claim nor the judgement has. l may be NULL. */
+static void trim(struct endpoint *e, const struct permit_listening *l)
+{
+    list_each (item, &e->publication->bindings) {
+        struct binding *b = CONTAINER_OF(item, struct binding, link);
+        bool wanted =
+            l && (strcmp(b->address, l->binds[0]) == 0 || strcmp(b->address, l->binds[1]) == 0);
+        if (!wanted && !is_claimed(b))
+            binding_free(b);
+    }
+}
+
+static bool is_in_use(const struct endpoint *e, const char *host)
+{
+    struct io_listener *l;
+    struct io_listener_options opt = {.address = {.port = e->is.name.port, .exact = true},
+                                      .on_accept = on_accept};
+    snprintf(opt.address.host, sizeof(opt.address.host), "%s", host);
+    enum rc rc = io_listener_bind(e->hub->loop, &opt, &l, NULL);
+    if (rc == RC_OK)
+        io_listener_close(l);
+    return rc == RC_ADDR_IN_USE;
+}
+
+/* One family is enough, as for sshd. But not if a program has the other: the endpoint would get a
+ * part of that program's visitors. */
+static enum rc bind_ports(struct endpoint *e, const struct permit_listening *l, struct err *err)
+{
+    struct err why = {0};
+    bool bound = false;
+    trim(e, l);
+    /* Whichever address it binds, keys that open localhost would be led to it. */
+    if (l->bind_count == 1 && e->publication->n_bindings == 0 && !e->hub->permit.strict &&
+        (is_in_use(e, "127.0.0.1") || is_in_use(e, "::1")))
+        return err_set(err, RC_ADDR_IN_USE,
+                       "bind [localhost]:%u: Address already in use; choose another port",
+                       l->name.port);
+    size_t before = e->publication->n_bindings;
+    for (size_t i = 0; i < l->bind_count; i++) {
+        enum rc rc = bind_port(e, l->binds[i], &why);
+        if (rc == RC_ADDR_IN_USE && !e->hub->permit.strict) {
+            if (e->publication->n_bindings > before) /* the other family's */
+                binding_free(CONTAINER_OF(e->publication->bindings.prev, struct binding, link));
+            return err_set(err, RC_ADDR_IN_USE,
+                           "bind [%s]:%u: Address already in use; choose another port", l->binds[i],
+                           l->name.port);
+        }
+        bound = bound || rc == RC_OK;
+    }
+    return bound ? RC_OK : err_set(err, why.rc, "%s", why.text);
+}
+
+/* ---- Sockets ---- */
+
+static void on_bound(void *arg, int fd, const struct err *err)
+{
+    struct binding *b = arg;
+    struct endpoint *e = b->endpoint;
+    struct publication *p = e->publication;
+    struct io_listener_options opt = {.address.kind = IO_ADDRESS_UNIX,
+                                      .share = e->owner->account->io,
+                                      .arg = b,
+                                      .on_accept = on_accept};
+    snprintf(opt.address.path, IO_PATH_MAX, "%.*s", IO_PATH_MAX - 1, e->is.name.name);
+    p->call = NULL;
+    p->failure = *err;
+    if (err->rc == RC_OK &&
+        io_listener_adopt(e->hub->loop, &opt, fd, &b->listener, &p->failure) != RC_OK)
+        keeper_unbind(e->hub->keeper, e->is.name.name);
+    if (p->failure.rc != RC_OK && e->line.n > 0) /* else a request waits to hear it */
+        HUB_ERROR(&e->hub->log, "Cannot publish %s: %s", e->is.name.name, p->failure.text);
+}
+
+static enum rc bind_socket(struct endpoint *e, const struct sshconf_rules *rules,
+                           struct sshconf_connection from, struct err *err)
+{
+    struct publication *p = e->publication;
+    struct keeper_socket s = {e->is.account, e->is.name.name, p->mask,
+                              rules->stream_local_bind_unlink.value, from};
+    if (p->n_bindings == 0)
+        p->call = keeper_bind(e->hub->keeper, &s, on_bound, binding_new(e, ""));
+    if (p->failure.rc == RC_OK)
+        return p->call ? RC_AGAIN : RC_OK;
+    return err_set(err, p->failure.rc == RC_AGAIN ? RC_LIMIT : p->failure.rc, "%s",
+                   p->failure.text);
+}
+
+/* ---- Both ---- */
+
+enum rc publish(struct endpoint *e, const struct permit_listening *listening,
+                const struct sshconf_rules *rules, struct sshconf_connection from, struct err *err)
+{
+    bool is_path = listening->name.is_path;
+    uint32_t mask = is_path ? rules->stream_local_bind_mask.value : 0;
+    if (!listening->published || (e->publication && e->publication->mask != mask))
+        unpublish(e);
+    if (!listening->published)
+        return RC_OK;
+    if (!e->publication) {
+        e->publication = mem_zalloc(sizeof(*e->publication));
+        e->publication->mask = mask;
+        list_init(&e->publication->bindings);
+        e->is.published = true;
+    }
+    enum rc rc = is_path ? bind_socket(e, rules, from, err) : bind_ports(e, listening, err);
+    if (rc == RC_OK || rc == RC_AGAIN)
+        return rc;
+    if (!is_path) /* the other forwards on this port go on */
+        trim(e, NULL);
+    if (is_path || e->publication->n_bindings == 0)
+        unpublish(e);
+    return rc;
+}
+
+void publish_trim(struct endpoint *e)
+{
+    if (e->publication && !list_empty(&e->claims))
+        trim(e, NULL);
+}
+
+void unpublish(struct endpoint *e)
+{
+    struct publication *p = e->publication;
+    if (!p)
+        return;
+    keeper_cancel(p->call);
+    list_each (item, &p->bindings) {
+        struct binding *b = CONTAINER_OF(item, struct binding, link);
+        if (e->is.name.is_path && b->listener)
+            keeper_unbind(e->hub->keeper, e->is.name.name);
+        binding_free(b);
+    }
+    e->is.published = false;
+    e->publication = NULL;
+    free(p);
+}

@@ -1,0 +1,268 @@
+#include "ssh/policy/account.h"
+
+#include "core/base/mem.h"
+#include "ssh/config/words.h"
+#include "ssh/policy/keys.h"
+#include "ssh/proto/pattern.h"
+#include "ssh/proto/wire.h"
+
+#include <grp.h>
+#include <pwd.h>
+#include <shadow.h>
+#include <unistd.h>
+
+#define ENTRY_MAX                                                                                  \
+    (4u << 20) /* bytes of an entry of the system's: a group lists all its members                 \
+                */
+#define DAY_S 86400u
+
+/* ---- The system's ---- */
+
+static enum rc find_groups(struct permit_account *a, char *room, struct err *err)
+{
+    gid_t gids[PERMIT_GROUPS_MAX];
+    int n = PERMIT_GROUPS_MAX;
+    if (getgrouplist(a->name, a->gid, gids, &n) < 0)
+        return err_set(err, RC_LIMIT, "%s is in more than %u groups", a->name, PERMIT_GROUPS_MAX);
+    a->n_groups = (size_t)n;
+    size_t size = a->n_groups * sizeof(*gids);
+    const char **names = arena_alloc(&a->arena, a->n_groups * sizeof(*names));
+    a->gids = memcpy(arena_alloc(&a->arena, size), gids, size);
+    a->groups = names;
+    for (size_t i = 0; i < a->n_groups; i++) {
+        struct group entry;
+        struct group *found = NULL;
+        int errnum = getgrgid_r(gids[i], &entry, room, ENTRY_MAX, &found);
+        if (errnum != 0 && rc_of_errno(errnum) != RC_NOT_FOUND) /* it may be one of DenyGroups */
+            return err_set(err, rc_of_errno(errnum), "cannot look up group %u of %s: %s", gids[i],
+                           a->name, strerrordesc_np(errnum));
+        names[i] = sshconf_keep(&a->arena, slice_str(found ? found->gr_name : ""));
+    }
+    return RC_OK;
+}
+
+static uint64_t find_expiry_s(const char *name, char *room)
+{
+    struct spwd entry;
+    struct spwd *found = NULL;
+    if (getspnam_r(name, &entry, room, ENTRY_MAX, &found) != 0 || !found || found->sp_expire < 0)
+        return 0;
+    return found->sp_expire > 0 ? (uint64_t)found->sp_expire * DAY_S : 1;
+}
+
+enum rc permit_account_find(const char *name, struct permit_account *out, struct err *err)
+{
+    AUTO(mem_free_at) char *room = mem_alloc(ENTRY_MAX);
+    struct passwd entry;
+    struct passwd *found = NULL;
+    int errnum = name ? getpwnam_r(name, &entry, room, ENTRY_MAX, &found)
+                      : getpwuid_r(geteuid(), &entry, room, ENTRY_MAX, &found);
+    if (errnum != 0)
+        return err_set(err, rc_of_errno(errnum), "cannot look up accounts: %s",
+                       strerrordesc_np(errnum));
+    if (!found)
+        return name ? err_set(err, RC_NOT_FOUND, "there is no account %s", name)
+                    : err_set(err, RC_NOT_FOUND, "no account has the uid %u", geteuid());
+    struct permit_account a = {.uid = entry.pw_uid, .gid = entry.pw_gid};
+    a.name = sshconf_keep(&a.arena, slice_str(entry.pw_name));
+    a.home = sshconf_keep(&a.arena, slice_str(entry.pw_dir));
+    a.shell = sshconf_keep(&a.arena, slice_str(entry.pw_shell));
+    a.expiry_s = find_expiry_s(a.name, room);
+    enum rc rc = find_groups(&a, room, err);
+    if (rc == RC_OK)
+        *out = a;
+    else
+        permit_account_fini(&a);
+    return rc;
+}
+
+/* NOLINTBEGIN(concurrency-mt-unsafe): nothing else walks the accounts */
+void permit_account_names(struct buf *out)
+{
+    setpwent();
+    for (const struct passwd *entry; (entry = getpwent());)
+        buf_append(out, entry->pw_name, strlen(entry->pw_name) + 1);
+    endpwent();
+}
+/* NOLINTEND(concurrency-mt-unsafe) */
+
+bool permit_lists_group(const struct permit_account *a, const struct sshconf_strings *list)
+{
+    for (size_t i = 0; i < list->n; i++)
+        for (size_t j = 0; j < a->n_groups; j++)
+            if (*a->groups[j] &&
+                ssh_pattern_matches(slice_str(list->values[i]), slice_str(a->groups[j]), false))
+                return true;
+    return false;
+}
+
+bool permit_group_is_absent(const char *name)
+{
+    AUTO(mem_free_at) char *room = mem_alloc(ENTRY_MAX);
+    struct group entry;
+    struct group *found = NULL;
+    int errnum = getgrnam_r(name, &entry, room, ENTRY_MAX, &found);
+    return !found && (errnum == 0 || rc_of_errno(errnum) == RC_NOT_FOUND);
+}
+
+void permit_account_fini(struct permit_account *a)
+{
+    arena_fini(&a->arena);
+    *a = (struct permit_account){0};
+}
+
+/* ---- As bytes ---- */
+
+void permit_account_encode(const struct permit_account *a, struct buf *out)
+{
+    ssh_wr_string(out, slice_str(a->name));
+    ssh_wr_string(out, slice_str(a->home));
+    ssh_wr_string(out, slice_str(a->shell ? a->shell : ""));
+    buf_append_u32_big(out, a->uid);
+    buf_append_u32_big(out, a->gid);
+    buf_append_u64_big(out, a->expiry_s);
+    for (size_t i = 0; i < a->n_groups; i++) {
+        buf_append_u8(out, true);
+        buf_append_u32_big(out, a->gids[i]);
+        ssh_wr_string(out, slice_str(a->groups[i]));
+    }
+    buf_append_u8(out, false);
+}
+
+enum rc permit_account_decode(struct slice bytes, struct permit_account *out)
+{
+    struct rd r = {.in = bytes};
+    struct permit_account a = {0};
+    a.name = sshconf_keep(&a.arena, ssh_rd_string(&r));
+    a.home = sshconf_keep(&a.arena, ssh_rd_string(&r));
+    a.shell = sshconf_keep(&a.arena, ssh_rd_string(&r));
+    a.uid = rd_u32_big(&r);
+    a.gid = rd_u32_big(&r);
+    a.expiry_s = rd_u64_big(&r);
+    for (; rd_u8(&r) && a.n_groups < PERMIT_GROUPS_MAX; a.n_groups++) {
+        gid_t *gids = sshconf_grow(&a.arena, a.gids, a.n_groups, sizeof(*gids));
+        const char **names = sshconf_grow(&a.arena, a.groups, a.n_groups, sizeof(*names));
+        gids[a.n_groups] = rd_u32_big(&r);
+        names[a.n_groups] = sshconf_keep(&a.arena, ssh_rd_string(&r));
+        a.gids = gids;
+        a.groups = names;
+    }
+    enum rc rc = rd_done(&r);
+    if (rc == RC_OK)
+        *out = a;
+    else
+        permit_account_fini(&a);
+    return rc;
+}
+
+/* ---- Its files ---- */
+
+struct listing {
+    const struct permit_account *account;
+    const struct sshconf_owner *owner; /* NULL: no StrictModes */
+    enum permit_files which;
+    struct sshconf_files *files;
+    struct arena *arena;
+    struct permit_file **list;
+};
+
+const struct permit_file *permit_file_find(const struct permit_file *from, enum permit_role role,
+                                           const char *setting)
+{
+    while (from && (!setting || from->role != role || strcmp(from->setting, setting) != 0))
+        from = from->next;
+    return from;
+}
+
+/* sshd_config(5), TOKENS. To be freed. */
+static char *expand(const struct permit_account *a, const char *setting)
+{
+    AUTO(buf_fini) struct buf path = {0};
+    for (const char *at = setting; *at; at++) {
+        bool token = *at == '%';
+        at += token;
+        if (!token || *at == '%')
+            buf_append_u8(&path, (uint8_t)*at);
+        else if (*at == 'U')
+            buf_printf(&path, "%u", a->uid);
+        else
+            buf_append_str(&path, *at == 'h' ? a->home : a->name);
+    }
+    buf_append_u8(&path, '\0');
+    const char *text = (const char *)path.p;
+    return *text == '/' ? mem_strdup(text) : mem_printf("%s/%s", a->home, text);
+}
+
+static void list_file(const struct listing *l, enum permit_role role, const char *setting,
+                      const char *path)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct permit_file *f = arena_zalloc(l->arena, sizeof(*f));
+    f->role = role;
+    f->setting = setting;
+    f->path = sshconf_keep(l->arena, slice_str(path));
+    if (sshconf_files_read(l->files, path, l->owner, &text, &f->failure) == RC_OK)
+        f->text = arena_copy(l->arena, buf_slice(&text));
+    struct permit_file **end = l->list;
+    while (*end)
+        end = &(*end)->next;
+    *end = f;
+}
+
+static void list_setting(const struct listing *l, enum permit_role role, const char *setting)
+{
+    if (!setting || permit_file_find(*l->list, role, setting))
+        return;
+    bool own = l->which == PERMIT_FILES_OWN;
+    AUTO(mem_free_at) char *path = own ? expand(l->account, setting) : mem_strdup(setting);
+    AUTO(buf_fini) struct buf paths = {0};
+    if (own && strpbrk(setting, "*?["))
+        sshconf_files_glob(l->files, path, &paths);
+    else
+        list_file(l, role, setting, path);
+    for (size_t at = 0, n = 0; at < paths.n && n < PERMIT_WILDCARD_FILES_MAX; n++) {
+        list_file(l, role, setting, (const char *)paths.p + at);
+        at += strlen((const char *)paths.p + at) + 1;
+    }
+}
+
+static void list_rules(void *arg, const struct sshconf_rules *rules)
+{
+    const struct listing *l = arg;
+    if (l->which == PERMIT_FILES_OWN) {
+        for (size_t i = 0; i < rules->authorized_keys_file.n; i++)
+            list_setting(l, PERMIT_KEYS, rules->authorized_keys_file.values[i]);
+        list_setting(l, PERMIT_PRINCIPALS, rules->authorized_principals_file.value);
+    } else {
+        list_setting(l, PERMIT_CAS, rules->trusted_user_ca_keys.value);
+        for (size_t i = 0; i < rules->revoked_keys.n; i++)
+            list_setting(l, PERMIT_REVOKED, rules->revoked_keys.values[i]);
+    }
+}
+
+static void list_banner(void *arg, const struct sshconf_rules *rules)
+{
+    list_setting(arg, PERMIT_BANNER, rules->banner.value);
+}
+
+void permit_account_list(const struct permit_account *a, const struct sshconf_server *server,
+                         enum permit_files which, struct sshconf_files *files, struct arena *arena,
+                         struct permit_file **list)
+{
+    struct sshconf_owner owner = {a->uid, a->home};
+    bool strict = which == PERMIT_FILES_OWN && server->strict_modes.value;
+    struct listing l = {a, strict ? &owner : NULL, which, files, arena, list};
+    struct sshconf_connection c = {a->name, a->groups, a->n_groups};
+    sshconf_server_variants(server, &c, list_rules, &l);
+    /* Those of all accounts: one account's files also serve the names that do not exist. */
+    if (which == PERMIT_FILES_ROOT && server->has_banner)
+        sshconf_server_variants(server, &(struct sshconf_connection){0}, list_banner, &l);
+}
+
+void permit_account_read(const struct permit_account *a, const struct sshconf_server *server,
+                         enum permit_files which, struct sshconf_files *files)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct permit_file *list = NULL;
+    permit_account_list(a, server, which, files, &arena, &list);
+}

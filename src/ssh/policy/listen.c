@@ -1,0 +1,159 @@
+/* Remote forwards (ssh/policy/reach.h): who gets a name, and what becomes of it. */
+#include "core/base/ip.h"
+#include "ssh/policy/gate.h"
+
+#include <stdio.h>
+
+#define FIRST_UNPRIVILEGED_PORT 1024
+
+static const struct permit_rule *find(const struct permit_gate *g, enum permit_section section,
+                                      const struct ssh_place *name)
+{
+    if (g->hub->strict)
+        return NULL;
+    return permit_match_section(g->hub->policy->rules[section], g->login->account, name);
+}
+
+static bool pass_key(const struct permit_gate *g)
+{
+    permit_gate_cite_key(g);
+    if (permit_gate_key_passes(g) && !permit_gate_is_one_way(g))
+        return true;
+    return permit_gate_refuse(
+        g, PERMIT_BY_RULE,
+        "key %s may not listen on %.100s; add permitlisten=\"%s\" to its line in %s",
+        g->login->fingerprint, g->shown, g->shown, permit_gate_file(g));
+}
+
+static bool pass_reserved(const struct permit_gate *g, const struct permit_listening *l)
+{
+    const struct permit_rule *r = find(g, PERMIT_RESERVE, &l->name);
+    if (r)
+        permit_gate_cite(g, r->at, "%s", r->text);
+    else if (l->published && g->login->uid != 0 && l->name.port > 0 &&
+             l->name.port < FIRST_UNPRIVILEGED_PORT)
+        permit_gate_cite(g, g->login->at, "only root may publish ports below 1024");
+    else
+        return true;
+    return permit_gate_refuse(g, PERMIT_BY_RULE, "%s is reserved; choose another port or path",
+                              g->shown);
+}
+
+/* A tenant chooses the path, and an administrator may copy it into a shell. */
+static const char *quote(const struct ssh_place *name)
+{
+    return name->is_path ? "'" : "";
+}
+
+/* Each account has its own names, but the machine has each port and path only once. */
+static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
+{
+    const struct permit_hub *hub = g->hub;
+    char name[SSH_PLACE_TEXT_MAX];
+    if (hub->strict && !l->name.is_path) /* the kernel knows whether the address is free */
+        return true;
+    for (const struct permit_endpoint *e = NULL; (e = hub->next(hub->arg, &l->name, e));) {
+        bool same_account = strcmp(e->account, g->login->account) == 0;
+        if (same_account && strcmp(e->owner, g->login->fingerprint) == 0) {
+            l->held = e;
+        } else if (same_account || (e->published && l->published)) {
+            permit_gate_cite(g, g->login->at, "an endpoint belongs to the first key that used it");
+            return permit_gate_refuse(
+                g, PERMIT_TAKEN,
+                "another key owns this endpoint; choose another port or path, or ask the "
+                "administrator to run \"moat hub release %s%s%s%s%s\"",
+                quote(&l->name), same_account ? e->account : "", same_account ? "/" : "",
+                ssh_place_text(&l->name, name), quote(&l->name));
+        }
+    }
+    return true;
+}
+
+static void bind_to(struct permit_listening *l, const char *address)
+{
+    snprintf(l->binds[l->bind_count++], SSH_PLACE_NAME_MAX, "%s", address);
+}
+
+/* sshd_config(5), GatewayPorts; RFC 4254 7.1. */
+static void choose_binds(uint32_t gateway, const char *host, struct permit_listening *l)
+{
+    bool chooses = gateway == SSHCONF_GATEWAY_CLIENT;
+    if (gateway == SSHCONF_GATEWAY_YES || (chooses && (!*host || strcmp(host, "*") == 0))) {
+        bind_to(l, "0.0.0.0");
+        bind_to(l, "::");
+    } else if (strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0) {
+        bind_to(l, host);
+    } else {
+        struct ssh_place place = {0};
+        snprintf(place.name, sizeof(place.name), "%s", host);
+        ssh_place_tidy(&place);
+        bool loopback = !chooses || strcmp(place.name, "localhost") == 0;
+        bind_to(l, loopback ? "127.0.0.1" : place.name);
+        if (loopback)
+            bind_to(l, "::1");
+    }
+}
+
+/* As in sshd, AddressFamily also limits where a forward listens. */
+static bool pass_family(const struct permit_gate *g, struct permit_listening *l)
+{
+    const struct sshconf_number *family = &g->login->server->address_family;
+    size_t n = 0;
+    for (size_t i = 0; i < l->bind_count; i++) {
+        uint8_t bytes[16];
+        size_t size = ip_parse(ip_without_zone(l->binds[i], (char[IP_TEXT_MAX]){0}), bytes);
+        if (size == 0 || family->value != (size == 4 ? SSHCONF_IP_6 : SSHCONF_IP_4))
+            memmove(l->binds[n++], l->binds[i], sizeof(l->binds[i]));
+    }
+    while (l->bind_count > n)
+        l->binds[--l->bind_count][0] = '\0';
+    if (n > 0)
+        return true;
+    permit_gate_cite(g, family->at, "AddressFamily %s",
+                     family->value == SSHCONF_IP_4 ? "inet" : "inet6");
+    return permit_gate_refuse(
+        g, PERMIT_BY_RULE,
+        "the hub does not listen on this address family; listen on localhost instead");
+}
+
+static void announce(const struct permit_gate *g, const struct permit_listening *l)
+{
+    const char *account = g->login->account;
+    char name[SSH_PLACE_TEXT_MAX];
+    ssh_place_text(&l->name, name);
+    if (l->bind_count > 0)
+        permit_gate_allow(g, "%s/%s is published as a real port on %s%s%s", account, name,
+                          l->binds[0], l->bind_count > 1 ? " and " : "", l->binds[1]);
+    else if (l->published)
+        permit_gate_allow(g, "%s/%s is published as a real socket", account, name);
+    else
+        permit_gate_allow(
+            g,
+            "%s/%s is virtual (no real socket listens). Connect with -L, -W or -J using this key, "
+            "%sa key with permitopen=\"%s\" or a grant; or run \"moat hub connect %s%s/%s%s\" on "
+            "the hub. For a real socket, add publish: ['%s/%s'] to the policy",
+            account, name, l->invites ? "an unrestricted key of the account, " : "", name,
+            quote(&l->name), account, name, quote(&l->name), account, name);
+}
+
+void permit_listen(const struct permit_hub *hub, const struct permit_login *login,
+                   const struct ssh_place *asked, struct permit_listening *out)
+{
+    const struct sshconf_number *gateway = &login->rules.gateway_ports;
+    struct permit_gate g = {hub, login, SSHCONF_TO_LISTEN, *asked, &out->verdict};
+    *out = (struct permit_listening){0};
+    if (!permit_gate_pass(&g) || !permit_name(&g.asked, &out->name) || !pass_key(&g))
+        return;
+    out->invites = !hub->strict && g.by_key.fit == PERMIT_NAMES;
+    out->pooled = find(&g, PERMIT_POOL, &out->name) != NULL;
+    out->published = hub->strict || (gateway->at.file && !out->name.is_path) ||
+                     find(&g, PERMIT_PUBLISH, &out->name);
+    if (!pass_reserved(&g, out) || !pass_others(&g, out))
+        return;
+    if (out->published && !out->name.is_path) {
+        choose_binds(gateway->value, g.asked.name, out);
+        if (!pass_family(&g, out))
+            return;
+    }
+    announce(&g, out);
+}

@@ -1,0 +1,163 @@
+#include "ssh/policy/lockout.h"
+
+#include "core/base/mem.h"
+#include "ssh/config/usable.h"
+#include "ssh/policy/account.h"
+#include "ssh/proto/krl.h"
+
+struct search;
+/* True: these rules refuse everybody, or the search's account. It sets the cause with `blame`. */
+typedef bool obstacle(struct search *s, const struct sshconf_rules *r);
+
+struct search {
+    const struct sshconf_server *server;
+    struct sshconf_files *files;
+    const struct permit_account *account; /* NULL: any */
+    obstacle *blocks;
+    bool lifted;
+    struct sshconf_at at;
+    struct err why;
+};
+
+static bool blame(struct search *s, struct sshconf_at at, const char *before, const char *detail,
+                  const char *after)
+{
+    if (s->why.rc == RC_OK)
+        s->at = at;
+    (void)err_set(&s->why, RC_PERMISSION, "%s%s%s", before, detail, after);
+    return true;
+}
+
+static void try_variant(void *arg, const struct sshconf_rules *rules)
+{
+    struct search *s = arg;
+    s->lifted = s->lifted || !s->blocks(s, rules);
+}
+
+/* Does the obstacle stand, whichever Match applies? Only then does `outer` get its cause. */
+static bool always(struct search *outer, const struct permit_account *a, obstacle *blocks)
+{
+    struct search s = {outer->server, outer->files, a, blocks};
+    struct sshconf_connection c = {0};
+    if (a)
+        c = (struct sshconf_connection){a->name, a->groups, a->n_groups};
+    sshconf_server_variants(s.server, &c, try_variant, &s);
+    return !s.lifted && blame(outer, s.at, "", s.why.text, "");
+}
+
+/* ---- Files ---- */
+
+static bool lacks_revoked_keys(struct search *s, const struct sshconf_rules *r)
+{
+    for (size_t i = 0; i < r->revoked_keys.n; i++) {
+        AUTO(buf_fini) struct buf text = {0};
+        const char *path = r->revoked_keys.values[i];
+        struct err why = {0};
+        if (sshconf_files_read(s->files, path, NULL, &text, &why) != RC_OK)
+            return blame(s, r->revoked_keys.at, "RevokedKeys: ", why.text,
+                         "; make the file readable, or create an empty one if no key is revoked");
+        if (ssh_krl_check(buf_slice(&text), (struct slice){0}, &why) == RC_OK)
+            continue;
+        AUTO(mem_free_at) char *head = mem_printf("RevokedKeys %s is corrupt: ", path);
+        return blame(s, r->revoked_keys.at, head, why.text, "; fix or replace the file");
+    }
+    return false;
+}
+
+static bool lacks_only_cas(struct search *s, const struct sshconf_rules *r)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    const struct sshconf_string *cas = &r->trusted_user_ca_keys;
+    struct err why = {0};
+    for (size_t i = 0; i < r->authorized_keys_file.n; i++)
+        if (strcmp(r->authorized_keys_file.values[i], "none") != 0)
+            return false;
+    return cas->value && sshconf_files_read(s->files, cas->value, NULL, &text, &why) != RC_OK &&
+           blame(s, cas->at, "AuthorizedKeysFile is none, and TrustedUserCAKeys: ", why.text,
+                 "; put the CA's public key in that file");
+}
+
+/* ---- Accounts and groups ---- */
+
+static bool has_word(const struct sshconf_strings *list, const char *word)
+{
+    for (size_t i = 0; i < list->n; i++)
+        if (strcmp(list->values[i], word) == 0)
+            return true;
+    return false;
+}
+
+static bool refuses_root(struct search *s, const struct sshconf_rules *r)
+{
+    return s->account->uid == 0 && r->permit_root_login.value == SSHCONF_ROOT_NO &&
+           blame(s, r->permit_root_login.at, "AllowUsers names ", s->account->name,
+                 ", but PermitRootLogin is no; list another account, or set \"PermitRootLogin "
+                 "prohibit-password\"");
+}
+
+static bool denies_user(struct search *s, const struct sshconf_rules *r)
+{
+    return has_word(&r->deny_users, s->account->name) &&
+           blame(s, r->deny_users.at, "AllowUsers names ", s->account->name,
+                 ", but DenyUsers overrides it; remove the account from DenyUsers");
+}
+
+static bool refuses_groups(struct search *s, const struct sshconf_rules *r)
+{
+    const struct permit_account *a = s->account;
+    if (permit_lists_group(a, &r->deny_groups))
+        return blame(
+            s, r->deny_groups.at, "AllowUsers names ", a->name,
+            ", but DenyGroups lists a group of that account; remove the group from DenyGroups");
+    return r->allow_groups.n > 0 && !permit_lists_group(a, &r->allow_groups) &&
+           blame(s, r->allow_groups.at, "AllowUsers names ", a->name,
+                 ", but AllowGroups lists no group of that account; add one of its groups to "
+                 "AllowGroups");
+}
+
+static bool allows_no_account(struct search *s, const struct sshconf_rules *r)
+{
+    for (size_t i = 0; i < r->allow_users.n; i++) {
+        AUTO(permit_account_fini) struct permit_account a = {0};
+        const char *word = r->allow_users.values[i];
+        const char *sign = strrchr(word, '@');
+        AUTO(mem_free_at)
+        char *name = mem_printf("%.*s", (int)(sign ? (size_t)(sign - word) : strlen(word)), word);
+        enum rc rc = strpbrk(name, "*?") ? RC_UNSUPPORTED : permit_account_find(name, &a, NULL);
+        if (rc == RC_NOT_FOUND)
+            blame(s, r->allow_users.at, "AllowUsers names ", name,
+                  ", but there is no such account; create it, or correct the name");
+        else if (rc != RC_OK || !(always(s, &a, refuses_root) || always(s, &a, denies_user) ||
+                                  always(s, &a, refuses_groups)))
+            return false;
+    }
+    return r->allow_users.n > 0;
+}
+
+static bool allows_no_group(struct search *s, const struct sshconf_rules *r)
+{
+    const struct sshconf_strings *list = &r->allow_groups;
+    for (size_t i = 0; i < list->n; i++)
+        if (strpbrk(list->values[i], "*?") || !permit_group_is_absent(list->values[i]))
+            return false;
+    return list->n > 0 && blame(s, list->at, "AllowGroups names ", list->values[0],
+                                ", but there is no such group; create it, or correct the name");
+}
+
+enum rc permit_lockout_check(const struct sshconf_server *server, struct sshconf_at *at,
+                             struct err *err)
+{
+    static obstacle *const obstacles[] = {lacks_revoked_keys, lacks_only_cas, allows_no_group,
+                                          allows_no_account};
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    struct search s = {server, &files};
+    if (sshconf_check_access(server, &s.at, NULL) != RC_OK)
+        return RC_OK; /* the configuration's own notes have the cause */
+    for (size_t i = 0; i < ARRAY_LEN(obstacles); i++) {
+        if (!always(&s, NULL, obstacles[i]))
+            continue;
+        *at = s.at;
+        return err_set(err, RC_PERMISSION, "nobody can log in: %s", s.why.text);
+    }
+    return RC_OK;
+}

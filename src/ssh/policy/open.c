@@ -1,0 +1,295 @@
+/* Local forwards (ssh/policy/reach.h). One name can mean a real service and an endpoint in each
+ * account. So the key's right to the real place is found first, from the files alone, and then its
+ * best claim to an endpoint. An endpoint to which it has no claim leaves no trace in the verdict.
+ */
+#include "ssh/policy/gate.h"
+
+#include <stdio.h>
+
+/* Where several endpoints have the name, the later of these wins: a stranger cannot draw to itself
+ * what the administrator meant for another. */
+enum claim {
+    CLAIM_NONE,
+    CLAIM_ALLOWED,      /* by its owner's allow= */
+    CLAIM_COVERED_AFAR, /* by a grant with a wildcard, in another account */
+    CLAIM_NAMED_AFAR,   /* by permitopen, as a port that another account has published */
+    CLAIM_COVERED,      /* by a grant with a wildcard */
+    CLAIM_INVITED,      /* by its owner's permitlisten */
+    CLAIM_NAMED,        /* by permitopen, or by a grant without an account */
+    CLAIM_GRANTED,      /* by a grant with its account and its name */
+    CLAIM_OWN,
+};
+
+struct grant {
+    enum permit_fit fit;
+    const struct permit_rule *rule;
+};
+
+struct search {
+    struct permit_gate gate;
+    struct ssh_place name;
+    enum permit_fit real; /* the right to the real place */
+    struct grant awaited; /* for an endpoint of this name, whether there is one or not */
+};
+
+/* The best for this login and name: among rules with an account (NULL: any), or those without. */
+static struct grant find_grant(const struct search *s, bool for_endpoint, const char *account)
+{
+    struct grant best = {0};
+    for (const struct permit_rule *r = s->gate.hub->policy->rules[PERMIT_GRANTS]; r; r = r->next) {
+        if ((r->account != NULL) != for_endpoint)
+            continue;
+        enum permit_fit fit = permit_match_rule(r, account, &s->name);
+        if (fit > best.fit && permit_match_login(r, s->gate.login))
+            best = (struct grant){fit, r};
+    }
+    return best;
+}
+
+static void cite_rule(const struct search *s, const struct permit_rule *r)
+{
+    permit_gate_cite(&s->gate, r->at, "%s", r->text);
+}
+
+/* ssh_place_narrow by the entries of the list that fit the target, if they all agree. */
+static void narrow(const struct sshconf_permits *list, struct ssh_place *target)
+{
+    struct ssh_place agreed = *target;
+    bool found = false;
+    for (size_t i = 0; i < list->n; i++) {
+        const struct sshconf_permits one = {.entries = &list->entries[i], .n = 1};
+        struct ssh_place place = *target;
+        if (permit_match_list(&one, SSHCONF_TO_OPEN, false, target).fit == PERMIT_MISSES)
+            continue;
+        ssh_place_narrow(&place, one.entries->name);
+        if (found && !ssh_place_eq(&place, &agreed))
+            return;
+        agreed = place;
+        found = true;
+    }
+    *target = agreed;
+}
+
+/* Cites the line that gives the right, or the key's, which lacks it. */
+static enum permit_fit find_real_right(const struct search *s, struct ssh_place *target)
+{
+    const struct permit_gate *g = &s->gate;
+    struct grant grant = find_grant(s, false, NULL);
+    if (grant.rule && grant.fit > g->by_key.fit) {
+        cite_rule(s, grant.rule);
+        ssh_place_narrow(target, grant.rule->host);
+        return grant.fit;
+    }
+    narrow(&g->login->options.open, target);
+    if (g->login->options.open.n == 0 && g->by_ceiling.fit != PERMIT_MISSES &&
+        !permit_gate_is_one_way(g)) {
+        permit_gate_cite(g, g->ceiling_at, "%s %s", g->keyword, g->by_ceiling.text);
+        return PERMIT_COVERS; /* a line for all keys opens nobody's endpoint */
+    }
+    permit_gate_cite_key(g);
+    return g->by_key.fit;
+}
+
+/* The rule by which the owner's allow= counts for this login; NULL: it does not. */
+static const struct permit_rule *find_consent(const struct search *s,
+                                              const struct permit_endpoint *e)
+{
+    const struct permit_login *l = s->gate.login;
+    bool named = false;
+    for (size_t i = 0; e->allowed && i < e->allowed->n; i++)
+        named = named || strcmp(e->allowed->keys[i], l->fingerprint) == 0;
+    const struct permit_rule *r = named ? s->gate.hub->policy->rules[PERMIT_OWNERS] : NULL;
+    while ((r = permit_match_section(r, e->account, &e->name)) && !permit_match_login(r, l))
+        r = r->next;
+    return r;
+}
+
+static bool is_plain(const struct sshconf_key_options *o)
+{
+    return !o->restricted && !o->no_port_forwarding && o->open.n == 0;
+}
+
+struct candidate {
+    enum claim claim;
+    const struct permit_rule *rule; /* if the claim is the policy's */
+};
+
+static struct candidate weigh(const struct search *s, const struct permit_endpoint *e)
+{
+    const struct permit_login *l = s->gate.login;
+    bool at_home = strcmp(e->account, l->account) == 0;
+    if (at_home && strcmp(e->owner, l->fingerprint) == 0)
+        return (struct candidate){CLAIM_OWN};
+    struct grant grant = s->awaited.rule ? find_grant(s, true, e->account) : s->awaited;
+    if (grant.fit == PERMIT_NAMES)
+        return (struct candidate){CLAIM_GRANTED, grant.rule};
+    if (s->real == PERMIT_NAMES && (at_home || (e->published && !e->name.is_path)))
+        return (struct candidate){at_home ? CLAIM_NAMED : CLAIM_NAMED_AFAR};
+    if (at_home && e->invites && is_plain(&l->options))
+        return (struct candidate){CLAIM_INVITED};
+    if (grant.rule)
+        return (struct candidate){at_home ? CLAIM_COVERED : CLAIM_COVERED_AFAR, grant.rule};
+    /* Where the files say what the name means to this key, no owner can make it mean more. */
+    bool settled = s->real == PERMIT_NAMES || s->awaited.fit == PERMIT_NAMES;
+    const struct permit_rule *consent = settled ? NULL : find_consent(s, e);
+    return (struct candidate){consent ? CLAIM_ALLOWED : CLAIM_NONE, consent};
+}
+
+static void lead_to(const struct search *s, struct candidate c, const struct permit_endpoint *e,
+                    struct permit_opening *out)
+{
+    const struct permit_gate *g = &s->gate;
+    bool invited = e->invites && strcmp(e->account, g->login->account) == 0;
+    /* Unless a line says that this name is an endpoint's, a real service has it first. */
+    if (c.claim >= CLAIM_GRANTED || invited)
+        out->dials = false;
+    if (c.rule)
+        cite_rule(s, c.rule);
+    else if (c.claim == CLAIM_OWN)
+        permit_gate_cite(g, g->login->at, "its own endpoint");
+    else if (c.claim == CLAIM_INVITED)
+        permit_gate_cite(g, e->at.file ? e->at : g->login->at,
+                         "permitlisten=\"%s\" invites plain keys", g->shown);
+    permit_gate_allow(g, "connects to the endpoint %s/%s%s", e->account, g->shown,
+                      out->dials ? ", unless a real service listens on that address" : "");
+}
+
+static bool may_be_endpoint(const struct search *s)
+{
+    return s->name.is_path || ssh_host_is_localhost(s->name.name);
+}
+
+static bool is_own_name(const struct search *s)
+{
+    const struct sshconf_permits *list = &s->gate.login->options.listen;
+    struct ssh_place name;
+    for (size_t i = 0; i < list->n; i++)
+        if (permit_name_of(&list->entries[i], &name) && ssh_place_eq(&name, &s->name))
+            return true;
+    return false;
+}
+
+/* The account in which the files promise this key an endpoint of the name; NULL: they do not. */
+static const char *find_promise(const struct search *s)
+{
+    const struct permit_hub *hub = s->gate.hub;
+    const struct permit_login *l = s->gate.login;
+    if (s->awaited.rule)
+        return s->awaited.rule->account;
+    if (!may_be_endpoint(s))
+        return NULL;
+    bool claims = is_plain(&l->options) || s->real == PERMIT_NAMES;
+    bool promised =
+        is_own_name(s) || (claims && hub->expects && hub->expects(hub->arg, l, &s->name));
+    return promised ? l->account : NULL;
+}
+
+/* account: of the endpoint that the key may reach; NULL: it knows of none. */
+static void explain_absence(const struct search *s, const char *account, struct permit_opening *out)
+{
+    const struct permit_gate *g = &s->gate;
+    if (account)
+        snprintf(out->if_absent, sizeof(out->if_absent),
+                 "this key may reach the endpoint %.60s/%.200s, but its owner is not connected",
+                 account, g->shown);
+    else if (may_be_endpoint(s))
+        snprintf(out->if_absent, sizeof(out->if_absent),
+                 "no service listens on that address, and this key may reach no endpoint with that "
+                 "name; to reach another account's endpoint, add grants: [{endpoint: '*/%.120s', "
+                 "to: 'key:%s'}] to the hub's policy",
+                 g->shown, g->login->fingerprint);
+}
+
+/* The key reads the refusal, so it is named by its fingerprint: its line's comment is the
+ * administrator's. The grant must work as it stands, and must not tell which account has the name.
+ */
+static void refuse(const struct search *s)
+{
+    const struct permit_gate *g = &s->gate;
+    const char *key = g->login->fingerprint;
+    bool local = may_be_endpoint(s);
+    AUTO(buf_fini) struct buf fix = {0};
+    if (permit_gate_has_line(g))
+        buf_printf(&fix, "add permitopen=\"%s\" to its line in %s. %s, ", g->shown,
+                   permit_gate_file(g), local ? "For another account's endpoint" : "Alternatively");
+    buf_printf(&fix, "add grants: [{endpoint: '%s%s', to: 'key:%s'}] to the hub's policy",
+               local ? "*/" : "", g->shown, key);
+    /* The name has at most 100 bytes here, so that the fix is not cut. */
+    permit_gate_refuse(g, PERMIT_BY_RULE, "key %s may not connect to %.100s; %.*s", key, g->shown,
+                       (int)fix.n, (const char *)fix.p);
+}
+
+static bool sshd_opens(const struct permit_gate *g)
+{
+    permit_gate_cite_key(g);
+    if (permit_gate_key_passes(g))
+        return permit_gate_allow(g, "connects to the real address %s", g->shown);
+    return permit_gate_refuse(
+        g, PERMIT_BY_RULE,
+        "key %s may not connect to %.100s; add permitopen=\"%s\" to its line in %s",
+        g->login->fingerprint, g->shown, g->asked.is_path ? "*:*" : g->shown, permit_gate_file(g));
+}
+
+/* There is no endpoint to which the key has a claim. */
+static void lead_past_endpoints(const struct search *s, struct permit_opening *out)
+{
+    const struct permit_gate *g = &s->gate;
+    const char *promised = find_promise(s);
+    char target[SSH_PLACE_TEXT_MAX];
+    explain_absence(s, promised, out);
+    if (s->real != PERMIT_MISSES) {
+        permit_gate_allow(g, "connects to the real address %s",
+                          ssh_place_text(&out->target, target));
+    } else if (promised) {
+        if (s->awaited.rule)
+            cite_rule(s, s->awaited.rule);
+        else
+            permit_gate_cite(g, g->login->at, "a permitlisten names %s", g->shown);
+        permit_gate_allow(g, "connects to the endpoint %s/%s once a key listens on it", promised,
+                          g->shown);
+    } else {
+        refuse(s);
+    }
+}
+
+void permit_open(const struct permit_hub *hub, const struct permit_login *login,
+                 const struct ssh_place *asked, struct permit_opening *out)
+{
+    struct search s = {.gate = {hub, login, SSHCONF_TO_OPEN, *asked, &out->verdict}};
+    *out = (struct permit_opening){0};
+    if (!permit_gate_pass(&s.gate))
+        return;
+    out->place = out->target = s.gate.asked;
+    if (hub->strict) {
+        out->dials = sshd_opens(&s.gate);
+        return;
+    }
+    ssh_place_normalize(&out->place);
+    s.name = out->place;
+    ssh_place_tidy(&out->target);
+    s.real = find_real_right(&s, &out->target);
+    narrow(&login->rules.permit_open, &out->target);
+    s.awaited = find_grant(&s, true, NULL);
+    out->dials = s.real != PERMIT_MISSES;
+    out->shuns_published = s.real == PERMIT_COVERS;
+
+    struct candidate best = {CLAIM_NONE};
+    bool published = false;
+    for (const struct permit_endpoint *e = NULL; (e = hub->next(hub->arg, &s.name, e));) {
+        struct candidate c = weigh(&s, e);
+        if (c.claim > best.claim) {
+            best = c;
+            out->endpoint = e;
+        }
+        published = published || e->published;
+    }
+    /* What is published is the hub's own listener, and no real service. */
+    if (published && (out->endpoint || out->shuns_published))
+        out->dials = false;
+    if (out->endpoint) {
+        lead_to(&s, best, out->endpoint, out);
+        explain_absence(&s, out->endpoint->account, out);
+    } else {
+        lead_past_endpoints(&s, out);
+    }
+}

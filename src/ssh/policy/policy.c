@@ -1,0 +1,420 @@
+#include "ssh/policy/policy.h"
+
+#include "core/base/must.h"
+#include "core/base/text.h"
+#include "ssh/policy/reach.h"
+#include "ssh/proto/pattern.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <yaml.h>
+
+static const char *const sections[] = {"grants",  "owners", "publish", "pool",
+                                       "reserve", "limits", NULL};
+
+/* The first failure sticks, and all that follows does nothing. */
+struct reader {
+    const char *path;
+    yaml_document_t document;
+    struct permit_policy policy;
+    const struct permit_rule **tail;
+    size_t count;
+    bool failed;
+    struct err *err;
+};
+
+static PRINTF(3, 4) void fail(struct reader *r, yaml_mark_t at, const char *fmt, ...)
+{
+    char why[ERR_TEXT_MAX];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(why, sizeof(why), fmt, args);
+    va_end(args);
+    err_set(r->err, RC_INVALID, "%s:%zu:%zu: %s", r->path, at.line + 1, at.column + 1, why);
+    r->failed = true;
+}
+
+static const char *keep(struct reader *r, const char *text, size_t n)
+{
+    return memcpy(arena_zalloc(&r->policy.arena, n + 1), text, n);
+}
+
+/* ---- YAML's nodes ---- */
+
+static const yaml_node_t *node_at(const struct reader *r, int index)
+{
+    return &r->document.nodes.start[index - 1];
+}
+
+static bool is_null(const yaml_node_t *node)
+{
+    return node->type == YAML_SCALAR_NODE && node->data.scalar.length == 0;
+}
+
+static const char *scalar(struct reader *r, const yaml_node_t *node)
+{
+    struct err why = {0};
+    if (node->type != YAML_SCALAR_NODE || is_null(node))
+        fail(r, node->start_mark, "expected a single string; put the value in 'quotes'");
+    else if (node->data.scalar.length >= SSH_PLACE_NAME_MAX)
+        fail(r, node->start_mark, "the value is longer than %d bytes", SSH_PLACE_NAME_MAX - 1);
+    else if (memchr(node->data.scalar.value, 0, node->data.scalar.length))
+        fail(r, node->start_mark, "the value contains a NUL byte; remove it");
+    else if (text_check(slice_of(node->data.scalar.value, node->data.scalar.length), &why) != RC_OK)
+        fail(r, node->start_mark, "%s", why.text);
+    else
+        return (const char *)node->data.scalar.value;
+    return "";
+}
+
+/* One thing is as good as a list of it. NULL: there are no more. */
+static const yaml_node_t *item(const struct reader *r, const yaml_node_t *list, size_t i)
+{
+    if (r->failed || !list || is_null(list))
+        return NULL;
+    if (list->type != YAML_SEQUENCE_NODE)
+        return i == 0 ? list : NULL;
+    const yaml_node_item_t *at = list->data.sequence.items.start + i;
+    return at < list->data.sequence.items.top ? node_at(r, *at) : NULL;
+}
+
+/* Sort a mapping's values by these names, the last of which is NULL. */
+static void take_fields(struct reader *r, const yaml_node_t *map, const char *const *names,
+                        const yaml_node_t **values)
+{
+    AUTO(buf_fini) struct buf known = {0};
+    for (size_t i = 0; names[i]; i++)
+        buf_printf(&known, "%s\"%s:\"", i ? ", " : "", names[i]);
+    buf_append_u8(&known, 0);
+    if (map->type != YAML_MAPPING_NODE) {
+        fail(r, map->start_mark, "expected a mapping with the keys %s", (const char *)known.p);
+        return;
+    }
+    for (const yaml_node_pair_t *pair = map->data.mapping.pairs.start;
+         pair < map->data.mapping.pairs.top && !r->failed; pair++) {
+        const yaml_node_t *key = node_at(r, pair->key);
+        const char *name = scalar(r, key);
+        size_t i = 0;
+        while (names[i] && strcmp(names[i], name) != 0)
+            i++;
+        if (!names[i])
+            fail(r, key->start_mark, "unknown key \"%s\"; expected one of %s", name,
+                 (const char *)known.p);
+        else if (values[i])
+            fail(r, key->start_mark, "duplicate key \"%s\"; merge the two entries", name);
+        else
+            values[i] = node_at(r, pair->value);
+    }
+}
+
+/* ---- Values ---- */
+
+static const char *behind(const char *prefix, const char *text)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+/* Take "ACCOUNT/" from the front; NULL: it is not there. */
+static const char *take_account(struct reader *r, const char **text)
+{
+    const char *account = *text;
+    size_t n = strcspn(account, "/:~ ");
+    if (n == 0 || account[n] != '/')
+        return NULL;
+    *text += n + 1;
+    return keep(r, account, n);
+}
+
+static bool parse_place(const char *text, struct ssh_place *out)
+{
+    char whole[2 * SSH_PLACE_NAME_MAX];
+    if (*text == '/' || behind("unix:", text))
+        return ssh_place_parse(text, out, NULL) == RC_OK &&
+               (strcmp(out->name, "any") == 0 || permit_name(out, out));
+    int n = snprintf(whole, sizeof(whole), "%s%s", strchr(text, ':') ? "" : "localhost:", text);
+    bool every_port = n > 2 && strcmp(whole + n - 2, ":*") == 0;
+    if (every_port)
+        whole[n - 1] = '0';
+    if (ssh_place_parse(whole, out, NULL) != RC_OK || out->is_path)
+        return false;
+    return every_port || out->port > 0;
+}
+
+static void read_endpoint(struct reader *r, enum permit_section section, const yaml_node_t *node,
+                          struct permit_rule *rule)
+{
+    const char *whole = scalar(r, node);
+    const char *text = whole;
+    char *host = rule->place.name;
+    rule->account = take_account(r, &text);
+    if (!parse_place(text, &rule->place))
+        fail(r, node->start_mark,
+             "\"%s\" is not an endpoint; expected 'ACCOUNT/localhost:PORT' (PORT is 1 to 65535, or "
+             "*) or 'ACCOUNT/unix:/PATH' (an absolute path without ..)",
+             whole);
+    else if (behind("ACCOUNT/", whole))
+        fail(r, node->start_mark,
+             "replace ACCOUNT with the account that the endpoint's owner logs in to");
+    rule->host = keep(r, host, strlen(host));
+    ssh_place_normalize(&rule->place);
+    if (rule->place.is_path || ssh_host_is_localhost(host) ||
+        (section == PERMIT_GRANTS && !rule->account))
+        return;
+    if (strcmp(host, "*") == 0 || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
+        snprintf(host, SSH_PLACE_NAME_MAX, "localhost");
+    else
+        fail(r, node->start_mark,
+             "an endpoint's host must be localhost; replace \"%s\" with localhost%s", host,
+             section == PERMIT_GRANTS ? ", or omit the account to grant access to another host"
+                                      : "");
+}
+
+static void read_to(struct reader *r, const yaml_node_t *node, struct permit_rule *rule)
+{
+    const char *whole = scalar(r, node);
+    const char *account = behind("account:", whole);
+    const char *key = whole;
+    if (strcmp(whole, "any") == 0 || strcmp(whole, "*") == 0)
+        return;
+    if (account && *account && !strpbrk(account, "/:, ")) {
+        rule->to_account = keep(r, account, strlen(account));
+        return;
+    }
+    rule->to_account = take_account(r, &key);
+    key += behind("key:", key) ? strlen("key:") : 0;
+    rule->to_key = keep(r, key, strlen(key));
+    if (!permit_is_fingerprint(slice_str(key)))
+        fail(r, node->start_mark,
+             "\"%s\" is not an account or a key; expected 'account:NAME', 'key:SHA256:...' (as "
+             "printed by ssh-keygen -l) or 'any'",
+             whole);
+}
+
+static uint32_t read_count(struct reader *r, const yaml_node_t *node)
+{
+    if (!node)
+        return 0;
+    const char *text = scalar(r, node);
+    unsigned long long n = strtoull(text, NULL, 10);
+    if (text[strspn(text, "0123456789")] || n == 0 || n > UINT32_MAX)
+        fail(r, node->start_mark, "\"%s\" is not a valid limit; expected a positive number", text);
+    return (uint32_t)n;
+}
+
+static uint64_t read_bytes(struct reader *r, const yaml_node_t *node, bool a_second)
+{
+    if (!node)
+        return 0;
+    const char *text = scalar(r, node);
+    const char *unit = text + strspn(text, "0123456789");
+    uint64_t n = strtoull(text, NULL, 10);
+    unit += *unit == ' ';
+    size_t power = (strcspn("KMG", (char[]){(char)toupper((unsigned char)*unit), 0}) + 1) % 4;
+    if (power > 0)
+        unit += unit[1] == 'i' ? 2 : 1;
+    unit += *unit == 'B';
+    if (n == 0 || n > UINT32_MAX || (*unit && (!a_second || strcmp(unit, "/s") != 0)))
+        fail(r, node->start_mark, "\"%s\" is not a valid %s, such as 512K or 10M", text,
+             a_second ? "bandwidth; expected bytes per second"
+                      : "size; expected a number of bytes");
+    return n << 10 * power;
+}
+
+/* ---- Rules ---- */
+
+/* endpoint and to are NULL in sections that have none. */
+static struct permit_rule *add(struct reader *r, enum permit_section section, yaml_mark_t at,
+                               const yaml_node_t *endpoint, const yaml_node_t *to)
+{
+    struct permit_rule *rule = arena_zalloc(&r->policy.arena, sizeof(*rule));
+    AUTO(buf_fini) struct buf text = {0};
+    if (++r->count > PERMIT_POLICY_RULES_MAX)
+        fail(r, at, "the policy has more than %d rules; combine rules with wildcards",
+             PERMIT_POLICY_RULES_MAX);
+    buf_printf(&text, "%s:", sections[section]);
+    if (endpoint) {
+        read_endpoint(r, section, endpoint, rule);
+        buf_printf(&text, " %s", scalar(r, endpoint));
+    }
+    if (to) {
+        read_to(r, to, rule);
+        buf_printf(&text, " to %s", scalar(r, to));
+    }
+    rule->at = (struct sshconf_at){r->path, (unsigned)at.line + 1};
+    rule->text = keep(r, (const char *)text.p, text.n);
+    *r->tail = rule;
+    r->tail = &rule->next;
+    return rule;
+}
+
+static void read_grant(struct reader *r, enum permit_section section, const yaml_node_t *node)
+{
+    static const char *const names[] = {"endpoint", "to", NULL};
+    const yaml_node_t *fields[ARRAY_LEN(names)] = {0};
+    take_fields(r, node, names, fields);
+    for (size_t i = 0; names[i]; i++)
+        if (!item(r, fields[i], 0))
+            fail(r, node->start_mark,
+                 "\"%s\" is missing; expected {endpoint: 'ACCOUNT/localhost:PORT', to: "
+                 "'account:NAME'}",
+                 names[i]);
+    for (size_t i = 0; item(r, fields[0], i); i++)
+        for (size_t j = 0; item(r, fields[1], j); j++)
+            add(r, section, node->start_mark, item(r, fields[0], i), item(r, fields[1], j));
+}
+
+static void read_limits(struct reader *r, const yaml_node_t *node)
+{
+    static const char *const names[] = {"to",       "bandwidth", "channels", "endpoints",
+                                        "sessions", "memory",    NULL};
+    const yaml_node_t *fields[ARRAY_LEN(names)] = {0};
+    struct permit_limits limits;
+    take_fields(r, node, names, fields);
+    limits.bandwidth = read_bytes(r, fields[1], true);
+    limits.channels = read_count(r, fields[2]);
+    limits.endpoints = read_count(r, fields[3]);
+    limits.sessions = read_count(r, fields[4]);
+    limits.memory = read_bytes(r, fields[5], false);
+    if (!fields[0])
+        add(r, PERMIT_LIMITS, node->start_mark, NULL, NULL)->limits = limits;
+    else if (!item(r, fields[0], 0))
+        fail(r, fields[0]->start_mark, "\"to\" is empty; omit it to apply the limit to every key");
+    for (size_t i = 0; item(r, fields[0], i); i++)
+        add(r, PERMIT_LIMITS, node->start_mark, NULL, item(r, fields[0], i))->limits = limits;
+}
+
+static void read_sections(struct reader *r, const yaml_node_t *root)
+{
+    const yaml_node_t *lists[ARRAY_LEN(sections)] = {0};
+    take_fields(r, root, sections, lists);
+    for (enum permit_section s = 0; s < PERMIT_SECTION_COUNT; s++) {
+        const yaml_node_t *node;
+        r->tail = &r->policy.rules[s];
+        for (size_t i = 0; (node = item(r, lists[s], i)); i++) {
+            if (s == PERMIT_GRANTS || s == PERMIT_OWNERS)
+                read_grant(r, s, node);
+            else if (s == PERMIT_LIMITS)
+                read_limits(r, node);
+            else
+                add(r, s, node->start_mark, node, NULL);
+        }
+    }
+}
+
+/* ---- The file ---- */
+
+static void begin(yaml_parser_t *parser, struct slice text)
+{
+    int ready = yaml_parser_initialize(parser);
+    must(ready);
+    yaml_parser_set_input_string(parser, text.n ? text.p : (const uint8_t *)"", text.n);
+}
+
+static void fail_syntax(struct reader *r, const yaml_parser_t *parser)
+{
+    fail(r, parser->problem_mark,
+         "invalid YAML (%s); indent with spaces, and put endpoints in 'quotes'",
+         parser->problem ? parser->problem : "out of memory");
+}
+
+/* libyaml's loader has no limit on depth, and would pass over a second document in silence. */
+static void check_shape(struct reader *r, struct slice text)
+{
+    AUTO(yaml_parser_delete) yaml_parser_t parser;
+    int depth = 0;
+    int documents = 0;
+    begin(&parser, text);
+    for (yaml_event_type_t type = YAML_NO_EVENT; !r->failed && type != YAML_STREAM_END_EVENT;) {
+        AUTO(yaml_event_delete) yaml_event_t event = {0};
+        if (!yaml_parser_parse(&parser, &event))
+            fail_syntax(r, &parser);
+        type = event.type;
+        depth += type == YAML_SEQUENCE_START_EVENT || type == YAML_MAPPING_START_EVENT;
+        depth -= type == YAML_SEQUENCE_END_EVENT || type == YAML_MAPPING_END_EVENT;
+        if (depth > PERMIT_POLICY_DEPTH_MAX)
+            fail(r, event.start_mark,
+                 "the YAML is nested too deeply; check for an unclosed bracket");
+        if (type == YAML_DOCUMENT_START_EVENT && ++documents > 1)
+            fail(r, event.start_mark, "the policy must be a single YAML document; remove the ---");
+    }
+}
+
+static void load(struct reader *r, struct slice text)
+{
+    AUTO(yaml_parser_delete) yaml_parser_t parser;
+    begin(&parser, text);
+    if (!yaml_parser_load(&parser, &r->document)) {
+        fail_syntax(r, &parser);
+        return;
+    }
+    const yaml_node_t *root = yaml_document_get_root_node(&r->document);
+    if (root && !is_null(root))
+        read_sections(r, root);
+    yaml_document_delete(&r->document);
+}
+
+enum rc permit_policy_read(struct sshconf_files *files, const char *path, struct permit_policy *out,
+                           struct err *err)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    enum rc rc = sshconf_files_read(files, path, NULL, &text, err);
+    return rc == RC_OK ? permit_policy_parse(path, buf_slice(&text), out, err) : rc;
+}
+
+enum rc permit_policy_parse(const char *path, struct slice text, struct permit_policy *out,
+                            struct err *err)
+{
+    struct reader r = {.err = err};
+    r.path = keep(&r, path, strlen(path));
+    check_shape(&r, text);
+    if (!r.failed)
+        load(&r, text);
+    if (r.failed) {
+        permit_policy_fini(&r.policy);
+        return RC_INVALID;
+    }
+    r.policy.path = r.path;
+    r.policy.text = arena_copy(&r.policy.arena, text);
+    *out = r.policy;
+    return RC_OK;
+}
+
+void permit_policy_fini(struct permit_policy *p)
+{
+    arena_fini(&p->arena);
+    *p = (struct permit_policy){0};
+}
+
+bool permit_rule_is_for(const struct permit_rule *r, const char *account, const char *key)
+{
+    return (!r->to_key || strcmp(r->to_key, key) == 0) &&
+           (!r->to_account ||
+            ssh_pattern_matches(slice_str(r->to_account), slice_str(account), false));
+}
+
+struct permit_limits permit_policy_limits(const struct permit_policy *p, const char *account,
+                                          const char *key)
+{
+    struct permit_limits l = {0};
+    for (const struct permit_rule *r = p->rules[PERMIT_LIMITS]; r; r = r->next) {
+        if (!permit_rule_is_for(r, account, key))
+            continue;
+        l.bandwidth = l.bandwidth ? l.bandwidth : r->limits.bandwidth;
+        l.channels = l.channels ? l.channels : r->limits.channels;
+        l.endpoints = l.endpoints ? l.endpoints : r->limits.endpoints;
+        l.sessions = l.sessions ? l.sessions : r->limits.sessions;
+        l.memory = l.memory ? l.memory : r->limits.memory;
+    }
+    return l;
+}
+
+bool permit_is_fingerprint(struct slice text)
+{
+    struct slice prefix = SLICE_LIT("SHA256:");
+    for (size_t i = prefix.n; i < text.n; i++)
+        if (!isalnum(text.p[i]) && text.p[i] != '+' && text.p[i] != '/')
+            return false;
+    return text.n == SSH_FINGERPRINT_MAX - 1 && slice_has_prefix(text, prefix);
+}

@@ -1,0 +1,164 @@
+/* Lines that are right by themselves, and that another file undoes (ssh/policy/survey.h). */
+#include "ssh/policy/match.h"
+#include "ssh/policy/survey.h"
+
+#define NAMES_BYTES 500 /* of the names in one note; a longer list goes on in another */
+
+static void review_rule(struct permit_survey *s, enum permit_section section,
+                        const struct permit_rule *r)
+{
+    const struct permit_survey_place *place =
+        section == PERMIT_GRANTS ? permit_survey_place(s, r->account, &r->place) : NULL;
+    bool literal = place && !strpbrk(place->label, "*?") && strcmp(r->place.name, "any") != 0;
+    bool has_account = !r->account;
+    bool works = !r->to_account && !r->to_key && !place;
+    struct permit_verdict v = {.text = "no authorized key matches the rule's \"to\" field"};
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
+        const struct permit_login *l = &k->login;
+        has_account = has_account || permit_match_rule(r, l->account, &r->place) != PERMIT_MISSES;
+        if (section == PERMIT_LIMITS && r->to_key && strcmp(r->to_key, l->ca_fingerprint) == 0)
+            sshconf_note(
+                &s->notes, SSHCONF_WARNING, r->at,
+                "\"%s\" does not apply to certificates signed by this CA; use to: 'account:%s'",
+                r->text, l->account);
+        if (!works && permit_match_login(r, l))
+            works = !literal || permit_survey_reaches(s, k, place, &v) || v.allowed;
+        else if (l->options.cert_authority && r->to_key)
+            works = true; /* the key may come with a certificate */
+    }
+    if (!has_account || !works)
+        sshconf_note(&s->notes, SSHCONF_WARNING, r->at, "\"%s\" has no effect: %s", r->text,
+                     has_account ? v.text : "no key is authorized for the endpoint's account");
+}
+
+/* Another key that could take the name, though no line means it to. */
+static const struct permit_survey_key *find_squatter(const struct permit_survey *s,
+                                                     const struct permit_survey_key *key,
+                                                     const struct ssh_place *name)
+{
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
+        struct permit_listening l;
+        if (k == key || k->refusal)
+            continue;
+        permit_listen(&s->hub, &k->login, name, &l);
+        bool near = strcmp(k->login.account, key->login.account) == 0 || l.bind_count > 0;
+        if (l.verdict.allowed && near && !l.invites && ssh_place_eq(&l.name, name))
+            return k;
+    }
+    return NULL;
+}
+
+static void review_permitopen(struct permit_survey *s, const struct permit_survey_key *key,
+                              const struct sshconf_permit *p)
+{
+    struct permit_opening o;
+    struct ssh_place place;
+    char where[SSHCONF_WHERE_MAX];
+    if (!p->literal || strcmp(p->name, "*") == 0 || !permit_place_of(p, &place))
+        return;
+    permit_survey_open(s, key, &place, &o);
+    const struct permit_survey_key *other = o.dials ? find_squatter(s, key, &o.place) : NULL;
+    if (!o.verdict.allowed)
+        sshconf_note(&s->notes, SSHCONF_WARNING, key->login.at,
+                     "permitopen=\"%s\" has no effect: %s", p->text, o.verdict.text);
+    else if (other && !s->hub.strict)
+        sshconf_note(&s->notes, SSHCONF_NOTE, key->login.at,
+                     "when no real service listens on %s, the key at %s can receive its "
+                     "connections. To prevent this, add reserve: ['%s'] to the policy",
+                     p->text, sshconf_where(other->login.at, where), p->text);
+}
+
+static void review_place(struct permit_survey *s, const struct permit_survey_place *place)
+{
+    const struct permit_survey_place *first = s->places;
+    char where[SSHCONF_WHERE_MAX];
+    while (strcmp(first->label, place->label) != 0)
+        first = first->next;
+    if (first != place)
+        sshconf_note(&s->notes, SSHCONF_WARNING, place->is.at,
+                     "the key at %s is also configured to listen on %s; the first key to listen "
+                     "will own the endpoint",
+                     sshconf_where(first->is.at, where), place->label);
+}
+
+static void note_invited(struct permit_survey *s, const struct permit_survey_place *place,
+                         struct buf *names)
+{
+    char name[SSH_PLACE_TEXT_MAX];
+    if (names->n > 0)
+        sshconf_note(&s->notes, SSHCONF_NOTE, place->is.at,
+                     "permitlisten also lets every unrestricted key of the account connect to %s: "
+                     "%.*s. To exclude a key, begin its line with restrict,port-forwarding",
+                     ssh_place_text(&place->is.name, name), (int)names->n, (const char *)names->p);
+    buf_clear(names);
+}
+
+/* In OpenSSH permitlisten only restricts, so an administrator may not expect it to invite. */
+static void review_invitation(struct permit_survey *s, const struct permit_survey_place *place)
+{
+    AUTO(buf_fini) struct buf names = {0};
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
+        struct permit_verdict v;
+        if (!permit_survey_reaches(s, k, place, &v) ||
+            !slice_has_prefix(slice_str(v.rule), SLICE_LIT("permitlisten")))
+            continue;
+        buf_printf(&names, "%s%s", names.n ? ", " : "", k->name);
+        if (names.n > NAMES_BYTES)
+            note_invited(s, place, &names);
+    }
+    note_invited(s, place, &names);
+}
+
+/* Did the reader of the file already report this refusal? */
+static bool is_noted(const struct permit_survey *s, const struct permit_survey_key *key)
+{
+    static const char *const causes[] = {"RequiredRSASize", "comes first"};
+    for (const struct sshconf_note *n = s->notes.first; n; n = n->next) {
+        if (!sshconf_at_eq(n->at, key->login.at))
+            continue;
+        for (size_t i = 0; i < ARRAY_LEN(causes); i++)
+            if (strstr(n->text, causes[i]) && strstr(key->refusal, causes[i]))
+                return true;
+        if (n->weight == SSHCONF_DEAD)
+            return true;
+    }
+    return false;
+}
+
+/* Accounts may share a file. Its line is reported once, and only if it works in none of them. */
+static void review_refusal(struct permit_survey *s, const struct permit_survey_key *key)
+{
+    bool earlier = true;
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
+        earlier = earlier && k != key;
+        if ((earlier || !k->refusal) && sshconf_at_eq(k->login.at, key->login.at))
+            return;
+    }
+    if (!is_noted(s, key))
+        sshconf_note(&s->notes, SSHCONF_WARNING, key->login.at, "this line allows no login: %s",
+                     key->refusal);
+}
+
+void permit_survey_review(struct permit_survey *s)
+{
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next)
+        if (k->refusal)
+            review_refusal(s, k);
+    for (const struct permit_survey_place *p = s->places; p; p = p->next) {
+        review_place(s, p);
+        if (p->is.invites)
+            review_invitation(s, p);
+    }
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next)
+        for (size_t i = 0; !k->refusal && i < k->login.options.open.n; i++)
+            review_permitopen(s, k, &k->login.options.open.entries[i]);
+    for (enum permit_section i = 0; i < PERMIT_SECTION_COUNT; i++) {
+        for (const struct permit_rule *r = s->hub.policy->rules[i]; r; r = r->next) {
+            if (s->hub.strict && i != PERMIT_LIMITS)
+                sshconf_note(&s->notes, SSHCONF_WARNING, r->at,
+                             "\"%s\" has no effect with --strict-openssh", r->text);
+            else
+                review_rule(s, i, r);
+        }
+    }
+}

@@ -1,0 +1,235 @@
+#include "ssh/policy/survey.h"
+
+#include "core/base/mem.h"
+#include "ssh/policy/match.h"
+#include "ssh/proto/cert.h"
+
+#include <stdio.h>
+
+static const char *keep(struct permit_survey *s, const char *text)
+{
+    return (const char *)arena_copy(&s->arena, slice_of(text, strlen(text) + 1)).p;
+}
+
+static const struct permit_endpoint *next_endpoint(void *arg, const struct ssh_place *name,
+                                                   const struct permit_endpoint *after)
+{
+    const struct permit_survey *s = arg;
+    const struct permit_survey_place *p = (const void *)after;
+    for (p = p ? p->next : s->places; p; p = p->next)
+        if (p->is.account && (p->held || s->foresees) && ssh_place_eq(&p->is.name, name))
+            return &p->is;
+    return NULL;
+}
+
+void permit_survey_init(struct permit_survey *s, const struct permit_policy *policy, bool strict)
+{
+    *s = (struct permit_survey){.hub = {policy, strict, next_endpoint, s}};
+}
+
+/* ---- Keys ---- */
+
+static bool is_key(const struct permit_login *l, const char *account, const char *fingerprint)
+{
+    return strcmp(l->fingerprint, fingerprint) == 0 && strcmp(l->account, account) == 0;
+}
+
+static void add_key(void *arg, struct permit_login *login, const struct permit_refusal *refusal)
+{
+    struct permit_survey *s = arg;
+    struct permit_survey_key **end = &s->keys;
+    for (; *end; end = &(*end)->next) {
+        const struct permit_login *first = &(*end)->login;
+        if (is_key(first, login->account, login->fingerprint) && !(*end)->refusal &&
+            !first->options.from && !first->ca_fingerprint[0] && !login->ca_fingerprint[0])
+            return; /* the first line that lets a key in counts */
+    }
+    struct permit_survey_key *key = *end = arena_zalloc(&s->arena, sizeof(*key));
+    key->login = *login;
+    key->name = login->comment && *login->comment ? login->comment : key->login.fingerprint;
+    if (refusal) {
+        key->refusal = keep(s, refusal->why.text);
+        key->refused_at = refusal->at.file ? refusal->at : login->at;
+        key->refused_at.file = keep(s, key->refused_at.file);
+    }
+    *login = (struct permit_login){0};
+}
+
+static void add_offered(struct permit_survey *s, const struct permit_keys *keys,
+                        const char *account, const struct permit_attempt *attempt)
+{
+    AUTO(permit_login_fini) struct permit_login login = {0};
+    struct permit_refusal refusal = {0};
+    struct ssh_key key;
+    enum rc rc = permit_login_judge(keys, attempt, &login, &refusal);
+    if (rc == RC_NOT_FOUND)
+        return;
+    if (rc != RC_OK) {
+        login = (struct permit_login){keep(s, account), .fingerprint = "-", .ca_fingerprint = "-",
+                                      .comment = "certificate", .at = {"certificate"}};
+        if (ssh_key_within(attempt->key.blob, &key, NULL) == RC_OK)
+            ssh_key_fingerprint(&key, login.fingerprint);
+    }
+    add_key(s, &login, rc == RC_OK ? NULL : &refusal);
+    struct permit_survey_key *last = s->keys;
+    while (last->next)
+        last = last->next;
+    last->offered = true;
+}
+
+void permit_survey_add_keys(struct permit_survey *s, const struct permit_keys *keys,
+                            const char *account, const struct permit_attempt *attempt)
+{
+    for (const struct sshconf_note *n = permit_keys_notes(keys)->first; n; n = n->next)
+        sshconf_note(&s->notes, n->weight, n->at, "%s", n->text);
+    permit_keys_walk(keys, attempt, add_key, s);
+    if (attempt->key.blob.n > 0)
+        add_offered(s, keys, account, attempt);
+}
+
+/* ---- Places ---- */
+
+/* Several keys may be meant to listen on one name: each of them makes a place. */
+static struct permit_survey_place *add_place(struct permit_survey *s, struct permit_endpoint e)
+{
+    char name[SSH_PLACE_TEXT_MAX];
+    ssh_place_text(&e.name, name);
+    if (!e.name.is_path && e.name.port == 0)
+        name[strlen(name) - 1] = '*';
+    AUTO(mem_free_at)
+    char *label = e.account ? mem_printf("%s/%s", e.account, name) : mem_strdup(name);
+    struct permit_survey_place **end = &s->places;
+    for (; *end; end = &(*end)->next)
+        if (strcmp((*end)->label, label) == 0 &&
+            (!*e.owner || strcmp((*end)->is.owner, e.owner) == 0))
+            return *end;
+    if (e.name.is_path && strcmp(e.name.name, "any") == 0)
+        snprintf(e.name.name, sizeof(e.name.name), "/*");
+    for (char *wild = e.name.name; (wild = strpbrk(wild, "*?"));)
+        *wild = '%';
+    e.account = e.account ? keep(s, e.account) : NULL;
+    e.owner = keep(s, e.owner);
+    *end = arena_alloc(&s->arena, sizeof(**end));
+    **end = (struct permit_survey_place){e, .label = keep(s, label)};
+    return *end;
+}
+
+void permit_survey_add_held(struct permit_survey *s, const struct permit_endpoint *e)
+{
+    const struct permit_survey_key *owner = permit_survey_owner(s, e);
+    struct permit_survey_place *p = add_place(s, *e);
+    size_t size = sizeof(*e->allowed);
+    p->held = true;
+    p->is.at = owner ? owner->login.at : (struct sshconf_at){0};
+    if (e->allowed)
+        p->is.allowed = memcpy(arena_alloc(&s->arena, size), e->allowed, size);
+}
+
+static void foresee_endpoints(struct permit_survey *s, const struct permit_login *login)
+{
+    for (size_t i = 0; i < login->options.listen.n; i++) {
+        const struct sshconf_permit *p = &login->options.listen.entries[i];
+        struct permit_listening l;
+        struct ssh_place place;
+        if (!p->literal || !permit_place_of(p, &place))
+            continue;
+        if (strpbrk(place.name, "*?"))
+            snprintf(place.name, sizeof(place.name), "localhost");
+        permit_listen(&s->hub, login, &place, &l);
+        if (l.verdict.allowed)
+            add_place(s, (struct permit_endpoint){login->account, login->fingerprint, l.name,
+                                                  l.published, l.invites, login->at});
+        else if (strcmp(p->name, "*") == 0 || !strpbrk(p->name, "*?"))
+            sshconf_note(&s->notes, SSHCONF_WARNING, login->at,
+                         "permitlisten=\"%s\" has no effect: %s", p->text, l.verdict.text);
+    }
+}
+
+static void foresee_real(struct permit_survey *s, const struct sshconf_permits *list)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        struct ssh_place place;
+        if (!permit_place_of(&list->entries[i], &place))
+            continue;
+        if (!s->hub.strict)
+            ssh_place_normalize(&place);
+        permit_survey_place(s, NULL, &place);
+    }
+}
+
+void permit_survey_foresee(struct permit_survey *s)
+{
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next)
+        if (!k->refusal)
+            foresee_endpoints(s, &k->login);
+    if (s->hub.strict) {
+        permit_survey_place(s, NULL, &(struct ssh_place){"*"});
+        permit_survey_place(s, NULL, &(struct ssh_place){"any", .is_path = true});
+    } else {
+        for (const struct permit_rule *r = s->hub.policy->rules[PERMIT_GRANTS]; r; r = r->next)
+            permit_survey_place(s, r->account, &r->place);
+    }
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
+        foresee_real(s, &k->login.options.open);
+        foresee_real(s, &k->login.rules.permit_open);
+        foresee_real(s, &k->login.rules.permit_stream_local_open);
+    }
+    s->foresees = true;
+}
+
+void permit_survey_fini(struct permit_survey *s)
+{
+    for (struct permit_survey_key *k = s->keys; k; k = k->next)
+        permit_login_fini(&k->login);
+    sshconf_notes_fini(&s->notes);
+    arena_fini(&s->arena);
+}
+
+/* ---- Questions ---- */
+
+const struct permit_survey_place *permit_survey_place(struct permit_survey *s, const char *account,
+                                                      const struct ssh_place *name)
+{
+    struct permit_endpoint e = {account, "", *name};
+    for (const struct permit_survey_key *k = s->keys; account && k && !e.published; k = k->next) {
+        struct permit_listening l;
+        if (k->refusal || strcmp(k->login.account, account) != 0)
+            continue;
+        permit_listen(&s->hub, &k->login, name, &l);
+        e.published = l.verdict.allowed && l.published;
+    }
+    return add_place(s, e);
+}
+
+const struct permit_survey_key *permit_survey_owner(const struct permit_survey *s,
+                                                    const struct permit_endpoint *e)
+{
+    const struct permit_survey_key *k = e->account ? s->keys : NULL;
+    while (k && !is_key(&k->login, e->account, e->owner))
+        k = k->next;
+    return k;
+}
+
+void permit_survey_open(const struct permit_survey *s, const struct permit_survey_key *key,
+                        const struct ssh_place *asked, struct permit_opening *out)
+{
+    if (!key->refusal) {
+        permit_open(&s->hub, &key->login, asked, out);
+        return;
+    }
+    *out = (struct permit_opening){.verdict = {.at = key->refused_at, .rule = "login denied"}};
+    snprintf(out->verdict.text, sizeof(out->verdict.text), "%s", key->refusal);
+}
+
+bool permit_survey_reaches(const struct permit_survey *s, const struct permit_survey_key *key,
+                           const struct permit_survey_place *place, struct permit_verdict *out)
+{
+    struct permit_survey_place only = {place->is, .held = true};
+    struct permit_survey alone;
+    struct permit_opening o;
+    permit_survey_init(&alone, s->hub.policy, s->hub.strict);
+    alone.places = &only;
+    permit_survey_open(place->is.account ? &alone : s, key, &place->is.name, &o);
+    *out = o.verdict;
+    return place->is.account && !s->hub.strict ? o.endpoint != NULL : o.dials;
+}

@@ -1,0 +1,256 @@
+#include "ssh/privsep/account_files.h"
+
+#include "core/os/clock.h"
+#include "ssh/config/budget.h"
+#include "ssh/policy/login.h"
+#include "ssh/privsep/monitor.h"
+#include "ssh/privsep/privileges.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#define UNREST_LOOKS 3u /* a file that does not come to rest is read all the same */
+#define PAUSE_MS     20
+#define LARGE        (256u << 10) /* bytes */
+
+/* One pass of stat over some files. */
+struct look {
+    uint64_t stamp;
+    struct sshconf_budget *budget; /* NULL: none */
+    bool avoids_links;
+    bool is_incomplete; /* it has met a link, or used up its budget */
+};
+
+static struct sshconf_budget budget_of(unsigned ms)
+{
+    return (struct sshconf_budget){(uint64_t)ms * NS_PER_MS, PERMIT_WILDCARD_FILES_MAX};
+}
+
+/* False: only stat can answer. A path that does not exist is an answer, and leaves `out` alone. */
+static bool stat_without_links(const char *path, struct stat *out)
+{
+    struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
+    int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof(how));
+    if (fd < 0)
+        return errno == ENOENT || errno == ENOTDIR || errno == EACCES;
+    (void)fstat(fd, out);
+    close(fd);
+    return true;
+}
+
+/* paths: each with a zero behind it. */
+static void look_at_paths(struct look *l, struct slice paths)
+{
+    for (; paths.n > 0 && !l->is_incomplete;
+         paths = slice_skip(paths, strlen((const char *)paths.p) + 1)) {
+        struct stat st = {0};
+        if (l->avoids_links) {
+            l->is_incomplete = !stat_without_links((const char *)paths.p, &st);
+        } else {
+            (void)stat((const char *)paths.p, &st);
+            l->is_incomplete = !sshconf_budget_charge(l->budget);
+        }
+        const uint64_t facts[] = {st.st_dev, st.st_ino, (uint64_t)st.st_size,
+                                  (uint64_t)st.st_ctim.tv_sec, (uint64_t)st.st_ctim.tv_nsec};
+        for (size_t i = 0; i < ARRAY_LEN(facts); i++)
+            l->stamp = (l->stamp ^ facts[i]) * 0x100000001b3u + 1;
+    }
+}
+
+static void look_at_record(struct look *l, struct slice record)
+{
+    AUTO(buf_fini) struct buf paths = {0};
+    sshconf_budget_resume(l->budget);
+    sshconf_files_paths(record, l->budget, &paths);
+    l->is_incomplete = !sshconf_budget_charge(l->budget);
+    look_at_paths(l, buf_slice(&paths));
+}
+
+static struct slice own_record(const struct reading *r)
+{
+    return slice_of(r->files.read.record.p, r->own_bytes);
+}
+
+/* Root must not follow a user's links, and cannot look into a home on NFS. False: incomplete. */
+static bool stamp_account(const struct reading *r, struct look own, uint64_t *stamp)
+{
+    if (privileges_borrow(&r->account, NULL) == RC_OK)
+        look_at_record(&own, own_record(r));
+    privileges_return();
+    if (own.is_incomplete)
+        return false;
+    struct look roots = {own.stamp};
+    look_at_paths(&roots, SLICE_LIT("/etc/passwd\0/etc/group\0/etc/shadow\0"));
+    look_at_record(&roots, slice_skip(buf_slice(&r->files.read.record), r->own_bytes));
+    *stamp = roots.stamp;
+    return true;
+}
+
+static bool stamp_within_budget(struct reading *r, uint64_t *stamp)
+{
+    struct sshconf_budget budget = budget_of(READING_LOOK_MS);
+    bool is_complete = stamp_account(r, (struct look){.budget = &budget}, stamp);
+    r->paths_ns += budget.used_ns;
+    return is_complete;
+}
+
+/* The stamp is always older than the reading, so no change can fall between the two. */
+static bool is_due(struct reading_files *files, uint64_t stamp)
+{
+    bool rests = stamp == files->stamp;
+    bool due = rests ? files->unrest > 0 : files->unrest + 1 >= UNREST_LOOKS;
+    files->stamp = stamp;
+    files->unrest = rests ? 0 : files->unrest + 1;
+    return due;
+}
+
+/* Takes over `now`. Does it differ? */
+static bool replace(struct buf *kept, struct buf now)
+{
+    bool differs = !slice_eq(buf_slice(kept), buf_slice(&now));
+    buf_fini(kept);
+    *kept = now;
+    return differs;
+}
+
+void reading_fini(struct reading *r)
+{
+    permit_account_fini(&r->account);
+    buf_fini(&r->encoded);
+    sshconf_files_fini(&r->files.read);
+    *r = (struct reading){0};
+}
+
+bool reading_files_are_due(struct reading_files *files)
+{
+    struct look l = {0};
+    look_at_record(&l, buf_slice(&files->read.record));
+    return is_due(files, l.stamp);
+}
+
+bool reading_is_due(struct reading *r)
+{
+    uint64_t stamp;
+    return !stamp_within_budget(r, &stamp) || is_due(&r->files, stamp);
+}
+
+bool reading_try_look(struct reading *r, bool *due)
+{
+    uint64_t stamp;
+    if (sshconf_files_have_pattern(own_record(r)) ||
+        !stamp_account(r, (struct look){.avoids_links = true}, &stamp))
+        return false;
+    *due = is_due(&r->files, stamp);
+    return true;
+}
+
+bool reading_is_fresh(struct reading *r)
+{
+    uint64_t stamp;
+    return r->files.read.record.n >= LARGE && r->files.unrest == 0 &&
+           stamp_within_budget(r, &stamp) && r->files.stamp == stamp;
+}
+
+static enum rc find_account(const char *name, struct permit_account *out, struct err *err)
+{
+    enum rc rc = permit_account_find(name, out, err);
+    if (rc != RC_OK)
+        return rc;
+    if (strcmp(out->name, name) != 0) /* some directory services ignore the case */
+        return err_set(err, RC_NOT_FOUND, "there is no account %s", name);
+    if (getuid() != 0 && out->uid != getuid())
+        return err_set(err, RC_NOT_FOUND,
+                       "this hub serves only the account that started it, not %s", name);
+    return RC_OK;
+}
+
+static struct buf read_files(struct reading *r, const struct sshconf_server *server)
+{
+    const struct permit_account *account = &r->account;
+    struct sshconf_budget budget = budget_of(READING_PATHS_MS);
+    AUTO(sshconf_files_fini) struct sshconf_files roots = {0};
+    struct sshconf_files own = {.budget = &budget};
+    if (privileges_borrow(account, NULL) == RC_OK)
+        permit_account_read(account, server, PERMIT_FILES_OWN, &own);
+    privileges_return();
+    permit_account_read(account, server, PERMIT_FILES_ROOT, &roots);
+    r->own_bytes = own.record.n;
+    r->paths_ns += budget.used_ns;
+    buf_append_slice(&own.record, buf_slice(&roots.record));
+    return own.record;
+}
+
+bool reading_refresh(struct reading *r, const char *name, const struct sshconf_server *server,
+                     struct err *err)
+{
+    AUTO(permit_account_fini) struct permit_account found = {0};
+    enum rc rc = find_account(name, &found, err);
+    if (rc == RC_NOT_FOUND || (rc != RC_OK && !r->account.name)) {
+        bool existed = r->account.name != NULL;
+        reading_fini(r);
+        return existed;
+    }
+    if (rc == RC_OK) {
+        struct permit_account old = r->account;
+        r->account = found;
+        found = old;
+    }
+    struct buf record = read_files(r, server);
+    /* A login does not wait for files to rest. One that has shrunk may be half written. */
+    if (record.n < r->files.read.record.n) {
+        poll(NULL, 0, PAUSE_MS);
+        replace(&record, read_files(r, server));
+    }
+    struct buf encoded = {0};
+    permit_account_encode(&r->account, &encoded);
+    bool changed = replace(&r->encoded, encoded);
+    return replace(&r->files.read.record, record) || changed;
+}
+
+static bool forwards(const struct permit_login *login)
+{
+    return !login->options.no_port_forwarding;
+}
+
+struct search {
+    struct reading *reading;
+    const atomic_bool *cancel;
+    uint64_t looked_ns;
+    enum reading_search result;
+};
+
+/* Nobody else looks at the account's files during a search, and a removed key must not wait. */
+static bool is_canceled(void *arg)
+{
+    struct search *s = arg;
+    if (atomic_load(s->cancel)) {
+        s->result = READING_CANCELED;
+    } else if (io_clock_now_ns() - s->looked_ns >= (uint64_t)KEEPER_LOOK_MS * NS_PER_MS) {
+        s->result = reading_is_due(s->reading) ? READING_DUE : READING_NO_FORWARDER;
+        s->looked_ns = io_clock_now_ns();
+    }
+    return s->result != READING_NO_FORWARDER;
+}
+
+enum reading_search reading_find_forwarder(struct reading *r, const struct sshconf_server *server,
+                                           const struct sshconf_connection *from,
+                                           const atomic_bool *cancel)
+{
+    struct search s = {r, cancel, io_clock_now_ns()};
+    struct sshconf_files files = {.record = r->files.read.record, .replays = true};
+    struct permit_keys *keys = permit_keys_new(server, &r->account, &files);
+    struct permit_attempt attempt = {.address = from->address,
+                                     .local_address = from->local_address,
+                                     .local_port = from->local_port,
+                                     .now_s = (uint64_t)time(NULL)};
+    bool found =
+        permit_keys_any(keys, &attempt, &(struct permit_search){forwards, is_canceled, &s});
+    permit_keys_free(keys);
+    return found ? READING_FORWARDER : s.result;
+}

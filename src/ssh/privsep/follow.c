@@ -1,0 +1,521 @@
+#include "ssh/privsep/follow.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/os/clock.h"
+#include "ssh/policy/socket.h"
+#include "ssh/proto/wire.h"
+
+#include <poll.h>
+#include <stdlib.h>
+
+#define REREAD_LOOKS 32u /* for what stat does not show: directory services, directories' modes */
+/* An account whose look took so long gets a thread for its next looks. */
+#define SLOW_LOOK_NS NS_PER_MS
+#define SLOW_LOOKS   400u
+/* After slow paths, the next look waits so many times the CPU time that they took. */
+#define PAUSE_FACTOR 4u
+#define RESTARTS_MAX 4u   /* of a search in a row, because the files have changed */
+#define LAST_TASK_MS 2000 /* at the end, for a task to finish */
+
+/* What is to be done for an account. Of LOOK, CHECK and READ each includes those before it. */
+enum need {
+    NEED_NOTHING,
+    NEED_LOOK,  /* read it if its files have changed and come to rest */
+    NEED_CHECK, /* read it unless its files are large and unchanged */
+    NEED_READ,
+    NEED_KEYS, /* find out whether a key may forward */
+};
+
+struct followed {
+    struct list link;
+    struct list in_queue; /* to be looked at, or to be sent */
+    struct list in_to_answer;
+    struct follow *follow;
+    char *name;
+    struct permit_account account; /* as it was last sent */
+    enum need need;
+    bool busy;      /* its task runs, or its news are being sent */
+    bool untold;    /* the hub needs news, even if nothing has changed */
+    bool forgotten; /* it is dropped when it is no longer busy */
+    bool forwards;  /* some key was found to be allowed to, and nothing has changed since */
+    uint64_t read_at, slow_until, paused_until; /* in looks */
+    size_t sent;                                /* bytes of its record */
+    /* Requests: look-ups that the next task answers, those of the current task, and sockets. */
+    struct list next_lookups, lookups, sockets;
+    struct list ready;
+    unsigned restarts;
+    unsigned n_lookups, n_sockets; /* in all four lists */
+    atomic_bool cancel;            /* the result of the running search is of no use */
+
+    /* The thread owns these while the task runs. */
+    struct task task;
+    enum need doing;
+    struct sshconf_server *server;
+    struct sshconf_connection from; /* of the first of `sockets` */
+    struct reading reading;
+    bool has_read, has_changed;
+    enum reading_search search;
+    struct err err;
+};
+
+static struct follow_request *request_of(struct list *link)
+{
+    return CONTAINER_OF(link, struct follow_request, link);
+}
+
+static void make_ready(struct followed *a, struct follow_request *q, const struct err *err)
+{
+    if (q->err.rc == RC_OK)
+        q->err = *err;
+    list_remove(&q->link);
+    list_add_tail(&a->ready, &q->link);
+    if (list_empty(&a->in_to_answer))
+        list_add_tail(&a->follow->to_answer, &a->in_to_answer);
+}
+
+static void make_all_ready(struct followed *a, struct list *requests, const struct err *err)
+{
+    list_each (link, requests)
+        make_ready(a, request_of(link), err);
+}
+
+/* The account is freed only when its last request has been taken. */
+static void drop(struct followed *a)
+{
+    struct err err = {0};
+    err_set(&err, RC_NOT_FOUND, "the privileged helper has not loaded the account %s", a->name);
+    make_all_ready(a, &a->next_lookups, &err);
+    err.rc = RC_PERMISSION;
+    make_all_ready(a, &a->sockets, &err);
+    if (!list_empty(&a->ready))
+        return;
+    a->follow->n_accounts--;
+    list_remove(&a->link);
+    list_remove(&a->in_queue);
+    permit_account_fini(&a->account);
+    reading_fini(&a->reading);
+    free(a->name);
+    free(a);
+}
+
+/* ---- An account's task ---- */
+
+static void run(struct task *t)
+{
+    struct followed *a = CONTAINER_OF(t, struct followed, task);
+    struct reading *r = &a->reading;
+    a->err = (struct err){0};
+    r->paths_ns = 0;
+    a->search = a->doing == NEED_KEYS ? reading_find_forwarder(r, a->server, &a->from, &a->cancel)
+                                      : READING_CANCELED;
+    a->has_read = a->doing == NEED_READ || a->search == READING_DUE ||
+                  (a->doing == NEED_LOOK && reading_is_due(r)) ||
+                  (a->doing == NEED_CHECK && !reading_is_fresh(r));
+    a->has_changed = a->has_read && reading_refresh(r, a->name, a->server, &a->err);
+}
+
+static void begin(struct followed *a, enum need need)
+{
+    a->busy = true;
+    a->doing = need;
+    atomic_store(&a->cancel, false);
+    a->server = sshconf_server_share(a->follow->server);
+    list_remove(&a->in_queue);
+    tasks_start(&a->follow->tasks, &a->task);
+}
+
+/* Reading and sockets take turns, so that neither can keep the other waiting for ever. */
+static void go_on(struct followed *a)
+{
+    if (a->busy)
+        return;
+    if (a->forgotten || (!a->account.name && list_empty(&a->next_lookups))) {
+        drop(a);
+    } else if (!list_empty(&a->sockets) && !a->untold && a->account.name &&
+               (a->doing != NEED_KEYS || a->need == NEED_NOTHING)) {
+        a->from = request_of(a->sockets.next)->socket.from;
+        begin(a, NEED_KEYS);
+    } else if (a->need != NEED_NOTHING) {
+        list_move_all(&a->lookups, &a->next_lookups);
+        begin(a, a->need);
+        a->need = NEED_NOTHING;
+    }
+}
+
+static void want(struct followed *a, enum need need)
+{
+    a->need = need > a->need ? need : a->need;
+    go_on(a);
+}
+
+/* A result is of no use if the configuration has changed meanwhile, or the hub has forgotten the
+ * account. */
+static bool is_outdated(const struct followed *a)
+{
+    return a->forgotten || a->server != a->follow->server;
+}
+
+static void finish(struct followed *a)
+{
+    if (is_outdated(a)) {
+        list_move_all(&a->next_lookups, &a->lookups);
+        a->untold = true;
+        a->need = NEED_READ;
+    }
+    make_all_ready(a, &a->lookups, &a->err);
+    sshconf_server_free(a->server);
+    a->server = NULL;
+    a->busy = false;
+    go_on(a);
+}
+
+static bool is_same_way(const struct sshconf_connection *x, const struct sshconf_connection *y)
+{
+    return x->local_port == y->local_port &&
+           strcmp(x->address ? x->address : "", y->address ? y->address : "") == 0 &&
+           strcmp(x->local_address ? x->local_address : "",
+                  y->local_address ? y->local_address : "") == 0;
+}
+
+/* A refusal holds for all requests from the address that was searched for. */
+static void settle_sockets(struct followed *a)
+{
+    struct err err = {0};
+    a->restarts = 0;
+    a->forwards = a->search == READING_FORWARDER;
+    if (!a->forwards)
+        err_set(&err, RC_PERMISSION, "no key of account %s is allowed to forward Unix sockets",
+                a->name);
+    list_each (link, &a->sockets)
+        if (a->forwards || is_same_way(&request_of(link)->socket.from, &a->from))
+            make_ready(a, request_of(link), &err);
+}
+
+/* Otherwise files that never come to rest would keep a thread busy for ever. */
+static void count_restart(struct followed *a)
+{
+    struct err err = {0};
+    if (++a->restarts <= RESTARTS_MAX)
+        return;
+    a->restarts = 0;
+    err_set(&err, RC_LIMIT, "the key files of %s keep changing; try again later", a->name);
+    make_all_ready(a, &a->sockets, &err);
+}
+
+static void done(struct task *t)
+{
+    struct followed *a = CONTAINER_OF(t, struct followed, task);
+    if (a->has_read)
+        a->read_at = a->follow->looks;
+    a->paused_until = a->follow->looks +
+                      PAUSE_FACTOR * a->reading.paths_ns / ((uint64_t)KEEPER_LOOK_MS * NS_PER_MS);
+    bool has_answer = a->search == READING_FORWARDER || a->search == READING_NO_FORWARDER;
+    if (has_answer && !a->untold && !is_outdated(a))
+        settle_sockets(a);
+    if (a->search == READING_DUE)
+        count_restart(a);
+    bool is_known = a->reading.account.name || a->account.name;
+    bool has_news = a->has_changed || (a->has_read && a->untold && is_known);
+    if (!has_news) {
+        finish(a);
+        return;
+    }
+    a->forwards = false;
+    a->untold = false;
+    a->sent = 0;
+    list_add_tail(&a->follow->to_send, &a->in_queue);
+}
+
+/* The accounts take turns piece by piece, so that a small record overtakes a large one. */
+static void send_piece(struct followed *a)
+{
+    AUTO(buf_fini) struct buf body = {0};
+    struct slice encoded = buf_slice(&a->reading.encoded);
+    struct slice piece = slice_skip(buf_slice(&a->reading.files.read.record), a->sent);
+    enum message_piece kind = is_outdated(a)                ? MESSAGE_PIECE_VOID
+                              : piece.n > MESSAGE_PIECE_MAX ? MESSAGE_PIECE_MORE
+                                                            : MESSAGE_PIECE_LAST;
+    if (kind != MESSAGE_PIECE_LAST)
+        piece.n = kind == MESSAGE_PIECE_MORE ? MESSAGE_PIECE_MAX : 0;
+    message_wr_name(&body, a->name);
+    buf_append_u8(&body, (uint8_t)kind);
+    ssh_wr_string(&body, piece);
+    ssh_wr_string(&body, kind == MESSAGE_PIECE_LAST ? encoded : (struct slice){0});
+    message_send(a->follow->socket, MESSAGE_ACCOUNT, buf_slice(&body), -1);
+    a->sent += piece.n;
+    if (kind == MESSAGE_PIECE_MORE) {
+        list_add_tail(&a->follow->to_send, &a->in_queue);
+        return;
+    }
+    if (kind == MESSAGE_PIECE_LAST)
+        permit_account_fini(&a->account);
+    if (kind == MESSAGE_PIECE_LAST && encoded.n > 0) {
+        enum rc rc = permit_account_decode(encoded, &a->account);
+        must(rc == RC_OK);
+    }
+    finish(a);
+}
+
+static void look_at(struct followed *a)
+{
+    uint64_t looks = a->follow->looks;
+    uint64_t begun_ns = io_clock_now_ns();
+    bool due;
+    if (looks < a->slow_until || !reading_try_look(&a->reading, &due)) {
+        want(a, NEED_LOOK);
+        return;
+    }
+    if (io_clock_now_ns() - begun_ns > SLOW_LOOK_NS)
+        a->slow_until = looks + SLOW_LOOKS;
+    if (due)
+        want(a, NEED_READ);
+}
+
+/* ---- The configuration ---- */
+
+enum rc follow_read_config(const struct keeper_options *opt, struct sshconf_files *files,
+                           struct keeper_config *out, struct err *err)
+{
+    struct keeper_config config = {0};
+    enum rc rc = sshconf_server_read(&opt->args, files, &config.server, err);
+    if (rc == RC_OK && opt->policy)
+        rc = permit_policy_read(files, opt->policy, &config.policy, err);
+    if (rc == RC_OK)
+        *out = config;
+    else
+        sshconf_server_free(config.server);
+    return rc;
+}
+
+static void read_config(struct follow *f, bool tell_anyway)
+{
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    struct keeper_config config = {0};
+    (void)!follow_read_config(f->opt, &files, &config, &(struct err){0});
+    permit_policy_fini(&config.policy);
+    if (!tell_anyway && slice_eq(buf_slice(&files.record), buf_slice(&f->files.read.record))) {
+        sshconf_server_free(config.server);
+        return;
+    }
+    if (config.server && f->server) /* the hub checks the first configuration itself */
+        lockout_check(&f->lockout, config.server, &f->tasks, f->socket);
+    if (config.server) {
+        sshconf_server_free(f->server);
+        f->server = config.server;
+    }
+    struct sshconf_files old = f->files.read;
+    f->files.read = files;
+    files = old;
+    message_send(f->socket, MESSAGE_CONFIG, buf_slice(&f->files.read.record), -1);
+    list_each (link, &f->accounts) {
+        struct followed *a = CONTAINER_OF(link, struct followed, link);
+        a->untold = true;
+        a->forwards = false;
+        atomic_store(&a->cancel, true);
+        want(a, NEED_READ);
+    }
+}
+
+/* ---- From outside ---- */
+
+void follow_init(struct follow *f, const struct keeper_options *opt, int socket)
+{
+    *f = (struct follow){.opt = opt, .socket = socket};
+    list_init(&f->accounts);
+    list_init(&f->to_look_at);
+    list_init(&f->to_send);
+    list_init(&f->to_answer);
+    tasks_init(&f->tasks);
+    follow_reload(f);
+}
+
+void follow_request_free(struct follow_request *request)
+{
+    message_fini(&request->message);
+    free(request);
+}
+
+void follow_fini(struct follow *f)
+{
+    list_each (link, &f->accounts) {
+        struct followed *a = CONTAINER_OF(link, struct followed, link);
+        a->forgotten = true;
+        atomic_store(&a->cancel, true);
+        go_on(a);
+    }
+    while (!list_empty(&f->accounts) || f->lockout.server) {
+        struct follow_request *ready = follow_take_ready(f);
+        if (ready)
+            follow_request_free(ready);
+        else if (f->tasks.running == 0)
+            (void)follow_step(f);
+        else if (poll(&(struct pollfd){f->tasks.finished[0], POLLIN, 0}, 1, LAST_TASK_MS) > 0)
+            tasks_complete(&f->tasks);
+        else
+            return;
+    }
+    tasks_fini(&f->tasks);
+    sshconf_server_free(f->server);
+    sshconf_files_fini(&f->files.read);
+}
+
+void follow_reload(struct follow *f)
+{
+    read_config(f, true);
+}
+
+void follow_look(struct follow *f)
+{
+    struct followed *oldest = NULL;
+    f->looks++;
+    if (reading_files_are_due(&f->files))
+        read_config(f, false);
+    list_each (link, &f->accounts) {
+        struct followed *a = CONTAINER_OF(link, struct followed, link);
+        /* Every other task looks itself, but searches could follow each other for ever. */
+        if (a->busy && a->doing == NEED_KEYS && a->need == NEED_NOTHING)
+            a->need = NEED_LOOK;
+        if (a->busy || a->forgotten || !a->account.name || f->looks < a->paused_until)
+            continue;
+        if (list_empty(&a->in_queue))
+            list_add_tail(&f->to_look_at, &a->in_queue);
+        if (a->reading.files.unrest == 0 && (!oldest || a->read_at < oldest->read_at))
+            oldest = a;
+    }
+    if (oldest && f->looks - oldest->read_at >= REREAD_LOOKS)
+        want(oldest, NEED_READ);
+}
+
+bool follow_step(struct follow *f)
+{
+    if (!list_empty(&f->to_send))
+        send_piece(CONTAINER_OF(list_pop(&f->to_send), struct followed, in_queue));
+    if (!list_empty(&f->to_look_at))
+        look_at(CONTAINER_OF(list_pop(&f->to_look_at), struct followed, in_queue));
+    return !list_empty(&f->to_send) || !list_empty(&f->to_look_at);
+}
+
+static unsigned *count_of(struct followed *a, const struct follow_request *request)
+{
+    return request->message.kind == MESSAGE_LOOK_UP ? &a->n_lookups : &a->n_sockets;
+}
+
+struct follow_request *follow_take_ready(struct follow *f)
+{
+    if (list_empty(&f->to_answer))
+        return NULL;
+    struct followed *a = CONTAINER_OF(list_pop(&f->to_answer), struct followed, in_to_answer);
+    struct follow_request *request = request_of(a->ready.next);
+    list_remove(&request->link);
+    --*count_of(a, request);
+    if (list_empty(&a->ready))
+        go_on(a);
+    else
+        list_add_tail(&f->to_answer, &a->in_to_answer);
+    return request;
+}
+
+static bool add_waiting(struct followed *a, struct list *requests, struct follow_request *request)
+{
+    if (*count_of(a, request) == FOLLOW_WAITING_MAX) {
+        err_set(&request->err, RC_LIMIT,
+                "%u requests are already waiting for the key files of %s; try again later",
+                FOLLOW_WAITING_MAX, a->name);
+        return false;
+    }
+    ++*count_of(a, request);
+    list_add_tail(requests, &request->link);
+    return true;
+}
+
+static struct followed *find(const struct follow *f, const char *name)
+{
+    list_each (link, &f->accounts) {
+        struct followed *a = CONTAINER_OF(link, struct followed, link);
+        if (strcmp(a->name, name) == 0)
+            return a;
+    }
+    return NULL;
+}
+
+bool follow_look_up(struct follow *f, const char *name, struct follow_request *request)
+{
+    struct followed *a = find(f, name);
+    if (!a && f->n_accounts == FOLLOW_ACCOUNTS_MAX) {
+        err_set(&request->err, RC_LIMIT,
+                "the privileged helper has reached its limit of %u accounts", FOLLOW_ACCOUNTS_MAX);
+        return false;
+    }
+    if (!a) {
+        a = mem_alloc(sizeof(*a));
+        *a = (struct followed){
+            .follow = f, .name = mem_strdup(name), .untold = true, .task = {run, done}};
+        list_init(&a->in_queue);
+        list_init(&a->next_lookups);
+        list_init(&a->lookups);
+        list_init(&a->sockets);
+        list_init(&a->ready);
+        list_init(&a->in_to_answer);
+        f->n_accounts++;
+        list_add_tail(&f->accounts, &a->link);
+    }
+    if (!add_waiting(a, &a->next_lookups, request))
+        return false;
+    a->forgotten = false;
+    bool is_old = a->untold || !a->account.name || f->looks - a->read_at >= REREAD_LOOKS;
+    want(a, is_old ? NEED_READ : NEED_CHECK);
+    return true;
+}
+
+void follow_forget(struct follow *f, const char *name)
+{
+    struct followed *a = find(f, name);
+    if (!a)
+        return;
+    a->forgotten = a->untold = true;
+    a->forwards = false;
+    atomic_store(&a->cancel, true);
+    go_on(a);
+}
+
+/* Else a hub that was taken over would simply ask for root's sockets. */
+bool follow_defers(struct follow *f, struct follow_request *request)
+{
+    struct followed *a = find(f, request->socket.account);
+    if (!a || a->forgotten || a->forwards || !add_waiting(a, &a->sockets, request))
+        return false;
+    go_on(a);
+    return true;
+}
+
+static void cancel_in(struct list *requests, uint64_t serial)
+{
+    list_each (link, requests)
+        if (request_of(link)->serial == serial)
+            err_set(&request_of(link)->err, RC_CANCELED,
+                    "the hub cancelled the request for this socket");
+}
+
+void follow_cancel(struct follow *f, uint64_t serial)
+{
+    list_each (link, &f->accounts) {
+        struct followed *a = CONTAINER_OF(link, struct followed, link);
+        cancel_in(&a->sockets, serial);
+        cancel_in(&a->ready, serial);
+    }
+}
+
+const struct permit_account *follow_account(const struct follow *f,
+                                            const struct keeper_socket *asked,
+                                            enum sshconf_permit_use use, struct err *err)
+{
+    const struct followed *a = find(f, asked->account);
+    if (!a || a->forgotten || !a->account.name) {
+        err_set(err, RC_PERMISSION, "no key of account %s is allowed to forward Unix sockets",
+                asked->account);
+        return NULL;
+    }
+    enum rc rc = permit_socket(f->server, &a->account, asked->from, use, asked->path, err);
+    return rc == RC_OK ? &a->account : NULL;
+}

@@ -1,0 +1,15 @@
+lib = static_library(folder.underscorify(), files(
+  'account_files.c',
+  'follow.c',
+  'helper.c',
+  'lockout.c',
+  'message.c',
+  'monitor.c',
+  'monitor_process.c',
+  'privileges.c',
+  'sandbox.c',
+  'signer.c',
+  'signer_process.c',
+  'sockets.c',
+  'task.c',
+), kwargs: folder_options)

@@ -1,0 +1,216 @@
+/* The hub's end. The process itself is in serve.c. */
+#include "ssh/privsep/monitor.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "ssh/privsep/follow.h"
+#include "ssh/privsep/helper.h"
+#include "ssh/privsep/monitor_process.h"
+#include "ssh/proto/wire.h"
+
+#include <stdlib.h>
+
+/* Look-ups have a queue of their own, and so have each account's connects. */
+#define ACCOUNTS_QUEUE ":accounts"
+
+struct keeper {
+    struct helper helper;
+    struct keeper_options opt;
+    struct keeper_events events;
+    struct list arriving;
+    uint64_t binds;
+};
+
+/* An account's record, while its pieces arrive. */
+struct arrival {
+    struct list link;
+    char *name;
+    struct sshconf_files files;
+};
+
+static enum rc take_config(const struct keeper *k, struct slice record, struct keeper_config *out,
+                           struct err *err)
+{
+    AUTO(sshconf_files_fini) struct sshconf_files files = {.replays = true};
+    buf_append_slice(&files.record, record);
+    return follow_read_config(&k->opt, &files, out, err);
+}
+
+static struct arrival *arrival_for(struct keeper *k, const char *name)
+{
+    list_each (link, &k->arriving)
+        if (strcmp(CONTAINER_OF(link, struct arrival, link)->name, name) == 0)
+            return CONTAINER_OF(link, struct arrival, link);
+    struct arrival *a = mem_alloc(sizeof(*a));
+    *a = (struct arrival){.name = mem_strdup(name), .files.replays = true};
+    list_add_tail(&k->arriving, &a->link);
+    return a;
+}
+
+static void arrival_free(struct arrival *a)
+{
+    list_remove(&a->link);
+    sshconf_files_fini(&a->files);
+    free(a->name);
+    free(a);
+}
+
+static void take_piece(struct keeper *k, struct rd r)
+{
+    AUTO(permit_account_fini) struct permit_account account = {0};
+    struct arrival *a = arrival_for(k, message_rd_name(&r));
+    enum message_piece kind = rd_u8(&r);
+    buf_append_slice(&a->files.record, ssh_rd_string(&r));
+    struct slice encoded = ssh_rd_string(&r);
+    must(!r.failed);
+    if (kind == MESSAGE_PIECE_LAST) {
+        bool exists = encoded.n > 0 && permit_account_decode(encoded, &account) == RC_OK;
+        k->events.account(k->helper.arg, a->name, exists ? &account : NULL, &a->files);
+    }
+    if (kind != MESSAGE_PIECE_MORE)
+        arrival_free(a);
+}
+
+static void on_news(struct helper *h, const struct message *m)
+{
+    struct keeper *k = CONTAINER_OF(h, struct keeper, helper);
+    struct keeper_config config;
+    struct err err = {0};
+    if (m->kind == MESSAGE_ACCOUNT)
+        take_piece(k, (struct rd){.in = m->body});
+    else if (m->kind == MESSAGE_LOCKOUT)
+        k->events.lockout(h->arg, m->body);
+    else
+        k->events.config(h->arg, take_config(k, m->body, &config, &err) == RC_OK ? &config : NULL,
+                         &err);
+}
+
+enum rc keeper_open(const struct keeper_options *opt, struct keeper_config *config,
+                    struct keeper **out, struct err *err)
+{
+    struct keeper *k = mem_zalloc(sizeof(*k));
+    k->opt = *opt;
+    list_init(&k->arriving);
+    enum rc rc = helper_open(&k->helper, "moat-keeper", keeper_serve, opt, err);
+    if (rc == RC_OK)
+        rc = take_config(k, k->helper.in.body, config, err);
+    if (rc == RC_OK)
+        *out = k;
+    else
+        keeper_close(k);
+    return rc;
+}
+
+void keeper_attach(struct keeper *k, struct io_loop *loop, const struct keeper_events *events,
+                   void *arg)
+{
+    k->events = *events;
+    k->helper.news = on_news;
+    helper_attach(&k->helper, loop, events->lost, arg);
+}
+
+void keeper_close(struct keeper *k)
+{
+    if (!k)
+        return;
+    helper_close(&k->helper);
+    list_each (link, &k->arriving)
+        arrival_free(CONTAINER_OF(link, struct arrival, link));
+    free(k);
+}
+
+void keeper_reload(struct keeper *k)
+{
+    helper_call_in(&k->helper, ACCOUNTS_QUEUE, MESSAGE_RELOAD, (struct slice){0});
+}
+
+static void on_answer(struct keeper_call *call, struct message *m)
+{
+    struct rd r = {.in = m->body};
+    struct err err = {0};
+    enum rc rc = rd_u8(&r);
+    bool had_fd = rd_u8(&r);
+    int fd = m->fd;
+    m->fd = -1;
+    if (rc != RC_OK) {
+        err_set(&err, rc, "%s", message_rd_name(&r));
+    } else if (had_fd && fd < 0) {
+        err_set(&err, RC_NO_FDS, "the hub has too many open files");
+        keeper_cancel(call);
+    }
+    call->done.with_fd(call->arg, fd, &err);
+}
+
+static struct keeper_call *ask(struct keeper *k, enum message_kind kind, const struct buf *body,
+                               keeper_done *done, void *arg)
+{
+    const char *queue = ""; /* binds and unbinds must keep their order */
+    if (kind == MESSAGE_LOOK_UP || kind == MESSAGE_FORGET)
+        queue = ACCOUNTS_QUEUE;
+    else if (kind == MESSAGE_CONNECT)
+        queue = message_rd_name(&(struct rd){.in = buf_slice(body)});
+    struct keeper_call *call = helper_call_in(&k->helper, queue, kind, buf_slice(body));
+    call->answered = done ? on_answer : NULL;
+    call->done.with_fd = done;
+    call->arg = arg;
+    return call;
+}
+
+struct keeper_call *keeper_look_up(struct keeper *k, const char *name, keeper_done *done, void *arg)
+{
+    AUTO(buf_fini) struct buf body = {0};
+    message_wr_name(&body, name);
+    return ask(k, MESSAGE_LOOK_UP, &body, done, arg);
+}
+
+void keeper_forget(struct keeper *k, const char *name)
+{
+    AUTO(buf_fini) struct buf body = {0};
+    message_wr_name(&body, name);
+    ask(k, MESSAGE_FORGET, &body, NULL, NULL);
+}
+
+static struct buf opening(const struct keeper_socket *s)
+{
+    struct buf body = {0};
+    message_wr_name(&body, s->account);
+    message_wr_name(&body, s->path);
+    message_wr_name(&body, s->from.address ? s->from.address : "");
+    message_wr_name(&body, s->from.local_address ? s->from.local_address : "");
+    buf_append_u32_big(&body, s->from.local_port);
+    return body;
+}
+
+static struct buf unbinding(const char *path, uint64_t serial)
+{
+    struct buf body = {0};
+    message_wr_name(&body, path);
+    buf_append_u64_big(&body, serial);
+    return body;
+}
+
+struct keeper_call *keeper_bind(struct keeper *k, const struct keeper_socket *s, keeper_done *done,
+                                void *arg)
+{
+    AUTO(buf_fini) struct buf undo = unbinding(s->path, ++k->binds);
+    AUTO(buf_fini) struct buf body = opening(s);
+    buf_append_u32_big(&body, s->mask);
+    buf_append_u8(&body, s->unlink);
+    buf_append_u64_big(&body, k->binds);
+    struct keeper_call *call = ask(k, MESSAGE_BIND, &body, done, arg);
+    message_append(&call->undo, MESSAGE_UNBIND, buf_slice(&undo));
+    return call;
+}
+
+void keeper_unbind(struct keeper *k, const char *path)
+{
+    AUTO(buf_fini) struct buf body = unbinding(path, 0);
+    ask(k, MESSAGE_UNBIND, &body, NULL, NULL);
+}
+
+struct keeper_call *keeper_connect(struct keeper *k, const struct keeper_socket *s,
+                                   keeper_done *done, void *arg)
+{
+    AUTO(buf_fini) struct buf body = opening(s);
+    return ask(k, MESSAGE_CONNECT, &body, done, arg);
+}

@@ -1,0 +1,280 @@
+/* Is the peer alive? A dead peer must be noticed in time, and a slow one must not be cut off.
+ *
+ * Any byte from the peer is a sign of life, and a silent peer is probed. On a slow link the probe
+ * can wait for minutes behind the data that was sent before it. Three things cover that time:
+ *
+ * - Checkpoints: probes between the data, so that answers keep coming while the data arrives. They
+ *   work through any proxy. Their distance grows with the rate at which they are answered.
+ * - The transport's acknowledgements of bytes that are ahead of the probe. The acknowledgement of
+ *   the probe itself does not count, because the kernel also sends it for a process that hangs.
+ * - Heartbeats: an end that is receiving and cannot answer yet sends SSH_MSG_IGNORE.
+ *
+ * OpenSSH cannot answer while it resolves a name or waits for our part of a key exchange. That
+ * silence is tolerated for a limited time, unless the transport is failing. */
+#include "ssh/proto/inner.h"
+#include "ssh/proto/request.h"
+
+#define SLOWEST_BYTES_PER_S                                                                        \
+    640u                    /* the first checkpoints are close enough for a link of this rate */
+#define PACKET_MIN    1024u /* bytes of data that a packet may always have */
+#define SPACING_SHARE 32u   /* of the bytes that were confirmed in the last two intervals */
+#define BACKLOG_MIN   4096u /* fewer bytes do not delay a message noticeably */
+#define HEARTBEAT_NS  (500ull * NS_PER_MS)
+
+static uint64_t interval_ns(const struct ssh_alive *a)
+{
+    return (uint64_t)a->interval_ms * NS_PER_MS;
+}
+
+/* ---- Checkpoints ---- */
+
+static size_t checkpoints_open(const struct ssh_alive *a)
+{
+    return a->checkpoints.n / sizeof(uint64_t);
+}
+
+static void begin_period_if_due(struct ssh_alive *a, uint64_t now_ns)
+{
+    uint64_t age_ns = now_ns - a->period_ns;
+    if (age_ns < interval_ns(a))
+        return;
+    a->recent[1] = age_ns < 2 * interval_ns(a) ? a->recent[0] : 0;
+    a->recent[0] = 0;
+    a->period_ns = now_ns;
+}
+
+static void on_checkpoint(void *arg, enum rc rc, struct slice body)
+{
+    struct ssh_session *s = arg;
+    struct ssh_alive *a = &s->alive;
+    uint64_t position;
+    (void)rc;
+    (void)body;
+    memcpy(&position, a->checkpoints.p, sizeof(position));
+    buf_consume(&a->checkpoints, sizeof(position));
+    begin_period_if_due(a, env_now_ns(s->env));
+    a->recent[0] += position - a->confirmed;
+    a->run_bytes += position - a->confirmed;
+    a->run_until_ns = env_now_ns(s->env);
+    a->confirmed = position;
+}
+
+/* Go's library stops reading when 16 requests wait for their answers, and cannot answer until it
+ * has read our part of its key exchange. Programs that use the library have names of their own. */
+static size_t checkpoints_max(const struct ssh_session *s)
+{
+    static const char *const known[] = {"SSH-2.0-OpenSSH", "SSH-2.0-dropbear", SSH_PRODUCT};
+    for (size_t i = 0; i < ARRAY_LEN(known); i++)
+        if (strncmp(s->facts.version, known[i], strlen(known[i])) == 0)
+            return SSH_CHECKPOINTS_MAX;
+    return SSH_CHECKPOINTS_FEW;
+}
+
+/* Bytes of data from one checkpoint to the next; UINT64_MAX: none is to be sent. */
+static uint64_t spacing_of(const struct ssh_session *s)
+{
+    const struct ssh_alive *a = &s->alive;
+    if (a->interval_ms == 0 || a->count_max == 0 || checkpoints_open(a) >= checkpoints_max(s))
+        return UINT64_MAX;
+    uint64_t patience_s = (uint64_t)a->interval_ms * (a->count_max + 1ull) / 1000 + 1;
+    uint64_t spacing = patience_s < UINT32_MAX ? patience_s * SLOWEST_BYTES_PER_S : UINT32_MAX;
+    bool is_fresh = env_now_ns(s->env) - a->period_ns < 2 * interval_ns(a);
+    return spacing + (is_fresh ? (a->recent[0] + a->recent[1]) / SPACING_SHARE : 0);
+}
+
+size_t alive_room(const struct ssh_session *s)
+{
+    uint64_t spacing = spacing_of(s);
+    uint64_t used = s->alive.sent - s->alive.checked;
+    uint64_t left = spacing > used + PACKET_MIN ? spacing - used : PACKET_MIN;
+    return left < SSH_DATA_MAX ? (size_t)left : SSH_DATA_MAX;
+}
+
+void alive_sent(struct ssh_session *s, size_t n)
+{
+    struct ssh_alive *a = &s->alive;
+    a->sent += n;
+    if (a->sent - a->checked < spacing_of(s))
+        return;
+    if (checkpoints_open(a) == 0) {
+        a->run_from_ns = a->run_until_ns = env_now_ns(s->env);
+        a->run_bytes = 0;
+    }
+    a->checked = a->sent;
+    buf_append(&a->checkpoints, &a->sent, sizeof(a->sent));
+    ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_checkpoint, s);
+}
+
+/* ---- The transport ---- */
+
+static struct transit transit_of(const struct ssh_session *s)
+{
+    return s->ops->transit && s->layer.below ? s->ops->transit(s->arg) : (struct transit){0};
+}
+
+static int64_t delivered(const struct ssh_session *s)
+{
+    return (int64_t)(s->facts.bytes_out - transit_of(s).unacked);
+}
+
+struct ssh_mark ssh_session_mark(const struct ssh_session *s)
+{
+    return (struct ssh_mark){(int64_t)s->facts.bytes_out, delivered(s)};
+}
+
+bool ssh_session_nears(const struct ssh_session *s, struct ssh_mark *mark)
+{
+    int64_t before = mark->delivered;
+    int64_t now = delivered(s);
+    if (now <= before)
+        return false;
+    mark->delivered = now;
+    return now < mark->position || before + BACKLOG_MIN < mark->position;
+}
+
+struct transit ssh_session_transit(const struct ssh_session *s)
+{
+    struct transit t = transit_of(s);
+    t.unacked = 0;
+    t.moving_ns = s->alive.moving_ns > t.moving_ns ? s->alive.moving_ns : t.moving_ns;
+    return t;
+}
+
+/* ---- Silence ---- */
+
+/* Another moat, as a hub or a relay, resolves names on threads and goes on answering. */
+static bool may_block_on_names(const struct ssh_session *s)
+{
+    return s->role && !slice_has_prefix(slice_str(s->facts.version), SLICE_LIT(SSH_PRODUCT));
+}
+
+void alive_opening(struct ssh_channel *c, const struct ssh_open *open)
+{
+    if (open->kind != SSH_CHANNEL_DIRECT || !ssh_place_needs_lookup(&open->place) ||
+        !may_block_on_names(c->session))
+        return;
+    c->resolving_ns = env_now_ns(c->env);
+    c->probes_before = c->session->alive.probes_sent;
+}
+
+/* A request that was sent after the first unanswered probe does not explain the silence. Neither
+ * does one that was sent before an answered probe: the peer has finished that lookup. A name that
+ * was resolved quickly before is no exception, because the name server may have failed since. */
+static bool is_resolving(const struct ssh_session *s)
+{
+    uint64_t probed_ns = s->alive.heard_ns + interval_ns(&s->alive);
+    for (uint32_t i = 0; i < s->channel_slots; i++) {
+        const struct ssh_channel *c = s->channels[i];
+        if (c && c->state == CHANNEL_OPENING && c->resolving_ns > 0 &&
+            c->resolving_ns <= probed_ns && s->alive.probes_answered <= c->probes_before)
+            return true;
+    }
+    return false;
+}
+
+/* Twice the time that the unconfirmed data needs at the rate seen so far. */
+static double backlog_s(const struct ssh_alive *a)
+{
+    double waiting = (double)(a->sent - a->confirmed);
+    if (a->run_bytes == 0)
+        return waiting / SLOWEST_BYTES_PER_S;
+    return 2 * waiting / (double)a->run_bytes * (double)(a->run_until_ns - a->run_from_ns) /
+           NS_PER_S;
+}
+
+static bool is_excused(const struct ssh_session *s, uint64_t silent_ns)
+{
+    const struct ssh_alive *a = &s->alive;
+    double silent_s = (double)silent_ns / NS_PER_S;
+    if (transit_of(s).failing)
+        return false;
+    if (silent_s < SSH_RESOLVING_S && is_resolving(s))
+        return true;
+    return exchange_is_joined(s) && checkpoints_open(a) > 0 && silent_s < backlog_s(a) &&
+           silent_s < SSH_BACKLOG_S;
+}
+
+/* Progress is dated at the previous look, so that a link that breaks is noticed no later than
+ * a silent peer. */
+static void look_at_transport(struct ssh_session *s)
+{
+    struct ssh_alive *a = &s->alive;
+    uint64_t now_ns = env_now_ns(s->env);
+    uint64_t below_ns = transit_of(s).moving_ns;
+    if (a->probes > 0 && ssh_session_nears(s, &a->mark)) {
+        a->moving_ns = now_ns;
+        a->heard_ns = a->looked_ns;
+        a->probes = 1;
+    } else if (below_ns > a->heard_ns) {
+        a->heard_ns = below_ns;
+        a->probes = 0;
+    }
+    a->looked_ns = now_ns;
+}
+
+static void on_probed(void *arg, enum rc rc, struct slice body)
+{
+    struct ssh_session *s = arg;
+    (void)rc;
+    (void)body;
+    s->alive.probes_answered++;
+}
+
+void alive_watch(struct ssh_session *s)
+{
+    struct ssh_alive *a = &s->alive;
+    look_at_transport(s);
+    uint64_t silent_ns = a->looked_ns - a->heard_ns;
+    if (silent_ns < interval_ns(a)) {
+        env_after(s->env, &s->watch, interval_ns(a) - silent_ns);
+        return;
+    }
+    if (a->count_max > 0 && a->probes >= a->count_max && !is_excused(s, silent_ns)) {
+        ssh_fail(s, RC_TIMEOUT, SSH_REASON_LOST, "Timeout, not responding for %u s",
+                 (unsigned)(silent_ns / NS_PER_S));
+        return;
+    }
+    if (a->probes++ == 0)
+        a->mark = ssh_session_mark(s);
+    a->probes_sent++;
+    ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_probed, s);
+    env_after(s->env, &s->watch, interval_ns(a));
+}
+
+void ssh_session_keep_alive(struct ssh_session *s, uint32_t interval_ms, uint32_t count_max)
+{
+    struct ssh_alive *a = &s->alive;
+    a->interval_ms = interval_ms;
+    a->count_max = count_max;
+    if (s->phase != PHASE_READY)
+        return;
+    if (interval_ms > 0)
+        timer_start(s->env->timers, &s->watch, a->heard_ns + interval_ns(a) * (a->probes + 1));
+    else
+        timer_stop(s->env->timers, &s->watch);
+}
+
+/* ---- Heartbeats ---- */
+
+/* It is sealed at once, because it is also needed during an exchange (RFC 4253 7.1 allows it). */
+void ssh_session_nudge(struct ssh_session *s)
+{
+    if (s->phase <= PHASE_KEYS || ssh_is_over(s) || s->sealed.n > 0)
+        return;
+    size_t begun = ssh_packet_begin(&s->sealed);
+    ssh_pack(&s->sealed, "bt", MSG_IGNORE, "");
+    ssh_packet_seal(&s->out, &s->sealed, begun);
+    ssh_wake(s);
+}
+
+void alive_heard(struct ssh_session *s)
+{
+    struct ssh_alive *a = &s->alive;
+    a->heard_ns = env_now_ns(s->env);
+    a->probes = 0;
+    if (s->phase != PHASE_READY || (s->in.partial.n == 0 && !s->muted))
+        return;
+    a->moving_ns = a->heard_ns;
+    if (a->heard_ns - a->spoke_ns >= HEARTBEAT_NS)
+        ssh_session_nudge(s);
+}

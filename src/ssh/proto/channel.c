@@ -1,0 +1,384 @@
+/* How channels begin and end. What flows through them is in flow.c. */
+#include "ssh/proto/channel.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "ssh/proto/inner.h"
+
+#include <stdlib.h>
+
+#define LOST     "the SSH session has ended"
+#define TOO_MANY "open failed: this session has reached its channel limit"
+
+/* RFC 4254 6.1 and 7.2, OpenSSH's PROTOCOL 2.4 */
+static const struct type {
+    const char *name;
+    enum ssh_channel_kind kind;
+    bool is_path;
+    size_t reserved; /* zeros behind the path */
+} types[] = {
+    {"session", SSH_CHANNEL_SESSION},
+    {"direct-tcpip", SSH_CHANNEL_DIRECT},
+    {"forwarded-tcpip", SSH_CHANNEL_FORWARDED},
+    {"direct-streamlocal@openssh.com", SSH_CHANNEL_DIRECT, true, 8},
+    {"forwarded-streamlocal@openssh.com", SSH_CHANNEL_FORWARDED, true, 4},
+};
+
+const char *ssh_refusal_text(enum ssh_refusal refusal)
+{
+    static const char *const texts[] = {"connection lost", "administratively prohibited",
+                                        "connect failed", "unknown channel type",
+                                        "resource shortage"};
+    return texts[refusal];
+}
+
+/* ---- Life ---- */
+
+static void channel_move(struct ssh_channel *c, enum ssh_channel_state next)
+{
+    static const unsigned moves[CHANNEL_STATE_COUNT] = {
+        [CHANNEL_OPENING] = TO(CHANNEL_SPARE) | TO(CHANNEL_OPEN),
+        [CHANNEL_OFFERED] = TO(CHANNEL_OPEN),
+        [CHANNEL_OPEN] = TO(CHANNEL_CLOSING),
+    };
+    must(moves[c->state] & TO(next));
+    c->state = next;
+}
+
+static void leave_session(struct ssh_channel *c)
+{
+    struct ssh_session *s = c->session;
+    if (!s)
+        return;
+    list_remove(&c->in_sending);
+    s->channels[c->number] = NULL;
+    s->facts.channels--;
+    s->grown -= c->window - SSH_WINDOW_MIN;
+    c->session = NULL;
+}
+
+static void channel_free(struct ssh_channel *c)
+{
+    must(!c->layer);
+    leave_session(c);
+    timer_stop(c->env->timers, &c->soon);
+    free(c);
+}
+
+static void tell_refusal(struct ssh_channel *c, enum ssh_refusal refusal, const char *text)
+{
+    leave_session(c);
+    if (c->opener)
+        c->opener->refused(c->arg, refusal, text);
+    channel_free(c);
+}
+
+static void close_layer(struct ssh_channel *c)
+{
+    struct layer *layer = c->layer;
+    channel_move(c, CHANNEL_CLOSING);
+    c->layer = NULL;
+    c->program = NULL;
+    buf_fini(&c->backlog);
+    buf_fini(&c->unsent);
+    if (layer)
+        layer->ops->close(layer, c->why);
+}
+
+/* Draw the consequences of what has happened; never within a call of the layer's. A close of the
+ * peer's is answered when the layer has had all: until then the channel counts, and its memory. */
+static void settle(struct ssh_channel *c)
+{
+    if (c->state == CHANNEL_OPEN && flow_feed(c, false) && c->close_in)
+        flow_close(c, RC_END);
+    if (c->state == CHANNEL_OPEN && c->close_out)
+        close_layer(c);
+    if (c->state == CHANNEL_CLOSING && (c->close_in || !c->session))
+        channel_free(c);
+}
+
+static void on_soon(struct timer *t)
+{
+    struct ssh_channel *c = CONTAINER_OF(t, struct ssh_channel, soon);
+    if (c->state == CHANNEL_SPARE)
+        tell_refusal(c, SSH_REFUSAL_SHORTAGE, TOO_MANY);
+    else
+        settle(c);
+}
+
+static struct ssh_channel *channel_new(struct ssh_session *s, enum ssh_channel_state state)
+{
+    struct ssh_channel *c = mem_alloc(sizeof(*c));
+    uint32_t number = 0;
+    while (number < s->channel_slots && s->channels[number])
+        number++;
+    if (number == s->channel_slots)
+        s->channels = mem_realloc(s->channels, ++s->channel_slots * sizeof(struct ssh_channel *));
+    *c = (struct ssh_channel){.session = s,
+                              .env = s->env,
+                              .state = state,
+                              .soon.fire = on_soon,
+                              .number = number,
+                              .window = SSH_WINDOW_MIN,
+                              .credit = SSH_WINDOW_MIN};
+    list_init(&c->in_sending);
+    s->channels[number] = c;
+    s->facts.channels++;
+    return c;
+}
+
+void channels_end(struct ssh_session *s)
+{
+    for (uint32_t i = 0; i < s->channel_slots; i++) {
+        struct ssh_channel *c = s->channels[i];
+        if (!c)
+            continue;
+        if (c->state == CHANNEL_OPENING || c->state == CHANNEL_SPARE) {
+            tell_refusal(c, SSH_REFUSAL_LOST, s->why);
+            continue;
+        }
+        if (c->state == CHANNEL_OPEN && flow_feed(c, true) && !c->close_in)
+            ssh_channel_cut(c, LOST);
+        leave_session(c);
+        settle(c);
+    }
+}
+
+/* ---- Opening ---- */
+
+struct ssh_channel *ssh_channel_open(struct ssh_session *s, const struct ssh_open *open,
+                                     const struct ssh_opener *opener, void *arg)
+{
+    static const uint8_t zeros[8];
+    AUTO(buf_fini) struct buf where = {0};
+    size_t i = 0;
+    must(s->phase == PHASE_READY || s->phase == PHASE_ENDING);
+    while (types[i].kind != open->kind || types[i].is_path != open->place.is_path)
+        must(++i < ARRAY_LEN(types));
+    struct ssh_channel *c = channel_new(s, CHANNEL_OPENING);
+    c->opener = opener;
+    c->arg = arg;
+    alive_opening(c, open);
+    if (s->facts.channels > s->channels_max) {
+        channel_move(c, CHANNEL_SPARE);
+        env_after(c->env, &c->soon, 0);
+        return c;
+    }
+    if (open->kind != SSH_CHANNEL_SESSION)
+        ssh_wr_place(&where, &open->place);
+    if (open->kind != SSH_CHANNEL_SESSION && !open->place.is_path) {
+        /* Go's library refuses an origin that is no address with a port. */
+        static const struct ssh_place unknown = {"127.0.0.1", UINT16_MAX};
+        ssh_wr_place(&where, open->origin.port > 0 ? &open->origin : &unknown);
+    }
+    ssh_send(s, MSG_CHANNEL_OPEN, "tuuurr", types[i].name, c->number, c->credit, SSH_DATA_MAX,
+             buf_slice(&where), slice_of(zeros, types[i].reserved));
+    return c;
+}
+
+void ssh_channel_cancel(struct ssh_channel *c)
+{
+    must(c->state == CHANNEL_OPENING || c->state == CHANNEL_SPARE);
+    c->opener = NULL;
+}
+
+static bool read_peer(struct ssh_channel *c, struct rd *r)
+{
+    c->peer_number = rd_u32_big(r);
+    c->peer_credit = rd_u32_big(r);
+    c->peer_packet = rd_u32_big(r);
+    return c->peer_packet > 0;
+}
+
+static enum rc take_answer(struct ssh_channel *c, unsigned type, struct rd *r)
+{
+    if (type == MSG_CHANNEL_OPEN_FAILURE) {
+        char shown[SSH_TEXT_MAX];
+        uint32_t code = rd_u32_big(r);
+        bool known = code >= SSH_REFUSAL_PROHIBITED && code <= SSH_REFUSAL_SHORTAGE;
+        tell_refusal(c, known ? code : SSH_REFUSAL_CONNECT_FAILED,
+                     ssh_shown(ssh_rd_string(r), shown));
+        return RC_OK;
+    }
+    if (type != MSG_CHANNEL_OPEN_CONFIRMATION)
+        return RC_PROTOCOL;
+    if (!read_peer(c, r))
+        return RC_MALFORMED;
+    channel_move(c, CHANNEL_OPEN);
+    struct layer *layer = c->opener ? c->opener->opened(c->arg, c) : NULL;
+    if (layer)
+        flow_begin(c, layer);
+    else
+        flow_close(c, RC_CANCELED);
+    settle(c);
+    return RC_OK;
+}
+
+static bool read_open(struct slice name, struct rd *r, struct ssh_open *out)
+{
+    for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+        if (!slice_eq(name, slice_str(types[i].name)))
+            continue;
+        *out = (struct ssh_open){.kind = types[i].kind};
+        if (out->kind != SSH_CHANNEL_SESSION)
+            out->place = ssh_rd_place(r, types[i].is_path);
+        if (out->kind != SSH_CHANNEL_SESSION && !types[i].is_path)
+            out->origin = ssh_rd_place(r, false);
+        return true;
+    }
+    return false;
+}
+
+static enum rc take_open(struct ssh_session *s, struct rd *r)
+{
+    struct slice name = ssh_rd_string(r);
+    struct ssh_channel *c = channel_new(s, CHANNEL_OFFERED);
+    struct ssh_open open;
+    if (!read_peer(c, r)) {
+        channel_free(c);
+        return RC_MALFORMED;
+    }
+    if (!s->ops->channel || !read_open(name, r, &open))
+        ssh_channel_refuse(c, SSH_REFUSAL_UNKNOWN_TYPE, "open failed: unsupported channel type");
+    else if (r->failed)
+        ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, "open failed: invalid host, port or path");
+    else if (s->facts.channels > s->channels_max)
+        ssh_channel_refuse(c, SSH_REFUSAL_SHORTAGE, TOO_MANY);
+    else
+        s->ops->channel(s->arg, c, &open);
+    return RC_OK;
+}
+
+void ssh_channel_accept(struct ssh_channel *c, struct layer *layer)
+{
+    must(c->state == CHANNEL_OFFERED);
+    channel_move(c, CHANNEL_OPEN);
+    if (c->session)
+        ssh_send(c->session, MSG_CHANNEL_OPEN_CONFIRMATION, "uuuu", c->peer_number, c->number,
+                 c->credit, SSH_DATA_MAX);
+    else
+        ssh_channel_cut(c, LOST);
+    flow_begin(c, layer);
+}
+
+void ssh_channel_refuse(struct ssh_channel *c, enum ssh_refusal refusal, const char *text)
+{
+    must(c->state == CHANNEL_OFFERED);
+    if (refusal == SSH_REFUSAL_LOST) /* that of another session, passed on */
+        refusal = SSH_REFUSAL_CONNECT_FAILED;
+    if (c->session)
+        ssh_send(c->session, MSG_CHANNEL_OPEN_FAILURE, "uust", c->peer_number, (uint32_t)refusal,
+                 ssh_clipped(text), "");
+    channel_free(c);
+}
+
+/* ---- While it is open ---- */
+
+void ssh_channel_cut(struct ssh_channel *c, const char *why)
+{
+    if (c->close_out)
+        return;
+    c->below.why = why;
+    flow_close(c, RC_CLOSED);
+    c->why = RC_CLOSED; /* also if it was about to end well */
+}
+
+void ssh_channel_attend(struct ssh_channel *c, const struct ssh_program_ops *ops, void *arg)
+{
+    c->program = ops;
+    c->arg = arg;
+}
+
+void ssh_channel_request(struct ssh_channel *c, const char *name, struct slice body, bool answer)
+{
+    if (!c->close_out)
+        ssh_send(c->session, MSG_CHANNEL_REQUEST, "utbr", c->peer_number, name, answer, body);
+}
+
+static enum rc take_data(struct ssh_channel *c, bool is_error, struct rd *r)
+{
+    (void)rd_bytes(r, is_error ? 4 : 0); /* of which kind: there is only one */
+    struct slice bytes = ssh_rd_string(r);
+    if (rd_done(r) != RC_OK)
+        return RC_MALFORMED;
+    if (c->eof_in && !is_error)
+        return RC_PROTOCOL;
+    if (bytes.n > c->credit)
+        return ssh_fail(c->session, RC_LIMIT, SSH_REASON_PROTOCOL,
+                        "channel %u received more data than its window allows", c->number);
+    c->credit -= (uint32_t)bytes.n;
+    if (!is_error)
+        flow_take(c, bytes);
+    else if (c->program && c->program->errors)
+        c->program->errors(c->arg, bytes);
+    return RC_OK;
+}
+
+static enum rc take_credit(struct ssh_channel *c, struct rd *r)
+{
+    if (__builtin_add_overflow(c->peer_credit, rd_u32_big(r), &c->peer_credit))
+        return RC_MALFORMED;
+    c->below.wake(&c->below);
+    return rd_done(r);
+}
+
+static enum rc take_request(struct ssh_channel *c, struct rd *r)
+{
+    struct slice name = ssh_rd_string(r);
+    bool answer = rd_u8(r);
+    if (r->failed)
+        return RC_MALFORMED;
+    bool yes = c->program && c->program->request && c->program->request(c->arg, name, r->in);
+    if (answer && !c->close_out)
+        ssh_send(c->session, yes ? MSG_CHANNEL_SUCCESS : MSG_CHANNEL_FAILURE, "u", c->peer_number);
+    return RC_OK;
+}
+
+static enum rc take_while_open(struct ssh_channel *c, unsigned type, struct rd *r)
+{
+    switch (type) {
+    case MSG_CHANNEL_DATA:
+    case MSG_CHANNEL_EXTENDED_DATA:
+        return take_data(c, type == MSG_CHANNEL_EXTENDED_DATA, r);
+    case MSG_CHANNEL_WINDOW_ADJUST:
+        return take_credit(c, r);
+    case MSG_CHANNEL_EOF:
+        c->eof_in = true;
+        return rd_done(r);
+    case MSG_CHANNEL_CLOSE:
+        c->below.wake(&c->below); /* what waits for credit will get none */
+        return rd_done(r);
+    case MSG_CHANNEL_REQUEST:
+        return take_request(c, r);
+    case MSG_CHANNEL_SUCCESS:
+    case MSG_CHANNEL_FAILURE:
+        if (c->program && c->program->answered)
+            c->program->answered(c->arg, type == MSG_CHANNEL_SUCCESS);
+        return rd_done(r);
+    default:
+        return RC_PROTOCOL;
+    }
+}
+
+enum rc channels_take(struct ssh_session *s, unsigned type, struct rd *r)
+{
+    if (type == MSG_CHANNEL_OPEN)
+        return take_open(s, r);
+    uint32_t number = rd_u32_big(r);
+    struct ssh_channel *c = !r->failed && number < s->channel_slots ? s->channels[number] : NULL;
+    enum rc rc = RC_OK;
+    /* Libraries with threads send credit behind their close, when the number may be another's. */
+    if (type == MSG_CHANNEL_WINDOW_ADJUST && (!c || c->close_in || c->state != CHANNEL_OPEN))
+        return RC_OK;
+    if (!c || c->close_in)
+        return RC_PROTOCOL;
+    if (c->state == CHANNEL_OPENING)
+        return take_answer(c, type, r);
+    if (c->state == CHANNEL_SPARE || c->state == CHANNEL_OFFERED)
+        return RC_PROTOCOL;
+    c->close_in = type == MSG_CHANNEL_CLOSE;
+    if (c->state == CHANNEL_OPEN)
+        rc = take_while_open(c, type, r);
+    settle(c);
+    return rc;
+}

@@ -1,0 +1,258 @@
+/* The bytes of open channels, in both directions, within their windows (RFC 4254 5.2).
+ *
+ * Invariant: credit + backlog <= window. The rest of the window is what the layer has had, and what
+ * the peer is yet to be credited for. */
+#include "core/base/must.h"
+#include "ssh/proto/inner.h"
+
+#define FEED_MAX (64u << 10) /* of the backlog at once: the layer may have had enough then */
+
+static size_t least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+/* ---- What the layer asks for ---- */
+
+static struct ssh_channel *of(struct layer_below *b)
+{
+    return CONTAINER_OF(b, struct ssh_channel, below);
+}
+
+static void below_wake(struct layer_below *b)
+{
+    struct ssh_channel *c = of(b);
+    if (c->close_out || !c->session || !list_empty(&c->in_sending))
+        return;
+    list_add_tail(&c->session->sending, &c->in_sending);
+    ssh_wake(c->session);
+}
+
+static void below_pause(struct layer_below *b, bool paused)
+{
+    struct ssh_channel *c = of(b);
+    if (c->paused && !paused)
+        env_after(c->env, &c->soon, 0);
+    c->paused = paused;
+}
+
+static void below_end(struct layer_below *b)
+{
+    if (!of(b)->ending) /* a layer may say it in each emit */
+        below_wake(b);
+    of(b)->ending = true;
+}
+
+/* Only the first reason is kept. */
+static void finish(struct ssh_channel *c, enum rc why)
+{
+    if (c->finishing)
+        return;
+    c->finishing = true;
+    c->why = why;
+    below_end(&c->below);
+    env_after(c->env, &c->soon, 0);
+}
+
+static void below_finish(struct layer_below *b)
+{
+    finish(of(b), RC_OK);
+}
+
+void flow_begin(struct ssh_channel *c, struct layer *layer)
+{
+    c->below =
+        (struct layer_below){below_wake, below_pause, below_finish, below_end, .why = c->below.why};
+    c->layer = layer;
+    layer->below = &c->below;
+    below_wake(&c->below);
+}
+
+void flow_close(struct ssh_channel *c, enum rc why)
+{
+    if (c->close_out)
+        return;
+    c->close_out = true;
+    finish(c, why);
+    list_remove(&c->in_sending);
+    if (c->session)
+        ssh_send(c->session, MSG_CHANNEL_CLOSE, "u", c->peer_number);
+    env_after(c->env, &c->soon, 0);
+}
+
+/* ---- From the peer ---- */
+
+/* By three times what has passed, which makes it fourfold in a round trip. No channel gets more
+ * than half of what the others have left. */
+static uint32_t grow(struct ssh_channel *c, uint32_t passed)
+{
+    struct ssh_session *s = c->session;
+    size_t for_way = least(s->rtt_ns / NS_PER_MS * SSH_WINDOW_PER_MS, SSH_WINDOW_MAX);
+    size_t share =
+        SSH_WINDOW_MIN + (SSH_WINDOWS_GROWN_MAX - s->grown + c->window - SSH_WINDOW_MIN) / 2;
+    size_t wanted = least(for_way > SSH_WINDOW_NEAR ? for_way : SSH_WINDOW_NEAR, share);
+    uint32_t more =
+        (uint32_t)least(wanted > c->window ? wanted - c->window : 0, (size_t)3 * passed);
+    c->window += more;
+    s->grown += more;
+    must(s->grown <= SSH_WINDOWS_GROWN_MAX);
+    return more;
+}
+
+size_t ssh_channel_backlog(const struct ssh_channel *c)
+{
+    return c->backlog.n - c->backlog_at;
+}
+
+static void give_credit(struct ssh_channel *c)
+{
+    size_t backlog = ssh_channel_backlog(c);
+    must(c->credit + backlog <= c->window);
+    uint32_t passed = c->window - c->credit - (uint32_t)backlog;
+    if (passed < c->window / 4 || c->close_out || c->close_in)
+        return;
+    if (backlog == 0 && !c->paused && !c->finishing)
+        passed += grow(c, passed);
+    c->credit += passed;
+    ssh_send(c->session, MSG_CHANNEL_WINDOW_ADJUST, "uu", c->peer_number, passed);
+}
+
+static void feed(struct ssh_channel *c, struct slice bytes)
+{
+    enum rc rc = c->layer->ops->feed(c->layer, bytes);
+    if (rc != RC_OK)
+        finish(c, rc);
+}
+
+void flow_take(struct ssh_channel *c, struct slice bytes)
+{
+    if (c->finishing || bytes.n == 0)
+        return;
+    if (!c->paused && c->backlog.n == 0) {
+        feed(c, bytes);
+        return;
+    }
+    if (c->backlog_at > c->backlog.n / 2) {
+        buf_consume(&c->backlog, c->backlog_at);
+        c->backlog_at = 0;
+    }
+    buf_append_slice(&c->backlog, bytes);
+}
+
+static void tell_eof(struct ssh_channel *c)
+{
+    c->eof_told = true;
+    if (c->layer->ops->ended)
+        c->layer->ops->ended(c->layer);
+    else
+        finish(c, RC_END);
+}
+
+/* A program's exit status may come behind both ends of its streams: there the peer closes. */
+static bool is_through(const struct ssh_channel *c)
+{
+    return c->eof_out && (c->finishing || (c->eof_told && !c->program));
+}
+
+bool flow_feed(struct ssh_channel *c, bool all)
+{
+    while (!c->finishing && (all || !c->paused) && c->backlog_at < c->backlog.n) {
+        struct slice piece = slice_skip(buf_slice(&c->backlog), c->backlog_at);
+        piece.n = least(piece.n, FEED_MAX);
+        c->backlog_at += piece.n;
+        feed(c, piece);
+    }
+    if (c->finishing || c->backlog_at == c->backlog.n) {
+        buf_fini(&c->backlog);
+        c->backlog_at = 0;
+    }
+    if (c->eof_in && !c->eof_told && !c->finishing && c->backlog.n == 0)
+        tell_eof(c);
+    if (is_through(c))
+        flow_close(c, RC_END);
+    give_credit(c);
+    return c->backlog.n == 0;
+}
+
+/* ---- To the peer ---- */
+
+/* Append at most so many bytes of the stream. The layer writes where they are sealed. It is asked
+ * also when there is no room: its end needs none, and shows by its having nothing. */
+static size_t pull(struct ssh_channel *c, struct buf *out, size_t room)
+{
+    size_t at = out->n;
+    if (c->unsent.n > 0) {
+        buf_append(out, c->unsent.p, least(room, c->unsent.n));
+        buf_consume(&c->unsent, out->n - at);
+    }
+    if (c->unsent.n == 0 && !c->emit_failed) {
+        size_t left = at + room - out->n;
+        enum rc rc = c->layer->ops->emit(c->layer, out, left > 0 ? left : 1);
+        c->emit_failed = rc != RC_OK;
+        if (rc != RC_OK)
+            finish(c, rc);
+    }
+    if (out->n > at + room) {
+        buf_append(&c->unsent, out->p + at + room, out->n - at - room);
+        out->n = at + room;
+    }
+    if (c->unsent.n == 0)
+        buf_fini(&c->unsent);
+    return out->n - at;
+}
+
+/* One packet; then the others have their turn. */
+static void take_turn(struct ssh_channel *c, struct buf *out)
+{
+    struct ssh_session *s = c->session;
+    size_t begun = ssh_packet_begin(out);
+    ssh_pack(out, "buu", MSG_CHANNEL_DATA, c->peer_number, 0u);
+    size_t n = pull(c, out, least(least(c->peer_credit, c->peer_packet), alive_room(s)));
+    if (n > 0) {
+        store_u32_big(out->p + out->n - n - 4, (uint32_t)n);
+        ssh_packet_seal(&s->out, out, begun);
+        c->peer_credit -= (uint32_t)n;
+        alive_sent(s, n);
+        if (c->unsent.n > 0 || c->ending || c->layer->ops->pending(c->layer))
+            below_wake(&c->below);
+        return;
+    }
+    out->n = begun;
+    if (c->ending && c->unsent.n == 0 && !c->close_out) {
+        c->eof_out = true;
+        ssh_send(s, MSG_CHANNEL_EOF, "u", c->peer_number);
+    }
+    if (is_through(c))
+        flow_close(c, RC_END);
+}
+
+/* The peer has closed, and takes no more. But a layer may not read on before it is rid of what it
+ * has to say, as an echo does; and the channel stays until it has read all. */
+static void discard(struct ssh_channel *c, struct buf *out)
+{
+    size_t n = pull(c, out, SSH_DATA_MAX);
+    out->n -= n;
+    if (n > 0)
+        below_wake(&c->below);
+}
+
+void flows_emit(struct ssh_session *s, struct buf *out, size_t until)
+{
+    struct list idle; /* woken by their own emit, which gave nothing: not again in this call */
+    list_init(&idle);
+    while (s->phase == PHASE_READY && !s->muted && out->n < until && !list_empty(&s->sending)) {
+        struct ssh_channel *c = CONTAINER_OF(s->sending.next, struct ssh_channel, in_sending);
+        size_t before = out->n;
+        list_remove(&c->in_sending);
+        if (!c->eof_out && c->close_in)
+            discard(c, out);
+        else if (!c->eof_out)
+            take_turn(c, out);
+        if (out->n == before && !list_empty(&c->in_sending)) {
+            list_remove(&c->in_sending);
+            list_add_tail(&idle, &c->in_sending);
+        }
+        ssh_flush(s, out);
+    }
+    list_move_all(&s->sending, &idle);
+}

@@ -1,0 +1,344 @@
+#include "ssh/proto/session.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "ssh/proto/inner.h"
+#include "ssh/proto/share.h"
+
+#include <stdlib.h>
+
+#define BARE_VERSION "SSH-bare-1"
+#define BULK_MIN     1024u       /* bytes of a message with data that is not charged to the share */
+#define PREAMBLE_MAX (64u << 10) /* bytes that a server may send before its version */
+
+static struct ssh_session *of(struct layer *l)
+{
+    return CONTAINER_OF(l, struct ssh_session, layer);
+}
+
+static void on_watch(struct timer *t)
+{
+    struct ssh_session *s = CONTAINER_OF(t, struct ssh_session, watch);
+    if (s->phase == PHASE_READY)
+        alive_watch(s);
+    else
+        ssh_fail(s, RC_TIMEOUT, SSH_REASON_LOST, "%s",
+                 s->phase == PHASE_VERSION ? "Connection timed out during banner exchange"
+                                           : "Timeout before authentication");
+}
+
+/* ---- What comes ---- */
+
+static bool is_printable(struct slice line)
+{
+    for (size_t i = 0; i < line.n; i++)
+        if (line.p[i] < ' ' || line.p[i] > '~')
+            return false;
+    return true;
+}
+
+static bool is_our_version(const struct ssh_session *s, struct slice line)
+{
+    if (!s->role)
+        return slice_eq(line, SLICE_LIT(BARE_VERSION));
+    return line.n <= SSH_VERSION_MAX && is_printable(line) &&
+           (slice_has_prefix(line, SLICE_LIT("SSH-2.0-")) ||
+            slice_has_prefix(line, SLICE_LIT("SSH-1.99-")));
+}
+
+/* RFC 4253 4.2. Other lines may come first, but not from a client. */
+static void take_line(struct ssh_session *s, struct slice *in)
+{
+    char shown[SSH_TEXT_MAX];
+    const uint8_t *end = memchr(in->p, '\n', in->n);
+    size_t n = end ? (size_t)(end - in->p) : in->n;
+    bool from_client = s->role && s->role->is_server;
+    buf_append(&s->version, in->p, n);
+    *in = slice_skip(*in, n + (end != NULL));
+    bool too_long = s->facts.bytes_in - in->n > (from_client ? SSH_VERSION_MAX : PREAMBLE_MAX);
+    if (!end && !too_long)
+        return;
+    s->version.n -= s->version.n > 0 && s->version.p[s->version.n - 1] == '\r';
+    struct slice line = buf_slice(&s->version);
+    if (!too_long && is_our_version(s, line)) {
+        buf_append_u8(&s->version, '\0');
+        s->facts.version = (const char *)s->version.p;
+        ssh_move(s, s->role ? PHASE_KEYS : PHASE_ADMITTED);
+    } else if (too_long || from_client || slice_has_prefix(line, SLICE_LIT("SSH-"))) {
+        ssh_fail(s, RC_PROTOCOL, 0, "invalid protocol identifier \"%.80s\"",
+                 ssh_shown(line, shown));
+    } else {
+        if (s->ops->said)
+            s->ops->said(s->arg, ssh_shown(line, shown), false);
+        buf_clear(&s->version);
+    }
+}
+
+static enum rc take_disconnect(struct ssh_session *s, struct rd *r)
+{
+    char shown[SSH_TEXT_MAX];
+    uint32_t reason = rd_u32_big(r);
+    return ssh_fail(s, RC_END, 0, "Received disconnect: %u: %s", reason,
+                    ssh_shown(ssh_rd_string(r), shown));
+}
+
+static enum rc take_debug(struct ssh_session *s, struct rd *r)
+{
+    char shown[SSH_TEXT_MAX];
+    bool show = rd_u8(r);
+    struct slice text = ssh_rd_string(r);
+    if (s->ops->said && s->phase > PHASE_KEYS) /* before that anybody on the way may have said it */
+        s->ops->said(s->arg, ssh_shown(text, shown), show);
+    return r->failed ? RC_MALFORMED : RC_OK;
+}
+
+/* Is it a message of the transport or of the login that some phase accepts? */
+static bool is_known(unsigned type)
+{
+    return (type >= MSG_DISCONNECT && type <= MSG_EXT_INFO) ||
+           (type >= MSG_KEXINIT && type <= MSG_NEWKEYS) ||
+           (type >= MSG_KEX_SHARE && type <= MSG_KEX_REPLY) ||
+           (type >= MSG_USERAUTH_REQUEST && type <= MSG_USERAUTH_BANNER) ||
+           type == MSG_USERAUTH_PK_OK;
+}
+
+/* RFC 4253 11.4 */
+static enum rc take_unknown(struct ssh_session *s)
+{
+    if (s->phase != PHASE_READY && s->unknown++ == SSH_UNKNOWN_MAX)
+        return RC_PROTOCOL;
+    ssh_send(s, MSG_UNIMPLEMENTED, "u", s->in.sequence - 1);
+    return RC_OK;
+}
+
+/* Which message belongs where. The order of these questions is the guard: nothing but an exchange
+ * during the first (CVE-2023-48795), nothing but a login before one (CVE-2018-10933). Within later
+ * exchanges asyncssh and paramiko go on, against RFC 4253 7.1; the old keys vouch for that. */
+static enum rc dispatch(struct ssh_session *s, struct slice payload)
+{
+    struct rd r = {.in = payload};
+    unsigned type = rd_u8(&r);
+    if (type == MSG_DISCONNECT)
+        return take_disconnect(s, &r);
+    if (exchange_wants(s, type))
+        return s->role ? exchange_take(s, payload) : RC_PROTOCOL;
+    if (s->phase == PHASE_KEYS && (s->strict || s->in.sequence > UINT16_MAX))
+        return RC_PROTOCOL;
+    if (type == MSG_IGNORE || type == MSG_UNIMPLEMENTED)
+        return RC_OK;
+    if (type == MSG_DEBUG)
+        return take_debug(s, &r);
+    if (type < MSG_GLOBAL_REQUEST && !is_known(type)) /* for later types see RFC 4252 6 */
+        return take_unknown(s);
+    if (s->phase == PHASE_KEYS)
+        return RC_PROTOCOL;
+    if (s->phase != PHASE_READY)
+        return s->role->take(s, type, &r);
+    if (type >= MSG_CHANNEL_OPEN && type <= MSG_CHANNEL_FAILURE)
+        return channels_take(s, type, &r);
+    if (type >= MSG_GLOBAL_REQUEST && type <= MSG_REQUEST_FAILURE)
+        return requests_take(s, type, &r);
+    if (type == MSG_USERAUTH_REQUEST) /* RFC 4252 5.1: tries that were under way */
+        return RC_OK;
+    return take_unknown(s);
+}
+
+static void take_packet(struct ssh_session *s, struct slice *in, uint8_t plain[SSH_PACKET_MAX])
+{
+    struct slice payload;
+    enum rc rc = ssh_packet_open(&s->in, in, plain, &payload);
+    if (rc == RC_CORRUPT)
+        ssh_fail(s, RC_PROTOCOL, SSH_REASON_MAC,
+                 "Corrupted MAC on input: the data was modified in transit");
+    if (rc == RC_MALFORMED)
+        ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL, "Bad packet length");
+    if (rc != RC_OK)
+        return;
+    rc = dispatch(s, payload);
+    if (payload.n < BULK_MIN || payload.p[0] != MSG_CHANNEL_DATA)
+        share_charge(s);
+    if (rc != RC_OK)
+        ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL, "protocol error: a message of type %u %s",
+                 payload.p[0], rc == RC_MALFORMED ? "is malformed" : "is unexpected");
+}
+
+static void take(struct ssh_session *s, struct slice in)
+{
+    uint8_t *plain = mem_alloc(SSH_PACKET_MAX);
+    while (!ssh_is_over(s) && !s->asking && (in.n > 0 || s->phase == PHASE_ADMITTED)) {
+        if (s->phase == PHASE_ADMITTED) {
+            ssh_move(s, PHASE_READY);
+            ssh_session_keep_alive(s, s->alive.interval_ms, s->alive.count_max);
+            s->ops->ready(s->arg);
+        } else if (s->phase == PHASE_VERSION) {
+            take_line(s, &in);
+        } else if (share_allows(s)) {
+            take_packet(s, &in, plain);
+        } else {
+            break;
+        }
+    }
+    free(plain);
+    if (!ssh_is_over(s))
+        buf_append_slice(&s->early, in);
+    exchange_if_due(s);
+}
+
+/* ---- The end ---- */
+
+static void tell_end(struct ssh_session *s)
+{
+    while (s->facts.channels > 0 || !list_empty(&s->asked)) { /* who is told may ask for more */
+        channels_end(s);
+        requests_end(s);
+    }
+    ssh_move(s, PHASE_CLOSED);
+    s->ops->closed(s->arg, s->rc, s->why);
+}
+
+void ssh_session_end(struct ssh_session *s, enum ssh_reason reason, const char *text)
+{
+    struct slice clipped = ssh_clipped(text);
+    ssh_fail(s, RC_CANCELED, reason, "%.*s", (int)clipped.n, text);
+}
+
+static void on_soon(struct timer *t)
+{
+    struct ssh_session *s = CONTAINER_OF(t, struct ssh_session, soon);
+    struct layer_below *below = s->layer.below;
+    AUTO(buf_fini) struct buf early = s->early;
+    s->early = (struct buf){0};
+    requests_serve(s);
+    take(s, buf_slice(&early));
+    if (below && s->early.n == 0)
+        below->pause(below, false);
+    if (s->phase != PHASE_ENDING)
+        return;
+    if (below)
+        below->finish(below);
+    tell_end(s);
+}
+
+/* ---- The layer ---- */
+
+static enum rc layer_feed(struct layer *l, struct slice in)
+{
+    struct ssh_session *s = of(l);
+    s->facts.bytes_in += in.n;
+    alive_heard(s);
+    if (s->early.n > 0)
+        buf_append_slice(&s->early, in);
+    else
+        take(s, in);
+    if (s->early.n > 0)
+        l->below->pause(l->below, true);
+    return RC_OK;
+}
+
+static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
+{
+    struct ssh_session *s = of(l);
+    size_t before = out->n;
+    ssh_flush(s, out);
+    flows_emit(s, out, before + max);
+    if (s->goodbye) {
+        size_t begun = ssh_packet_begin(out);
+        ssh_pack(out, "butt", MSG_DISCONNECT, (uint32_t)s->goodbye, s->why, "");
+        ssh_packet_seal(&s->out, out, begun);
+        s->goodbye = 0;
+    }
+    if (ssh_is_over(s))
+        l->below->finish(l->below);
+    if (out->n > before)
+        s->alive.spoke_ns = env_now_ns(s->env);
+    s->facts.bytes_out += out->n - before;
+    exchange_if_due(s);
+    return RC_OK;
+}
+
+static bool layer_pending(const struct layer *l)
+{
+    const struct ssh_session *s = (const void *)l;
+    bool streams = s->phase == PHASE_READY && !list_empty(&s->sending);
+    return s->sealed.n > 0 || s->goodbye || (!s->muted && (s->queued.n > 0 || streams));
+}
+
+static void layer_close(struct layer *l, enum rc why)
+{
+    struct ssh_session *s = of(l);
+    const char *known = l->below ? l->below->why : NULL;
+    l->below = NULL;
+    if (!known && (why == RC_END || why == RC_CLOSED))
+        ssh_fail(s, RC_CLOSED, 0, "Connection closed by remote host");
+    else
+        ssh_fail(s, RC_CLOSED, 0, "Connection lost: %s", known ? known : rc_text(why));
+    if (s->phase == PHASE_ENDING)
+        tell_end(s);
+    exchange_fini(s);
+    ssh_session_share(s, NULL);
+    timer_stop(s->env->timers, &s->soon);
+    timer_stop(s->env->timers, &s->watch);
+    if (s->role)
+        s->role->fini(s);
+    ssh_packets_fini(&s->in);
+    ssh_packets_fini(&s->out);
+    struct buf *const all[] = {&s->version,  &s->early, &s->sealed,           &s->queued,
+                               &s->requests, &s->proof, &s->alive.checkpoints};
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        buf_fini(all[i]);
+    free(s->channels);
+    free(s->why);
+    free(s);
+}
+
+/* ---- From outside ---- */
+
+struct ssh_session *session_new(const struct ssh_session_options *opt, const struct ssh_role *role,
+                                size_t size)
+{
+    static const struct layer_ops ops = {layer_feed, layer_emit, layer_pending, layer_close, NULL};
+    struct ssh_session *s = mem_zalloc(size);
+    must(opt->ops->ready && opt->ops->closed);
+    *s = (struct ssh_session){
+        .layer.ops = &ops,
+        .role = role,
+        .env = opt->env,
+        .ops = opt->ops,
+        .arg = opt->arg,
+        .facts = {"", "", "", ""},
+        .soon.fire = on_soon,
+        .watch.fire = on_watch,
+        .channels_max = opt->channels_max ? opt->channels_max : SSH_CHANNELS_MAX,
+    };
+    list_init(&s->asked);
+    list_init(&s->in_share);
+    list_init(&s->sending);
+    buf_printf(&s->sealed, "%s\r\n", role ? SSH_VERSION : BARE_VERSION);
+    if (opt->login_ms > 0)
+        env_after(s->env, &s->watch, (uint64_t)opt->login_ms * NS_PER_MS);
+    return s;
+}
+
+struct ssh_session *ssh_session_bare(const struct ssh_session_options *opt)
+{
+    return session_new(opt, NULL, sizeof(struct ssh_session));
+}
+
+struct layer *ssh_session_layer(struct ssh_session *s)
+{
+    return &s->layer;
+}
+
+const struct ssh_facts *ssh_session_facts(const struct ssh_session *s)
+{
+    return &s->facts;
+}
+
+void ssh_session_say(struct ssh_session *s, const char *text)
+{
+    struct slice line = ssh_clipped(text);
+    if (s->phase == PHASE_LOGIN && s->role->is_server)
+        ssh_send(s, MSG_USERAUTH_BANNER, "urrt", (uint32_t)line.n + 2, line, SLICE_LIT("\r\n"), "");
+    else
+        ssh_send(s, MSG_DEBUG, "bst", true, line, "");
+}

@@ -1,0 +1,73 @@
+#include "ssh/proto/share.h"
+
+#include "ssh/proto/inner.h"
+
+#define SLICE_NS (SSH_SLICE_US * 1000ull)
+#define REST_NS  NS_PER_MS /* after so long without work a new slice begins */
+
+static void await_slice(struct ssh_share *share)
+{
+    if (!timer_active(&share->next_slice))
+        env_after(share->env, &share->next_slice, 0);
+}
+
+static void on_next_slice(struct timer *t)
+{
+    struct ssh_share *share = CONTAINER_OF(t, struct ssh_share, next_slice);
+    share->used_ns = 0;
+    while (share->used_ns < SLICE_NS && !list_empty(&share->waiting)) {
+        struct ssh_session *s = CONTAINER_OF(share->waiting.next, struct ssh_session, in_share);
+        list_remove(&s->in_share);
+        share->serving = s;
+        s->soon.fire(&s->soon); /* now, while it is the one that is served */
+    }
+    share->serving = NULL;
+    if (!list_empty(&share->waiting))
+        await_slice(share);
+}
+
+void ssh_share_init(struct ssh_share *share, struct env *env)
+{
+    *share = (struct ssh_share){.env = env, .next_slice.fire = on_next_slice};
+    list_init(&share->waiting);
+}
+
+void ssh_share_fini(struct ssh_share *share)
+{
+    timer_stop(share->env->timers, &share->next_slice);
+}
+
+void ssh_session_share(struct ssh_session *s, struct ssh_share *share)
+{
+    bool waits = !list_empty(&s->in_share);
+    list_remove(&s->in_share);
+    s->share = share;
+    if (waits)
+        env_after(s->env, &s->soon, 0);
+}
+
+bool share_allows(struct ssh_session *s)
+{
+    struct ssh_share *share = s->share;
+    if (!share)
+        return true;
+    s->begun_ns = env_now_ns(s->env);
+    if (!share->serving && s->begun_ns - share->last_ns > REST_NS)
+        share->used_ns = 0;
+    if (share->used_ns < SLICE_NS && (share->serving == s || list_empty(&share->waiting)))
+        return true;
+    if (list_empty(&s->in_share))
+        list_add_tail(&share->waiting, &s->in_share);
+    await_slice(share);
+    return false;
+}
+
+void share_charge(struct ssh_session *s)
+{
+    struct ssh_share *share = s->share;
+    if (!share)
+        return;
+    share->last_ns = env_now_ns(s->env);
+    share->used_ns += share->last_ns - s->begun_ns;
+    s->begun_ns = share->last_ns;
+}

@@ -1,0 +1,48 @@
+/* wire - strings and numbers as SSH has them (RFC 4251 5). */
+#ifndef MOAT_SSH_PROTO_WIRE_H
+#define MOAT_SSH_PROTO_WIRE_H
+
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "core/text/address.h"
+
+static inline struct slice ssh_rd_string(struct rd *r)
+{
+    uint32_t n = rd_u32_big(r);
+    return rd_bytes(r, n);
+}
+
+static inline void ssh_wr_string(struct buf *out, struct slice s)
+{
+    buf_append_u32_big(out, (uint32_t)s.n);
+    buf_append_slice(out, s);
+}
+
+/* A path; or a host, and its port. One that can be none is a failure like any other. */
+static inline struct ssh_place ssh_rd_place(struct rd *r, bool is_path)
+{
+    struct ssh_place place = {0};
+    struct slice name = ssh_rd_string(r);
+    if (!ssh_place_set(name, is_path ? 0 : rd_u32_big(r), is_path, &place))
+        r->failed = true;
+    return place;
+}
+
+static inline void ssh_wr_place(struct buf *out, const struct ssh_place *place)
+{
+    ssh_wr_string(out, slice_str(place->name));
+    if (!place->is_path)
+        buf_append_u32_big(out, place->port);
+}
+
+/* A positive number without zeros in front, the highest byte first. */
+static inline void ssh_wr_number(struct buf *out, struct slice number)
+{
+    bool sign = number.n > 0 && number.p[0] & 0x80; /* else it would be negative */
+    buf_append_u32_big(out, (uint32_t)(number.n + sign));
+    if (sign)
+        buf_append_u8(out, 0);
+    buf_append_slice(out, number);
+}
+
+#endif

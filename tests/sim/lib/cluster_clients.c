@@ -1,0 +1,225 @@
+#include "core/base/must.h"
+#include "sim/lib/client.h"
+#include "sim/lib/cluster_inner.h"
+#include "wire/raft_request.h"
+
+#define WRITES_A_SECOND 200u
+
+/* ---- Writes ---- */
+
+static void done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct flight *f = CONTAINER_OF(p, struct flight, proposal);
+    struct cluster *c = f->site->c;
+    bool refused = why != MEMBER_WHY_ERROR || reply->error == ETCD_STOPPED ||
+                   reply->error == ETCD_LEADER_CHANGED || reply->error == ETCD_TIMEOUT ||
+                   reply->error == ETCD_TIMEOUT_DUE_TO_LEADER_FAIL ||
+                   reply->error == ETCD_TIMEOUT_DUE_TO_CONNECTION_LOST;
+    buf_fini(&reply->body);
+    if (!f->busy)
+        cluster_fail(c, "a client is answered twice");
+    f->busy = false;
+    if (f->entry == 0 && reply->error == ETCD_OK)
+        cluster_fail(c, "a write is acknowledged that was not applied");
+    if (f->entry == 0 || refused)
+        return;
+    judge_acknowledge(&c->judge, f->entry, f->revision);
+    if (f->lease != 0 && reply->error == ETCD_OK)
+        promises_hold(&c->promises, f->lease, f->entry, f->begun_ns);
+    f->site->written += f->begun_ns >= c->healed_ns;
+    c->out->acknowledged++;
+}
+
+static const struct member_proposal_ops ops = {.done = done};
+
+void clients_applied(struct site *s, struct member_proposal *p, const struct wal_entry *e)
+{
+    if (!p || p->ops != &ops)
+        return;
+    struct flight *f = CONTAINER_OF(p, struct flight, proposal);
+    if (e->index <= f->after)
+        cluster_fail(s->c, "entry %llu goes before one that was known when it began",
+                     (unsigned long long)e->index);
+    f->entry = e->index;
+    f->revision = kv_revision(state_kv(s->node.state));
+}
+
+static struct flight *free_flight(struct cluster *c)
+{
+    for (size_t i = 0; i < CLUSTER_FLIGHTS; i++)
+        if (!c->flights[i].busy)
+            return &c->flights[i];
+    return NULL;
+}
+
+static int64_t granted_lease(uint32_t field, struct slice body, struct arena *a)
+{
+    struct pb_lease_grant_request grant;
+    if (field != RAFT_REQUEST_LEASE_GRANT)
+        return 0;
+    enum rc rc = wire_decode(&wire_lease_grant_request, body, a, &grant);
+    must(rc == RC_OK);
+    return grant.id;
+}
+
+static void write_once(struct site *s)
+{
+    struct cluster *c = s->c;
+    const struct kv *kv = state_kv(s->node.state);
+    struct flight *f = free_flight(c);
+    if (!f)
+        return;
+    buf_clear(&c->scratch);
+    uint32_t field = RAFT_REQUEST_V2;
+    size_t cost = 0;
+    if (rng_chance(&c->rng, V2_MODEL_PPM))
+        cost = v2_model_write(&c->judge.v2, &c->rng, node_wall_ns(&s->node), &c->scratch);
+    else
+        field = client_write(&c->rng, ++c->next_id, kv_revision(kv), kv_compacted(kv), &c->arena,
+                             &c->scratch);
+    struct slice body = buf_slice(&c->scratch);
+    bool adds = field == RAFT_REQUEST_PUT || field == RAFT_REQUEST_TXN;
+    *f = (struct flight){.proposal.ops = &ops,
+                         .site = s,
+                         .busy = true,
+                         .lease = granted_lease(field, body, &c->arena),
+                         .begun_ns = c->now_ns,
+                         .after = c->judge.acknowledged};
+    cluster_trace(c, 4, body.n);
+    (void)member_propose(s->node.member, &f->proposal,
+                         &(struct member_request){.field = field,
+                                                  .body = body,
+                                                  .new_bytes = adds ? body.n : cost,
+                                                  .origin = rng_below(&c->rng, 8)});
+    arena_fini(&c->arena);
+}
+
+/* ---- Reads ---- */
+
+/* What is read must be what the model has at that revision, as far back as it can tell. */
+static void check_range(struct site *s)
+{
+    struct cluster *c = s->c;
+    struct kv *kv = state_kv(s->node.state);
+    struct pb_range_request r;
+    client_range(&c->rng, kv_revision(kv), kv_compacted(kv), &c->arena, &r);
+    if (state_applied(s->node.state) != c->judge.applied && r.revision <= 0)
+        r.revision = kv_revision(kv);
+    if (state_applied(s->node.state) == c->judge.applied ||
+        (r.revision > c->judge.model.compacted && r.revision <= kv_revision(kv))) {
+        const char *wrong = judge_range(&c->judge, kv, &r);
+        if (wrong)
+            cluster_fail(c, "member %zu, a read at revision %lld: %s", s->at,
+                         (long long)kv_revision(kv), wrong);
+    }
+    arena_fini(&c->arena);
+}
+
+/* Whatever a reader has seen counts as told: later requests must see it, too, and writes come after
+ * it. */
+static void read_done(struct member_read *read, enum rc rc)
+{
+    struct site *s = CONTAINER_OF(read, struct site, reading.read);
+    struct cluster *c = s->c;
+    s->reading.waiting = false;
+    cluster_trace(c, 3, (uint64_t)rc);
+    if (rc != RC_OK || s->node.stopped)
+        return;
+    int64_t revision = kv_revision(state_kv(s->node.state));
+    if (revision < s->reading.acknowledged)
+        cluster_fail(c, "member %zu reads at revision %lld, and %lld was known before", s->at,
+                     (long long)revision, (long long)s->reading.acknowledged);
+    check_range(s);
+    judge_acknowledge(&c->judge, state_applied(s->node.state), revision);
+    s->reading.answered++;
+    c->out->reads++;
+}
+
+static void read_once(struct site *s)
+{
+    if (s->reading.waiting)
+        return;
+    s->reading.read = (struct member_read){.done = read_done};
+    s->reading.waiting = true;
+    s->reading.acknowledged = s->c->judge.acknowledged_revision;
+    member_read(s->node.member, &s->reading.read);
+}
+
+/* ---- Leases ---- */
+
+static void renewed(struct member_ask *ask, enum rc rc, int64_t ttl)
+{
+    struct site *s = CONTAINER_OF(ask, struct site, keeping.ask);
+    struct cluster *c = s->c;
+    (void)ttl;
+    s->keeping.waiting = false;
+    if (rc != RC_OK)
+        return;
+    promises_hold(&c->promises, s->keeping.id, s->keeping.granted, s->keeping.begun_ns);
+    c->out->renewals++;
+}
+
+static void may_renew(struct member_read *read, enum rc rc)
+{
+    struct site *s = CONTAINER_OF(read, struct site, keeping.read);
+    s->keeping.waiting = rc == RC_OK;
+    if (rc == RC_OK)
+        member_ask(s->node.member, MEMBER_RENEW, s->keeping.id, &s->keeping.ask);
+}
+
+/* As server/v3/lease.c does it. */
+static void renew_once(struct site *s)
+{
+    struct keeping *k = &s->keeping;
+    if (k->waiting)
+        return;
+    int64_t id = client_lease(&s->c->rng);
+    *k = (struct keeping){.read.done = may_renew,
+                          .ask.done = renewed,
+                          .waiting = true,
+                          .id = id,
+                          .granted = promises_granted(&s->c->promises, id),
+                          .begun_ns = s->c->now_ns};
+    member_read(s->node.member, &k->read);
+}
+
+/* ---- All ---- */
+
+static void watch(struct site *s)
+{
+    const char *wrong = watchers_check(&s->watchers);
+    watchers_step(&s->watchers, &s->c->rng);
+    if (wrong)
+        cluster_fail(s->c, "member %zu: %s", s->at, wrong);
+}
+
+void clients_gone(struct site *s)
+{
+    s->c->out->watched += s->watchers.batches;
+    s->watchers.batches = 0;
+    watchers_end(&s->watchers);
+}
+
+void clients_meanwhile(struct site *s)
+{
+    read_once(s);
+    renew_once(s);
+    write_once(s);
+}
+
+void clients_step(struct cluster *c)
+{
+    struct site *s = cluster_pick(c, true);
+    bool there = s && !s->lost && !site_is_still(s) && !s->node.stopped;
+    if (there)
+        s->busy = true;
+    if (there)
+        write_once(s);
+    if (there && rng_chance(&c->rng, 300000))
+        read_once(s);
+    if (there && rng_chance(&c->rng, 50000))
+        renew_once(s);
+    if (there && rng_chance(&c->rng, 100000))
+        watch(s);
+    c->client_ns = c->now_ns + rng_below(&c->rng, 2 * NS_PER_S / WRITES_A_SECOND);
+}

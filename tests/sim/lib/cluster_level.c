@@ -1,0 +1,156 @@
+/* Rolling upgrades. In a third of the seeds, members support different cluster levels. The operator
+ * upgrades and downgrades them and asks for raises, and clients propose entries of the newest
+ * level. These choices use a random generator of their own, so they do not change the other seeds.
+ *
+ * A member that joins or is downgraded while a raise may be under way can find itself shut out, and
+ * is upgraded then. Every other old member "holds" the level, and must never be disturbed. */
+#include "db/member/conflict.h"
+#include "db/member/level.h"
+#include "db/state/entry.h"
+#include "sim/lib/cluster_inner.h"
+
+#define PAUSE_MS_MAX 1500u
+
+static bool is_old(const struct site *s)
+{
+    return s->links.level_max == LEVEL_BASE;
+}
+
+static bool holds_level(const struct site *s)
+{
+    const struct roster *roster = &s->c->judge.roster;
+    return s->holds_level && (roster->n == 0 || roster_has(roster, s->links.id));
+}
+
+/* A member that holds the level; NULL: there is none, and a raise may be under way. */
+static const struct site *find_holder(struct cluster *c)
+{
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        if (holds_level(s))
+            return s;
+    return NULL;
+}
+
+void levels_begin(struct cluster *c)
+{
+    rng_seed(&c->levels.rng, ~c->opt.seed);
+    c->levels.mixed = c->opt.mixed_levels || rng_below(&c->levels.rng, 3) == 0;
+    c->levels.due_ns = c->levels.mixed ? c->now_ns : UINT64_MAX;
+}
+
+void levels_choose(struct site *s)
+{
+    struct levels *l = &s->c->levels;
+    if (!l->mixed)
+        return;
+    s->links.level_max = rng_chance(&l->rng, 400000) ? LEVEL_BASE : LEVEL_NEWEST;
+    s->links.raises_new_cluster = true;
+    s->holds_level = is_old(s) && !s->links.joins;
+}
+
+/* ---- The operator ---- */
+
+static void install(struct site *s, unsigned level)
+{
+    struct cluster *c = s->c;
+    cluster_say(c, "member %zu gets a release that supports level %u", s->at, level);
+    /* A joiner does not hold the level: a leader that lags may not know of it yet. */
+    s->holds_level = level == LEVEL_BASE && !s->links.joins && find_holder(c);
+    s->links.level_max = level;
+    c->out->upgrades += level == LEVEL_NEWEST;
+    c->out->downgrades += level == LEVEL_BASE;
+    if (s->up)
+        site_stop(s, false);
+}
+
+static void on_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    struct cluster *c = CONTAINER_OF(p, struct cluster, levels.proposal);
+    (void)why;
+    c->out->not_capable += reply->error == ETCD_NOT_CAPABLE;
+    c->levels.busy = false;
+    buf_fini(&reply->body);
+}
+
+static void ask(struct site *s, bool raise)
+{
+    static const struct member_proposal_ops ops = {.done = on_done};
+    static const struct member_request newest = {.field = RAFT_REQUEST_DOWNGRADE_VERSION_TEST};
+    struct levels *l = &s->c->levels;
+    if (l->busy || !s->up || site_is_still(s) || s->node.stopped)
+        return;
+    l->busy = s->busy = true;
+    l->proposal = (struct member_proposal){.ops = &ops};
+    if (raise)
+        (void)member_raise_level(s->node.member, &l->proposal, LEVEL_NEWEST);
+    else
+        (void)member_propose(s->node.member, &l->proposal, &newest);
+}
+
+void levels_step(struct cluster *c)
+{
+    struct levels *l = &c->levels;
+    struct site *s = cluster_pick(c, false);
+    uint64_t choice = rng_below(&l->rng, 20);
+    l->due_ns = c->now_ns + 1 + rng_below(&l->rng, PAUSE_MS_MAX * (uint64_t)NS_PER_MS);
+    if (!s || c->healing)
+        return;
+    if (choice < 8 && is_old(s))
+        install(s, LEVEL_NEWEST);
+    else if (choice < 2)
+        install(s, LEVEL_BASE);
+    else
+        ask(s, choice % 2 == 0);
+}
+
+/* ---- Old members that are shut out ---- */
+
+bool levels_excuse(struct site *s, enum rc rc)
+{
+    if (rc != RC_VERSION || !is_old(s) || holds_level(s))
+        return false;
+    s->c->out->shut_out++;
+    install(s, LEVEL_NEWEST);
+    return true;
+}
+
+static bool introduce(struct site *s, const struct site *to)
+{
+    struct err err = {0};
+    struct member_support support = member_support(s->node.member, s->links.id);
+    support.protocol = is_old(s) || is_old(to) ? 1 : MEMBER_PROTOCOL_LINEAGE;
+    enum rc rc = member_check_support(to->node.member, s->links.id, support.level, &err);
+    if (rc == RC_OK)
+        member_set_support(to->node.member, s->links.id, support);
+    else if (!levels_excuse(s, rc))
+        cluster_fail(s->c, "member %zu is refused: %s", s->at, err.text);
+    return rc == RC_OK;
+}
+
+bool levels_greet(struct site *from, struct site *to)
+{
+    return introduce(from, to) && introduce(to, from);
+}
+
+/* ---- Invariants ---- */
+
+void levels_applied(struct site *s, const struct state *state, struct slice body, bool first)
+{
+    struct cluster *c = s->c;
+    struct raft_request r;
+    if (is_old(s) && state_level(state) > LEVEL_BASE)
+        cluster_fail(c, "member %zu runs at a level that it does not support", s->at);
+    if (!first || body.n == 0 || raft_request_parse(body, &r) != RC_OK)
+        return;
+    if (r.field == RAFT_REQUEST_LEVEL_RAISE) {
+        const struct site *holder = find_holder(c);
+        if (holder)
+            cluster_fail(c, "the level is raised although member %zu is old", holder->at);
+        c->out->raises += !c->levels.raised;
+        c->levels.raised = true;
+    } else if (entry_level(r.field) > LEVEL_BASE) {
+        if (!c->levels.raised)
+            cluster_fail(c, "an entry of a newer level is committed before the raise");
+        c->out->newer_entries++;
+    }
+}

@@ -1,0 +1,117 @@
+/* The phases of one seed: trouble, healing, and the operator's mistakes. */
+#include "sim/lib/cluster_inner.h"
+
+/* ---- The end: everything works again ---- */
+
+/* Who should serve, and does not yet; NULL: nobody. */
+static const char *lacking_service(struct cluster *c, size_t *at)
+{
+    const struct roster *r = &c->judge.roster;
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
+        *at = s->at;
+        if (s->stranded || (r->n > 0 && !roster_has(r, s->links.id)))
+            continue;
+        if (!s->up)
+            return "a member is not up";
+        if (s->written == 0)
+            return "a member takes no writes";
+        if (s->reading.answered == 0)
+            return "a member answers no reads";
+        if (!admission_is_complete(s))
+            return "a member holds its clients back";
+    }
+    return NULL;
+}
+
+/* What is still not as it should be, and where; NULL: nothing. */
+static const char *lacking(struct cluster *c, size_t *at)
+{
+    const struct roster *r = &c->judge.roster;
+    if (!admin_is_done(c))
+        return "a change of members is not done";
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
+        *at = s->at;
+        if (r->n > 0 && !roster_has(r, s->links.id))
+            return "a removed member is still there";
+        if (s->up && quorum_is_leader(s->node.quorum) &&
+            v2_model_is_overdue(&c->judge.v2, node_wall_ns(&s->node)))
+            return "a v2 node whose time is up is still there";
+    }
+    const char *lack = lacking_service(c, at);
+    return lack ? lack : admin_disagreement(c);
+}
+
+/* A former member learns it from those that it knows. If all of these have gone, too, somebody ends
+ * it. */
+static void end_strangers(struct cluster *c)
+{
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
+        bool heard = roster_has(&c->judge.roster, s->links.id) || c->judge.roster.n == 0;
+        for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
+            heard = heard || (roster_has(&c->judge.roster, o->links.id) && (s->known >> o->at & 1));
+        if (!heard && s->up)
+            site_free(s);
+    }
+}
+
+enum healed { MAJORITY, EVERYTHING };
+
+static void heal(struct cluster *c, enum healed healed)
+{
+    uint64_t until = c->now_ns + CLUSTER_HEAL_S * (uint64_t)NS_PER_S;
+    const char *what = healed == MAJORITY ? "a majority" : "everything";
+    const char *lack = "";
+    size_t at = 0;
+    if (c->out->failed)
+        return;
+    cluster_say(c, "%s is healed", what);
+    trouble_end(c);
+    if (healed == MAJORITY)
+        trouble_strand_minority(c);
+    c->healing = true;
+    c->healed_ns = c->now_ns;
+    c->trouble_ns = UINT64_MAX;
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        s->written = s->reading.answered = 0;
+    while (!c->out->failed && c->now_ns < until && lack) {
+        cluster_step(c, until);
+        if (healed == EVERYTHING)
+            end_strangers(c);
+        lack = healed == EVERYTHING ? lacking(c, &at) : lacking_service(c, &at);
+    }
+    if (lack)
+        cluster_fail(c, "%u s after %s was healed: %s (%zu)", CLUSTER_HEAL_S, what, lack, at);
+}
+
+/* ---- A run ---- */
+
+static void begin(struct cluster *c)
+{
+    uint64_t kind = rng_below(&c->rng, 10);
+    c->changes = rng_chance(&c->rng, 600000);
+    c->client_ns = c->admin_ns = c->now_ns;
+    c->trouble_ns = c->now_ns + 3 * (uint64_t)NS_PER_S;
+    levels_begin(c);
+    if (kind == 0) { /* one that was always alone, and grows */
+        c->changes = true;
+        site_make(&c->sites[0], c->next_member++, NULL, false);
+    } else {
+        cluster_bootstrap(c, kind < 7 ? 3 : 5);
+    }
+}
+
+void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
+{
+    struct cluster *c = cluster_new(opt, out);
+    uint64_t until = c->now_ns + opt->seconds * NS_PER_S;
+    begin(c);
+    while (!out->failed && c->now_ns < until)
+        cluster_step(c, until);
+    if (!admin_is_done(c)) /* it is still open who makes a majority */
+        heal(c, EVERYTHING);
+    heal(c, MAJORITY);
+    heal(c, EVERYTHING);
+    if (rng_chance(&c->rng, 600000))
+        mistakes_run(c);
+    cluster_free(c);
+}

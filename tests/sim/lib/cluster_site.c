@@ -1,0 +1,305 @@
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "db/mvcc/map_storage.h"
+#include "db/state/meta.h"
+#include "sim/lib/cluster_inner.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define DOWN_MS_MAX   3000u
+#define START_EFFECTS 24u /* on the disk, about, of a start that begins a log */
+
+struct site *site_of(struct cluster *c, uint64_t member)
+{
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        if (s->links.id == member)
+            return s;
+    return NULL;
+}
+
+struct site *cluster_pick(struct cluster *c, bool up)
+{
+    struct site *found[CLUSTER_MEMBERS_MAX];
+    size_t n = 0;
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        if (s->up || !up)
+            found[n++] = s;
+    return n > 0 ? found[rng_below(&c->rng, n)] : NULL;
+}
+
+bool site_is_still(const struct site *s)
+{
+    return s->still_until_ns > s->c->now_ns;
+}
+
+/* ---- What it says ---- */
+
+/* An entry is on the disk before it is applied (R2, R3), and so is its term. That is most in doubt
+ * when the disk has just come back: a loss of power shows it (check_start). */
+static void note_applied_term(struct site *s, uint64_t term)
+{
+    struct cluster *c = s->c;
+    if (term <= s->applied_term)
+        return;
+    s->applied_term = term;
+    if (s->up && s->hung_until_ns + 10 * (uint64_t)NS_PER_MS > c->now_ns &&
+        rng_chance(&c->rng, 700000))
+        sim_disk_die_at(s->disk, 0);
+}
+
+static void applied(struct member_observer *o, struct state *state, const struct wal_entry *e,
+                    struct member_proposal *p, const struct state_reply *reply, uint64_t took_ns)
+{
+    struct site *s = CONTAINER_OF(o, struct site, observer);
+    struct cluster *c = s->c;
+    struct slice body = e->kind == WAL_COMMAND ? e->body : (struct slice){0};
+    bool first = e->index > c->judge.applied;
+    (void)took_ns;
+    if (c->losses.unjudged) {
+        mistakes_applied(s, state, e->index);
+        return;
+    }
+    if (s->foreign && e->index <= 2) /* it writes these by itself */
+        return;
+    levels_applied(s, state, body, first);
+    const char *wrong = judge_entry(&c->judge, e->index, body, reply, state_hash(state));
+    if (!wrong)
+        wrong = judge_v2(&c->judge, e->index, state);
+    if (!wrong && first && s->lost)
+        wrong = "it has lost its data, and takes part in the cluster";
+    if (!wrong && first)
+        wrong = promises_judge(&c->promises, e, reply, false);
+    if (wrong)
+        cluster_fail(c, "member %zu, entry %llu: %s", s->at, (unsigned long long)e->index, wrong);
+    if (!wrong && e->kind == WAL_CHANGE && s->up &&
+        quorum_configuration_index(s->node.quorum) < e->index)
+        cluster_fail(c, "member %zu forgets the configuration of entry %llu", s->at,
+                     (unsigned long long)e->index);
+    if (!wrong && first && body.n > 0)
+        admin_applied(c, body, reply);
+    if (first && e->kind == WAL_CHANGE)
+        admin_configured(c, e);
+    note_applied_term(s, e->term);
+    clients_applied(s, p, e);
+}
+
+static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
+{
+    struct site *s = arg;
+    if (s->fetch_ns != 0)
+        return;
+    s->fetch_from = site_of(s->c, leader);
+    s->fetch_index = index;
+    s->fetch_ns = s->c->now_ns + 1 + rng_below(&s->c->rng, 600 * (uint64_t)NS_PER_MS);
+}
+
+/* ---- Life and death ---- */
+
+static void lose_disk(struct site *s, bool power_loss)
+{
+    struct cluster *c = s->c;
+    if (power_loss)
+        sim_disk_crash(s->disk, &c->rng);
+    else
+        sim_disk_restart(s->disk);
+    s->fails = false;
+    map_storage_power_loss(s->storage, power_loss && rng_chance(&c->rng, 500000));
+    uint64_t most =
+        rng_chance(&c->rng, 300000) ? 5u : DOWN_MS_MAX; /* it is started again at once */
+    s->start_ns = c->now_ns + rng_below(&c->rng, most * NS_PER_MS);
+}
+
+static void end(struct site *s)
+{
+    sim_disk_die_at(s->disk, 0);
+    s->up = false;
+    net_down(s);
+    clients_gone(s);
+    node_crash(&s->node);
+    s->schedule = (struct schedule){0};
+    s->fetch_ns = s->configured = s->settled = 0;
+    s->known = s->guests = 0;
+}
+
+void site_stop(struct site *s, bool power_loss)
+{
+    struct cluster *c = s->c;
+    cluster_say(c, "member %zu %s", s->at, power_loss ? "loses power" : "is killed");
+    c->out->crashes++;
+    cluster_trace(c, 5, s->at);
+    end(s);
+    lose_disk(s, power_loss);
+    operator_note_stop(s);
+}
+
+/* What storage holds must be the state of that entry. And what others were told in a term rests on
+ * the vote in it (R1). */
+static void check_start(struct site *s)
+{
+    struct cluster *c = s->c;
+    uint64_t index = state_applied(s->node.state);
+    const char *wrong =
+        index <= c->judge.applied ? judge_state(&c->judge, index, state_hash(s->node.state)) : NULL;
+    if (wrong)
+        cluster_fail(c, "member %zu after a start at entry %llu: %s", s->at,
+                     (unsigned long long)index, wrong);
+    if (quorum_term(s->node.quorum) < s->said)
+        cluster_fail(c, "member %zu has spoken in term %llu, and forgets it", s->at,
+                     (unsigned long long)s->said);
+    if (quorum_term(s->node.quorum) < s->applied_term)
+        cluster_fail(c, "member %zu has applied an entry of term %llu that was not on its disk",
+                     s->at, (unsigned long long)s->applied_term);
+    cluster_say(c, "member %zu starts: applied %llu", s->at, (unsigned long long)index);
+}
+
+void site_start(struct site *s)
+{
+    struct cluster *c = s->c;
+    struct err err = {0};
+    const struct node_place place = {.disk = s->disk,
+                                     .storage = s->storage,
+                                     .now_ns = c->now_ns,
+                                     .seed = rng_u64(&c->rng),
+                                     .alone = s->alone,
+                                     .usual_limits = c->calm_delay_ns != 0,
+                                     .observer = &s->observer,
+                                     .links = &s->links,
+                                     .name = "member",
+                                     .client_url = s->address};
+    uint64_t applied_before = c->judge.applied;
+    enum rc rc = node_start(&s->node, &place, &err);
+    c->out->broken_installs += s->installs && rc != RC_OK;
+    s->installs = false;
+    if (operator_excuse(s, rc))
+        return;
+    if (rc != RC_OK &&
+        (sim_disk_dead(s->disk) || s->fails || s->full_until_ns != 0 || levels_excuse(s, rc))) {
+        lose_disk(s, sim_disk_dead(s->disk)); /* again */
+        return;
+    }
+    if (rc != RC_OK) {
+        c->losses.unjudged = false;
+        cluster_fail(c, "member %zu does not start: %s", s->at,
+                     err.text[0] ? err.text : s->node.why);
+        return;
+    }
+    s->up = true;
+    s->alone = s->alone && (s->node.stopped || sim_disk_dead(s->disk));
+    s->known_seen = UINT64_MAX;
+    s->before = (struct consensus){0};
+    s->schedule.steady = c->calm_delay_ns != 0;
+    s->node.wall_ns = V2_MODEL_WALL_NS + s->at * 300 * (uint64_t)NS_PER_MS; /* clocks differ */
+    admission_started(s, applied_before);
+    if (c->losses.unjudged) {
+        mistakes_started(s);
+    } else if (!s->lost) {
+        check_start(s);
+        watchers_begin(&s->watchers, state_kv(s->node.state));
+    }
+}
+
+void site_endanger_start(struct site *s)
+{
+    struct cluster *c = s->c;
+    if (!c->healing && rng_chance(&c->rng, 300000))
+        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) + rng_below(&c->rng, START_EFFECTS));
+}
+
+/* As received_adopt of app: a marked copy of the leader's data. NULL: there is none of use. */
+static struct storage *adopt(const struct site *s)
+{
+    const struct site *from = s->fetch_from;
+    const struct storage_op mark = {TABLE_META, STORAGE_PUT, SLICE_LIT(META_INSTALLED),
+                                    SLICE_LIT("y")};
+    uint64_t index = from && from->up ? state_flushed(from->node.state) : 0;
+    if (index < s->fetch_index || index <= state_applied(s->node.state))
+        return NULL;
+    struct storage *copy = map_storage_copy(from->storage);
+    enum rc rc = storage_commit(copy, &mark, 1);
+    if (rc == RC_OK)
+        rc = storage_sync(copy);
+    must(rc == RC_OK);
+    storage_refresh(copy);
+    return copy;
+}
+
+/* The snapshot is here. In the server's steps: the member ends, the new data get the name of the
+ * old, that is synced, and a start fits the log to them. Power may be lost anywhere in between. */
+void site_install(struct site *s)
+{
+    struct cluster *c = s->c;
+    if (s->hung_until_ns > c->now_ns) {
+        s->fetch_ns = s->hung_until_ns;
+        return;
+    }
+    struct storage *copy = adopt(s);
+    s->fetch_ns = 0;
+    if (!copy)
+        return;
+    bool power_loss = !c->healing && rng_chance(&c->rng, 200000);
+    cluster_say(c, "member %zu installs the snapshot of member %zu", s->at, s->fetch_from->at);
+    if (c->losses.unjudged)
+        mistakes_before_install(s);
+    site_stop(s, power_loss);
+    c->out->broken_installs += power_loss;
+    if (power_loss && rng_chance(&c->rng, 500000)) { /* before the name was durable */
+        storage_close(copy);
+        return;
+    }
+    storage_close(s->storage);
+    s->storage = copy;
+    s->installs = true;
+    s->start_ns = c->now_ns;
+    c->out->snapshots++;
+    site_endanger_start(s);
+}
+
+void site_make(struct site *s, uint64_t id, const struct quorum_beginning *beginning, bool joins)
+{
+    struct cluster *c = s->c;
+    for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) { /* they knew another one here */
+        c->sites[i].known &= ~(1u << s->at);
+        c->sites[i].guests &= ~(1u << s->at);
+        c->sites[i].known_seen = UINT64_MAX;
+    }
+    *s = (struct site){.c = c, .at = s->at};
+    c->existing |= 1u << s->at;
+    snprintf(s->address, sizeof(s->address), "http://10.0.0.%llu:2380", (unsigned long long)id);
+    s->links = (struct node_links){.id = id,
+                                   .address = s->address,
+                                   .beginning = beginning,
+                                   .joins = joins,
+                                   .arg = s,
+                                   .wake = net_wake,
+                                   .on_snapshot = on_snapshot};
+    levels_choose(s);
+    s->observer = (struct member_observer){.applied = applied, .answers = true};
+    watchers_init(&s->watchers, &c->judge.model);
+    rng_seed(&s->disk_rng, rng_u64(&c->rng));
+    s->disk = sim_disk_new(&s->disk_rng);
+    sim_disk_lie(s->disk, c->opt.lies);
+    s->storage = map_storage_new();
+    s->start_ns = c->now_ns + rng_below(&c->rng, 200 * (uint64_t)NS_PER_MS);
+}
+
+void site_leave(struct site *s)
+{
+    struct cluster *c = s->c;
+    cluster_say(c, "member %zu learns that it was removed", s->at);
+    if (roster_has(&c->judge.roster, s->links.id))
+        cluster_fail(c, "member %zu is told that it was removed, and was not", s->at);
+    c->out->left++;
+    site_free(s);
+}
+
+void site_free(struct site *s)
+{
+    if (s->up)
+        end(s);
+    storage_close(s->storage);
+    sim_disk_free(s->disk);
+    operator_drop_copy(s);
+    s->up = false;
+    s->c->existing &= ~(1u << s->at);
+}

@@ -1,0 +1,44 @@
+sim_include = include_directories('../..') # its headers are included as "sim/lib/NAME.h"
+
+# The simulated disk and threads are a library of their own, so that the tests of low folders can use them.
+needs = [folders['core/env'], declare_dependency(include_directories: sim_include)]
+lib = static_library('sim_disk', 'disk.c', 'image.c', 'workers.c', dependencies: needs)
+sim_disk = declare_dependency(link_with: lib, dependencies: needs)
+
+needs = [sim_disk, folders['db/member']]
+lib = static_library('sim', files(
+  'auth_model.c',
+  'calm.c',
+  'checker.c',
+  'client.c',
+  'cluster.c',
+  'cluster_admin.c',
+  'cluster_admission.c',
+  'cluster_checkpoint.c',
+  'cluster_clients.c',
+  'cluster_copy.c',
+  'cluster_level.c',
+  'cluster_log.c',
+  'cluster_mistakes.c',
+  'cluster_net.c',
+  'cluster_operator.c',
+  'cluster_restore.c',
+  'cluster_run.c',
+  'cluster_site.c',
+  'cluster_trouble.c',
+  'lazy.c',
+  'majority.c',
+  'model.c',
+  'node.c',
+  'promises.c',
+  'rights.c',
+  'roster.c',
+  'rounds.c',
+  'schedule.c',
+  'v2_model.c',
+  'watchers.c',
+  'world.c',
+  'world_clients.c',
+  'world_flights.c',
+), dependencies: needs)
+sim = declare_dependency(link_with: lib, dependencies: needs)

@@ -1,0 +1,16 @@
+foreach name : [
+  'cli',
+  'command',
+  'completion',
+  'environment',
+  'flags',
+  'help',
+  'input',
+  'screen',
+  'table',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['core/cli'], cmocka]),
+    kwargs: tap)
+endforeach

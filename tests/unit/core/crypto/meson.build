@@ -1,0 +1,12 @@
+foreach name : [
+  'digest',
+  'jwt',
+  'jwt_key',
+  'pem_text',
+  'x509',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['core/crypto'], openssl, cmocka]),
+    kwargs: tap)
+endforeach

@@ -1,0 +1,71 @@
+/* Times, names and hosts are read as they are meant, also where OpenSSL leaves a choice. */
+#include "core/crypto/x509.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+#include <openssl/x509v3.h>
+
+static void seconds_count_from_1970(void **state)
+{
+    ASN1_TIME *t = ASN1_TIME_new();
+    (void)state;
+    assert_int_equal(ASN1_TIME_set_string(t, "700101000001Z"), 1);
+    assert_int_equal(x509_seconds(t), 1);
+    assert_int_equal(ASN1_TIME_set_string(t, "99991231235959Z"), 1);
+    assert_int_equal(x509_seconds(t), 253402300799);
+    assert_int_equal(ASN1_STRING_set(t, "soon", 4), 1);
+    assert_true(x509_seconds(t) < 0);
+    ASN1_TIME_free(t);
+}
+
+static void a_name_stays_readable(void **state)
+{
+    X509_NAME *name = X509_NAME_new();
+    char text[64];
+    char small[7];
+    (void)state;
+    x509_name(name, text, sizeof(text));
+    assert_string_equal(text, "");
+    X509_NAME_add_entry_by_txt(name, "O", MBSTRING_UTF8, (const void *)"J\xc3\xbcrgen, Co", -1, -1,
+                               0);
+    X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, (const void *)"etcd-1", -1, -1, 0);
+    x509_name(name, text, sizeof(text));
+    assert_string_equal(text, "CN=etcd-1,O=J\xc3\xbcrgen\\, Co");
+    x509_name(name, small, sizeof(small));
+    assert_string_equal(small, "CN=etc");
+    X509_NAME_free(name);
+}
+
+static void only_alternative_names_are_hosts(void **state)
+{
+    X509 *x = X509_new();
+    X509_EXTENSION *e =
+        X509V3_EXT_conf_nid(NULL, NULL, NID_subject_alt_name,
+                            "DNS:one.example,DNS:*.two.example,DNS:10.0.0.2,IP:10.0.0.1");
+    (void)state;
+    X509_NAME_add_entry_by_txt(X509_get_subject_name(x), "CN", MBSTRING_ASC,
+                               (const void *)"cn.example", -1, -1, 0);
+    assert_false(x509_is_for(x, "cn.example"));
+    assert_int_equal(X509_add_ext(x, e, -1), 1);
+    assert_true(x509_is_for(x, "one.example"));
+    assert_true(x509_is_for(x, "a.two.example"));
+    assert_false(x509_is_for(x, "b.a.two.example"));
+    assert_true(x509_is_for(x, "10.0.0.1"));
+    assert_false(x509_is_for(x, "10.0.0.2"));
+    assert_false(x509_is_for(x, "cn.example"));
+    X509_EXTENSION_free(e);
+    X509_free(x);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(seconds_count_from_1970),
+        cmocka_unit_test(a_name_stays_readable),
+        cmocka_unit_test(only_alternative_names_are_hosts),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

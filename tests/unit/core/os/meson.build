@@ -1,0 +1,14 @@
+foreach name : [
+  'atomic_file',
+  'chain_log',
+  'clock',
+  'disk',
+  'notify',
+  'process',
+  'random',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [fixtures['net/io'], folders['net/io'], cmocka]),
+    timeout: 240, kwargs: tap)
+endforeach

@@ -1,0 +1,123 @@
+/* What was read stays in force when new files will not do, which is told once, and no name of a
+ * file outlives its memory. */
+#include "daemon/listen/tls_config.h"
+
+#include "core/base/mem.h"
+#include "core/os/atomic_file.h"
+
+#include <ftw.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+struct bench {
+    struct log log;
+    struct clock clock;
+    uint64_t now_ns;
+    unsigned failed; /* lines that say so, … */
+    unsigned ending; /* … and those of certificates that are to be renewed */
+    char dir[64];
+};
+
+static uint64_t now_ns(struct clock *c)
+{
+    return CONTAINER_OF(c, struct bench, clock)->now_ns;
+}
+
+static void on_log(struct log *log, enum log_level level, const char *event,
+                   const struct log_pair *pairs)
+{
+    struct bench *b = CONTAINER_OF(log, struct bench, log);
+    (void)level;
+    b->failed += strcmp(event, "tls.reload_failed") == 0;
+    b->ending += strcmp(event, "tls.expires_soon") == 0 &&
+                 strstr((const char *)pairs[0].value.s.p, "/cert.pem");
+}
+
+static int remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)
+{
+    (void)st;
+    (void)type;
+    (void)ftw;
+    return remove(path);
+}
+
+static void load(struct conf *conf, const char *dir, const char *ca)
+{
+    char *words[] = {mem_printf("--data-dir=%s", dir), mem_printf("--trusted-ca-file=%s", ca),
+                     mem_strdup("--auto-tls"),
+                     mem_strdup("--listen-client-urls=https://127.0.0.1:1"),
+                     mem_strdup("--advertise-client-urls=https://127.0.0.1:1")};
+    char *none[] = {NULL};
+    enum conf_action action;
+    struct err err = {0};
+    if (conf_load(ARRAY_LEN(words), words, none, conf, &action, &err) != RC_OK)
+        fail_msg("%s", err.text);
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
+        free(words[i]);
+}
+
+/* Any certificate will do for a CA: the server's own, from a start before. */
+static void make_ca(const struct conf *conf, struct env *env, const char *ca)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct selfcert own = {0};
+    const struct selfcert_wish wish = {conf->data_dir, "client", &conf->listen_client_urls, 1};
+    assert_int_equal(selfcert_find(&own, env, &wish, NULL), RC_OK);
+    assert_int_equal(pki_file_read(own.cert, &text, NULL), RC_OK);
+    assert_int_equal(pki_file_write(ca, buf_slice(&text), PKI_FILE_PUBLIC, NULL), RC_OK);
+    selfcert_fini(&own);
+}
+
+static void what_will_not_do_is_told_once(void **state)
+{
+    struct bench b = {.log = {LOG_DEBUG, on_log},
+                      .clock = {.mono_ns = now_ns, .wall_ns = now_ns},
+                      .now_ns = 1800000000ull * NS_PER_S,
+                      .dir = "/tmp/moat-secure-XXXXXX"};
+    struct io_loop *loop;
+    struct err err = {0};
+    struct conf conf;
+    struct secure clients;
+    const struct secure peers = {0};
+    AUTO(buf_fini) struct buf metrics = {0};
+    (void)state;
+    assert_non_null(mkdtemp(b.dir));
+    char *ca = mem_printf("%s/ca.pem", b.dir);
+    assert_int_equal(io_loop_new(&(struct io_loop_options){.log = &b.log}, &loop, &err), RC_OK);
+    struct env *env = io_loop_env(loop);
+    env->clock = &b.clock;
+    load(&conf, b.dir, ca);
+    make_ca(&conf, env, ca);
+    assert_int_equal(secure_open(&clients, loop, &conf, false, true, &err), RC_OK);
+    assert_int_equal(secure_begin(&clients, &err), RC_OK);
+    assert_int_equal(pki_file_write(ca, SLICE_LIT("half"), PKI_FILE_PUBLIC, NULL), RC_OK);
+    b.now_ns += SECURE_RENEW_H * 3600ull * NS_PER_S;
+    for (unsigned i = 0; i < 5; i++, b.now_ns += SECURE_LOOK_S * (uint64_t)NS_PER_S) {
+        timers_run(env->timers, b.now_ns);
+        worker_drain(env->workers, QUEUE_FILES);
+    }
+    assert_int_equal(b.failed, 1);
+    secure_metrics(&clients, &peers, &metrics);
+    buf_append_u8(&metrics, '\0');
+    assert_non_null(strstr((const char *)metrics.p, "/fixtures/client/cert.pem"));
+    b.now_ns += 350 * 86400ull * NS_PER_S;
+    timers_run(env->timers, b.now_ns);
+    worker_drain(env->workers, QUEUE_FILES);
+    assert_int_equal(b.ending, 0); /* that is done for us */
+    secure_close(&clients);
+    conf_fini(&conf);
+    io_loop_free(loop);
+    free(ca);
+    nftw(b.dir, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(what_will_not_do_is_told_once)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,26 @@
+foreach name : [
+  'address',
+  'background',
+  'compactor',
+  'conflict',
+  'corrupt_check',
+  'forward',
+  'leader_rpc',
+  'level',
+  'lineage',
+  'member',
+  'propose',
+  'publish',
+  'read',
+  'runs',
+  'serving',
+  'unmarked',
+  'v2',
+  'voters',
+  'waiting',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [fixtures['db/member'], folders['db/member'], sim, cmocka]),
+    kwargs: tap)
+endforeach

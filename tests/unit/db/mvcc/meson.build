@@ -1,0 +1,20 @@
+foreach name : [
+  'compact',
+  'delete',
+  'hash',
+  'hot_prefixes',
+  'index',
+  'interval_tree',
+  'kv',
+  'map_storage',
+  'range',
+  'range_sort',
+  'usage',
+  'watch',
+  'write_buffer',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [fixtures['db/mvcc'], folders['db/mvcc'], cmocka]),
+    kwargs: tap)
+endforeach

@@ -1,0 +1,31 @@
+# The test of check.c counts calls of memcmp.
+foreach name : [
+  'alarm',
+  'auth',
+  'auth_check',
+  'auth_table',
+  'check',
+  'downgrade',
+  'entry',
+  'flush',
+  'lease',
+  'leases',
+  'lessor',
+  'level',
+  'members',
+  'meta',
+  'pending',
+  'plan',
+  'reply',
+  'report',
+  'state',
+  'txn',
+  'v2',
+  'work',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [fixtures['db/state'], folders['db/state'], sim_disk, cmocka],
+      link_args: name == 'check' ? ['-Wl,--wrap=memcmp'] : []),
+    kwargs: tap)
+endforeach

@@ -1,0 +1,133 @@
+/* A call over TLS, to a server whose layers are put together as a server's are: each end knows the
+ * other. */
+#include "etcd/client/conn.h"
+#include "etcd/client/message.h"
+#include "net/http/http.h"
+#include "net/io/blocking.h"
+#include "net/io/listener.h"
+#include "net/tls/layer.h"
+
+#include "../../net/tls/lab.h"
+
+#include <stdio.h>
+
+/* Answers each call with the name of who asks. */
+struct server {
+    struct client_loop loop;
+    struct http_handler handler;
+    struct tls *tls;
+    struct io_listener *listener;
+    struct client_endpoint at;
+    struct io_conn *conn; /* the newest */
+};
+
+static void *on_request(struct http_handler *h, struct http_stream *s, const struct http_request *r)
+{
+    struct buf body = {0};
+    (void)h;
+    (void)r;
+    message_frame(http_conn_peer(http_stream_conn(s))->name, &body);
+    http_stream_grpc_reply(s, &body);
+    return s;
+}
+
+static void on_data(struct http_handler *h, void *ctx, struct slice piece)
+{
+    (void)h;
+    http_stream_consumed(ctx, piece.n);
+}
+
+static void on_end(struct http_handler *h, void *ctx)
+{
+    (void)h;
+    (void)ctx;
+}
+
+static void on_close(struct http_handler *h, void *ctx, enum rc why)
+{
+    (void)h;
+    (void)ctx;
+    (void)why;
+}
+
+static struct layer *on_ready(void *arg, const struct tls_peer *peer)
+{
+    struct server *s = arg;
+    assert_true(slice_eq(peer->protocol, SLICE_LIT("h2")));
+    return http_conn_new(
+        &(struct http_options){.env = io_loop_env(s->loop.io),
+                               .handler = &s->handler,
+                               .peer = {.address = io_conn_peer(s->conn), .name = peer->name}});
+}
+
+static void on_fail(void *arg, const struct tls_failure *failure)
+{
+    (void)arg;
+    fail_msg("%s", failure->why);
+}
+
+static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
+{
+    struct server *s = arg;
+    (void)peer;
+    s->conn = c;
+    return tls_layer_new(&(struct tls_layer_options){
+        .tls = s->tls, .arg = s, .on_ready = on_ready, .on_fail = on_fail});
+}
+
+static void open_server(struct server *s, const struct lab *l)
+{
+    static const struct http_handler_ops ops = {on_request, on_data, on_end, on_close};
+    const struct io_listener_options opt = {.address = {.host = "127.0.0.1"},
+                                            .limits = IO_LIMITS_DEFAULT,
+                                            .arg = s,
+                                            .on_accept = on_accept};
+    const struct tls_options tls = {
+        .cacert = l->cert, .cert = l->cert, .key = l->key, .server = true, .protocols = "h2"};
+    char text[64];
+    *s = (struct server){.handler.ops = &ops, .tls = tls_new(&tls, NULL)};
+    assert_int_equal(client_loop_init(&s->loop, NULL), RC_OK);
+    assert_int_equal(io_listener_bind(s->loop.io, &opt, &s->listener, NULL), RC_OK);
+    assert_int_equal(io_listener_begin(s->listener, NULL), RC_OK);
+    snprintf(text, sizeof(text), "https://127.0.0.1:%u", io_listener_port(s->listener));
+    client_endpoint_parse(slice_str(text), &s->at);
+}
+
+static void each_end_knows_the_other(void **state)
+{
+    (void)state;
+    struct lab l;
+    struct server s;
+    struct err err = {0};
+    AUTO(buf_fini) struct buf answer = {0};
+    lab_open(&l);
+    open_server(&s, &l);
+    const struct tls_options own = {
+        .cacert = l.cert, .cert = l.cert, .key = l.key, .protocols = "h2"};
+    struct client_conn_options opt = {.recv_max = 1000, .tls = tls_new(&own, &err)};
+    struct client_conn *c = client_conn_new(s.loop.io, &s.at, &opt);
+    while (client_conn_state(c, &err) == RC_AGAIN)
+        client_loop_wait(&s.loop, CLIENT_FOREVER, -1);
+    assert_string_equal(err.text, "");
+    struct client_call *call = client_call_new(c, "/a/B", NULL, 0);
+    client_call_finish(call);
+    while (client_call_next(call, &answer) == RC_AGAIN)
+        client_loop_wait(&s.loop, CLIENT_FOREVER, -1);
+    assert_true(slice_eq(buf_slice(&answer), SLICE_LIT("common.example")));
+    client_call_free(call);
+    client_conn_free(c);
+    tls_free(opt.tls);
+    io_listener_close(s.listener);
+    client_loop_fini(&s.loop);
+    tls_free(s.tls);
+    client_endpoint_fini(&s.at);
+    lab_close(&l);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_end_knows_the_other),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,27 @@
+foreach name : [
+  'access',
+  'admission',
+  'call',
+  'client_versions',
+  'counts',
+  'credit',
+  'form',
+  'gateway',
+  'gateway_out',
+  'gateway_socket',
+  'grpc',
+  'gzip',
+  'inbox',
+  'metadata',
+  'outbox',
+  'plain',
+  'request',
+  'ring',
+  'route',
+  'server',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [fixtures['etcd/rpc'], folders['etcd/rpc'], nghttp2, threads, cmocka]),
+    kwargs: tap)
+endforeach

@@ -1,0 +1,26 @@
+foreach name : [
+  'abuse',
+  'authority',
+  'client',
+  'conn',
+  'date',
+  'h1',
+  'h1_client',
+  'h1_parse',
+  'h1_send',
+  'h1_socket',
+  'h2',
+  'h2_alive',
+  'h2_client',
+  'h2_head',
+  'h2_send',
+  'on_behalf',
+  'sniff',
+  'stream',
+  'ws_frame',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [fixtures['net/http'], folders['net/http'], nghttp2, cmocka]),
+    kwargs: tap)
+endforeach

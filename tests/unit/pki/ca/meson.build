@@ -1,0 +1,18 @@
+foreach name : [
+  'ca',
+  'create',
+  'event',
+  'issue',
+  'lint',
+  'names',
+  'revoke',
+  'rotate',
+  'rules',
+  'ssh',
+  'verify',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['pki/ca'], cmocka]),
+    kwargs: tap)
+endforeach

@@ -1,0 +1,12 @@
+foreach name : [
+  'depot',
+  'etcdca',
+  'passphrase',
+  'tar',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['pki/etcdca'], cmocka]),
+    args: name == 'etcdca' ? [man_dir / 'moat.1.scd'] : [],
+    kwargs: tap)
+endforeach

@@ -1,0 +1,9 @@
+foreach name : [
+  'cache',
+  'namespace',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [all_folders, cmocka]),
+    kwargs: tap)
+endforeach

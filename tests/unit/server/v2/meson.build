@@ -1,0 +1,10 @@
+foreach name : [
+  'keys',
+  'login',
+  'record',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [fixtures['etcd/rpc'], fixtures['server/v3'], all_folders, nghttp2, sim_disk, cmocka]),
+    kwargs: tap)
+endforeach

@@ -1,0 +1,10 @@
+foreach name : [
+  'health',
+  'metrics',
+  'routes',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [fixtures['etcd/rpc'], fixtures['server/v3'], all_folders, nghttp2, sim_disk, cmocka]),
+    kwargs: tap)
+endforeach

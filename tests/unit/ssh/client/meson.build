@@ -1,0 +1,8 @@
+foreach name : [
+  'link',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [all_folders, cmocka]),
+    kwargs: tap)
+endforeach

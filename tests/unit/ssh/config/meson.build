@@ -1,0 +1,10 @@
+foreach name : [
+  'known_hosts',
+  'lines',
+  'wrappers',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['ssh/config'], cmocka]),
+    kwargs: tap)
+endforeach

@@ -1,0 +1,10 @@
+foreach name : [
+  'audit',
+  'penalty',
+  'preauth',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [all_folders, cmocka]),
+    kwargs: tap)
+endforeach

@@ -1,0 +1,17 @@
+foreach name : [
+  'alive',
+  'cert',
+  'channel',
+  'kex',
+  'key',
+  'krl',
+  'pattern',
+  'private',
+  'session',
+  'sign',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['ssh/proto'], openssl, cmocka]),
+    kwargs: tap)
+endforeach
