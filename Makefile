@@ -1,4 +1,4 @@
-# moat's front door: "make help" lists what there is. All that is built lands in build/.
+# "make help" lists the targets. All build output goes to build/.
 
 # Where "make setup" puts a libraft of our own, on a Debian 12 without a backports suite.
 export PKG_CONFIG_PATH := $(CURDIR)/build/raft/lib/pkgconfig:$(PKG_CONFIG_PATH)
@@ -22,12 +22,12 @@ ninja = ninja -C build -n $(1) | grep -q 'no work to do' || \
 .PHONY: build run quick test test-clients test-deb test-bare bench check fuzz soak install uninstall \
 	deb setup unsetup format clean help
 
-build: setup ## build build/moat and install what that takes
+build: setup ## install missing build dependencies and build build/moat
 	@$(configure)
 	@$(call ninja,$(program))
 	@ln -sf $(program) build/moat
 
-run: build ## build, then run a server here: make run ARGS='--name one'
+run: build ## build, then run a server in this directory: make run ARGS='--name one'
 	@exec build/moat server $(ARGS)
 
 quick: packages := test
@@ -47,16 +47,16 @@ test: setup ## build and run all tests, or those with a word in their name: make
 	@tools/test $(ONLY)
 
 test-clients: packages := test
-test-clients: build ## run real clients against it, unpacked below build/: etcdctl, Patroni, Kubernetes' ...
+test-clients: build ## test with real clients (etcdctl, Patroni, Kubernetes and others), unpacked under build/
 	@tools/peers
 	@tools/clients
 	@tests/clients/run
 
-bench: build ## measure, where bench/run is there
-	@if test -x bench/run; then exec bench/run; else echo "There is no bench/run."; fi
+bench: build ## run the benchmarks (bench/run)
+	@if test -x bench/run; then exec bench/run; else echo "bench/run does not exist."; fi
 
 check: packages := check
-check: build ## format, lint, two compilers, sanitizers, short fuzzing: make check ONLY='format asan'
+check: build ## run format, lint, compiler, sanitizer and short fuzzing checks: make check ONLY='format asan'
 	@tools/check $(ONLY)
 
 fuzz: packages := check
@@ -64,7 +64,7 @@ fuzz: setup ## fuzz each target for FUZZ_SECONDS (60)
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-60} tools/fuzz $(ONLY)
 
 soak: packages := check
-soak: setup ## the long runs: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, from where the last run stopped), all proofs, FUZZ_SECONDS (1800) a target
+soak: setup ## run the long tests: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, continuing from the last run), all proofs, FUZZ_SECONDS (1800) per target
 	@$(configure)
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
@@ -89,36 +89,36 @@ soak: setup ## the long runs: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, 
 	@tests/integration/run --slow-disk
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-1800} tools/fuzz
 
-install: build ## install program, man pages, completions: make install PREFIX=/usr DESTDIR=/tmp/x
+install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x
 	@$(call ninja,$(program) $(if $(wildcard man/*.scd),man))
 	@tools/install
 
-uninstall: ## take them away again, with the same PREFIX and DESTDIR
+uninstall: ## remove the installed files; use the same PREFIX and DESTDIR
 	@tools/install --remove
 
 deb: packages := deb
-deb: setup ## build Debian packages: moat, with its service, and moat-etcd, with etcd's names
+deb: setup ## build Debian packages: moat (program and service) and moat-etcd (etcd's command names)
 	@tools/deb
 
 test-deb: packages := test-deb
-test-deb: setup ## try the packages in a bare Debian of their own; takes root
+test-deb: setup ## test the Debian packages in a separate minimal Debian system; requires root
 	@tools/deb
 	@tests/deb/run
 
 test-bare: packages := test-deb
-test-bare: setup ## run make test on a bare Debian of its own, with what is committed; takes root
+test-bare: setup ## run make test on the committed tree in a separate minimal Debian system; requires root
 	@tests/deb/bare
 
-setup: ## install the packages that are missing, and say which
+setup: ## list and install missing packages
 	@tools/setup $(packages)
 
-unsetup: ## take back what the set-up did to this system
+unsetup: ## undo the changes that make setup made to this system
 	@tools/setup --undo
 
 format: packages := check
-format: setup ## lay out the C code as .clang-format says
+format: setup ## format the C code according to .clang-format
 	@command -v clang-format-14 >/dev/null || { \
-		echo "The layout is that of clang-format-14, which is in Debian 12 only."; exit 1; }
+		echo "Formatting requires clang-format-14, which only Debian 12 provides."; exit 1; }
 	@find . -path ./build -prune -o -name '*.[ch]' -exec clang-format-14 -i {} +
 
 clean: ## remove build/

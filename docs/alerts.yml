@@ -1,37 +1,38 @@
-# Alerts for moat, for Prometheus' rule_files. All hold for etcd, too, but those on moat_… series.
+# Prometheus alerting rules for moat. List this file in rule_files.
+# Rules that do not use moat_* metrics also work with etcd.
 groups:
   - name: moat
     rules:
       - alert: MoatDown
         expr: up{job="moat"} == 0
         for: 1m
-        annotations: {summary: "{{ $labels.instance }} does not answer."}
+        annotations: {summary: "{{ $labels.instance }} is down or cannot be scraped."}
       - alert: MoatNoLeader
         expr: etcd_server_has_leader == 0
         for: 1m
-        annotations: {summary: "{{ $labels.instance }} takes no writes: too few members run."}
+        annotations: {summary: "{{ $labels.instance }} has no leader and cannot accept writes. Check that a quorum of members is running and reachable."}
       - alert: MoatNoSpace
         expr: moat_no_space > 0
-        annotations: {summary: "{{ $labels.instance }} refuses writes: its disk or quota is full. docs/OPERATIONS.md has the way out."}
+        annotations: {summary: "{{ $labels.instance }} rejects writes because its disk is full or its database quota is exceeded. See docs/howto/troubleshooting.md."}
       - alert: MoatQuotaNearlyUsed
         expr: etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.8
         for: 5m
-        annotations: {summary: "{{ $labels.instance }} refuses writes soon. moat ctl du tells what takes the space."}
+        annotations: {summary: "{{ $labels.instance }} uses over 80% of its database quota and will reject writes when the quota is reached. Run moat ctl du to see which keys use the space."}
       - alert: MoatDiskSlow
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 10m
-        annotations: {summary: "A write to the log of {{ $labels.instance }} takes 0.1 s and more."}
+        annotations: {summary: "The 99th percentile of WAL fsync latency on {{ $labels.instance }} is above 100 ms."}
       - alert: MoatRefusesWrites
         expr: rate(etcd_server_proposals_failed_total[5m]) > 0
         for: 5m
-        annotations: {summary: "{{ $labels.instance }} gives up writes: its disk, or its load, is too much."}
+        annotations: {summary: "Writes are failing on {{ $labels.instance }}. Check for a slow disk or overload."}
       - alert: MoatRestarts
         expr: changes(process_start_time_seconds{job="moat"}[1h]) > 2
         annotations: {summary: "{{ $labels.instance }} has started more than twice within an hour."}
       - alert: MoatBuffersFull
         expr: moat_connection_buffers_bytes / moat_connection_buffers_limit_bytes > 0.8
         for: 5m
-        annotations: {summary: "{{ $labels.instance }} refuses requests soon: clients send more than it can take, or read too little."}
+        annotations: {summary: "{{ $labels.instance }} uses over 80% of its connection buffer memory and will reject requests at the limit. Clients are sending too fast or reading too slowly."}
       - alert: MoatCertificateEnds
         expr: moat_tls_certificate_expiry_seconds < 7 * 86400
-        annotations: {summary: "{{ $labels.file }} of {{ $labels.instance }} ends within a week: put a new one in its place."}
+        annotations: {summary: "The certificate {{ $labels.file }} on {{ $labels.instance }} expires within a week. Renew it."}

@@ -656,7 +656,7 @@ def bad_token_flags(scratch):
         ("jwt", "needs sign-method="),
         ("jwt,sign-method=XX1", "sign-method must be one of"),
         ("jwt,sign-method=RS256", "missing key data"),
-        ("jwt,sign-method=ES256,priv-key=" + private, "not one for sign-method=ES256"),
+        ("jwt,sign-method=ES256,priv-key=" + private, "the wrong type of key for sign-method=ES256"),
         ("jwt,sign-method=RS256,priv-key=" + public, "a public key, not a private key"),
         ("jwt,sign-method=RS256,priv-key=/proc/nonexistent", "cannot open /proc/nonexistent"),
         ("jwt,sign-method=RS256,ttl=soon,priv-key=" + private, "is no duration"),

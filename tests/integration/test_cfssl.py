@@ -112,19 +112,19 @@ def failures(scratch):
     shop.write("hosts.json", {"CN": "a", "hosts": ["a.example", "10.0.0.1", "https://a.example:2379"]})
     status, _, said = shop.run("cfssl", "genkey", "-loglevel=2", "hosts.json")
     same((status, said.count("\n")), (0, 1), said)
-    has(said, 'hosts.json:1:48: no client will find "https://a.example:2379" in the certificate')
+    has(said, 'hosts.json:1:48: clients cannot match the host "https://a.example:2379" in the certificate')
     shop.write("short.json", {"CN": "Root", "ca": {"expiry": "48h"}})
     same(shop.shell("cfssl gencert -initca short.json | cfssljson -bare short")[0], 0)
     shop.write("day.json", {"signing": {"default": {"expiry": "24h", "usages": ["any"]}}})
     by = "cfssl gencert -loglevel=2 -ca=short.pem -ca-key=short-key.pem"
-    has(shop.shell(f"{by} hosts.json")[2], "the CA's own certificate ends before this one")
+    has(shop.shell(f"{by} hosts.json")[2], "the CA's certificate expires before this certificate")
     same(shop.shell(f"{by} -config=day.json hosts.json")[2].count("\n"), 1)
     shop.openssl("req", "-new", "-newkey", "rsa:1024", "-nodes", "-keyout", "old.key", "-subj", "/CN=a", "-out", "old.csr")
     by = "cfssl sign -loglevel=2 -config=day.json -ca=short.pem -ca-key=short-key.pem"
-    has(shop.shell(f"{by} old.csr")[2], "RSA of 1024 bits")
+    has(shop.shell(f"{by} old.csr")[2], "1024-bit RSA key")
     status, _, said = shop.shell("cfssl gencert -initca weak.json 2>&- | cfssljson -bare a")
     same(status, 1)
-    has(said, "Failed to parse input: unexpected end of JSON input", "did what should have written it fail?")
+    has(said, "Failed to parse input: unexpected end of JSON input", "check whether the command that writes it failed")
     status, _, said = shop.shell("cfssl gencert -initca fine.json | cfssljson a")
     same(status, 1)
     has(said, "Request failed:", "-bare")
@@ -245,7 +245,8 @@ def serve(scratch):
         same((status, json.loads(out or "{}").get("usages")), (0, ["server auth"]), said)
         if flags and client == "cfssl":
             plain = signer.url.replace("https", "http")
-            has(shop.shell(f"cfssl info -remote={plain}")[2], "HTTP request to an HTTPS server", f"so says {plain}")
+            has(shop.shell(f"cfssl info -remote={plain}")[2], "HTTP request to an HTTPS server",
+                f"this response came from {plain}")
         by = f"{own} -config=client.json -profile=p"
         status, _, said = shop.shell(f"{client} gencert {by} a.json | cfssljson -bare a")
         same(status, 0, said)

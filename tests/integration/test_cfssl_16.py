@@ -193,7 +193,7 @@ def subjects(scratch):
     both.write("a.pem", both.compare("sign", *CA, "a.csr")[0]["cert"])
     has(both.openssl("x509", "-in", "a.pem", "-noout", "-subject"), "example", "UID", "ann@example.com")
     both.write("subject.json", {"CN": "b"})
-    has(both.run("cfssl", "sign", *CA, "a.csr", "subject.json")[2], "ann@example.com\" is left out")
+    has(both.run("cfssl", "sign", *CA, "a.csr", "subject.json")[2], "ann@example.com\" is omitted")
 
 
 @test("sign keeps an attribute of the subject that is a bit string")

@@ -67,7 +67,7 @@ def discovered(scratch):
     names.stop_streams()
     status, _, err = run([MOAT, "ctl", *at, "-d", "many.test", "get", "a"])
     same(status, 1)
-    has(err.decode(), f"lookup {PLAIN}many.test on {names.address}:53: the answer is cut")
+    has(err.decode(), f"lookup {PLAIN}many.test on {names.address}:53: the DNS response is truncated")
     # etcdctl looks for servers here, too, and then asks --endpoints.
     status, out, _ = run([MOAT, "ctl", *at, "-d", "one.test", "endpoint", "health"])
     check(status == 0 and out.startswith(f"http://etcd1.one.test.:{port} is healthy".encode()), out)

@@ -282,7 +282,7 @@ def secrets(scratch):
         threading.Thread(target=site.serve_forever, daemon=True).start()
         url = {"ETCD_DISCOVERY": f"https://ann:hush@127.0.0.1:{site.server_port}/hush\r"}
         proxy = {"ETCD_DISCOVERY_PROXY": nowhere.replace("//", "//ann:hush@")}
-        for variables, said in ((url, f"redirects to {nowhere}, which has no TLS"),
+        for variables, said in ((url, f"redirects to {nowhere}, which does not use TLS"),
                                 ({**url, **proxy}, "proxyconnect")):
             member = scratch.server("--discovery-cacert", made.file("ca.pem"), environment=variables)
             says(member.spawn(), said, *variables)

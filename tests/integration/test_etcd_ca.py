@@ -85,14 +85,15 @@ def guide(scratch):
 @test("a passphrase seals keys, and is taken from a flag or from standard input")
 def passphrases(scratch):
     ca = EtcdCa(scratch)
-    same(ca.refused("init", *SMALL, input=b"one\ntwo\n").splitlines()[-1], "The passphrases differ: nothing was done.")
+    same(ca.refused("init", *SMALL, input=b"one\ntwo\n").splitlines()[-1],
+         "The passphrases do not match. Nothing was changed.")
     has(ca.refused("init", *SMALL, input=b""), "No passphrase was given.")
-    has(ca.refused("init", *SMALL, "--passphrase", "x" * 1024), "up to 1023 letters")
+    has(ca.refused("init", *SMALL, "--passphrase", "x" * 1024), "at most 1023 bytes")
     ca("init", *SMALL, input=b"a word\na word\n")
     ca.openssl("pkey", "-in", ca.file("ca.key"), "-passin", "pass:a word", "-noout")
     ca("new-cert", "--passphrase", "other", *SMALL, "node")
-    has(ca.refused("sign", "node", "--passphrase", "wrong"), "ca.key: ", "its passphrase is another")
-    has(ca.refused("sign", "node", input=b"wrong\n"), "Enter passphrase for ca/key: ", "its passphrase is another")
+    has(ca.refused("sign", "node", "--passphrase", "wrong"), "ca.key: ", "the passphrase is wrong")
+    has(ca.refused("sign", "node", input=b"wrong\n"), "Enter passphrase for ca/key: ", "the passphrase is wrong")
     ca("sign", "node", input=b"a word\n")
     ca.verify("node")
     has(ca.refused("export", "--insecure", "node", "--passphrase", "a word"), "node.host.key: ")
@@ -151,7 +152,7 @@ def refusals(scratch):
     for command in "new-cert", "sign", "chain":
         same(ca.refused(command), "One host name must be provided.\n")
     for name in "../x", "two words", "", "a\nb":
-        has(ca.refused("new-cert", *PLAIN, name), "is no name")
+        has(ca.refused("new-cert", *PLAIN, name), "is not a valid name")
     for flag, value in ("--ip", "10.0.0.1,10.0.0.2"), ("--ip", "host"), ("--domain", "https://a"), ("--key-bits", "1024"):
         has(ca.refused("new-cert", *PLAIN, flag, value, "x"), value)
     has(ca.refused("new-cert", *PLAIN, "--ip", "", "x"), "--ip and --domain are both empty")

@@ -140,13 +140,13 @@ def flags_known(scratch):
 def loops(scratch):
     proxy = Proxy(scratch, [])
     proxy.endpoints = f"localhost:{proxy.port}"
-    has(proxy.sentence(), "leads back to this proxy")
+    has(proxy.sentence(), "points back to this proxy")
     other = Proxy(scratch, [proxy])
     proxy.endpoints = other.url
     started(other)
     proxy.spawn()
     wait_for(lambda: not (proxy.alive() and other.alive()), 30, "one of them to end")
-    has(proxy.log() + other.log(), "leads back to this proxy")
+    has(proxy.log() + other.log(), "points back to this proxy")
 
 
 @test("equal watches cost the cluster one, and whoever joins amid writes gets each event once")
@@ -287,7 +287,7 @@ def fail_over(scratch):
         proxy.process.send_signal(signal.SIGCONT)
         code, text = client.refused(client.range, b"k")
         same(code, "UNAVAILABLE")
-        has(text, "no endpoint of the cluster serves", "refused")
+        has(text, "no cluster endpoint is available", "refused")
         same(page(proxy.url + "/health")[0], 503)
     proxy.stop()
 

@@ -75,7 +75,7 @@ def cannot_listen(scratch):
         taken.listen()
         url = f"http://127.0.0.1:{taken.getsockname()[1]}"
         server = scratch.server(*flags(), "--listen-peer-urls", url)
-        has(server.sentence(), "another program listens there")
+        has(server.sentence(), "the port is in use by another program")
     check(not os.path.exists(server.data), "it made", server.data)
 
 

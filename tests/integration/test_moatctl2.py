@@ -326,7 +326,7 @@ def _(scratch):
     for status in (200, 404, 502):
         web.act = lambda request, s=status: request.answer("\n<html>hello</html>", s)
         compare(scratch, web, web, "--debug set a 1\nmember list\ncluster-health\nuser list\nauth enable")
-        has(ctl("--endpoints", web.url, "ls", status=4), f"moat: the answer is HTML (status {status})")
+        has(ctl("--endpoints", web.url, "ls", status=4), f"moat: the response is HTML (status {status})")
 
     def late_body(request):
         request.answer("", 502, **{"Content-Length": 6})
@@ -335,7 +335,7 @@ def _(scratch):
 
     web.act = late_body
     has(ctl("--endpoints", web.url, "--timeout", "30s", "--total-timeout", "60s", "ls", status=4),
-        "moat: the answer is HTML")
+        "moat: the response is HTML")
 
 
 @test("help, completion and the manual name every command and option that etcdctl's help does")

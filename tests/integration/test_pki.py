@@ -89,7 +89,7 @@ def founded(scratch):
         openssl("verify", "-x509_strict", "-CAfile", ca.file("ca.pem"), ca.file("ca.pem"))
         same(stat.S_IMODE(os.stat(ca.file("ca/tls-1/key.pem")).st_mode), 0o600)
         check(not ca.json("init")["made"])
-        has(ca.refused("init", "--name", "Other"), ca.dir, 'has another CA, "moat CA"')
+        has(ca.refused("init", "--name", "Other"), ca.dir, 'already contains a different CA, "moat CA"')
     with open(scratch.sub("word"), "w", encoding="ascii") as f:
         f.write("open sesame\n")
     ca = Pki(scratch, "sealed")
@@ -157,7 +157,7 @@ def adopted(scratch):
     has(openssl("x509", "-in", ca.file("ca.pem"), "-noout", "-subject"), "kubernetes")
     has(ca.refused("init", "--ca", cert, status=2), "--ca and --ca-key belong together")
     other = Pki(scratch, "other")
-    has(other.refused("init", "--ca", key, "--ca-key", key), key, "it has no CERTIFICATE in PEM")
+    has(other.refused("init", "--ca", key, "--ca-key", key), key, "no CERTIFICATE found in PEM")
     check(not os.path.exists(other.dir))
 
 
@@ -526,7 +526,7 @@ def renewed(scratch):
     same(said[0], 0)
     has(said[2].decode(), "moat: the CA tls-1 in " + brief.dir + " ends on ")
     same(brief.json("inspect", "ann")["until"], brief.json("inspect", "tls-1")["until"])
-    has(ca.refused("renew", "nobody"), "nothing was issued for nobody")
+    has(ca.refused("renew", "nobody"), "no certificate was issued for nobody")
 
 
 @test("who is revoked is refused by running servers, moat's and etcd's, once they have the list")
@@ -545,7 +545,7 @@ def revoked(scratch):
         check(curl(*ca.own("ann"), server.url + "/health")[0] != 0, server)
         same(curl(*ca.own("bob"), server.url + "/health")[0], 0)
     same(ca.json("revoke", "ann")["revoked"], 0)
-    has(ca.refused("revoke", "eve"), "nothing was issued for eve")
+    has(ca.refused("revoke", "eve"), "no certificate was issued for eve")
     serial = ca.json("inspect", "bob")["serial"]
     ca("revoke", "--serial", serial)
     same(ca.json("inspect", "bob")["state"], "revoked")
@@ -592,13 +592,13 @@ def checked(scratch):
     os.chmod(ca.file("issued/etcd-1/key.pem"), 0o644)
     status, out, _ = ca.run("lint")
     same(status, 1)
-    has(out.decode(), "issued/etcd-1/key.pem: others can read the private key")
+    has(out.decode(), "issued/etcd-1/key.pem: other users can read the private key")
     os.chmod(ca.file("issued/etcd-1/key.pem"), 0o600)
     with open(ca.file("issued/bob/key.pem"), "rb") as f:
         key = f.read()
     with open(ca.file("issued/ann/key.pem"), "wb") as f:
         f.write(key)
-    for command, part in (("verify", "it does not belong to the certificate"), ("lint", "error:")):
+    for command, part in (("verify", "the key does not match the certificate"), ("lint", "error:")):
         status, out, _ = ca.run(command)
         same(status, 1)
         has(out.decode(), ca.file("issued/ann"), part)
@@ -618,7 +618,7 @@ def checked(scratch):
     with open(ca.file("record"), "r+b") as f:
         f.seek(100)
         f.write(b"x")
-    has(ca.refused("list"), "record:1: this line, or one before it, is not what was written there")
+    has(ca.refused("list"), "record:1: this line or an earlier one was modified or is corrupt")
 
 
 @test("a certificate is exported with its key, for programs that want one file")
@@ -640,5 +640,5 @@ def exported(scratch):
     ca("issue", "bob", "--profile", "client")
     os.replace(ca.file("issued/bob/key.pem"), ca.file("issued/ann/key.pem"))
     said = ca.refused("export", "ann", "--out", scratch.sub("other.pem"))
-    has(said, "issued/ann/key.pem", "does not belong to the certificate")
+    has(said, "issued/ann/key.pem", "does not match the certificate")
     check(not os.path.exists(scratch.sub("other.pem")))

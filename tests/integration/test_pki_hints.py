@@ -48,7 +48,7 @@ def hosts(scratch):
         has(said, cause)
         check("port" not in said, said)
     has(ca.refused("issue", "a", "--profile", "server", "--host", "a:2379"), "without a port")
-    has(ca.refused("issue", "a", "--profile", "server", "--host", "a,", "b", status=2), '"b" is not expected')
+    has(ca.refused("issue", "a", "--profile", "server", "--host", "a,", "b", status=2), 'unexpected argument "b"')
     has(Pki(scratch, "other").refused("init", "--permit", "a.example, b.example"), "space")
 
 

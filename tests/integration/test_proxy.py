@@ -136,7 +136,7 @@ def once(scratch):
     losing.act = lambda request: request.hang_up()
     lost = proxy.ask("/v2/keys/a", "POST", "value=1")
     same(lost[::2], (502, unable(2)))
-    has(lost.headers["Moat-Explain"], losing.url, "may have been carried out")
+    has(lost.headers["Moat-Explain"], losing.url, "may have executed it")
     same((len(losing.seen), good.seen), (1, []))
     for _ in range(5):  # it has closed the kept connection, which is nobody's failure
         same(proxy.ask("/v2/keys/a", "POST", "value=2")[::2], (200, good.url))
@@ -196,7 +196,7 @@ def dial_timeout(scratch):
         answer = proxy.ask("/v2/keys/a", "PUT", "value=1")
     same(answer[::2], (502, unable(1)))
     has(answer.headers["Moat-Explain"], member.members[0], "--proxy-dial-timeout")
-    check("carried out" not in answer.headers["Moat-Explain"], answer.headers)
+    check("may have executed" not in answer.headers["Moat-Explain"], answer.headers)
 
 
 @test("a body that is too large for a proxy is refused, and reaches no member")
@@ -279,7 +279,7 @@ def follows(scratch):
     old.pages["/members"] = json.dumps(listed)
     wait_for(lambda: proxy.endpoints() == [new.url], 30, "the new member")
     new.pages["/members"] = "<html>"
-    proxy.logs("answers /members with HTML")
+    proxy.logs("returned HTML for /members")
     same(proxy.ask("/v2/keys/a")[::2], (200, new.url), "what was known stays")
     proxy.stop()
     del new.pages["/members"]
@@ -291,7 +291,7 @@ def follows(scratch):
     first, second = wait_for(proxy.endpoints, 30, "endpoints")
     (old if first == old.url else new).pages["/health"] = "<html>"
     wait_for(lambda: proxy.endpoints() == [second, first], 30, "the other one to go first")
-    proxy.logs("does not answer /health with JSON")
+    proxy.logs("the response to /health is not JSON")
 
 
 @test("a peer URL that is dead, a web server's or a client URL is named, with what is wrong")
@@ -301,9 +301,9 @@ def no_cluster(scratch):
     other.pages["/members"] = '[{"peerURLs": 3}]'
     large.pages["/members"] = "[" + " " * 2**20
     server.start()
-    for url, cause in ((nowhere(), "Connection refused"), (web.url, "a web server is there"),
-                       (other.url, "no list of members"), (large.url, "too large"),
-                       (server.url, "is it a client URL")):
+    for url, cause in ((nowhere(), "Connection refused"), (web.url, "it is a web server"),
+                       (other.url, "invalid member list"), (large.url, "too large"),
+                       (server.url, "check that it is a peer URL")):
         proxy = Proxy(scratch, [url]).up()
         proxy.logs("failed to get cluster from remote peers", cause)
         answer = proxy.ask("/v2/keys/a")
@@ -322,21 +322,21 @@ def loops(scratch):
     wait_for(one.up().endpoints, 30, "endpoints")
     answer = one.ask("/v2/keys/a", "PUT", "value=1")
     same(answer[::2], (502, unable(1)))
-    has(answer.headers["Moat-Explain"], "leads back to this proxy")
+    has(answer.headers["Moat-Explain"], "points back to this proxy")
     member.members = [two.url]
     three = Proxy(scratch, [])
     three.peers = [three.url]
     three.up().logs("failed to get cluster from remote peers")
-    wait_for(lambda: "leads back" in three.ask("/").headers["Moat-Explain"], 30, "the cause")
+    wait_for(lambda: "points back" in three.ask("/").headers["Moat-Explain"], 30, "the cause")
     four, five = Proxy(scratch, []), Proxy(scratch, [])
     four.peers, five.peers = [five.url], [four.url]
     four.up()
-    five.up().logs("is another proxy: give each proxy the peer URLs of members")
+    five.up().logs("is another proxy: configure each proxy with the peer URLs of members")
     one.stop()
     wait_for(one.up().endpoints, 30, "endpoints")
     member.members = [one.url]
     wait_for(two.up().endpoints, 30, "endpoints")
-    has(one.ask("/v2/keys/a", "PUT", "value=1").headers["Moat-Explain"], "leads back to this proxy")
+    has(one.ask("/v2/keys/a", "PUT", "value=1").headers["Moat-Explain"], "points back to this proxy")
     same(member.seen, [])
 
 
@@ -352,7 +352,7 @@ def directories(scratch):
     same(wait_for(proxy.up().endpoints, 30, "endpoints"), [member.url])
     second = Proxy(scratch, [member.url])
     second.port = proxy.port
-    has(second.sentence(), "another program listens there")
+    has(second.sentence(), "the port is in use by another program")
     check(not os.path.exists(second.data), "a start that failed has left a directory")
     server = scratch.server()
     server.start()
@@ -476,7 +476,7 @@ def fallback(scratch):
     flags = [*flags, "--discovery", service.url + "/v2/keys/free"]
     blocked = Proxy(scratch, [], *flags, "--listen-peer-urls", "unix://" + scratch.sub("taken"),
                     program=[MOAT, "server"])
-    has(blocked.sentence(), "a file that is not a socket is there")
+    has(blocked.sentence(), "the path exists and is not a socket")
     check("falling back" not in blocked.log(), "only a full cluster makes a proxy")
     service.stop()
     same(wait_for(late.up().endpoints, 30, "endpoints"), [member.url], "by its file")

@@ -261,9 +261,9 @@ def address_in_use(scratch):
         taken.listen()
         url = "http://127.0.0.1:%d" % taken.getsockname()[1]
         server = scratch.server("--listen-client-urls", url, "--advertise-client-urls", url)
-        explains(server.sentence(), url.removeprefix("http://"), "another program listens there")
+        explains(server.sentence(), url.removeprefix("http://"), "the port is in use by another program")
         server = scratch.server("--listen-peer-urls", url)
-        explains(server.sentence(), url.removeprefix("http://"), "another program listens there")
+        explains(server.sentence(), url.removeprefix("http://"), "the port is in use by another program")
     url = "http://192.0.2.1:2379"
     server = scratch.server("--listen-client-urls", url, "--advertise-client-urls", url)
     explains(server.sentence(), "192.0.2.1:2379")

@@ -47,7 +47,7 @@ def old_web(_scratch):
     with strangers.old_web() as address:
         status, out, err = ctl([address], "get", "a", "--command-timeout", "300ms")
         same((status, out), (1, b""))
-        has(err.decode(), f'{address}: the server does not speak HTTP/2; it says "HTTP/1.1 400 Bad')
+        has(err.decode(), f'{address}: the server does not support HTTP/2; it sent "HTTP/1.1 400 Bad')
 
 
 def watched(endpoints, server):

@@ -126,7 +126,7 @@ def health(scratch):
     same(patient.talk(), one.name, "with no active one left, the others are tried")
     one.kill()
     same(patient.talk(), b"")
-    patient.logs("no endpoint takes connections")
+    patient.logs("no endpoint accepts connections")
 
 
 @test("gateways that lead to each other say so, end the connections, and serve when that is mended")
@@ -143,10 +143,10 @@ def loop(scratch):
     idle = descriptors()
     same(one.talk(), b"")
     wait_for(lambda: descriptors() == idle, 30, "all connections to end")
-    has(one.log() + two.log(), "leads back to this gateway")
+    has(one.log() + two.log(), "points back to this gateway")
     check("descriptor" not in one.log() + two.log(), one.log(), two.log())
     one, two = pair("--retry-delay=50ms")
-    wait_for(lambda: one.talk() == b"" and (one.log() + two.log()).count("leads back") > 4, 30,
+    wait_for(lambda: one.talk() == b"" and (one.log() + two.log()).count("points back") > 4, 30,
              "the loop to be noticed after each retry")
     two.stop()
     member = Endpoint(scratch, port=two.port)

@@ -205,7 +205,7 @@ def unusable(scratch):
         ((cert, sealed), [sealed + ": the key has a passphrase", "openssl pkey -in " + sealed]),
         ((der, key), [der + ": the file is binary (DER), not PEM", "-inform DER -in " + der]),
         ((cert, made.file("client.key")), ["tls: private key does not match public key"]),
-        (made.pair("weak")[1::2], [made.file("weak.pem") + " has a certificate that is too weak"]),
+        (made.pair("weak")[1::2], [made.file("weak.pem") + " is too weak"]),
     ):
         has(scratch.server("--cert-file", files[0], "--key-file", files[1]).sentence(), *words)
     # A list of revoked ones in the place of the CAs would lock everybody out.
@@ -263,7 +263,7 @@ def by_name(scratch):
     same(ask("new.example", "1.3"), 0)
     server.stop()
     server.flags[3] = lists[1].rsplit(",", 1)[0]
-    has(server.sentence(), made.file("c.pem") + " has no key")
+    has(server.sentence(), made.file("c.pem") + " has no matching key")
 
 
 def lock(scratch, server, own, *headers):

@@ -53,7 +53,7 @@ def secured(scratch):
     same(said("--endpoints", strict.url, *made.own(), "put", "b", "2"), "OK\n")
     for words, why in (
         ([*at, "get", "a"], "the server's certificate is not trusted"),
-        ([*at, "get", "a"], "(moat doctor tls explains it)"),
+        ([*at, "get", "a"], "(run `moat doctor tls` for details)"),
         (["--endpoints", strict.url, *trust, "get", "b"], "bad certificate (moat doctor tls"),
         (["--endpoints", open_to_all.peer_url.replace("http", "https"), *trust, "get", "a"], "TLS"),
     ):

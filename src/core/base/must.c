@@ -5,6 +5,6 @@
 
 void must_fail(const char *cond, const char *file, int line, const char *func)
 {
-    fprintf(stderr, "moat: bug: %s:%d: %s: this must hold: %s\n", file, line, func, cond);
+    fprintf(stderr, "moat: bug: %s:%d: %s: assertion failed: %s\n", file, line, func, cond);
     abort();
 }

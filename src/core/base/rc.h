@@ -10,13 +10,13 @@
     X(END, "end of input")                                                                         \
     X(AGAIN, "would block")                                                                        \
     X(MALFORMED, "malformed input")                                                                \
-    X(LIMIT, "over a limit")                                                                       \
+    X(LIMIT, "limit exceeded")                                                                     \
     X(UNSUPPORTED, "not supported")                                                                \
     X(INVALID, "invalid argument")                                                                 \
     X(NOT_FOUND, "not found")                                                                      \
     X(EXISTS, "already exists")                                                                    \
-    X(CORRUPT, "damaged data")                                                                     \
-    X(FOREIGN, "data of another owner")                                                            \
+    X(CORRUPT, "corrupt data")                                                                     \
+    X(FOREIGN, "identity mismatch")                                                                \
     X(VERSION, "unknown format version")                                                           \
     X(LOCKED, "in use by another process")                                                         \
     X(PERMISSION, "permission denied")                                                             \

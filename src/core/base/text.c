@@ -12,20 +12,20 @@ static const struct hidden {
     {" ", " ", "a space"},
     {"\t", "\t", "a tab"},
     {"\n", "\n", "a line feed"},
-    {"\r", "\r", "a carriage return, as lines of Windows have"},
+    {"\r", "\r", "a carriage return (Windows line ending)"},
     {"\x01", "\x1f", "a control character"},
     {"\x7f", "\x7f", "a control character"},
     {"\xc2\x80", "\xc2\x9f", "a control character"},
     {"\xc2\xa0", "\xc2\xa0", "a no-break space"},
     {"\xc2\xad", "\xc2\xad", "a soft hyphen"},
-    {"\xe2\x80\x80", "\xe2\x80\x8a", "a space that is none of ASCII"},
+    {"\xe2\x80\x80", "\xe2\x80\x8a", "a non-ASCII space"},
     {"\xe2\x80\x8b", "\xe2\x80\x8b", "a zero-width space"},
-    {"\xe2\x80\x8e", "\xe2\x80\x8f", "an invisible mark of direction"},
-    {"\xe2\x80\xa8", "\xe2\x80\xa9", "an invisible line end"},
-    {"\xe2\x80\xaa", "\xe2\x80\xae", "an invisible mark of direction"},
+    {"\xe2\x80\x8e", "\xe2\x80\x8f", "an invisible text direction mark"},
+    {"\xe2\x80\xa8", "\xe2\x80\xa9", "an invisible line separator"},
+    {"\xe2\x80\xaa", "\xe2\x80\xae", "an invisible text direction mark"},
     {"\xe2\x80\xaf", "\xe2\x80\xaf", "a no-break space"},
     {"\xe2\x81\xa0", "\xe2\x81\xa4", "an invisible character"},
-    {"\xe3\x80\x80", "\xe3\x80\x80", "a space that is none of ASCII"},
+    {"\xe3\x80\x80", "\xe3\x80\x80", "a non-ASCII space"},
     {"\xef\xbb\xbf", "\xef\xbb\xbf", "a byte-order mark"},
 };
 
@@ -114,18 +114,19 @@ const char *text_hidden(struct slice s)
 
 enum rc text_check(struct slice s, struct err *err)
 {
-    static const char quote[] = "a quotation mark, which here is part of it";
+    static const char quote[] = "a literal quotation mark";
     struct slice last = last_of(s);
     const struct hidden *first = hidden_at(s);
     const struct hidden *end = hidden_at(last);
     if (first || quote_at(s))
-        return err_set(err, RC_INVALID, "it begins with %s: write it without",
+        return err_set(err, RC_INVALID, "the value begins with %s: remove that character",
                        first ? first->name : quote);
     if (end || quote_at(last))
-        return err_set(err, RC_INVALID, "it ends with %s: write it without",
+        return err_set(err, RC_INVALID, "the value ends with %s: remove that character",
                        end ? end->name : quote);
     const char *inside = text_hidden(s);
-    return inside ? err_set(err, RC_INVALID, "it has %s in it: write it without", inside) : RC_OK;
+    return inside ? err_set(err, RC_INVALID, "the value contains %s: remove that character", inside)
+                  : RC_OK;
 }
 
 /* The number of a character of two or three bytes. */

@@ -243,13 +243,13 @@ static enum rc duration(struct slice s, uint64_t *out)
 static enum rc refuse(enum rc rc, enum value_unit unit, struct err *err)
 {
     static const char *const wanted[] = {
-        [VALUE_ONES] = "it is no whole number: write one in digits, such as 1000",
-        [VALUE_BYTES] = "it is no size: write a number of bytes, or one with a unit, such as 512M "
-                        "or 8G",
-        [VALUE_MS] = "it is no time: write a number of milliseconds, or one with a unit, such as "
-                     "500ms or 2s",
-        [VALUE_S] = "it is no time: write a number of seconds, or one with a unit, such as 90s or "
-                    "5m",
+        [VALUE_ONES] = "expected an integer, such as 1000",
+        [VALUE_BYTES] =
+            "expected a size: a number of bytes, or a number with a unit, such as 512M or 8G",
+        [VALUE_MS] = "expected a duration: a number of milliseconds, or a number with a unit, such "
+                     "as 500ms or 2s",
+        [VALUE_S] =
+            "expected a duration: a number of seconds, or a number with a unit, such as 90s or 5m",
     };
     return err_set(err, rc, "%s", wanted[unit]);
 }
@@ -287,10 +287,10 @@ enum rc value_uint(struct slice text, enum value_unit unit, uint64_t max, uint64
     struct slice s = text_trim(text);
     uint64_t v = 0;
     if (take_sign(&s) && magnitude(s, unit, &v) != RC_MALFORMED)
-        return err_set(err, RC_MALFORMED, "it is negative, and must not be");
+        return err_set(err, RC_MALFORMED, "the value must not be negative");
     enum rc rc = magnitude(s, unit, &v);
     if (rc == RC_LIMIT || (rc == RC_OK && v > max))
-        return err_set(err, RC_LIMIT, "it is more than %llu", (unsigned long long)max);
+        return err_set(err, RC_LIMIT, "the value must be at most %llu", (unsigned long long)max);
     if (rc != RC_OK)
         return refuse(rc, unit, err);
     *out = v;
@@ -304,7 +304,8 @@ enum rc value_int(struct slice text, enum value_unit unit, int64_t *out, struct 
     uint64_t v = 0;
     enum rc rc = magnitude(s, unit, &v);
     if (rc == RC_LIMIT || (rc == RC_OK && v > (uint64_t)INT64_MAX + negative))
-        return err_set(err, RC_LIMIT, "it is %s than %lld", negative ? "less" : "more",
+        return err_set(err, RC_LIMIT, "the value must not be %s than %lld",
+                       negative ? "less" : "more",
                        negative ? (long long)INT64_MIN : (long long)INT64_MAX);
     if (rc != RC_OK)
         return refuse(rc, unit, err);
@@ -338,15 +339,16 @@ enum rc value_duration(struct slice text, int64_t *out, struct err *err)
     uint64_t number = 0;
     enum rc rc = duration(s, &ns);
     if (rc == RC_LIMIT)
-        return err_set(err, rc, "it is longer than 292 years");
+        return err_set(err, rc, "the duration must be at most 292 years");
     if (rc != RC_OK && s.n > 0 && s.p[0] != '0' && literal(s, &number) == RC_OK)
-        return err_set(err, rc, "it has no unit: write %.*ss for seconds, or ms, m or h",
+        return err_set(err, rc,
+                       "the duration has no unit: write %.*ss for seconds, or use ms, m or h",
                        (int)(s.n < 20 ? s.n : 20), (const char *)s.p);
     if (rc != RC_OK && calendar_days(s) > 0)
-        return err_set(err, rc, "it is no duration: the longest unit is d (days), so write %llud",
+        return err_set(err, rc, "the largest duration unit is d (days): write %llud",
                        (unsigned long long)calendar_days(s));
     if (rc != RC_OK)
-        return err_set(err, rc, "it is no duration: write one such as 500ms, 90s or 1h30m");
+        return err_set(err, rc, "expected a duration, such as 500ms, 90s or 1h30m");
     *out = negative ? -(int64_t)ns : (int64_t)ns;
     return RC_OK;
 }
@@ -362,5 +364,5 @@ enum rc value_bool(struct slice text, bool *out, struct err *err)
             return RC_OK;
         }
     }
-    return err_set(err, RC_MALFORMED, "it is neither true nor false");
+    return err_set(err, RC_MALFORMED, "expected true or false");
 }

@@ -78,13 +78,14 @@ static enum rc keep(struct jwt_key *k, EVP_PKEY *key, const char *which, struct 
 {
     if (!key)
         return err_set(err, RC_MALFORMED,
-                       "--auth-token: the file of %s holds no key that can be read (PEM, without a "
+                       "--auth-token: the %s file contains no readable key (expected PEM without a "
                        "passphrase)",
                        which);
     if (!fits(k->method, key)) {
         EVP_PKEY_free(key);
-        return err_set(err, RC_INVALID, "--auth-token: the key of %s is not one for sign-method=%s",
-                       which, k->method->name);
+        return err_set(err, RC_INVALID,
+                       "--auth-token: %s is the wrong type of key for sign-method=%s", which,
+                       k->method->name);
     }
     if (k->key && EVP_PKEY_eq(k->key, key) != 1) {
         EVP_PKEY_free(key);
@@ -101,8 +102,9 @@ static enum rc load(struct jwt_key *k, const struct jwt_options *opt, struct err
 {
     enum rc rc = RC_OK;
     if (opt->private_key.n == 0 && (opt->public_key.n == 0 || k->method->kind == HMAC_SECRET))
-        return err_set(err, RC_INVALID, "--auth-token: missing key data: give priv-key=FILE%s",
-                       k->method->kind == HMAC_SECRET ? "" : ", or pub-key=FILE to check only");
+        return err_set(err, RC_INVALID, "--auth-token: missing key data: specify priv-key=FILE%s",
+                       k->method->kind == HMAC_SECRET ? ""
+                                                      : ", or pub-key=FILE to only verify tokens");
     if (k->method->kind == HMAC_SECRET) {
         k->secret = secret_copy(opt->private_key);
         return RC_OK;

@@ -28,7 +28,7 @@ void show_date(const ASN1_TIME *t, int64_t now_s, char *out, size_t max)
     ASN1_GENERALIZEDTIME *full = ASN1_TIME_to_generalizedtime(t, NULL);
     const char *text = full ? (const char *)ASN1_STRING_get0_data(full) : "";
     if (strlen(text) < 14) /* YYYYMMDDhhmmss */
-        snprintf(out, max, "a time that cannot be read");
+        snprintf(out, max, "an invalid time");
     else
         snprintf(out, max, "%.4s-%.2s-%.2s %.2s:%.2s:%.2s UTC (%s%" PRId64 " day%s%s)", text,
                  text + 4, text + 6, text + 8, text + 10, text + 12, seconds > 0 ? "in " : "", days,

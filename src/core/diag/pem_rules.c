@@ -55,9 +55,9 @@ static bool is_unreadable(const void *subject, struct doctor_words *w)
     char text[128];
     WORD(w->got, "%s", reason(s->file->error, text, sizeof(text)));
     WORD(w->want, "%s",
-         s->file->error == EACCES
-             ? "run this as the user who is to use it, and give that user the right: ls -l "
-             : "give the path of a plain file: ls -ld ");
+         s->file->error == EACCES ? "run this command as the user who needs the file, and give "
+                                    "that user read permission: ls -l "
+                                  : "specify the path of a regular file: ls -ld ");
     return s->file->error != 0;
 }
 
@@ -194,8 +194,9 @@ static bool is_swapped(const void *subject, struct doctor_words *w)
 static bool is_of_other_kind(const void *subject, struct doctor_words *w)
 {
     static const char *const cures[FILE_KIND_COUNT] = {
-        [FILE_REQUEST] = "have a CA sign the request, and give what comes back",
-        [FILE_PKCS7] = "openssl pkcs7 -print_certs -in FILE -out FILE.pem takes them out",
+        [FILE_REQUEST] = "have a CA sign the request, and use the resulting certificate",
+        [FILE_PKCS7] =
+            "extract the certificates with openssl pkcs7 -print_certs -in FILE -out FILE.pem",
         [FILE_PUBLIC_KEY] = "a public key is not enough",
         [FILE_SSH_KEY] = "ssh-keygen -p -m PKCS8 -f FILE converts an RSA or ECDSA key",
     };
@@ -279,70 +280,73 @@ static bool is_outdated(const void *subject, struct doctor_words *w)
 
 /* Each of these is an error and ends the search. Whoever loads a file applies them (usable.h). */
 static const struct doctor_rule form_rules[] = {
-    {"file-missing", is_missing, "there is no such file",
-     "each file that is named is there, also for the user and the directory of whoever uses it",
-     "correct the path, which begins in the current directory unless it begins with a slash",
+    {"file-missing", is_missing, "the file does not exist",
+     "each file must exist, as seen from the user and working directory of the program that reads "
+     "it",
+     "correct the path; a path without a leading slash is relative to the current directory",
      ROLE_ANY, .last = true},
-    {"file-unreadable", is_unreadable, "it cannot be read: {got}", "who uses a file can read it",
-     "{want}{path}", ROLE_ANY, .last = true},
-    {"file-empty", is_empty, "the file is empty", "it holds what it is named for",
+    {"file-unreadable", is_unreadable, "the file cannot be read: {got}",
+     "a file must be readable by the user who needs it", "{want}{path}", ROLE_ANY, .last = true},
+    {"file-empty", is_empty, "the file is empty",
+     "the file must contain the expected certificate, key or revocation list",
      "write the file again, and check whether the disk is full: df {path}", ROLE_ANY, .last = true},
     {"file-utf16", is_utf16, "the file contains UTF-16 text, as Windows PowerShell writes it",
-     "PEM is plain ASCII (RFC 7468)", "iconv -f UTF-16 -t ASCII {path} >ascii.pem", ROLE_ANY,
-     .last = true},
+     "a PEM file must be plain ASCII (RFC 7468)", "iconv -f UTF-16 -t ASCII {path} >ascii.pem",
+     ROLE_ANY, .last = true},
     {"file-base64", is_base64,
      "line {who} is PEM that was base64-encoded again, as in a Kubernetes secret or a kubeconfig",
-     "a block begins with five dashes and BEGIN (RFC 7468)", "base64 -d {path} >decoded.pem",
-     ROLE_ANY, .last = true},
+     "a PEM block must begin with five dashes and BEGIN (RFC 7468)",
+     "base64 -d {path} >decoded.pem", ROLE_ANY, .last = true},
     {"file-joined", is_joined,
      "two files were joined without a newline: line {who} has both END and BEGIN",
-     "BEGIN and END stand on lines of their own (RFC 7468)",
+     "BEGIN and END must each be on a separate line (RFC 7468)",
      "sed -i 's/----------BEGIN/-----\\n-----BEGIN/' {path}", ROLE_ANY, .last = true},
     {"file-one-line", is_one_line,
      "the block in line {who} has lost its line breaks, as in a JSON string or an unquoted shell "
      "variable",
-     "BEGIN and END stand on lines of their own (RFC 7468)",
+     "BEGIN and END must each be on a separate line (RFC 7468)",
      "write the file again with real line breaks, for example with jq -r or printf '%b\\n' "
      "\"$PEM\"",
      ROLE_ANY, .last = true},
     {"file-begin", lacks_begin, "the BEGIN line of the block at line {who} is missing or malformed",
-     "a block begins with five dashes, BEGIN, a label and five dashes (RFC 7468)",
+     "a PEM block must begin with five dashes, BEGIN, a label and five dashes (RFC 7468)",
      "start the block with a line such as -----BEGIN CERTIFICATE-----, or remove the block",
      ROLE_ANY, .last = true},
     {"file-cut", is_cut,
      "the block that begins in line {who} has no END line: the file is incomplete",
-     "each block is there as a whole (RFC 7468)", "copy the file again from its source", ROLE_ANY,
+     "each PEM block must be complete (RFC 7468)", "copy the file again from its source", ROLE_ANY,
      .last = true},
     {"file-mixed", mixes_der, "binary data (DER) follows the PEM text in line {who}",
-     "a file is either PEM or DER",
+     "a file must not mix PEM and DER",
      "convert each part to PEM (openssl x509 -inform DER) before you join them", ROLE_ANY,
      .last = true},
     {"file-pkcs12", is_pkcs12, "the file is a PKCS#12 store (.p12, .pfx)",
-     "certificates and keys are given as PEM",
-     "openssl pkcs12 -nodes -in {path} -out pair.pem, and give pair.pem as both", ROLE_ANY,
-     .last = true},
-    {"file-nothing", has_nothing, "the file contains no PEM block; expected {want}",
-     "a block begins with five dashes and BEGIN (RFC 7468)", "check what the file is: file {path}",
+     "certificates and keys must be in PEM format",
+     "openssl pkcs12 -nodes -in {path} -out pair.pem, then use pair.pem as both certificate and "
+     "key",
      ROLE_ANY, .last = true},
+    {"file-nothing", has_nothing, "the file contains no PEM block; expected {want}",
+     "a PEM block must begin with five dashes and BEGIN (RFC 7468)",
+     "check the file's type: file {path}", ROLE_ANY, .last = true},
     {"file-swapped", is_swapped,
      "the file contains the private key, and {want} contains the certificate",
-     "the certificate goes with --cert, its private key with --key", "swap the two files",
+     "--cert takes the certificate, and --key takes its private key", "swap the two files",
      ROLE_CERT, .last = true},
     {"file-kind", is_of_other_kind, "the file contains {got}, not {want}",
      "--cert and --cacert take certificates, --key a private key, --crl revocation lists",
-     "give a file with {want}{who}", ROLE_ANY, .last = true},
+     "specify a file that contains {want}{who}", ROLE_ANY, .last = true},
     {"file-pkcs7", has_pkcs7, "some of the certificates are in a PKCS#7 bundle",
-     "each certificate has a PEM block of its own",
+     "each certificate must be in its own PEM block",
      "replace the PKCS7 block with the output of: openssl pkcs7 -print_certs -in {path}",
      ROLE_CERT | ROLE_CACERT, .last = true},
     {"key-encrypted", is_encrypted, "the key has a passphrase, and moat does not prompt for one",
-     "a server's or client's key is protected by its file's mode",
+     "a server or client key must be unencrypted and protected by file permissions",
      "umask 077; openssl pkey -in {path} -out plain.key", ROLE_KEY, .last = true},
     {"file-der", is_der, "the file is binary (DER), not PEM",
-     "certificates and keys are given as PEM",
+     "certificates and keys must be in PEM format",
      "openssl {got} -inform DER -in {path} -out {path}.pem", ROLE_ANY, .last = true},
     {"file-damaged", is_damaged, "the block that begins in line {who} cannot be decoded",
-     "what stands between BEGIN and END is base64 of the whole (RFC 7468)",
+     "the text between BEGIN and END must be complete, valid base64 (RFC 7468)",
      "copy the file again from its source", ROLE_ANY, .last = true},
 };
 
@@ -353,29 +357,31 @@ static const struct doctor_rule content_rules[] = {
     {"file-indented", is_indented, "the block that begins in line {who} is indented",
      "moat reads an indented block, but etcd and OpenSSL skip it",
      "sed -i 's/^[[:space:]]*//' {path}", ROLE_ANY, .warning = true},
-    {"key-exposed", is_exposed, "others can read the private key: its mode is {got}",
-     "a private key is for its user alone", "chmod {want} {path}", ROLE_CERT | ROLE_KEY,
-     .warning = true},
-    {"file-trailing", has_trailing, "text follows the last block, from line {who}",
-     "text outside of BEGIN and END is ignored", "look what it is, and remove it: tail {path}",
+    {"key-exposed", is_exposed, "other users can read the private key: its mode is {got}",
+     "a private key should be readable only by the user who needs it", "chmod {want} {path}",
+     ROLE_CERT | ROLE_KEY, .warning = true},
+    {"file-trailing", has_trailing,
+     "there is extra text after the last PEM block, starting at line {who}",
+     "text outside of BEGIN and END is ignored", "inspect the text and remove it: tail {path}",
      ROLE_ANY, .warning = true},
-    {"file-crlf", has_crlf, "its lines end as those of Windows (CRLF)",
-     "moat, etcd and OpenSSL read it all the same; scripts and comparisons stumble over it",
+    {"file-crlf", has_crlf, "the file has Windows line endings (CRLF)",
+     "moat, etcd and OpenSSL accept CRLF, but it can break scripts and file comparisons",
      "sed -i 's/\\r$//' {path}", ROLE_ANY, .warning = true},
-    {"ca-none", has_only_leaves, "{who} is no CA, so it vouches for nobody",
-     "--cacert holds the certificates of CAs (basicConstraints CA:TRUE, RFC 5280 4.2.1.9)",
-     "give the certificate of its issuer instead: {want}", ROLE_CACERT, .last = true},
-    {"ca-leaf", has_leaf, "{who} stands among the CAs, and is none",
-     "--cacert holds the certificates of CAs (basicConstraints CA:TRUE, RFC 5280 4.2.1.9)",
-     "take it out of {file}", ROLE_CACERT, .warning = true},
+    {"ca-none", has_only_leaves, "{who} is not a CA, so it cannot verify other certificates",
+     "--cacert must contain CA certificates (basicConstraints CA:TRUE, RFC 5280 4.2.1.9)",
+     "use the certificate of its issuer instead: {want}", ROLE_CACERT, .last = true},
+    {"ca-leaf", has_leaf, "{who} is in the CA file, but is not a CA",
+     "--cacert must contain CA certificates (basicConstraints CA:TRUE, RFC 5280 4.2.1.9)",
+     "remove that certificate from {file}", ROLE_CACERT, .warning = true},
     {"ca-expired", has_expired, "the certificate of the CA {who} has expired: {got}",
-     "a certificate counts until its notAfter (RFC 5280 4.1.2.5)",
-     "renew the CA, have it issue new certificates, and put its own into {file}", ROLE_CACERT,
+     "a certificate is valid only until its notAfter time (RFC 5280 4.1.2.5)",
+     "renew the CA, issue new certificates, and put the new CA certificate in {file}", ROLE_CACERT,
      .last = true},
-    {"crl-expired", is_outdated, "the revocation list of {who} was to be renewed by {got}",
-     "a list says until when the next one comes (RFC 5280 5.1.2.5); moat and etcd go on with an "
-     "old one, others refuse everybody",
-     "have the CA issue a new one and put it in place of {file}", ROLE_CRL, .warning = true},
+    {"crl-expired", is_outdated,
+     "the revocation list of {who} is out of date: its next update was due {got}",
+     "a revocation list must be replaced by its nextUpdate time (RFC 5280 5.1.2.5); moat and etcd "
+     "keep using an outdated list, but other programs reject every certificate",
+     "get a new revocation list from the CA and replace {file} with it", ROLE_CRL, .warning = true},
 };
 
 bool doctor_judge_form(const struct file_subject *s, struct doctor_report *out)
@@ -422,12 +428,12 @@ static bool is_of_none(const void *subject, struct doctor_words *w)
 static const struct doctor_rule pair_rules[] = {
     {"pair-order", is_of_later,
      "the chain is in the wrong order: the key belongs to {who}, but {got} comes first",
-     "the first certificate of a file is the own one, its issuers follow (RFC 8446 4.4.2)",
+     "the leaf certificate must come first in the file, followed by its issuers (RFC 8446 4.4.2)",
      "put {who} first, then its issuer, and so on", 1, .last = true},
-    {"pair-mismatch", is_of_none, "the key in {want} does not belong to the certificate of {who}",
-     "certificate and key are made together: both have the same public key",
-     "use the key that the certificate was requested with; for a pair these print the same: "
-     "openssl x509 -in {path} -noout -pubkey; openssl pkey -in KEY -pubout",
+    {"pair-mismatch", is_of_none, "the key in {want} does not match the certificate of {who}",
+     "a certificate and its private key must have the same public key",
+     "use the key that the certificate was requested with; for a matching pair, these commands "
+     "print the same output: openssl x509 -in {path} -noout -pubkey; openssl pkey -in KEY -pubout",
      1, .last = true},
 };
 

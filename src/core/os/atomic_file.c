@@ -64,7 +64,8 @@ enum rc pki_files_add(struct pki_files *f, const char *path, struct slice bytes,
     struct stat old;
     bool exists = stat(path, &old) == 0;
     if (exists && !S_ISREG(old.st_mode))
-        return err_set(err, RC_INVALID, "write %s: it is there, and no file", path);
+        return err_set(err, RC_INVALID, "write %s: the path exists and is not a regular file",
+                       path);
     char *real = exists ? realpath(path, NULL) : mem_strdup(path);
     if (!real)
         return failed("write", path, errno, err);
@@ -122,12 +123,12 @@ enum rc pki_dir_make(const char *path, struct err *err)
 {
     struct stat st;
     if (stat(path, &st) == 0)
-        return S_ISDIR(st.st_mode) ? RC_OK : failed("make directory", path, ENOTDIR, err);
+        return S_ISDIR(st.st_mode) ? RC_OK : failed("create directory", path, ENOTDIR, err);
     const char *slash = strrchr(path, '/');
     AUTO(mem_free_at) char *above = mem_printf("%.*s", slash ? (int)(slash - path) : 0, path);
     enum rc rc = *above ? pki_dir_make(above, err) : RC_OK;
     if (rc == RC_OK && mkdir(path, 0700) != 0 && errno != EEXIST)
-        return failed("make directory", path, errno, err);
+        return failed("create directory", path, errno, err);
     return rc == RC_OK ? sync_parent(path, err) : rc;
 }
 
@@ -150,7 +151,8 @@ enum rc pki_file_read(const char *path, struct buf *out, struct err *err)
         else if (n < 0)
             rc = failed("read", path, errno, err);
         if (out->n - before > PKI_FILE_MAX)
-            rc = err_set(err, RC_LIMIT, "read %s: it has more than %u bytes", path, PKI_FILE_MAX);
+            rc = err_set(err, RC_LIMIT, "read %s: the file is larger than %u bytes", path,
+                         PKI_FILE_MAX);
     }
     if (!standard)
         close(fd);

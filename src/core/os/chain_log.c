@@ -42,10 +42,10 @@ static enum rc lock(const struct record *r, struct err *err)
         if (errno != EWOULDBLOCK && errno != EINTR)
             return failed(r, "lock", err);
         if (waited_ms >= RECORD_WAIT_MS)
-            return err_set(
-                err, RC_LOCKED,
-                "%s: another process has been writing for %d seconds: end it, or try again later",
-                r->path, RECORD_WAIT_MS / 1000);
+            return err_set(err, RC_LOCKED,
+                           "%s: another process has held the lock for %d seconds: stop that "
+                           "process, or try again later",
+                           r->path, RECORD_WAIT_MS / 1000);
         poll(NULL, 0, TRY_AGAIN_MS);
     }
     return RC_OK;
@@ -57,11 +57,11 @@ static enum rc read_all(const struct record *r, int fd, struct buf *out, struct 
     if (fstat(fd, &st) != 0)
         return failed(r, "read", err);
     if (!S_ISREG(st.st_mode))
-        return err_set(err, RC_INVALID, "read %s: it is no file", r->path);
+        return err_set(err, RC_INVALID, "read %s: not a regular file", r->path);
     if (st.st_size > RECORD_BYTES_MAX)
         return err_set(err, RC_LIMIT,
-                       "read %s: it has more than %u MiB: put a copy of the file in its place",
-                       r->path, RECORD_BYTES_MAX >> 20);
+                       "read %s: the file is larger than %u MiB: restore it from a backup", r->path,
+                       RECORD_BYTES_MAX >> 20);
     buf_reserve(out, (size_t)st.st_size);
     while (out->n < (size_t)st.st_size) {
         ssize_t n = pread(fd, out->p + out->n, (size_t)st.st_size - out->n, (off_t)out->n);
@@ -82,8 +82,8 @@ static enum rc take_line(struct record *r, struct slice line, record_line *pass,
     r->bytes += (off_t)line.n + 1;
     if (!record_follows(r->hash, line, &json))
         return err_set(err, RC_CORRUPT,
-                       "%s:%zu: this line, or one before it, is not what was written there: put a "
-                       "copy of the file in its place",
+                       "%s:%zu: this line or an earlier one was modified or is corrupt: restore "
+                       "the file from a backup",
                        r->path, r->lines);
     struct err why = {0};
     enum rc rc = pass(arg, json, &why);

@@ -40,13 +40,13 @@ static const char *advice(enum rc rc)
 {
     static const char *const texts[RC_COUNT] = {
         [RC_NOT_FOUND] = "check the path, and that its directory exists",
-        [RC_EXISTS] = "choose another name, or move away what is there",
+        [RC_EXISTS] = "choose another name, or move the existing file away",
         [RC_PERMISSION] = "run as the owner of the path, or change its owner or mode",
-        [RC_READ_ONLY] = "remount the file system writable, or choose another path",
+        [RC_READ_ONLY] = "remount the file system read-write, or choose another path",
         [RC_NO_SPACE] = "free some space, or raise the user's disk quota",
-        [RC_NO_FDS] = "raise the limit of open files (ulimit -n, LimitNOFILE=)",
+        [RC_NO_FDS] = "raise the open file limit (ulimit -n, LimitNOFILE=)",
         [RC_INVALID] = "check the path",
-        [RC_IO] = "check the device and the kernel's log",
+        [RC_IO] = "check the device and the kernel log",
     };
     return texts[rc] ? texts[rc] : "check the path";
 }

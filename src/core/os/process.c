@@ -18,10 +18,10 @@ enum rc io_lock_memory(struct err *err)
      * there is memory. */
     if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0)
         return RC_OK;
-    return err_set(err, errno == EPERM ? RC_PERMISSION : RC_LIMIT,
-                   "--memory-mlock: the system does not let this process lock its memory; raise "
-                   "its limit (ulimit -l unlimited, or LimitMEMLOCK=infinity in its unit), or give "
-                   "it CAP_IPC_LOCK");
+    return err_set(
+        err, errno == EPERM ? RC_PERMISSION : RC_LIMIT,
+        "--memory-mlock: this process is not allowed to lock its memory; raise the limit (ulimit "
+        "-l unlimited, or LimitMEMLOCK=infinity in the systemd unit), or grant CAP_IPC_LOCK");
 }
 
 bool io_has_terminal(void)

@@ -40,10 +40,10 @@ static void set_serial(X509 *x, const uint8_t *given, size_t n)
 static enum rc set_life(X509 *x, const struct pki_life *life, struct err *err)
 {
     if (life->to_s < life->from_s)
-        return err_set(err, RC_INVALID, "its life would end before it begins");
+        return err_set(err, RC_INVALID, "the certificate would expire before it becomes valid");
     if (!ASN1_TIME_set(X509_getm_notBefore(x), life->from_s) ||
         !ASN1_TIME_set(X509_getm_notAfter(x), life->to_s))
-        return err_set(err, RC_INVALID, "its life would end after the year 9999");
+        return err_set(err, RC_INVALID, "the certificate would expire after the year 9999");
     return RC_OK;
 }
 
@@ -82,12 +82,14 @@ static enum rc check_issuer(const struct pki_issuer *issuer, const struct pki_ke
     if (!issuer->cert)
         return pki_key_same(issuer->key, key)
                    ? RC_OK
-                   : err_set(err, RC_INVALID, "a self-signed certificate is signed by its own key");
+                   : err_set(err, RC_INVALID,
+                             "a self-signed certificate must be signed by its own key");
     if (!pki_cert_is_of(issuer->cert, issuer->key))
-        return err_set(err, RC_INVALID, "the CA's key is not the one of its certificate");
+        return err_set(err, RC_INVALID, "the CA's key does not match the CA's certificate");
     if (X509_check_ca(pki_x509(issuer->cert)) == 0)
         return err_set(err, RC_INVALID,
-                       "the issuer's certificate is no CA's: nobody would trust what it signs");
+                       "the issuer's certificate is not a CA certificate, so certificates that it "
+                       "signs would not be trusted");
     return RC_OK;
 }
 
@@ -99,7 +101,7 @@ static enum rc seal(X509 *x, const struct pki_issuer *issuer, struct err *err)
     must(ok == 1);
     set_key_ids(x, issuer);
     if (X509_sign(x, pki_evp(issuer->key), pki_digest_for(issuer->key)) <= 0)
-        return err_set(err, RC_UNSUPPORTED, "the issuer's key cannot sign: %s", pki_reason());
+        return err_set(err, RC_UNSUPPORTED, "cannot sign with the issuer's key: %s", pki_reason());
     return RC_OK;
 }
 
@@ -271,7 +273,8 @@ enum rc pki_cert_template(const struct pki_cert *cert, struct pki_template *out,
         .life = {x509_seconds(X509_get0_notBefore(x)), x509_seconds(X509_get0_notAfter(x))}};
     enum rc rc = RC_OK;
     if (ASN1_STRING_length(serial) > PKI_SERIAL_MAX)
-        rc = err_set(err, RC_MALFORMED, "its serial number has more than %d bytes", PKI_SERIAL_MAX);
+        rc = err_set(err, RC_MALFORMED, "the certificate's serial number is longer than %d bytes",
+                     PKI_SERIAL_MAX);
     if (rc == RC_OK)
         rc = pki_decode_name(X509_get_subject_name(x), &t.subject, err);
     if (rc == RC_OK)

@@ -51,7 +51,7 @@ enum rc pki_crl_write(const struct pki_crl *crl, const struct pki_issuer *issuer
 {
     X509 *above = pki_x509(issuer->cert);
     if (!pki_cert_is_of(issuer->cert, issuer->key))
-        return err_set(err, RC_INVALID, "the CA's key is not the one of its certificate");
+        return err_set(err, RC_INVALID, "the CA's key does not match the CA's certificate");
     X509_CRL *list = X509_CRL_new();
     ASN1_TIME *from = ASN1_TIME_set(NULL, crl->life.from_s);
     ASN1_TIME *to = ASN1_TIME_set(NULL, crl->life.to_s);
@@ -64,7 +64,7 @@ enum rc pki_crl_write(const struct pki_crl *crl, const struct pki_issuer *issuer
     add_extensions(list, crl, above);
     enum rc rc = RC_OK;
     if (X509_CRL_sign(list, pki_evp(issuer->key), pki_digest_for(issuer->key)) <= 0)
-        rc = err_set(err, RC_UNSUPPORTED, "the issuer's key cannot sign: %s", pki_reason());
+        rc = err_set(err, RC_UNSUPPORTED, "cannot sign with the issuer's key: %s", pki_reason());
     if (rc == RC_OK) {
         BIO *bio = BIO_new(BIO_s_mem());
         int ok = pem ? PEM_write_bio_X509_CRL(bio, list) : i2d_X509_CRL_bio(bio, list);
@@ -94,7 +94,7 @@ enum rc pki_crl_number(struct slice list, bool pem, const struct pki_cert *ca, u
     BIO_free(bio);
     ERR_clear_error();
     if (!ok)
-        return err_set(err, RC_INVALID, "it is no list of this CA");
+        return err_set(err, RC_INVALID, "not a revocation list issued by this CA");
     *out = value;
     return RC_OK;
 }

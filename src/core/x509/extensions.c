@@ -63,14 +63,14 @@ static enum rc encode_other_attribute(const struct pki_item *item, X509_NAME *ou
         return RC_OK;
     if (!text)
         return err_set(err, RC_INVALID,
-                       "the subject's attribute %s is not text, and cannot be copied", item->text);
+                       "cannot copy the subject attribute %s: its value is not text", item->text);
     ASN1_OBJECT *oid = pki_item_oid(item);
     bool added = oid && X509_NAME_add_entry_by_OBJ(out, oid, string_type(item->kind, text),
                                                    (const unsigned char *)text, -1, -1, 0) == 1;
     ASN1_OBJECT_free(oid);
     return added ? RC_OK
-                 : err_set(err, RC_INVALID, "the subject's \"%s\" cannot be encoded: %s",
-                           item->text, pki_reason());
+                 : err_set(err, RC_INVALID, "cannot encode \"%s\" in the subject: %s", item->text,
+                           pki_reason());
 }
 
 /* As in Go, a common attribute that is given by its OID replaces those that are given by kind. */
@@ -99,7 +99,7 @@ enum rc pki_encode_name(const struct pki_list *subject, X509_NAME *out, struct e
                 continue;
             if (X509_NAME_add_entry_by_NID(out, attribute_nids[kind], string_type(kind, text),
                                            (const unsigned char *)text, -1, -1, set) != 1)
-                return err_set(err, RC_INVALID, "the subject's \"%s\" cannot be encoded: %s", text,
+                return err_set(err, RC_INVALID, "cannot encode \"%s\" in the subject: %s", text,
                                pki_reason());
             set = -1;
         }
@@ -114,7 +114,8 @@ enum rc pki_encode_name(const struct pki_list *subject, X509_NAME *out, struct e
 static enum rc take(struct pki_list *list, unsigned kind, struct slice text, struct err *err)
 {
     if (text.n > 0 && memchr(text.p, 0, text.n))
-        return err_set(err, RC_MALFORMED, "a name in it has a zero byte");
+        return err_set(err, RC_MALFORMED,
+                       "a name in the certificate or request contains a NUL byte");
     pki_list_add(list, kind, text);
     return RC_OK;
 }
@@ -134,7 +135,8 @@ enum rc pki_decode_name(const X509_NAME *name, struct pki_list *out, struct err 
             continue;
         }
         int n = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(entry));
-        rc = n < 0 ? err_set(err, RC_MALFORMED, "a name in it cannot be read: %s", pki_reason())
+        rc = n < 0 ? err_set(err, RC_MALFORMED,
+                             "cannot decode a name in the certificate or request: %s", pki_reason())
                    : take(out, kind, slice_of(text, (size_t)n), err);
         OPENSSL_free(text);
     }
@@ -193,13 +195,13 @@ static enum rc encode_host(const struct pki_item *item, bool network, GENERAL_NA
         *out = encode_text(types[item->kind], item->text);
         return *out ? RC_OK
                     : err_set(err, RC_INVALID,
-                              "\"%s\" cannot be a host's name: it has letters beyond ASCII (write "
-                              "such a domain as xn--…)",
+                              "the host name \"%s\" contains non-ASCII characters: write the "
+                              "domain in Punycode (xn--...)",
                               item->text);
     }
     ASN1_OCTET_STRING *address = encode_address(item->text, network);
     if (!address)
-        return err_set(err, RC_INVALID, "\"%s\" is no %s", item->text,
+        return err_set(err, RC_INVALID, "\"%s\" is not a valid %s", item->text,
                        network ? "network such as 10.0.0.0/8" : "address");
     *out = GENERAL_NAME_new();
     must(*out);
@@ -225,7 +227,9 @@ static enum rc decode_host(const GENERAL_NAME *name, struct pki_list *out, struc
     bool network = n == 8 || n == 32;
     int len = network ? n / 2 : n;
     if (!ip_write(slice_of(p, (size_t)len), text))
-        return err_set(err, RC_MALFORMED, "an address in it has %d bytes", n);
+        return err_set(
+            err, RC_MALFORMED,
+            "an IP address in the certificate or request has an invalid length of %d bytes", n);
     if (network) {
         int bits = 0;
         while (bits < len * 8 && p[len + bits / 8] & 0x80 >> bits % 8)
@@ -337,7 +341,7 @@ static enum rc add_urls(STACK_OF(X509_EXTENSION) **all, const struct pki_templat
         const struct pki_item *item = &t->urls.v[i];
         GENERAL_NAME *url = encode_text(GEN_URI, item->text);
         if (!url) {
-            rc = err_set(err, RC_INVALID, "\"%s\" is no URL: it has letters beyond ASCII",
+            rc = err_set(err, RC_INVALID, "the URL \"%s\" contains non-ASCII characters",
                          item->text);
         } else if (item->kind == PKI_URL_CRL) {
             DIST_POINT *point = DIST_POINT_new();
@@ -400,7 +404,7 @@ static void *find(const STACK_OF(X509_EXTENSION) *extensions, int nid, enum rc *
     int critical = -1;
     void *value = *rc == RC_OK ? X509V3_get_d2i(extensions, nid, &critical, NULL) : NULL;
     if (*rc == RC_OK && !value && critical != -1)
-        *rc = err_set(err, RC_MALFORMED, "its extension %s is damaged", OBJ_nid2ln(nid));
+        *rc = err_set(err, RC_MALFORMED, "the extension %s is malformed", OBJ_nid2ln(nid));
     ERR_clear_error();
     return value;
 }

@@ -29,11 +29,11 @@ enum rc pki_key_new(enum pki_key_type type, unsigned bits, struct pki_key **out,
         return err_set(err, RC_INVALID, "an RSA key of %u bits is too weak: use %u or more", bits,
                        PKI_RSA_BITS_MIN);
     if (type == PKI_RSA && bits > PKI_RSA_BITS_MAX)
-        return err_set(err, RC_LIMIT, "an RSA key of %u bits is too large: use %u or less", bits,
+        return err_set(err, RC_LIMIT, "an RSA key of %u bits is too large: use at most %u", bits,
                        PKI_RSA_BITS_MAX);
     if (type == PKI_ECDSA && !curve_of(bits))
-        return err_set(err, RC_INVALID, "there is no ECDSA key of %u bits: use 256, 384 or 521",
-                       bits);
+        return err_set(err, RC_INVALID,
+                       "ECDSA keys of %u bits are not supported: use 256, 384 or 521", bits);
     if (type == PKI_RSA)
         key = EVP_RSA_gen(bits);
     else if (type == PKI_ECDSA)
@@ -41,7 +41,7 @@ enum rc pki_key_new(enum pki_key_type type, unsigned bits, struct pki_key **out,
     else if (type == PKI_ED25519)
         key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
     if (!key)
-        return err_set(err, RC_UNSUPPORTED, "no key can be made: %s", pki_reason());
+        return err_set(err, RC_UNSUPPORTED, "cannot generate a key: %s", pki_reason());
     *out = pki_key_of(key);
     return RC_OK;
 }
@@ -88,7 +88,7 @@ enum rc pki_key_read(struct slice pem, const char *passphrase, struct pki_key **
     }
     if (a.asked)
         return err_set(err, RC_PERMISSION, "the private key is encrypted, and %s",
-                       passphrase ? "its passphrase is another" : "no passphrase was given");
+                       passphrase ? "the passphrase is wrong" : "no passphrase was given");
     return pki_damaged("PRIVATE KEY", b.line, err);
 }
 
@@ -107,15 +107,15 @@ enum rc pki_unreadable(struct slice pem, const char *label, struct err *err)
     char end[64];
     int n = BIO_snprintf(end, sizeof(end), "%s-----", label);
     return pem.n == 0 || !memmem(pem.p, pem.n, end, (size_t)n)
-               ? err_set(err, RC_NOT_FOUND, "it has no %s in PEM form", label)
-               : err_set(err, RC_MALFORMED, "its %s cannot be read: %s", label, why);
+               ? err_set(err, RC_NOT_FOUND, "no %s found in PEM format", label)
+               : err_set(err, RC_MALFORMED, "cannot read the %s: %s", label, why);
 }
 
 enum rc pki_damaged(const char *label, unsigned line, struct err *err)
 {
     return err_set(err, RC_MALFORMED,
-                   "its %s cannot be read: the PEM block at line %u is damaged or incomplete",
-                   label, line);
+                   "cannot read the %s: the PEM block at line %u is damaged or incomplete", label,
+                   line);
 }
 
 void pki_take_bio(BIO *bio, struct buf *out)

@@ -24,9 +24,11 @@ enum rc pki_member_issue(const struct pki_issuer *by, const struct pki_key *key,
     name = name ? name : "";
     int64_t end_s = issuer.life.to_s;
     if (rc == RC_OK && (!issuer.ca || !*name || issuer.permitted.n == 0))
-        rc = err_set(err, RC_INVALID, "it is no certificate of a member's issuer");
+        rc = err_set(err, RC_INVALID, "the certificate is not a member's issuer certificate");
     else if (rc == RC_OK && end_s <= now_s)
-        rc = err_set(err, RC_INVALID, "it has ended: nobody trusts what it signs now");
+        rc = err_set(err, RC_INVALID,
+                     "the issuer certificate has expired, so certificates that it signs would not "
+                     "be trusted");
     if (now_s < issuer.life.from_s)
         now_s = issuer.life.from_s; /* our clock is wrong */
     if (rc == RC_OK) {

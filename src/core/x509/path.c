@@ -119,14 +119,14 @@ static bool can_follow(struct walk *w, const struct pki_cert *issuer)
         is_in_path(&w->path, pki_x509(issuer)))
         return false;
     if (w->checks == PKI_PATH_CHECKS_MAX || w->path.n == PKI_PATH_MAX) {
-        note(w, PKI_PATH_NO_ISSUER, wanted, "there are too many certificates to try");
+        note(w, PKI_PATH_NO_ISSUER, wanted, "too many candidate issuer certificates");
         return false;
     }
     w->checks++;
     if (pki_path_is_link(last, issuer))
         return true;
     note(w, PKI_PATH_NO_ISSUER, wanted,
-         "the issuer of this name has another key, is not a CA, or signed with MD5 or SHA-1");
+         "the issuer with this name has a different key, is not a CA, or signed with MD5 or SHA-1");
     return false;
 }
 

@@ -18,7 +18,8 @@ enum rc pki_pkcs12_write(const char *name, const struct pki_key *key, const stru
                                   0, ITERATIONS, ITERATIONS, 0);
     sk_X509_free(above);
     if (!store)
-        return err_set(err, RC_INVALID, "key and certificate cannot be put together: %s",
+        return err_set(err, RC_INVALID,
+                       "cannot combine the key and the certificate into a PKCS#12 file: %s",
                        pki_reason());
     BIO *bio = BIO_new(BIO_s_mem());
     int ok = bio ? i2d_PKCS12_bio(bio, store) : 0;

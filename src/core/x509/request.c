@@ -26,7 +26,7 @@ enum rc pki_request_write(const struct pki_template *t, const struct pki_key *ke
         must(ok == 1);
     }
     if (rc == RC_OK && X509_REQ_sign(request, pki_evp(key), pki_digest_for(key)) <= 0)
-        rc = err_set(err, RC_UNSUPPORTED, "the key cannot sign: %s", pki_reason());
+        rc = err_set(err, RC_UNSUPPORTED, "cannot sign with the key: %s", pki_reason());
     if (rc == RC_OK) {
         BIO *bio = BIO_new(BIO_s_mem());
         ok = bio ? PEM_write_bio_X509_REQ(bio, request) : 0;
@@ -192,7 +192,8 @@ enum rc pki_request_read(struct slice pem, struct pki_template *t, struct pki_ke
     enum rc rc = RC_OK;
     if (!its ||
         ASN1_item_verify(request_info_it(), request->algorithm, request->signature, info, its) != 1)
-        rc = err_set(err, RC_PERMISSION, "the request is not signed by the key that it is for");
+        rc = err_set(err, RC_PERMISSION,
+                     "the certificate request's signature does not match its public key");
     if (rc == RC_OK)
         rc = pki_decode_name(info->subject, &found.subject, err);
     if (rc == RC_OK)

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define PLAIN_HINT "if the server uses TLS, give its endpoint as https://"
+#define PLAIN_HINT "if the server uses TLS, use https:// in the endpoint"
 
 /* The stages of a connection: dial, the TLS handshake, http. Each reports once how it has ended. */
 struct client_conn {
@@ -301,7 +301,7 @@ static void conn_fail(struct client_conn *c, enum rc rc, const char *who, const 
 /* The same where TLS, or the lack of it, is the likeliest reason. */
 static void conn_fail_secure(struct client_conn *c, enum rc rc, const char *who, const char *what)
 {
-    const char *hint = c->secure ? "moat doctor tls explains it" : PLAIN_HINT;
+    const char *hint = c->secure ? "run `moat doctor tls` for details" : PLAIN_HINT;
     AUTO(mem_free_at) char *text = mem_printf("%s (%s)", what, hint);
     conn_fail(c, rc, who, text);
 }
@@ -363,7 +363,7 @@ static struct layer *on_secured(void *arg, const struct tls_peer *peer)
     c->shaking = NULL;
     if (!c->closing && slice_eq(peer->protocol, SLICE_LIT("h2")))
         return http_new(c, &(struct http_peer){.name = peer->name});
-    conn_fail(c, RC_CLOSED, c->text, "the server does not speak HTTP/2 over TLS");
+    conn_fail(c, RC_CLOSED, c->text, "the server does not support HTTP/2 over TLS");
     return NULL;
 }
 
@@ -405,7 +405,7 @@ struct client_conn *client_conn_new(struct io_loop *loop, const struct client_en
     c->state = RC_AGAIN;
     list_init(&c->calls);
     if (to->tls && !opt->tls) {
-        c->state = err_set(&c->why, RC_INVALID, "%s: there are no settings for TLS", to->text);
+        c->state = err_set(&c->why, RC_INVALID, "%s: TLS is not configured", to->text);
         return c;
     }
     c->dial = io_dial(loop, &(struct io_dial_options){.path = to->path,
@@ -427,14 +427,14 @@ void client_conn_free(struct client_conn *c)
 
 const char *client_conn_missing(const struct client_conn *c)
 {
-    return c->dial && io_dial_is_looking_up(c->dial) ? "the name is still being looked up"
+    return c->dial && io_dial_is_looking_up(c->dial) ? "the DNS lookup has not finished"
                                                      : "no answer";
 }
 
 enum rc client_conn_state(const struct client_conn *c, struct err *err)
 {
     if (c->http && !http_client_takes_request(c->http))
-        return err_set(err, RC_CLOSED, "%s: the server is going away", c->authority);
+        return err_set(err, RC_CLOSED, "%s: the server is closing the connection", c->authority);
     if (c->state != RC_OK && c->state != RC_AGAIN)
         err_set(err, c->state, "%s", c->why.text);
     return c->state == RC_OK && !c->greeted ? RC_AGAIN : c->state;

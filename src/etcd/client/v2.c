@@ -167,11 +167,11 @@ static void note_explanation(struct client_v2 *c, const struct client_exchange *
     c->explanation = (struct err){0};
     if (json_peek(&lex) == '<')
         err_set(&c->explanation, RC_MALFORMED,
-                "the answer is HTML (status %u): a web server or a load balancer has given it, not "
-                "a member; check the endpoint's address and port",
+                "the response is HTML (status %u), so it came from a web server or a load "
+                "balancer, not from a member; check the endpoint's address and port",
                 x->status);
     if (x->status == 400 && slice_has_prefix(lex.all, SLICE_LIT("Client sent an HTTP request to")))
-        err_set(&c->explanation, RC_INVALID, "the server uses TLS: give its endpoint as https://");
+        err_set(&c->explanation, RC_INVALID, "the server uses TLS: use https:// in the endpoint");
     if (x->status < 400 || !json_take(&lex, '{'))
         return;
     for (bool first = true; lex.failed == RC_OK && json_more(&lex, '}', &first);) {
@@ -277,7 +277,8 @@ static enum rc redirect(struct client_v2_call *call, struct err *why)
     if (!is_url(to))
         return err_set(why, RC_PROTOCOL, "location header not valid URL: %s", (const char *)to.p);
     if (call->place.tls && slice_has_prefix(to, SLICE_LIT("http://")))
-        return err_set(why, RC_PROTOCOL, "client: %s redirects to http://%.*s, which has no TLS",
+        return err_set(why, RC_PROTOCOL,
+                       "client: %s redirects to http://%.*s, which does not use TLS",
                        call->place.text, host_len(to), (const char *)to.p + strlen("http://"));
     if (++call->redirects > CLIENT_V2_REDIRECTS_MAX)
         return err_set(why, RC_PROTOCOL, "client: too many redirects");
@@ -308,7 +309,8 @@ static enum rc judge(struct client_v2_call *call, struct err *why)
     if (x->status / 100 == 3)
         return redirect(call, why);
     if (x->status == 407)
-        return err_set(why, RC_CLOSED, "the proxy refuses: 407 Proxy Authentication Required");
+        return err_set(why, RC_CLOSED,
+                       "the proxy rejected the request: 407 Proxy Authentication Required");
     if (x->status >= 500 && awaits_head(call) && client_now_ns() < call->head_deadline_ns)
         return RC_AGAIN;
     if (x->status == 500 || x->status == 503)

@@ -6,7 +6,7 @@ static bool more(struct client_v2_json *j, const char brackets[2], bool *first)
     if (*first && json_take_word(&j->lex, "null"))
         return false;
     if (*first && !json_take(&j->lex, (uint8_t)brackets[0]))
-        json_fail_syntax(&j->lex, j->lex.at, "%c is expected", brackets[0]);
+        json_fail_syntax(&j->lex, j->lex.at, "expected %c", brackets[0]);
     return j->lex.failed == RC_OK && json_more(&j->lex, (uint8_t)brackets[1], first);
 }
 
@@ -30,7 +30,7 @@ static bool begins(struct client_v2_json *j, const char *bytes)
         return false;
     uint8_t next = json_peek(&j->lex);
     if (!next || !strchr(bytes, next))
-        json_fail_syntax(&j->lex, j->lex.at, "a value of another type is expected");
+        json_fail_syntax(&j->lex, j->lex.at, "the value has the wrong type");
     return j->lex.failed == RC_OK;
 }
 
@@ -64,7 +64,7 @@ uint64_t client_v2_json_number(struct client_v2_json *j)
         return 0;
     struct slice digits = json_number(&j->lex);
     if (j->lex.failed == RC_OK && !json_number_whole(digits, &negative, &v))
-        json_fail_syntax(&j->lex, j->lex.at, "a whole number is expected");
+        json_fail_syntax(&j->lex, j->lex.at, "expected an integer");
     return negative ? 0 : v;
 }
 
@@ -73,7 +73,7 @@ bool client_v2_json_bool(struct client_v2_json *j)
     if (!begins(j, "tf") || json_take_word(&j->lex, "false"))
         return false;
     if (!json_take_word(&j->lex, "true"))
-        json_fail_syntax(&j->lex, j->lex.at, "true or false is expected");
+        json_fail_syntax(&j->lex, j->lex.at, "expected true or false");
     return true;
 }
 

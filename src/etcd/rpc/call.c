@@ -230,7 +230,7 @@ static void end_source(struct rpc_call *call)
 
 static void cut_short(struct rpc_call *call)
 {
-    call->in.ops->end(call->in.transport, GRPC_INTERNAL, "the answer was cut short", NULL);
+    call->in.ops->end(call->in.transport, GRPC_INTERNAL, "the response was truncated", NULL);
     end_source(call);
 }
 
@@ -279,7 +279,7 @@ void rpc_reply_source(struct rpc_call *call, struct rpc_source *src, uint64_t le
     if (in->answered || len > UINT32_MAX) {
         src->ops->release(src);
         rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: response is too large",
-                 "a gRPC message ends at 4 GiB: use limit");
+                 "a gRPC message cannot exceed 4 GiB: set a limit on the range request");
         return;
     }
     mark_answered(call, GRPC_OK);

@@ -50,7 +50,7 @@ static void note_escape(struct form *f, struct slice rest, struct arena *arena)
     }
     buf_append(&text, "\"", 2);
     note(f, (const char *)arena_copy(arena, buf_slice(&text)).p,
-         "write a percent sign as %25; curl's --data-urlencode does that");
+         "encode a percent sign as %25, for example with curl --data-urlencode");
 }
 
 static bool unescape(struct form *f, struct slice in, struct arena *arena, struct slice *out)
@@ -90,7 +90,7 @@ static bool make_room(struct form *f, struct slice text, struct slice between, s
     }
     if (more > FORM_PAIRS_MAX) {
         note(f, "number of URL query parameters exceeded limit",
-             "write an ampersand within a value as %26; curl's --data-urlencode does that");
+             "encode an ampersand in a value as %26, for example with curl --data-urlencode");
         return false;
     }
     struct form_pair *v = arena_alloc(arena, (f->n + more) * sizeof(*v));
@@ -117,7 +117,7 @@ void form_parse(struct form *f, struct slice text, struct arena *arena)
             if (first) /* Go names this rather than an escape of the same text */
                 f->error = NULL;
             note(f, "invalid semicolon separator in query",
-                 "write a semicolon as %3B; curl's --data-urlencode does that");
+                 "encode a semicolon as %3B, for example with curl --data-urlencode");
         } else if (pair.n > 0 && unescape(f, name, arena, &next->name) &&
                    unescape(f, value, arena, &next->value)) {
             f->n++;
@@ -182,8 +182,8 @@ static void parse_parts(struct form *f, struct slice boundary, struct slice body
     }
     if (!good)
         note(f, "malformed multipart form",
-             "the content type must name the boundary, each part needs a name, and the last "
-             "boundary ends with two dashes");
+             "the content type must name the boundary, each part must have a name, and the last "
+             "boundary must end with two dashes");
 }
 
 void form_parse_body(struct form *f, struct slice type, struct slice body, struct arena *arena)

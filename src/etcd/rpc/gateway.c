@@ -103,7 +103,7 @@ static bool refuse_headers(struct rpc_server *s, struct http_stream *stream,
     char text[96];
     if (!access_origin_may_act(&s->opt.access, request)) {
         gateway_refuse_request(s, stream, request, GRPC_PERMISSION_DENIED,
-                               "this origin is not among those of --cors");
+                               "this origin is not allowed by --cors");
         return true;
     }
     if (timeout.p && metadata_timeout(timeout, timeout_ns) != RC_OK) {

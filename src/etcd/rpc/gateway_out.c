@@ -294,7 +294,7 @@ static void send_message(void *transport, struct buf *body, bool last)
     if (rc != RC_OK) { /* an answer may be nested one deeper than the request was */
         buf_fini(&text);
         g->ignoring = true;
-        refuse(g, rpc_method_streams(g->method), GRPC_INTERNAL, "failed to marshal the answer",
+        refuse(g, rpc_method_streams(g->method), GRPC_INTERNAL, "failed to marshal the response",
                rc_text(rc));
         return;
     }
@@ -382,7 +382,7 @@ static void send_part(void *transport, struct buf *part, bool last)
     g->ended = last && good;
     http_stream_resume(g->exchange.stream);
     if (!good)
-        gateway_transport.end(g, GRPC_INTERNAL, "failed to marshal the answer", NULL);
+        gateway_transport.end(g, GRPC_INTERNAL, "failed to marshal the response", NULL);
     else if (last)
         finish(g);
 }

@@ -202,7 +202,7 @@ static void on_data(struct exchange *x, struct slice piece)
         else if (p->request.too_large)
             refuse(p, 413, "Request Entity Too Large\n", NULL);
         else if (budget && budget->used > budget->max)
-            refuse(p, 503, "too many requests wait here: try again later\n", NULL);
+            refuse(p, 503, "too many requests are in progress: try again later\n", NULL);
     }
     http_stream_consumed(x->stream, piece.n);
 }

@@ -32,7 +32,8 @@ static const char *why_none(struct dns_answer *a, int h_error, int errnum)
     if (h_error == HOST_NOT_FOUND || h_error == NO_DATA || !*a->servers)
         return DNS_NO_SUCH_HOST;
     if (last->qr)
-        return last->tc ? "the answer is cut, and does not come over TCP" : "server misbehaving";
+        return last->tc ? "the DNS response is truncated, and the retry over TCP failed"
+                        : "server misbehaving";
     return errnum == ETIMEDOUT ? "i/o timeout" : "connection refused, or no route";
 }
 

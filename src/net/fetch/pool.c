@@ -117,7 +117,7 @@ static void on_timer(struct timer *t)
     l->sent = l->stream && !http_stream_is_unseen(l->stream);
     hang_up(l);
     report(l, !l->answered,
-           l->http ? "no byte has come within --proxy-read-timeout" : "TLS handshake timeout");
+           l->http ? "no data received within --proxy-read-timeout" : "TLS handshake timeout");
 }
 
 static void on_lost(struct http_handler *h, enum rc why, const char *text)
@@ -128,7 +128,7 @@ static void on_lost(struct http_handler *h, enum rc why, const char *text)
     if (l->call && stale && (!l->sent || l->call->repeatable))
         dial(l->up, take_call(l));
     report(l, !l->answered && !stale,
-           stalled ? "no byte was taken within --proxy-write-timeout" : text);
+           stalled ? "no data could be sent within --proxy-write-timeout" : text);
     link_free(l);
 }
 
@@ -243,7 +243,8 @@ static void refresh_tls(const struct backend_options *opt)
     struct err why = {0};
     if (tls_is_stale(opt->tls) && tls_reload(opt->tls, &why) != RC_OK)
         log_warn(io_loop_env(opt->loop)->log, "tls.reload_failed", "endpoint", STR("members"),
-                 "why", STR(why.text), "effect", STR("what was read before stays in force"));
+                 "why", STR(why.text), "effect",
+                 STR("the previously loaded TLS files remain in use"));
 }
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
@@ -267,7 +268,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 static void on_fail(void *arg, enum rc rc, const char *why)
 {
     report(arg, rc != RC_NO_FDS,
-           rc == RC_TIMEOUT ? "no connection within --proxy-dial-timeout" : why);
+           rc == RC_TIMEOUT ? "could not connect within --proxy-dial-timeout" : why);
     link_free(arg);
 }
 

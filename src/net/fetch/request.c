@@ -100,7 +100,7 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
     if (x->is.body.n + piece.n <= x->opt.answer_max)
         buf_append_slice(&x->is.body, piece);
     else
-        x->is.rc = err_set(&x->is.why, RC_LIMIT, "%s: the answer has more than %zu bytes",
+        x->is.rc = err_set(&x->is.why, RC_LIMIT, "%s: the response is larger than %zu bytes",
                            x->at.text, x->opt.answer_max);
     tell(x);
 }
@@ -337,7 +337,7 @@ struct client_exchange *client_exchange_new(struct io_loop *loop, const struct c
     x->proxy = to == at ? NULL : authority_of(to);
     const char *port = !to->port || *to->port ? to->port : to->tls ? "443" : "80";
     if (at->tls && !opt->tls)
-        fail(x, RC_INVALID, at->text, ": there are no settings for TLS");
+        fail(x, RC_INVALID, at->text, ": TLS is not configured");
     else
         x->dial = io_dial(loop, &(struct io_dial_options){.path = to->path,
                                                           .host = to->host,

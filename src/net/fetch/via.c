@@ -44,9 +44,9 @@ static enum rc judge_head(struct via *v)
         line.n++;
     size_t status = strlen("HTTP/1.1 ");
     if (!slice_has_prefix(line, SLICE_LIT("HTTP/1.")) || line.n < status + 3)
-        return fail(v, "the proxy does not speak HTTP", SLICE_LIT(""));
+        return fail(v, "the proxy's response is not HTTP", SLICE_LIT(""));
     if (line.p[status] != '2')
-        return fail(v, "the proxy refuses: ", slice_skip(line, status));
+        return fail(v, "the proxy rejected the request: ", slice_skip(line, status));
     v->told = true;
     v->above = v->opt.on_ready(v->opt.arg);
     if (!v->above)
@@ -61,7 +61,7 @@ static enum rc feed(struct layer *l, struct slice in)
     struct via *v = of(l);
     while (!v->above && in.n > 0) {
         if (v->told || v->head.n == CLIENT_VIA_HEAD_MAX)
-            return fail(v, "the proxy's answer is too long", SLICE_LIT(""));
+            return fail(v, "the proxy's response header is too long", SLICE_LIT(""));
         buf_append_u8(&v->head, in.p[0]);
         in = slice_skip(in, 1);
         enum rc rc = is_complete(&v->head) ? judge_head(v) : RC_OK;
@@ -93,7 +93,7 @@ static void on_close(struct layer *l, enum rc why)
     if (v->above)
         v->above->ops->close(v->above, why);
     else
-        (void)fail(v, "the proxy has hung up", SLICE_LIT(""));
+        (void)fail(v, "the proxy closed the connection", SLICE_LIT(""));
     secret_buf_fini(&v->request);
     buf_fini(&v->head);
     free(v);

@@ -102,7 +102,7 @@ static bool run_head(struct h1 *h)
 {
     struct slice in = waiting(h);
     if (h->conn->asks && !h->stream && in.n > 0) {
-        refuse(h, (struct h1_refusal){400, "the server speaks unasked"});
+        refuse(h, (struct h1_refusal){400, "the server sent data without a request"});
         return false;
     }
     if (h->scan.at == 0) {
@@ -114,8 +114,8 @@ static bool run_head(struct h1 *h)
         if (in.n == 0 || (in.n == 1 && in.p[0] == '\r'))
             return false;
         if (!h1_may_begin(in.p[0])) {
-            refuse(h, (struct h1_refusal){400, h->conn->asks ? "this is no HTTP answer"
-                                                             : "this is no HTTP request"});
+            refuse(h, (struct h1_refusal){400, h->conn->asks ? "not an HTTP response"
+                                                             : "not an HTTP request"});
             return false;
         }
     }
@@ -135,7 +135,7 @@ static bool run_head(struct h1 *h)
     }
     if (seen == HTTP_H1_HEAD_MAX) {
         http_conn_limited(h->conn, "HTTP_H1_HEAD_MAX");
-        refuse(h, (struct h1_refusal){431, "request head too large"});
+        refuse(h, (struct h1_refusal){431, "request header too large"});
     }
     return false;
 }
@@ -322,7 +322,7 @@ static void h1_timeout(struct http_conn *c)
     struct h1 *h = c->h1;
     if (h->state == H1_HEAD && h->in.n > h->in_at) {
         http_conn_limited(c, "HTTP_PREFACE_MS_MAX");
-        refuse(h, (struct h1_refusal){408, "the request head took too long"});
+        refuse(h, (struct h1_refusal){408, "timed out reading the request header"});
     } else {
         h1_die(h);
     }

@@ -308,7 +308,7 @@ static struct h1_refusal judge(struct http_stream *s, struct h1_head *out)
         return no;
     if (f.expect.p && out->minor == 1) {
         if (!equal_fold(f.expect, "100-continue"))
-            return (struct h1_refusal){417, "unknown expectation"};
+            return (struct h1_refusal){417, "unsupported Expect header"};
         out->expect_continue = out->framing != H1_NO_BODY;
     }
     out->keep_alive = !f.close && (out->minor == 1 || f.keep_alive);
@@ -343,7 +343,7 @@ struct h1_refusal h1_parse_head(struct slice in, struct http_stream *s, struct h
     if (!no.status)
         no = parse_fields(in, end, s);
     if (!no.status && slice_eq(s->request.method, SLICE_LIT("CONNECT")))
-        no = (struct h1_refusal){405, "nothing here tunnels"};
+        no = (struct h1_refusal){405, "the CONNECT method is not supported"};
     if (!no.status)
         no = judge(s, &head);
     head.bare = end[0] == '\n';

@@ -13,13 +13,13 @@
 static enum rc judge_greeting(struct slice first, struct err *err)
 {
     if (slice_has_prefix(first, SLICE_LIT("\x15\x03"))) /* an alert: RFC 8446 5.1 */
-        return err_set(err, RC_PROTOCOL, "the server speaks TLS: write https://");
+        return err_set(err, RC_PROTOCOL, "the server uses TLS: use https:// in the endpoint");
     if (!slice_has_prefix(first, SLICE_LIT("HTTP/1")))
         return RC_OK;
     size_t n = 0;
     while (n < first.n && n < LINE_SHOWN && first.p[n] >= ' ' && first.p[n] < 0x7f)
         n++;
-    return err_set(err, RC_PROTOCOL, "the server does not speak HTTP/2; it says \"%.*s\"", (int)n,
+    return err_set(err, RC_PROTOCOL, "the server does not support HTTP/2; it sent \"%.*s\"", (int)n,
                    (const char *)first.p);
 }
 
@@ -133,7 +133,7 @@ static enum rc client_feed(struct http_conn *c, struct slice in)
     if (h2_pending(c))
         http_conn_wake(c);
     else if (!nghttp2_session_want_read(h->session))
-        http_conn_lose(c, RC_CLOSED, "the server is going away");
+        http_conn_lose(c, RC_CLOSED, "the server is closing the connection");
     return RC_OK;
 }
 

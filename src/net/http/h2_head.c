@@ -133,11 +133,11 @@ static bool pseudo_is_fine(enum h2_field field, struct slice value)
 static const char *judge_pseudo(struct h2_head *head, enum h2_field field, struct slice value)
 {
     if (head->regular)
-        return "pseudo header behind a regular one";
+        return "pseudo header after a regular header";
     if (field == H2_BAD)
         return "unknown pseudo header";
     if (head->pseudo & 1u << field)
-        return "pseudo header twice";
+        return "duplicate pseudo header";
     head->pseudo |= (uint8_t)(1u << field);
     if (field == H2_METHOD)
         head->connect = slice_eq(value, SLICE_LIT("CONNECT"));
@@ -172,7 +172,7 @@ static const char *judge_framing(struct h2_head *head, struct slice name, struct
     if (!slice_eq(name, SLICE_LIT("host")))
         return NULL;
     if (head->host)
-        return "host twice";
+        return "duplicate host header";
     head->host = true;
     return NULL;
 }
@@ -180,7 +180,7 @@ static const char *judge_framing(struct h2_head *head, struct slice name, struct
 enum h2_field h2_head_field(struct h2_head *head, struct slice name, struct slice *value)
 {
     if (!http_value_is_fine(*value)) {
-        head->why = "control byte in a value";
+        head->why = "control character in a header value";
         return H2_BAD;
     }
     if (name.n > 0 && name.p[0] == ':') {
@@ -206,7 +206,7 @@ bool h2_head_complete(struct h2_head *head)
     if (head->connect) /* RFC 9113 8.5 */
         fine = head->pseudo == (1u << H2_METHOD | authority);
     if (!fine)
-        head->why = "pseudo headers do not make a request";
+        head->why = "missing or inconsistent request pseudo headers";
     return fine;
 }
 
@@ -232,8 +232,8 @@ bool h2_head_body_complete(struct h2_head *head)
 
 bool h2_head_trailer(struct h2_head *head, struct slice name, struct slice value)
 {
-    head->why =
-        http_value_is_fine(value) ? judge_regular(name, trim(value)) : "control byte in a trailer";
+    head->why = http_value_is_fine(value) ? judge_regular(name, trim(value))
+                                          : "control character in a trailer";
     return !head->why;
 }
 

@@ -41,9 +41,10 @@ static enum rc resolve_unix(const struct io_address *a, struct io_sockaddr *out,
 {
     size_t n = strnlen(a->path, sizeof(a->path));
     if (n == 0 || n == sizeof(a->path))
-        return err_set(err, RC_INVALID,
-                       "a Unix socket needs a path of 1 to %zu bytes; choose a shorter directory",
-                       sizeof(a->path) - 1);
+        return err_set(
+            err, RC_INVALID,
+            "the path of a Unix socket must be 1 to %zu bytes long; choose a shorter path",
+            sizeof(a->path) - 1);
     *out = (struct io_sockaddr){.len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + n + 1)};
     out->un.sun_family = AF_UNIX;
     memcpy(out->un.sun_path, a->path, n + 1);
@@ -102,8 +103,8 @@ enum rc io_address_resolve(const struct io_address *a, struct io_sockaddr out[IO
     } else {
         *count = 0;
         return err_set(err, RC_INVALID,
-                       "cannot listen on %s: a name is not an address; give an IP address of this "
-                       "machine, 0.0.0.0 for all of them, or localhost",
+                       "cannot listen on %s: host names are not accepted; use an IP address of "
+                       "this machine, 0.0.0.0 for all addresses, or localhost",
                        a->host);
     }
     return RC_OK;

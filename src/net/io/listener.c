@@ -63,15 +63,15 @@ static enum rc listen_fail(const struct io_listener *l, int errnum, struct err *
     case EADDRINUSE:
         if (l->opt.address.kind == IO_ADDRESS_UNIX)
             return err_set(err, RC_ADDR_IN_USE,
-                           "cannot listen on %s: another program listens there; stop it (ss -lxp "
-                           "shows which), or choose another address",
+                           "cannot listen on %s: another program is listening on that socket; stop "
+                           "it (ss -lxp shows which), or choose another address",
                            l->text);
         /* The kernel does not say whether a server or an outgoing connection uses the port. */
-        return err_set(err, RC_ADDR_IN_USE,
-                       "cannot listen on %s: another program listens there, or a connection has "
-                       "that port; stop it (ss -atnp sport = :%u shows which), or choose another "
-                       "address",
-                       l->text, l->opt.address.port);
+        return err_set(
+            err, RC_ADDR_IN_USE,
+            "cannot listen on %s: the port is in use by another program or connection; stop that "
+            "program (ss -atnp sport = :%u shows which), or choose another address",
+            l->text, l->opt.address.port);
     case EADDRNOTAVAIL:
     case EAFNOSUPPORT:
         return err_set(err, RC_INVALID,
@@ -160,8 +160,8 @@ static enum rc open_unix(struct io_listener *l, const struct io_sockaddr *sa, st
     if (fd == -EADDRINUSE) {
         if (lstat(path, &st) == 0 && !S_ISSOCK(st.st_mode))
             return err_set(err, RC_EXISTS,
-                           "cannot listen on %s: a file that is not a socket is there; move it "
-                           "away, or choose another path",
+                           "cannot listen on %s: the path exists and is not a socket; move the "
+                           "file away, or choose another path",
                            path);
         if (!l->opt.keep_stale && is_stale(sa) && unlink(path) == 0)
             fd = open_bound(sa, &l->opt);
@@ -276,7 +276,8 @@ static bool make_room(struct io_listener *l, struct admit_source *s)
     if (!idlest)
         return false;
     conn_close(CONTAINER_OF(idlest, struct io_conn, silent), RC_TIMEOUT);
-    complain(l, &l->made_room, "io.made_room", "places ran out; it had not said a word");
+    complain(l, &l->made_room, "io.made_room",
+             "closed a connection that had sent no data, to make room for a new one");
     return true;
 }
 
@@ -315,16 +316,16 @@ static void take(struct io_listener *l, int fd, const struct io_sockaddr *peer)
     if (verdict != ADMIT_OK) {
         close(fd);
         complain(l, &l->over_limit, "io.connection_limit",
-                 verdict == ADMIT_TOTAL
-                     ? "too many connections (IO_CONNECTIONS_MAX)"
-                     : "too many connections from one address (IO_PER_ADDRESS_MAX)");
+                 verdict == ADMIT_TOTAL ? "too many connections on this listener"
+                                        : "too many connections from one address");
         return;
     }
     struct io_conn *c = conn_new(l->loop, fd, peer, &l->owner);
     if (!c) {
         close(fd);
         admit_leave(&l->admit, source);
-        complain(l, &l->no_fds, "io.no_descriptors", "the kernel cannot watch more descriptors");
+        complain(l, &l->no_fds, "io.no_descriptors",
+                 "the kernel cannot poll more file descriptors");
         return;
     }
     l->refs++;

@@ -138,10 +138,10 @@ static void init_env(struct io_loop *loop, struct log *log)
 static enum rc no_descriptors(struct err *err, int uv_error)
 {
     enum rc rc = rc_of_errno(-uv_error);
-    return err_set(err, rc,
-                   "cannot start the event loop: %s; raise the limit of open files (ulimit -n, "
-                   "LimitNOFILE=)",
-                   uv_strerror(uv_error));
+    return err_set(
+        err, rc,
+        "cannot start the event loop: %s; raise the open file limit (ulimit -n, LimitNOFILE=)",
+        uv_strerror(uv_error));
 }
 
 enum rc io_loop_new(const struct io_loop_options *opt, struct io_loop **out, struct err *err)

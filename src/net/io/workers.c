@@ -254,8 +254,8 @@ enum rc io_workers_new(unsigned pool_threads, void (*notify)(void *arg), void *a
     if (errnum) {
         io_workers_free(ws);
         return err_set(err, RC_LIMIT,
-                       "cannot start a thread: the system allows no more; raise the limit of "
-                       "processes (ulimit -u, TasksMax=) or free memory");
+                       "cannot start a thread: a system limit was reached; raise the process limit "
+                       "(ulimit -u, TasksMax=) or free memory");
     }
     *out = ws;
     return RC_OK;

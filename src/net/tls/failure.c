@@ -164,8 +164,8 @@ static void explain_server(const struct shake *s, const struct tls_shown *shown,
     buf_append_str(text, "the server's certificate is not ");
     if (v->cause == TLS_CAUSE_DOMAIN)
         buf_printf(text,
-                   "for %s, the domain of --discovery-srv: add the domain to the certificate, or "
-                   "give a CA file and --discovery-srv-require-domain=false",
+                   "valid for %s, the domain of --discovery-srv: add the domain to the "
+                   "certificate, or specify a CA file and --discovery-srv-require-domain=false",
                    s->opt->domain);
     else if (v->cause == TLS_CAUSE_NOT_ALLOWED && s->opt->clients.name_count > 0)
         buf_printf(text, "allowed by --peer-cert-allowed-cn: its subject is %s", shown->subject);
@@ -175,9 +175,9 @@ static void explain_server(const struct shake *s, const struct tls_shown *shown,
     else
         buf_printf(text, "trusted: %s", X509_verify_cert_error_string(v->error));
     if (v->cause == TLS_CAUSE_OTHER_CA_KEY)
-        buf_append_str(text, " (a trusted CA has the right name, but another key)");
+        buf_append_str(text, " (a trusted CA has the issuer's name, but a different key)");
     if (v->depth > 0)
-        buf_printf(text, " (the certificate at fault is that of the CA %s)", shown->subject);
+        buf_printf(text, " (the problem is in the certificate of the CA %s)", shown->subject);
 }
 
 const char *failure_of_open(enum tls_cause cause, bool server)
@@ -188,8 +188,8 @@ const char *failure_of_open(enum tls_cause cause, bool server)
     if (cause == TLS_CAUSE_EXPIRED)
         return server ? "the client's certificate has expired"
                       : "the server's certificate has expired";
-    return server ? "the CA of the client's certificate is not trusted any more"
-                  : "the CA of the server's certificate is not trusted any more";
+    return server ? "the CA of the client's certificate is no longer trusted"
+                  : "the CA of the server's certificate is no longer trusted";
 }
 
 /* ---- Why a client refuses our certificate ---- */
@@ -292,7 +292,7 @@ struct tls_failure failure_of(const struct shake *s, const SSL *ssl, struct buf 
         explain_server(s, shown, text);
     else
         buf_printf(text, "the TLS handshake failed: %s%s", tls_reason(),
-                   plaintext ? " (where the server speaks plaintext, write http://)" : "");
+                   plaintext ? " (if the server does not use TLS, use http://)" : "");
     if (f.fault == TLS_FAULT_DISTRUST)
         f.cause = cause_of_alert(s, ssl);
     buf_append_u8(text, '\0');

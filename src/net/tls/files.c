@@ -56,12 +56,12 @@ enum rc files_bad(const char *file, struct err *err)
         failed_with(ERR_LIB_SSL, SSL_R_CA_KEY_TOO_SMALL) ||
         failed_with(ERR_LIB_SSL, SSL_R_CA_MD_TOO_WEAK))
         return err_set(err, RC_INVALID,
-                       "%s has a certificate that is too weak (%s): issue one with ECDSA, or RSA "
-                       "of 2048 bits, and SHA-256",
+                       "the certificate in %s is too weak (%s): issue one with an ECDSA or "
+                       "2048-bit RSA key and a SHA-256 signature",
                        file, tls_reason());
     return err_set(err, RC_INVALID,
                    "cannot use %s: OpenSSL does not accept the certificate for TLS (%s): issue one "
-                   "with ECDSA, or RSA of 2048 bits, and SHA-256",
+                   "with an ECDSA or 2048-bit RSA key and a SHA-256 signature",
                    file, tls_reason());
 }
 

@@ -300,8 +300,7 @@ static enum rc read_record(struct tls_layer *t)
     uint8_t plain[SSL3_RT_MAX_PLAIN_LENGTH];
     int n = SSL_read(t->ssl, plain, sizeof(plain));
     if (t->key_updates > TLS_KEY_UPDATES_MAX) {
-        t->below.why =
-            "the other end changes its keys again and again, and sends nothing with them";
+        t->below.why = "the remote side sent too many TLS key updates without any data";
         return RC_LIMIT;
     }
     if (n > 0) {
@@ -335,7 +334,7 @@ static enum rc read_on(struct tls_layer *t, enum rc rc)
     /* TLS sends answers by itself, for example to a request for another handshake. Emit sends them,
      * too. */
     if (t->out.n > TLS_UNREAD_MAX) {
-        t->below.why = "the other end makes TLS answer, and does not read it";
+        t->below.why = "the remote side keeps triggering TLS replies without reading them";
         rc = RC_LIMIT;
     }
     if (rc != RC_OK && rc != RC_AGAIN) /* then the layer below finishes */
@@ -509,7 +508,9 @@ static void layer_close(struct layer *l, enum rc why)
         t->above->ops->close(t->above, why);
     else
         fail(t, &(struct tls_failure){
-                    .why = t->opt.tls->opt.server ? "EOF" : "the server ended the TLS handshake",
+                    .why = t->opt.tls->opt.server
+                               ? "EOF"
+                               : "the server closed the connection during the TLS handshake",
                     .fault = TLS_FAULT_GONE,
                     .server_name = ""});
     t->gone = true;

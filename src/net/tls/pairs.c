@@ -125,14 +125,14 @@ static enum rc load_next(const struct tls *t, struct loaded *l, const char *cert
 {
     struct pairs *to = &l->pairs;
     if ((cert && !*cert) || (key && !*key))
-        return err_set(err, RC_INVALID, "a name in the list of %s is empty: %s",
+        return err_set(err, RC_INVALID, "the list of %s contains an empty file name: %s",
                        cert && !*cert ? "certificates" : "keys",
                        cert && !*cert ? t->opt.cert : t->opt.key);
     if (!cert || !key)
-        return err_set(err, RC_INVALID, "%s has no %s: list as many keys as certificates",
+        return err_set(err, RC_INVALID, "%s has no matching %s: list as many keys as certificates",
                        cert ? cert : key, cert ? "key" : "certificate");
     if (to->n == TLS_PAIRS_MAX)
-        return err_set(err, RC_LIMIT, "%s is one certificate too many: there can be %u", cert,
+        return err_set(err, RC_LIMIT, "cannot add %s: at most %u certificates are allowed", cert,
                        TLS_PAIRS_MAX);
     enum rc rc = load_pair(t->loaded, cert, key, &to->v[to->n], err);
     to->n += rc == RC_OK;

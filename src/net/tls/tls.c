@@ -160,7 +160,7 @@ void tls_reading_run(struct tls_reading *r)
     ERR_clear_error();
     SSL_CTX *ctx = SSL_CTX_new(t->opt.server ? TLS_server_method() : TLS_client_method());
     if (!ctx) {
-        r->rc = err_set(&r->err, RC_INVALID, "OpenSSL cannot be set up (openssl.cnf?): %s",
+        r->rc = err_set(&r->err, RC_INVALID, "cannot initialize OpenSSL (check openssl.cnf): %s",
                         tls_reason());
         return;
     }

@@ -79,7 +79,7 @@ static enum rc take_issued(struct issued_list *list, const struct event *e, stru
 {
     struct issued *is = NULL;
     if (!e->serial || (e->kind == EVENT_ISSUE && !(e->name && e->profile && e->cert)))
-        return err_set(err, RC_CORRUPT, "it does not say which certificate");
+        return err_set(err, RC_CORRUPT, "the entry does not identify a certificate");
     for (size_t i = 0; i < list->n && e->kind == EVENT_REVOKE && !is; i++)
         if (strcmp(list->v[i].serial, e->serial) == 0 && strcmp(list->v[i].ca, e->ca) == 0)
             is = &list->v[i];
@@ -102,7 +102,7 @@ static enum rc apply_ssh(struct authority *a, enum ssh_cert_kind kind, const str
     }
     return a->ssh_cas[kind] && (e->kind == EVENT_ISSUE || e->kind == EVENT_REVOKE)
                ? take_issued(&a->ssh, e, err)
-               : err_set(err, RC_CORRUPT, "%s cannot have done this", e->ca);
+               : err_set(err, RC_CORRUPT, "the entry is not valid for the CA %s", e->ca);
 }
 
 static enum rc apply(struct authority *a, const struct event *e, struct err *err)
@@ -114,7 +114,7 @@ static enum rc apply(struct authority *a, const struct event *e, struct err *err
     if (!ca && (e->kind == EVENT_CA || e->kind == EVENT_TRUST))
         return add_ca(a, e, err);
     if (!ca)
-        return err_set(err, RC_CORRUPT, "there is no CA %s", e->ca);
+        return err_set(err, RC_CORRUPT, "the entry refers to the unknown CA %s", e->ca);
     if (e->kind == EVENT_CA || e->kind == EVENT_TRUST || e->kind == EVENT_RETIRE) {
         ca->signs = ca->signs || e->kind == EVENT_CA;
         ca->retired = e->kind == EVENT_RETIRE;
@@ -213,8 +213,8 @@ static enum rc read_policy(struct authority *a, bool make, struct err *err)
         rc = pki_file_write(path, slice_str(rules_initial), PKI_FILE_PUBLIC, err);
     if (!make && access(path, F_OK) != 0 && errno == ENOENT)
         return err_set(err, RC_NOT_FOUND,
-                       "%s is not there: put a copy in its place, or have `moat pki init` write a "
-                       "new one",
+                       "%s does not exist: restore it from a backup, or run `moat pki init` to "
+                       "write a new one",
                        path);
     if (rc == RC_OK)
         rc = pki_file_read(path, &text, err);
@@ -227,18 +227,17 @@ enum rc authority_open(struct authority *a, const char *dir, enum record_mode mo
     *a = (struct authority){.dir = dir, .now_s = now_s, .record.fd = -1};
     AUTO(mem_free_at) char *path = authority_path(a, "record");
     if (mode != RECORD_CREATE && access(path, F_OK) != 0 && errno == ENOENT)
-        return err_set(
-            err, RC_NOT_FOUND,
-            "there is no CA in %s: name its directory with --dir, or make one with `moat "
-            "pki init`",
-            dir);
+        return err_set(err, RC_NOT_FOUND,
+                       "there is no CA in %s: specify the CA's directory with --dir, or create a "
+                       "CA with `moat pki init`",
+                       dir);
     enum rc rc = record_open(&a->record, path, mode, take_line, a, err);
     sort(&a->issued);
     sort(&a->ssh);
     if (rc == RC_OK)
         rc = read_policy(a, mode == RECORD_CREATE, err);
     if (rc == RC_OK && a->cas_n == 0 && mode != RECORD_CREATE)
-        return err_set(err, RC_NOT_FOUND, "%s has no CA yet: repeat `moat pki init`", dir);
+        return err_set(err, RC_NOT_FOUND, "%s has no CA yet: run `moat pki init` again", dir);
     if (rc == RC_OK && mode != RECORD_READ)
         (void)!authority_settle(a, NULL);
     return rc;
@@ -268,7 +267,7 @@ enum rc authority_read_key(const struct authority *a, const char *ca, const char
     struct err why = {0};
     enum rc rc = pki_file_read(path, &pem, &why);
     if (rc != RC_OK)
-        return err_set(err, rc == RC_PERMISSION ? RC_IO : rc, "the CA's key is needed: %s",
+        return err_set(err, rc == RC_PERMISSION ? RC_IO : rc, "cannot read the CA's key: %s",
                        why.text);
     rc = pki_key_read(buf_slice(&pem), passphrase, out, &why);
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", path, why.text);
@@ -280,9 +279,9 @@ static enum rc unlock(const struct authority *a, struct authority_ca *ca, const 
     struct pki_key *key = NULL;
     enum rc rc = authority_read_key(a, ca->id, passphrase, &key, err);
     if (rc == RC_OK && !pki_cert_is_of(ca->chain.v[0], key))
-        rc =
-            err_set(err, RC_INVALID, "%s/ca/%s/key.pem: it is not the key of this CA's certificate",
-                    a->dir, ca->id);
+        rc = err_set(err, RC_INVALID,
+                     "%s/ca/%s/key.pem: the key does not match the CA's certificate", a->dir,
+                     ca->id);
     if (rc != RC_OK) {
         pki_key_free(key);
         return rc;

@@ -106,14 +106,15 @@ static enum rc check_ca(const struct pki_chain *chain, const struct pki_key *key
     struct err why = {0};
     enum rc rc = pki_cert_template(chain->v[0], &t, err);
     if (rc == RC_OK && !t.ca)
-        rc =
-            err_set(err, RC_INVALID, "it is no CA's certificate: nobody would trust what it signs");
+        rc = err_set(err, RC_INVALID,
+                     "the certificate is not a CA certificate, so certificates that it signs would "
+                     "not be trusted");
     else if (rc == RC_OK && !pki_cert_is_of(chain->v[0], key))
-        rc = err_set(err, RC_INVALID, "the key is not the one of this certificate");
+        rc = err_set(err, RC_INVALID, "the key does not match this certificate");
     else if (rc == RC_OK && pki_chain_judge(chain, chain->v[0], 0, now_s, &why) != RC_OK)
         rc = err_set(err, RC_INVALID,
-                     "it would not be trusted: %s (a CA that another one has signed needs the "
-                     "certificates of all above it, in the same file)",
+                     "the CA certificate would not be trusted: %s (for an intermediate CA, the "
+                     "file must also contain all its issuers up to the root)",
                      why.text);
     *until_s = t.life.to_s;
     pki_template_fini(&t);
@@ -162,8 +163,7 @@ static enum rc check_place(const char *dir, struct err *err)
     closedir(d);
     if (names <= 2 || access(record, F_OK) == 0)
         return RC_OK;
-    return err_set(err, RC_EXISTS, "%s has other files in it: name a new directory with --dir",
-                   dir);
+    return err_set(err, RC_EXISTS, "%s is not empty: specify a new directory with --dir", dir);
 }
 
 static enum rc found(struct authority *a, const struct new_ca *new, const struct founding *f,
@@ -252,12 +252,11 @@ static enum rc check_sealed(struct authority *a, const char *passphrase, struct 
 {
     for (size_t i = 0; i < a->cas_n; i++)
         if (!a->cas[i].retired && is_open(a, &a->cas[i]))
-            return err_set(
-                err, RC_EXISTS,
-                "the CA %s is there already, and its key has no passphrase: seal it with "
-                "`openssl pkcs8 -topk8 -scrypt -in %s/ca/%s/key.pem -out sealed.pem`, and "
-                "put that in its place",
-                a->cas[i].id, a->dir, a->cas[i].id);
+            return err_set(err, RC_EXISTS,
+                           "the CA %s already exists, and its key has no passphrase: encrypt the "
+                           "key with `openssl pkcs8 -topk8 -scrypt -in %s/ca/%s/key.pem -out "
+                           "sealed.pem`, then replace key.pem with sealed.pem",
+                           a->cas[i].id, a->dir, a->cas[i].id);
     return authority_unlock(a, passphrase, err);
 }
 
@@ -274,15 +273,16 @@ static enum rc compare(struct authority *a, const struct create_options *opt,
     name = name ? name : "without a name";
     if ((opt->cert && !slice_eq(buf_slice(&f->pem), slice_str(ca->pem))) ||
         (opt->name && strcmp(name, opt->name) != 0))
-        other = "another CA";
+        other = "a different CA";
     else if (opt->key && key &&
              (pki_key_type(key) != opt->key->type ||
               (opt->key->bits && pki_key_bits(key) != opt->key->bits)))
-        other = "a CA with another kind of key";
+        other = "a CA with a different key type";
     else if (opt->permitted->n > 0 && !names_equal(opt->permitted, &t.permitted))
-        other = "a CA that is trusted for other hosts";
+        other = "a CA with different permitted hosts";
     if (rc == RC_OK && other)
-        rc = err_set(err, RC_EXISTS, "%s has %s, \"%s\": name a new directory with --dir", a->dir,
+        rc = err_set(err, RC_EXISTS,
+                     "%s already contains %s, \"%s\": specify a new directory with --dir", a->dir,
                      other, name);
     else if (rc == RC_OK && opt->passphrase)
         rc = check_sealed(a, opt->passphrase, err);

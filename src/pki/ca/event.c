@@ -108,7 +108,7 @@ static void read_field(const struct field *f, struct json_lex *l, struct arena *
     const char *end = strptime(text, TIME_FORMAT, &tm);
     int64_t when = end && !*end ? (int64_t)timegm(&tm) : 0;
     if (when == 0)
-        json_fail(l, RC_MALFORMED, pos, "\"%s\" is no time", text);
+        json_fail(l, RC_MALFORMED, pos, "\"%s\" is not a valid time", text);
     memcpy(at, &when, sizeof(when));
 }
 
@@ -120,8 +120,9 @@ static void read_kind(struct json_lex *l, struct buf *scratch, struct event *out
     while (out->kind < EVENT_KINDS && !slice_eq(word, slice_str(kinds[out->kind])))
         out->kind++;
     if (out->kind == EVENT_KINDS)
-        json_fail(l, RC_VERSION, pos, "a newer version of moat did \"%.*s\": use that", (int)word.n,
-                  (const char *)word.p);
+        json_fail(l, RC_VERSION, pos,
+                  "the action \"%.*s\" was recorded by a newer version of moat: use that version",
+                  (int)word.n, (const char *)word.p);
 }
 
 static void read_member(struct json_lex *l, struct arena *arena, struct event *out)
@@ -152,7 +153,7 @@ enum rc event_read(struct slice json, struct arena *arena, struct event *out, st
     while (json_more(&l, '}', &first))
         read_member(&l, arena, &e);
     if (l.failed == RC_OK && (e.kind == EVENT_KINDS || !e.ca || !e.at_s))
-        json_fail(&l, RC_MALFORMED, 0, "it does not say what was done, when, or by which CA");
+        json_fail(&l, RC_MALFORMED, 0, "the entry lacks its action, its time or its CA");
     if (l.failed != RC_OK)
         return err_set(err, l.failed, "%s", l.why);
     *out = e;

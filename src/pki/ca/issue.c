@@ -20,8 +20,8 @@ static enum rc check_host(const struct pki_item *host, struct err *err)
     if (host->kind == PKI_DNS ? names_is_domain(text) : !url && !strchr(text, ' '))
         return RC_OK;
     char quoted[TEXT_QUOTED_MAX];
-    return err_set(err, RC_INVALID, "%s is no host: %s", text_quote(slice_str(text), quoted),
-                   names_host_hint(text));
+    return err_set(err, RC_INVALID, "%s is not a valid host: %s",
+                   text_quote(slice_str(text), quoted), names_host_hint(text));
 }
 
 /* A member's issuer is for hosts that can be written as constraints. These count for a common name,
@@ -29,14 +29,15 @@ static enum rc check_host(const struct pki_item *host, struct err *err)
 static enum rc check_member(const char *name, const struct pki_list *hosts, struct err *err)
 {
     if (strchr(name, '.') && names_is_domain(name) && !pki_list_find(hosts, PKI_DNS))
-        return err_set(err, RC_INVALID,
-                       "%s looks like a host: add it with --host, or choose a name without a dot",
-                       name);
+        return err_set(
+            err, RC_INVALID,
+            "%s looks like a host name: add it with --host, or choose a name without a dot", name);
     for (size_t i = 0; i < hosts->n; i++)
         if ((hosts->v[i].kind != PKI_DNS && hosts->v[i].kind != PKI_IP) ||
             strchr(hosts->v[i].text, '*'))
             return err_set(err, RC_INVALID,
-                           "\"%s\" is no host of a member: name it, or give its address",
+                           "\"%s\" is not a valid host for a member: use an IP address or a DNS "
+                           "name without wildcards",
                            hosts->v[i].text);
     return RC_OK;
 }
@@ -62,8 +63,8 @@ static enum rc follow_profile(const char *name, const struct rules_profile *prof
 {
     if (hosts->n == 0 && profile->usages & TO(PKI_SERVER_AUTH))
         return err_set(err, RC_INVALID,
-                       "a certificate of profile %s needs the hosts at which %s is reached: issue "
-                       "it with --host NAME --host ADDRESS",
+                       "a certificate with the profile %s must list the hosts that clients use to "
+                       "reach %s: add --host NAME --host ADDRESS",
                        profile->name, name);
     enum rc rc = profile->issuer ? check_member(name, hosts, err) : RC_OK;
     *out = (struct pki_template){.ca = profile->issuer, .path_limited = profile->issuer};
@@ -100,14 +101,15 @@ static enum rc set_life(const struct authority *a, const struct rules_profile *p
     const struct authority_ca *by = signer(a, profile);
     if (!by)
         return err_set(err, RC_NOT_FOUND,
-                       "%s has no CA for members yet: `moat pki init --dir %s` adds it", a->dir,
-                       a->dir);
+                       "%s has no CA for members yet: run `moat pki init --dir %s` to add one",
+                       a->dir, a->dir);
     int64_t end_s = by->until_s;
     char day[EVENT_TIME_LEN + 1];
     event_time(end_s, day);
     if (end_s <= a->now_s)
-        return err_set(err, RC_INVALID,
-                       "the CA has ended on %.10s: nobody trusts what it issues now", day);
+        return err_set(
+            err, RC_INVALID,
+            "the CA expired on %.10s, so certificates that it issues would not be trusted", day);
     int64_t until_s = a->now_s + profile->life_s;
     *out = (struct pki_life){a->now_s - AUTHORITY_BACKDATE_S, until_s < end_s ? until_s : end_s};
     return RC_OK;
@@ -121,7 +123,8 @@ static enum rc judge(const struct authority_ca *by, const struct pki_cert *cert,
 {
     struct err why = {0};
     enum rc rc = pki_chain_judge(&by->chain, cert, t->ca ? 0 : t->usages, now_s, &why);
-    return rc == RC_OK ? RC_OK : err_set(err, rc, "nobody would trust it: %s", why.text);
+    return rc == RC_OK ? RC_OK
+                       : err_set(err, rc, "the new certificate would not be trusted: %s", why.text);
 }
 
 static enum rc sign(const struct authority *a, const struct authority_ca *by,
@@ -163,9 +166,10 @@ static enum rc explain(const struct authority *a, const struct authority_ca *by,
         buf_printf(&permitted, "%s%s", i ? ", " : "", limits[0].v[i].text);
     pki_list_fini(&limits[0]);
     pki_list_fini(&limits[1]);
-    return err_set(err, RC_PERMISSION,
-                   "this CA is not trusted for \"%s\": its own certificate permits %.*s", culprit,
-                   (int)permitted.n, (const char *)permitted.p);
+    return err_set(
+        err, RC_PERMISSION,
+        "this CA may not issue a certificate for \"%s\": its name constraints permit %.*s", culprit,
+        (int)permitted.n, (const char *)permitted.p);
 }
 
 static enum rc sign_or_explain(const struct authority *a, const struct authority_ca *by,
@@ -202,11 +206,10 @@ enum rc issue_check_room(const struct authority *a, struct err *err)
 {
     return a->record.bytes <= ISSUE_BYTES_MAX
                ? RC_OK
-               : err_set(
-                     err, RC_LIMIT,
-                     "%s has more than %u MiB: make a new CA, in another directory, for what is "
-                     "issued from now on; this one can still revoke",
-                     a->record.path, ISSUE_BYTES_MAX >> 20);
+               : err_set(err, RC_LIMIT,
+                         "%s is larger than %u MiB: create a new CA in another directory to issue "
+                         "more certificates; this CA can still revoke certificates",
+                         a->record.path, ISSUE_BYTES_MAX >> 20);
 }
 
 /* Write the new key down, if there is one, and record the certificate. */
@@ -230,7 +233,8 @@ static enum rc enroll(struct authority *a, const char *name, const struct rules_
     if (rc == RC_OK && !authority_may_fill(dir))
         rc = err_set(
             err, RC_IO,
-            "%s cannot be written: if it was given to another user, take it away from here", dir);
+            "cannot write to %s: if the directory now belongs to another user, move it elsewhere",
+            dir);
     if (rc == RC_OK && key) {
         pki_key_write(key, &secret);
         rc = pki_file_write(next, buf_slice(&secret), PKI_FILE_SECRET, err);
@@ -271,8 +275,8 @@ static enum rc look(const struct authority *a, const struct issue_request *r,
     event_time(is->until_s, day);
     return *same ? RC_OK
                  : err_set(err, RC_EXISTS,
-                           "%s has a certificate of profile %s, good until %.10s: to issue another "
-                           "in its place, add --replace",
+                           "%s already has a certificate with the profile %s, valid until %.10s: "
+                           "add --replace to replace it",
                            r->name, is->profile, day);
 }
 
@@ -343,9 +347,10 @@ enum rc authority_renew(struct authority *a, const char *name, bool new_key, str
     struct pki_template t = {0};
     if (!is)
         return err_set(err, RC_NOT_FOUND,
-                       "nothing was issued for %s: `moat pki list` has all names", name);
+                       "no certificate was issued for %s: `moat pki list` shows all names", name);
     if (is->revoked_s)
-        return err_set(err, RC_INVALID, "%s was revoked: issue a new certificate", name);
+        return err_set(err, RC_INVALID,
+                       "the certificate of %s was revoked: issue a new certificate", name);
     enum rc rc = rules_find(&a->rules, is->profile, &profile, err);
     if (rc == RC_OK)
         rc = read_old(is, &old, &hosts, err);

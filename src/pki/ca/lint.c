@@ -46,19 +46,22 @@ static bool lives_long(const void *subject, struct doctor_words *w)
 }
 
 static const struct doctor_rule rules[] = {
-    {"lint-host", has_no_host,
-     "the certificate of {who} is for servers, and names no host but in its common name, if at all",
-     "clients look for the host in subjectAltName alone (RFC 6125 6.4.4)",
-     "issue it anew with the hosts at which it is reached (--host)", 1},
-    {"lint-ca", is_ca, "the certificate of {who} is a CA's",
-     "a machine's or a person's key issues nothing: who steals it could be anybody",
-     "issue it anew with basicConstraints = CA:FALSE", 1, .warning = true},
-    {"lint-usage", is_for_all, "the certificate of {who} is for every use",
-     "who has a client's certificate cannot pose as a server by it",
-     "issue it anew with extendedKeyUsage = serverAuth, clientAuth or both", 1, .warning = true},
-    {"lint-life", lives_long, "the certificate of {who} lives {got} days",
-     "a stolen key is of use until its certificate ends; some programs refuse more than 825 days",
-     "issue it anew for a year or less, and renew it before that ends", 1, .warning = true},
+    {"lint-host", has_no_host, "the server certificate of {who} lists no host in subjectAltName",
+     "clients look for the host only in subjectAltName, not in the common name (RFC 6125 6.4.4)",
+     "reissue the certificate with the hosts that clients connect to (--host)", 1},
+    {"lint-ca", is_ca, "the certificate of {who} is a CA certificate",
+     "a machine or user certificate should not be a CA: a stolen key could be used to impersonate "
+     "anyone",
+     "reissue the certificate with basicConstraints = CA:FALSE", 1, .warning = true},
+    {"lint-usage", is_for_all, "the certificate of {who} is valid for every purpose",
+     "a client certificate should not be usable to impersonate a server",
+     "reissue the certificate with extendedKeyUsage = serverAuth, clientAuth or both", 1,
+     .warning = true},
+    {"lint-life", lives_long, "the certificate of {who} is valid for {got} days",
+     "a stolen key can be used until its certificate expires, and some programs reject lifetimes "
+     "over 825 days",
+     "reissue the certificate for a year or less, and renew it before it expires", 1,
+     .warning = true},
 };
 
 void lint_certificate(const struct pki_template *t, const char *where, struct doctor_report *out)

@@ -15,8 +15,8 @@ enum rc names_check(const char *name, struct err *err)
     if (n > 0 && n <= NAMES_MAX && strspn(name, LETTERS "._-@:") == n && strspn(name, LETTERS) > 0)
         return RC_OK;
     return err_set(err, RC_INVALID,
-                   "\"%s\" is no name: one has up to %d letters, digits and . _ - @ : and begins "
-                   "with a letter or digit",
+                   "\"%s\" is not a valid name: use up to %d letters, digits and the characters . "
+                   "_ - @ : and begin with a letter or digit",
                    name, NAMES_MAX);
 }
 
@@ -59,15 +59,15 @@ const char *names_host_hint(const char *text)
     if (!is_ascii(text))
         return "it contains non-ASCII characters; write the domain in Punycode (xn--...)";
     if (strstr(text, "://"))
-        return "write its name or address alone, without https:// and port";
+        return "write only the host name or address, without https:// or a port";
     if (*text == '[')
-        return "write an IPv6 address without brackets and port";
+        return "write an IPv6 address without brackets or a port";
     if (colon && strchr(colon + 1, ':'))
         return "it is not a valid IPv6 address";
     if (colon && colon[1] && !colon[1 + strspn(colon + 1, DIGITS)])
-        return "write its name or address alone, without a port";
+        return "write only the host name or address, without a port";
     if (colon)
-        return "write its name or address alone, without a prefix such as DNS: or IP:";
+        return "write only the host name or address, without a prefix such as DNS: or IP:";
     if (strchr(text, '/'))
         return "write one name or address, without a path or a network prefix length";
     if (strchr(text + (strncmp(text, "*.", 2) == 0), '*'))

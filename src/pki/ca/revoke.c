@@ -36,10 +36,10 @@ enum rc authority_revoke(struct authority *a, const char *name, size_t *count, s
     *count = 0;
     if (!authority_find(a, name) && issued_find(&a->ssh, name))
         return err_set(err, RC_NOT_FOUND,
-                       "%s has certificates for SSH alone: `moat pki ssh revoke %s`", name, name);
+                       "%s has only SSH certificates: run `moat pki ssh revoke %s`", name, name);
     if (!authority_find(a, name))
         return err_set(err, RC_NOT_FOUND,
-                       "nothing was issued for %s: `moat pki list` has all names", name);
+                       "no certificate was issued for %s: `moat pki list` shows all names", name);
     while (rc == RC_OK && (i = find_good(a, name))) {
         rc = revoke_one(a, i, err);
         ++*count;
@@ -55,8 +55,8 @@ static enum rc read_serial(const char *text, char out[EVENT_SERIAL_LEN + 1], str
     AUTO(mem_free_at) char *hex = mem_printf("%s%s", marked ? "" : "0x", text);
     if (pki_serial_read(slice_str(hex), &serial) != RC_OK)
         return err_set(err, RC_INVALID,
-                       "\"%s\" is no serial number: write it in hexadecimal, as `openssl x509 "
-                       "-serial` does",
+                       "\"%s\" is not a valid serial number: write it in hexadecimal, as `openssl "
+                       "x509 -serial` prints it",
                        text);
     event_serial(slice_of(serial.p, serial.n), out);
     return RC_OK;
@@ -121,7 +121,8 @@ enum rc authority_check_list(const struct authority *a, const struct authority_c
     rc = pki_crl_number(buf_slice(&list), true, ca->chain.v[0], &number, NULL);
     return rc == RC_OK && number == ca->crl_number
                ? RC_OK
-               : err_set(err, RC_CORRUPT, "%s: it is not the CA's last list", path);
+               : err_set(err, RC_CORRUPT, "%s: the file is not the CA's latest revocation list",
+                         path);
 }
 
 /* etcd 3.4 and moat read both forms, etcd 3.7 the plain one alone. */
@@ -181,9 +182,10 @@ static enum rc list_all(struct authority *a, bool only_due, struct err *err)
         if (ca->key)
             one = list_revoked(a, ca, err);
         else if (ca->unlisted)
-            one =
-                err_set(err, RC_NOT_FOUND, "what %s revokes needs its key: put it back to %s/ca/%s",
-                        ca->id, a->dir, ca->id);
+            one = err_set(err, RC_NOT_FOUND,
+                          "the key of the CA %s is needed to sign its revocation list: restore the "
+                          "key to %s/ca/%s",
+                          ca->id, a->dir, ca->id);
         rc = rc == RC_OK ? one : rc;
     }
     enum rc settled = authority_settle(a, err);

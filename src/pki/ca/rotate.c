@@ -89,7 +89,7 @@ enum rc rotation_switch(struct authority *a, enum authority_role role, struct er
     rotation_look(a, role, &r);
     must(r.next);
     if (!r.next->key)
-        return err_set(err, RC_NOT_FOUND, "the key of %s is needed: put it back to %s/ca/%s",
+        return err_set(err, RC_NOT_FOUND, "the key of the CA %s is missing: restore it to %s/ca/%s",
                        r.next->id, a->dir, r.next->id);
     struct event e = {.kind = EVENT_CA, .ca = r.next->id, .until_s = r.next->until_s};
     return authority_log(a, &e, err);
@@ -102,7 +102,8 @@ enum rc rotation_end(struct authority *a, enum authority_role role, struct err *
     must(r.old);
     if (r.left > 0)
         return err_set(err, RC_EXISTS,
-                       "%zu certificates are still of %s: `moat pki renew --all` issues them anew",
+                       "%zu certificates from the old CA %s are still in use: run `moat pki renew "
+                       "--all` to reissue them",
                        r.left, r.old->id);
     struct event e = {.kind = EVENT_RETIRE, .ca = r.old->id};
     return authority_log(a, &e, err);

@@ -61,8 +61,8 @@ enum rc rules_key_parse(const char *text, struct rules_key *out, struct err *err
         value_uint(slice_str(text + 4), VALUE_ONES, PKI_RSA_BITS_MAX, &bits, NULL) != RC_OK ||
         bits < PKI_RSA_BITS_MIN)
         return err_set(err, RC_INVALID,
-                       "\"%s\" is no kind of key: use ecdsa-256, ecdsa-384, ecdsa-521, ed25519, or "
-                       "rsa-%d to rsa-%d",
+                       "\"%s\" is not a supported key type: use ecdsa-256, ecdsa-384, ecdsa-521, "
+                       "ed25519, or rsa-%d to rsa-%d",
                        text, PKI_RSA_BITS_MIN, PKI_RSA_BITS_MAX);
     *out = (struct rules_key){PKI_RSA, (unsigned)bits};
     return RC_OK;
@@ -86,7 +86,7 @@ static enum rc read_text(const struct reader *r, const char *key, const yaml_nod
                          const char **out)
 {
     if (node->type != YAML_SCALAR_NODE)
-        return fail(r, node, "%s takes a single value", key);
+        return fail(r, node, "%s must be a single value", key);
     *out = (const char *)node->data.scalar.value;
     return RC_OK;
 }
@@ -96,7 +96,7 @@ static enum rc each(struct reader *r, const char *what, const yaml_node_t *node,
 {
     enum rc rc = RC_OK;
     if (node->type != YAML_MAPPING_NODE)
-        return fail(r, node, "%s must have lines such as \"name: value\"", what);
+        return fail(r, node, "%s must be a mapping, with lines such as \"name: value\"", what);
     const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
     for (; rc == RC_OK && pair < node->data.mapping.pairs.top; pair++) {
         const char *key = "";
@@ -132,7 +132,7 @@ static enum rc read_uses(struct reader *r, const yaml_node_t *node, uint32_t *ou
 {
     const yaml_node_item_t *item = node->data.sequence.items.start;
     if (node->type != YAML_SEQUENCE_NODE || item == node->data.sequence.items.top)
-        return fail(r, node, "use takes [server], [client] or [server, client]");
+        return fail(r, node, "use: expected [server], [client] or [server, client]");
     for (; item < node->data.sequence.items.top; item++) {
         const yaml_node_t *use = yaml_document_get_node(&r->doc, *item);
         const char *word = "";
@@ -158,11 +158,12 @@ static enum rc take_of_profile(struct reader *r, const char *key, yaml_node_t *v
     if (strcmp(key, "life") == 0)
         return read_life(r, key, value, &p->life_s);
     if (!issuer && strcmp(key, "common-name") != 0)
-        return fail(r, value, "a profile has use, life, issuer and common-name, but no \"%s\"",
+        return fail(r, value,
+                    "unknown profile setting \"%s\": expected use, life, issuer or common-name",
                     key);
     enum rc rc = read_text(r, key, value, &text);
     if (rc == RC_OK && value_bool(slice_str(text), &yes, NULL) != RC_OK)
-        return fail(r, value, "%s takes yes or no", key);
+        return fail(r, value, "%s must be yes or no", key);
     *(issuer ? &p->issuer : &p->nameless) = yes == issuer;
     return rc;
 }
@@ -173,16 +174,17 @@ static enum rc take_profile(struct reader *r, const char *key, yaml_node_t *valu
     const struct rules_profile *before = NULL;
     (void)arg;
     if (rules_find(out, key, &before, NULL) == RC_OK)
-        return fail(r, value, "the profile %s stands here twice", key);
+        return fail(r, value, "the profile %s is defined twice", key);
     out->v = mem_realloc(out->v, (out->n + 1) * sizeof(*out->v));
     struct rules_profile *p = &out->v[out->n++];
     *p = (struct rules_profile){.name = mem_strdup(key)};
     enum rc rc = each(r, "a profile", value, take_of_profile, p);
     if (rc == RC_OK && (p->usages == 0 || p->life_s == 0))
-        return fail(r, value, "the profile %s lacks %s", key, p->usages ? "life" : "use");
+        return fail(r, value, "the profile %s lacks the setting \"%s\"", key,
+                    p->usages ? "life" : "use");
     if (rc == RC_OK && p->issuer && (p->nameless || !(p->usages & TO(PKI_SERVER_AUTH))))
         return fail(r, value,
-                    "the profile %s is for an issuer, which has a common name and use: "
+                    "the profile %s has issuer: yes, which requires a common name and use: "
                     "[server, client]",
                     key);
     return rc;
@@ -198,7 +200,7 @@ static enum rc take_top(struct reader *r, const char *key, yaml_node_t *value, v
     if (strcmp(key, "crl") == 0)
         return read_life(r, key, value, &r->out->crl_life_s);
     if (strcmp(key, "key") != 0)
-        return fail(r, value, "there are key, crl and profiles here, but no \"%s\"", key);
+        return fail(r, value, "unknown setting \"%s\": expected key, crl or profiles", key);
     enum rc rc = read_text(r, key, value, &text);
     if (rc == RC_OK && rules_key_parse(text, &r->out->key, &why) != RC_OK)
         return fail(r, value, "key: %s", why.text);
@@ -216,14 +218,14 @@ enum rc rules_parse(const char *path, struct slice text, struct rules *out, stru
     out->crl_life_s = 90 * 86400L;
     if (yaml_parser_load(&parser, &r.doc) != 1) {
         enum rc rc = err_set(err, RC_MALFORMED, "%s:%zu: %s", path, parser.problem_mark.line + 1,
-                             parser.problem ? parser.problem : "it is no YAML");
+                             parser.problem ? parser.problem : "invalid YAML");
         yaml_parser_delete(&parser);
         return rc;
     }
     yaml_parser_delete(&parser);
     const yaml_node_t *root = yaml_document_get_root_node(&r.doc);
     enum rc rc = root ? each(&r, "the file", root, take_top, NULL)
-                      : err_set(err, RC_INVALID, "%s: it is empty", path);
+                      : err_set(err, RC_INVALID, "%s: the file is empty", path);
     yaml_document_delete(&r.doc);
     return rc;
 }
@@ -254,8 +256,8 @@ enum rc rules_find(const struct rules *p, const char *name, const struct rules_p
     }
     rules_names(p, &known);
     return err_set(
-        err, RC_NOT_FOUND, "policy.yaml has no profile \"%s\", but %.*s%s", name, (int)known.n,
-        (const char *)known.p,
+        err, RC_NOT_FOUND, "policy.yaml has no profile \"%s\"; its profiles are %.*s%s", name,
+        (int)known.n, (const char *)known.p,
         strcmp(name, "member") == 0
             ? ": add the line `  member: {use: [server, client], life: 3650d, issuer: yes}`"
             : "");

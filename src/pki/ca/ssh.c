@@ -43,7 +43,7 @@ static enum rc unlock(const struct authority *a, const struct ssh_request *r, st
     AUTO(buf_fini) struct buf want = {0};
     if (!a->ssh_cas[r->kind])
         return err_set(err, RC_NOT_FOUND,
-                       "%s has no CAs for SSH yet: `moat pki ssh init` makes them", a->dir);
+                       "%s has no SSH CAs yet: run `moat pki ssh init` to create them", a->dir);
     enum rc rc = authority_read_key(a, ca, r->passphrase, out, err);
     if (rc != RC_OK)
         return rc;
@@ -51,8 +51,8 @@ static enum rc unlock(const struct authority *a, const struct ssh_request *r, st
     write_ca(a, r->kind, &want);
     return slice_eq(buf_slice(&is), buf_slice(&want))
                ? RC_OK
-               : err_set(err, RC_INVALID, "%s/ca/%s/key.pem: it is not the key of this CA", a->dir,
-                         ca);
+               : err_set(err, RC_INVALID, "%s/ca/%s/key.pem: the key does not belong to this CA",
+                         a->dir, ca);
 }
 
 /* ---- What is asked for ---- */
@@ -80,11 +80,13 @@ static bool is_source(const char *text)
 static enum rc check_host(const char *host, struct err *err)
 {
     if (*host == '*')
-        return err_set(err, RC_INVALID,
-                       "\"%s\" is many hosts: name each, since old clients take no patterns", host);
+        return err_set(
+            err, RC_INVALID,
+            "\"%s\" is a wildcard: list each host, because old SSH clients do not accept patterns",
+            host);
     if (names_is_domain(host) || (!strchr(host, '/') && is_source(host)))
         return RC_OK;
-    return err_set(err, RC_INVALID, "\"%s\" is no host: %s", host, names_host_hint(host));
+    return err_set(err, RC_INVALID, "\"%s\" is not a valid host: %s", host, names_host_hint(host));
 }
 
 /* ssh asks for a host in small letters; sshd for an account as it is called. */
@@ -93,10 +95,10 @@ static enum rc add_principal(const struct ssh_request *r, const char *text, stru
 {
     bool host = r->kind == SSH_CERT_HOST;
     if (!host && (!*text || text[strcspn(text, " \t\r\n,*?\"")]))
-        return err_set(err, RC_INVALID, "\"%s\" is no account: %s", text,
+        return err_set(err, RC_INVALID, "\"%s\" is not a valid account name: %s", text,
                        strchr(text, ' ')
                            ? "it contains a space; separate accounts with commas only, as in a,b"
-                           : "name one that is on the servers");
+                           : "specify an account that exists on the servers");
     enum rc rc = host ? check_host(text, err) : RC_OK;
     if (rc != RC_OK)
         return rc;
@@ -136,8 +138,8 @@ static enum rc check_name(const struct authority *a, const struct ssh_request *r
     const struct issued *is = issued_find(&a->ssh, r->name);
     enum rc rc = names_check(r->name, err);
     if (rc == RC_OK && is && strcmp(is->ca, authority_ssh_ids[r->kind]) != 0)
-        rc = err_set(err, RC_EXISTS, "%s is a %s already: choose another name", r->name,
-                     r->kind == SSH_CERT_HOST ? "user" : "host");
+        rc = err_set(err, RC_EXISTS, "%s already has an SSH %s certificate: choose another name",
+                     r->name, r->kind == SSH_CERT_HOST ? "user" : "host");
     return rc;
 }
 
@@ -168,7 +170,7 @@ static enum rc put_together(const struct authority *a, const struct ssh_request 
 {
     enum rc rc = check_name(a, r, err);
     if (rc == RC_OK && r->principal_count == 0)
-        rc = err_set(err, RC_INVALID, "a certificate for nobody is of no use: add %s",
+        rc = err_set(err, RC_INVALID, "an SSH certificate needs at least one principal: add %s",
                      r->kind == SSH_CERT_HOST ? "--host" : "--principal");
     if (rc == RC_OK)
         rc = read_key(r, &of->key, &out->key, err);
@@ -237,7 +239,7 @@ enum rc authority_ssh_revoke(struct authority *a, const char *name, size_t *coun
     *count = 0;
     if (!issued_find(&a->ssh, name))
         return err_set(err, RC_NOT_FOUND,
-                       "no certificate for SSH was issued for %s: `moat pki list` has all names",
+                       "no SSH certificate was issued for %s: `moat pki list` shows all names",
                        name);
     for (size_t i = 0; i < a->ssh.n && rc == RC_OK; i++) {
         const struct issued *is = &a->ssh.v[i]; /* the list stays in its order */
@@ -302,11 +304,12 @@ enum rc authority_ssh_read(const struct authority *a, const struct issued *i, st
     if (rc == RC_OK)
         rc = ssh_cert_read(buf_slice(blob), out, err);
     if (rc != RC_OK)
-        return err_set(err, RC_CORRUPT, "it is damaged");
+        return err_set(err, RC_CORRUPT, "the certificate is corrupt");
     write_ca(a, out->kind, &ca);
     if (!slice_eq(out->signer, buf_slice(&ca)) || strcmp(i->ca, authority_ssh_ids[out->kind]) != 0)
-        return err_set(err, RC_CORRUPT, "another CA has signed it");
+        return err_set(err, RC_CORRUPT, "the certificate was signed by a different CA");
     if (out->serial != strtoull(i->serial, NULL, 10) || (int64_t)out->until_s != i->until_s)
-        return err_set(err, RC_CORRUPT, "its line tells another serial number or end");
+        return err_set(err, RC_CORRUPT,
+                       "the serial number or expiry time differs from the record entry");
     return RC_OK;
 }

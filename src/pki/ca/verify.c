@@ -64,7 +64,8 @@ static void check_issued(const struct authority *a, const struct issued *i, stru
     if (rc == RC_OK)
         event_serial(slice_of(t.serial, t.serial_n), serial);
     if (rc == RC_OK && (strcmp(serial, i->serial) != 0 || t.life.to_s != i->until_s))
-        rc = err_set(&why, RC_CORRUPT, "its line tells another serial number or end");
+        rc = err_set(&why, RC_CORRUPT,
+                     "the serial number or expiry time differs from the record entry");
     if (rc == RC_OK)
         rc = pki_chain_judge(&authority_ca_of(a, i)->chain, cert, 0, i->at_s, &why);
     if (rc != RC_OK)
@@ -86,13 +87,14 @@ static void check_key(const char *path, const struct pki_key *public, bool may_g
     if (stat(path, &st) != 0)
         return; /* it may be where it is used alone */
     if (st.st_mode & (may_group ? 0007 : 0077))
-        fault(faults, "%s: others can read this key: chmod 600 %s", path, path);
+        fault(faults, "%s: other users can read this key: chmod 600 %s", path, path);
     struct err why = {0};
     enum rc rc = pki_file_read(path, &pem, &why);
     if (rc == RC_OK)
         rc = pki_key_read(buf_slice(&pem), NULL, &key, &why);
     if (rc == RC_OK && public && !pki_key_same(public, key))
-        rc = err_set(&why, RC_INVALID, "it does not belong to the certificate beside it");
+        rc = err_set(&why, RC_INVALID,
+                     "the key does not match the certificate in the same directory");
     if (rc != RC_OK && rc != RC_PERMISSION) /* a passphrase is no fault */
         fault(faults, "%s: %s: %s", path, why.text, remedy);
     pki_key_free(key);
@@ -103,11 +105,11 @@ static void check_text(const char *path, struct slice want, bool whole, struct p
     AUTO(buf_fini) struct buf is = {0};
     struct err why = {0};
     if (pki_file_read(path, &is, &why) != RC_OK)
-        fault(faults, "%s: any command that issues something makes it anew", why.text);
+        fault(faults, "%s: any command that issues a certificate creates the file again", why.text);
     else if (whole ? !slice_eq(buf_slice(&is), want) : !slice_has_prefix(buf_slice(&is), want))
         fault(faults,
-              "%s: it is not what the record has: any command that issues something puts "
-              "that in its place",
+              "%s: the file differs from the CA's record: any command that issues a certificate "
+              "restores it",
               path);
 }
 
@@ -161,20 +163,22 @@ static void check_list(const struct authority *a, const struct authority_ca *ca,
 {
     AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.pem", ca->id);
     AUTO(mem_free_at) char *key = authority_path(a, "ca/%s/key.pem", ca->id);
-    const char *remedy = access(key, F_OK) == 0 ? "" : "put its key back, and then: ";
+    const char *remedy = access(key, F_OK) == 0 ? "" : "restore the CA's key, then run: ";
     struct err why = {0};
     if (authority_check_list(a, ca, &why) != RC_OK)
         fault(faults, "%s: %smoat pki crl", why.text, remedy);
     if (authority_owes_list(a, ca) || ca->crl_until_s <= a->now_s)
         fault(faults, "%s: %s: %smoat pki crl", path,
-              ca->unlisted ? "it lacks what was revoked last" : "it is out of date", remedy);
+              ca->unlisted ? "the revocation list lacks the latest revocations"
+                           : "the revocation list is out of date",
+              remedy);
 }
 
 static void check_ca_key(const struct authority *a, const char *id, struct pki_key *public,
                          struct pki_list *faults)
 {
     AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", id);
-    check_key(path, public, false, "put a copy of the CA's key in its place", faults);
+    check_key(path, public, false, "restore the CA's key from a backup", faults);
     pki_key_free(public);
 }
 
@@ -212,7 +216,8 @@ void authority_verify(const struct authority *a, struct pki_list *faults)
 {
     struct stat st;
     if (stat(a->dir, &st) == 0 && st.st_mode & S_IWOTH)
-        fault(faults, "%s: everybody can write here, and so replace what is in it: chmod 700 %s",
+        fault(faults,
+              "%s: any user can write to this directory and replace its files: chmod 700 %s",
               a->dir, a->dir);
     for (size_t i = 0; i < a->cas_n; i++) {
         AUTO(mem_free_at) char *cert = authority_path(a, "ca/%s/cert.pem", a->cas[i].id);

@@ -239,7 +239,7 @@ static enum flavor read_flavor(const struct cfssl *c)
         return FLAVOR_FORCE;
     if (*name && strcmp(name, "ubiquitous") != 0)
         cfssl_log(c, CFSSL_WARNING,
-                  "-flavor \"%s\" is not ubiquitous, optimal or force: ubiquitous is used", name);
+                  "-flavor \"%s\" is not ubiquitous, optimal or force; using ubiquitous", name);
     return FLAVOR_UBIQUITOUS;
 }
 

@@ -83,76 +83,79 @@ struct row {
 };
 
 static const struct flag flags[] = {
-    {"address", FLAG_STRING, "127.0.0.1", "where to serve"},
+    {"address", FLAG_STRING, "127.0.0.1", "address to listen on"},
     {"authkey", FLAG_STRING, NULL, NULL},
     {"ca", FLAG_STRING, NULL, "the CA's certificate file"},
     {"ca-bundle", FLAG_STRING, NULL, "file with the trusted root CAs, for bundles"},
-    {"ca-key", FLAG_STRING, NULL, "the CA's key file; CFSSL_CA_PK_PASSWORD has its passphrase"},
+    {"ca-key", FLAG_STRING, NULL, "the CA's key file; set CFSSL_CA_PK_PASSWORD to its passphrase"},
     {"cert", FLAG_STRING, NULL, "certificate file to read"},
-    {"cn", FLAG_STRING, NULL, "common name, instead of the request's"},
-    {"config", FLAG_STRING, NULL, "file with the profiles to sign by"},
-    {"crl", FLAG_STRING, NULL, "URL of the CA's list of revoked certificates"},
+    {"cn", FLAG_STRING, NULL, "common name; overrides the request's"},
+    {"config", FLAG_STRING, NULL, "configuration file with the signing profiles"},
+    {"crl", FLAG_STRING, NULL, "URL of the CA's certificate revocation list"},
     {"csr", FLAG_STRING, NULL, "file with a certificate request"},
     {"db-config", FLAG_STRING, NULL, NULL},
-    {"disable", FLAG_STRING, NULL, "comma-separated routes that serve does not answer"},
+    {"disable", FLAG_STRING, NULL, "comma-separated API endpoints to disable in serve"},
     {"domain", FLAG_STRING, NULL, NULL},
-    {"flavor", FLAG_STRING, "ubiquitous", "which path to bundle: ubiquitous, optimal or force"},
-    {"hostname", FLAG_STRING, NULL, "hosts by commas, instead of the request's"},
-    {"initca", FLAG_BOOL, NULL, "make a new CA"},
+    {"flavor", FLAG_STRING, "ubiquitous", "which chain to bundle: ubiquitous, optimal or force"},
+    {"hostname", FLAG_STRING, NULL, "comma-separated hosts; overrides the request's"},
+    {"initca", FLAG_BOOL, NULL, "create a new CA"},
     {"int-bundle", FLAG_STRING, NULL, "file with intermediate CAs, for bundles"},
     {"int-dir", FLAG_STRING, NULL, NULL},
     {"ip", FLAG_STRING, NULL, NULL},
     {"key", FLAG_STRING, NULL, "private key file, for gencsr and bundle"},
-    {"label", FLAG_STRING, NULL, "which of a server's CAs to ask"},
+    {"label", FLAG_STRING, NULL, "label of the CA to use on the remote server"},
     {"loglevel", FLAG_INT, "1", "0 debug, 1 info, 2 warnings, 3 errors, 4 nothing"},
     {"metadata", FLAG_STRING, NULL, NULL},
-    {"min-tls-version", FLAG_STRING, NULL, "lowest TLS version of serve: 1.2 or 1.3"},
-    {"mutual-tls-client-cert", FLAG_STRING, NULL, "certificate file to show to -remote"},
-    {"mutual-tls-client-key", FLAG_STRING, NULL, "key file of that"},
-    {"mutual-tls-ca", FLAG_STRING, NULL, "file with the CAs of those who may ask the server"},
+    {"min-tls-version", FLAG_STRING, NULL, "minimum TLS version for serve: 1.2 or 1.3"},
+    {"mutual-tls-client-cert", FLAG_STRING, NULL, "client certificate file to present to -remote"},
+    {"mutual-tls-client-key", FLAG_STRING, NULL, "key file for -mutual-tls-client-cert"},
+    {"mutual-tls-ca", FLAG_STRING, NULL, "CA file for verifying client certificates"},
     {"mutual-tls-cn", FLAG_STRING, NULL,
      "regular expression that clients' common names must match"},
     {"password", FLAG_STRING, NULL, NULL},
-    {"port", FLAG_UINT, "8888", "port to serve at"},
-    {"profile", FLAG_STRING, NULL, "profile of -config to sign by"},
-    {"remote", FLAG_STRING, NULL, "server that signs, instead of -ca: a URL"},
-    {"renewca", FLAG_BOOL, NULL, "sign the CA's certificate again, for as long as before"},
+    {"port", FLAG_UINT, "8888", "port to listen on"},
+    {"profile", FLAG_STRING, NULL, "signing profile to use from -config"},
+    {"remote", FLAG_STRING, NULL, "URL of a remote signing server, instead of -ca"},
+    {"renewca", FLAG_BOOL, NULL, "renew the CA's certificate with the same lifetime"},
     {"responder", FLAG_STRING, NULL, NULL},
     {"responder-key", FLAG_STRING, NULL, NULL},
-    {"tls-cert", FLAG_STRING, NULL, "the server's own certificate file"},
-    {"tls-key", FLAG_STRING, NULL, "the server's own key file"},
-    {"tls-remote-ca", FLAG_STRING, NULL, "file with whom to trust as -remote"},
+    {"tls-cert", FLAG_STRING, NULL, "the server's TLS certificate file"},
+    {"tls-key", FLAG_STRING, NULL, "the server's TLS key file"},
+    {"tls-remote-ca", FLAG_STRING, NULL, "CA file for verifying the -remote server"},
 };
 
 static const struct row rows[] = {
     {"bundle", "-cert FILE", "find the chain from a certificate to a trusted root CA",
      .run = cfssl_bundle},
-    {"certinfo", "-cert FILE | -csr FILE", "say what a certificate or a request says",
+    {"certinfo", "-cert FILE | -csr FILE", "print the contents of a certificate or request",
      .run = cfssl_certinfo},
-    {"gencert", "CSRJSON", "make a key and its certificate: -initca, or -ca with -ca-key",
+    {"gencert", "CSRJSON", "generate a key and a certificate: -initca, or -ca with -ca-key",
      .run = cfssl_gencert},
-    {"gencrl", "SERIALS CERT KEY [SECONDS]", "sign a list of revoked serial numbers",
+    {"gencrl", "SERIALS CERT KEY [SECONDS]", "generate a revocation list from serial numbers",
      .run = cfssl_gencrl},
-    {"gencsr", "-key FILE CSRJSON", "make a certificate request for a key", .run = cfssl_gencsr},
-    {"genkey", "CSRJSON", "make a key and a certificate request", .run = cfssl_genkey},
-    {"info", NULL, "say what a CA signs: -remote, or -ca with -ca-key", .run = cfssl_info},
-    {"print-defaults", "config | csr", "print an example of a file", .run = print_defaults},
-    {"selfsign", "HOSTNAME CSRJSON", "make a certificate that signs itself, for tests",
+    {"gencsr", "-key FILE CSRJSON", "generate a certificate request for an existing key",
+     .run = cfssl_gencsr},
+    {"genkey", "CSRJSON", "generate a key and a certificate request", .run = cfssl_genkey},
+    {"info", NULL, "print a CA's certificate and usages: -remote, or -ca with -ca-key",
+     .run = cfssl_info},
+    {"print-defaults", "config | csr", "print an example configuration or request file",
+     .run = print_defaults},
+    {"selfsign", "HOSTNAME CSRJSON", "generate a self-signed certificate, for tests",
      .run = cfssl_selfsign},
-    {"serve", NULL, "sign for who has a key of the profile's", .run = cfssl_serve},
+    {"serve", NULL, "run a signing server for clients that have an auth key", .run = cfssl_serve},
     {"sign", "CSR [SUBJECT]", "sign a certificate request", .run = cfssl_sign},
     {"version", NULL, "print the version", .run = version},
 };
 
 /* Commands of cfssl's that are not here, and what to do. */
 static const char *const left_out[][2] = {
-    {"crl", "gencrl takes a file of serial numbers instead of a database"},
-    {"ocspdump", "openssl ocsp makes and reads such answers"},
-    {"ocsprefresh", "gencrl makes a list of what was revoked"},
-    {"ocspserve", "gencrl makes a list of what was revoked"},
-    {"ocspsign", "openssl ocsp makes and reads such answers"},
-    {"revoke", "it writes into a database; gencrl takes a file of serial numbers"},
-    {"scan", "openssl s_client and testssl.sh look at servers"},
+    {"crl", "moat has no certificate database; use gencrl with a file of serial numbers"},
+    {"ocspdump", "use `openssl ocsp` to create and read OCSP responses"},
+    {"ocsprefresh", "use gencrl to create a revocation list instead"},
+    {"ocspserve", "use gencrl to create a revocation list instead"},
+    {"ocspsign", "use `openssl ocsp` to create and read OCSP responses"},
+    {"revoke", "moat has no certificate database; use gencrl with a file of serial numbers"},
+    {"scan", "use `openssl s_client` or testssl.sh to inspect a server"},
 };
 
 /* Flags of cfssl that are accepted only when empty, and why. */
@@ -172,17 +175,17 @@ static enum rc check_flags(struct cfssl *c)
                               unsupported[i][1]);
     if (cfssl_flag(c, "authkey"))
         cfssl_log(c, CFSSL_WARNING,
-                  "-authkey is ignored, as in cfssl: set \"auth_remote\" in the file of -config");
+                  "-authkey is ignored, as in cfssl: set \"auth_remote\" in the -config file");
     return RC_OK;
 }
 
 const struct program cfssl_program = {
-    .about =
-        "Makes keys and certificates as cfssl does. A CSRJSON file says for whom; what comes "
-        "out is\nJSON, which cfssljson writes into files:\n\n"
-        "  cfssl gencert -initca ca-csr.json | cfssljson -bare ca\n"
-        "  cfssl gencert -ca=ca.pem -ca-key=ca-key.pem -config=ca-config.json -profile=www \\\n"
-        "      csr.json | cfssljson -bare www",
+    .about = "Generates keys and certificates as cfssl does. A CSRJSON file describes the subject. "
+             "The output\n"
+             "is JSON, which cfssljson writes to files:\n\n"
+             "  cfssl gencert -initca ca-csr.json | cfssljson -bare ca\n"
+             "  cfssl gencert -ca=ca.pem -ca-key=ca-key.pem -config=ca-config.json -profile=www "
+             "\\\n      csr.json | cfssljson -bare www",
     .commands = &rows[0].is,
     .commands_n = ARRAY_LEN(rows),
     .row_size = sizeof(rows[0]),

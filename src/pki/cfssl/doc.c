@@ -78,7 +78,7 @@ static struct node *read_node(struct reader *r, unsigned depth)
         n->kind = c == '{' ? NODE_OBJECT : NODE_ARRAY;
         json_take(&r->lex, c);
         if (depth == DOC_DEPTH_MAX)
-            json_fail(&r->lex, RC_LIMIT, n->at, "there are too many values in values");
+            json_fail(&r->lex, RC_LIMIT, n->at, "the JSON is nested too deeply");
         while (json_more(&r->lex, c == '{' ? '}' : ']', &first)) {
             struct slice name = {0};
             if (c == '{')
@@ -92,7 +92,7 @@ static struct node *read_node(struct reader *r, unsigned depth)
         n->kind = NODE_STRING;
         struct slice text = json_string(&r->lex, &r->scratch);
         if (text.n > 0 && memchr(text.p, 0, text.n))
-            json_fail(&r->lex, RC_UNSUPPORTED, n->at, "a text has a zero byte in it");
+            json_fail(&r->lex, RC_UNSUPPORTED, n->at, "a string contains a NUL byte");
         n->text = keep(r, text);
     } else if (json_take_word(&r->lex, "true") || json_take_word(&r->lex, "false")) {
         n->kind = NODE_BOOL;
@@ -121,11 +121,13 @@ static enum rc bad_text(struct cfssl *c, enum cfssl_code code, const char *befor
     (void)cfssl_fail(c, code, "%s%s", before,
                      empty || !why ? "unexpected end of JSON input" : why + strlen("): "));
     (void)err_set(&c->help, RC_INVALID, "%s:%zu:%zu: %s", shown(t), line, column,
-                  t->bytes.n == 0             ? "it is empty: did what should have written it fail?"
-                  : empty                     ? "a closing bracket or quotation mark is missing"
-                  : l->failed != RC_MALFORMED ? "it is JSON, but makes no sense here"
-                  : comma                     ? "is a comma missing before it?"
-                                              : "this is not JSON");
+                  t->bytes.n == 0
+                      ? "the input is empty; check whether the command that writes it failed"
+                  : empty ? "a closing bracket or quotation mark is missing"
+                  : l->failed != RC_MALFORMED
+                      ? "the input is JSON, but exceeds a limit or contains an unsupported value"
+                  : comma ? "a comma may be missing before this position"
+                          : "invalid JSON");
     return RC_INVALID;
 }
 
@@ -217,7 +219,7 @@ enum rc doc_expect(struct cfssl *c, const struct doc *t, const struct node *n, c
                                         "a string", "a list [ ]",    "an object { }"};
     if (!n || n->kind == kind)
         return RC_OK;
-    doc_help(c, t, n, "\"%s\" must be %s, and is %s", name, kinds[kind], kinds[n->kind]);
+    doc_help(c, t, n, "\"%s\" must be %s, not %s", name, kinds[kind], kinds[n->kind]);
     return cfssl_fail(c, CFSSL_PLAIN, "json: cannot unmarshal %s into \"%s\"", kinds[n->kind],
                       name);
 }
@@ -277,6 +279,6 @@ void doc_warn_unknown(const struct cfssl *c, const struct doc *t, const struct n
 {
     for (const struct node *n = object->first; n; n = n->next)
         if (!n->asked)
-            doc_warn(c, t, n, "\"%.*s\" is not known here, and left out", (int)n->name.n,
+            doc_warn(c, t, n, "ignoring the unknown field \"%.*s\"", (int)n->name.n,
                      (const char *)n->name.p);
 }

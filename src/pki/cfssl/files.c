@@ -41,7 +41,8 @@ static enum rc find_result(struct cfssl *c, const struct doc *t, const struct no
         buf_printf(&why, "\n\t%s", text);
     }
     if (doc_member(t->root, "cert") || doc_member(t->root, "csr"))
-        doc_help(c, t, t->root, "this is what cfssl itself prints: give -bare");
+        doc_help(c, t, t->root,
+                 "the input is the output of a cfssl command, not a server response: add -bare");
     fprintf(stderr, "Request failed:%.*s\n", (int)why.n, (const char *)why.p);
     buf_fini(&why);
     return RC_INVALID;
@@ -61,7 +62,7 @@ static enum rc put(struct cfssl *c, const char *base, const struct output *file,
     if (!file->binary)
         buf_append_str(&bytes, text);
     else if (base64_decode(slice_str(text), &bytes) != RC_OK)
-        rc = cfssl_fail(c, CFSSL_PLAIN, "Failed to parse %s: it is not in base64", file->names[0]);
+        rc = cfssl_fail(c, CFSSL_PLAIN, "Failed to parse %s: invalid base64", file->names[0]);
     if (rc == RC_OK && pki_files_add(out, path, buf_slice(&bytes), file->kind, &err) != RC_OK)
         rc = cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
     secret_buf_fini(&bytes);
@@ -117,14 +118,14 @@ static enum rc write_files(struct cfssl *c, const struct doc *t, const char *bas
 }
 
 static const struct flag flags[] = {
-    {"bare", FLAG_BOOL, NULL, "the input is what cfssl prints, not an answer of its server"},
+    {"bare", FLAG_BOOL, NULL, "the input is cfssl command output, not a server response"},
     {"f", FLAG_STRING, "-", "file to read, - for standard input"},
-    {"stdout", FLAG_BOOL, NULL, "print the texts instead of writing files"},
+    {"stdout", FLAG_BOOL, NULL, "print to standard output instead of writing files"},
     {"version", FLAG_BOOL, NULL, "print the version"},
 };
 
 const struct program cfssljson_program = {
-    .about = "Writes what cfssl prints into NAME.pem, NAME-key.pem and NAME.csr (NAME: cert).",
+    .about = "Writes cfssl's output to NAME.pem, NAME-key.pem and NAME.csr. NAME defaults to cert.",
     .args = "[NAME]",
     .flags = flags,
     .flags_n = ARRAY_LEN(flags),

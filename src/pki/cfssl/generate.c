@@ -35,7 +35,7 @@ static enum rc finish(const struct cfssl *c, struct made *m, enum rc rc)
         printf("%.*s}\n", (int)out.n, (const char *)out.p);
     if (rc == RC_OK && isatty(STDOUT_FILENO))
         cfssl_log(c, CFSSL_INFO,
-                  "to have this in files, put behind the command: | cfssljson -bare NAME");
+                  "to write this output to files, append to the command: | cfssljson -bare NAME");
     secret_buf_fini(&out);
     secret_buf_fini(&m->key_pem);
     buf_fini(&m->csr);
@@ -50,7 +50,7 @@ enum rc cfssl_argument(struct cfssl *c, size_t i, const char **out)
         *out = c->cli->args.v[i];
         return RC_OK;
     }
-    (void)err_set(&c->help, RC_INVALID, "it is called as: cfssl %s %s", c->cli->command->path,
+    (void)err_set(&c->help, RC_INVALID, "usage: cfssl %s %s", c->cli->command->path,
                   c->cli->command->args);
     return cfssl_fail(c, CFSSL_PLAIN,
                       "not enough arguments are supplied --- please refer to the usage");
@@ -61,8 +61,8 @@ static enum rc refuse_more_arguments(struct cfssl *c, size_t max, const char *te
     if (c->cli->args.n <= max)
         return RC_OK;
     (void)err_set(&c->help, RC_INVALID,
-                  "\"%s\" is not expected; is there a space in the list of -hostname, or an empty "
-                  "variable after a flag?",
+                  "unexpected argument \"%s\"; check for a space in the -hostname list, or an "
+                  "empty variable after a flag",
                   c->cli->args.v[max]);
     return cfssl_fail(c, CFSSL_PLAIN, "%s, please check with usage", text);
 }
@@ -118,7 +118,7 @@ static enum rc init_ca(struct cfssl *c, struct request *r)
               path ? "re-generate a CA certificate from CSR and CA key"
                    : "generating a new CA key and certificate from CSR");
     if (r->t.subject.n == 0) {
-        doc_help(c, &r->file, r->file.root, "add a \"CN\", the CA's name");
+        doc_help(c, &r->file, r->file.root, "add a \"CN\" field with the CA's name");
         rc = cfssl_fail(c, CFSSL_REQUEST, "missing subject information");
     }
     if (rc == RC_OK && path)
@@ -135,7 +135,7 @@ static enum rc no_ca_section(struct cfssl *c, const struct request *r)
     if (!r->t.ca)
         return RC_OK;
     doc_help(c, &r->file, doc_member(r->file.root, "ca"),
-             "take \"ca\" out, or make a CA with -initca");
+             "remove the \"ca\" section, or create a CA with -initca");
     return cfssl_fail(c, CFSSL_PLAIN, "ca section only permitted in initca");
 }
 

@@ -50,10 +50,10 @@ enum rc desk_new(struct cfssl *c, const struct signer *s, struct desk **out)
         any = any || d->keys[i][0].n > 0;
     }
     if (rc == RC_OK && !any) {
-        (void)err_set(
-            &c->help, RC_INVALID,
-            "give a profile of -config an \"auth_key\", and add that key to \"auth_keys\"");
-        rc = cfssl_fail(c, CFSSL_POLICY, "no profile lets anybody ask for a certificate");
+        (void)err_set(&c->help, RC_INVALID,
+                      "set \"auth_key\" in a profile of the -config file, and define that key in "
+                      "\"auth_keys\"");
+        rc = cfssl_fail(c, CFSSL_POLICY, "no profile allows clients to request a certificate");
     }
     d->bundles = cfssl_flag(c, "ca-bundle") && cfssl_flag(c, "int-bundle");
     if (rc == RC_OK && d->bundles)
@@ -310,7 +310,7 @@ unsigned desk_answer(struct desk *d, struct slice method, struct slice path, str
     if (i == ARRAY_LEN(services)) {
         status = 404;
         (void)cfssl_fail(&c, CFSSL_PLAIN,
-                         "there are only %sinfo, %sauthsign and %shealth here; to have a "
+                         "this server provides only %sinfo, %sauthsign and %shealth; to have a "
                          "certificate signed, use a profile with \"auth_remote\"",
                          PREFIX, PREFIX, PREFIX);
     } else if (is_disabled(&c, &services[i])) {

@@ -284,8 +284,8 @@ static const char *read_serial(struct slice word, uint64_t hex, struct pki_seria
         mem_printf("%s%.*s", kind == DIGITS_HEX ? "0x" : "", (int)word.n, (const char *)word.p);
     if (!memchr(word.p, 0, word.n) && pki_serial_read(slice_str(text), out) == RC_OK && out->n > 0)
         return NULL;
-    return "is no serial number: write one per line, in decimal as `cfssl certinfo` prints it, or "
-           "as `openssl x509 -noout -serial` prints it";
+    return "is not a valid serial number: write one per line, in decimal as `cfssl certinfo` "
+           "prints it, or as `openssl x509 -noout -serial` prints it";
 }
 
 /* Serial numbers, one a line. */

@@ -70,8 +70,10 @@ static enum rc check_refused(struct cfssl *c, const struct doc *t, const struct 
         const struct node *found = doc_member(n, refused[i]);
         if (!asks(found))
             continue;
-        doc_help(c, t, found, "moat does not do \"%s\", and does not sign as if it were not there",
-                 refused[i]);
+        doc_help(
+            c, t, found,
+            "moat does not support \"%s\" and will not sign while it is set; remove the setting",
+            refused[i]);
         return cfssl_fail(c, CFSSL_POLICY, "invalid configuration");
     }
     return RC_OK;
@@ -92,7 +94,7 @@ static enum rc read_usages(struct cfssl *c, const struct doc *t, const struct no
         if (i < ARRAY_LEN(usages))
             out->usages |= TO(usages[i].usage);
         else
-            doc_warn(c, t, n, "\"%s\" is no usage, and left out", n->text);
+            doc_warn(c, t, n, "ignoring the unknown usage \"%s\"", n->text);
     }
     return rc;
 }
@@ -115,9 +117,9 @@ static enum rc read_time(struct cfssl *c, const struct doc *t, const struct node
     if (end && *end)
         end = NULL;
     if (!end) {
-        doc_help(c, t, doc_member(object, name), "write it as 2026-01-02T15:04:05Z");
-        return cfssl_fail(c, CFSSL_POLICY, "failed to unmarshal configuration: \"%s\" is no time",
-                          text);
+        doc_help(c, t, doc_member(object, name), "write the time in the form 2026-01-02T15:04:05Z");
+        return cfssl_fail(c, CFSSL_POLICY,
+                          "failed to unmarshal configuration: \"%s\" is not a valid time", text);
     }
     seconds -= tm.tm_gmtoff;
     *out_s = seconds == GO_ZERO_TIME_S ? 0 : seconds;
@@ -336,8 +338,7 @@ enum rc policy_read(struct cfssl *c, const char *path, struct policy *out)
         rc = doc_expect(c, &out->file, signing, "signing", NODE_OBJECT);
     if (rc == RC_OK && signing)
         return read_profiles(c, out, signing);
-    doc_help(c, &out->file, out->file.root,
-             "`cfssl print-defaults config` shows how it should look");
+    doc_help(c, &out->file, out->file.root, "run `cfssl print-defaults config` to see an example");
     return cfssl_fail(c, CFSSL_PLAIN, "No \"signing\" field present");
 }
 
@@ -371,7 +372,7 @@ const struct profile *policy_profile(const struct cfssl *c, const struct policy 
         buf_printf(&others, "%s%.*s", i == 1 ? "; its profiles are " : ", ", (int)p->v[i].name.n,
                    (const char *)p->v[i].name.p);
     buf_append_u8(&others, '\0');
-    cfssl_log(c, CFSSL_WARNING, "%s has no profile \"%s\": the default one is used%s",
+    cfssl_log(c, CFSSL_WARNING, "%s has no profile \"%s\": using the default profile%s",
               p->file.path ? p->file.path : "without -config, moat", name, (const char *)others.p);
     return found;
 }
@@ -405,8 +406,8 @@ static enum rc read_hex(struct cfssl *c, const struct doc *t, const struct node 
     }
     secret_fini(&bytes);
     doc_help(c, t, key,
-             "the key must be pairs of hexadecimal digits, or env:NAME or file:PATH "
-             "with some");
+             "the key must be an even number of hexadecimal digits, given directly or as env:NAME "
+             "or file:PATH");
     return cfssl_fail(c, CFSSL_POLICY, "failed to create new standard auth provider");
 }
 

@@ -66,7 +66,8 @@ static enum rc call_one(struct cfssl *c, const struct remote *r, const char *pat
     enum rc rc = post(c, r, path, json, &t->bytes);
     struct slice text = text_trim(buf_slice(&t->bytes));
     if (rc == RC_OK && !slice_has_prefix(text, SLICE_LIT("{"))) {
-        (void)err_set(&c->help, RC_INVALID, "so says %s, which does not answer as cfssl does",
+        (void)err_set(&c->help, RC_INVALID,
+                      "this response came from %s, which does not appear to be a cfssl server",
                       r->url);
         return cfssl_fail(c, CFSSL_HTTP, "%.*s", (int)text.n, (const char *)text.p);
     }
@@ -80,7 +81,7 @@ static enum rc call_one(struct cfssl *c, const struct remote *r, const char *pat
     const struct node *errors = doc_member(t->root, "errors");
     if (errors && errors->first)
         rc = doc_string(c, t, errors->first, "message", &why);
-    (void)err_set(&c->help, RC_INVALID, "so says %s", r->url);
+    (void)err_set(&c->help, RC_INVALID, "this error was returned by %s", r->url);
     return rc == RC_OK ? cfssl_fail(c, CFSSL_HTTP, "%s", why) : rc;
 }
 

@@ -28,8 +28,8 @@ enum rc request_duration(struct cfssl *c, const struct doc *t, const struct node
         return rc;
     if (go_duration_parse(text, &ns, &why) != RC_OK &&
         value_duration(slice_str(text), &ns, &help) != RC_OK) {
-        doc_help(c, t, doc_member(object, name), "\"%s\": write hours, such as 8760h for a year",
-                 name);
+        doc_help(c, t, doc_member(object, name),
+                 "\"%s\": write the duration in hours, such as 8760h for a year", name);
         return cfssl_fail(c, code, "%s", why.text);
     }
     *out_s = ns / NS_PER_S;
@@ -108,8 +108,8 @@ static void keep_overridable(const struct cfssl *c, const struct pki_item *item,
     if (item->kind == PKI_STREET || item->kind == PKI_POSTAL_CODE ||
         item->kind == PKI_OTHER_ATTRIBUTE)
         cfssl_log(c, CFSSL_WARNING,
-                  "\"%s\" is left out of the subject: an overridden subject has only CN, C, ST, L, "
-                  "O, OU and SerialNumber",
+                  "\"%s\" is omitted from the subject: an overridden subject has only CN, C, ST, "
+                  "L, O, OU and SerialNumber",
                   item->text);
     else
         pki_list_add(out, item->kind, slice_str(item->text));
@@ -135,7 +135,7 @@ enum rc request_override(struct cfssl *c, const struct doc *t, const struct node
 }
 
 #define USELESS                                                                                    \
-    "no client will find \"%s\" in the certificate: write a host's name or address alone"
+    "clients cannot match the host \"%s\" in the certificate: write only a host name or address"
 
 /* Clients look for neither URLs nor ports. */
 static bool is_useless(const struct pki_item *host)

@@ -153,7 +153,8 @@ static void reload_if_changed(struct serve *s)
     if (!tls_is_stale(s->tls))
         return;
     if (tls_reload(s->tls, &err) != RC_OK)
-        cfssl_log(s->c, CFSSL_WARNING, "%s; what was read before stays in force", err.text);
+        cfssl_log(s->c, CFSSL_WARNING, "%s; the previously loaded TLS files remain in use",
+                  err.text);
     (void)tls_end_untrusted(s->tls);
 }
 
@@ -199,8 +200,9 @@ static enum rc open_tls(struct serve *s)
     const char *min = flag_string(s->c->flags, "min-tls-version");
     struct err err = {0};
     if (names && !*ca)
-        return cfssl_fail(s->c, CFSSL_PLAIN,
-                          "-mutual-tls-cn needs -mutual-tls-ca, or no client would be checked");
+        return cfssl_fail(
+            s->c, CFSSL_PLAIN,
+            "-mutual-tls-cn requires -mutual-tls-ca; without it, clients are not verified");
     if (names && whitelist_new(names, &s->clients, &err) != RC_OK)
         return cfssl_fail(s->c, CFSSL_PLAIN, "malformed CN regex: %s", err.text);
     if (*min && (strlen(min) != 3 || strcmp(min, "1.0") < 0 || strcmp(min, "1.3") > 0))
@@ -229,7 +231,8 @@ static enum rc listen_and_run(struct serve *s)
     struct io_listener *listener = NULL;
     struct err err = {0};
     if (strlen(host) >= sizeof(opt.address.host) || port > UINT16_MAX)
-        return cfssl_fail(s->c, CFSSL_PLAIN, "-address and -port name no place to listen on");
+        return cfssl_fail(s->c, CFSSL_PLAIN,
+                          "-address and -port do not form a valid listen address");
     memcpy(opt.address.host, host, strlen(host) + 1);
     opt.address.port = (uint16_t)port;
     enum rc rc = io_listener_bind(s->loop, &opt, &listener, &err);
@@ -264,7 +267,8 @@ enum rc cfssl_serve(struct cfssl *c)
     tls_guard_keys();
     enum rc rc = cfssl_signer_open(c, &signer);
     if (rc == RC_OK && signer.remote.url)
-        rc = cfssl_fail(c, CFSSL_PLAIN, "a server signs itself: leave -remote out");
+        rc = cfssl_fail(c, CFSSL_PLAIN,
+                        "serve signs with its own CA and cannot use -remote: remove the flag");
     if (rc == RC_OK)
         rc = desk_new(c, &signer, &s.desk);
     if (rc == RC_OK)

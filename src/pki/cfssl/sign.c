@@ -57,7 +57,8 @@ enum rc sign_parse_key(struct cfssl *c, const char *path, struct slice pem, stru
     if (read == RC_OK)
         return RC_OK;
     (void)err_set(&c->help, RC_INVALID, "%s: %s%s", path, err.text,
-                  read == RC_PERMISSION ? " (it is read from CFSSL_CA_PK_PASSWORD)" : "");
+                  read == RC_PERMISSION ? " (the passphrase is read from CFSSL_CA_PK_PASSWORD)"
+                                        : "");
     return read == RC_PERMISSION  ? cfssl_fail(c, CFSSL_KEY_ENCRYPTED, "Private key is encrypted.")
            : read == RC_NOT_FOUND ? cfssl_fail(c, CFSSL_KEY_DECODE, "Failed to decode private key")
                                   : cfssl_fail(c, CFSSL_KEY_PARSE, "Failed to parse private key");
@@ -168,8 +169,8 @@ static enum rc check_ca(struct cfssl *c, const struct signer *s, const struct pr
     struct err err = {0};
     if (asked->ca && !p->ca)
         return refuse_ca(c, "local signer policy disallows issuing CA certificate",
-                         "the request is a CA's: its profile needs \"ca_constraint\": {\"is_ca\": "
-                         "true}");
+                         "the request is for a CA certificate: the profile needs "
+                         "\"ca_constraint\": {\"is_ca\": true}");
     if (!p->ca)
         return RC_OK;
     if (pki_cert_template(s->cert, &above, &err) != RC_OK)
@@ -179,10 +180,11 @@ static enum rc check_ca(struct cfssl *c, const struct signer *s, const struct pr
     pki_template_fini(&above);
     if (limited && len == 0)
         return refuse_ca(c, "local signer certificate disallows issuing CA certificate",
-                         "the CA of -ca may have no other below it (pathlen:0)");
+                         "the -ca certificate does not allow intermediate CAs (pathlen:0)");
     if (limited && asked->path_limited && asked->path_len >= len)
-        return refuse_ca(c, "local signer certificate disallows CA MaxPathLen extending",
-                         "the request's \"pathlen\" must be less than that of the CA of -ca");
+        return refuse_ca(
+            c, "local signer certificate disallows CA MaxPathLen extending",
+            "the request's \"pathlen\" must be less than the path length of the -ca certificate");
     return RC_OK;
 }
 
@@ -216,15 +218,13 @@ static void warn_of_use(const struct cfssl *c, const struct pki_cert *ca, const 
                         int64_t to_s)
 {
     if (pki_cert_end_s(ca) < to_s)
-        cfssl_log(
-            c, CFSSL_WARNING,
-            "the CA's own certificate ends before this one, which nobody trusts from then on: "
-            "renew the CA's in time (gencert -renewca)");
+        cfssl_log(c, CFSSL_WARNING,
+                  "the CA's certificate expires before this certificate, which will not be trusted "
+                  "after that: renew the CA in time (gencert -renewca)");
     if (pki_key_type(key) == PKI_RSA && pki_key_bits(key) < PKI_RSA_BITS_MIN)
-        cfssl_log(
-            c, CFSSL_WARNING,
-            "the request's key, RSA of %u bits, is too weak for most programs: use %u or more",
-            pki_key_bits(key), PKI_RSA_BITS_MIN);
+        cfssl_log(c, CFSSL_WARNING,
+                  "the request's %u-bit RSA key is too weak for most programs: use %u bits or more",
+                  pki_key_bits(key), PKI_RSA_BITS_MIN);
 }
 
 static void fill_urls(const struct cfssl *c, const struct profile *own, const struct profile *p,
@@ -258,7 +258,8 @@ static enum rc check_usages(struct cfssl *c, const struct profile *p)
     if (p->usages != 0)
         return RC_OK;
     (void)err_set(&c->help, RC_INVALID,
-                  "name a profile that has \"usages\" (-profile), or give the default one some");
+                  "select a profile that has \"usages\" with -profile, or add \"usages\" to the "
+                  "default profile");
     return cfssl_fail(c, CFSSL_NO_USAGE, "Invalid policy: no key usage available");
 }
 

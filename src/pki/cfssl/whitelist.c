@@ -74,8 +74,8 @@ static enum rc translate(const char *text, struct buf *out, struct err *err)
             n = 3;
         }
         if (n == 0)
-            return err_set(err, RC_UNSUPPORTED,
-                           "moat does not know the expression from here on: %s", text);
+            return err_set(err, RC_UNSUPPORTED, "unsupported regular expression syntax at: %s",
+                           text);
         text += n;
     }
     buf_append_u8(out, 0);

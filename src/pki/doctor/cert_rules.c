@@ -309,7 +309,7 @@ static bool has_namesake(const void *subject, struct doctor_words *w)
 static void say_trusted(const struct cert_subject *s, struct doctor_words *w)
 {
     say_who(s, w);
-    WORD(w->want, "%s", s->shown->cacert ? s->shown->cacert->path : "this system's CAs");
+    WORD(w->want, "%s", s->shown->cacert ? s->shown->cacert->path : "the system trust store");
 }
 
 static bool is_alone(const void *subject, struct doctor_words *w)
@@ -386,73 +386,92 @@ static bool is_revoked(const void *subject, struct doctor_words *w)
 /* ---- the table ---- */
 
 static const struct doctor_rule cert_rules[] = {
-    {"chain-order", is_out_of_order, "{got} stands before {want}, which it has issued",
-     "the own certificate comes first, then its issuer, and so on (RFC 8446 4.4.2)",
+    {"chain-order", is_out_of_order,
+     "the chain is in the wrong order: the issuer {got} comes before {want}",
+     "the leaf certificate must come first, followed by each issuer in order (RFC 8446 4.4.2)",
      "put {want} before {got}", PART_OWN, .last = true},
     {"cert-expired", is_expired, "the certificate of {who} has expired: {got}",
-     "a certificate counts until its notAfter (RFC 5280 4.1.2.5)",
-     "have a new one issued and put it in place of {file}", PART_ANY},
+     "a certificate is valid only until its notAfter time (RFC 5280 4.1.2.5)",
+     "get a new certificate and replace {file} with it", PART_ANY},
     {"cert-future", is_of_future, "the certificate of {who} is not valid yet: {got}",
-     "a certificate counts from its notBefore on (RFC 5280 4.1.2.5)",
-     "compare the clocks here and where it was issued: date -u; if both are right, wait", PART_ANY},
+     "a certificate is valid only from its notBefore time (RFC 5280 4.1.2.5)",
+     "compare the clocks of this machine and the issuing machine (date -u); if both are correct, "
+     "wait",
+     PART_ANY},
     {"cert-soon", ends_soon, "the certificate of {who} expires soon: {got}",
-     "who renews in time has no outage", "have a new one issued and put it in place of {file}",
-     PART_ANY, .warning = true},
+     "a certificate must be renewed before it expires to avoid an outage",
+     "get a new certificate and replace {file} with it", PART_ANY, .warning = true},
     {"cert-weak-key", has_weak_key, "the key of {who} is too weak: {got}",
-     "RSA has 2048 bits or more, a curve 224 (NIST SP 800-57)",
-     "make a new key, for example on P-256, and have a certificate issued for it", PART_ANY},
+     "an RSA key needs at least 2048 bits, an elliptic curve key at least 224 (NIST SP 800-57)",
+     "generate a new key, for example ECDSA P-256, and get a certificate for it", PART_ANY},
     {"cert-weak-digest", has_weak_digest, "the certificate of {who} is signed with {got}",
-     "MD5 and SHA-1 can be forged, and are refused", "have it issued anew, with SHA-256", PART_ANY},
+     "MD5 and SHA-1 signatures can be forged and are rejected",
+     "reissue the certificate with SHA-256", PART_ANY},
     {"name-none", has_no_name, "the certificate of {who} has no subjectAltName with a host",
-     "the host stands in subjectAltName; the common name counts for nothing (RFC 6125 6.4.4)",
-     "have it issued anew with a subjectAltName, DNS or IP, for {want}", PART_NAMED},
-    {"name-address", has_address_as_text, "an address stands among the DNS names: {got}",
-     "addresses are compared with IP entries only (RFC 6125 1.7.2, RFC 5280 4.2.1.6)",
-     "have it issued anew with IP: in place of DNS: before the address", PART_NAMED},
-    {"name-wildcard", has_short_wildcard, "no wildcard reaches {want}: {got}",
-     "a wildcard is the whole first label and stands for one (RFC 6125 6.4.3); two follow it",
-     "have it issued anew with DNS:{want}, or use a name that it reaches", PART_NAMED},
-    {"name-other", has_other_names, "the certificate is not for {want}, but for {got}",
-     "the host in the URL stands in the certificate's subjectAltName (RFC 6125 6.4)",
-     "use one of its names in the URL, or have it issued anew with {want} among them", PART_NAMED},
-    {"usage-server", is_not_for_servers, "the certificate of {who} is not for servers",
-     "extendedKeyUsage, if there is one, has serverAuth (RFC 5280 4.2.1.12)",
-     "have it issued anew with extendedKeyUsage = serverAuth", PART_SERVER},
+     "the host must be listed in subjectAltName; the common name is ignored (RFC 6125 6.4.4)",
+     "reissue the certificate with a DNS or IP subjectAltName for {want}", PART_NAMED},
+    {"name-address", has_address_as_text,
+     "the certificate lists an IP address as a DNS name: {got}",
+     "IP addresses are matched only against IP entries (RFC 6125 1.7.2, RFC 5280 4.2.1.6)",
+     "reissue the certificate with IP: instead of DNS: before the address", PART_NAMED},
+    {"name-wildcard", has_short_wildcard, "no wildcard in the certificate matches {want}: {got}",
+     "a wildcard must be the whole first label, matches exactly one label (RFC 6125 6.4.3), and "
+     "needs at least two labels after it",
+     "reissue the certificate with DNS:{want}, or use a name that the wildcard matches",
+     PART_NAMED},
+    {"name-other", has_other_names, "the certificate is valid for {got}, not for {want}",
+     "the host in the URL must be listed in the certificate's subjectAltName (RFC 6125 6.4)",
+     "use one of the certificate's names in the URL, or reissue the certificate with {want} added",
+     PART_NAMED},
+    {"usage-server", is_not_for_servers,
+     "the certificate of {who} is not valid for server authentication",
+     "extendedKeyUsage, if present, must include serverAuth (RFC 5280 4.2.1.12)",
+     "reissue the certificate with extendedKeyUsage = serverAuth", PART_SERVER},
     {"usage-public", is_public_for_servers,
-     "the certificate of {who} is not for clients, and its issuer is a CA that the system trusts: "
-     "{got}",
-     "public CAs issue no certificates with clientAuth any more, since July 2026",
-     "have a CA of your own issue clients' certificates, and give the server that CA's",
+     "the certificate of {who} is not valid for client authentication, and its issuer is in the "
+     "system trust store: {got}",
+     "public CAs stopped issuing certificates with clientAuth in July 2026",
+     "issue client certificates from your own CA, and configure the server to trust that CA",
      PART_CLIENT},
-    {"usage-client", is_not_for_clients, "the certificate of {who} is not for clients",
-     "extendedKeyUsage, if there is one, has clientAuth (RFC 5280 4.2.1.12)",
-     "have it issued anew with extendedKeyUsage = clientAuth; a server's is examined with --server",
+    {"usage-client", is_not_for_clients,
+     "the certificate of {who} is not valid for client authentication",
+     "extendedKeyUsage, if present, must include clientAuth (RFC 5280 4.2.1.12)",
+     "reissue the certificate with extendedKeyUsage = clientAuth; to check a server certificate, "
+     "use --server",
      PART_CLIENT},
-    {"usage-signature", may_not_sign, "the key of {who} may not sign",
-     "keyUsage, if there is one, has digitalSignature (RFC 8446 4.4.2.2)",
-     "have it issued anew with keyUsage = digitalSignature", PART_LEAF},
-    {"path-namesake", has_namesake, "{who} was signed by another CA that is also called {got}",
-     "a CA is its key: one that was made anew under the old name is another one",
-     "put the certificate of the CA that signed it into {want}, or have it issued anew by that CA",
+    {"usage-signature", may_not_sign,
+     "the certificate of {who} does not allow its key to be used for signatures",
+     "keyUsage, if present, must include digitalSignature (RFC 8446 4.4.2.2)",
+     "reissue the certificate with keyUsage = digitalSignature", PART_LEAF},
+    {"path-namesake", has_namesake, "{who} was signed by a different CA that is also named {got}",
+     "a CA is identified by its key: a CA created again with the same name is a different CA",
+     "add the signing CA's certificate to {want}, or reissue the certificate from the CA that is "
+     "already there",
      PART_OWN, .last = true},
-    {"path-self", is_alone, "{who} has signed itself, and is not in {want}",
-     "a certificate is issued by a CA that is trusted, or is trusted itself",
-     "copy the certificate from where it was made, and give it as --cacert", PART_OWN,
+    {"path-self", is_alone, "{who} is self-signed and is not in {want}",
+     "a certificate must be issued by a trusted CA, or be trusted directly",
+     "copy the certificate from the machine that created it, and pass it as --cacert", PART_OWN,
      .last = true},
-    {"path-root", has_other_root, "{who} comes from {got}, which is not in {want}",
-     "the way from a certificate ends at a CA that is trusted (RFC 5280 6)",
-     "give the certificate of {got} as --cacert", PART_OWN, .last = true},
+    {"path-root", has_other_root, "the root CA of {who} is {got}, which is not in {want}",
+     "a certificate chain must end at a trusted CA (RFC 5280 6)",
+     "pass the certificate of {got} as --cacert", PART_OWN, .last = true},
     {"path-gap", has_gap,
-     "the certificate of {got} is missing: it neither comes with {who} nor is in {want}",
-     "a certificate comes with its issuers, up to one that is trusted (RFC 8446 4.4.2)",
-     "append that of {got} to the file of {who}, or, if it is the topmost CA, give it as --cacert",
+     "the certificate of the issuer {got} is missing: it is neither in the chain of {who} nor in "
+     "{want}",
+     "a certificate chain must include every issuer up to a trusted CA (RFC 8446 4.4.2)",
+     "append the certificate of {got} to the file of {who}; if it is the root CA, pass it as "
+     "--cacert instead",
      PART_OWN, .last = true},
-    {"path-refused", is_refused, "one of the issuers of {who} may not issue it: {got}",
-     "a CA keeps to what its own certificate allows (RFC 5280 6.1)",
-     "have it issued by a CA that may, or change that CA's certificate", PART_OWN, .last = true},
-    {"cert-revoked", is_revoked, "the certificate of {who} was revoked: {got}, says {want}",
-     "what its CA has revoked is refused (RFC 5280 3.3)",
-     "find out why; then make a new key, and have a certificate issued for it", PART_ANY},
+    {"path-refused", is_refused,
+     "a CA in the chain of {who} is not allowed to issue that certificate: {got}",
+     "a CA may issue only what its own certificate allows (RFC 5280 6.1)",
+     "get the certificate from a CA that is allowed to issue it, or change the CA's certificate",
+     PART_OWN, .last = true},
+    {"cert-revoked", is_revoked, "the certificate of {who} was revoked: {got}, according to {want}",
+     "a certificate that its CA has revoked is rejected (RFC 5280 3.3)",
+     "find out why the certificate was revoked; then generate a new key and get a certificate for "
+     "it",
+     PART_ANY},
 };
 
 static bool judge(const struct cert_subject *s, unsigned part, struct doctor_report *out)
@@ -463,7 +482,7 @@ static bool judge(const struct cert_subject *s, unsigned part, struct doctor_rep
     for (int i = 0; i < sk_X509_num(shown->chain); i++)
         known = known || X509_cmp(sk_X509_value(shown->chain, i), s->x) == 0;
     if (!known)
-        where = shown->cacert ? shown->cacert->path : "this system's CAs";
+        where = shown->cacert ? shown->cacert->path : "the system trust store";
     return doctor_apply(cert_rules, ARRAY_LEN(cert_rules), part, s, where, out);
 }
 

@@ -166,7 +166,7 @@ static bool refuses_certificate(const void *subject, struct doctor_words *w)
     const struct link_subject *s = subject;
     const struct probe *tls = tls_of(subject);
     WORD(w->got, "%s",
-         tls->alert ? SSL_alert_desc_string_long(tls->alert) : "it ends the connection");
+         tls->alert ? SSL_alert_desc_string_long(tls->alert) : "the server closed the connection");
     return s->own_good && s->c->cert && has_refused(tls);
 }
 
@@ -176,14 +176,14 @@ static bool is_broken(const void *subject, struct doctor_words *w)
     WORD(w->got, "%s",
          tls->alert    ? SSL_alert_desc_string_long(tls->alert)
          : tls->why[0] ? tls->why
-                       : "the server ends the connection");
+                       : "the server closed the connection");
     return tls->tried && !tls->agreed && !tls->asked;
 }
 
 static bool lacks_http2(const void *subject, struct doctor_words *w)
 {
     const struct probe *tls = tls_of(subject);
-    WORD(w->got, "%s", tls->alpn[0] ? tls->alpn : "nothing");
+    WORD(w->got, "%s", tls->alpn[0] ? tls->alpn : "no protocol");
     return tls->agreed && strcmp(tls->alpn, "h2") != 0;
 }
 
@@ -195,51 +195,57 @@ static bool wastes_files(const void *subject, struct doctor_words *w)
 }
 
 static const struct doctor_rule link_rules[] = {
-    {"link-unreachable", is_unreachable, "no connection: {got}",
-     "a server listens where the URL leads",
-     "start it, or correct the URL: its --listen-client-urls say where it listens", 1,
+    {"link-unreachable", is_unreachable, "cannot connect: {got}",
+     "a server must be listening at the URL's address",
+     "start the server, or correct the URL to match the server's --listen-client-urls", 1,
      .last = true},
-    {"link-plaintext", is_plaintext, "the server speaks plaintext, and the client TLS",
-     "the URL's scheme is that of the server's --listen-client-urls",
-     "write {got}, or start the server with {want} there, --cert-file and --key-file", 1,
+    {"link-plaintext", is_plaintext, "the client uses TLS, but the server does not",
+     "the URL's scheme must match the server's --listen-client-urls",
+     "use {got}, or start the server with {want} in --listen-client-urls and with --cert-file and "
+     "--key-file",
+     1, .last = true},
+    {"link-encrypted", is_encrypted, "the server uses TLS, but the client does not",
+     "the URL's scheme must match the server's --listen-client-urls", "use {want} in the URL", 1,
      .last = true},
-    {"link-encrypted", is_encrypted, "the server speaks TLS, and the client plaintext",
-     "the URL's scheme is that of the server's --listen-client-urls", "write {want}", 1,
-     .last = true},
-    {"link-foreign", is_foreign, "something answers there, and speaks neither HTTP nor TLS",
-     "a server listens where the URL leads",
-     "correct the URL: the server's --listen-client-urls say where it listens", 1, .last = true},
-    {"link-silent", is_silent, "somebody takes the connection, and says nothing",
-     "a server answers a greeting",
-     "look whether the server hangs, or a proxy or tunnel stands there without one", 1,
-     .last = true},
-    {"link-version", speaks_old_version, "the server speaks nothing newer than {got}",
-     "TLS 1.2 or later: what came before is broken (RFC 8996)",
-     "update the server, or let it speak TLS 1.2 (--tls-min-version, --tls-max-version)", 1,
+    {"link-foreign", is_foreign, "the service at this address responds with neither HTTP nor TLS",
+     "an etcd server must be listening at the URL's address",
+     "correct the URL to match the server's --listen-client-urls", 1, .last = true},
+    {"link-silent", is_silent, "the connection was accepted, but no response arrived",
+     "a server must respond to the client's first message",
+     "check whether the server is hung, or whether the address is a proxy or tunnel with no server "
+     "behind it",
+     1, .last = true},
+    {"link-version", speaks_old_version,
+     "the newest protocol version that the server supports is {got}",
+     "TLS 1.2 or later is required; earlier versions are insecure (RFC 8996)",
+     "upgrade the server, or enable TLS 1.2 on it (--tls-min-version, --tls-max-version)", 1,
      .last = true},
     {"link-cipher", has_weak_cipher,
-     "the server and clients have no cipher in common; the best it has is {got}",
-     "both sides have one cipher that is not broken",
+     "the server and the client have no cipher suite in common; the server's best is {got}",
+     "the client and the server must share a secure cipher suite",
      "remove --cipher-suites from the server, or add ECDHE suites to it", 1, .last = true},
     {"link-wants-certificate", wants_certificate,
-     "the server wants a certificate from its clients, and none was given",
-     "a server with --client-cert-auth talks only to clients that show one",
-     "give --cert and --key; the certificate is to be issued by {want}", 1, .last = true},
+     "the server requires a client certificate, and none was given",
+     "a server with --client-cert-auth accepts only clients that present a certificate",
+     "pass --cert and --key, with a certificate issued by {want}", 1, .last = true},
     {"link-other-issuer", wants_other_issuer,
-     "the server refuses the client's certificate: it is from {got}",
-     "a server takes clients' certificates from the CAs of its --trusted-ca-file",
-     "give a certificate that is issued by {want}", 1, .last = true},
-    {"link-refused", refuses_certificate, "the server refuses the client's certificate: {got}",
-     "it is issued by a CA of the server's --trusted-ca-file, with all issuers between, is not "
-     "revoked, and has a name that the server allows",
-     "look into the server's log, which has the reason", 1, .last = true},
-    {"link-broken", is_broken, "the TLS handshake fails: {got}", "client and server agree on TLS",
-     "look into the server's log, which has its side of it", 1, .last = true},
-    {"link-http2", lacks_http2, "the server agrees on {got}, and not on HTTP/2",
-     "gRPC needs HTTP/2, agreed on by ALPN (h2, RFC 7301)",
-     "if a proxy stands before the server, switch HTTP/2 on there", 1, .warning = true},
-    {"link-unprotected", wastes_files, "the files are of no use: http:// is plaintext",
-     "TLS begins with https://", "write https://, if the server speaks TLS", 1, .warning = true},
+     "the server rejected the client certificate, which was issued by {got}",
+     "a server accepts only client certificates from the CAs in its --trusted-ca-file",
+     "use a certificate issued by {want}", 1, .last = true},
+    {"link-refused", refuses_certificate, "the server rejected the client certificate: {got}",
+     "a client certificate must chain to a CA in the server's --trusted-ca-file, include its "
+     "intermediate CAs, not be revoked, and have a name that the server allows",
+     "check the server's log for the reason", 1, .last = true},
+    {"link-broken", is_broken, "the TLS handshake failed: {got}",
+     "the client and the server must complete a TLS handshake",
+     "check the server's log for the reason", 1, .last = true},
+    {"link-http2", lacks_http2, "the server negotiated {got} instead of HTTP/2",
+     "gRPC requires HTTP/2, negotiated with ALPN (h2, RFC 7301)",
+     "if there is a proxy in front of the server, enable HTTP/2 on the proxy", 1, .warning = true},
+    {"link-unprotected", wastes_files,
+     "the certificate files are not used, because http:// does not use TLS",
+     "TLS is used only with https:// URLs", "use https:// if the server supports TLS", 1,
+     .warning = true},
 };
 
 /* ---- what concerns several files ---- */
@@ -285,14 +291,14 @@ static bool is_foreign_list(const void *subject, struct doctor_words *w)
 
 static const struct doctor_rule half_rules[] = {
     {"pair-half", is_half, "{got} was given without {want}",
-     "a certificate is shown together with a proof of its key", "give {want} too", 1},
+     "a certificate can be used only together with its private key", "also pass {want}", 1},
 };
 
 static const struct doctor_rule list_rules[] = {
     {"crl-foreign", is_foreign_list,
-     "it is the revocation list of {got}, and says nothing of what another CA has issued",
-     "a certificate is looked up in the list of its own issuer (RFC 5280 6.3)",
-     "give the list of {want}", 1},
+     "the revocation list was issued by {got} and does not cover certificates from other CAs",
+     "a certificate is checked against the revocation list of its own issuer (RFC 5280 6.3)",
+     "use the revocation list of {want}", 1},
 };
 
 /* ---- all together ---- */

@@ -35,7 +35,7 @@ enum rc depot_lacks(const char *dir, const char *host, enum depot_file file, str
     AUTO(mem_free_at) char *path = depot_path(dir, host, file);
     return lstat(path, &st) != 0
                ? RC_OK
-               : err_set(err, RC_EXISTS, "%s is there already, and stays as it is.", path);
+               : err_set(err, RC_EXISTS, "%s already exists and was not changed.", path);
 }
 
 static enum rc add(struct pki_files *files, const char *dir, const char *host,

@@ -108,8 +108,8 @@ static enum rc refuse_second(struct etcdca *e, enum depot_file file, const char 
     if (depot_lacks(e->dir, e->host, file, &why) == RC_OK)
         return RC_OK;
     return err_set(&e->err, RC_EXISTS, "%s has existed! %s%s", what, why.text,
-                   file == DEPOT_KEY ? " Without a certificate or request beside it, it is what a "
-                                       "command that was cut off has left: remove it then."
+                   file == DEPOT_KEY ? " If it has no certificate or request next to it, an "
+                                       "interrupted command left it behind, and you can remove it."
                                      : "");
 }
 
@@ -144,7 +144,7 @@ static enum rc set_life(struct etcdca *e, struct pki_life *out)
     time_t now = e->now_s;
     struct tm end;
     if (years == 0 || years > YEARS_MAX)
-        return err_set(&e->err, RC_INVALID, "--years is a number from 1 to %d.", YEARS_MAX);
+        return err_set(&e->err, RC_INVALID, "--years must be a number from 1 to %d.", YEARS_MAX);
     gmtime_r(&now, &end);
     end.tm_year += (int)years;
     *out = (struct pki_life){e->now_s - BACKDATE_S, timegm(&end)};
@@ -188,7 +188,7 @@ static enum rc fill_names(struct etcdca *e, struct pki_list *out)
     const char *domain = flag_string(e->flags, "domain");
     const char *ip = flag_string(e->flags, "ip");
     if (*domain && !names_is_domain(domain))
-        return err_set(&e->err, RC_INVALID, "--domain: \"%s\" is no domain.", domain);
+        return err_set(&e->err, RC_INVALID, "--domain: \"%s\" is not a valid domain.", domain);
     if (*domain)
         pki_list_add(out, PKI_DNS, slice_str(domain));
     if (*ip)
@@ -197,8 +197,8 @@ static enum rc fill_names(struct etcdca *e, struct pki_list *out)
         return err_set(&e->err, RC_INVALID, "--ip and --domain are both empty.");
     if (*ip && out->v[out->n - 1].kind != PKI_IP)
         return err_set(&e->err, RC_INVALID,
-                       "--ip: \"%s\" is no address. It takes one; moat pki issue --host takes "
-                       "several.",
+                       "--ip: \"%s\" is not a single IP address. For several addresses, use moat "
+                       "pki issue --host.",
                        ip);
     return RC_OK;
 }
@@ -246,7 +246,7 @@ static enum rc end_with_ca(struct etcdca *e, const struct pki_cert *ca, struct p
     return life->to_s > e->now_s
                ? RC_OK
                : err_set(&e->err, RC_INVALID,
-                         "The CA has expired: make a new one in another --depot-path.");
+                         "The CA has expired: create a new one in another --depot-path.");
 }
 
 static enum rc sign(struct etcdca *e)
@@ -318,7 +318,7 @@ static enum rc export_pair(struct etcdca *e)
     struct pki_key *key = NULL;
     if (isatty(STDOUT_FILENO))
         return err_set(&e->err, RC_INVALID,
-                       "This writes an archive, which no terminal shows: add | tar xf -");
+                       "Refusing to write a tar archive to a terminal: add | tar xf -");
     enum rc rc = read_file(e, e->host, DEPOT_CERT, &cert_pem);
     if (rc == RC_OK)
         rc = insecure ? read_key(e, e->host, &key) : read_file(e, e->host, DEPOT_KEY, &key_pem);
@@ -391,11 +391,11 @@ struct row {
 /* Flags of several commands. */
 #define PASSPHRASE                                                                                 \
     "passphrase", FLAG_STRING, NULL,                                                               \
-        "the key's passphrase, or \"\" for none, which others may see; else it is asked for"
-#define KEY_BITS     "key-bits", FLAG_UINT, "4096", "size of the RSA key: 2048 to 8192"
-#define YEARS        "years", FLAG_UINT, "10", "how long the certificate is good"
-#define ORGANIZATION "organization", FLAG_STRING, "etcd-ca", "O in the certificate"
-#define COUNTRY      "country", FLAG_STRING, "USA", "C in the certificate"
+        "key passphrase, or \"\" for none; other users may see it (default: prompt)"
+#define KEY_BITS     "key-bits", FLAG_UINT, "4096", "RSA key size in bits: 2048 to 8192"
+#define YEARS        "years", FLAG_UINT, "10", "certificate lifetime in years"
+#define ORGANIZATION "organization", FLAG_STRING, "etcd-ca", "organization (O) in the certificate"
+#define COUNTRY      "country", FLAG_STRING, "USA", "country (C) in the certificate"
 
 static const struct flag init_flags[] = {
     {PASSPHRASE}, {KEY_BITS}, {YEARS}, {ORGANIZATION}, {COUNTRY},
@@ -406,40 +406,41 @@ static const struct flag new_cert_flags[] = {
     {KEY_BITS},
     {ORGANIZATION},
     {COUNTRY},
-    {"ip", FLAG_STRING, "127.0.0.1", "address at which the host is reached"},
-    {"domain", FLAG_STRING, NULL, "domain at which it is reached"},
+    {"ip", FLAG_STRING, "127.0.0.1", "IP address of the host"},
+    {"domain", FLAG_STRING, NULL, "domain name of the host"},
 };
 
 static const struct flag sign_flags[] = {{PASSPHRASE}, {YEARS}};
 
 static const struct flag export_flags[] = {
     {PASSPHRASE},
-    {"insecure", FLAG_BOOL, NULL, "write the key so that it needs no passphrase"},
+    {"insecure", FLAG_BOOL, NULL, "export the key without a passphrase"},
 };
 
 static const struct row rows[] = {
-    {"chain", "NAME", "print a host's certificate, and the CA's", .run = chain, .takes = ONE_HOST},
-    {"export", "[NAME]", "write certificate and key of a host, or of the CA, as an archive for tar",
-     COMMAND_FLAGS(export_flags), .run = export_pair, .takes = MAYBE_A_HOST},
-    {"init", NULL, "make a CA", COMMAND_FLAGS(init_flags), .run = init},
-    {"new-cert", "NAME", "make a host's key, and a request for its certificate",
-     COMMAND_FLAGS(new_cert_flags), .run = new_cert, .takes = ONE_HOST},
-    {"sign", "NAME", "sign a host's request", COMMAND_FLAGS(sign_flags), .run = sign,
+    {"chain", "NAME", "print a host's certificate and the CA's certificate", .run = chain,
      .takes = ONE_HOST},
-    {"status", NULL, "say how long each certificate is good", .run = status},
+    {"export", "[NAME]", "export the certificate and key of a host, or of the CA, as a tar archive",
+     COMMAND_FLAGS(export_flags), .run = export_pair, .takes = MAYBE_A_HOST},
+    {"init", NULL, "create a CA", COMMAND_FLAGS(init_flags), .run = init},
+    {"new-cert", "NAME", "create a key and a certificate request for a host",
+     COMMAND_FLAGS(new_cert_flags), .run = new_cert, .takes = ONE_HOST},
+    {"sign", "NAME", "sign a host's certificate request", COMMAND_FLAGS(sign_flags), .run = sign,
+     .takes = ONE_HOST},
+    {"status", NULL, "show when each certificate expires", .run = status},
 };
 
 static const struct flag global_flags[] = {
-    {"depot-path", FLAG_STRING, ".etcd-ca", "the directory with the CA, and all that it signs"},
+    {"depot-path", FLAG_STRING, ".etcd-ca", "directory that stores the CA and the hosts' files"},
 };
 
 const struct program etcdca_program = {
-    .about = "Keeps a small CA for an etcd cluster, as etcd-ca does:\n\n"
+    .about = "Manages a small CA for an etcd cluster, as etcd-ca does:\n\n"
              "  etcd-ca init\n"
              "  etcd-ca new-cert --ip 10.0.0.1 --domain node1.example node1\n"
              "  etcd-ca sign node1\n"
              "  etcd-ca export --insecure node1 | tar xf -\n\n"
-             "`moat pki` does more: it renews, revokes, and follows a policy.",
+             "`moat pki` can also renew and revoke certificates and enforce a policy.",
     .commands = &rows[0].is,
     .commands_n = ARRAY_LEN(rows),
     .row_size = sizeof(rows[0]),
@@ -451,7 +452,8 @@ const struct program etcdca_program = {
 static enum rc run(struct etcdca *e, const struct row *row, const struct flag_args *args)
 {
     if (args->n > 0 && row->takes == NO_HOST)
-        return err_set(&e->err, RC_INVALID, "%s %s takes no name.", e->name, row->is.path);
+        return err_set(&e->err, RC_INVALID, "%s %s does not accept a name argument.", e->name,
+                       row->is.path);
     if (args->n > 1 || (args->n == 0 && row->takes == ONE_HOST))
         return err_set(&e->err, RC_INVALID, "One host name must be provided.");
     if (!*e->dir)

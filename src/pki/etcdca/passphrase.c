@@ -11,7 +11,9 @@
 enum rc passphrase_take(struct slice text, struct buf *out, struct err *err)
 {
     if (text.n >= PASSPHRASE_MAX || (text.n > 0 && memchr(text.p, 0, text.n)))
-        return err_set(err, RC_INVALID, "A passphrase has up to %d letters.", PASSPHRASE_MAX - 1);
+        return err_set(err, RC_INVALID,
+                       "A passphrase must be at most %d bytes long and must not contain NUL bytes.",
+                       PASSPHRASE_MAX - 1);
     secret_buf_reserve(out, text.n + 1);
     buf_append_slice(out, text);
     buf_append_u8(out, '\0');
@@ -43,7 +45,9 @@ enum rc passphrase_ask(const char *prompt, struct buf *out, struct err *err)
         fputc('\n', stderr);
     }
     if (rc != RC_OK)
-        return err_set(err, rc, "No passphrase was given. --passphrase has one, or \"\" for none.");
+        return err_set(
+            err, rc,
+            "No passphrase was given. Pass one with --passphrase, or --passphrase \"\" for none.");
     while (n > 0 && (text[n - 1] == '\n' || text[n - 1] == '\r'))
         n--;
     rc = passphrase_take(slice_of(text, n), out, err);
@@ -58,6 +62,6 @@ enum rc passphrase_new(struct buf *out, struct err *err)
     if (rc == RC_OK)
         rc = passphrase_ask("Enter same passphrase again: ", &again, err);
     if (rc == RC_OK && !slice_eq(buf_slice(out), buf_slice(&again)))
-        rc = err_set(err, RC_INVALID, "The passphrases differ: nothing was done.");
+        rc = err_set(err, RC_INVALID, "The passphrases do not match. Nothing was changed.");
     return rc;
 }

@@ -238,7 +238,8 @@ static void on_news(struct leg *leg)
         return;
     client_status_copy(&status, client_call_status(leg->call));
     if (rc == RC_MALFORMED)
-        client_status_set(&status, GRPC_INTERNAL, "grpc-proxy: the cluster's answer is malformed");
+        client_status_set(&status, GRPC_INTERNAL,
+                          "grpc-proxy: the cluster's response is malformed");
     if (rc == RC_END && leg_recover(leg, true))
         return;
     leg_close(leg);

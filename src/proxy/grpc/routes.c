@@ -107,7 +107,10 @@ static void serve_health(void *arg, struct rpc_http_request *req)
 static void fail_scrape(struct errand *e, const char *why)
 {
     struct rpc_http_reply out = {.status = 500, .content_type = "text/plain; charset=utf-8"};
-    buf_printf(&out.body, "Internal server error\nno metrics of the cluster: %s\n", why);
+    buf_printf(&out.body,
+               "Internal server error\n"
+               "cannot get the cluster's metrics: %s\n",
+               why);
     errand_answer(e, &out);
 }
 
@@ -137,7 +140,7 @@ static void serve_metrics(void *arg, struct rpc_http_request *req)
     struct grpcproxy *p = arg;
     struct errand *e = errand_new(p, req, on_scrape_late, GRPCPROXY_METRICS_MS);
     if (p->scrapes >= GRPCPROXY_SCRAPES_MAX) {
-        fail_scrape(e, "too many requests for them at once");
+        fail_scrape(e, "too many concurrent metrics requests");
         return;
     }
     p->scrapes++;
@@ -166,21 +169,22 @@ static void serve_own_metrics(void *arg, struct rpc_http_request *req)
         const char *help;
     } rows[] = {
         {"etcd_grpc_proxy_cache_hits_total", METRIC_COUNTER, c->cache_hits,
-         "Serializable ranges that the cache has answered."},
+         "Number of serializable range requests served from the cache."},
         {"etcd_grpc_proxy_cache_keys_total", METRIC_UNTYPED, p->cache.by_key.n,
-         "Ranges in the cache."},
+         "Number of range responses in the cache."},
         {"etcd_grpc_proxy_cache_misses_total", METRIC_COUNTER, c->cache_misses,
-         "Serializable ranges that went to the cluster."},
+         "Number of serializable range requests forwarded to the cluster."},
         {"etcd_grpc_proxy_events_coalescing_total", METRIC_COUNTER, c->events_shared,
-         "Events for clients that the cluster did not have to send."},
+         "Number of events that the cluster did not have to send, because clients share a watch."},
         {"etcd_grpc_proxy_watchers_coalescing_total", METRIC_UNTYPED,
          c->watchers > c->feeds ? c->watchers - c->feeds : 0,
-         "Watches of clients that cost the cluster none."},
-        {"moat_grpc_proxy_cluster_watchers", METRIC_GAUGE, c->feeds, "Watches at the cluster."},
+         "Number of client watches that share another client's watch on the cluster."},
+        {"moat_grpc_proxy_cluster_watchers", METRIC_GAUGE, c->feeds,
+         "Number of watches that the proxy has open on the cluster."},
         {"moat_grpc_proxy_connected", METRIC_GAUGE, p->up.state == UPLINK_READY,
-         "Whether an endpoint of the cluster is in use."},
+         "Whether the proxy is connected to a cluster endpoint (1) or not (0)."},
         {"moat_grpc_proxy_renewals_coalescing_total", METRIC_COUNTER, c->renewals_shared,
-         "Keep-alives of clients that cost the cluster none."},
+         "Number of client lease keep-alives served without a separate request to the cluster."},
     };
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         metric_family(&out.body, rows[i].name, rows[i].type, rows[i].help);

@@ -149,7 +149,7 @@ static void reply(struct relay *r, struct slice answer)
     if (good)
         rpc_reply(call, &body);
     else
-        rpc_fail(call, GRPC_INTERNAL, "grpc-proxy: the cluster's answer is malformed", NULL);
+        rpc_fail(call, GRPC_INTERNAL, "grpc-proxy: the cluster's response is malformed", NULL);
 }
 
 static void charge(struct relay *r, size_t answer_bytes)
@@ -252,7 +252,8 @@ static bool enter_namespace(struct relay *r)
     enum namespace_rule rule = namespace_rule(r->method);
     if (rule == NAMESPACE_REFUSE) {
         refuse(r, ETCD_PERMISSION_DENIED,
-               "this shows keys outside the proxy's --namespace: ask a member of the cluster");
+               "this request would reveal keys outside the proxy's --namespace: send it directly "
+               "to a member");
         return false;
     }
     if (rule == NAMESPACE_PASS)
@@ -325,7 +326,7 @@ void relay_serve(void *arg, struct rpc_call *call, struct slice message)
     struct grpcproxy *p = arg;
     if (p->relay_count >= GRPCPROXY_CALLS_MAX) {
         rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
-                      "too many calls wait in the proxy for the cluster");
+                      "too many requests in the proxy are waiting for the cluster");
         return;
     }
     struct relay *r = mem_alloc(sizeof(*r));

@@ -64,12 +64,13 @@ static enum rc refuse_name(const struct uplink *up, struct slice version, struct
 {
     bool silent = !slice_has_prefix(version, SLICE_LIT("{"));
     return err_set(err, RC_INVALID,
-                   "cert has non empty Common Name (%s): %s: at %s every client %s; if it is a "
-                   "moat, start it %swith --client-cert-auth and --trusted-proxy=%s; else use a "
-                   "certificate without a common name",
+                   "cert has non empty Common Name (%s): %s: at %s every client %s; if that server "
+                   "runs moat, start it %swith --client-cert-auth and --trusted-proxy=%s; "
+                   "otherwise use a certificate without a common name",
                    up->opt.name, up->opt.cert, uplink_endpoint(up)->text,
-                   silent ? "may be that user: this port has no /version, which would tell"
-                          : "would be that user",
+                   silent ? "may be authenticated as that user (the port does not serve /version, "
+                            "so the proxy cannot check)"
+                          : "would be authenticated as that user",
                    silent ? "without --listen-client-http-urls, and " : "", up->opt.name);
 }
 
@@ -84,8 +85,8 @@ static enum rc greeting_judge(struct greeting *g, const struct uplink *up,
         return RC_AGAIN;
     if (slice_eq(buf_slice(&s->text), SLICE_LIT(UPLINK_LOOP)))
         return err_set(err, RC_INVALID,
-                       "the endpoint %s leads back to this proxy: give --endpoints the members of "
-                       "the cluster",
+                       "the endpoint %s points back to this proxy: set --endpoints to the members "
+                       "of the cluster",
                        at);
     if (s->code == GRPC_UNAVAILABLE)
         return err_set(err, RC_CLOSED, "%s: %.*s", at, (int)s->text.n,
@@ -322,13 +323,13 @@ static void give_up(struct leg *l)
     size_t full = 0;
     if (l->lasts && !side_with_room(up, &full) && full == UPLINK_SIDES_MAX) {
         snprintf(text, sizeof(text),
-                 "grpc-proxy: its %u connections for streams are full: raise the members' "
+                 "grpc-proxy: all %u connections for streams are full: raise the members' "
                  "--max-concurrent-streams, or add a proxy",
                  UPLINK_SIDES_MAX);
         fail_leg(l, GRPC_UNAVAILABLE, text, "");
         return;
     }
-    fail_leg(l, GRPC_UNAVAILABLE, "grpc-proxy: no endpoint of the cluster serves: ",
+    fail_leg(l, GRPC_UNAVAILABLE, "grpc-proxy: no cluster endpoint is available: ",
              up->trouble.rc != RC_OK ? up->trouble.text : "no answer");
 }
 

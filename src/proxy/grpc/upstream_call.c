@@ -30,7 +30,7 @@ static bool conclude(struct ask *a, struct client_status *status)
     if (said->code != GRPC_OK || a->part)
         return true;
     if (!served) {
-        client_status_set(status, GRPC_INTERNAL, "grpc-proxy: the cluster has sent no answer");
+        client_status_set(status, GRPC_INTERNAL, "grpc-proxy: the cluster sent no response");
     } else if (a->is_fresh && !a->is_fresh(a)) {
         client_status_set(status, GRPC_UNAVAILABLE,
                           "etcdclient: no cluster members have a revision higher than the "
@@ -51,12 +51,13 @@ static void news(struct leg *l)
             rc = RC_MALFORMED;
     }
     if (rc == RC_MALFORMED)
-        client_status_set(&status, GRPC_INTERNAL, "grpc-proxy: the cluster's answer is malformed");
+        client_status_set(&status, GRPC_INTERNAL,
+                          "grpc-proxy: the cluster's response is malformed");
     else if (rc != RC_END && a->affords &&
              !a->affords(a, a->answer.n + client_call_unread(l->call).n))
         client_status_set(
             &status, GRPC_RESOURCE_EXHAUSTED,
-            "grpc-proxy: too many large answers at once: there is no room for this one");
+            "grpc-proxy: not enough buffer memory: too many large responses are in progress");
     else if (rc != RC_END || !conclude(a, &status))
         return;
     leg_close(l);

@@ -194,7 +194,7 @@ static void on_refused(struct feed *f, const struct pb_watch_response *r)
 {
     struct client_status status = {0};
     client_status_set(
-        &status, GRPC_UNAVAILABLE, "grpc-proxy: the watch cannot go on with its token: %.*s",
+        &status, GRPC_UNAVAILABLE, "grpc-proxy: cannot resume the watch with its auth token: %.*s",
         (int)r->cancel_reason.n, r->cancel_reason.n ? (const char *)r->cancel_reason.p : "");
     while (!list_empty(&f->subscribers)) {
         struct subscriber *s = subscriber_at(f->subscribers.next);
@@ -415,7 +415,8 @@ static void on_news(struct leg *leg)
         return;
     client_status_copy(&status, client_call_status(leg->call));
     if (rc == RC_MALFORMED)
-        client_status_set(&status, GRPC_INTERNAL, "grpc-proxy: the cluster's answer is malformed");
+        client_status_set(&status, GRPC_INTERNAL,
+                          "grpc-proxy: the cluster's response is malformed");
     if (rc == RC_END && leg_recover(leg, true))
         forget_watches(l);
     else

@@ -121,7 +121,9 @@ static bool remote_allows(void *arg, const struct io_sockaddr *at)
 
 static const char *dial_why(enum rc rc, const char *why)
 {
-    return rc == RC_PERMISSION ? "it resolves to the gateway's own address, or is forbidden" : why;
+    return rc == RC_PERMISSION ? "the endpoint resolves to the gateway's own address, or "
+                                 "connecting to it is not permitted"
+                               : why;
 }
 
 /* ---- Health ---- */
@@ -322,8 +324,8 @@ static void on_request(struct passenger *p, struct slice bytes)
     for (struct remote *r = g->remotes; g->probed && r < g->remotes + g->balance.n; r++) {
         if (!(g->probed & r->bit) || !slice_is(bytes, r->probe))
             continue;
-        deactivate(r, "it leads back to this gateway, and connections would go round for ever: "
-                      "give each gateway the addresses of members");
+        deactivate(r, "the endpoint points back to this gateway, so connections would loop "
+                      "forever: configure each gateway with the addresses of members");
         g->looping |= r->bit;
         g->probed &= ~r->bit;
         r->probe_ns = 0;
@@ -386,7 +388,7 @@ static bool choose(struct passenger *p)
     if (count == 0)
         return false;
     log_warn(g->env->log, "gateway.no_endpoint", "closed", U64(count), "why",
-             STR("no endpoint takes connections"));
+             STR("no endpoint accepts connections"));
     for (size_t i = 0; i < g->balance.n; i++) /* the next client may have more luck */
         if (!(g->proven & g->remotes[i].bit) && !g->remotes[i].asked)
             env_after(g->env, &g->remotes[i].timer, 0);
@@ -497,8 +499,8 @@ enum rc tcp_gateway_begin(struct tcp_gateway *g, struct err *err)
     }
     if (distrusted == g->balance.n && !g->proven)
         return err_set(err, RC_PERMISSION,
-                       "no endpoints found: none has a certificate for %s from a CA of "
-                       "--trusted-ca-file (%s); --insecure-discovery takes them all the same",
+                       "no endpoints found: no endpoint has a certificate for %s from a CA in "
+                       "--trusted-ca-file (%s); --insecure-discovery skips this check",
                        g->opt.domain, g->remotes[0].distrusted.text);
     enum rc rc = io_listener_begin(g->listener, err);
     io_address_text(&g->opt.address, address, sizeof(address));

@@ -12,9 +12,8 @@
 #define HEADERS_ANSWER_MAX 32u /* of a member's answer; further ones are left out */
 #define HEADERS_LOOP       508u
 #define HEADERS_LOOP_WHY                                                                           \
-    "it leads back to this proxy: members must advertise URLs of their own, and "                  \
-    "--initial-cluster "                                                                           \
-    "names their peer URLs"
+    "the endpoint points back to this proxy: members must advertise their own URLs, and "          \
+    "--initial-cluster must list their peer URLs"
 
 struct headers_origin {
     const struct http_peer *client;

@@ -104,7 +104,7 @@ static void read_urls(struct json_lex *l, bool strict, struct lineup_urls *out)
         size_t at = l->at;
         struct slice url = json_string(l, &scratch);
         if (l->failed == RC_OK && !lineup_urls_add(out, url) && strict)
-            json_fail(l, RC_MALFORMED, at, "%s is no URL", text_quote(url, quoted));
+            json_fail(l, RC_MALFORMED, at, "%s is not a valid URL", text_quote(url, quoted));
     }
 }
 
@@ -140,7 +140,7 @@ static enum rc judge(struct json_lex *l, const struct lineup_urls *peers, struct
     bool marked = slice_has_prefix(slice_str(l->why), mark);
     if (l->failed != RC_OK)
         return err_set(err, RC_MALFORMED, "%s", l->why + (marked ? mark.n : 0));
-    return peers->n > 0 ? RC_OK : err_set(err, RC_MALFORMED, "it names no peer URL");
+    return peers->n > 0 ? RC_OK : err_set(err, RC_MALFORMED, "no peer URL is listed");
 }
 
 enum rc lineup_read_members(struct slice text, struct lineup *out, struct err *err)

@@ -89,10 +89,11 @@ static void write_metrics(struct proxy *p, struct answer *a)
     size_t available = list_endpoints(p, NULL);
     a->type = METRIC_CONTENT_TYPE;
     proxy_stats_metrics(&p->stats, &a->body);
-    metric_family(&a->body, endpoints, METRIC_GAUGE, "Client URLs of members that are known.");
+    metric_family(&a->body, endpoints, METRIC_GAUGE, "Number of known member client URLs.");
     metric_sample(&a->body, endpoints, "state=\"available\"", available);
     metric_sample(&a->body, endpoints, "state=\"held\"", director_count(&p->director) - available);
-    metric_family(&a->body, open, METRIC_GAUGE, "Requests under way, waits included.");
+    metric_family(&a->body, open, METRIC_GAUGE,
+                  "Number of requests in progress, including watches.");
     metric_sample(&a->body, open, "", p->errand_count);
     p->opt.more_metrics(p->opt.arg, &a->body);
 }
@@ -124,9 +125,11 @@ static bool answer_here(struct proxy *p, struct http_stream *s, const struct htt
     } else if (has_path(r, "/metrics")) {
         write_metrics(p, &a);
     } else if (p->opt.readonly && !get) {
-        a = (struct answer){501, NULL, explain("this proxy takes only GET: --proxy=readonly")};
+        a = (struct answer){501, NULL,
+                            explain("this proxy accepts only GET requests (--proxy=readonly)")};
     } else if (p->opt.readonly && may_be_new(r)) {
-        a = (struct answer){501, NULL, explain("this proxy makes no tokens: --proxy=readonly")};
+        a = (struct answer){
+            501, NULL, explain("this proxy does not create discovery tokens (--proxy=readonly)")};
     } else if (slice_eq(r->method, SLICE_LIT("OPTIONS"))) {
         /* the headers of --cors are all */
     } else if (has_path(r, "/v2/config/local/proxy")) {
@@ -147,8 +150,8 @@ static bool refuse_grpc(struct http_stream *s, const struct http_request *r)
         {SLICE_INIT("content-type"), SLICE_INIT("application/grpc")},
         {SLICE_INIT("grpc-status"), SLICE_INIT("12")},
         {SLICE_INIT("grpc-message"),
-         SLICE_INIT("this proxy supports v2 API only! Ask a member, a gateway or a grpc-proxy; or "
-                    "set ETCDCTL_API=2")}};
+         SLICE_INIT("this proxy supports v2 API only! Connect to a member, a gateway or a "
+                    "grpc-proxy, or set ETCDCTL_API=2")}};
     if (r->version != 2 ||
         !slice_has_prefix(http_request_header(r, "content-type"), headers->value))
         return false;
@@ -160,17 +163,19 @@ static struct proxy_error objection(const struct proxy *p, const struct http_req
 {
     if (headers_have_via(r->headers, r->header_count, p->via))
         return (struct proxy_error){HEADERS_LOOP, "loop detected",
-                                    "a request of this proxy's has come back to it"};
+                                    "this proxy received a request that it had sent itself"};
     if (!headers_path_is_fine(r->path))
         return (struct proxy_error){400, "malformed request target",
-                                    "a path begins with a slash, and has no blanks"};
+                                    "the path must begin with a slash and must not contain spaces"};
     if (!slice_eq(r->method, SLICE_LIT("GET")) && !access_origin_may_act(&p->opt.access, r))
-        return (struct proxy_error){403, "forbidden", "this origin is not among those of --cors"};
+        return (struct proxy_error){403, "forbidden", "this origin is not allowed by --cors"};
     if (!p->scout)
-        return (struct proxy_error){503, "zero endpoints currently available", "the proxy stops"};
+        return (struct proxy_error){503, "zero endpoints currently available",
+                                    "the proxy is shutting down"};
     if (p->errand_count >= PROXY_REQUESTS_MAX)
-        return (struct proxy_error){503, "too many requests are in flight",
-                                    "with their waits they have reached PROXY_REQUESTS_MAX"};
+        return (struct proxy_error){
+            503, "too many requests are in flight",
+            "the proxy handles at most 16384 requests at a time, including watches"};
     return (struct proxy_error){0};
 }
 

@@ -59,7 +59,7 @@ static void on_data(struct backend_call *call, struct slice piece)
     struct scout *s = CONTAINER_OF(call, struct scout, call);
     backend_consumed(call, piece.n);
     if (s->answer.n + piece.n > SCOUT_ANSWER_MAX)
-        go_on(s, "its answer is too large");
+        go_on(s, "the response is too large");
     else
         buf_append_slice(&s->answer, piece);
 }
@@ -71,7 +71,7 @@ static void on_over(struct backend_call *call, const struct backend_end *end)
 
 static void on_deadline(struct timer *t)
 {
-    go_on(CONTAINER_OF(t, struct scout, deadline), "no answer in time");
+    go_on(CONTAINER_OF(t, struct scout, deadline), "timed out waiting for a response");
 }
 
 static void ask(struct scout *s, struct backend *up, const char *path, step *then)
@@ -131,11 +131,11 @@ static void on_version(struct scout *s, const char *why)
             log_info(s->env->log, "proxy.trusted", "endpoint", STR(backend_url(e->up)));
         if (!trusted && e->trust != DIRECTOR_NOT_TRUSTED)
             log_warn(s->env->log, "proxy.not_trusted", "endpoint", STR(backend_url(e->up)), "why",
-                     STR("if this member takes users from certificates, every client without a "
-                         "password has the rights of the proxy's certificate"),
+                     STR("if this member authenticates users by client certificate, every client "
+                         "without a password gets the permissions of the proxy's certificate"),
                      "help",
-                     STR("give a member of moat's --client-cert-auth, and --trusted-proxy with the "
-                         "name in that certificate"));
+                     STR("if the member runs moat, start it with --client-cert-auth and set "
+                         "--trusted-proxy to the common name of the proxy's certificate"));
         e->trust = trusted ? DIRECTOR_TRUSTED : DIRECTOR_NOT_TRUSTED;
     }
     ask_version(s);
@@ -146,12 +146,13 @@ static void on_version(struct scout *s, const char *why)
 static void on_health(struct scout *s, const char *why)
 {
     if (!why && !answer_begins(s, '{'))
-        why = "it does not answer /health with JSON: is this a client URL of a member?";
+        why =
+            "the response to /health is not JSON; check that the endpoint is a member's client URL";
     if (!why && s->status != 200)
-        why = "it says that it is not healthy";
+        why = "the member reports that it is unhealthy";
     if (why && !s->ill)
         log_warn(s->env->log, "proxy.endpoint_unhealthy", "endpoint", STR(backend_url(s->asked)),
-                 "why", STR(why), "effect", STR("the other endpoints go first"));
+                 "why", STR(why), "effect", STR("other endpoints are tried first"));
     if (why)
         director_demote(s->opt.director, s->asked);
     s->ill = why;
@@ -202,18 +203,20 @@ static enum rc read_members(struct scout *s, const char *why, struct lineup *out
     if (why)
         return err_set(&s->why, RC_CLOSED, "%s: %s", url, why);
     if (answer_begins(s, '<'))
-        return err_set(&s->why, RC_MALFORMED,
-                       "%s answers /members with HTML (status %u): a web server is there, not a "
-                       "member",
-                       url, s->status);
+        return err_set(
+            &s->why, RC_MALFORMED,
+            "%s returned HTML for /members (status %u): it is a web server, not a member", url,
+            s->status);
     if (slice_has_prefix(buf_slice(&s->answer), SLICE_LIT("{\"message\":\"httpproxy: ")))
         return err_set(&s->why, RC_MALFORMED,
-                       "%s is another proxy: give each proxy the peer URLs of members", url);
+                       "%s is another proxy: configure each proxy with the peer URLs of members",
+                       url);
     if (s->status != 200)
-        return err_set(&s->why, RC_MALFORMED, "%s answers /members with status %u%s", url,
-                       s->status, s->status == 404 ? ": is it a client URL, not a peer URL?" : "");
+        return err_set(&s->why, RC_MALFORMED, "%s returned status %u for /members%s", url,
+                       s->status,
+                       s->status == 404 ? ": check that it is a peer URL, not a client URL" : "");
     if (lineup_read_members(buf_slice(&s->answer), out, &wrong) != RC_OK)
-        return err_set(&s->why, RC_MALFORMED, "%s answers /members with no list of members: %s",
+        return err_set(&s->why, RC_MALFORMED, "%s returned an invalid member list for /members: %s",
                        url, wrong.text);
     return RC_OK;
 }

@@ -138,12 +138,13 @@ static void find_none(struct errand *x)
     const char *trouble = scout_trouble(p->scout);
     struct err why = {0};
     if (director_count(&p->director) > 0)
-        err_set(&why, RC_CLOSED, "all have failed within --proxy-failure-wait; the last was %s",
+        err_set(&why, RC_CLOSED,
+                "all endpoints failed within --proxy-failure-wait; last failure: %s",
                 p->director.failure.text);
     else if (*trouble)
-        err_set(&why, RC_CLOSED, "no peer URL says who the members are; %s", trouble);
+        err_set(&why, RC_CLOSED, "cannot get the member list from any peer URL; %s", trouble);
     else
-        err_set(&why, RC_CLOSED, "no member has told of its client URLs yet");
+        err_set(&why, RC_CLOSED, "no member has published its client URLs yet");
     x->counts->dropped[STATS_NO_ENDPOINT]++;
     refuse(x, (struct proxy_error){503, "zero endpoints currently available", why.text});
 }
@@ -178,7 +179,7 @@ static void on_over(struct backend_call *call, const struct backend_end *end)
     bool again = end->outcome == BACKEND_UNSENT || call->repeatable;
     struct err why = {0};
     err_set(&why, RC_CLOSED, "%s: %s%s", backend_url(end->of), end->why,
-            again ? "" : "; the request may have been carried out, and so was not sent again");
+            again ? "" : "; the request was not retried, because the member may have executed it");
     x->counts->dropped[STATS_NOT_SENT]++;
     if (end->blamed)
         director_fail(&p->director, end->of, end->why);
@@ -194,7 +195,7 @@ static void on_silence(struct timer *t)
 {
     refuse(CONTAINER_OF(t, struct errand, silence),
            (struct proxy_error){408, "failed to read request body: i/o timeout",
-                                "no byte of it has come within PROXY_BODY_MS"});
+                                "no request body data received for 60 s"});
 }
 
 struct errand *errand_new(struct proxy *p, struct http_stream *s, const struct http_request *r)
@@ -223,11 +224,12 @@ void errand_data(struct errand *x, struct slice piece)
     if (x->refused)
         return;
     if (x->body.n + piece.n > PROXY_BODY_MAX) {
-        refuse(x, (struct proxy_error){413, "failed to read request body: it is too large",
-                                       "a proxy takes at most 16 MiB (PROXY_BODY_MAX)"});
+        refuse(x, (struct proxy_error){413, "failed to read request body: body is too large",
+                                       "the proxy accepts at most 16 MiB"});
     } else if (budget->used >= budget->max) {
-        refuse(x, (struct proxy_error){503, "too many requests are in flight",
-                                       "their bodies take all the memory that they may"});
+        refuse(x, (struct proxy_error){
+                      503, "too many requests are in flight",
+                      "pending request bodies have reached the proxy's memory limit"});
     } else {
         secret_buf_reserve(&x->body, piece.n);
         buf_append_slice(&x->body, piece);

@@ -39,7 +39,7 @@ static void write_handled(const struct proxy_stats *t, struct buf *out)
 {
     static const char name[] = "etcd_proxy_handled_total";
     char labels[LABELS_MAX];
-    metric_family(out, name, METRIC_COUNTER, "Requests that a member has answered.");
+    metric_family(out, name, METRIC_COUNTER, "Number of requests that a member responded to.");
     for (size_t i = 0; i < STATS_METHODS; i++) {
         for (unsigned status = 0; status < STATS_STATUSES; status++) {
             if (t->v[i].handled[status] == 0)
@@ -60,18 +60,20 @@ void proxy_stats_metrics(const struct proxy_stats *t, struct buf *out)
     static const char seconds[] = "etcd_proxy_handling_duration_seconds";
     static const char requests[] = "etcd_proxy_requests_total";
     char labels[LABELS_MAX];
-    metric_family(out, dropped, METRIC_COUNTER, "Requests, and tries of them, without an answer.");
+    metric_family(out, dropped, METRIC_COUNTER,
+                  "Number of requests and forwarding attempts that got no response.");
     for (size_t i = 0; i < STATS_METHODS; i++)
         for (size_t k = 0; k < STATS_DROP_COUNT; k++)
             sample(out, dropped, i, drops[k], t->v[i].dropped[k]);
     write_handled(t, out);
-    metric_family(out, seconds, METRIC_HISTOGRAM, "Time until a member's answer begins.");
+    metric_family(out, seconds, METRIC_HISTOGRAM,
+                  "Time in seconds until a member starts to respond.");
     for (size_t i = 0; i < STATS_METHODS; i++) {
         snprintf(labels, sizeof(labels), "method=\"%s\"", methods[i]);
         if (metric_count(&t->v[i].seconds) > 0)
             metric_sample_histogram(out, seconds, labels, &t->v[i].seconds);
     }
-    metric_family(out, requests, METRIC_COUNTER, "Requests that came to be passed on.");
+    metric_family(out, requests, METRIC_COUNTER, "Number of requests received for forwarding.");
     for (size_t i = 0; i < STATS_METHODS; i++)
         sample(out, requests, i, "", t->v[i].requests);
 }

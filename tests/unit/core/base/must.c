@@ -38,7 +38,7 @@ static void a_broken_one_ends_the_process(void **state)
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
     assert_non_null(strstr(text, "must.c"));
-    assert_non_null(strstr(text, "this must hold: 1 + 1 == 3"));
+    assert_non_null(strstr(text, "assertion failed: 1 + 1 == 3"));
 }
 
 static void one_that_holds_does_nothing(void **state)

@@ -41,16 +41,17 @@ static void a_path_is_what_its_writer_sees(void **state)
     static const char *const good[] = {"",       "/var/lib/x", "a b",
                                        "o'neil", "\xc3\xa4",   PERSON_AT_COMPUTER};
     static const char *const bad[][2] = {
-        {"\"/x\"", "it begins with a quotation mark, which here is part of it: write it without"},
-        {"/x'", "it ends with a quotation mark, which here is part of it: write it without"},
-        {"/x\r", "it ends with a carriage return, as lines of Windows have: write it without"},
-        {"/x ", "it ends with a space: write it without"},
-        {"\t/x", "it begins with a tab: write it without"},
-        {"\xef\xbb\xbf/x", "it begins with a byte-order mark: write it without"},
+        {"\"/x\"", "the value begins with a literal quotation mark: remove that character"},
+        {"/x'", "the value ends with a literal quotation mark: remove that character"},
+        {"/x\r",
+         "the value ends with a carriage return (Windows line ending): remove that character"},
+        {"/x ", "the value ends with a space: remove that character"},
+        {"\t/x", "the value begins with a tab: remove that character"},
+        {"\xef\xbb\xbf/x", "the value begins with a byte-order mark: remove that character"},
         {"/a\xc2\xa0"
          "b",
-         "it has a no-break space in it: write it without"},
-        {"/a\x1b[1mb", "it has a control character in it: write it without"},
+         "the value contains a no-break space: remove that character"},
+        {"/a\x1b[1mb", "the value contains a control character: remove that character"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(good); i++) {

@@ -75,9 +75,8 @@ static void what_is_no_whole_number(void **state)
         "1.000", "1,000", "1e", "1e-3", "1 0", "8G",   ".",  "1.2.0", "99999999999999999999999x"};
     static const char *const negative[] = {"-1", "-0x10", "-1e3"};
     (void)state;
-    refuse_all(texts, ARRAY_LEN(texts), VALUE_ONES,
-               "it is no whole number: write one in digits, such as 1000");
-    refuse_all(negative, ARRAY_LEN(negative), VALUE_ONES, "it is negative, and must not be");
+    refuse_all(texts, ARRAY_LEN(texts), VALUE_ONES, "expected an integer, such as 1000");
+    refuse_all(negative, ARRAY_LEN(negative), VALUE_ONES, "the value must not be negative");
 }
 
 static void sizes(void **state)
@@ -101,7 +100,7 @@ static void sizes(void **state)
     (void)state;
     take_all(cases, ARRAY_LEN(cases), VALUE_BYTES);
     refuse_all(texts, ARRAY_LEN(texts), VALUE_BYTES,
-               "it is no size: write a number of bytes, or one with a unit, such as 512M or 8G");
+               "expected a size: a number of bytes, or a number with a unit, such as 512M or 8G");
 }
 
 static void numbers_of_time(void **state)
@@ -114,10 +113,11 @@ static void numbers_of_time(void **state)
     take_all(ms, ARRAY_LEN(ms), VALUE_MS);
     take_all(s, ARRAY_LEN(s), VALUE_S);
     refuse_all(bad_ms, ARRAY_LEN(bad_ms), VALUE_MS,
-               "it is no time: write a number of milliseconds, or one with a unit, such as 500ms "
-               "or 2s");
-    refuse_all(bad_s, ARRAY_LEN(bad_s), VALUE_S,
-               "it is no time: write a number of seconds, or one with a unit, such as 90s or 5m");
+               "expected a duration: a number of milliseconds, or a number with a unit, such as "
+               "500ms or 2s");
+    refuse_all(
+        bad_s, ARRAY_LEN(bad_s), VALUE_S,
+        "expected a duration: a number of seconds, or a number with a unit, such as 90s or 5m");
 }
 
 static void signed_numbers(void **state)
@@ -145,17 +145,17 @@ static void limits_are_named(void **state)
         struct err err = {0};
         assert_int_equal(value_uint(slice_str(above[at]), VALUE_BYTES, UINT64_MAX, &u, &err),
                          RC_LIMIT);
-        assert_string_equal(err.text, "it is more than 18446744073709551615");
+        assert_string_equal(err.text, "the value must be at most 18446744073709551615");
     }
     struct err err[3] = {0};
     assert_int_equal(value_uint(SLICE_LIT("11"), VALUE_ONES, 10, &u, &err[0]), RC_LIMIT);
-    assert_string_equal(err[0].text, "it is more than 10");
+    assert_string_equal(err[0].text, "the value must be at most 10");
     assert_int_equal(value_int(SLICE_LIT("9223372036854775808"), VALUE_ONES, &i, &err[1]),
                      RC_LIMIT);
-    assert_string_equal(err[1].text, "it is more than 9223372036854775807");
+    assert_string_equal(err[1].text, "the value must be at most 9223372036854775807");
     assert_int_equal(value_int(SLICE_LIT("-9223372036854775809"), VALUE_ONES, &i, &err[2]),
                      RC_LIMIT);
-    assert_string_equal(err[2].text, "it is less than -9223372036854775808");
+    assert_string_equal(err[2].text, "the value must not be less than -9223372036854775808");
     assert_int_equal(u, 7);
     assert_int_equal(i, 7);
 }
@@ -189,20 +189,20 @@ static void durations(void **state)
         enum rc rc;
         const char *why;
     } bad[] = {
-        {"5", RC_MALFORMED, "it has no unit: write 5s for seconds, or ms, m or h"},
-        {"9223372036854775808ns", RC_LIMIT, "it is longer than 292 years"},
-        {"9999999999999h", RC_LIMIT, "it is longer than 292 years"},
-        {"2562047h48m", RC_LIMIT, "it is longer than 292 years"},
-        {"99999999999999999999999s", RC_LIMIT, "it is longer than 292 years"},
-        {"", RC_MALFORMED, "it is no duration: write one such as 500ms, 90s or 1h30m"},
-        {"s", RC_MALFORMED, "it is no duration: write one such as 500ms, 90s or 1h30m"},
-        {".s", RC_MALFORMED, "it is no duration: write one such as 500ms, 90s or 1h30m"},
-        {"5w", RC_MALFORMED, "it is no duration: the longest unit is d (days), so write 35d"},
-        {"1y", RC_MALFORMED, "it is no duration: the longest unit is d (days), so write 365d"},
-        {"5S", RC_MALFORMED, "it is no duration: write one such as 500ms, 90s or 1h30m"},
-        {"-", RC_MALFORMED, "it is no duration: write one such as 500ms, 90s or 1h30m"},
-        {"1s-1s", RC_MALFORMED, "it is no duration: write one such as 500ms, 90s or 1h30m"},
-        {"1s5", RC_MALFORMED, "it is no duration: write one such as 500ms, 90s or 1h30m"},
+        {"5", RC_MALFORMED, "the duration has no unit: write 5s for seconds, or use ms, m or h"},
+        {"9223372036854775808ns", RC_LIMIT, "the duration must be at most 292 years"},
+        {"9999999999999h", RC_LIMIT, "the duration must be at most 292 years"},
+        {"2562047h48m", RC_LIMIT, "the duration must be at most 292 years"},
+        {"99999999999999999999999s", RC_LIMIT, "the duration must be at most 292 years"},
+        {"", RC_MALFORMED, "expected a duration, such as 500ms, 90s or 1h30m"},
+        {"s", RC_MALFORMED, "expected a duration, such as 500ms, 90s or 1h30m"},
+        {".s", RC_MALFORMED, "expected a duration, such as 500ms, 90s or 1h30m"},
+        {"5w", RC_MALFORMED, "the largest duration unit is d (days): write 35d"},
+        {"1y", RC_MALFORMED, "the largest duration unit is d (days): write 365d"},
+        {"5S", RC_MALFORMED, "expected a duration, such as 500ms, 90s or 1h30m"},
+        {"-", RC_MALFORMED, "expected a duration, such as 500ms, 90s or 1h30m"},
+        {"1s-1s", RC_MALFORMED, "expected a duration, such as 500ms, 90s or 1h30m"},
+        {"1s5", RC_MALFORMED, "expected a duration, such as 500ms, 90s or 1h30m"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -239,7 +239,7 @@ static void booleans(void **state)
     }
     assert_int_equal(value_bool(SLICE_LIT(""), &v, NULL), RC_MALFORMED);
     assert_int_equal(value_bool(SLICE_LIT("2"), &v, &err), RC_MALFORMED);
-    assert_string_equal(err.text, "it is neither true nor false");
+    assert_string_equal(err.text, "expected true or false");
 }
 
 int main(void)

@@ -141,7 +141,7 @@ static void our_own_say_where_help_is(void **state)
         {{"node", "list", "-x"},
          .err = "moat: unknown shorthand flag: 'x' in -x\nRun 'lab node list --help' for usage.\n"},
         {{"get", "--limit", "x"},
-         .err = "moat: invalid argument \"x\" for \"--limit\" flag: it is no whole number: "},
+         .err = "moat: invalid argument \"x\" for \"--limit\" flag: expected an integer, "},
     };
     struct program own = lab_program;
     own.etcds = false;

@@ -137,12 +137,14 @@ static void keys_that_do_not_fit_are_refused(void **state)
     (void)state;
     refused("XS256", buf_slice(&ec.private_pem), none, "sign-method must be one of");
     refused("none", buf_slice(&ec.private_pem), none, "sign-method must be one of");
-    refused("RS256", buf_slice(&ec.private_pem), none, "not one for sign-method=RS256");
-    refused("ES384", buf_slice(&ec.private_pem), none, "not one for sign-method=ES384");
+    refused("RS256", buf_slice(&ec.private_pem), none,
+            "the wrong type of key for sign-method=RS256");
+    refused("ES384", buf_slice(&ec.private_pem), none,
+            "the wrong type of key for sign-method=ES384");
     refused("ES256", none, none, "missing key data");
     refused("HS256", none, buf_slice(&ec.public_pem), "missing key data");
-    refused("ES256", SLICE_LIT("garbage"), none, "holds no key");
-    refused("ES256", none, SLICE_LIT("garbage"), "holds no key");
+    refused("ES256", SLICE_LIT("garbage"), none, "contains no readable key");
+    refused("ES256", none, SLICE_LIT("garbage"), "contains no readable key");
     refused("ES256", buf_slice(&ec.private_pem), buf_slice(&other.public_pem), "don't match");
     keys_fini(&ec);
     keys_fini(&other);

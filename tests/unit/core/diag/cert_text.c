@@ -35,7 +35,7 @@ static void a_date_says_how_far_away_it_is(void **state)
     assert_int_equal(show_seconds_until(t, 1000100000), -100000);
     ASN1_STRING_set(t, "nonsense", -1);
     show_date(t, 0, text, sizeof(text));
-    assert_string_equal(text, "a time that cannot be read");
+    assert_string_equal(text, "an invalid time");
     assert_true(show_seconds_until(t, 0) < 0);
     ASN1_TIME_free(t);
 }

@@ -218,11 +218,11 @@ static void who_may_not_sign_is_refused(void **state)
     struct pki_key *key = new_key(2);
     struct pki_cert *leaf = issue(&t, key, &ca);
     (void)state;
-    refuse(&t, key, (struct pki_issuer){ca.cert, key}, "not the one of its certificate");
-    refuse(&t, key, (struct pki_issuer){leaf, key}, "no CA's");
+    refuse(&t, key, (struct pki_issuer){ca.cert, key}, "does not match the CA's certificate");
+    refuse(&t, key, (struct pki_issuer){leaf, key}, "not a CA certificate");
     refuse(&t, key, (struct pki_issuer){NULL, ca.key}, "its own key");
     t.life.to_s = t.life.from_s - 1;
-    refuse(&t, key, (struct pki_issuer){ca.cert, ca.key}, "before it begins");
+    refuse(&t, key, (struct pki_issuer){ca.cert, ca.key}, "before it becomes valid");
     pki_cert_free(leaf);
     pki_key_free(key);
     pki_template_fini(&t);

@@ -139,10 +139,10 @@ static void names_that_no_certificate_can_have_are_refused(void **state)
             "b\xc3\xbc"
             "cher.example",
             "xn--");
-    refused(PKI_IP, "10.0.0.256", "no address");
-    refused(PKI_IP, "10.0.0.0/33", "no network");
-    refused(PKI_IP, "10.0.0.0/", "no network");
-    refused(PKI_IP, "10.0.0.0/8x", "no network");
+    refused(PKI_IP, "10.0.0.256", "not a valid address");
+    refused(PKI_IP, "10.0.0.0/33", "not a valid network");
+    refused(PKI_IP, "10.0.0.0/", "not a valid network");
+    refused(PKI_IP, "10.0.0.0/8x", "not a valid network");
 }
 
 static void a_zero_in_a_name_is_malformed(void **state)

@@ -125,11 +125,11 @@ static void nothing_outlives_the_issuer(void **state)
     pki_cert_free(cert);
     cert = NULL;
     assert_int_equal(pki_member_issue(&lab->by, lab->key, end_s, &cert, &err), RC_INVALID);
-    assert_non_null(strstr(err.text, "it has ended"));
+    assert_non_null(strstr(err.text, "the issuer certificate has expired"));
     const struct pki_issuer root = {lab->certs[1], lab->root_key};
     err = (struct err){0};
     assert_int_equal(pki_member_issue(&root, lab->key, NOW, &cert, &err), RC_INVALID);
-    assert_non_null(strstr(err.text, "no certificate of a member's issuer"));
+    assert_non_null(strstr(err.text, "not a member's issuer certificate"));
     assert_null(cert);
 }
 

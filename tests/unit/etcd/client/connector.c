@@ -161,7 +161,7 @@ static void whose_time_is_over_is_told_why(void **state)
     open_lab(&l, "localhost:1", NULL);
     assert_int_equal(connector_ready(&l.connector, false), RC_AGAIN);
     connector_expire(&l.connector);
-    assert_string_equal(l.trouble, "localhost:1: the name is still being looked up");
+    assert_string_equal(l.trouble, "localhost:1: the DNS lookup has not finished");
     close_lab(&l);
 }
 

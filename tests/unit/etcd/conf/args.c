@@ -61,20 +61,19 @@ static void test_no_slip_of_a_script_begins_a_new_store(void **state)
     check_refused("--data-dir --name=a", RC_MALFORMED,
                   "flag needs an argument: -data-dir (--name=a is a flag; if it is meant, write "
                   "--data-dir=--name=a)");
-    check_refused(
-        "--data-dir =/x", RC_MALFORMED,
-        "invalid value \"=/x\" for flag -data-dir: it begins with an equals sign: write it "
-        "without");
+    check_refused("--data-dir =/x", RC_MALFORMED,
+                  "invalid value \"=/x\" for flag -data-dir: the value begins with an equals sign: "
+                  "remove that character");
     check_refused("--data-dir=", RC_INVALID, "flag --data-dir is empty" NEW_STORE("default.etcd"));
     check_refused("--name=", RC_INVALID, "flag --name is empty" NEW_STORE(".etcd"));
     check_refused("--config-file=", RC_INVALID,
                   "flag --config-file is empty" NEW_STORE("default.etcd"));
     check_refused("\xe2\x80\x93name=a", RC_INVALID,
-                  "'\xe2\x80\x93name=a' is not a valid flag: it begins with a long dash, write two "
-                  "short ones");
+                  "'\xe2\x80\x93name=a' is not a valid flag: the value begins with a long dash, "
+                  "write two short ones");
 }
 
-#define NO_NUMBER "it is no whole number: write one in digits, such as 1000"
+#define NO_NUMBER "expected an integer, such as 1000"
 
 static void test_lines_that_cannot_be_read(void **state)
 {
@@ -90,9 +89,9 @@ static void test_lines_that_cannot_be_read(void **state)
     check_refused("--snapshot-count=x", RC_MALFORMED,
                   "invalid value \"x\" for flag -snapshot-count: " NO_NUMBER);
     check_refused("-snapshot-count -1", RC_MALFORMED,
-                  "invalid value \"-1\" for flag -snapshot-count: it is negative, and must not be");
+                  "invalid value \"-1\" for flag -snapshot-count: the value must not be negative");
     check_refused("--pre-vote=maybe", RC_MALFORMED,
-                  "invalid boolean value \"maybe\" for -pre-vote: it is neither true nor false");
+                  "invalid boolean value \"maybe\" for -pre-vote: expected true or false");
     check_refused(
         "--initial-cluster-state=foo", RC_MALFORMED,
         "invalid value \"foo\" for flag -initial-cluster-state: it is none of new|existing");
@@ -216,7 +215,7 @@ static void test_wrong_variables(void **state)
     refused_env("", "ETCD_SNAPSHOT_COUNT=x", NULL,
                 "invalid value \"x\" for ETCD_SNAPSHOT_COUNT: " NO_NUMBER);
     refused_env("", "ETCD_PRE_VOTE=maybe", NULL,
-                "invalid value \"maybe\" for ETCD_PRE_VOTE: it is neither true nor false");
+                "invalid value \"maybe\" for ETCD_PRE_VOTE: expected true or false");
     refused_env("", "ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:1", NULL,
                 "--advertise-client-urls is required when --listen-client-urls is set explicitly");
 }
@@ -235,12 +234,11 @@ static void test_variables_mean_what_their_file_shows(void **state)
     check_ok(&check);
     check_fini(&check);
     refused_env("", "ETCD_DATA_DIR=\"/var/lib/x\"", NULL,
-                "invalid value \"\\\"/var/lib/x\\\"\" for ETCD_DATA_DIR: it begins with a "
-                "quotation mark, which here is part of it: write it without");
-    refused_env(
-        "", "ETCD_DATA_DIR=/var/lib/x\r", NULL,
-        "invalid value \"/var/lib/x\\r\" for ETCD_DATA_DIR: it ends with a carriage return, "
-        "as lines of Windows have: write it without");
+                "invalid value \"\\\"/var/lib/x\\\"\" for ETCD_DATA_DIR: the value begins with a "
+                "literal quotation mark: remove that character");
+    refused_env("", "ETCD_DATA_DIR=/var/lib/x\r", NULL,
+                "invalid value \"/var/lib/x\\r\" for ETCD_DATA_DIR: the value ends with a carriage "
+                "return (Windows line ending): remove that character");
 }
 
 static void test_a_misspelled_place_of_the_data_stops_the_start(void **state)
@@ -267,10 +265,9 @@ static void test_a_misspelled_place_of_the_data_stops_the_start(void **state)
                 "the data are: correct the name, or take it out");
     refused_env("", "ETCD_DATA_DIR=", NULL,
                 "variable ETCD_DATA_DIR is empty" NEW_STORE("default.etcd"));
-    refused_env(
-        "", "ETCD_CONFIG_FILE='/x'", NULL,
-        "invalid value \"'/x'\" for ETCD_CONFIG_FILE: it begins with a quotation mark, which "
-        "here is part of it: write it without");
+    refused_env("", "ETCD_CONFIG_FILE='/x'", NULL,
+                "invalid value \"'/x'\" for ETCD_CONFIG_FILE: the value begins with a literal "
+                "quotation mark: remove that character");
     check_load(&check, "--data-dir /y", env("ETCD_DATA=/x", "ETCD_NAMES=1"));
     check_ok(&check);
     assert_string_equal(check.conf.data_dir, "/y");
@@ -289,9 +286,8 @@ static void test_a_token_stays_as_it_was(void **state)
     check_ok(&check);
     assert_string_equal(check.conf.initial_cluster_token, "\"t\"");
     assert_true(check_noted(&check.conf, LOG_WARN,
-                            "variable ETCD_INITIAL_CLUSTER_TOKEN is taken as it stands, but it "
-                            "begins with a quotation mark, which here is part of it: write it "
-                            "without"));
+                            "variable ETCD_INITIAL_CLUSTER_TOKEN is taken as it stands, but the "
+                            "value begins with a literal quotation mark: remove that character"));
     check_fini(&check);
 }
 

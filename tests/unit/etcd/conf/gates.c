@@ -40,7 +40,7 @@ static void what_is_wrong_is_said_as_etcd_says_it(void **state)
     expect_refusal("Foo=true", "unrecognized feature gate: Foo");
     expect_refusal("LeaseCheckpoint", "missing bool value for LeaseCheckpoint");
     expect_refusal("LeaseCheckpoint=maybe",
-                   "invalid value of LeaseCheckpoint=maybe: it is neither true nor false");
+                   "invalid value of LeaseCheckpoint=maybe: expected true or false");
     check_refused("--feature-gates=Foo=true", RC_MALFORMED,
                   "invalid value \"Foo=true\" for flag -feature-gates: unrecognized feature gate: "
                   "Foo");

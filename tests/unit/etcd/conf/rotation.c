@@ -61,9 +61,10 @@ static void what_is_no_configuration_is_refused(void **state)
     expect_refusal("{", "improperly formatted log rotation config: ");
     expect_refusal("", "improperly formatted log rotation config: ");
     expect_refusal("[1]", "improperly formatted log rotation config: ");
-    expect_refusal("{\"maxsize\":true}", "--log-rotation-config-json: maxsize is true: it is no "
-                                         "whole number: write one in digits, such as 1000");
-    expect_refusal("{\"localtime\":\"maybe\"}", "localtime is maybe: it is neither true nor false");
+    expect_refusal(
+        "{\"maxsize\":true}",
+        "--log-rotation-config-json: maxsize is true: expected an integer, such as 1000");
+    expect_refusal("{\"localtime\":\"maybe\"}", "localtime is maybe: expected true or false");
     expect_refusal("{\"maxage\":{}}", "maxage is a list or an object, and must be a single value");
     expect_refusal("{\"maxage\":-1}", "none is negative");
     expect_refusal("{\"maxsize\":99999999}", "maxsize is megabytes up to");

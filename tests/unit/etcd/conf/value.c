@@ -64,29 +64,31 @@ static void test_reasons_say_what_to_write(void **state)
     static const struct {
         const char *flag, *text, *why;
     } cases[] = {
-        {"snapshot-count", "x", "it is no whole number: write one in digits, such as 1000"},
-        {"snapshot-count", "8G", "it is no whole number: write one in digits, such as 1000"},
-        {"snapshot-count", "18446744073709551616", "it is more than 18446744073709551615"},
+        {"snapshot-count", "x", "expected an integer, such as 1000"},
+        {"snapshot-count", "8G", "expected an integer, such as 1000"},
+        {"snapshot-count", "18446744073709551616",
+         "the value must be at most 18446744073709551615"},
         {"quota-backend-bytes", "8X",
-         "it is no size: write a number of bytes, or one with a unit, such as 512M or 8G"},
-        {"pre-vote", "maybe", "it is neither true nor false"},
-        {"grpc-keepalive-timeout", "5", "it has no unit: write 5s for seconds, or ms, m or h"},
+         "expected a size: a number of bytes, or a number with a unit, such as 512M or 8G"},
+        {"pre-vote", "maybe", "expected true or false"},
+        {"grpc-keepalive-timeout", "5",
+         "the duration has no unit: write 5s for seconds, or use ms, m or h"},
         {"initial-cluster-state", "foo", "it is none of new|existing"},
-        {"max-concurrent-streams", "5000000000", "it is more than 4294967295"},
+        {"max-concurrent-streams", "5000000000", "the value must be at most 4294967295"},
         {"listen-client-urls", "foo", "URL scheme must be http, https, unix, or unixs: foo"},
         {"data-dir", "~/x", "nothing here replaces ~: write the whole path"},
         {"data-dir", "/home/$USER/x", "nothing here replaces $USER/x: write the whole path"},
         {"data-dir", "${DATA}", "nothing here replaces ${DATA}: write the whole path"},
         {"data-dir", "\"/x\"",
-         "it begins with a quotation mark, which here is part of it: write it without"},
+         "the value begins with a literal quotation mark: remove that character"},
         {"name", "a\r",
-         "it ends with a carriage return, as lines of Windows have: write it without"},
-        {"wal-dir", ".\t", "it ends with a tab: write it without"},
-        {"data-dir", "=/x", "it begins with an equals sign: write it without"},
+         "the value ends with a carriage return (Windows line ending): remove that character"},
+        {"wal-dir", ".\t", "the value ends with a tab: remove that character"},
+        {"data-dir", "=/x", "the value begins with an equals sign: remove that character"},
         {"data-dir", "/x # the disk",
          "the comment in it is part of it here: write it on a line of its own"},
         {"name", "a # me", "the comment in it is part of it here: write it on a line of its own"},
-        {"wal-dir", "/x;", "it ends with ;: write it without"},
+        {"wal-dir", "/x;", "it ends with ;: remove that character"},
         {"data-dir", "null", "null stands for a value that was missing: write the whole path"},
     };
     (void)state;
@@ -108,9 +110,8 @@ static void test_a_directory_of_a_refused_name_is_pointed_out(void **state)
     assert_int_equal(rmdir("'conf-test.etcd'"), 0);
     assert_int_equal(rc, RC_INVALID);
     assert_string_equal(
-        err.text, "it begins with a quotation mark, which here is part of it: write it "
-                  "without (there is a directory of exactly this name: if the data are in it, "
-                  "rename it, too)");
+        err.text, "the value begins with a literal quotation mark: remove that character (there is "
+                  "a directory of exactly this name: if the data are in it, rename it, too)");
 }
 
 static void test_a_directory_may_have_a_dollar_in_its_name(void **state)

@@ -171,13 +171,13 @@ static void test_mistakes_are_named_with_their_line(void **state)
     refused("name\n", RC_INVALID,
             "conf-test.yml:1: the file must be a mapping (lines of key: value)");
     refused("name: a\nsnapshot-count: -1\n", RC_INVALID,
-            "conf-test.yml:2: invalid value \"-1\" for key snapshot-count: it is negative, and "
-            "must not be");
+            "conf-test.yml:2: invalid value \"-1\" for key snapshot-count: the value must not be "
+            "negative");
     refused("snapshot-count: 1.5\n", RC_INVALID,
-            "conf-test.yml:1: invalid value \"1.5\" for key snapshot-count: it is no whole number: "
-            "write one in digits, such as 1000");
+            "conf-test.yml:1: invalid value \"1.5\" for key snapshot-count: expected an integer, "
+            "such as 1000");
     refused("pre-vote: 2\n", RC_INVALID,
-            "conf-test.yml:1: invalid value \"2\" for key pre-vote: it is neither true nor false");
+            "conf-test.yml:1: invalid value \"2\" for key pre-vote: expected true or false");
     refused("name: [a, b]\n", RC_INVALID,
             "conf-test.yml:1: key name: a list or mapping stands where a single value must");
     refused("log-outputs: [[a]]\n", RC_INVALID,
@@ -423,11 +423,11 @@ static void test_what_cannot_be_seen_is_named(void **state)
         "conf-test.yml:2: found a tab character that violates indentation (the line has a tab in "
         "it: write plain spaces)");
     refused("\xc2\xa0name: a\n", RC_INVALID,
-            "conf-test.yml:1: key \"\\u00a0name\": it begins with a no-break space: write it "
-            "without");
+            "conf-test.yml:1: key \"\\u00a0name\": the value begins with a no-break space: remove "
+            "that character");
     refused("name: \xe2\x80\x9cone\xe2\x80\x9d\n", RC_INVALID,
-            "conf-test.yml:1: invalid value \"\xe2\x80\x9cone\xe2\x80\x9d\" for key name: it "
-            "begins with a quotation mark, which here is part of it: write it without");
+            "conf-test.yml:1: invalid value \"\xe2\x80\x9cone\xe2\x80\x9d\" for key name: the "
+            "value begins with a literal quotation mark: remove that character");
     refused("log-level: info\nname: J\xf6rg\n", RC_INVALID,
             "conf-test.yml:2: invalid trailing UTF-8 octet: save the file as UTF-8");
 }

@@ -354,8 +354,7 @@ static void test_refusal_text(void **state)
                         "400 Bad Request: missing required Host header\n");
     lab_close(&lab);
     lab_open(&lab, NULL, UINT64_MAX);
-    assert_non_null(
-        strstr(lab_talk(&lab, "\x16\x03"), "400 Bad Request: this is no HTTP request\n"));
+    assert_non_null(strstr(lab_talk(&lab, "\x16\x03"), "400 Bad Request: not an HTTP request\n"));
 }
 
 int main(void)

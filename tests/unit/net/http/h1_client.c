@@ -129,8 +129,8 @@ static void what_is_in_doubt_is_not_taken(void **state)
     check("HTTP/1.1 200 OK\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n", RC_OK,
           "close closed\nlost protocol error: both Content-Length and Transfer-Encoding\n");
     check("HTTP/1.1 204 No Content\r\n\r\nmore", RC_OK,
-          "204 \nend\nclose ok\nlost protocol error: the server speaks unasked\n");
-    check("\x15\x03", RC_OK, "close closed\nlost protocol error: this is no HTTP answer\n");
+          "204 \nend\nclose ok\nlost protocol error: the server sent data without a request\n");
+    check("\x15\x03", RC_OK, "close closed\nlost protocol error: not an HTTP response\n");
 }
 
 /* A server may send as many as it likes. */

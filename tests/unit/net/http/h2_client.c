@@ -117,8 +117,9 @@ static void a_server_that_leaves_takes_nothing_more(void **state)
     assert_string_equal(asker_journal(&asker), "");
     lab_cancel(&lab, HTTP_RESET_INTERNAL);
     asker_pump(&asker);
-    assert_string_equal(asker_journal(&asker),
-                        "close canceled INTERNAL_ERROR\nlost closed: the server is going away\n");
+    assert_string_equal(
+        asker_journal(&asker),
+        "close canceled INTERNAL_ERROR\nlost closed: the server is closing the connection\n");
     assert_null(asker.layer);
 }
 
@@ -152,10 +153,10 @@ static void answers_of_others_are_named(void **state)
         const char *lost;
     } others[] = {
         {SLICE_INIT("HTTP/1.0 400 Bad Request\r\n\r\n<html>"),
-         "lost protocol error: the server does not speak HTTP/2; it says \"HTTP/1.0 400 Bad "
+         "lost protocol error: the server does not support HTTP/2; it sent \"HTTP/1.0 400 Bad "
          "Request\"\n"},
         {SLICE_INIT("\x15\x03\x01\x00\x02\x02\x46"),
-         "lost protocol error: the server speaks TLS: write https://\n"},
+         "lost protocol error: the server uses TLS: use https:// in the endpoint\n"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(others); i++) {

@@ -61,7 +61,7 @@ static void a_port_that_a_connection_has_is_explained(void **state)
     snprintf(command, sizeof(command), "ss -atnp sport = :%u ", address.port);
     struct err err = {0};
     assert_int_equal(try_listen(r, &address, &err), RC_ADDR_IN_USE);
-    assert_non_null(strstr(err.text, "or a connection has that port"));
+    assert_non_null(strstr(err.text, "in use by another program or connection"));
     assert_non_null(strstr(err.text, command));
     close(fd);
 }
@@ -266,7 +266,7 @@ static void the_total_limit_holds(void **state)
     hear_end(r, c);
     close(c);
     assert_int_equal(io_loop_stats(r->loop)->refused, 2);
-    assert_non_null(strstr(r->logged, "too many connections (IO_CONNECTIONS_MAX)\n"));
+    assert_non_null(strstr(r->logged, "too many connections on this listener\n"));
     close(a);
     while (r->closed == 0)
         rig_turns(r, 1);

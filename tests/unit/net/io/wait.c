@@ -100,7 +100,7 @@ static void it_needs_no_further_descriptor(void **state)
     enum rc rc = io_loop_new(&(struct io_loop_options){.command = true}, &loop, &err);
     allow_descriptors(0);
     assert_int_not_equal(rc, RC_OK);
-    assert_non_null(strstr(err.text, "raise the limit of open files"));
+    assert_non_null(strstr(err.text, "raise the open file limit"));
 }
 
 /* Else "moat ctl get … | head" would not end as other programs do, nor what a command starts. */

@@ -106,8 +106,8 @@ static void a_client_is_known_by_its_certificate(void **state)
 static void what_is_no_tls_is_told_apart(void **state)
 {
     static const char *const said[] = {"HTTP/1.1 400 Bad Request\r\n\r\n", ""};
-    static const char *const why[] = {"where the server speaks plaintext, write http://",
-                                      "the server ended the TLS handshake"};
+    static const char *const why[] = {"if the server does not use TLS, use http://",
+                                      "the server closed the connection during the TLS handshake"};
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(said); i++) {
         struct end *e = &lab.ends[LAB_CLIENT];
@@ -196,7 +196,7 @@ static void unread_refusals_have_a_limit(void **state)
     }
     assert_int_equal(rc, RC_LIMIT);
     lab_end(e, rc);
-    assert_non_null(strstr(e->lost_why, "makes TLS answer"));
+    assert_non_null(strstr(e->lost_why, "keeps triggering TLS replies"));
     SSL_free(server);
     SSL_CTX_free(ctx);
 }
@@ -242,7 +242,7 @@ static void keys_may_change_and_a_flood_of_changes_ends_the_connection(void **st
     assert_int_equal(update_keys(client, e, TLS_KEY_UPDATES_MAX + 1), RC_LIMIT);
     assert_int_equal(e->heard.n, 3);
     lab_end(e, RC_LIMIT);
-    assert_non_null(strstr(e->lost_why, "changes its keys"));
+    assert_non_null(strstr(e->lost_why, "too many TLS key updates"));
     SSL_free(client);
     SSL_CTX_free(ctx);
 }

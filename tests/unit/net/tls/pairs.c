@@ -269,10 +269,10 @@ static void mistakes_in_the_lists_name_the_file(void **state)
     char *few = mem_printf("%.*s", (int)(strrchr(keys, ',') - keys), keys);
     char *swapped = mem_printf("%s,%s/ec-b.key", few, s->dir);
     char *other = mem_printf("%s,%s/rsa-c.key", few, s->dir);
-    is_bad(certs, few, "/old-e.pem has no key", "as many keys as certificates");
+    is_bad(certs, few, "/old-e.pem has no matching key", "as many keys as certificates");
     is_bad(few, keys, "/ec-a.key", "a private key, not a certificate");
-    is_bad(certs, swapped, "/ec-b.key does not belong to the certificate", "/old-e.pem: ");
-    is_bad(certs, other, "/rsa-c.key does not belong to the certificate", "/old-e.pem");
+    is_bad(certs, swapped, "/ec-b.key does not match the certificate", "/old-e.pem: ");
+    is_bad(certs, other, "/rsa-c.key does not match the certificate", "/old-e.pem");
     free(few);
     free(swapped);
     free(other);
@@ -283,7 +283,7 @@ static void mistakes_in_the_lists_name_the_file(void **state)
     }
     buf_append_u8(&many[0], '\0');
     buf_append_u8(&many[1], '\0');
-    is_bad((char *)many[0].p, (char *)many[1].p, "/ec-a.pem", "one certificate too many");
+    is_bad((char *)many[0].p, (char *)many[1].p, "/ec-a.pem", "certificates are allowed");
     buf_fini(&many[0]);
     buf_fini(&many[1]);
 }

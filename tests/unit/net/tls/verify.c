@@ -323,7 +323,7 @@ static void removing_a_ca_ends_its_connections_and_renewing_it_does_not(void **s
         assert_int_equal(trust_only(checker, LIST(next)), 1);
         lab_talk(&lab);
         assert_null(e->layer);
-        assert_non_null(strstr(e->lost_why, "is not trusted any more"));
+        assert_non_null(strstr(e->lost_why, "is no longer trusted"));
         assert_int_equal(lab.ends[!checker].heard.n, 0);
     }
 }

@@ -53,7 +53,7 @@ static void doing_it_again_changes_nothing(void **state)
     assert_false(made);
     opt.name = "Another";
     assert_int_equal(create(&opt, &made, &err), RC_EXISTS);
-    lab_has(&err, "pki has another CA, \"Lab\"");
+    lab_has(&err, "pki already contains a different CA, \"Lab\"");
     /* Without a word about name and key any will do. */
     opt.name = NULL;
     lab_ok(create(&opt, &made, &err), &err);
@@ -61,7 +61,7 @@ static void doing_it_again_changes_nothing(void **state)
     lab_ok(create(&opt, &made, &err), &err);
     opt.key = &(struct rules_key){PKI_ECDSA, 384};
     assert_int_equal(create(&opt, &made, &err), RC_EXISTS);
-    lab_has(&err, "pki has a CA with another kind of key");
+    lab_has(&err, "pki already contains a CA with a different key type");
     struct buf after = lab_file("pki/ca.pem");
     assert_true(slice_eq(buf_slice(&before), buf_slice(&after)));
     buf_fini(&before);
@@ -79,7 +79,7 @@ static void protection_that_is_not_there_is_not_confirmed(void **state)
     lab_ok(create(&opt, &made, &err), &err);
     opt.passphrase = "one";
     assert_int_equal(create(&opt, &made, &err), RC_EXISTS);
-    lab_has(&err, "its key has no passphrase: seal it with `openssl pkcs8");
+    lab_has(&err, "its key has no passphrase: encrypt the key with `openssl pkcs8");
     assert_int_equal(system("openssl pkcs8 -topk8 -scrypt -in pki/ca/tls-1/key.pem -out sealed.pem "
                             "-passout pass:one && mv sealed.pem pki/ca/tls-1/key.pem"),
                      0);
@@ -95,7 +95,7 @@ static void protection_that_is_not_there_is_not_confirmed(void **state)
     opt.permitted = &permitted;
     pki_list_add(&permitted, PKI_DNS, SLICE_LIT("one.example"));
     assert_int_equal(create(&opt, &made, &err), RC_EXISTS);
-    lab_has(&err, "pki has a CA that is trusted for other hosts");
+    lab_has(&err, "pki already contains a CA with different permitted hosts");
     pki_list_fini(&permitted);
 }
 
@@ -125,12 +125,12 @@ static void what_was_cut_off_is_completed(void **state)
     buf_fini(&record);
     unlink("pki/policy.yaml");
     assert_int_equal(authority_open(&a, "pki", RECORD_READ, NOW, &err), RC_NOT_FOUND);
-    lab_has(&err, "pki/policy.yaml is not there");
+    lab_has(&err, "pki/policy.yaml does not exist");
     authority_close(&a);
     lab_ok(create(&opt, &made, &err), &err);
     assert_int_equal(truncate("pki/record", 50), 0);
     assert_int_equal(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), RC_NOT_FOUND);
-    lab_has(&err, "repeat `moat pki init`");
+    lab_has(&err, "run `moat pki init` again");
     authority_close(&a);
     lab_ok(create(&opt, &made, &err), &err);
     assert_true(made);
@@ -194,7 +194,7 @@ static void the_directory_of_something_else_is_left_alone(void **state)
     (void)state;
     lab_ok(pki_dir_make("pki/photos", &err), &err);
     assert_int_equal(create(&opt, &made, &err), RC_EXISTS);
-    lab_has(&err, "pki has other files in it");
+    lab_has(&err, "pki is not empty");
     assert_int_equal(access("pki/record", F_OK), -1);
 }
 
@@ -250,7 +250,7 @@ static void a_key_of_another_ca_is_refused(void **state)
     opt.cert = "a/ca.pem";
     opt.cert_key = "b/ca/tls-1/key.pem";
     assert_int_equal(create(&opt, &made, &err), RC_INVALID);
-    assert_string_equal(err.text, "a/ca.pem: the key is not the one of this certificate");
+    assert_string_equal(err.text, "a/ca.pem: the key does not match this certificate");
     assert_int_equal(access("pki", F_OK), -1);
 }
 

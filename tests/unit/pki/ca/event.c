@@ -65,11 +65,13 @@ static void what_is_not_understood_is_said(void **state)
         enum rc rc;
         const char *part;
     } cases[] = {
-        {"{\"did\":\"fly\",\"ca\":\"tls-1\"}", RC_VERSION, "a newer version of moat did \"fly\""},
-        {"{\"did\":\"crl\"}", RC_MALFORMED, "by which CA"},
-        {"{\"ca\":\"tls-1\"}", RC_MALFORMED, "what was done"},
+        {"{\"did\":\"fly\",\"ca\":\"tls-1\"}", RC_VERSION,
+         "\"fly\" was recorded by a newer version of moat"},
+        {"{\"did\":\"crl\"}", RC_MALFORMED, "its CA"},
+        {"{\"ca\":\"tls-1\"}", RC_MALFORMED, "lacks its action"},
         {"{\"did\":\"crl\",\"ca\":\"a\"}", RC_MALFORMED, "when"},
-        {"{\"did\":\"crl\",\"ca\":\"a\",\"at\":\"noon\"}", RC_MALFORMED, "\"noon\" is no time"},
+        {"{\"did\":\"crl\",\"ca\":\"a\",\"at\":\"noon\"}", RC_MALFORMED,
+         "\"noon\" is not a valid time"},
         {"{\"did\":\"crl\",\"ca\":1}", RC_MALFORMED, ""},
         {"[]", RC_MALFORMED, ""},
         /* What later versions may add is passed over. */

@@ -97,20 +97,20 @@ static void what_breaks_a_rule_is_refused_and_the_rule_named(void **state)
         const char *part;
     } cases[] = {
         {"a", "mail", "b", "no profile \"mail\""},
-        {"a", "server", NULL, "needs the hosts at which a is reached"},
-        {"../a", "client", NULL, "\"../a\" is no name"},
-        {".a", "client", NULL, "is no name"},
-        {"a/b", "client", NULL, "is no name"},
-        {"", "client", NULL, "is no name"},
+        {"a", "server", NULL, "must list the hosts that clients use to reach a"},
+        {"../a", "client", NULL, "\"../a\" is not a valid name"},
+        {".a", "client", NULL, "is not a valid name"},
+        {"a/b", "client", NULL, "is not a valid name"},
+        {"", "client", NULL, "is not a valid name"},
         {"a", "server", "b:2379",
-         "\"b:2379\" is no host: write its name or address alone, without a "},
-        {"a", "server", "https://b:2379", "without https:// and port"},
-        {"a", "server", "b.", "is no host"},
-        {"a", "server", "b..c", "is no host"},
-        {"a", "server", "-b", "is no host"},
-        {"a", "server", "b.*", "is no host"},
-        {"a", "server", "", "is no host"},
-        {"a", "server", "10.0.0.256", "\"10.0.0.256\" is no host"},
+         "\"b:2379\" is not a valid host: write only the host name or address, without a "},
+        {"a", "server", "https://b:2379", "without https:// or a port"},
+        {"a", "server", "b.", "is not a valid host"},
+        {"a", "server", "b..c", "is not a valid host"},
+        {"a", "server", "-b", "is not a valid host"},
+        {"a", "server", "b.*", "is not a valid host"},
+        {"a", "server", "", "is not a valid host"},
+        {"a", "server", "10.0.0.256", "\"10.0.0.256\" is not a valid host"},
     };
     struct authority a;
     struct err err;
@@ -147,13 +147,13 @@ static void a_ca_for_some_hosts_says_which_it_is_not_for(void **state)
     lab_ok(authority_unlock(&a, NULL, &err), &err);
     struct issue_request r = {"x", "server", hosts, 3, false};
     assert_int_equal(authority_issue(&a, &r, &made, &err), RC_PERMISSION);
-    assert_string_equal(err.text, "this CA is not trusted for \"two.example\": its own certificate "
-                                  "permits one.example, 10.0.0.0/8");
+    assert_string_equal(err.text, "this CA may not issue a certificate for \"two.example\": its "
+                                  "name constraints permit one.example, 10.0.0.0/8");
     /* Where no domain is named, the common name counts as one. */
     r = (struct issue_request){"x.two.example", "server", hosts + 1, 1, false};
     err = (struct err){0};
     assert_int_equal(authority_issue(&a, &r, &made, &err), RC_PERMISSION);
-    lab_has(&err, "not trusted for \"x.two.example\"");
+    lab_has(&err, "may not issue a certificate for \"x.two.example\"");
     r = (struct issue_request){"x", "server", hosts, 2, false};
     err = (struct err){0};
     lab_ok(authority_issue(&a, &r, &made, &err), &err);
@@ -176,7 +176,7 @@ static void the_same_again_is_there_and_another_needs_a_word(void **state)
     assert_false(made);
     assert_ptr_equal(authority_find(&a, "a")->serial, serial);
     assert_int_equal(issue(&a, "a", "server", "two.example", &made, &err), RC_EXISTS);
-    lab_has(&err, "good until 2026-12-23: to issue another in its place, add --replace");
+    lab_has(&err, "valid until 2026-12-23: add --replace to replace it");
     const struct issue_request r = {"a", "server", hosts, 1, .replace = true};
     err = (struct err){0};
     lab_ok(authority_issue(&a, &r, &made, &err), &err);
@@ -204,7 +204,7 @@ static void a_full_record_has_room_for_revoking_alone(void **state)
     const off_t bytes = a.record.bytes;
     a.record.bytes = ISSUE_BYTES_MAX + 1; /* as if */
     assert_int_equal(issue(&a, "b", "client", NULL, &made, &err), RC_LIMIT);
-    lab_has(&err, "pki/record has more than 256 MiB: make a new CA");
+    lab_has(&err, "pki/record is larger than 256 MiB: create a new CA");
     assert_int_equal(authority_renew(&a, "a", false, NULL), RC_LIMIT);
     lab_ok(authority_revoke(&a, "a", &count, &err), &err);
     assert_int_equal(count, 1);
@@ -225,7 +225,7 @@ static void nothing_outlives_its_ca(void **state)
                      authority_signer(&a, AUTHORITY_TLS)->until_s);
     open_again(&a, NOW + 3650 * DAY);
     assert_int_equal(issue(&a, "b", "client", NULL, &made, &err), RC_INVALID);
-    lab_has(&err, "the CA has ended on 2035-12-21");
+    lab_has(&err, "the CA expired on 2035-12-21");
     authority_close(&a);
 }
 
@@ -288,7 +288,7 @@ static void a_renewed_certificate_is_for_what_its_profile_says_now(void **state)
     assert_string_equal(pki_list_find(&t.names, PKI_DNS), "one.example");
     assert_string_equal(pki_list_find(&t.subject, PKI_COMMON_NAME), "a");
     assert_int_equal(authority_renew(&a, "b", false, &err), RC_INVALID);
-    lab_has(&err, "needs the hosts at which b is reached");
+    lab_has(&err, "must list the hosts that clients use to reach b");
     pki_template_fini(&t);
     pki_cert_free(cert);
     authority_close(&a);
@@ -399,7 +399,7 @@ static void a_directory_that_was_given_away_holds_up_no_other(void **state)
     lab_ok(authority_unlock(&a, NULL, &err), &err);
     issue_well(&a, "bob", "client", NULL);
     assert_int_not_equal(authority_renew(&a, "ann", false, &err), RC_OK);
-    lab_has(&err, "pki/issued/ann cannot be written");
+    lab_has(&err, "cannot write to pki/issued/ann");
     assert_int_equal(a.issued.n, 2);
     authority_verify(&a, &faults);
     assert_int_equal(faults.n, 0);
@@ -452,12 +452,12 @@ static void a_member_is_for_hosts_that_others_can_check(void **state)
         const char *host;
         const char *part;
     } cases[] = {
-        {"etcd-1", NULL, "needs the hosts at which etcd-1 is reached"},
-        {"etcd-1", "*.one.example", "\"*.one.example\" is no host of a member"},
-        {"etcd-1", "spiffe://cluster/one", "is no host of a member"},
+        {"etcd-1", NULL, "must list the hosts that clients use to reach etcd-1"},
+        {"etcd-1", "*.one.example", "\"*.one.example\" is not a valid host for a member"},
+        {"etcd-1", "spiffe://cluster/one", "is not a valid host for a member"},
         {"etcd-1", "two.example",
-         "not trusted for \"two.example\": its own certificate permits one."},
-        {"etcd-1.one.example", "10.0.0.1", "looks like a host: add it with --host"},
+         "may not issue a certificate for \"two.example\": its name constraints permit one."},
+        {"etcd-1.one.example", "10.0.0.1", "looks like a host name: add it with --host"},
     };
     struct create_options opt = lab_options();
     struct pki_list permitted = {0};

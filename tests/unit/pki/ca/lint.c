@@ -20,10 +20,10 @@ static void each_rule_finds_what_breaks_it(void **state)
     } cases[] = {
         {TO(PKI_SERVER_AUTH), true, false, 825},
         {TO(PKI_CLIENT_AUTH), false, false, 365},
-        {TO(PKI_SERVER_AUTH), false, false, 365, "lint-host", "names no host but in its common"},
-        {TO(PKI_CLIENT_AUTH), true, true, 365, "lint-ca", "of ann is a CA's"},
-        {TO(PKI_DIGITAL_SIGNATURE), true, false, 365, "lint-usage", "is for every use"},
-        {TO(PKI_ANY_USAGE) | TO(PKI_CLIENT_AUTH), true, false, 365, "lint-usage", "every use"},
+        {TO(PKI_SERVER_AUTH), false, false, 365, "lint-host", "lists no host in subjectAltName"},
+        {TO(PKI_CLIENT_AUTH), true, true, 365, "lint-ca", "of ann is a CA certificate"},
+        {TO(PKI_DIGITAL_SIGNATURE), true, false, 365, "lint-usage", "is valid for every purpose"},
+        {TO(PKI_ANY_USAGE) | TO(PKI_CLIENT_AUTH), true, false, 365, "lint-usage", "every purpose"},
         {TO(PKI_CLIENT_AUTH), true, false, 826, "lint-life", "lives 826 days"},
     };
     (void)state;

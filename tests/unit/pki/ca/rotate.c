@@ -65,7 +65,8 @@ static void each_certificate_is_good_until_the_next_is(void **state)
     lab_ok(authority_finish(&a, &err), &err);
     assert_true(is_trusted("bob", true) && is_trusted("eve", false));
     assert_int_equal(rotation_end(&a, AUTHORITY_TLS, &err), RC_EXISTS);
-    lab_has(&err, "1 certificates are still of tls-1: `moat pki renew --all`");
+    lab_has(&err,
+            "1 certificates from the old CA tls-1 are still in use: run `moat pki renew --all`");
     err = (struct err){0};
 
     lab_ok(authority_renew(&a, "eve", false, &err), &err);
@@ -133,7 +134,8 @@ static void the_old_key_may_be_put_away(void **state)
     assert_true(is_trusted("ann", false) && is_trusted("bob", false));
     lab_ok(authority_revoke(&a, "ann", &count, &err), &err);
     assert_int_equal(authority_finish(&a, &err), RC_NOT_FOUND);
-    lab_has(&err, "what tls-1 revokes needs its key: put it back to pki/ca/tls-1");
+    lab_has(&err, "the key of the CA tls-1 is needed to sign its revocation list: restore the key "
+                  "to pki/ca/tls-1");
     assert_true(is_trusted("ann", true)); /* by the one that has its key */
     assert_int_equal(rename("away.pem", "pki/ca/tls-1/key.pem"), 0);
     look(&a);

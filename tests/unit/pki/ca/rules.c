@@ -39,9 +39,8 @@ static void the_initial_policy_has_a_profile_for_each_use(void **state)
     struct err err = {0};
     const struct rules_profile *none = NULL;
     assert_int_equal(rules_find(&p, "clients", &none, &err), RC_NOT_FOUND);
-    assert_string_equal(err.text,
-                        "policy.yaml has no profile \"clients\", but server, client, peer, "
-                        "member, proxy");
+    assert_string_equal(err.text, "policy.yaml has no profile \"clients\"; its profiles are "
+                                  "server, client, peer, member, proxy");
     rules_fini(&p);
 }
 
@@ -51,26 +50,28 @@ static void a_mistake_is_named_with_its_line(void **state)
         const char *text;
         const char *why;
     } cases[] = {
-        {"", "p: it is empty"},
-        {"- a\n", "p:1: the file must have lines such as \"name: value\""},
-        {"key: rsa-1024\n", "p:1: key: \"rsa-1024\" is no kind of key: use "},
-        {"key: [a]\n", "p:1: key takes a single value"},
-        {"\nkeys: rsa\n", "p:2: there are key, crl and profiles here, but no \"keys\""},
-        {"crl: soon\n", "p:1: crl: \"soon\": it is no duration"},
+        {"", "p: the file is empty"},
+        {"- a\n", "p:1: the file must be a mapping, with lines such as \"name: value\""},
+        {"key: rsa-1024\n", "p:1: key: \"rsa-1024\" is not a supported key type: use "},
+        {"key: [a]\n", "p:1: key must be a single value"},
+        {"\nkeys: rsa\n", "p:2: unknown setting \"keys\": expected key, crl or profiles"},
+        {"crl: soon\n", "p:1: crl: \"soon\": expected a duration"},
         {"crl: 5m\n", "p:1: crl: \"5m\" is not between an hour and 100 years"},
         {"crl: 40000d\n", "p:1: crl: \"40000d\" is not between"},
         {"key: \"a\n", "p:2: found unexpected end of stream"},
-        {"profiles:\n  a: {use: [server]}\n", "p:2: the profile a lacks life"},
-        {"profiles:\n  a: {life: 1d}\n", "p:2: the profile a lacks use"},
-        {"profiles:\n  a: {life: 1d, use: server}\n", "p:2: use takes [server], [client] or"},
-        {"profiles:\n  a: {life: 1d, use: []}\n", "p:2: use takes"},
+        {"profiles:\n  a: {use: [server]}\n", "p:2: the profile a lacks the setting \"life\""},
+        {"profiles:\n  a: {life: 1d}\n", "p:2: the profile a lacks the setting \"use\""},
+        {"profiles:\n  a: {life: 1d, use: server}\n", "p:2: use: expected [server], [client] or"},
+        {"profiles:\n  a: {life: 1d, use: []}\n", "p:2: use: expected"},
         {"profiles:\n  a: {use: [mail]}\n", "p:2: use: \"mail\" is neither server nor client"},
-        {"profiles:\n  a: {days: 1}\n", "p:2: a profile has use, life, issuer and common-name"},
+        {"profiles:\n  a: {days: 1}\n",
+         "p:2: unknown profile setting \"days\": expected use, life, issuer or common-name"},
         {"profiles:\n  a: {life: 1d, use: [client]}\n  a: {life: 2d, use: [client]}\n",
-         "p:3: the profile a stands here twice"},
-        {"profiles:\n  a: {common-name: bob}\n", "p:2: common-name takes yes or no"},
+         "p:3: the profile a is defined twice"},
+        {"profiles:\n  a: {common-name: bob}\n", "p:2: common-name must be yes or no"},
         {"profiles:\n  a: {use: [client], life: 1d, issuer: yes}\n",
-         "p:2: the profile a is for an issuer, which has a common name and use: [server, client]"},
+         "p:2: the profile a has issuer: yes, which requires a common name and use: [server, "
+         "client]"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

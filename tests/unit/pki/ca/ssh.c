@@ -133,11 +133,11 @@ static void what_nobody_could_use_is_refused(void **state)
         const char *source;
         const char *said;
     } cases[] = {
-        {SSH_CERT_USER, "a,b", NULL, "\"a,b\" is no account"},
-        {SSH_CERT_USER, "*", NULL, "\"*\" is no account"},
-        {SSH_CERT_HOST, "a:22", NULL, "\"a:22\" is no host"},
-        {SSH_CERT_HOST, "10.0.0.0/8", NULL, "\"10.0.0.0/8\" is no host"},
-        {SSH_CERT_HOST, "*.example.org", NULL, "\"*.example.org\" is many hosts"},
+        {SSH_CERT_USER, "a,b", NULL, "\"a,b\" is not a valid account name"},
+        {SSH_CERT_USER, "*", NULL, "\"*\" is not a valid account name"},
+        {SSH_CERT_HOST, "a:22", NULL, "\"a:22\" is not a valid host"},
+        {SSH_CERT_HOST, "10.0.0.0/8", NULL, "\"10.0.0.0/8\" is not a valid host"},
+        {SSH_CERT_HOST, "*.example.org", NULL, "\"*.example.org\" is a wildcard"},
         {SSH_CERT_USER, "root", "10.0.0.1/8", "\"10.0.0.1/8\" is neither"},
         {SSH_CERT_USER, "root", "10.0.0.0/33", "\"10.0.0.0/33\" is neither"},
         {SSH_CERT_USER, "root", "10.0.0.0/", "\"10.0.0.0/\" is neither"},

@@ -50,13 +50,14 @@ static void what_was_changed_is_found(void **state)
         const char *part;
     } cases[] = {
         {"pki/issued/bob/key.pem", "pki/issued/ann/key.pem",
-         "issued/ann/key.pem: it does not belong to the certificate beside it: moat pki renew ann"},
+         "issued/ann/key.pem: the key does not match the certificate in the same directory: moat "
+         "pki renew ann"},
         {"pki/issued/bob/cert.pem", "pki/issued/ann/cert.pem",
-         "issued/ann/cert.pem: it is not what the record has"},
-        {"pki/issued/bob/cert.pem", "pki/issued/ann/ca.pem", "issued/ann/ca.pem: it is not"},
-        {"pki/issued/bob/cert.pem", "pki/ca.pem", "pki/ca.pem: it is not"},
-        {"pki/issued/bob/cert.pem", "pki/ca/tls-1/cert.pem", "tls-1/cert.pem: it is not"},
-        {"pki/issued/bob/key.pem", "pki/ca/tls-1/key.pem", "put a copy of the CA's key"},
+         "issued/ann/cert.pem: the file differs from the CA's record"},
+        {"pki/issued/bob/cert.pem", "pki/issued/ann/ca.pem", "issued/ann/ca.pem: the file differs"},
+        {"pki/issued/bob/cert.pem", "pki/ca.pem", "pki/ca.pem: the file differs"},
+        {"pki/issued/bob/cert.pem", "pki/ca/tls-1/cert.pem", "tls-1/cert.pem: the file differs"},
+        {"pki/issued/bob/key.pem", "pki/ca/tls-1/key.pem", "restore the CA's key from a backup"},
     };
     struct authority a;
     (void)state;
@@ -72,11 +73,11 @@ static void what_was_changed_is_found(void **state)
     assert_int_equal(chmod("pki/issued/ann/key.pem", 0640), 0);
     expect(NULL); /* for a server's group */
     assert_int_equal(chmod("pki/issued/ann/key.pem", 0644), 0);
-    expect("others can read this key: chmod 600 pki/issued/ann/key.pem");
+    expect("other users can read this key: chmod 600 pki/issued/ann/key.pem");
     assert_int_equal(rename("pki/issued/ann", "ann"), 0);
     expect(NULL);
     assert_int_equal(chmod("pki", 0777), 0);
-    expect("pki: everybody can write here, and so replace what is in it: chmod 700 pki");
+    expect("pki: any user can write to this directory and replace its files: chmod 700 pki");
 }
 
 static void a_list_that_lacks_somebody_is_a_fault(void **state)
@@ -89,7 +90,7 @@ static void a_list_that_lacks_somebody_is_a_fault(void **state)
     lab_ok(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), &err);
     lab_ok(authority_revoke(&a, "ann", &count, &err), &err);
     authority_close(&a);
-    expect("pki/ca/tls-1/crl.pem: it lacks what was revoked last: moat pki crl");
+    expect("pki/ca/tls-1/crl.pem: the revocation list lacks the latest revocations: moat pki crl");
     copy("pki/crl.pem", "old.pem");
     lab_ok(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), &err);
     lab_ok(authority_unlock(&a, NULL, &err), &err);
@@ -97,12 +98,12 @@ static void a_list_that_lacks_somebody_is_a_fault(void **state)
     authority_close(&a);
     expect(NULL);
     copy("old.pem", "pki/crl.pem");
-    expect("pki/crl.pem: it is not what the record has: any command that issues something puts "
-           "that in its place");
+    expect("pki/crl.pem: the file differs from the CA's record: any command that issues a "
+           "certificate restores it");
     copy("pki/ca/tls-1/crl.pem", "pki/crl.pem");
     copy("old.pem", "pki/ca/tls-1/crl.pem");
     copy("old.pem", "pki/crl.pem");
-    expect("pki/ca/tls-1/crl.pem: it is not the CA's last list: moat pki crl");
+    expect("pki/ca/tls-1/crl.pem: the file is not the CA's latest revocation list: moat pki crl");
     unlink("pki/ca/tls-1/crl.pem");
     expect("open pki/ca/tls-1/crl.pem: no such file or directory: moat pki crl");
 }

@@ -43,9 +43,9 @@ static void what_is_no_json_is_named_with_its_place(void **state)
         const char *why;
         const char *help;
     } texts[] = {
-        {SLICE_INIT(""), "unexpected end of JSON input", "a.json:1:1: it is empty"},
+        {SLICE_INIT(""), "unexpected end of JSON input", "a.json:1:1: the input is empty"},
         {SLICE_INIT("{\n\"a\": 1\n \"b\": 2}"), "unexpected token",
-         "a.json:3:2: is a comma missing"},
+         "a.json:3:2: a comma may be missing"},
         {SLICE_INIT("{\"a\": \"b"), "unexpected end of JSON input", "quotation mark is missing"},
         {SLICE_INIT("{'a': 1}"), "invalid value", "a.json:1:2: "},
         {SLICE_INIT("{} {}"), "unexpected token", "a.json:1:4: "},
@@ -114,7 +114,7 @@ static void a_value_of_another_kind_is_refused(void **state)
     assert_null(text);
     assert_int_equal(doc_string(&lab.c, &t, t.root, "n", &text), RC_INVALID);
     lab_says(&lab, CFSSL_PLAIN, "cannot unmarshal",
-             "a.json:2:5: \"n\" must be a string, and is a number");
+             "a.json:2:5: \"n\" must be a string, not a number");
     assert_int_equal(doc_unsigned(&lab.c, &t, t.root, "n", &number), RC_INVALID);
     doc_fini(&t);
     lab_close(&lab);

@@ -220,9 +220,9 @@ static void files_that_are_mixed_up_are_named(void **state)
         enum cfssl_code code;
         const char *help;
     } files[] = {
-        {"-ca=ca-key.pem", "-ca-key=ca.pem", CFSSL_CERT_PARSE, "ca-key.pem: it has no CERTIFICATE"},
+        {"-ca=ca-key.pem", "-ca-key=ca.pem", CFSSL_CERT_PARSE, "ca-key.pem: no CERTIFICATE found"},
         {"-ca=config.json", "-ca-key=ca.pem", CFSSL_CERT_DECODE, "config.json"},
-        {"-ca=ca.pem", "-ca-key=ca.pem", CFSSL_KEY_DECODE, "ca.pem: it has no PRIVATE KEY"},
+        {"-ca=ca.pem", "-ca-key=ca.pem", CFSSL_KEY_DECODE, "ca.pem: no PRIVATE KEY found"},
         {"-ca=ca.pem", "-ca-key=none", CFSSL_CERT_READ, ""},
         {"-ca=ca.pem", "-ca-key=env:MOAT_NONE", CFSSL_CERT_READ, ""},
     };

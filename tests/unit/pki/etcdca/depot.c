@@ -68,7 +68,7 @@ static void nothing_is_overwritten(void **state)
     (void)state;
     assert_int_equal(put("ann", DEPOT_REQUEST, "old", NULL), RC_OK);
     assert_int_equal(depot_write(dir, "ann", both, ARRAY_LEN(both), &err), RC_EXISTS);
-    assert_non_null(strstr(err.text, "/ann.host.csr is there already"));
+    assert_non_null(strstr(err.text, "/ann.host.csr already exists"));
     assert_file("ann.host.csr", "old", 0444);
     assert_int_equal(depot_lacks(dir, "ann", DEPOT_KEY, NULL), RC_OK);
 }
