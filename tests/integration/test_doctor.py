@@ -809,7 +809,7 @@ def words(scratch):
     same(status, 1)
     has(out.decode(), f"error: {path}: the file is empty\n", "(file-empty)\n", f"df '{path}'\n")
     for wrong, why in (
-        ([], "nothing to look at"),
+        ([], "nothing to check"),
         (["-w", "table", "--cacert", path], "json"),
         (["--endpoint", "https://localhost"], "has no port"),
         (["--server"], "--cert"),

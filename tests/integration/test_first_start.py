@@ -16,7 +16,7 @@ from test_cluster import Own
 FAST = ("--heartbeat-interval", "30", "--election-timeout", "300")
 CONFLICT = "server.cluster_conflict"
 REPLACED = "server.unused_store_replaced"
-SPLIT = "the endpoints are not one cluster"
+SPLIT = "the endpoints do not belong to the same cluster"
 HOW_TO = "From single servers to a cluster"
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/OPERATIONS.md")
 
@@ -76,7 +76,7 @@ def reports_split(members, why):
     for words, wanted in (("endpoint health", 1), ("endpoint health --cluster", 1), ("endpoint status", 0),
                           ("top --cluster", 0), ("top", 0)):
         status, out, said = ctl.run(*words.split(), "-w", "json")
-        has(said.decode(), SPLIT, why, members[0].url, members[1].url, HOW_TO, "A member with the wrong data")
+        has(said.decode(), SPLIT, why, members[0].url, members[1].url, "docs/howto/troubleshooting.md")
         same(status, wanted, words)
         json.loads(out)
 

@@ -60,10 +60,10 @@ def _(scratch):
             ("-l 82", 1, "is not connected to another moat relay"),
             ("localhost 82", 1, "Connection refused"),
             ("-l /" + "x" * 120 + " -c 1", 1, "path of 1 to 107 bytes"),
-            ("-l 82 cat", 2, "a command stands behind --"),
+            ("-l 82 cat", 2, "to run a command, put it after --"),
             ("-l 82 --each", 2, "--each needs"),
             ("a:b", 2, "is not a valid address"),
-            ("", 2, "is needed")):
+            ("", 2, "specify an ADDRESS")):
         found = lab.run("moat relay " + line)
         has(found[2], text)
         same(found[0], status, line)

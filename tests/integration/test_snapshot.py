@@ -652,7 +652,7 @@ def follows(scratch, version):
     origin("put", "only", "there")
     found = verify(server, etcd)
     same(found[0], 1, found)
-    has(found[1].decode(), '"only", which has another value')
+    has(found[1].decode(), '"only", which has a different value')
     status, _, err = run([MOAT, "import", "--from", etcd.url, *flags, "--until-level"])
     check(status == 1 and b"not empty" in err, "into existing data:", err)
     return revision_of(origin) - begun
@@ -694,7 +694,7 @@ def from_nobody(scratch):
     status, out, err = run([MOAT, "import", "--from", nobody, "--data-dir", path])
     same((status, out), (1, b""))
     last = err.decode().splitlines()[-1]
-    same(last, f"moat: {nobody}: Connection refused; no answer within 10 s")
+    same(last, f"moat: {nobody}: Connection refused; no response within 10 s")
     same(os.listdir(scratch.path), [])
 
 

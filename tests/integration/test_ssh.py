@@ -77,7 +77,7 @@ def read(scratch):
     same(sorted(one["name"] for one in ca.json("list")["ssh"]), ["ecdsa", "ed25519", "rsa"])
     has(ca.json("inspect", "ssh-host-1")["key"], ca.json("ssh", "init")["known_hosts"].split()[3])
     has(ca("ssh", "revoke", "rsa"), "rsa: 1 revoked")
-    has(ca("ssh", "revoke", "rsa"), "nothing was left to revoke")
+    has(ca("ssh", "revoke", "rsa"), "no certificates left to revoke")
     revoked = ["-Q", "-f", ca.file("ssh/revoked_keys")]
     has(keygen(*revoked, scratch.sub("rsa-cert.pub"), status=1), "REVOKED")
     has(keygen(*revoked, scratch.sub("ecdsa-cert.pub")), ": ok")
@@ -134,7 +134,7 @@ def told(scratch):
     ):
         has(ca.refused(*words), said)
     for words, said in (
-        (["--valid", "0s"], "--valid is less than a minute"),
+        (["--valid", "0s"], "--valid must be at least one minute"),
         (["--source-address", ""], "--source-address is empty"),
     ):
         has(ca.refused(*user, "root", *words, status=2), said)

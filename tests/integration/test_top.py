@@ -95,7 +95,7 @@ def from_top(scratch):
         has(run([*command, "--cluster"])[1].decode(), "FSYNC P99", "leader")
         check(b"--cluster" not in run(command)[1], "a hint in a pipe")
         shown = run(["script", "-qec", " ".join(command), "/dev/null"])[1]
-        same(b"top --cluster shows all" in shown, size > 1, shown)
+        same(b"top --cluster to see all" in shown, size > 1, shown)
 
 
 def words_of(said):

@@ -291,7 +291,7 @@ def names(scratch):
     twin.logs("open failed: administratively prohibited: open failed")
     tunnel(lab, "--ssh-url=tun@etcdserver:22 --seeds=http://127.0.0.1:80,hub:2379 "
                 "--listen 83").logs(
-        "127.0.0.1:2379 leads to hub:2379")
+        "127.0.0.1:2379 forwards to hub:2379")
     same(ask(83), b"80 ")
 
 

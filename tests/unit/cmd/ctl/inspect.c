@@ -41,7 +41,7 @@ static void du_adds_up(void **state)
          " 3.0 MB   75.0%     1         12     11  /a/large/\n"
          " 1.0 kB    0.0%     2          5      3  \"/a/\\n/\"\n"
          "   40 B    0.0%     1          1      0  (keys directly below)\n"
-         "1000 kB   25.0%     1          2      1  (not split: too many)\n"
+         "1000 kB   25.0%     1          2      1  (not split: too many prefixes)\n"
          " 4.0 MB  100.0%     5         20     15  /a/\n"},
         {{"du", "/a", "--limit", "1", "-w", "table", "--hex"},
          0,
@@ -50,9 +50,10 @@ static void du_adds_up(void **state)
          "├─────────┼────────┼──────┼───────────┼───────┼──────────────────────────────────────┤\n"
          "│  3.0 MB │  75.0% │    1 │        12 │    11 │ "
          "\\x2f\\x61\\x2f\\x6c\\x61\\x72\\x67\\x65\\x2f │\n"
-         "│  1.0 kB │   0.0% │    2 │         5 │     3 │                       (smaller ones) │\n"
+         "│  1.0 kB │   0.0% │    2 │         5 │     3 │                   (smaller prefixes) │\n"
          "│    40 B │   0.0% │    1 │         1 │     0 │                (keys directly below) │\n"
-         "│ 1000 kB │  25.0% │    1 │         2 │     1 │                (not split: too many) │\n"
+         "│ 1000 kB │  25.0% │    1 │         2 │     1 │                (not split: too many "
+         "prefixes) │\n"
          "│  4.0 MB │ 100.0% │    5 │        20 │    15 │                         \\x2f\\x61\\x2f "
          "│\n"
          "└─────────┴────────┴──────┴───────────┴───────┴──────────────────────────────────────┘"
@@ -78,8 +79,8 @@ static void du_adds_up(void **state)
                            "\"GroupBytes\" : 2999000\n\"GroupKeys\" : 1\n"
                            "\"GroupRevisions\" : 12\n\"GroupChurn\" : 11\n"},
         {{"du", "a", "b"}, 128, "", "Error: du command accepts at most one prefix\n"},
-        {{"du", "--delimiter", ""}, 128, "", "Error: --delimiter is one byte, and"},
-        {{"du", "--limit=-1"}, 128, "", "and --limit not below 0\n"},
+        {{"du", "--delimiter", ""}, 128, "", "Error: --delimiter must be a single byte, and"},
+        {{"du", "--limit=-1"}, 128, "", "and --limit must not be negative\n"},
     };
     lab_run(serve_du, cases, ARRAY_LEN(cases));
 }
@@ -156,10 +157,10 @@ static void top_shows_three_lists(void **state)
          "\"Behind\" : 0\n\"QueuedBytes\" : 0\n\"Stopped\" : false\n\"Client\" : \"\"\n"
          "\"Leases\" : 8\n\"LeasedKeys\" : 12\n"
          "\"ID\" : -1\n\"TTL\" : 5\n\"GrantedTTL\" : 60\n\"Keys\" : 7\n"},
-        {{"top", "3"}, 128, "", "takes the seconds of --watch and nothing else\n"},
-        {{"top", "--watch", "0"}, 128, "", "--watch takes whole seconds, 1 to 86400\n"},
-        {{"top", "--watch", "-w", "json"}, 128, "", "the formats simple and table only\n"},
-        {{"top", "--limit", "101"}, 128, "", "--limit is 1 to 100\n"},
+        {{"top", "3"}, 128, "", "no arguments other than the --watch interval\n"},
+        {{"top", "--watch", "0"}, 128, "", "a whole number of seconds from 1 to 86400\n"},
+        {{"top", "--watch", "-w", "json"}, 128, "", "--write-out=simple or --write-out=table\n"},
+        {{"top", "--limit", "101"}, 128, "", "--limit must be between 1 and 100\n"},
     };
     lab_run(serve_top, cases, ARRAY_LEN(cases));
 }
@@ -173,9 +174,8 @@ static void serve_etcd(struct peer_call *call, const struct peer_request *reques
 static void etcd_is_not_moat(void **state)
 {
     (void)state;
-    static const char sentence[] =
-        "Error: the server is not moat, or older than this program: it cannot tell what fills it "
-        "or keeps it busy\n";
+    static const char sentence[] = "Error: the server does not support du and top: "
+                                   "it is etcd or an older moat\n";
     static const struct lab_case cases[] = {
         {{"du"}, 1, "", sentence},
         {{"top"}, 1, "", sentence},

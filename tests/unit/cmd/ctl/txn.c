@@ -69,16 +69,16 @@ static void nothing_is_passed_over(void **state)
 {
     (void)state;
     static const struct lab_case cases[] = {
-        {{"txn"}, 3, NULL, "\"c\" is one word too many", "\nput a b c\n\n\n"},
-        {{"txn"}, 3, NULL, "\"1}\" is one word too many", "\nput a {\"k\": 1}\n\n\n"},
+        {{"txn"}, 3, NULL, "unexpected argument \"c\"", "\nput a b c\n\n\n"},
+        {{"txn"}, 3, NULL, "unexpected argument \"1}\"", "\nput a {\"k\": 1}\n\n\n"},
         {{"txn"}, 3, NULL, "a quotation mark is not closed", "\nput a \"b c\n\n\n"},
-        {{"txn"}, 3, NULL, "behind its closing quotation mark", "\nput a \"b\"\"c\"\n\n\n"},
+        {{"txn"}, 3, NULL, "after a closing quotation mark", "\nput a \"b\"\"c\"\n\n\n"},
         {{"txn"}, 3, NULL, "begins with a quotation mark", "\nput a \u201cb\u201d\n\n\n"},
         {{"txn"}, 3, NULL, "has a no-break space in it", "\nput a\u00a0b c\n\n\n"},
         {{"txn"},
          3,
          NULL,
-         "only one stands in a line",
+         "only one comparison is allowed per line",
          "c(\"a\") = \"1\" && c(\"b\") = \"1\"\n\n\n\n"},
         {{"txn"}, 3, NULL, "invalid txn request: \"\" a", "\n\"\" a\n\n\n"},
         {{"txn"}, 128, NULL, "put command needs 1 argument and input", "\nput a\n\n\n"},

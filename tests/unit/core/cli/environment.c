@@ -89,8 +89,8 @@ static void a_wrong_value_is_left_out_and_said(void **state)
     init(&l);
     assert_int_equal(apply(&l, envp), RC_OK);
     assert_false(flag_bool(&l.values, "hex"));
-    assert_true(
-        slice_has_prefix(buf_slice(&l.warnings), SLICE_LIT("warning: LAB_HEX is left out: ")));
+    assert_true(slice_has_prefix(buf_slice(&l.warnings),
+                                 SLICE_LIT("warning: ignoring environment variable LAB_HEX: ")));
     fini(&l);
 }
 
