@@ -59,7 +59,7 @@ def _(scratch):
             ("-l 82 -- missing", 1, "cannot run missing"),
             ("-l 82", 1, "is not connected to another moat relay"),
             ("localhost 82", 1, "Connection refused"),
-            ("-l /" + "x" * 120 + " -c 1", 1, "path of 1 to 107 bytes"),
+            ("-l /" + "x" * 120 + " -c 1", 1, "must be 1 to 107 bytes"),
             ("-l 82 cat", 2, "to run a command, put it after --"),
             ("-l 82 --each", 2, "--each needs"),
             ("a:b", 2, "is not a valid address"),

@@ -85,7 +85,7 @@ def read(scratch):
     shutil.copy(scratch.sub("rsa.pub"), ca.file("ssh/user_ca.pub"))
     status, out, _ = ca.run("verify")
     same(status, 1)
-    has(out.decode(), "ssh/user_ca.pub: it is not what the record has")
+    has(out.decode(), "ssh/user_ca.pub: the file differs from the CA's record")
 
 
 @test("moat pki ssh works in a pipe, with a CA whose keys are sealed")
@@ -120,17 +120,17 @@ def told(scratch):
     ca("init")
     key = new_key(scratch, "id")
     user = ["ssh", "user", "ann", "--key", key + ".pub", "--principal"]
-    has(ca.refused(*user, "root"), "no CAs for SSH yet: `moat pki ssh init`")
+    has(ca.refused(*user, "root"), "no SSH CAs yet: run `moat pki ssh init`")
     ca("ssh", "init")
     ca(*user, "root")
     for words, said in (
-        ([*user, "a b"], '"a b" is no account'),
-        ([*user, ""], "a certificate for nobody is of no use: add --principal"),
+        ([*user, "a b"], '"a b" is not a valid account name'),
+        ([*user, ""], "an SSH certificate needs at least one principal: add --principal"),
         ([*user, "root", "--source-address", "10.0.0.1/8"], "such as 10.0.0.0/8"),
         (["ssh", "user", "ann", "--principal", "root", "--key", key],
          key + ": the file contains a private key"),
-        (["ssh", "revoke", "eve"], "no certificate for SSH was issued for eve"),
-        (["revoke", "ann"], "ann has certificates for SSH alone: `moat pki ssh revoke ann`"),
+        (["ssh", "revoke", "eve"], "no SSH certificate was issued for eve"),
+        (["revoke", "ann"], "ann has only SSH certificates: run `moat pki ssh revoke ann`"),
     ):
         has(ca.refused(*words), said)
     for words, said in (
@@ -139,7 +139,7 @@ def told(scratch):
     ):
         has(ca.refused(*user, "root", *words, status=2), said)
     host = ["ssh", "host", "db1", "--key", key + ".pub", "--host"]
-    has(ca.refused(*host, "https://db1:22"), "write its name or address alone")
-    has(ca.refused(*host, "*.example.org"), "name each")
+    has(ca.refused(*host, "https://db1:22"), "write only the host name or address")
+    has(ca.refused(*host, "*.example.org"), "list each host")
     has(ca.refused("ssh", "host", "ann", "--key", key + ".pub", "--host", "a"),
-        "ann is a user already: choose another name")
+        "ann already has an SSH user certificate: choose another name")
