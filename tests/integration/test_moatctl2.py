@@ -404,7 +404,7 @@ def _(scratch):
     same(ctl(*both, "--timeout=30s", "mk", "--in-order", "q", "1"), "1\n")
     mute.socket.listen()
     has(ctl(*both, "mk", "--in-order", "q", "2", status=4), "exceeded header timeout",
-        "may have made the change")
+        "a server may have applied it")
     same(len(ctl("--endpoints", server.url, "ls", "q").split()), 1)
 
 
@@ -528,8 +528,8 @@ def _(scratch):
     at = ["--endpoints", server.url]
     ctl(*at, "put", "k", "first")
     backup = ["backup", "--data-dir", server.data, *wal, "--backup-dir"]
-    has(ctl("--endpoints", other.url, *backup, scratch.sub("no"), status=1), "another cluster")
-    has(ctl(*backup, scratch.sub("no"), status=1), "stop it, or name it with --endpoints")
+    has(ctl("--endpoints", other.url, *backup, scratch.sub("no"), status=1), "a different cluster")
+    has(ctl(*backup, scratch.sub("no"), status=1), "stop it, or give its URL with --endpoints")
     ctl(*at, *backup, scratch.sub("hot"), ETCD_WAL_DIR=wal[1])
     ctl(*at, "put", "k", "last")
     old = re.search(r'"cluster_id":\d+', ctl(*at, "get", "k", "-w", "json"))[0]

@@ -99,7 +99,7 @@ def founded(scratch):
     has(ca("init"), "--profile PROFILE --host HOST --dir " + ca.dir)
     other = Pki(scratch, "other")
     has(other.refused("init", "--permit", "", status=2), "--permit is empty")
-    has(other.refused("init", "--life", "0s", status=2), "--life is less than an hour")
+    has(other.refused("init", "--life", "0s", status=2), "--life must be at least one hour")
     check(not os.path.exists(other.dir))
     for made in (True, False):
         same(other.json("init", "--permit", "example.org,10.0.0.1")["made"], made)
@@ -128,7 +128,7 @@ def at_terminal(ca, words, answers, meanwhile=lambda: None):
 def asked(scratch):
     terminal_or_leave_out()
     ca = Pki(scratch)
-    fresh, again, old = b"New passphrase of the CA's key: ", b"The same again: ", b"Passphrase of"
+    fresh, again, old = b"New passphrase of the CA's key: ", b"Repeat the passphrase: ", b"Passphrase of"
     same(at_terminal(ca, ["init", "--passphrase"], [(fresh, b"one"), (again, b"two")]), 1)
     check(not os.path.exists(ca.dir))
     same(at_terminal(ca, ["init", "--passphrase"], [(fresh, b"one"), (again, b"one")]), 0)
@@ -143,7 +143,7 @@ def asked(scratch):
     ca.matches("bob")
     status, _, err = run(["setsid", "-w", MOAT, "pki", *issue, "--replace", "--dir", ca.dir])
     same(status, 1)
-    has(err.decode(), "there is no terminal to ask on: give it with --passphrase-file")
+    has(err.decode(), "without a terminal: use --passphrase-file")
 
 
 @test("a CA that others made is adopted with its key")
@@ -155,7 +155,7 @@ def adopted(scratch):
     ca = Pki(scratch)
     ca("init", "--ca", cert, "--ca-key", key)
     has(openssl("x509", "-in", ca.file("ca.pem"), "-noout", "-subject"), "kubernetes")
-    has(ca.refused("init", "--ca", cert, status=2), "--ca and --ca-key belong together")
+    has(ca.refused("init", "--ca", cert, status=2), "--ca and --ca-key must be used together")
     other = Pki(scratch, "other")
     has(other.refused("init", "--ca", key, "--ca-key", key), key, "no CERTIFICATE found in PEM")
     check(not os.path.exists(other.dir))
@@ -190,30 +190,31 @@ def rotated(scratch):
     late.start()
     answers = lambda: same([curl(*ca.own("root"), s.url + "/health")[0] for s in (server, late)], [0, 0])
     both = ["--endpoints", f"{server.url},{late.url}"]
-    has(ca("rotate-ca"), "tls-2 is trusted beside tls-1, and signs nothing yet")
+    has(ca("rotate-ca"), "tls-2 is trusted in addition to tls-1, but does not sign yet")
     answers()
-    has(ca.run("rotate-ca")[2].decode(), "of all servers with --endpoints")
+    has(ca.run("rotate-ca")[2].decode(), "client and peer URLs with --endpoints")
     for words in (["rotate-ca", *both], ["rotate-ca", *both, "--status"]):
         status, out, err = ca.run(*words)
         same(status, 1)
-        has(out.decode(), server.url + " trusts it", late.url + " does not trust it yet")
+        has(out.decode(), server.url + " trusts the new CA", late.url + " does not trust the new CA yet")
         has(err.decode(), "1 servers are not ready")
     late.kill()
     os.remove(late.log_path)  # which says when it serves again
     shutil.copy(ca.file("ca.pem"), scratch.sub("copy/issued/etcd-1/ca.pem"))
     late.start()
-    has(ca("rotate-ca", *both), "tls-2 signs now. 2 certificates are still of tls-1")
+    has(ca("rotate-ca", *both), "tls-2 now signs. 2 certificates are still from the old CA tls-1")
     answers()
-    has(ca.run("rotate-ca", *both)[1].decode(), server.url + " still shows a certificate of the old CA")
+    has(ca.run("rotate-ca", *both)[1].decode(),
+        server.url + " still presents a certificate issued by the old CA")
     ca("renew", "--all")
     same(ca.json("inspect", "root")["ca"], "tls-2")
     answers()
     for name in ("cert.pem", "key.pem"):  # etcd reads these anew
         shutil.copy(ca.file("issued/etcd-1/" + name), scratch.sub("copy/issued/etcd-1/" + name))
     answers()
-    has(ca("rotate-ca", *both), "tls-2 alone is trusted, and signs")
+    has(ca("rotate-ca", *both), "tls-2 is the only trusted CA, and signs")
     answers()
-    has(ca.run("rotate-ca")[2].decode(), "tls-2 is new, and the rotation is over")
+    has(ca.run("rotate-ca")[2].decode(), "tls-2 finished recently")
     ca("verify")
 
 
@@ -250,7 +251,7 @@ def rotated_busy(scratch):
         done.set()
         for client in clients:
             client.join()
-    has(said, "tls-2 alone is trusted")
+    has(said, "tls-2 is the only trusted CA")
     same([err for own in answers for status, _, err in own if status != 0], [])
 
 
@@ -319,30 +320,32 @@ def members_rotated(scratch):
     rotate = lambda *urls: ca.run("rotate-ca", "--members", *(["--endpoints", ",".join(urls)] if urls else []))
     own, late = [[s.url, s.peer_url] for s in servers]
     answers()
-    has(rotate()[1].decode(), "members-2 is trusted beside members-1, and signs nothing yet")
+    has(rotate()[1].decode(), "members-2 is trusted in addition to members-1, but does not sign yet")
     answers()
     status, out, _ = rotate(*own, *late)
     same(status, 1)
-    has(out.decode(), own[0] + " is for clients", own[1] + " trusts it", late[1] + " does not trust it yet")
-    has(out.decode(), "etcd-2 is not heard of")
+    has(out.decode(), own[0] + " is a client URL", own[1] + " trusts the new CA",
+        late[1] + " does not trust the new CA yet")
+    has(out.decode(), "etcd-2 is not confirmed as ready")
     shutil.copy(ca.file("members.pem"), copy)
     for urls in (own, [*own, late[0]]):
         status, out, _ = rotate(*urls)
         same(status, 1)
-        has(out.decode(), "etcd-2 is not heard of: name its client and peer URLs")
-    has(rotate(*own, *late)[1].decode(), "members-2 signs now. 2 certificates are still of members-1")
+        has(out.decode(), "etcd-2 is not confirmed as ready: include its client and peer URLs")
+    has(rotate(*own, *late)[1].decode(),
+        "members-2 now signs. 2 certificates are still from the old CA members-1")
     ca("renew", "--all")
     is_new(servers[0], 4)
     answers()
     status, out, _ = rotate(*own, *late)
     same(status, 1)
-    has(out.decode(), late[0] + " still shows a certificate of the old CA")
+    has(out.decode(), late[0] + " still presents a certificate issued by the old CA")
     shutil.copy(ca.file("issued/etcd-2/cert.pem"), copy)
     is_new(servers[1], 4)
     answers()
-    has(rotate(*own, *late)[1].decode(), "members-2 alone is trusted, and signs")
+    has(rotate(*own, *late)[1].decode(), "members-2 is the only trusted CA, and signs")
     answers()
-    has(rotate()[2].decode(), "members-2 is new, and the rotation is over")
+    has(rotate()[2].decode(), "members-2 finished recently")
     ca("verify")
 
 
@@ -367,15 +370,15 @@ def members_heard(scratch):
         for flags in (["--status"], []):
             status, out, _ = ca.run("rotate-ca", *flags, "--endpoints", ",".join(urls))
             same(status, 1, out.decode())
-            has(out.decode(), own[0] + " trusts it", "signs nothing yet", *words)
+            has(out.decode(), own[0] + " trusts the new CA", "does not sign yet", *words)
 
-    waits(own, "etcd-2 is not heard of")
-    waits([*own, late[1]], "etcd-2 is not heard of")
-    waits([*own, *late], late[0] + " does not trust it yet")
+    waits(own, "etcd-2 is not confirmed as ready")
+    waits([*own, late[1]], "etcd-2 is not confirmed as ready")
+    waits([*own, *late], late[0] + " does not trust the new CA yet")
     shutil.copy(ca.file("ca.pem"), scratch.sub("etcd-2"))
     everybody = ["--endpoints", ",".join([*own, *late])]
-    has(ca("rotate-ca", *everybody), late[1] + " is for members", "tls-2 signs now")
-    has(ca("rotate-ca", *everybody), "tls-2 alone is trusted")
+    has(ca("rotate-ca", *everybody), late[1] + " is a peer URL", "tls-2 now signs")
+    has(ca("rotate-ca", *everybody), "tls-2 is the only trusted CA")
 
 
 @test("the CA of a member that has no TLS among members is replaced, too")
@@ -388,10 +391,11 @@ def alone_rotated(scratch):
     server.start()
     urls = ["--endpoints", server.url + "," + server.peer_url]
     ca("rotate-ca", "--members")
-    has(ca("rotate-ca", "--members", *urls), server.peer_url + " is served without TLS", "members-2 signs now")
+    has(ca("rotate-ca", "--members", *urls), server.peer_url + " is served without TLS",
+        "members-2 now signs")
     ca("renew", "--all")
     is_new(server, 2)
-    has(ca("rotate-ca", "--members", *urls), "members-2 alone is trusted, and signs")
+    has(ca("rotate-ca", "--members", *urls), "members-2 is the only trusted CA, and signs")
     same(curl(*ca.own("root"), server.url + "/health")[0], 0)
 
 
@@ -508,7 +512,7 @@ def renewed(scratch):
         text = f.read().replace("crl: 90d", "crl: 200d")
     with open(ca.file("policy.yaml"), "w", encoding="ascii") as f:
         f.write(text)
-    has(ca("renew", "--all", "--before", "30d"), ca.file("crl.pem"), "is new")
+    has(ca("renew", "--all", "--before", "30d"), ca.file("crl.pem"), "was updated")
     after = ca.json("renew", "--all", "--before", "366d")["renewed"]
     same([one["name"] for one in after], ["etcd-1", "root"])
     same(ca.json("inspect", "tls-1")["name"], "moat CA")
@@ -524,7 +528,7 @@ def renewed(scratch):
     brief("init", "--life", "80d")
     said = brief.run("issue", "ann", "--profile", "client")
     same(said[0], 0)
-    has(said[2].decode(), "moat: the CA tls-1 in " + brief.dir + " ends on ")
+    has(said[2].decode(), "moat: the CA tls-1 in " + brief.dir + " expires on ")
     same(brief.json("inspect", "ann")["until"], brief.json("inspect", "tls-1")["until"])
     has(ca.refused("renew", "nobody"), "no certificate was issued for nobody")
 
@@ -614,7 +618,7 @@ def checked(scratch):
     other("init")
     status, out, _ = other.run("verify", "--noted", noted)
     same(status, 1)
-    has(out.decode(), "it never had the hash " + noted)
+    has(out.decode(), "does not contain the hash " + noted)
     with open(ca.file("record"), "r+b") as f:
         f.seek(100)
         f.write(b"x")

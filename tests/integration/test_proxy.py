@@ -357,7 +357,7 @@ def directories(scratch):
     server = scratch.server()
     server.start()
     server.stop()
-    has(Proxy(scratch, [member.url], data=server.data).sentence(), "data directory of a member")
+    has(Proxy(scratch, [member.url], data=server.data).sentence(), "data directory of a cluster member")
     server.flags = ["--proxy=on"]
     server.start()
     server.logs("already initialized as member before", "ready to serve client requests")

@@ -70,7 +70,8 @@ def two_are_lost(scratch):
     found = json.loads(recover("compare", path, "-w", "json"))
     check("majority" not in found and found["newest"] == before["member_id"], found)
     same(found["agreed_at"], before["applied_at"], "since when a majority is missing")
-    has(recover("compare", path), "1 of 3 voting members reported", "or have lost data: m", before["applied_at"])
+    has(recover("compare", path), "1 of 3 voting members reported", "or have lost data: m",
+        before["applied_at"])
     paths = [path, *(report(scratch, member)[0] for member in lost)]
     has(recover("compare", *paths), "3 of 3 voting members reported", "start these members")
     refused = recover("take", "--data-dir", left.data, *paths, status=1)

@@ -31,7 +31,7 @@ static const struct flag global_flags[] = {
 /* clang-format off */
 #define TTL    {"ttl", FLAG_INT, "0", "seconds until the key expires; 0 means never"}
 #define SORT   {"sort", FLAG_BOOL, NULL, "sort the result by key"}
-#define QUORUM {"quorum", FLAG_BOOL, NULL, "read through a quorum, so that the result is never stale", 'q'}
+#define QUORUM {"quorum", FLAG_BOOL, NULL, "read through a quorum: the result is never stale", 'q'}
 #define AFTER  {"after-index", FLAG_INT, "0", "start with the first change after this index"}
 #define BELOW  {"recursive", FLAG_BOOL, NULL, "include all keys below the directory", 'r'}
 /* clang-format on */

@@ -55,9 +55,13 @@ static void examination_fini(struct examination *e)
 /* Where a note turns from the cause to what should be done; its end, if it does not. */
 static const char *advice_of(const char *text)
 {
-    static const char *const verbs[] = {" add ",    " chmod ", " chown ", " give ",
-                                        " make ",   " move ",  " name ",  " put ",
-                                        " remove ", " save ",  " type ",  " write "};
+    static const char *const verbs[] = {
+        " add ",    " append ", " ask ",     " block ",   " change ", " check ",   " chmod ",
+        " choose ", " chown ",  " combine ", " convert ", " create ", " fix ",     " give ",
+        " indent ", " list ",   " listen ",  " make ",    " merge ",  " move ",    " name ",
+        " omit ",   " put ",    " quote ",   " raise ",   " remove ", " replace ", " retype ",
+        " run ",    " save ",   " set ",     " shorten ", " sign ",   " to ",      " try ",
+        " type ",   " use ",    " write "};
     for (const char *at = text; (at = strpbrk(at, ":;")); at++)
         for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
             if (slice_has_prefix(slice_str(at + 1), slice_str(verbs[i])))

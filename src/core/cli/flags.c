@@ -214,10 +214,11 @@ static enum rc check_word(const struct parser *p, const char *word)
     name.n = equals ? (size_t)(equals - name.p) : name.n;
     if (name.n == 0 || !flag_find(p->values, name))
         return RC_OK;
-    return err_set(p->err, RC_INVALID,
-                   "unknown flag: %s (it begins with a Unicode dash: type two hyphens instead, or "
-                   "put -- before it to pass it as an argument)",
-                   word);
+    return err_set(
+        p->err, RC_INVALID,
+        "unknown flag: %s (it begins with a typographic dash: type two hyphens instead, or "
+        "put -- before it to pass it as an argument)",
+        word);
 }
 
 static bool is_known(struct flag_values *values, const char *word)

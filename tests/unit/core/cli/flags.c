@@ -175,9 +175,10 @@ static void a_long_dash_begins_no_key(void **state)
     (void)state;
     struct parsed p;
     PARSE(&p, "a", "\u2013yes");
-    refused(&p, "unknown flag: \u2013yes (it begins with a Unicode dash: type two hyphens instead, "
-                "or put -- "
-                "before it to pass it as an argument)");
+    refused(&p,
+            "unknown flag: \u2013yes (it begins with a typographic dash: type two hyphens instead, "
+            "or put -- "
+            "before it to pass it as an argument)");
     PARSE(&p, "a", "-\u2014number=5");
     assert_int_not_equal(p.rc, RC_OK);
     fini(&p);
