@@ -33,472 +33,472 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 ## Member
 
 *--backend-batch-interval*=_DURATION_
-	longest wait before applied state is written. Default: 0s. In this version it changes nothing: the write-ahead log makes each write durable, whenever applied state follows.
+	maximum time before applied changes are committed to the database. Default: 0s. This flag has no effect: the write-ahead log makes each write durable, and moat schedules database commits itself.
 
 *--backend-batch-limit*=_N_
-	most operations before applied state is written. Default: 0. In this version it changes nothing: the write-ahead log makes each write durable, whenever applied state follows.
+	maximum number of operations before applied changes are committed to the database. Default: 0. This flag has no effect: the write-ahead log makes each write durable, and moat schedules database commits itself.
 
 *--backend-bbolt-freelist-type*=_TEXT_
-	how etcd's database file keeps its free pages. Default: map. In this version it changes nothing: applied state is one LMDB file, not bbolt and snapshot files.
+	type of free-page list in etcd's bbolt database. Default: map. This flag has no effect: moat stores its data in one LMDB file, not in bbolt and snapshot files.
 
 *--config-file*=_PATH_
-	read this YAML file instead of all other flags and variables.
+	read the configuration from this YAML file, and ignore all other flags and environment variables.
 
 *--data-dir*=_PATH_
-	directory of everything that is stored; NAME.etcd if empty.
+	path of the data directory; if empty, NAME.etcd, where NAME is the value of --name.
 
 *--election-timeout*=_N_
-	milliseconds without a majority before a leader steps down; at least 5 heartbeats, at most 50000. Default: 1000.
+	leader election timeout in milliseconds; must be at least 5 heartbeat intervals and at most 50000. Default: 1000.
 
 *--enable-grpc-gateway*=_true|false_
-	serve JSON beside gRPC, below /v3/ and /v3beta/. Default: true.
+	serve the v3 API as JSON over HTTP, under /v3/ and /v3beta/. Default: true.
 
 *--enable-v3alpha*=_true|false_
-	serve JSON below /v3alpha/ too, for clients of etcd 3.2. Default: false.
+	also serve the JSON API under /v3alpha/, for clients written for etcd 3.2. Default: false.
 
 *--feature-gates*=_GATE=true|false,..._
-	comma-separated GATE=true or GATE=false; AllAlpha and AllBeta stand for several.++
-	CompactHashCheck=false: compare compacted history between members++
-	FastLeaseKeepAlive=true: changes nothing here, keep-alives never wait for what is applied++
-	InitialCorruptCheck=false: check all data before serving++
-	LeaseCheckpoint=false: changes nothing here, what is left of a lease is always stored++
-	LeaseCheckpointPersist=false: changes nothing here, what is left of a lease is always stored++
-	PriorityRequest=false: changes nothing here, no request waits behind another kind's++
-	SetMemberLocalAddr=false: connect to peers from the first advertised IP address that is not loopback++
-	StopGRPCServiceOnDefrag=false: changes nothing here, defragmenting never stops the service++
-	TxnModeWriteWithSharedBuffer=true: changes nothing here, transactions read without copying
+	comma-separated list of GATE=true or GATE=false; AllAlpha and AllBeta set all alpha or beta gates.++
+	CompactHashCheck=false: compare the hashes of compacted history between members++
+	FastLeaseKeepAlive=true: no effect in moat, because lease renewals never wait for pending entries to be applied++
+	InitialCorruptCheck=false: check the data for corruption before serving clients++
+	LeaseCheckpoint=false: no effect in moat, because the remaining TTL of a lease is always stored++
+	LeaseCheckpointPersist=false: no effect in moat, because the remaining TTL of a lease is always stored++
+	PriorityRequest=false: no effect in moat, because requests never queue behind requests of another type++
+	SetMemberLocalAddr=false: connect to peers from the first advertised non-loopback IP address++
+	StopGRPCServiceOnDefrag=false: no effect in moat, because defragmentation never blocks requests++
+	TxnModeWriteWithSharedBuffer=true: no effect in moat, because transactions never copy a read buffer
 
 *--grpc-keepalive-interval*=_DURATION_
-	how long a connection may be quiet before it is pinged; 0s: 2h0m0s. Default: 2h0m0s.
+	idle time after which the server pings a client connection; 0s means 2h. Default: 2h0m0s.
 
 *--grpc-keepalive-min-time*=_DURATION_
-	shortest time that a client must leave between pings; 0s: 5m0s. Default: 5s.
+	minimum time that a client must wait between pings; 0s means 5m. Default: 5s.
 
 *--grpc-keepalive-timeout*=_DURATION_
-	how long an unanswered ping keeps a connection; 0s: 20s. Default: 20s.
+	time to wait for a ping response before closing the connection; 0s means 20s. Default: 20s.
 
 *--heartbeat-interval*=_N_
-	milliseconds between a leader's heartbeats. Default: 100.
+	time between the leader's heartbeats, in milliseconds. Default: 100.
 
 *--help*=_true|false_
-	print this and leave. Default: false.
+	print this help and exit. Default: false.
 
 *--initial-election-tick-advance*=_true|false_
-	shorten the first wait for a leader. Default: true.
+	shorten the first election timeout after startup, so that a leader is elected sooner. Default: true.
 
 *--listen-client-http-urls*=_URL,…_
-	URLs for what is not gRPC, which --listen-client-urls alone then serves.
+	URLs to listen on for non-gRPC client requests; if set, --listen-client-urls serves only gRPC.
 
 *--listen-client-urls*=_URL,…_
-	URLs to serve clients on: IP addresses, localhost or unix sockets. Default: http://localhost:2379.
+	URLs to listen on for clients; each must name an IP address, localhost or a Unix socket. Default: http://localhost:2379.
 
 *--listen-peer-urls*=_URL,…_
-	URLs to serve other members on. Default: http://localhost:2380.
+	URLs to listen on for connections from other members. Default: http://localhost:2380.
 
 *--max-concurrent-streams*=_N_
-	most streams that a client may have open on one connection. Default: 4294967295.
+	maximum number of concurrent streams on one client connection. Default: 4294967295.
 
 *--max-request-bytes*=_SIZE_
-	largest client request in bytes, at most 33554432. Default: 1572864.
+	maximum size of a client request in bytes, at most 33554432. Default: 1572864.
 
 *--max-snapshots*=_N_
-	snapshot files to keep. Default: 5. In this version it changes nothing: applied state is one LMDB file, not bbolt and snapshot files.
+	number of snapshot files to keep. Default: 5. This flag has no effect: moat stores its data in one LMDB file, not in bbolt and snapshot files.
 
 *--max-txn-ops*=_N_
-	most operations in one transaction. Default: 128.
+	maximum number of operations in one transaction. Default: 128.
 
 *--max-wals*=_N_
-	log files to keep. Default: 5. In this version it changes nothing: segments of the log are used again once they are not needed.
+	number of write-ahead log files to keep. Default: 5. This flag has no effect: moat reuses write-ahead log segments that it does not need any more.
 
 *--memory-mlock*=_true|false_
-	keep all memory that is in use out of swap. Default: false.
+	lock the server's memory so that it is not swapped out. Default: false.
 
 *--name*=_NAME_
-	this member's name, as in --initial-cluster. Default: default.
+	name of this member, as used in --initial-cluster. Default: default.
 
 *--quota-backend-bytes*=_SIZE_
-	size of the stored data at which writes stop; 0 is 2 GiB, negative is no limit. Default: 0.
+	database size at which writes are rejected; 0 means 2 GiB, and a negative value means no limit. Default: 0.
 
 *--raft-read-timeout*=_DURATION_
-	longest wait for bytes of another member. Default: 5s. In this version it changes nothing: members ping each other, and connect anew after 5 s of silence.
+	read timeout for peer connections. Default: 5s. This flag has no effect: members ping each other, and reconnect after 5 s without a response.
 
 *--raft-write-timeout*=_DURATION_
-	longest wait for another member to take bytes. Default: 5s. In this version it changes nothing: members ping each other, and connect anew after 5 s of silence.
+	write timeout for peer connections. Default: 5s. This flag has no effect: members ping each other, and reconnect after 5 s without a response.
 
 *--snapshot-catchup-entries*=_N_
-	log entries kept for a member that lags behind. Default: 5000.
+	number of Raft log entries to keep so that a slow follower can catch up without a snapshot. Default: 5000.
 
 *--snapshot-count*=_N_
-	applied entries between two points from which the log may be trimmed. Default: 10000.
+	number of applied entries after which the Raft log may be truncated again. Default: 10000.
 
 *--snapshot-send-rate*=_SIZE_
-	bytes a second at most to a member that needs the whole state; 0 is no limit. Default: 0.
+	maximum rate for sending a snapshot to another member, in bytes per second; 0 means no limit. Default: 0.
 
 *--socket-reuse-address*=_true|false_
-	set SO\_REUSEADDR on listeners. Default: false. In this version it changes nothing: every listener has it.
+	set SO\_REUSEADDR on listeners. Default: false. This flag has no effect: moat always sets SO\_REUSEADDR.
 
 *--socket-reuse-port*=_true|false_
 	set SO\_REUSEPORT on listeners. Default: false.
 
 *--version*=_true|false_
-	print versions and leave. Default: false.
+	print the version and exit. Default: false.
 
 *--wal-dir*=_PATH_
-	directory of the write-ahead log; inside --data-dir if empty.
+	directory for the write-ahead log (WAL); if empty, the WAL is stored in --data-dir.
 
 ## Clustering
 
 *--advertise-client-urls*=_URL,…_
-	URLs that clients are told; needed with --listen-client-urls. Default: http://localhost:2379.
+	client URLs that this member advertises; required with --listen-client-urls. Default: http://localhost:2379.
 
 *--auto-compaction-mode*=_periodic|revision_
-	what --auto-compaction-retention counts: time or revisions. Default: periodic.
+	whether --auto-compaction-retention is a time period or a number of revisions. Default: periodic.
 
 *--auto-compaction-retention*=_TEXT_
-	hours, a duration, or revisions of history to keep; 0 keeps all. Default: 0.
+	amount of history that automatic compaction keeps: hours, a duration, or a number of revisions; 0 disables automatic compaction. Default: 0.
 
 *--discovery*=_TEXT_
-	URL of a token at which the first members find each other.
+	discovery URL that the members of a new cluster use to find each other (v2 discovery).
 
 *--discovery-cacert*=_TEXT_
-	CA file that discovery servers must match.
+	CA file for verifying the certificates of discovery servers.
 
 *--discovery-cert*=_TEXT_
-	certificate shown to discovery servers.
+	client certificate file for connections to discovery servers.
 
 *--discovery-dial-timeout*=_DURATION_
-	longest wait for a connection to --discovery-endpoints. Default: 2s.
+	timeout for connecting to --discovery-endpoints. Default: 2s.
 
 *--discovery-endpoints*=_TEXT,…_
-	servers that have --discovery-token (v3 discovery).
+	endpoints of the discovery servers that hold --discovery-token (v3 discovery).
 
 *--discovery-fallback*=_exit|proxy_
-	what to do if --discovery finds it full. Default: exit.
+	what to do if --discovery finds that the cluster is already full. Default: exit.
 
 *--discovery-insecure-skip-tls-verify*=_true|false_
-	take any certificate of discovery servers. Default: false.
+	do not verify the certificates of discovery servers. Default: false.
 
 *--discovery-insecure-transport*=_true|false_
-	no TLS for --discovery-endpoints without a scheme. Default: true.
+	connect without TLS to --discovery-endpoints that have no scheme. Default: true.
 
 *--discovery-keepalive-time*=_DURATION_
-	time between pings to --discovery-endpoints; 10s if less. Default: 2s.
+	time between keepalive pings to --discovery-endpoints; values below 10s are raised to 10s. Default: 2s.
 
 *--discovery-keepalive-timeout*=_DURATION_
-	longest wait for a ping's answer. Default: 6s.
+	time to wait for a discovery server to respond to a keepalive ping. Default: 6s.
 
 *--discovery-key*=_TEXT_
-	key of --discovery-cert.
+	private key file for --discovery-cert.
 
 *--discovery-password*=_TEXT_
-	password at discovery servers.
+	password for logging in to discovery servers.
 
 *--discovery-proxy*=_TEXT_
-	HTTP proxy on the way to --discovery: [user:password@]host:port.
+	HTTP proxy for connections to the --discovery URL, as [user:password@]host:port.
 
 *--discovery-request-timeout*=_DURATION_
-	longest wait for an answer of discovery servers. Default: 5s.
+	timeout for requests to discovery servers. Default: 5s.
 
 *--discovery-srv*=_TEXT_
-	domain whose SRV records name the first members.
+	DNS domain whose SRV records list the members of a new cluster.
 
 *--discovery-srv-name*=_TEXT_
-	suffix of the SRV service's name.
+	suffix to add to the service name in SRV queries.
 
 *--discovery-srv-require-domain*=_true|false_
-	peers' certificates must be valid for the domain of --discovery-srv; false: only without --peer-trusted-ca-file, as in etcd. Default: true.
+	require peer certificates to be valid for the --discovery-srv domain; if false, this is required only when --peer-trusted-ca-file is not set, as in etcd. Default: true.
 
 *--discovery-token*=_TEXT_
-	token at which the first members find each other (v3 discovery).
+	token that the members of a new cluster use to find each other (v3 discovery).
 
 *--discovery-user*=_TEXT_
-	user, or user:password, at discovery servers.
+	user name, or user:password, for logging in to discovery servers.
 
 *--initial-advertise-peer-urls*=_URL,…_
-	URLs that other members are told. Default: http://localhost:2380.
+	peer URLs that this member advertises to the other members. Default: http://localhost:2380.
 
 *--initial-cluster*=_NAME=URL,…_
-	NAME=URL,… of the first members; this one if empty.
+	initial members of the cluster, as comma-separated NAME=URL pairs; if empty, only this member.
 
 *--initial-cluster-state*=_new|existing_
-	whether the cluster is to be made or joined. Default: new.
+	whether to create a new cluster or join an existing one. Default: new.
 
 *--initial-cluster-token*=_NAME_
-	a word that keeps equal clusters apart: IDs depend on it. Default: etcd-cluster.
+	token that distinguishes clusters with the same configuration; the member IDs and cluster ID are derived from it. Default: etcd-cluster.
 
 *--max-learners*=_N_
-	most members that do not vote. Default: 1.
+	maximum number of learners (non-voting members) in the cluster. Default: 1.
 
 *--pre-vote*=_true|false_
-	ask for votes before disturbing a leader. Default: true.
+	use Raft pre-vote, so that a member that cannot win an election does not disrupt the leader. Default: true.
 
 *--seeds*=_TEXT,…_
-	client or peer URLs of members that a new member asks first who the members are.
+	client or peer URLs of existing members that a joining member asks first for the member list.
 
 *--ssh-command*=_TEXT_
-	program for --ssh-url in place of moat's own client: ssh.
+	external SSH program, such as ssh, to use for --ssh-url instead of the built-in client.
 
 *--ssh-hostkey*=_TEXT_
-	public key of the SSH host; else known\_hosts decides.
+	expected host key of the SSH server; if empty, the key is verified against known\_hosts.
 
 *--ssh-id*=_PATH_
-	private key's file for the SSH host; else the agent's keys and those in ~/.ssh.
+	private key file for logging in to the SSH server; if empty, keys from ssh-agent and ~/.ssh are used.
 
 *--ssh-try-loopback-names*=_true|false_
-	try localhost, 127.0.0.1 and ::1 where the SSH host refuses one. Default: true.
+	if the SSH server refuses to forward to localhost, 127.0.0.1 or ::1, try the other two names. Default: true.
 
 *--ssh-url*=_TEXT_
-	SSH host through which all other members are reached: [user@]host[:port][?hostkey=KEY].
+	SSH server through which this member connects to all other members, as [user@]host[:port][?hostkey=KEY].
 
 *--strict-reconfig-check*=_true|false_
-	refuse member changes that would lose the quorum. Default: true.
+	reject membership changes that would cause a loss of quorum. Default: true.
 
 ## Security
 
 *--allow-loose-key-permissions*=_true|false_
-	take private keys that every user of this machine can read. Default: false.
+	accept private key files that every user of this machine can read. Default: false.
 
 *--auto-tls*=_true|false_
-	make a certificate for client URLs, which are https then unless they are given. Default: false.
+	generate a self-signed certificate for client connections; the default client URLs then use https. Default: false.
 
 *--cert-file*=_TEXT_
-	certificate shown to clients; several by commas: the first for the host they name counts.
+	server certificate file for client connections; with a comma-separated list, the first certificate that covers the requested host name is used.
 
 *--cipher-suites*=_TEXT,…_
-	TLS 1.2 cipher suites, in order.
+	comma-separated TLS 1.2 cipher suites to allow, in order of preference.
 
 *--client-cert-allowed-hostname*=_TEXT,…_
-	names that a client's certificate may have.
+	accept only client certificates that are valid for one of these host names.
 
 *--client-cert-auth*=_true|false_
-	ask clients for a certificate, and use its name as the user; the default is true with --pki. Default: false.
+	require a client certificate, and use the name in it as the user name; --pki changes the default to true. Default: false.
 
 *--client-cert-file*=_TEXT_
-	certificate that a proxy shows at the client URLs of members; else that of --cert-file.
+	certificate file that a proxy presents to the client URLs of members; if empty, --cert-file is used.
 
 *--client-cert-user*=_cn|san-uri|san-email|san-dns_
-	what of a client's certificate is its user: the common name, or an alternative name. Default: cn.
+	field of a client certificate that provides the user name: the common name or a subject alternative name. Default: cn.
 
 *--client-crl-file*=_TEXT_
-	revoked client certificates.
+	certificate revocation list (CRL) file for client certificates.
 
 *--client-key-file*=_TEXT_
-	key of --client-cert-file.
+	private key file for --client-cert-file.
 
 *--cors*=_TEXT,…_
-	origins whose scripts may call. Default: \*.
+	comma-separated origins that may send cross-origin (CORS) requests. Default: \*.
 
 *--host-whitelist*=_TEXT,…_
-	Host names to answer to on plaintext HTTP. Default: \*.
+	host names to accept in the Host header of plain HTTP requests. Default: \*.
 
 *--key-file*=_TEXT_
-	key of --cert-file.
+	private key file for --cert-file.
 
 *--peer-auto-tls*=_true|false_
-	make a certificate for peer URLs. Default: false.
+	generate a self-signed certificate for peer connections. Default: false.
 
 *--peer-cert-allowed-cn*=_TEXT,…_
-	common names that a peer's certificate may have.
+	accept only peer certificates that have one of these common names.
 
 *--peer-cert-allowed-hostname*=_TEXT,…_
-	names that a peer's certificate may have.
+	accept only peer certificates that are valid for one of these host names.
 
 *--peer-cert-file*=_TEXT_
-	certificate shown to peers; several by commas, as for --cert-file.
+	certificate file for peer connections; accepts a comma-separated list, like --cert-file.
 
 *--peer-client-cert-auth*=_true|false_
-	ask peers for a certificate. Default: false.
+	require a certificate from connecting peers. Default: false.
 
 *--peer-client-cert-file*=_TEXT_
-	certificate for connections to peers; else that of --peer-cert-file.
+	certificate file for outgoing peer connections; if empty, --peer-cert-file is used.
 
 *--peer-client-key-file*=_TEXT_
-	key of --peer-client-cert-file.
+	private key file for --peer-client-cert-file.
 
 *--peer-crl-file*=_TEXT_
-	revoked peer certificates.
+	certificate revocation list (CRL) file for peer certificates.
 
 *--peer-identity*=_auto|off|tofu|san_
-	what binds a certificate to one member, so that its key cannot speak for another: san (it is valid for the host of that member's peer URL), tofu (the key with which it came first), off; auto is san with --pki, else off. Default: auto.
+	how to prevent one member from impersonating another: san requires a certificate that is valid for the host of the member's peer URL; tofu pins the key that the member first used; auto means san with --pki and off otherwise. Default: auto.
 
 *--peer-key-file*=_TEXT_
-	key of --peer-cert-file.
+	private key file for --peer-cert-file.
 
 *--peer-skip-client-san-verification*=_true|false_
-	do not compare a peer's address with its certificate. Default: false.
+	do not check that a connecting peer's address matches its certificate. Default: false.
 
 *--peer-trusted-ca-file*=_TEXT_
-	CA that peers' certificates must come from.
+	CA file for verifying peer certificates.
 
 *--pki*=_TEXT_
-	directory that `moat pki issue --profile member` made: certificates and CAs of all URLs come from there, and are renewed; clients must have a certificate, too.
+	directory created by `moat pki issue --profile member`; it provides the certificates and CAs for all URLs, the certificates are renewed automatically, and clients must present a certificate.
 
 *--self-signed-cert-validity*=_N_
-	years that certificates of --auto-tls last. Default: 1.
+	validity period, in years, of the certificates that --auto-tls generates. Default: 1.
 
 *--tls-max-version*=_TEXT_
-	newest TLS to speak: TLS1.2 or TLS1.3.
+	maximum TLS version: TLS1.2 or TLS1.3.
 
 *--tls-min-version*=_TEXT_
-	oldest TLS to speak: TLS1.2 or TLS1.3. Default: TLS1.2.
+	minimum TLS version: TLS1.2 or TLS1.3. Default: TLS1.2.
 
 *--trusted-ca-file*=_TEXT_
-	CA that clients' certificates must come from.
+	CA file for verifying client certificates.
 
 *--trusted-proxy*=_TEXT,…_
-	users, as their certificates name them, that are proxies: they may ask in the name of any client, so that its rights hold behind them; needs --client-cert-auth.
+	certificate user names of trusted proxies; a trusted proxy may send requests on behalf of any client, with that client's permissions; requires --client-cert-auth.
 
 ## Auth
 
 *--auth-member-list*=_full|client-urls|none_
-	what MemberList tells before login, while authentication is on. Default: client-urls.
+	what MemberList returns to unauthenticated clients when authentication is enabled. Default: client-urls.
 
 *--auth-token*=_TEXT_
-	simple, or jwt,sign-method=M,priv-key=FILE,pub-key=FILE,ttl=5m. Default: simple.
+	type of authentication token: simple, or jwt,sign-method=M,priv-key=FILE,pub-key=FILE,ttl=5m. Default: simple.
 
 *--auth-token-ttl*=_N_
-	seconds that a simple token lasts after its last use. Default: 300.
+	number of seconds after its last use at which a simple token expires. Default: 300.
 
 *--bcrypt-cost*=_N_
-	cost of hashing a password, 4 to 31. Default: 10.
+	bcrypt cost for hashing passwords, from 4 to 31. Default: 10.
 
 ## Monitoring
 
 *--enable-pprof*=_true|false_
-	serve the Go runtime's profiles. Default: false. In this version it changes nothing: there is no Go runtime to profile.
+	serve Go runtime profiles. Default: false. This flag has no effect: moat has no Go runtime to profile.
 
 *--listen-metrics-urls*=_URL,…_
-	further URLs for /metrics and /health.
+	additional URLs to listen on for /metrics and /health.
 
 *--metrics*=_basic|extensive_
-	what /metrics has: extensive adds a histogram of each gRPC method. Default: basic.
+	level of detail of /metrics; extensive adds a histogram for each gRPC method. Default: basic.
 
 ## Logging
 
 *--debug*=_true|false_
-	log debug events too; etcd 3.4's name for --log-level=debug. Default: false.
+	log debug messages; etcd 3.4's equivalent of --log-level=debug. Default: false.
 
 *--enable-log-rotation*=_true|false_
-	rotate the one file in --log-outputs. Default: false.
+	rotate the log file; --log-outputs must name exactly one file. Default: false.
 
 *--log-format*=_json|console_
-	one JSON object a line, or text for people. Default: console.
+	log format: one JSON object per line, or human-readable text. Default: console.
 
 *--log-level*=_debug|info|warn|error|panic|fatal_
-	the least serious events to log. Default: info.
+	minimum severity of the messages to log. Default: info.
 
 *--log-outputs*=_TEXT,…_
-	where to log: stdout, stderr (default), systemd/journal or files. Default: default.
+	comma-separated log destinations: stdout, stderr (default), systemd/journal or file paths. Default: default.
 
 *--log-package-levels*=_TEXT_
-	levels for single Go packages. In this version it changes nothing: one level holds for all parts (--log-level).
+	log levels for individual Go packages. This flag has no effect: --log-level applies to the whole server.
 
 *--log-rotation-config-json*=_TEXT_
-	megabytes of a log file, days and files to keep (0: all), gzip or not. Default: {"maxsize": 100}.
+	log rotation settings as JSON: maxsize (megabytes per file), maxage (days to keep), maxbackups (files to keep), localtime and compress; 0 for maxage or maxbackups means no limit. Default: {"maxsize": 100}.
 
 *--logger*=_zap|capnslog_
-	etcd's old choice of a log library; capnslog means --log-format=console. Default: zap.
+	etcd's deprecated choice of logging library; capnslog means --log-format=console. Default: zap.
 
 *--warning-apply-duration*=_DURATION_
-	warn when applying takes longer. Default: 100ms.
+	log a warning when applying a request takes longer than this. Default: 100ms.
 
 *--warning-unary-request-duration*=_DURATION_
-	warn when a request takes longer. Default: 300ms.
+	log a warning when a request takes longer than this. Default: 300ms.
 
 ## Tracing
 
 *--distributed-tracing-address*=_TEXT_
-	collector of traces. Default: localhost:4317. In this version it changes nothing: it only shapes tracing, which is not in use.
+	address of the trace collector. Default: localhost:4317. This flag has no effect: moat does not support tracing.
 
 *--distributed-tracing-instance-id*=_TEXT_
-	this member in traces. In this version it changes nothing: it only shapes tracing, which is not in use.
+	instance ID of this member in traces. This flag has no effect: moat does not support tracing.
 
 *--distributed-tracing-sampling-rate*=_N_
-	traces kept of a million. Default: 0. In this version it changes nothing: it only shapes tracing, which is not in use.
+	number of spans to sample per million. Default: 0. This flag has no effect: moat does not support tracing.
 
 *--distributed-tracing-service-name*=_TEXT_
-	the cluster in traces. Default: etcd. In this version it changes nothing: it only shapes tracing, which is not in use.
+	service name of the cluster in traces. Default: etcd. This flag has no effect: moat does not support tracing.
 
 *--enable-distributed-tracing*=_true|false_
-	send traces to a collector. Default: false. In this version only the default is taken: it sends no traces.
+	send traces to a collector. Default: false. Only the default is accepted: moat does not send traces.
 
 ## Checks and tuning
 
 *--bootstrap-defrag-threshold-megabytes*=_N_
-	defragment at start when that frees so much. Default: 0. In this version it changes nothing: free pages are used again, the file needs no defragmenting.
+	defragment at startup if that frees at least this many megabytes. Default: 0. This flag has no effect: moat reuses free pages, so the database does not need defragmentation.
 
 *--compact-hash-check-enabled*=_true|false_
-	compare compacted history between members. Default: false.
+	compare the hashes of compacted history between members. Default: false.
 
 *--compact-hash-check-time*=_DURATION_
-	how often members compare compacted history. Default: 1m0s.
+	how often members compare the hashes of compacted history. Default: 1m0s.
 
 *--compaction-batch-limit*=_N_
-	most revisions that one step of a compaction deletes. Default: 1000. In this version it changes nothing: compaction always works in slices of about a millisecond.
+	maximum number of revisions to delete in one compaction step. Default: 1000. This flag has no effect: compaction always runs in steps of about one millisecond.
 
 *--compaction-sleep-interval*=_DURATION_
-	pause between the steps of a compaction. Default: 0s. In this version it changes nothing: compaction always works in slices of about a millisecond.
+	pause between compaction steps. Default: 0s. This flag has no effect: compaction always runs in steps of about one millisecond.
 
 *--corrupt-check-time*=_DURATION_
-	how often members compare their data. Default: 0s.
+	how often members compare their data to detect corruption; 0s disables the check. Default: 0s.
 
 *--downgrade-check-time*=_DURATION_
-	how often to look whether a downgrade is done. Default: 5s. In this version it changes nothing: going back to an older release needs no step of the cluster.
+	how often to check whether a downgrade has finished. Default: 5s. This flag has no effect: moat has no cluster-wide downgrade procedure to monitor.
 
 *--experimental-enable-lease-checkpoint*=_true|false_
-	store what is left of a lease. Default: false. In this version it changes nothing: what is left of a lease is always stored.
+	store the remaining TTL of leases. Default: false. This flag has no effect: the remaining TTL of a lease is always stored.
 
 *--experimental-enable-lease-checkpoint-persist*=_true|false_
-	keep lease checkpoints over restarts. Default: false. In this version it changes nothing: what is left of a lease is always stored.
+	keep lease checkpoints across restarts. Default: false. This flag has no effect: the remaining TTL of a lease is always stored.
 
 *--experimental-stop-grpc-service-on-defrag*=_true|false_
-	call the server unhealthy while it defragments. Default: false. In this version it changes nothing: defragmenting never stops the service.
+	report the server as unhealthy during defragmentation. Default: false. This flag has no effect: defragmentation never blocks requests.
 
 *--experimental-txn-mode-write-with-shared-buffer*=_true|false_
-	share a buffer between reads and writes of a transaction. Default: true. In this version it changes nothing: no such buffer is ever copied.
+	use a shared buffer for the reads in a write transaction. Default: true. This flag has no effect: transactions never copy a read buffer.
 
 *--initial-corrupt-check*=_true|false_
-	check all data before serving, and compare them with other members' before being ready. Default: false.
+	check the data for corruption before serving clients, and compare it with the other members' data before reporting ready. Default: false.
 
 *--watch-progress-notify-interval*=_DURATION_
-	how often a quiet watch that asks for it is told the revision; at least 100ms. Default: 10m0s.
+	interval between progress notifications for idle watches that request them; at least 100ms. Default: 10m0s.
 
 ## v2 API and proxy
 
 *--enable-v2*=_true|false_
-	serve the v2 API on all client URLs; if false is given, on none; if nothing is given, on those on loopback and Unix sockets, and under the name etcd also on those that want a certificate of --trusted-ca-file. Default: false.
+	serve the v2 API on all client URLs (true) or on none (false); if the flag is unset, v2 is served on loopback addresses and Unix sockets and, when moat is run as etcd, also on URLs that require a client certificate from --trusted-ca-file. Default: unset.
 
 *--experimental-enable-v2v3*=_TEXT_
-	serve v2 from v3 keys under this prefix. In this version only the default is taken: the keys of v2 are apart from those of v3, and --enable-v2 serves them.
+	emulate the v2 API with v3 keys under this prefix. Only the default is accepted: moat stores v2 keys separately from v3 keys; use --enable-v2 to serve them.
 
 *--proxy*=_off|readonly|on_
-	be no member, and pass HTTP requests on to the cluster: see moat-proxy(1). Default: off.
+	run as a v2 proxy that forwards HTTP requests to the cluster, instead of as a member; see moat-proxy(1). Default: off.
 
 *--proxy-dial-timeout*=_N_
-	milliseconds to wait for a connection. Default: 1000.
+	timeout for the proxy's connection attempts, in milliseconds. Default: 1000.
 
 *--proxy-failure-wait*=_N_
-	milliseconds that a failed endpoint is left alone. Default: 5000.
+	time that the proxy waits before it uses a failed endpoint again, in milliseconds. Default: 5000.
 
 *--proxy-read-timeout*=_N_
-	milliseconds to wait for bytes of a member. Default: 0.
+	timeout for the proxy's reads from a member, in milliseconds. Default: 0.
 
 *--proxy-refresh-interval*=_N_
-	milliseconds between looks at the member list. Default: 30000.
+	time between the proxy's refreshes of the member list, in milliseconds. Default: 30000.
 
 *--proxy-write-timeout*=_N_
-	milliseconds to wait for a member to take bytes. Default: 5000.
+	timeout for the proxy's writes to a member, in milliseconds. Default: 5000.
 
 *--v2-deprecation*=_TEXT_
-	how far etcd has dropped its v2 store. Default: write-only. In this version it changes nothing: the v2 store is always kept, and --enable-v2 says where it is served.
+	stage of etcd's deprecation of the v2 store. Default: write-only. This flag has no effect: moat always keeps the v2 store, and --enable-v2 controls where it is served.
 
 ## Unsafe
 
 *--force-new-cluster*=_true|false_
-	drop all other members at the start, and go on alone with the data. Default: false.
+	remove all other members at startup, and continue as a single-member cluster with the existing data. Default: false.
 
 *--unsafe-no-fsync*=_true|false_
-	do not wait for the disk. Default: false. In this version it changes nothing: every acknowledged write is on the disk all the same.
+	disable fsync. Default: false. This flag has no effect: moat always syncs a write to disk before acknowledging it.
 
 # FILES
 

@@ -1,7 +1,7 @@
 # The documents: what is printed from the code is up to date, and what they say of the code is so.
 pages = executable('pages', files('pages.c'), dependencies: [folders['etcd/conf']])
 root = meson.project_source_root()
-generated = [root / 'docs/FLAGS.md', root / 'man/moat-server.8.scd']
+generated = [root / 'docs/reference/flags.md', root / 'man/moat-server.8.scd']
 test('docs/pages', pages, args: generated, protocol: 'tap')
 run_target('update-pages', command: [pages, '--write'] + generated)
 test('docs/references', find_program('references'), args: root, protocol: 'tap')

@@ -1,7 +1,8 @@
 /* pages [--write] REFERENCE MANUAL - what is printed from the table of flags stands in the pages.
  *
- * REFERENCE (docs/FLAGS.md) is conf_reference whole; in MANUAL (man/moat-server.8.scd) it is the
- * section OPTIONS. Without --write the two are compared, with it they are brought up to date. */
+ * REFERENCE (docs/reference/flags.md) is conf_reference whole; in MANUAL (man/moat-server.8.scd) it
+ * is the section OPTIONS. Without --write the two are compared, with it they are brought up to
+ * date. */
 #include "etcd/conf/conf.h"
 
 #include <stdio.h>

@@ -659,7 +659,7 @@ def bad_token_flags(scratch):
         ("jwt,sign-method=ES256,priv-key=" + private, "the wrong type of key for sign-method=ES256"),
         ("jwt,sign-method=RS256,priv-key=" + public, "a public key, not a private key"),
         ("jwt,sign-method=RS256,priv-key=/proc/nonexistent", "cannot open /proc/nonexistent"),
-        ("jwt,sign-method=RS256,ttl=soon,priv-key=" + private, "is no duration"),
+        ("jwt,sign-method=RS256,ttl=soon,priv-key=" + private, "must be a duration"),
         ("jwt,sign-method=RS256,sign-method=RS256", "is given twice"),
         ("jwt,RS256", "is not NAME=VALUE"),
     ):
@@ -747,7 +747,7 @@ def refusals_are_told(scratch):
     for path, fields, explained in (
         (KV + "Range", {"key": b"sec\nret"}, r'user "alice" has no READ permission on "sec\x0aret"'),
         (KV + "Put", {"key": b"public/1"}, 'user "alice" has no WRITE permission on "public/1"'),
-        (KV + "Compact", {"revision": 1}, 'user "alice" has not got the role root'),
+        (KV + "Compact", {"revision": 1}, 'user "alice" does not have the root role'),
     ):
         same(session("alice", path, **fields)[0], "PERMISSION_DENIED")
         same(session.trailers["moat-explain"], explained)

@@ -158,10 +158,10 @@ def sample_configuration(scratch):  # TestEtcdExampleConfig (3.4 and 3.7)
     for command in ([MOAT, "server", "--config-file=etcd.yml"], [named(scratch, "etcd"), "--data-dir="]):
         status, _, said = run(command, cwd=scratch.path)
         same(status, 1)
-        has(said.decode(), "a new store would begin in default.etcd")
+        has(said.decode(), "would create a new database in default.etcd")
     server.command = lambda: ["env", "-C", scratch.path, named(scratch, "etcd"), "--config-file=etcd.yml"]
     server.start()
-    server.logs("etcd.yml:2: key data-dir is empty; a new store is created in default.etcd", "ready to serve")
+    server.logs("etcd.yml:2: key data-dir is empty; creating a new database in default.etcd", "ready to serve")
 
 
 @test("an https metrics URL without a certificate is refused in etcd's words")

@@ -247,7 +247,7 @@ def stopped(scratch):
 def not_adopted(scratch):
     cluster = Grown(scratch)
     member = cluster.join(cluster.make(), FAIL="1")
-    member.logs("peer.state_not_received", "cannot lock it")
+    member.logs("peer.state_not_received", "cannot lock the database")
     becomes_unhealthy(member, "MEMBER LAGS BEHIND")
     has(get(member, "/health?serializable=true")[1], '"true"')
 

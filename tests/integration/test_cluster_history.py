@@ -273,7 +273,7 @@ def replaced(scratch):
 def stops_nobody(cluster, old):
     old.start()
     for member in cluster.members:
-        wait_for(lambda m=member: "it refuses us" in m.log(), WAIT_S, "the refusal")
+        wait_for(lambda m=member: "the peer rejected this member:" in m.log(), WAIT_S, "the refusal")
     time.sleep(3)  # a member that believes its removal goes on serving for half a second
     for member in cluster.members:
         member.must_live()

@@ -122,7 +122,7 @@ def revoked(scratch):
         if member is not gone:
             member.process.send_signal(signal.SIGHUP)
             member.logs(" revoked", "rule=--peer-crl-file")
-    gone.logs("refuses this member's certificate")
+    gone.logs("rejected this member's certificate")
     cluster.client(cluster.leader(but=gone)).put(b"a", b"b")
     same(cluster.client(gone).range(b"a", serializable=True).count, 0)
 
@@ -171,13 +171,13 @@ HOSTNAME = ["--peer-cert-allowed-hostname", "member.example"]
 
 # The flags of the others, the third one's certificate and flags, what they say, and what it says.
 STRANGERS = [
-    (CN, "foreign", [], "x509: certificate signed by unknown authority", "refuses this member's certificate"),
-    (CN, "moved", [], "client certificate authentication failed", "refuses this member's certificate"),
-    (CN, "guest", [], "client certificate authentication failed", "refuses this member's certificate"),
-    (CN, "m3", ["--initial-cluster-token", "other"], "cluster ID mismatch: member", "it refuses us: cluster ID"),
-    (HOSTNAME, "guest", [], "client certificate authentication failed", "refuses this member's certificate"),
+    (CN, "foreign", [], "x509: certificate signed by unknown authority", "rejected this member's certificate"),
+    (CN, "moved", [], "client certificate authentication failed", "rejected this member's certificate"),
+    (CN, "guest", [], "client certificate authentication failed", "rejected this member's certificate"),
+    (CN, "m3", ["--initial-cluster-token", "other"], "cluster ID mismatch: member", "rejected this member: cluster ID"),
+    (HOSTNAME, "guest", [], "client certificate authentication failed", "rejected this member's certificate"),
     (["--peer-client-cert-auth"], "moved", [], "x509: certificate is valid for 127.0.0.9, not 127.0.0.1",
-     "it refuses the connection"),
+     "the peer rejected the connection"),
 ]
 
 
@@ -221,9 +221,9 @@ def bound(scratch):
     third.stop()
     pairs.give(third, "moved")
     third.start()
-    for member, why in zip(cluster.members, ("its key is not the one", "its certificate is not valid for a host")):
+    for member, why in zip(cluster.members, ("the peer's key differs from", "the peer's certificate is not valid for any host")):
         member.logs("peer.refused", why)
-        third.logs("it refuses us: " + why)
+        third.logs("rejected this member: " + why)
     third.kill()
     pairs.give(third, "m3")
     cluster.start_member(third)

@@ -77,7 +77,7 @@ def new_is_guarded(scratch):
          '{"role":"guest","revoke":{"kv":{"write":["/*"]}}}')
     same(answer(new)[0], 401)
     flags = ["--discovery", curl("-u", "root:p", new)]
-    has(Seekers(scratch, 1, *flags).members[0].sentence(), "refuses (see --discovery-user)")
+    has(Seekers(scratch, 1, *flags).members[0].sentence(), "the request (see --discovery-user)")
     Seekers(scratch, 1, *flags, "--discovery-user", "root:p").start()
     curl("-u", "root:p", "--parallel", "-XPUT", service.url + "/v2/keys/_etcd/registry/[1-9999]")
     status, body = answer("-u", "root:p", new)

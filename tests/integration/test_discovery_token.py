@@ -144,7 +144,7 @@ def cut_off(scratch):
     shutil.rmtree(first.data + "/moat/wal")
     own = first.flags
     first.flags = [*own[:-1], v2_token(service, "other", 1)]
-    has(first.sentence(), "a first start that did not end")
+    has(first.sentence(), "an interrupted first start")
     first.flags = own
     cluster.start()
     same(len({cluster_id for cluster_id, _ in cluster.ids()}), 1)

@@ -1,4 +1,4 @@
-"""Values of flags that FLAGS.md calls working: the server starts with each, and logs where they say."""
+"""Values of flags that flags.md calls working: the server starts with each, and logs where they say."""
 
 import os
 import re
@@ -9,7 +9,7 @@ from certificates import Certificates
 from harness import LeftOut, check, free_port, has, same, test
 from member_dir import etcd
 
-FLAGS_MD = os.path.join(os.path.dirname(__file__), "../../docs/FLAGS.md")
+FLAGS_MD = os.path.join(os.path.dirname(__file__), "../../docs/reference/flags.md")
 READY = "ready to serve client requests"
 
 
@@ -74,7 +74,7 @@ def listed_choices():
     return [(flag, values.split(", ")) for flag, values in rows]
 
 
-@test("the server starts with every choice that FLAGS.md lists for a flag")
+@test("the server starts with every choice that flags.md lists for a flag")
 def choices(scratch):
     made = Certificates(scratch)
     listed = dict(listed_choices())

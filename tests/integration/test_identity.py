@@ -118,7 +118,7 @@ def restore_beside_log(scratch):
         os.rename(server.data + "/moat", scratch.sub(f"old{number}"))
         command = [MOAT, "etcdutl", "snapshot", "restore", scratch.sub(f"snapshot{number}")]
         same(run([*command, "--data-dir", server.data])[0], 0)
-        has(server.sentence(), "restored from a snapshot", "move it away")
+        has(server.sentence(), "restored from a snapshot", "move the WAL away")
         os.rename(log, scratch.sub(f"log{number}"))
         server.start()
         same(Ctl(server.url)("get", "a", "--print-value-only"), "stored\n")
@@ -156,9 +156,9 @@ def moves(scratch):
     os.makedirs(log + "/lost+found")
     server.flags = ["--wal-dir", log]
     db, aside = moved + "/moat/db", scratch.sub("db")
-    has(server.sentence(), f"{log} has no log", f"is in {moved}/moat/wal")
+    has(server.sentence(), f"{log} contains no write-ahead log", f"WAL in {moved}/moat/wal")
     os.rename(db, aside)  # the log alone has everything, too
-    has(server.sentence(), f"{log} has no log", f"is in {moved}/moat/wal")
+    has(server.sentence(), f"{log} contains no write-ahead log", f"WAL in {moved}/moat/wal")
     check(not os.path.exists(db), "it made", db)
     os.rename(aside, db)
     shutil.copytree(moved + "/moat/wal", log, dirs_exist_ok=True)
@@ -166,4 +166,4 @@ def moves(scratch):
     same(restart(server, server.flags), before)
     server.stop()
     server.flags = []
-    has(server.sentence(), f"{moved}/moat/wal has no log", "--wal-dir")
+    has(server.sentence(), f"{moved}/moat/wal contains no write-ahead log", "--wal-dir")

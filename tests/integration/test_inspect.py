@@ -147,8 +147,8 @@ def explained(scratch):
     line = "Error: etcdserver: mvcc: database space exceeded"
     first, second = refused(server.address, "put", "a", "b")
     same(first, line)
-    check(second.startswith("moat: the quota (--quota-backend-bytes) is used up: "), second)
-    check("what takes most: directly below /big/ (" in second, second)
+    check(second.startswith("moat: the storage quota (--quota-backend-bytes) is exceeded: "), second)
+    check("largest prefixes: directly below /big/ (" in second, second)
     status, _, err = ctl(server.address, "txn", input=b"\nput a -1\n")
     same((status, err.splitlines()[0]), (3, b"Error: invalid txn request: put a -1"))
     check(b"moat: line 2: unknown shorthand flag: '1' in -1; a request is" in err, err)

@@ -116,8 +116,8 @@ def db_damaged(scratch):
     server.stop()
     db = server.data + "/moat/db"
     os.truncate(db, 5000)
-    has(run([MOAT, "etcdutl", "snapshot", "status", db])[2].decode(), "moat's own database")
-    has(server.sentence(), db, "cut short", "move moat/db away and start")
+    has(run([MOAT, "etcdutl", "snapshot", "status", db])[2].decode(), "is a moat database")
+    has(server.sentence(), db, "is truncated", "move moat/db away and start")
     os.rename(db, scratch.sub("aside"))
     server.start()
     same(everything(server), before)
@@ -131,7 +131,7 @@ def restore_killed(scratch):
     os.makedirs(server.data + "/moat")
     shutil.copy(snapshot, part)
     for _ in range(2):
-        has(server.sentence(), part, "did not end", "make it again")
+        has(server.sentence(), part, "interrupted restore", "run the restore again")
     same(run([MOAT, "etcdutl", "snapshot", "restore", snapshot, "--data-dir", server.data])[0], 0)
     server.start()
     same(Ctl(server.url)("get", "a"), "a\n1\n")
@@ -154,7 +154,7 @@ def both_needed(scratch):
     server.start()
     Ctl(server.url)("put", "b", "2")
     server.stop()
-    refused_until_it_is_back(server, "goes on from a restored snapshot")
+    refused_until_it_is_back(server, "continues from a restored snapshot")
     same(Ctl(server.url)("get", "", "--prefix"), "a\n1\nb\n2\n")
     server.stop()
     first = server.data + "/moat/wal/0000000000000001.seg"
@@ -172,5 +172,5 @@ def both_needed(scratch):
 
         wait_for(trimmed, 60, "the log to be trimmed")
     server.stop()
-    refused_until_it_is_back(server, "the log begins at entry")
+    refused_until_it_is_back(server, "the WAL begins at entry")
     has(Ctl(server.url)("get", "b"), "2")

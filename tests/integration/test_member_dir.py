@@ -74,7 +74,7 @@ def existing(scratch):
     same(stored(server), b"v")
     same(os.listdir(server.data), ["moat"])
     shell(server, "mkdir member; mv moat member/snap")
-    has(server.sentence(), "has no log")
+    has(server.sentence(), "contains no write-ahead log")
     shell(server, "mv member/snap/wal member/")
     same(stored(server), b"v")
     has_layout(server.data)
@@ -106,7 +106,7 @@ def log_apart(scratch):
     check(not os.path.lexists(server.data + "/member/wal"), "member/wal exists")
     shell(server, "rm -r member")
     same(stored(server), b"v")
-    has(etcd(scratch).sentence(), "has no log", "--wal-dir")
+    has(etcd(scratch).sentence(), "contains no write-ahead log", "--wal-dir")
     shell(server, "rm -r member ../wal")
     same(stored(server), None)
     for inside in ("member", "moat"):
@@ -191,7 +191,7 @@ def copied_in(scratch):
     server = fill(etcd(scratch))
     shell(server, f"cp {snapshot(server)} member/snap/db")
     before = contents(server.data)
-    has(server.sentence(), "data directory of etcd")
+    has(server.sentence(), "is an etcd data directory")
     same(contents(server.data), before)
 
 

@@ -166,7 +166,7 @@ def full(scratch):
     for ctl in (Ctl(server.url, version) for version in ctl_versions()):
         for way in ([], ["--learner"]):
             said = ctl.refused("member", "add", "x", "--peer-urls", f"http://127.0.2.1:{port}", *way)
-            has(said, "a cluster has at most 64 members")
+            has(said, "a cluster can have at most 64 members")
     for _ in range(2):
         same(len(Ctl(server.url).json("member", "list")["members"]), 64)
         Ctl(server.url)("put", "a", "1")

@@ -121,7 +121,7 @@ def outgoing_identity(scratch):
     gone.kill()
     standin = Standin(scratch, gone, WELCOME, pairs.certificates.file("guest"))
     for member in others:
-        member.logs("peer.unreachable", "its key is not the one")
+        member.logs("peer.unreachable", "the peer's key differs from")
     same(standin.hellos, [])
 
 
@@ -228,12 +228,12 @@ def plaintext(scratch):
         member.spawn()
     cluster.client(cluster.leader()).put(b"a", b"b")
     for member in secure:
-        member.logs("peer.unreachable", "the peer URL has no TLS")
+        member.logs("peer.unreachable", "the peer URL does not use TLS")
     ctl = [MOAT, "ctl", "--endpoints", secure[0].url, "member"]
     for change in (["add", "m4", "--learner"], ["update", f"{cluster.member_id(secure[1]):x}"]):
         status, _, said = run([*ctl, *change, "--peer-urls", "http://127.0.0.1:9"])
         same(status, 1, change)
-        has(said.decode(), "given member URLs are invalid", "give an https peer URL")
+        has(said.decode(), "given member URLs are invalid", "use an https peer URL")
     same(standin.connections, 0)
 
 
@@ -246,7 +246,7 @@ def plaintext_join(scratch):
     pairs.cluster.introduce(joiner, [joiner, plain], "existing")
     pairs.begun[joiner] = joiner.flags
     pairs.give(joiner, joiner.name)
-    joiner.spawn().logs(plain.peer_url + " has no TLS")
+    joiner.spawn().logs(plain.peer_url + " does not use TLS")
     same(standin.connections, 0)
 
 

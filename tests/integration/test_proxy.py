@@ -287,7 +287,7 @@ def follows(scratch):
     proxy.program = [MOAT, "server", "--advertise-client-urls", proxy.url]
     proxy.peers = [nowhere()]
     proxy.start()
-    proxy.logs("already initialized as proxy before", "which goes before the flags")
+    proxy.logs("already initialized as proxy before", "which overrides the flags")
     first, second = wait_for(proxy.endpoints, 30, "endpoints")
     (old if first == old.url else new).pages["/health"] = "<html>"
     wait_for(lambda: proxy.endpoints() == [second, first], 30, "the other one to go first")
@@ -347,7 +347,7 @@ def directories(scratch):
     os.makedirs(os.path.dirname(proxy.file))
     for text in ("", '{"PeerURLs":["http://a:1"', '{"PeerURLs":[]}', '{"PeerURLs":["a:1"]}', "\0" * 9):
         pathlib.Path(proxy.file).write_text(text, encoding="utf-8")
-        has(proxy.sentence(), proxy.file, "Remove it")
+        has(proxy.sentence(), proxy.file, "Remove the file")
     pathlib.Path(proxy.file).write_bytes(f'\ufeff{{"PeerURLs":\r\n["{member.url}"]}}\r\n'.encode())
     same(wait_for(proxy.up().endpoints, 30, "endpoints"), [member.url])
     second = Proxy(scratch, [member.url])
@@ -495,7 +495,7 @@ def http_peers(scratch):
     same(json.loads(proxy.stored())["PeerURLs"], [member.peer_url])
     proxy.kill()
     pathlib.Path(proxy.file).write_text(json.dumps({"PeerURLs": [plain.url]}), encoding="utf-8")
-    has(proxy.sentence(), "does not ask http peer URLs", plain.url, proxy.file)
+    has(proxy.sentence(), "needs https peer URLs", plain.url, proxy.file)
     same(plain.connections, [])
     chosen = Proxy(scratch, [plain.url], *secure).up()
     same(wait_for(chosen.endpoints, 30, "endpoints"), [plain.url])

@@ -94,7 +94,7 @@ def two_are_lost(scratch):
         member.spawn()
     for member in lost:
         same(member.process.wait(30), 0, "status of an old member")
-        has(member.log(), "permanently removed from the cluster", "has gone on without it")
+        has(member.log(), "permanently removed from the cluster", "was recovered without that member")
     for member in lost:
         grow(cluster, member)
     cluster.client(lost[0]).put(b"k0", b"new")
@@ -129,7 +129,7 @@ def cut_off(scratch):
         if "left_cluster_id" in found:
             halves += 1
             same(found["left_cluster_id"], old, "the cluster that it leaves")
-            has(left.sentence(), "repeat it")
+            has(left.sentence(), "run it again")
         if found["cluster_id"] == old or "left_cluster_id" in found:
             recover(*words)
         cluster.start_member(left)

@@ -266,13 +266,13 @@ def refusals(scratch):
         same(status, 1)
         has(err.decode(), f'Error: data-dir "{server.data}" not empty or could not be read: ', *parts)
 
-    refused_here("a server runs on it; stop that, then move " + place)
+    refused_here("a server is using it; stop the server, then move " + place)
     server.stop()
-    refused_here("it has data; move " + place)
+    refused_here("it contains data; move " + place)
     os.rename(place + "/db", scratch.sub("db"))
     status, _, err = import_into(server, snapshot)
     same(status, 1)
-    has(err.decode(), f'wal-dir "{place}/wal" exists: ', "move it away")
+    has(err.decode(), f'wal-dir "{place}/wal" exists ', "move it away")
     with open(snapshot, "rb") as f:
         whole = f.read()
     other = scratch.server(data="other")
@@ -285,9 +285,9 @@ def refusals(scratch):
         has(found[2].decode(), *parts)
         check(not os.path.exists(other.data + "/moat/db"), "something was left behind")
 
-    refused(b"", "no snapshot")
-    refused(b"x" * 100000, "no snapshot")
-    refused(whole[:20001], "no snapshot")
+    refused(b"", "not an etcd snapshot")
+    refused(b"x" * 100000, "not an etcd snapshot")
+    refused(whole[:20001], "not an etcd snapshot")
     refused(whole[:-32], "missing hash")
     flipped = bytearray(whole)
     flipped[30000] ^= 1

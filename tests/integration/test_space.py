@@ -203,7 +203,7 @@ def too_small(scratch):
     root = scratch.tmpfs("disk", "size=205m")
     server = scratch.server(data=root + "/data")
     filler = fill_disk(root)
-    has(server.sentence(), root, "no space left", "it takes 204 MiB", "0 MiB are free")
+    has(server.sentence(), root, "no space left", "it needs 204 MiB", "0 MiB are free")
     os.remove(filler)
     server.start()
     with server.client() as c:

@@ -562,4 +562,4 @@ def initial_check(scratch):
     server.start()
     server.stop()
     server.flags = ["--feature-gates", "InitialCorruptCheck=true"]
-    explains(server.sentence(), "the stored data is damaged behind revision")
+    explains(server.sentence(), "the stored data is damaged after revision")

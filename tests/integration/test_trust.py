@@ -334,7 +334,7 @@ def advice(scratch):
     for server, shown, environment, parts in (
         (ours, "below", {}, ['subject="CN=for-servers"', "this CA lacks the extended key usage clientAuth"]),
         (ours, "early", {}, ["this certificate is not valid yet"]),
-        (ours, "foreign", {}, ["has the right name but another key"]),
+        (ours, "foreign", {}, ["has the issuer's name but a different key"]),
         (ours, "chain", later(400), ["certificate expired", "check both clocks"]),
         (late, "chain", {}, ["certificate expired", "or a CA in its file, has expired"]),
     ):

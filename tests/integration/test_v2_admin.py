@@ -254,7 +254,7 @@ def limits(scratch):
     large = kv(["x" * (255 << 10)])
     same([ask(server, *role(f"r{i}", permissions=large))[0] for i in range(66)][-2:], [201, 413])
     must(server, *role("r", revoke=kv(["/1"])))
-    has(ask(server, *user("a", password="a\0b"))[1], "zero byte")
+    has(ask(server, *user("a", password="a\0b"))[1], "NUL byte")
 
 
 @test("a certificate is a v2 user, as in etcd, and behind a trusted proxy")
@@ -365,7 +365,7 @@ def is_closed(server, who=None):
     ):
         status, body = ask(server, method, "/v2/" + path, who=who)
         same(status, 401, path)
-        has(body, "closed while v3's authentication is on", "/v2/auth/enable")
+        has(body, "blocked while only v3 authentication is enabled", "/v2/auth/enable")
         same(json.loads(body).get("errorCode"), 110 if path == "keys/k" else None, path)
 
 
@@ -404,7 +404,7 @@ def gate(scratch):
         for request in (("PUT", path, urls), ("DELETE", path, None), ("POST", "/v2/members", urls)):
             status, body = ask(other, *request, who)
             same(status, 401, request)
-            has(body, "only a root of v3")
+            has(body, "only a v3 user with the root role")
     login = must(other, "POST", "/v3/auth/authenticate", {"name": "root", "password": "three"})
     same(ask(other, "PUT", path, urls, authorization=login["token"])[0], 204)
     same(ask(other, "PUT", path, urls, V3_ROOT)[0], 204)

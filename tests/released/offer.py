@@ -12,7 +12,7 @@ import re
 from harness import MOAT, run
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "offer")
-PAGE = os.path.join(HERE, "../../../docs/FLAGS.md")  # printed from the program's own table
+PAGE = os.path.join(HERE, "../../../docs/reference/flags.md")  # printed from the program's own table
 SOURCES = os.path.join(HERE, "../../../src")
 PROGRAMS = """ctl etcdutl pki hub recover import verify doctor relay tunnel gateway grpc-proxy proxy
 etcd-ca cfssl cfssljson""".split()
@@ -26,7 +26,8 @@ def lines(kind):
 def settings(_metrics):
     """Flag, variable, key in the file, default; also under the names that a flag had once."""
     with open(PAGE, encoding="utf-8") as f:
-        rows = [[cell.strip(" `") for cell in line.split(" | ")] for line in f]
+        page = re.sub(r"unset \(differs from (`\w+`)\)", r"\1", f.read())  # the value in the table
+    rows = [[cell.strip(" `") for cell in line.split(" | ")] for line in page.splitlines()]
     rows = {row[0].strip("| `"): row for row in rows if row[0].startswith("| `--")}
     for flag, row in rows.items():
         if len(row) > 3:

@@ -106,19 +106,19 @@
     X(snapshot_applying, UNTYPED, "etcd_server_snapshot_apply_in_progress_total",                  \
       "1 if the server is applying the incoming snapshot. 0 if none.")                             \
     X(connection_bytes, GAUGE, "moat_connection_buffers_bytes",                                    \
-      "Bytes of requests half read and responses half sent.")                                      \
+      "Bytes buffered for partly received requests and partly sent responses.")                    \
     X(connection_bytes_max, GAUGE, "moat_connection_buffers_limit_bytes",                          \
-      "The most of moat_connection_buffers_bytes; beyond it streams are refused.")                 \
+      "Limit of moat_connection_buffers_bytes; above it, streams are rejected.")                   \
     X(no_space, GAUGE, "moat_no_space",                                                            \
-      "1 while what needs room is refused, for a full disk or a quota used up.")                   \
+      "1 while writes are rejected because the disk is full or the quota is exceeded.")            \
     X(unflushed_bytes, GAUGE, "moat_unflushed_bytes",                                              \
-      "Bytes of applied changes that storage does not hold yet; the log does.")                    \
+      "Bytes of applied changes that are in the WAL but not yet in the database.")                 \
     X(proposal_bytes, GAUGE, "moat_proposals_pending_bytes",                                       \
-      "Bytes of proposals that were not applied yet.")                                             \
-    X(connections, GAUGE, "moat_connections", "Connections that are open, on all URLs.")           \
+      "Bytes of proposals that have not been applied yet.")                                        \
+    X(connections, GAUGE, "moat_connections", "Open connections on all listeners.")                \
     X(open_calls, GAUGE, "moat_open_calls", "RPCs in progress.")                                   \
     X(pinned_revisions, GAUGE, "moat_pinned_revisions",                                            \
-      "Large answers in progress, each of which holds back physical compaction.")
+      "Large responses in progress, each of which delays physical compaction.")
 
 /* X(field, buckets, name, help). moat saves no snapshot files: snap_save and snap_fsync time the
  * commit of storage that lets the log be trimmed. snap_db_* time a state received from the leader.
@@ -147,10 +147,9 @@
     X(hash_rev, hash, "etcd_mvcc_hash_rev_duration_seconds",                                       \
       "The latency distribution of storage hash by revision operation.")                           \
     X(sweep_slice, disk, "moat_compaction_slice_seconds",                                          \
-      "How long each slice of a compaction kept the loop.")                                        \
+      "Time for which each compaction step blocked the event loop.")                               \
     X(sweep_total, defrag, "moat_compaction_seconds",                                              \
-      "From a compaction, or the end of the one before, until storage was rid of what it "         \
-      "dropped.")
+      "Time taken to remove the revisions of one compaction from the database.")
 
 #define METRICS_REQUEST_TYPES 27 /* server/v3/latency.c names them */
 

@@ -53,8 +53,8 @@ static enum rc split_scheme(struct slice in, struct slice *scheme, struct slice 
     const uint8_t *colon = find(in, ':');
     const uint8_t *slash = find(in, '/');
     if (!found && colon && (!slash || colon < slash))
-        return parse_err(in, err,
-                         "first path segment in URL cannot contain colon: write http:// before it");
+        return parse_err(
+            in, err, "first path segment in URL cannot contain colon: add http:// at the start");
     return RC_OK;
 }
 
@@ -149,7 +149,7 @@ static enum rc parse_socket(struct slice in, struct slice rest, struct conf_url 
     if (slice_has_prefix(rest, SLICE_LIT("//")))
         rest = slice_skip(rest, 2);
     if (rest.n == 0)
-        return err_set(err, RC_INVALID, "URL has no path of a socket: %.*s", (int)in.n,
+        return err_set(err, RC_INVALID, "URL has no socket path: %.*s", (int)in.n,
                        (const char *)in.p);
     out->host = mem_strdup("");
     out->path = copy(rest);

@@ -40,7 +40,8 @@ static enum rc read_signer(const char *dir, struct signer *by, struct err *err)
         return err_set(err, rc, "%s: %s", cert, why.text);
     rc = pki_key_read(buf_slice(&secret), NULL, &by->key, &why);
     if (rc == RC_OK && !pki_cert_is_of(by->cert, by->key))
-        rc = err_set(&why, RC_INVALID, "it does not belong to the certificate beside it");
+        rc = err_set(&why, RC_INVALID,
+                     "the key does not match the certificate in the same directory");
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", key, why.text);
 }
 
@@ -139,7 +140,8 @@ static enum rc make(const struct selfcert *s, const struct selfcert_wish *wish,
     else if (rc == RC_OK &&
              pki_member_issue(&(struct pki_issuer){by->cert, by->key}, key, now_s, &cert, &why))
         rc = err_set(err, why.rc,
-                     "%s/cert.pem: %s: issue or renew it with `moat pki`, and copy it there",
+                     "%s/cert.pem: %s: issue or renew this certificate with `moat pki`, and copy "
+                     "it to that path",
                      wish->issuer, why.text);
     if (rc == RC_OK) {
         pki_key_write(key, &secret);

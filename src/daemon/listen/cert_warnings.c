@@ -49,8 +49,8 @@ static void check_urls(const struct secure *s, const struct conf_urls *urls,
             continue;
         log_warn(s->env->log, "tls.url_not_covered", "endpoint", STR(s->refusals.endpoint), "url",
                  STR(url->text), "file", STR(s->issuer ? s->issuer : s->cert), "help",
-                 STR("whoever connects to this URL rejects the certificate: issue it for the "
-                     "URL's host, too, or use a host that it covers"));
+                 STR("clients that connect to this URL reject the certificate: add the URL's host "
+                     "to the certificate, or use a host that the certificate covers"));
     }
 }
 
@@ -65,11 +65,11 @@ void cert_warnings_served(const struct secure *s)
         check_start(s, &own);
         any_hosts = any_hosts || own.has_hosts;
         if (!own.has_hosts)
-            log_warn(
-                s->env->log, "tls.no_san", "endpoint", STR(s->refusals.endpoint), "file",
-                STR(own.file), "help",
-                STR("the certificate has no DNS name or IP address as a subject alternative "
-                    "name (SAN), and clients ignore the common name: issue it with its hosts"));
+            log_warn(s->env->log, "tls.no_san", "endpoint", STR(s->refusals.endpoint), "file",
+                     STR(own.file), "help",
+                     STR("the certificate has no DNS name or IP address as a subject alternative "
+                         "name (SAN), and clients ignore the common name: issue it again with the "
+                         "server's hosts as SANs"));
     }
     if (!any_hosts)
         return;

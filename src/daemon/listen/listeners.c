@@ -35,7 +35,8 @@ static enum rc make_wish(enum listeners_role role, const struct conf_url *url, s
     out->address.kind = socket ? IO_ADDRESS_UNIX : IO_ADDRESS_TCP;
     out->address.port = url->port;
     if (strlen(text) >= cap)
-        return err_set(err, RC_LIMIT, "cannot listen on %s: longer than %zu bytes", text, cap - 1);
+        return err_set(err, RC_LIMIT, "cannot listen on %s: the address is longer than %zu bytes",
+                       text, cap - 1);
     memcpy(to, text, strlen(text) + 1);
     return RC_OK;
 }
@@ -80,11 +81,10 @@ static enum rc join_two(struct wish *a, struct wish *b, bool apart, struct err *
     else if (speaks_all_of(b, a) && b_has_a && finds_all(a->role, b->role, apart))
         a->served = true;
     else if (a_has_b || b_has_a)
-        return err_set(
-            err, RC_ADDR_IN_USE,
-            "cannot listen on %s for %s: it is where %s listens, on %s; give one of them "
-            "another port",
-            b->url->text, role_flags[b->role], role_flags[a->role], a->url->text);
+        return err_set(err, RC_ADDR_IN_USE,
+                       "cannot listen on %s for %s: the address conflicts with %s (%s); use "
+                       "another port for one of them",
+                       b->url->text, role_flags[b->role], role_flags[a->role], a->url->text);
     return RC_OK;
 }
 

@@ -86,7 +86,7 @@ static void tell_end(const struct secure *s, struct secure_file *f)
             log_warn(s->env->log, steps[i] ? "tls.expires_soon" : "tls.expired", "endpoint",
                      STR(s->refusals.endpoint), "file", STR(f->end.file), "days",
                      U64((uint64_t)days), "help",
-                     STR("put a new one in its place: it is read at once"));
+                     STR("renew the file; the server reloads it without a restart"));
         f->days = steps[i];
         return;
     }
@@ -126,7 +126,7 @@ static bool adopt(struct secure *s, struct tls_reading *r)
     tls_reading_end(r);
     if (r->rc != RC_OK)
         log_warn(s->env->log, "tls.reload_failed", "endpoint", STR(s->refusals.endpoint), "why",
-                 STR(r->err.text), "effect", STR("what was read before stays in force"));
+                 STR(r->err.text), "effect", STR("the previously loaded TLS files remain in use"));
     return r->tried && r->rc == RC_OK;
 }
 
@@ -137,8 +137,8 @@ static void end_untrusted(struct secure *s, struct tls *tls)
         log_warn(s->env->log, "tls.connections_ended", "endpoint", STR(s->refusals.endpoint),
                  "direction", STR(tls == s->tls ? "incoming" : "outgoing"), "count", U64(ended),
                  "why",
-                 STR("the other end's certificate, or a CA above it, has expired, is "
-                     "revoked, or is not in the CA file any more"));
+                 STR("the remote side's certificate, or a CA in its chain, has expired, was "
+                     "revoked, or was removed from the CA file"));
 }
 
 static void adopt_served(struct secure *s, struct tls_reading *r)
@@ -209,7 +209,7 @@ static enum rc find_own(struct secure *s, struct err *err)
 static void tell_stuck(struct secure *s, const struct err *why)
 {
     log_warn(s->env->log, "tls.renewal_failed", "endpoint", STR(s->refusals.endpoint), "why",
-             STR(why->text), "effect", STR("the old certificate stays, until it ends"));
+             STR(why->text), "effect", STR("the old certificate remains in use until it expires"));
 }
 
 /* What goes wrong is told at once, and then when keys are due. */
@@ -282,8 +282,8 @@ static void report_overdue(struct rescan *r)
 {
     const struct secure *s = of_rescan(r);
     log_warn(s->env->log, "tls.reload_slow", "endpoint", STR(s->refusals.endpoint), "why",
-             STR("reading the TLS files has not finished: check the disks that they are on"),
-             "effect", STR("what was read before stays in force"));
+             STR("reading the TLS files has not finished: check the disks that hold them"),
+             "effect", STR("the previously loaded TLS files remain in use"));
 }
 
 /* Certificates expire without a change of any file, also while a scan hangs. */
@@ -365,8 +365,8 @@ static enum rc check_mode(const struct secure *s, const char *left, bool strict,
             continue; /* a missing one is told by who reads it */
         if (strict)
             rc = err_set(err, RC_PERMISSION,
-                         "every user of this machine can read the private key %s: chmod o-rwx %s, "
-                         "or give --allow-loose-key-permissions",
+                         "every user of this machine can read the private key %s: run `chmod o-rwx "
+                         "%s`, or set --allow-loose-key-permissions",
                          key, key);
         else
             log_warn(s->env->log, "tls.loose_key", "file", STR(key), "why",
@@ -471,7 +471,7 @@ void secure_metrics(const struct secure *clients, const struct secure *peers, st
     if (!clients->tls && !peers->tls)
         return;
     metric_family(out, "moat_tls_certificate_expiry_seconds", METRIC_GAUGE,
-                  "Seconds until the certificate, CA or revocation list in a file ends.");
+                  "Seconds until the certificate, CA or revocation list in a file expires.");
     for (size_t i = 0; i < ARRAY_LEN(both); i++) {
         const struct secure *s = both[i];
         int64_t now_s = (int64_t)(clients->env->clock->wall_ns(clients->env->clock) / NS_PER_S);
@@ -486,7 +486,7 @@ void secure_metrics(const struct secure *clients, const struct secure *peers, st
         }
     }
     metric_family(out, "moat_tls_refused_total", METRIC_COUNTER,
-                  "Connections that TLS has refused, by reason.");
+                  "Connections rejected during the TLS handshake, by reason.");
     for (size_t i = 0; i < ARRAY_LEN(both); i++)
         if (both[i]->tls)
             refusals_metrics(&both[i]->refusals, out);

@@ -9,16 +9,20 @@ static const struct {
     const char *flag; /* without its beginning; NULL: none */
     const char *help;
 } rules[TLS_FAULT_COUNT] = {
-    [TLS_FAULT_SLOW] = {NULL, "it sent nothing, or too little; a health check that only connects "
-                              "does so, too"},
-    [TLS_FAULT_PLAINTEXT] = {NULL, "write https:// where this address is used"},
-    [TLS_FAULT_VERSION] = {"tls-min-version", "the client has no version of TLS that this flag and "
-                                              "--tls-max-version allow; below 1.2 none is spoken"},
-    [TLS_FAULT_CIPHER] = {"cipher-suites", "allow a suite that the client offers, and that is for "
-                                           "this server's kind of key"},
-    [TLS_FAULT_DISTRUST] = {"cert-file", "the client does not accept this server's certificate: "
-                                         "give the client the right CA (--cacert), and check that "
-                                         "the certificate covers the address that it dials"},
+    [TLS_FAULT_SLOW] = {NULL, "the client did not complete the TLS handshake; a health check that "
+                              "only opens a TCP connection also causes this"},
+    [TLS_FAULT_PLAINTEXT] = {NULL,
+                             "the client connected without TLS: use https:// in the client's URL"},
+    [TLS_FAULT_VERSION] = {"tls-min-version",
+                           "the client supports no TLS version between --tls-min-version and "
+                           "--tls-max-version; versions below TLS 1.2 are never accepted"},
+    [TLS_FAULT_CIPHER] =
+        {"cipher-suites",
+         "allow a cipher suite that the client offers and that matches this server's key type"},
+    [TLS_FAULT_DISTRUST] =
+        {"cert-file",
+         "the client rejects this server's certificate: give the client the right CA (--cacert), "
+         "and check that the certificate covers the address that the client connects to"},
     [TLS_FAULT_NO_CERTIFICATE] = {"client-cert-auth", "give the client a certificate (--cert, "
                                                       "--key)"},
     [TLS_FAULT_UNKNOWN_CA] = {"trusted-ca-file"},
@@ -26,8 +30,9 @@ static const struct {
     [TLS_FAULT_EXPIRED] = {"trusted-ca-file"},
     [TLS_FAULT_REVOKED] = {"crl-file"},
     [TLS_FAULT_NOT_ALLOWED] = {"cert-allowed"},
-    [TLS_FAULT_ADDRESS] = {"skip-client-san-verification",
-                           "issue a certificate for the address that the peer comes from"},
+    [TLS_FAULT_ADDRESS] =
+        {"skip-client-san-verification",
+         "issue the peer a certificate that covers the address that it connects from"},
     [TLS_FAULT_CERTIFICATE] = {"trusted-ca-file"},
 };
 
@@ -38,19 +43,21 @@ static const struct {
     const char *server; /* ours, which the client has refused */
 } advice[TLS_CAUSE_COUNT] = {
     [TLS_CAUSE_UNKNOWN_CA] =
-        {.client = "give the client a certificate of a CA in that file, followed by its "
-                   "intermediate CAs, or add the client's CA to the file",
+        {.client = "give the client a certificate from a trusted CA, followed by its intermediate "
+                   "CAs, or add the client's CA to the trusted CA file",
          .server = "the client does not trust this server's CA: give it the right CA (--cacert), "
                    "and put any intermediate CAs after the server's certificate"},
-    [TLS_CAUSE_OTHER_CA_KEY] =
-        {.client = "a CA in that file has the right name but another key, as after a CA was made "
-                   "again: issue a new certificate, or add the client's CA to the file"},
+    [TLS_CAUSE_OTHER_CA_KEY] = {.client =
+                                    "a trusted CA has the issuer's name but a different key, "
+                                    "perhaps because the CA was created again: issue a new "
+                                    "certificate, or add the client's CA to the trusted CA file"},
     [TLS_CAUSE_WEAK] = {.client = "issue the certificate again with ECDSA, or RSA of at least 2048 "
                                   "bits, and SHA-256",
                         .ca = "this CA's key or digest is too weak: replace the CA with one that "
                               "uses ECDSA, or RSA of at least 2048 bits, and SHA-256"},
-    [TLS_CAUSE_NOT_A_CA] = {.client = "this certificate may not sign the one below it: issue it "
-                                      "with CA:TRUE, keyCertSign and a sufficient path length"},
+    [TLS_CAUSE_NOT_A_CA] =
+        {.client = "this certificate is not allowed to sign the next one in the chain: issue it "
+                   "with CA:TRUE, keyCertSign and a sufficient path length"},
     [TLS_CAUSE_NAME_CONSTRAINTS] = {.client = "this certificate has a name that the name "
                                               "constraints of its CA do not permit: issue it "
                                               "without that name"},
@@ -67,21 +74,23 @@ static const struct {
          .server = "this server's certificate, or a CA in its file, is not valid yet: check the "
                    "clock of the machine that issued it"},
     [TLS_CAUSE_USAGE] =
-        {.client = "issue a certificate with the extended key usage clientAuth: public CAs no "
-                   "longer do",
-         .ca = "this CA lacks the extended key usage clientAuth, so no certificate below it is "
-               "valid for a client: issue the CA again with clientAuth, or use another CA",
-         .server = "this server's certificate, and each CA above it, must allow the extended key "
+        {.client = "issue a certificate with the extended key usage clientAuth; public CAs do not "
+                   "include it",
+         .ca =
+             "this CA lacks the extended key usage clientAuth, so the certificates that it issues "
+             "are not valid for clients: issue the CA again with clientAuth, or use another CA",
+         .server = "this server's certificate and each CA in its chain must allow the extended key "
                    "usage serverAuth"},
-    [TLS_CAUSE_REVOKED] =
-        {.client = "issue a new certificate",
-         .ca = "this CA is revoked: issue the client a certificate from another CA",
-         .server = "the client's revocation list has this server's certificate or its CA: issue a "
-                   "new certificate"},
-    [TLS_CAUSE_HOST] = {.server = "this server's certificate does not cover server-name: add that "
-                                  "name to the certificate, or dial a name that it covers"},
-    [TLS_CAUSE_NOT_ALLOWED] = {.client = "its common name, or its hosts, are not among those that "
-                                         "are allowed"},
+    [TLS_CAUSE_REVOKED] = {.client = "issue a new certificate",
+                           .ca =
+                               "this CA is revoked: issue the client a certificate from another CA",
+                           .server = "the client's revocation list contains this server's "
+                                     "certificate or its CA: issue a new certificate"},
+    [TLS_CAUSE_HOST] = {.server = "this server's certificate does not cover the host name that the "
+                                  "client requested (server-name): add that name to the "
+                                  "certificate, or connect to a name that it covers"},
+    [TLS_CAUSE_NOT_ALLOWED] = {.client = "the common name or host names of the client's "
+                                         "certificate are not in the allowed list"},
     [TLS_CAUSE_CLOCK] = {.server =
                              "the client reports an expired certificate, but this server's is "
                              "valid: check both clocks, and whether the client's CA "

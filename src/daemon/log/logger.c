@@ -166,7 +166,8 @@ static int open_file(const char *path)
 static enum rc open_output(struct logger *l, const char *name, struct err *err)
 {
     if (l->fd_n == LOGGER_OUTPUTS_MAX)
-        return err_set(err, RC_LIMIT, "--log-outputs: at most %d outputs", LOGGER_OUTPUTS_MAX);
+        return err_set(err, RC_LIMIT, "--log-outputs: at most %d outputs are allowed",
+                       LOGGER_OUTPUTS_MAX);
     bool is_journal = strcmp(name, CONF_OUTPUT_JOURNAL) == 0;
     int fd = -1;
     if (strcmp(name, "stderr") == 0)

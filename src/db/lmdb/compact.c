@@ -69,5 +69,5 @@ enum rc store_compact(const char *path, struct err *err)
         rc = RC_OK;
     }
     storage_close(storage);
-    return rc == RC_OK ? RC_OK : err_set(err, rc, "cannot write %s anew: %s", path, rc_text(rc));
+    return rc == RC_OK ? RC_OK : err_set(err, rc, "cannot rewrite %s: %s", path, rc_text(rc));
 }

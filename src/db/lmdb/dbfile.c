@@ -112,19 +112,19 @@ static bool tree_sane(const struct tree *t, uint64_t last_page)
 static const char *meta_fault(const struct meta *m, uint64_t i)
 {
     if (m->magic != LMDB_MAGIC)
-        return "its magic number is gone";
+        return "its magic number is wrong";
     if (m->page != i || !(m->flags & PAGE_META))
-        return "it is not marked as one";
+        return "it is not marked as a header page";
     if (m->page_bytes < 512 || m->page_bytes > DBFILE_PAGE_BYTES_MAX ||
         (m->page_bytes & (m->page_bytes - 1)))
-        return "its page size is impossible";
+        return "its page size is invalid";
     /* Transactions alternate between the two; in a new file both have 0. */
     if (m->txn != 0 && (m->txn & 1) != i)
-        return "its transaction number belongs to the other one";
+        return "its transaction number belongs to the other header page";
     if (m->last_page < 1 || m->last_page >= PAGES_MAX)
-        return "its last page number is impossible";
+        return "its last page number is out of range";
     if (!tree_sane(&m->free, m->last_page) || !tree_sane(&m->main, m->last_page))
-        return "a tree's root lies outside of the file";
+        return "a B-tree root is outside the file";
     return NULL;
 }
 
@@ -243,9 +243,10 @@ static enum rc judge_end(int fd, const char *path, const struct meta *m, uint64_
     if (rc != RC_OK && rc != RC_CORRUPT)
         return err_set(err, rc, "cannot read %s: %s", path, rc_text(rc));
     return err_set(err, RC_CORRUPT,
-                   "%s was cut short: it ends at byte %" PRIu64 ", and its last commit reaches to "
-                   "byte %" PRIu64 " with pages in use behind that end. Copy the whole file again "
-                   "if this is a copy; else replace this member, or restore it from a snapshot.",
+                   "%s is truncated: it ends at byte %" PRIu64
+                   ", but its last commit uses pages up to byte %" PRIu64
+                   ". If this is a copy, copy the whole file again; otherwise replace this member, "
+                   "or restore it from a snapshot.",
                    path, size, need);
 }
 
@@ -254,12 +255,12 @@ static enum rc judge_foreign(const char *path, const uint8_t *head, struct err *
     uint32_t magic = load_u32(head + PAGE_HEAD);
     if (magic == BBOLT_MAGIC)
         return err_set(err, RC_FOREIGN,
-                       "%s is etcd's own database (bbolt), which moat does not run on. Move it "
+                       "%s is an etcd database (bbolt), which moat cannot open directly. Move it "
                        "away, and restore a snapshot of that etcd into a new data directory.",
                        path);
     return err_set(err, RC_FOREIGN,
-                   "%s is not moat's: no LMDB file begins with the bytes %02x %02x %02x %02x at "
-                   "offset 16. Move it away, or name another data directory.",
+                   "%s is not a moat database: the bytes %02x %02x %02x %02x at offset 16 are not "
+                   "LMDB's magic number. Move it away, or use another data directory.",
                    path, head[16], head[17], head[18], head[19]);
 }
 
@@ -272,11 +273,11 @@ static enum rc judge_metas(int fd, const char *path, struct meta *newest, struct
     for (uint64_t i = 0; i < 2; i++) {
         enum rc rc = read_all(fd, bytes, sizeof(bytes), at);
         if (rc == RC_CORRUPT)
-            return err_set(err, rc,
-                           "%s was cut short: it ends within its two header pages. Replace this "
-                           "member, or restore it from a snapshot; if it has never run, remove the "
-                           "file.",
-                           path);
+            return err_set(
+                err, rc,
+                "%s is truncated: it ends within its two header pages. Replace this member, or "
+                "restore it from a snapshot; if the member has never run, remove the file.",
+                path);
         if (rc != RC_OK)
             return err_set(err, rc, "cannot read %s: %s", path, rc_text(rc));
         m[i] = meta_parse(bytes);
@@ -284,12 +285,12 @@ static enum rc judge_metas(int fd, const char *path, struct meta *newest, struct
             return judge_foreign(path, bytes, err);
         if (m[i].magic == LMDB_MAGIC && m[i].version != LMDB_VERSION)
             return err_set(err, RC_VERSION,
-                           "%s has LMDB's file format %" PRIu32 ", and this moat reads format %u: "
-                           "run the version that wrote it.",
+                           "%s has LMDB file format %" PRIu32
+                           ", but this moat reads format %u: run the version that wrote it.",
                            path, m[i].version, LMDB_VERSION);
         const char *fault = meta_fault(&m[i], i);
         if (!fault && m[i].page_bytes != m[0].page_bytes)
-            fault = "its page size differs from the other's";
+            fault = "the two header pages have different page sizes";
         if (fault)
             return err_set(err, RC_CORRUPT,
                            "%s: header page %" PRIu64 " is damaged: %s. Replace this member, or "
@@ -311,7 +312,7 @@ enum rc dbfile_judge(int fd, const char *path, struct dbfile *out, struct err *e
 {
     struct stat st;
     if (fstat(fd, &st))
-        return err_set(err, rc_of_errno(errno), "cannot look at %s: %s", path,
+        return err_set(err, rc_of_errno(errno), "cannot stat %s: %s", path,
                        rc_text(rc_of_errno(errno)));
     if (!S_ISREG(st.st_mode))
         return err_set(err, RC_INVALID, "%s is not a regular file", path);

@@ -108,11 +108,10 @@ static void on_sigbus(int number, siginfo_t *info, void *context)
     }
     say("moat: ");
     say_file_at((uintptr_t)info->si_addr);
-    say(": a page of this file cannot be had (SIGBUS): it was cut short while in use, or the disk "
-        "is "
-        "full or failing. Stopped at once, and nothing was written. Look at the kernel's log and "
-        "the "
-        "disk; if the file is damaged, replace this member or restore it from a snapshot.\n");
+    say(": cannot access a page of this file (SIGBUS): the file was truncated while in use, or the "
+        "disk is full or failing. The server stopped immediately and wrote nothing more. Check the "
+        "kernel log and the disk; if the file is damaged, replace this member or restore it from a "
+        "snapshot.\n");
     _exit(1);
 }
 

@@ -40,21 +40,21 @@ static enum rc open_locked(struct store *s, const char *path, int flags, struct 
 {
     s->fd = open(path, O_RDWR | O_CLOEXEC | flags, FILE_MODE);
     if (s->fd < 0)
-        return fail(s, errno, err, "open it");
+        return fail(s, errno, err, "open the database");
     int code = fault_hit(s->faults, "store.lock") ? ENOLCK
                : flock(s->fd, LOCK_EX | LOCK_NB)  ? errno
                                                   : 0;
     if (code == EWOULDBLOCK)
-        return err_set(err, RC_LOCKED,
-                       "%s is in use by another process: stop that one, or name another data "
-                       "directory",
-                       s->path);
-    if (code)
         return err_set(
-            err, RC_UNSUPPORTED,
-            "%s: cannot lock it: %s. Without locks two servers could write the same data: "
-            "mount its file system with locks, or name a data directory on another one.",
-            s->path, mdb_strerror(code));
+            err, RC_LOCKED,
+            "%s is in use by another process: stop that process, or use another data directory",
+            s->path);
+    if (code)
+        return err_set(err, RC_UNSUPPORTED,
+                       "%s: cannot lock the database: %s. Without a lock, two servers could write "
+                       "to the same database: mount the file system with locking enabled, or use a "
+                       "data directory on another file system.",
+                       s->path, mdb_strerror(code));
     return RC_OK;
 }
 
@@ -68,7 +68,7 @@ static enum rc open_file(struct store *s, struct err *err)
     if (rc == RC_OK)
         rc = dbfile_judge(s->fd, s->path, &file, err);
     if (rc == RC_OK && ftruncate(s->fd, (off_t)file.size))
-        rc = fail(s, errno, err, "free what it had in reserve");
+        rc = fail(s, errno, err, "release the database's reserved disk space");
     return rc;
 }
 
@@ -82,7 +82,7 @@ static enum rc sync_dir(struct store *s, struct err *err)
     if (fd >= 0)
         close(fd);
     free(dir);
-    return code ? fail(s, code, err, "sync its directory") : RC_OK;
+    return code ? fail(s, code, err, "sync the database directory") : RC_OK;
 }
 
 /* --- the map --- */
@@ -145,15 +145,18 @@ static enum rc open_map(struct store *s, const char *path, const struct store_op
     }
     if (is_refused(code))
         return err_set(err, RC_LIMIT,
-                       "%s: cannot get %" PRIu64 " bytes of address space, the least it needs: "
-                       "raise the limit (%s), or lower the quota",
+                       "%s: cannot map the %" PRIu64
+                       " bytes of address space that the database needs: raise the limit (%s), or "
+                       "lower --quota-backend-bytes",
                        s->path, bytes,
                        code == ENOMEM ? "ulimit -v, LimitAS= in systemd"
-                                      : "of locked memory: ulimit -l, LimitMEMLOCK= in systemd");
+                                      : "for locked memory: ulimit -l, LimitMEMLOCK= in systemd");
     if (code == EBUSY)
-        return err_set(err, RC_LOCKED, "%s is being read by another program: start when it is done",
-                       s->path);
-    return code ? fail(s, code, err, "open it with LMDB") : RC_OK;
+        return err_set(
+            err, RC_LOCKED,
+            "%s is being read by another program: start the server when that program has finished",
+            s->path);
+    return code ? fail(s, code, err, "open the database with LMDB") : RC_OK;
 }
 
 /* --- tables and identity --- */
@@ -226,7 +229,7 @@ static enum rc put_owner(struct store *s, MDB_txn *txn, const struct store_optio
         code = put_id(txn, s->identity, KEY_MEMBER, opt->member_id);
     s->cluster_id = opt->cluster_id;
     s->member_id = opt->member_id;
-    return code ? fail(s, code, err, "write into it whose it is") : RC_OK;
+    return code ? fail(s, code, err, "write the member ID and cluster ID to the database") : RC_OK;
 }
 
 static enum rc make_tables(struct store *s, MDB_txn *txn, const struct store_options *opt,
@@ -237,7 +240,7 @@ static enum rc make_tables(struct store *s, MDB_txn *txn, const struct store_opt
         code = mdb_dbi_open(txn, store_tables[t], MDB_CREATE, &s->tables[t]);
     if (!code)
         code = put_format(txn, s->identity, STORE_FORMAT);
-    return code ? fail(s, code, err, "make its tables") : put_owner(s, txn, opt, err);
+    return code ? fail(s, code, err, "create the database tables") : put_owner(s, txn, opt, err);
 }
 
 /* The stored IDs decide who owns the data, whatever the flags say. Data without an owner go to the
@@ -249,8 +252,9 @@ static enum rc find_owner(struct store *s, MDB_txn *txn, const struct store_opti
     if (!code)
         code = get_id(txn, s->identity, KEY_MEMBER, &s->member_id);
     if (code)
-        return err_set(err, RC_CORRUPT, "%s: cannot read whose store it is: %s", s->path,
-                       mdb_strerror(code));
+        return err_set(err, RC_CORRUPT,
+                       "%s: cannot read the member ID and cluster ID from the database: %s",
+                       s->path, mdb_strerror(code));
     bool free = s->member_id == 0 && opt->member_id != 0;
     return free || opt->adopts ? put_owner(s, txn, opt, err) : RC_OK;
 }
@@ -277,19 +281,20 @@ static enum rc check_table(struct store *s, MDB_txn *txn, enum table t, struct e
     enum rc rc = RC_OK;
     int code = mdb_cursor_open(txn, s->tables[t], &cursor);
     if (code)
-        return fail(s, code, err, "read its tables");
+        return fail(s, code, err, "read the database tables");
     while (rc == RC_OK && (code = mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == 0) {
         if (row_unseal(store_tables[t], slice_of_val(&k), slice_of_val(&v), &value))
             continue;
         name_key(slice_of_val(&k), name, sizeof(name));
-        rc = err_set(err, RC_CORRUPT,
-                     "%s: table %s: the row of key %s is damaged, its checksum is another; restore "
-                     "this member from a snapshot, or remove its data and add it to the cluster "
-                     "anew",
-                     s->path, store_tables[t], name);
+        rc = err_set(
+            err, RC_CORRUPT,
+            "%s: table %s: the row with key %s is damaged (checksum mismatch); restore this member "
+            "from a snapshot, or remove its data and add it to the cluster again",
+            s->path, store_tables[t], name);
     }
     mdb_cursor_close(cursor);
-    return rc == RC_OK && code != MDB_NOTFOUND ? fail(s, code, err, "read its tables") : rc;
+    return rc == RC_OK && code != MDB_NOTFOUND ? fail(s, code, err, "read the database tables")
+                                               : rc;
 }
 
 /* Check the tables that are read only once, at start: permissions, members, whether authentication
@@ -309,19 +314,20 @@ static enum rc find_tables(struct store *s, MDB_txn *txn, const struct store_opt
     uint32_t format = 0;
     int code = get_format(txn, s->identity, &format);
     if (code || format == 0)
-        return err_set(err, RC_CORRUPT, "%s: cannot read its format version: %s", s->path,
-                       code ? mdb_strerror(code) : "it is 0, which none is");
+        return err_set(err, RC_CORRUPT, "%s: cannot read the database format version: %s", s->path,
+                       code ? mdb_strerror(code) : "0 is not a valid version");
     if (format > STORE_FORMAT_NEWEST)
         return err_set(err, RC_VERSION,
-                       "%s has store format %" PRIu32 ", and this moat knows formats up to %u: run "
-                       "the version that wrote it, or a newer one",
+                       "%s has database format %" PRIu32
+                       ", but this moat supports formats up to %u: run the version that wrote it, "
+                       "or a newer one",
                        s->path, format, STORE_FORMAT_NEWEST);
     if (format < STORE_FORMAT)
         return err_set(err, RC_VERSION,
-                       "%s has store format %" PRIu32
-                       ", and this moat reads formats from %u on: let "
-                       "the version that wrote it save a snapshot (moat ctl snapshot save), and "
-                       "begin a new data directory from that (moat import --snapshot)",
+                       "%s has database format %" PRIu32
+                       ", but this moat needs format %u or later: save a snapshot with the version "
+                       "that wrote it (moat ctl snapshot save), and import the snapshot into a new "
+                       "data directory (moat import --snapshot)",
                        s->path, format, STORE_FORMAT);
     enum rc rc = tables_open(s, txn, format, err);
     if (rc == RC_OK)
@@ -335,17 +341,18 @@ static enum rc tables_in(struct store *s, MDB_txn *txn, const struct store_optio
     MDB_stat root;
     int code = mdb_stat(txn, 1, &root);
     if (code)
-        return fail(s, code, err, "read its root");
+        return fail(s, code, err, "read the database's root table");
     /* New, or its creation was interrupted. */
     if (root.ms_entries == 0)
         return make_tables(s, txn, opt, err);
     code = mdb_dbi_open(txn, TABLE_OWN, 0, &s->identity);
     if (code == MDB_NOTFOUND || code == MDB_INCOMPATIBLE)
         return err_set(err, RC_FOREIGN,
-                       "%s is an LMDB file, but another program's. Move it away, or name another "
-                       "data directory.",
+                       "%s is an LMDB file that belongs to another program. Move it away, or use "
+                       "another data directory.",
                        s->path);
-    return code ? fail(s, code, err, "open its table " TABLE_OWN) : find_tables(s, txn, opt, err);
+    return code ? fail(s, code, err, "open the database table " TABLE_OWN)
+                : find_tables(s, txn, opt, err);
 }
 
 static enum rc open_tables(struct store *s, const struct store_options *opt, struct err *err)
@@ -362,7 +369,7 @@ static enum rc open_tables(struct store *s, const struct store_options *opt, str
     code = mdb_txn_commit(txn);
     if (!code)
         code = mdb_env_sync(s->env, 1);
-    return code ? fail(s, code, err, "commit its tables") : RC_OK;
+    return code ? fail(s, code, err, "commit the database tables") : RC_OK;
 }
 
 /* --- a new file --- */
@@ -388,7 +395,7 @@ static enum rc make_as(struct store *s, const char *path, const struct store_opt
         return RC_OK;
     }
     if (ftruncate(s->fd, 0))
-        return fail(s, errno, err, "empty what an interrupted start left of it");
+        return fail(s, errno, err, "truncate the file left by an interrupted start");
     rc = open_map(s, path, opt, err);
     if (rc == RC_OK)
         rc = open_tables(s, opt, err);
@@ -397,7 +404,7 @@ static enum rc make_as(struct store *s, const char *path, const struct store_opt
     if (rc != RC_OK)
         return rc;
     if (rename(path, s->path))
-        return fail(s, errno, err, "give it its name");
+        return fail(s, errno, err, "rename the new database to its final name");
     return sync_dir(s, err);
 }
 
@@ -430,13 +437,13 @@ static enum rc open_views(struct store *s, struct err *err)
     if (!code)
         code = mdb_get(s->view, s->identity, &k, &v);
     if (code)
-        return fail(s, code, err, "read it");
+        return fail(s, code, err, "read the database");
     s->page_bytes = root.ms_psize; /* of the machine that made the file */
     s->map = (struct map){map_base(v.mv_data, s->page_bytes), info.me_mapsize};
     must(s->map.base);
     enum rc rc = store_note_view(s);
     if (rc != RC_OK)
-        return err_set(err, rc, "%s: cannot read its last revision: %s", s->path, rc_text(rc));
+        return err_set(err, rc, "%s: cannot read the latest revision: %s", s->path, rc_text(rc));
     mdb_txn_reset(s->tally);
     return RC_OK;
 }
@@ -453,7 +460,8 @@ static enum rc open_room(struct store *s, const struct store_options *opt, struc
     store_note_room(s); /* a full disk can still be read */
     if (rc == RC_OK)
         return RC_OK;
-    return err_set(err, rc, "%s: cannot reserve disk space for it: %s", s->path, rc_text(rc));
+    return err_set(err, rc, "%s: cannot reserve disk space for the database: %s", s->path,
+                   rc_text(rc));
 }
 
 /* The scan that follows reads each page of the keys' tree, and the first page of each large value.
@@ -503,7 +511,7 @@ enum rc store_reopen(struct store *s, struct err *err)
     if (!code)
         code = open_handles(s);
     if (code)
-        return fail(s, code, err, "open it again");
+        return fail(s, code, err, "reopen the database");
     s->view_rc = open_views(s, err);
     return s->view_rc;
 }

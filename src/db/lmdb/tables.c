@@ -38,7 +38,7 @@ static enum rc check_unknown(struct store *s, MDB_txn *txn, struct slice key, st
         mdb_dbi_close(s->env, table);
     }
     if (code)
-        return err_set(err, RC_CORRUPT, "%s: cannot open its table %s: %s", s->path, name,
+        return err_set(err, RC_CORRUPT, "%s: cannot open table %s: %s", s->path, name,
                        mdb_strerror(code));
     if (stat.ms_entries == 0)
         return RC_OK;
@@ -60,7 +60,7 @@ static enum rc check_unknown_tables(struct store *s, MDB_txn *txn, struct err *e
             rc = check_unknown(s, txn, slice_of_val(&k), err);
     mdb_cursor_close(cursor);
     if (rc == RC_OK && code != MDB_NOTFOUND)
-        return err_set(err, store_rc(code), "%s: cannot list its tables: %s", s->path,
+        return err_set(err, store_rc(code), "%s: cannot list the database tables: %s", s->path,
                        mdb_strerror(code));
     return rc;
 }
@@ -71,7 +71,7 @@ enum rc tables_open(struct store *s, MDB_txn *txn, uint32_t format, struct err *
         unsigned flags = store_table_formats[t] > format ? MDB_CREATE : 0;
         int code = mdb_dbi_open(txn, store_tables[t], flags, &s->tables[t]);
         if (code)
-            return err_set(err, RC_CORRUPT, "%s: cannot open its table %s: %s", s->path,
+            return err_set(err, RC_CORRUPT, "%s: cannot open table %s: %s", s->path,
                            store_tables[t], mdb_strerror(code));
     }
     return check_unknown_tables(s, txn, err);

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #define REPLACE_MEMBER                                                                             \
-    "run `moat ctl member remove %" PRIx64                                                         \
-    "` and `moat ctl member add` on the cluster, and start it with an empty data directory"
+    "run `moat ctl member remove %" PRIx64 "` and `moat ctl member add` on the cluster, and "      \
+    "start the member with an empty data directory"
 
 void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss loss,
                      const char *log_dir)
@@ -14,12 +14,12 @@ void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss
         [LOSS_RESTORED] = "it was restored from a snapshot, and the others were not",
         [LOSS_OLDER] = "its data directory is an older copy",
     };
-    err_set(out, RC_FOREIGN,
-            "member %" PRIx64 " has already been bootstrapped and has lost data: %s (member "
-            "%" PRIx64 " has seen newer data). It must not vote. Mount or put back its current "
-            "data directory, or " REPLACE_MEMBER ". If the others have no quorum, see `moat "
-            "recover`. The log is in %s",
-            self, causes[loss], witness, self, log_dir);
+    err_set(
+        out, RC_FOREIGN,
+        "member %" PRIx64 " has already been bootstrapped and has lost data: %s (member %" PRIx64
+        " has seen newer data). It must not vote. Mount or put back its current data directory, "
+        "or " REPLACE_MEMBER ". If the others have no quorum, see `moat recover`. The WAL is in %s",
+        self, causes[loss], witness, self, log_dir);
 }
 
 void advise_peer_loss(struct err *out, uint64_t peer)
@@ -38,8 +38,8 @@ static const char *cause_of(enum divergence divergence, bool restored)
                           "restored from the same file"
                         : "the other member was restored from a snapshot, and this one was not";
     if (divergence == DIVERGENCE_FOUNDING)
-        return "the cluster was founded or restored twice with the same flags";
-    return "their logs differ, because some member has lost data";
+        return "the cluster was created or restored twice with the same flags";
+    return "their Raft logs differ because a member has lost data";
 }
 
 void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum divergence divergence,

@@ -38,8 +38,9 @@ void background_raise_no_space(struct member *m)
     m->next_alarm_ns = now + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
     background_propose(m, RAFT_REQUEST_ALARM, &wire_alarm_request, &r);
     log_warn(m->env->log, "api.alarm_raised", "alarm", STR("NOSPACE"), "what",
-             STR("the quota (--quota-backend-bytes) is used up"), "effect",
-             STR("what adds keys is refused; delete keys, compact, then: etcdctl alarm disarm"));
+             STR("the storage quota (--quota-backend-bytes) is exceeded"), "effect",
+             STR("writes that add data are rejected; delete keys, compact, then run: etcdctl alarm "
+                 "disarm"));
 }
 
 /* ---- Leases ---- */
@@ -175,7 +176,8 @@ static void log_dropped(const struct member *m, const struct pb_member *other)
     log_warn(m->env->log, "removed member", "local-member-id", HEX64(m->id.member),
              "removed-remote-peer-id", HEX64(other->id), "removed-remote-peer-urls",
              STR((const char *)urls.p), "why",
-             STR("--force-new-cluster: this member goes on alone, with its data"));
+             STR("--force-new-cluster: this member keeps its data and continues as a single-member "
+                 "cluster"));
     buf_fini(&urls);
 }
 

@@ -118,12 +118,12 @@ static void raise_alarm(struct member *m, uint64_t id)
         .action = PB_ALARM_ACTION_ACTIVATE, .member_id = id, .alarm = PB_ALARM_TYPE_CORRUPT};
     background_propose(m, RAFT_REQUEST_ALARM, &wire_alarm_request, &r);
     const char *what =
-        id ? "its data differ from those of most members, at the same revision"
-           : "members have different data at the same revision, and no majority agrees";
-    const char *todo =
-        id ? "remove it, and add it anew with an empty data directory; then: etcdctl alarm disarm"
-           : "remove nobody yet; start the members that are missing, and compare: etcdctl endpoint "
-             "hashkv --cluster";
+        id ? "the member's data differs from the data of a quorum at the same revision"
+           : "members have different data at the same revision, and no quorum has matching data";
+    const char *todo = id ? "remove the member and add it again with an empty data directory; then "
+                            "run: etcdctl alarm disarm"
+                          : "do not remove any member yet; start the missing members, then "
+                            "compare: etcdctl endpoint hashkv --cluster";
     log_error(m->env->log, "cluster.corrupt", "member-id", HEX64(id), "what", STR(what), "do",
               STR(todo));
 }
@@ -186,10 +186,10 @@ static void judge_ourselves(struct compare *c)
         if (!differ(&c->answers[0], &c->answers[i]))
             continue;
         snprintf(sentence, sizeof(sentence),
-                 "%" PRIx64 " found data inconsistency with peers: %" PRIx64
-                 " has other data at revision %" PRId64 " (--initial-corrupt-check); if most "
-                 "members agree with that one, remove this one, and add it anew with an empty data "
-                 "directory",
+                 "%" PRIx64 " found data inconsistency with peers: member %" PRIx64
+                 " has different data at revision %" PRId64
+                 " (--initial-corrupt-check); if a quorum matches that member, remove this member "
+                 "and add it again with an empty data directory",
                  c->answers[0].id, c->answers[i].id, c->answers[0].hash.revision);
         c->on_differs(c->member, sentence);
         return;

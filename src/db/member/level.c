@@ -34,7 +34,7 @@ enum rc member_check_support(const struct member *m, uint64_t id, unsigned level
     if (level >= needed)
         return RC_OK;
     return err_set(err, RC_VERSION,
-                   "the cluster is at level %u, but member %" PRIx64
+                   "the cluster is at feature level %u, but member %" PRIx64
                    " supports only level %u; upgrade that member to moat %s or later",
                    needed, id, level, level_release(needed));
 }
@@ -46,12 +46,12 @@ static enum rc check_member(const struct member *m, uint64_t id, unsigned level,
     unsigned supported = member_support(m, id).level;
     if (id != m->id.member && !quorum_is_connected(m->quorum, id))
         return err_set(err, RC_AGAIN,
-                       "cannot raise the cluster level to %u: member %s is not connected; start "
+                       "cannot raise the feature level to %u: member %s is not connected; start "
                        "that member, or remove it from the cluster",
                        level, label_of(m, id).text);
     if (supported < level)
         return err_set(err, RC_VERSION,
-                       "cannot raise the cluster level to %u: member %s supports only level %u; "
+                       "cannot raise the feature level to %u: member %s supports only level %u; "
                        "upgrade that member first",
                        level, label_of(m, id).text, supported);
     return RC_OK;

@@ -176,8 +176,8 @@ static void on_storage(void *arg, enum rc rc)
     if (rc != RC_OK && rc != RC_NO_SPACE) {
         char sentence[ERR_TEXT_MAX];
         snprintf(sentence, sizeof(sentence),
-                 "%s: %s; everything acknowledged is in the log and is applied again at the next "
-                 "start, once the disk is sound",
+                 "%s: %s; all acknowledged writes are in the WAL and will be applied again at the "
+                 "next start, after the disk is fixed",
                  m->opt.storage_name, rc_text(rc));
         stop_for(m, rc, sentence);
         return;
@@ -235,7 +235,7 @@ static enum rc open_state(struct member *m, struct state_restored *restored, str
     rc = state_restore(m->state, restored, err);
     if (rc == RC_OK && state_level(m->state) > m->opt.level_max)
         rc = err_set(err, RC_VERSION,
-                     "%s is at cluster level %u, but this moat supports only level %u; run the "
+                     "%s is at feature level %u, but this moat supports only level %u; run the "
                      "version that wrote it, or a newer one",
                      m->opt.storage_name, state_level(m->state), m->opt.level_max);
     return m->opt.loaded ? m->opt.loaded(m->opt.arg, rc, restored->index, err) : rc;
@@ -299,7 +299,7 @@ static enum rc know_log(struct member *m, struct err *err)
     enum rc rc = wal_sync(m->wal); /* its beginning is applied within */
     if (rc == RC_OK)
         rc = state_sync(m->state);
-    return rc == RC_OK ? rc : err_set(err, rc, "cannot write the data: %s", rc_text(rc));
+    return rc == RC_OK ? rc : err_set(err, rc, "cannot write to the database: %s", rc_text(rc));
 }
 
 /* --force-new-cluster: this member votes alone now. Next the other members are removed for good,
@@ -309,7 +309,7 @@ static enum rc forget_others(struct member *m, struct err *err)
     background_forget_others(m);
     quorum_flush(m->quorum);
     enum rc rc = wal_sync(m->wal); /* applied within */
-    return rc == RC_OK ? rc : err_set(err, rc, "cannot write the log: %s", rc_text(rc));
+    return rc == RC_OK ? rc : err_set(err, rc, "cannot write to the WAL: %s", rc_text(rc));
 }
 
 static enum rc open_log(struct member *m, const struct state_restored *restored, struct err *err)
@@ -330,7 +330,8 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
                           from, load_entry, &m->wal, &found, err);
     if (rc == RC_OK && found.torn)
         log_info(m->env->log, "wal.torn_tail", "note",
-                 STR("the end of the log was cut: an unfinished write, never acknowledged"));
+                 STR("removed an incomplete write from the end of the WAL; the write was never "
+                     "acknowledged"));
     /* Term 1 is the term of the founding entries: the cluster has never had a leader. */
     if (rc == RC_OK && m->opt.raises_new_cluster && !m->opt.joins &&
         (restored->restored || found.hard.term <= 1))
@@ -494,7 +495,7 @@ void member_stop(struct member *m)
         enum rc rc = state_sync(m->state);
         if (rc != RC_OK)
             log_warn(m->env->log, "server.unfinished_flush", "why", STR(rc_text(rc)), "note",
-                     STR("nothing is lost: the next start applies the log again"));
+                     STR("no data is lost: the next start replays the WAL"));
     }
     worker_drain(m->env->workers, QUEUE_STORE);
     member_refuse_all(m);

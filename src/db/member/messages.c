@@ -26,7 +26,7 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
         rc = ask_receive(m, from, kind, r.in);
     return rc == RC_OK
                ? rc
-               : err_set(err, rc, "member %llx sends a message of kind %u that %s",
+               : err_set(err, rc, "member %llx sent a message of type %u that %s",
                          (unsigned long long)from, kind, why.text[0] ? why.text : "cannot be read");
 }
 

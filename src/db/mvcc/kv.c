@@ -112,7 +112,7 @@ enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, bool verify, str
         rc = r.rc;
     if (rc != RC_OK)
         return err_set(err, rc,
-                       "the stored data is damaged behind revision %lld.%lld (%s); restore a "
+                       "the stored data is damaged after revision %lld.%lld (%s); restore a "
                        "snapshot into an empty data directory",
                        (long long)r.at.main, (long long)r.at.sub, rc_text(rc));
     kv->revision = kv->flushed = marks->revision;

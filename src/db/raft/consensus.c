@@ -260,7 +260,7 @@ void driver_keep_change(struct quorum *q, uint64_t index)
     const struct buf *body = &tail_at(&q->tail, index)->body;
     event.configuration.index = index;
     if (configuration_decode(buf_slice(body), &event.configuration.conf) != RC_OK) {
-        driver_fail(q, "a configuration entry cannot be read", RAFT_MALFORMED);
+        driver_fail(q, "cannot read a membership entry in the Raft log", RAFT_MALFORMED);
         return;
     }
     driver_step(q, &event);

@@ -164,7 +164,7 @@ static void step(struct quorum *q, struct raft_event *event)
     /* R11: any other code means a broken core, or no memory. */
     if (rv != 0 && rv != RAFT_NOTLEADER && rv != RAFT_CANTCHANGE && rv != RAFT_NOSPACE &&
         rv != RAFT_BADID && rv != RAFT_NOTFOUND) {
-        driver_fail(q, "the core refused an event", rv);
+        driver_fail(q, "the Raft library rejected an event", rv);
         return;
     }
     carry_out(q, &update, submission);
@@ -209,7 +209,8 @@ enum rc driver_check(const struct quorum *q, enum wal_entry_kind kind, struct sl
     if (kind != WAL_CHANGE)
         return RC_OK;
     if (configuration_decode(body, &conf) != RC_OK)
-        return err_set(err, RC_VERSION, "says who votes in a way that this version cannot read");
+        return err_set(err, RC_VERSION,
+                       "contains a membership configuration that this moat cannot read");
     raft_configuration_close(&conf);
     return RC_OK;
 }

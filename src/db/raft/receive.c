@@ -36,7 +36,7 @@ static enum rc check_entries(const struct quorum *q, const struct raft_message *
         struct slice body = {e->buf.base, e->buf.len};
         enum rc rc = driver_check(q, (enum wal_entry_kind)e->type, body, &why);
         if (rc != RC_OK)
-            return err_set(err, rc, "member %llx sends entry %llu, which %s",
+            return err_set(err, rc, "member %llx sent entry %llu, which %s",
                            (unsigned long long)m->server_id,
                            (unsigned long long)(a->prev_log_index + 1 + i), why.text);
     }
@@ -138,7 +138,8 @@ static enum rc check_leader(const struct quorum *q, const struct raft_message *m
     if (!quorum_is_leader(q) || term != raft_current_term(&q->raft))
         return RC_OK;
     return err_set(err, RC_CORRUPT,
-                   "member %llx also leads in term %llu: some member has lost what it had promised",
+                   "member %llx also claims to be the leader in term %llu: a member has lost its "
+                   "stored Raft vote",
                    (unsigned long long)m->server_id, (unsigned long long)term);
 }
 
@@ -374,7 +375,7 @@ enum rc quorum_receive(struct quorum *q, uint64_t from, struct slice message, st
         }
     }
     if (rc != RC_OK)
-        return err_set(err, rc, "member %llx sends a message of kind %u that cannot be read",
+        return err_set(err, rc, "member %llx sent a message of type %u that cannot be read",
                        (unsigned long long)from, kind);
     driver_apply(q);
     return RC_OK;

@@ -134,31 +134,29 @@ static enum rc check_log(const struct wal_recovered *found, const struct quorum_
                          struct err *err)
 {
     if (found->created && snap->index > 0)
-        return err_set(
-            err, RC_CORRUPT,
-            "the log is missing, but the data beside it holds entries up to %llu; put the "
-            "log directory (--wal-dir, or wal below --data-dir) back, or restore a "
-            "snapshot into an empty data directory",
-            (unsigned long long)snap->index);
+        return err_set(err, RC_CORRUPT,
+                       "the write-ahead log (WAL) is missing, but the database has applied entries "
+                       "up to %llu; put the WAL directory back (--wal-dir, or wal under "
+                       "--data-dir), or restore a snapshot into an empty data directory",
+                       (unsigned long long)snap->index);
     if (!found->created && found->first_index > snap->index + 1)
-        return err_set(
-            err, RC_CORRUPT,
-            "the log begins at entry %llu, but the data ends at %llu: entries between are "
-            "missing; put the data back that go with it (moat/db below --data-dir), or restore a "
-            "snapshot into an empty data directory",
-            (unsigned long long)found->first_index, (unsigned long long)snap->index);
+        return err_set(err, RC_CORRUPT,
+                       "the WAL begins at entry %llu, but the database ends at entry %llu, so "
+                       "entries are missing; put the matching database back (moat/db under "
+                       "--data-dir), or restore a snapshot into an empty data directory",
+                       (unsigned long long)found->first_index, (unsigned long long)snap->index);
     if (!found->created && found->next_index <= snap->index)
-        return err_set(
-            err, RC_CORRUPT,
-            "the log ends at entry %llu, but the data holds entries up to %llu: the log is "
-            "older than the data; put the newer log back, or restore a snapshot, or "
-            "moat/db itself, into an empty data directory",
-            (unsigned long long)(found->next_index - 1), (unsigned long long)snap->index);
+        return err_set(err, RC_CORRUPT,
+                       "the WAL ends at entry %llu, but the database has applied entries up to "
+                       "%llu, so the WAL is older than the database; put the newer WAL back, or "
+                       "restore a snapshot, or moat/db itself, into an empty data directory",
+                       (unsigned long long)(found->next_index - 1),
+                       (unsigned long long)snap->index);
     struct raft_configuration conf;
     if (snap->index > 0) {
         if (configuration_decode(snap->conf, &conf) != RC_OK)
             return err_set(err, RC_CORRUPT,
-                           "the member configuration kept with the data cannot be read; restore a "
+                           "cannot read the membership configuration in the database; restore a "
                            "snapshot into an empty data directory");
         raft_configuration_close(&conf);
     }
@@ -176,11 +174,10 @@ static enum rc check_restored(const struct quorum *q, const struct wal_recovered
         foreign = foreign || tail_at(&q->tail, i)->kind == WAL_COMMAND;
     if (!snap->restored || !foreign)
         return RC_OK;
-    return err_set(
-        err, RC_FOREIGN,
-        "the data were restored from a snapshot, and the log (in --wal-dir, or wal below "
-        "--data-dir) is of others, such as those that were here before: move it away, "
-        "and they begin one of their own");
+    return err_set(err, RC_FOREIGN,
+                   "the database was restored from a snapshot, but the WAL (--wal-dir, or wal "
+                   "under --data-dir) belongs to another database, perhaps the previous one: move "
+                   "the WAL away, and the server will create a new one");
 }
 
 /* A log can rebuild lost state, but not a snapshot from which the state was restored. */
@@ -191,8 +188,8 @@ static enum rc check_beginning(const struct quorum *q, const struct quorum_snaps
         return RC_OK;
     return err_set(
         err, RC_CORRUPT,
-        "the log goes on from a restored snapshot, whose data are missing: put them back "
-        "(moat/db below --data-dir), or restore a snapshot into an empty data directory");
+        "the WAL continues from a restored snapshot, but the restored database is missing: put it "
+        "back (moat/db under --data-dir), or restore a snapshot into an empty data directory");
 }
 
 /* The core must never see a configuration that it cannot decode: a failed start frees the entries'
@@ -204,7 +201,7 @@ static enum rc check_entries(const struct quorum *q, struct err *err)
         const struct tail_entry *e = tail_at(&q->tail, i);
         if (driver_check(q, e->kind, buf_slice(&e->body), &why) != RC_OK)
             return err_set(err, RC_VERSION,
-                           "entry %llu of the log %s; start the version of moat that wrote it",
+                           "WAL entry %llu %s; start the version of moat that wrote it",
                            (unsigned long long)i, why.text);
     }
     return RC_OK;
@@ -226,7 +223,7 @@ static enum rc take_installed(struct quorum *q, struct wal_recovered *found,
         return RC_OK;
     enum rc rc = wal_reset(q->wal, snap->index, snap->term);
     if (rc != RC_OK)
-        return err_set(err, rc, "cannot begin the log anew after the leader's snapshot: %s",
+        return err_set(err, rc, "cannot reset the WAL after installing the leader's snapshot: %s",
                        rc_text(rc));
     forget_tail(q);
     found->first_index = found->next_index = snap->index + 1;
@@ -280,9 +277,10 @@ enum rc quorum_start(struct quorum *q, struct wal *wal, const struct wal_recover
         rc = wal_sync(wal);
     }
     if (rc != RC_OK)
-        return err_set(err, rc, "cannot write the log: %s", rc_text(rc));
+        return err_set(err, rc, "cannot write to the WAL: %s", rc_text(rc));
     settle_past(q, &m.settled);
     start_core(q, hard, &m.settled);
     q->ready = true;
-    return q->failed ? err_set(err, RC_CORRUPT, "the consensus core refused the log") : RC_OK;
+    return q->failed ? err_set(err, RC_CORRUPT, "the Raft library rejected the contents of the WAL")
+                     : RC_OK;
 }

@@ -38,7 +38,7 @@ enum rc follow_open(struct env *env, struct storage *storage, struct follow **ou
     struct meta meta;
     enum rc rc = meta_load(storage, &meta, err);
     if (rc == RC_OK && meta.applied_index != 0)
-        rc = err_set(err, RC_INVALID, "a server has started on this data already");
+        rc = err_set(err, RC_INVALID, "a server has already been started on this data directory");
     if (rc != RC_OK)
         return rc;
     struct follow *f = mem_zalloc(sizeof(*f));
@@ -86,8 +86,8 @@ enum rc follow_flush(struct follow *f, struct err *err)
 static enum rc gap(const struct follow *f, const struct pb_event *e, struct err *err)
 {
     return err_set(err, RC_CORRUPT,
-                   "revision %lld came after %lld: changes are missing; begin again with an empty "
-                   "data directory",
+                   "received revision %lld after revision %lld, so changes are missing; run the "
+                   "import again with an empty data directory",
                    (long long)e->kv->mod_revision, (long long)kv_revision(f->kv));
 }
 
@@ -108,8 +108,8 @@ static enum rc change(struct follow *f, const struct pb_event *e, struct err *er
             return RC_OK;
     }
     return err_set(err, RC_CORRUPT,
-                   "a change at revision %lld does not follow from the snapshot; begin again with "
-                   "an empty data directory",
+                   "the change at revision %lld is inconsistent with the snapshot; run the import "
+                   "again with an empty data directory",
                    (long long)e->kv->mod_revision);
 }
 
@@ -127,7 +127,7 @@ enum rc follow_apply(struct follow *f, const struct pb_event *events, size_t n, 
     enum rc rc = RC_OK;
     while (n > 0 && rc == RC_OK) {
         if (!events[0].kv)
-            return err_set(err, RC_PROTOCOL, "an event without a key came");
+            return err_set(err, RC_PROTOCOL, "received a watch event without a key");
         size_t count = same_revision(events, n);
         int64_t revision = events[0].kv->mod_revision;
         if (revision > kv_revision(f->kv)) {

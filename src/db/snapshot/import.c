@@ -33,7 +33,8 @@ static bool commit(struct import *im)
     if (im->n > 0 && im->rc == RC_OK) {
         im->rc = storage_commit(im->to, im->ops, im->n);
         if (im->rc != RC_OK)
-            err_set(im->err, im->rc, "cannot write what the snapshot has: %s", rc_text(im->rc));
+            err_set(im->err, im->rc, "cannot write the snapshot's data to the database: %s",
+                    rc_text(im->rc));
     }
     if (im->opt->progress)
         im->opt->progress(im->opt->arg, im->total, bbolt_size(im->file));
@@ -58,7 +59,7 @@ static bool add(struct import *im, enum table table, struct slice key, struct sl
 
 static bool damaged(struct import *im, const char *what)
 {
-    im->rc = err_set(im->err, RC_CORRUPT, "the snapshot is damaged: in its bucket \"%s\", %s",
+    im->rc = err_set(im->err, RC_CORRUPT, "the snapshot is damaged: in bucket \"%s\", %s",
                      im->bucket, what);
     return false;
 }
@@ -77,9 +78,9 @@ static bool import_key(void *arg, struct slice key, struct slice encoded)
     bool tombstone;
     struct pb_key_value pair;
     if (revision_key_parse(key, &rev, &tombstone) != RC_OK || rev.main < 1)
-        return damaged(im, "a key is no revision");
+        return damaged(im, "a key is not a valid revision");
     if (codec_key_value_parse(encoded, &pair) != RC_OK)
-        return damaged(im, "a value is no KeyValue");
+        return damaged(im, "a value is not a valid KeyValue");
     im->result.revision = rev.main;
     if (pair.key.n == 0) /* only marks the revision: written by etcdutl --bump-revision */
         return true;
@@ -101,7 +102,7 @@ static bool import_lease(void *arg, struct slice key, struct slice value)
     if (wire_decode(&wire_lease, value, &im->arena, &lease) != RC_OK || key.n != 8 ||
         lease.id == 0 || load_u64_big(key.p) != (uint64_t)lease.id || lease.ttl < 0 ||
         lease.remaining_ttl < 0 || lease.remaining_ttl > lease.ttl)
-        return damaged(im, "a row is no lease");
+        return damaged(im, "a row is not a valid lease");
     im->result.leases++;
     /* The index of another log would hide which leases the new one has granted since. */
     AUTO(buf_fini) struct buf row = {0};
@@ -115,7 +116,7 @@ static bool import_alarm(void *arg, struct slice key, struct slice value)
     struct import *im = arg;
     struct pb_alarm_member m;
     if (wire_decode(&wire_alarm_member, key, &im->arena, &m) != RC_OK)
-        return damaged(im, "a key is no AlarmMember");
+        return damaged(im, "a key is not a valid AlarmMember");
     im->result.alarms++;
     return add(im, TABLE_ALARM, key, value);
 }
@@ -124,7 +125,7 @@ static bool import_named(struct import *im, enum table table, struct slice key, 
                          struct slice name)
 {
     if (!slice_eq(key, name))
-        return damaged(im, "a row does not bear its own name");
+        return damaged(im, "a row's key does not match the name in its value");
     uint8_t *number = keep(im, AUTH_ROW_KEY_LEN);
     store_u64_big(number, table == TABLE_AUTH_USER ? im->result.users : im->result.roles);
     return add(im, table, slice_of(number, AUTH_ROW_KEY_LEN), value);
@@ -135,7 +136,7 @@ static bool import_user(void *arg, struct slice key, struct slice value)
     struct import *im = arg;
     struct pb_user user;
     if (wire_decode(&wire_user, value, &im->arena, &user) != RC_OK)
-        return damaged(im, "a value is no User");
+        return damaged(im, "a value is not a valid User");
     im->result.users++;
     return import_named(im, TABLE_AUTH_USER, key, value, user.name);
 }
@@ -145,7 +146,7 @@ static bool import_role(void *arg, struct slice key, struct slice value)
     struct import *im = arg;
     struct pb_role role;
     if (wire_decode(&wire_role, value, &im->arena, &role) != RC_OK)
-        return damaged(im, "a value is no Role");
+        return damaged(im, "a value is not a valid Role");
     im->result.roles++;
     return import_named(im, TABLE_AUTH_ROLE, key, value, role.name);
 }
@@ -155,9 +156,9 @@ static bool import_auth(void *arg, struct slice key, struct slice value)
     struct import *im = arg;
     bool enabled = slice_eq(key, SLICE_LIT("authEnabled"));
     if (!enabled && !slice_eq(key, SLICE_LIT("authRevision")))
-        return damaged(im, "there is something unknown");
+        return damaged(im, "a key is unknown");
     if (value.n != (enabled ? 1 : 8))
-        return damaged(im, "a value has another length");
+        return damaged(im, "a value has the wrong length");
     uint8_t *number = keep(im, 8);
     uint64_t revision = enabled ? 0 : load_u64_big(value.p);
     /* As etcd's start makes it. */
@@ -181,7 +182,7 @@ static bool import_meta(void *arg, struct slice key, struct slice value)
     if (!swept && !slice_eq(key, SLICE_LIT(META_COMPACTED)))
         return true;
     if (revision_key_parse(value, &rev, &tombstone) != RC_OK)
-        return damaged(im, "the compaction is no revision");
+        return damaged(im, "the compaction revision is invalid");
     if (swept)
         im->swept = rev.main;
     if (rev.main > im->result.compacted)
@@ -193,7 +194,7 @@ static bool import_v2(void *arg, struct slice key, struct slice value)
 {
     struct import *im = arg;
     if (!v2_load_row(&im->v2, key, value))
-        return damaged(im, "a row is none of a v2 store");
+        return damaged(im, "a row is not a valid v2 store record");
     return add(im, TABLE_V2, key, value);
 }
 
@@ -218,7 +219,7 @@ static enum rc import_bucket(struct import *im, size_t which)
         return RC_OK;
     if (rc == RC_NOT_FOUND)
         return err_set(im->err, RC_FOREIGN,
-                       "this is no snapshot of etcd's: it has no bucket \"%s\"", im->bucket);
+                       "the file is not an etcd snapshot: it has no bucket \"%s\"", im->bucket);
     if (rc == RC_OK)
         rc = bbolt_rows(im->file, &bucket, buckets[which].row, im);
     if (rc == RC_OK)
@@ -239,7 +240,8 @@ static bool import_marks(struct import *im)
         r->revision = r->compacted;
     if (im->opt->bump_revision > 0) {
         if (im->opt->bump_revision > (uint64_t)(INT64_MAX / 2 - r->revision)) {
-            im->rc = err_set(im->err, RC_LIMIT, "the revision cannot be raised so far");
+            im->rc = err_set(im->err, RC_LIMIT,
+                             "cannot bump the revision: the result would be too large");
             return false;
         }
         r->revision += (int64_t)im->opt->bump_revision;
@@ -282,7 +284,7 @@ enum rc snapshot_import(const struct bbolt *file, const struct import_options *o
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == RC_OK; i++)
         rc = import_bucket(im, i);
     if (v2_load_end(&im->v2) != RC_OK && rc == RC_OK)
-        rc = err_set(err, RC_CORRUPT, "the snapshot is damaged: its bucket \"%s\" is not whole",
+        rc = err_set(err, RC_CORRUPT, "the snapshot is damaged: bucket \"%s\" is incomplete",
                      SNAPSHOT_V2);
     v2_store_free(im->v2.store);
     if (rc == RC_OK && !import_marks(im))

@@ -93,7 +93,7 @@ enum rc snapshot_status(const struct bbolt *file, struct snapshot_status *out, s
     index_free(l.index);
     l.s.revision = l.last.main;
     if (rc != RC_OK)
-        return err_set(err, rc, "the snapshot is damaged behind revision %lld (%s)",
+        return err_set(err, rc, "the snapshot is damaged after revision %lld (%s)",
                        (long long)l.last.main, rc_text(rc));
     l.s.keys = stats.alive;
     l.s.version = meta_of(file, "storageVersion");
@@ -173,7 +173,7 @@ enum etcd_error snapshot_hash_kv(const struct bbolt *file, int64_t revision,
     if (e == ETCD_OK)
         *out = row_hash_end(&h.rows);
     if (h.rc != RC_OK)
-        err_set(err, h.rc, "the file's keys cannot be read behind revision %lld (%s)",
+        err_set(err, h.rc, "cannot read the file's keys after revision %lld (%s)",
                 (long long)h.last.main, rc_text(h.rc));
     index_free(h.index);
     return e;

@@ -206,7 +206,7 @@ enum rc snapshot_stream_step(struct snapshot_stream *s, struct err *err)
 {
     s->src.view = s->src.ops->view_open(s->storage);
     if (!s->src.view)
-        return err_set(err, RC_LIMIT, "too many views of the stored data are open");
+        return err_set(err, RC_LIMIT, "too many database read transactions are open");
     s->rows = 0;
     s->full = false;
     s->rc = s->parts.n > 0 ? RC_OK : copy(s);
@@ -218,7 +218,8 @@ enum rc snapshot_stream_step(struct snapshot_stream *s, struct err *err)
     s->src.view = NULL;
     if (s->rc == RC_INVALID)
         (void)err_set(err, RC_INVALID,
-                      s->counted ? "the stored data changed while they were sent"
-                                 : "what is stored does not fit into etcd's file");
+                      s->counted
+                          ? "the stored data changed while the snapshot was being sent"
+                          : "the stored data cannot be represented in etcd's snapshot format");
     return s->rc;
 }

@@ -79,17 +79,18 @@ static enum rc check_v2(struct slice body, struct err *err)
 {
     struct v2_request request;
     enum rc rc = v2_request_decode(body, &request);
-    return rc == RC_OK ? rc : err_set(err, rc, "holds no v2 request that can be read");
+    return rc == RC_OK ? rc : err_set(err, rc, "contains a malformed v2 request");
 }
 
 static enum rc check_raise(struct slice body, unsigned level, struct err *err)
 {
     struct level_raise raise;
     if (level_raise_decode(body, &raise) != RC_OK)
-        return err_set(err, RC_MALFORMED, "holds a malformed raise of the cluster level");
+        return err_set(err, RC_MALFORMED,
+                       "contains a malformed request to raise the feature level");
     if (raise.level > level)
         return err_set(err, RC_VERSION,
-                       "raises the cluster level to %u, but this member supports only level %u",
+                       "raises the feature level to %u, but this member supports only level %u",
                        raise.level, level);
     return RC_OK;
 }
@@ -99,13 +100,13 @@ enum rc entry_check(struct slice body, unsigned level, struct err *err)
     struct raft_request r;
     struct arena arena = {0};
     if (raft_request_parse(body, &r) != RC_OK)
-        return err_set(err, RC_MALFORMED, "holds no request");
+        return err_set(err, RC_MALFORMED, "contains no request");
     const struct kind kind = kind_of(r.field);
     if (kind.since > level)
-        return err_set(err, RC_VERSION,
-                       "is of a kind (%u) that needs cluster level %u, but this member supports "
-                       "only level %u",
-                       r.field, kind.since, level);
+        return err_set(
+            err, RC_VERSION,
+            "has a type (%u) that needs feature level %u, but this member supports only level %u",
+            r.field, kind.since, level);
     if (r.field == RAFT_REQUEST_V2)
         return check_v2(r.body, err);
     if (r.field == RAFT_REQUEST_LEVEL_RAISE)
@@ -113,20 +114,19 @@ enum rc entry_check(struct slice body, unsigned level, struct err *err)
     if (r.field == RAFT_REQUEST_TOKEN_RENEW)
         return tokens_renewal_is_valid(r.body)
                    ? RC_OK
-                   : err_set(err, RC_MALFORMED, "holds a malformed renewal of tokens");
+                   : err_set(err, RC_MALFORMED, "contains a malformed token renewal");
     if (r.field == RAFT_REQUEST_DOWNGRADE_VERSION_TEST)
         return RC_OK;
     if (!kind.message)
-        return err_set(err, RC_VERSION, "is of a kind (%u) that this version of moat does not know",
-                       r.field);
+        return err_set(err, RC_VERSION, "has a type (%u) that this moat does not know", r.field);
     void *message = arena_alloc(&arena, wire_size(kind.message));
     enum rc rc = wire_decode(kind.message, r.body, &arena, message);
     if (rc == RC_OK && !is_whole(&r, message))
         rc = RC_MALFORMED;
     arena_fini(&arena);
     return rc == RC_OK ? rc
-                       : err_set(err, rc, "holds no %s that can be read: %s",
-                                 wire_name(kind.message), rc_text(rc));
+                       : err_set(err, rc, "contains a malformed %s: %s", wire_name(kind.message),
+                                 rc_text(rc));
 }
 
 unsigned entry_level(uint32_t field)

@@ -103,8 +103,8 @@ enum rc level_restore(struct state *s, struct err *err)
         rc = restore_founding(s);
     if (rc == RC_OK)
         return RC_OK;
-    return err_set(err, rc,
-                   "the stored cluster level is damaged (%s); restore a snapshot into an empty "
-                   "data directory",
-                   rc_text(rc));
+    return err_set(
+        err, rc,
+        "the stored feature level is damaged (%s); restore a snapshot into an empty data directory",
+        rc_text(rc));
 }

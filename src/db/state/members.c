@@ -331,7 +331,7 @@ enum rc members_restore(struct state *s, struct err *err)
     enum rc rc = storage_scan(s->opt.storage, TABLE_MEMBER, (struct slice){0}, load_one, &l);
     rc = rc == RC_OK ? l.rc : rc;
     return rc == RC_OK ? RC_OK
-                       : err_set(err, rc, "the stored members are damaged (%s)", rc_text(rc));
+                       : err_set(err, rc, "the stored member list is damaged (%s)", rc_text(rc));
 }
 
 void members_fini(struct state *s)

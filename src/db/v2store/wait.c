@@ -87,7 +87,8 @@ void v2_wait(struct v2_store *s, struct v2_waiter *w, struct slice path, struct 
                    history_start(s), w->since);
     } else if (s->waiter_bytes + bytes_of(path) > V2_WAITER_BYTES_MAX) {
         out->code = V2_RAFT_INTERNAL;
-        buf_append_str(&cause, "too many clients wait on this member: try again, or ask another");
+        buf_append_str(&cause,
+                       "this member has too many v2 watchers: try again, or use another member");
     }
     if (out->code == V2_OK)
         join(s, w, path);

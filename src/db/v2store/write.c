@@ -299,7 +299,7 @@ void v2_apply(struct v2_store *s, const struct v2_request *r, struct v2_outcome 
     if (r->method == V2_EXPIRE)
         expire(s, r->now_ns, out);
     else if (r->admin_index != 0 && r->admin_index != s->admin_index)
-        refuse(&w, V2_TEST_FAILED, SLICE_LIT("users or roles have changed meanwhile"));
+        refuse(&w, V2_TEST_FAILED, SLICE_LIT("users or roles changed during the request"));
     else if (r->method == V2_POST)
         count(s, COUNT_CREATE, create_in_order(&w));
     else if (r->method == V2_DELETE && is_conditional(r))

@@ -42,7 +42,7 @@ static inline enum rc wal_dir_sync(struct env *env, const char *dir, struct err 
 static inline enum rc wal_rename(struct env *env, const char *from, const char *to, struct err *err)
 {
     if (fault_hit(env->faults, "wal.rename"))
-        return err_set(err, RC_IO, "rename %s to %s: %s", from, to, rc_text(RC_IO));
+        return err_set(err, RC_IO, "cannot rename %s to %s: %s", from, to, rc_text(RC_IO));
     return disk_rename(env->disk, from, to, err);
 }
 

@@ -13,8 +13,8 @@
 #define SEGMENTS_MAX 65536 /* names taken from a directory; no trimmed log has as many */
 
 #define WHAT_TO_DO                                                                                 \
-    "; restore this member from a snapshot, or from its own file: moat etcdutl snapshot restore "  \
-    "DIR/moat/db --skip-hash-check --data-dir NEW"
+    "; restore this member from a snapshot, or from its own database: moat etcdutl snapshot "      \
+    "restore DIR/moat/db --skip-hash-check --data-dir NEW"
 
 /* What the directory holds. */
 struct listing {
@@ -66,12 +66,13 @@ static enum rc list_dir(struct segments *s, struct listing *l, struct err *err)
         return rc;
     if (l->etcds[0])
         return err_set(err, RC_FOREIGN,
-                       "%s/%s is a file of etcd's own log, which is not converted by opening it in "
-                       "place: save a snapshot from etcd, load it with \"moat import\" into an "
-                       "empty data directory, and start with that",
+                       "%s/%s is an etcd WAL file, which moat cannot open directly: save a "
+                       "snapshot from etcd, load it with \"moat import\" into an empty data "
+                       "directory, and start with that directory",
                        s->dir, l->etcds);
     if (l->too_many)
-        return err_set(err, RC_LIMIT, "%s holds more than %d segments", s->dir, SEGMENTS_MAX);
+        return err_set(err, RC_LIMIT, "%s contains more than %d WAL segments", s->dir,
+                       SEGMENTS_MAX);
     if (l->n > 0)
         qsort(l->seqs, l->n, sizeof(*l->seqs), by_seq);
     return RC_OK;
@@ -98,10 +99,10 @@ static enum rc take_lock(struct segments *s, struct err *err)
         return rc;
     rc = file_lock(s->lock_file);
     if (rc == RC_LOCKED)
-        return err_set(err, rc,
-                       "another process uses %s: stop it, or give this one a data directory of its "
-                       "own",
-                       s->dir);
+        return err_set(
+            err, rc,
+            "another process is using %s: stop that process, or use another data directory",
+            s->dir);
     return rc == RC_OK ? RC_OK : err_set(err, rc, "lock %s: %s", path, rc_text(rc));
 }
 
@@ -147,14 +148,15 @@ static enum rc judge_header(const struct segments *s, const char *path, uint64_t
 {
     if (h->seq != seq)
         return err_set(err, RC_CORRUPT,
-                       "%s is segment %016" PRIx64 " by its header: it was renamed" WHAT_TO_DO,
+                       "%s was renamed: its header says WAL segment %016" PRIx64
+                       " instead" WHAT_TO_DO,
                        path, h->seq);
     if (h->cluster_id != s->cluster_id || h->member_id != s->member_id)
         return err_set(err, RC_FOREIGN,
                        "%s belongs to member %" PRIx64 " of cluster %" PRIx64
                        ", not to member %" PRIx64 " of cluster %" PRIx64
-                       ": use that member's name and flags, or another data directory; if a `moat "
-                       "recover take` was cut off here, repeat it",
+                       ": use that member's name and flags, or another data directory; if `moat "
+                       "recover take` was interrupted here, run it again",
                        path, h->member_id, h->cluster_id, s->member_id, s->cluster_id);
     return RC_OK;
 }
@@ -171,11 +173,11 @@ static enum rc read_header(struct segments *s, struct segment *seg, const char *
         return err_set(err, rc, "read %s: %s", path, rc_text(rc));
     rc = block.n == WAL_HEADER_BYTES ? wal_header_parse(block.p, &seg->header) : RC_CORRUPT;
     if (rc == RC_VERSION)
-        return err_set(err, rc,
-                       "%s has log format %" PRIu32
-                       ", and this program knows no later one than %d: "
-                       "run the newer program that wrote it",
-                       path, seg->header.version, WAL_FORMAT_VERSION);
+        return err_set(
+            err, rc,
+            "%s has WAL format %" PRIu32
+            ", but this moat supports formats up to %d: run the newer version that wrote it",
+            path, seg->header.version, WAL_FORMAT_VERSION);
     if (rc != RC_OK)
         return err_set(err, rc, "the header of %s is damaged" WHAT_TO_DO, path);
     if (size < seg->header.size || seg->header.size < WAL_HEADER_BYTES + WAL_HEAD_BYTES)
@@ -213,7 +215,7 @@ static enum rc open_segments(struct segments *s, const struct listing *l, struct
     while (rc == RC_OK && i > 0 && !reset) {
         i--;
         if (i + 1 < l->n && l->seqs[i] + 1 != l->seqs[i + 1]) {
-            rc = err_set(err, RC_CORRUPT, "segment %016" PRIx64 " is missing in %s" WHAT_TO_DO,
+            rc = err_set(err, RC_CORRUPT, "WAL segment %016" PRIx64 " is missing in %s" WHAT_TO_DO,
                          l->seqs[i + 1] - 1, s->dir);
             break;
         }
@@ -274,7 +276,7 @@ static enum rc replay(struct segments *s, struct segment *seg, struct recovered 
     AUTO(mem_free_at) char *path = segments_path_seq(s, seg->header.seq);
     const struct wal_header *h = &seg->header;
     if (!joins(s, h, out))
-        return err_set(err, RC_CORRUPT, "%s does not continue the segment before it" WHAT_TO_DO,
+        return err_set(err, RC_CORRUPT, "%s does not continue the previous WAL segment" WHAT_TO_DO,
                        path);
     out->hard = h->hard;
     struct cursor c;
@@ -309,7 +311,8 @@ static enum rc settle(struct segments *s, const struct tail *t, struct err *err)
     if (rc == RC_OK)
         rc = wal_file_sync(s->env, last->file);
     if (rc != RC_OK)
-        return err_set(err, rc, "sync the newest segment in %s: %s", s->dir, rc_text(rc));
+        return err_set(err, rc, "cannot sync the newest WAL segment in %s: %s", s->dir,
+                       rc_text(rc));
     return wal_dir_sync(s->env, s->dir, err);
 }
 
@@ -331,7 +334,7 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
         seg->end = seg == last ? tail.end : s->v[i + 1]->header.prev_end;
         if (seg->end > seg->header.size)
             rc = err_set(err, RC_CORRUPT,
-                         "the header of segment %016" PRIx64 " in %s is not right" WHAT_TO_DO,
+                         "the header of WAL segment %016" PRIx64 " in %s is invalid" WHAT_TO_DO,
                          seg->header.seq + 1, s->dir);
         else
             rc = replay(s, seg, out, err);
@@ -365,7 +368,7 @@ enum rc segments_recover(struct segments *s, struct recovered *out, struct err *
         return rc == RC_OK && !s->looks ? remove_void(s, &l, err) : rc;
     }
     if (s->looks)
-        return err_set(err, RC_NOT_FOUND, "%s has no log", s->dir);
+        return err_set(err, RC_NOT_FOUND, "%s contains no write-ahead log (WAL)", s->dir);
     out->created = true;
     out->next_index = 1;
     terms_init(&out->terms, 0, 0);

@@ -143,7 +143,10 @@ static enum rc spare_make(struct segments *s, int slot, uint64_t size, struct er
     if (spare->file && spare->size >= size)
         return RC_OK;
     if (!spare->file && is_too_much(s, 1)) {
-        err_set(err, RC_NO_SPACE, "the log in %s leaves what room there is to storage", s->dir);
+        err_set(
+            err, RC_NO_SPACE,
+            "cannot extend the WAL in %s: the remaining disk space is reserved for the database",
+            s->dir);
         return RC_NO_SPACE;
     }
     AUTO(mem_free_at) char *path = segments_path(s, segments_spare_name((size_t)slot));
@@ -155,7 +158,7 @@ static enum rc spare_make(struct segments *s, int slot, uint64_t size, struct er
     if (rc == RC_OK)
         rc = wal_file_sync(s->env, f);
     if (rc != RC_OK) {
-        err_set(err, rc, "allocate %llu bytes for %s: %s", (unsigned long long)size, path,
+        err_set(err, rc, "cannot allocate %llu bytes for %s: %s", (unsigned long long)size, path,
                 rc_text(rc));
         if (!spare->file) {
             /* Undo a partial allocation: it is useless, and space may be short. */
@@ -291,8 +294,8 @@ static enum rc append(struct segments *s, struct segment *seg, struct batch *b, 
     if (rc == RC_OK)
         return RC_OK;
     AUTO(mem_free_at) char *path = segments_path_seq(s, seg->header.seq);
-    return err_set(err, rc, "write %s at offset %llu: %s", path, (unsigned long long)seg->end,
-                   rc_text(rc));
+    return err_set(err, rc, "cannot write %s at offset %llu: %s", path,
+                   (unsigned long long)seg->end, rc_text(rc));
 }
 
 enum rc segments_write(struct segments *s, struct batch *b, struct err *err)

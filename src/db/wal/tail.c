@@ -100,8 +100,8 @@ enum rc tail_find(struct env *env, struct segment *seg, const char *path, struct
     if (remains.later_at)
         return err_set(err, RC_CORRUPT,
                        "%s is damaged at offset %" PRIu64 ": batch %" PRIu64
-                       " cannot be read, yet a later one follows at offset %" PRIu64
-                       ", so it was complete once",
+                       " cannot be read, but a later batch follows at offset %" PRIu64
+                       ", so this is not an interrupted write",
                        path, bad_at, t.batch, remains.later_at);
     t.dirty = remains.end;
     if (t.dirty < t.end)

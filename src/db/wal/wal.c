@@ -148,7 +148,7 @@ static enum rc visit_all(struct segments *s, const struct wal_options *opt, uint
     enum rc rc = segments_visit(s, from > first ? from : first, visit_one, &v);
     if (rc == RC_END)
         return RC_OK;
-    return err_set(err, rc, "read the log in %s again: %s", opt->dir, rc_text(rc));
+    return err_set(err, rc, "cannot reread the WAL in %s: %s", opt->dir, rc_text(rc));
 }
 
 enum rc wal_look(const struct wal_options *opt, uint64_t from,

@@ -60,11 +60,11 @@ static enum rc refuse_word(const char *word, struct err *err)
 {
     if (text_behind_long_dash(slice_str(word)).p)
         return err_set(err, RC_INVALID,
-                       "'%s' is not a valid flag: it begins with a long dash, write two short ones",
+                       "'%s' is not a valid flag: it begins with a long dash; use two hyphens (--)",
                        word);
     if (strcmp(word, "gateway") == 0 || strcmp(word, "grpc-proxy") == 0)
         return err_set(err, RC_INVALID,
-                       "'%s' is not a valid flag: it is a command, and stands before its flags",
+                       "'%s' is not a valid flag: it is a command, and must come before the flags",
                        word);
     return err_set(err, RC_INVALID, "'%s' is not a valid flag", word);
 }
@@ -77,9 +77,10 @@ static enum rc check_follower(const struct conf_flag *flag, const char *next, st
     if (!flag->place || next[0] != '-' || arg_split(next, &arg, NULL) != RC_OK ||
         !conf_flag_find(arg.name))
         return RC_OK;
-    return err_set(err, RC_MALFORMED,
-                   "flag needs an argument: -%s (%s is a flag; if it is meant, write --%s=%s)",
-                   flag->name, next, flag->name, next);
+    return err_set(
+        err, RC_MALFORMED,
+        "flag needs an argument: -%s (%s looks like a flag; to use it as the value, write --%s=%s)",
+        flag->name, next, flag->name, next);
 }
 
 enum rc conf_read_args(int argc, char *const *argv, struct conf_values *values, bool *help,
@@ -166,7 +167,7 @@ static void doubt_variable(struct slice key, const struct conf_flag *near,
     char meant[CONF_ENV_KEY_MAX];
     conf_env_key(near->name, meant);
     conf_values_doubt(values, near,
-                      mem_printf("variable %.*s is unknown: is %s meant?", (int)key.n,
+                      mem_printf("unknown variable %.*s: did you mean %s?", (int)key.n,
                                  (const char *)key.p, meant));
 }
 

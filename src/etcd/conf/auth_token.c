@@ -31,7 +31,8 @@ static enum rc parse_ttl(const char *text, struct conf_jwt *out, struct err *err
     int64_t ns = 0;
     if (value_duration(slice_str(text), &ns, NULL) != RC_OK || ns < NS_PER_S)
         return err_set(err, RC_INVALID,
-                       "--auth-token: ttl=%s is no duration of a second or more, such as 5m", text);
+                       "--auth-token: ttl=%s must be a duration of at least one second, such as 5m",
+                       text);
     out->ttl_s = (uint64_t)(ns / NS_PER_S);
     return RC_OK;
 }
@@ -87,13 +88,13 @@ enum rc conf_auth_token_parse(const char *text, struct conf_notes *notes, struct
     if (slice_eq(kind, SLICE_LIT("simple"))) {
         if (text[n])
             conf_note(notes, LOG_WARN,
-                      "--auth-token=%s: what follows simple changes nothing (--auth-token-ttl says "
-                      "how long a token lasts)",
+                      "--auth-token=%s: options after \"simple\" have no effect (use "
+                      "--auth-token-ttl to set the token lifetime)",
                       text);
         return RC_OK;
     }
     if (!slice_eq(kind, SLICE_LIT("jwt")))
-        return err_set(err, RC_INVALID, "--auth-token=%s: it must begin with simple or jwt",
+        return err_set(err, RC_INVALID, "--auth-token=%s: the value must begin with simple or jwt",
                        text_quote(kind, quoted));
     struct conf_jwt jwt = {0};
     enum rc rc = parse_jwt(text + n, notes, &jwt, err);

@@ -124,7 +124,7 @@ static void note_unused(struct conf_values *values, const char *const *names, co
         const struct conf_flag *flag = conf_flag_find(slice_str(*names));
         const struct conf_value *given = conf_values_given(values, *names);
         if (given && *given->text && !conf_value_same(flag, given->text, flag->initial))
-            conf_note(&values->notes, LOG_WARN, "%s changes nothing without %s", given->where,
+            conf_note(&values->notes, LOG_WARN, "%s has no effect without %s", given->where,
                       without);
     }
 }
@@ -157,7 +157,8 @@ static void note_all_unused(struct conf_values *values, const struct conf *conf)
         note_unused(values, of_token, "--discovery or --discovery-endpoints");
     else if (token)
         conf_note(&values->notes, LOG_WARN,
-                  "%s changes nothing: IDs depend on the token of discovery", token->where);
+                  "%s has no effect: with discovery, the IDs are derived from the discovery token",
+                  token->where);
 }
 
 /* One way of finding the other members, not two. */
@@ -202,8 +203,7 @@ void conf_resolve_cluster(struct conf_values *values, struct conf *conf)
     struct err why = {0};
     /* Clusters were made with such tokens, and are known by them. */
     if (token && text_check(slice_str(token->text), &why) != RC_OK)
-        conf_note(&values->notes, LOG_WARN, "%s is taken as it stands, but %s", token->where,
-                  why.text);
+        conf_note(&values->notes, LOG_WARN, "%s is used unchanged, but %s", token->where, why.text);
     derive_cluster(conf);
     conf->cluster_err.rc = conf_members_parse(slice_str(conf->initial_cluster), &conf->members,
                                               &conf->member_count, &conf->cluster_err);

@@ -18,9 +18,9 @@ static char *find_unclear(const char *path, const struct conf_values *values, ch
 {
     const struct conf_value *given = conf_values_given(values, "data-dir");
     if (given)
-        return mem_printf("%s is read instead of %s", path, given->where);
+        return mem_printf("the configuration file %s overrides %s", path, given->where);
     if (*conf_env_text(envp, conf_flag_find(SLICE_LIT("data-dir"))))
-        return mem_printf("%s is read instead of variable ETCD_DATA_DIR", path);
+        return mem_printf("the configuration file %s overrides variable ETCD_DATA_DIR", path);
     return NULL;
 }
 
@@ -31,7 +31,8 @@ static enum rc read_file_alone(const char *path, char *const *envp, struct conf_
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_value *value = &values->v[i];
         if (value->origin == CONF_FROM_FLAG && conf_flags[i].state != CONF_COMMAND)
-            conf_note(&values->notes, LOG_WARN, "%s is ignored, since %s is read instead",
+            conf_note(&values->notes, LOG_WARN,
+                      "%s is ignored because the configuration file %s is used instead",
                       value->where, path);
     }
     struct conf_values fresh = {.notes = values->notes,

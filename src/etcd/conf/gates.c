@@ -12,24 +12,25 @@ static const struct gate {
     const char *does;
 } gates[CONF_GATE_COUNT] = {
     [CONF_GATE_COMPACT_HASH_CHECK] = {"CompactHashCheck", false, false, NULL,
-                                      "compare compacted history between members"},
-    [CONF_GATE_FAST_LEASE_KEEP_ALIVE] = {"FastLeaseKeepAlive", true, true,
-                                         "keep-alives never wait for what is applied"},
+                                      "compare the hashes of compacted history between members"},
+    [CONF_GATE_FAST_LEASE_KEEP_ALIVE] =
+        {"FastLeaseKeepAlive", true, true,
+         "lease renewals never wait for pending entries to be applied"},
     [CONF_GATE_INITIAL_CORRUPT_CHECK] = {"InitialCorruptCheck", false, false, NULL,
-                                         "check all data before serving"},
+                                         "check the data for corruption before serving clients"},
     [CONF_GATE_LEASE_CHECKPOINT] = {"LeaseCheckpoint", false, false,
-                                    "what is left of a lease is always stored"},
+                                    "the remaining TTL of a lease is always stored"},
     [CONF_GATE_LEASE_CHECKPOINT_PERSIST] = {"LeaseCheckpointPersist", false, false,
-                                            "what is left of a lease is always stored"},
+                                            "the remaining TTL of a lease is always stored"},
     [CONF_GATE_PRIORITY_REQUEST] = {"PriorityRequest", false, false,
-                                    "no request waits behind another kind's"},
+                                    "requests never queue behind requests of another type"},
     [CONF_GATE_SET_MEMBER_LOCAL_ADDR] =
         {"SetMemberLocalAddr", false, false, NULL,
-         "connect to peers from the first advertised IP address that is not loopback"},
+         "connect to peers from the first advertised non-loopback IP address"},
     [CONF_GATE_STOP_GRPC_SERVICE_ON_DEFRAG] = {"StopGRPCServiceOnDefrag", false, false,
-                                               "defragmenting never stops the service"},
+                                               "defragmentation never blocks requests"},
     [CONF_GATE_TXN_MODE_WRITE_WITH_SHARED_BUFFER] = {"TxnModeWriteWithSharedBuffer", true, true,
-                                                     "transactions read without copying"},
+                                                     "transactions never copy a read buffer"},
 };
 
 static void set_all(struct conf_gates *out, bool beta, bool on)
@@ -96,7 +97,7 @@ enum rc conf_gates_resolve(const struct conf_gates *given, struct conf_notes *no
                        "gate LeaseCheckpoint");
     for (size_t i = 0; i < CONF_GATE_COUNT; i++)
         if (given->on[i] != gates[i].initial && gates[i].why)
-            conf_note(notes, LOG_WARN, "the feature gate %s changes nothing here: %s",
+            conf_note(notes, LOG_WARN, "the feature gate %s has no effect in moat: %s",
                       gates[i].name, gates[i].why);
     return RC_OK;
 }
@@ -105,5 +106,5 @@ void conf_gate_describe(enum conf_gate gate, struct buf *out)
 {
     const struct gate *g = &gates[gate];
     buf_printf(out, "%s=%s: %s%s", g->name, g->initial ? "true" : "false",
-               g->why ? "changes nothing here, " : g->does, g->why ? g->why : "");
+               g->why ? "no effect in moat, because " : g->does, g->why ? g->why : "");
 }

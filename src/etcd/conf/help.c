@@ -12,14 +12,12 @@
 #endif
 
 static const char usage[] =
-    "Usage:\n"
-    "\n"
-    "  moat server [flags]          start a server; the same as: etcd [flags]\n"
-    "  moat server --version        print versions\n"
-    "  moat server -h | --help      print all flags\n"
-    "  moat server --config-file F  take the YAML file F alone\n"
-    "\n"
-    "A flag --some-name may also be set as variable ETCD_SOME_NAME.\n";
+    "Usage:\n\n"
+    "  moat server [flags]          start a server (same as: etcd [flags])\n"
+    "  moat server --version        print the version\n"
+    "  moat server -h | --help      list all flags\n"
+    "  moat server --config-file F  read all settings from the YAML file F\n\n"
+    "Each flag --some-name can also be set with the variable ETCD_SOME_NAME.\n";
 
 void conf_usage(struct buf *out)
 {
@@ -105,7 +103,7 @@ static void wrap(struct buf *out, struct buf *whole, int indent)
 static void flag_help(const struct conf_flag *flag, struct buf *out)
 {
     struct buf text = {0};
-    buf_printf(out, "  --%s '%s'\n", flag->name, flag->initial);
+    buf_printf(out, "  --%s '%s'\n", flag->name, flag->unset_differs ? "" : flag->initial);
     append_meaning(flag, &text);
     wrap(out, &text, 4);
     for (unsigned gate = 0; flag->type == CONF_GATES && gate < CONF_GATE_COUNT; gate++) {
@@ -149,9 +147,9 @@ void conf_help(struct buf *out)
                 flag_help(flag, out);
         }
     }
-    buf_append_str(out,
-                   "\nEvery other flag of etcd 3.4 to 3.7 is known, but does not work in this\n"
-                   "version or changes nothing in it: see moat-server(8).\n");
+    buf_append_str(out, "\n"
+                        "The other flags of etcd 3.4 to 3.7 are recognized, but have no effect or\n"
+                        "accept only their default value: see moat-server(8).\n");
 }
 
 void conf_help_proxy(struct buf *out)
@@ -160,22 +158,26 @@ void conf_help_proxy(struct buf *out)
         "listen-client-urls", "data-dir",        "discovery-srv",        "cert-file",
         "key-file",           "trusted-ca-file", "client-cert-file",     "client-key-file",
         "peer-cert-file",     "peer-key-file",   "peer-trusted-ca-file", "proxy"};
-    buf_append_str(out, "Usage:\n\n  moat proxy --initial-cluster NAME=PEER-URL,... [flags]\n"
-                        "    Pass requests of the v2 API on to that cluster.\n\nFlags:\n");
+    buf_append_str(out, "Usage:\n\n"
+                        "  moat proxy --initial-cluster NAME=PEER-URL,... [flags]\n"
+                        "    Forward v2 API requests to the given cluster.\n\n"
+                        "Flags:\n");
     for (size_t k = 0; k < ARRAY_LEN(beginnings); k++)
         for (size_t i = 0; i < conf_flag_count; i++)
             if (slice_has_prefix(slice_str(conf_flags[i].name), slice_str(beginnings[k])))
                 flag_help(&conf_flags[i], out);
-    buf_append_str(out, "\nFlags, ETCD_* variables and files are those of `moat server`; "
-                        "moat-proxy(1)\nnames all that count here.\n");
+    buf_append_str(
+        out, "\n"
+             "The proxy reads flags, ETCD_* variables and configuration files in the same\n"
+             "way as `moat server`. See moat-proxy(1) for all flags that apply to a proxy.\n");
 }
 
 static void reference_row(struct buf *out, const struct conf_flag *flag)
 {
     static const char *const states[] = {
         [CONF_WORKS] = "works",
-        [CONF_NO_EFFECT] = "changes nothing: ",
-        [CONF_LATER] = "only the default: ",
+        [CONF_NO_EFFECT] = "no effect: ",
+        [CONF_LATER] = "accepts only the default: ",
         [CONF_COMMAND] = "works",
     };
     char key[CONF_ENV_KEY_MAX];
@@ -186,7 +188,9 @@ static void reference_row(struct buf *out, const struct conf_flag *flag)
     else
         buf_printf(out, "`%s`", flag->yaml ? flag->yaml : flag->name);
     buf_append_str(out, " | ");
-    if (*flag->initial)
+    if (flag->unset_differs)
+        buf_printf(out, "unset (differs from `%s`)", flag->initial);
+    else if (*flag->initial)
         buf_printf(out, "`%s`", flag->initial);
     buf_append_str(out, " | ");
     append_meaning(flag, out);
@@ -196,17 +200,20 @@ static void reference_row(struct buf *out, const struct conf_flag *flag)
 
 void conf_reference(struct buf *out)
 {
-    buf_append_str(out,
-                   "# Flags of moat server\n"
-                   "\n"
-                   "Printed from src/etcd/conf/table.c: change it there. *Since* is the first etcd "
-                   "version from 3.4 on that has the flag.\n");
+    buf_append_str(
+        out,
+        "# Flags of moat server\n\n"
+        "You can set each option with a flag, an environment variable, or a key in the YAML file "
+        "of `--config-file`. *Since* is the first etcd version, from 3.4 on, that has the flag.\n\n"
+        "This page is generated from `src/etcd/conf/table.c`.\n");
     for (unsigned group = 0; group < CONF_GROUP_COUNT; group++) {
-        buf_printf(out,
-                   "\n## %s\n\n"
-                   "| Flag | Variable | Key in the file | Default | Meaning | Since | Here |\n"
-                   "|-|-|-|-|-|-|-|\n",
-                   conf_group_title(group));
+        buf_printf(
+            out,
+            "\n"
+            "## %s\n\n"
+            "| Flag | Variable | YAML key | Default | Description | Since | Status in moat |\n"
+            "|-|-|-|-|-|-|-|\n",
+            conf_group_title(group));
         for (size_t i = 0; i < conf_flag_count; i++) {
             if (conf_flags[i].group == group)
                 reference_row(out, &conf_flags[i]);
@@ -214,7 +221,10 @@ void conf_reference(struct buf *out)
     }
     buf_append_str(out, "\n## Feature gates\n");
     each_gate("\n- ", out);
-    buf_append_str(out, "\n\n## Other names\n\n| Flag | Of etcd | Is now |\n|-|-|-|\n");
+    buf_append_str(out, "\n\n"
+                        "## Older flag names\n\n"
+                        "| Flag | etcd versions | Current name |\n"
+                        "|-|-|-|\n");
     for (size_t i = 0; i < conf_alias_count; i++)
         buf_printf(out, "| `--%s` | %s | `--%s` |\n", conf_aliases[i].name,
                    conf_aliases[i].versions, conf_aliases[i].now);
@@ -239,13 +249,12 @@ static void manual_entry(struct buf *out, const struct conf_flag *flag)
     buf_append_u8(out, '.');
     if (*flag->initial) {
         buf_append_str(out, " Default: ");
-        append_scdoc(out, flag->initial);
+        append_scdoc(out, flag->unset_differs ? "unset" : flag->initial);
         buf_append_u8(out, '.');
     }
     if (flag->why) {
-        buf_append_str(out, flag->state == CONF_LATER
-                                ? " In this version only the default is taken: "
-                                : " In this version it changes nothing: ");
+        buf_append_str(out, flag->state == CONF_LATER ? " Only the default is accepted: "
+                                                      : " This flag has no effect: ");
         append_scdoc(out, flag->why);
         buf_append_u8(out, '.');
     }

@@ -16,7 +16,7 @@ void conf_proxy_resolve(struct conf_values *values, struct conf *conf)
         const struct conf_value *given = conf_values_given(values, own[i]);
         if (given && *given->text && !conf_value_same(flag, given->text, flag->initial))
             conf_note(&values->notes, LOG_WARN,
-                      "%s changes nothing for a member: it is for the v2 proxy (--proxy)",
+                      "%s has no effect on a member: it applies only to the v2 proxy (--proxy)",
                       given->where);
     }
 }

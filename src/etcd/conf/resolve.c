@@ -103,7 +103,8 @@ static enum rc resolve_log(struct conf_values *values, struct conf *out, struct 
     if (out->debug) {
         const struct conf_value *level = conf_values_given(values, "log-level");
         if (level && out->log_level != LOG_DEBUG)
-            conf_note(&values->notes, LOG_WARN, "%s changes nothing beside --debug", level->where);
+            conf_note(&values->notes, LOG_WARN, "%s has no effect when --debug is set",
+                      level->where);
         out->log_level = LOG_DEBUG;
     }
     if (out->logger == CONF_LOGGER_CAPNSLOG && !conf_values_given(values, "log-format"))
@@ -118,7 +119,7 @@ static enum rc resolve_rotation(struct conf_values *values, struct conf *conf, s
     size_t files = 0;
     if (!conf->enable_log_rotation) {
         if (given)
-            conf_note(&values->notes, LOG_WARN, "%s changes nothing without --enable-log-rotation",
+            conf_note(&values->notes, LOG_WARN, "%s has no effect without --enable-log-rotation",
                       given->where);
         return RC_OK;
     }
@@ -209,7 +210,7 @@ static void resolve_pki(struct conf_values *values, struct conf *conf)
     take_pki(conf->pki, "members.pem", "members-crl.pem", &conf->peer_tls);
     if (!conf->client_tls.automatic && !conf->peer_tls.automatic)
         conf_note(&values->notes, LOG_WARN,
-                  "--pki changes nothing beside --cert-file and --peer-cert-file");
+                  "--pki has no effect when both --cert-file and --peer-cert-file are set");
 }
 
 /* With --auto-tls alone, what nobody has named is served so, too. */
@@ -279,8 +280,7 @@ static enum rc check_advertise(struct conf_values *values, struct err *err)
                        "--advertise-client-urls is required when --listen-client-urls is set "
                        "explicitly");
     conf_note(&values->notes, LOG_WARN,
-              "%s is set but advertise-client-urls is not: clients "
-              "that ask are sent to %s",
+              "%s is set but advertise-client-urls is not: this member advertises %s to clients",
               listen->where, conf_values_text(values, "advertise-client-urls"));
     return RC_OK;
 }
@@ -292,8 +292,10 @@ static void note_unmatched(struct conf_values *values, const char *flag,
     char quoted[TEXT_QUOTED_MAX];
     for (size_t i = 0; i < names->n; i++)
         if (strpbrk(names->v[i], " ;=\\\"'#"))
-            conf_note(&values->notes, LOG_WARN, "--%s: nobody can match %s", flag,
-                      text_quote(slice_str(names->v[i]), quoted));
+            conf_note(&values->notes, LOG_WARN,
+                      "--%s: %s can never match, because it contains a space or another invalid "
+                      "character",
+                      flag, text_quote(slice_str(names->v[i]), quoted));
 }
 
 /* Warn about a byte count that was probably meant as MB or GB. */
@@ -301,14 +303,14 @@ static void note_tiny_sizes(struct conf_values *values, const struct conf *conf)
 {
     if (conf->max_request_bytes < REQUEST_BYTES_SENSIBLE)
         conf_note(&values->notes, LOG_WARN,
-                  "--max-request-bytes=%llu counts bytes, and so refuses almost every request: "
-                  "write a unit, such as 2M",
+                  "--max-request-bytes=%llu is in bytes, so almost every request will be rejected: "
+                  "add a unit, such as 2M",
                   (unsigned long long)conf->max_request_bytes);
     if (conf->quota_backend_bytes > 0 &&
         (uint64_t)conf->quota_backend_bytes < conf->max_request_bytes)
         conf_note(&values->notes, LOG_WARN,
-                  "--quota-backend-bytes=%lld counts bytes, and is less than a single request may "
-                  "have (--max-request-bytes=%llu): write a unit, such as 8G",
+                  "--quota-backend-bytes=%lld is in bytes, and is smaller than the limit for one "
+                  "request (--max-request-bytes=%llu): add a unit, such as 8G",
                   (long long)conf->quota_backend_bytes,
                   (unsigned long long)conf->max_request_bytes);
 }
@@ -323,18 +325,18 @@ static enum rc check_limits(struct conf_values *values, struct conf *conf, struc
     if (conf->quota_backend_bytes > CONF_QUOTA_BYTES_WARN)
         conf_note(&values->notes, LOG_WARN,
                   "--quota-backend-bytes=%lld exceeds the recommended maximum of %lld (8 GiB): "
-                  "snapshots for other members take long to send",
+                  "sending a snapshot to another member will take a long time",
                   (long long)conf->quota_backend_bytes, CONF_QUOTA_BYTES_WARN);
     if (conf->max_request_bytes > CONF_REQUEST_BYTES_MAX)
         return err_set(err, RC_LIMIT,
-                       "--max-request-bytes=%llu is more than moat takes: at most %d (32 MiB)",
+                       "--max-request-bytes=%llu is too large: the maximum is %d (32 MiB)",
                        (unsigned long long)conf->max_request_bytes, CONF_REQUEST_BYTES_MAX);
     if (conf->max_request_bytes > REQUEST_BYTES_WARN)
         conf_note(&values->notes, LOG_WARN,
                   "--max-request-bytes=%llu exceeds the recommended maximum of %d (10 MiB)",
                   (unsigned long long)conf->max_request_bytes, REQUEST_BYTES_WARN);
     if (conf->max_txn_ops > TXN_OPS_MAX)
-        return err_set(err, RC_LIMIT, "--max-txn-ops=%llu is more than moat takes: at most %llu",
+        return err_set(err, RC_LIMIT, "--max-txn-ops=%llu is too large: the maximum is %llu",
                        (unsigned long long)conf->max_txn_ops, (unsigned long long)TXN_OPS_MAX);
     if (conf->snapshot_count == 0)
         conf->snapshot_count = SNAPSHOT_COUNT_DEFAULT;
@@ -352,7 +354,8 @@ static enum rc check_limits(struct conf_values *values, struct conf *conf, struc
 static enum rc resolve_auth(struct conf_values *values, struct conf *conf, struct err *err)
 {
     if (conf->bcrypt_cost < BCRYPT_COST_MIN || conf->bcrypt_cost > BCRYPT_COST_MAX) {
-        conf_note(&values->notes, LOG_WARN, "--bcrypt-cost=%llu is not from %d to %d: %d is used",
+        conf_note(&values->notes, LOG_WARN,
+                  "--bcrypt-cost=%llu is outside the range %d to %d: using %d",
                   (unsigned long long)conf->bcrypt_cost, BCRYPT_COST_MIN, BCRYPT_COST_MAX,
                   BCRYPT_COST_DEFAULT);
         conf->bcrypt_cost = BCRYPT_COST_DEFAULT;
@@ -365,7 +368,7 @@ static enum rc resolve_auth(struct conf_values *values, struct conf *conf, struc
     const struct conf_value *ttl = conf_values_given(values, "auth-token-ttl");
     if (rc == RC_OK && ttl && conf->jwt.sign_method)
         conf_note(&values->notes, LOG_WARN,
-                  "%s changes nothing beside --auth-token=jwt, which has a ttl of its own",
+                  "%s has no effect with --auth-token=jwt, which has its own ttl option",
                   ttl->where);
     return rc;
 }
@@ -388,7 +391,7 @@ static enum rc resolve_compaction(struct conf_values *values, struct conf *conf,
     enum rc rc = number ? RC_OK : value_duration(text, &value, NULL);
     if (number && periodic && value > RETENTION_HOURS_WARN)
         conf_note(&values->notes, LOG_WARN,
-                  "--auto-compaction-retention=%lld keeps the history of so many hours; for "
+                  "--auto-compaction-retention=%lld is a number of hours; to keep that many "
                   "revisions, set --auto-compaction-mode=revision",
                   (long long)value);
     if (number && periodic && __builtin_mul_overflow(value, HOUR_NS, &value))
@@ -400,9 +403,9 @@ static enum rc resolve_compaction(struct conf_values *values, struct conf *conf,
                        conf->auto_compaction_retention);
     if (!number && !periodic && value > 0)
         return err_set(err, RC_INVALID,
-                       "--auto-compaction-retention=%s is a time, but "
-                       "--auto-compaction-mode=revision counts revisions: write how many to keep, "
-                       "such as 10000, or set the mode to periodic",
+                       "--auto-compaction-retention=%s is a duration, but "
+                       "--auto-compaction-mode=revision needs a number of revisions, such as "
+                       "10000; change the value, or set the mode to periodic",
                        conf->auto_compaction_retention);
     conf->auto_compaction = value;
     return RC_OK;
@@ -418,10 +421,9 @@ static enum rc check_states(struct conf_values *values, struct err *err)
             conf_value_same(flag, value->text, flag->initial))
             continue;
         if (flag->state == CONF_LATER)
-            return err_set(err, RC_UNSUPPORTED, "%s does not work in this version of moat yet: %s",
-                           value->where, flag->why);
+            return err_set(err, RC_UNSUPPORTED, "%s is not supported: %s", value->where, flag->why);
         if (flag->state == CONF_NO_EFFECT)
-            conf_note(&values->notes, LOG_WARN, "%s changes nothing here: %s", value->where,
+            conf_note(&values->notes, LOG_WARN, "%s has no effect in moat: %s", value->where,
                       flag->why);
     }
     return RC_OK;
@@ -448,13 +450,13 @@ static enum rc derive_data_dir(struct conf_values *values, struct conf *conf, st
     /* etcd.conf.yml.sample has an empty data-dir, and many files are copies of it. */
     const struct conf_value *key = conf_values_given(values, "data-dir");
     if (values->as_etcd && !values->unclear && key && key->origin == CONF_FROM_FILE) {
-        conf_note(&values->notes, LOG_WARN, "%s; a new store is created in %s", why,
+        conf_note(&values->notes, LOG_WARN, "%s; creating a new database in %s", why,
                   conf->data_dir);
         return RC_OK;
     }
     return err_set(err, RC_INVALID,
-                   "%s, and so a new store would begin in %s: name the directory, or make this one "
-                   "if it is meant",
+                   "%s, so the server would create a new database in %s: set the data directory, "
+                   "or create that directory if you want to use it",
                    why, conf->data_dir);
 }
 

@@ -56,7 +56,7 @@ static enum rc read_document(yaml_document_t *doc, struct conf_rotation *out,
     const yaml_node_t *root = yaml_document_get_root_node(doc);
     if (!root || root->type != YAML_MAPPING_NODE)
         return err_set(err, RC_INVALID,
-                       "improperly formatted log rotation config: it is no JSON object");
+                       "improperly formatted log rotation config: expected a JSON object");
     for (const yaml_node_pair_t *pair = root->data.mapping.pairs.start;
          pair < root->data.mapping.pairs.top; pair++) {
         const yaml_node_t *key = yaml_document_get_node(doc, pair->key);
@@ -65,11 +65,11 @@ static enum rc read_document(yaml_document_t *doc, struct conf_rotation *out,
         const struct member *m = find(members, ARRAY_LEN(members), name);
         if (strpbrk(name, "{\""))
             return err_set(err, RC_INVALID,
-                           "improperly formatted log rotation config: %s stands where a name must",
+                           "improperly formatted log rotation config: expected a key, found %s",
                            name);
         if (!m)
             conf_note(notes, LOG_WARN,
-                      FLAG "unknown name %s is ignored (known are maxsize, maxage, maxbackups, "
+                      FLAG "unknown key %s is ignored (valid keys are maxsize, maxage, maxbackups, "
                            "localtime and compress)",
                       name);
         enum rc rc = m ? set(m, yaml_document_get_node(doc, pair->value), err) : RC_OK;
@@ -78,11 +78,10 @@ static enum rc read_document(yaml_document_t *doc, struct conf_rotation *out,
     }
     if (max_mb < 0 || max_mb > MEGABYTES_MAX || max_days < 0 || max_days > INT32_MAX ||
         backups < 0 || backups > INT32_MAX)
-        return err_set(
-            err, RC_INVALID,
-            "invalid log rotation config: maxsize is megabytes up to %d, maxage days and "
-            "maxbackups a number of files; none is negative",
-            MEGABYTES_MAX);
+        return err_set(err, RC_INVALID,
+                       "invalid log rotation config: maxsize (megabytes, at most %d), maxage "
+                       "(days) and maxbackups (files) must be non-negative numbers",
+                       MEGABYTES_MAX);
     out->bytes_max = (uint64_t)(max_mb ? max_mb : MEGABYTES_DEFAULT) << 20;
     out->days_max = (uint32_t)max_days;
     out->backups_max = (uint32_t)backups;
@@ -101,7 +100,7 @@ enum rc conf_rotation_parse(const char *text, struct conf_rotation *out, struct 
     yaml_parser_set_input_string(&parser, (const unsigned char *)text, strlen(text));
     if (!yaml_parser_load(&parser, &doc)) {
         enum rc rc = err_set(err, RC_INVALID, "improperly formatted log rotation config: %s",
-                             parser.problem ? parser.problem : "it is no JSON");
+                             parser.problem ? parser.problem : "invalid JSON");
         yaml_parser_delete(&parser);
         return rc;
     }

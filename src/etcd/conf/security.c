@@ -70,7 +70,7 @@ static void note_plaintext(const struct conf *conf, struct conf_notes *notes,
                            const struct kind *kind, const struct conf_url *url)
 {
     if (*conf->pki && kind->tls == &conf->client_tls)
-        conf_note(notes, LOG_WARN, "scheme is HTTP while --pki is given: %s is not protected",
+        conf_note(notes, LOG_WARN, "scheme is HTTP while --pki is given: %s does not use TLS",
                   url->text);
     if (!is_empty(kind->tls))
         conf_note(notes, LOG_WARN,
@@ -89,10 +89,10 @@ static enum rc check_pair(const struct kind *kind, struct err *err)
     const struct conf_tls *tls = kind->tls;
     if ((*tls->cert && *tls->key) || (is_empty(tls) && tls->automatic))
         return RC_OK;
-    return err_set(
-        err, RC_INVALID,
-        "KeyFile and CertFile must both be present[key: %s, cert: %s]: give --%s and its key",
-        tls->key, tls->cert, kind->cert);
+    return err_set(err, RC_INVALID,
+                   "KeyFile and CertFile must both be present[key: %s, cert: %s]: set --%s and the "
+                   "matching key file",
+                   tls->key, tls->cert, kind->cert);
 }
 
 static enum rc check_allowed(const struct kind *kind, struct err *err)
@@ -114,8 +114,8 @@ static void note_unasked(struct conf_notes *notes, const struct kind *kind,
     bool chooses = *tls->crl || tls->names.n > 0 || tls->hostnames.n > 0;
     if (chooses && !tls->ask && !*tls->ca)
         conf_note(notes, LOG_WARN,
-                  "everybody may connect to %s: whose certificates are allowed, or revoked, counts "
-                  "only with --%s",
+                  "anyone can connect to %s: allowed names and revocation lists are checked only "
+                  "with --%s",
                   url->text, kind->ask);
 }
 
@@ -162,11 +162,10 @@ static enum rc check_identity(const struct conf *conf, struct err *err)
     for (size_t i = 0; bound && i < conf->listen_peer_urls.n; i++) {
         const struct conf_url *url = &conf->listen_peer_urls.v[i];
         if (!conf_url_is_tls(url) || !(tls->ask || *tls->ca))
-            return err_set(err, RC_INVALID,
-                           "--peer-identity binds members to their certificates, and at %s nobody "
-                           "must show one: give %s",
-                           url->text,
-                           conf_url_is_tls(url) ? "--peer-trusted-ca-file" : "an https URL");
+            return err_set(
+                err, RC_INVALID,
+                "--peer-identity needs peer certificates, but %s does not require them: use %s",
+                url->text, conf_url_is_tls(url) ? "--peer-trusted-ca-file" : "an https URL");
     }
     return RC_OK;
 }
@@ -177,7 +176,7 @@ enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, s
     const struct kind peer = {&conf->peer_tls, "peer-cert-file", "peer-client-cert-auth"};
     if (conf->trusted_proxies.n > 0 && !conf->client_tls.ask)
         conf_note(notes, LOG_WARN,
-                  "--trusted-proxy has no effect: certificates name users only with "
+                  "--trusted-proxy has no effect: certificates identify users only with "
                   "--client-cert-auth");
     enum rc rc = check_versions(conf, err);
     if (rc == RC_OK)

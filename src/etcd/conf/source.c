@@ -57,7 +57,8 @@ enum rc conf_values_settle(const struct conf_values *values, struct err *err)
             continue;
         if (conf_flags[i].place && value->doubt && !(value->text && *value->text))
             return err_set(err, RC_INVALID,
-                           "%s It decides where the data are: correct the name, or take it out",
+                           "%s That setting determines where the data is stored: correct the name, "
+                           "or remove it",
                            value->doubt);
     }
     return RC_OK;

@@ -70,8 +70,9 @@ struct conf_flag {
     enum value_unit unit; /* CONF_INT, CONF_UINT: what a bare number counts */
     bool place; /* decides where the data are: the server does not start if a misspelt name may mean
                    it */
-    bool secret;   /* its value stays out of the log */
-    bool verbatim; /* blanks at the ends of its value count */
+    bool secret;        /* its value stays out of the log */
+    bool verbatim;      /* blanks at the ends of its value count */
+    bool unset_differs; /* omitting the flag is not the same as setting it to its initial value */
 };
 
 /* Another name of a flag. */

@@ -85,12 +85,12 @@ static enum rc check_expanded(const char *path, struct err *err)
     for (size_t i = 0; i < ARRAY_LEN(missing); i++)
         if (strcmp(path, missing[i]) == 0 || (*missing[i] == '<' && strstr(path, missing[i])))
             return err_set(err, RC_INVALID,
-                           "%s stands for a value that was missing: write the whole path",
+                           "%s is a placeholder for a missing value: write the full path",
                            missing[i]);
     if (path[0] == '~' && (path[1] == '/' || path[1] == '\0'))
-        return err_set(err, RC_INVALID, "nothing here replaces ~: write the whole path");
+        return err_set(err, RC_INVALID, "moat does not expand ~: write the full path");
     if (dollar && dollar[1] && (strchr("{(_", dollar[1]) || isalpha((unsigned char)dollar[1])))
-        return err_set(err, RC_INVALID, "nothing here replaces %s: write the whole path", dollar);
+        return err_set(err, RC_INVALID, "moat does not expand %s: write the full path", dollar);
     return RC_OK;
 }
 
@@ -98,10 +98,11 @@ static enum rc check_expanded(const char *path, struct err *err)
 static enum rc check_remains(const char *text, struct err *err)
 {
     if (*text == '=')
-        return err_set(err, RC_INVALID, "it begins with an equals sign: write it without");
+        return err_set(err, RC_INVALID,
+                       "the value begins with an equals sign: remove that character");
     if (strstr(text, " #"))
         return err_set(err, RC_INVALID,
-                       "the comment in it is part of it here: write it on a line of its own");
+                       "the value includes a trailing comment: move the comment to its own line");
     return RC_OK;
 }
 
@@ -113,7 +114,7 @@ enum rc conf_path_check(const char *path, struct err *err)
         return rc;
     rc = check_remains(path, err);
     if (rc == RC_OK && n > 0 && strchr(",;", path[n - 1]))
-        rc = err_set(err, RC_INVALID, "it ends with %c: write it without", path[n - 1]);
+        rc = err_set(err, RC_INVALID, "the value ends with %c: remove that character", path[n - 1]);
     return rc == RC_OK ? check_expanded(path, err) : rc;
 }
 
@@ -129,10 +130,11 @@ static enum rc check_place(const struct conf_flag *flag, const char *text, struc
     if (rc == RC_OK)
         return RC_OK;
     AUTO(mem_free_at) char *path = mem_printf("%s%s", text, flag->type == CONF_NAME ? ".etcd" : "");
-    return err_set(err, rc, "%s%s", why.text,
-                   access(path, F_OK) == 0 ? " (there is a directory of exactly this name: if the "
-                                             "data are in it, rename it, too)"
-                                           : "");
+    return err_set(
+        err, rc, "%s%s", why.text,
+        access(path, F_OK) == 0
+            ? " (a directory with exactly this name exists: if it holds the data, rename it too)"
+            : "");
 }
 
 enum rc conf_value_check(const struct conf_flag *flag, const char *text, struct err *err)
@@ -149,7 +151,7 @@ enum rc conf_value_check(const struct conf_flag *flag, const char *text, struct 
     case CONF_CHOICE:
         if (flag->bad || conf_parse_choice(flag->choices, text, &choice) == RC_OK)
             return RC_OK;
-        return err_set(err, RC_INVALID, "it is none of %s", flag->choices);
+        return err_set(err, RC_INVALID, "expected one of %s", flag->choices);
     case CONF_DURATION:
         return value_duration(s, &i, err);
     case CONF_GATES:

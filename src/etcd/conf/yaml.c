@@ -70,10 +70,10 @@ static enum rc append_scalar(struct reader *r, const char *path, const yaml_node
 {
     if (node->type != YAML_SCALAR_NODE)
         return err_set(r->err, RC_INVALID,
-                       "%s:%u: key %s: a list or mapping stands where a single value must", r->path,
+                       "%s:%u: key %s: expected a single value, found a list or mapping", r->path,
                        line_of(node), path);
     if (memchr(scalar(node).p, '\0', scalar(node).n))
-        return err_set(r->err, RC_INVALID, "%s:%u: key %s: a value has a zero byte in it", r->path,
+        return err_set(r->err, RC_INVALID, "%s:%u: key %s: the value contains a NUL byte", r->path,
                        line_of(node), path);
     buf_append_slice(out, scalar(node));
     return RC_OK;
@@ -125,9 +125,10 @@ static enum rc node_text(struct reader *r, const struct conf_flag *flag, const c
     if (rc == RC_OK && flag->type == CONF_DURATION &&
         value_uint(buf_slice(out), VALUE_ONES, INT64_MAX, &ns, NULL) == RC_OK) {
         if (ns > 0 && ns < NS_MEANT_MIN)
-            conf_note(&r->values->notes, LOG_WARN,
-                      "%s:%u: key %s: %llu counts nanoseconds here; write a unit, such as %llus",
-                      r->path, line_of(node), path, (unsigned long long)ns, (unsigned long long)ns);
+            conf_note(
+                &r->values->notes, LOG_WARN,
+                "%s:%u: key %s: %llu without a unit means nanoseconds; add a unit, such as %llus",
+                r->path, line_of(node), path, (unsigned long long)ns, (unsigned long long)ns);
         buf_clear(out);
         buf_printf(out, "%lluns", (unsigned long long)ns);
     }
@@ -142,7 +143,7 @@ static enum rc check_lines(struct reader *r, const struct conf_flag *flag, const
     if (!flag->place || !is_plain(node) || node->end_mark.line == node->start_mark.line)
         return RC_OK;
     return err_set(r->err, RC_INVALID,
-                   "%s:%u: key %s: line %u is indented, and so a part of this value", r->path,
+                   "%s:%u: key %s: line %u is indented, so it becomes part of this value", r->path,
                    line_of(node), path, line_of(node) + 1);
 }
 
@@ -164,7 +165,7 @@ static enum rc set_value(struct reader *r, const struct conf_flag *flag, const c
         const yaml_node_t **from = &r->from[flag - conf_flags];
         if (*from == r->mapping)
             conf_note(&r->values->notes, LOG_WARN,
-                      "%s:%u: key %s sets what was set above, and counts alone", r->path,
+                      "%s:%u: key %s overrides an earlier line that sets the same option", r->path,
                       line_of(node), path);
         *from = r->mapping;
         conf_values_set(r->values, flag, CONF_FROM_FILE, s,
@@ -197,7 +198,7 @@ static void note_unknown(struct reader *r, const char *path, const yaml_node_t *
               near ? ")" : "");
     if (near && !is_null(value))
         conf_values_doubt(r->values, near,
-                          mem_printf("%s:%u: key %s is unknown: is %s meant?", r->path,
+                          mem_printf("%s:%u: unknown key %s: did you mean %s?", r->path,
                                      line_of(key), path, meant));
 }
 
@@ -213,7 +214,7 @@ static void look_below(struct reader *r, const char *path, const yaml_node_t *no
             key->type == YAML_SCALAR_NODE ? conf_flag_find(scalar(key)) : NULL;
         if (flag && flag->type == CONF_PATH && *conf_yaml_path(flag))
             conf_values_doubt(r->values, flag,
-                              mem_printf("%s:%u: key %s.%s is unknown: is %s meant?", r->path,
+                              mem_printf("%s:%u: unknown key %s.%s: did you mean %s?", r->path,
                                          line_of(key), path, flag->name, conf_yaml_path(flag)));
     }
 }
@@ -372,13 +373,12 @@ static enum rc refuse_syntax(const char *path, struct slice bytes, const yaml_pa
     struct slice text = line_at(bytes, line);
     const char *hidden = text_hidden(text);
     if (hidden)
-        return err_set(err, RC_INVALID, "%s:%zu: %s (the line has %s in it: write plain spaces)",
-                       path, line + 1, problem, hidden);
+        return err_set(err, RC_INVALID, "%s:%zu: %s (the line contains %s: use plain spaces)", path,
+                       line + 1, problem, hidden);
     struct slice rest = slice_skip(text, parser->problem_mark.column);
     if (strstr(problem, "cannot start any token") && rest.n > 0)
-        return err_set(err, RC_INVALID,
-                       "%s:%zu: %s (what begins with %c needs quotation marks around it)", path,
-                       line + 1, problem, rest.p[0]);
+        return err_set(err, RC_INVALID, "%s:%zu: %s (a value that begins with %c must be quoted)",
+                       path, line + 1, problem, rest.p[0]);
     return err_set(err, RC_INVALID, "%s:%zu: %s", path, line + 1, problem);
 }
 
@@ -393,8 +393,8 @@ static enum rc check_end(struct reader *r, struct slice bytes, yaml_parser_t *pa
     const yaml_node_t *root = yaml_document_get_root_node(&next);
     if (root && !is_null(root))
         rc = err_set(r->err, RC_INVALID,
-                     "%s:%u: a second document begins here, and only the first would count: take "
-                     "out the line --- before it",
+                     "%s:%u: a second YAML document begins here, but only the first would be read: "
+                     "remove the --- line before it",
                      r->path, line_of(root));
     yaml_document_delete(&next);
     return rc;
@@ -421,7 +421,7 @@ enum rc conf_read_yaml(const char *path, struct slice bytes, struct conf_values 
     if (rc == RC_OK && root)
         rc = check_end(&r, bytes, &parser);
     if (rc == RC_OK && r.keys > 0 && !r.known && !values->unclear)
-        values->unclear = mem_printf("no key in %s is known", path);
+        values->unclear = mem_printf("%s contains no known key", path);
     if (rc == RC_OK)
         rc = conf_values_settle(values, err);
     yaml_document_delete(&r.doc);

@@ -38,7 +38,7 @@ static enum rc read_origin(struct slice authority, struct arena *arena, struct l
     bool good = conf_url_parse(slice_str(text), &url, NULL) == RC_OK && *url.host && url.port;
     conf_url_fini(&url);
     if (!good)
-        return err_set(err, RC_INVALID, "it does not have a host, or host:port, after the scheme");
+        return err_set(err, RC_INVALID, "the URL has no host or host:port after the scheme");
     size_t n = strlen(text) - (port ? 0 : strlen(":80"));
     text[n] = 0;
     link->origin = slice_of(arena_copy(arena, slice_of(text, n + 1)).p, n);
@@ -53,12 +53,12 @@ enum rc link_parse(struct slice text, bool bare, struct arena *arena, struct lin
     if (link.tls || slice_has_prefix_fold(text, SLICE_LIT("http://")))
         text = slice_skip(text, strlen("http://") + link.tls);
     else if (!bare || text.n == 0 || memmem(text.p, text.n, "://", 3))
-        return err_set(err, RC_INVALID, "it does not begin with http:// or https://");
+        return err_set(err, RC_INVALID, "the URL does not begin with http:// or https://");
     for (size_t i = 0; i < text.n; i++)
         if (text.p[i] <= ' ' || text.p[i] >= 0x7f || text.p[i] == '?' || text.p[i] == '#')
             return err_set(err, RC_INVALID,
-                           "it has a query, a blank or another character that "
-                           "must be written as %%XX");
+                           "the URL contains a query, a space or another character that must be "
+                           "written as %%XX");
     struct slice authority = take_until(&text, '/');
     const uint8_t *at = memrchr(authority.p, '@', authority.n);
     if (at) {

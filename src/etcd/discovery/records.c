@@ -54,7 +54,7 @@ static void add_record(struct kind *k, const struct srv *srv)
     char *text =
         mem_printf("%s://%.*s:%u", k->scheme, (int)strlen(srv->host) - 1, srv->host, srv->port);
     if (srv->port == 0 || conf_url_parse(slice_str(text), &url, NULL) != RC_OK) {
-        err_set(&k->err, RC_INVALID, "has %s, which nobody can connect to", text);
+        err_set(&k->err, RC_INVALID, "contains the invalid address %s", text);
         return;
     }
     size_t i = 0;
@@ -163,16 +163,16 @@ static enum rc check_answers(const struct records *r, struct err *err)
                                 : proof && secure->n > 0 && plain->n == 0                 ? NULL
                                                                                           : plain;
     if (failed)
-        return err_set(err, failed->err.rc,
-                       "error querying DNS SRV records for _%s %s; so it is not known who the "
-                       "members are",
-                       failed->service, failed->err.text);
+        return err_set(
+            err, failed->err.rc,
+            "error querying DNS SRV records for _%s %s; the member list cannot be determined",
+            failed->service, failed->err.text);
     if (proof && plain->n > 0)
-        return err_set(err, RC_INVALID,
-                       "bootstrap from DNS for %s has scheme mismatch: its members would be spoken "
-                       "to without TLS, though peers are to show certificates; name all in _%s "
-                       "alone",
-                       plain->service, secure->service);
+        return err_set(
+            err, RC_INVALID,
+            "bootstrap from DNS for %s has scheme mismatch: these members would be contacted "
+            "without TLS, but peer certificates are required; list all members only in _%s",
+            plain->service, secure->service);
     return RC_OK;
 }
 
@@ -217,8 +217,9 @@ static enum rc check_record(const struct records *r, struct place *record, struc
                        conf_url_is_tls(&record->url) ? r->secure.service : r->plain.service,
                        mismatch->url.text);
     if (!record->addresses)
-        log_warn(r->search->log, "discovery.srv_host_unknown", "url", STR(record->url.text), "why",
-                 STR("its host has no address now; it counts as a member all the same"));
+        log_warn(
+            r->search->log, "discovery.srv_host_unknown", "url", STR(record->url.text), "why",
+            STR("the record's host name does not resolve yet; the host still counts as a member"));
     return RC_OK;
 }
 
@@ -236,16 +237,16 @@ static enum rc find_self(struct records *r, resolve_fn *fn, struct err *err)
         rc = check_record(r, &r->found[i], err);
         if (rc == RC_OK && r->found[i].self && self)
             rc = err_set(err, RC_INVALID,
-                         "the SRV records of both %s and %s lead to this member, and the others "
-                         "would count two: keep one record for each member",
+                         "the SRV records %s and %s both point to this member, so other members "
+                         "would count it twice: keep one record for each member",
                          self->url.text, r->found[i].url.text);
         self = r->found[i].self ? &r->found[i] : self;
     }
     if (rc != RC_OK || self)
         return rc;
     return err_set(err, RC_NOT_FOUND,
-                   "cannot find local etcd member \"%s\" in SRV records: none of the %zu of %s "
-                   "leads to the host and port of --initial-advertise-peer-urls (%s)",
+                   "cannot find local etcd member \"%s\" in SRV records: none of the %zu records "
+                   "of %s points to the host and port of --initial-advertise-peer-urls (%s)",
                    conf->name, r->found_n, conf->discovery.domain,
                    conf->initial_advertise_peer_urls.v[0].text);
 }

@@ -18,7 +18,7 @@ static enum rc read_size(struct slice text, size_t *out, struct err *err)
         size = size * 10 + (size_t)(digits.p[i] - '0');
     if (i < digits.n || size == 0 || size > CONF_MEMBERS_MAX)
         return err_set(err, RC_INVALID,
-                       "discovery: size key is bad: the token's _config/size is %s, and must be a "
+                       "discovery: size key is bad: the token's _config/size is %s, but must be a "
                        "number from 1 to %d",
                        text_quote(text, quoted), CONF_MEMBERS_MAX);
     *out = size;
@@ -46,8 +46,8 @@ static enum rc read_entry(const struct roster_entry *e, struct conf_member **out
     }
     conf_members_free(m, n);
     return err_set(err, RC_INVALID,
-                   "discovery: invalid URL: the token's entry %s is %s, and not NAME=URL; remove "
-                   "it, or make a new token",
+                   "discovery: invalid URL: the token's entry %s is %s, expected NAME=URL; remove "
+                   "the entry, or create a new token",
                    text_quote(e->id, quoted[0]), text_quote(e->value, quoted[1]));
 }
 
@@ -57,14 +57,14 @@ static enum rc check_apart(const struct conf_member *a, const struct conf_member
     if (strcmp(a->name, b->name) == 0)
         return err_set(err, RC_INVALID,
                        "discovery: found duplicate name: the members at %s and at %s are both "
-                       "called \"%s\"; give each a --name of its own",
+                       "called \"%s\"; give each member a unique --name",
                        a->peer_urls.v[0].text, b->peer_urls.v[0].text, a->name);
     for (size_t i = 0; i < a->peer_urls.n; i++)
         for (size_t k = 0; k < b->peer_urls.n; k++)
             if (conf_url_same(&a->peer_urls.v[i], &b->peer_urls.v[k]))
                 return err_set(err, RC_INVALID,
                                "discovery cluster has duplicate url: both \"%s\" and \"%s\" have "
-                               "%s; give each --initial-advertise-peer-urls of its own",
+                               "%s; give each member unique --initial-advertise-peer-urls",
                                a->name, b->name, a->peer_urls.v[i].text);
     return RC_OK;
 }
@@ -77,9 +77,9 @@ static enum rc check_tls(const struct roster_entry *e, const struct conf_member 
         if (conf_url_is_tls(&m->peer_urls.v[i]))
             return RC_OK;
     return err_set(err, RC_INVALID,
-                   "discovery: scheme mismatch: the token's entry %s is %s, without TLS, and this "
-                   "member requires certificates of its peers; make a new token, and give every "
-                   "member an https peer URL",
+                   "discovery: scheme mismatch: the token's entry %s is %s, which does not use "
+                   "TLS, but this member requires peer certificates; create a new token, and give "
+                   "every member an https peer URL",
                    text_quote(e->id, quoted[0]), text_quote(e->value, quoted[1]));
 }
 
@@ -115,15 +115,15 @@ static enum rc find_self(const struct roster *r, const struct roster_view *view,
             return RC_OK;
         return err_set(err, RC_INVALID,
                        "discovery: found duplicate id: %s has registered with this member's peer "
-                       "URLs; give each member --initial-advertise-peer-urls of its own, or, if "
-                       "that was this one, its old --name",
+                       "URLs; give each member unique --initial-advertise-peer-urls, or, if this "
+                       "member was renamed, use its old --name",
                        text_quote(r->v[i].value, quoted));
     }
     if (view->found < view->size)
         return RC_NOT_FOUND;
     return err_set(err, RC_EXISTS,
-                   "discovery: cluster is full: the token is for %zu, and so many others have "
-                   "registered. To be one more, use `member add`; else " ANEW,
+                   "discovery: cluster is full: the token is for %zu members, and all have "
+                   "registered. To add this member, use `member add`; otherwise " ANEW,
                    view->size);
 }
 

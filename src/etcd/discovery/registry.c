@@ -59,11 +59,11 @@ static enum rc conclude(const struct meeting *m, const struct roster *roster, si
                         struct buf *out, struct err *err)
 {
     if (m->self && !m->entered && size == 1 && m->registry->once)
-        return err_set(err, RC_INVALID,
-                       "discovery: found duplicate id: this member has registered with the token "
-                       "before, and %s has no data: mount its volume, or make a new token to begin "
-                       "an empty store",
-                       m->registry->search->conf->data_dir);
+        return err_set(
+            err, RC_INVALID,
+            "discovery: found duplicate id: this member has already registered with the token, but "
+            "%s has no data: mount its volume, or create a new token to start an empty cluster",
+            m->registry->search->conf->data_dir);
     log_info(m->log, "found all needed peers from discovery server", "found-peers", U64(size));
     roster_write(roster, size, out);
     return RC_END;

@@ -25,7 +25,7 @@ enum rc search_open(struct search *s, struct err *err)
         return rc;
     s->loop.stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (s->loop.stop_fd < 0)
-        return err_set(err, rc_of_errno(errno), "cannot begin discovery: %s",
+        return err_set(err, rc_of_errno(errno), "cannot start discovery: %s",
                        rc_text(rc_of_errno(errno)));
     return io_loop_on_signal(s->loop.io, on_signal, s, err);
 }

@@ -27,18 +27,19 @@ static enum rc judge(const struct v2 *v, enum rc rc, struct err *err)
     if (rc == RC_OK || rc == RC_CANCELED)
         return rc;
     if (rc == RC_MALFORMED || rc == RC_LIMIT)
-        return err_set(err, RC_INVALID,
-                       "discovery: bad discovery endpoint: %s does not answer as the v2 keys API "
-                       "does; is --discovery a token's whole URL, and the server's v2 API on?",
-                       v->is.place);
+        return err_set(
+            err, RC_INVALID,
+            "discovery: bad discovery endpoint: %s does not respond like the v2 keys API; check "
+            "that --discovery is the token's full URL and that the server has the v2 API enabled",
+            v->is.place);
     if (rc != RC_INVALID)
         return err_set(err, RC_AGAIN, "%s", said);
     if (f->code == CLIENT_V2_KEY_NOT_FOUND)
         return err_set(err, RC_NOT_FOUND,
-                       "discovery: size key not found: %s does not know the token of --discovery, "
-                       "or it has expired; make a new one (/new?size=N)",
+                       "discovery: size key not found: the --discovery token is unknown to %s or "
+                       "has expired; create a new token (/new?size=N)",
                        v->is.place);
-    return err_set(err, RC_INVALID, "discovery: %s refuses%s: %s", v->is.place,
+    return err_set(err, RC_INVALID, "discovery: %s rejected the request%s: %s", v->is.place,
                    f->code == CLIENT_V2_UNAUTHORIZED ? " (see --discovery-user)" : "",
                    (const char *)f->text.p);
 }
@@ -138,18 +139,18 @@ static enum rc read_flags(struct v2 *v, struct link *proxy, struct err *err)
     struct err why = {0};
     if (link_parse(slice_str(d->url), false, &v->arena, &v->url, &why) == RC_OK &&
         v->url.path.n == 0)
-        err_set(&why, RC_INVALID, "it has no token after the host");
+        err_set(&why, RC_INVALID, "the URL has no token after the host");
     if (why.rc != RC_OK)
-        return err_set(err, why.rc,
-                       "discovery: invalid URL: --discovery takes what /new?size=N has answered, "
-                       "but %s",
-                       why.text);
+        return err_set(
+            err, why.rc,
+            "discovery: invalid URL: --discovery must be the URL that /new?size=N returned, but %s",
+            why.text);
     if (!*d->proxy)
         return RC_OK;
     if (link_parse(slice_str(d->proxy), true, &v->arena, proxy, &why) == RC_OK && proxy->tls)
         err_set(&why, RC_UNSUPPORTED,
-                "a proxy is spoken to without TLS: write http://; an https token is still "
-                "protected on its way through");
+                "TLS to the proxy is not supported: use http://; an https discovery URL is still "
+                "encrypted through the proxy");
     if (why.rc != RC_OK)
         return err_set(err, why.rc, "invalid proxy address (--discovery-proxy): %s", why.text);
     log_info(v->is.search->log, "running proxy with discovery", "proxy-url", BYTES(proxy->origin));

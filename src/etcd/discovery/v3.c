@@ -43,8 +43,9 @@ static enum rc judge(struct v3 *v, enum rc rc, struct err *err)
     client_status_print(&v->status, &said);
     buf_append_u8(&said, 0);
     if (code == GRPC_INVALID_ARGUMENT || code == GRPC_PERMISSION_DENIED)
-        return err_set(err, RC_PERMISSION, "discovery: %s refuses (see --discovery-user): %s",
-                       v->is.place, (const char *)said.p);
+        return err_set(err, RC_PERMISSION,
+                       "discovery: %s rejected the request (see --discovery-user): %s", v->is.place,
+                       (const char *)said.p);
     if (code == GRPC_UNIMPLEMENTED)
         return err_set(err, RC_INVALID,
                        "discovery: bad discovery endpoint: %s does not serve the v3 API: %s",
@@ -80,8 +81,8 @@ static enum rc read_roster(struct registry *r, struct roster *out, struct err *e
         return rc;
     if (size.kvs_n == 0)
         return err_set(err, RC_NOT_FOUND,
-                       "discovery: size key not found: %s does not know --discovery-token; put the "
-                       "number of members into /_etcd/registry/TOKEN/_config/size there",
+                       "discovery: size key not found: %s does not know --discovery-token; on that "
+                       "server, set /_etcd/registry/TOKEN/_config/size to the number of members",
                        r->place);
     out->size = size.kvs[0].value;
     out->index = all.header ? (uint64_t)all.header->revision : 0;

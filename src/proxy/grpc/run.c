@@ -122,7 +122,7 @@ static enum rc open_outgoing(struct front *f, const struct tls_options *to, stru
     secure_watch(&f->clients, f->opt.page_tls);
     if (to->skip_verify)
         log_warn(f->env->log, "grpc_proxy.unverified", "why",
-                 STR("with --insecure-skip-tls-verify anybody can pose as the cluster"));
+                 STR("with --insecure-skip-tls-verify, anyone can impersonate the cluster"));
     return *to->cert ? read_name(f, to->cert, err) : RC_OK;
 }
 

@@ -187,12 +187,14 @@ static enum rc find_endpoints(struct station *s, struct err *err)
         add(s, &e);
     }
     if (rc == RC_OK && s->too_many)
-        return err_set(err, RC_LIMIT, "a gateway has at most %u endpoints", BALANCE_MAX);
+        return err_set(err, RC_LIMIT, "too many endpoints: the gateway supports at most %u",
+                       BALANCE_MAX);
     if (rc == RC_OK && s->count == 0)
         return err_set(err, RC_NOT_FOUND, "no endpoints found%s",
-                       s->ignored > 0 ? ": the domain has only records without TLS, which nothing "
-                                        "vouches for; --insecure-discovery takes them"
-                                      : "");
+                       s->ignored > 0
+                           ? ": the domain has only SRV records without TLS, which cannot be "
+                             "verified; set --insecure-discovery to accept them"
+                           : "");
     for (size_t i = 0; rc == RC_OK && i < s->count; i++)
         rc = check_endpoint(s, &s->endpoints[i], err);
     return rc;

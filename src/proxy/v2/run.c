@@ -55,7 +55,7 @@ enum rc proxy_look_at_dir(const struct conf *conf, enum proxy_dir *out, struct e
     if (member && proxy)
         return err_set(err, RC_INVALID,
                        "invalid datadir. Both member and proxy directories exist. To start the "
-                       "member, remove %s/proxy; give the proxy a --data-dir of its own",
+                       "member, remove %s/proxy; use a separate --data-dir for the proxy",
                        conf->data_dir);
     *out = member ? PROXY_DIR_MEMBER : proxy ? PROXY_DIR_PROXY : PROXY_DIR_NEW;
     return RC_OK;
@@ -82,7 +82,7 @@ static enum rc peers_of_flags(struct front *f, struct err *err)
             add_peers(f, &c->members[i].peer_urls);
     add_peers(f, &found);
     if (rc == RC_OK && f->first.n == 0)
-        return err_set(err, RC_INVALID, "%s names no peer URL", f->origin);
+        return err_set(err, RC_INVALID, "no peer URL found in %s", f->origin);
     return rc;
 }
 
@@ -95,11 +95,12 @@ static enum rc find_peers(struct front *f, struct err *err)
     if (rc != RC_OK)
         return err_set(err, rc, "%s", why.text);
     if (lineup_read_file(buf_slice(&f->stored), &f->first, &why) != RC_OK)
-        return err_set(err, RC_CORRUPT,
-                       "%s is no list of peer URLs, {\"PeerURLs\":[\"http://…\"]}: %s. Remove it: "
-                       "the proxy then finds the members by its flags, and writes it anew",
-                       f->file, why.text);
-    f->origin = mem_printf("%s, which goes before the flags until it is removed", f->file);
+        return err_set(
+            err, RC_CORRUPT,
+            "%s is not a valid list of peer URLs ({\"PeerURLs\":[\"http://…\"]}): %s. Remove the "
+            "file: the proxy then uses its flags to find the members and writes the file again",
+            f->file, why.text);
+    f->origin = mem_printf("%s, which overrides the flags until it is removed", f->file);
     return RC_OK;
 }
 
@@ -114,8 +115,9 @@ static bool save(void *arg, const struct lineup_urls *peers)
         return true;
     bool done = pki_file_write(f->file, buf_slice(&text), PKI_FILE_SECRET, &why) == RC_OK;
     if (!done && !f->save_failed)
-        log_warn(f->env->log, "proxy failed to write cluster file", "why", STR(why.text), "effect",
-                 STR("the proxy goes on; a start would begin with the members of before"));
+        log_warn(
+            f->env->log, "proxy failed to write cluster file", "why", STR(why.text), "effect",
+            STR("the proxy keeps running; after a restart it would use the previous member list"));
     f->save_failed = !done;
     buf_clear(&f->stored);
     if (done)
@@ -153,9 +155,9 @@ static enum rc drop_http_peers(struct front *f, struct err *err)
     if (f->first.n > 0)
         return RC_OK;
     return err_set(err, RC_INVALID,
-                   "a proxy with a peer certificate and --peer-trusted-ca-file does not ask http "
-                   "peer URLs, and has no others: %s, from %s. Give the members https peer URLs, "
-                   "or name the http URLs in --initial-cluster, without discovery",
+                   "a proxy with a peer certificate and --peer-trusted-ca-file needs https peer "
+                   "URLs, but found only %s, from %s. Give the members https peer URLs, or list "
+                   "the http URLs in --initial-cluster and do not use discovery",
                    urls, f->origin);
 }
 
@@ -210,8 +212,8 @@ static enum rc open_tls(struct front *f, bool strict, struct err *err)
                                                 f->conf.discovery.require_domain);
     if (*f->conf.pki)
         return err_set(err, RC_UNSUPPORTED,
-                       "--pki is for members: give a proxy --cert-file and --peer-cert-file, which "
-                       "`moat pki issue` makes");
+                       "a proxy cannot use --pki: issue certificates with `moat pki issue`, and "
+                       "set --cert-file and --peer-cert-file");
     f->shows_certificate = has_pair(own);
     tls_guard_keys();
     enum rc rc = secure_open(&f->clients, f->loop, &f->conf, false, strict, err);
@@ -223,11 +225,13 @@ static enum rc open_tls(struct front *f, bool strict, struct err *err)
     if (rc == RC_OK && (own != peer || trust != peer || *domain))
         rc = open_outgoing(f, (struct outgoing){peer, peer, domain}, &f->to_peers, err);
     if (rc == RC_OK && (is_unverified(trust) || is_unverified(peer)))
-        log_warn(f->env->log, "proxy.unverified", "why",
-                 STR("with --auto-tls or --peer-auto-tls, and no CA, the certificates of members "
-                     "are not checked: anybody can pose as one, and read what clients send"),
-                 "help",
-                 STR("give the proxy --cert-file, --trusted-ca-file and their --peer- forms"));
+        log_warn(
+            f->env->log, "proxy.unverified", "why",
+            STR("with --auto-tls or --peer-auto-tls and no CA, the proxy does not verify member "
+                "certificates: anyone can impersonate a member and read client requests"),
+            "help",
+            STR("set --cert-file, --trusted-ca-file, --peer-cert-file and --peer-trusted-ca-file "
+                "on the proxy"));
     return rc;
 }
 

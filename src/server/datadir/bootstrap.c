@@ -140,9 +140,10 @@ enum rc bootstrap_discover(struct conf *conf, struct log *log, struct err *err)
     uint64_t cluster = 0;
     if (conf_discovery_token(conf) && conf->initial_cluster_state == CONF_CLUSTER_EXISTING)
         return err_set(err, RC_INVALID,
-                       "a token of discovery begins a new cluster, and %s has no data: if it had, "
-                       "is its volume mounted? To join one (--initial-cluster-state=existing), "
-                       "start with what `member add` prints, and without the token",
+                       "a discovery token can only start a new cluster, and %s has no data. If "
+                       "this member had data, check that its volume is mounted. To join a running "
+                       "cluster (--initial-cluster-state=existing), omit the token and use the "
+                       "flags that `member add` prints",
                        conf->data_dir);
     enum rc rc = conf_check_bootstrap(conf, err); /* so far it names this member alone */
     if (rc != RC_OK)

@@ -43,14 +43,17 @@ void convert_advise(const struct conf *conf, struct buf *out)
     AUTO(mem_free_at) char *dir_word = shell_word(dir);
     AUTO(mem_free_at) char *wal = *conf->wal_dir ? realpath(conf->wal_dir, NULL) : NULL;
     AUTO(mem_free_at) char *wal_word = wal ? shell_word(wal) : NULL;
-    buf_append_str(out, "To convert it, run this command. It keeps etcd's files in " CONVERT_BACKUP
-                        "/.\n  ");
+    buf_append_str(
+        out,
+        "To convert the data directory, run this command. It keeps etcd's files in " CONVERT_BACKUP
+        "/.\n"
+        "  ");
     append_unset(out);
     buf_printf(out,
                "moat import --snapshot %s --skip-hash-check --data-dir %s%s%s\n"
                "Then start the server with --initial-cluster naming all members.\n"
-               "If etcd has run there, it must have stopped cleanly. If it ran in a cluster, "
-               "restore the same snapshot on every member instead.\n",
+               "If etcd has used this directory, etcd must have stopped cleanly. If etcd ran in a "
+               "cluster, restore the same snapshot on every member instead.\n",
                db_word, dir_word, wal ? " --wal-dir " : "", wal ? wal_word : "");
 }
 

@@ -112,13 +112,13 @@ enum rc datadir_check(const struct datadir *d, struct disk *disk, struct err *er
         return RC_OK;
     if (has_segment(disk, usual))
         return err_set(err, RC_NOT_FOUND,
-                       "%s has no log: that of these data is in %s; start without --wal-dir, or "
-                       "move all that is there to %s first",
+                       "%s contains no write-ahead log (WAL); this data directory has its WAL in "
+                       "%s. Start without --wal-dir, or first move all WAL files to %s",
                        d->wal, usual, d->wal);
     if (d->fresh && exists(d->part))
         return err_set(err, RC_INVALID,
-                       "%s is of a restore that did not end: make it again, or remove that file to "
-                       "begin an empty store",
+                       "%s was left by an interrupted restore: run the restore again, or remove "
+                       "that file to start with an empty database",
                        d->part);
     return RC_OK;
 }
@@ -129,12 +129,12 @@ enum rc datadir_check_log(const struct datadir *d, struct disk *disk, uint64_t i
     AUTO(mem_free_at) char *db = shell_word(d->db);
     if (index == 0 || datadir_has_log(d, disk))
         return RC_OK;
-    return err_set(err, RC_NOT_FOUND,
-                   "%s has no log, and the data in %s need theirs: give the --wal-dir that they "
-                   "had, mount its volume, or put the log back there. If it is lost, all but the "
-                   "last writes are in "
-                   "%s: moat etcdutl snapshot restore %s --skip-hash-check --data-dir NEW",
-                   d->wal, d->root, d->db, db);
+    return err_set(
+        err, RC_NOT_FOUND,
+        "%s contains no write-ahead log (WAL), but the data in %s needs it. Check --wal-dir, mount "
+        "the WAL's volume, or put the WAL back. If the WAL is lost, recover all but the latest "
+        "writes from %s: moat etcdutl snapshot restore %s --skip-hash-check --data-dir NEW",
+        d->wal, d->root, d->db, db);
 }
 
 enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err)
@@ -203,10 +203,10 @@ void datadir_advise(struct err *err)
         enum rc rc;
         const char *text;
     } advice[] = {
-        {RC_NO_SPACE, "free some space there, or name a data directory on another disk"},
-        {RC_READ_ONLY, "make that file system writable, or name another data directory"},
-        {RC_PERMISSION, "give the user that runs moat the right to it (chown), or name another "
-                        "data directory"},
+        {RC_NO_SPACE, "free some disk space, or use a data directory on another disk"},
+        {RC_READ_ONLY, "make that file system writable, or use another data directory"},
+        {RC_PERMISSION,
+         "give the user that runs moat access to this path (chown), or use another data directory"},
     };
     for (size_t i = 0; i < ARRAY_LEN(advice); i++)
         if (advice[i].rc == err->rc)
@@ -216,12 +216,11 @@ void datadir_advise(struct err *err)
 void datadir_advise_damaged(const struct datadir *d, struct disk *disk, struct err *err)
 {
     if (datadir_has_log(d, disk))
-        add_advice(err,
-                   d->layout == LAYOUT_ETCD
-                       ? "or move member/snap/db away and start: the log makes it again, if it "
-                         "still has everything"
-                       : "or move moat/db away and start: the log makes it again, if it still has "
-                         "everything");
+        add_advice(err, d->layout == LAYOUT_ETCD
+                            ? "or move member/snap/db away and start again: moat rebuilds the "
+                              "database if the WAL still has all entries"
+                            : "or move moat/db away and start again: moat rebuilds the database if "
+                              "the WAL still has all entries");
 }
 
 void datadir_fini(struct datadir *d)

@@ -12,7 +12,7 @@
 
 #define URLS  "initial-advertise-peer-urls"
 #define TOKEN "initial-cluster-token"
-#define ONCE  "--initial-... flags count at the first start only"
+#define ONCE  "the --initial-* flags apply only to the first start"
 
 static char *flags_address(const struct conf *conf)
 {
@@ -50,11 +50,11 @@ enum rc identity_of_log(struct identity *id, struct env *env, const struct datad
     enum rc rc = wal_owner(env, dir->wal, &id->cluster_id, &id->member_id);
     if (rc != RC_OK)
         return err_set(err, rc,
-                       "%s is missing, and the log in %s does not say whose it is (%s): put that "
-                       "file back, or restore a snapshot",
+                       "the database %s is missing, and the member ID cannot be read from the WAL "
+                       "in %s (%s): put the database back, or restore a snapshot",
                        dir->db, dir->wal, rc_text(rc));
     log_warn(env->log, "server.state_missing", "file", STR(dir->db), "note",
-             STR("it is made again from the log"));
+             STR("rebuilding the database from the write-ahead log (WAL)"));
     return RC_OK;
 }
 
@@ -125,16 +125,17 @@ void identity_compare(const struct identity *id, const char *first, size_t membe
     const char *token = conf->initial_cluster_token;
     /* With SRV records a member has its record's URL, and may advertise its address. */
     if (!*conf->discovery.domain && !is_default(URLS, given) && strcmp(given, id->address) != 0) {
-        why = mem_printf(ONCE "; this member's data say %s, until it hears of a `member update`",
-                         id->address);
+        why = mem_printf(
+            ONCE "; this member keeps its stored peer URLs (%s) until `member update` changes them",
+            id->address);
         warn(log, "--" URLS, given, why);
     }
     if (!conf_discovery_token(conf) && !is_default(TOKEN, token) && !is_of_token(id, first, token))
-        warn(log, "--" TOKEN, token, ONCE "; this member keeps its IDs");
+        warn(log, "--" TOKEN, token, ONCE "; the member ID and cluster ID do not change");
     if (conf->cluster_err.rc != RC_OK)
         warn(log, "--initial-cluster", conf->initial_cluster,
-             ONCE ", where this one would be refused");
+             ONCE "; this value is invalid and would be rejected at a first start");
     else if (members > 0 && conf->member_count > members)
         warn(log, "--initial-cluster", conf->initial_cluster,
-             ONCE "; `member list` shows who belongs to the cluster");
+             ONCE "; `member list` shows the current members");
 }

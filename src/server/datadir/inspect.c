@@ -180,10 +180,10 @@ enum rc survey_resume_discard(struct env *env, const struct datadir *dir, struct
     if (rc != RC_OK)
         return rc;
     if (read_log(&s, env, dir, &log, &written, NULL) != RC_OK || written)
-        return err_set(err, RC_FOREIGN,
-                       "an interrupted start left the empty store %s, but the log in %s is not "
-                       "empty or belongs to another store. To keep that log, remove %s; otherwise "
-                       "move the log away",
-                       dir->unused, dir->wal, dir->unused);
+        return err_set(
+            err, RC_FOREIGN,
+            "an interrupted start left the empty database %s, but the WAL in %s is not empty or "
+            "belongs to another database. To keep that WAL, remove %s; otherwise move the WAL away",
+            dir->unused, dir->wal, dir->unused);
     return finish_discard(env, dir, err);
 }

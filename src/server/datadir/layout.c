@@ -108,12 +108,12 @@ static enum rc refuse_etcd(const char *data_dir, struct err *err)
 {
     if (moat_has_data(data_dir))
         return err_set(err, RC_FOREIGN,
-                       "%s has both moat's data (in moat/) and a data directory of etcd (member/). "
-                       "Move away the one that you do not want, or use another --data-dir",
+                       "%s contains both moat's data (moat/) and etcd's data (member/). Move away "
+                       "the one that you do not want, or use another --data-dir",
                        data_dir);
     return err_set(err, RC_FOREIGN,
-                   "%s is a data directory of etcd (it has member/), which moat does not open in "
-                   "place: convert it, or give moat a directory of its own with --data-dir",
+                   "%s is an etcd data directory (it has member/), which moat cannot open "
+                   "directly: convert it, or use another --data-dir",
                    data_dir);
 }
 

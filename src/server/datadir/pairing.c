@@ -13,8 +13,8 @@
 #define RECORD_BYTES 16u /* two numbers, in the store and in the file */
 
 #define WAY_OUT                                                                                    \
-    "Put back the log or the database that belongs with the other, or correct --wal-dir. If it "   \
-    "is lost, move both away and restore a snapshot, or remove this member and add it again"
+    "Put back the matching WAL or database, or correct --wal-dir. If one of them is lost, move "   \
+    "the other away and restore a snapshot, or remove this member and add it again"
 
 /* Returns 0 if the file is missing or torn. The second number is the complement of the first. */
 static uint64_t read_mark(struct env *env, const char *path)
@@ -67,10 +67,10 @@ static enum rc check_owner(struct env *env, const struct datadir *dir, struct st
         return RC_OK;
     if (storage_get(storage, TABLE_META, SLICE_LIT(META_RECOVERED), &left) == RC_OK &&
         left.n == sizeof(log_cluster) && load_u64(left.p) == log_cluster && log_member == member)
-        return err_set(err, RC_FOREIGN, "a `moat recover take` was cut off in %s: repeat it",
+        return err_set(err, RC_FOREIGN, "`moat recover take` was interrupted in %s: run it again",
                        dir->root);
     return err_set(err, RC_FOREIGN,
-                   "the log in %s belongs to member %" PRIx64 " of cluster %" PRIx64
+                   "the WAL in %s belongs to member %" PRIx64 " of cluster %" PRIx64
                    ", but %s belongs to member %" PRIx64 " of cluster %" PRIx64 ". " WAY_OUT,
                    dir->wal, log_member, log_cluster, dir->db, member, cluster);
 }
@@ -91,7 +91,7 @@ enum rc pairing_check(struct env *env, const struct datadir *dir, struct storage
     uint64_t number = read_row(storage, member);
     if (number != 0 && of_log != 0 && number != of_log)
         return err_set(err, RC_FOREIGN,
-                       "the log in %s and the database %s come from different servers. " WAY_OUT,
+                       "the WAL in %s and the database %s come from different servers. " WAY_OUT,
                        dir->wal, dir->db);
     if (number == 0) {
         number = of_log != 0 ? of_log : rng_u64(env->rng) | 1;

@@ -40,8 +40,8 @@ static enum rc check_user(const char *root, struct err *err)
     const struct passwd *pw = getpwuid(st.st_uid); /* NOLINT(concurrency-mt-unsafe): one thread */
     const char *name = pw ? pw->pw_name : "that user";
     return err_set(err, RC_PERMISSION,
-                   "%s belongs to %s, whose server could not open what another user leaves there: "
-                   "run this as %s (runuser -u %s -- moat recover ...)",
+                   "%s belongs to user %s, and the server could not open files that another user "
+                   "creates there: run this command as %s (runuser -u %s -- moat recover ...)",
                    root, name, name, name);
 }
 
@@ -50,8 +50,7 @@ static enum rc enter(const struct recover_place *at, struct site *s, struct err 
     *s = (struct site){.quiet.level = LOG_FATAL, .err = err};
     enum rc rc = datadir_find(at->data_dir, at->wal_dir, &s->dir, err);
     if (rc == RC_OK && s->dir.fresh)
-        rc = err_set(err, RC_NOT_FOUND,
-                     "%s is not there: name the directory that the server has as its --data-dir",
+        rc = err_set(err, RC_NOT_FOUND, "%s does not exist: specify the server's --data-dir",
                      s->dir.db);
     if (rc == RC_OK)
         rc = check_user(s->dir.root, err);
@@ -143,7 +142,7 @@ static enum rc read_store(struct site *s, struct reading *r, struct err *err)
     out->members = arena_zalloc(r->arena, MEMBERS_MAX * sizeof(*out->members));
     rc = storage_scan(s->storage, TABLE_MEMBER, (struct slice){0}, read_member, r);
     if (rc != RC_OK || r->rc != RC_OK)
-        return err_set(err, RC_CORRUPT, "the members stored in %s cannot be read", s->dir.db);
+        return err_set(err, RC_CORRUPT, "cannot read the member list stored in %s", s->dir.db);
     buf_append_slice(&r->conf, meta.conf);
     out->applied_index = meta.applied_index;
     out->applied_at = time_text(r->arena, meta.applied_ns);
@@ -162,14 +161,14 @@ static enum rc find_log(struct site *s, struct pb_recover_report *out, struct er
     uint64_t member;
     enum rc rc = wal_owner(s->env, s->dir.wal, &cluster, &member);
     if (rc != RC_OK)
-        return err_set(err, rc,
-                       "%s has no log that can be read (%s): give the --wal-dir that the "
-                       "server has",
-                       s->dir.wal, rc_text(rc));
+        return err_set(
+            err, rc,
+            "cannot read a write-ahead log (WAL) in %s (%s): specify the server's --wal-dir",
+            s->dir.wal, rc_text(rc));
     if (member != out->member_id || (cluster != out->cluster_id && cluster != s->log_cluster))
         return err_set(err, RC_FOREIGN,
-                       "the log in %s is another member's than the data in %s: give the --wal-dir "
-                       "that the server has",
+                       "the WAL in %s and the database %s belong to different members: specify the "
+                       "server's --wal-dir",
                        s->dir.wal, s->dir.db);
     out->left_cluster_id = cluster != out->cluster_id ? cluster : 0;
     s->log_cluster = cluster;
@@ -339,13 +338,15 @@ static enum rc begin_log(struct site *s, const struct pb_recover_report *r, stru
                                             .on_error = on_log_error},
                       UINT64_MAX, NULL, &wal, &found, err);
     if (rc == RC_OK && found.next_index != meta.applied_index + 1)
-        rc =
-            err_set(err, RC_IO, "%s could not take all that is in the log; repeat this", s->dir.db);
+        rc = err_set(err, RC_IO,
+                     "not all WAL entries could be applied to %s; run this command again",
+                     s->dir.db);
     if (rc == RC_OK)
         rc = wal_hand_over(wal, r->cluster_id, meta.applied_index, meta.applied_term);
     wal_close(wal);
     return rc == RC_OK ? rc
-                       : err_set(err, rc, "cannot begin a log in %s: %s", s->dir.wal, rc_text(rc));
+                       : err_set(err, rc, "cannot create a write-ahead log (WAL) in %s: %s",
+                                 s->dir.wal, rc_text(rc));
 }
 
 enum rc recover_take(const struct recover_place *at, struct pb_recover_report *r, struct err *err)

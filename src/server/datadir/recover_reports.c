@@ -36,7 +36,8 @@ enum rc report_read(struct slice json, struct arena *arena, struct pb_recover_re
         rc = wire_decode(&wire_recover_report, arena_copy(arena, buf_slice(&encoded)), arena, out);
     if (rc == RC_OK && out->member_id != 0 && out->voters_n <= REPORTS_MAX)
         return RC_OK;
-    return err_set(err, RC_INVALID, "it is no report of `moat recover report -w json`%s%s",
+    return err_set(err, RC_INVALID,
+                   "the input is not a report from `moat recover report -w json`%s%s",
                    why[0] ? ": " : "", why);
 }
 
@@ -109,12 +110,14 @@ static enum rc check(const struct pb_recover_report *v, size_t n, struct err *er
     for (size_t i = 1; i < n; i++) {
         if (v[i].cluster_id != v[0].cluster_id)
             return err_set(err, RC_FOREIGN,
-                           "member %" PRIx64 " belongs to cluster %" PRIx64 ", and member %" PRIx64
-                           " to cluster %" PRIx64 ": compare those of one cluster",
+                           "member %" PRIx64 " belongs to cluster %" PRIx64 ", but member %" PRIx64
+                           " belongs to cluster %" PRIx64
+                           ": compare only reports from the same cluster",
                            v[0].member_id, v[0].cluster_id, v[i].member_id, v[i].cluster_id);
         if (find(v, i, v[i].member_id))
             return err_set(err, RC_EXISTS,
-                           "there are two reports of member %" PRIx64 ": give its last one alone",
+                           "there are two reports from member %" PRIx64
+                           ": pass only its latest report",
                            v[i].member_id);
         for (size_t k = 0; k < i; k++)
             if (check_history(&v[k], &v[i], err) != RC_OK)

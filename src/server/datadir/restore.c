@@ -91,10 +91,10 @@ enum rc restore_open(const char *path, bool check_hash, struct restore_file *out
     restore_close(&f);
     if (is_store(path))
         return err_set(err, RC_FOREIGN,
-                       "%s is moat's own database, not a snapshot: `moat etcdutl hashkv` tells its "
-                       "revision, and `snapshot restore --skip-hash-check` takes it",
+                       "%s is a moat database, not a snapshot: use `moat etcdutl hashkv` to show "
+                       "its revision, or `snapshot restore --skip-hash-check` to restore from it",
                        path);
-    return err_set(err, rc == RC_MALFORMED ? RC_FOREIGN : rc, "%s is no snapshot of etcd's (%s)",
+    return err_set(err, rc == RC_MALFORMED ? RC_FOREIGN : rc, "%s is not an etcd snapshot (%s)",
                    path, rc_text(rc));
 }
 
@@ -156,7 +156,7 @@ static enum rc write_snapshot(struct storage *from, int fd, struct err *err)
         rc = snapshot_stream_step(stream, err);
         enum rc written = fd_write_all(fd, buf_slice(&piece));
         if (written != RC_OK)
-            rc = err_set(err, written, "cannot copy it: %s", rc_text(written));
+            rc = err_set(err, written, "cannot copy the database: %s", rc_text(written));
         buf_clear(&piece);
     }
     snapshot_stream_free(stream);
@@ -176,9 +176,9 @@ static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
         return rc;
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (storage_get(from, TABLE_META, SLICE_LIT(META_FOLLOWING), &mark) == RC_OK)
-        rc =
-            err_set(err, RC_INVALID,
-                    "%s is of a moat import --from that did not end: begin it again", f->opt->path);
+        rc = err_set(err, RC_INVALID,
+                     "%s was left by an interrupted `moat import --from`: run the import again",
+                     f->opt->path);
     else if (fd < 0)
         rc = err_set(err, rc_of_errno(errno), "cannot write %s: %s", path,
                      rc_text(rc_of_errno(errno)));
@@ -242,9 +242,10 @@ static enum rc refuse_data(const struct conf *conf, const struct datadir *dir, s
         return err_set(err, RC_EXISTS, "data-dir \"%s\" %s: %s", conf->data_dir, refusal, why.text);
     bool used = file_lock(db) == RC_LOCKED;
     file_close(db);
-    return err_set(err, RC_EXISTS, "data-dir \"%s\" %s: %s move %s away, or name another directory",
+    return err_set(err, RC_EXISTS, "data-dir \"%s\" %s: %s move %s away, or use another directory",
                    conf->data_dir, refusal,
-                   used ? "a server runs on it; stop that, then" : "it has data;", dir->home);
+                   used ? "a server is using it; stop the server, then" : "it contains data;",
+                   dir->home);
 }
 
 static enum rc check_empty(const struct conf *conf, const struct datadir *dir, struct disk *disk,
@@ -255,8 +256,8 @@ static enum rc check_empty(const struct conf *conf, const struct datadir *dir, s
         return refuse_data(conf, dir, disk, err);
     if (disk_list(disk, dir->wal, note_entry, &any, NULL) == RC_OK && any)
         return err_set(err, RC_EXISTS,
-                       "wal-dir \"%s\" exists: what is in it may be the log of other data; move it "
-                       "away, or name another directory",
+                       "wal-dir \"%s\" exists and may contain the WAL of another database; move it "
+                       "away, or use another directory",
                        dir->wal);
     return RC_OK;
 }
@@ -267,8 +268,8 @@ static enum rc check_members(const struct conf *conf, struct err *err)
     if (conf_discovers(conf))
         return err_set(
             err, RC_INVALID,
-            "with --discovery, --discovery-token or --discovery-srv each restored member "
-            "would be a cluster of its own: name the members with --initial-cluster");
+            "cannot restore with --discovery, --discovery-token or --discovery-srv: each member "
+            "would form a separate cluster; list the members in --initial-cluster");
     return conf_check_bootstrap(conf, err);
 }
 
@@ -337,7 +338,7 @@ static enum etcd_error hash_storage(struct env *env, struct storage *storage, in
         (void)kv_hash_turn(kv);
     kv_free(kv);
     if (e == ETCD_OK && h.rc != RC_OK) {
-        err_set(err, h.rc, "what is stored is damaged (%s)", rc_text(h.rc));
+        err_set(err, h.rc, "the stored data is damaged (%s)", rc_text(h.rc));
         e = ETCD_CORRUPT;
     }
     if (e == ETCD_OK)

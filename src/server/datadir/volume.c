@@ -35,9 +35,10 @@ static enum rc check(const char *path, const char *dir, uint64_t need, struct er
     uint64_t free_bytes = (uint64_t)st.f_bavail * st.f_frsize;
     if (free_bytes >= need)
         return RC_OK;
-    return err_set(err, RC_NO_SPACE,
-                   "%s: no space left for a new store: it takes %llu MiB, and %llu MiB are free",
-                   path, (unsigned long long)need >> 20, (unsigned long long)free_bytes >> 20);
+    return err_set(
+        err, RC_NO_SPACE,
+        "%s: no space left for a new database: it needs %llu MiB, but only %llu MiB are free", path,
+        (unsigned long long)need >> 20, (unsigned long long)free_bytes >> 20);
 }
 
 enum rc volume_check(const char *db, const char *log, struct err *err)

@@ -53,11 +53,12 @@ static enum rc judge_hosts(const struct peers *p, uint64_t member, struct x509_s
         if (is)
             return RC_OK;
     }
-    return err_set(why, RC_FOREIGN,
-                   "its certificate is not valid for a host of member %" PRIx64
-                   "'s peer URLs (%.*s), so it may be another's: --peer-identity=san",
-                   member, m->peer_urls_n ? (int)m->peer_urls[0].n : 0,
-                   m->peer_urls_n ? (const char *)m->peer_urls[0].p : "");
+    return err_set(
+        why, RC_FOREIGN,
+        "the peer's certificate is not valid for any host in the peer URLs of member %" PRIx64
+        " (%.*s), as --peer-identity=san requires",
+        member, m->peer_urls_n ? (int)m->peer_urls[0].n : 0,
+        m->peer_urls_n ? (const char *)m->peer_urls[0].p : "");
 }
 
 /* ---- All checks ---- */
@@ -72,8 +73,8 @@ enum rc identity_judge(struct peers *p, struct identity_claim *claim, struct err
     if (!claim->dialled && identity_is_stranger(p, claim->member) && identity_has_known_leader(p) &&
         !identity_is_alone(p))
         return err_set(why, RC_FOREIGN,
-                       "%" PRIx64 " is not known here as a member: if it has just been added, it "
-                       "is accepted when that entry arrives from the leader",
+                       "%" PRIx64 " is not a known member: if it was just added, it will be "
+                       "accepted when the membership change arrives from the leader",
                        claim->member);
     if (p->opt.identity == PEERS_IDENTITY_HOSTS)
         rc = judge_hosts(p, claim->member, claim->certificate, why);

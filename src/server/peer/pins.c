@@ -52,7 +52,7 @@ static enum rc read_file(struct pins *s, enum pin_file which)
     file_close(file);
     if (rc == RC_OK || rc == RC_NOT_FOUND)
         return RC_OK;
-    return err_set(&s->err, rc, "cannot read the keys of members in %s: %s", s->paths[which],
+    return err_set(&s->err, rc, "cannot read the pinned member keys from %s: %s", s->paths[which],
                    rc_text(rc));
 }
 
@@ -71,7 +71,7 @@ static enum rc write_line(struct pins *s)
     file_close(file);
     if (rc == RC_OK)
         return RC_OK;
-    return err_set(&s->err, rc, "cannot write the keys of members to %s: %s", path, rc_text(rc));
+    return err_set(&s->err, rc, "cannot write the pinned member keys to %s: %s", path, rc_text(rc));
 }
 
 static void run(struct job *job)
@@ -140,18 +140,19 @@ static enum rc check_conflicts(const struct pins *s, enum pin_file which, uint64
                                const char *line, struct err *why)
 {
     if (offset_of(&s->lines[which], line) < s->lines[which].n)
-        return err_set(why, RC_FOREIGN,
-                       "its key is not the one with which member %" PRIx64
-                       " came first: if it has a new one, remove its line from %s "
-                       "(--peer-identity=tofu)",
-                       member, s->paths[which]);
+        return err_set(
+            why, RC_FOREIGN,
+            "the peer's key differs from the key pinned for member %" PRIx64
+            ": if that member has a new key, remove its line from %s (--peer-identity=tofu)",
+            member, s->paths[which]);
     /* Members may share one certificate for serving, if each has its own for connecting. */
     uint64_t owner = other_owner(s, &s->lines[PINS_CLIENT], member, line);
     if (owner == 0)
         return RC_OK;
     return err_set(why, RC_FOREIGN,
-                   "its key is that of member %016" PRIx64 ": give member %" PRIx64
-                   " a key of its own, or remove the other's line from %s (--peer-identity=tofu)",
+                   "the peer's key is already pinned for member %016" PRIx64
+                   ": give member %" PRIx64
+                   " its own key, or remove the other member's line from %s (--peer-identity=tofu)",
                    owner, member, s->paths[PINS_CLIENT]);
 }
 
@@ -183,7 +184,7 @@ enum rc pins_check(struct peers *p, struct identity_claim *claim, struct err *wh
     enum pin_file which = claim->dialled ? PINS_SERVER : PINS_CLIENT;
     char line[LINE_BYTES + 1];
     if (!format_line(claim, line))
-        return err_set(why, RC_MALFORMED, "its certificate has no key that can be read");
+        return err_set(why, RC_MALFORMED, "cannot read the public key in the peer's certificate");
     if (has_line(&s->lines[which], line))
         return RC_OK;
     if (claim->reading == 0) /* a running job may have read the files before the operator's edit */

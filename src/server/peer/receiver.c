@@ -52,9 +52,9 @@ static enum rc call_back(struct peers *p, struct identity_claim *claim, struct s
         return RC_OK;
     const char *trouble = peers_trouble(p, claim->member);
     return err_set(why, RC_AGAIN,
-                   "%" PRIx64 " is not known here as a member, and could not be verified at its "
-                   "peer URL: %s",
-                   claim->member, *trouble ? trouble : "no answer");
+                   "%" PRIx64
+                   " is not a known member, and could not be verified at its peer URL: %s",
+                   claim->member, *trouble ? trouble : "no response");
 }
 
 /* A stranger with a certificate must also answer at its peer URLs (identity.h). */
@@ -75,13 +75,13 @@ static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, stru
     bool removed = member_has_left(opt->member, h->from);
     if (peer_version(h) == 0)
         err_set(why, RC_VERSION,
-                "it speaks versions %u to %u of the protocol between members, this member %u to "
-                "%u: upgrade one version after the other",
+                "the connecting member supports peer protocol versions %u to %u, but the receiving "
+                "member supports %u to %u: upgrade one release at a time",
                 h->oldest, h->newest, PEER_VERSION_OLDEST, PEER_VERSION_NEWEST);
     else if (removed && h->cluster != opt->cluster && h->to == opt->self)
         err_set(why, RC_FOREIGN,
-                "member %" PRIx64 " belongs to a cluster that lost its majority; this one, %" PRIx64
-                ", has gone on without it " REMOVAL_BY_RECOVERY,
+                "member %" PRIx64 " belongs to a cluster that lost its quorum; cluster %" PRIx64
+                " was recovered without that member " REMOVAL_BY_RECOVERY,
                 h->from, opt->cluster);
     else if (removed)
         err_set(why, RC_FOREIGN, "member %" PRIx64 " was removed from the cluster", h->from);
@@ -94,12 +94,16 @@ static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, stru
                 "member, and restart it",
                 h->from, h->cluster, opt->self, opt->cluster);
     else if (h->to != opt->self)
-        err_set(why, RC_FOREIGN,
-                "it looks for member %" PRIx64 ", and this is %" PRIx64
-                ": two members have the same address, or one has lost its data and began anew",
-                h->to, opt->self);
+        err_set(
+            why, RC_FOREIGN,
+            "the connection is meant for member %" PRIx64 " but reached member %" PRIx64
+            ": two members have the same address, or one lost its data and started with a new ID",
+            h->to, opt->self);
     else if (h->from == opt->self)
-        err_set(why, RC_FOREIGN, "it says that it is member %" PRIx64 ", as this one is", h->from);
+        err_set(why, RC_FOREIGN,
+                "the connecting peer claims member ID %" PRIx64
+                ", which is the receiving member's own ID",
+                h->from);
     if (removed)
         return PEER_REMOVED;
     return why->rc == RC_OK && admit(p, &i->claim, h->urls, why) == RC_OK &&
@@ -291,7 +295,7 @@ static void limit_strangers(struct inlet *sending)
             bytes += held;
             continue;
         }
-        log_refusal(i, i->from, "unknown members hold too many bytes of unfinished messages");
+        log_refusal(i, i->from, "incomplete messages from unknown members use too much memory");
         end(i);
         buf_fini(&i->out);
     }

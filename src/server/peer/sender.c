@@ -236,7 +236,8 @@ static enum rc take_answer(struct outlet *o, struct slice message)
         return RC_MALFORMED;
     if (a.refusal == PEER_TAKEN)
         return take_welcome(o, &a);
-    snprintf(why, sizeof(why), "it refuses us: %.*s", (int)a.why.n, (const char *)a.why.p);
+    snprintf(why, sizeof(why), "the peer rejected this member: %.*s", (int)a.why.n,
+             (const char *)a.why.p);
     /* Start scripts delete the data after this error, so only the refused member logs it. */
     if (slice_has_prefix(a.why, SLICE_LIT(PEER_OTHER_CLUSTER)) && strcmp(o->trouble, why) != 0)
         log_warn(o->peers->env->log,
@@ -295,7 +296,7 @@ static enum rc outlet_feed(struct layer *l, struct slice in)
     }
     if (rc == RC_AGAIN)
         return RC_OK;
-    complain(o, "what answers there is no moat (an etcd, perhaps, or a proxy)");
+    complain(o, "the server at the peer URL is not moat (it may be etcd or a proxy)");
     return rc;
 }
 
@@ -308,12 +309,15 @@ static void outlet_closed(struct layer *l, enum rc why)
     if (o->explained)
         snprintf(text, sizeof(text), "%s", o->trouble);
     else if (o->state == OUTLET_GREETS && known && conf_url_is_tls(url_of(o))) /* TLS 1.3 */
-        snprintf(text, sizeof(text),
-                 "it refuses this member's certificate, and its log says why: %s", known);
+        snprintf(
+            text, sizeof(text),
+            "the peer rejected this member's certificate (see the peer's log for the reason): %s",
+            known);
     else if (o->state == OUTLET_GREETS && !known)
-        snprintf(text, sizeof(text), "it refuses the connection, and its log says why");
+        snprintf(text, sizeof(text),
+                 "the peer rejected the connection; see the peer's log for the reason");
     else
-        snprintf(text, sizeof(text), "the connection has ended: %s", known ? known : rc_text(why));
+        snprintf(text, sizeof(text), "the connection was closed: %s", known ? known : rc_text(why));
     frames_fini(&o->in);
     tls_certificate_drop(o->claim.certificate);
     o->claim.certificate = NULL;
@@ -436,12 +440,12 @@ static void try_next(struct outlet *o)
     for (size_t i = 1; i < o->urls.n && is_forbidden(o); i++)
         o->next++;
     if (is_forbidden(o)) {
-        rest(o, "the peer URL has no TLS, and this member requires certificates of its peers: give "
+        rest(o, "the peer URL does not use TLS, but this member requires peer certificates: give "
                 "that member an https URL with `moat ctl member update`, or remove it");
         return;
     }
     if (conf_url_is_tls(url_of(o)) && !o->peers->opt.tls) {
-        rest(o, "its URL is https, and this member has no TLS for peers: give it "
+        rest(o, "the peer URL is https, but this member has no peer TLS configuration: set "
                 "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file");
         return;
     }
@@ -453,7 +457,7 @@ static void ping(struct outlet *o)
     struct env *env = o->peers->env;
     struct buf message = {0};
     if (env_now_ns(env) - o->heard_ns > (uint64_t)OUTLET_SILENT_MS * NS_PER_MS) {
-        complain(o, "it does not answer any more");
+        complain(o, "the peer has stopped responding");
         hang_up(o);
         return;
     }
@@ -472,9 +476,10 @@ static void on_timer(struct timer *t)
     } else if (o->state == OUTLET_SPEAKS) {
         ping(o);
     } else {
-        complain(o, o->state == OUTLET_GREETS && o->trust == TRUST_PENDING
-                        ? "timed out waiting for the file of members' keys (--peer-identity=tofu)"
-                        : "it does not answer");
+        complain(o,
+                 o->state == OUTLET_GREETS && o->trust == TRUST_PENDING
+                     ? "timed out waiting for the file of pinned member keys (--peer-identity=tofu)"
+                     : "the peer does not respond");
         hang_up(o);
     }
 }

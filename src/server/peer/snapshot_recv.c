@@ -84,8 +84,11 @@ static void write_part(struct step *s, struct slice part)
     uint64_t at = rd_u64(&r);
     s->goal = at + transfer_part_bytes(f->size, at);
     if (crc != f->crc)
-        err_set(&s->err, RC_CORRUPT,
-                "it was damaged on its way: the checksum is another from byte %" PRIu64 " on", at);
+        err_set(
+            &s->err, RC_CORRUPT,
+            "the snapshot was damaged in transit: checksum mismatch in the data from byte %" PRIu64
+            " on",
+            at);
     else if (r.in.n > 0)
         note(s, file_pwrite(f->file, r.in.p, r.in.n, at));
 }
@@ -144,7 +147,7 @@ static void give_up(struct fetch *f, const char *why)
 {
     if (!f->over)
         log_warn(f->peers->env->log, "peer.state_not_received", "remote-peer-id", HEX64(f->from),
-                 "why", STR(why), "effect", STR("it is asked for again"));
+                 "why", STR(why), "effect", STR("this member requests the snapshot again"));
     fetch_close(f);
 }
 
@@ -197,7 +200,8 @@ static void give_up_for_good(struct fetch *f, const char *why)
     p->rest_ns = UINT64_MAX;
     log_error(p->env->log, "peer.state_not_received", "remote-peer-id", HEX64(f->from), "why",
               STR(why), "effect",
-              STR("this member cannot catch up and does not fetch the state again; upgrade it"));
+              STR("this member cannot catch up and does not request the snapshot again; upgrade "
+                  "this member"));
     fetch_close(f);
 }
 
@@ -348,7 +352,7 @@ static void on_look(struct timer *t)
 void fetch_begin(struct peers *p, uint64_t from, uint64_t index)
 {
     if (p->fetch && p->fetch->from != from && !is_whole(p->fetch))
-        give_up(p->fetch, "another member leads now");
+        give_up(p->fetch, "the leader has changed");
     if (peers_is_fetching(p))
         return;
     struct fetch *f = mem_alloc(sizeof(*f));
@@ -361,7 +365,7 @@ void fetch_begin(struct peers *p, uint64_t from, uint64_t index)
     ask(f);
     env_after(p->env, &f->look, FETCH_LOOK_MS * (uint64_t)NS_PER_MS);
     log_info(p->env->log, "peer.state_asked", "remote-peer-id", HEX64(from), "index", U64(index),
-             "why", STR("the leader's log no longer has what this member lacks"));
+             "why", STR("the leader has already discarded the log entries that this member needs"));
 }
 
 void fetch_close(struct fetch *f)
@@ -399,7 +403,7 @@ static enum rc take_image(struct fetch *f, struct inlet *inlet, struct slice mes
     }
     f->inlet = inlet;
     if (f->number != number)
-        give_up(f, "the leader no longer has the state that it began to send");
+        give_up(f, "the leader no longer has the snapshot that it started to send");
     else
         tell_progress(f);
     return RC_OK;

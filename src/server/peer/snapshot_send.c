@@ -117,7 +117,7 @@ static void on_done(struct job *job)
     if (s->rc != RC_OK && s->rc != p->source_rc) /* the member asks again and again */
         log_warn(p->env->log, "peer.state_not_sent", "remote-peer-id", HEX64(s->to), "why",
                  STR(s->rc == RC_NO_SPACE ? "the disk is nearly full" : rc_text(s->rc)), "effect",
-                 STR("that member lags behind until it works"));
+                 STR("the follower cannot catch up until a snapshot can be sent"));
     p->source_rc = s->rc;
     if (s->over || s->rc != RC_OK || member_has_left(p->opt.member, s->to)) {
         end(s);

@@ -153,7 +153,7 @@ static void log_transfer(struct cluster_log *c, const struct quorum *q)
         else
             log_warn(c->log, "leadership transfer failed", "local-member-id", HEX64(self(c)),
                      "transferee-member-id", HEX64(c->transferee), "why",
-                     STR("that member did not become the leader in time"));
+                     STR("the target member did not become the leader in time"));
         c->transferee = 0;
     }
     if (to != 0 && to != c->transferee) {

@@ -178,10 +178,10 @@ static enum rc discover(struct first *f, struct err *err)
 
 static enum rc replace(struct first *f, struct err *err)
 {
-    log_warn(
-        f->env->log, "server.unused_store_replaced", "dir", STR(f->dir->root), "old-member-id",
-        HEX64(f->survey.member), "why",
-        STR("nobody has written to this store, so the server starts as the configured member"));
+    log_warn(f->env->log, "server.unused_store_replaced", "dir", STR(f->dir->root), "old-member-id",
+             HEX64(f->survey.member), "why",
+             STR("the existing database has never been written to, so the server starts as the "
+                 "configured member"));
     return survey_discard(&f->survey, f->env, f->dir, err);
 }
 
@@ -221,9 +221,10 @@ enum rc first_resume(struct first *f, struct member_identity was, struct err *er
 {
     enum rc rc = discover(f, err);
     if (rc == RC_OK && (was.cluster != f->id->cluster_id || was.member != f->id->member_id))
-        return err_set(err, RC_FOREIGN,
-                       "%s is of a first start that did not end, with other members than discovery "
-                       "finds now; nothing is stored there: remove it, and its log",
-                       f->dir->home);
+        return err_set(
+            err, RC_FOREIGN,
+            "%s was left by an interrupted first start, and discovery now finds different members. "
+            "It holds no data: remove it and its write-ahead log (WAL)",
+            f->dir->home);
     return rc == RC_OK ? check(f, err) : rc;
 }

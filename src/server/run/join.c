@@ -42,9 +42,10 @@ static enum rc refuse_lost(const struct conf *conf, const struct roster *r,
     id->cluster_id = r->cluster;
     id->member_id = self->id;
     return err_set(err, RC_FOREIGN,
-                   "member %" PRIx64 " has already been bootstrapped, and %s has no data: "
-                   "mount its volume, or put its data back. If they are lost, `member "
-                   "remove %" PRIx64 "`, `member add`, and start with what that prints",
+                   "member %" PRIx64
+                   " has already been bootstrapped, but %s has no data: mount its volume, or put "
+                   "its data back. If the data is lost, run `member remove %" PRIx64
+                   "` and `member add`, then start with the flags that `member add` prints",
                    self->id, conf->data_dir, self->id);
 }
 
@@ -56,17 +57,18 @@ static enum rc take_identity(const struct conf *conf, const struct roster *r, st
     bool matched[CONF_MEMBERS_MAX] = {0};
     uint64_t member = 0;
     if (r->n != conf->member_count)
-        return err_set(err, RC_INVALID,
-                       "error validating peerURLs: member count is unequal: the cluster has %zu "
-                       "members, and --initial-cluster names %zu; `member add` prints what to give",
-                       r->n, conf->member_count);
+        return err_set(
+            err, RC_INVALID,
+            "error validating peerURLs: member count is unequal: the cluster has %zu members, but "
+            "--initial-cluster names %zu; use the value that `member add` prints",
+            r->n, conf->member_count);
     for (size_t i = 0; i < conf->member_count; i++) {
         const struct conf_member *m = &conf->members[i];
         const struct pb_member *found = roster_find(r, &m->peer_urls);
         if (!found || matched[found - r->v])
             return err_set(err, RC_INVALID,
                            "error validating peerURLs: unmatched member while checking PeerURLs: "
-                           "no member of the cluster has those of %s (%s)",
+                           "no member of the cluster has the peer URLs given for %s (%s)",
                            m->name, m->peer_urls.v[0].text);
         matched[found - r->v] = true;
         if (strcmp(m->name, conf->name) != 0)
@@ -88,11 +90,12 @@ enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, 
     if (rc == RC_FOREIGN)
         return err_set(err, rc, "%s", why.text);
     if (rc != RC_OK)
-        return err_set(err, rc,
-                       "cannot fetch cluster info from peer urls: %s "
-                       "(--initial-cluster-state=existing, and %s has no data: if it had, is its "
-                       "volume mounted? A new cluster begins with --initial-cluster-state=new)",
-                       why.text, conf->data_dir);
+        return err_set(
+            err, rc,
+            "cannot fetch cluster info from peer urls: %s (--initial-cluster-state=existing is "
+            "set, and %s has no data. If it had data, check that its volume is mounted. To start a "
+            "new cluster, set --initial-cluster-state=new)",
+            why.text, conf->data_dir);
     const struct pb_member *self = find_self(&(struct starter){conf, id}, &r);
     return has_run(self) ? refuse_lost(conf, &r, self, id, err) : take_identity(conf, &r, id, err);
 }
@@ -179,8 +182,8 @@ enum rc join_check_restored(const struct conf *conf, struct tls *tls, const stru
         &(struct roster_query){conf, tls, ASK_MS, conflicts_with_restored, &s}, &r, &why);
     if (rc == RC_FOREIGN && conf->initial_cluster_state == CONF_CLUSTER_NEW)
         return err_set(err, RC_FOREIGN,
-                       "cannot start a cluster from the data in %s: %s is an etcd. Stop etcd "
-                       "first, or use other peer ports in --initial-cluster",
+                       "cannot start a cluster from the data in %s: etcd is running at %s. Stop "
+                       "etcd first, or use other peer ports in --initial-cluster",
                        conf->data_dir, r.url);
     if (rc != RC_OK)
         return RC_OK;

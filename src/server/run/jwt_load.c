@@ -23,7 +23,8 @@ static enum rc read_key(const char *path, struct buf *out, struct err *err)
     if (failed)
         return err_set(err, RC_IO, "--auth-token: cannot read %s", path);
     if (out->n > JWT_KEY_FILE_MAX)
-        return err_set(err, RC_LIMIT, "--auth-token: %s is no key: it has more than %u bytes", path,
+        return err_set(err, RC_LIMIT,
+                       "--auth-token: %s is too large for a key file (more than %u bytes)", path,
                        JWT_KEY_FILE_MAX);
     return RC_OK;
 }

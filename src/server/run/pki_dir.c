@@ -97,10 +97,10 @@ enum rc pki_dir_apply(struct conf *conf, struct err *err)
     pki_member_hosts(&issuer, &hosts);
     if (!issuer.ca && lacks_members_file(dir))
         rc = err_set(err, RC_INVALID,
-                     "cannot use --pki %s: the directory was issued with another profile than "
-                     "member. Fix: issue one with `moat pki issue NAME --profile member --host "
-                     "HOST`, or give its files with --cert-file, --key-file and --trusted-ca-file "
-                     "(for peers: --peer-cert-file, --peer-key-file, --peer-trusted-ca-file)",
+                     "cannot use --pki %s: the directory was not issued with the member profile. "
+                     "Issue one with `moat pki issue NAME --profile member --host HOST`, or pass "
+                     "its files with --cert-file, --key-file and --trusted-ca-file (for peers: "
+                     "--peer-cert-file, --peer-key-file, --peer-trusted-ca-file)",
                      dir);
     else if (conf->default_client_urls && hosts.n > 0)
         rc = default_urls(conf, &hosts, err);

@@ -51,7 +51,7 @@ static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m
             struct slice id = json_peek(l) == '"' ? json_string(l, &scratch) : json_number(l);
             if (id.n == 0 || json_number_len(id) != id.n ||
                 !json_number_whole(id, &negative, &m->id))
-                json_fail_syntax(l, l->at, "an ID is no number");
+                json_fail_syntax(l, l->at, "a member ID is not a number");
         } else if (slice_eq(key, SLICE_LIT("name"))) {
             m->name = keep(a, json_string(l, &scratch));
         } else if (slice_eq(key, SLICE_LIT("peerURLs"))) {
@@ -130,21 +130,21 @@ static enum rc ask_one(struct asking *a, const char *url, struct roster *out, st
     out->cluster = cluster_in(&version);
     if (out->cluster == 0 && !strstr((const char *)version.p, "\"etcdserver\""))
         return err_set(err, RC_MALFORMED,
-                       "%s is no member: its /version is neither moat's nor etcd's; check the port",
+                       "%s is not a cluster member: its /version response comes from neither moat "
+                       "nor etcd; check the port",
                        url);
     if (out->cluster == 0)
-        return err_set(
-            err, RC_FOREIGN,
-            "%s is an etcd, and moat is no member of a cluster of etcd's: `moat import --from` "
-            "copies that while it runs",
-            url);
+        return err_set(err, RC_FOREIGN,
+                       "%s is an etcd server, and moat cannot join an etcd cluster: use `moat "
+                       "import --from` to copy the data of the running cluster",
+                       url);
     rc = get(a, url, (struct client_page){"/members"}, &page, err);
     if (rc != RC_OK || roster_parse(buf_slice(&page), out))
         return rc;
     /* A seed may be a URL for clients. */
     rc = get(a, url, (struct client_page){"/v3/cluster/member/list", SLICE_INIT("{}")}, &page, err);
     if (rc == RC_OK && !roster_parse(buf_slice(&page), out))
-        rc = err_set(err, RC_MALFORMED, "%s does not say who the members are", url);
+        rc = err_set(err, RC_MALFORMED, "%s did not return a member list", url);
     return rc;
 }
 
@@ -165,8 +165,8 @@ static enum rc consult_peer(struct asking *a, const struct conf_url *url, struct
         return consult(a, url->text, out, why);
     *why = (struct err){0};
     return err_set(why, RC_PERMISSION,
-                   "%s has no TLS, and this member requires certificates of its peers: name an "
-                   "https URL in --initial-cluster",
+                   "%s does not use TLS, but this member requires peer certificates: use an https "
+                   "URL in --initial-cluster",
                    url->text);
 }
 

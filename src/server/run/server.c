@@ -187,8 +187,8 @@ static void stop_removed(struct timer *t)
 {
     struct server *s = CONTAINER_OF(t, struct server, removed);
     log_warn(s->env->log, "server.stopping", "why",
-             STR("the member has been permanently removed from the cluster; its data are of no use "
-                 "any more: to come back, add it anew, and start it with an empty data directory"));
+             STR("the member has been permanently removed from the cluster, and its data cannot be "
+                 "used again: to rejoin, run `member add` and start with an empty data directory"));
     io_loop_stop(s->loop);
 }
 

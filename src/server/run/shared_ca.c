@@ -33,9 +33,9 @@ void shared_ca_warn(const struct conf *conf, bool bound, struct log *log)
     if (!system && !(*peers->ca && *clients->ca && peers_trust_clients(peers->ca, clients->ca)))
         return;
     log_warn(log, "peer.shared_ca", "file", STR(system ? "the system's CAs" : peers->ca), "why",
-             STR("the clients' CA is trusted for peers, or is signed by a CA that is, so a "
-                 "client's certificate can "
-                 "connect to the peer port under a member's ID, and read and write all data"),
+             STR("the client CA is also trusted for peers, directly or through its issuer, so any "
+                 "client with a certificate can impersonate a member on the peer port and read and "
+                 "write all data"),
              "help",
              STR("set --peer-identity=san, --peer-cert-allowed-cn or --peer-cert-allowed-hostname, "
                  "or use a separate CA for --peer-trusted-ca-file"));

@@ -70,8 +70,8 @@ static bool refuse_size(struct v2_call *call)
 {
     char explain[192];
     snprintf(explain, sizeof(explain),
-             "a user or role takes at most %u KiB, with at most %u names in a list, and all of "
-             "them %u MiB: use patterns that end in *, or delete some",
+             "the limits are %u KiB per user or role, %u names per list, and %u MiB for all users "
+             "and roles: use patterns that end in *, or delete some users or roles",
              V2_RECORD_BYTES_MAX >> 10, V2_RECORD_NAMES_MAX, V2_AUTH_BYTES_MAX >> 20);
     v2_call_refuse(call, 413, "Request Entity Too Large", explain, true);
     return false;
@@ -105,7 +105,8 @@ static void answer_listing(struct listing *l)
         return;
     }
     buf_fini(&l->body);
-    v2_change_fail(l->call, ETCD_ERROR_COUNT, "the answer needs more memory than is free here");
+    v2_change_fail(l->call, ETCD_ERROR_COUNT,
+                   "this member does not have enough free memory for the response");
 }
 
 /* A user with its roles spelled out. Returns the first role that does not exist; NULL: none. */
@@ -418,9 +419,10 @@ static void password_hashed(struct password_job *j)
     if (q->hashed == RC_OK)
         v2_change_begin(&q->change);
     else if (q->hashed == RC_INVALID)
-        refuse(q->change.call, 400, "auth: a password must not have a zero byte in it");
+        refuse(q->change.call, 400, "auth: a password must not contain a NUL byte");
     else
-        v2_change_fail(q->change.call, ETCD_ERROR_COUNT, "the system's libcrypt lacks bcrypt");
+        v2_change_fail(q->change.call, ETCD_ERROR_COUNT,
+                       "the system's libcrypt does not support bcrypt");
 }
 
 /* etcd 3.4 takes a password of any length, and bcrypt sees its beginning. */

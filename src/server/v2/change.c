@@ -87,7 +87,7 @@ static void written(struct member_proposal *p, struct state_reply *reply, enum m
     } else if (reply->v2.code == V2_OK) {
         answer(c);
     } else {
-        v2_change_fail(c->call, ETCD_ERROR_COUNT, "the v2 store has refused the change");
+        v2_change_fail(c->call, ETCD_ERROR_COUNT, "the v2 store rejected the change");
     }
     if (e == ETCD_STOPPED)
         fail_waiting(a, e, NULL);
@@ -98,7 +98,8 @@ static void late(struct member_proposal *p, enum member_why why)
 {
     struct api *a = of(p)->call->api;
     v2_change_late(of(p)->call, why);
-    fail_waiting(a, ETCD_TIMEOUT, "nothing was changed: an earlier change is not through yet");
+    fail_waiting(a, ETCD_TIMEOUT,
+                 "nothing was changed: an earlier change to users or roles has not finished yet");
 }
 
 static bool is_gone(struct member_proposal *p)
@@ -113,7 +114,8 @@ static void take_turn(struct api *a, struct v2_change *c)
     struct v2_request write = {.root = V2_ADMIN};
     if (!c->call->http || env_now_ns(a->opt.env) > c->due_ns) {
         v2_change_fail(c->call, ETCD_TIMEOUT,
-                       "nothing was changed: too many others change users and roles; try again");
+                       "nothing was changed: too many clients are changing users and roles at "
+                       "once; try again");
         return;
     }
     c->status = 0;
@@ -146,7 +148,7 @@ static void read_done(struct member_read *read, enum rc rc)
         return;
     if (a->v2_changes.n >= V2_CHANGES_MAX) {
         v2_change_fail(c->call, ETCD_REQUEST_TOO_MANY_REQUESTS,
-                       "too many changes of users and roles wait here; try again");
+                       "too many changes to users and roles are queued on this member; try again");
         return;
     }
     list_add_tail(&a->v2_changes.waiting, &c->link);

@@ -46,13 +46,12 @@ static void write_requests(const struct v2_counts *c, struct buf *out)
 {
     char labels[LABELS_MAX];
     const char *name = "etcd_http_received_total";
-    metric_family(out, name, METRIC_COUNTER,
-                  "Requests to /v2/keys that were taken, without waits.");
+    metric_family(out, name, METRIC_COUNTER, "Accepted requests to /v2/keys, excluding watches.");
     for (size_t kind = 0; kind < V2_COUNTED_KINDS; kind++)
         if (c->received[kind])
             metric_sample(out, name, label(kind, labels), c->received[kind]);
     name = "etcd_http_failed_total";
-    metric_family(out, name, METRIC_COUNTER, "Requests to /v2/keys that were taken, and failed.");
+    metric_family(out, name, METRIC_COUNTER, "Accepted requests to /v2/keys that failed.");
     for (size_t kind = 0; kind < V2_COUNTED_KINDS; kind++) {
         for (size_t i = 0; i < V2_COUNTED_STATUSES; i++) {
             snprintf(labels, sizeof(labels), "code=\"%u\",method=\"%s\"", statuses[i],
@@ -62,7 +61,7 @@ static void write_requests(const struct v2_counts *c, struct buf *out)
         }
     }
     name = "etcd_http_successful_duration_seconds";
-    metric_family(out, name, METRIC_HISTOGRAM, "How long requests to /v2/keys took to succeed.");
+    metric_family(out, name, METRIC_HISTOGRAM, "Duration of successful requests to /v2/keys.");
     for (size_t kind = 0; kind < V2_COUNTED_KINDS; kind++)
         if (c->seconds[kind].buckets)
             metric_sample_histogram(out, name, label(kind, labels), &c->seconds[kind]);

@@ -28,7 +28,7 @@ static uint64_t number(struct reader *r, const char *name, enum v2_code code, co
         v = v * 10 + digit;
     }
     if (!good)
-        refuse(r, code, cause, "it takes a whole number, without sign or unit");
+        refuse(r, code, cause, "the value must be a whole number without a sign or unit");
     return v;
 }
 
@@ -43,7 +43,7 @@ static bool truth(struct reader *r, const char *name, const char *cause)
     for (size_t i = 0; i < ARRAY_LEN(words); i++)
         if (slice_is(text, words[i]))
             return i % 2 == 1;
-    refuse(r, V2_INVALID_FIELD, cause, "it takes true or false");
+    refuse(r, V2_INVALID_FIELD, cause, "the value must be true or false");
     return false;
 }
 
@@ -85,7 +85,7 @@ struct v2_refusal v2_form_read(const struct rpc_http_request *http, enum v2_call
     *out = (struct v2_form){0};
     if (http->too_large)
         return (struct v2_refusal){V2_INVALID_FORM, "http: POST too large",
-                                   "a body may have 10 MiB"};
+                                   "the request body must not exceed 10 MiB"};
     if (method == V2_CALL_PUT || method == V2_CALL_POST)
         form_parse_body(&r.form, http_request_header(http->head, "content-type"), http->body,
                         arena);

@@ -73,11 +73,12 @@ static bool is_on(const struct api *a, const struct http_peer *peer)
 static void refuse_off(struct v2_call *call)
 {
     v2_call_refuse_text(call, 404,
-                        call->api->opt.v2
-                            ? "404 page not found\nthe v2 API is off at this address, which is not "
-                              "loopback: start the server with --enable-v2"
-                            : "404 page not found\nthe v2 API is off: start the server with "
-                              "--enable-v2 instead of --enable-v2=false",
+                        call->api->opt.v2 ? "404 page not found\n"
+                                            "the v2 API is disabled on this non-loopback address: "
+                                            "start the server with --enable-v2"
+                                          : "404 page not found\n"
+                                            "the v2 API is disabled: start the server with "
+                                            "--enable-v2 instead of --enable-v2=false",
                         NULL);
 }
 
@@ -160,7 +161,7 @@ void v2_gate_serve(void *arg, struct rpc_http_request *req)
     } else if (!find_method(route, req->method, &call->method)) {
         v2_call_refuse_text(call, 405, "Method Not Allowed", route->methods);
     } else if (req->foreign && call->method != V2_CALL_GET && call->method != V2_CALL_HEAD) {
-        v2_call_refuse(call, 403, "this origin is not among those of --cors", NULL, false);
+        v2_call_refuse(call, 403, "the request's origin is not allowed by --cors", NULL, false);
     } else {
         call->path = arena_copy(&call->arena, slice_skip(req->path, strlen(route->path)));
         admit_when_ready(call, route);

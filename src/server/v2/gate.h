@@ -22,7 +22,8 @@ void v2_gate_catch_up(struct v2_call *call,
                       void (*fail)(struct v2_call *call, enum etcd_error e, const char *explain));
 
 #define V2_GATE_RETURNS_MAX 32u /* of one call */
-#define V2_GATE_RESTLESS    "nothing was changed: users or roles change all the time; try again"
+#define V2_GATE_RESTLESS                                                                           \
+    "nothing was changed: users or roles kept changing during the request; try again"
 
 /* The call's write was not made, since rights had changed (db/state/v2.h). It is let in and served
  * anew, with `earlier` set. False: its client has gone, or it came back too often; the caller ends

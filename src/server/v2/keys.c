@@ -148,7 +148,7 @@ static void get(struct asked *q)
         .path = q->call->path, .recursive = q->form.request.recursive, .now_ns = wall_ns(a)};
     if (is_short_of_memory(a)) {
         fail(q, ETCD_REQUEST_TOO_MANY_REQUESTS,
-             "answers that clients have not read fill the memory for them; try again");
+             "the memory for responses is full because clients are not reading them; try again");
         return;
     }
     a->v2_keys->counts.reads[query.recursive]++;

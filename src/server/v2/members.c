@@ -43,8 +43,8 @@ bool v2_members_may_know(struct v2_call *call, enum api_member_list what)
     if (known == API_MEMBERS_FULL || known == what)
         return true;
     v2_call_refuse(call, 401, "Insufficient credentials",
-                   "while v3's authentication is on, only its users are told this of the members: "
-                   "give the name and password of one, or see --auth-member-list",
+                   "v3 authentication is enabled, so only v3 users may read this member "
+                   "information: send a user name and password, or see --auth-member-list",
                    true);
     return false;
 }
@@ -128,7 +128,7 @@ static bool refuse_syntax(struct v2_call *call, const struct json_lex *l)
 {
     if (l->failed_at >= l->all.n)
         return refuse(call, 400, "unexpected end of JSON input");
-    return refuse(call, 400, "invalid JSON, which should be {\"peerURLs\":[\"URL\"]}: %s", l->why);
+    return refuse(call, 400, "invalid JSON, expected {\"peerURLs\":[\"URL\"]}: %s", l->why);
 }
 
 static bool read_json(struct v2_call *call, struct v2_names *urls)
@@ -229,11 +229,13 @@ static void refuse_change(const struct change *c, enum etcd_error e, const char 
     else if (e != ETCD_MEMBER_NOT_FOUND)
         v2_change_fail(call, e, explain);
     else if (c->field == RAFT_REQUEST_MEMBER_ADD) /* a new ID is made of URLs and the second */
-        v2_change_fail(call, ETCD_ERROR_COUNT, "it was removed within this second: try again");
+        v2_change_fail(
+            call, ETCD_ERROR_COUNT,
+            "a member with these peer URLs was removed less than a second ago: try again");
     else if (removed && c->field == RAFT_REQUEST_MEMBER_REMOVE)
         refuse(call, 410, "Member permanently removed: %" PRIx64, id);
     else if (removed)
-        v2_change_fail(call, e, "it was removed");
+        v2_change_fail(call, e, "the member was removed");
     else
         refuse(call, 404, "No such member: %" PRIx64, id);
 }

@@ -175,8 +175,8 @@ bool v2_rights_need_cluster_root(struct v2_call *call)
     return v2_rights_admit(call, false) &&
            (is_v3_root(call) ||
             refuse(call, "v3's root",
-                   "while v3's authentication is on, only a root of v3 changes the members: give "
-                   "its name and password"));
+                   "v3 authentication is enabled, so only a v3 user with the root role may change "
+                   "members: send that user's name and password"));
 }
 
 bool v2_rights_changed(struct api *a)

@@ -14,8 +14,9 @@
 
 #define V2_RIGHTS_METHOD "/v2" /* in the log, where v3 has the method */
 #define V2_RIGHTS_CLOSED                                                                           \
-    "the v2 API is closed while v3's authentication is on. v3's root opens it: "                   \
-    "ETCDCTL_API=2 etcdctl --username root auth enable, or curl -u root -X PUT URL/v2/auth/enable"
+    "the v2 API is blocked while only v3 authentication is enabled. Enable v2 authentication as "  \
+    "the v3 root user: ETCDCTL_API=2 etcdctl --username root auth enable, or curl -u root -X PUT " \
+    "URL/v2/auth/enable"
 
 /* Is v2's authentication on? */
 bool v2_rights_apply(struct api *a);

@@ -40,7 +40,9 @@ static bool is_done(struct token *t, struct state_reply *reply)
     if (reply->error != ETCD_OK)
         refuse(t->call, 500, etcd_error_text(reply->error));
     else if (reply->v2.code != V2_OK)
-        refuse(t->call, 500, "the v2 store has a value where " REGISTRY " must be a directory");
+        refuse(t->call, 500,
+               "cannot create the token: " REGISTRY
+               " or its parent is a key, not a directory, in the v2 store");
     return reply->error == ETCD_OK && reply->v2.code == V2_OK;
 }
 
@@ -213,20 +215,24 @@ void v2_token_serve(struct v2_call *call)
     choose_path(call);
     call->method = V2_CALL_PUT; /* for the rights: a GET writes, too */
     if (call->http->foreign) {
-        refuse(call, 403, "this origin is not among those of --cors");
+        refuse(call, 403, "the request's origin is not allowed by --cors");
     } else if (is_of_another_page(call->http->head)) {
-        refuse(call, 403, "another site's page has asked for it; enter the URL, or use curl");
+        refuse(call, 403,
+               "cross-site browser requests are not allowed; enter the URL directly, or use curl");
     } else if (!v2_rights_key(call, true)) {
         v2_rights_log_key(call);
-        refuse(call, 401, "Insufficient credentials: it takes the right to write " REGISTRY "/*");
+        refuse(call, 401,
+               "Insufficient credentials: this request needs write permission on " REGISTRY "/*");
     } else if (!sized) {
         _Static_assert(MEMBERS_MAX == 64, "the sentence");
-        refuse(call, 400, "size is the number of members, from 1 to 64");
+        refuse(call, 400, "size must be the number of members, from 1 to 64");
     } else if (!read_origin(call, t)) {
-        refuse(call, 400, "the header Host must say by which name members reach this server");
+        refuse(call, 400,
+               "the Host header must contain the name that members use to reach this server");
     } else if (!has_room(call->api)) {
         refuse(call, 429,
-               "there are too many; wait until some expire, or delete them below " REGISTRY);
+               "too many discovery tokens exist; wait until some expire, or delete some "
+               "under " REGISTRY);
     } else {
         propose(t, &t->steps[0], (struct v2_request){.path = call->path, .dir = true});
     }

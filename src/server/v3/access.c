@@ -70,7 +70,7 @@ static void append_keys(struct buf *out, const struct auth_denial *why)
     if (open) {
         buf_append_str(out, " and all keys after it");
     } else if (why->range_end.n > 0) {
-        buf_append_str(out, " up to, without, ");
+        buf_append_str(out, " up to but excluding ");
         append_quoted(out, why->range_end);
     }
 }
@@ -80,7 +80,7 @@ static void explain_denial(struct buf *out, const struct auth_denial *why)
     buf_append_str(out, "user ");
     append_quoted(out, why->user);
     if (why->need != AUTH_READ && why->need != AUTH_WRITE) {
-        buf_append_str(out, " has not got the role root");
+        buf_append_str(out, " does not have the root role");
         return;
     }
     buf_printf(out, " has no %s permission on ", why->need == AUTH_READ ? "READ" : "WRITE");
@@ -90,10 +90,10 @@ static void explain_denial(struct buf *out, const struct auth_denial *why)
 static const char *explain_error(enum etcd_error e)
 {
     if (e == ETCD_USER_EMPTY)
-        return "authentication is on, and the call has no token: log in";
+        return "authentication is enabled, but the request has no token: log in";
     if (e == ETCD_INVALID_AUTH_TOKEN)
-        return "the token is not known here, or no longer: log in again";
-    return e == ETCD_AUTH_OLD_REVISION ? "users or roles were changed meanwhile: log in again"
+        return "the token has expired or is unknown to this member: log in again";
+    return e == ETCD_AUTH_OLD_REVISION ? "users or roles have changed since the login: log in again"
                                        : NULL;
 }
 

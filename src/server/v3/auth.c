@@ -58,7 +58,7 @@ static bool has_room(struct api *a, struct rpc_call *call, uint32_t field)
     if (!grows || auth_bytes(state_auth(a->state)) < API_AUTH_BYTES_MAX)
         return true;
     rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
-                  "users and roles fill the memory that they may take: delete some");
+                  "users and roles have reached their memory limit: delete some users or roles");
     return false;
 }
 
@@ -234,10 +234,10 @@ static void password_hashed(struct password_job *j)
         rpc_fail_etcd(w->call, ETCD_PASSWORD_TOO_LONG, NULL);
     else if (w->rc == RC_INVALID)
         rpc_fail(w->call, GRPC_INVALID_ARGUMENT, "etcdserver: invalid auth management",
-                 "a password must not have a zero byte in it");
+                 "a password must not contain a NUL byte");
     else
         rpc_fail(w->call, GRPC_UNKNOWN, "bcrypt is not available",
-                 "the system's libcrypt lacks it");
+                 "the system's libcrypt does not support bcrypt");
     pool_work_free(w);
 }
 

@@ -186,7 +186,7 @@ static bool fits(const struct slice *urls, size_t n, struct cluster_refusal *why
     for (size_t i = 0; i < n; i++)
         bytes += urls[i].n;
     return (n <= MEMBER_URLS_MAX && bytes <= MEMBER_URL_BYTES_MAX) ||
-           refused(why, ETCD_MEMBER_BAD_URLS, "too many peer URLs, or too long ones");
+           refused(why, ETCD_MEMBER_BAD_URLS, "there are too many peer URLs, or they are too long");
 }
 
 static int compare_urls(const void *a, const void *b)
@@ -259,8 +259,8 @@ static const char *explain_loss(struct api *a, size_t voters, size_t left)
 {
     buf_clear(&a->missing);
     buf_printf(&a->missing,
-               "afterwards %zu of %zu voters must agree, and %zu would be there: start, or remove, "
-               "what is missing first",
+               "after this change a quorum would need %zu of %zu voting members, but only %zu "
+               "would be available: first start or remove the unreachable members",
                majority_of(voters), voters, left);
     buf_append_u8(&a->missing, 0);
     return (const char *)a->missing.p;
@@ -271,7 +271,7 @@ static bool has_room(struct api *a, struct cluster_refusal *why)
     if (state_members(a->state)->n < MEMBERS_MAX)
         return true;
     buf_clear(&a->missing);
-    buf_printf(&a->missing, "moat: a cluster has at most %u members", MEMBERS_MAX);
+    buf_printf(&a->missing, "moat: a cluster can have at most %u members", MEMBERS_MAX);
     buf_append_u8(&a->missing, 0);
     return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
 }
@@ -320,10 +320,9 @@ static bool is_dialable(const struct api *a, const struct pb_member *m, struct c
         if (slice_has_prefix(m->peer_urls[i], SLICE_LIT("https://")) ||
             slice_has_prefix(m->peer_urls[i], SLICE_LIT("unixs:")))
             return true;
-    return !a->opt.peers_tls_only ||
-           refused(why, ETCD_MEMBER_BAD_URLS,
-                   "this member requires certificates of its peers, and never connects to one "
-                   "without TLS: give an https peer URL");
+    return !a->opt.peers_tls_only || refused(why, ETCD_MEMBER_BAD_URLS,
+                                             "this member requires peer certificates and connects "
+                                             "to peers only over TLS: use an https peer URL");
 }
 
 /* The limit of learners is a flag of this server, so it is part of the entry. */
@@ -408,7 +407,8 @@ static void on_progress(struct member_ask *ask, enum rc rc, int64_t permille)
                          api_explain_voters(p->api));
     else if (rc != RC_OK || permille < READY_PERMILLE)
         refuse_promotion(p->api, p->call, ETCD_LEARNER_NOT_READY,
-                         "it lacks too much of the log: wait, and see that it runs");
+                         "the learner has not caught up with the leader: check that it is running, "
+                         "and try again later");
     else
         propose(p->api, p->call, RAFT_REQUEST_MEMBER_PROMOTE, &member);
 }

@@ -9,7 +9,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define QUOTA_USED_UP  "the quota (--quota-backend-bytes) is used up: delete keys and compact"
+#define QUOTA_USED_UP                                                                              \
+    "the storage quota (--quota-backend-bytes) is exceeded: delete keys and compact"
 #define GROUPS_DEFAULT 1000
 #define TOP_DEFAULT    10
 #define TOP_KEY_MAX    1024u /* bytes shown of a watcher's key and range_end */
@@ -70,7 +71,7 @@ void serve_usage(void *arg, struct rpc_call *call, struct slice message)
         return;
     if (r.delimiter.n > 1 || r.limit < 0 || r.limit > USAGE_STEPS_MAX) {
         rpc_fail(call, GRPC_INVALID_ARGUMENT,
-                 "moat: a delimiter is one byte, a limit at most 10000", NULL);
+                 "moat: the delimiter must be one byte, and the limit at most 10000", NULL);
         return;
     }
     if (!may_see(a, call, r.prefix))
@@ -156,7 +157,7 @@ void serve_top(void *arg, struct rpc_call *call, struct slice message)
     if (!api_decode(call, &wire_top_request, message, &r))
         return;
     if (r.limit < 0 || r.limit > TOP_MAX) {
-        rpc_fail(call, GRPC_INVALID_ARGUMENT, "moat: a limit is at most 100", NULL);
+        rpc_fail(call, GRPC_INVALID_ARGUMENT, "moat: the limit must be at most 100", NULL);
         return;
     }
     struct pb_response_header header = api_header(a);
@@ -186,7 +187,7 @@ static void list_largest(const struct usage *u, struct buf *out)
     size_t listed = direct;
     if (u->total.revisions == 0)
         return;
-    buf_append_str(out, "; what takes most: ");
+    buf_append_str(out, "; largest prefixes: ");
     if (direct)
         list_one(u->prefix.n ? "directly below " : "keys without a /", buf_slice(&u->prefix),
                  &u->direct, out);
@@ -223,8 +224,8 @@ const char *api_explain_space(struct api *a, struct rpc_call *call)
     usage_sort(&u);
     buf_clear(&a->space.text);
     buf_append_str(&a->space.text,
-                   "the quota (--quota-backend-bytes) is used up: delete keys and compact, then "
-                   "disarm the alarm (etcdctl alarm disarm)");
+                   "the storage quota (--quota-backend-bytes) is exceeded: delete keys and "
+                   "compact, then disarm the alarm (etcdctl alarm disarm)");
     list_largest(&u, &a->space.text);
     buf_append_u8(&a->space.text, 0);
     a->space.told_ns = now;

@@ -123,7 +123,8 @@ static void reply_lazily(struct api *a, struct rpc_call *call, struct kv_range *
     if (!api_take_range_place(a, bytes)) {
         kv_range_close(range);
         rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
-                      "too many large answers are being sent at once; use limit, or try again");
+                      "too many large responses are being sent at once; set a limit on the range, "
+                      "or try again");
         return;
     }
     struct lazy_range *l = mem_zalloc(sizeof(*l));
@@ -167,7 +168,7 @@ static bool answer_range(struct api *a, struct rpc_call *call,
     }
     buf_fini(&body);
     a->damaged = true;
-    rpc_fail_etcd(call, ETCD_CORRUPT, "what is stored for a key in the range is damaged");
+    rpc_fail_etcd(call, ETCD_CORRUPT, "the stored data of a key in the range is damaged");
     return false;
 }
 
@@ -294,8 +295,8 @@ void serve_txn(void *arg, struct rpc_call *call, struct slice message)
         rpc_fail_etcd(call, e, NULL);
     else if (!work_is_bearable(state_kv(a->state), r))
         rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
-                      "the transaction would look at more keys than one may: the same ones again "
-                      "and again; split it, or use limit");
+                      "the transaction would scan too many keys because its ranges overlap; split "
+                      "the transaction, or set a limit on its ranges");
     else if (txn_is_read_only(r))
         api_read(a, call, txn_is_serializable(r), read_txn_now, r);
     else

@@ -27,8 +27,9 @@ void serve_lease_grant(void *arg, struct rpc_call *call, struct slice message)
     if (!api_decode(call, &wire_lease_grant_request, message, &r))
         return;
     if (leases_count(state_leases(a->state)) >= API_LEASES_MAX) {
-        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
-                      "there are a million leases already: several keys can share one");
+        rpc_fail_etcd(
+            call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+            "the limit of one million leases is reached: attach several keys to one lease");
         return;
     }
     int64_t ttl_min = a->opt.lease_ttl_min > 0 ? a->opt.lease_ttl_min : API_LEASE_TTL_MIN;
@@ -191,8 +192,8 @@ static void renewed(struct member_ask *ask, enum rc rc, int64_t ttl)
     }
     if (rc == RC_AGAIN) {
         fail(k, ETCD_REQUEST_TOO_MANY_REQUESTS,
-             "what a checkpoint of this lease says must be taken back in the log, which takes "
-             "nothing now");
+             "renewing this lease must reset its checkpoint in the Raft log, which cannot accept "
+             "writes now; try again");
         return;
     }
     const struct pb_lease_keep_alive_response out = {.header = &k->header, .id = k->id, .ttl = ttl};

@@ -6,8 +6,10 @@
 #include <inttypes.h>
 
 static const struct pb_level_feature features[] = {
-    {LEVEL_4, SLICE_INIT("login tokens that stay out of the log and are renewed on every member")},
-    {LEVEL_4, SLICE_INIT("a history mark for clusters that were founded by moat 0.2")},
+    {LEVEL_4,
+     SLICE_INIT(
+         "login tokens that are not written to the Raft log and are renewed on every member")},
+    {LEVEL_4, SLICE_INIT("detection of diverged histories in clusters created by moat 0.2")},
 };
 
 /* Empty for a level that is newer than this program. */
@@ -61,7 +63,7 @@ static void refuse_raise(const struct raise *r)
     struct err why = {0};
     if (member_check_raise(r->api->member, r->level, &why) == RC_OK)
         err_set(&why, RC_AGAIN,
-                "cannot raise the cluster level to %u: the leader is not connected to every "
+                "cannot raise the feature level to %u: the leader is not connected to every "
                 "member; run `moat ctl level` against the leader to see which one is missing",
                 r->level);
     rpc_fail(r->call, GRPC_FAILED_PRECONDITION, why.text, NULL);
@@ -93,12 +95,12 @@ static void raise_now(struct api *a, struct rpc_call *call, void *request)
     struct err why = {0};
     if (wanted->level < level)
         err_set(&why, RC_INVALID,
-                "the cluster is at level %u, and the level cannot be lowered; to go back to an "
+                "the cluster is at feature level %u, which cannot be lowered; to go back to an "
                 "older release, restore a snapshot with that release",
                 level);
     else if (wanted->level > LEVEL_NEWEST)
         err_set(&why, RC_VERSION,
-                "cannot raise the cluster level to %" PRIu64
+                "cannot raise the feature level to %" PRIu64
                 ": this member supports only level %u; upgrade all members first",
                 wanted->level, LEVEL_NEWEST);
     if (why.rc != RC_OK) {

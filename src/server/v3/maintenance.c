@@ -159,7 +159,7 @@ static void hash_done(struct kv_hash *hash, enum rc rc)
         return;
     }
     h->api->damaged = true;
-    rpc_fail_etcd(h->call, ETCD_CORRUPT, "what is stored is damaged");
+    rpc_fail_etcd(h->call, ETCD_CORRUPT, "the stored data is damaged");
 }
 
 void serve_hash_kv(void *arg, struct rpc_call *call, struct slice message)
@@ -225,7 +225,9 @@ static void on_move_look(struct timer *t)
     if (leads)
         api_reply(m->call, &wire_move_leader_response, &out);
     else
-        rpc_fail_etcd(m->call, ETCD_TIMEOUT, "the lead stays where it was: is that member there?");
+        rpc_fail_etcd(
+            m->call, ETCD_TIMEOUT,
+            "the leader did not change: check that the target member is running and reachable");
 }
 
 void serve_move_leader(void *arg, struct rpc_call *call, struct slice message)

@@ -65,7 +65,7 @@ void password_job_wait(struct password_job *j, struct slice user, uint64_t origi
         a->pool_jobs > API_PASSWORDS_MAX ? user_queue_excess(&a->passwords) : NULL;
     if (excess)
         refuse(of(excess), ETCD_REQUEST_TOO_MANY_REQUESTS,
-               "too many passwords wait to be checked: try again");
+               "too many password checks are queued: try again");
     hash_next(a);
 }
 

@@ -40,14 +40,14 @@ static void on_ready(void *arg)
 
 static void on_lost(void *arg, enum rc why)
 {
-    const char *explain = "what was kept for a slow reader cannot be read back from the disk";
+    const char *explain = "cannot read the buffered response for a slow client back from disk";
     const char *limit = why == RC_LIMIT ? "SPOOL_FILES_MAX" : "disk";
     if (why == RC_NO_SPACE)
-        explain = "a compaction went on, and the disk has no room for what was not read yet; read "
-                  "faster, or less at once";
+        explain = "the revision was compacted, and the disk has no space to buffer the rest of the "
+                  "response; read faster, or request fewer keys";
     else if (why == RC_LIMIT)
-        explain = "a compaction went on, and too much is kept for slow readers already; read "
-                  "faster, or less at once";
+        explain = "the revision was compacted, and the buffer for slow clients is full; read "
+                  "faster, or request fewer keys";
     lose(arg, limit, explain);
 }
 
@@ -110,7 +110,8 @@ static void end_stopped(const struct list *cursors, uint64_t now)
     list_each (item, cursors) {
         struct range_cursor *a = CONTAINER_OF(item, struct range_cursor, link);
         if (a->moved_ns + (uint64_t)RANGE_CURSOR_STOPPED_MS * NS_PER_MS <= now)
-            lose(a, "RANGE_CURSOR_STOPPED_MS", "nothing of the answer was taken for ten minutes");
+            lose(a, "RANGE_CURSOR_STOPPED_MS",
+                 "the client did not read any of the response for ten minutes");
     }
 }
 
@@ -133,7 +134,8 @@ void range_cursors_make_room(struct range_cursors *all)
     uint64_t now = env_now_ns(env_of(all));
     if (a && a->moved_ns + (uint64_t)RANGE_CURSOR_GIVE_WAY_MS * NS_PER_MS <= now)
         lose(a, "API_LAZY_RANGES_MAX",
-             "nothing of the answer was taken for a while, and others needed its place");
+             "the client stopped reading the response, and the server cancelled it to serve other "
+             "large responses");
 }
 
 static void look(struct timer *t)

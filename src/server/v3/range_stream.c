@@ -90,7 +90,7 @@ static void send_more(struct range_stream *s)
         }
         if (rc != RC_OK) {
             s->api->damaged = true;
-            fail(s, ETCD_CORRUPT, "what is stored for a key in the range is damaged");
+            fail(s, ETCD_CORRUPT, "the stored data of a key in the range is damaged");
             break;
         }
         send_part(s, (struct slice){0}, buf_slice(&pairs), (struct slice){0});
@@ -145,7 +145,8 @@ static void open_range(struct range_stream *s)
     if (!api_take_range_place(a, bytes)) {
         kv_range_close(&s->range);
         fail(s, ETCD_REQUEST_TOO_MANY_REQUESTS,
-             "too many large answers are being sent at once; use limit, or try again");
+             "too many large responses are being sent at once; set a limit on the range, or try "
+             "again");
         return;
     }
     s->open = true;

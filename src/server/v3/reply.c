@@ -27,7 +27,7 @@ void api_bad_message(struct rpc_call *call, enum rc rc)
              rc == RC_INVALID ? "string field contains invalid UTF-8"
                               : "proto: cannot parse invalid wire-format data");
     rpc_fail(call, GRPC_INTERNAL, text,
-             rc == RC_LIMIT ? "the message is nested too deeply, or has too many parts" : NULL);
+             rc == RC_LIMIT ? "the message is nested too deeply, or has too many fields" : NULL);
 }
 
 bool api_decode(struct rpc_call *call, const struct wire_message *m, struct slice in, void *out)
@@ -63,5 +63,5 @@ void api_refuse_reply(struct api *a, struct rpc_call *call, struct state_reply *
         access_refuse(a, call, reply->error, &reply->denial);
     else /* the text is that of ranges beyond 4 GiB (rpc_reply_source) */
         rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: response is too large",
-                 "what the request writes has been written; ask for less in one answer");
+                 "the request's writes were applied; request less data in one response");
 }

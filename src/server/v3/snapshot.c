@@ -78,7 +78,7 @@ static void hash(struct job *job)
     struct snapshot_source src = source_of(v);
     src.view = src.ops->view_open(v->api->opt.storage);
     if (!src.view) {
-        v->rc = err_set(&v->err, RC_LIMIT, "too many views of the stored data are open");
+        v->rc = err_set(&v->err, RC_LIMIT, "too many database read transactions are open");
         return;
     }
     v->rc = snapshot_hash(&src, &v->hash);
@@ -105,7 +105,7 @@ static void fail(struct view_call *v)
 {
     v->api->damaged = v->api->damaged || v->rc == RC_CORRUPT;
     if (v->rc == RC_CORRUPT)
-        rpc_fail_etcd(v->call, ETCD_CORRUPT, "what is stored is damaged");
+        rpc_fail_etcd(v->call, ETCD_CORRUPT, "the stored data is damaged");
     else
         rpc_fail(v->call, GRPC_UNAVAILABLE, "etcdserver: cannot make a snapshot",
                  v->err.text[0] ? v->err.text : NULL);
@@ -136,7 +136,7 @@ static void cut_off(struct view_call *v, const char *limit, const char *explain)
 static void stalled(struct timer *t)
 {
     cut_off(CONTAINER_OF(t, struct view_call, stall), "API_VIEW_STALL_MS",
-            "the snapshot was read too slowly");
+            "the client read the snapshot too slowly");
 }
 
 static uint64_t bytes_used(const struct api *a)
@@ -163,8 +163,8 @@ static void overdue(struct timer *t)
     const char *limit = kv_sweep_waits(state_kv(v->api->state)) ? outgrown(v) : NULL;
     if (limit)
         cut_off(v, limit,
-                "the snapshot was read too slowly: compaction waited for it, and the data grew "
-                "too much meanwhile");
+                "the client read the snapshot too slowly: the transfer blocked compaction, and the "
+                "database grew too much");
     else
         env_after(v->api->opt.env, &v->overdue, NS_PER_S);
 }
@@ -316,8 +316,9 @@ static void hold_if_bearable(struct view_call *v)
 static struct view_call *new_view(struct api *a, struct rpc_call *call, bool hash_only)
 {
     if (a->views_n >= API_VIEWS_MAX) {
-        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
-                      "too many snapshots are being made or sent; try again when one is done");
+        rpc_fail_etcd(
+            call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+            "too many snapshots are being created or sent; try again when one has finished");
         return NULL;
     }
     struct view_call *v = mem_zalloc(sizeof(*v));

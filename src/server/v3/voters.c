@@ -21,8 +21,9 @@ static size_t find_missing(struct api *a, bool names)
         struct slice name = m && m->name.n > 0 ? m->name : SLICE_LIT("");
         if (names)
             buf_printf(&a->missing, "%s %" PRIx64 " (%.*s%s%.*s)",
-                       missing ? "" : "missing are:", all[i].id, (int)name.n, (const char *)name.p,
-                       name.n > 0 ? ", " : "", (int)url.n, (const char *)url.p);
+                       missing ? "" : "these members are unreachable:", all[i].id, (int)name.n,
+                       (const char *)name.p, name.n > 0 ? ", " : "", (int)url.n,
+                       (const char *)url.p);
         missing++;
     }
     return missing;
@@ -36,23 +37,24 @@ static const char *explain(struct api *a, bool names)
         return member_conflict(a->member);
     /* It has no log yet, or the leader's state of before it was added. */
     if (!quorum_address(a->quorum, a->opt.self.id))
-        return "this member has joined the cluster, and has not heard from its leader yet";
+        return "this member has joined the cluster but has not heard from the leader yet";
     if (majority.needed == 1 && !api_is_learner(a))
         return NULL;
     buf_clear(&a->missing);
     bool reachable = majority.voters - find_missing(a, false) >= majority.needed;
     if (!reachable || quorum_leader(a->quorum) == 0)
         buf_append_str(&a->missing, reachable ? "no leader: " : "no quorum: ");
-    buf_printf(&a->missing, "%zu of %zu voting members must agree, and ", majority.needed,
+    buf_printf(&a->missing, "a quorum needs %zu of %zu voting members, and ", majority.needed,
                majority.voters);
     size_t missing = find_missing(a, names);
     if (missing == 0)
-        buf_append_str(&a->missing, "they have not agreed on a leader yet");
+        buf_append_str(&a->missing, "no leader has been elected yet");
     else
-        buf_printf(&a->missing, "%s; start what is missing", names ? "" : "some do not answer");
+        buf_printf(&a->missing, "%s; start the missing members",
+                   names ? "" : "some members do not respond");
     if (!reachable)
-        buf_append_str(&a->missing,
-                       "; if that is lost for good, `moat recover` goes on with what is left");
+        buf_append_str(&a->missing, "; if they are permanently lost, use `moat recover` to "
+                                    "continue with the remaining members");
     buf_append_u8(&a->missing, 0);
     return (const char *)a->missing.p;
 }
@@ -78,7 +80,8 @@ void api_leaderless(struct timer *t)
     const char *why = explain(a, true);
     if (why && !member_stopped(a->member)[0])
         log_warn(a->opt.env->log, "cluster.no_leader", "why", STR(why), "effect",
-                 STR("writes and linearizable reads wait, and are given up; others go on"));
+                 STR("writes and linearizable reads wait and then time out; serializable reads "
+                     "still work"));
     rpc_refuse_leaderless(a->rpc, etcd_error_code(ETCD_NO_LEADER), etcd_error_text(ETCD_NO_LEADER),
                           api_explain_voters(a));
 }

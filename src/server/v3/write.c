@@ -21,20 +21,20 @@ const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum membe
     case MEMBER_WHY_ERROR:
         return NULL;
     case MEMBER_WHY_TOO_LARGE:
-        return "larger than --max-request-bytes";
+        return "the request is larger than --max-request-bytes";
     case MEMBER_WHY_STOPPED:
         return member_stopped(a->member);
     case MEMBER_WHY_DISK_FULL:
-        return "the disk is full: free some space; compaction and deletes are still taken";
+        return "the disk is full: free some space; compactions and deletes are still accepted";
     case MEMBER_WHY_DELETES:
-        return "there is too little disk space to delete so many keys: compact, or delete fewer at "
-               "once";
+        return "there is not enough disk space to delete this many keys: compact, or delete fewer "
+               "keys at once";
     case MEMBER_WHY_QUOTA:
         return api_explain_space(a, call);
     case MEMBER_WHY_SLOW_DISK:
-        return "it was not written: the disk does not keep up with the writes";
+        return "the request was not written: the disk cannot keep up with the write rate";
     case MEMBER_WHY_MANY_KEYS:
-        return "a request that deletes very many keys is not done yet";
+        return "an earlier request that deletes many keys is still running";
     case MEMBER_WHY_VOTERS:
         return api_explain_voters(a);
     }
@@ -43,8 +43,8 @@ const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum membe
 
 const char *api_explain_late(struct api *a, enum member_why why)
 {
-    return why == MEMBER_WHY_DISK_FULL ? "the disk is full; the request stays in the log and may "
-                                         "still take effect when there is room"
+    return why == MEMBER_WHY_DISK_FULL ? "the disk is full; the request stays in the Raft log and "
+                                         "may still take effect when space is freed"
                                        : api_explain_refusal(a, NULL, why);
 }
 

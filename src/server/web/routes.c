@@ -93,9 +93,9 @@ static void serve_etcd(void *arg, struct rpc_http_request *req)
     if (!a->met_etcd)
         log_warn(a->opt.env->log, "peer.etcd", "remote-peer-id",
                  BYTES(http_request_header(req->head, "x-server-from")), "why",
-                 STR("an etcd wants to be a member together with this one, which cannot be: stop "
-                     "it, and remove it from the members; `moat import --from` copies a cluster "
-                     "of etcds while it runs"));
+                 STR("an etcd server tried to connect as a peer, but etcd and moat cannot form one "
+                     "cluster: stop it and remove it from the member list; use `moat import "
+                     "--from` to copy a running etcd cluster"));
     a->met_etcd = true;
     rpc_http_answer(req, &out);
 }

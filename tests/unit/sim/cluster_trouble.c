@@ -63,7 +63,7 @@ static void a_member_whose_core_fails_ends(void **state)
     stage.follower->stalls = 1;
     for (unsigned ms = 0; ms < 3 * QUORUM_ELECTION_MS && stage.follower->up; ms++)
         pass_ms(1);
-    assert_non_null(strstr(stage.follower->node.why, "the core refused an event"));
+    assert_non_null(strstr(stage.follower->node.why, "the Raft library rejected an event"));
     raft_heap_set_default();
     pass_ms(5000);
     assert_true(stage.follower->up);

@@ -50,9 +50,8 @@ static void test_refused(void **state)
     static const struct {
         const char *in, *sentence;
     } cases[] = {
-        {"127.0.0.1:2379",
-         "parse \"127.0.0.1:2379\": first path segment in URL cannot contain colon: write http:// "
-         "before it"},
+        {"127.0.0.1:2379", "parse \"127.0.0.1:2379\": first path segment in URL cannot contain "
+                           "colon: add http:// at the start"},
         {"http://127.0.0.1", "URL address does not have the form \"host:port\": http://127.0.0.1"},
         {"http:127.0.0.1:1", "URL address does not have the form \"host:port\": http:127.0.0.1:1"},
         {"http://127.0.0.1:x", "parse \"http://127.0.0.1:x\": invalid port \":x\" after host"},
@@ -72,7 +71,7 @@ static void test_refused(void **state)
         {"http://u:p@a:1", "URL must not contain a user name: http://u:p@a:1"},
         {"http://a:1?x=y", "URL must not contain a query or fragment: http://a:1?x=y"},
         {"http://a:1#f", "URL must not contain a query or fragment: http://a:1#f"},
-        {"unix://", "URL has no path of a socket: unix://"},
+        {"unix://", "URL has no socket path: unix://"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -50,7 +50,7 @@ static void other_kinds_of_files_are_foreign(void **state)
     store_u32(bytes + 16, 0xED0CDAEDu); /* bbolt */
     write_file(p->path, bytes, sizeof(bytes));
     assert_int_equal(place_open(p), RC_FOREIGN);
-    says(p, "etcd's own database (bbolt)");
+    says(p, "an etcd database (bbolt)");
     struct rng rng;
     rng_seed(&rng, 1);
     for (size_t i = 0; i < sizeof(bytes); i++)
@@ -58,14 +58,14 @@ static void other_kinds_of_files_are_foreign(void **state)
     memcpy(bytes + 16, "abcd", 4);
     write_file(p->path, bytes, sizeof(bytes));
     assert_int_equal(place_open(p), RC_FOREIGN);
-    says(p, "begins with the bytes 61 62 63 64");
+    says(p, "the bytes 61 62 63 64");
     assert_int_equal(size_of_file(p->path), sizeof(bytes)); /* and it was not touched */
     memset(bytes, 0, sizeof(bytes));
     write_file(p->path, bytes, sizeof(bytes));
     assert_int_equal(place_open(p), RC_FOREIGN);
     write_file(p->path, "short", 5);
     assert_int_equal(place_open(p), RC_CORRUPT);
-    says(p, "was cut short");
+    says(p, "is truncated");
 }
 
 /* Cut anywhere, it is refused; never believed, never a crash. */
@@ -79,7 +79,7 @@ static void a_file_cut_short_is_refused(void **state)
     for (uint64_t n = size - 1; n > step + 1; n -= n % 3 ? step : step + 1) {
         assert_int_equal(truncate(p->path, (off_t)n), 0);
         assert_int_equal(judge(p, &f), RC_CORRUPT);
-        says(p, "was cut short");
+        says(p, "is truncated");
     }
     assert_int_equal(place_open(p), RC_CORRUPT);
     says(p, "restore it from a snapshot");
@@ -184,7 +184,7 @@ static void one_missing_page_in_use_is_too_many(void **state)
     assert_int_equal(f.last_page, 100);
     craft(p, 100); /* page 100 is not free */
     assert_int_equal(judge(p, &f), RC_CORRUPT);
-    says(p, "was cut short");
+    says(p, "is truncated");
     craft(p, 101);
     uint8_t more[8];
     store_u64(more, 99); /* a count that the data has no room for */
@@ -202,17 +202,17 @@ struct damage {
 
 /* Offsets: docs/formats/store.md, header page. */
 static const struct damage damages[] = {
-    {0, 9, 8, RC_CORRUPT, "not marked as one"},
-    {10, 0, 2, RC_CORRUPT, "not marked as one"},
-    {20, 2, 4, RC_VERSION, "LMDB's file format 2"},
-    {20, 999, 4, RC_VERSION, "LMDB's file format 999"},
+    {0, 9, 8, RC_CORRUPT, "not marked as a header page"},
+    {10, 0, 2, RC_CORRUPT, "not marked as a header page"},
+    {20, 2, 4, RC_VERSION, "LMDB file format 2"},
+    {20, 999, 4, RC_VERSION, "LMDB file format 999"},
     {40, 0, 4, RC_CORRUPT, "page size"},
     {40, 4097, 4, RC_CORRUPT, "page size"},
     {40, 65536, 4, RC_CORRUPT, "page size"},
     {40, 1u << 20, 4, RC_CORRUPT, "page size"},
-    {46, 77, 2, RC_CORRUPT, "outside of the file"},
-    {80, 1, 8, RC_CORRUPT, "outside of the file"},
-    {128, 1ull << 40, 8, RC_CORRUPT, "outside of the file"},
+    {46, 77, 2, RC_CORRUPT, "outside the file"},
+    {80, 1, 8, RC_CORRUPT, "outside the file"},
+    {128, 1ull << 40, 8, RC_CORRUPT, "outside the file"},
     {136, 0, 8, RC_CORRUPT, "last page number"},
     {136, UINT64_MAX, 8, RC_CORRUPT, "last page number"},
 };

@@ -152,7 +152,7 @@ static void a_file_cut_short_under_us_ends_with_a_sentence(void **state)
     assert_int_equal(WEXITSTATUS(status), 1);
     assert_non_null(strstr(text, p->path));
     assert_non_null(strstr(text, "SIGBUS"));
-    assert_non_null(strstr(text, "cut short"));
+    assert_non_null(strstr(text, "truncated"));
     assert_ptr_equal(strchr(text, '\n'), text + strlen(text) - 1); /* one line */
 }
 

@@ -107,7 +107,7 @@ static void a_newer_format_is_left_alone(void **state)
     store_u32(format, 5);
     with_lmdb(p->path, "file", 0, "format", slice_of(format, 4));
     assert_int_equal(place_open(p), RC_VERSION);
-    says(p, "has store format 5, and this moat knows formats up to 4");
+    says(p, "has database format 5, but this moat supports formats up to 4");
     store_u32(format, 0);
     with_lmdb(p->path, "file", 0, "format", slice_of(format, 4));
     assert_int_equal(place_open(p), RC_CORRUPT);
@@ -127,9 +127,8 @@ static void an_older_format_is_left_alone(void **state)
     with_lmdb(p->path, "file", 0, "format", slice_of(one, 4));
     with_lmdb(p->path, "file", 0, "cluster_id", slice_str("8 bytes!")); /* as format 1 has it */
     assert_int_equal(place_open(p), RC_VERSION);
-    says(p,
-         "has store format 1, and this moat reads formats from 2 on: let the version that wrote it "
-         "save a snapshot (moat ctl snapshot save)");
+    says(p, "has database format 1, but this moat needs format 2 or later: save a snapshot with "
+            "the version that wrote it (moat ctl snapshot save)");
 }
 
 static uint32_t format_of(struct place *p)
@@ -190,7 +189,7 @@ static void a_missing_table_of_a_later_format_is_created(void **state)
     place_close(p);
     with_lmdb(p->path, "v2", 0, "", (struct slice){0});
     assert_int_equal(place_open(p), RC_CORRUPT);
-    says(p, "cannot open its table v2");
+    says(p, "cannot open table v2");
 }
 
 static void an_unknown_table_is_accepted_only_while_it_is_empty(void **state)
@@ -234,7 +233,7 @@ static void a_damaged_row_is_refused(void **state)
         char sentence[64];
         one_row(state, t, "authEnabled", "1");
         (void)snprintf(sentence, sizeof(sentence),
-                       "table %s: the row of key authEnabled is damaged", tables[t]);
+                       "table %s: the row with key authEnabled is damaged", tables[t]);
         with_lmdb(p->path, tables[t], 0, "authEnabled", slice_str("0\x4d\x0f\x11\x9a"));
         assert_int_equal(place_open(p), RC_CORRUPT);
         says(p, sentence);
@@ -256,7 +255,7 @@ static void a_row_in_anothers_place_is_refused(void **state)
     place_close(p);
     with_lmdb(p->path, "meta", 0, "\x01xuthEnabled", slice_of(row, sizeof(row)));
     assert_int_equal(place_open(p), RC_CORRUPT);
-    says(p, "table meta: the row of key 0178757468456e61626c6564 is damaged");
+    says(p, "table meta: the row with key 0178757468456e61626c6564 is damaged");
     assert_int_equal(unlink(p->path), 0);
     one_row(state, TABLE_META, "authEnabled", "0");
     with_lmdb(p->path, "lease", 0, "authEnabled", slice_of(row, sizeof(row)));
@@ -275,7 +274,7 @@ static void what_it_lacks_is_named(void **state)
     with_lmdb(p->path, "file", 0, "member_id", slice_str("short"));
     with_lmdb(p->path, "lease", MDB_CREATE, "k", slice_str("v"));
     assert_int_equal(place_open(p), RC_CORRUPT);
-    says(p, "whose store it is");
+    says(p, "cannot read the member ID and cluster ID");
 }
 
 static void another_programs_lmdb_file_is_refused(void **state)
@@ -283,7 +282,7 @@ static void another_programs_lmdb_file_is_refused(void **state)
     struct place *p = *state;
     with_lmdb(p->path, "dn2id", MDB_CREATE, "cn=admin", slice_str("1"));
     assert_int_equal(place_open(p), RC_FOREIGN);
-    says(p, "is an LMDB file, but another program's");
+    says(p, "is an LMDB file that belongs to another program");
 }
 
 /* A crash while it was made leaves LMDB's header pages and nothing else: start over. */
@@ -350,7 +349,7 @@ static void a_smaller_map_will_do(void **state)
     arm(p, "store.map", 0, 100);
     assert_int_equal(place_open(p), RC_LIMIT);
     assert_int_equal(p->fault.times, 95);
-    says(p, "cannot get 19327352832 bytes of address space");
+    says(p, "cannot map the 19327352832 bytes of address space");
     p->opt.map_bytes = 1u << 20; /* the quota rules */
     arm(p, NULL, 0, 0);
     assert_int_equal(place_open(p), RC_OK);
@@ -379,7 +378,7 @@ static void a_file_system_without_locks_is_refused(void **state)
     struct place *p = *state;
     arm(p, "store.lock", 0, 1);
     assert_int_equal(place_open(p), RC_UNSUPPORTED);
-    says(p, "two servers could write the same data");
+    says(p, "two servers could write to the same database");
     place_reopen(p);
 }
 

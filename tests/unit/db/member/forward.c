@@ -346,7 +346,7 @@ static void what_cannot_be_read_never_gets_into_the_log(void **state)
         buf_append_u64(&message, 0);
     for (size_t n = message.n; message.n > 1; message.n--) {
         assert_int_equal(say(g, &message, &err), RC_MALFORMED);
-        assert_non_null(strstr(err.text, "member 71 sends a message of kind 64 that cannot be"));
+        assert_non_null(strstr(err.text, "member 71 sent a message of type 64 that cannot be"));
         assert_true(message.n <= n);
     }
     message.n = 33;

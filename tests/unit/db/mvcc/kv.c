@@ -186,7 +186,7 @@ static void expect_damaged(struct lab *l, enum storage_change change, struct sli
     assert_int_equal(storage_commit(l->storage, &op, 1), RC_OK);
     storage_refresh(l->storage);
     assert_int_equal(lab_restore(l), RC_CORRUPT);
-    assert_non_null(strstr(l->err.text, "damaged behind revision"));
+    assert_non_null(strstr(l->err.text, "damaged after revision"));
     lab_close(l);
 }
 

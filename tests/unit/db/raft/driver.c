@@ -201,7 +201,7 @@ static void what_cannot_be_carried_out_is_not_appended(void **state)
     struct lab *l = lab_one_of_three(&lab);
     uint64_t next = wal_next_index(l->wal);
     lab_append(l, quorum_term(l->quorum) + 1, l->snap.index, l->snap.term, 0, "unknown");
-    assert_non_null(strstr(l->refused, "sends entry 11, which is of a later version"));
+    assert_non_null(strstr(l->refused, "sent entry 11, which is of a later version"));
     lab_run(l);
     assert_int_equal(wal_next_index(l->wal), next);
     lab_append(l, quorum_term(l->quorum) + 1, l->snap.index, l->snap.term, 0, "known");

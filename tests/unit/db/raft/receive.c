@@ -312,13 +312,13 @@ static void a_second_leader_of_our_term_is_refused(void **state)
     lab_lead(l);
     uint64_t term = quorum_term(l->quorum);
     lab_append(l, term, 10, l->snap.term, 0, "of whom?");
-    assert_non_null(strstr(l->refused, "also leads in term"));
+    assert_non_null(strstr(l->refused, "also claims to be the leader in term"));
     l->refused[0] = '\0';
     struct raft_message m = {.type = RAFT_INSTALL_SNAPSHOT};
     m.install_snapshot =
         (struct raft_install_snapshot){.term = term, .last_index = 10, .last_term = 1};
     lab_receive(l, 2, &m);
-    assert_non_null(strstr(l->refused, "also leads in term"));
+    assert_non_null(strstr(l->refused, "also claims to be the leader in term"));
     assert_true(quorum_is_leader(l->quorum));
     lab_fini(l);
 }
@@ -483,7 +483,7 @@ static void what_cannot_be_read_is_refused(void **state)
         l->refused[0] = '\0';
         buf_append_str(&message, nonsense[i]);
         lab_receive_bytes(l, 1, &message);
-        assert_non_null(strstr(l->refused, "member 3f sends a message of kind"));
+        assert_non_null(strstr(l->refused, "member 3f sent a message of type"));
     }
     lab_fini(l);
 }

@@ -40,7 +40,7 @@ static void a_missing_log_is_refused(void **state)
     (void)state;
     lab_init(&lab);
     lab_members(&lab, 1, 77, 3);
-    expect_refusal(&lab, "the log is missing", "entries up to 77");
+    expect_refusal(&lab, "log (WAL) is missing", "entries up to 77");
 }
 
 static void a_log_older_than_the_data_is_refused(void **state)
@@ -51,8 +51,8 @@ static void a_log_older_than_the_data_is_refused(void **state)
     lab_stop(l);
     lab_members(l, 1, end + 5, 3);
     char sentence[64];
-    snprintf(sentence, sizeof(sentence), "the log ends at entry %llu", (unsigned long long)end);
-    expect_refusal(l, sentence, "older than the data");
+    snprintf(sentence, sizeof(sentence), "the WAL ends at entry %llu", (unsigned long long)end);
+    expect_refusal(l, sentence, "older than the database");
 }
 
 static void a_gap_between_data_and_log_is_refused(void **state)
@@ -72,7 +72,7 @@ static void a_gap_between_data_and_log_is_refused(void **state)
     assert_true(wal_first_index(l->wal) > 20);
     lab_stop(l);
     lab_members(l, 1, 10, 2); /* storage of long ago */
-    expect_refusal(l, "the log begins at entry", "the data ends at 10");
+    expect_refusal(l, "the WAL begins at entry", "the database ends at entry 10");
 }
 
 /* … and one that holds requests already is of what was there before. */
@@ -89,7 +89,7 @@ static void restored_state_takes_no_other_log(void **state)
     lab_propose(l, "of others", NULL);
     lab_run(l);
     lab_stop(l);
-    expect_refused_as(l, RC_FOREIGN, "restored from a snapshot", "move it away");
+    expect_refused_as(l, RC_FOREIGN, "restored from a snapshot", "move the WAL away");
 }
 
 /* What was restored is in storage alone: a log that began on it does not make it again. */
@@ -104,7 +104,7 @@ static void a_log_that_began_on_restored_state_needs_it(void **state)
     lab_started(l);
     lab_stop(l);
     l->snap.restored = false;
-    expect_refusal(l, "goes on from a restored snapshot", "put them back");
+    expect_refusal(l, "continues from a restored snapshot", "put it back");
 }
 
 /* So who joins is given the state, and never just the log. */
@@ -148,7 +148,7 @@ static void a_configuration_that_cannot_be_read_is_refused(void **state)
     lab_snapshot(l);
     lab_stop(l);
     l->snap.conf = SLICE_LIT("garbage");
-    expect_refusal(l, "the member configuration", "restore a snapshot");
+    expect_refusal(l, "the membership configuration", "restore a snapshot");
 }
 
 /* The core would free what the entry points to, and the log's tail with it. */
@@ -161,7 +161,8 @@ static void an_entry_of_a_later_version_is_refused(void **state)
     wal_append(l->wal, &later, 1);
     assert_int_equal(wal_sync(l->wal), RC_OK);
     lab_stop(l);
-    expect_refused_as(l, RC_VERSION, "in a way that this version cannot read", "start the version");
+    expect_refused_as(l, RC_VERSION, "configuration that this moat cannot read",
+                      "start the version");
 }
 
 /* Whichever write of the first start fails: it is said, and nothing was applied that is not there

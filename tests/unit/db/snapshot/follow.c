@@ -82,7 +82,7 @@ static void a_gap_is_refused(void **state)
     struct pb_event event = {PB_EVENT_TYPE_PUT, .kv = &c_new};
     struct follow *f = start(&l);
     assert_int_equal(follow_apply(f, &event, 1, &l.err), RC_CORRUPT);
-    assert_non_null(strstr(l.err.text, "revision 7 came after 5"));
+    assert_non_null(strstr(l.err.text, "revision 7 after revision 5"));
     end(&l, f);
 }
 

@@ -106,7 +106,7 @@ static void rows_that_go_meanwhile_are_told(void **state)
     while ((rc = snapshot_stream_step(s, &l.err)) == RC_OK)
         ;
     assert_int_equal(rc, RC_INVALID);
-    assert_string_equal(l.err.text, "the stored data changed while they were sent");
+    assert_string_equal(l.err.text, "the stored data changed while the snapshot was being sent");
     snapshot_stream_free(s);
     buf_fini(&out);
     lab_close(&l);

@@ -28,11 +28,11 @@ static void what_is_not_a_request_is_refused(void **state)
 {
     (void)state;
     assert_int_equal(entry_check(SLICE_LIT("\xff"), LEVEL_NEWEST, &err), RC_MALFORMED);
-    assert_string_equal(err.text, "holds no request");
+    assert_string_equal(err.text, "contains no request");
     assert_int_equal(check(4711, SLICE_LIT("")), RC_VERSION);
-    assert_string_equal(err.text, "is of a kind (4711) that this version of moat does not know");
+    assert_string_equal(err.text, "has a type (4711) that this moat does not know");
     assert_int_equal(check(RAFT_REQUEST_PUT, SLICE_LIT("\x0a\x05k")), RC_MALFORMED);
-    assert_non_null(strstr(err.text, "holds no etcdserverpb.PutRequest that can be read"));
+    assert_non_null(strstr(err.text, "contains a malformed etcdserverpb.PutRequest"));
     assert_int_equal(check(RAFT_REQUEST_MEMBER_ADD, SLICE_LIT("")), RC_MALFORMED);
 }
 
@@ -47,7 +47,7 @@ static void a_kind_waits_for_the_cluster(void **state)
     assert_int_equal(entry_check(buf_slice(&entry), 0, &err), RC_VERSION);
     assert_string_equal(
         err.text,
-        "is of a kind (4) that needs cluster level 1, but this member supports only level 0");
+        "has a type (4) that needs feature level 1, but this member supports only level 0");
     buf_fini(&entry);
 }
 

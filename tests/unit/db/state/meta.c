@@ -73,7 +73,7 @@ static void expect_refusal(struct storage *s)
     struct err err = {0};
     assert_int_equal(meta_load(s, &m, &err), RC_CORRUPT);
     assert_int_equal(m.applied_index, 77); /* untouched */
-    assert_non_null(strstr(err.text, "cannot be read"));
+    assert_non_null(strstr(err.text, "cannot read the applied index"));
     assert_non_null(strstr(err.text, "restore a snapshot"));
 }
 

@@ -187,7 +187,7 @@ static void damaged_data_is_refused(void **state)
     op = (struct storage_op){TABLE_META, STORAGE_DELETE, SLICE_LIT("revision"), {0}};
     assert_int_equal(storage_commit(l.storage, &op, 1), RC_OK);
     assert_int_equal(lab_restart(&l), RC_CORRUPT);
-    assert_non_null(strstr(l.err.text, "how far it is"));
+    assert_non_null(strstr(l.err.text, "the applied index"));
     lab_close(&l);
 }
 
@@ -199,7 +199,7 @@ static void an_import_that_was_broken_off_is_refused(void **state)
     lab_open(&l);
     assert_int_equal(storage_commit(l.storage, &mark, 1), RC_OK);
     assert_int_equal(lab_restart(&l), RC_INVALID);
-    assert_non_null(strstr(l.err.text, "moat import --from did not end here"));
+    assert_non_null(strstr(l.err.text, "`moat import --from` was interrupted"));
     lab_close(&l);
 }
 

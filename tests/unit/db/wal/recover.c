@@ -48,7 +48,7 @@ static void a_log_in_use_is_refused(void **state)
     struct wal_recovered found;
     struct err err = {0};
     assert_int_equal(wal_open(&r->opt, 0, NULL, &second, &found, &err), RC_LOCKED);
-    assert_non_null(strstr(err.text, "another process uses /data/wal"));
+    assert_non_null(strstr(err.text, "another process is using /data/wal"));
     rig_reopen(r); /* and not any longer than that */
 }
 
@@ -121,7 +121,7 @@ static void a_newer_format_is_refused(void **state)
 {
     struct rig *r = *state;
     set_header(r, 12, 2);
-    refused(r, RC_VERSION, "log format 2, and this program knows no later one than 1");
+    refused(r, RC_VERSION, "WAL format 2, but this moat supports formats up to 1");
 }
 
 static void a_damaged_header_is_refused(void **state)
@@ -144,7 +144,7 @@ static void etcds_own_log_is_refused(void **state)
     rig_init(&rig, 3);
     assert_int_equal(disk_mkdir(rig.env.disk, RIG_DIR, NULL), RC_OK);
     sim_disk_put(rig.disk, RIG_DIR "/0000000000000000-0000000000000000.wal", SLICE_LIT("etcd"));
-    refused(&rig, RC_FOREIGN, "0000000000000000-0000000000000000.wal is a file of etcd's own log");
+    refused(&rig, RC_FOREIGN, "0000000000000000-0000000000000000.wal is an etcd WAL file");
     assert_non_null(strstr(rig.err.text, "moat import"));
     assert_int_equal(rig_count(&rig, ""), 1); /* not even a lock was put there */
     rig_fini(&rig);
@@ -178,7 +178,7 @@ static void a_renamed_segment_is_refused(void **state)
     AUTO(mem_free_at) char *three = mem_strdup(rig_segment(3));
     assert_int_equal(disk_rename(r->env.disk, rig_segment(2), three, NULL), RC_OK);
     assert_int_equal(disk_rename(r->env.disk, rig_segment(1), RIG_DIR "/x", NULL), RC_OK);
-    refused(r, RC_CORRUPT, "is segment 0000000000000002 by its header");
+    refused(r, RC_CORRUPT, "its header says WAL segment 0000000000000002");
 }
 
 static void a_short_segment_is_refused(void **state)

@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #define NEW_STORE(dir)                                                                             \
-    ", and so a new store would begin in " dir ": name the directory, or make this one if it is "  \
-    "meant"
+    ", so the server would create a new database in " dir                                          \
+    ": set the data directory, or create that directory if you want to use it"
 
 static void test_forms_of_a_flag(void **state)
 {
@@ -59,8 +59,8 @@ static void test_no_slip_of_a_script_begins_a_new_store(void **state)
 {
     (void)state;
     check_refused("--data-dir --name=a", RC_MALFORMED,
-                  "flag needs an argument: -data-dir (--name=a is a flag; if it is meant, write "
-                  "--data-dir=--name=a)");
+                  "flag needs an argument: -data-dir (--name=a looks like a flag; to use it as the "
+                  "value, write --data-dir=--name=a)");
     check_refused("--data-dir =/x", RC_MALFORMED,
                   "invalid value \"=/x\" for flag -data-dir: the value begins with an equals sign: "
                   "remove that character");
@@ -69,8 +69,8 @@ static void test_no_slip_of_a_script_begins_a_new_store(void **state)
     check_refused("--config-file=", RC_INVALID,
                   "flag --config-file is empty" NEW_STORE("default.etcd"));
     check_refused("\xe2\x80\x93name=a", RC_INVALID,
-                  "'\xe2\x80\x93name=a' is not a valid flag: the value begins with a long dash, "
-                  "write two short ones");
+                  "'\xe2\x80\x93name=a' is not a valid flag: it begins with a long dash; use two "
+                  "hyphens (--)");
 }
 
 #define NO_NUMBER "expected an integer, such as 1000"
@@ -94,7 +94,7 @@ static void test_lines_that_cannot_be_read(void **state)
                   "invalid boolean value \"maybe\" for -pre-vote: expected true or false");
     check_refused(
         "--initial-cluster-state=foo", RC_MALFORMED,
-        "invalid value \"foo\" for flag -initial-cluster-state: it is none of new|existing");
+        "invalid value \"foo\" for flag -initial-cluster-state: expected one of new|existing");
     check_refused("--listen-client-urls=foo", RC_MALFORMED,
                   "invalid value \"foo\" for flag -listen-client-urls: URL scheme must be http, "
                   "https, unix, or unixs: foo");
@@ -245,24 +245,21 @@ static void test_a_misspelled_place_of_the_data_stops_the_start(void **state)
 {
     struct check check;
     (void)state;
-    refused_env(
-        "", "ETCD_DATADIR=/x", NULL,
-        "variable ETCD_DATADIR is unknown: is ETCD_DATA_DIR meant? It decides where the data "
-        "are: correct the name, or take it out");
-    refused_env(
-        "", "MOAT_DATA_DIR=/x", NULL,
-        "variable MOAT_DATA_DIR is unknown: is ETCD_DATA_DIR meant? It decides where the data "
-        "are: correct the name, or take it out");
-    refused_env(
-        "",
-        "\xef\xbb\xbf"
-        "ETCD_DATA_DIR=/x",
-        NULL,
-        "variable \\ufeffETCD_DATA_DIR is unknown: is ETCD_DATA_DIR meant? It decides where the "
-        "data are: correct the name, or take it out");
+    refused_env("", "ETCD_DATADIR=/x", NULL,
+                "unknown variable ETCD_DATADIR: did you mean ETCD_DATA_DIR? That setting "
+                "determines where the data is stored: correct the name, or remove it");
+    refused_env("", "MOAT_DATA_DIR=/x", NULL,
+                "unknown variable MOAT_DATA_DIR: did you mean ETCD_DATA_DIR? That setting "
+                "determines where the data is stored: correct the name, or remove it");
+    refused_env("",
+                "\xef\xbb\xbf"
+                "ETCD_DATA_DIR=/x",
+                NULL,
+                "unknown variable \\ufeffETCD_DATA_DIR: did you mean ETCD_DATA_DIR? That setting "
+                "determines where the data is stored: correct the name, or remove it");
     refused_env("", "ETCD_CONFIGFILE=/x", NULL,
-                "variable ETCD_CONFIGFILE is unknown: is ETCD_CONFIG_FILE meant? It decides where "
-                "the data are: correct the name, or take it out");
+                "unknown variable ETCD_CONFIGFILE: did you mean ETCD_CONFIG_FILE? That setting "
+                "determines where the data is stored: correct the name, or remove it");
     refused_env("", "ETCD_DATA_DIR=", NULL,
                 "variable ETCD_DATA_DIR is empty" NEW_STORE("default.etcd"));
     refused_env("", "ETCD_CONFIG_FILE='/x'", NULL,
@@ -286,8 +283,8 @@ static void test_a_token_stays_as_it_was(void **state)
     check_ok(&check);
     assert_string_equal(check.conf.initial_cluster_token, "\"t\"");
     assert_true(check_noted(&check.conf, LOG_WARN,
-                            "variable ETCD_INITIAL_CLUSTER_TOKEN is taken as it stands, but the "
-                            "value begins with a literal quotation mark: remove that character"));
+                            "variable ETCD_INITIAL_CLUSTER_TOKEN is used unchanged, but the value "
+                            "begins with a literal quotation mark: remove that character"));
     check_fini(&check);
 }
 

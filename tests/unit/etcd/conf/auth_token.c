@@ -65,9 +65,9 @@ static void test_what_makes_no_sense_is_refused(void **state)
         {"jwt,sign-method=a=b", "is not NAME=VALUE"},
         {"jwt,sign-method=HS256,sign-method=HS256", "given twice"},
         {"jwt,sign-method=HS256,ttl=1h,ttl=1h", "given twice"},
-        {"jwt,sign-method=HS256,ttl=5", "is no duration"},
-        {"jwt,sign-method=HS256,ttl=-5m", "is no duration"},
-        {"jwt,sign-method=HS256,ttl=1ms", "is no duration"},
+        {"jwt,sign-method=HS256,ttl=5", "must be a duration"},
+        {"jwt,sign-method=HS256,ttl=-5m", "must be a duration"},
+        {"jwt,sign-method=HS256,ttl=1ms", "must be a duration"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {

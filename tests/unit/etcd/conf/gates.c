@@ -62,8 +62,8 @@ static void a_gate_works_or_says_why_not(void **state)
     assert_true(check.conf.compact_hash_check);
     assert_int_equal(check.conf.notes.n, 1);
     assert_string_equal(check.conf.notes.v[0].text,
-                        "the feature gate PriorityRequest changes nothing here: no request waits "
-                        "behind another kind's");
+                        "the feature gate PriorityRequest has no effect in moat: requests never "
+                        "queue behind requests of another type");
     check_fini(&check);
 }
 

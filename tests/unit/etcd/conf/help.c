@@ -42,7 +42,8 @@ static void test_help_shows_what_works_and_no_more(void **state)
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_flag *flag = &conf_flags[i];
         char line[128];
-        snprintf(line, sizeof(line), "\n  --%s '%s'\n", flag->name, flag->initial);
+        snprintf(line, sizeof(line), "\n  --%s '%s'\n", flag->name,
+                 flag->unset_differs ? "" : flag->initial);
         bool works = flag->state == CONF_WORKS || flag->state == CONF_COMMAND;
         if (works != (strstr(s, line) != NULL))
             fail_msg("--%s", flag->name);
@@ -122,7 +123,7 @@ static void test_rows_of_the_reference_have_seven_cells(void **state)
     (void)state;
     for (const char *s = printed(conf_reference); *s; s += strcspn(s, "\n") + 1) {
         size_t bars = 0;
-        if (strncmp(s, "| `--", 5) != 0 || strstr(s, "## Other names") == NULL)
+        if (strncmp(s, "| `--", 5) != 0 || strstr(s, "## Older flag names") == NULL)
             continue;
         for (const char *c = s; *c != '\n'; c++)
             bars += *c == '|';
@@ -147,8 +148,8 @@ static void test_every_feature_gate_is_explained(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(prints); i++) {
         const char *s = printed(prints[i]);
-        assert_non_null(strstr(s, "InitialCorruptCheck=false: check all data before serving"));
-        assert_non_null(strstr(s, "FastLeaseKeepAlive=true: changes nothing here, "));
+        assert_non_null(strstr(s, "InitialCorruptCheck=false: check the data for corruption"));
+        assert_non_null(strstr(s, "FastLeaseKeepAlive=true: no effect in moat, "));
     }
 }
 

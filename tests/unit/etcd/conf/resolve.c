@@ -123,10 +123,10 @@ static void test_retention_is_hours_a_duration_or_revisions(void **state)
     retention("--auto-compaction-mode revision --auto-compaction-retention 1e+06", 1000000);
     retention("--auto-compaction-mode revision --auto-compaction-retention 0s", 0);
     retention("--auto-compaction-retention 010", 10 * 3600 * second);
-    check_refused("--auto-compaction-mode revision --auto-compaction-retention 1h", RC_INVALID,
-                  "--auto-compaction-retention=1h is a time, but --auto-compaction-mode=revision "
-                  "counts revisions: write how many to keep, such as 10000, or set the mode to "
-                  "periodic");
+    check_refused(
+        "--auto-compaction-mode revision --auto-compaction-retention 1h", RC_INVALID,
+        "--auto-compaction-retention=1h is a duration, but --auto-compaction-mode=revision needs a "
+        "number of revisions, such as 10000; change the value, or set the mode to periodic");
     check_refused(
         "--auto-compaction-retention x", RC_INVALID,
         "error parsing CompactionRetention: \"x\" is neither a number nor a duration such "
@@ -188,12 +188,13 @@ static void test_flags_of_a_discovery_that_is_not_in_use_are_noted(void **state)
         const char *line;
         const char *note; /* NULL: none */
     } all[] = {
-        {"--discovery-srv-name blue", "flag --discovery-srv-name changes nothing without "
-                                      "--discovery-srv"},
+        {"--discovery-srv-name blue",
+         "flag --discovery-srv-name has no effect without --discovery-srv"},
         {"--discovery-srv x --discovery-proxy p:1",
-         "flag --discovery-proxy changes nothing without --discovery"},
+         "flag --discovery-proxy has no effect without --discovery"},
         {"--discovery http://h/t --initial-cluster-token t",
-         "flag --initial-cluster-token changes nothing: IDs depend on the token of discovery"},
+         "flag --initial-cluster-token has no effect: with discovery, the IDs are derived from the "
+         "discovery token"},
         {"--discovery http://h/t --discovery-proxy p:1 --discovery-user u:p", NULL},
         {"--discovery-srv x --discovery-srv-name blue --initial-cluster-token t", NULL},
     };
@@ -293,7 +294,7 @@ static void test_logging(void **state)
     assert_string_equal(check.conf.log_outputs.v[0], "stdout");
     check_fini(&check);
     check_refused("--log-outputs ~/x.log", RC_INVALID,
-                  "--log-outputs=~/x.log: nothing here replaces ~: write the whole path");
+                  "--log-outputs=~/x.log: moat does not expand ~: write the full path");
     check_load(&check, "--log-outputs systemd/journal,file:///x.log --enable-log-rotation", NULL);
     check_ok(&check);
     assert_string_equal(check.conf.log_outputs.v[0], "systemd/journal");
@@ -319,11 +320,10 @@ static void test_limits(void **state)
     check_ok(&check);
     assert_int_equal(check.conf.notes.n, 0);
     check_fini(&check);
-    check_refused(
-        "--max-request-bytes 33554433", RC_LIMIT,
-        "--max-request-bytes=33554433 is more than moat takes: at most 33554432 (32 MiB)");
+    check_refused("--max-request-bytes 33554433", RC_LIMIT,
+                  "--max-request-bytes=33554433 is too large: the maximum is 33554432 (32 MiB)");
     check_refused("--max-txn-ops 4294967296", RC_LIMIT,
-                  "--max-txn-ops=4294967296 is more than moat takes: at most 4294967295");
+                  "--max-txn-ops=4294967296 is too large: the maximum is 4294967295");
 }
 
 /* Each alone is right; together, or for what they count, they can hardly be meant. */
@@ -331,18 +331,18 @@ static void test_settings_that_make_no_sense_are_noted(void **state)
 {
     static const char *const cases[][2] = {
         {"--auto-compaction-retention 100000",
-         "--auto-compaction-retention=100000 keeps the history of so many hours; for revisions, "
+         "--auto-compaction-retention=100000 is a number of hours; to keep that many revisions, "
          "set --auto-compaction-mode=revision"},
         {"--quota-backend-bytes 8",
-         "--quota-backend-bytes=8 counts bytes, and is less than a single request may have "
-         "(--max-request-bytes=1572864): write a unit, such as 8G"},
-        {"--max-request-bytes 10", "--max-request-bytes=10 counts bytes, and so refuses almost "
-                                   "every request: write a unit, such as 2M"},
-        {"--cors https://a.org;", "--cors: nobody can match \"https://a.org;\""},
-        {"--debug --log-level error", "flag --log-level changes nothing beside --debug"},
+         "--quota-backend-bytes=8 is in bytes, and is smaller than the limit for one request "
+         "(--max-request-bytes=1572864): add a unit, such as 8G"},
+        {"--max-request-bytes 10", "--max-request-bytes=10 is in bytes, so almost every request "
+                                   "will be rejected: add a unit, such as 2M"},
+        {"--cors https://a.org;", "--cors: \"https://a.org;\" can never match, because it contains "
+                                  "a space or another invalid character"},
+        {"--debug --log-level error", "flag --log-level has no effect when --debug is set"},
         {"--auth-token jwt,sign-method=HS256 --auth-token-ttl 5",
-         "flag --auth-token-ttl changes nothing beside --auth-token=jwt, which has a ttl of its "
-         "own"},
+         "flag --auth-token-ttl has no effect with --auth-token=jwt, which has its own ttl option"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -408,8 +408,8 @@ static void test_no_flag_is_ignored_in_silence(void **state)
         assert_int_equal(check.conf.notes.n, 0);
         check_fini(&check);
         load_one(&check, flag, other_value(flag));
-        snprintf(sentence, sizeof(sentence),
-                 "flag --%s does not work in this version of moat yet: %s", flag->name, flag->why);
+        snprintf(sentence, sizeof(sentence), "flag --%s is not supported: %s", flag->name,
+                 flag->why);
         check_fails(&check, RC_UNSUPPORTED, sentence);
     }
 }
@@ -427,7 +427,7 @@ static void test_what_changes_nothing_says_so(void **state)
             continue;
         load_one(&check, flag, value);
         check_ok(&check);
-        snprintf(sentence, sizeof(sentence), "flag --%s changes nothing here: %s", flag->name,
+        snprintf(sentence, sizeof(sentence), "flag --%s has no effect in moat: %s", flag->name,
                  flag->why);
         assert_true(check_noted(&check.conf, LOG_WARN, sentence));
         check_fini(&check);
@@ -438,8 +438,8 @@ static void test_an_old_name_is_named_as_it_was_given(void **state)
 {
     (void)state;
     check_refused("--experimental-enable-distributed-tracing", RC_UNSUPPORTED,
-                  "flag --experimental-enable-distributed-tracing does not work in this version of "
-                  "moat yet: it sends no traces");
+                  "flag --experimental-enable-distributed-tracing is not supported: moat does not "
+                  "send traces");
 }
 
 int main(void)

@@ -42,7 +42,7 @@ static void all_members_are_read(void **state)
     assert_int_equal(r.backups_max, 5);
     assert_int_equal(notes.n, 1);
     assert_string_equal(notes.v[0].text,
-                        "--log-rotation-config-json: unknown name other is ignored (known are "
+                        "--log-rotation-config-json: unknown key other is ignored (valid keys are "
                         "maxsize, maxage, maxbackups, localtime and compress)");
     conf_notes_fini(&notes);
     assert_int_equal(conf_rotation_parse("{\"maxsize\": 1e2, \"maxage\": \"7\", \"compress\": "
@@ -57,7 +57,7 @@ static void all_members_are_read(void **state)
 static void what_is_no_configuration_is_refused(void **state)
 {
     (void)state;
-    expect_refusal("={\"maxsize\": 5}", "={\"maxsize\" stands where a name must");
+    expect_refusal("={\"maxsize\": 5}", "expected a key, found ={\"maxsize\"");
     expect_refusal("{", "improperly formatted log rotation config: ");
     expect_refusal("", "improperly formatted log rotation config: ");
     expect_refusal("[1]", "improperly formatted log rotation config: ");
@@ -66,8 +66,8 @@ static void what_is_no_configuration_is_refused(void **state)
         "--log-rotation-config-json: maxsize is true: expected an integer, such as 1000");
     expect_refusal("{\"localtime\":\"maybe\"}", "localtime is maybe: expected true or false");
     expect_refusal("{\"maxage\":{}}", "maxage is a list or an object, and must be a single value");
-    expect_refusal("{\"maxage\":-1}", "none is negative");
-    expect_refusal("{\"maxsize\":99999999}", "maxsize is megabytes up to");
+    expect_refusal("{\"maxage\":-1}", "must be non-negative");
+    expect_refusal("{\"maxsize\":99999999}", "maxsize (megabytes, at most");
 }
 
 static void it_takes_one_file(void **state)
@@ -87,9 +87,9 @@ static void it_takes_one_file(void **state)
     check_fini(&check);
     check_load(&check, "--log-outputs=a --log-rotation-config-json={}", NULL);
     check_ok(&check);
-    assert_true(check_noted(&check.conf, LOG_WARN,
-                            "flag --log-rotation-config-json changes nothing without "
-                            "--enable-log-rotation"));
+    assert_true(
+        check_noted(&check.conf, LOG_WARN,
+                    "flag --log-rotation-config-json has no effect without --enable-log-rotation"));
     check_fini(&check);
     check_load(&check, "--enable-log-rotation --log-outputs=stderr,a", NULL);
     check_ok(&check);

@@ -111,9 +111,8 @@ static void plaintext_beside_certificates_is_noted(void **state)
 static void names_without_certificates_are_noted(void **state)
 {
     (void)state;
-    static const char text[] =
-        "everybody may connect to https://127.0.0.1:1: whose certificates are allowed, or revoked, "
-        "counts only with --client-cert-auth";
+    static const char text[] = "anyone can connect to https://127.0.0.1:1: allowed names and "
+                               "revocation lists are checked only with --client-cert-auth";
     static const struct {
         const char *flags;
         bool noted;
@@ -138,11 +137,11 @@ static void a_member_is_bound_to_a_certificate_that_it_must_show(void **state)
     (void)state;
     struct check check;
     check_refused("--peer-identity tofu --listen-peer-urls http://127.0.0.1:1", RC_INVALID,
-                  "--peer-identity binds members to their certificates, and at http://127.0.0.1:1 "
-                  "nobody must show one: give an https URL");
+                  "--peer-identity needs peer certificates, but http://127.0.0.1:1 does not "
+                  "require them: use an https URL");
     check_refused(PEER "--peer-identity san", RC_INVALID,
-                  "--peer-identity binds members to their certificates, and at https://127.0.0.1:1 "
-                  "nobody must show one: give --peer-trusted-ca-file");
+                  "--peer-identity needs peer certificates, but https://127.0.0.1:1 does not "
+                  "require them: use --peer-trusted-ca-file");
     check_load(&check, PEER "--peer-identity san --peer-trusted-ca-file c", NULL);
     check_ok(&check);
     check_fini(&check);

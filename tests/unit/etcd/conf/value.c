@@ -73,12 +73,12 @@ static void test_reasons_say_what_to_write(void **state)
         {"pre-vote", "maybe", "expected true or false"},
         {"grpc-keepalive-timeout", "5",
          "the duration has no unit: write 5s for seconds, or use ms, m or h"},
-        {"initial-cluster-state", "foo", "it is none of new|existing"},
+        {"initial-cluster-state", "foo", "expected one of new|existing"},
         {"max-concurrent-streams", "5000000000", "the value must be at most 4294967295"},
         {"listen-client-urls", "foo", "URL scheme must be http, https, unix, or unixs: foo"},
-        {"data-dir", "~/x", "nothing here replaces ~: write the whole path"},
-        {"data-dir", "/home/$USER/x", "nothing here replaces $USER/x: write the whole path"},
-        {"data-dir", "${DATA}", "nothing here replaces ${DATA}: write the whole path"},
+        {"data-dir", "~/x", "moat does not expand ~: write the full path"},
+        {"data-dir", "/home/$USER/x", "moat does not expand $USER/x: write the full path"},
+        {"data-dir", "${DATA}", "moat does not expand ${DATA}: write the full path"},
         {"data-dir", "\"/x\"",
          "the value begins with a literal quotation mark: remove that character"},
         {"name", "a\r",
@@ -86,10 +86,11 @@ static void test_reasons_say_what_to_write(void **state)
         {"wal-dir", ".\t", "the value ends with a tab: remove that character"},
         {"data-dir", "=/x", "the value begins with an equals sign: remove that character"},
         {"data-dir", "/x # the disk",
-         "the comment in it is part of it here: write it on a line of its own"},
-        {"name", "a # me", "the comment in it is part of it here: write it on a line of its own"},
-        {"wal-dir", "/x;", "it ends with ;: remove that character"},
-        {"data-dir", "null", "null stands for a value that was missing: write the whole path"},
+         "the value includes a trailing comment: move the comment to its own line"},
+        {"name", "a # me",
+         "the value includes a trailing comment: move the comment to its own line"},
+        {"wal-dir", "/x;", "the value ends with ;: remove that character"},
+        {"data-dir", "null", "null is a placeholder for a missing value: write the full path"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -110,8 +111,8 @@ static void test_a_directory_of_a_refused_name_is_pointed_out(void **state)
     assert_int_equal(rmdir("'conf-test.etcd'"), 0);
     assert_int_equal(rc, RC_INVALID);
     assert_string_equal(
-        err.text, "the value begins with a literal quotation mark: remove that character (there is "
-                  "a directory of exactly this name: if the data are in it, rename it, too)");
+        err.text, "the value begins with a literal quotation mark: remove that character (a "
+                  "directory with exactly this name exists: if it holds the data, rename it too)");
 }
 
 static void test_a_directory_may_have_a_dollar_in_its_name(void **state)

@@ -115,7 +115,7 @@ static void test_a_file_like_etcds_sample_loads(void **state)
                     "]\n"
                     "tls-min-version: 'TLS1.2'\n");
     assert_true(check_noted(&check.conf, LOG_WARN,
-                            "conf-test.yml:10: key enable-pprof changes nothing here: there is no "
+                            "conf-test.yml:10: key enable-pprof has no effect in moat: moat has no "
                             "Go runtime to profile"));
     check_fini(&check);
 }
@@ -130,8 +130,9 @@ static void test_the_file_replaces_all_other_flags(void **state)
     check_ok(&check);
     assert_string_equal(check.conf.name, "default");
     assert_string_equal(check.conf.data_dir, "f");
-    assert_true(check_noted(&check.conf, LOG_WARN,
-                            "flag --name is ignored, since conf-test.yml is read instead"));
+    assert_true(check_noted(
+        &check.conf, LOG_WARN,
+        "flag --name is ignored because the configuration file conf-test.yml is used instead"));
     assert_true(
         check_noted(&check.conf, LOG_INFO,
                     "loaded server configuration, other configuration command line flags "
@@ -179,11 +180,11 @@ static void test_mistakes_are_named_with_their_line(void **state)
     refused("pre-vote: 2\n", RC_INVALID,
             "conf-test.yml:1: invalid value \"2\" for key pre-vote: expected true or false");
     refused("name: [a, b]\n", RC_INVALID,
-            "conf-test.yml:1: key name: a list or mapping stands where a single value must");
+            "conf-test.yml:1: key name: expected a single value, found a list or mapping");
     refused("log-outputs: [[a]]\n", RC_INVALID,
-            "conf-test.yml:1: key log-outputs: a list or mapping stands where a single value must");
+            "conf-test.yml:1: key log-outputs: expected a single value, found a list or mapping");
     refused("name: \"a\\0b\"\n", RC_INVALID,
-            "conf-test.yml:1: key name: a value has a zero byte in it");
+            "conf-test.yml:1: key name: the value contains a NUL byte");
     refused("? [a]\n: b\n", RC_INVALID, "conf-test.yml:1: a key must be a single word");
     refused("client-transport-security: foo\n", RC_INVALID,
             "conf-test.yml:1: client-transport-security must be a mapping (lines of key: value)");
@@ -191,7 +192,7 @@ static void test_mistakes_are_named_with_their_line(void **state)
             "conf-test.yml:1: invalid value \"foo\" for key listen-client-urls: URL scheme must be "
             "http, https, unix, or unixs: foo");
     refused("initial-cluster-state: foo\n", RC_INVALID,
-            "conf-test.yml:1: invalid value \"foo\" for key initial-cluster-state: it is none of "
+            "conf-test.yml:1: invalid value \"foo\" for key initial-cluster-state: expected one of "
             "new|existing");
 }
 
@@ -203,16 +204,16 @@ static void test_the_line_to_blame_is_named(void **state)
     refused("name: a\ndata-dir: \"/x\nwal-dir: /y\n\n", RC_INVALID,
             "conf-test.yml:2: the quotation mark is not closed");
     refused("```yaml\nname: a\n```\n", RC_INVALID,
-            "conf-test.yml:1: found character that cannot start any token (what begins with ` "
-            "needs quotation marks around it)");
+            "conf-test.yml:1: found character that cannot start any token (a value that begins "
+            "with ` must be quoted)");
 }
 
 static void test_what_does_not_work_yet_is_named_with_its_line(void **state)
 {
     (void)state;
     refused("name: a\nexperimental-enable-v2v3: /v2\n", RC_UNSUPPORTED,
-            "conf-test.yml:2: key experimental-enable-v2v3 does not work in this version of moat "
-            "yet: the keys of v2 are apart from those of v3, and --enable-v2 serves them");
+            "conf-test.yml:2: key experimental-enable-v2v3 is not supported: moat stores v2 keys "
+            "separately from v3 keys; use --enable-v2 to serve them");
 }
 
 static void test_durations_are_nanoseconds_or_text(void **state)
@@ -240,8 +241,9 @@ static void test_unknown_and_repeated_keys_warn(void **state)
     assert_true(check_noted(
         &check.conf, LOG_WARN,
         "conf-test.yml:1: unknown key log-levle is ignored (the nearest is log-level)"));
-    assert_true(check_noted(&check.conf, LOG_WARN,
-                            "conf-test.yml:3: key name sets what was set above, and counts alone"));
+    assert_true(check_noted(
+        &check.conf, LOG_WARN,
+        "conf-test.yml:3: key name overrides an earlier line that sets the same option"));
     assert_true(check_noted(&check.conf, LOG_WARN,
                             "conf-test.yml:4: unknown key cert-file is ignored (the nearest is "
                             "client-transport-security.cert-file)"));
@@ -266,7 +268,7 @@ static void test_aliases_and_merges(void **state)
     assert_string_equal(check.conf.data_dir, "own");
     assert_string_equal(check.conf.wal_dir, "w");
     for (size_t i = 0; i < check.conf.notes.n; i++)
-        assert_null(strstr(check.conf.notes.v[i].text, "counts alone"));
+        assert_null(strstr(check.conf.notes.v[i].text, "overrides an earlier line"));
     check_fini(&check);
 }
 
@@ -294,8 +296,8 @@ static void test_a_second_document_is_refused(void **state)
     assert_string_equal(check.conf.name, "a");
     check_fini(&check);
     refused("name: a\n---\ndata-dir: b\n", RC_INVALID,
-            "conf-test.yml:3: a second document begins here, and only the first would count: take "
-            "out the line --- before it");
+            "conf-test.yml:3: a second YAML document begins here, but only the first would be "
+            "read: remove the --- line before it");
 }
 
 static void test_lists_stand_as_flags_or_as_yaml_has_them(void **state)
@@ -333,15 +335,15 @@ static void test_numbers_in_other_spellings(void **state)
     assert_true(check.conf.grpc_keepalive_timeout_ns == 20000000000);
     assert_int_equal(check.conf.auto_compaction, 1000000);
     assert_true(check_noted(&check.conf, LOG_WARN,
-                            "conf-test.yml:7: key warning-apply-duration: 100 counts nanoseconds "
-                            "here; write a unit, such as 100s"));
+                            "conf-test.yml:7: key warning-apply-duration: 100 without a unit means "
+                            "nanoseconds; add a unit, such as 100s"));
     check_fini(&check);
 }
 
 #define NEW_STORE                                                                                  \
-    ", and so a new store would begin in default.etcd: name the directory, or make this one if "   \
-    "it is meant"
-#define IN_DOUBT " It decides where the data are: correct the name, or take it out"
+    ", so the server would create a new database in default.etcd: set the data directory, or "     \
+    "create that directory if you want to use it"
+#define IN_DOUBT " That setting determines where the data is stored: correct the name, or remove it"
 
 /* Each would have started an empty store beside the one that is meant. */
 static void test_a_misspelled_place_of_the_data_stops_the_start(void **state)
@@ -349,21 +351,21 @@ static void test_a_misspelled_place_of_the_data_stops_the_start(void **state)
     struct check check;
     (void)state;
     refused("data-dirr: /x\n", RC_INVALID,
-            "conf-test.yml:1: key data-dirr is unknown: is data-dir meant?" IN_DOUBT);
+            "conf-test.yml:1: unknown key data-dirr: did you mean data-dir?" IN_DOUBT);
     refused("snapshot-count: 5\nnmae: a\n", RC_INVALID,
-            "conf-test.yml:2: key nmae is unknown: is name meant?" IN_DOUBT);
+            "conf-test.yml:2: unknown key nmae: did you mean name?" IN_DOUBT);
     load_ok(&check, "data-dir: /x\nnmae: a\n"); /* it is elsewhere by no misspelling */
     check_fini(&check);
     refused("dataDir: /x\n", RC_INVALID,
-            "conf-test.yml:1: key dataDir is unknown: is data-dir meant?" IN_DOUBT);
+            "conf-test.yml:1: unknown key dataDir: did you mean data-dir?" IN_DOUBT);
     refused("etcd:\n  data-dir: /x\n", RC_INVALID,
-            "conf-test.yml:2: key etcd.data-dir is unknown: is data-dir meant?" IN_DOUBT);
+            "conf-test.yml:2: unknown key etcd.data-dir: did you mean data-dir?" IN_DOUBT);
     refused("client-transport-security:\n  auto-tls: false\n  wal-dir: /x\n", RC_INVALID,
-            "conf-test.yml:3: key client-transport-security.wal-dir is unknown: is wal-dir "
-            "meant?" IN_DOUBT);
+            "conf-test.yml:3: unknown key client-transport-security.wal-dir: did you mean "
+            "wal-dir?" IN_DOUBT);
     refused("data-dir: ~\n", RC_INVALID,
-            "conf-test.yml:1: invalid value \"~\" for key data-dir: nothing here replaces ~: write "
-            "the whole path");
+            "conf-test.yml:1: invalid value \"~\" for key data-dir: moat does not expand ~: write "
+            "the full path");
     load_ok(&check, "data-dirr: /x\ndata-dir: /y\n");
     assert_string_equal(check.conf.data_dir, "/y");
     check_fini(&check);
@@ -391,16 +393,17 @@ static void test_a_file_that_names_no_place_begins_no_store_unasked(void **state
     refused("data-dir: ''\n", RC_INVALID, "conf-test.yml:1: key data-dir is empty" NEW_STORE);
     refused("data-dir:\n", RC_INVALID, "conf-test.yml:1: key data-dir is empty" NEW_STORE);
     refused("data-dir:\ndata-dirr: /x\n", RC_INVALID,
-            "conf-test.yml:2: key data-dirr is unknown: is data-dir meant?" IN_DOUBT);
+            "conf-test.yml:2: unknown key data-dirr: did you mean data-dir?" IN_DOUBT);
     refused("env:\n  - name: ETCD_DATA_DIR\n    value: /x\n", RC_INVALID,
-            "no key in conf-test.yml is known" NEW_STORE);
+            "conf-test.yml contains no known key" NEW_STORE);
     refused("data-dir: <no value>\n", RC_INVALID,
-            "conf-test.yml:1: invalid value \"<no value>\" for key data-dir: <no value> stands for "
-            "a value that was missing: write the whole path");
+            "conf-test.yml:1: invalid value \"<no value>\" for key data-dir: <no value> is a "
+            "placeholder for a missing value: write the full path");
     refused("data-dir: /x\n wal-dir /y\n", RC_INVALID,
-            "conf-test.yml:1: key data-dir: line 2 is indented, and so a part of this value");
+            "conf-test.yml:1: key data-dir: line 2 is indented, so it becomes part of this value");
     check_load_file(&check, "log-level: info\n", "--data-dir /x");
-    check_fails(&check, RC_INVALID, "conf-test.yml is read instead of flag --data-dir" NEW_STORE);
+    check_fails(&check, RC_INVALID,
+                "the configuration file conf-test.yml overrides flag --data-dir" NEW_STORE);
     assert_int_equal(mkdir("default.etcd", 0700), 0);
     check_load_file(&check, "log-level: info\n", "--data-dir /x");
     assert_int_equal(rmdir("default.etcd"), 0);
@@ -413,15 +416,14 @@ static void test_what_cannot_be_seen_is_named(void **state)
 {
     (void)state;
     refused("snapshot-count: 5\nname:\xc2\xa0one\nlog-level: info\n", RC_INVALID,
-            "conf-test.yml:2: could not find expected ':' (the line has a no-break space in it: "
-            "write plain spaces)");
+            "conf-test.yml:2: could not find expected ':' (the line contains a no-break space: use "
+            "plain spaces)");
     refused("name:\xc2\xa0one\nlog-level: info\n", RC_INVALID,
-            "conf-test.yml:1: could not find expected ':' (the line has a no-break space in it: "
-            "write plain spaces)");
-    refused(
-        "log-level: info\r\n\tname: one\r\n", RC_INVALID,
-        "conf-test.yml:2: found a tab character that violates indentation (the line has a tab in "
-        "it: write plain spaces)");
+            "conf-test.yml:1: could not find expected ':' (the line contains a no-break space: use "
+            "plain spaces)");
+    refused("log-level: info\r\n\tname: one\r\n", RC_INVALID,
+            "conf-test.yml:2: found a tab character that violates indentation (the line contains a "
+            "tab: use plain spaces)");
     refused("\xc2\xa0name: a\n", RC_INVALID,
             "conf-test.yml:1: key \"\\u00a0name\": the value begins with a no-break space: remove "
             "that character");
@@ -452,10 +454,10 @@ static void test_listening_without_advertising_warns_in_a_file(void **state)
     (void)state;
     load_ok(&check, "listen-client-urls: http://127.0.0.1:1\n");
     assert_string_equal(check.conf.advertise_client_urls.v[0].text, "http://localhost:2379");
-    assert_true(check_noted(&check.conf, LOG_WARN,
-                            "conf-test.yml:1: key listen-client-urls is set but "
-                            "advertise-client-urls is not: clients that ask are sent to "
-                            "http://localhost:2379"));
+    assert_true(
+        check_noted(&check.conf, LOG_WARN,
+                    "conf-test.yml:1: key listen-client-urls is set but advertise-client-urls is "
+                    "not: this member advertises http://localhost:2379 to clients"));
     check_fini(&check);
 }
 

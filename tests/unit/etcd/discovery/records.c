@@ -103,13 +103,13 @@ static void test_what_could_split_the_members_is_refused(void **state)
         {"plain", "https://a:1",
          "bootstrap at http://a:1 from DNS for etcd-server has scheme mismatch with expected peer "
          "https://a:1"},
-        {"mixed", "https://a:1", "would be spoken to without TLS", "ca.pem"},
-        {"mixed", NULL, "would be spoken to without TLS", "ca.pem"},
-        {"twice", "http://a:1", "the others would count two"},
-        {"zero", "http://a:1", "which nobody can connect to"},
+        {"mixed", "https://a:1", "would be contacted without TLS", "ca.pem"},
+        {"mixed", NULL, "would be contacted without TLS", "ca.pem"},
+        {"twice", "http://a:1", "other members would count it twice"},
+        {"zero", "http://a:1", "contains the invalid address"},
         {"many", "https://a:1", "more than 64 members"},
-        {"half", "http://a:1", "i/o timeout; so it is not known who the members are"},
-        {"other-half", "https://a:1", "i/o timeout; so it is not known who the members are"},
+        {"half", "http://a:1", "i/o timeout; the member list cannot be determined"},
+        {"other-half", "https://a:1", "i/o timeout; the member list cannot be determined"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(all); i++)

@@ -178,7 +178,7 @@ static void data_do_not_go_on_without_their_log(void **state)
     assert_int_equal(open_dir(b, b->root, ""), RC_OK);
     assert_int_equal(datadir_check_log(&b->dir, &b->disk, 0, &b->err), RC_OK); /* restored */
     assert_int_equal(datadir_check_log(&b->dir, &b->disk, 7, &b->err), RC_NOT_FOUND);
-    assert_non_null(strstr(b->err.text, "give the --wal-dir that they had"));
+    assert_non_null(strstr(b->err.text, "Check --wal-dir, mount the WAL's volume"));
     assert_int_equal(mkdir(b->dir.wal, 0700), 0);
     make_file(b, "/moat/wal/lock");
     assert_false(datadir_has_log(&b->dir, &b->disk));
@@ -189,7 +189,7 @@ static void data_do_not_go_on_without_their_log(void **state)
     b->err = (struct err){0};
     assert_int_equal(open_dir(b, b->root, at(b, "/elsewhere")), RC_OK);
     assert_int_equal(datadir_check(&b->dir, &b->disk, &b->err), RC_NOT_FOUND);
-    assert_non_null(strstr(b->err.text, at(b, "/moat/wal; start without --wal-dir")));
+    assert_non_null(strstr(b->err.text, at(b, "/moat/wal. Start without --wal-dir")));
 }
 
 static void what_a_killed_process_left_is_removed(void **state)

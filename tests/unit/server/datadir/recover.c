@@ -222,20 +222,21 @@ static void what_is_not_a_stopped_member_is_refused(void **state)
 {
     struct bench *b = *state;
     struct storage *storage = NULL;
-    expect_refused(b, RC_NOT_FOUND, "name the directory that the server has as its --data-dir");
+    expect_refused(b, RC_NOT_FOUND, "does not exist: specify the server's --data-dir");
     live(b, NULL, put);
     assert_int_equal(store_open(&(struct store_options){.path = b->dir.db}, &storage, &b->err),
                      RC_OK);
     expect_refused(b, RC_LOCKED, "in use by another process");
     storage_close(storage);
     b->at.wal_dir = "/proc/nowhere";
-    expect_refused(b, RC_NOT_FOUND, "give the --wal-dir that the server has");
+    expect_refused(b, RC_NOT_FOUND, "specify the server's --wal-dir");
     b->at.wal_dir = "";
     (void)report(b);
     if (geteuid() != 0)
         return;
     assert_int_equal(chown(b->dir.root, NOBODY, (gid_t)-1), 0);
-    expect_refused(b, RC_PERMISSION, "whose server could not open what another user leaves there");
+    expect_refused(b, RC_PERMISSION,
+                   "the server could not open files that another user creates there");
 }
 
 static void a_log_of_another_member_is_refused(void **state)
@@ -248,7 +249,7 @@ static void a_log_of_another_member_is_refused(void **state)
     live(b, NULL, put);
     assert_int_equal(report(b)->member_id, OTHER);
     move(b->away, b->dir.wal);
-    expect_refused(b, RC_FOREIGN, "is another member's than the data in");
+    expect_refused(b, RC_FOREIGN, "belong to different members");
 }
 
 static void it_goes_on_alone_with_all_that_its_log_has(void **state)

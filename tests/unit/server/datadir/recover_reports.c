@@ -55,7 +55,7 @@ static void what_is_no_report_is_refused(void **state)
         struct err err = {0};
         struct pb_recover_report r;
         assert_int_equal(report_read(slice_str(texts[i]), &arena, &r, &err), RC_INVALID);
-        assert_non_null(strstr(err.text, "it is no report of `moat recover report -w json`"));
+        assert_non_null(strstr(err.text, "is not a report from `moat recover report -w json`"));
         arena_fini(&arena);
     }
 }
@@ -137,7 +137,7 @@ static void what_cannot_be_compared_is_refused(void **state)
     struct err err = {0};
     struct pb_recover_report v[] = {report(1, 7, 10, 9), report(1, 7, 11, 9)};
     assert_int_equal(reports_compare(v, 2, &arena, &c, &err), RC_EXISTS);
-    assert_non_null(strstr(err.text, "two reports of member 1"));
+    assert_non_null(strstr(err.text, "two reports from member 1"));
     err = (struct err){0};
     v[1].member_id = 2;
     v[1].cluster_id = 0xdd;

@@ -30,12 +30,12 @@ static void what_is_missing_is_named(void **state)
     (void)snprintf(db, sizeof(db), "%s/not/there/yet", p->dir);
     assert_int_equal(volume_check(db, db, &err), RC_NO_SPACE);
     assert_non_null(strstr(err.text, db));
-    assert_non_null(strstr(err.text, "it takes 204 MiB, and 203 MiB are free"));
+    assert_non_null(strstr(err.text, "it needs 204 MiB, but only 203 MiB are free"));
     assert_int_equal(volume_check(db, "/dev/shm/log", &err), RC_OK); /* two volumes share it */
     mounted(p->dir, "size=100m", MS_REMOUNT);
     err = (struct err){0};
     assert_int_equal(volume_check("/tmp/db", db, &err), RC_NO_SPACE);
-    assert_non_null(strstr(err.text, "it takes 132 MiB"));
+    assert_non_null(strstr(err.text, "it needs 132 MiB"));
     mounted(p->dir, "size=204m", MS_REMOUNT);
     assert_int_equal(volume_check(db, db, &err), RC_OK);
     assert_int_equal(volume_check("/proc/db", "relative", &err), RC_OK); /* knows no size */

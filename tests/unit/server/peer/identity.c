@@ -81,7 +81,8 @@ static void a_certificate_is_for_the_members_hosts(void **state)
     X509 *other = certificate("DNS:m2.example,IP:10.0.0.2");
     assert_int_equal(judge(p, SECOND, own, &why), RC_OK);
     assert_int_equal(judge(p, SECOND, other, &why), RC_FOREIGN);
-    assert_non_null(strstr(why.text, "not valid for a host of member 51's peer URLs (http://127."));
+    assert_non_null(
+        strstr(why.text, "not valid for any host in the peer URLs of member 51 (http://127."));
     assert_int_equal(judge(p, SECOND, NULL, &why), RC_OK); /* the CA was not asked either */
     assert_int_equal(judge_dialled(p, SECOND, own, &why), RC_OK);
     assert_int_equal(judge_dialled(p, SECOND, other, &why), RC_FOREIGN);
@@ -106,7 +107,7 @@ static void the_first_key_of_a_member_is_its_key(void **state)
         assert_int_equal(judge(p, SECOND, second, &why), RC_OK);
         assert_int_equal(judge(p, THIRD, third, &why), RC_OK);
         assert_int_equal(judge(p, SECOND, third, &why), RC_FOREIGN);
-        assert_non_null(strstr(why.text, "member 51 came first"));
+        assert_non_null(strstr(why.text, "the key pinned for member 51"));
         assert_non_null(strstr(why.text, keys)); /* where to let it have a new one */
         assert_int_equal(judge(p, THIRD, second, &why), RC_FOREIGN);
     }
@@ -177,7 +178,7 @@ static void an_unknown_id_is_heard_only_for_want_of_a_leader(void **state)
     p->opt.keys = keys;
     lab_until(&lab, is_led);
     assert_int_equal(judge(p, 0x99, second, &why), RC_FOREIGN);
-    assert_non_null(strstr(why.text, "99 is not known here as a member"));
+    assert_non_null(strstr(why.text, "99 is not a known member"));
     p->opt.identity = PEERS_IDENTITY_OFF;
     assert_int_equal(judge(p, 0x99, second, &why), RC_FOREIGN);
     p->opt.identity = PEERS_IDENTITY_HOSTS;
@@ -189,7 +190,7 @@ static void an_unknown_id_is_heard_only_for_want_of_a_leader(void **state)
     assert_int_equal(judge(p, 0x99, second, &why), RC_OK);
     assert_int_equal(judge(p, SECOND, second, &why), RC_OK); /* that was not remembered */
     assert_int_equal(judge(p, 0x99, second, &why), RC_FOREIGN);
-    assert_non_null(strstr(why.text, "its key is that of member 0000000000000051"));
+    assert_non_null(strstr(why.text, "key is already pinned for member 0000000000000051"));
     assert_int_equal(judge(p, THIRD, second, &why), RC_FOREIGN);
     assert_int_equal(unlink(keys), 0);
     X509_free(second);

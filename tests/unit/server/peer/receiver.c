@@ -127,13 +127,13 @@ static void strangers_are_refused_in_words(void **state)
     struct lab *l = opened();
     struct peer_hello h = hello();
     h.oldest = h.newest = PEER_VERSION_NEWEST + 1;
-    expect_refused(l, h, PEER_REFUSED, "upgrade one version after the other");
+    expect_refused(l, h, PEER_REFUSED, "upgrade one release at a time");
     h = hello();
     h.cluster++;
     expect_refused(l, h, PEER_REFUSED, "cluster ID mismatch");
     h = hello();
     h.from = LAB_FIRST;
-    expect_refused(l, h, PEER_REFUSED, "it says that it is member 50");
+    expect_refused(l, h, PEER_REFUSED, "the connecting peer claims member ID 50");
     lab_close(l);
 }
 
@@ -144,7 +144,7 @@ static void messages_for_another_member_are_refused(void **state)
     struct lab *l = opened();
     struct peer_hello h = hello();
     h.to += 7;
-    expect_refused(l, h, PEER_REFUSED, "it looks for member 57, and this is 50");
+    expect_refused(l, h, PEER_REFUSED, "meant for member 57 but reached member 50");
     lab_close(l);
 }
 
@@ -237,7 +237,7 @@ static void what_cannot_be_understood_ends_the_connection(void **state)
     call(l, &c);
     assert_int_equal(greet(&c, &h), RC_OK);
     assert_int_equal(say_message(&c, SLICE_LIT("\x01 nonsense")), RC_MALFORMED);
-    assert_non_null(strstr(l->logged, "peer.not_understood member 51 sends a message of kind 1"));
+    assert_non_null(strstr(l->logged, "peer.not_understood member 51 sent a message of type 1"));
     hang_up(&c);
     lab_close(l);
 }

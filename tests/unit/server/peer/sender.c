@@ -195,7 +195,7 @@ static void silence_ends_a_connection(void **state)
     assert_true(is_connected(l)); /* one ping without an answer is nothing */
     lab_skip_ms(l, OUTLET_SILENT_MS + 1);
     lab_until(l, is_disconnected);
-    assert_string_equal(trouble(l), "it does not answer any more");
+    assert_string_equal(trouble(l), "the peer has stopped responding");
     lab_until(l, is_called_again);
     end(l);
 }
@@ -206,7 +206,7 @@ static void who_does_not_answer_the_hello_is_left(void **state)
     struct lab *l = greeted();
     lab_skip_ms(l, OUTLET_DIAL_MS + 1);
     lab_until(l, is_troubled);
-    assert_string_equal(trouble(l), "it does not answer");
+    assert_string_equal(trouble(l), "the peer does not respond");
     end(l);
 }
 
@@ -232,9 +232,10 @@ static void a_refusal_is_told_once(void **state)
     answer(PEER_REFUSED, "for this reason");
     lab_until(l, is_troubled);
     lab_until(l, is_tried_often);
-    assert_string_equal(trouble(l), "it refuses us: for this reason");
+    assert_string_equal(trouble(l), "the peer rejected this member: for this reason");
     lab_until(l, is_in_log);
-    const char *line = strstr(l->logged, "peer.unreachable it refuses us: for this reason\n");
+    const char *line =
+        strstr(l->logged, "peer.unreachable the peer rejected this member: for this reason\n");
     assert_non_null(line);
     assert_null(strstr(strchr(line, '\n'), "for this reason"));
     assert_int_equal(l->sides[0].removed, 0);
@@ -267,7 +268,7 @@ static void another_program_is_recognized(void **state)
     buf_append_str(&other.out, "HTTP/1.1 400 Bad Request\r\n\r\n");
     other.layer->below->wake(other.layer->below);
     lab_until(l, is_troubled);
-    assert_non_null(strstr(trouble(l), "is no moat"));
+    assert_non_null(strstr(trouble(l), "is not moat"));
     end(l);
 }
 
@@ -358,7 +359,7 @@ static void a_member_may_move_while_it_is_dialled(void **state)
     outlet_move(o, secure);
     while (!outlet_trouble(o)[0])
         lab_turns(l, 1);
-    assert_non_null(strstr(outlet_trouble(o), "its URL is https"));
+    assert_non_null(strstr(outlet_trouble(o), "the peer URL is https"));
     outlet_close(o);
     end(l);
 }

@@ -380,7 +380,7 @@ static void a_part_of_another_whole_is_found(void **state)
     assert_int_equal(tell_part(c, TRANSFER_PART_BYTES + 5, 0), RC_MALFORMED); /* behind its end */
     lab_until(l, has_ended);
     assert_false(is_here(l));
-    assert_non_null(strstr(l->logged, "the checksum is another from byte 32768 on"));
+    assert_non_null(strstr(l->logged, "checksum mismatch in the data from byte 32768 on"));
     c->ops->close(c, RC_END);
     lab_close(l);
 }

@@ -153,13 +153,14 @@ static void the_flags_must_name_the_members_that_there_are(void **state)
     struct web w;
     open_web(&w);
     struct joined j = join_with(&w, "c=http://127.0.0.1:3,");
-    expect_refused(&j, RC_INVALID, "member count is unequal: the cluster has 2 members, and");
+    expect_refused(&j, RC_INVALID, "member count is unequal: the cluster has 2 members, but");
     snprintf(w.members, sizeof(w.members),
              "[{\"id\":1,\"peerURLs\":[\"http://127.0.0.1:%u\"]},"
              "{\"id\":7,\"peerURLs\":[\"http://127.0.0.1:9\"]}]",
              w.port);
     j = join_with(&w, "");
-    expect_refused(&j, RC_INVALID, "no member of the cluster has those of b (http://127.0.0.1:1)");
+    expect_refused(&j, RC_INVALID,
+                   "no member of the cluster has the peer URLs given for b (http://127.0.0.1:1)");
     close_web(&w);
 }
 
@@ -173,7 +174,7 @@ static void an_etcd_is_not_joined(void **state)
     expect_refused(&j, RC_FOREIGN, "is an etcd");
     w.version = "<html>It works!</html>";
     j = join_with(&w, "");
-    expect_refused(&j, RC_MALFORMED, "is no member");
+    expect_refused(&j, RC_MALFORMED, "is not a cluster member");
     close_web(&w);
 }
 
@@ -187,7 +188,7 @@ static void what_makes_no_sense_is_refused(void **state)
     for (size_t i = 0; i < ARRAY_LEN(pages); i++) {
         snprintf(w.members, sizeof(w.members), "%s", pages[i]);
         struct joined j = join_with(&w, "");
-        expect_refused(&j, RC_MALFORMED, "does not say who the members are");
+        expect_refused(&j, RC_MALFORMED, "did not return a member list");
     }
     close_web(&w);
 }

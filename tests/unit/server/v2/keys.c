@@ -54,7 +54,7 @@ static void v3s_authentication_stops_the_writes_behind_it(void **state)
     ask(&l, &a, "PUT /v2/keys/k", NULL, "");
     l.halted = false;
     lab_pass_ms(&l, 500);
-    assert_int_equal(leave_with(&a, "is closed"), 401);
+    assert_int_equal(leave_with(&a, "is blocked"), 401);
     assert_false(has(&l, "/k"));
     lab_close(&l);
 }

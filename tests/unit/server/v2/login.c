@@ -150,7 +150,7 @@ static void a_change_that_gets_its_turn_too_late_is_not_made(void **state)
     l.halted = false;
     lab_run(&l);
     assert_int_equal(leave(&a[0]), 201);
-    assert_int_equal(leave_with(&a[1], "too many others change"), 500);
+    assert_int_equal(leave_with(&a[1], "too many clients are changing"), 500);
     assert_int_equal(leave(&a[2]), 201);
     assert_int_equal(status_of(&l, "GET /v2/auth/roles/b", "root:pw", ""), 404);
     lab_close(&l);

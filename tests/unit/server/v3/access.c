@@ -86,7 +86,7 @@ static void a_refusal_says_what_is_missing(void **state)
     lab_open(&l, NULL);
     users_enable_auth(&l);
     assert_string_equal(get(&l, "k", (struct slice){0})->explain,
-                        "authentication is on, and the call has no token: log in");
+                        "authentication is enabled, but the request has no token: log in");
     users_log_in(&l, "alice", "alice-pw");
     assert_string_equal(get(&l, "k\n", (struct slice){0})->explain,
                         "user \"alice\" has no READ permission on \"k\\x0a\"");

@@ -193,7 +193,7 @@ static void one_too_many_is_refused_with_the_number(void **state)
     for (int i = 0; i < 2; i++) {
         add.is_learner = i > 0;
         caller_refused(CALL(&l, "MemberAdd", member_add_request, &add), GRPC_FAILED_PRECONDITION,
-                       "moat: a cluster has at most 64 members");
+                       "moat: a cluster can have at most 64 members");
     }
     lab_close(&l);
 }
@@ -235,7 +235,7 @@ static void a_second_voter_costs_the_majority(void **state)
     caller_refused(listing, GRPC_UNAVAILABLE, "etcdserver: request timed out");
     struct caller_reply *all[] = {in_the_log, waiting, removal, promotion, listing};
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
-        if (!strstr(all[i]->explain, "(http://10.0.0.2:2380); start what is missing"))
+        if (!strstr(all[i]->explain, "(http://10.0.0.2:2380); start the missing members"))
             fail_msg("%zu: %s", i, all[i]->explain);
     struct caller_reply *after = lab_put(&l, "k", "4"); /* one that was given up is in the log */
     lab_pass_ms(&l, MEMBER_WAIT_MS_MAX + 500);

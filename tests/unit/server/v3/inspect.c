@@ -59,7 +59,7 @@ static void another_delimiter_and_a_limit(void **state)
     assert_int_equal(u.unsplit->keys, 1);
     const struct pb_usage_request bad = {.delimiter = SLICE_LIT("::")};
     caller_refused(lab_call(&l, usage_path, &wire_usage_request, &bad), GRPC_INVALID_ARGUMENT,
-                   "moat: a delimiter is one byte, a limit at most 10000");
+                   "moat: the delimiter must be one byte, and the limit at most 10000");
     lab_close(&l);
 }
 
@@ -77,7 +77,7 @@ static void who_is_refused_learns_what_takes_the_space(void **state)
     for (int i = 0; r->grpc_status == 0 && i < 50; i++)
         r = lab_put(&l, "/app/huge/k", value);
     for (int i = 0; i < 2; i++) {
-        assert_non_null(strstr(r->explain, "what takes most: /app/huge/ (1 keys, "));
+        assert_non_null(strstr(r->explain, "largest prefixes: /app/huge/ (1 keys, "));
         assert_non_null(strstr(r->explain, "/app/large/ (2 keys, "));
         assert_non_null(strstr(r->explain, "/app/small/ (1 keys, "));
         r = lab_put(&l, "/app/huge/k", value);
@@ -130,13 +130,14 @@ static void with_users_a_refusal_names_prefixes_to_readers_alone(void **state)
     struct caller_reply *r = lab_put(&l, "/secret/k", value);
     for (int i = 0; r->grpc_status == 0 && i < 50; i++)
         r = lab_put(&l, "/secret/k", value);
-    assert_non_null(strstr(r->explain, "what takes most: directly below /secret/ (1 keys, "));
+    assert_non_null(strstr(r->explain, "largest prefixes: directly below /secret/ (1 keys, "));
     users_enable_auth(&l);
     users_log_in(&l, "alice", "alice-pw");
     r = lab_put(&l, "public/k", value);
     caller_refused(r, GRPC_RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded");
-    assert_string_equal(r->explain,
-                        "the quota (--quota-backend-bytes) is used up: delete keys and compact");
+    assert_string_equal(
+        r->explain,
+        "the storage quota (--quota-backend-bytes) is exceeded: delete keys and compact");
     users_log_in(&l, "root", "root-pw");
     r = lab_put(&l, "public/k", value);
     assert_non_null(strstr(r->explain, "/secret/"));
@@ -168,7 +169,7 @@ static void the_hottest_prefixes_are_told(void **state)
     assert_int_equal(t.prefixes_n, 2);
     caller_refused(
         lab_call(&l, top_path, &wire_top_request, &(struct pb_top_request){.limit = 101}),
-        GRPC_INVALID_ARGUMENT, "moat: a limit is at most 100");
+        GRPC_INVALID_ARGUMENT, "moat: the limit must be at most 100");
     lab_close(&l);
 }
 

@@ -153,7 +153,7 @@ static void who_does_not_read_is_told_why(void **state)
     lab_run(&l);
     assert_int_equal(r->grpc_status, GRPC_UNAVAILABLE);
     assert_string_equal(r->message, "etcdserver: request timed out");
-    assert_non_null(strstr(r->explain, "nothing of the answer was taken"));
+    assert_non_null(strstr(r->explain, "did not read any of the response"));
     lab_close(&l);
 }
 

@@ -21,7 +21,7 @@ static void consensus_follows_the_members(void **state)
     uint64_t id = lab_add_voter(&l, "http://10.0.0.2:2380");
     assert_int_equal(quorum_majority(l.quorum).voters, 2);
     char its[32];
-    snprintf(its, sizeof(its), "missing are: %llx (", (unsigned long long)id);
+    snprintf(its, sizeof(its), "these members are unreachable: %llx (", (unsigned long long)id);
     assert_non_null(strstr(api_explain_voters(l.api), its));
     assert_null(strstr(api_explain_voters(l.api), "10.0.0.1"));
     lab_close(&l);
@@ -34,7 +34,7 @@ static void who_has_just_joined_is_told_so(void **state)
     struct lab l;
     lab_open(&l, NULL);
     l.quorum->raft.configuration.servers[0].id++;
-    assert_non_null(strstr(api_explain_voters(l.api), "has not heard from its leader yet"));
+    assert_non_null(strstr(api_explain_voters(l.api), "has not heard from the leader yet"));
     l.quorum->raft.configuration.servers[0].id--;
     lab_close(&l);
 }
