@@ -46,9 +46,12 @@ needs = [folders['etcd/conf'], cmocka]
 lib = static_library('fixture_etcd_conf', 'etcd/conf/check.c', dependencies: needs)
 fixtures += {'etcd/conf': declare_dependency(link_with: lib, dependencies: needs)}
 
-needs = [folders['etcd/rpc'], nghttp2, cmocka]
-lib = static_library('fixture_etcd_rpc', 'etcd/rpc/caller.c', 'etcd/rpc/gateway_lab.c', 'etcd/rpc/lab.c',
-  dependencies: needs)
+needs = [folders['net/http'], nghttp2, cmocka]
+lib = static_library('fixture_etcd_rpc_caller', 'etcd/rpc/caller.c', dependencies: needs)
+fixtures += {'etcd/rpc/caller': declare_dependency(link_with: lib, dependencies: needs)}
+
+needs = [fixtures['etcd/rpc/caller'], folders['etcd/rpc'], nghttp2, cmocka]
+lib = static_library('fixture_etcd_rpc', 'etcd/rpc/gateway_lab.c', 'etcd/rpc/lab.c', dependencies: needs)
 fixtures += {'etcd/rpc': declare_dependency(link_with: lib, dependencies: needs)}
 
 needs = [folders['net/http'], nghttp2, cmocka]
@@ -76,7 +79,7 @@ needs = [all_folders, zlib, cmocka]
 lib = static_library('fixture_server_run', 'server/run/place.c', dependencies: needs)
 fixtures += {'server/run': declare_dependency(link_with: lib, dependencies: needs)}
 
-needs = [fixtures['etcd/rpc'], all_folders, nghttp2, sim_disk, cmocka]
+needs = [fixtures['etcd/rpc/caller'], all_folders, nghttp2, sim_disk, cmocka]
 lib = static_library('fixture_server_v3', 'server/v3/lab.c', dependencies: needs)
 fixtures += {'server/v3': declare_dependency(link_with: lib, dependencies: needs)}
 

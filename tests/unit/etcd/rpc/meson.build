@@ -22,6 +22,7 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [fixtures['etcd/rpc'], folders['etcd/rpc'], nghttp2, threads, cmocka]),
+      dependencies: [fixtures['etcd/rpc'], fixtures['etcd/rpc/caller'], folders['etcd/rpc'], nghttp2, threads,
+                     cmocka]),
     kwargs: tap)
 endforeach
