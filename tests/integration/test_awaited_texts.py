@@ -161,7 +161,8 @@ def sample_configuration(scratch):  # TestEtcdExampleConfig (3.4 and 3.7)
         has(said.decode(), "would create a new database in default.etcd")
     server.command = lambda: ["env", "-C", scratch.path, named(scratch, "etcd"), "--config-file=etcd.yml"]
     server.start()
-    server.logs("etcd.yml:2: key data-dir is empty; creating a new database in default.etcd", "ready to serve")
+    server.logs("etcd.yml:2: key data-dir is empty; creating a new database in default.etcd",
+                "ready to serve")
 
 
 @test("an https metrics URL without a certificate is refused in etcd's words")

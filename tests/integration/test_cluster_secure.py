@@ -171,10 +171,12 @@ HOSTNAME = ["--peer-cert-allowed-hostname", "member.example"]
 
 # The flags of the others, the third one's certificate and flags, what they say, and what it says.
 STRANGERS = [
-    (CN, "foreign", [], "x509: certificate signed by unknown authority", "rejected this member's certificate"),
+    (CN, "foreign", [], "x509: certificate signed by unknown authority",
+     "rejected this member's certificate"),
     (CN, "moved", [], "client certificate authentication failed", "rejected this member's certificate"),
     (CN, "guest", [], "client certificate authentication failed", "rejected this member's certificate"),
-    (CN, "m3", ["--initial-cluster-token", "other"], "cluster ID mismatch: member", "rejected this member: cluster ID"),
+    (CN, "m3", ["--initial-cluster-token", "other"], "cluster ID mismatch: member",
+     "rejected this member: cluster ID"),
     (HOSTNAME, "guest", [], "client certificate authentication failed", "rejected this member's certificate"),
     (["--peer-client-cert-auth"], "moved", [], "x509: certificate is valid for 127.0.0.9, not 127.0.0.1",
      "the peer rejected the connection"),
@@ -221,7 +223,8 @@ def bound(scratch):
     third.stop()
     pairs.give(third, "moved")
     third.start()
-    for member, why in zip(cluster.members, ("the peer's key differs from", "the peer's certificate is not valid for any host")):
+    reasons = ("the peer's key differs from", "the peer's certificate is not valid for any host")
+    for member, why in zip(cluster.members, reasons):
         member.logs("peer.refused", why)
         third.logs("rejected this member: " + why)
     third.kill()

@@ -54,14 +54,14 @@ static void add_record(struct kind *k, const struct srv *srv)
     char *text =
         mem_printf("%s://%.*s:%u", k->scheme, (int)strlen(srv->host) - 1, srv->host, srv->port);
     if (srv->port == 0 || conf_url_parse(slice_str(text), &url, NULL) != RC_OK) {
-        err_set(&k->err, RC_INVALID, "contains the invalid address %s", text);
+        err_set(&k->err, RC_INVALID, "(the answer contains the invalid address %s)", text);
         return;
     }
     size_t i = 0;
     while (i < r->found_n && strcasecmp(r->found[i].url.text, url.text) != 0)
         i++;
     if (i == CONF_MEMBERS_MAX)
-        err_set(&k->err, RC_LIMIT, "names more than %d members", CONF_MEMBERS_MAX);
+        err_set(&k->err, RC_LIMIT, "(the answer names more than %d members)", CONF_MEMBERS_MAX);
     if (i == r->found_n && i < CONF_MEMBERS_MAX)
         r->found[r->found_n++].url = url;
     else

@@ -219,7 +219,7 @@ static void damage_is_told(void **state)
         assert_int_equal(storage_commit(l.storage, &rows[i], 1), RC_OK);
         storage_refresh(l.storage);
         assert_int_equal(lab_restart(&l), RC_CORRUPT);
-        assert_non_null(strstr(l.err.text, "members"));
+        assert_non_null(strstr(l.err.text, "member list"));
         lab_close(&l);
     }
 }
