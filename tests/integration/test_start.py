@@ -282,7 +282,7 @@ def address_in_use(scratch):
     while not os.path.exists(scratch.sub("s")):
         time.sleep(0.01)
     second = scratch.server(*first.flags, data="two", log="second.log")
-    explains(second.sentence(), scratch.sub("s"), "listens")
+    explains(second.sentence(), scratch.sub("s"), "is listening")
 
 
 @test("one place with two names: one socket serves both, or the start names both URLs")
