@@ -4,7 +4,6 @@ import base64
 import json
 import re
 import struct
-from pathlib import Path
 from xml.etree import ElementTree
 
 from harness import LeftOut, check, has, same, test, wait_for
@@ -297,14 +296,3 @@ def folded_graph(scratch):
     check(int(picture.get("height")) < 400, picture.get("height"))
     has("\n".join(picture.itertext()), "key in account u7", "key in root and 21 more", "u6, u8")
     has(lab.sh("moat hub graph"), *(f"{name}/localhost:2222 " for name in names))
-
-
-@test("the tutorial's tenants are not invited to the guest's desk")
-def tutorial_tenants(scratch):
-    page = (Path(__file__).parents[2] / "docs/TUTORIAL.md").read_text("utf-8")
-    lab = Lab(scratch, "ann")
-    setup = re.search(r"^mkdir ~/tour.*?(?=^```)", page, re.M | re.S)[0]
-    lab.sh(setup + "\n".join(re.findall(r"^.*>> authorized_keys$", page, re.M)), "ann")
-    lines = lab.sh("cd tour && moat hub who-can -f hub.conf reach ann/localhost:2222", "ann").splitlines()
-    same(sorted(line.split()[2] for line in lines), ["guest", "owner"])
-    has(lab.sh("cd tour && moat hub check -f hub.conf", "ann"), "0 errors, 0 warnings")

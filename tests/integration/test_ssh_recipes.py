@@ -1,12 +1,9 @@
-"""Well-known recipes for tunnels, with moat on either end or both; their leaks; and our tutorial.
+"""Well-known recipes for tunnels, with moat on either end or both, and their leaks.
 
 All parties share one network here, so a port that a recipe has on two machines is one higher on the
 second."""
 
 import os
-import re
-import shlex
-from pathlib import Path
 
 from harness import check, has, same, test, wait_for
 from sshlab import WAIT_S, Lab, ask
@@ -210,24 +207,3 @@ def invited_key(lab):
     for target in ("localhost:5900", "/home/tyler/own.sock"):
         yield lab.through(target, login, "alex")[0] == b"screen"
     yield listens_at(lab, "/home/tyler/any.sock", login, "alex")
-
-
-# ---- The tutorial ----
-
-
-@test("docs/TUTORIAL.md works as it is written, for a user without privileges")
-def tutorial(scratch):
-    page = (Path(__file__).parents[2] / "docs/TUTORIAL.md").read_text("utf-8")
-    lab = Lab(scratch, "ann")
-    running = {}
-    blocks = re.findall(r"^```sh\n# shell (\d)\n(.*?)^```", page, re.M | re.S)
-    same(len(blocks), page.count("```sh"), "blocks that name their shell")
-    for shell, block in blocks:
-        shown = re.findall(r"^#> (.*)", block, re.M)
-        script = "bash -c " + shlex.quote("cd ~/tour 2>/dev/null\n" + block)
-        if shell == "3":
-            has(lab.run(script + " 2>&1", "ann")[1], *shown)
-            continue
-        if shell in running:
-            running[shell].kill()
-        running[shell] = lab.start(script, "ann").logs(*shown)

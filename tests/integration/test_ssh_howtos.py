@@ -1,0 +1,95 @@
+"""The README's example and the how-tos about SSH work as they are written."""
+
+import os
+import re
+import socket
+from pathlib import Path
+
+from harness import has, same, test, wait_for
+from howto import Shell, blocks
+from sshlab import HOST_KEY, WAIT_S, Lab
+
+HUB = "docs/howto/hub.md"
+OVER_SSH = "docs/howto/etcd-over-ssh.md"
+TOUR = "Start a hub", "Keep tenants apart", "Connect two machines behind firewalls"
+
+
+@test("the README's server accepts a client with a certificate, and rejects one without")
+def readme(scratch):
+    shell = Shell(Lab(scratch, "ann"), "ann")
+    shell.follow("README.md", "A server with mutual TLS")
+    same(shell.sh("moat ctl get greeting"), "greeting\nhello\n")
+    shell.fails("curl -s --cacert pki/servers.pem https://localhost:2379/version")
+
+
+@test("hub.md works for a user without privileges, and its tenants are not invited to the guest's desk")
+def hub_tour(scratch):
+    lab = Lab(scratch, "ann")
+    shell = Shell(lab, "ann")
+    shell.follow(HUB, *TOUR)
+    lines = shell.sh("moat hub who-can -f hub.conf reach ann/localhost:2222").splitlines()
+    same(sorted(line.split()[2] for line in lines), ["guest", "owner"])
+    has(shell.sh("moat hub check -f hub.conf"), "0 errors, 0 warnings")
+    shell.follow(HUB, "Review and stop")
+    wait_for(lambda: not lab.sh("ss -Htln") and not lab.sh("ss -Hxl"), WAIT_S, "every listener to close")
+
+
+def start_unit(lab, name):
+    """Run the unit's ExecStart as its User, and wait for READY=1, as systemd does for Type=notify."""
+    text = Path(f"/etc/systemd/system/{name}.service").read_text("utf-8")
+    unit = dict(re.findall(r"^(\w+)=(.*)", text, re.M))
+    same(unit["Type"], "notify")
+    user = unit.get("User", "root")
+    lab.uids[user] = int(lab.sh(f"id -u {user}"))
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
+        notify.bind("\0" + name)
+        notify.settimeout(WAIT_S)
+        lab.start(unit["ExecStart"].removeprefix("/usr/bin/"), user, NOTIFY_SOCKET="@" + name)
+        while b"READY=1" not in notify.recv(4096):
+            pass
+
+
+@test("the units of hub.md start a hub and a tunnel that offers a port")
+def services(scratch):
+    lab = Lab(scratch)
+    lab.needs("useradd", "runuser")
+    os.makedirs("/etc/systemd/system")
+    lab.write("/etc/pam.d/runuser", "auth sufficient pam_rootok.so\nsession required pam_permit.so\n")
+    lab.service(80, b"web")
+    shell = Shell(lab)
+    shell.sh('systemctl() { echo "systemctl $*"; }')
+    for block in blocks(HUB, "Run the hub as a service", "Run a tunnel as a service"):
+        for name in re.findall(r"^systemctl enable --now (\S+)", shell.run(block), re.M):
+            start_unit(lab, name)
+    same(shell.sh("moat hub connect -f sshd_config tun/localhost:8001"), "web")
+    has(shell.sh("moat hub check -f sshd_config"), "1 key, 0 errors, 0 warnings")
+
+
+def etcd_over_ssh(scratch, uses_sshd):
+    lab = Lab(scratch, "ann")
+    lab.needs("useradd")
+    lab.start("moat server").logs("ready to serve client requests")
+    client, server = Shell(lab, "ann"), Shell(lab)
+    make_key, make_account, restrict_sshd, *connect = blocks(OVER_SSH)
+    client.run(make_key)
+    server.sh("cp ~ann/agent.pub .")
+    server.run(make_account)
+    if uses_sshd:
+        server.run(restrict_sshd)
+        lab.sshd(Path("/etc/ssh/sshd_config").read_text("utf-8"))
+    else:
+        lab.hub()
+    client.sh(f"cp {HOST_KEY}.pub host.pub")
+    for block in connect:
+        client.run(block)
+
+    tunnel = "moat tunnel -i agent -o ExitOnForwardFailure=yes -n etcd-ssh@etcdserver"
+    same(client.sh(f"{tunnel} id"), "Port forwarding only\n")
+    refusal = client.fails(f"{tunnel} -W localhost:2380")
+    has(refusal, "administratively prohibited", *([] if uses_sshd else ['permitopen="localhost:2380"']))
+    for address in ("9000", "/home/etcd-ssh/any.sock"):
+        has(client.fails(f"{tunnel} -N -R {address}:localhost:80"), "remote port forwarding failed")
+
+
+test("etcd-over-ssh.md opens only etcd's port with sshd")(lambda scratch: etcd_over_ssh(scratch, True))
+test("etcd-over-ssh.md opens only etcd's port with the hub")(lambda scratch: etcd_over_ssh(scratch, False))
