@@ -45,13 +45,13 @@ static void on_failed(void *arg, enum rc rc, const char *why)
     ((struct outcome *)arg)->failed = *why;
 }
 
-static struct outcome answer(const struct egress_proxy *proxy, struct slice in, size_t piece)
+static struct outcome answer(const struct proxy_connect_url *proxy, struct slice in, size_t piece)
 {
     static const struct layer_ops ops = {above_feed, .close = above_close};
     struct outcome o = {.above.ops = &ops};
     struct layer_below below = {wake};
-    struct layer *l =
-        egress_new(&(struct egress_options){*proxy, proxy->place, &o, on_opened, on_failed});
+    struct layer *l = proxy_connect_new(
+        &(struct proxy_connect_options){*proxy, proxy->place, &o, on_opened, on_failed});
     l->below = &below;
     while (in.n > 0 && l->ops->feed(l, slice_of(in.p, piece)) == RC_OK)
         in = slice_skip(in, piece);
@@ -63,20 +63,20 @@ static struct outcome answer(const struct egress_proxy *proxy, struct slice in, 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const uint8_t *end = size > 0 ? memchr(data, '\n', size) : NULL;
-    if (!end || size > EGRESS_ANSWER_MAX)
+    if (!end || size > PROXY_CONNECT_RESPONSE_MAX)
         return 0;
     AUTO(mem_free_at) char *url = mem_printf("%.*s", (int)(end - data), (const char *)data);
     AUTO(arena_fini) struct arena arena = {0};
     struct slice rest = slice_skip(slice_of(data, size), (size_t)(end - data) + 1);
-    struct tunnel_url_parts parts;
+    struct host_url parts;
     struct tunnel_seed seed;
-    struct egress_proxy proxy;
+    struct proxy_connect_url proxy;
     const char *key;
     if (tunnel_url_parse(&(struct tunnel_url){url}, &arena, &parts, &key, NULL) == RC_OK)
         must(*parts.place.name && *parts.place.name != '-');
     if (tunnel_seed_parse(url, &seed, NULL) == RC_OK)
         must(seed.place.is_path || seed.place.port > 0);
-    if (egress_parse(url, &proxy, NULL) != RC_OK)
+    if (proxy_connect_parse(url, &proxy, NULL) != RC_OK)
         return 0;
     struct outcome whole = answer(&proxy, rest, rest.n);
     struct outcome split = answer(&proxy, rest, 1);

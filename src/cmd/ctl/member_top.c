@@ -87,19 +87,19 @@ static void rate_update(struct rate *r, double count)
 static enum rc read_metrics(struct ctl *ctl, struct room *r, struct seat *s, struct slice url)
 {
     AUTO(buf_fini) struct buf page = {0};
-    struct client_endpoint at;
+    struct fetch_endpoint at;
     struct metric_histogram now;
     struct err err = {0};
     enum rc rc = RC_OK;
-    client_endpoint_parse(url, &at);
+    fetch_endpoint_parse(url, &at);
     if (at.tls && !r->tls && !(r->tls = ctl_page_tls(ctl, &err)))
         rc = err.rc;
     if (rc == RC_OK)
-        rc = client_page_get(
+        rc = fetch_get(
             &ctl->loop, &at,
-            &(struct client_page){.path = "/metrics", .tls = at.tls ? r->tls : NULL},
+            &(struct fetch_get_options){.path = "/metrics", .tls = at.tls ? r->tls : NULL},
             client_deadline(ANSWER_MS), &page, &err);
-    client_endpoint_fini(&at);
+    fetch_endpoint_fini(&at);
     metric_histogram_find(buf_slice(&page), fsync_name, &now);
     s->fsync_s = metric_quantile(&now, &s->fsync, 0.99);
     s->fsync = now;

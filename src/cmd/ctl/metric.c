@@ -90,21 +90,21 @@ double metric_quantile(const struct metric_histogram *h, const struct metric_his
 enum rc metric_fetch(struct client_loop *loop, struct slice endpoint, const char *name,
                      double *value, struct err *err)
 {
-    struct client_endpoint at;
+    struct fetch_endpoint at;
     struct buf page = {0};
-    client_endpoint_parse(endpoint, &at);
+    fetch_endpoint_parse(endpoint, &at);
     enum rc rc = at.tls
                      ? err_set(err, RC_UNSUPPORTED,
                                "%s: cannot read metrics over TLS; use an http:// endpoint", at.text)
-                     : client_page_get(loop, &at, &(struct client_page){"/metrics"},
-                                       client_deadline(TIMEOUT_MS), &page, err);
+                     : fetch_get(loop, &at, &(struct fetch_get_options){"/metrics"},
+                                 client_deadline(TIMEOUT_MS), &page, err);
     if (rc == RC_OK)
         rc = metric_find(buf_slice(&page), name, value);
     if (rc == RC_NOT_FOUND)
         err_set(err, rc, "could not find: %s", name);
     if (rc != RC_OK)
         err_set(err, rc, "fetch error: %s", rc_text(rc));
-    client_endpoint_fini(&at);
+    fetch_endpoint_fini(&at);
     buf_fini(&page);
     return rc;
 }

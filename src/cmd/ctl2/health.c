@@ -32,15 +32,15 @@ static enum rc read_health(struct slice page, bool *healthy, struct err *why)
 /* RC_CANCELED: SIGINT has come. */
 static enum rc ask(struct ctl2 *c, const char *url, bool *healthy, struct err *why)
 {
-    const struct client_exchange_options opt = {.method = "GET",
-                                                .target = SLICE_LIT("/health"),
-                                                .answer_max = HEALTH_PAGE_MAX,
-                                                .tls = c->options.tls,
-                                                .server_name = c->options.server_name};
+    const struct fetch_request_options opt = {.method = "GET",
+                                              .target = SLICE_LIT("/health"),
+                                              .answer_max = HEALTH_PAGE_MAX,
+                                              .tls = c->options.tls,
+                                              .server_name = c->options.server_name};
     uint64_t deadline_ns = ctl2_asking(c).deadline_ns;
-    AUTO(client_endpoint_fini) struct client_endpoint at;
-    client_endpoint_parse(slice_str(url), &at);
-    struct client_exchange *x = client_exchange_new(c->loop.io, &at, &opt);
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
+    fetch_endpoint_parse(slice_str(url), &at);
+    struct fetch_request *x = fetch_request_new(c->loop.io, &at, &opt);
     enum rc rc = RC_OK;
     while (rc == RC_OK && x->rc == RC_AGAIN && client_now_ns() < deadline_ns)
         rc = client_loop_wait(&c->loop, deadline_ns, c->loop.stop_fd) ? RC_CANCELED : RC_OK;
@@ -49,7 +49,7 @@ static enum rc ask(struct ctl2 *c, const char *url, bool *healthy, struct err *w
     else if (rc == RC_OK)
         rc = err_set(why, RC_CLOSED, "Get \"%s/health\": %s", url,
                      x->rc == RC_AGAIN ? "context deadline exceeded" : x->why.text);
-    client_exchange_free(x);
+    fetch_request_free(x);
     return rc;
 }
 

@@ -17,7 +17,7 @@ struct own_pair {
 };
 
 /* Talk to the server until it is clear what it does. */
-static void visit_all(struct client_loop *loop, const struct client_endpoint *to,
+static void visit_all(struct client_loop *loop, const struct fetch_endpoint *to,
                       const struct doctor_case *c, struct doctor_link *link)
 {
     enum probe_way way;
@@ -96,7 +96,7 @@ static const struct doctor_file *read_file(const struct cli *cli, const char *fl
     return path ? out : NULL;
 }
 
-static int examine(const struct cli *cli, const struct client_endpoint *to)
+static int examine(const struct cli *cli, const struct fetch_endpoint *to)
 {
     struct doctor_file cacert = {0};
     struct doctor_file crl = {0};
@@ -140,7 +140,7 @@ int moat_doctor_tls(struct cli *cli)
     const struct flag_values *flags = &cli->flags;
     const char *format = flag_string(flags, "write-out");
     const char *url = flag_given(flags, "endpoint");
-    struct client_endpoint to = {0};
+    struct fetch_endpoint to = {0};
     if (cli->args.n > 0)
         return cli_refuse(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
@@ -152,11 +152,11 @@ int moat_doctor_tls(struct cli *cli)
         return cli_refuse(cli,
                           "nothing to check: give --endpoint, --cert, --key, --cacert or --crl");
     if (url)
-        client_endpoint_parse(slice_str(url), &to);
+        fetch_endpoint_parse(slice_str(url), &to);
     int status =
         url && !to.path && !*to.port && !flag_bool(flags, "server")
             ? cli_refuse(cli, "--endpoint=%s has no port: use HOST:PORT, such as HOST:2379", url)
             : examine(cli, &to);
-    client_endpoint_fini(&to);
+    fetch_endpoint_fini(&to);
     return status;
 }

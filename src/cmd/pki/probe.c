@@ -29,7 +29,7 @@ static void on_fail(void *arg, enum rc rc, const char *why)
     snprintf(v->opt.out->why, sizeof(v->opt.out->why), "%s", why);
 }
 
-void visit(struct client_loop *loop, const struct client_endpoint *to,
+void visit(struct client_loop *loop, const struct fetch_endpoint *to,
            const struct probe_options *opt)
 {
     struct visit v = {CLIENT_FOREVER /* CONNECT_MS ends it before */, *opt};

@@ -79,15 +79,15 @@ static bool judge(const struct round *w, const struct probe *seen, bool apart,
 /* With a loop of its own, at whose end nothing is written to `seen` any more. */
 static enum rc look(const char *url, enum probe_way way, struct probe *seen, struct err *err)
 {
-    struct client_endpoint to = {0};
+    struct fetch_endpoint to = {0};
     struct client_loop loop;
     enum rc rc = client_loop_init(&loop, err);
     if (rc != RC_OK)
         return rc;
-    client_endpoint_parse(slice_str(url), &to);
+    fetch_endpoint_parse(slice_str(url), &to);
     visit(&loop, &to, &(struct probe_options){.way = way, .host = to.host, .out = seen});
     client_loop_fini(&loop);
-    client_endpoint_fini(&to);
+    fetch_endpoint_fini(&to);
     return RC_OK;
 }
 

@@ -392,7 +392,7 @@ static void on_unreachable(void *arg, enum rc rc, const char *why)
     conn_fail(c, RC_CLOSED, c->text, why);
 }
 
-struct client_conn *client_conn_new(struct io_loop *loop, const struct client_endpoint *to,
+struct client_conn *client_conn_new(struct io_loop *loop, const struct fetch_endpoint *to,
                                     const struct client_conn_options *opt)
 {
     struct client_conn *c = mem_zalloc(sizeof(*c));
@@ -400,7 +400,7 @@ struct client_conn *client_conn_new(struct io_loop *loop, const struct client_en
     c->opt = *opt;
     c->text = mem_strdup(to->text);
     c->host = to->host ? mem_strdup(to->host) : NULL;
-    c->authority = client_endpoint_authority(to);
+    c->authority = fetch_endpoint_authority(to);
     c->secure = to->tls;
     c->state = RC_AGAIN;
     list_init(&c->calls);

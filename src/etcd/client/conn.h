@@ -48,7 +48,7 @@ struct client_conn_options {
 };
 
 /* Begin to connect. */
-struct client_conn *client_conn_new(struct io_loop *loop, const struct client_endpoint *to,
+struct client_conn *client_conn_new(struct io_loop *loop, const struct fetch_endpoint *to,
                                     const struct client_conn_options *opt);
 /* Make no more calls on it. Calls in progress go on and are still reported by `changed`; the
  * connection is freed with the last one. NULL is fine. */

@@ -18,8 +18,8 @@ void connector_init(struct connector *k, struct io_loop *loop, const struct clie
     k->rest_ms = CLIENT_RETRY_MS;
     k->endpoints = mem_calloc(k->count, sizeof(*k->endpoints));
     for (size_t i = 0; i < k->count; i++) {
-        struct client_endpoint *at = &k->endpoints[i];
-        client_endpoint_parse(opt->endpoints[i], at);
+        struct fetch_endpoint *at = &k->endpoints[i];
+        fetch_endpoint_parse(opt->endpoints[i], at);
         at->tls = at->tls || (at->bare && opt->secure);
     }
 }
@@ -47,7 +47,7 @@ void connector_fini(struct connector *k)
 {
     drop(k);
     for (size_t i = 0; i < k->count; i++)
-        client_endpoint_fini(&k->endpoints[i]);
+        fetch_endpoint_fini(&k->endpoints[i]);
     free(k->endpoints);
 }
 

@@ -12,7 +12,7 @@
 struct connector {
     struct io_loop *loop;
     const struct client_options *opt; /* its owner's */
-    struct client_endpoint *endpoints;
+    struct fetch_endpoint *endpoints;
     size_t count;
     size_t at; /* the endpoint in use */
     struct client_conn *conn;

@@ -19,9 +19,9 @@ struct client_v2 {
     struct client_v2_options opt;
     char *server_name;
     struct buf authorization;
-    struct client_endpoint proxy; /* text NULL: none */
+    struct fetch_endpoint proxy; /* text NULL: none */
     struct buf proxy_authorization;
-    struct client_endpoint *endpoints;
+    struct fetch_endpoint *endpoints;
     size_t count;
     size_t at;        /* the endpoint in use */
     struct list kept; /* connections */
@@ -32,8 +32,8 @@ struct client_v2_call {
     struct client_v2 *client;
     struct client_v2_request request; /* points into arena */
     struct arena arena;
-    struct client_exchange *exchange;
-    struct client_endpoint place; /* where that goes: an endpoint, or where it has pointed to */
+    struct fetch_request *exchange;
+    struct fetch_endpoint place; /* where that goes: an endpoint, or where it has pointed to */
     struct timer timer;
     uint64_t head_deadline_ns;
     size_t at; /* the endpoint whose turn it is */
@@ -97,7 +97,7 @@ struct client_v2 *client_v2_new(struct client_loop *loop, const struct client_v2
     append_login(opt->user, opt->password, &c->authorization);
     append_login(opt->proxy.user, opt->proxy.password, &c->proxy_authorization);
     if (opt->proxy.url.n > 0)
-        client_endpoint_parse(opt->proxy.url, &c->proxy);
+        fetch_endpoint_parse(opt->proxy.url, &c->proxy);
     return c;
 }
 
@@ -105,11 +105,11 @@ void client_v2_free(struct client_v2 *c)
 {
     if (!c)
         return;
-    client_exchange_hang_up(&c->kept);
+    fetch_request_close_idle(&c->kept);
     client_v2_set_endpoints(c, NULL, 0);
     secret_buf_fini(&c->authorization);
     secret_buf_fini(&c->proxy_authorization);
-    client_endpoint_fini(&c->proxy);
+    fetch_endpoint_fini(&c->proxy);
     free(c->server_name);
     free(c);
 }
@@ -132,15 +132,15 @@ void client_v2_set_tls(struct client_v2 *c, struct tls *tls)
 
 void client_v2_set_endpoints(struct client_v2 *c, const struct slice *urls, size_t n)
 {
-    struct client_endpoint *all = n ? mem_calloc(n, sizeof(*all)) : NULL;
+    struct fetch_endpoint *all = n ? mem_calloc(n, sizeof(*all)) : NULL;
     size_t at = 0;
     for (size_t i = 0; i < n; i++) {
-        client_endpoint_parse(urls[i], &all[i]);
+        fetch_endpoint_parse(urls[i], &all[i]);
         if (c->count > 0 && strcmp(all[i].text, c->endpoints[c->at].text) == 0)
             at = i;
     }
     for (size_t i = 0; i < c->count; i++)
-        client_endpoint_fini(&c->endpoints[i]);
+        fetch_endpoint_fini(&c->endpoints[i]);
     free(c->endpoints);
     c->endpoints = all;
     c->count = n;
@@ -160,7 +160,7 @@ const char *client_v2_explanation(const struct client_v2 *c)
 /* ---- one try ---- */
 
 /* It is a member of the JSON of a refusal. */
-static void note_explanation(struct client_v2 *c, const struct client_exchange *x)
+static void note_explanation(struct client_v2 *c, const struct fetch_request *x)
 {
     struct json_lex lex = {.all = buf_slice(&x->body)};
     AUTO(buf_fini) struct buf scratch = {0};
@@ -186,14 +186,14 @@ static void note_explanation(struct client_v2 *c, const struct client_exchange *
 }
 
 /* How much of an endpoint's text names the server; its path follows. */
-static size_t origin_len(const struct client_endpoint *e)
+static size_t origin_len(const struct fetch_endpoint *e)
 {
     const char *scheme = strstr(e->text, "://");
     size_t host = scheme ? (size_t)(scheme + 3 - e->text) : 0;
     return e->path ? strlen(e->text) : host + strcspn(e->text + host, "/");
 }
 
-static bool is_same_server(const struct client_endpoint *a, const struct client_endpoint *b)
+static bool is_same_server(const struct fetch_endpoint *a, const struct fetch_endpoint *b)
 {
     return slice_eq_fold(slice_of(a->text, origin_len(a)), slice_of(b->text, origin_len(b)));
 }
@@ -213,7 +213,7 @@ static void send_to(struct client_v2_call *call, struct slice target)
 {
     struct client_v2 *c = call->client;
     bool home = is_same_server(&call->place, &c->endpoints[call->at]);
-    const struct client_exchange_options opt = {
+    const struct fetch_request_options opt = {
         .method = call->request.method,
         .target = target,
         .content_type = call->request.content_type,
@@ -233,18 +233,18 @@ static void send_to(struct client_v2_call *call, struct slice target)
         c->opt.trace(c->opt.arg, &call->request, url);
         free(url);
     }
-    client_exchange_free(call->exchange);
-    call->exchange = client_exchange_new(c->loop->io, &call->place, &opt);
+    fetch_request_free(call->exchange);
+    call->exchange = fetch_request_new(c->loop->io, &call->place, &opt);
     call->head_deadline_ns =
         c->opt.head_timeout_ms ? client_deadline(c->opt.head_timeout_ms) : CLIENT_FOREVER;
 }
 
 static void try_endpoint(struct client_v2_call *call)
 {
-    const struct client_endpoint *e = &call->client->endpoints[call->at];
+    const struct fetch_endpoint *e = &call->client->endpoints[call->at];
     struct buf target = {0};
-    client_endpoint_fini(&call->place);
-    client_endpoint_parse(slice_str(e->text), &call->place);
+    fetch_endpoint_fini(&call->place);
+    fetch_endpoint_parse(slice_str(e->text), &call->place);
     client_v2_append_path(slice_str(e->text + origin_len(e)), &target);
     target.n -= target.p[target.n - 1] == '/';
     buf_append_slice(&target, call->request.target);
@@ -271,7 +271,7 @@ static int host_len(struct slice url)
 /* RC_AGAIN: the request is on its way again. */
 static enum rc redirect(struct client_v2_call *call, struct err *why)
 {
-    struct slice to = client_exchange_header(call->exchange, "location");
+    struct slice to = fetch_request_header(call->exchange, "location");
     if (to.n == 0)
         return err_set(why, RC_PROTOCOL, "location header not set");
     if (!is_url(to))
@@ -283,8 +283,8 @@ static enum rc redirect(struct client_v2_call *call, struct err *why)
     if (++call->redirects > CLIENT_V2_REDIRECTS_MAX)
         return err_set(why, RC_PROTOCOL, "client: too many redirects");
     if (to.p[0] != '/') {
-        client_endpoint_fini(&call->place);
-        client_endpoint_parse(to, &call->place);
+        fetch_endpoint_fini(&call->place);
+        fetch_endpoint_parse(to, &call->place);
         to = slice_skip(to, origin_len(&call->place));
     }
     AUTO(mem_free_at) char *target = mem_strdup(to.n ? (const char *)to.p : "/");
@@ -303,7 +303,7 @@ static bool awaits_head(const struct client_v2_call *call)
 /* What the endpoint has done. RC_OK: answered; RC_AGAIN: nothing yet; else it has failed. */
 static enum rc judge(struct client_v2_call *call, struct err *why)
 {
-    const struct client_exchange *x = call->exchange;
+    const struct fetch_request *x = call->exchange;
     const char *url = call->client->endpoints[call->at].text;
     note_explanation(call->client, x);
     if (x->status / 100 == 3)
@@ -341,7 +341,7 @@ struct client_v2_call *client_v2_begin(struct client_v2 *c, const struct client_
 
 static bool may_have_changed(const struct client_v2_call *call)
 {
-    const struct client_exchange *x = call->exchange;
+    const struct fetch_request *x = call->exchange;
     return x && x->sent && x->status / 100 != 3 && strcmp(call->request.method, "GET") != 0;
 }
 
@@ -382,9 +382,9 @@ static enum rc move_on(struct client_v2_call *call, const struct err *why,
 
 static void give(struct client_v2_call *call, size_t bytes, struct client_v2_answer *out)
 {
-    const struct client_exchange *x = call->exchange;
+    const struct fetch_request *x = call->exchange;
     *out = (struct client_v2_answer){.status = x->status, .body = slice_of(x->body.p, bytes)};
-    if (value_uint(client_exchange_header(x, "x-etcd-index"), VALUE_ONES, UINT64_MAX, &out->index,
+    if (value_uint(fetch_request_header(x, "x-etcd-index"), VALUE_ONES, UINT64_MAX, &out->index,
                    NULL) != RC_OK)
         out->index = 0;
     call->client->at = call->at;
@@ -393,7 +393,7 @@ static void give(struct client_v2_call *call, size_t bytes, struct client_v2_ans
 /* Of a request that a server has taken, and that waits. */
 static enum rc next_line(struct client_v2_call *call, struct client_v2_answer *out)
 {
-    struct client_exchange *x = call->exchange;
+    struct fetch_request *x = call->exchange;
     if (call->given > 0)
         buf_consume(&x->body, call->given);
     const uint8_t *end = x->body.n ? memchr(x->body.p, '\n', x->body.n) : NULL;
@@ -407,7 +407,7 @@ static enum rc next_line(struct client_v2_call *call, struct client_v2_answer *o
 static enum rc step(struct client_v2_call *call, struct client_v2_answer *out,
                     struct client_v2_failure *f)
 {
-    const struct client_exchange *x = call->exchange;
+    const struct fetch_request *x = call->exchange;
     struct err why = {0};
     if (call->request.waits && x->status == 200 && x->rc != RC_LIMIT)
         return next_line(call, out);
@@ -459,8 +459,8 @@ void client_v2_call_free(struct client_v2_call *call)
     if (!call)
         return;
     timer_stop(call->client->loop->timers, &call->timer);
-    client_exchange_free(call->exchange);
-    client_endpoint_fini(&call->place);
+    fetch_request_free(call->exchange);
+    fetch_endpoint_fini(&call->place);
     arena_wipe(&call->arena); /* a password may be in the body */
     arena_fini(&call->arena);
     buf_fini(&call->errors);

@@ -36,9 +36,9 @@ static size_t port_at(struct slice s)
     return s.n;
 }
 
-void client_endpoint_parse(struct slice text, struct client_endpoint *out)
+void fetch_endpoint_parse(struct slice text, struct fetch_endpoint *out)
 {
-    *out = (struct client_endpoint){.text = copy(text)};
+    *out = (struct fetch_endpoint){.text = copy(text)};
     out->tls = take(&text, "unixs:");
     if (out->tls || take(&text, "unix:")) {
         out->bare = !out->tls; /* as etcd's client has it */
@@ -58,16 +58,16 @@ void client_endpoint_parse(struct slice text, struct client_endpoint *out)
     out->port = copy(colon < text.n ? slice_skip(text, colon + 1) : SLICE_LIT(""));
 }
 
-void client_endpoint_fini(struct client_endpoint *e)
+void fetch_endpoint_fini(struct fetch_endpoint *e)
 {
     free(e->text);
     free(e->host);
     free(e->port);
     free(e->path);
-    *e = (struct client_endpoint){0};
+    *e = (struct fetch_endpoint){0};
 }
 
-char *client_endpoint_authority(const struct client_endpoint *e)
+char *fetch_endpoint_authority(const struct fetch_endpoint *e)
 {
     if (!e->host)
         return mem_strdup("localhost");

@@ -10,7 +10,7 @@
 #include "core/base/cc.h"
 #include "core/base/slice.h"
 
-struct client_endpoint {
+struct fetch_endpoint {
     char *text; /* as it was given */
     char *host; /* without brackets; NULL for a socket */
     char *port; /* a number or a service's name; NULL for a socket */
@@ -19,10 +19,10 @@ struct client_endpoint {
     bool bare;  /* has no scheme, or unix: uses TLS if the client was told to */
 };
 
-void client_endpoint_parse(struct slice text, struct client_endpoint *out);
-void client_endpoint_fini(struct client_endpoint *e);
+void fetch_endpoint_parse(struct slice text, struct fetch_endpoint *out);
+void fetch_endpoint_fini(struct fetch_endpoint *e);
 
 /* HOST:PORT for a request's :authority; "localhost" for a socket. The caller frees it. */
-char *client_endpoint_authority(const struct client_endpoint *e);
+char *fetch_endpoint_authority(const struct fetch_endpoint *e);
 
 #endif

@@ -2,18 +2,18 @@
 
 #include "net/fetch/request.h"
 
-enum rc client_page_get(struct client_loop *loop, const struct client_endpoint *at,
-                        const struct client_page *page, uint64_t deadline_ns, struct buf *out,
-                        struct err *err)
+enum rc fetch_get(struct client_loop *loop, const struct fetch_endpoint *at,
+                  const struct fetch_get_options *page, uint64_t deadline_ns, struct buf *out,
+                  struct err *err)
 {
     bool post = page->json.n > 0;
-    const struct client_exchange_options opt = {.method = post ? "POST" : "GET",
-                                                .target = slice_str(page->path),
-                                                .content_type = post ? "application/json" : NULL,
-                                                .body = page->json,
-                                                .answer_max = CLIENT_PAGE_MAX,
-                                                .tls = page->tls};
-    struct client_exchange *x = client_exchange_new(loop->io, at, &opt);
+    const struct fetch_request_options opt = {.method = post ? "POST" : "GET",
+                                              .target = slice_str(page->path),
+                                              .content_type = post ? "application/json" : NULL,
+                                              .body = page->json,
+                                              .answer_max = FETCH_GET_MAX,
+                                              .tls = page->tls};
+    struct fetch_request *x = fetch_request_new(loop->io, at, &opt);
     while (x->rc == RC_AGAIN && client_now_ns() < deadline_ns)
         (void)client_loop_wait(loop, deadline_ns, -1);
     enum rc rc = x->rc == RC_AGAIN ? RC_TIMEOUT : x->rc;
@@ -23,6 +23,6 @@ enum rc client_page_get(struct client_loop *loop, const struct client_endpoint *
         err_set(err, rc, "%s: %s", at->text, x->why.text);
     else if (rc != RC_TIMEOUT)
         err_set(err, rc, "%s", x->why.text);
-    client_exchange_free(x);
+    fetch_request_free(x);
     return rc;
 }

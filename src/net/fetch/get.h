@@ -6,9 +6,9 @@
 #include "net/fetch/endpoint.h"
 #include "net/io/blocking.h"
 
-#define CLIENT_PAGE_MAX (16u << 20)
+#define FETCH_GET_MAX (16u << 20)
 
-struct client_page {
+struct fetch_get_options {
     const char *path;
     struct slice json; /* to POST; empty: GET */
     struct tls *tls;   /* for an https endpoint */
@@ -16,8 +16,8 @@ struct client_page {
 
 /* Append the answer to out, whatever its status, and wait for it until the deadline. RC_TIMEOUT;
  * or with a sentence RC_LIMIT, RC_PROTOCOL, RC_CLOSED. */
-MUST_USE enum rc client_page_get(struct client_loop *loop, const struct client_endpoint *at,
-                                 const struct client_page *page, uint64_t deadline_ns,
-                                 struct buf *out, struct err *err);
+MUST_USE enum rc fetch_get(struct client_loop *loop, const struct fetch_endpoint *at,
+                           const struct fetch_get_options *page, uint64_t deadline_ns,
+                           struct buf *out, struct err *err);
 
 #endif

@@ -8,9 +8,9 @@
 #include <poll.h>
 #include <stdlib.h>
 
-struct backend {
-    struct backend_options opt;
-    struct client_endpoint at;
+struct fetch_pool {
+    struct fetch_pool_options opt;
+    struct fetch_endpoint at;
     char *authority;
     struct list idle; /* the latest last */
     size_t idle_count;
@@ -19,12 +19,12 @@ struct backend {
 };
 
 /* A connection. It is freed when the layers below say that it has failed, or is gone. */
-struct backend_link {
+struct fetch_pool_conn {
     struct http_handler handler;
     struct http_source source; /* of the request's body, … */
     struct slice rest;         /* … of which this is not sent yet */
-    struct backend *up;
-    struct backend_call *call; /* NULL: it is idle, or ends */
+    struct fetch_pool *up;
+    struct fetch_pool_call *call; /* NULL: it is idle, or ends */
     struct list in_idle;
     struct io_dial *dial;
     struct io_conn *conn; /* NULL also if it goes by a route */
@@ -38,24 +38,24 @@ struct backend_link {
     bool answered;
 };
 
-static void dial(struct backend *u, struct backend_call *call);
+static void dial(struct fetch_pool *u, struct fetch_pool_call *call);
 
-static void unref(struct backend *u)
+static void unref(struct fetch_pool *u)
 {
     if (--u->owners > 0)
         return;
-    client_endpoint_fini(&u->at);
+    fetch_endpoint_fini(&u->at);
     free(u->authority);
     free(u);
 }
 
-static struct backend_link *link_of(struct http_handler *h)
+static struct fetch_pool_conn *link_of(struct http_handler *h)
 {
-    return CONTAINER_OF(h, struct backend_link, handler);
+    return CONTAINER_OF(h, struct fetch_pool_conn, handler);
 }
 
 /* 0: stop. */
-static void set_timer(struct backend_link *l, uint32_t ms)
+static void set_timer(struct fetch_pool_conn *l, uint32_t ms)
 {
     struct env *env = io_loop_env(l->up->opt.loop);
     if (ms > 0)
@@ -66,13 +66,13 @@ static void set_timer(struct backend_link *l, uint32_t ms)
 
 /* ---- Ends ---- */
 
-static void leave_idle(struct backend_link *l)
+static void leave_idle(struct fetch_pool_conn *l)
 {
     l->up->idle_count -= !list_empty(&l->in_idle);
     list_remove(&l->in_idle);
 }
 
-static void link_free(struct backend_link *l)
+static void link_free(struct fetch_pool_conn *l)
 {
     set_timer(l, 0);
     leave_idle(l);
@@ -80,16 +80,16 @@ static void link_free(struct backend_link *l)
     free(l);
 }
 
-static struct backend_call *take_call(struct backend_link *l)
+static struct fetch_pool_call *take_call(struct fetch_pool_conn *l)
 {
-    struct backend_call *call = l->call;
+    struct fetch_pool_call *call = l->call;
     l->call = NULL;
     if (call)
         call->link = NULL;
     return call;
 }
 
-static void hang_up(struct backend_link *l)
+static void hang_up(struct fetch_pool_conn *l)
 {
     set_timer(l, 0);
     leave_idle(l);
@@ -103,17 +103,18 @@ static void hang_up(struct backend_link *l)
         l->bottom->below->finish(l->bottom->below);
 }
 
-static void report(struct backend_link *l, bool blamed, const char *why)
+static void report(struct fetch_pool_conn *l, bool blamed, const char *why)
 {
-    struct backend_call *call = take_call(l);
+    struct fetch_pool_call *call = take_call(l);
     if (call)
-        call->ops->on_over(call, &(struct backend_end){l->sent ? BACKEND_LOST : BACKEND_UNSENT,
-                                                       l->up, blamed, why});
+        call->ops->on_over(
+            call, &(struct fetch_pool_result){l->sent ? FETCH_POOL_LOST : FETCH_POOL_UNSENT, l->up,
+                                              blamed, why});
 }
 
 static void on_timer(struct timer *t)
 {
-    struct backend_link *l = CONTAINER_OF(t, struct backend_link, timer);
+    struct fetch_pool_conn *l = CONTAINER_OF(t, struct fetch_pool_conn, timer);
     l->sent = l->stream && !http_stream_is_unseen(l->stream);
     hang_up(l);
     report(l, !l->answered,
@@ -122,7 +123,7 @@ static void on_timer(struct timer *t)
 
 static void on_lost(struct http_handler *h, enum rc why, const char *text)
 {
-    struct backend_link *l = link_of(h);
+    struct fetch_pool_conn *l = link_of(h);
     bool stalled = why == RC_TIMEOUT;
     bool stale = l->reused && !l->answered && !stalled;
     if (l->call && stale && (!l->sent || l->call->repeatable))
@@ -134,36 +135,36 @@ static void on_lost(struct http_handler *h, enum rc why, const char *text)
 
 static void on_close(struct http_handler *h, void *ctx, enum rc why)
 {
-    struct backend_link *l = link_of(h);
-    struct backend *u = l->up;
+    struct fetch_pool_conn *l = link_of(h);
+    struct fetch_pool *u = l->up;
     (void)ctx;
     l->sent = !http_stream_is_unseen(l->stream);
     l->stream = NULL;
     if (why != RC_OK || !l->call)
         return; /* on_lost follows */
-    struct backend_call *call = take_call(l);
-    if (http_client_takes_request(l->http) && !u->released && u->idle_count < BACKEND_IDLE_MAX) {
+    struct fetch_pool_call *call = take_call(l);
+    if (http_client_takes_request(l->http) && !u->released && u->idle_count < FETCH_POOL_IDLE_MAX) {
         list_add_tail(&u->idle, &l->in_idle);
         u->idle_count++;
         l->reused = true;
-        set_timer(l, BACKEND_IDLE_MS);
+        set_timer(l, FETCH_POOL_IDLE_MS);
     } else {
         hang_up(l);
     }
-    call->ops->on_over(call, &(struct backend_end){.outcome = BACKEND_DONE, .of = u});
+    call->ops->on_over(call, &(struct fetch_pool_result){.outcome = FETCH_POOL_DONE, .of = u});
 }
 
 /* ---- A request and its answer ---- */
 
 /* A client that does not read is not the member's fault. */
-static void await_bytes(struct backend_link *l)
+static void await_bytes(struct fetch_pool_conn *l)
 {
     set_timer(l, l->unconsumed == 0 ? l->up->opt.read_ms : 0);
 }
 
 static void on_response(struct http_handler *h, void *ctx, const struct http_response *r)
 {
-    struct backend_link *l = link_of(h);
+    struct fetch_pool_conn *l = link_of(h);
     (void)ctx;
     l->answered = true;
     await_bytes(l);
@@ -172,7 +173,7 @@ static void on_response(struct http_handler *h, void *ctx, const struct http_res
 
 static void on_data(struct http_handler *h, void *ctx, struct slice piece)
 {
-    struct backend_link *l = link_of(h);
+    struct fetch_pool_conn *l = link_of(h);
     (void)ctx;
     l->unconsumed += piece.n;
     await_bytes(l);
@@ -187,7 +188,7 @@ static void on_end(struct http_handler *h, void *ctx)
 
 static enum http_pull pull_body(struct http_source *source, struct buf *out, size_t max)
 {
-    struct backend_link *l = CONTAINER_OF(source, struct backend_link, source);
+    struct fetch_pool_conn *l = CONTAINER_OF(source, struct fetch_pool_conn, source);
     size_t n = l->rest.n < max ? l->rest.n : max;
     buf_append(out, l->rest.p, n);
     l->rest = slice_skip(l->rest, n);
@@ -200,7 +201,7 @@ static void release_body(struct http_source *source)
     (void)source; /* a part of the link */
 }
 
-static void send_request(struct backend_link *l)
+static void send_request(struct fetch_pool_conn *l)
 {
     struct http_request r = l->call->request;
     if (r.authority.n == 0)
@@ -214,7 +215,7 @@ static void send_request(struct backend_link *l)
 
 /* ---- A new connection ---- */
 
-static struct layer *begin_http(struct backend_link *l)
+static struct layer *begin_http(struct fetch_pool_conn *l)
 {
     const struct http_options opt = {.env = io_loop_env(l->up->opt.loop), .handler = &l->handler};
     l->http = http_client_new(&opt, 1, l->up->at.tls);
@@ -224,7 +225,7 @@ static struct layer *begin_http(struct backend_link *l)
 
 static struct layer *on_secured(void *arg, const struct tls_peer *peer)
 {
-    struct backend_link *l = arg;
+    struct fetch_pool_conn *l = arg;
     (void)peer;
     if (l->call)
         return begin_http(l);
@@ -238,7 +239,7 @@ static void on_insecure(void *arg, const struct tls_failure *failure)
     link_free(arg);
 }
 
-static void refresh_tls(const struct backend_options *opt)
+static void refresh_tls(const struct fetch_pool_options *opt)
 {
     struct err why = {0};
     if (tls_is_stale(opt->tls) && tls_reload(opt->tls, &why) != RC_OK)
@@ -249,14 +250,14 @@ static void refresh_tls(const struct backend_options *opt)
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 {
-    struct backend_link *l = arg;
+    struct fetch_pool_conn *l = arg;
     (void)peer;
     l->dial = NULL;
     l->conn = c;
     if (!l->up->at.tls)
         return begin_http(l);
     refresh_tls(&l->up->opt);
-    set_timer(l, BACKEND_HANDSHAKE_MS);
+    set_timer(l, FETCH_POOL_HANDSHAKE_MS);
     l->bottom = tls_layer_new(&(struct tls_layer_options){.tls = l->up->opt.tls,
                                                           .host = l->up->at.host,
                                                           .arg = l,
@@ -272,14 +273,14 @@ static void on_fail(void *arg, enum rc rc, const char *why)
     link_free(arg);
 }
 
-static void dial(struct backend *u, struct backend_call *call)
+static void dial(struct fetch_pool *u, struct fetch_pool_call *call)
 {
     static const struct http_client_ops client = {.on_response = on_response, .on_lost = on_lost};
     static const struct http_handler_ops ops = {
         .on_data = on_data, .on_end = on_end, .on_close = on_close, .client = &client};
     static const struct http_source_ops body = {.pull = pull_body, .release = release_body};
-    struct backend_link *l = mem_alloc(sizeof(*l));
-    *l = (struct backend_link){
+    struct fetch_pool_conn *l = mem_alloc(sizeof(*l));
+    *l = (struct fetch_pool_conn){
         .handler.ops = &ops, .source.ops = &body, .up = u, .call = call, .timer.fire = on_timer};
     list_init(&l->in_idle);
     u->owners++;
@@ -298,12 +299,12 @@ static void dial(struct backend *u, struct backend_call *call)
 
 /* ---- From outside ---- */
 
-struct backend *backend_new(const struct backend_options *opt, const char *url)
+struct fetch_pool *fetch_pool_new(const struct fetch_pool_options *opt, const char *url)
 {
-    struct backend *u = mem_alloc(sizeof(*u));
-    *u = (struct backend){.opt = *opt, .owners = 1};
+    struct fetch_pool *u = mem_alloc(sizeof(*u));
+    *u = (struct fetch_pool){.opt = *opt, .owners = 1};
     list_init(&u->idle);
-    client_endpoint_parse(slice_str(url), &u->at);
+    fetch_endpoint_parse(slice_str(url), &u->at);
     if (u->at.host)
         u->authority =
             mem_printf(strchr(u->at.host, ':') ? "[%s]:%s" : "%s:%s", u->at.host, u->at.port);
@@ -312,38 +313,38 @@ struct backend *backend_new(const struct backend_options *opt, const char *url)
     return u;
 }
 
-void backend_release(struct backend *u)
+void fetch_pool_release(struct fetch_pool *u)
 {
     if (!u)
         return;
     u->released = true;
     list_each (item, &u->idle)
-        hang_up(CONTAINER_OF(item, struct backend_link, in_idle));
+        hang_up(CONTAINER_OF(item, struct fetch_pool_conn, in_idle));
     unref(u);
 }
 
-const char *backend_url(const struct backend *u)
+const char *fetch_pool_url(const struct fetch_pool *u)
 {
     return u->at.text;
 }
 
-bool backend_is_tls(const struct backend *u)
+bool fetch_pool_is_tls(const struct fetch_pool *u)
 {
     return u->at.tls;
 }
 
 /* The member's end may have arrived while the loop was busy. A request that cannot be repeated is
  * worth a look. */
-static bool has_ended(const struct backend_link *l)
+static bool has_ended(const struct fetch_pool_conn *l)
 {
     struct pollfd look = {.fd = l->conn ? io_conn_fd(l->conn) : -1, .events = POLLIN};
     return poll(&look, 1, 0) > 0;
 }
 
-void backend_ask(struct backend *u, struct backend_call *call)
+void fetch_pool_send(struct fetch_pool *u, struct fetch_pool_call *call)
 {
     while (!list_empty(&u->idle)) {
-        struct backend_link *l = CONTAINER_OF(u->idle.prev, struct backend_link, in_idle);
+        struct fetch_pool_conn *l = CONTAINER_OF(u->idle.prev, struct fetch_pool_conn, in_idle);
         if (!call->repeatable && has_ended(l)) {
             hang_up(l);
             continue;
@@ -357,9 +358,9 @@ void backend_ask(struct backend *u, struct backend_call *call)
     dial(u, call);
 }
 
-void backend_consumed(struct backend_call *call, size_t n)
+void fetch_pool_consumed(struct fetch_pool_call *call, size_t n)
 {
-    struct backend_link *l = call->link;
+    struct fetch_pool_conn *l = call->link;
     if (!l || !l->stream || n == 0)
         return;
     l->unconsumed -= n;
@@ -367,9 +368,9 @@ void backend_consumed(struct backend_call *call, size_t n)
     await_bytes(l);
 }
 
-void backend_cancel(struct backend_call *call)
+void fetch_pool_cancel(struct fetch_pool_call *call)
 {
-    struct backend_link *l = call->link;
+    struct fetch_pool_conn *l = call->link;
     if (!l)
         return;
     (void)take_call(l);

@@ -11,11 +11,11 @@
 #include "net/io/loop.h"
 #include "net/tls/tls.h"
 
-#define BACKEND_IDLE_MAX     1024u  /* connections that are kept without a request, … */
-#define BACKEND_IDLE_MS      90000u /* … for so long */
-#define BACKEND_HANDSHAKE_MS 10000u /* of TLS */
+#define FETCH_POOL_IDLE_MAX     1024u  /* connections that are kept without a request, … */
+#define FETCH_POOL_IDLE_MS      90000u /* … for so long */
+#define FETCH_POOL_HANDSHAKE_MS 10000u /* of TLS */
 
-struct backend_options { /* a timeout of 0 is none */
+struct fetch_pool_options { /* a timeout of 0 is none */
     struct io_loop *loop;
     struct tls *tls; /* for https; read again before a connection is made, if its files changed */
     uint32_t dial_ms;
@@ -23,49 +23,49 @@ struct backend_options { /* a timeout of 0 is none */
     uint32_t read_ms;  /* for its next byte, while we have room for one */
 };
 
-enum backend_outcome {
-    BACKEND_DONE,
-    BACKEND_UNSENT, /* no byte of the request has left */
-    BACKEND_LOST,   /* the member may have carried it out; a part of the answer may have come */
+enum fetch_pool_outcome {
+    FETCH_POOL_DONE,
+    FETCH_POOL_UNSENT, /* no byte of the request has left */
+    FETCH_POOL_LOST,   /* the member may have carried it out; a part of the answer may have come */
 };
 
-struct backend;
-struct backend_call;
+struct fetch_pool;
+struct fetch_pool_call;
 
-struct backend_end {
-    enum backend_outcome outcome;
-    const struct backend *of;
+struct fetch_pool_result {
+    enum fetch_pool_outcome outcome;
+    const struct fetch_pool *of;
     bool blamed;     /* the member has failed: not a kept connection, nor this process */
     const char *why; /* unless done */
 };
 
 /* Never called within a function of this header; each may cancel the call. Arguments borrow. */
-struct backend_call_ops {
-    void (*on_response)(struct backend_call *call, const struct http_response *r);
-    /* The member is not read while about HTTP_WINDOW_FIRST bytes await backend_consumed. */
-    void (*on_data)(struct backend_call *call, struct slice piece);
+struct fetch_pool_call_ops {
+    void (*on_response)(struct fetch_pool_call *call, const struct http_response *r);
+    /* The member is not read while about HTTP_WINDOW_FIRST bytes await fetch_pool_consumed. */
+    void (*on_data)(struct fetch_pool_call *call, struct slice piece);
     /* The last call. The struct may be freed, or asked with again. */
-    void (*on_over)(struct backend_call *call, const struct backend_end *end);
+    void (*on_over)(struct fetch_pool_call *call, const struct fetch_pool_result *end);
 };
 
 /* Embedded by who asks. What it points at must last until it is over, or canceled. */
-struct backend_call {
-    const struct backend_call_ops *ops;
+struct fetch_pool_call {
+    const struct fetch_pool_call_ops *ops;
     struct http_request request; /* an empty authority is the URL's; a body has a content-length */
     struct slice body;
-    bool repeatable;           /* it changes nothing */
-    struct backend_link *link; /* NULL: not under way */
+    bool repeatable;              /* it changes nothing */
+    struct fetch_pool_conn *link; /* NULL: not under way */
 };
 
-struct backend *backend_new(const struct backend_options *opt, const char *url);
+struct fetch_pool *fetch_pool_new(const struct fetch_pool_options *opt, const char *url);
 /* Close the idle connections. Calls go on; it is freed behind the last. NULL is fine. */
-void backend_release(struct backend *u);
-const char *backend_url(const struct backend *u);
-bool backend_is_tls(const struct backend *u);
+void fetch_pool_release(struct fetch_pool *u);
+const char *fetch_pool_url(const struct fetch_pool *u);
+bool fetch_pool_is_tls(const struct fetch_pool *u);
 
-void backend_ask(struct backend *u, struct backend_call *call);
+void fetch_pool_send(struct fetch_pool *u, struct fetch_pool_call *call);
 /* Both do nothing if the call is not under way. */
-void backend_consumed(struct backend_call *call, size_t n);
-void backend_cancel(struct backend_call *call); /* nothing more is called */
+void fetch_pool_consumed(struct fetch_pool_call *call, size_t n);
+void fetch_pool_cancel(struct fetch_pool_call *call); /* nothing more is called */
 
 #endif

@@ -13,13 +13,13 @@
 #include <stdlib.h>
 
 struct exchange {
-    struct client_exchange is;
-    struct client_exchange_options opt; /* its texts point into the fields below */
+    struct fetch_request is;
+    struct fetch_request_options opt; /* its texts point into the fields below */
     struct http_handler handler;
     struct http_source source;
     struct timer news;
     struct io_loop *loop;
-    struct client_endpoint at;
+    struct fetch_endpoint at;
     char *authority;
     char *proxy; /* its authority; NULL: there is none */
     struct buf texts;
@@ -41,7 +41,7 @@ static void forget_request(struct exchange *x)
 static void destroy(struct exchange *x)
 {
     list_remove(&x->in_kept);
-    client_endpoint_fini(&x->at);
+    fetch_endpoint_fini(&x->at);
     free(x->authority);
     free(x->proxy);
     forget_request(x);
@@ -293,7 +293,7 @@ static void keep_options(struct exchange *x)
     }
 }
 
-static char *authority_of(const struct client_endpoint *at)
+static char *authority_of(const struct fetch_endpoint *at)
 {
     if (!at->host)
         return mem_strdup("localhost");
@@ -303,7 +303,7 @@ static char *authority_of(const struct client_endpoint *at)
 }
 
 /* NULL: none is left that goes there. */
-static struct exchange *take_kept(struct list *kept, const struct client_endpoint *at)
+static struct exchange *take_kept(struct list *kept, const struct fetch_endpoint *at)
 {
     for (struct list *item; kept && (item = list_pop(kept));) {
         struct exchange *x = CONTAINER_OF(item, struct exchange, in_kept);
@@ -314,12 +314,12 @@ static struct exchange *take_kept(struct list *kept, const struct client_endpoin
     return NULL;
 }
 
-struct client_exchange *client_exchange_new(struct io_loop *loop, const struct client_endpoint *at,
-                                            const struct client_exchange_options *opt)
+struct fetch_request *fetch_request_new(struct io_loop *loop, const struct fetch_endpoint *at,
+                                        const struct fetch_request_options *opt)
 {
     struct exchange *x = take_kept(opt->kept, at);
     if (x) {
-        x->is = (struct client_exchange){.rc = RC_AGAIN};
+        x->is = (struct fetch_request){.rc = RC_AGAIN};
         x->opt = *opt;
         x->freed = false;
         keep_options(x);
@@ -330,10 +330,10 @@ struct client_exchange *client_exchange_new(struct io_loop *loop, const struct c
     *x = (struct exchange){.is.rc = RC_AGAIN, .opt = *opt, .news.fire = on_news, .loop = loop};
     list_init(&x->in_kept);
     keep_options(x);
-    client_endpoint_parse(slice_str(at->text), &x->at);
+    fetch_endpoint_parse(slice_str(at->text), &x->at);
     x->at.tls = at->tls;
     x->authority = authority_of(at);
-    const struct client_endpoint *to = opt->proxy && at->host ? opt->proxy : at;
+    const struct fetch_endpoint *to = opt->proxy && at->host ? opt->proxy : at;
     x->proxy = to == at ? NULL : authority_of(to);
     const char *port = !to->port || *to->port ? to->port : to->tls ? "443" : "80";
     if (at->tls && !opt->tls)
@@ -349,7 +349,7 @@ struct client_exchange *client_exchange_new(struct io_loop *loop, const struct c
     return &x->is;
 }
 
-void client_exchange_free(struct client_exchange *exchange)
+void fetch_request_free(struct fetch_request *exchange)
 {
     if (!exchange)
         return;
@@ -371,12 +371,12 @@ void client_exchange_free(struct client_exchange *exchange)
     }
 }
 
-void client_exchange_hang_up(struct list *kept)
+void fetch_request_close_idle(struct list *kept)
 {
     (void)take_kept(kept, NULL);
 }
 
-struct slice client_exchange_header(const struct client_exchange *x, const char *name)
+struct slice fetch_request_header(const struct fetch_request *x, const char *name)
 {
     for (size_t at = 0; at < x->head.n;) {
         const char *found = (const char *)x->head.p + at;

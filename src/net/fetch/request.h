@@ -14,7 +14,7 @@
 #include "net/io/loop.h"
 #include "net/tls/tls.h"
 
-struct client_exchange_options { /* copied, but for tls */
+struct fetch_request_options { /* copied, but for tls */
     const char *method;
     struct slice target;      /* path and query, escaped */
     const char *content_type; /* NULL: there is no body */
@@ -23,7 +23,7 @@ struct client_exchange_options { /* copied, but for tls */
     size_t answer_max;          /* bytes of the answer's body that wait here */
     struct tls *tls;            /* for an endpoint that has TLS; it outlives the exchange */
     const char *server_name;    /* what the certificate must be for; NULL: the endpoint's host */
-    const struct client_endpoint *proxy; /* an HTTP proxy to go through; NULL: none */
+    const struct fetch_endpoint *proxy; /* an HTTP proxy to go through; NULL: none */
     struct slice proxy_authorization;
     /* Connections wait here for the next exchange, which differs only in its request or endpoint.
      * They are never more than were in use at once. NULL: none is kept. */
@@ -35,25 +35,25 @@ struct client_exchange_options { /* copied, but for tls */
 };
 
 /* What is known so far. */
-struct client_exchange {
+struct fetch_request {
     /* RC_AGAIN: under way; RC_OK: the answer is complete; else why is set. */
     enum rc rc;
     struct err why;
     bool sent;        /* a server may have seen the request */
     bool unreachable; /* it failed since no connection was made */
     unsigned status;  /* 0: the answer's head has not come */
-    struct buf head;  /* for client_exchange_header */
+    struct buf head;  /* for fetch_request_header */
     struct buf body;  /* the owner may take bytes out */
 };
 
 /* An endpoint without a port has its scheme's. */
-struct client_exchange *client_exchange_new(struct io_loop *loop, const struct client_endpoint *at,
-                                            const struct client_exchange_options *opt);
+struct fetch_request *fetch_request_new(struct io_loop *loop, const struct fetch_endpoint *at,
+                                        const struct fetch_request_options *opt);
 /* Hangs up, unless the connection is kept. NULL is fine. */
-void client_exchange_free(struct client_exchange *exchange);
-void client_exchange_hang_up(struct list *kept); /* after the last exchange is freed */
+void fetch_request_free(struct fetch_request *exchange);
+void fetch_request_close_idle(struct list *kept); /* after the last exchange is freed */
 
 /* A header of the answer, by its name in lower case; empty: there is none. Borrowed from x. */
-struct slice client_exchange_header(const struct client_exchange *x, const char *name);
+struct slice fetch_request_header(const struct fetch_request *x, const char *name);
 
 #endif

@@ -18,22 +18,22 @@ enum { SOCKS_VERSION = 5, SOCKS_LOGIN_VERSION = 1, SOCKS_CONNECT = 1 };
 enum { METHOD_NONE = 0, METHOD_PASSWORD = 2 };
 enum { ADDRESS_V4 = 1, ADDRESS_NAME = 3, ADDRESS_V6 = 4 };
 
-struct egress {
+struct proxy_connect {
     struct layer layer;
-    struct egress_options opt;
+    struct proxy_connect_options opt;
     /* Reads the answer that is due. RC_AGAIN: it is not whole yet. NULL: there are no more. */
-    enum rc (*expect)(struct egress *e, struct rd *r);
+    enum rc (*expect)(struct proxy_connect *e, struct rd *r);
     struct layer *above;
     struct buf in;
     struct buf out;
     struct err err;
 };
 
-enum rc egress_parse(const char *url, struct egress_proxy *out, struct err *err)
+enum rc proxy_connect_parse(const char *url, struct proxy_connect_url *out, struct err *err)
 {
     AUTO(arena_fini) struct arena arena = {0};
-    struct tunnel_url_parts parts;
-    if (tunnel_url_split(url, &arena, &parts, err) != RC_OK)
+    struct host_url parts;
+    if (host_url_parse(url, &arena, &parts, err) != RC_OK)
         return RC_INVALID;
     bool socks = strcmp(parts.scheme, "socks5") == 0 || strcmp(parts.scheme, "socks5h") == 0;
     if (!socks && strcmp(parts.scheme, "http") != 0)
@@ -41,7 +41,7 @@ enum rc egress_parse(const char *url, struct egress_proxy *out, struct err *err)
     if (strlen(parts.user) > UINT8_MAX || strlen(parts.password) > UINT8_MAX)
         return err_set(err, RC_INVALID,
                        "the user name and the password must each be at most 255 bytes long");
-    *out = (struct egress_proxy){parts.place, socks};
+    *out = (struct proxy_connect_url){parts.place, socks};
     if (parts.place.port == 0)
         out->place.port = socks ? SOCKS_PORT : HTTP_PORT;
     snprintf(out->user, sizeof(out->user), "%s", parts.user);
@@ -63,7 +63,7 @@ static struct slice status_of(struct slice line)
     return slice_of(status.p, n);
 }
 
-static enum rc http_answer(struct egress *e, struct rd *r)
+static enum rc http_answer(struct proxy_connect *e, struct rd *r)
 {
     struct slice status = {0};
     for (;;) {
@@ -88,7 +88,7 @@ static enum rc http_answer(struct egress *e, struct rd *r)
     return RC_OK;
 }
 
-static void http_ask(struct egress *e)
+static void http_ask(struct proxy_connect *e)
 {
     char to[SSH_PLACE_TEXT_MAX];
     ssh_place_text(&e->opt.to, to);
@@ -112,7 +112,7 @@ static void append_counted(struct buf *out, const char *text)
     buf_append_str(out, text);
 }
 
-static enum rc socks_reply(struct egress *e, struct rd *r)
+static enum rc socks_reply(struct proxy_connect *e, struct rd *r)
 {
     static const char *const failures[] = {
         "general SOCKS server failure", "connection not allowed by ruleset",
@@ -134,7 +134,7 @@ static enum rc socks_reply(struct egress *e, struct rd *r)
     return RC_OK;
 }
 
-static enum rc socks_connect(struct egress *e)
+static enum rc socks_connect(struct proxy_connect *e)
 {
     uint8_t ip[16];
     size_t n = ip_parse(e->opt.to.name, ip);
@@ -151,7 +151,7 @@ static enum rc socks_connect(struct egress *e)
     return RC_OK;
 }
 
-static enum rc socks_logged_in(struct egress *e, struct rd *r)
+static enum rc socks_logged_in(struct proxy_connect *e, struct rd *r)
 {
     (void)rd_u8(r);
     if (rd_u8(r) != 0)
@@ -159,7 +159,7 @@ static enum rc socks_logged_in(struct egress *e, struct rd *r)
     return r->failed ? RC_AGAIN : socks_connect(e);
 }
 
-static enum rc socks_method(struct egress *e, struct rd *r)
+static enum rc socks_method(struct proxy_connect *e, struct rd *r)
 {
     uint8_t version = rd_u8(r);
     uint8_t method = rd_u8(r);
@@ -179,7 +179,7 @@ static enum rc socks_method(struct egress *e, struct rd *r)
     return RC_OK;
 }
 
-static void socks_greet(struct egress *e)
+static void socks_greet(struct proxy_connect *e)
 {
     uint8_t n = *e->opt.proxy.user ? 2 : 1;
     buf_append(&e->out, (uint8_t[]){SOCKS_VERSION, n, METHOD_NONE, METHOD_PASSWORD}, 2u + n);
@@ -188,14 +188,14 @@ static void socks_greet(struct egress *e)
 
 /* ---- The layer ---- */
 
-static struct egress *of(struct layer *l)
+static struct proxy_connect *of(struct layer *l)
 {
-    return CONTAINER_OF(l, struct egress, layer);
+    return CONTAINER_OF(l, struct proxy_connect, layer);
 }
 
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
-    struct egress *e = of(l);
+    struct proxy_connect *e = of(l);
     if (e->above)
         return e->above->ops->feed(e->above, in);
     buf_append_slice(&e->in, in);
@@ -203,7 +203,7 @@ static enum rc layer_feed(struct layer *l, struct slice in)
     while (e->expect) {
         struct rd r = {.in = buf_slice(&e->in)};
         enum rc rc = e->expect(e, &r);
-        if (rc == RC_AGAIN && e->in.n > EGRESS_ANSWER_MAX)
+        if (rc == RC_AGAIN && e->in.n > PROXY_CONNECT_RESPONSE_MAX)
             return err_set(&e->err, RC_LIMIT, "the proxy's response is too long");
         if (rc != RC_OK)
             return rc == RC_AGAIN ? RC_OK : rc;
@@ -216,7 +216,7 @@ static enum rc layer_feed(struct layer *l, struct slice in)
 
 static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct egress *e = of(l);
+    struct proxy_connect *e = of(l);
     buf_append_slice(out, buf_slice(&e->out));
     buf_clear(&e->out);
     return e->above ? e->above->ops->emit(e->above, out, max) : RC_OK;
@@ -224,13 +224,13 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 
 static bool layer_pending(const struct layer *l)
 {
-    const struct egress *e = (const void *)l;
+    const struct proxy_connect *e = (const void *)l;
     return e->out.n > 0 || (e->above && e->above->ops->pending(e->above));
 }
 
 static void layer_close(struct layer *l, enum rc why)
 {
-    struct egress *e = of(l);
+    struct proxy_connect *e = of(l);
     if (e->above)
         e->above->ops->close(e->above, why);
     else if (e->err.rc != RC_OK)
@@ -242,11 +242,11 @@ static void layer_close(struct layer *l, enum rc why)
     free(e);
 }
 
-struct layer *egress_new(const struct egress_options *opt)
+struct layer *proxy_connect_new(const struct proxy_connect_options *opt)
 {
     static const struct layer_ops ops = {layer_feed, layer_emit, layer_pending, layer_close, NULL};
-    struct egress *e = mem_alloc(sizeof(*e));
-    *e = (struct egress){.layer.ops = &ops, .opt = *opt};
+    struct proxy_connect *e = mem_alloc(sizeof(*e));
+    *e = (struct proxy_connect){.layer.ops = &ops, .opt = *opt};
     if (opt->proxy.socks)
         socks_greet(e);
     else

@@ -7,9 +7,9 @@
 #include "core/env/layer.h"
 #include "core/text/address.h"
 
-#define EGRESS_ANSWER_MAX (16u << 10) /* bytes of a proxy's answer */
+#define PROXY_CONNECT_RESPONSE_MAX (16u << 10) /* bytes of a proxy's answer */
 
-struct egress_proxy {
+struct proxy_connect_url {
     struct ssh_place place;
     bool socks;
     char user[UINT8_MAX + 1]; /* "": none */
@@ -17,10 +17,11 @@ struct egress_proxy {
 };
 
 /* http:// or socks5://, then [user:password@]host[:port]; the port is 3128 or 1080 by default. */
-MUST_USE enum rc egress_parse(const char *url, struct egress_proxy *out, struct err *err);
+MUST_USE enum rc proxy_connect_parse(const char *url, struct proxy_connect_url *out,
+                                     struct err *err);
 
-struct egress_options { /* copied */
-    struct egress_proxy proxy;
+struct proxy_connect_options { /* copied */
+    struct proxy_connect_url proxy;
     struct ssh_place to;
     void *arg;
     /* One of the two is called, once: within feed, or within close. */
@@ -29,6 +30,6 @@ struct egress_options { /* copied */
     void (*failed)(void *arg, enum rc rc, const char *why);
 };
 
-struct layer *egress_new(const struct egress_options *opt);
+struct layer *proxy_connect_new(const struct proxy_connect_options *opt);
 
 #endif

@@ -98,7 +98,7 @@ static void watch_rest(const struct end *e)
 {
     struct splice *s = e->splice;
     if (waiting(e) > (size_t)2 * SPLICE_WAITING_MAX)
-        env_after(s->opt.env, &s->left, (uint64_t)SPLICE_LEFT_MS * NS_PER_MS);
+        env_after(s->opt.env, &s->left, (uint64_t)SPLICE_DRAIN_MS * NS_PER_MS);
     else
         timer_stop(s->opt.env->timers, &s->left);
 }
@@ -201,7 +201,7 @@ struct layer *splice_end(struct splice *s, unsigned end)
     return &s->ends[end].layer;
 }
 
-void splice_say(struct splice *s, unsigned end, struct slice bytes)
+void splice_inject(struct splice *s, unsigned end, struct slice bytes)
 {
     put(&s->ends[end], bytes);
 }
@@ -215,7 +215,7 @@ void splice_cut(struct splice *s)
     }
 }
 
-uint64_t splice_fed(const struct splice *s, unsigned end)
+uint64_t splice_received(const struct splice *s, unsigned end)
 {
     return s->ends[end].fed;
 }

@@ -16,7 +16,7 @@
 #define SPLICE_WAITING_MAX (256u << 10)
 /* A session that ends feeds all that it has, pause or not. So much is dropped when nobody has taken
  * any of it for so long. */
-#define SPLICE_LEFT_MS 60000u
+#define SPLICE_DRAIN_MS 60000u
 
 struct splice;
 
@@ -40,11 +40,11 @@ struct splice *splice_new(const struct splice_options *opt);
 struct layer *splice_end(struct splice *s, unsigned end); /* 0 or 1 */
 
 /* Have an end emit these bytes next, such as a proxy's greeting. They are not counted. */
-void splice_say(struct splice *s, unsigned end, struct slice bytes);
+void splice_inject(struct splice *s, unsigned end, struct slice bytes);
 /* Drop what waits, and finish both ends. */
 void splice_cut(struct splice *s);
 
-uint64_t splice_fed(const struct splice *s, unsigned end); /* bytes */
-size_t splice_waiting(const struct splice *s);             /* bytes, in both directions */
+uint64_t splice_received(const struct splice *s, unsigned end); /* bytes */
+size_t splice_waiting(const struct splice *s);                  /* bytes, in both directions */
 
 #endif

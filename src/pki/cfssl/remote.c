@@ -13,14 +13,14 @@
 
 /* ---- Asking ---- */
 
-static enum rc ask_at(struct cfssl *c, const struct client_endpoint *at,
-                      const struct client_page *page, struct buf *out)
+static enum rc ask_at(struct cfssl *c, const struct fetch_endpoint *at,
+                      const struct fetch_get_options *page, struct buf *out)
 {
     struct client_loop loop = {.stop_fd = -1};
     struct err err = {0};
     enum rc rc = client_loop_init(&loop, &err);
     if (rc == RC_OK)
-        rc = client_page_get(&loop, at, page, client_deadline(REMOTE_MS), out, &err);
+        rc = fetch_get(&loop, at, page, client_deadline(REMOTE_MS), out, &err);
     client_loop_fini(&loop);
     return rc == RC_OK ? RC_OK
                        : cfssl_fail(c, CFSSL_HTTP, "failed POST to %s: %s", at->text,
@@ -31,11 +31,11 @@ static enum rc ask_at(struct cfssl *c, const struct client_endpoint *at,
 static enum rc post(struct cfssl *c, const struct remote *r, const char *path, struct slice json,
                     struct buf *out)
 {
-    struct client_endpoint at;
-    struct client_page page = {.path = path, .json = json};
+    struct fetch_endpoint at;
+    struct fetch_get_options page = {.path = path, .json = json};
     struct err err = {0};
     enum rc rc = RC_OK;
-    client_endpoint_parse(slice_str(r->url), &at);
+    fetch_endpoint_parse(slice_str(r->url), &at);
     if (at.host && !*at.port) {
         free(at.port);
         at.port = mem_strdup(REMOTE_PORT);
@@ -52,7 +52,7 @@ static enum rc post(struct cfssl *c, const struct remote *r, const char *path, s
     if (rc == RC_OK)
         rc = ask_at(c, &at, &page, out);
     tls_free(page.tls);
-    client_endpoint_fini(&at);
+    fetch_endpoint_fini(&at);
     return rc;
 }
 

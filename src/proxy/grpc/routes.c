@@ -14,8 +14,8 @@ struct errand {
     struct grpcproxy *proxy;
     struct rpc_http_request *req;
     struct timer limit;
-    struct list link;                 /* among those for health, … */
-    struct client_exchange *exchange; /* … or for metrics */
+    struct list link;               /* among those for health, … */
+    struct fetch_request *exchange; /* … or for metrics */
 };
 
 static struct errand *errand_new(struct grpcproxy *p, struct rpc_http_request *req,
@@ -34,7 +34,7 @@ static void errand_free(struct errand *e)
     e->proxy->scrapes -= e->exchange != NULL;
     timer_stop(e->proxy->env->timers, &e->limit);
     list_remove(&e->link);
-    client_exchange_free(e->exchange);
+    fetch_request_free(e->exchange);
     free(e);
 }
 
@@ -117,7 +117,7 @@ static void fail_scrape(struct errand *e, const char *why)
 static void on_scrape(void *arg)
 {
     struct errand *e = arg;
-    struct client_exchange *x = e->exchange;
+    struct fetch_request *x = e->exchange;
     struct rpc_http_reply out = {.content_type = "text/plain; version=0.0.4"};
     if (x->rc == RC_AGAIN)
         return;
@@ -144,14 +144,13 @@ static void serve_metrics(void *arg, struct rpc_http_request *req)
         return;
     }
     p->scrapes++;
-    e->exchange =
-        client_exchange_new(p->up.opt.loop, uplink_endpoint(&p->up),
-                            &(struct client_exchange_options){.method = "GET",
-                                                              .target = SLICE_LIT("/metrics"),
-                                                              .answer_max = CLIENT_PAGE_MAX,
-                                                              .tls = p->opt.page_tls,
-                                                              .changed = on_scrape,
-                                                              .arg = e});
+    e->exchange = fetch_request_new(p->up.opt.loop, uplink_endpoint(&p->up),
+                                    &(struct fetch_request_options){.method = "GET",
+                                                                    .target = SLICE_LIT("/metrics"),
+                                                                    .answer_max = FETCH_GET_MAX,
+                                                                    .tls = p->opt.page_tls,
+                                                                    .changed = on_scrape,
+                                                                    .arg = e});
 }
 
 /* ---- Our own ---- */

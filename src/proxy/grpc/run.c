@@ -101,10 +101,10 @@ static bool needs_tls(const struct grpcproxy_options *opt)
 {
     bool needed = opt->cluster.secure || opt->sync_ns > 0;
     for (size_t i = 0; i < opt->cluster.endpoints_n; i++) {
-        struct client_endpoint at;
-        client_endpoint_parse(opt->cluster.endpoints[i], &at);
+        struct fetch_endpoint at;
+        fetch_endpoint_parse(opt->cluster.endpoints[i], &at);
         needed = needed || at.tls;
-        client_endpoint_fini(&at);
+        fetch_endpoint_fini(&at);
     }
     return needed;
 }

@@ -33,7 +33,7 @@ static void note_trouble(void *arg, const char *sentence)
     err_set(&up->trouble, RC_CLOSED, "%s", sentence);
 }
 
-const struct client_endpoint *uplink_endpoint(const struct uplink *up)
+const struct fetch_endpoint *uplink_endpoint(const struct uplink *up)
 {
     return &up->connector.endpoints[up->connector.at];
 }

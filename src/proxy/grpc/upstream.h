@@ -86,7 +86,7 @@ void uplink_turn(struct uplink *up);
 /* Use these endpoints from now on; at least one. They are copied. */
 void uplink_replace(struct uplink *up, const struct slice *endpoints, size_t n);
 /* The one in use, or being tried. */
-const struct client_endpoint *uplink_endpoint(const struct uplink *up);
+const struct fetch_endpoint *uplink_endpoint(const struct uplink *up);
 
 struct leg;
 struct leg_ops {

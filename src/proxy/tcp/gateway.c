@@ -274,7 +274,7 @@ static struct layer *on_probing(void *arg, struct io_conn *c, struct slice peer)
     struct splice *s = splice_new(&(struct splice_options){.env = r->gateway->env});
     (void)c;
     (void)peer;
-    splice_say(s, SERVER, slice_str(r->probe));
+    splice_inject(s, SERVER, slice_str(r->probe));
     splice_end(s, CLIENT)->ops->close(splice_end(s, CLIENT), RC_END);
     return splice_end(s, SERVER);
 }

@@ -38,9 +38,9 @@ struct station {
 /* HOST:PORT, with a scheme or without. */
 static bool split(const char *text, char host[IO_HOST_MAX], uint16_t *port)
 {
-    AUTO(client_endpoint_fini) struct client_endpoint at;
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
     char *end;
-    client_endpoint_parse(text_trim(slice_str(text)), &at);
+    fetch_endpoint_parse(text_trim(slice_str(text)), &at);
     if (!at.host || strlen(at.host) >= IO_HOST_MAX || *at.port < '0' || *at.port > '9')
         return false;
     unsigned long number = strtoul(at.port, &end, 10);

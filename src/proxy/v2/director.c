@@ -5,7 +5,7 @@ _Static_assert(LINEUP_URLS_MAX <= 64, "a request has a bit for each endpoint");
 static bool has_url(const struct director *d, const char *url)
 {
     for (size_t i = 0; i < LINEUP_URLS_MAX; i++)
-        if (d->v[i].up && strcmp(backend_url(d->v[i].up), url) == 0)
+        if (d->v[i].up && strcmp(fetch_pool_url(d->v[i].up), url) == 0)
             return true;
     return false;
 }
@@ -19,15 +19,15 @@ bool director_set(struct director *d, const struct lineup_urls *urls)
         if (!has_url(d, urls->v[i]))
             fresh[n++] = urls->v[i];
     for (struct director_endpoint *e = d->v; e < d->v + LINEUP_URLS_MAX; e++) {
-        if (e->up && !lineup_urls_have(urls, backend_url(e->up))) {
-            backend_release(e->up);
+        if (e->up && !lineup_urls_have(urls, fetch_pool_url(e->up))) {
+            fetch_pool_release(e->up);
             e->up = NULL;
             changed = true;
         }
         if (e->up || n == 0)
             continue;
         size_t at = (size_t)rng_below(io_loop_env(d->opt.loop)->rng, n);
-        *e = (struct director_endpoint){backend_new(&d->opt, fresh[at]), ++d->last_rank};
+        *e = (struct director_endpoint){fetch_pool_new(&d->opt, fresh[at]), ++d->last_rank};
         fresh[at] = fresh[--n];
         changed = true;
     }
@@ -61,7 +61,7 @@ size_t director_count(const struct director *d)
     return n;
 }
 
-struct director_endpoint *director_find(struct director *d, const struct backend *up)
+struct director_endpoint *director_find(struct director *d, const struct fetch_pool *up)
 {
     for (size_t i = 0; i < LINEUP_URLS_MAX; i++)
         if (d->v[i].up == up)
@@ -69,27 +69,27 @@ struct director_endpoint *director_find(struct director *d, const struct backend
     return NULL;
 }
 
-void director_demote(struct director *d, const struct backend *up)
+void director_demote(struct director *d, const struct fetch_pool *up)
 {
     struct director_endpoint *e = director_find(d, up);
     if (e)
         e->rank = ++d->last_rank;
 }
 
-void director_fail(struct director *d, const struct backend *up, const char *why)
+void director_fail(struct director *d, const struct fetch_pool *up, const char *why)
 {
     struct env *env = io_loop_env(d->opt.loop);
     struct director_endpoint *e = director_find(d, up);
     uint64_t now_ns = env_now_ns(env);
     uint64_t hold_ns = (uint64_t)d->hold_ms * NS_PER_MS;
     d->failure = (struct err){0};
-    err_set(&d->failure, RC_CLOSED, "%s: %s", backend_url(up), why);
+    err_set(&d->failure, RC_CLOSED, "%s: %s", fetch_pool_url(up), why);
     if (!e || e->held_ns > now_ns)
         return;
     /* Without a hold every request would leave a line. */
     if (hold_ns >= LOG_SPARSE_NS || e->held_ns == 0 || now_ns - e->held_ns >= LOG_SPARSE_NS)
-        log_warn(env->log, "marked endpoint unavailable", "endpoint", STR(backend_url(up)), "why",
-                 STR(why), "for", NS(hold_ns));
+        log_warn(env->log, "marked endpoint unavailable", "endpoint", STR(fetch_pool_url(up)),
+                 "why", STR(why), "for", NS(hold_ns));
     e->rank = ++d->last_rank;
     e->held_ns = now_ns + hold_ns;
 }

@@ -13,14 +13,14 @@
 enum director_trust { DIRECTOR_TRUST_UNKNOWN, DIRECTOR_TRUSTED, DIRECTOR_NOT_TRUSTED };
 
 struct director_endpoint {
-    struct backend *up; /* NULL: the place is free */
-    uint64_t rank;      /* the lowest is first */
-    uint64_t held_ns;   /* it gets no request before this time */
+    struct fetch_pool *up; /* NULL: the place is free */
+    uint64_t rank;         /* the lowest is first */
+    uint64_t held_ns;      /* it gets no request before this time */
     enum director_trust trust;
 };
 
 struct director {
-    struct backend_options opt;
+    struct fetch_pool_options opt;
     uint32_t hold_ms;
     struct director_endpoint v[LINEUP_URLS_MAX];
     uint64_t last_rank;
@@ -35,11 +35,12 @@ void director_fini(struct director *d);
  * there is none. */
 struct director_endpoint *director_pick(struct director *d, uint64_t *tried);
 size_t director_count(const struct director *d); /* also those that are held off */
-struct director_endpoint *director_find(struct director *d, const struct backend *up); /* or NULL */
+struct director_endpoint *director_find(struct director *d,
+                                        const struct fetch_pool *up); /* or NULL */
 
 /* Let the others go first. */
-void director_demote(struct director *d, const struct backend *up);
+void director_demote(struct director *d, const struct fetch_pool *up);
 /* The same, and hold it off. */
-void director_fail(struct director *d, const struct backend *up, const char *why);
+void director_fail(struct director *d, const struct fetch_pool *up, const char *why);
 
 #endif

@@ -63,7 +63,7 @@ static size_t list_endpoints(struct proxy *p, struct buf *out)
         if (out && n > 0)
             buf_append_u8(out, ',');
         if (out)
-            json_append_string(out, slice_str(backend_url(e->up)));
+            json_append_string(out, slice_str(fetch_pool_url(e->up)));
     }
     return n;
 }

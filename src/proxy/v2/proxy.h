@@ -14,9 +14,9 @@
 #define PROXY_BODY_MS      60000u      /* for its next byte */
 #define PROXY_REQUESTS_MAX 16384u      /* under way, waits included: each has a connection */
 
-struct proxy_options {                /* what is pointed at outlives the proxy, but for first */
-    struct backend_options endpoints; /* towards client URLs */
-    struct backend_options peers;
+struct proxy_options {                   /* what is pointed at outlives the proxy, but for first */
+    struct fetch_pool_options endpoints; /* towards client URLs */
+    struct fetch_pool_options peers;
     const struct lineup_urls *first; /* peer URLs, at least one */
     const char *origin;              /* where these are from, for the log */
     uint32_t hold_ms;                /* of an endpoint that has failed */

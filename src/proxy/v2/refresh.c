@@ -17,10 +17,10 @@ struct scout {
     struct lineup_urls peers;
     struct timer rest; /* between rounds */
     /* The question under way. */
-    struct backend_call call;
+    struct fetch_pool_call call;
     struct http_header via;
-    struct backend *asked; /* the director's, which only we change; or … */
-    struct backend *peer;  /* … one for this question */
+    struct fetch_pool *asked; /* the director's, which only we change; or … */
+    struct fetch_pool *peer;  /* … one for this question */
     step *then;
     struct timer deadline;
     unsigned status;
@@ -41,12 +41,12 @@ struct scout {
 
 static void go_on(struct scout *s, const char *why)
 {
-    backend_cancel(&s->call);
+    fetch_pool_cancel(&s->call);
     timer_stop(s->env->timers, &s->deadline);
     s->then(s, why);
 }
 
-static void on_response(struct backend_call *call, const struct http_response *r)
+static void on_response(struct fetch_pool_call *call, const struct http_response *r)
 {
     struct scout *s = CONTAINER_OF(call, struct scout, call);
     s->status = r->status;
@@ -54,17 +54,17 @@ static void on_response(struct backend_call *call, const struct http_response *r
         go_on(s, HEADERS_LOOP_WHY);
 }
 
-static void on_data(struct backend_call *call, struct slice piece)
+static void on_data(struct fetch_pool_call *call, struct slice piece)
 {
     struct scout *s = CONTAINER_OF(call, struct scout, call);
-    backend_consumed(call, piece.n);
+    fetch_pool_consumed(call, piece.n);
     if (s->answer.n + piece.n > SCOUT_ANSWER_MAX)
         go_on(s, "the response is too large");
     else
         buf_append_slice(&s->answer, piece);
 }
 
-static void on_over(struct backend_call *call, const struct backend_end *end)
+static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result *end)
 {
     go_on(CONTAINER_OF(call, struct scout, call), end->why);
 }
@@ -74,20 +74,20 @@ static void on_deadline(struct timer *t)
     go_on(CONTAINER_OF(t, struct scout, deadline), "timed out waiting for a response");
 }
 
-static void ask(struct scout *s, struct backend *up, const char *path, step *then)
+static void ask(struct scout *s, struct fetch_pool *up, const char *path, step *then)
 {
-    static const struct backend_call_ops ops = {on_response, on_data, on_over};
-    s->call = (struct backend_call){.ops = &ops,
-                                    .request = {.method = SLICE_LIT("GET"),
-                                                .path = slice_str(path),
-                                                .headers = &s->via,
-                                                .header_count = 1},
-                                    .repeatable = true};
+    static const struct fetch_pool_call_ops ops = {on_response, on_data, on_over};
+    s->call = (struct fetch_pool_call){.ops = &ops,
+                                       .request = {.method = SLICE_LIT("GET"),
+                                                   .path = slice_str(path),
+                                                   .headers = &s->via,
+                                                   .header_count = 1},
+                                       .repeatable = true};
     s->asked = up;
     s->then = then;
     buf_fini(&s->answer);
     env_after(s->env, &s->deadline, (uint64_t)SCOUT_ASK_MS * NS_PER_MS);
-    backend_ask(up, &s->call);
+    fetch_pool_send(up, &s->call);
 }
 
 static bool answer_begins(const struct scout *s, uint8_t c)
@@ -115,7 +115,7 @@ static void ask_version(struct scout *s)
     if (s->opt.shows_certificate)
         do
             e = director_pick(s->opt.director, &s->tried);
-        while (e && !backend_is_tls(e->up));
+        while (e && !fetch_pool_is_tls(e->up));
     if (e)
         ask(s, e->up, "/version", on_version);
     else
@@ -128,9 +128,10 @@ static void on_version(struct scout *s, const char *why)
     if (e && !why && s->status == 200 && s->answer.n > 0) {
         bool trusted = behalf_is_believed(buf_slice(&s->answer));
         if (trusted && e->trust != DIRECTOR_TRUSTED)
-            log_info(s->env->log, "proxy.trusted", "endpoint", STR(backend_url(e->up)));
+            log_info(s->env->log, "proxy.trusted", "endpoint", STR(fetch_pool_url(e->up)));
         if (!trusted && e->trust != DIRECTOR_NOT_TRUSTED)
-            log_warn(s->env->log, "proxy.not_trusted", "endpoint", STR(backend_url(e->up)), "why",
+            log_warn(s->env->log, "proxy.not_trusted", "endpoint", STR(fetch_pool_url(e->up)),
+                     "why",
                      STR("if this member authenticates users by client certificate, every client "
                          "without a password gets the permissions of the proxy's certificate"),
                      "help",
@@ -151,7 +152,7 @@ static void on_health(struct scout *s, const char *why)
     if (!why && s->status != 200)
         why = "the member reports that it is unhealthy";
     if (why && !s->ill)
-        log_warn(s->env->log, "proxy.endpoint_unhealthy", "endpoint", STR(backend_url(s->asked)),
+        log_warn(s->env->log, "proxy.endpoint_unhealthy", "endpoint", STR(fetch_pool_url(s->asked)),
                  "why", STR(why), "effect", STR("other endpoints are tried first"));
     if (why)
         director_demote(s->opt.director, s->asked);
@@ -198,7 +199,7 @@ static void follow(struct scout *s, struct lineup *found)
 
 static enum rc read_members(struct scout *s, const char *why, struct lineup *out)
 {
-    const char *url = backend_url(s->asked);
+    const char *url = fetch_pool_url(s->asked);
     struct err wrong = {0};
     if (why)
         return err_set(&s->why, RC_CLOSED, "%s: %s", url, why);
@@ -236,7 +237,7 @@ static step on_members;
 
 static void ask_members(struct scout *s)
 {
-    s->peer = backend_new(&s->opt.peers, s->peers.v[s->turn++ % s->peers.n]);
+    s->peer = fetch_pool_new(&s->opt.peers, s->peers.v[s->turn++ % s->peers.n]);
     ask(s, s->peer, "/members", on_members);
 }
 
@@ -244,7 +245,7 @@ static void on_members(struct scout *s, const char *why)
 {
     AUTO(lineup_fini) struct lineup found = {0};
     enum rc rc = read_members(s, why, &found);
-    backend_release(s->peer);
+    fetch_pool_release(s->peer);
     s->peer = NULL;
     if (rc != RC_OK && ++s->refused < s->peers.n) {
         ask_members(s);
@@ -287,8 +288,8 @@ void scout_free(struct scout *s)
 {
     if (!s)
         return;
-    backend_cancel(&s->call);
-    backend_release(s->peer);
+    fetch_pool_cancel(&s->call);
+    fetch_pool_release(s->peer);
     timer_stop(s->env->timers, &s->rest);
     timer_stop(s->env->timers, &s->deadline);
     lineup_urls_fini(&s->peers);

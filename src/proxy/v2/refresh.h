@@ -16,7 +16,7 @@
 
 struct scout_options {
     struct director *director;
-    struct backend_options peers;
+    struct fetch_pool_options peers;
     const struct lineup_urls *first; /* peer URLs to begin with; copied */
     const char *origin;              /* where these are from, for the log */
     uint32_t interval_ms;

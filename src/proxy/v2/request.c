@@ -21,8 +21,8 @@ struct errand {
     struct buf body;
     size_t charged; /* to the budget */
     bool refused;
-    struct backend_call call;
-    const struct backend *up; /* of the call, while that is under way */
+    struct fetch_pool_call call;
+    const struct fetch_pool *up; /* of the call, while that is under way */
     uint64_t tried;
     unsigned tries;
     bool answering;
@@ -68,7 +68,7 @@ static enum http_pull pull(struct http_source *source, struct buf *out, size_t m
         return x->then;
     buf_append(out, x->answer.p + x->answer_at, n);
     x->answer_at += n;
-    backend_consumed(&x->call, n);
+    fetch_pool_consumed(&x->call, n);
     if (n < left)
         return HTTP_PULL_MORE;
     buf_fini(&x->answer); /* a wait that is quiet keeps no buffer */
@@ -82,7 +82,7 @@ static void release(struct http_source *source)
     (void)source; /* a part of the errand */
 }
 
-static void on_data(struct backend_call *call, struct slice piece)
+static void on_data(struct fetch_pool_call *call, struct slice piece)
 {
     struct errand *x = CONTAINER_OF(call, struct errand, call);
     if (x->answer_at > x->answer.n / 2) {
@@ -96,7 +96,7 @@ static void on_data(struct backend_call *call, struct slice piece)
 
 static void try_next(struct errand *x, const char *why);
 
-static void on_response(struct backend_call *call, const struct http_response *r)
+static void on_response(struct fetch_pool_call *call, const struct http_response *r)
 {
     static const struct http_source_ops ops = {.pull = pull, .release = release};
     struct errand *x = CONTAINER_OF(call, struct errand, call);
@@ -105,7 +105,7 @@ static void on_response(struct backend_call *call, const struct http_response *r
     int64_t length;
     if (headers_tell_of_loop(r, p->via)) { /* so no member has seen it */
         director_fail(&p->director, x->up, HEADERS_LOOP_WHY);
-        backend_cancel(call);
+        fetch_pool_cancel(call);
         x->counts->dropped[STATS_NOT_SENT]++;
         try_next(x, p->director.failure.text);
         return;
@@ -160,25 +160,25 @@ static void try_next(struct errand *x, const char *why)
     } else {
         x->tries++;
         x->up = e->up;
-        backend_ask(e->up, &x->call);
+        fetch_pool_send(e->up, &x->call);
     }
 }
 
-static void on_over(struct backend_call *call, const struct backend_end *end)
+static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result *end)
 {
     struct errand *x = CONTAINER_OF(call, struct errand, call);
     struct proxy *p = x->proxy;
-    if (end->outcome != BACKEND_DONE)
+    if (end->outcome != FETCH_POOL_DONE)
         scout_hurry(p->scout);
     if (x->answering) { /* an answer that breaks off must not look whole */
-        x->then = end->outcome == BACKEND_DONE ? HTTP_PULL_END : HTTP_PULL_FAIL;
+        x->then = end->outcome == FETCH_POOL_DONE ? HTTP_PULL_END : HTTP_PULL_FAIL;
         drop_body(x);
         http_stream_resume(x->stream);
         return;
     }
-    bool again = end->outcome == BACKEND_UNSENT || call->repeatable;
+    bool again = end->outcome == FETCH_POOL_UNSENT || call->repeatable;
     struct err why = {0};
-    err_set(&why, RC_CLOSED, "%s: %s%s", backend_url(end->of), end->why,
+    err_set(&why, RC_CLOSED, "%s: %s%s", fetch_pool_url(end->of), end->why,
             again ? "" : "; the request was not retried, because the member may have executed it");
     x->counts->dropped[STATS_NOT_SENT]++;
     if (end->blamed)
@@ -240,24 +240,24 @@ void errand_data(struct errand *x, struct slice piece)
 
 void errand_end(struct errand *x)
 {
-    static const struct backend_call_ops ops = {on_response, on_data, on_over};
+    static const struct fetch_pool_call_ops ops = {on_response, on_data, on_over};
     const struct http_request *r = x->request;
     if (x->refused)
         return;
     timer_stop(x->proxy->env->timers, &x->silence);
     const struct headers_origin origin = {http_conn_peer(http_stream_conn(x->stream)),
                                           x->proxy->via, x->body.n};
-    x->call = (struct backend_call){.ops = &ops,
-                                    .request = headers_of_request(r, &origin, &x->arena),
-                                    .body = buf_slice(&x->body),
-                                    .repeatable = slice_eq(r->method, SLICE_LIT("GET")) ||
-                                                  slice_eq(r->method, SLICE_LIT("HEAD"))};
+    x->call = (struct fetch_pool_call){.ops = &ops,
+                                       .request = headers_of_request(r, &origin, &x->arena),
+                                       .body = buf_slice(&x->body),
+                                       .repeatable = slice_eq(r->method, SLICE_LIT("GET")) ||
+                                                     slice_eq(r->method, SLICE_LIT("HEAD"))};
     try_next(x, NULL);
 }
 
 void errand_close(struct errand *x)
 {
-    backend_cancel(&x->call);
+    fetch_pool_cancel(&x->call);
     timer_stop(x->proxy->env->timers, &x->silence);
     buf_fini(&x->answer);
     drop_body(x);
@@ -272,7 +272,7 @@ void errands_abort(struct proxy *p)
     list_each (item, &p->errands) {
         struct errand *x = CONTAINER_OF(item, struct errand, in_proxy);
         x->refused = true;
-        backend_cancel(&x->call);
+        fetch_pool_cancel(&x->call);
         http_stream_reset(x->stream, HTTP_RESET_CANCEL);
     }
 }

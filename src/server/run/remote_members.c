@@ -98,15 +98,15 @@ struct asking {
     uint64_t deadline_ns;
 };
 
-static enum rc get(struct asking *a, const char *url, struct client_page page, struct buf *out,
-                   struct err *err)
+static enum rc get(struct asking *a, const char *url, struct fetch_get_options page,
+                   struct buf *out, struct err *err)
 {
-    struct client_endpoint at;
+    struct fetch_endpoint at;
     page.tls = a->query->tls;
     buf_clear(out);
-    client_endpoint_parse(slice_str(url), &at);
-    enum rc rc = client_page_get(&a->loop, &at, &page, a->deadline_ns, out, err);
-    client_endpoint_fini(&at);
+    fetch_endpoint_parse(slice_str(url), &at);
+    enum rc rc = fetch_get(&a->loop, &at, &page, a->deadline_ns, out, err);
+    fetch_endpoint_fini(&at);
     return rc;
 }
 
@@ -124,7 +124,7 @@ static enum rc ask_one(struct asking *a, const char *url, struct roster *out, st
     AUTO(buf_fini) struct buf version = {0};
     AUTO(buf_fini) struct buf page = {0};
     a->deadline_ns = client_deadline(a->query->timeout_ms);
-    enum rc rc = get(a, url, (struct client_page){"/version"}, &version, err);
+    enum rc rc = get(a, url, (struct fetch_get_options){"/version"}, &version, err);
     if (rc != RC_OK)
         return rc;
     out->cluster = cluster_in(&version);
@@ -138,11 +138,12 @@ static enum rc ask_one(struct asking *a, const char *url, struct roster *out, st
                        "%s is an etcd server, and moat cannot join an etcd cluster: use `moat "
                        "import --from` to copy the data of the running cluster",
                        url);
-    rc = get(a, url, (struct client_page){"/members"}, &page, err);
+    rc = get(a, url, (struct fetch_get_options){"/members"}, &page, err);
     if (rc != RC_OK || roster_parse(buf_slice(&page), out))
         return rc;
     /* A seed may be a URL for clients. */
-    rc = get(a, url, (struct client_page){"/v3/cluster/member/list", SLICE_INIT("{}")}, &page, err);
+    rc = get(a, url, (struct fetch_get_options){"/v3/cluster/member/list", SLICE_INIT("{}")}, &page,
+             err);
     if (rc == RC_OK && !roster_parse(buf_slice(&page), out))
         rc = err_set(err, RC_MALFORMED, "%s did not return a member list", url);
     return rc;

@@ -11,27 +11,27 @@ static const struct conf_url *url_of(const struct singles *s, const struct conf_
     return &m->peer_urls.v[s->round % m->peer_urls.n];
 }
 
-static struct client_exchange *ask(const struct singles *s, const struct conf_member *m)
+static struct fetch_request *ask(const struct singles *s, const struct conf_member *m)
 {
     const struct others *o = s->others;
     const struct conf_url *url = url_of(s, m);
-    const struct client_exchange_options opt = {.method = "GET",
-                                                .target = SLICE_LIT("/members?complete"),
-                                                .answer_max = ANSWER_MAX,
-                                                .tls = o->tls};
-    struct client_endpoint at;
+    const struct fetch_request_options opt = {.method = "GET",
+                                              .target = SLICE_LIT("/members?complete"),
+                                              .answer_max = ANSWER_MAX,
+                                              .tls = o->tls};
+    struct fetch_endpoint at;
     if (strcmp(m->name, o->conf->name) == 0 ||
         (!conf_url_is_tls(url) && conf_peers_need_certificates(o->conf)))
         return NULL;
-    client_endpoint_parse(slice_str(url->text), &at);
-    struct client_exchange *x = client_exchange_new(o->loop, &at, &opt);
-    client_endpoint_fini(&at);
+    fetch_endpoint_parse(slice_str(url->text), &at);
+    struct fetch_request *x = fetch_request_new(o->loop, &at, &opt);
+    fetch_endpoint_fini(&at);
     return x;
 }
 
 /* The name is compared, because servers that were started with default flags have equal IDs, and
  * because the URL may lead back to this server. */
-static bool is_single(const struct client_exchange *x, const struct conf_member *m)
+static bool is_single(const struct fetch_request *x, const struct conf_member *m)
 {
     AUTO(roster_fini) struct roster r = {0};
     return x && x->rc == RC_OK && x->status == 200 && roster_parse(buf_slice(&x->body), &r) &&
@@ -74,7 +74,7 @@ void singles_end(struct singles *s)
         return;
     timer_stop(io_loop_env(s->others->loop)->timers, &s->timer);
     for (size_t i = 0; i < ARRAY_LEN(s->asked); i++) {
-        client_exchange_free(s->asked[i]);
+        fetch_request_free(s->asked[i]);
         s->asked[i] = NULL;
     }
 }

@@ -22,7 +22,7 @@ struct singles { /* {0}: not looking */
     struct timer timer;
     uint32_t wait_ms;
     size_t round;
-    struct client_exchange *asked[CONF_MEMBERS_MAX]; /* as in conf->members; NULL: not asked */
+    struct fetch_request *asked[CONF_MEMBERS_MAX]; /* as in conf->members; NULL: not asked */
 };
 
 /* Set others and on_round first. */

@@ -272,7 +272,7 @@ static void add_pair(struct bastion *b, const char *name, const char *value)
 static enum rc prepare_command(struct bastion *b, struct err *err)
 {
     AUTO(mem_free_at) char *line = mem_printf("exec %s \"$@\"", b->opt.command);
-    struct tunnel_url_parts url;
+    struct host_url url;
     const char *hostkey;
     char port[8];
     if (tunnel_url_parse(&b->opt.url, &b->arena, &url, &hostkey, err) != RC_OK)

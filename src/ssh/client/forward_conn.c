@@ -54,7 +54,7 @@ static void reply(const struct passage *p, enum socks_reply how)
     if (!p->socks)
         return;
     socks_reply(p->socks, how, &bytes);
-    splice_say(p->splice, FRONT, buf_slice(&bytes));
+    splice_inject(p->splice, FRONT, buf_slice(&bytes));
 }
 
 /* There will be no back. If the front has gone already, this frees the passage. */
@@ -279,7 +279,7 @@ static enum rc greeter_feed(struct layer *l, struct slice in)
     if (p->is_asking) {
         AUTO(buf_fini) struct buf answer = {0};
         enum rc rc = socks_read(p->socks, &in, &answer, &p->target);
-        splice_say(p->splice, FRONT, buf_slice(&answer));
+        splice_inject(p->splice, FRONT, buf_slice(&answer));
         if (rc == RC_OK)
             set_out(p);
         else if (rc != RC_AGAIN)
@@ -338,8 +338,8 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
 {
     struct passage *p = arg;
     (void)why;
-    p->forward->bytes[FRONT] += splice_fed(s, FRONT);
-    p->forward->bytes[BACK] += splice_fed(s, BACK);
+    p->forward->bytes[FRONT] += splice_received(s, FRONT);
+    p->forward->bytes[BACK] += splice_received(s, BACK);
     list_remove(&p->in_forward);
     if (--p->tunnel->n_passages == 0 && p->tunnel->is_done)
         tunnel_changed(p->tunnel);
@@ -371,7 +371,7 @@ static void announce(const struct passage *p, const struct ssh_place *entrance)
         buf_append(&header, to, n);
         buf_append_u32_big(&header, (uint32_t)p->origin.port << 16 | entrance->port);
     }
-    splice_say(p->splice, BACK, buf_slice(&header));
+    splice_inject(p->splice, BACK, buf_slice(&header));
 }
 
 static struct passage *passage_new(struct forward *f, const struct ssh_open *open)
@@ -446,8 +446,8 @@ size_t passages_count(const struct forward *f, uint64_t bytes[2])
     memcpy(bytes, f->bytes, sizeof(f->bytes));
     list_each (item, &f->passages) {
         const struct splice *s = CONTAINER_OF(item, struct passage, in_forward)->splice;
-        bytes[FRONT] += splice_fed(s, FRONT);
-        bytes[BACK] += splice_fed(s, BACK);
+        bytes[FRONT] += splice_received(s, FRONT);
+        bytes[BACK] += splice_received(s, BACK);
         n++;
     }
     return n;

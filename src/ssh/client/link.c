@@ -23,7 +23,7 @@ struct link {
     struct link_options opt; /* ops NULL: the link that went through this one is over */
     struct env *env;
     struct ssh_place place;
-    struct egress_proxy proxy;
+    struct proxy_connect_url proxy;
     char from[SSH_PLACE_NAME_MAX]; /* the address of BindInterface */
     char peer[SSH_PLACE_TEXT_MAX]; /* the server's address and port; "": behind a proxy */
     struct io_dial *dial;
@@ -367,7 +367,8 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
     l->conn = c;
     if (!l->opt.host->proxy_url)
         return log_in(l);
-    return egress_new(&(struct egress_options){l->proxy, l->place, l, log_in, on_no_way_out});
+    return proxy_connect_new(
+        &(struct proxy_connect_options){l->proxy, l->place, l, log_in, on_no_way_out});
 }
 
 static void on_no_connection(void *arg, enum rc rc, const char *why)
@@ -491,7 +492,7 @@ struct link *link_open(const struct link_options *opt)
         run_command(l);
     else if (!host->proxy_url)
         dial(l, &l->place);
-    else if (egress_parse(host->proxy_url, &l->proxy, &err) == RC_OK)
+    else if (proxy_connect_parse(host->proxy_url, &l->proxy, &err) == RC_OK)
         dial(l, &l->proxy.place);
     else
         give_up(l, RC_INVALID, mem_printf("Bad ProxyURL: %s", err.text));

@@ -60,8 +60,8 @@ static void on_done(void *arg, const struct splice *splice, enum rc why)
     struct relay *r = s->relay;
     if (r->opt.verbose)
         say("connection closed: %llu bytes sent, %llu bytes received",
-            (unsigned long long)splice_fed(splice, FROM),
-            (unsigned long long)splice_fed(splice, TO));
+            (unsigned long long)splice_received(splice, FROM),
+            (unsigned long long)splice_received(splice, TO));
     if (is_single(r) && why != RC_OK && why != RC_END && why != RC_CLOSED)
         err_set(&r->err, why, "the stream was interrupted: %s", rc_text(why));
     free(s);

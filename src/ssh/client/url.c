@@ -57,11 +57,10 @@ static enum rc read_place(char *host, struct ssh_place *out, struct err *err)
     return RC_OK;
 }
 
-enum rc tunnel_url_split(const char *text, struct arena *arena, struct tunnel_url_parts *out,
-                         struct err *err)
+enum rc host_url_parse(const char *text, struct arena *arena, struct host_url *out, struct err *err)
 {
     struct slice trimmed = text_trim(slice_str(text));
-    struct tunnel_url_parts parts = {"", "", ""};
+    struct host_url parts = {"", "", ""};
     char *rest = memcpy(arena_zalloc(arena, trimmed.n + 1), trimmed.p, trimmed.n);
     parts.query = unescape(cut(rest, strchr(rest, '?')));
     char *mark = strstr(rest, "://");
@@ -90,7 +89,7 @@ static bool is_given(const char *text)
     return text && *text;
 }
 
-static enum rc check_parts(const struct tunnel_url_parts *parts, struct err *err)
+static enum rc check_parts(const struct host_url *parts, struct err *err)
 {
     if (*parts->scheme && strcmp(parts->scheme, "ssh") != 0)
         return err_set(err, RC_INVALID, "invalid scheme: %s", parts->scheme);
@@ -103,12 +102,12 @@ static enum rc check_parts(const struct tunnel_url_parts *parts, struct err *err
     return RC_OK;
 }
 
-enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena,
-                         struct tunnel_url_parts *out, const char **hostkey, struct err *err)
+enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, struct host_url *out,
+                         const char **hostkey, struct err *err)
 {
     struct err why = {0};
-    struct tunnel_url_parts parts;
-    if (tunnel_url_split(url->url ? url->url : "", arena, &parts, &why) != RC_OK ||
+    struct host_url parts;
+    if (host_url_parse(url->url ? url->url : "", arena, &parts, &why) != RC_OK ||
         check_parts(&parts, &why) != RC_OK)
         return err_set(err, RC_INVALID, "--ssh-url: %s; expected [USER@]HOST[:PORT][?hostkey=KEY]",
                        why.text);
@@ -135,7 +134,7 @@ static void take_identity(struct sshconf_host *host, struct arena *arena, const 
 enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_query *more,
                            struct arena *arena, struct sshconf_host **out, struct err *err)
 {
-    struct tunnel_url_parts parts = {.user = ""};
+    struct host_url parts = {.user = ""};
     const char *hostkey = NULL;
     if (tunnel_url_parse(url, arena, &parts, &hostkey, err) != RC_OK)
         return RC_INVALID;
@@ -170,7 +169,7 @@ enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_qu
 static enum rc read_seed(const char *text, struct tunnel_seed *out, struct err *err)
 {
     AUTO(arena_fini) struct arena arena = {0};
-    struct tunnel_url_parts parts;
+    struct host_url parts;
     out->tls = slice_has_prefix(slice_str(text), SLICE_LIT("unixs:"));
     if (out->tls || slice_has_prefix(slice_str(text), SLICE_LIT("unix:"))) {
         const char *path = text + strcspn(text, ":") + 1;
@@ -178,7 +177,7 @@ static enum rc read_seed(const char *text, struct tunnel_seed *out, struct err *
         bool fine = *path && ssh_place_set(slice_str(path), 0, true, &out->place);
         return fine ? RC_OK : err_set(err, RC_INVALID, "invalid path");
     }
-    if (tunnel_url_split(text, &arena, &parts, err) != RC_OK)
+    if (host_url_parse(text, &arena, &parts, err) != RC_OK)
         return RC_INVALID;
     out->tls = strcmp(parts.scheme, "https") == 0;
     if (*parts.scheme && !out->tls && strcmp(parts.scheme, "http") != 0)

@@ -6,7 +6,7 @@
 #include "ssh/config/client.h"
 
 /* [scheme://][user[:password]@]host[:port][/][?query] (RFC 3986 3). What is missing is "", or 0. */
-struct tunnel_url_parts {
+struct host_url {
     const char *scheme; /* in lower case */
     const char *user;   /* this, the password and the query have their %XX replaced */
     const char *password;
@@ -15,8 +15,8 @@ struct tunnel_url_parts {
 };
 
 /* err has the reason alone, and never the password. */
-MUST_USE enum rc tunnel_url_split(const char *text, struct arena *arena,
-                                  struct tunnel_url_parts *out, struct err *err);
+MUST_USE enum rc host_url_parse(const char *text, struct arena *arena, struct host_url *out,
+                                struct err *err);
 
 struct tunnel_url {      /* NULL or "": not given */
     const char *url;     /* [ssh://][user@]host[:port][?hostkey=KEY]; root and 22 by default */
@@ -26,8 +26,7 @@ struct tunnel_url {      /* NULL or "": not given */
 
 /* What is written there, without defaults. *hostkey: the one that counts, or NULL. */
 MUST_USE enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena,
-                                  struct tunnel_url_parts *out, const char **hostkey,
-                                  struct err *err);
+                                  struct host_url *out, const char **hostkey, struct err *err);
 
 /* The settings for that host, in the arena. `more` has further options and the file to read (its
  * destination is not looked at); without it, or a file in it, no ssh_config is read. An unknown

@@ -141,7 +141,7 @@ static void forward_free(struct forward *f)
 static void count(struct forward *f)
 {
     for (unsigned i = NEAR; f->joined && i <= FAR; i++) {
-        uint64_t more = splice_fed(f->splice, i) - f->sides[i].fed;
+        uint64_t more = splice_received(f->splice, i) - f->sides[i].fed;
         f->sides[i].fed += more;
         f->hub->counts.bytes += more;
         if (f->sides[FAR].guest)
@@ -247,7 +247,7 @@ static struct layer *join(struct forward *f)
         ssh_channel_accept(near->channel, splice_end(f->splice, NEAR));
     }
     if (f->for_admin)
-        splice_say(f->splice, NEAR, SLICE_LIT("ok\n"));
+        splice_inject(f->splice, NEAR, SLICE_LIT("ok\n"));
     f->joined = true;
     f->since_ns = f->active_ns = env_now_ns(f->hub->env);
     f->hub->counts.forwards++;
@@ -276,7 +276,7 @@ static void fail(struct forward *f, enum ssh_refusal refusal, const char *why)
     }
     HUB_VERBOSE(&f->hub->log, "%s", text);
     if (f->for_admin)
-        splice_say(f->splice, NEAR, slice_str(text));
+        splice_inject(f->splice, NEAR, slice_str(text));
     struct layer *far = splice_end(f->splice, FAR);
     far->ops->close(far, RC_CLOSED);
 }

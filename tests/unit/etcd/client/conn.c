@@ -23,15 +23,15 @@ struct lab {
 
 static void open_lab(struct lab *l, peer_serve *serve, size_t recv_max, uint64_t keepalive_ms)
 {
-    struct client_endpoint e;
+    struct fetch_endpoint e;
     struct err err = {0};
     const struct client_conn_options opt = {
         .keepalive_ms = keepalive_ms, .keepalive_timeout_ms = keepalive_ms, .recv_max = recv_max};
     peer_start(&l->peer, serve);
     assert_int_equal(client_loop_init(&l->loop, &err), RC_OK);
-    client_endpoint_parse(slice_str(l->peer.endpoint), &e);
+    fetch_endpoint_parse(slice_str(l->peer.endpoint), &e);
     l->conn = client_conn_new(l->loop.io, &e, &opt);
-    client_endpoint_fini(&e);
+    fetch_endpoint_fini(&e);
     while (client_conn_state(l->conn, &err) == RC_AGAIN)
         client_loop_wait(&l->loop, CLIENT_FOREVER, -1);
     assert_int_equal(client_conn_state(l->conn, &err), RC_OK);
@@ -336,15 +336,15 @@ static void a_servers_loop_is_told_when_to_look(void **state)
 {
     (void)state;
     struct peer peer;
-    struct client_endpoint e;
+    struct fetch_endpoint e;
     struct caller c = {0};
     struct err err = {0};
     const struct client_conn_options opt = {.recv_max = 100, .changed = on_changed, .arg = &c};
     peer_start(&peer, serve_echo);
     assert_int_equal(io_loop_new(&(struct io_loop_options){0}, &c.loop, &err), RC_OK);
-    client_endpoint_parse(slice_str(peer.endpoint), &e);
+    fetch_endpoint_parse(slice_str(peer.endpoint), &e);
     c.conn = client_conn_new(c.loop, &e, &opt);
-    client_endpoint_fini(&e);
+    fetch_endpoint_fini(&e);
     io_loop_run(c.loop);
     client_call_free(c.call);
     client_conn_free(c.conn);
@@ -375,14 +375,14 @@ static void a_connection_goes_with_its_last_call(void **state)
 {
     (void)state;
     struct peer peer;
-    struct client_endpoint e;
+    struct fetch_endpoint e;
     struct caller c = {0};
     const struct client_conn_options opt = {.recv_max = 100, .changed = on_last_call, .arg = &c};
     peer_start(&peer, serve_echo);
     assert_int_equal(io_loop_new(&(struct io_loop_options){0}, &c.loop, NULL), RC_OK);
-    client_endpoint_parse(slice_str(peer.endpoint), &e);
+    fetch_endpoint_parse(slice_str(peer.endpoint), &e);
     c.conn = client_conn_new(c.loop, &e, &opt);
-    client_endpoint_fini(&e);
+    fetch_endpoint_fini(&e);
     io_loop_run(c.loop);
     assert_int_equal(c.calls, 1);
     io_loop_free(c.loop);

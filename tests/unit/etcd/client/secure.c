@@ -17,7 +17,7 @@ struct server {
     struct http_handler handler;
     struct tls *tls;
     struct io_listener *listener;
-    struct client_endpoint at;
+    struct fetch_endpoint at;
     struct io_conn *conn; /* the newest */
 };
 
@@ -90,7 +90,7 @@ static void open_server(struct server *s, const struct lab *l)
     assert_int_equal(io_listener_bind(s->loop.io, &opt, &s->listener, NULL), RC_OK);
     assert_int_equal(io_listener_begin(s->listener, NULL), RC_OK);
     snprintf(text, sizeof(text), "https://127.0.0.1:%u", io_listener_port(s->listener));
-    client_endpoint_parse(slice_str(text), &s->at);
+    fetch_endpoint_parse(slice_str(text), &s->at);
 }
 
 static void each_end_knows_the_other(void **state)
@@ -120,7 +120,7 @@ static void each_end_knows_the_other(void **state)
     io_listener_close(s.listener);
     client_loop_fini(&s.loop);
     tls_free(s.tls);
-    client_endpoint_fini(&s.at);
+    fetch_endpoint_fini(&s.at);
     lab_close(&l);
 }
 

@@ -8,14 +8,14 @@
 
 static void parses(const char *text, const char *host, const char *port, bool tls)
 {
-    struct client_endpoint e;
-    client_endpoint_parse(slice_str(text), &e);
+    struct fetch_endpoint e;
+    fetch_endpoint_parse(slice_str(text), &e);
     assert_string_equal(e.text, text);
     assert_string_equal(e.host, host);
     assert_string_equal(e.port, port);
     assert_null(e.path);
     assert_int_equal(e.tls, tls);
-    client_endpoint_fini(&e);
+    fetch_endpoint_fini(&e);
 }
 
 static void hosts_and_ports(void **state)
@@ -36,12 +36,12 @@ static void hosts_and_ports(void **state)
 
 static void paths(const char *text, const char *path, bool tls)
 {
-    struct client_endpoint e;
-    client_endpoint_parse(slice_str(text), &e);
+    struct fetch_endpoint e;
+    fetch_endpoint_parse(slice_str(text), &e);
     assert_null(e.host);
     assert_string_equal(e.path, path);
     assert_int_equal(e.tls, tls);
-    client_endpoint_fini(&e);
+    fetch_endpoint_fini(&e);
 }
 
 static void sockets(void **state)

@@ -16,7 +16,7 @@ struct lab {
     struct client_loop loop;
     struct io_listener *listener;
     struct http_handler handler;
-    struct client_endpoint at;
+    struct fetch_endpoint at;
 };
 
 static void *on_request(struct http_handler *h, struct http_stream *s, const struct http_request *r)
@@ -74,7 +74,7 @@ static void open_lab(struct lab *l)
     assert_int_equal(io_listener_bind(l->loop.io, &opt, &l->listener, NULL), RC_OK);
     assert_int_equal(io_listener_begin(l->listener, NULL), RC_OK);
     snprintf(text, sizeof(text), "127.0.0.1:%u", io_listener_port(l->listener));
-    client_endpoint_parse(slice_str(text), &l->at);
+    fetch_endpoint_parse(slice_str(text), &l->at);
 }
 
 static void a_page_comes_or_its_time_is_over(void **state)
@@ -84,27 +84,27 @@ static void a_page_comes_or_its_time_is_over(void **state)
     struct err err = {0};
     AUTO(buf_fini) struct buf page = {0};
     open_lab(&l);
-    assert_int_equal(client_page_get(&l.loop, &l.at, &(struct client_page){"/some"}, CLIENT_FOREVER,
-                                     &page, &err),
+    assert_int_equal(fetch_get(&l.loop, &l.at, &(struct fetch_get_options){"/some"}, CLIENT_FOREVER,
+                               &page, &err),
                      RC_OK);
     assert_true(slice_eq(buf_slice(&page), SLICE_LIT("/some")));
-    assert_int_equal(client_page_get(&l.loop, &l.at, &(struct client_page){"/silent"},
-                                     client_deadline(20), &page, &err),
+    assert_int_equal(fetch_get(&l.loop, &l.at, &(struct fetch_get_options){"/silent"},
+                               client_deadline(20), &page, &err),
                      RC_TIMEOUT);
     assert_string_equal(err.text, "");
     buf_clear(&page);
-    assert_int_equal(client_page_get(&l.loop, &l.at,
-                                     &(struct client_page){"/some", SLICE_LIT("{\"a\":1}")},
-                                     CLIENT_FOREVER, &page, &err),
+    assert_int_equal(fetch_get(&l.loop, &l.at,
+                               &(struct fetch_get_options){"/some", SLICE_LIT("{\"a\":1}")},
+                               CLIENT_FOREVER, &page, &err),
                      RC_OK);
     assert_true(slice_eq(buf_slice(&page), SLICE_LIT("{\"a\":1}")));
     io_listener_close(l.listener);
-    assert_int_equal(client_page_get(&l.loop, &l.at, &(struct client_page){"/some"}, CLIENT_FOREVER,
-                                     &page, &err),
+    assert_int_equal(fetch_get(&l.loop, &l.at, &(struct fetch_get_options){"/some"}, CLIENT_FOREVER,
+                               &page, &err),
                      RC_CLOSED);
     assert_non_null(strstr(err.text, l.at.text));
     assert_non_null(strstr(err.text, ": connect: connection refused"));
-    client_endpoint_fini(&l.at);
+    fetch_endpoint_fini(&l.at);
     client_loop_fini(&l.loop);
 }
 

@@ -55,7 +55,7 @@ static uint64_t now(struct clock *c)
 static void on_done(void *arg, const struct splice *s, enum rc why)
 {
     struct bench *t = arg;
-    assert_int_equal(splice_fed(s, 0), t->a.fed);
+    assert_int_equal(splice_received(s, 0), t->a.fed);
     assert_int_equal(why, RC_END);
     t->splice = NULL;
 }
@@ -140,7 +140,7 @@ static void the_rest_is_sent_after_a_close_unless_nobody_takes_it(void **state)
         feed(&t.a, 4 * SPLICE_WAITING_MAX);
         hang_up(&t.a);
         for (uint64_t i = 1; i <= 4; i++) {
-            timers_run(&t.timers, i * (SPLICE_LEFT_MS - 1) * NS_PER_MS);
+            timers_run(&t.timers, i * (SPLICE_DRAIN_MS - 1) * NS_PER_MS);
             if (taken || i > 1)
                 assert_int_equal(take(&t.b, SPLICE_WAITING_MAX), taken ? SPLICE_WAITING_MAX : 0);
         }
