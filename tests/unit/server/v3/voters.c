@@ -20,7 +20,7 @@ static void consensus_follows_the_members(void **state)
     assert_null(api_explain_voters(l.api));
     uint64_t id = lab_add_voter(&l, "http://10.0.0.2:2380");
     assert_int_equal(quorum_majority(l.quorum).voters, 2);
-    char its[32];
+    char its[64];
     snprintf(its, sizeof(its), "these members are unreachable: %llx (", (unsigned long long)id);
     assert_non_null(strstr(api_explain_voters(l.api), its));
     assert_null(strstr(api_explain_voters(l.api), "10.0.0.1"));
