@@ -57,7 +57,7 @@ static void signer_fini(struct signer *by)
 static bool lasts(const struct pki_template *t, const struct signer *by, int64_t now_s)
 {
     if (!by->cert)
-        return t->ca && t->life.to_s > now_s + SELFCERT_LEFT_S;
+        return t->ca && t->life.to_s > now_s + AUTO_TLS_RENEW_S;
     if (now_s < by->life.from_s)
         return true;
     return t->life.from_s <= now_s && now_s < t->life.to_s &&
@@ -70,7 +70,7 @@ static bool ends_with(struct slice text, struct slice end)
 }
 
 /* Read the certificate, and see that the key is its own. */
-static bool read_pair(const struct selfcert *s, struct buf *pem, struct pki_template *t)
+static bool read_pair(const struct auto_tls *s, struct buf *pem, struct pki_template *t)
 {
     AUTO(secret_buf_fini) struct buf key = {0};
     struct pki_cert *c = NULL;
@@ -86,7 +86,7 @@ static bool read_pair(const struct selfcert *s, struct buf *pem, struct pki_temp
 }
 
 /* As etcd has it: its own CA, for servers. */
-static enum rc sign_itself(const struct selfcert_wish *wish, const struct pki_key *key,
+static enum rc sign_itself(const struct auto_tls_options *wish, const struct pki_key *key,
                            int64_t now_s, struct pki_cert **out, struct err *err)
 {
     struct pki_template t = {.usages = TO(PKI_DIGITAL_SIGNATURE) | TO(PKI_KEY_ENCIPHERMENT) |
@@ -106,7 +106,7 @@ static enum rc sign_itself(const struct selfcert_wish *wish, const struct pki_ke
 /* Other members may have pinned the key for peers (--peer-identity=tofu), so a renewal keeps it. It
  * changes with the issuer's key, which is on the same machine and is replaced after a theft. NULL:
  * make a new one. */
-static struct pki_key *key_to_keep(const struct selfcert *s, const struct selfcert_wish *wish,
+static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_tls_options *wish,
                                    const struct signer *by, struct slice old_chain)
 {
     static const char end[] = "-----END CERTIFICATE-----";
@@ -125,7 +125,7 @@ static struct pki_key *key_to_keep(const struct selfcert *s, const struct selfce
     return kept ? key : NULL;
 }
 
-static enum rc make(const struct selfcert *s, const struct selfcert_wish *wish,
+static enum rc make(const struct auto_tls *s, const struct auto_tls_options *wish,
                     const struct signer *by, struct slice old_chain, int64_t now_s, struct err *err)
 {
     AUTO(buf_fini) struct buf text = {0};
@@ -159,7 +159,7 @@ static enum rc make(const struct selfcert *s, const struct selfcert_wish *wish,
     return rc;
 }
 
-void selfcert_log(const struct selfcert *s, const struct selfcert_wish *wish, struct log *log)
+void auto_tls_log(const struct auto_tls *s, const struct auto_tls_options *wish, struct log *log)
 {
     if (!s->made)
         return;
@@ -170,7 +170,7 @@ void selfcert_log(const struct selfcert *s, const struct selfcert_wish *wish, st
                  U64(wish->years));
 }
 
-enum rc selfcert_renew(struct selfcert *s, struct env *env, const struct selfcert_wish *wish,
+enum rc auto_tls_renew(struct auto_tls *s, struct env *env, const struct auto_tls_options *wish,
                        struct err *err)
 {
     AUTO(mem_free_at) char *place = mem_printf("%s/fixtures/%s", wish->dir, wish->kind);
@@ -178,7 +178,7 @@ enum rc selfcert_renew(struct selfcert *s, struct env *env, const struct selfcer
     int64_t now_s = (int64_t)(env->clock->wall_ns(env->clock) / NS_PER_S);
     struct signer by = {0};
     struct pki_template t = {0};
-    selfcert_fini(s);
+    auto_tls_fini(s);
     s->cert = mem_printf("%s/cert.pem", place);
     s->key = mem_printf("%s/key.pem", place);
     enum rc rc = wish->issuer ? read_signer(wish->issuer, &by, err) : RC_OK;
@@ -197,17 +197,17 @@ enum rc selfcert_renew(struct selfcert *s, struct env *env, const struct selfcer
     return rc;
 }
 
-enum rc selfcert_find(struct selfcert *s, struct env *env, const struct selfcert_wish *wish,
+enum rc auto_tls_find(struct auto_tls *s, struct env *env, const struct auto_tls_options *wish,
                       struct err *err)
 {
-    enum rc rc = selfcert_renew(s, env, wish, err);
-    selfcert_log(s, wish, env->log);
+    enum rc rc = auto_tls_renew(s, env, wish, err);
+    auto_tls_log(s, wish, env->log);
     return rc;
 }
 
-void selfcert_fini(struct selfcert *s)
+void auto_tls_fini(struct auto_tls *s)
 {
     free(s->cert);
     free(s->key);
-    *s = (struct selfcert){0};
+    *s = (struct auto_tls){0};
 }

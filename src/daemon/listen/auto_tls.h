@@ -8,7 +8,7 @@
 #include "core/text/url.h"
 #include "core/x509/template.h"
 
-struct selfcert {
+struct auto_tls {
     char *cert; /* the names of the files, where etcd has them, too */
     char *key;
     bool usable;                 /* after a failure: what was there before still is, and good */
@@ -16,7 +16,7 @@ struct selfcert {
     struct pki_life issuer_life; /* {0} without one */
 };
 
-struct selfcert_wish {
+struct auto_tls_options {
     const char *dir;              /* the pair is below DIR/fixtures/KIND */
     const char *kind;             /* "client" or "peer" */
     const struct conf_urls *urls; /* a new one is for their hosts, … */
@@ -24,15 +24,15 @@ struct selfcert_wish {
     const char *issuer; /* … or the issuer in this directory decides; NULL: there is none */
 };
 
-#define SELFCERT_LEFT_S 86400 /* before its end a certificate is made anew */
+#define AUTO_TLS_RENEW_S 86400 /* before its end a certificate is made anew */
 
 /* Find the pair, or make one that lasts. To be called more often than that. */
-MUST_USE enum rc selfcert_find(struct selfcert *s, struct env *env,
-                               const struct selfcert_wish *wish, struct err *err);
+MUST_USE enum rc auto_tls_find(struct auto_tls *s, struct env *env,
+                               const struct auto_tls_options *wish, struct err *err);
 /* The same in two steps, of which the first logs nothing and may run on a worker. */
-MUST_USE enum rc selfcert_renew(struct selfcert *s, struct env *env,
-                                const struct selfcert_wish *wish, struct err *err);
-void selfcert_log(const struct selfcert *s, const struct selfcert_wish *wish, struct log *log);
-void selfcert_fini(struct selfcert *s);
+MUST_USE enum rc auto_tls_renew(struct auto_tls *s, struct env *env,
+                                const struct auto_tls_options *wish, struct err *err);
+void auto_tls_log(const struct auto_tls *s, const struct auto_tls_options *wish, struct log *log);
+void auto_tls_fini(struct auto_tls *s);
 
 #endif

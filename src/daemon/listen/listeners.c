@@ -94,7 +94,7 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice addres
     const struct http_peer peer = {.address = address, .local = at->local};
     if (at->mixed)
         return mixed_port_accept(at->secure, c, &peer, at->serve, at->arg);
-    return at->secure ? secure_accept_peer(at->secure, &peer, at->serve, at->arg)
+    return at->secure ? tls_config_accept_peer(at->secure, &peer, at->serve, at->arg)
                       : at->serve(at->arg, &peer);
 }
 

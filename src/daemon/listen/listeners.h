@@ -23,7 +23,7 @@ struct listening {
     struct secure *secure;     /* NULL: it speaks plaintext */
     bool mixed;                /* it speaks plaintext as well as TLS */
     bool local;                /* on loopback, or a Unix socket */
-    secure_serve *serve;
+    listen_serve_fn *serve;
     void *arg;
 };
 
@@ -39,7 +39,7 @@ struct listeners_options {
     const struct conf *conf;
     struct secure *clients; /* TLS of client URLs, … */
     struct secure *peers;   /* … and of the peers' */
-    secure_serve *serve[LISTENERS_ROLE_COUNT];
+    listen_serve_fn *serve[LISTENERS_ROLE_COUNT];
     void *arg;
 };
 

@@ -7,5 +7,5 @@ lib = static_library(folder.underscorify(), files(
   'peer_san.c',
   'tls_config.c',
   'tls_errors.c',
-  'tls_reload.c',
+  'tls_rescan.c',
 ), kwargs: folder_options)

@@ -13,7 +13,7 @@ struct undecided {
     struct secure *secure;
     struct io_conn *conn;
     struct http_peer peer;
-    secure_serve *serve;
+    listen_serve_fn *serve;
     void *arg;
 };
 
@@ -33,7 +33,7 @@ static enum rc on_feed(struct layer *l, struct slice in)
     if (!u->secure->tls) /* the server has stopped */
         return RC_CANCELED;
     struct layer *next = in.p[0] == RECORD_HANDSHAKE
-                             ? secure_accept_peer(u->secure, &u->peer, u->serve, u->arg)
+                             ? tls_config_accept_peer(u->secure, &u->peer, u->serve, u->arg)
                              : u->serve(u->arg, &u->peer);
     if (!next)
         return RC_CANCELED;
@@ -62,7 +62,7 @@ static void on_deadline(struct timer *t)
 }
 
 struct layer *mixed_port_accept(struct secure *secure, struct io_conn *c,
-                                const struct http_peer *peer, secure_serve *serve, void *arg)
+                                const struct http_peer *peer, listen_serve_fn *serve, void *arg)
 {
     static const struct layer_ops ops = {
         .feed = on_feed, .emit = on_emit, .pending = is_pending, .close = on_close};

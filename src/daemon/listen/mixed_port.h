@@ -9,6 +9,6 @@
 
 /* The first layer of c. It replaces itself with TLS, or with the layer that serve returns. */
 struct layer *mixed_port_accept(struct secure *secure, struct io_conn *c,
-                                const struct http_peer *peer, secure_serve *serve, void *arg);
+                                const struct http_peer *peer, listen_serve_fn *serve, void *arg);
 
 #endif

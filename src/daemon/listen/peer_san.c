@@ -6,26 +6,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct doorman {
+struct peer_san {
     struct layer layer;
     struct layer *above; /* NULL: not decided yet */
     struct lookup *lookup;
-    struct doorman_options opt;
+    struct peer_san_options opt;
     struct tls_sans sans;
     struct buf name;  /* who.name's */
     struct buf early; /* what came meanwhile */
 };
 
-static struct doorman *of(struct layer *l)
+static struct peer_san *of(struct layer *l)
 {
-    return CONTAINER_OF(l, struct doorman, layer);
+    return CONTAINER_OF(l, struct peer_san, layer);
 }
 
 /* ---- The layer: it steps aside once the door is open ---- */
 
 static enum rc door_feed(struct layer *l, struct slice in)
 {
-    struct doorman *d = of(l);
+    struct peer_san *d = of(l);
     if (d->above)
         return d->above->ops->feed(d->above, in);
     buf_append_slice(&d->early, in);
@@ -35,19 +35,19 @@ static enum rc door_feed(struct layer *l, struct slice in)
 
 static enum rc door_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct doorman *d = of(l);
+    struct peer_san *d = of(l);
     return d->above ? d->above->ops->emit(d->above, out, max) : RC_OK;
 }
 
 static bool door_pending(const struct layer *l)
 {
-    const struct doorman *d = (const void *)((const char *)l - offsetof(struct doorman, layer));
+    const struct peer_san *d = (const void *)((const char *)l - offsetof(struct peer_san, layer));
     return d->above && d->above->ops->pending(d->above);
 }
 
 static void door_close(struct layer *l, enum rc why)
 {
-    struct doorman *d = of(l);
+    struct peer_san *d = of(l);
     if (d->lookup)
         lookup_cancel(d->lookup);
     if (d->above)
@@ -60,10 +60,11 @@ static void door_close(struct layer *l, enum rc why)
 
 /* ---- The decision ---- */
 
-static void refuse(const struct doorman_options *opt, const char *why)
+static void refuse(const struct peer_san_options *opt, const char *why)
 {
-    refusals_add(opt->refusals, opt->who.address,
-                 &(struct tls_failure){.why = why, .fault = TLS_FAULT_ADDRESS, .server_name = ""});
+    tls_errors_add(
+        opt->refusals, opt->who.address,
+        &(struct tls_failure){.why = why, .fault = TLS_FAULT_ADDRESS, .server_name = ""});
 }
 
 static void append_list(struct buf *out, char *const *v, size_t n, const char *between,
@@ -73,7 +74,7 @@ static void append_list(struct buf *out, char *const *v, size_t n, const char *b
         buf_printf(out, "%s%s%s%s", i ? between : "", quote, v[i], quote);
 }
 
-static void refuse_names(struct doorman *d, const char *address, const char *why)
+static void refuse_names(struct peer_san *d, const char *address, const char *why)
 {
     AUTO(buf_fini) struct buf text = {0};
     buf_printf(&text, "tls: \"%s\" does not match any of DNSNames [", address);
@@ -83,7 +84,7 @@ static void refuse_names(struct doorman *d, const char *address, const char *why
     refuse(&d->opt, (const char *)text.p);
 }
 
-static void open_door(struct doorman *d)
+static void open_door(struct peer_san *d)
 {
     struct layer_below *below = d->layer.below;
     AUTO(buf_fini) struct buf early = d->early;
@@ -112,7 +113,7 @@ static void host_of(struct slice address, char out[INET6_ADDRSTRLEN + 1])
 
 static void on_found(void *arg, bool named, const char *why)
 {
-    struct doorman *d = arg;
+    struct peer_san *d = arg;
     char host[INET6_ADDRSTRLEN + 1];
     d->lookup = NULL;
     if (named) {
@@ -132,12 +133,12 @@ static bool has_address(const struct tls_sans *sans, const char *host)
     return false;
 }
 
-static struct layer *ask_names(const struct doorman_options *opt, struct tls_sans *sans,
+static struct layer *ask_names(const struct peer_san_options *opt, struct tls_sans *sans,
                                const char *host)
 {
     static const struct layer_ops ops = {door_feed, door_emit, door_pending, door_close};
-    struct doorman *d = mem_zalloc(sizeof(*d));
-    *d = (struct doorman){.layer.ops = &ops, .opt = *opt, .sans = *sans};
+    struct peer_san *d = mem_zalloc(sizeof(*d));
+    *d = (struct peer_san){.layer.ops = &ops, .opt = *opt, .sans = *sans};
     buf_append_slice(&d->name, opt->who.name);
     d->opt.who.name = buf_slice(&d->name);
     d->opt.peer = NULL;
@@ -152,7 +153,7 @@ static struct layer *ask_names(const struct doorman_options *opt, struct tls_san
     return &d->layer;
 }
 
-struct layer *doorman_ask(const struct doorman_options *opt)
+struct layer *peer_san_verify(const struct peer_san_options *opt)
 {
     char host[INET6_ADDRSTRLEN + 1];
     struct tls_sans sans;

@@ -11,18 +11,18 @@
 #include "net/tls/layer.h"
 
 /* Makes the layer that serves a connection. */
-typedef struct layer *secure_serve(void *arg, const struct http_peer *peer);
+typedef struct layer *listen_serve_fn(void *arg, const struct http_peer *peer);
 
-struct doorman_options {
+struct peer_san_options {
     struct io_loop *loop;
     struct refusals *refusals;
     const struct tls_peer *peer;
     struct http_peer who; /* its address must live as long as the connection */
-    secure_serve *serve;
+    listen_serve_fn *serve;
     void *arg;
 };
 
 /* The layer above TLS. NULL: refused, and told. */
-struct layer *doorman_ask(const struct doorman_options *opt);
+struct layer *peer_san_verify(const struct peer_san_options *opt);
 
 #endif

@@ -16,7 +16,7 @@ struct arrival {
     struct secure *secure;
     struct slice address;
     bool local;
-    secure_serve *serve;
+    listen_serve_fn *serve;
     void *arg;
 };
 
@@ -35,24 +35,25 @@ static struct layer *on_ready(void *arg, const struct tls_peer *peer)
     struct secure *s = a.secure;
     if (s->conf != &s->all->peer_tls || s->conf->any_address)
         return a.serve(a.arg, &who);
-    return doorman_ask(&(struct doorman_options){.loop = s->loop,
-                                                 .refusals = &s->refusals,
-                                                 .peer = peer,
-                                                 .who = who,
-                                                 .serve = a.serve,
-                                                 .arg = a.arg});
+    return peer_san_verify(&(struct peer_san_options){.loop = s->loop,
+                                                      .refusals = &s->refusals,
+                                                      .peer = peer,
+                                                      .who = who,
+                                                      .serve = a.serve,
+                                                      .arg = a.arg});
 }
 
 static void on_fail(void *arg, const struct tls_failure *f)
 {
     struct arrival *a = arg;
-    refusals_add(&a->secure->refusals, a->address, f);
+    tls_errors_add(&a->secure->refusals, a->address, f);
     free(a);
 }
 
-struct layer *secure_accept(struct secure *s, struct slice address, secure_serve *serve, void *arg)
+struct layer *tls_config_accept(struct secure *s, struct slice address, listen_serve_fn *serve,
+                                void *arg)
 {
-    return secure_accept_peer(s, &(struct http_peer){.address = address}, serve, arg);
+    return tls_config_accept_peer(s, &(struct http_peer){.address = address}, serve, arg);
 }
 
 static struct layer *begin_handshake(void *arg)
@@ -62,19 +63,19 @@ static struct layer *begin_handshake(void *arg)
         .tls = s->tls, .arg = arg, .on_ready = on_ready, .on_fail = on_fail, .env = s->env});
 }
 
-struct layer *secure_accept_peer(struct secure *s, const struct http_peer *peer,
-                                 secure_serve *serve, void *arg)
+struct layer *tls_config_accept_peer(struct secure *s, const struct http_peer *peer,
+                                     listen_serve_fn *serve, void *arg)
 {
     struct arrival *a = mem_alloc(sizeof(*a));
     *a = (struct arrival){s, peer->address, peer->local, serve, arg};
-    return rescan_admit(&s->rescan, begin_handshake, a);
+    return tls_rescan_admit(&s->rescan, begin_handshake, a);
 }
 
 /* ---- Files ---- */
 
 /* Say once each that a file ends within 30 days, 7, and one; and that it has ended. What lives
  * shortly is not told of before its last quarter. */
-static void tell_end(const struct secure *s, struct secure_file *f)
+static void tell_end(const struct secure *s, struct tls_config_file *f)
 {
     static const unsigned steps[] = {0, 1, 7, 30};
     int64_t left_s = f->end.at_s - (int64_t)(s->env->clock->wall_ns(s->env->clock) / NS_PER_S);
@@ -105,11 +106,11 @@ static void note_ends(struct secure *s)
     size_t before = s->file_count;
     s->file_count = tls_ends(s->tls, ends);
     for (size_t i = 0; i < s->file_count; i++) {
-        struct secure_file *f = &s->files[i];
+        struct tls_config_file *f = &s->files[i];
         bool issued = ends[i].own && s->issuer && s->own.issuer_life.to_s && !s->stuck;
         struct tls_end end = issued ? issuer_end(s) : ends[i];
         bool told = i < before && f->end.at_s == end.at_s; /* for this end */
-        *f = (struct secure_file){end, told ? f->days : UINT_MAX};
+        *f = (struct tls_config_file){end, told ? f->days : UINT_MAX};
     }
 }
 
@@ -144,7 +145,7 @@ static void end_untrusted(struct secure *s, struct tls *tls)
 static void adopt_served(struct secure *s, struct tls_reading *r)
 {
     if (r->tried)
-        s->renew_ns = env_now_ns(s->env) + SECURE_RENEW_H * 3600ull * NS_PER_S;
+        s->renew_ns = env_now_ns(s->env) + TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
     if (!adopt(s, r))
         return;
     size_t ended = tls_end_untrusted(s->tls);
@@ -155,12 +156,12 @@ static void adopt_served(struct secure *s, struct tls_reading *r)
     cert_warnings_served(s);
 }
 
-void secure_reload(struct secure *s)
+void tls_config_reload(struct secure *s)
 {
     if (!s->tls && s->outgoing_count == 0)
         return;
     s->reload_wanted = true;
-    rescan_request(&s->rescan);
+    tls_rescan_request(&s->rescan);
 }
 
 enum tls_version secure_version(const char *text)
@@ -186,21 +187,21 @@ static bool is_needed(const struct conf *c, bool peers)
            has_tls(&c->listen_metrics_urls);
 }
 
-static struct selfcert_wish own_wish(const struct secure *s)
+static struct auto_tls_options own_wish(const struct secure *s)
 {
     const struct conf *c = s->all;
-    return (struct selfcert_wish){.dir = c->data_dir,
-                                  .kind = s->refusals.endpoint,
-                                  .urls = s->conf == &c->peer_tls ? &c->listen_peer_urls
-                                                                  : &c->listen_client_urls,
-                                  .years = c->self_signed_years,
-                                  .issuer = *c->pki ? c->pki : NULL};
+    return (struct auto_tls_options){.dir = c->data_dir,
+                                     .kind = s->refusals.endpoint,
+                                     .urls = s->conf == &c->peer_tls ? &c->listen_peer_urls
+                                                                     : &c->listen_client_urls,
+                                     .years = c->self_signed_years,
+                                     .issuer = *c->pki ? c->pki : NULL};
 }
 
 static enum rc find_own(struct secure *s, struct err *err)
 {
-    const struct selfcert_wish wish = own_wish(s);
-    enum rc rc = selfcert_find(&s->own, s->env, &wish, err);
+    const struct auto_tls_options wish = own_wish(s);
+    enum rc rc = auto_tls_find(&s->own, s->env, &wish, err);
     s->cert = s->own.cert;
     s->key = s->own.key;
     return rc;
@@ -213,13 +214,13 @@ static void tell_stuck(struct secure *s, const struct err *why)
 }
 
 /* What goes wrong is told at once, and then when keys are due. */
-static void adopt_own(struct secure *s, struct secure_scan *scan)
+static void adopt_own(struct secure *s, struct tls_config_scan *scan)
 {
-    const struct selfcert_wish wish = own_wish(s);
+    const struct auto_tls_options wish = own_wish(s);
     bool failed = scan->own_rc != RC_OK;
-    selfcert_log(&scan->own, &wish, s->env->log);
+    auto_tls_log(&scan->own, &wish, s->env->log);
     s->own.issuer_life = scan->own.issuer_life;
-    selfcert_fini(&scan->own);
+    auto_tls_fini(&scan->own);
     if (failed && (scan->keys_due || !s->stuck))
         tell_stuck(s, &scan->own_err);
     if (failed != s->stuck) {
@@ -238,10 +239,10 @@ static struct secure *of_rescan(struct rescan *r)
 static void prepare_scan(struct rescan *r)
 {
     struct secure *s = of_rescan(r);
-    struct secure_scan *scan = &s->scan;
-    *scan = (struct secure_scan){.upkeep = s->upkeep_wanted,
-                                 .keys_due = env_now_ns(s->env) >= s->renew_ns,
-                                 .outgoing_count = s->outgoing_count};
+    struct tls_config_scan *scan = &s->scan;
+    *scan = (struct tls_config_scan){.upkeep = s->upkeep_wanted,
+                                     .keys_due = env_now_ns(s->env) >= s->renew_ns,
+                                     .outgoing_count = s->outgoing_count};
     scan->renews = scan->upkeep && s->own.cert;
     if (s->tls)
         scan->served =
@@ -255,10 +256,10 @@ static void prepare_scan(struct rescan *r)
 static void read_files(struct rescan *r)
 {
     struct secure *s = of_rescan(r);
-    struct secure_scan *scan = &s->scan;
-    const struct selfcert_wish wish = own_wish(s);
+    struct tls_config_scan *scan = &s->scan;
+    const struct auto_tls_options wish = own_wish(s);
     if (scan->renews)
-        scan->own_rc = selfcert_renew(&scan->own, s->env, &wish, &scan->own_err);
+        scan->own_rc = auto_tls_renew(&scan->own, s->env, &wish, &scan->own_err);
     if (scan->served.tls)
         tls_reading_run(&scan->served);
     for (size_t i = 0; i < scan->outgoing_count; i++)
@@ -268,7 +269,7 @@ static void read_files(struct rescan *r)
 static void apply_scan(struct rescan *r)
 {
     struct secure *s = of_rescan(r);
-    struct secure_scan *scan = &s->scan;
+    struct tls_config_scan *scan = &s->scan;
     if (scan->renews)
         adopt_own(s, scan);
     for (size_t i = 0; i < scan->outgoing_count; i++)
@@ -295,25 +296,25 @@ static void on_look(struct timer *t)
     for (size_t i = 0; i < s->outgoing_count; i++)
         end_untrusted(s, s->outgoing[i]);
     look_at_ends(s);
-    env_after(s->env, t, SECURE_LOOK_S * (uint64_t)NS_PER_S);
+    env_after(s->env, t, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
     s->upkeep_wanted = true;
-    rescan_request(&s->rescan);
+    tls_rescan_request(&s->rescan);
 }
 
 static void on_glance(struct timer *t)
 {
     struct secure *s = CONTAINER_OF(t, struct secure, glance);
-    env_after(s->env, t, SECURE_OUTGOING_S * (uint64_t)NS_PER_S);
-    rescan_request(&s->rescan);
+    env_after(s->env, t, TLS_CONFIG_OUTGOING_S * (uint64_t)NS_PER_S);
+    tls_rescan_request(&s->rescan);
 }
 
 /* ---- Settings ---- */
 
-void secure_watch(struct secure *s, struct tls *outgoing)
+void tls_config_watch(struct secure *s, struct tls *outgoing)
 {
-    must(s->outgoing_count < SECURE_OUTGOING_MAX);
+    must(s->outgoing_count < TLS_CONFIG_OUTGOING_MAX);
     s->outgoing[s->outgoing_count++] = outgoing;
-    env_after(s->env, &s->look, SECURE_LOOK_S * (uint64_t)NS_PER_S);
+    env_after(s->env, &s->look, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
 }
 
 struct tls_clients secure_rules(const struct conf_tls *conf)
@@ -348,8 +349,8 @@ static enum rc load(struct secure *s, struct err *err)
                      err);
     if (!s->tls)
         return err->rc;
-    s->renew_ns = env_now_ns(s->env) + SECURE_RENEW_H * 3600ull * NS_PER_S;
-    env_after(s->env, &s->look, SECURE_LOOK_S * (uint64_t)NS_PER_S);
+    s->renew_ns = env_now_ns(s->env) + TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
+    env_after(s->env, &s->look, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
     note_ends(s);
     look_at_ends(s);
     cert_warnings_served(s);
@@ -375,11 +376,11 @@ static enum rc check_mode(const struct secure *s, const char *left, bool strict,
     return rc;
 }
 
-enum rc secure_open(struct secure *s, struct io_loop *loop, const struct conf *conf, bool peers,
-                    bool strict, struct err *err)
+enum rc tls_config_open(struct secure *s, struct io_loop *loop, const struct conf *conf, bool peers,
+                        bool strict, struct err *err)
 {
-    static const struct rescan_ops scan_ops = {prepare_scan, read_files, apply_scan,
-                                               report_overdue};
+    static const struct tls_rescan_ops scan_ops = {prepare_scan, read_files, apply_scan,
+                                                   report_overdue};
     const struct conf_tls *c = peers ? &conf->peer_tls : &conf->client_tls;
     struct env *env = io_loop_env(loop);
     *s = (struct secure){.loop = loop,
@@ -394,7 +395,7 @@ enum rc secure_open(struct secure *s, struct io_loop *loop, const struct conf *c
                                       .conf = c,
                                       .endpoint = peers ? "peer" : "client",
                                       .flags = peers ? "--peer-" : "--"}};
-    rescan_init(&s->rescan, env, &scan_ops);
+    tls_rescan_init(&s->rescan, env, &scan_ops);
     if (!is_needed(conf, peers))
         return RC_OK;
     if (!*c->cert && *conf->pki) {
@@ -408,7 +409,7 @@ enum rc secure_open(struct secure *s, struct io_loop *loop, const struct conf *c
     return rc == RC_OK ? check_mode(s, s->key, strict, err) : rc;
 }
 
-enum rc secure_begin(struct secure *s, struct err *err)
+enum rc tls_config_begin(struct secure *s, struct err *err)
 {
     if (s->tls || !is_needed(s->all, s->conf == &s->all->peer_tls))
         return RC_OK;
@@ -422,7 +423,7 @@ enum rc secure_begin(struct secure *s, struct err *err)
     return load(s, err);
 }
 
-enum rc secure_outgoing(struct secure *peers, struct tls **out, struct err *err)
+enum rc tls_config_outgoing(struct secure *peers, struct tls **out, struct err *err)
 {
     const struct conf *conf = peers->all;
     const struct conf_tls *c = peers->conf;
@@ -445,15 +446,15 @@ enum rc secure_outgoing(struct secure *peers, struct tls **out, struct err *err)
         return err->rc;
     if (own)
         cert_warnings_outgoing(peers, *out);
-    secure_watch(peers, *out);
-    env_after(peers->env, &peers->glance, SECURE_OUTGOING_S * (uint64_t)NS_PER_S);
+    tls_config_watch(peers, *out);
+    env_after(peers->env, &peers->glance, TLS_CONFIG_OUTGOING_S * (uint64_t)NS_PER_S);
     return RC_OK;
 }
 
-void secure_close(struct secure *s)
+void tls_config_close(struct secure *s)
 {
-    rescan_drain(&s->rescan);
-    selfcert_fini(&s->own);
+    tls_rescan_drain(&s->rescan);
+    auto_tls_fini(&s->own);
     free(s->issuer);
     s->issuer = NULL;
     if (s->env) {
@@ -465,7 +466,7 @@ void secure_close(struct secure *s)
     s->tls = NULL;
 }
 
-void secure_metrics(const struct secure *clients, const struct secure *peers, struct buf *out)
+void tls_config_metrics(const struct secure *clients, const struct secure *peers, struct buf *out)
 {
     const struct secure *const both[] = {clients, peers};
     if (!clients->tls && !peers->tls)
@@ -489,5 +490,5 @@ void secure_metrics(const struct secure *clients, const struct secure *peers, st
                   "Connections rejected during the TLS handshake, by reason.");
     for (size_t i = 0; i < ARRAY_LEN(both); i++)
         if (both[i]->tls)
-            refusals_metrics(&both[i]->refusals, out);
+            tls_errors_metrics(&both[i]->refusals, out);
 }

@@ -158,23 +158,23 @@ static bool may_log(struct refusals *r)
 {
     uint64_t second = env_now_ns(r->env) / NS_PER_S;
     if (second != r->second) {
-        if (r->lines > REFUSALS_LINES_MAX)
+        if (r->lines > TLS_ERRORS_LINES_MAX)
             log_warn(r->env->log, "tls.more_refusals", "endpoint", STR(r->endpoint), "count",
-                     U64(r->lines - REFUSALS_LINES_MAX));
+                     U64(r->lines - TLS_ERRORS_LINES_MAX));
         r->second = second;
         r->lines = 0;
     }
-    return ++r->lines <= REFUSALS_LINES_MAX;
+    return ++r->lines <= TLS_ERRORS_LINES_MAX;
 }
 
-void refusals_add(struct refusals *r, struct slice address, const struct tls_failure *f)
+void tls_errors_add(struct refusals *r, struct slice address, const struct tls_failure *f)
 {
     r->counts[f->fault]++;
     if (may_log(r))
         log_refusal(r, address, f);
 }
 
-void refusals_metrics(const struct refusals *r, struct buf *out)
+void tls_errors_metrics(const struct refusals *r, struct buf *out)
 {
     static const char *const reasons[TLS_FAULT_COUNT] = {
         [TLS_FAULT_OTHER] = "other",

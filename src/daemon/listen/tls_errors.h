@@ -7,7 +7,7 @@
 #include "etcd/conf/conf.h"
 #include "net/tls/failure.h"
 
-#define REFUSALS_LINES_MAX 50u /* are logged in a second; further ones are counted */
+#define TLS_ERRORS_LINES_MAX 50u /* are logged in a second; further ones are counted */
 
 struct refusals {
     struct env *env;
@@ -20,8 +20,8 @@ struct refusals {
     uint64_t counts[TLS_FAULT_COUNT];
 };
 
-void refusals_add(struct refusals *r, struct slice address, const struct tls_failure *f);
+void tls_errors_add(struct refusals *r, struct slice address, const struct tls_failure *f);
 /* Append the samples of moat_tls_refused_total. */
-void refusals_metrics(const struct refusals *r, struct buf *out);
+void tls_errors_metrics(const struct refusals *r, struct buf *out);
 
 #endif

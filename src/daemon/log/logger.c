@@ -210,7 +210,7 @@ void logger_rotate(struct logger *l, char *const *outputs, size_t output_n,
         if (!conf_output_is_file(outputs[i]))
             continue;
         l->rotate = *rotate;
-        l->rotate.backups.path = outputs[i];
+        l->rotate.rotated.path = outputs[i];
         l->rotate_at = i;
         rotate_begin(&l->rotate, l->fds[i]);
     }
@@ -226,7 +226,7 @@ enum rc logger_open(struct logger *l, const struct conf *conf, struct err *err)
     if (rc == RC_OK && conf->enable_log_rotation)
         logger_rotate(l, to->v, to->n,
                       &(struct rotate){.bytes_max = r->bytes_max,
-                                       .backups = {.days_max = r->days_max,
+                                       .rotated = {.days_max = r->days_max,
                                                    .backups_max = r->backups_max,
                                                    .local_time = r->local_time,
                                                    .compress = r->compress}});
@@ -256,7 +256,7 @@ void logger_workers(struct logger *l, struct workers *workers)
 {
     if (!workers) {
         rotate_stop(&l->rotate);
-    } else if (l->rotate.backups.path) {
+    } else if (l->rotate.rotated.path) {
         l->rotate.workers = workers;
         rotate_tidy(&l->rotate);
     }
@@ -276,7 +276,7 @@ size_t logger_reopen(struct logger *l, char *const *outputs, size_t output_n)
         }
         close(l->fds[i]);
         l->fds[i] = fd;
-        if (l->rotate.backups.path && l->rotate_at == i)
+        if (l->rotate.rotated.path && l->rotate_at == i)
             rotate_begin(&l->rotate, fd);
         opened++;
     }

@@ -20,7 +20,7 @@ struct rotate_job {
 static void run(struct job *job)
 {
     struct rotate_job *j = CONTAINER_OF(job, struct rotate_job, job);
-    backups_tidy(&j->rotate->backups, j->now, &j->stop);
+    rotated_tidy(&j->rotate->rotated, j->now, &j->stop);
 }
 
 static void done(struct job *job)
@@ -35,7 +35,7 @@ static void done(struct job *job)
 
 void rotate_tidy(struct rotate *r)
 {
-    const struct backups *b = &r->backups;
+    const struct rotated *b = &r->rotated;
     if (!r->workers || (b->days_max == 0 && b->backups_max == 0 && !b->compress))
         return;
     r->again = r->job != NULL; /* it may have listed the files already */
@@ -66,14 +66,14 @@ void rotate_begin(struct rotate *r, int fd)
 
 bool rotate_is_due(const struct rotate *r, size_t more)
 {
-    return r->backups.path && r->bytes > 0 && r->bytes + more > r->bytes_max;
+    return r->rotated.path && r->bytes > 0 && r->bytes + more > r->bytes_max;
 }
 
 int rotate_now(struct rotate *r, int fd, struct timespec now)
 {
-    char aside[BACKUPS_NAME_MAX];
-    const char *path = r->backups.path;
-    backups_name(&r->backups, now, aside);
+    char aside[ROTATED_NAME_MAX];
+    const char *path = r->rotated.path;
+    rotated_name(&r->rotated, now, aside);
     if (rename(path, aside) != 0)
         return fd;
     int fresh = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);

@@ -13,7 +13,7 @@
 struct rotate_job;
 
 struct rotate {
-    struct backups backups; /* no path: never rotates */
+    struct rotated rotated; /* no path: never rotates */
     uint64_t bytes_max;
     uint64_t bytes;          /* size of the file now */
     struct workers *workers; /* NULL: old files are left as they are */

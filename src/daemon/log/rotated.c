@@ -21,7 +21,7 @@ static size_t stem_len(const char *path)
     return dot ? (size_t)(dot - path) : strlen(path);
 }
 
-static void write_stamp(const struct backups *b, struct timespec now, char out[STAMP_LEN + 1])
+static void write_stamp(const struct rotated *b, struct timespec now, char out[STAMP_LEN + 1])
 {
     struct tm tm;
     char text[32];
@@ -33,15 +33,15 @@ static void write_stamp(const struct backups *b, struct timespec now, char out[S
     snprintf(out, STAMP_LEN + 1, "%.19s.%03u", text, (unsigned)(now.tv_nsec / 1000000) % 1000);
 }
 
-void backups_name(const struct backups *b, struct timespec now, char out[BACKUPS_NAME_MAX])
+void rotated_name(const struct rotated *b, struct timespec now, char out[ROTATED_NAME_MAX])
 {
     char stamp[STAMP_LEN + 1];
     size_t stem = stem_len(b->path);
     write_stamp(b, now, stamp);
-    snprintf(out, BACKUPS_NAME_MAX, "%.*s-%s%s", (int)stem, b->path, stamp, b->path + stem);
+    snprintf(out, ROTATED_NAME_MAX, "%.*s-%s%s", (int)stem, b->path, stamp, b->path + stem);
 }
 
-/* Is it a name that backups_name made, compressed or not? */
+/* Is it a name that rotated_name made, compressed or not? */
 static bool is_backup(const char *name, const char *stem, const char *extension)
 {
     size_t n = strlen(stem);
@@ -101,7 +101,7 @@ static void compress(const char *path, const atomic_bool *stop)
     free(to);
 }
 
-void backups_tidy(const struct backups *b, struct timespec now, const atomic_bool *stop)
+void rotated_tidy(const struct rotated *b, struct timespec now, const atomic_bool *stop)
 {
     char oldest[STAMP_LEN + 1];
     size_t stem = stem_len(b->path);

@@ -13,9 +13,9 @@
 #include <stdint.h>
 #include <time.h>
 
-#define BACKUPS_NAME_MAX 4096 /* bytes of a path */
+#define ROTATED_NAME_MAX 4096 /* bytes of a path */
 
-struct backups {
+struct rotated {
     const char *path;     /* of the log; borrowed */
     uint32_t days_max;    /* older files are deleted; 0: none is */
     uint32_t backups_max; /* more files are deleted; 0: none is */
@@ -24,10 +24,10 @@ struct backups {
 };
 
 /* The name for a file that is rotated at that time. */
-void backups_name(const struct backups *b, struct timespec now, char out[BACKUPS_NAME_MAX]);
+void rotated_name(const struct rotated *b, struct timespec now, char out[ROTATED_NAME_MAX]);
 
 /* Delete excess and old files, and compress the others if wanted. May take seconds; runs on any
  * thread, and ends soon after *stop is true. Files for which this fails are left as they are. */
-void backups_tidy(const struct backups *b, struct timespec now, const atomic_bool *stop);
+void rotated_tidy(const struct rotated *b, struct timespec now, const atomic_bool *stop);
 
 #endif

@@ -59,7 +59,7 @@ static void on_turn(void *arg)
 
 static void on_hangup(void *arg)
 {
-    secure_reload(&((struct front *)arg)->clients);
+    tls_config_reload(&((struct front *)arg)->clients);
 }
 
 static void on_refused(void *arg, const char *sentence)
@@ -72,7 +72,7 @@ static void on_refused(void *arg, const char *sentence)
 static void write_metrics(void *arg, struct buf *out)
 {
     const struct front *f = arg;
-    secure_metrics(&f->clients, &(struct secure){0}, out);
+    tls_config_metrics(&f->clients, &(struct secure){0}, out);
     io_process_metrics(out);
 }
 
@@ -118,8 +118,8 @@ static enum rc open_outgoing(struct front *f, const struct tls_options *to, stru
     f->opt.page_tls = f->opt.cluster.tls ? client_tls_new(&page, err) : NULL;
     if (!f->opt.page_tls)
         return err->rc;
-    secure_watch(&f->clients, f->opt.cluster.tls);
-    secure_watch(&f->clients, f->opt.page_tls);
+    tls_config_watch(&f->clients, f->opt.cluster.tls);
+    tls_config_watch(&f->clients, f->opt.page_tls);
     if (to->skip_verify)
         log_warn(f->env->log, "grpc_proxy.unverified", "why",
                  STR("with --insecure-skip-tls-verify, anyone can impersonate the cluster"));
@@ -128,7 +128,7 @@ static enum rc open_outgoing(struct front *f, const struct tls_options *to, stru
 
 static enum rc start(struct front *f, const struct grpc_proxy_setup *setup, struct err *err)
 {
-    enum rc rc = secure_open(&f->clients, f->loop, f->conf, false, setup->strict, err);
+    enum rc rc = tls_config_open(&f->clients, f->loop, f->conf, false, setup->strict, err);
     f->clients.refusals.endpoint = "proxy"; /* also the folder of --auto-tls, as in etcd */
     f->clients.refusals.suites = "--listen-cipher-suites";
     f->clients.proxy = true;
@@ -145,7 +145,7 @@ static enum rc start(struct front *f, const struct grpc_proxy_setup *setup, stru
                 .arg = f},
             err);
     if (rc == RC_OK)
-        rc = secure_begin(&f->clients, err);
+        rc = tls_config_begin(&f->clients, err);
     if (rc == RC_OK)
         rc = signals_begin(&f->signals, f->loop, err);
     if (rc != RC_OK)
@@ -198,7 +198,7 @@ static void finish(struct front *f)
     io_loop_on_turn(f->loop, NULL, NULL);
     io_loop_close_conns(f->loop);
     grpcproxy_free(f->proxy);
-    secure_close(&f->clients);
+    tls_config_close(&f->clients);
     tls_free(f->opt.cluster.tls);
     tls_free(f->opt.page_tls);
     free(f->name);

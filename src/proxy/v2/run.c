@@ -197,7 +197,7 @@ static enum rc open_outgoing(struct front *f, struct outgoing way, struct tls **
                    err);
     if (!*out)
         return err->rc;
-    secure_watch(&f->peers, *out);
+    tls_config_watch(&f->peers, *out);
     return RC_OK;
 }
 
@@ -216,10 +216,10 @@ static enum rc open_tls(struct front *f, bool strict, struct err *err)
                        "set --cert-file and --peer-cert-file");
     f->shows_certificate = has_pair(own);
     tls_guard_keys();
-    enum rc rc = secure_open(&f->clients, f->loop, &f->conf, false, strict, err);
+    enum rc rc = tls_config_open(&f->clients, f->loop, &f->conf, false, strict, err);
     f->clients.proxy = true;
     if (rc == RC_OK)
-        rc = secure_open(&f->peers, f->loop, &f->conf, true, strict, err);
+        rc = tls_config_open(&f->peers, f->loop, &f->conf, true, strict, err);
     if (rc == RC_OK)
         rc = open_outgoing(f, (struct outgoing){own, trust}, &f->to_endpoints, err);
     if (rc == RC_OK && (own != peer || trust != peer || *domain))
@@ -238,8 +238,8 @@ static enum rc open_tls(struct front *f, bool strict, struct err *err)
 static void on_hangup(void *arg)
 {
     struct front *f = arg;
-    secure_reload(&f->clients);
-    secure_reload(&f->peers);
+    tls_config_reload(&f->clients);
+    tls_config_reload(&f->peers);
 }
 
 /* ---- Clients ---- */
@@ -270,7 +270,7 @@ static struct layer *on_metrics(void *arg, const struct http_peer *peer)
 static void write_metrics(void *arg, struct buf *out)
 {
     const struct front *f = arg;
-    secure_metrics(&f->clients, &f->peers, out);
+    tls_config_metrics(&f->clients, &f->peers, out);
     io_process_metrics(out);
 }
 
@@ -345,7 +345,7 @@ static enum rc start(struct front *f, bool strict, struct err *err)
     if (rc == RC_OK)
         rc = pki_dir_make(f->dir, err);
     if (rc == RC_OK)
-        rc = secure_begin(&f->clients, err);
+        rc = tls_config_begin(&f->clients, err);
     if (rc == RC_OK)
         rc = signals_begin(&f->signals, f->loop, err);
     if (rc != RC_OK)
@@ -388,8 +388,8 @@ static void finish(struct front *f)
     proxy_stop(f->proxy);
     io_loop_close_conns(f->loop);
     proxy_free(f->proxy);
-    secure_close(&f->clients);
-    secure_close(&f->peers);
+    tls_config_close(&f->clients);
+    tls_config_close(&f->peers);
     tls_free(f->to_endpoints);
     tls_free(f->to_peers);
     lineup_urls_fini(&f->first);
@@ -424,7 +424,7 @@ enum rc proxy_run(const struct conf *conf, const char *program, struct err *err)
     AUTO(mem_free_at) char *file = mem_printf("%s/cluster", dir);
     struct front f = {.conf = *conf, .dir = dir, .file = file, .budget.max = PROXY_BUDGET};
     struct conf_url secured = {.scheme = CONF_HTTPS};
-    /* Nobody listens there: this says to secure_open whether the files for peers are in use. */
+    /* Nobody listens there: this says to tls_config_open whether the files for peers are in use. */
     f.conf.listen_peer_urls = (struct conf_urls){&secured, *conf->peer_tls.cert ? 1 : 0};
     enum rc rc = logger_open(&f.logger, conf, err);
     if (rc != RC_OK)

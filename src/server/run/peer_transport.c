@@ -51,8 +51,8 @@ enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *c
 
 enum rc others_secure(struct others *o, struct secure *peers, struct err *err)
 {
-    enum rc rc = secure_begin(peers, err);
-    return rc == RC_OK && !o->tls ? secure_outgoing(peers, &o->tls, err) : rc;
+    enum rc rc = tls_config_begin(peers, err);
+    return rc == RC_OK && !o->tls ? tls_config_outgoing(peers, &o->tls, err) : rc;
 }
 
 /* ---- Connections to peer URLs ---- */

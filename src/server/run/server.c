@@ -85,8 +85,8 @@ static void on_stop(void *arg, enum rc rc, const char *sentence)
 static void on_hangup(void *arg)
 {
     struct server *s = arg;
-    secure_reload(&s->clients);
-    secure_reload(&s->peers);
+    tls_config_reload(&s->clients);
+    tls_config_reload(&s->peers);
 }
 
 /* ---- The loop ---- */
@@ -303,7 +303,7 @@ static void settle_identity(struct server *s)
 static void write_metrics(void *arg, struct buf *out)
 {
     const struct server *s = arg;
-    secure_metrics(&s->clients, &s->peers, out);
+    tls_config_metrics(&s->clients, &s->peers, out);
     if (s->others.peers)
         peers_metrics(s->others.peers, out);
     io_process_metrics(out);
@@ -418,9 +418,9 @@ static enum rc start(struct server *s, struct err *err)
     s->first = (struct first){s->conf, s->env, &s->dir, &s->id, &s->others, &s->peers};
     s->client_urls = urls_texts(&s->conf->advertise_client_urls);
     if (rc == RC_OK)
-        rc = secure_open(&s->clients, s->loop, s->conf, false, s->strict, err);
+        rc = tls_config_open(&s->clients, s->loop, s->conf, false, s->strict, err);
     if (rc == RC_OK)
-        rc = secure_open(&s->peers, s->loop, s->conf, true, s->strict, err);
+        rc = tls_config_open(&s->peers, s->loop, s->conf, true, s->strict, err);
     if (rc == RC_OK)
         rc = others_init(&s->others, s->loop, s->conf, err);
     if (rc == RC_OK)
@@ -432,7 +432,7 @@ static enum rc start(struct server *s, struct err *err)
     if (rc == RC_OK)
         rc = open_data(s, err);
     if (rc == RC_OK)
-        rc = secure_begin(&s->clients, err);
+        rc = tls_config_begin(&s->clients, err);
     if (rc == RC_OK) /* before anybody can know that we run, and stop us */
         rc = signals_begin(&s->signals, s->loop, err);
     return rc == RC_OK ? listeners_begin(&s->listeners, err) : rc;
@@ -539,8 +539,8 @@ static void finish(struct server *s)
         member_stop(s->member);
     api_free(s->api);
     jwt_free(s->jwt);
-    secure_close(&s->clients);
-    secure_close(&s->peers);
+    tls_config_close(&s->clients);
+    tls_config_close(&s->peers);
     tls_free(s->others.tls);
     member_free(s->member);
     cluster_log_fini(&s->cluster_log);

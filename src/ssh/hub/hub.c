@@ -440,7 +440,7 @@ int hub_run(const struct hub_options *opt)
     signal(SIGXFSZ, SIG_IGN);
     p.hub.serves_all = geteuid() == 0;
     p.hub.descriptors_max = io_raise_fd_limit();
-    enum rc rc = opt->foreground ? RC_OK : daemon_begin(opt->log_to_stderr, &starter, &err);
+    enum rc rc = opt->foreground ? RC_OK : background_begin(opt->log_to_stderr, &starter, &err);
     if (hub_log_open(&p.hub.log, opt, starter, &err) != RC_OK)
         rc = err.rc;
     for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(steps); i++)
@@ -448,11 +448,11 @@ int hub_run(const struct hub_options *opt)
     if (rc != RC_OK || p.stopping) {
         int status = finish(&p, &err);
         if (starter != STDERR_FILENO)
-            daemon_report(starter, status);
+            background_report(starter, status);
         return status;
     }
     if (starter != STDERR_FILENO)
-        daemon_report(starter, 0);
+        background_report(starter, 0);
     p.hub.log.starter = -1;
     p.serving = true;
     if (io_notify(IO_NOTIFY_READY) != RC_OK)

@@ -383,8 +383,8 @@ struct layer *exporter_accept(void *exporter, struct io_conn *conn, struct slice
 /* ---- daemon.c ---- */
 
 /* Go into the background. The process that was started shows what is written to *starter, and ends
- * with the status that daemon_report gives it. */
-MUST_USE enum rc daemon_begin(bool keep_stderr, int *starter, struct err *err);
-void daemon_report(int starter, int status);
+ * with the status that background_report gives it. */
+MUST_USE enum rc background_begin(bool keep_stderr, int *starter, struct err *err);
+void background_report(int starter, int status);
 
 #endif

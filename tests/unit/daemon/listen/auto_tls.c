@@ -26,7 +26,7 @@ struct bench {
     struct env env;
     uint64_t now_s;
     unsigned made;
-    struct selfcert own;
+    struct auto_tls own;
     struct conf_urls urls;
     const char *issuer;
     char dir[64];
@@ -73,7 +73,7 @@ static int teardown(void **state)
 {
     struct bench *b = *state;
     nftw(b->dir, remove_one, 8, FTW_DEPTH | FTW_PHYS);
-    selfcert_fini(&b->own);
+    auto_tls_fini(&b->own);
     conf_urls_fini(&b->urls);
     free(b);
     return 0;
@@ -82,8 +82,9 @@ static int teardown(void **state)
 static void find(struct bench *b, unsigned made)
 {
     struct err err = {0};
-    enum rc rc = selfcert_find(
-        &b->own, &b->env, &(struct selfcert_wish){b->dir, "client", &b->urls, 2, b->issuer}, &err);
+    enum rc rc =
+        auto_tls_find(&b->own, &b->env,
+                      &(struct auto_tls_options){b->dir, "client", &b->urls, 2, b->issuer}, &err);
     if (rc != RC_OK)
         fail_msg("%s", err.text);
     assert_int_equal(b->made, made);
@@ -194,20 +195,20 @@ static void a_member_renews_its_own_without_help(void **state)
     /* … and nobody is shown what has ended. */
     b->now_s = (uint64_t)end_s + 1;
     struct err err = {0};
-    const struct selfcert_wish wish = {b->dir, "client", &b->urls, 2, b->issuer};
-    assert_int_equal(selfcert_find(&b->own, &b->env, &wish, &err), RC_INVALID);
+    const struct auto_tls_options wish = {b->dir, "client", &b->urls, 2, b->issuer};
+    assert_int_equal(auto_tls_find(&b->own, &b->env, &wish, &err), RC_INVALID);
     assert_non_null(strstr(err.text, "/issuer/cert.pem: it has ended"));
     assert_false(b->own.usable);
     /* Half of a file is no reason to give up what is good. */
     b->now_s = (uint64_t)end_s - 60;
     AUTO(mem_free_at) char *key = mem_printf("%s/key.pem", issuer);
     assert_int_equal(pki_file_write(key, SLICE_LIT("half"), PKI_FILE_SECRET, NULL), RC_OK);
-    assert_int_not_equal(selfcert_find(&b->own, &b->env, &wish, &err), RC_OK);
+    assert_int_not_equal(auto_tls_find(&b->own, &b->env, &wish, &err), RC_OK);
     assert_true(b->own.usable);
     b->issuer = NULL; /* --auto-tls shows nobody's but its own, … */
     find(b, 6);
     /* … which nobody would take for a member's. */
-    assert_int_not_equal(selfcert_find(&b->own, &b->env, &wish, &err), RC_OK);
+    assert_int_not_equal(auto_tls_find(&b->own, &b->env, &wish, &err), RC_OK);
     assert_false(b->own.usable);
 }
 
@@ -216,11 +217,11 @@ static bool renewal_changes_key(struct bench *b)
 {
     AUTO(buf_fini) struct buf before = {0};
     AUTO(buf_fini) struct buf after = {0};
-    const struct selfcert_wish wish = {b->dir, "peer", &b->urls, 2, b->issuer};
+    const struct auto_tls_options wish = {b->dir, "peer", &b->urls, 2, b->issuer};
     if (b->own.key)
         assert_int_equal(pki_file_read(b->own.key, &before, NULL), RC_OK);
     b->now_s += 28L * 86400;
-    assert_int_equal(selfcert_find(&b->own, &b->env, &wish, NULL), RC_OK);
+    assert_int_equal(auto_tls_find(&b->own, &b->env, &wish, NULL), RC_OK);
     assert_true(b->own.made);
     assert_int_equal(pki_file_read(b->own.key, &after, NULL), RC_OK);
     return !slice_eq(buf_slice(&before), buf_slice(&after));

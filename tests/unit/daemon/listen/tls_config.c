@@ -65,12 +65,12 @@ static void load(struct conf *conf, const char *dir, const char *ca)
 static void make_ca(const struct conf *conf, struct env *env, const char *ca)
 {
     AUTO(buf_fini) struct buf text = {0};
-    struct selfcert own = {0};
-    const struct selfcert_wish wish = {conf->data_dir, "client", &conf->listen_client_urls, 1};
-    assert_int_equal(selfcert_find(&own, env, &wish, NULL), RC_OK);
+    struct auto_tls own = {0};
+    const struct auto_tls_options wish = {conf->data_dir, "client", &conf->listen_client_urls, 1};
+    assert_int_equal(auto_tls_find(&own, env, &wish, NULL), RC_OK);
     assert_int_equal(pki_file_read(own.cert, &text, NULL), RC_OK);
     assert_int_equal(pki_file_write(ca, buf_slice(&text), PKI_FILE_PUBLIC, NULL), RC_OK);
-    selfcert_fini(&own);
+    auto_tls_fini(&own);
 }
 
 static void what_will_not_do_is_told_once(void **state)
@@ -93,23 +93,23 @@ static void what_will_not_do_is_told_once(void **state)
     env->clock = &b.clock;
     load(&conf, b.dir, ca);
     make_ca(&conf, env, ca);
-    assert_int_equal(secure_open(&clients, loop, &conf, false, true, &err), RC_OK);
-    assert_int_equal(secure_begin(&clients, &err), RC_OK);
+    assert_int_equal(tls_config_open(&clients, loop, &conf, false, true, &err), RC_OK);
+    assert_int_equal(tls_config_begin(&clients, &err), RC_OK);
     assert_int_equal(pki_file_write(ca, SLICE_LIT("half"), PKI_FILE_PUBLIC, NULL), RC_OK);
-    b.now_ns += SECURE_RENEW_H * 3600ull * NS_PER_S;
-    for (unsigned i = 0; i < 5; i++, b.now_ns += SECURE_LOOK_S * (uint64_t)NS_PER_S) {
+    b.now_ns += TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
+    for (unsigned i = 0; i < 5; i++, b.now_ns += TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S) {
         timers_run(env->timers, b.now_ns);
         worker_drain(env->workers, QUEUE_FILES);
     }
     assert_int_equal(b.failed, 1);
-    secure_metrics(&clients, &peers, &metrics);
+    tls_config_metrics(&clients, &peers, &metrics);
     buf_append_u8(&metrics, '\0');
     assert_non_null(strstr((const char *)metrics.p, "/fixtures/client/cert.pem"));
     b.now_ns += 350 * 86400ull * NS_PER_S;
     timers_run(env->timers, b.now_ns);
     worker_drain(env->workers, QUEUE_FILES);
     assert_int_equal(b.ending, 0); /* that is done for us */
-    secure_close(&clients);
+    tls_config_close(&clients);
     conf_fini(&conf);
     io_loop_free(loop);
     free(ca);

@@ -62,7 +62,7 @@ static void a_file_put_aside_is_compressed_by_a_worker(void **state)
 {
     const struct place *p = *state;
     struct hands h = {.workers.ops = &hands_ops};
-    struct rotate r = {.backups = {.path = p->path, .compress = true}, .bytes_max = 1};
+    struct rotate r = {.rotated = {.path = p->path, .compress = true}, .bytes_max = 1};
     int fd = open(p->path, O_WRONLY | O_APPEND | O_CREAT, 0600);
     place_write(p, "moat-2026-01-30T00-00-00.000.log", "of a life before");
     assert_int_equal(write(fd, "line\n", 5), 5);
@@ -91,7 +91,7 @@ static void at_the_end_what_is_in_progress_stops(void **state)
 {
     const struct place *p = *state;
     struct hands h = {.workers.ops = &hands_ops};
-    struct rotate r = {.backups = {.path = p->path, .compress = true}, .workers = &h.workers};
+    struct rotate r = {.rotated = {.path = p->path, .compress = true}, .workers = &h.workers};
     place_write(p, "moat-2026-01-30T00-00-00.000.log", "text");
     rotate_tidy(&r);
     rotate_tidy(&r);
@@ -107,7 +107,7 @@ static void at_the_end_what_is_in_progress_stops(void **state)
 static void what_cannot_be_put_aside_goes_on(void **state)
 {
     const struct place *p = *state;
-    struct rotate r = {.backups = {.path = "/nowhere/moat.log"}, .bytes_max = 1, .bytes = 5};
+    struct rotate r = {.rotated = {.path = "/nowhere/moat.log"}, .bytes_max = 1, .bytes = 5};
     int fd = open(p->path, O_WRONLY | O_CREAT, 0600);
     assert_int_equal(rotate_now(&r, fd, (struct timespec){0}), fd);
     assert_int_equal(write(fd, "x", 1), 1);

@@ -11,20 +11,20 @@
 
 static const struct timespec now = {.tv_sec = 1769903999, .tv_nsec = 123456789};
 
-static void tidy(const struct place *p, struct backups b)
+static void tidy(const struct place *p, struct rotated b)
 {
     atomic_bool stop = false;
     b.path = p->path;
-    backups_tidy(&b, now, &stop);
+    rotated_tidy(&b, now, &stop);
 }
 
 static void the_time_goes_into_the_name(void **state)
 {
     (void)state;
-    char name[BACKUPS_NAME_MAX];
-    backups_name(&(struct backups){.path = "/var/log.d/moat.log"}, now, name);
+    char name[ROTATED_NAME_MAX];
+    rotated_name(&(struct rotated){.path = "/var/log.d/moat.log"}, now, name);
     assert_string_equal(name, "/var/log.d/moat-2026-01-31T23-59-59.123.log");
-    backups_name(&(struct backups){.path = "log.d/moat"}, now, name);
+    rotated_name(&(struct rotated){.path = "log.d/moat"}, now, name);
     assert_string_equal(name, "log.d/moat-2026-01-31T23-59-59.123");
 }
 
@@ -39,10 +39,10 @@ static void only_so_many_and_so_old_ones_are_kept(void **state)
     place_write(p, "moat-other.log", "");
     place_write(p, "moat-2020-01-30T00-00-00.00x.log", "");
     place_write(p, "moat-2020-01-30T00-00-00.000.log.xz", "");
-    tidy(p, (struct backups){.backups_max = 3});
+    tidy(p, (struct rotated){.backups_max = 3});
     assert_false(place_has(p, "moat-2026-01-01T00-00-00.000.log"));
     assert_true(place_has(p, "moat-2026-01-29T00-00-00.000.log.gz"));
-    tidy(p, (struct backups){.days_max = 2});
+    tidy(p, (struct rotated){.days_max = 2});
     assert_false(place_has(p, "moat-2026-01-29T00-00-00.000.log.gz"));
     assert_true(place_has(p, "moat-2026-01-30T00-00-00.000.log"));
     assert_true(place_has(p, "moat-2026-01-31T00-00-00.000.log"));
@@ -62,13 +62,13 @@ static void those_that_are_kept_are_compressed(void **state)
     place_write(p, "moat-2026-01-30T00-00-00.000.log", "older");
     place_write(p, "moat-2026-01-31T00-00-00.000.log", "the newest");
     place_write(p, "moat-2026-01-31T00-00-00.000.log.gz", "half of");
-    tidy(p, (struct backups){.backups_max = 2, .compress = true});
+    tidy(p, (struct rotated){.backups_max = 2, .compress = true});
     place_unzips(p, "moat-2026-01-31T00-00-00.000.log.gz", "the newest");
     place_unzips(p, "moat-2026-01-30T00-00-00.000.log.gz", "older");
     uint64_t bytes = 0;
     assert_int_equal(place_files(p, &bytes), 3);
     assert_true(place_has(p, "moat.log"));
-    tidy(p, (struct backups){.backups_max = 2, .compress = true}); /* again changes nothing */
+    tidy(p, (struct rotated){.backups_max = 2, .compress = true}); /* again changes nothing */
     place_unzips(p, "moat-2026-01-30T00-00-00.000.log.gz", "older");
 }
 
@@ -77,10 +77,10 @@ static void what_is_stopped_is_left_as_it_was(void **state)
     const struct place *p = *state;
     atomic_bool stop = true;
     place_write(p, "moat-2026-01-30T00-00-00.000.log", "older");
-    backups_tidy(&(struct backups){.path = p->path, .compress = true}, now, &stop);
+    rotated_tidy(&(struct rotated){.path = p->path, .compress = true}, now, &stop);
     assert_true(place_has(p, "moat-2026-01-30T00-00-00.000.log"));
     assert_false(place_has(p, "moat-2026-01-30T00-00-00.000.log.gz"));
-    backups_tidy(&(struct backups){.path = "/nowhere/moat.log", .days_max = 1}, now, &stop);
+    rotated_tidy(&(struct rotated){.path = "/nowhere/moat.log", .days_max = 1}, now, &stop);
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, place_setup, place_teardown)

@@ -15,7 +15,7 @@ static NORETURN void await_report(int fd)
     _exit(read(fd, &c, 1) == 1 ? c : HUB_EXIT_FAILED);
 }
 
-enum rc daemon_begin(bool keep_stderr, int *starter, struct err *err)
+enum rc background_begin(bool keep_stderr, int *starter, struct err *err)
 {
     int ends[2];
     pid_t pid = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
@@ -34,7 +34,7 @@ enum rc daemon_begin(bool keep_stderr, int *starter, struct err *err)
     return RC_OK;
 }
 
-void daemon_report(int starter, int status)
+void background_report(int starter, int status)
 {
     (void)!write(starter, (uint8_t[]){'\0', (uint8_t)status}, 2);
     close(starter);

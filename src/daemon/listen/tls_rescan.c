@@ -1,4 +1,4 @@
-#include "daemon/listen/tls_reload.h"
+#include "daemon/listen/tls_rescan.h"
 
 #include "daemon/listen/deferred.h"
 
@@ -18,7 +18,7 @@ static void on_done(struct job *job)
     for (struct list *item; (item = list_pop(&r->waiting_next));)
         list_add_tail(&r->waiting, item);
     if (r->again)
-        rescan_request(r);
+        tls_rescan_request(r);
 }
 
 static void on_deadline(struct timer *t)
@@ -29,14 +29,14 @@ static void on_deadline(struct timer *t)
     deferred_release(&r->waiting_next);
 }
 
-void rescan_init(struct rescan *r, struct env *env, const struct rescan_ops *ops)
+void tls_rescan_init(struct rescan *r, struct env *env, const struct tls_rescan_ops *ops)
 {
     *r = (struct rescan){.ops = ops, .env = env, .deadline.fire = on_deadline};
     list_init(&r->waiting);
     list_init(&r->waiting_next);
 }
 
-void rescan_request(struct rescan *r)
+void tls_rescan_request(struct rescan *r)
 {
     r->again = r->busy;
     if (r->busy)
@@ -44,23 +44,23 @@ void rescan_request(struct rescan *r)
     r->busy = true;
     r->begun_ns = env_now_ns(r->env);
     r->ops->prepare(r);
-    env_after(r->env, &r->deadline, RESCAN_WAIT_MS * (uint64_t)NS_PER_MS);
+    env_after(r->env, &r->deadline, TLS_RESCAN_WAIT_MS * (uint64_t)NS_PER_MS);
     r->job = (struct job){.run = run, .done = on_done};
     worker_submit(r->env->workers, QUEUE_FILES, &r->job);
 }
 
-struct layer *rescan_admit(struct rescan *r, struct layer *(*make)(void *arg), void *arg)
+struct layer *tls_rescan_admit(struct rescan *r, struct layer *(*make)(void *arg), void *arg)
 {
-    bool fresh = env_now_ns(r->env) - r->begun_ns < RESCAN_FRESH_MS * (uint64_t)NS_PER_MS;
+    bool fresh = env_now_ns(r->env) - r->begun_ns < TLS_RESCAN_FRESH_MS * (uint64_t)NS_PER_MS;
     bool overdue = r->busy && !timer_active(&r->deadline);
     if (overdue || (fresh && !r->busy))
         return make(arg);
     if (!fresh)
-        rescan_request(r);
+        tls_rescan_request(r);
     return deferred_new(r->again ? &r->waiting_next : &r->waiting, make, arg);
 }
 
-void rescan_drain(struct rescan *r)
+void tls_rescan_drain(struct rescan *r)
 {
     while (r->busy)
         worker_drain(r->env->workers, QUEUE_FILES);
