@@ -123,7 +123,7 @@ int main(int argc, char **argv)
                      argv[3],
                      .listen = {SSH_REQUEST_LISTEN, {"localhost", (uint16_t)atoi(argv[5])}}};
     io_clock_init(&clock);
-    if (pki_file_read(argv[4], &text, &err) != RC_OK ||
+    if (atomic_file_read(argv[4], &text, &err) != RC_OK ||
         ssh_private_read(buf_slice(&text), NULL, &l.key, &err) != RC_OK)
         give_up(err.text);
     ssh_key_write(l.key, &l.blob);

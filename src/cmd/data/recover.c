@@ -153,7 +153,7 @@ static enum rc read_file(const char *path, struct arena *arena, struct pb_recove
 {
     AUTO(buf_fini) struct buf text = {0};
     struct err why = {0};
-    enum rc rc = pki_file_read(path, &text, err);
+    enum rc rc = atomic_file_read(path, &text, err);
     if (rc != RC_OK)
         return rc;
     rc = report_read(buf_slice(&text), arena, out, &why);

@@ -90,7 +90,7 @@ static void lint(const struct pki *p, const char *cert_path, const char *const o
             doctor_file_read(&files[i], others[i], roles[i]);
         known[i] = others[i] && files[i].error != ENOENT ? &files[i] : NULL;
     }
-    if (pki_file_read(cert_path, &pem, NULL) == RC_OK &&
+    if (atomic_file_read(cert_path, &pem, NULL) == RC_OK &&
         pki_cert_read(buf_slice(&pem), &read, NULL) == RC_OK &&
         pki_cert_template(read, &t, NULL) == RC_OK && !is_member_s(&t))
         lint_certificate(&t, cert_path, out);
@@ -155,7 +155,7 @@ static const struct issued *find_own(const struct pki *p, const char *path)
     AUTO(buf_fini) struct buf pem = {0};
     struct pki_cert *cert = NULL;
     char serial[EVENT_SERIAL_LEN + 1];
-    if (pki_file_read(path, &pem, NULL) != RC_OK ||
+    if (atomic_file_read(path, &pem, NULL) != RC_OK ||
         pki_cert_read(buf_slice(&pem), &cert, NULL) != RC_OK)
         return NULL;
     struct slice number = pki_cert_serial(cert);

@@ -57,7 +57,7 @@ static enum rc put_together(struct pki *p, const char *name, bool store, struct 
                        i ? "there is only a revoked certificate" : "no certificate was issued",
                        name);
     AUTO(mem_free_at) char *path = authority_path(&p->a, "issued/%s/key.pem", name);
-    enum rc rc = pki_file_read(path, &pem, &why);
+    enum rc rc = atomic_file_read(path, &pem, &why);
     if (rc != RC_OK)
         return err_set(&p->err, rc, "cannot export without the private key: %s", why.text);
     rc = check_key(i, buf_slice(&pem), path, &p->err);
@@ -90,6 +90,6 @@ int moat_pki_export(struct cli *cli)
     if (rc == RC_OK && strcmp(to, "-") == 0)
         fwrite(out.p, 1, out.n, stdout);
     else if (rc == RC_OK)
-        rc = pki_file_write(to, buf_slice(&out), PKI_FILE_SECRET, &p.err);
+        rc = atomic_file_write(to, buf_slice(&out), ATOMIC_FILE_SECRET, &p.err);
     return pki_end(&p, rc);
 }

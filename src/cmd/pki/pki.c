@@ -188,7 +188,7 @@ enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *ou
     const char *path = flag_given(&p->cli->flags, "passphrase-file");
     AUTO(secret_buf_fini) struct buf text = {0};
     if (path) {
-        enum rc rc = pki_file_read(path, &text, &p->err);
+        enum rc rc = atomic_file_read(path, &text, &p->err);
         return rc == RC_OK ? take_line(p, buf_slice(&text), out) : rc;
     }
     enum rc rc = ask(p, prompt, out);

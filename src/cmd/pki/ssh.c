@@ -147,7 +147,7 @@ static enum rc deliver(struct pki *p, const struct issued *is, const char *to)
         fwrite(line.p, 1, line.n, stdout);
         return RC_OK;
     }
-    enum rc rc = pki_file_write(to, buf_slice(&line), PKI_FILE_PUBLIC, &p->err);
+    enum rc rc = atomic_file_write(to, buf_slice(&line), ATOMIC_FILE_PUBLIC, &p->err);
     if (rc != RC_OK)
         return rc;
     event_time(is->until_s, until);
@@ -208,7 +208,7 @@ static int issue(struct cli *cli, struct ssh_request *r)
     r->life_s = pki_seconds(cli, "valid");
     if (r->life_s < VALID_MIN_S)
         return cli_refuse(cli, "--valid must be at least one minute");
-    enum rc rc = pki_file_read(key, &text, &p.err);
+    enum rc rc = atomic_file_read(key, &text, &p.err);
     r->path = key;
     r->key = buf_slice(&text);
     if (rc == RC_OK)

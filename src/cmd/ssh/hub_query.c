@@ -322,7 +322,8 @@ static void read_key(const char *word, struct buf *blob)
 {
     AUTO(buf_fini) struct buf text = {0};
     AUTO(mem_free_at) char *beside = mem_printf("%s.pub", word);
-    if (pki_file_read(beside, &text, NULL) != RC_OK && pki_file_read(word, &text, NULL) != RC_OK)
+    if (atomic_file_read(beside, &text, NULL) != RC_OK &&
+        atomic_file_read(word, &text, NULL) != RC_OK)
         buf_append_str(&text, word);
     if (ssh_line_read(buf_slice(&text), blob, NULL) != RC_OK)
         buf_clear(blob);

@@ -22,7 +22,7 @@ static enum rc failed(const char *what, const char *path, int error, struct err 
 }
 
 /* Give the new file the owner and the mode of the one that it replaces. */
-static int take_after(int fd, const struct stat *old, enum pki_file kind)
+static int copy_owner_and_mode(int fd, const struct stat *old, enum atomic_file_kind kind)
 {
     mode_t mode = old->st_mode & 0777;
     /* Only root can give files away; for others the file is theirs already, or becomes so. */
@@ -31,7 +31,7 @@ static int take_after(int fd, const struct stat *old, enum pki_file kind)
     if (!same_group && errno != EPERM)
         return -1;
     /* Only a file that was closed to others shows that its group was given access on purpose. */
-    if (kind == PKI_FILE_SECRET)
+    if (kind == ATOMIC_FILE_SECRET)
         mode &= same_group && !(mode & 0007) ? 0660 : 0600;
     return fchmod(fd, mode);
 }
@@ -58,8 +58,8 @@ static enum rc sync_parent(const char *path, struct err *err)
     return bad == 0 ? RC_OK : failed("sync", dir, bad, err);
 }
 
-enum rc pki_files_add(struct pki_files *f, const char *path, struct slice bytes, enum pki_file kind,
-                      struct err *err)
+enum rc atomic_file_set_add(struct atomic_file_set *f, const char *path, struct slice bytes,
+                            enum atomic_file_kind kind, struct err *err)
 {
     struct stat old;
     bool exists = stat(path, &old) == 0;
@@ -71,19 +71,20 @@ enum rc pki_files_add(struct pki_files *f, const char *path, struct slice bytes,
         return failed("write", path, errno, err);
     char *part = mem_printf("%s.%d.part", real, (int)getpid());
     f->v = mem_realloc(f->v, (f->n + 1) * sizeof(*f->v));
-    f->v[f->n++] = (struct pki_file_part){part, real};
+    f->v[f->n++] = (struct atomic_file_part){part, real};
     unlink(part); /* of a process that is no more */
-    int fd =
-        open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kind == PKI_FILE_SECRET ? 0600 : 0666);
+    int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                  kind == ATOMIC_FILE_SECRET ? 0600 : 0666);
     if (fd < 0)
         return failed("write", path, errno, err);
-    enum rc rc = exists && take_after(fd, &old, kind) != 0 ? failed("write", path, errno, err)
-                                                           : fill(fd, path, bytes, err);
+    enum rc rc = exists && copy_owner_and_mode(fd, &old, kind) != 0
+                     ? failed("write", path, errno, err)
+                     : fill(fd, path, bytes, err);
     close(fd);
     return rc;
 }
 
-enum rc pki_files_place(struct pki_files *f, struct err *err)
+enum rc atomic_file_set_commit(struct atomic_file_set *f, struct err *err)
 {
     enum rc rc = RC_OK;
     for (size_t i = 0; i < f->n; i++) {
@@ -97,7 +98,7 @@ enum rc pki_files_place(struct pki_files *f, struct err *err)
     return rc;
 }
 
-void pki_files_fini(struct pki_files *f)
+void atomic_file_set_fini(struct atomic_file_set *f)
 {
     for (size_t i = 0; i < f->n; i++) {
         if (f->v[i].part)
@@ -106,33 +107,34 @@ void pki_files_fini(struct pki_files *f)
         free(f->v[i].path);
     }
     free(f->v);
-    *f = (struct pki_files){0};
+    *f = (struct atomic_file_set){0};
 }
 
-enum rc pki_file_write(const char *path, struct slice bytes, enum pki_file kind, struct err *err)
+enum rc atomic_file_write(const char *path, struct slice bytes, enum atomic_file_kind kind,
+                          struct err *err)
 {
-    struct pki_files f = {0};
-    enum rc rc = pki_files_add(&f, path, bytes, kind, err);
+    struct atomic_file_set f = {0};
+    enum rc rc = atomic_file_set_add(&f, path, bytes, kind, err);
     if (rc == RC_OK)
-        rc = pki_files_place(&f, err);
-    pki_files_fini(&f);
+        rc = atomic_file_set_commit(&f, err);
+    atomic_file_set_fini(&f);
     return rc;
 }
 
-enum rc pki_dir_make(const char *path, struct err *err)
+enum rc atomic_file_make_dir(const char *path, struct err *err)
 {
     struct stat st;
     if (stat(path, &st) == 0)
         return S_ISDIR(st.st_mode) ? RC_OK : failed("create directory", path, ENOTDIR, err);
     const char *slash = strrchr(path, '/');
     AUTO(mem_free_at) char *above = mem_printf("%.*s", slash ? (int)(slash - path) : 0, path);
-    enum rc rc = *above ? pki_dir_make(above, err) : RC_OK;
+    enum rc rc = *above ? atomic_file_make_dir(above, err) : RC_OK;
     if (rc == RC_OK && mkdir(path, 0700) != 0 && errno != EEXIST)
         return failed("create directory", path, errno, err);
     return rc == RC_OK ? sync_parent(path, err) : rc;
 }
 
-enum rc pki_file_read(const char *path, struct buf *out, struct err *err)
+enum rc atomic_file_read(const char *path, struct buf *out, struct err *err)
 {
     bool standard = strcmp(path, "-") == 0;
     int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
@@ -150,9 +152,9 @@ enum rc pki_file_read(const char *path, struct buf *out, struct err *err)
             n = 1;
         else if (n < 0)
             rc = failed("read", path, errno, err);
-        if (out->n - before > PKI_FILE_MAX)
+        if (out->n - before > ATOMIC_FILE_READ_MAX)
             rc = err_set(err, RC_LIMIT, "read %s: the file is larger than %u bytes", path,
-                         PKI_FILE_MAX);
+                         ATOMIC_FILE_READ_MAX);
     }
     if (!standard)
         close(fd);

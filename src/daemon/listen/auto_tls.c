@@ -26,9 +26,9 @@ static enum rc read_signer(const char *dir, struct signer *by, struct err *err)
     AUTO(secret_buf_fini) struct buf secret = {0};
     struct pki_template t = {0};
     struct err why = {0};
-    enum rc rc = pki_file_read(cert, &by->pem, err);
+    enum rc rc = atomic_file_read(cert, &by->pem, err);
     if (rc == RC_OK)
-        rc = pki_file_read(key, &secret, err);
+        rc = atomic_file_read(key, &secret, err);
     if (rc != RC_OK)
         return rc;
     rc = pki_cert_read(buf_slice(&by->pem), &by->cert, &why);
@@ -75,8 +75,8 @@ static bool read_pair(const struct auto_tls *s, struct buf *pem, struct pki_temp
     AUTO(secret_buf_fini) struct buf key = {0};
     struct pki_cert *c = NULL;
     struct pki_key *k = NULL;
-    bool good = pki_file_read(s->cert, pem, NULL) == RC_OK &&
-                pki_file_read(s->key, &key, NULL) == RC_OK &&
+    bool good = atomic_file_read(s->cert, pem, NULL) == RC_OK &&
+                atomic_file_read(s->key, &key, NULL) == RC_OK &&
                 pki_cert_read(buf_slice(pem), &c, NULL) == RC_OK &&
                 pki_key_read(buf_slice(&key), NULL, &k, NULL) == RC_OK && pki_cert_is_of(c, k) &&
                 pki_cert_template(c, t, NULL) == RC_OK;
@@ -119,7 +119,7 @@ static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_t
     struct slice above = slice_skip(old_chain, (size_t)(at - old_chain.p) + strlen(end));
     bool kept = pki_cert_read(above, &old_issuer, NULL) == RC_OK &&
                 pki_cert_is_of(old_issuer, by->key) &&
-                pki_file_read(s->key, &secret, NULL) == RC_OK &&
+                atomic_file_read(s->key, &secret, NULL) == RC_OK &&
                 pki_key_read(buf_slice(&secret), NULL, &key, NULL) == RC_OK;
     pki_cert_free(old_issuer);
     return kept ? key : NULL;
@@ -130,7 +130,7 @@ static enum rc make(const struct auto_tls *s, const struct auto_tls_options *wis
 {
     AUTO(buf_fini) struct buf text = {0};
     AUTO(secret_buf_fini) struct buf secret = {0};
-    struct pki_files files = {0};
+    struct atomic_file_set files = {0};
     struct pki_key *key = key_to_keep(s, wish, by, old_chain);
     struct pki_cert *cert = NULL;
     struct err why = {0};
@@ -147,13 +147,13 @@ static enum rc make(const struct auto_tls *s, const struct auto_tls_options *wis
         pki_key_write(key, &secret);
         pki_cert_write(cert, &text);
         buf_append_slice(&text, buf_slice(&by->pem));
-        rc = pki_files_add(&files, s->key, buf_slice(&secret), PKI_FILE_SECRET, err);
+        rc = atomic_file_set_add(&files, s->key, buf_slice(&secret), ATOMIC_FILE_SECRET, err);
     }
     if (rc == RC_OK)
-        rc = pki_files_add(&files, s->cert, buf_slice(&text), PKI_FILE_PUBLIC, err);
+        rc = atomic_file_set_add(&files, s->cert, buf_slice(&text), ATOMIC_FILE_PUBLIC, err);
     if (rc == RC_OK)
-        rc = pki_files_place(&files, err);
-    pki_files_fini(&files);
+        rc = atomic_file_set_commit(&files, err);
+    atomic_file_set_fini(&files);
     pki_cert_free(cert);
     pki_key_free(key);
     return rc;

@@ -210,14 +210,14 @@ static enum rc read_policy(struct authority *a, bool make, struct err *err)
     AUTO(buf_fini) struct buf text = {0};
     enum rc rc = RC_OK;
     if (make && access(path, F_OK) != 0)
-        rc = pki_file_write(path, slice_str(rules_initial), PKI_FILE_PUBLIC, err);
+        rc = atomic_file_write(path, slice_str(rules_initial), ATOMIC_FILE_PUBLIC, err);
     if (!make && access(path, F_OK) != 0 && errno == ENOENT)
         return err_set(err, RC_NOT_FOUND,
                        "%s does not exist: restore it from a backup, or run `moat pki init` to "
                        "write a new one",
                        path);
     if (rc == RC_OK)
-        rc = pki_file_read(path, &text, err);
+        rc = atomic_file_read(path, &text, err);
     return rc == RC_OK ? rules_parse(path, buf_slice(&text), &a->rules, err) : rc;
 }
 
@@ -265,7 +265,7 @@ enum rc authority_read_key(const struct authority *a, const char *ca, const char
     AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", ca);
     AUTO(secret_buf_fini) struct buf pem = {0};
     struct err why = {0};
-    enum rc rc = pki_file_read(path, &pem, &why);
+    enum rc rc = atomic_file_read(path, &pem, &why);
     if (rc != RC_OK)
         return err_set(err, rc == RC_PERMISSION ? RC_IO : rc, "cannot read the CA's key: %s",
                        why.text);

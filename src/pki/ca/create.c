@@ -128,9 +128,9 @@ static enum rc adopt(const struct create_options *opt, int64_t now_s, struct fou
     AUTO(secret_buf_fini) struct buf key = {0};
     struct pki_chain chain = {0};
     struct err why = {0};
-    enum rc rc = pki_file_read(opt->cert, &text, err);
+    enum rc rc = atomic_file_read(opt->cert, &text, err);
     if (rc == RC_OK)
-        rc = pki_file_read(opt->cert_key, &key, err);
+        rc = atomic_file_read(opt->cert_key, &key, err);
     if (rc != RC_OK)
         return rc == RC_PERMISSION ? RC_IO : rc; /* which no passphrase mends */
     rc = pki_key_read(buf_slice(&key), opt->passphrase, &out->key, &why);
@@ -180,11 +180,11 @@ static enum rc found(struct authority *a, const struct new_ca *new, const struct
         pki_key_write(f->key, &key);
     buf_append_slice(&pem, buf_slice(&f->pem));
     buf_append_u8(&pem, '\0');
-    enum rc rc = pki_dir_make(issued, err);
+    enum rc rc = atomic_file_make_dir(issued, err);
     if (rc == RC_OK)
-        rc = pki_dir_make(dir, err);
+        rc = atomic_file_make_dir(dir, err);
     if (rc == RC_OK)
-        rc = pki_file_write(path, buf_slice(&key), PKI_FILE_SECRET, err);
+        rc = atomic_file_write(path, buf_slice(&key), ATOMIC_FILE_SECRET, err);
     struct event e = {
         .kind = new->event, .ca = new->id, .until_s = f->until_s, .cert = (const char *)pem.p};
     return rc == RC_OK ? authority_log(a, &e, err) : rc;
@@ -202,7 +202,7 @@ static bool is_open(const struct authority *a, const struct authority_ca *ca)
     AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", ca->id);
     AUTO(secret_buf_fini) struct buf pem = {0};
     struct pki_key *key = NULL;
-    bool open = pki_file_read(path, &pem, NULL) == RC_OK &&
+    bool open = atomic_file_read(path, &pem, NULL) == RC_OK &&
                 pki_key_read(buf_slice(&pem), NULL, &key, NULL) == RC_OK;
     pki_key_free(key);
     return open;
@@ -329,7 +329,7 @@ enum rc authority_create(struct authority *a, const char *dir, int64_t now_s,
     if (rc == RC_OK)
         rc = opt->cert ? adopt(opt, now_s, &f, err) : check_permitted(opt->permitted, err);
     if (rc == RC_OK)
-        rc = not_sealed(pki_dir_make(dir, err));
+        rc = not_sealed(atomic_file_make_dir(dir, err));
     if (rc == RC_OK)
         rc = not_sealed(authority_open(a, dir, RECORD_CREATE, now_s, err));
     if (rc == RC_OK && a->cas_n > 0) {

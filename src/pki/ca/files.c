@@ -18,9 +18,9 @@ static enum rc first(enum rc before, enum rc now)
 static enum rc follow(const char *path, struct slice want, struct err *err)
 {
     AUTO(buf_fini) struct buf is = {0};
-    if (pki_file_read(path, &is, NULL) == RC_OK && slice_eq(buf_slice(&is), want))
+    if (atomic_file_read(path, &is, NULL) == RC_OK && slice_eq(buf_slice(&is), want))
         return RC_OK;
-    return pki_file_write(path, want, PKI_FILE_PUBLIC, err);
+    return atomic_file_write(path, want, ATOMIC_FILE_PUBLIC, err);
 }
 
 /* Take away what a command that was killed in the middle of a file has left
@@ -64,10 +64,10 @@ static enum rc take_next_key(const struct authority *a, const struct issued *i, 
     struct pki_cert *cert = NULL;
     if (access(next, F_OK) != 0)
         return RC_OK;
-    enum rc rc = pki_file_read(next, &pem, err);
+    enum rc rc = atomic_file_read(next, &pem, err);
     if (rc == RC_OK && pki_key_read(buf_slice(&pem), NULL, &key, NULL) == RC_OK &&
         pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK && pki_cert_is_of(cert, key))
-        rc = pki_file_write(path, buf_slice(&pem), PKI_FILE_SECRET, err);
+        rc = atomic_file_write(path, buf_slice(&pem), ATOMIC_FILE_SECRET, err);
     pki_key_free(key);
     pki_cert_free(cert);
     return rc;
@@ -100,7 +100,7 @@ enum rc authority_revoked(const struct authority *a, enum authority_role role, s
         const struct authority_ca *ca = in_turn(a, role, i);
         AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.pem", ca ? ca->id : "");
         if (ca && ca->crl_number > 0)
-            rc = pki_file_read(path, out, err);
+            rc = atomic_file_read(path, out, err);
     }
     return rc;
 }
@@ -182,7 +182,7 @@ static enum rc publish(const struct authority *a, enum authority_role role, stru
         AUTO(mem_free_at) char *from = authority_path(a, "ca/%s/crl.der", signer->id);
         AUTO(mem_free_at) char *to = authority_path(a, "%s", names->revoked_der);
         AUTO(buf_fini) struct buf der = {0};
-        if (pki_file_read(from, &der, NULL) == RC_OK)
+        if (atomic_file_read(from, &der, NULL) == RC_OK)
             rc = first(rc, follow(to, buf_slice(&der), err));
     }
     return rc;
@@ -193,7 +193,7 @@ static enum rc publish_ssh(const struct authority *a, struct err *err)
     AUTO(mem_free_at) char *dir = authority_path(a, "ssh");
     if (!a->ssh_cas[SSH_CERT_USER] || !a->ssh_cas[SSH_CERT_HOST])
         return RC_OK;
-    enum rc rc = pki_dir_make(dir, err);
+    enum rc rc = atomic_file_make_dir(dir, err);
     for (size_t i = 0; i < SSH_FILES && rc == RC_OK; i++) {
         AUTO(mem_free_at) char *path = authority_path(a, "%s", ssh_files[i].path);
         AUTO(buf_fini) struct buf text = {0};

@@ -227,7 +227,7 @@ static enum rc enroll(struct authority *a, const char *name, const struct rules_
     pki_cert_write(cert, &pem);
     buf_append_u8(&pem, '\0');
     if (rc == RC_OK)
-        rc = pki_dir_make(dir, err);
+        rc = atomic_file_make_dir(dir, err);
     if (rc == RC_OK)
         rc = issue_check_room(a, err);
     if (rc == RC_OK && !authority_may_fill(dir))
@@ -237,7 +237,7 @@ static enum rc enroll(struct authority *a, const char *name, const struct rules_
             dir);
     if (rc == RC_OK && key) {
         pki_key_write(key, &secret);
-        rc = pki_file_write(next, buf_slice(&secret), PKI_FILE_SECRET, err);
+        rc = atomic_file_write(next, buf_slice(&secret), ATOMIC_FILE_SECRET, err);
     }
     struct event e = {.kind = EVENT_ISSUE,
                       .name = name,

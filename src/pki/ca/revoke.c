@@ -115,7 +115,7 @@ enum rc authority_check_list(const struct authority *a, const struct authority_c
     AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.pem", ca->id);
     AUTO(buf_fini) struct buf list = {0};
     uint64_t number = 0;
-    enum rc rc = pki_file_read(path, &list, err);
+    enum rc rc = atomic_file_read(path, &list, err);
     if (rc != RC_OK)
         return rc;
     rc = pki_crl_number(buf_slice(&list), true, ca->chain.v[0], &number, NULL);
@@ -132,7 +132,7 @@ static enum rc write_list(const struct authority *a, const struct authority_ca *
     AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.%s", ca->id, pem ? "pem" : "der");
     AUTO(buf_fini) struct buf text = {0};
     enum rc rc = pki_crl_write(crl, &(struct pki_issuer){ca->chain.v[0], ca->key}, pem, &text, err);
-    return rc == RC_OK ? pki_file_write(path, buf_slice(&text), PKI_FILE_PUBLIC, err) : rc;
+    return rc == RC_OK ? atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_PUBLIC, err) : rc;
 }
 
 /* The files first: a list that is not in the record is none the worse, and is made again. */

@@ -89,7 +89,7 @@ static void check_key(const char *path, const struct pki_key *public, bool may_g
     if (st.st_mode & (may_group ? 0007 : 0077))
         fault(faults, "%s: other users can read this key: chmod 600 %s", path, path);
     struct err why = {0};
-    enum rc rc = pki_file_read(path, &pem, &why);
+    enum rc rc = atomic_file_read(path, &pem, &why);
     if (rc == RC_OK)
         rc = pki_key_read(buf_slice(&pem), NULL, &key, &why);
     if (rc == RC_OK && public && !pki_key_same(public, key))
@@ -104,7 +104,7 @@ static void check_text(const char *path, struct slice want, bool whole, struct p
 {
     AUTO(buf_fini) struct buf is = {0};
     struct err why = {0};
-    if (pki_file_read(path, &is, &why) != RC_OK)
+    if (atomic_file_read(path, &is, &why) != RC_OK)
         fault(faults, "%s: any command that issues a certificate creates the file again", why.text);
     else if (whole ? !slice_eq(buf_slice(&is), want) : !slice_has_prefix(buf_slice(&is), want))
         fault(faults,

@@ -21,7 +21,7 @@ static enum rc read_pool(struct cfssl *c, const char *path, const char *kind, st
     bool root = strcmp(kind, "root") == 0;
     AUTO(buf_fini) struct buf pem = {0};
     struct err err = {0};
-    if (pki_file_read(path, &pem, &err) != RC_OK)
+    if (atomic_file_read(path, &pem, &err) != RC_OK)
         return cfssl_fail(c, root ? CFSSL_ROOT_READ : CFSSL_INTERMEDIATE_READ, "%s", err.text);
     if (text_trim_blanks(buf_slice(&pem)).n == 0 ||
         pki_chain_read(buf_slice(&pem), out, &err) == RC_OK)

@@ -149,7 +149,7 @@ enum rc doc_read(struct cfssl *c, const char *path, enum cfssl_code code, const 
 {
     struct err err = {0};
     *out = (struct doc){.path = path};
-    if (pki_file_read(path, &out->bytes, &err) != RC_OK)
+    if (atomic_file_read(path, &out->bytes, &err) != RC_OK)
         return cfssl_fail(c, code, "%s", err.text);
     return doc_parse(c, code, before, out);
 }

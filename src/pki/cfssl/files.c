@@ -12,14 +12,14 @@
 static const struct output {
     const char *names[2];
     const char *ending;
-    enum pki_file kind;
+    enum atomic_file_kind kind;
     bool binary;
 } files[] = {
-    {{"cert", "certificate"}, ".pem", PKI_FILE_PUBLIC},
-    {{"key", "private_key"}, "-key.pem", PKI_FILE_SECRET},
-    {{"encrypted_key"}, "-key.enc", PKI_FILE_SECRET},
-    {{"csr", "certificate_request"}, ".csr", PKI_FILE_PUBLIC},
-    {{"ocspResponse"}, "-response.der", PKI_FILE_PUBLIC, true},
+    {{"cert", "certificate"}, ".pem", ATOMIC_FILE_PUBLIC},
+    {{"key", "private_key"}, "-key.pem", ATOMIC_FILE_SECRET},
+    {{"encrypted_key"}, "-key.enc", ATOMIC_FILE_SECRET},
+    {{"csr", "certificate_request"}, ".csr", ATOMIC_FILE_PUBLIC},
+    {{"ocspResponse"}, "-response.der", ATOMIC_FILE_PUBLIC, true},
 };
 
 /* The part that holds the texts: all, or the result in a server's answer. */
@@ -49,7 +49,7 @@ static enum rc find_result(struct cfssl *c, const struct doc *t, const struct no
 }
 
 static enum rc put(struct cfssl *c, const char *base, const struct output *file, const char *text,
-                   struct pki_files *out)
+                   struct atomic_file_set *out)
 {
     struct buf bytes = {0};
     struct err err = {0};
@@ -63,7 +63,7 @@ static enum rc put(struct cfssl *c, const char *base, const struct output *file,
         buf_append_str(&bytes, text);
     else if (base64_decode(slice_str(text), &bytes) != RC_OK)
         rc = cfssl_fail(c, CFSSL_PLAIN, "Failed to parse %s: invalid base64", file->names[0]);
-    if (rc == RC_OK && pki_files_add(out, path, buf_slice(&bytes), file->kind, &err) != RC_OK)
+    if (rc == RC_OK && atomic_file_set_add(out, path, buf_slice(&bytes), file->kind, &err) != RC_OK)
         rc = cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
     secret_buf_fini(&bytes);
     return rc;
@@ -72,10 +72,10 @@ static enum rc put(struct cfssl *c, const char *base, const struct output *file,
 /* `cfssl bundle` prints the chain as a string. A server that was asked to sign and bundle answers
  * with an object, from which cfssljson writes the chain with its root, and the root alone. */
 static enum rc put_bundle(struct cfssl *c, const struct doc *t, const char *base,
-                          const struct node *result, struct pki_files *out)
+                          const struct node *result, struct atomic_file_set *out)
 {
-    static const struct output chain_file = {{"bundle"}, "-bundle.pem", PKI_FILE_PUBLIC};
-    static const struct output root_file = {{"root"}, "-root.pem", PKI_FILE_PUBLIC};
+    static const struct output chain_file = {{"bundle"}, "-bundle.pem", ATOMIC_FILE_PUBLIC};
+    static const struct output root_file = {{"root"}, "-root.pem", ATOMIC_FILE_PUBLIC};
     const struct node *inner = doc_member(result, "result");
     const struct node *bundle = doc_member(inner ? inner : result, "bundle");
     const char *chain = "";
@@ -98,7 +98,7 @@ static enum rc put_bundle(struct cfssl *c, const struct doc *t, const char *base
 static enum rc write_files(struct cfssl *c, const struct doc *t, const char *base)
 {
     const struct node *result = NULL;
-    struct pki_files written = {0};
+    struct atomic_file_set written = {0};
     struct err err = {0};
     enum rc rc = find_result(c, t, &result);
     for (size_t i = 0; i < ARRAY_LEN(files) && rc == RC_OK; i++) {
@@ -111,9 +111,9 @@ static enum rc write_files(struct cfssl *c, const struct doc *t, const char *bas
     }
     if (rc == RC_OK)
         rc = put_bundle(c, t, base, result, &written);
-    if (rc == RC_OK && pki_files_place(&written, &err) != RC_OK)
+    if (rc == RC_OK && atomic_file_set_commit(&written, &err) != RC_OK)
         rc = cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
-    pki_files_fini(&written);
+    atomic_file_set_fini(&written);
     return rc;
 }
 

@@ -293,7 +293,7 @@ static enum rc read_revoked(struct cfssl *c, const char *path, struct pki_revoke
 {
     AUTO(buf_fini) struct buf text = {0};
     struct err err = {0};
-    if (pki_file_read(path, &text, &err) != RC_OK)
+    if (atomic_file_read(path, &text, &err) != RC_OK)
         return cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
     struct slice rest = buf_slice(&text);
     uint64_t hex = hex_lengths(rest);

@@ -24,7 +24,7 @@ enum rc sign_read_source(struct cfssl *c, const char *from, enum cfssl_code code
     }
     if (strncmp(from, "file:", 5) == 0)
         from += 5;
-    return pki_file_read(from, out, &err) == RC_OK ? RC_OK : cfssl_fail(c, code, "%s", err.text);
+    return atomic_file_read(from, out, &err) == RC_OK ? RC_OK : cfssl_fail(c, code, "%s", err.text);
 }
 
 enum rc sign_read_cert(struct cfssl *c, const char *path, struct pki_cert **out)

@@ -38,15 +38,15 @@ enum rc depot_lacks(const char *dir, const char *host, enum depot_file file, str
                : err_set(err, RC_EXISTS, "%s already exists and was not changed.", path);
 }
 
-static enum rc add(struct pki_files *files, const char *dir, const char *host,
+static enum rc add(struct atomic_file_set *files, const char *dir, const char *host,
                    const struct depot_part *part, struct err *err)
 {
     bool secret = part->file == DEPOT_KEY;
     AUTO(mem_free_at) char *path = depot_path(dir, host, part->file);
     enum rc rc = depot_lacks(dir, host, part->file, err);
     if (rc == RC_OK)
-        rc = pki_files_add(files, path, part->bytes, secret ? PKI_FILE_SECRET : PKI_FILE_PUBLIC,
-                           err);
+        rc = atomic_file_set_add(files, path, part->bytes,
+                                 secret ? ATOMIC_FILE_SECRET : ATOMIC_FILE_PUBLIC, err);
     /* As the original has them: a host's key may be for a server's group. */
     mode_t mode = !secret ? 0444 : host ? 0440 : 0400;
     if (rc == RC_OK && chmod(files->v[files->n - 1].part, mode) != 0)
@@ -57,8 +57,8 @@ static enum rc add(struct pki_files *files, const char *dir, const char *host,
 enum rc depot_write(const char *dir, const char *host, const struct depot_part *parts, size_t n,
                     struct err *err)
 {
-    struct pki_files files = {0};
-    enum rc rc = pki_dir_make(dir, err);
+    struct atomic_file_set files = {0};
+    enum rc rc = atomic_file_make_dir(dir, err);
     if (rc != RC_OK)
         return rc;
     /* Others who write wait, so that what is not there now is not there in the end. On a file
@@ -69,8 +69,8 @@ enum rc depot_write(const char *dir, const char *host, const struct depot_part *
     for (size_t i = 0; i < n && rc == RC_OK; i++)
         rc = add(&files, dir, host, &parts[i], err);
     if (rc == RC_OK)
-        rc = pki_files_place(&files, err);
-    pki_files_fini(&files);
+        rc = atomic_file_set_commit(&files, err);
+    atomic_file_set_fini(&files);
     if (lock >= 0)
         close(lock);
     return rc;

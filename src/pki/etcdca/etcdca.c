@@ -42,7 +42,7 @@ static enum rc read_file(struct etcdca *e, const char *host, enum depot_file fil
     static const char *const makers[] = {[DEPOT_CERT] = "sign", [DEPOT_REQUEST] = "new-cert"};
     AUTO(mem_free_at) char *path = depot_path(e->dir, host, file);
     struct err why = {0};
-    enum rc rc = pki_file_read(path, out, &why);
+    enum rc rc = atomic_file_read(path, out, &why);
     if (rc == RC_NOT_FOUND && file != DEPOT_KEY)
         return err_set(&e->err, rc, "There is no %s: run `%s %s%s%s` first.", path, e->name,
                        host ? makers[file] : "init", host ? " " : "", host ? host : "");

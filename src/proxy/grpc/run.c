@@ -84,7 +84,7 @@ static enum rc read_name(struct front *f, const char *file, struct err *err)
     struct pki_cert *cert = NULL;
     struct pki_template t = {0};
     struct err why = {0};
-    enum rc rc = pki_file_read(file, &pem, &why);
+    enum rc rc = atomic_file_read(file, &pem, &why);
     if (rc == RC_OK)
         rc = pki_cert_read(buf_slice(&pem), &cert, &why);
     if (rc == RC_OK)

@@ -89,7 +89,7 @@ static enum rc peers_of_flags(struct front *f, struct err *err)
 static enum rc find_peers(struct front *f, struct err *err)
 {
     struct err why = {0};
-    enum rc rc = pki_file_read(f->file, &f->stored, &why);
+    enum rc rc = atomic_file_read(f->file, &f->stored, &why);
     if (rc == RC_NOT_FOUND)
         return peers_of_flags(f, err);
     if (rc != RC_OK)
@@ -113,7 +113,7 @@ static bool save(void *arg, const struct lineup_urls *peers)
     lineup_write_file(peers, &text);
     if (slice_eq(buf_slice(&text), buf_slice(&f->stored)))
         return true;
-    bool done = pki_file_write(f->file, buf_slice(&text), PKI_FILE_SECRET, &why) == RC_OK;
+    bool done = atomic_file_write(f->file, buf_slice(&text), ATOMIC_FILE_SECRET, &why) == RC_OK;
     if (!done && !f->save_failed)
         log_warn(
             f->env->log, "proxy failed to write cluster file", "why", STR(why.text), "effect",
@@ -343,7 +343,7 @@ static enum rc start(struct front *f, bool strict, struct err *err)
     if (rc == RC_OK) /* before the directory is made: a failed first start leaves nothing behind */
         rc = take_addresses(f, err);
     if (rc == RC_OK)
-        rc = pki_dir_make(f->dir, err);
+        rc = atomic_file_make_dir(f->dir, err);
     if (rc == RC_OK)
         rc = tls_config_begin(&f->clients, err);
     if (rc == RC_OK)

@@ -16,7 +16,7 @@ static bool read_certificate(const char *dir, struct pki_template *out)
     AUTO(mem_free_at) char *path = mem_printf("%s/cert.pem", dir);
     AUTO(buf_fini) struct buf pem = {0};
     struct pki_cert *cert = NULL;
-    bool read = pki_file_read(path, &pem, NULL) == RC_OK &&
+    bool read = atomic_file_read(path, &pem, NULL) == RC_OK &&
                 pki_cert_read(buf_slice(&pem), &cert, NULL) == RC_OK &&
                 pki_cert_template(cert, out, NULL) == RC_OK;
     pki_cert_free(cert);

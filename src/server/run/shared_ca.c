@@ -9,8 +9,8 @@ static bool peers_trust_clients(const char *peers_path, const char *clients_path
 {
     AUTO(buf_fini) struct buf peers = {0};
     AUTO(buf_fini) struct buf clients = {0};
-    return pki_file_read(peers_path, &peers, NULL) == RC_OK &&
-           pki_file_read(clients_path, &clients, NULL) == RC_OK &&
+    return atomic_file_read(peers_path, &peers, NULL) == RC_OK &&
+           atomic_file_read(clients_path, &clients, NULL) == RC_OK &&
            ca_overlap(buf_slice(&peers), buf_slice(&clients));
 }
 

@@ -295,7 +295,7 @@ static bool is_unlocked(const char *path)
 {
     AUTO(secret_buf_fini) struct buf text = {0};
     struct pki_key *key = NULL;
-    bool usable = pki_file_read(path, &text, NULL) == RC_OK &&
+    bool usable = atomic_file_read(path, &text, NULL) == RC_OK &&
                   ssh_private_read(buf_slice(&text), NULL, &key, NULL) == RC_OK;
     pki_key_free(key);
     return usable;

@@ -81,7 +81,7 @@ static enum rc read_private(const struct keyring_offer *o, const char *path, str
         return err_set(err, rc_of_errno(errno), "%s", strerrordesc_np(errno));
     if (!S_ISREG(st.st_mode))
         return err_set(err, RC_INVALID, "not a regular file");
-    enum rc rc = pki_file_read(path, text, err);
+    enum rc rc = atomic_file_read(path, text, err);
     if (rc != RC_OK || st.st_uid != getuid() || !(st.st_mode & 077) || text->n == 0 ||
         !memmem(text->p, text->n, "PRIVATE KEY", strlen("PRIVATE KEY")))
         return rc;
@@ -221,7 +221,7 @@ static bool read_public(const char *path, struct buf *blob, struct err *err)
     struct stat st;
     if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
         return err_set(err, RC_INVALID, "not a regular file") == RC_OK;
-    return pki_file_read(path, &text, err) == RC_OK &&
+    return atomic_file_read(path, &text, err) == RC_OK &&
            ssh_line_read(text_trim_blanks(buf_slice(&text)), blob, err) == RC_OK;
 }
 

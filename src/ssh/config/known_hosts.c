@@ -392,5 +392,5 @@ enum rc known_hosts_remove(const char *path, const char *name, const struct ssh_
     if (rest.n == c.text.n)
         return rc;
     buf_append_slice(&kept, rest);
-    return pki_file_write(path, buf_slice(&kept), PKI_FILE_PUBLIC, err);
+    return atomic_file_write(path, buf_slice(&kept), ATOMIC_FILE_PUBLIC, err);
 }

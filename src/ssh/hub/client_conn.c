@@ -137,7 +137,7 @@ void guest_denied(struct guest *g, const char *headline, const struct ssh_place 
     g->hub->counts.denials++;
     guest_audit(g, (struct audit_event){AUDIT_DENIED, .reason = text,
                                         .place = place ? ssh_place_text(place, shown) : NULL});
-    if (hub_log_bears(&g->hub->log, &g->tenant->noise))
+    if (hub_log_admit(&g->hub->log, &g->tenant->noise))
         HUB_INFO(&g->hub->log, "%s [%s %s] %s", headline, g->account->name, g->tenant->key, text);
 }
 

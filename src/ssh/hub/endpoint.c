@@ -81,7 +81,7 @@ static void store(struct hub *hub, struct credential *c, struct slice line)
     enum rc rc = repairs ? store_all(hub) : names_append(hub->names, buf_slice(&text));
     if (due && !repairs && rc == RC_OK)
         names_compact(hub->names, all_lines(hub), hub->by_name.n);
-    if (rc != RC_OK && hub_log_bears(&hub->log, &hub->noise))
+    if (rc != RC_OK && hub_log_admit(&hub->log, &hub->noise))
         HUB_ERROR(&hub->log,
                   "Cannot save the endpoint names in %s: %s; recent changes will be lost if the "
                   "hub restarts",

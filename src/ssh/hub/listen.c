@@ -92,7 +92,7 @@ static void grant(struct wish *w, const struct permit_listening *l)
     endpoint_judged(w->endpoint, l, g->login.at);
     claim_judged(claim_add(w->endpoint, g, &w->asked, w->picks > 0), l);
     guest_audit(g, (struct audit_event){AUDIT_LISTEN, .place = name, .reason = l->verdict.rule});
-    if (hub_log_bears(&g->hub->log, &g->tenant->noise))
+    if (hub_log_admit(&g->hub->log, &g->tenant->noise))
         HUB_INFO(&g->hub->log, "Endpoint %s/%s is served by %s from %s port %u%s", g->account->name,
                  name, g->tenant->key, g->from.name, g->from.port,
                  l->published ? ", and is published" : "");
@@ -348,7 +348,7 @@ void listen_release(struct endpoint *e, const char *why)
     char name[SSH_PLACE_TEXT_MAX];
     list_each (item, &e->claims)
         dismiss(CONTAINER_OF(item, struct claim, in_endpoint), why);
-    if (hub_log_bears(&e->hub->log, &e->owner->noise))
+    if (hub_log_admit(&e->hub->log, &e->owner->noise))
         HUB_INFO(&e->hub->log, "Endpoint %s/%s was released: %s", e->is.account,
                  ssh_place_text(&e->is.name, name), why);
     discard(e);

@@ -59,7 +59,7 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice pee
     const struct door *d = arg;
     if (d->only.n == 0 || serves(d, conn))
         return session_accept(d->hub, conn, peer);
-    if (hub_log_bears(&d->hub->log, &d->hub->noise))
+    if (hub_log_admit(&d->hub->log, &d->hub->noise))
         HUB_INFO(&d->hub->log,
                  "Refused a connection from %.*s: its destination address matches no ListenAddress",
                  (int)peer.n, (const char *)peer.p);

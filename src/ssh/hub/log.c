@@ -96,7 +96,7 @@ void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes)
                 "%s: %s: %s", sshconf_where(n->at, where), weights[n->weight], n->text);
 }
 
-bool hub_log_bears(struct hub_log *l, struct hub_noise *noise)
+bool hub_log_admit(struct hub_log *l, struct hub_noise *noise)
 {
     uint64_t second = io_clock_now_ns() / NS_PER_S;
     if (second != noise->second)

@@ -34,6 +34,6 @@ void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...) PRINTF(3, 
 
 void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes);
 /* May one more such line be written? The log tells of those that were left out. */
-bool hub_log_bears(struct hub_log *l, struct hub_noise *noise);
+bool hub_log_admit(struct hub_log *l, struct hub_noise *noise);
 
 #endif

@@ -115,7 +115,7 @@ static void record_refusal(struct guest *g, unsigned level, const char *why)
     if (level > SSHCONF_LEVEL_INFO)
         memcpy(g->unlisted, fingerprint, sizeof(g->unlisted));
     guest_audit(g, (struct audit_event){AUDIT_STRANGER, .key = fingerprint, .reason = why});
-    if (level <= hub->log.level && hub_log_bears(&hub->log, &hub->noise))
+    if (level <= hub->log.level && hub_log_admit(&hub->log, &hub->noise))
         hub_log(&hub->log, level, "Failed publickey for %s%s from %s port %u ssh2: %s %s: %s",
                 g->account->keys ? "" : "invalid user ", g->account->name, g->from.name,
                 g->from.port, ssh_key_label(&key), fingerprint, why);
@@ -212,7 +212,7 @@ static void on_looked_up(void *arg, int fd, const struct err *err)
     struct hub *hub = g->hub;
     (void)fd;
     g->call = NULL;
-    if (err->rc != RC_OK && hub_log_bears(&hub->log, &hub->noise))
+    if (err->rc != RC_OK && hub_log_admit(&hub->log, &hub->noise))
         HUB_INFO(&hub->log, "Invalid user %s from %s port %u%s", g->account->name, g->from.name,
                  g->from.port,
                  hub->serves_all
@@ -239,7 +239,7 @@ static enum penalty_offence offence_of(const struct guest *g, enum rc rc)
 
 static void log_reason(struct guest *g, const char *fingerprint, const char *why)
 {
-    if (hub_log_bears(&g->hub->log, &g->hub->noise))
+    if (hub_log_admit(&g->hub->log, &g->hub->noise))
         HUB_INFO(&g->hub->log, "Refused a login for %s from %s port %u: %s%s", g->account->name,
                  g->from.name, g->from.port, fingerprint, why);
 }
@@ -277,7 +277,7 @@ void login_failed(struct guest *g, enum rc rc, const char *why)
     if (g->account)
         snprintf(who, sizeof(who), "%s user %s ", g->account->keys ? "authenticating" : "invalid",
                  g->account->name);
-    if (hub_log_bears(&hub->log, &hub->noise))
+    if (hub_log_admit(&hub->log, &hub->noise))
         HUB_INFO(&hub->log, "%s %s%s port %u%s%s [preauth]",
                  rc == RC_CLOSED ? "Connection closed by" : "Disconnecting", who, g->from.name,
                  g->from.port, rc == RC_CLOSED ? "" : ": ", rc == RC_CLOSED ? "" : why);

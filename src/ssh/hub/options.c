@@ -104,7 +104,7 @@ enum rc hub_options_make_state(const struct hub_options *opt, struct err *err)
     struct err why = {0};
     struct stat own;
     struct stat above;
-    if (pki_dir_make(opt->state_dir, &why) != RC_OK)
+    if (atomic_file_make_dir(opt->state_dir, &why) != RC_OK)
         return err_set(err, why.rc, "%s; choose another directory with --state-dir", why.text);
     if (lstat(opt->state_dir, &own) == 0 && stat(parent, &above) == 0 &&
         (own.st_uid == geteuid() || own.st_uid == 0 || !(above.st_mode & S_IWOTH)))

@@ -62,7 +62,7 @@ static void start(struct session_channel *p, struct slice command)
             buf_printf(&p->output, "Key %s is allowed to connect until this session ends.\n",
                        p->allowed.keys[i]);
             guest_audit(g, (struct audit_event){AUDIT_ALLOW, .reason = p->allowed.keys[i]});
-            if (hub_log_bears(&g->hub->log, &g->tenant->noise))
+            if (hub_log_admit(&g->hub->log, &g->tenant->noise))
                 HUB_INFO(&g->hub->log, "User %s %s allowed key %s to connect to its endpoints",
                          g->account->name, g->tenant->key, p->allowed.keys[i]);
         }

@@ -59,7 +59,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(each_name_is_a_command),
     };
     for (int i = 1; i < argc; i++)
-        if (pki_file_read(argv[i], &pages, NULL) != RC_OK)
+        if (atomic_file_read(argv[i], &pages, NULL) != RC_OK)
             return 1;
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     buf_fini(&pages);

@@ -36,7 +36,7 @@ static unsigned mode_of(const char *path)
 static void expect(const char *path, const char *content)
 {
     struct buf got = {0};
-    assert_int_equal(pki_file_read(path, &got, NULL), RC_OK);
+    assert_int_equal(atomic_file_read(path, &got, NULL), RC_OK);
     assert_true(slice_eq(buf_slice(&got), slice_str(content)));
     buf_fini(&got);
 }
@@ -44,8 +44,8 @@ static void expect(const char *path, const char *content)
 static void a_new_file_has_the_mode_of_its_kind(void **state)
 {
     (void)state;
-    assert_int_equal(pki_file_write("cert", SLICE_LIT("one"), PKI_FILE_PUBLIC, NULL), RC_OK);
-    assert_int_equal(pki_file_write("./key", SLICE_LIT("two"), PKI_FILE_SECRET, NULL), RC_OK);
+    assert_int_equal(atomic_file_write("cert", SLICE_LIT("one"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_write("./key", SLICE_LIT("two"), ATOMIC_FILE_SECRET, NULL), RC_OK);
     assert_int_equal(mode_of("cert"), 0644);
     assert_int_equal(mode_of("key"), 0600);
     expect("cert", "one");
@@ -57,14 +57,14 @@ static void a_new_file_has_the_mode_of_its_kind(void **state)
 static void a_file_that_was_there_keeps_its_mode_but_a_key_is_closed(void **state)
 {
     (void)state;
-    assert_int_equal(pki_file_write("a", SLICE_LIT("old"), PKI_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_write("a", SLICE_LIT("old"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     assert_int_equal(chmod("a", 0640), 0);
-    assert_int_equal(pki_file_write("a", SLICE_LIT("new"), PKI_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_write("a", SLICE_LIT("new"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     assert_int_equal(mode_of("a"), 0640);
-    assert_int_equal(pki_file_write("a", SLICE_LIT("key"), PKI_FILE_SECRET, NULL), RC_OK);
+    assert_int_equal(atomic_file_write("a", SLICE_LIT("key"), ATOMIC_FILE_SECRET, NULL), RC_OK);
     assert_int_equal(mode_of("a"), 0640); /* for a group, such as the server's */
     assert_int_equal(chmod("a", 0644), 0);
-    assert_int_equal(pki_file_write("a", SLICE_LIT("key"), PKI_FILE_SECRET, NULL), RC_OK);
+    assert_int_equal(atomic_file_write("a", SLICE_LIT("key"), ATOMIC_FILE_SECRET, NULL), RC_OK);
     assert_int_equal(mode_of("a"), 0600);
     expect("a", "key");
     unlink("a");
@@ -77,11 +77,11 @@ static void a_key_is_not_for_another_group_than_before(void **state)
     (void)state;
     if (geteuid() != 0)
         skip(); /* needs root */
-    assert_int_equal(pki_file_write("a", SLICE_LIT("old"), PKI_FILE_SECRET, NULL), RC_OK);
+    assert_int_equal(atomic_file_write("a", SLICE_LIT("old"), ATOMIC_FILE_SECRET, NULL), RC_OK);
     assert_int_equal(chmod("a", 0640), 0);
     assert_int_equal(chown("a", 65534, 4711) + chown(".", 65534, 65534), 0);
     assert_int_equal(setegid(65534) + seteuid(65534), 0);
-    enum rc rc = pki_file_write("a", SLICE_LIT("new"), PKI_FILE_SECRET, NULL);
+    enum rc rc = atomic_file_write("a", SLICE_LIT("new"), ATOMIC_FILE_SECRET, NULL);
     assert_int_equal(seteuid(0) + setegid(0), 0);
     assert_int_equal(rc, RC_OK);
     assert_int_equal(stat("a", &st), 0);
@@ -94,9 +94,9 @@ static void a_link_stays_one(void **state)
 {
     struct stat st;
     (void)state;
-    assert_int_equal(pki_file_write("real", SLICE_LIT("old"), PKI_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_write("real", SLICE_LIT("old"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     assert_int_equal(symlink("real", "link"), 0);
-    assert_int_equal(pki_file_write("link", SLICE_LIT("new"), PKI_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_write("link", SLICE_LIT("new"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     assert_int_equal(lstat("link", &st), 0);
     assert_true(S_ISLNK(st.st_mode));
     expect("real", "new");
@@ -108,31 +108,35 @@ static void what_cannot_be_written_is_named_and_leaves_nothing(void **state)
 {
     struct err err = {0};
     (void)state;
-    assert_int_equal(pki_file_write("none/a", SLICE_LIT("x"), PKI_FILE_PUBLIC, &err), RC_NOT_FOUND);
+    assert_int_equal(atomic_file_write("none/a", SLICE_LIT("x"), ATOMIC_FILE_PUBLIC, &err),
+                     RC_NOT_FOUND);
     assert_string_equal(err.text, "write none/a: no such file or directory");
     assert_int_equal(mkdir("d", 0700), 0);
-    assert_int_equal(pki_file_write("d", SLICE_LIT("x"), PKI_FILE_PUBLIC, NULL), RC_INVALID);
+    assert_int_equal(atomic_file_write("d", SLICE_LIT("x"), ATOMIC_FILE_PUBLIC, NULL), RC_INVALID);
     assert_int_equal(rmdir("d"), 0);
     err = (struct err){0};
-    assert_int_equal(pki_file_read("none", &(struct buf){0}, &err), RC_NOT_FOUND);
+    assert_int_equal(atomic_file_read("none", &(struct buf){0}, &err), RC_NOT_FOUND);
     assert_string_equal(err.text, "open none: no such file or directory");
 }
 
 static void files_that_belong_together_change_together_or_not_at_all(void **state)
 {
-    struct pki_files f = {0};
+    struct atomic_file_set f = {0};
     (void)state;
-    assert_int_equal(pki_file_write("cert", SLICE_LIT("old"), PKI_FILE_PUBLIC, NULL), RC_OK);
-    assert_int_equal(pki_files_add(&f, "cert", SLICE_LIT("new"), PKI_FILE_PUBLIC, NULL), RC_OK);
-    assert_int_equal(pki_files_add(&f, "none/key", SLICE_LIT("k"), PKI_FILE_SECRET, NULL),
+    assert_int_equal(atomic_file_write("cert", SLICE_LIT("old"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_set_add(&f, "cert", SLICE_LIT("new"), ATOMIC_FILE_PUBLIC, NULL),
+                     RC_OK);
+    assert_int_equal(atomic_file_set_add(&f, "none/key", SLICE_LIT("k"), ATOMIC_FILE_SECRET, NULL),
                      RC_NOT_FOUND);
-    pki_files_fini(&f);
+    atomic_file_set_fini(&f);
     expect("cert", "old");
-    assert_int_equal(pki_files_add(&f, "cert", SLICE_LIT("new"), PKI_FILE_PUBLIC, NULL), RC_OK);
-    assert_int_equal(pki_files_add(&f, "key", SLICE_LIT("k"), PKI_FILE_SECRET, NULL), RC_OK);
+    assert_int_equal(atomic_file_set_add(&f, "cert", SLICE_LIT("new"), ATOMIC_FILE_PUBLIC, NULL),
+                     RC_OK);
+    assert_int_equal(atomic_file_set_add(&f, "key", SLICE_LIT("k"), ATOMIC_FILE_SECRET, NULL),
+                     RC_OK);
     expect("cert", "old");
-    assert_int_equal(pki_files_place(&f, NULL), RC_OK);
-    pki_files_fini(&f);
+    assert_int_equal(atomic_file_set_commit(&f, NULL), RC_OK);
+    atomic_file_set_fini(&f);
     expect("cert", "new");
     expect("key", "k");
     unlink("cert");
@@ -143,22 +147,22 @@ static void a_file_that_never_ends_is_too_long(void **state)
 {
     struct buf got = {0};
     (void)state;
-    assert_int_equal(pki_file_read("/dev/zero", &got, NULL), RC_LIMIT);
+    assert_int_equal(atomic_file_read("/dev/zero", &got, NULL), RC_LIMIT);
     buf_fini(&got);
 }
 
 static void a_directory_is_made_with_those_above_it_for_its_owner_alone(void **state)
 {
     (void)state;
-    assert_int_equal(pki_dir_make("a/b/c", NULL), RC_OK);
+    assert_int_equal(atomic_file_make_dir("a/b/c", NULL), RC_OK);
     assert_int_equal(mode_of("a"), 0700);
     assert_int_equal(mode_of("a/b/c"), 0700);
     assert_int_equal(chmod("a/b/c", 0750), 0);
-    assert_int_equal(pki_dir_make("a/b/c", NULL), RC_OK);
+    assert_int_equal(atomic_file_make_dir("a/b/c", NULL), RC_OK);
     assert_int_equal(mode_of("a/b/c"), 0750);
     assert_int_equal(rmdir("a/b/c") + rmdir("a/b") + rmdir("a"), 0);
-    assert_int_equal(pki_file_write("a", SLICE_LIT("x"), PKI_FILE_PUBLIC, NULL), RC_OK);
-    assert_int_not_equal(pki_dir_make("a", NULL), RC_OK);
+    assert_int_equal(atomic_file_write("a", SLICE_LIT("x"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_not_equal(atomic_file_make_dir("a", NULL), RC_OK);
     unlink("a");
 }
 

@@ -95,7 +95,7 @@ static void read_own(const struct bench *b, struct pki_template *t)
     AUTO(buf_fini) struct buf text = {0};
     struct pki_cert *cert;
     *t = (struct pki_template){0};
-    assert_int_equal(pki_file_read(b->own.cert, &text, NULL), RC_OK);
+    assert_int_equal(atomic_file_read(b->own.cert, &text, NULL), RC_OK);
     assert_int_equal(pki_cert_read(buf_slice(&text), &cert, NULL), RC_OK);
     assert_int_equal(pki_cert_template(cert, t, NULL), RC_OK);
     pki_cert_free(cert);
@@ -132,7 +132,8 @@ static void what_ends_or_is_damaged_is_made_anew(void **state)
     read_own(b, &t);
     assert_int_equal(t.life.from_s, b->now_s);
     pki_template_fini(&t);
-    assert_int_equal(pki_file_write(b->own.key, SLICE_LIT("half"), PKI_FILE_SECRET, NULL), RC_OK);
+    assert_int_equal(atomic_file_write(b->own.key, SLICE_LIT("half"), ATOMIC_FILE_SECRET, NULL),
+                     RC_OK);
     find(b, 3);
 }
 
@@ -153,8 +154,10 @@ static void write_issuer(const struct bench *b, int64_t until_s)
     assert_int_equal(pki_cert_issue(&t, key, &(struct pki_issuer){.key = key}, &cert, NULL), RC_OK);
     pki_key_write(key, &secret);
     pki_cert_write(cert, &text);
-    assert_int_equal(pki_file_write(cert_path, buf_slice(&text), PKI_FILE_PUBLIC, NULL), RC_OK);
-    assert_int_equal(pki_file_write(key_path, buf_slice(&secret), PKI_FILE_SECRET, NULL), RC_OK);
+    assert_int_equal(atomic_file_write(cert_path, buf_slice(&text), ATOMIC_FILE_PUBLIC, NULL),
+                     RC_OK);
+    assert_int_equal(atomic_file_write(key_path, buf_slice(&secret), ATOMIC_FILE_SECRET, NULL),
+                     RC_OK);
     pki_template_fini(&t);
     pki_cert_free(cert);
     pki_key_free(key);
@@ -167,7 +170,7 @@ static void a_member_renews_its_own_without_help(void **state)
     struct pki_template t;
     AUTO(mem_free_at) char *issuer = mem_printf("%s/issuer", b->dir);
     b->issuer = issuer;
-    assert_int_equal(pki_dir_make(issuer, NULL), RC_OK);
+    assert_int_equal(atomic_file_make_dir(issuer, NULL), RC_OK);
     write_issuer(b, end_s);
     find(b, 1);
     read_own(b, &t);
@@ -202,7 +205,7 @@ static void a_member_renews_its_own_without_help(void **state)
     /* Half of a file is no reason to give up what is good. */
     b->now_s = (uint64_t)end_s - 60;
     AUTO(mem_free_at) char *key = mem_printf("%s/key.pem", issuer);
-    assert_int_equal(pki_file_write(key, SLICE_LIT("half"), PKI_FILE_SECRET, NULL), RC_OK);
+    assert_int_equal(atomic_file_write(key, SLICE_LIT("half"), ATOMIC_FILE_SECRET, NULL), RC_OK);
     assert_int_not_equal(auto_tls_find(&b->own, &b->env, &wish, &err), RC_OK);
     assert_true(b->own.usable);
     b->issuer = NULL; /* --auto-tls shows nobody's but its own, … */
@@ -219,11 +222,11 @@ static bool renewal_changes_key(struct bench *b)
     AUTO(buf_fini) struct buf after = {0};
     const struct auto_tls_options wish = {b->dir, "peer", &b->urls, 2, b->issuer};
     if (b->own.key)
-        assert_int_equal(pki_file_read(b->own.key, &before, NULL), RC_OK);
+        assert_int_equal(atomic_file_read(b->own.key, &before, NULL), RC_OK);
     b->now_s += 28L * 86400;
     assert_int_equal(auto_tls_find(&b->own, &b->env, &wish, NULL), RC_OK);
     assert_true(b->own.made);
-    assert_int_equal(pki_file_read(b->own.key, &after, NULL), RC_OK);
+    assert_int_equal(atomic_file_read(b->own.key, &after, NULL), RC_OK);
     return !slice_eq(buf_slice(&before), buf_slice(&after));
 }
 
@@ -232,7 +235,7 @@ static void the_key_for_peers_changes_only_with_the_issuers(void **state)
     struct bench *b = *state;
     AUTO(mem_free_at) char *issuer = mem_printf("%s/issuer", b->dir);
     b->issuer = issuer;
-    assert_int_equal(pki_dir_make(issuer, NULL), RC_OK);
+    assert_int_equal(atomic_file_make_dir(issuer, NULL), RC_OK);
     write_issuer(b, BEGUN_S + 3650L * 86400);
     assert_true(renewal_changes_key(b));
     assert_false(renewal_changes_key(b));

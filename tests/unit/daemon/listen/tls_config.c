@@ -68,8 +68,8 @@ static void make_ca(const struct conf *conf, struct env *env, const char *ca)
     struct auto_tls own = {0};
     const struct auto_tls_options wish = {conf->data_dir, "client", &conf->listen_client_urls, 1};
     assert_int_equal(auto_tls_find(&own, env, &wish, NULL), RC_OK);
-    assert_int_equal(pki_file_read(own.cert, &text, NULL), RC_OK);
-    assert_int_equal(pki_file_write(ca, buf_slice(&text), PKI_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_read(own.cert, &text, NULL), RC_OK);
+    assert_int_equal(atomic_file_write(ca, buf_slice(&text), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     auto_tls_fini(&own);
 }
 
@@ -95,7 +95,7 @@ static void what_will_not_do_is_told_once(void **state)
     make_ca(&conf, env, ca);
     assert_int_equal(tls_config_open(&clients, loop, &conf, false, true, &err), RC_OK);
     assert_int_equal(tls_config_begin(&clients, &err), RC_OK);
-    assert_int_equal(pki_file_write(ca, SLICE_LIT("half"), PKI_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_write(ca, SLICE_LIT("half"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     b.now_ns += TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
     for (unsigned i = 0; i < 5; i++, b.now_ns += TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S) {
         timers_run(env->timers, b.now_ns);

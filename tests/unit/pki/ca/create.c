@@ -192,7 +192,7 @@ static void the_directory_of_something_else_is_left_alone(void **state)
     struct err err;
     bool made = false;
     (void)state;
-    lab_ok(pki_dir_make("pki/photos", &err), &err);
+    lab_ok(atomic_file_make_dir("pki/photos", &err), &err);
     assert_int_equal(create(&opt, &made, &err), RC_EXISTS);
     lab_has(&err, "pki is not empty");
     assert_int_equal(access("pki/record", F_OK), -1);

@@ -263,7 +263,7 @@ static void renewing_keeps_names_and_key(void **state)
 static void change_policy(const char *text)
 {
     struct err err = {0};
-    lab_ok(pki_file_write("pki/policy.yaml", slice_str(text), PKI_FILE_PUBLIC, &err), &err);
+    lab_ok(atomic_file_write("pki/policy.yaml", slice_str(text), ATOMIC_FILE_PUBLIC, &err), &err);
 }
 
 static void a_renewed_certificate_is_for_what_its_profile_says_now(void **state)
@@ -318,8 +318,9 @@ static void two_cas_stand_side_by_side(void **state)
     struct buf cert = lab_file("other/ca.pem");
     struct buf key = lab_file("other/ca/tls-1/key.pem");
     buf_append_u8(&cert, 0);
-    lab_ok(pki_dir_make("pki/ca/tls-2", &err), &err);
-    lab_ok(pki_file_write("pki/ca/tls-2/key.pem", buf_slice(&key), PKI_FILE_SECRET, &err), &err);
+    lab_ok(atomic_file_make_dir("pki/ca/tls-2", &err), &err);
+    lab_ok(atomic_file_write("pki/ca/tls-2/key.pem", buf_slice(&key), ATOMIC_FILE_SECRET, &err),
+           &err);
     struct event e = {
         .kind = EVENT_CA, .ca = "tls-2", .until_s = NOW + DAY, .cert = (const char *)cert.p};
     lab_ok(authority_log(&a, &e, &err), &err);
@@ -357,7 +358,8 @@ static void who_comes_next_completes_the_files(void **state)
     assert_int_equal(access("pki/issued/a/key.next", F_OK), -1);
     /* A key that was written down for nothing. */
     assert_int_equal(
-        pki_file_write("pki/issued/a/key.next", SLICE_LIT("half"), PKI_FILE_SECRET, NULL), RC_OK);
+        atomic_file_write("pki/issued/a/key.next", SLICE_LIT("half"), ATOMIC_FILE_SECRET, NULL),
+        RC_OK);
     open_again(&a, NOW);
     check_pair(&a, "a");
     assert_int_equal(access("pki/issued/a/key.next", F_OK), -1);
@@ -366,8 +368,8 @@ static void who_comes_next_completes_the_files(void **state)
                                             {"pki/issued/b", "pki/issued/b/key.next.123.part"},
                                             {"pki/ca/tls-2", "pki/ca/tls-2/key.pem.123.part"}};
     for (size_t i = 0; i < ARRAY_LEN(halves); i++) {
-        lab_ok(pki_dir_make(halves[i][0], &err), &err);
-        lab_ok(pki_file_write(halves[i][1], SLICE_LIT("half"), PKI_FILE_SECRET, &err), &err);
+        lab_ok(atomic_file_make_dir(halves[i][0], &err), &err);
+        lab_ok(atomic_file_write(halves[i][1], SLICE_LIT("half"), ATOMIC_FILE_SECRET, &err), &err);
     }
     open_again(&a, NOW);
     for (size_t i = 0; i < ARRAY_LEN(halves); i++)

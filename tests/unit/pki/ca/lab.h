@@ -71,7 +71,7 @@ static inline struct buf lab_file(const char *path)
 {
     struct buf text = {0};
     struct err err = {0};
-    lab_ok(pki_file_read(path, &text, &err), &err);
+    lab_ok(atomic_file_read(path, &text, &err), &err);
     return text;
 }
 

@@ -138,7 +138,8 @@ static void a_list_is_renewed_when_half_its_life_is_over(void **state)
     /* As if the command had ended between the files and the record. */
     struct buf before = lab_file("pki/ca/tls-1/crl.pem");
     lab_ok(authority_list_revoked(&a, &err), &err);
-    lab_ok(pki_file_write("pki/ca/tls-1/crl.pem", buf_slice(&before), PKI_FILE_PUBLIC, &err), &err);
+    lab_ok(atomic_file_write("pki/ca/tls-1/crl.pem", buf_slice(&before), ATOMIC_FILE_PUBLIC, &err),
+           &err);
     const struct authority_ca *ca = authority_signer(&a, AUTHORITY_TLS);
     assert_int_equal(authority_check_list(&a, ca, NULL), RC_CORRUPT);
     lab_ok(authority_finish(&a, &err), &err);

@@ -38,7 +38,7 @@ static void expect(const char *part)
 static void copy(const char *from, const char *to)
 {
     struct buf text = lab_file(from);
-    assert_int_equal(pki_file_write(to, buf_slice(&text), PKI_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_write(to, buf_slice(&text), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     buf_fini(&text);
 }
 

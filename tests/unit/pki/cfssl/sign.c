@@ -15,9 +15,9 @@
 
 static char dir[] = "/tmp/moat-cfssl-XXXXXX";
 
-static void write_file(const char *name, struct buf *text, enum pki_file kind)
+static void write_file(const char *name, struct buf *text, enum atomic_file_kind kind)
 {
-    assert_int_equal(pki_file_write(name, buf_slice(text), kind, NULL), RC_OK);
+    assert_int_equal(atomic_file_write(name, buf_slice(text), kind, NULL), RC_OK);
     buf_fini(text);
 }
 
@@ -37,11 +37,11 @@ static int set_up(void **state)
     pki_list_add_host(&r.t.names, SLICE_LIT("1.2.3.4"));
     assert_int_equal(pki_key_new(PKI_ECDSA, 256, &key, NULL), RC_OK);
     assert_int_equal(sign_root(&lab.c, &r, key, &text), RC_OK);
-    write_file("ca.pem", &text, PKI_FILE_PUBLIC);
+    write_file("ca.pem", &text, ATOMIC_FILE_PUBLIC);
     pki_key_write(key, &text);
-    write_file("ca-key.pem", &text, PKI_FILE_SECRET);
+    write_file("ca-key.pem", &text, ATOMIC_FILE_SECRET);
     buf_append_str(&text, CONFIG);
-    write_file("config.json", &text, PKI_FILE_PUBLIC);
+    write_file("config.json", &text, ATOMIC_FILE_PUBLIC);
     pki_template_fini(&r.t);
     pki_key_free(key);
     lab_close(&lab);
@@ -83,7 +83,7 @@ static void a_root_lives_five_years_and_names_addresses_alone(void **state)
 {
     struct buf pem = {0};
     (void)state;
-    assert_int_equal(pki_file_read("ca.pem", &pem, NULL), RC_OK);
+    assert_int_equal(atomic_file_read("ca.pem", &pem, NULL), RC_OK);
     struct pki_template t = read_back(&pem);
     assert_int_equal(t.life.from_s, LAB_NOW + 29 - 300); /* the next minute is nearer */
     assert_int_equal(t.life.to_s - t.life.from_s, 43800 * 3600);

@@ -34,7 +34,7 @@ static void assert_file(const char *name, const char *text, mode_t mode)
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
     AUTO(buf_fini) struct buf bytes = {0};
     struct stat st;
-    assert_int_equal(pki_file_read(path, &bytes, NULL), RC_OK);
+    assert_int_equal(atomic_file_read(path, &bytes, NULL), RC_OK);
     assert_true(slice_eq(buf_slice(&bytes), slice_str(text)));
     assert_int_equal(stat(path, &st), 0);
     assert_int_equal(st.st_mode & 0777, mode);
@@ -77,7 +77,7 @@ static void an_early_versions_key_is_found_and_kept(void **state)
 {
     AUTO(mem_free_at) char *old = mem_printf("%s/ca.priv.key", dir);
     (void)state;
-    assert_int_equal(pki_file_write(old, SLICE_LIT("old"), PKI_FILE_SECRET, NULL), RC_OK);
+    assert_int_equal(atomic_file_write(old, SLICE_LIT("old"), ATOMIC_FILE_SECRET, NULL), RC_OK);
     AUTO(mem_free_at) char *path = depot_path(dir, NULL, DEPOT_KEY);
     assert_string_equal(path, old);
     assert_int_equal(put(NULL, DEPOT_KEY, "new", NULL), RC_EXISTS);

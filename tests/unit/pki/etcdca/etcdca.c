@@ -39,7 +39,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_table_is_a_tree),
         cmocka_unit_test(the_manual_has_every_command_and_flag),
     };
-    if (argc != 2 || pki_file_read(argv[1], &page, NULL) != RC_OK)
+    if (argc != 2 || atomic_file_read(argv[1], &page, NULL) != RC_OK)
         return 1;
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     buf_fini(&page);

@@ -42,17 +42,17 @@ static void a_change_leaves_the_rest_as_it_was(void **state)
     close(mkstemp(path));
     assert_int_equal(ssh_line_read(SLICE_LIT(KEY), &blob, NULL), RC_OK);
     assert_int_equal(ssh_key_parse(buf_slice(&blob), &key, NULL), RC_OK);
-    assert_int_equal(pki_file_write(path, before, PKI_FILE_PUBLIC, NULL), RC_OK);
+    assert_int_equal(atomic_file_write(path, before, ATOMIC_FILE_PUBLIC, NULL), RC_OK);
 
     assert_int_equal(known_hosts_add(path, "*", &key, false, NULL), RC_OK);
-    assert_int_equal(pki_file_read(path, &text, NULL), RC_OK);
+    assert_int_equal(atomic_file_read(path, &text, NULL), RC_OK);
     assert_true(has(buf_slice(&text), "*", KNOWN_HOST_KEY));
     assert_false(has(buf_slice(&text), "other", KNOWN_HOST_KEY));
 
     assert_int_equal(known_hosts_remove(path, "*", &key, NULL), RC_OK);
     assert_int_equal(known_hosts_remove(path, "db", &key, NULL), RC_OK);
     buf_clear(&text);
-    assert_int_equal(pki_file_read(path, &text, NULL), RC_OK);
+    assert_int_equal(atomic_file_read(path, &text, NULL), RC_OK);
     buf_append_u8(&text, '\0');
     assert_string_equal((const char *)text.p, OTHERS "a\t" KEY " x\n");
     unlink(path);
