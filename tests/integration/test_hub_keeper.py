@@ -12,7 +12,7 @@ from pathlib import Path
 from harness import MOAT, check, has, run, same, test, wait_for
 from sshlab import HOST_KEY, WAIT_S, Lab, ask
 
-FORMAT = Path(__file__).resolve().parents[2] / "docs/formats/audit.md"
+FORMAT = Path(__file__).resolve().parents[2] / "docs/internals/formats/audit.md"
 SSH = "ssh -o ExitOnForwardFailure=yes -o BatchMode=yes"
 STATE = "--state-dir /var/lib/closed/hub"
 AUDIT = Path("/var/lib/closed/hub/audit.log")
@@ -247,7 +247,7 @@ def audited(scratch):
     same((AUDIT.stat().st_uid, stat.S_IMODE(AUDIT.stat().st_mode)), (0, 0o600))
 
 
-@test("the sample of docs/formats/audit.md verifies, and no longer once a line is changed, moved or removed")
+@test("the sample in audit.md verifies, and fails to once a line is changed, moved or removed")
 def tampered(scratch):
     path = Path(scratch.sub("audit.log"))
 
