@@ -53,7 +53,7 @@ foreach name, library : libraries
   set_variable(name, found)
 endforeach
 
-# Every other libraft loses data in one way or another (docs/ARCHITECTURE.md, Consensus).
+# Every other libraft loses data in one way or another (docs/internals/architecture.md, Consensus).
 raft = dependency('raft', static: true, required: false)
 if not raft.found() or raft.version() != '0.22.1'
   error('moat needs libraft 0.22.1 exactly, and found @0@. Run "make setup": it takes '.format(

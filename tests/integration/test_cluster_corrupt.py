@@ -5,7 +5,7 @@ from harness import check, has, run, same, test, wait_for
 
 
 def sealed(value):
-    """The stored pair a=value of revision 2, with its CRC32C (docs/formats/store.md)."""
+    """The stored pair a=value of revision 2, with its CRC32C (docs/internals/formats/store.md)."""
     pair = b"\x0a\x01a\x10\x02\x18\x02\x20\x01\x2a\x04" + value
     crc = 0xFFFFFFFF
     for byte in pair:

@@ -18,7 +18,7 @@ DIFFERENT = "have different histories"
 
 
 def sightings(member):
-    """The run of each other member that this one has recorded (docs/formats/runs.md)."""
+    """The run of each other member that this one has recorded (docs/internals/formats/runs.md)."""
     try:
         with open(os.path.join(member.data, "moat/wal/runs"), "rb") as file:
             record = file.read()

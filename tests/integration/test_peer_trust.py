@@ -182,7 +182,7 @@ def alone(scratch):
         ping = frame(b"\0")
         connection.sendall(b"".join(frame(bytes([kind])) for kind in range(1, 256) if kind != 70) + ping)
         same(connection.recv(4096), ping)
-        # The stranger has no entries, and has seen run 9 of this server (docs/formats/peer.md).
+        # The stranger has no entries, and has seen run 9 of this server (docs/internals/formats/peer.md).
         connection.sendall(frame(struct.pack("<BBBQQQQBQBQQQ", 70, 1, 0, 0, 0, 0, 0, 0, 1, 0, 9, 9, 9)))
         same(server.process.wait(30), 1)
     has(server.sentence(), "has lost data")

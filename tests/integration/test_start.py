@@ -192,7 +192,7 @@ def crc32c(data):
 
 
 def newer_header(head):
-    """A segment's header of the next format version, its checksum right (docs/formats/wal.md)."""
+    """A segment's header of the next format version, its checksum right (docs/internals/formats/wal.md)."""
     version = int.from_bytes(head[12:16], "little") + 1
     rest = version.to_bytes(4, "little") + head[16:]
     return head[:8] + crc32c(rest).to_bytes(4, "little") + rest

@@ -1,4 +1,4 @@
-/* `moat hub audit verify` and `show` (docs/formats/audit.md). */
+/* `moat hub audit verify` and `show` (docs/internals/formats/audit.md). */
 #include "cmd/ssh/hub.h"
 #include "core/base/mem.h"
 #include "ssh/hub/audit.h"

@@ -1,7 +1,7 @@
 /* mem - allocation that does not fail.
  *
  * Sizes from outside meet a named limit first; after that, running out of memory ends the process
- * (docs/STYLE.md, Memory). Release with free(). */
+ * (docs/internals/style.md, Memory). Release with free(). */
 #ifndef MOAT_CORE_BASE_MEM_H
 #define MOAT_CORE_BASE_MEM_H
 

@@ -2,9 +2,9 @@
  *
  * The caller takes care of durability, by the rules of POSIX: bytes are durable after file_sync,
  * names after disk_sync_dir of their directory. After a failed file_sync it is unknown what is
- * durable: stop, and never repeat it (PostgreSQL's fsync lesson; docs/ARCHITECTURE.md, Storage).
- * Paths are used as given. Every call that fails with a path fills err, when not NULL, with a
- * sentence that names the path. */
+ * durable: stop, and never repeat it (PostgreSQL's fsync lesson; docs/internals/architecture.md,
+ * Storage). Paths are used as given. Every call that fails with a path fills err, when not NULL,
+ * with a sentence that names the path. */
 #ifndef MOAT_CORE_ENV_DISK_H
 #define MOAT_CORE_ENV_DISK_H
 

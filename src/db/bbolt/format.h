@@ -1,5 +1,5 @@
 /* format - bbolt's file, as etcd keeps its data in it (go.etcd.io/bbolt, page.go, meta.go; format
- * version 2). docs/formats/snapshot.md says it byte for byte.
+ * version 2). docs/internals/formats/snapshot.md says it byte for byte.
  *
  * Pages of one size; a page and its overflow are one node. Pages 0 and 1 are meta pages, of which
  * the one with the higher transaction number counts. Everything is little-endian. */

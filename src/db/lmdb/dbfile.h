@@ -2,7 +2,8 @@
  *
  * LMDB trusts its file: if the file was truncated, a later read ends in SIGBUS. So this checks that
  * it is an LMDB file, that both header (meta) pages are sane, and that every page exists that the
- * newest commit uses. docs/formats/store.md describes LMDB 0.9's layout as far as needed. */
+ * newest commit uses. docs/internals/formats/store.md describes LMDB 0.9's layout as far as needed.
+ */
 #ifndef MOAT_DB_LMDB_DBFILE_H
 #define MOAT_DB_LMDB_DBFILE_H
 

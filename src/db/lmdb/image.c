@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* LMDB's header pages: docs/formats/store.md. Commits write the two in turn. */
+/* LMDB's header pages: docs/internals/formats/store.md. Commits write the two in turn. */
 #define HEADERS        2u
 #define HEADER_LAST_AT 136u /* the number of the last page */
 #define HEADER_TXN_AT  144u

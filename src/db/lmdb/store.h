@@ -1,14 +1,15 @@
 /* store - the stored state on disk: implements db/mvcc/storage.h on LMDB, in one file.
  *
  * Commits are whole batches, durable except for the last one (MDB_NOMETASYNC). Reads return slices
- * of the memory map, without a copy. Format: docs/formats/store.md. The file "<path>-lock" keeps
- * LMDB's tools out while the store is open.
+ * of the memory map, without a copy. Format: docs/internals/formats/store.md. The file
+ * "<path>-lock" keeps LMDB's tools out while the store is open.
  *
  * In addition to the contract: any failure of commit or sync except RC_NO_SPACE is final. From then
  * on every commit and sync gives RC_IO at once, since after a failed write or fdatasync nobody
- * knows what the disk holds (docs/ARCHITECTURE.md, Storage). Reading still works. view_open gives
- * NULL when STORE_VIEWS_MAX views are open. After a failed refresh, get and scan return its error
- * until a refresh succeeds. close syncs the last commit, unless the store has failed. */
+ * knows what the disk holds (docs/internals/architecture.md, Storage). Reading still works.
+ * view_open gives NULL when STORE_VIEWS_MAX views are open. After a failed refresh, get and scan
+ * return its error until a refresh succeeds. close syncs the last commit, unless the store has
+ * failed. */
 #ifndef MOAT_DB_LMDB_STORE_H
 #define MOAT_DB_LMDB_STORE_H
 

@@ -163,7 +163,7 @@ void asks_give_up(struct member *m, uint64_t now);
 void asks_refuse_all(struct member *m);
 MUST_USE enum rc ask_receive(struct member *m, uint64_t from, unsigned kind, struct slice body);
 
-/* What members say to each other, beside consensus: docs/formats/peer.md. */
+/* What members say to each other, beside consensus: docs/internals/formats/peer.md. */
 enum member_message {
     MEMBER_MESSAGE_FORWARD = 64, /* a proposal for the leader */
     MEMBER_MESSAGE_REFUSED,      /* it did not go into the log */

@@ -1,8 +1,8 @@
 /* lineage - what a member tells the others about its data, and how two such reports are compared.
  *
  * The report is the first message on each connection, so it arrives before any vote or entry. It is
- * repeated when a term gets its mark, and every second (docs/formats/peer.md). Everything here is a
- * pure function of two reports; conflict.h acts on the result. */
+ * repeated when a term gets its mark, and every second (docs/internals/formats/peer.md). Everything
+ * here is a pure function of two reports; conflict.h acts on the result. */
 #ifndef MOAT_DB_MEMBER_LINEAGE_H
 #define MOAT_DB_MEMBER_LINEAGE_H
 

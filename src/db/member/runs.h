@@ -6,9 +6,9 @@
  * last run that it has met, and an index that was committed and on that member's disk. A member
  * whose list does not contain what another member has seen has lost data.
  *
- * All of this is in one file beside the log (docs/formats/runs.md). The file is written by a worker
- * and may fail to be written. That only delays detection, because a run is announced to others only
- * once it is durable. */
+ * All of this is in one file beside the log (docs/internals/formats/runs.md). The file is written
+ * by a worker and may fail to be written. That only delays detection, because a run is announced to
+ * others only once it is durable. */
 #ifndef MOAT_DB_MEMBER_RUNS_H
 #define MOAT_DB_MEMBER_RUNS_H
 

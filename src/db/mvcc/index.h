@@ -2,8 +2,8 @@
  *
  * Each node keeps, for every subtree, how many keys are alive now, how many bytes their encoded
  * KeyValues take, and how many revisions there are; so `count`, `limit … more` and "what fills the
- * quota" at the current revision are O(log n) (docs/ARCHITECTURE.md, Storage). Values are not in
- * the index; storage has them, by revision.
+ * quota" at the current revision are O(log n) (docs/internals/architecture.md, Storage). Values are
+ * not in the index; storage has them, by revision.
  *
  * A key's history is etcd's keyIndex: generations, each from a creation to a tombstone. Of the
  * generation that compaction has eaten into, the creation revision and the number of dropped

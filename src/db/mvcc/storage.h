@@ -4,7 +4,7 @@
  * uses; a differential test compares the two. The loop reads through one view, which moves only in
  * storage_refresh. QUEUE_STORE commits one batch at a time. A commit is durable, except that a
  * power loss may undo the *last* one as a whole (LMDB's MDB_NOMETASYNC): so the WAL is kept back to
- * the commit before it (docs/ARCHITECTURE.md, Storage). */
+ * the commit before it (docs/internals/architecture.md, Storage). */
 #ifndef MOAT_DB_MVCC_STORAGE_H
 #define MOAT_DB_MVCC_STORAGE_H
 

@@ -1,10 +1,10 @@
 /* write_buffer - the revisions that storage does not hold yet, in order.
  *
  * A change is added to the index and to the ring at once, and reaches storage with the next batch.
- * Until then reads find the revision here (docs/ARCHITECTURE.md, Storage). An entry's bytes are
- * exactly what storage will hold: revision key, then encoded KeyValue and its CRC32C. The bytes lie
- * in chunks that are freed as a whole, so that the heap does not fragment; the entries lie in
- * blocks, so that growing moves none of them.
+ * Until then reads find the revision here (docs/internals/architecture.md, Storage). An entry's
+ * bytes are exactly what storage will hold: revision key, then encoded KeyValue and its CRC32C. The
+ * bytes lie in chunks that are freed as a whole, so that the heap does not fragment; the entries
+ * lie in blocks, so that growing moves none of them.
  *
  * Entries may be written ahead of their turn, behind those that count: nobody sees them until
  * ring_take. */

@@ -5,7 +5,7 @@
  * without I/O or a clock of its own. Only this folder calls raft_*, and only driver.c steps the
  * core. The core is safe only under the rules R1 … R16. Each stands for a bug that was reproduced
  * in simulation; the rules are written beside the code that keeps them, and listed in
- * docs/ARCHITECTURE.md (Consensus).
+ * docs/internals/architecture.md (Consensus).
  *
  * A single member runs the same code with one voter. Between members there is one ordered stream in
  * each direction (link.h). Everything happens on the loop thread. */
@@ -171,8 +171,8 @@ void quorum_read(struct quorum *q, struct read_waiter *w);
 /* Cancel a waiting read: ready is not called. */
 void quorum_read_cancel(struct read_waiter *w);
 
-/* Storage holds everything up to index durably (two commits ago, docs/ARCHITECTURE.md, Storage):
- * the log may be trimmed, `trailing` entries kept. */
+/* Storage holds everything up to index durably (two commits ago, docs/internals/architecture.md,
+ * Storage): the log may be trimmed, `trailing` entries kept. */
 void quorum_trim(struct quorum *q, uint64_t index, uint64_t trailing);
 
 /* The last committed configuration and its index, for storage to keep beside the applied index. */

@@ -1,4 +1,4 @@
-/* message - what members tell each other for consensus, as bytes: docs/formats/peer.md.
+/* message - what members tell each other for consensus, as bytes: docs/internals/formats/peer.md.
  *
  * A message is its kind, then its fields, little-endian. Those of the core are libraft's; the
  * others belong to linearizable reads (read_index.h) and to commits. Kinds from MESSAGE_OTHERS on

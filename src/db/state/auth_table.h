@@ -3,7 +3,7 @@
  * A record is its encoded message (authpb.User, authpb.Role) together with the decoded one. So what
  * is stored, exported and compared between members is etcd's own. A change replaces the whole
  * record. Its key in storage is a number of this member's, as names may be longer than a key:
- * docs/formats/store.md. */
+ * docs/internals/formats/store.md. */
 #ifndef MOAT_DB_STATE_AUTH_TABLE_H
 #define MOAT_DB_STATE_AUTH_TABLE_H
 

@@ -7,7 +7,8 @@
  *
  * The state keeps its first mark, which identifies the founding, and the newest ones. They are
  * stored with the applied index and travel with the state to other members
- * (docs/formats/store.md). A program that ignores marks leaves gaps, but never a wrong mark. */
+ * (docs/internals/formats/store.md). A program that ignores marks leaves gaps, but never a wrong
+ * mark. */
 #ifndef MOAT_DB_STATE_HISTORY_H
 #define MOAT_DB_STATE_HISTORY_H
 

@@ -1,5 +1,5 @@
 /* meta - the position of the stored state, written in the same transaction as the state. Keys and
- * bytes: docs/formats/store.md. */
+ * bytes: docs/internals/formats/store.md. */
 #ifndef MOAT_DB_STATE_META_H
 #define MOAT_DB_STATE_META_H
 

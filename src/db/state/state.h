@@ -3,7 +3,8 @@
  * Only committed entries (etcd's InternalRaftRequest, wire/raft_request.h) change keys, leases,
  * the v2 store, users, roles, alarms and members, and they do so deterministically. Changes go to
  * storage in batches. One transaction has the changes, the applied index with its term, the
- * configuration and the revision, always as of the end of an entry (docs/ARCHITECTURE.md, Storage).
+ * configuration and the revision, always as of the end of an entry (docs/internals/architecture.md,
+ * Storage).
  *
  * Before an entry is proposed, its request and the quota are checked (db/state/check.h). Conditions
  * that earlier entries may have changed are checked again in state_apply. */

@@ -5,7 +5,7 @@
  *
  * The rows are in the meta table, where moat 0.2 ignores them. That release may also revoke tokens
  * without deleting their rows. So the rows are valid only for the auth revision that is stored with
- * them (docs/formats/store.md). */
+ * them (docs/internals/formats/store.md). */
 #ifndef MOAT_DB_STATE_TOKENS_H
 #define MOAT_DB_STATE_TOKENS_H
 

@@ -1,4 +1,4 @@
-/* request - a write of the v2 store, and its bytes in a log entry (docs/formats/wal.md).
+/* request - a write of the v2 store, and its bytes in a log entry (docs/internals/formats/wal.md).
  *
  * The fields are those of etcd's HTTP API, and choose the operation as there:
  *

@@ -1,5 +1,5 @@
 /* rows - the v2 store as rows of a table: one for each node, one for each event of the history, and
- * one of counters (docs/formats/store.md). A store that was never written has none. */
+ * one of counters (docs/internals/formats/store.md). A store that was never written has none. */
 #ifndef MOAT_DB_V2STORE_ROWS_H
 #define MOAT_DB_V2STORE_ROWS_H
 

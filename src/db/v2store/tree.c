@@ -197,7 +197,7 @@ bool v2_tree_sort_one(struct node *dir, uint64_t young)
 
 /* ---- Changing ---- */
 
-/* Stored with each event: docs/formats/store.md. */
+/* Stored with each event: docs/internals/formats/store.md. */
 static uint64_t digest_of(const struct node *n)
 {
     const uint64_t words[] = {n->id,

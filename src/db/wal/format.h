@@ -1,4 +1,4 @@
-/* format - the log's bytes: segment headers, record heads, items (docs/formats/wal.md).
+/* format - the log's bytes: segment headers, record heads, items (docs/internals/formats/wal.md).
  *
  * Encoding and parsing only; no files. Sizes and offsets are in bytes, integers little-endian. */
 #ifndef MOAT_DB_WAL_FORMAT_H

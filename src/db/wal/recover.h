@@ -1,4 +1,4 @@
-/* recover - reads the log at a start: docs/formats/wal.md, Recovery. */
+/* recover - reads the log at a start: docs/internals/formats/wal.md, Recovery. */
 #ifndef MOAT_DB_WAL_RECOVER_H
 #define MOAT_DB_WAL_RECOVER_H
 

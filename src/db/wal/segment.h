@@ -1,7 +1,8 @@
 /* segment - the log's files: segments in use, segments to be removed, and spares for reuse.
  *
  * Only QUEUE_WAL changes them (and wal_open, before there are workers). Readers in other threads
- * find and pin them under the lock. docs/formats/wal.md gives the order of writes, and why. */
+ * find and pin them under the lock. docs/internals/formats/wal.md gives the order of writes, and
+ * why. */
 #ifndef MOAT_DB_WAL_SEGMENT_H
 #define MOAT_DB_WAL_SEGMENT_H
 

@@ -5,12 +5,12 @@
  * once. That is group commit without a timer. The hard state (term, vote) is part of the same
  * stream. Invariant: first_index <= durable_index + 1 <= next_index.
  *
- * docs/formats/wal.md has the format, the recovery rule and the reasons. In short: segments of 64
- * MB are preallocated and recycled. A record's CRC32C is seeded with cluster, member, segment
- * sequence and offset. Batch n+1 is written only once batch n is durable. So a bad record that is
- * followed by a valid record of a later batch is damage, and the log is refused; any other bad
- * record is a torn tail, which is zeroed and synced. After any I/O error except lack of space the
- * log is dead: nothing is retried. */
+ * docs/internals/formats/wal.md has the format, the recovery rule and the reasons. In short:
+ * segments of 64 MB are preallocated and recycled. A record's CRC32C is seeded with cluster,
+ * member, segment sequence and offset. Batch n+1 is written only once batch n is durable. So a bad
+ * record that is followed by a valid record of a later batch is damage, and the log is refused; any
+ * other bad record is a torn tail, which is zeroed and synced. After any I/O error except lack of
+ * space the log is dead: nothing is retried. */
 #ifndef MOAT_DB_WAL_WAL_H
 #define MOAT_DB_WAL_WAL_H
 

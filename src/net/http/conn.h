@@ -124,7 +124,7 @@ void http_conn_charge(struct http_conn *c, size_t n);
 void http_conn_uncharge(struct http_conn *c, size_t n);
 bool http_conn_over_budget(const struct http_conn *c);
 
-/* Log that a limit ends the connection; `limit` is its name in docs/LIMITS.md, or its flag. */
+/* Log that a limit ends the connection; `limit` is the name of its constant, or its flag. */
 void http_conn_limited(struct http_conn *c, const char *limit);
 
 /* stream.c */

@@ -6,8 +6,8 @@
  * once. There is no I/O in here: bytes come in by feed and go out by emit, and deadlines are env
  * timers.
  *
- * Everything a peer sends meets a named limit here (struct http_limits, docs/LIMITS.md). RFC 9110,
- * 9112 (HTTP/1.1), 9113 (HTTP/2), 7541 (HPACK). */
+ * Everything a peer sends meets a named limit here (struct http_limits, docs/internals/limits.md).
+ * RFC 9110, 9112 (HTTP/1.1), 9113 (HTTP/2), 7541 (HPACK). */
 #ifndef MOAT_NET_HTTP_HTTP_H
 #define MOAT_NET_HTTP_HTTP_H
 

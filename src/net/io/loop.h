@@ -3,7 +3,7 @@
  * It runs on one thread, in turns: wait for descriptors, read and feed, run completions, then
  * timers. At the end of a turn it calls the on_turn hook, which submits the next log batch so that
  * the disk starts first; then it flushes each dirty connection once. One send per response instead
- * of one per connection and turn would cost five times the CPU (docs/ARCHITECTURE.md).
+ * of one per connection and turn would cost five times the CPU (docs/internals/architecture.md).
  *
  * All calls but io_loop_new are made on the loop's thread. From io_loop_new on SIGPIPE is ignored,
  * and so are SIGUSR1 and SIGUSR2, which scripts for log files may send. The only folder that knows

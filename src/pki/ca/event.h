@@ -1,4 +1,4 @@
-/* event - what a CA did, as a line of its record has it (docs/formats/pki.md). */
+/* event - what a CA did, as a line of its record has it (docs/internals/formats/pki.md). */
 #ifndef MOAT_PKI_CA_EVENT_H
 #define MOAT_PKI_CA_EVENT_H
 

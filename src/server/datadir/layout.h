@@ -1,4 +1,4 @@
-/* layout - which of the two layouts a data directory has (docs/formats/datadir.md).
+/* layout - which of the two layouts a data directory has (docs/internals/formats/datadir.md).
  *
  * moat's layout keeps everything in DATA/moat. etcd's layout keeps moat's files at etcd's paths,
  * DATA/member/snap and DATA/member/wal, because deployment scripts test, move and remove these.

@@ -1,8 +1,8 @@
 /* pairing - makes sure that the store and the log come from the same data directory.
  *
  * Member and cluster IDs are not enough, because servers with the same flags have the same IDs. So
- * the store and the log directory also share a random number (docs/formats/store.md). If either
- * lacks the number, as after an upgrade or a restore, it takes the other's. */
+ * the store and the log directory also share a random number (docs/internals/formats/store.md). If
+ * either lacks the number, as after an upgrade or a restore, it takes the other's. */
 #ifndef MOAT_SERVER_DATADIR_PAIRING_H
 #define MOAT_SERVER_DATADIR_PAIRING_H
 

@@ -1,4 +1,4 @@
-/* hello - how two members begin to talk: docs/formats/peer.md.
+/* hello - how two members begin to talk: docs/internals/formats/peer.md.
  *
  * Who connects sends PEER_PREFACE, which tells a member from a client that speaks HTTP on the same
  * port, and then says who it is, whom it wants, and which versions of the protocol it speaks. The

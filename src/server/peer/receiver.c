@@ -217,7 +217,8 @@ static enum rc answer_ping(struct inlet *i, struct slice message)
     return RC_OK;
 }
 
-/* What no leader or candidate needs to say to a member that lags (docs/formats/peer.md). */
+/* What no leader or candidate needs to say to a member that lags (docs/internals/formats/peer.md).
+ */
 static bool is_for_members(struct slice message)
 {
     enum { READ = 10, FORWARD = 64, ASK = 66, HASH = 68, HASHED = 69 };

@@ -1,5 +1,5 @@
 /* transfer - what both ends know of a whole state on its way to a member for which the log is too
- * short: docs/formats/peer.md.
+ * short: docs/internals/formats/peer.md.
  *
  * That member (fetch.h) asks for it. The leader (source.h) sends an image of its database, part
  * after part, on a connection for this alone, so that consensus never waits behind it. It is the

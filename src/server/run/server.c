@@ -1,5 +1,6 @@
-/*~ 1. The server is put together here; docs/ARCHITECTURE.md continues with the way of a put. Only
- * src/net/io talks to the outside world; everything else gets an env and knows nothing beyond it.
+/*~ 1. The server is put together here; docs/internals/architecture.md describes the path of a put.
+ * Only src/net/io talks to the outside world; everything else gets an env and knows nothing beyond
+ * it.
  */
 #include "server/run/server.h"
 

@@ -18,7 +18,7 @@ static void read_up(struct range_cursor *a, enum rc end)
     a->ops->unpin(a);
 }
 
-/* Drop the rest of the range. limit: the name of the limit in docs/LIMITS.md, or another cause. */
+/* Drop the rest of the range. limit: the name of the limit's constant, or another cause. */
 static void lose(struct range_cursor *a, const char *limit, const char *explain)
 {
     log_info(env_of(a->all)->log, "api.slow_reader_ended", "limit", STR(limit), "revision",

@@ -1,4 +1,4 @@
-/* admin - an administrator's end of a hub's control socket (docs/formats/hub.md). */
+/* admin - an administrator's end of a hub's control socket (docs/internals/formats/hub.md). */
 #ifndef MOAT_SSH_HUB_ADMIN_H
 #define MOAT_SSH_HUB_ADMIN_H
 

@@ -1,5 +1,5 @@
 /* audit - the hub's record of who came, what they reached and what they were refused: lines that
- * are chained by hashes (docs/formats/audit.md).
+ * are chained by hashes (docs/internals/formats/audit.md).
  *
  * Writing never fails for the caller: lines that the disk does not take are counted, and told of in
  * the log and in the next line that it takes. Denials cost their sender nothing, so they are

@@ -1,6 +1,6 @@
 /* The certificate with which a key has claimed endpoints. It is kept once, however many endpoints
  * there are, and counts towards the key's memory. Their lines have a reference in its place
- * (docs/formats/hub.md). */
+ * (docs/internals/formats/hub.md). */
 #include "core/base/mem.h"
 #include "core/crypto/digest.h"
 #include "ssh/hub/inner.h"

@@ -1,4 +1,4 @@
-/* names - the file that says which key owns which endpoint (docs/formats/hub.md).
+/* names - the file that says which key owns which endpoint (docs/internals/formats/hub.md).
  *
  * Changes are appended. One outlives the process as soon as it is written, and a loss of power a
  * moment later: it is synced on a thread, so that a slow disk holds up no tunnel. */

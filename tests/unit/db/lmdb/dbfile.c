@@ -200,7 +200,7 @@ struct damage {
     const char *part;
 };
 
-/* Offsets: docs/formats/store.md, header page. */
+/* Offsets: docs/internals/formats/store.md, header page. */
 static const struct damage damages[] = {
     {0, 9, 8, RC_CORRUPT, "not marked as a header page"},
     {10, 0, 2, RC_CORRUPT, "not marked as a header page"},

@@ -274,7 +274,8 @@ static void a_write_that_arrived_is_not_sent_again(void **state)
     group_close(g);
 }
 
-/* Deliver the leader's answer to the pending question; code as in docs/formats/peer.md. */
+/* Deliver the leader's answer to the pending question; code as in docs/internals/formats/peer.md.
+ */
 static void answer_question(struct group *g, uint8_t code, uint64_t value)
 {
     struct member *m = g->m[1].node.member;

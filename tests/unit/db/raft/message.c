@@ -138,7 +138,7 @@ static void each_field_is_in_its_place(void **state)
     buf_fini(&bytes);
 }
 
-/* Members of other versions depend on them: docs/formats/peer.md. */
+/* Members of other versions depend on them: docs/internals/formats/peer.md. */
 static void the_bytes_are_those_of_the_format(void **state)
 {
     static const uint8_t appended[] = {2, 7, 0,    0, 0, 0, 0, 0, 0, 0x99, 0, 0, 0, 0, 0,

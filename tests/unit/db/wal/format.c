@@ -1,5 +1,5 @@
-/* The bytes are as docs/formats/wal.md says, and nothing but what was written verifies: not in
- * another place, segment, life, member or cluster. */
+/* The bytes are as docs/internals/formats/wal.md says, and nothing but what was written verifies:
+ * not in another place, segment, life, member or cluster. */
 #include "db/wal/format.h"
 
 #include "core/base/wr.h"

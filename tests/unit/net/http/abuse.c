@@ -1,5 +1,5 @@
 /* Each known attack on HTTP/2 servers, by hand: it ends the connection with the right error, or
- * costs bounded memory. docs/ARCHITECTURE.md, Abuse. */
+ * costs bounded memory. The limits are in docs/internals/limits.md. */
 #include "net/http/h2.h"
 
 #include "core/base/wr.h"

@@ -60,7 +60,7 @@ static void an_answer_survives_the_way(void **state)
     buf_fini(&bytes);
 }
 
-/* They must be the same in all versions: docs/formats/peer.md. */
+/* They must be the same in all versions: docs/internals/formats/peer.md. */
 static void the_bytes_are_those_of_the_format(void **state)
 {
     static const uint8_t hello[] = {32, 0, 0, 0, 1, 1, 5, 0, 0, 0, 0, 0, 0, 0, 6,   0, 0, 0,
