@@ -59,8 +59,8 @@ def blocks(page, *headings, language="sh"):
 class Shell:
     """A reader's terminal in an sshlab.Lab. Variables and the working directory last between blocks."""
 
-    def __init__(self, lab, user="root", **environment):
-        self.program = lab.start("bash", user, **environment)
+    def __init__(self, lab, user="root", command="bash", **environment):
+        self.program = lab.start(command, user, **environment)
         self.prefix = f"/run/user/{lab.uids[user]}/shell-{self.program.process.pid}"
         self._type("set -Ee -o pipefail; trap 'echo \"exit status $?: $BASH_COMMAND\" >&2' ERR")
 

@@ -1,0 +1,250 @@
+"""The pages of docs/howto/, run as written from an admin host, and the outcome that each page promises."""
+
+import json
+import os
+import re
+import shutil
+
+from harness import LeftOut, check, has, peer, same, test, wait_for
+from hosts import Site
+from howto import CHECKOUT, Shell, blocks
+
+MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
+PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
+SECURE, USERS, CERTIFICATES, BACKUP, REPLACE, UPGRADE, MONITORING, MIGRATE = (
+    f"docs/howto/{name}.md" for name in ("secure-cluster", "users-and-roles", "certificates",
+    "backup-and-restore", "replace-a-member", "upgrade", "monitoring", "migrate-from-etcd"))
+PEERS = "/run/lab/peers"
+
+
+def secure_cluster(scratch, *others, **options):
+    """Three members, and other hosts. site.shell keeps the variables of the page."""
+    site = Site(scratch, *MEMBERS, *others, **options)
+    site.shell.follow(SECURE, "Create the cluster")
+    return site
+
+
+def ctl(site, host, words):
+    return site.shell.sh(f"ETCDCTL_ENDPOINTS=https://{host}:2379 moat ctl {words}")
+
+
+def value(site, host, key):
+    return ctl(site, host, f"get {key} --print-value-only").strip()
+
+
+def voters(site):
+    listed = json.loads(ctl(site, "etcd-1", "member list -w json"))
+    return sorted(member["name"] for member in listed["members"] if not member.get("isLearner"))
+
+
+def accepts(site, host, directory, port=2379):
+    """Does the host complete a request with the certificate in this directory?"""
+    words = f"--cacert pki/servers.pem --cert {directory}/cert.pem --key {directory}/key.pem"
+    return site.lab.run(f"curl -s {words} https://{host}:{port}/version")[0] == 0
+
+
+def requires_certificates(site):
+    same(voters(site), list(MEMBERS))
+    for host in MEMBERS:
+        same(value(site, host, "greeting"), "hello")
+        check(accepts(site, host, "pki/issued/root"), host)
+        check(not accepts(site, host, "pki/issued/root", 2380), "a client's certificate on the peer port")
+        for url in (f"https://{host}:2379", f"https://{host}:2380", f"http://{host}:2379"):
+            site.shell.fails(f"curl -sf --cacert pki/servers.pem {url}/version")
+
+
+@test("secure-cluster: the data of a single server becomes the data of the cluster")
+def from_single_servers(scratch):
+    site = Site(scratch, *MEMBERS)
+    site.on(MEMBERS, "systemctl start moat && moat ctl --command-timeout 30s put owner $(hostname)")
+    site.shell.follow(SECURE, "From single servers to a cluster", "Create the cluster")
+    same([value(site, host, "owner") for host in MEMBERS], ["etcd-1"] * 3)
+    same(voters(site), list(MEMBERS))
+
+
+@test("secure-cluster, users-and-roles, monitoring: each client has only the access that it needs")
+def users_and_monitoring(scratch):
+    site = Site(scratch, *MEMBERS, "monitor")
+    site.on(MEMBERS, "systemctl start moat")
+    site.shell.follow(SECURE, "Create the cluster")
+    requires_certificates(site)
+
+    reader = Shell(site.lab)
+    reader.follow(USERS)
+    has(reader.fails("as_app get greeting"), "permission denied")
+    has(reader.sh("ETCDCTL_USER=ann:$PASSWORD as_app get greeting"), "hello")
+    has(reader.fails("ETCDCTL_USER=ann:$PASSWORD as_app put /app/color red"), "permission denied")
+
+    shutil.copy(CHECKOUT / "docs/alerts.yml", "/home/root")
+    Shell(site.lab).follow(MONITORING)
+    settings = blocks(MONITORING, language="yaml")[0].text
+    files = dict(re.findall(r"(\w+)_files?: \[?([^\]\n]+)", settings))
+    targets = re.search(r"targets: \[(.*)\]", settings)[1].split(", ")
+    same(targets, [host + ":2379" for host in MEMBERS])
+    scheme = re.search(r"scheme: (.*)", settings)[1]
+    run = "ssh root@monitor runuser -u prometheus --"
+    tls = f"--cacert {files['ca']} --cert {files['cert']} --key {files['key']}"
+    has(site.shell.sh(f"{run} cat {files['rule']}"), 'job="moat"')
+    for target in targets:
+        has(site.shell.sh(f"{run} curl -sSf {tls} {scheme}://{target}/metrics"), "etcd_server_has_leader")
+    has(site.shell.fails(f"{run} moat ctl {tls} --endpoints {targets[0]} get greeting"), "permission denied")
+
+
+@test("certificates: renewal, revocation and the rotation of both CAs keep the cluster usable")
+def certificates(scratch):
+    site = secure_cluster(scratch)
+    site.shell.sh("cp pki/policy.yaml policy; sed -i '/ client:/s/365d/40d/' pki/policy.yaml\n"
+                  "moat pki issue app --profile client; cp policy pki/policy.yaml")
+    lasts = "openssl x509 -checkend 8640000 -in pki/issued/app/cert.pem"  # 100 days
+    site.shell.fails(lasts)
+    reader = Shell(site.lab)
+    reader.follow(CERTIFICATES, "Before you start", "Renew certificates")
+    site.shell.sh(f"{lasts}; cp -r pki/issued/app revoked")
+    check(all(accepts(site, host, "revoked") for host in MEMBERS), "the renewed certificate")
+
+    revoke, verify, issue = blocks(CERTIFICATES, "Revoke a certificate")
+    reader.run(revoke)
+    reader.sh("test -s pki/issued/$NAME/cert.pem -a -s pki/issued/$NAME/key.pem")  # curl reads them
+    reader.run(verify)
+    reader.run(issue)
+    for host in MEMBERS:
+        same((accepts(site, host, "revoked"), accepts(site, host, "pki/issued/app")), (False, True), host)
+
+    site.shell.sh("cp -r pki/issued/app before")
+    choose, *phases = blocks(CERTIFICATES, "Rotate a CA")
+    for choice in (choose.text, "CA=--members"):
+        reader.sh(choice)
+        for phase in phases:
+            reader.run(phase)
+            reader.sh("moat ctl --command-timeout 30s put rotating yes")
+    wait_for(lambda: not any(accepts(site, host, "before") for host in MEMBERS), 30, "the old CA's removal")
+    for host in MEMBERS:
+        check(accepts(site, host, "pki/issued/app"), host)
+        site.shell.fails(f"curl -s --cacert before/servers.pem --cert $ETCDCTL_CERT --key $ETCDCTL_KEY "
+                         f"https://{host}:2379/version")
+
+
+@test("backup-and-restore: a restored cluster has the keys of the snapshot, at a higher revision")
+def backup(scratch):
+    site = secure_cluster(scratch)
+    Shell(site.lab).follow(BACKUP, "Before you start", "Back up")
+    site.shell.sh("moat ctl del greeting; moat ctl put later yes")
+    site.on(["etcd-2"], "systemctl stop moat && rm -r /var/lib/moat/moat")
+    has(Shell(site.lab).follow(BACKUP, "Before you start", "Restore"), "greeting")
+    for host in MEMBERS:
+        same((value(site, host, "greeting"), value(site, host, "later")), ("hello", ""), host)
+    same(voters(site), list(MEMBERS))
+    check(json.loads(site.shell.sh("moat ctl put later yes -w json"))["header"]["revision"] > 10**9)
+
+
+@test("replace-a-member: a failed member is replaced, and a cluster without a quorum is rebuilt")
+def replace(scratch):
+    site = secure_cluster(scratch, "etcd-4")
+    site.on(["etcd-4"], "systemctl start moat")
+    site.on(["etcd-3"], "systemctl stop moat")
+    reader = Shell(site.lab)
+    reader.follow(REPLACE, "Before you start", "Remove the old member", "Add the new member")
+    same(voters(site), ["etcd-1", "etcd-2", "etcd-4"])
+    same(value(site, "etcd-4", "greeting"), "hello")
+    site.on(["etcd-1", "etcd-2", "etcd-4"],
+            "openssl crl -in /etc/moat/pki/members-crl.pem -text | grep 'Serial Number'")
+
+    # The configuration files are now out of date, which must not disturb a restore.
+    variables, = blocks(BACKUP, "Before you start")
+    reader.sh(variables.text.replace("etcd-3", "etcd-4"))
+    reader.follow(BACKUP, "Back up", "Restore")
+    same(voters(site), ["etcd-1", "etcd-2", "etcd-4"])
+
+    site.on(["etcd-2", "etcd-4"], "systemctl stop moat")
+    reader = Shell(site.lab)
+    reader.follow(REPLACE, "Before you start", "Recover from the loss of a quorum")
+    same(voters(site), ["etcd-1"])
+    reader.sh("NEW=etcd-2")
+    reader.follow(REPLACE, "Add the new member")
+    same((voters(site), value(site, "etcd-2", "greeting")), (["etcd-1", "etcd-2"], "hello"))
+
+
+@test("upgrade: the previous release is upgraded, rolled back, upgraded again and raised")
+def upgrade(scratch):
+    if not os.access(PREVIOUS, os.X_OK):
+        raise LeftOut("there is no previous release: see tools/previous-release")
+    site = secure_cluster(scratch, program=PREVIOUS)
+    variables, save, install, verify = blocks(UPGRADE, "Upgrade the members")
+    reader = Shell(site.lab)
+    reader.run(variables)
+    reader.run(save)
+    for program in ("/run/lab/bin/moat", "/run/lab/installed", "/run/lab/bin/moat"):
+        reader.sh(f"cp {program} $PACKAGE")
+        reader.run(install)
+        site.on(MEMBERS, f"cmp {program} /proc/$(cat /run/host/moat.pid)/exe")
+    reader.run(verify)
+    same(json.loads(reader.sh("moat ctl level -w json"))["level"], 3)
+    reader.follow(UPGRADE, "Raise the feature level")
+    wait_for(lambda: json.loads(reader.sh("moat ctl level -w json"))["level"] == 4, 30, "level 4")
+    same([value(site, host, "greeting") for host in MEMBERS], ["hello"] * 3)
+
+
+ETCD_YAML = """name: {0}
+data-dir: /var/lib/etcd/data
+enable-v2: true
+listen-client-urls: https://0.0.0.0:2379
+advertise-client-urls: https://{0}:2379
+listen-peer-urls: https://0.0.0.0:2380
+initial-advertise-peer-urls: https://{0}:2380
+initial-cluster: etcd-1=https://etcd-1:2380,etcd-2=https://etcd-2:2380,etcd-3=https://etcd-3:2380
+initial-cluster-state: new
+""" + "".join(f"""{kind}-transport-security:
+  cert-file: /etc/etcd/cert.pem
+  key-file: /etc/etcd/key.pem
+  trusted-ca-file: /etc/etcd/ca.pem
+  client-cert-auth: true
+""" for kind in ("client", "peer"))
+
+
+def etcd_cluster(site):
+    """etcd 3.4 with mutual TLS, a v3 key and a v2 key."""
+    site.shell.sh("moat pki init; moat pki issue root --profile client; cp pki/ca.pem .\n"
+                  "cp pki/issued/root/cert.pem root.pem; cp pki/issued/root/key.pem root-key.pem")
+    for number, host in enumerate(MEMBERS, 1):
+        site.shell.sh(f"moat pki issue {host} --profile peer --host {host},10.0.0.{number}")
+        site.lab.write(f"pki/issued/{host}/etcd.yaml", ETCD_YAML.format(host))
+        site.shell.sh(f"scp pki/issued/{host}/* root@{host}:/etc/etcd/")
+    site.on(MEMBERS, f"chown -R moat: /etc/etcd; {PEERS}/etcd-3.4/etcd --config-file /etc/etcd/etcd.yaml "
+                     ">/var/log/$(hostname).journal 2>&1 & echo $! >/run/host/etcd.pid")
+    site.shell.run(blocks(MIGRATE, "Replace etcd on the same hosts")[0])
+    site.shell.sh("until moat ctl endpoint health; do sleep 0.1; done; moat ctl put greeting hello\n"
+                  "curl -sSf --cacert ca.pem --cert root.pem --key root-key.pem -XPUT -d value=two "
+                  "https://etcd-1:2379/v2/keys/old")
+
+
+def copy_running_etcd(site):
+    site.shell.sh("scp ca.pem root.pem root-key.pem root@new:")
+    site.on(["new"], f"systemctl start moat; ln -s {PEERS}/etcd-3.7/etcdutl /run/host/")
+    reader = Shell(site.lab, command="ssh root@new bash")
+    variables, start, finish, verify = blocks(MIGRATE, "Copy a running etcd to a new host")
+    reader.run(variables)
+    reader.run(start)
+    reader.sh("until test -e /var/lib/moat/moat/db; do kill -0 $IMPORT; sleep 0.1; done")
+    site.shell.sh("moat ctl put last write")
+    reader.run(finish)
+    reader.run(verify)
+    same(reader.sh("moat ctl get last"), "last\nwrite\n")
+    reader.follow(MIGRATE, "Copy v2 keys")
+    has(reader.sh("curl -sSf $TARGET/v2/keys/old"), '"value":"two"')
+    reader.follow(MIGRATE, "Go back to etcd")
+    reader.sh(f"systemctl stop moat; {PEERS}/etcd-3.7/etcd --data-dir /var/lib/etcd/restored &>etcd.log &")
+    reader.sh("until moat ctl endpoint health; do kill -0 $!; sleep 0.1; done")
+    same(reader.sh("moat ctl get last"), "last\nwrite\n")
+
+
+@test("migrate-from-etcd: etcd's data moves to a new host and back, and moat replaces etcd in place")
+def migrate(scratch):
+    peer("etcd-3.4/etcd")
+    peer("etcd-3.7/etcdutl")
+    site = Site(scratch, *MEMBERS, "new")
+    etcd_cluster(site)
+    copy_running_etcd(site)
+    Shell(site.lab).follow(MIGRATE, "Replace etcd on the same hosts")
+    site.on(MEMBERS, "test -e /run/host/moat.pid -a ! -e /run/host/etcd.pid")
+    same([value(site, host, "greeting") for host in MEMBERS], ["hello"] * 3)
+    same(voters(site), list(MEMBERS))
