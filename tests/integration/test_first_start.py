@@ -10,6 +10,7 @@ import urllib.request
 from cluster import TOKEN, Cluster
 from etcd import Ctl
 from harness import MOAT, Server, check, free_port, has, run, same, test, wait_for
+from howto import blocks
 from names import Names
 from test_cluster import Own
 
@@ -18,7 +19,6 @@ CONFLICT = "server.cluster_conflict"
 REPLACED = "server.unused_store_replaced"
 SPLIT = "the endpoints do not belong to the same cluster"
 HOW_TO = "From single servers to a cluster"
-MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/OPERATIONS.md")
 
 
 def succeed(*command):
@@ -149,11 +149,10 @@ class Packaged(Server):
 
 
 def how_to():
-    """The blocks of shell commands in the manual's section."""
-    with open(MANUAL, encoding="utf-8") as file:
-        section = file.read().split("\n## From single servers to a cluster\n")[1].split("\n## ")[0]
-    blocks = re.findall(r"```sh\n(.*?)```", section, re.S)
-    return [[line.strip() for line in block.strip().splitlines()] for block in blocks]
+    """The commands that the guide runs on the hosts, step by step. test_howto.py runs the whole page."""
+    steps = blocks("docs/howto/secure-cluster.md", HOW_TO)
+    save, load = [re.findall(r"^ *ssh root@\S+ (.*)", step.text, re.M) for step in steps]
+    return save, load, ["systemctl restart moat"], ["moat ctl endpoint health"]
 
 
 def follow(block, member, endpoints):
@@ -169,7 +168,7 @@ def follow(block, member, endpoints):
         succeed("env", "ETCDCTL_ENDPOINTS=" + endpoints, "sh", "-c", line)
 
 
-@test("packaged single servers become one cluster as OPERATIONS.md says, with or without data")
+@test("packaged single servers become one cluster as secure-cluster.md says, with or without data")
 def packaged(scratch):
     save, load, restart, verify = how_to()
     for has_data in (False, True):

@@ -33,7 +33,7 @@ def values(cluster, member):
 
 
 def grow(cluster, *options):
-    """As docs/OPERATIONS.md has it: a learner, which is promoted once it is level; or a voter."""
+    """As in replace-a-member.md: a learner, which is promoted once it has caught up; or a voter."""
     ctl = cluster.ctl(*cluster.members)
     joined = cluster.add(ctl, *options)
     joined.logs("server.state_installed")  # the log alone does not have it

@@ -14,6 +14,7 @@ import test_grpc_proxy
 from certificates import Certificates
 from cluster import Cluster
 from harness import MOAT, LeftOut, check, has, run, same, test, wait_for
+from howto import blocks
 from proxies import Proxy
 from test_doctor import FOR_CAS, FOR_CLIENTS, FOR_SERVERS, Lab
 from test_pki import later
@@ -346,27 +347,26 @@ def advice(scratch):
 
 @test("the manual's recipe for revocation, run as written, locks the client out")
 def recipe(scratch):
-    manual = pathlib.Path(__file__).parents[2] / "docs/OPERATIONS.md"
-    section = manual.read_text("utf-8").split("### Revoking a certificate\n")[1].split("\n#")[0]
-    copy, start, revoke = re.findall(r"```sh\n(.*?)```", section, re.S)
+    steps = blocks("docs/howto/certificates.md", "Revocation without `--pki`")
+    copy, start, revoke = [step.text for step in steps]
 
     def shell(text):
         text = text.replace("moat pki", os.path.abspath(MOAT) + " pki").replace("scp ", "cp ")
-        text = text.replace("etcd-1.example.org:", "").replace("/etc/moat/", "")
+        text = text.replace("root@etcd-1:", "").replace("/etc/moat/", "")
         status, _, err = run(["sh", "-ec", text], cwd=scratch.path)
         same(status, 0, err)
 
-    shell("moat pki init; moat pki issue ann --profile client")
+    shell("moat pki init; moat pki issue app --profile client")
     shell("moat pki issue etcd-1 --profile peer --host 127.0.0.1; cp -r pki/issued/etcd-1 .")
     shell(copy)
     flags = shlex.split(start.replace("\\\n", "").replace("/etc/moat", scratch.path))[2:]
     urls = flags.index("--listen-client-urls")
     server = scratch.server(*flags[:urls])
     server.start()
-    issued = scratch.sub("pki/issued/ann/")
-    ann = ["--cacert", issued + "servers.pem", "--cert", issued + "cert.pem", "--key", issued + "key.pem"]
-    has(curl(*ann, server.url + "/version")[1], "etcdserver")
+    issued = scratch.sub("pki/issued/app/")
+    app = ["--cacert", issued + "servers.pem", "--cert", issued + "cert.pem", "--key", issued + "key.pem"]
+    has(curl(*app, server.url + "/version")[1], "etcdserver")
     shell(revoke)
     reload(server)
-    check(curl(*ann, server.url + "/version")[0] != 0, "a revoked client was served")
+    check(curl(*app, server.url + "/version")[0] != 0, "a revoked client was served")
     server.logs("rule=--client-crl-file")

@@ -1,5 +1,6 @@
-"""From the release before to this one and back, as docs/OPERATIONS.md says. tools/previous-release builds
-that release's program; MOAT_PREVIOUS names another one."""
+"""From the previous release to this one and back, as in docs/howto/upgrade.md.
+
+tools/previous-release builds that release's program; MOAT_PREVIOUS names another one."""
 
 import json
 import os

@@ -3,7 +3,7 @@
  * Members exchange their lineage (lineage.h). Nothing that another member sends has any effect
  * while that member has a different history or has lost data. A member that learns of its own loss
  * records the fact, stops, and does not start again. Neither side changes or deletes its data.
- * docs/OPERATIONS.md states what this cannot detect. */
+ * docs/reference/operations.md states what this cannot detect. */
 #ifndef MOAT_DB_MEMBER_CONFLICT_H
 #define MOAT_DB_MEMBER_CONFLICT_H
 
