@@ -1,0 +1,179 @@
+"""The symptoms of docs/howto/troubleshooting.md occur as quoted, and its cures work as written."""
+
+import re
+
+from harness import check, has, same, test, wait_for
+from hosts import Site
+from howto import CHECKOUT, Shell, blocks
+from sshlab import WAIT_S, Lab
+
+PAGE = "docs/howto/troubleshooting.md"
+CONFIG = "/etc/moat/moat.yaml"
+DATA = "/var/lib/moat/moat"
+MEMBERS = "etcd-1", "etcd-2", "etcd-3"
+C_STRING = r'"((?:[^"\\\n]|\\.)*)"'
+
+
+def quoted_messages():
+    """The lines of the page's text blocks, and the messages that start its list items or sentences."""
+    found = [line for block in blocks(PAGE, language="text") for line in block.text.splitlines()]
+    page = (CHECKOUT / PAGE).read_text("utf-8")
+    inline = r"^(?:- |.*the reason is )?`([^`]+ [^`]+)`(?: or `([^`]+)`)?"
+    for first, second in re.findall(inline, page, re.M):
+        found += filter(None, (first, second))
+    return found
+
+
+def shows(output, *messages):
+    """The output contains these messages, and the page quotes them."""
+    has(output, *messages)
+    has("\n".join(quoted_messages()), *messages)
+
+
+def host_shell(site, name):
+    return Shell(site.lab, command=f"ssh root@{name} bash")
+
+
+def single_server(scratch, setting=""):
+    """A running server with the key a, and root's shell on its host."""
+    site = Site(scratch, "etcd-1")
+    shell = host_shell(site, "etcd-1")
+    shell.sh(f"echo '{setting}' >>{CONFIG}; systemctl start moat; moat ctl put a 1")
+    return site, shell
+
+
+def configure(shell, name, token):
+    peers = ",".join(f"{member}=http://{member}:2380" for member in MEMBERS)
+    settings = [f"name: {name}", "data-dir: /var/lib/moat", "listen-peer-urls: http://0.0.0.0:2380",
+                f"initial-advertise-peer-urls: http://{name}:2380", f"initial-cluster: {peers}",
+                f"initial-cluster-token: {token}", "heartbeat-interval: 30", "election-timeout: 300"]
+    shell.sh("\n".join([f"cat >{CONFIG} <<END", *settings, "END"]))
+
+
+@test("every message that the page quotes is in the source")
+def quotations(_):
+    texts = []
+    for path in (CHECKOUT / "src").rglob("*.[ch]"):
+        for adjacent in re.finditer(rf"(?:{C_STRING}[\s\\]*)+", path.read_text("utf-8")):
+            texts.append("".join(re.findall(C_STRING, adjacent[0])))
+    source = "\n".join(texts)
+    messages = quoted_messages()
+    check(len(messages) > 30, messages)
+    same([m for m in messages if not re.search(".*".join(map(re.escape, m.split("..."))), source)], [])
+
+
+@test("a full quota is cured by delete, compact, defrag and disarm")
+def full_quota(scratch):
+    _, shell = single_server(scratch, "quota-backend-bytes: 4M")
+    fill = "for i in $(seq 100); do printf '%0500000d' 0 | moat ctl put /old/$i || exit; done"
+    shows(shell.fails(fill), "etcdserver: mvcc: database space exceeded")
+    shows(shell.sh("moat ctl alarm list"), "NOSPACE")
+    shell.follow(PAGE, "The disk or the quota is full")
+    same(shell.sh("moat ctl put b 2; moat ctl get a"), "OK\na\n1\n")
+
+
+@test("a single server is rebuilt from its database when its WAL is lost")
+def lost_wal(scratch):
+    site, shell = single_server(scratch)
+    shell.sh(f"systemctl stop moat; rm -r {DATA}/wal")
+    shell.fails("systemctl start moat")
+    has(site.log("etcd-1"), "--skip-hash-check")
+    shell.follow(PAGE, "The write-ahead log is lost or damaged")
+    same(shell.sh("moat ctl get a"), "a\n1\n")
+
+
+@test("a single server is rebuilt from its WAL when its database is damaged")
+def damaged_database(scratch):
+    site, shell = single_server(scratch)
+    shell.sh(f"systemctl stop moat; truncate -s 8192 {DATA}/db")
+    shell.fails("systemctl start moat")
+    shows(site.log("etcd-1"), "it ends at byte")
+    shell.follow(PAGE, "The database is lost or damaged")
+    same(shell.sh("moat ctl get a"), "a\n1\n")
+
+
+@test("a cluster ID mismatch and a lost quorum are cured")
+def cluster(scratch):
+    site = Site(scratch, *MEMBERS)
+    shells = first, second, third = [host_shell(site, name) for name in MEMBERS]
+    for shell, name, token in zip(shells, MEMBERS, ("blue", "blue", "green")):
+        configure(shell, name, token)
+        shell.sh("systemctl start moat")
+    wait_for(lambda: "cluster ID mismatch" in site.log("etcd-3"), WAIT_S, "a mismatch")
+    shows(site.log("etcd-3"), "cluster ID mismatch")
+    configure(third, "etcd-3", "blue")
+    third.follow(PAGE, "A member has the wrong data directory")
+    for shell in (third, first):
+        shell.sh("until moat ctl put a 1; do sleep 0.1; done")
+    same(len(first.follow(PAGE, "Members have different data").splitlines()), 3, "no alarm, three hashes")
+
+    for shell in (second, third):
+        shell.sh("systemctl stop moat")
+    shows(first.fails("moat ctl put a 2 --command-timeout 500ms"), "context deadline exceeded")
+    list_members, start = blocks(PAGE, "Requests time out")
+    has(first.run(list_members), *MEMBERS)
+    second.run(start)
+    first.sh("until moat ctl put a 3; do sleep 0.1; done")
+
+
+@test("the doctor explains an unknown authority, and passes with the right CA")
+def unknown_authority(scratch):
+    lab = Lab(scratch)
+    lab.sh("moat pki init && moat pki init --dir other && "
+           "moat pki issue one --profile peer --host localhost && cp pki/issued/one/* . && "
+           "cp other/servers.pem .")
+    url = "https://localhost:2379"
+    lab.start("moat server --cert-file cert.pem --key-file key.pem --trusted-ca-file ca.pem "
+              f"--listen-client-urls {url} --advertise-client-urls {url}").logs("ready to serve")
+    shell = Shell(lab)
+    get = f"moat ctl --endpoints {url} --cacert servers.pem --cert cert.pem --key key.pem get a"
+    wait_for(lambda: "the server's certificate is not" in shell.fails(get + " --command-timeout 500ms"),
+             WAIT_S, "the client to reject the server")
+    has(shell.fails(blocks(PAGE, "TLS connections fail")[0].text), "servers.pem")
+    shell.sh("cp pki/servers.pem .")
+    shell.follow(PAGE, "TLS connections fail")
+    shell.sh(get)
+
+
+@test("a denied permission is granted")
+def denied(scratch):
+    lab = Lab(scratch)
+    lab.start("moat server --bcrypt-cost 4").logs("ready to serve")
+    shell = Shell(lab)
+    for command in ("user add root:secret", "user add app:secret", "role add app", "user grant-role app app",
+                    "auth enable"):
+        shell.sh("moat ctl " + command)
+    put = "moat ctl put /app/a 1"
+    shows(shell.fails(put), "etcdserver: user name is empty")
+    shows(shell.fails(put + " --user app:wrong"), "authentication failed, invalid user ID or password")
+    shows(shell.fails(put + " --user app:secret"), "etcdserver: permission denied")
+    shell.sh("export ETCDCTL_USER=root:secret")
+    shell.follow(PAGE, "Authentication fails")
+    same(shell.sh("ETCDCTL_USER=app:secret " + put), "OK\n")
+
+
+@test("the hub explains a denied forward, and releases another key's endpoint")
+def denied_forward(scratch):
+    lab = Lab(scratch, "tun")
+    lab.service(2379, b"etcd")
+    lab.authorize("tun", lab.key("root", "first"))
+    key = lab.key("root", "second")
+    lab.write("key.pub", key + "\n")
+    lab.hub()
+    shell = Shell(lab)
+    check_keys, explain, release = blocks(PAGE, "An SSH login or forward fails")
+    ssh = "ssh -n -i .ssh/second -o ExitOnForwardFailure=yes tun@hub"
+    shows(shell.fails(f"{ssh} -N"), "Permission denied (publickey)")
+    lab.authorize("tun", key)
+    shell.run(check_keys)
+    shows(shell.fails(f"{ssh} -W localhost:2379"), "administratively prohibited")
+    option = re.search(r'add (permitopen="\S+")', shell.fails(explain.text))[1]
+    shell.sh(f"sed -i '2s/^/{option} /' ~tun/.ssh/authorized_keys")
+    shell.run(explain)
+    same(shell.sh(f"{ssh} -W localhost:2379"), "etcd")
+
+    offer = "-N -R 8001:localhost:80"
+    lab.start(f"ssh -v -i .ssh/first {offer} tun@hub").logs("remote forward success")
+    shows(shell.fails(f"{ssh} {offer}"), "remote port forwarding failed for listen")
+    shell.run(release)
+    lab.start(f"{ssh} -v {offer}").logs("remote forward success")
