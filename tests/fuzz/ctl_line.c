@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: cmd/ctl */
 /* Any line as the words of txn and watch, then as a comparison, then as the options of a command:
  * what people type must end in a request or in a sentence. */
 #include "cmd/ctl/inner.h"

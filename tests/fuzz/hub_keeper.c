@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: ssh/hub */
 /* Any bytes as a hub's requests: a keeper that lets nobody in hands out no socket. And as an audit
  * log: what is shown of it cannot steer a terminal. */
 #include "core/base/fd.h"

@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: ssh/hub */
 /* Any bytes as a hub's file of names. Written and read again, a name keeps its owner. */
 #include "core/base/must.h"
 #include "ssh/hub/names.h"

@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: ssh/client */
 /* Any bytes as known_hosts, where each line has a key or says why not; and as a pinned key. */
 #include "ssh/config/known_hosts.h"
 #include "core/base/must.h"

@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: net/stream */
 /* Any bytes from a SOCKS client: at once or one by one, they come to the same end, and the host
  * that they name can be shown. */
 #include "net/stream/socks.h"

@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: ssh/client */
 /* Any bytes as an agent's answers: a list that is passed on is whole, and a signature is by the
  * algorithm that was asked for. */
 #include "core/base/must.h"

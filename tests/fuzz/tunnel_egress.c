@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: ssh/client */
 /* A line as each kind of URL, and the rest as the answer of the proxy that it names: what comes of
  * that is the same whether it arrives at once or byte by byte. */
 #include "core/base/mem.h"

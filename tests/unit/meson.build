@@ -87,7 +87,7 @@ needs = [folders['wire'], cmocka]
 lib = static_library('fixture_wire', 'wire/reflect.c', dependencies: needs)
 fixtures += {'wire': declare_dependency(link_with: lib, dependencies: needs)}
 
-needs = [fixtures['etcd/client'], all_folders, cmocka]
+needs = [fixtures['etcd/client'], folders['cmd/ctl'], cmocka]
 lib = static_library('fixture_cmd_ctl', 'cmd/ctl/lab.c', dependencies: needs)
 fixtures += {'cmd/ctl': declare_dependency(link_with: lib, dependencies: needs)}
 

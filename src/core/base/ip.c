@@ -1,7 +1,6 @@
 #include "core/base/ip.h"
 
 #include <arpa/inet.h>
-#include <ctype.h>
 #include <stdlib.h>
 
 _Static_assert(IP_TEXT_MAX == INET6_ADDRSTRLEN, "IP_TEXT_MAX is the longest address");
@@ -28,20 +27,6 @@ const char *ip_without_zone(const char *host, char out[IP_TEXT_MAX])
     memcpy(out, host, n);
     out[n] = '\0';
     return ip_parse(out, bytes) == sizeof(bytes) ? out : host;
-}
-
-void ip_decode_zone(char *host)
-{
-    char *to = strchr(host, '%');
-    if (!to || strncmp(to, "%25", 3) != 0 || to[3] == '\0')
-        return;
-    for (const char *from = to; *from; to++) {
-        bool escape = from[0] == '%' && isxdigit((uint8_t)from[1]) && isxdigit((uint8_t)from[2]);
-        long byte = escape ? strtol((const char[]){from[1], from[2], '\0'}, NULL, 16) : 0;
-        *to = (char)(byte > ' ' ? byte : *from);
-        from += byte > ' ' ? 3 : 1;
-    }
-    *to = '\0';
 }
 
 bool ip_write(struct slice bytes, char out[IP_TEXT_MAX])

@@ -14,9 +14,6 @@ bool ip_is_address(const char *text);
 /* The address of an IPv6 literal with a zone, "fe80::1%eth0" (RFC 4007 11), written to out. Any
  * other host is returned as it is. */
 const char *ip_without_zone(const char *host, char out[IP_TEXT_MAX]);
-/* Percent-decode the zone of a host from a URL, in place: "fe80::1%25eth0" becomes "fe80::1%eth0"
- * (RFC 6874 2). A zone that follows a bare "%" stays as it is. */
-void ip_decode_zone(char *host);
 /* False: so many bytes are no address; out is "" then. */
 bool ip_write(struct slice bytes, char out[IP_TEXT_MAX]);
 

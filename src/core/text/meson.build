@@ -1,8 +1,11 @@
 lib = static_library(folder.underscorify(), files(
   'address.c',
   'gotext.c',
+  'host_url.c',
   'json_lex.c',
+  'percent.c',
   'shell_quote.c',
   'url.c',
+  'url_split.c',
   'utf8.c',
 ), kwargs: folder_options)

@@ -3,6 +3,7 @@
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/text/url_split.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -14,11 +15,6 @@
 static const uint8_t *find(struct slice s, char c)
 {
     return s.n ? memchr(s.p, c, s.n) : NULL;
-}
-
-static char *copy(struct slice s)
-{
-    return mem_printf("%.*s", (int)s.n, (const char *)s.p);
 }
 
 /* Words of Go's net/url for what it cannot parse. */
@@ -94,18 +90,11 @@ static enum rc split_host(struct slice in, struct slice authority, struct slice 
     enum rc rc = check_host_bytes(in, authority, err);
     if (rc != RC_OK)
         return rc;
-    struct slice tail;
-    if (authority.n && authority.p[0] == '[') {
-        const uint8_t *end = find(authority, ']');
-        if (!end)
-            return parse_err(in, err, "missing ']' in host");
-        *host = slice_of(authority.p + 1, (size_t)(end - authority.p) - 1);
-        tail = slice_skip(authority, host->n + 2);
-    } else {
-        const uint8_t *colon = find(authority, ':');
-        *host = slice_of(authority.p, colon ? (size_t)(colon - authority.p) : authority.n);
-        tail = slice_skip(authority, host->n);
-    }
+    struct url_host parts = url_split_host(authority);
+    struct slice tail = parts.tail;
+    if (!parts.bracketed && slice_has_prefix(authority, SLICE_LIT("[")))
+        return parse_err(in, err, "missing ']' in host");
+    *host = parts.name;
     if (tail.n == 0)
         return err_set(err, RC_INVALID, "URL address does not have the form \"host:port\": %.*s",
                        (int)in.n, (const char *)in.p);
@@ -121,23 +110,18 @@ static enum rc parse_web(struct slice in, struct slice rest, struct conf_url *ou
     if (!slice_has_prefix(rest, SLICE_LIT("//")))
         return err_set(err, RC_INVALID, "URL address does not have the form \"host:port\": %.*s",
                        (int)in.n, text);
-    rest = slice_skip(rest, 2);
-    size_t n = 0;
-    while (n < rest.n && !strchr("/?#", rest.p[n]))
-        n++;
-    struct slice authority = slice_of(rest.p, n);
-    if (find(authority, '@'))
+    struct url_parts parts = url_split(slice_skip(rest, 2), "/?#");
+    if (parts.has_userinfo)
         return err_set(err, RC_INVALID, "URL must not contain a user name: %.*s", (int)in.n, text);
-    enum rc rc = split_host(in, authority, &host, &out->port, err);
+    enum rc rc = split_host(in, parts.host_port, &host, &out->port, err);
     if (rc != RC_OK)
         return rc;
-    if (n < rest.n && rest.p[n] == '/')
+    if (slice_has_prefix(parts.rest, SLICE_LIT("/")))
         return err_set(err, RC_INVALID, "URL must not contain a path: %.*s", (int)in.n, text);
-    if (n < rest.n)
+    if (parts.rest.n > 0)
         return err_set(err, RC_INVALID, "URL must not contain a query or fragment: %.*s", (int)in.n,
                        text);
-    out->host = copy(host);
-    ip_decode_zone(out->host);
+    out->host = url_copy_host(host);
     out->path = mem_strdup("");
     return RC_OK;
 }
@@ -152,7 +136,7 @@ static enum rc parse_socket(struct slice in, struct slice rest, struct conf_url 
         return err_set(err, RC_INVALID, "URL has no socket path: %.*s", (int)in.n,
                        (const char *)in.p);
     out->host = mem_strdup("");
-    out->path = copy(rest);
+    out->path = mem_printf("%.*s", (int)rest.n, (const char *)rest.p);
     return RC_OK;
 }
 

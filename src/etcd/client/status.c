@@ -1,5 +1,7 @@
 #include "etcd/client/status.h"
 
+#include "core/text/percent.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -39,16 +41,7 @@ void client_status_copy(struct client_status *to, const struct client_status *fr
 static void decode(struct slice value, struct buf *out)
 {
     buf_clear(out);
-    for (size_t i = 0; i < value.n; i++) {
-        bool escaped = value.p[i] == '%' && i + 2 < value.n && hex_digit(value.p[i + 1]) >= 0 &&
-                       hex_digit(value.p[i + 2]) >= 0;
-        uint8_t c = value.p[i];
-        if (escaped) {
-            c = (uint8_t)(hex_digit(value.p[i + 1]) << 4 | hex_digit(value.p[i + 2]));
-            i += 2;
-        }
-        buf_append_u8(out, c);
-    }
+    (void)percent_append(value, out); /* gRPC requires invalid escapes to be tolerated */
 }
 
 void client_status_message(struct client_status *s, struct slice value)

@@ -6,6 +6,7 @@
 #include "core/base/secret.h"
 #include "core/base/value.h"
 #include "core/text/json_lex.h"
+#include "core/text/url_split.h"
 #include "net/fetch/request.h"
 #include "net/http/http.h"
 
@@ -188,9 +189,9 @@ static void note_explanation(struct client_v2 *c, const struct fetch_request *x)
 /* How much of an endpoint's text names the server; its path follows. */
 static size_t origin_len(const struct fetch_endpoint *e)
 {
-    const char *scheme = strstr(e->text, "://");
-    size_t host = scheme ? (size_t)(scheme + 3 - e->text) : 0;
-    return e->path ? strlen(e->text) : host + strcspn(e->text + host, "/");
+    struct slice rest = slice_str(e->text);
+    (void)url_take_scheme(&rest);
+    return strlen(e->text) - (e->path ? 0 : url_split(rest, "/").rest.n);
 }
 
 static bool is_same_server(const struct fetch_endpoint *a, const struct fetch_endpoint *b)
@@ -265,7 +266,7 @@ static bool is_url(struct slice text)
 /* Of a URL with http://. Its path stays out of messages: it may have a token of discovery. */
 static int host_len(struct slice url)
 {
-    return (int)strcspn((const char *)url.p + strlen("http://"), "/?");
+    return (int)url_split(slice_skip(url, strlen("http://")), "/?").authority.n;
 }
 
 /* RC_AGAIN: the request is on its way again. */

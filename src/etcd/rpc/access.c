@@ -1,5 +1,6 @@
 #include "etcd/rpc/access.h"
 
+#include "core/text/url_split.h"
 #include "net/http/on_behalf.h"
 
 #include "core/text/utf8.h"
@@ -80,12 +81,9 @@ bool access_origin_may_act(const struct rpc_access *a, const struct http_request
         return true;
     /* Is it a page of our own? Its Origin is scheme://host:port with the host and port of this
      * request. */
-    const uint8_t *host = origin.n ? memmem(origin.p, origin.n, "://", 3) : NULL;
-    if (!host)
-        return false;
-    size_t n = (size_t)(host - origin.p);
-    bool https = slice_eq_fold(slice_of(origin.p, n), SLICE_LIT("https"));
-    return http_same_authority(slice_skip(origin, n + 3), request->authority, https);
+    struct slice scheme = url_take_scheme(&origin);
+    return scheme.p && http_same_authority(origin, request->authority,
+                                           slice_eq_fold(scheme, SLICE_LIT("https")));
 }
 
 bool access_trusts(const struct rpc_access *a, const struct http_peer *peer)

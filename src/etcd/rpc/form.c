@@ -1,5 +1,6 @@
 #include "etcd/rpc/form.h"
 
+#include "core/text/percent.h"
 #include "core/text/utf8.h"
 #include "etcd/rpc/media_type.h"
 
@@ -58,25 +59,11 @@ static bool unescape(struct form *f, struct slice in, struct arena *arena, struc
     *out = in;
     if (!has(in, '%') && !has(in, '+'))
         return true;
-    uint8_t *p = arena_alloc(arena, in.n);
-    *out = slice_of(p, 0);
-    for (size_t i = 0; i < in.n; i++) {
-        uint8_t c = in.p[i];
-        if (c == '%') {
-            int high = i + 2 < in.n ? hex_digit(in.p[i + 1]) : -1;
-            int low = i + 2 < in.n ? hex_digit(in.p[i + 2]) : -1;
-            if (high < 0 || low < 0) {
-                note_escape(f, slice_skip(in, i), arena);
-                return false;
-            }
-            c = (uint8_t)(high << 4 | low);
-            i += 2;
-        } else if (c == '+') {
-            c = ' ';
-        }
-        p[out->n++] = c;
-    }
-    return true;
+    const uint8_t *invalid;
+    *out = percent_decode(in, PERCENT_PLUS_IS_SPACE, arena_alloc(arena, in.n), &invalid);
+    if (invalid)
+        note_escape(f, slice_skip(in, (size_t)(invalid - in.p)), arena);
+    return !invalid;
 }
 
 /* Make room for the pairs of a text in which `between` parts them. False: they are too many. */

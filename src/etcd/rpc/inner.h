@@ -78,8 +78,6 @@ bool route_refuse(const struct rpc_server *s, struct http_stream *stream,
                   const struct http_request *request);
 /* The path with its escapes resolved (RFC 3986 2.1), and its query as it is. False: malformed. */
 MUST_USE bool route_unescape(struct slice path, struct buf *out);
-/* The same for a path without a query, which may then have a '?'. out has room for path.n bytes. */
-struct slice route_decode(struct slice path, uint8_t *out);
 /* The path up to its query; *query is what follows the '?', p NULL without one. */
 struct slice route_split(struct slice target, struct slice *query);
 void route_bad_path(struct rpc_server *s, struct http_stream *stream,

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
+#include "core/text/percent.h"
 #include "etcd/rpc/access.h"
 #include "etcd/rpc/inner.h"
 
@@ -239,7 +240,7 @@ struct exchange *plain_begin(struct rpc_server *s, struct http_stream *stream,
     struct arena arena = {0};
     req.path = route_split(request->path, &req.query);
     if (memchr(req.path.p, '%', req.path.n))
-        req.path = route_decode(req.path, arena_alloc(&arena, req.path.n));
+        req.path = percent_copy(req.path, &arena);
     const struct rpc_route *route = route_find(s, req.path);
     if (!route) {
         route_not_found(s, stream, request);

@@ -1,5 +1,6 @@
 /* Plain HTTP: what is not a gRPC call. Headers and texts are those of etcd's Go server. */
 #include "core/base/must.h"
+#include "core/text/percent.h"
 #include "etcd/rpc/access.h"
 #include "etcd/rpc/gzip.h"
 #include "etcd/rpc/inner.h"
@@ -142,7 +143,7 @@ static bool redirect_classic(const struct rpc_server *s, struct http_stream *str
     AUTO(buf_fini) struct buf clean = {0};
     struct slice query;
     struct slice path = route_split(request->path, &query);
-    path = route_decode(path, buf_extend(&room, path.n));
+    path = percent_decode(path, PERCENT_KEEP_PLUS, buf_extend(&room, path.n), NULL);
     clean_path(path, &clean);
     if (slice_eq(path, buf_slice(&clean)) ||
         !(is_classic(s, path) || is_classic(s, buf_slice(&clean))))
@@ -237,31 +238,17 @@ bool route_unescape(struct slice path, struct buf *out)
             buf_append_u8(out, path.p[i]);
             continue;
         }
-        int high = i + 2 < end ? hex_digit(path.p[i + 1]) : -1;
-        int low = i + 2 < end ? hex_digit(path.p[i + 2]) : -1;
-        if (high < 0 || low < 0)
+        int c = percent_escape_value(slice_of(path.p + i, end - i));
+        if (c < 0)
             return false;
-        uint8_t c = (uint8_t)(high << 4 | low);
         if (c == '?') /* an escaped '?' begins no query, and no method's path has one */
             buf_append_str(out, "%3F");
         else
-            buf_append_u8(out, c);
+            buf_append_u8(out, (uint8_t)c);
         i += 2;
     }
     buf_append_slice(out, slice_skip(path, end));
     return true;
-}
-
-struct slice route_decode(struct slice path, uint8_t *out)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < path.n; i++) {
-        int high = path.p[i] == '%' && i + 2 < path.n ? hex_digit(path.p[i + 1]) : -1;
-        int low = high >= 0 ? hex_digit(path.p[i + 2]) : -1;
-        out[n++] = low < 0 ? path.p[i] : (uint8_t)(high << 4 | low);
-        i += low < 0 ? 0 : 2;
-    }
-    return slice_of(out, n);
 }
 
 struct slice route_split(struct slice target, struct slice *query)

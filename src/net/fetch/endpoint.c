@@ -1,7 +1,7 @@
 #include "net/fetch/endpoint.h"
 
-#include "core/base/ip.h"
 #include "core/base/mem.h"
+#include "core/text/url_split.h"
 
 #include <stdlib.h>
 
@@ -10,23 +10,7 @@ static char *copy(struct slice s)
     return mem_printf("%.*s", (int)s.n, (const char *)s.p);
 }
 
-/* Remove the scheme from the front; false if it is another one. */
-static bool take(struct slice *text, const char *scheme)
-{
-    struct slice s = slice_str(scheme);
-    if (!slice_has_prefix(*text, s))
-        return false;
-    *text = slice_skip(*text, s.n);
-    return true;
-}
-
-static struct slice until(struct slice s, uint8_t end)
-{
-    const uint8_t *at = s.n ? memchr(s.p, end, s.n) : NULL;
-    return at ? slice_of(s.p, (size_t)(at - s.p)) : s;
-}
-
-/* The colon before the port: the last one, outside brackets. */
+/* Find the last colon outside brackets. Unlike url_split_host, this accepts "::1:2379". */
 static size_t port_at(struct slice s)
 {
     for (size_t i = s.n; i > 0 && s.p[i - 1] != ']'; i--) {
@@ -39,22 +23,22 @@ static size_t port_at(struct slice s)
 void fetch_endpoint_parse(struct slice text, struct fetch_endpoint *out)
 {
     *out = (struct fetch_endpoint){.text = copy(text)};
-    out->tls = take(&text, "unixs:");
-    if (out->tls || take(&text, "unix:")) {
-        out->bare = !out->tls; /* as etcd's client has it */
-        (void)take(&text, "//");
-        out->path = copy(text);
+    struct slice path = url_socket_path(text, &out->tls);
+    if (path.p) {
+        out->bare = !out->tls; /* as in etcd's client */
+        out->path = copy(path);
         return;
     }
-    out->tls = take(&text, "https://");
-    out->bare = !out->tls && !take(&text, "http://");
-    text = until(text, '/');
+    struct slice rest = text;
+    struct slice scheme = url_take_scheme(&rest);
+    out->tls = slice_is(scheme, "https");
+    out->bare = !out->tls && !slice_is(scheme, "http");
+    text = url_split(out->bare ? text : rest, "/").authority;
     size_t colon = port_at(text);
     struct slice host = slice_of(text.p, colon);
     if (host.n >= 2 && host.p[0] == '[' && host.p[host.n - 1] == ']')
         host = slice_of(host.p + 1, host.n - 2);
-    out->host = copy(host);
-    ip_decode_zone(out->host);
+    out->host = url_copy_host(host);
     out->port = copy(colon < text.n ? slice_skip(text, colon + 1) : SLICE_LIT(""));
 }
 

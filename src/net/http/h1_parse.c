@@ -1,5 +1,7 @@
 #include "net/http/h1_parse.h"
 
+#include "core/text/url_split.h"
+
 #include <strings.h>
 
 #define H1_LENGTH_DIGITS 18u /* of Content-Length: below 2^63 */
@@ -127,15 +129,11 @@ static struct h1_refusal parse_target(struct slice target, struct http_stream *s
     size_t scheme = prefix_fold(target, "http://") ? 7 : prefix_fold(target, "https://") ? 8 : 0;
     if (scheme == 0)
         return bad("request target is neither a path nor an http URI");
-    struct slice rest = slice_skip(target, scheme);
-    size_t n = 0;
-    while (n < rest.n && rest.p[n] != '/' && rest.p[n] != '?')
-        n++;
-    struct slice authority = slice_of(rest.p, n);
-    if (n == 0 || !all_in(authority, IN_HOST))
+    struct url_parts parts = url_split(slice_skip(target, scheme), "/?");
+    struct slice rest = parts.rest;
+    if (parts.authority.n == 0 || !all_in(parts.authority, IN_HOST))
         return bad("malformed authority in request target");
-    r->authority = arena_copy(&s->arena, authority);
-    rest = slice_skip(rest, n);
+    r->authority = arena_copy(&s->arena, parts.authority);
     if (rest.n && rest.p[0] == '/') {
         r->path = arena_copy(&s->arena, rest);
         return accepted;

@@ -1,5 +1,7 @@
 #include "net/http/on_behalf.h"
 
+#include "core/text/percent.h"
+
 static bool is_unreserved(uint8_t c)
 {
     uint8_t lower = c | 0x20;
@@ -17,21 +19,6 @@ void behalf_encode(struct slice user, struct buf *out)
     }
 }
 
-static bool unescape(struct slice value, struct buf *out)
-{
-    for (size_t i = 0; i < value.n; i++) {
-        if (value.p[i] != '%') {
-            buf_append_u8(out, value.p[i]);
-            continue;
-        }
-        if (value.n - i < 3 || hex_digit(value.p[i + 1]) < 0 || hex_digit(value.p[i + 2]) < 0)
-            return false;
-        buf_append_u8(out, (uint8_t)(hex_digit(value.p[i + 1]) * 16 + hex_digit(value.p[i + 2])));
-        i += 2;
-    }
-    return true;
-}
-
 bool behalf_decode(const struct http_request *request, struct buf *out)
 {
     struct slice value = {0};
@@ -43,7 +30,7 @@ bool behalf_decode(const struct http_request *request, struct buf *out)
             found++;
         }
     }
-    if (found == 1 && !unescape(value, out))
+    if (found == 1 && !percent_append(value, out))
         out->n = before;
     return found > 0;
 }

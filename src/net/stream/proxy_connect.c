@@ -5,7 +5,7 @@
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 #include "core/base/secret.h"
-#include "ssh/client/url.h"
+#include "core/text/host_url.h"
 
 #include <stdio.h>
 #include <stdlib.h>

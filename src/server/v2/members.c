@@ -1,6 +1,7 @@
 #include "server/v2/members.h"
 
 #include "core/base/text.h"
+#include "core/text/url_split.h"
 #include "db/state/members.h"
 #include "db/v2store/text.h"
 #include "server/v2/change.h"
@@ -152,14 +153,13 @@ static bool read_json(struct v2_call *call, struct v2_names *urls)
 
 static bool refuse_url(struct v2_call *call, struct slice url)
 {
-    size_t host = slice_has_prefix_fold(url, SLICE_LIT("http://"))    ? strlen("http://")
-                  : slice_has_prefix_fold(url, SLICE_LIT("https://")) ? strlen("https://")
-                                                                      : 0;
-    if (host == 0)
+    struct slice rest = url;
+    struct slice scheme = url_take_scheme(&rest);
+    if (!slice_eq_fold(scheme, SLICE_LIT("http")) && !slice_eq_fold(scheme, SLICE_LIT("https")))
         return refuse(call, 400, "URL scheme must be http, https, unix, or unixs: %.*s",
                       SHOWN(url));
-    const uint8_t *path = memchr(url.p + host, '/', url.n - host);
-    if (path && peer_url_parse(slice_of(url.p, (size_t)(path - url.p)), &call->arena).p)
+    struct slice path = url_split(rest, "/").rest;
+    if (path.n > 0 && peer_url_parse(slice_of(url.p, url.n - path.n), &call->arena).p)
         return refuse(call, 400, "URL must not contain a path: %.*s", SHOWN(url));
     return refuse(call, 400, "URL address does not have the form \"host:port\": %.*s", SHOWN(url));
 }

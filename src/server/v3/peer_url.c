@@ -1,6 +1,6 @@
 #include "server/v3/peer_url.h"
 
-#include "core/base/cc.h"
+#include "core/text/url_split.h"
 
 static bool is_blank(uint8_t c)
 {
@@ -24,28 +24,21 @@ static bool all_print(struct slice s)
     return true;
 }
 
-/* What stands before the first of these bytes, or all. */
-static struct slice up_to(struct slice s, const char *bytes)
-{
-    for (size_t i = 0; i < s.n; i++)
-        if (strchr(bytes, s.p[i]))
-            return slice_of(s.p, i);
-    return s;
-}
-
+/* Return true for a colon that is followed by any number of digits. */
 static bool is_port(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++)
+    for (size_t i = 1; i < s.n; i++)
         if (s.p[i] < '0' || s.p[i] > '9')
             return false;
-    return true;
+    return s.n > 0 && s.p[0] == ':';
 }
 
 /* An IPv6 address, perhaps with a zone (%25 and a name). */
 static bool is_bracketed(struct slice s)
 {
     size_t colons = 0;
-    struct slice address = up_to(s, "%");
+    const uint8_t *percent = memchr(s.p, '%', s.n);
+    struct slice address = slice_of(s.p, percent ? (size_t)(percent - s.p) : s.n);
     for (size_t i = 0; i < address.n; i++) {
         uint8_t c = address.p[i] | 0x20;
         colons += c == ':';
@@ -56,50 +49,31 @@ static bool is_bracketed(struct slice s)
     return colons >= 2 && (zone.n == 0 || (zone.n > 3 && slice_has_prefix(zone, SLICE_LIT("%25"))));
 }
 
-/* HOST:PORT, perhaps behind USER@. */
-static bool is_authority(struct slice s)
+/* Validate the text after "http://" or "https://". */
+static bool is_host_port(struct slice s)
 {
-    for (size_t i = s.n; i > 0; i--)
-        if (s.p[i - 1] == '@') {
-            s = slice_skip(s, i);
-            break;
-        }
-    if (s.n > 0 && s.p[0] == '[') {
-        struct slice inside = up_to(slice_skip(s, 1), "]");
-        struct slice behind = slice_skip(s, 1 + inside.n);
-        return behind.n >= 2 && behind.p[1] == ':' && is_bracketed(inside) &&
-               is_port(slice_skip(behind, 2));
-    }
-    struct slice host = up_to(s, ":\\^`{|}%[]");
-    return host.n < s.n && s.p[host.n] == ':' && is_port(slice_skip(s, host.n + 1));
+    struct url_parts parts = url_split(s, "/?#");
+    struct url_host host = url_split_host(parts.host_port);
+    for (size_t i = 0; !host.bracketed && i < host.name.n; i++)
+        if (strchr("\\^`{|}%[]", host.name.p[i]))
+            return false;
+    return (!host.bracketed || is_bracketed(host.name)) && is_port(host.tail) &&
+           !slice_has_prefix(parts.rest, SLICE_LIT("/"));
 }
 
 struct slice peer_url_parse(struct slice in, struct arena *arena)
 {
-    static const char *const schemes[] = {"http", "https", "unix", "unixs"};
     struct slice given = trim(in);
-    struct slice scheme = up_to(given, ":");
-    if (scheme.n == given.n || !all_print(given))
+    if (given.n == 0 || !all_print(given))
         return (struct slice){0};
-    uint8_t *p = arena_alloc(arena, given.n);
-    memcpy(p, given.p, given.n);
-    for (size_t i = 0; i < scheme.n; i++)
+    uint8_t *p = memcpy(arena_alloc(arena, given.n), given.p, given.n);
+    for (size_t i = 0; i < given.n && p[i] != ':'; i++)
         if (p[i] >= 'A' && p[i] <= 'Z')
             p[i] |= 0x20;
     struct slice url = slice_of(p, given.n);
-    scheme.p = p;
-    size_t which = 0;
-    while (which < ARRAY_LEN(schemes) && !slice_eq(scheme, slice_str(schemes[which])))
-        which++;
-    if (which == ARRAY_LEN(schemes))
-        return (struct slice){0};
-    if (schemes[which][0] == 'u')
-        return url;
-    struct slice rest = slice_skip(url, scheme.n + 1);
-    if (!slice_has_prefix(rest, SLICE_LIT("//")))
-        return (struct slice){0};
-    rest = slice_skip(rest, 2);
-    struct slice authority = up_to(rest, "/?#");
-    bool path = authority.n < rest.n && rest.p[authority.n] == '/';
-    return !path && is_authority(authority) ? url : (struct slice){0};
+    struct slice rest = url;
+    struct slice scheme = url_take_scheme(&rest);
+    bool tls;
+    bool is_web = slice_is(scheme, "http") || slice_is(scheme, "https");
+    return url_socket_path(url, &tls).p || (is_web && is_host_port(rest)) ? url : (struct slice){0};
 }

@@ -1,86 +1,12 @@
 #include "ssh/client/url.h"
 
-#include "core/base/ip.h"
 #include "core/base/mem.h"
-#include "core/base/text.h"
+#include "core/text/url_split.h"
 #include "ssh/client/hostkey.h"
-
-#include <stdlib.h>
 
 #define SSH_PORT  22u
 #define PARAMETER SLICE_LIT("hostkey=")
 #define SEED_PORT 2379u
-
-/* End a text at `at`, and return what follows; "" if at is NULL. */
-static char *cut(char *text, char *at)
-{
-    if (!at)
-        return text + strlen(text);
-    *at = '\0';
-    return at + 1;
-}
-
-/* In place. A + stays what it is: keys are pasted into URLs as they are. */
-static const char *unescape(char *text)
-{
-    char *to = text;
-    for (const char *at = text; *at; at++) {
-        int high = *at == '%' ? hex_digit((uint8_t)at[1]) : -1;
-        int low = high >= 0 ? hex_digit((uint8_t)at[2]) : -1;
-        *to++ = (char)(low >= 0 ? high * 16 + low : *at);
-        at += low >= 0 ? 2 : 0;
-    }
-    *to = '\0';
-    return text;
-}
-
-static enum rc read_place(char *host, struct ssh_place *out, struct err *err)
-{
-    const char *port = "";
-    char *bracket = *host == '[' ? strchr(host, ']') : NULL;
-    if (*cut(host, strchr(host, '/')))
-        return err_set(err, RC_INVALID, "the URL must not have a path");
-    if (bracket && (bracket[1] == ':' || !bracket[1])) {
-        port = cut(host++, bracket);
-        port += *port == ':';
-    } else if (!ip_is_address(host)) {
-        port = cut(host, strchr(host, ':'));
-    }
-    unsigned long number = strtoul(port, NULL, 10);
-    if (*port && (port[strspn(port, "0123456789")] || number == 0 || number > UINT16_MAX))
-        return err_set(err, RC_INVALID, "invalid port: expected a number from 1 to 65535");
-    if (!*host)
-        return err_set(err, RC_INVALID, "empty hostname");
-    if (*host == '-' || strpbrk(host, "[] ") ||
-        !ssh_place_set(slice_str(host), (uint32_t)number, false, out))
-        return err_set(err, RC_INVALID, "invalid hostname");
-    return RC_OK;
-}
-
-enum rc host_url_parse(const char *text, struct arena *arena, struct host_url *out, struct err *err)
-{
-    struct slice trimmed = text_trim(slice_str(text));
-    struct host_url parts = {"", "", ""};
-    char *rest = memcpy(arena_zalloc(arena, trimmed.n + 1), trimmed.p, trimmed.n);
-    parts.query = unescape(cut(rest, strchr(rest, '?')));
-    char *mark = strstr(rest, "://");
-    if (mark) {
-        for (parts.scheme = rest; rest < mark; rest++)
-            *rest = (char)(*rest >= 'A' && *rest <= 'Z' ? *rest - 'A' + 'a' : *rest);
-        rest = cut(rest, mark) + 2;
-    }
-    mark = strrchr(rest, '@');
-    if (mark) {
-        char *user = rest;
-        rest = cut(user, mark);
-        parts.password = unescape(cut(user, strchr(user, ':')));
-        parts.user = unescape(user);
-    }
-    enum rc rc = read_place(rest, &parts.place, err);
-    if (rc == RC_OK)
-        *out = parts;
-    return rc;
-}
 
 /* ---- The SSH host ---- */
 
@@ -170,11 +96,9 @@ static enum rc read_seed(const char *text, struct tunnel_seed *out, struct err *
 {
     AUTO(arena_fini) struct arena arena = {0};
     struct host_url parts;
-    out->tls = slice_has_prefix(slice_str(text), SLICE_LIT("unixs:"));
-    if (out->tls || slice_has_prefix(slice_str(text), SLICE_LIT("unix:"))) {
-        const char *path = text + strcspn(text, ":") + 1;
-        path += slice_has_prefix(slice_str(path), SLICE_LIT("//")) ? 2 : 0;
-        bool fine = *path && ssh_place_set(slice_str(path), 0, true, &out->place);
+    struct slice path = url_socket_path(slice_str(text), &out->tls);
+    if (path.p) {
+        bool fine = path.n > 0 && ssh_place_set(path, 0, true, &out->place);
         return fine ? RC_OK : err_set(err, RC_INVALID, "invalid path");
     }
     if (host_url_parse(text, &arena, &parts, err) != RC_OK)

@@ -3,20 +3,8 @@
 #ifndef MOAT_SSH_CLIENT_URL_H
 #define MOAT_SSH_CLIENT_URL_H
 
+#include "core/text/host_url.h"
 #include "ssh/config/client.h"
-
-/* [scheme://][user[:password]@]host[:port][/][?query] (RFC 3986 3). What is missing is "", or 0. */
-struct host_url {
-    const char *scheme; /* in lower case */
-    const char *user;   /* this, the password and the query have their %XX replaced */
-    const char *password;
-    struct ssh_place place;
-    const char *query;
-};
-
-/* err has the reason alone, and never the password. */
-MUST_USE enum rc host_url_parse(const char *text, struct arena *arena, struct host_url *out,
-                                struct err *err);
 
 struct tunnel_url {      /* NULL or "": not given */
     const char *url;     /* [ssh://][user@]host[:port][?hostkey=KEY]; root and 22 by default */

@@ -1,6 +1,7 @@
 /* The names of a host: the destination as it is typed, and its canonical form (ssh_config(5),
  * CanonicalizeHostname). Also the addresses of the local interfaces. */
 #include "core/base/text.h"
+#include "core/text/percent.h"
 #include "ssh/config/client_draft.h"
 #include "ssh/proto/pattern.h"
 
@@ -15,16 +16,10 @@
 
 static void url_decode(char *text)
 {
-    for (const char *from = text; (*text = *from++); text++) {
-        int high = *text == '%' ? hex_digit((uint8_t)from[0]) : -1;
-        if (*text == '+')
-            *text = ' ';
-        if (high >= 0 && hex_digit((uint8_t)from[1]) >= 0) {
-            int byte = high * 16 + hex_digit((uint8_t)from[1]);
-            *text = (char)(byte ? byte : '\n'); /* a zero must be refused, not end the name */
-            from += 2;
-        }
-    }
+    size_t n = percent_decode(slice_str(text), PERCENT_PLUS_IS_SPACE, (uint8_t *)text, NULL).n;
+    text[n] = '\0';
+    for (size_t i = strlen(text); i < n; i += strlen(text + i))
+        text[i] = '\n'; /* a NUL must be rejected instead of ending the name */
 }
 
 static void cut_last(char *text, char letter)

@@ -23,7 +23,7 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [fixtures['cmd/ctl'], fixtures['etcd/client'], all_folders, cmocka]),
+      dependencies: [fixtures['cmd/ctl'], fixtures['etcd/client'], folders['cmd/ctl'], cmocka]),
     args: name == 'table' ? [man_dir / 'moat-ctl.1.scd'] : [],
     kwargs: tap)
 endforeach

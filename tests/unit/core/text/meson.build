@@ -1,8 +1,11 @@
 foreach name : [
   'gotext',
+  'host_url',
   'json_lex',
+  'percent',
   'shell_quote',
   'url',
+  'url_split',
   'utf8',
 ]
   test(folder / name,

@@ -5,6 +5,6 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [all_folders, cmocka]),
+      dependencies: [folders['ssh/hub'], cmocka]),
     kwargs: tap)
 endforeach
