@@ -182,10 +182,10 @@ uint64_t client_call_lost(struct client *c, const struct client_call *call)
     const struct connector *k = &c->connector;
     connector_lose(&c->connector, client_call_turn(call), client_call_is_served(call),
                    client_call_status(call));
-    uint64_t ms = CLIENT_RETRY_MS;
-    for (size_t rounds = k->failures / k->count; rounds > 1 && ms < CLIENT_RETRY_MS_MAX; rounds--)
-        ms *= 2;
-    return client_now_ns() + earlier(ms, CLIENT_RETRY_MS_MAX) * NS_PER_MS;
+    struct backoff b = {.last_ms = CLIENT_RETRY_MS};
+    for (size_t n = k->failures / k->count; n > 1 && b.last_ms < CLIENT_RETRY_MS_MAX; n--)
+        backoff_next(&b, CLIENT_RETRY_MS, CLIENT_RETRY_MS_MAX);
+    return client_now_ns() + b.last_ms * NS_PER_MS;
 }
 
 enum rc client_await(struct client *c, struct client_call *call, uint64_t deadline_ns,
@@ -220,10 +220,10 @@ struct client_unary {
     unsigned logins; /* its client's, when the attempt began */
 };
 
-static void start_timer(struct client_unary *u, uint64_t rest_ms)
+static void start_timer(struct client_unary *u, uint64_t delay_ms)
 {
     uint64_t until =
-        u->resting ? earlier(client_deadline(rest_ms), u->deadline_ns) : u->deadline_ns;
+        u->resting ? earlier(client_deadline(delay_ms), u->deadline_ns) : u->deadline_ns;
     if (until != CLIENT_FOREVER)
         timer_start(u->client->loop->timers, &u->timer, until);
 }

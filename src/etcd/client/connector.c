@@ -15,7 +15,6 @@ void connector_init(struct connector *k, struct io_loop *loop, const struct clie
 {
     *k = (struct connector){.loop = loop, .opt = opt, .count = opt->endpoints_n};
     k->timer.fire = on_timer;
-    k->rest_ms = CLIENT_RETRY_MS;
     k->endpoints = mem_calloc(k->count, sizeof(*k->endpoints));
     for (size_t i = 0; i < k->count; i++) {
         struct fetch_endpoint *at = &k->endpoints[i];
@@ -184,8 +183,7 @@ static void move_on(struct connector *k, const char *sentence)
     if (++k->tried < k->count)
         return;
     k->tried = 0;
-    start_timer(k, k->rest_ms);
-    k->rest_ms = k->rest_ms * 2 < CLIENT_RETRY_MS_MAX ? k->rest_ms * 2 : CLIENT_RETRY_MS_MAX;
+    start_timer(k, backoff_next(&k->backoff, CLIENT_RETRY_MS, CLIENT_RETRY_MS_MAX));
 }
 
 enum rc connector_ready(struct connector *k, bool proven)
@@ -210,7 +208,7 @@ enum rc connector_ready(struct connector *k, bool proven)
         if (!k->proof) /* which has its time */
             stop_timer(k);
         k->tried = 0;
-        k->rest_ms = CLIENT_RETRY_MS;
+        backoff_reset(&k->backoff);
         k->used = true;
         return rc;
     }

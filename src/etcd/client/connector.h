@@ -7,6 +7,7 @@
 #ifndef MOAT_ETCD_CLIENT_CONNECTOR_H
 #define MOAT_ETCD_CLIENT_CONNECTOR_H
 
+#include "core/base/backoff.h"
 #include "etcd/client/client.h"
 
 struct connector {
@@ -18,7 +19,7 @@ struct connector {
     struct client_conn *conn;
     struct client_call *proof; /* under way: can it serve? */
     struct timer timer;        /* an endpoint's time, or a rest between rounds */
-    uint64_t rest_ms;
+    struct backoff backoff;
     size_t tried;    /* in this round */
     unsigned turn;   /* of the endpoint in use: an earlier turn's calls say nothing about it */
     size_t failures; /* in a row, of whatever endpoint */

@@ -1,5 +1,6 @@
 #include "etcd/discovery/registry.h"
 
+#include "core/base/backoff.h"
 #include "etcd/conf/peers.h"
 
 #include <inttypes.h>
@@ -12,7 +13,7 @@ struct meeting {
     bool entered;                    /* it has tried to, since this start */
     size_t told;                     /* so many entries are in the log */
     bool waiting;                    /* and so is that we wait */
-    uint64_t retry_ms;
+    struct backoff backoff;
 };
 
 static void tell_entries(struct meeting *m, const struct roster *roster, size_t found)
@@ -36,7 +37,8 @@ static enum rc enter(struct meeting *m, struct err *err)
     m->entered = true;
     enum rc rc = m->registry->ops->enter(m->registry, m->self, err);
     /* A service that forgets each entry is not written to without a pause. */
-    return rc == RC_OK && again ? search_rest(m->registry->search, m->retry_ms) : rc;
+    uint64_t ms = backoff_peek(&m->backoff, REGISTRY_RETRY_MS, REGISTRY_RETRY_MS_MAX);
+    return rc == RC_OK && again ? search_rest(m->registry->search, ms) : rc;
 }
 
 static enum rc await_others(struct meeting *m, uint64_t index, const struct roster_view *view,
@@ -49,7 +51,7 @@ static enum rc await_others(struct meeting *m, uint64_t index, const struct rost
     m->waiting = true;
     enum rc rc = r->ops->wait(r, index, client_deadline(REGISTRY_WAIT_MS), err);
     if (rc == RC_OK)
-        m->retry_ms = REGISTRY_RETRY_MS;
+        backoff_reset(&m->backoff);
     return rc == RC_OK ? search_rest(r->search, REGISTRY_REST_MS) : rc;
 }
 
@@ -90,10 +92,9 @@ static enum rc take_turn(struct meeting *m, struct buf *out, struct err *err)
 
 static enum rc back_off(struct meeting *m, const struct err *why)
 {
-    uint64_t ms = m->retry_ms;
+    uint64_t ms = backoff_next(&m->backoff, REGISTRY_RETRY_MS, REGISTRY_RETRY_MS_MAX);
     log_warn(m->log, "retry connecting to discovery service", "url", STR(m->registry->place),
              "reason", STR(why->text), "backoff", NS(ms * NS_PER_MS));
-    m->retry_ms = ms < REGISTRY_RETRY_MS_MAX / 2 ? ms * 2 : REGISTRY_RETRY_MS_MAX;
     return search_rest(m->registry->search, ms);
 }
 
@@ -103,10 +104,7 @@ enum rc registry_meet(struct registry *r, struct buf *out, struct err *err)
     char id[17];
     snprintf(id, sizeof(id), "%" PRIx64, s->self);
     const struct roster_entry self = {slice_str(id), slice_str(s->conf->initial_cluster)};
-    struct meeting m = {.registry = r,
-                        .log = s->log,
-                        .self = s->joins ? &self : NULL,
-                        .retry_ms = REGISTRY_RETRY_MS};
+    struct meeting m = {.registry = r, .log = s->log, .self = s->joins ? &self : NULL};
     log_info(s->log, "discovery.begins", "url", STR(r->place));
     for (;;) {
         struct err why = {0};

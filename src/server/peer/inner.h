@@ -2,6 +2,7 @@
 #ifndef MOAT_SERVER_PEER_INNER_H
 #define MOAT_SERVER_PEER_INNER_H
 
+#include "core/base/backoff.h"
 #include "core/base/frames.h"
 #include "server/peer/hello.h"
 #include "server/peer/peers.h"
@@ -34,10 +35,10 @@ struct peers {
     size_t guest_n;
     uint64_t seen; /* of member_peers_version */
     struct list sources;
-    enum rc source_rc;   /* of what one of them did last: a failure is said once */
-    struct fetch *fetch; /* NULL: none */
-    uint64_t rest_ns;    /* none begins until then */
-    uint64_t rest_ms;    /* the last such pause */
+    enum rc source_rc;      /* of what one of them did last: a failure is said once */
+    struct fetch *fetch;    /* NULL: none */
+    uint64_t rest_ns;       /* none begins until then */
+    struct backoff backoff; /* delay after a snapshot could not be stored */
     struct tallies tallies;
     struct pins *pins; /* NULL until a key is checked */
     struct removal removal;

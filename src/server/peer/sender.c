@@ -1,5 +1,6 @@
 #include "server/peer/sender.h"
 
+#include "core/base/backoff.h"
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/rd.h"
@@ -42,7 +43,7 @@ struct outlet {
     struct layer *bottom; /* once it is connected: TLS, or our own */
     struct frames in;
     struct timer timer; /* the next try, the end of this one, or the next ping */
-    uint64_t rest_ms;
+    struct backoff backoff;
     uint64_t heard_ns;
     uint64_t rtt_ns;
     char address[IO_PEER_TEXT_MAX]; /* that its name had last */
@@ -111,8 +112,8 @@ static void rest(struct outlet *o, const char *why)
         return;
     }
     complain(o, why);
-    start_timer(o, o->rest_ms + rng_below(o->peers->env->rng, o->rest_ms));
-    o->rest_ms = o->rest_ms * 2 < OUTLET_RETRY_MS_MAX ? o->rest_ms * 2 : OUTLET_RETRY_MS_MAX;
+    uint64_t ms = backoff_next(&o->backoff, OUTLET_RETRY_MS_MIN, OUTLET_RETRY_MS_MAX);
+    start_timer(o, ms + rng_below(o->peers->env->rng, ms));
 }
 
 /* ---- The layer ---- */
@@ -188,7 +189,7 @@ static void begin_speech(struct outlet *o)
 {
     struct peers *p = o->peers;
     o->state = OUTLET_SPEAKS;
-    o->rest_ms = OUTLET_RETRY_MS_MIN;
+    backoff_reset(&o->backoff);
     o->heard_ns = env_now_ns(p->env);
     if (o->told)
         log_info(p->env->log, "peer.connected", "remote-peer-id", HEX64(o->id), "url",
@@ -532,7 +533,7 @@ void outlet_move(struct outlet *o, const char *urls)
 struct outlet *outlet_new(struct peers *p, uint64_t id, const char *urls)
 {
     struct outlet *o = mem_zalloc(sizeof(*o));
-    *o = (struct outlet){.peers = p, .id = id, .rest_ms = OUTLET_RETRY_MS_MIN};
+    *o = (struct outlet){.peers = p, .id = id};
     o->timer.fire = on_timer;
     outlet_move(o, urls);
     return o;

@@ -219,10 +219,8 @@ static bool end_step(struct step *s)
         give_up_for_good(s->fetch, s->err.text);
         return false;
     }
-    p->rest_ms = p->rest_ms ? 2 * p->rest_ms : FETCH_LOOK_MS;
-    if (p->rest_ms > FETCH_REST_MS)
-        p->rest_ms = FETCH_REST_MS;
-    p->rest_ns = env_now_ns(p->env) + p->rest_ms * NS_PER_MS;
+    uint64_t ms = backoff_next(&p->backoff, FETCH_LOOK_MS, FETCH_REST_MS);
+    p->rest_ns = env_now_ns(p->env) + ms * NS_PER_MS;
     give_up(s->fetch, s->err.text);
     return false;
 }

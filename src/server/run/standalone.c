@@ -44,7 +44,8 @@ static void begin_round(struct singles *s)
     s->round++;
     for (size_t i = 0; i < conf->member_count; i++)
         s->asked[i] = ask(s, &conf->members[i]);
-    env_after(io_loop_env(s->others->loop), &s->timer, (uint64_t)s->wait_ms * NS_PER_MS);
+    uint64_t ms = backoff_next(&s->backoff, SINGLES_FIRST_MS, SINGLES_MAX_MS);
+    env_after(io_loop_env(s->others->loop), &s->timer, ms * NS_PER_MS);
 }
 
 static void end_round(struct timer *t)
@@ -56,7 +57,6 @@ static void end_round(struct timer *t)
         if (is_single(s->asked[i], &conf->members[i]))
             found = url_of(s, &conf->members[i])->text;
     singles_end(s);
-    s->wait_ms = s->wait_ms * 2 < SINGLES_MAX_MS ? s->wait_ms * 2 : SINGLES_MAX_MS;
     if (s->on_round(s, found))
         begin_round(s);
 }
@@ -64,7 +64,7 @@ static void end_round(struct timer *t)
 void singles_begin(struct singles *s)
 {
     s->timer.fire = end_round;
-    s->wait_ms = SINGLES_FIRST_MS;
+    backoff_reset(&s->backoff);
     begin_round(s);
 }
 

@@ -6,6 +6,7 @@
 #ifndef MOAT_SERVER_RUN_STANDALONE_H
 #define MOAT_SERVER_RUN_STANDALONE_H
 
+#include "core/base/backoff.h"
 #include "etcd/conf/cluster.h"
 #include "net/fetch/request.h"
 #include "server/run/peer_transport.h"
@@ -20,7 +21,7 @@ struct singles { /* {0}: not looking */
      * Returns false to end the search. */
     bool (*on_round)(struct singles *s, const char *url);
     struct timer timer;
-    uint32_t wait_ms;
+    struct backoff backoff;
     size_t round;
     struct fetch_request *asked[CONF_MEMBERS_MAX]; /* as in conf->members; NULL: not asked */
 };

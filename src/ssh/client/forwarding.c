@@ -136,7 +136,7 @@ static void take_grant(struct forward *f, struct slice body)
         tunnel_say(t, SSHCONF_LOG_INFO, "Allocated port %u for remote forward to %s",
                    f->listen.port, target);
     }
-    tunnel_say(t, f->pause_ms ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG,
+    tunnel_say(t, f->backoff.last_ms ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG,
                "remote forward success for: listen %s, connect %s",
                ssh_place_text(&f->listen, listen), target);
     f->uplink->said_shows &= !f->has_listened;
@@ -172,18 +172,18 @@ static void take_refusal(struct forward *f)
     snprintf(f->failure, sizeof(f->failure), "%s", reason_for_refusal(f));
     *u->said = '\0';
     tunnel_say(t,
-               is_fatal      ? SSHCONF_LOG_ERROR
-               : f->pause_ms ? SSHCONF_LOG_DEBUG
-                             : SSHCONF_LOG_INFO,
+               is_fatal             ? SSHCONF_LOG_ERROR
+               : f->backoff.last_ms ? SSHCONF_LOG_DEBUG
+                                    : SSHCONF_LOG_INFO,
                "%s: remote port forwarding failed for listen %s\n%s: %s",
                is_fatal ? "Error" : "Warning", where, u->host->alias, f->failure);
     f->listen.port = f->is->listen.port; /* if the server has chosen it, any other will do */
     if (!f->has_listened)
-        f->pause_ms = TUNNEL_PAUSE_MS_MAX;
+        f->backoff.last_ms = TUNNEL_PAUSE_MS_MAX;
     if (is_fatal)
         tunnel_end(t, TUNNEL_FAILED);
     else if (t->opt.reconnect)
-        tunnel_back_off(t, &f->again, &f->pause_ms,
+        tunnel_back_off(t, &f->again, &f->backoff,
                         is_near ? TUNNEL_PAUSE_MS_NEAR : TUNNEL_PAUSE_MS_MAX);
 }
 
@@ -273,7 +273,7 @@ void forwards_lose(struct uplink *u)
         if (f->uplink != u || !f->is->remote)
             continue;
         f->listens = false;
-        f->pause_ms = 0;
+        backoff_reset(&f->backoff);
         timer_stop(u->tunnel->env->timers, &f->again);
     }
 }

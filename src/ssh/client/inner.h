@@ -5,6 +5,7 @@
 #ifndef MOAT_SSH_CLIENT_INNER_H
 #define MOAT_SSH_CLIENT_INNER_H
 
+#include "core/base/backoff.h"
 #include "core/base/list.h"
 #include "core/cli/cli.h"
 #include "net/io/listener.h"
@@ -19,7 +20,7 @@ struct uplink {
     const struct sshconf_host *host;
     struct link *link;
     struct timer again;
-    uint32_t pause_ms;
+    struct backoff backoff;
     uint32_t failures; /* since the last login */
     uint64_t logins;
     uint64_t since_ns; /* it is up, or away */
@@ -43,7 +44,7 @@ struct forward {
     struct io_listener *listeners[FORWARD_LISTENERS];
     size_t n_listeners;
     struct timer again;
-    uint32_t pause_ms;
+    struct backoff backoff;
     bool listens;
     bool has_listened;
     char failure[SSH_TEXT_MAX]; /* the last: of listening, or of a connection */
@@ -96,14 +97,13 @@ static inline void tunnel_say(const struct tunnel *t, enum sshconf_log level, co
     va_end(args);
 }
 
-/* Double a pause, and wait for between half and all of it: clients that have lost a host together
- * do not come back together. */
-static inline void tunnel_back_off(struct tunnel *t, struct timer *again, uint32_t *pause_ms,
+/* Start the retry timer with a random delay between half and all of the next backoff delay, so that
+ * clients that lose a host at the same time do not reconnect at the same time. */
+static inline void tunnel_back_off(struct tunnel *t, struct timer *again, struct backoff *b,
                                    uint32_t max_ms)
 {
-    *pause_ms = *pause_ms ? 2 * *pause_ms : TUNNEL_PAUSE_MS_MIN;
-    *pause_ms = *pause_ms < max_ms ? *pause_ms : max_ms;
-    env_after(t->env, again, rng_between(t->env->rng, *pause_ms / 2, *pause_ms) * NS_PER_MS);
+    uint64_t ms = backoff_next(b, TUNNEL_PAUSE_MS_MIN, max_ms);
+    env_after(t->env, again, rng_between(t->env->rng, ms / 2, ms) * NS_PER_MS);
 }
 
 static inline struct ssh_session *uplink_session(const struct uplink *u) /* NULL: it is away */

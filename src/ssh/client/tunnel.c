@@ -57,9 +57,9 @@ static void try_later(struct uplink *u, enum rc rc)
     struct tunnel *t = u->tunnel;
     bool is_near = env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_NEAR_S * NS_PER_S;
     bool is_counted = u->logins == 0 && t->opt.first_attempts > 0;
-    if ((is_refusal(rc) || is_counted) && u->pause_ms < TUNNEL_PAUSE_MS_NEAR)
-        u->pause_ms = TUNNEL_PAUSE_MS_NEAR;
-    tunnel_back_off(t, &u->again, &u->pause_ms,
+    if ((is_refusal(rc) || is_counted) && u->backoff.last_ms < TUNNEL_PAUSE_MS_NEAR)
+        u->backoff.last_ms = TUNNEL_PAUSE_MS_NEAR;
+    tunnel_back_off(t, &u->again, &u->backoff,
                     is_refusal(rc) ? TUNNEL_PAUSE_MS_MAX
                     : is_near      ? TUNNEL_PAUSE_MS_NEAR
                                    : TUNNEL_PAUSE_MS_FAR);
@@ -71,7 +71,8 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     struct tunnel *t = u->tunnel;
     bool is_news = u->failures++ == 0 || strcmp(u->failure, why) != 0;
     if (u->is_up) {
-        u->pause_ms = env_now_ns(t->env) - u->since_ns < STEADY_NS ? u->pause_ms : 0;
+        if (env_now_ns(t->env) - u->since_ns >= STEADY_NS)
+            backoff_reset(&u->backoff);
         u->since_ns = env_now_ns(t->env);
     }
     u->link = NULL;
