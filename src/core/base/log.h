@@ -62,16 +62,6 @@ void log_event(struct log *log, enum log_level level, const char *event,
 #define log_warn(log, ...)  LOG_AT(log, LOG_WARN, __VA_ARGS__, )
 #define log_error(log, ...) LOG_AT(log, LOG_ERROR, __VA_ARGS__, )
 
-/* For lines that any client can cause: at most one line a second, with the number of events since
- * the last one. {0} is the beginning. */
-#define LOG_SPARSE_NS 1000000000u
-struct log_sparse {
-    uint64_t next_ns;
-    uint64_t count;
-};
-/* Count an event. Returns the number to log, or 0: write no line now. */
-uint64_t log_sparse_count(struct log_sparse *s, uint64_t now_ns);
-
 const char *log_level_name(enum log_level level); /* "debug" … "fatal", as etcd's --log-level */
 
 #endif

@@ -2,7 +2,36 @@
 
 #include "core/base/log.h"
 
-static void tell(struct log_limit *r)
+static uint64_t window_count(struct log_window *w, uint64_t now_ns)
+{
+    if (now_ns >= w->until_ns)
+        *w = (struct log_window){.until_ns = now_ns + LOG_WINDOW_NS, .previous = w->count};
+    return ++w->count;
+}
+
+uint64_t log_window_add(struct log_window *w, uint64_t now_ns)
+{
+    return window_count(w, now_ns - now_ns % LOG_WINDOW_NS);
+}
+
+uint64_t log_window_due(struct log_window *w, uint64_t now_ns)
+{
+    if (window_count(w, now_ns) > 1)
+        return 0;
+    /* The previous window's first event was logged. Its other events and this one were not. */
+    return w->previous ? w->previous : 1;
+}
+
+bool log_bucket_take(struct log_bucket *b, uint64_t now_ms, uint64_t every_ms, uint64_t burst)
+{
+    uint64_t spent_ms = (b->full_ms > now_ms ? b->full_ms - now_ms : 0) + every_ms;
+    if (spent_ms > burst * every_ms)
+        return false;
+    b->full_ms = now_ms + spent_ms;
+    return true;
+}
+
+static void report_counts(struct log_limit *r)
 {
     struct log *log = r->env->log;
     for (size_t i = 0; i < r->n; i++) {
@@ -22,7 +51,7 @@ static void tick(struct timer *t)
 {
     struct log_limit *r = CONTAINER_OF(t, struct log_limit, tick);
     size_t kept = 0;
-    tell(r);
+    report_counts(r);
     for (size_t i = 0; i < r->n; i++) {
         struct log_limit_kind *kind = &r->kinds[i];
         if (kind->more == 0) {
@@ -46,7 +75,7 @@ void log_limit_init(struct log_limit *r, struct env *env, const char *event)
 void log_limit_fini(struct log_limit *r)
 {
     timer_stop(r->env->timers, &r->tick);
-    tell(r);
+    report_counts(r);
     for (size_t i = 0; i < r->n; i++)
         buf_fini(&r->kinds[i].user);
     r->n = 0;

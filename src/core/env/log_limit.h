@@ -1,7 +1,7 @@
-/* log_limit - limits log lines that a client can cause as often as it likes.
+/* log_limit - rate limits for log lines that a client can cause as often as it likes.
  *
- * For each user and method the first line is written at once. Further ones are only counted, and
- * every LOG_LIMIT_NS one line with the same event name says how many "more" there were. */
+ * A log_window counts the events of one second. A log_bucket allows a burst and then a steady rate.
+ * A log_limit counts the events of each user and method, and logs the totals from a timer. */
 #ifndef MOAT_CORE_ENV_LOG_LIMIT_H
 #define MOAT_CORE_ENV_LOG_LIMIT_H
 
@@ -9,8 +9,29 @@
 #include "core/base/timers.h"
 #include "core/env/env.h"
 
+#define LOG_WINDOW_NS   NS_PER_S
 #define LOG_LIMIT_NS    (10ull * NS_PER_S)
-#define LOG_LIMIT_KINDS 256u /* pairs of user and method; any others are counted together */
+#define LOG_LIMIT_KINDS 256u /* pairs of user and method; any further pairs are counted together   \
+                              */
+
+struct log_window {
+    uint64_t until_ns;
+    uint64_t count;
+    uint64_t previous; /* the number of events in the last earlier window that had any */
+};
+
+/* Count an event. Returns the number of events so far in the current second of the clock. */
+uint64_t log_window_add(struct log_window *w, uint64_t now_ns);
+/* Count an event, for log lines that must be at least one second apart. Returns 0 if the caller
+ * must not log now, and otherwise the number of events since the previous line. */
+uint64_t log_window_due(struct log_window *w, uint64_t now_ns);
+
+struct log_bucket {
+    uint64_t full_ms; /* the time at which a whole burst is allowed again */
+};
+
+/* Return true if the caller may log a line: burst lines at once, then one line per every_ms. */
+bool log_bucket_take(struct log_bucket *b, uint64_t now_ms, uint64_t every_ms, uint64_t burst);
 
 struct log_limit {
     struct env *env;
@@ -19,16 +40,17 @@ struct log_limit {
     struct log_limit_kind {
         struct buf user;
         const char *method;
-        uint64_t more; /* not reported yet */
+        uint64_t more; /* the number of events that have not been reported yet */
     } kinds[LOG_LIMIT_KINDS];
     size_t n;
     uint64_t others;
 };
 
 void log_limit_init(struct log_limit *r, struct env *env, const char *event);
-void log_limit_fini(struct log_limit *r); /* reports what is left */
+void log_limit_fini(struct log_limit *r); /* logs the counts that have not been reported yet */
 
-/* Count one event. True: the caller writes the line. method must stay valid. */
+/* Count an event. Returns true for the first event of this user and method, which the caller logs.
+ * The number of further events is logged every LOG_LIMIT_NS. method must remain valid. */
 bool log_limit_first(struct log_limit *r, struct slice user, const char *method);
 
 #endif

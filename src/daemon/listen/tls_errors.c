@@ -156,15 +156,11 @@ static void log_refusal(struct refusals *r, struct slice address, const struct t
 /* Whoever connects again and again must not fill the log. */
 static bool may_log(struct refusals *r)
 {
-    uint64_t second = env_now_ns(r->env) / NS_PER_S;
-    if (second != r->second) {
-        if (r->lines > TLS_ERRORS_LINES_MAX)
-            log_warn(r->env->log, "tls.more_refusals", "endpoint", STR(r->endpoint), "count",
-                     U64(r->lines - TLS_ERRORS_LINES_MAX));
-        r->second = second;
-        r->lines = 0;
-    }
-    return ++r->lines <= TLS_ERRORS_LINES_MAX;
+    uint64_t count = log_window_add(&r->window, env_now_ns(r->env));
+    if (count == 1 && r->window.previous > TLS_ERRORS_LINES_MAX)
+        log_warn(r->env->log, "tls.more_refusals", "endpoint", STR(r->endpoint), "count",
+                 U64(r->window.previous - TLS_ERRORS_LINES_MAX));
+    return count <= TLS_ERRORS_LINES_MAX;
 }
 
 void tls_errors_add(struct refusals *r, struct slice address, const struct tls_failure *f)

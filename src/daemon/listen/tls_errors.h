@@ -4,6 +4,7 @@
 #define MOAT_DAEMON_LISTEN_TLS_ERRORS_H
 
 #include "core/env/env.h"
+#include "core/env/log_limit.h"
 #include "etcd/conf/conf.h"
 #include "net/tls/failure.h"
 
@@ -15,8 +16,7 @@ struct refusals {
     const char *endpoint; /* "client" or "peer" */
     const char *flags;    /* "--" or "--peer-": how the names of its flags begin */
     const char *suites;   /* the flag for cipher suites; NULL: the server's */
-    uint64_t second;      /* the last one that had any, … */
-    uint64_t lines;       /* … and how many */
+    struct log_window window;
     uint64_t counts[TLS_FAULT_COUNT];
 };
 

@@ -61,7 +61,7 @@ bool http_conn_over_budget(const struct http_conn *c)
 
 void http_conn_limited(struct http_conn *c, const char *limit)
 {
-    uint64_t closed = c->conns ? log_sparse_count(&c->conns->limited, env_now_ns(c->env)) : 1;
+    uint64_t closed = c->conns ? log_window_due(&c->conns->limited, env_now_ns(c->env)) : 1;
     if (closed > 0)
         log_info(c->env->log, "http.limit", "limit", STR(limit), "peer", BYTES(c->peer.address),
                  "closed", U64(closed));

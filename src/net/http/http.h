@@ -15,6 +15,7 @@
 #include "core/base/list.h"
 #include "core/env/env.h"
 #include "core/env/layer.h"
+#include "core/env/log_limit.h"
 
 struct http_stream;
 struct http_conn;
@@ -203,7 +204,7 @@ struct http_budget {
 /* What the connections of a server have in common. {0} begins. */
 struct http_conns {
     struct list open;
-    struct log_sparse limited; /* for the log: connections that a limit has ended */
+    struct log_window limited; /* for the log: connections that a limit has ended */
 };
 
 struct http_options {

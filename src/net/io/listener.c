@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/env/log_limit.h"
 #include "core/env/metrics.h"
 #include "net/io/conn_limit.h"
 #include "net/io/conn_private.h"
@@ -41,9 +42,9 @@ struct io_listener {
     int reserve;              /* a descriptor to give up when there is none left; -1: gone */
     struct share_event event; /* queued in opt.share; no socket is polled meanwhile */
     struct timer rest;        /* active: not accepting for a moment */
-    struct log_sparse over_limit;
-    struct log_sparse no_fds;
-    struct log_sparse made_room;
+    struct log_window over_limit;
+    struct log_window no_fds;
+    struct log_window made_room;
     dev_t dev; /* Unix: the file that we made */
     ino_t ino;
 };
@@ -227,11 +228,11 @@ static enum rc open_tcp(struct io_listener *l, struct io_sockaddr *addrs, size_t
 
 /* ---- accepting ---- */
 
-static void complain(struct io_listener *l, struct log_sparse *c, const char *event,
+static void complain(struct io_listener *l, struct log_window *c, const char *event,
                      const char *reason)
 {
     l->loop->stats.refused++;
-    uint64_t closed = log_sparse_count(c, env_now_ns(&l->loop->env));
+    uint64_t closed = log_window_due(c, env_now_ns(&l->loop->env));
     if (closed > 0)
         log_warn(l->loop->env.log, event, "address", STR(l->text), "reason", STR(reason), "closed",
                  U64(closed), "open", U64(l->admit.total));

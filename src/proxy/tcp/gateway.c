@@ -1,6 +1,7 @@
 #include "proxy/tcp/gateway.h"
 
 #include "core/base/mem.h"
+#include "core/env/log_limit.h"
 #include "core/os/random.h"
 #include "net/io/dial.h"
 #include "net/io/listener.h"
@@ -44,7 +45,7 @@ struct tcp_gateway {
     uint64_t active;
     uint64_t probed;  /* their probe counts: they have not answered since it was made */
     uint64_t looping; /* they lead back here, and get no client even as the last */
-    struct log_sparse dropped;
+    struct log_window dropped;
     bool closing;
 };
 
@@ -384,7 +385,7 @@ static bool choose(struct passenger *p)
         p->tried |= p->remote->bit;
         return true;
     }
-    uint64_t count = log_sparse_count(&g->dropped, env_now_ns(g->env));
+    uint64_t count = log_window_due(&g->dropped, env_now_ns(g->env));
     if (count == 0)
         return false;
     log_warn(g->env->log, "gateway.no_endpoint", "closed", U64(count), "why",

@@ -87,7 +87,7 @@ void director_fail(struct director *d, const struct fetch_pool *up, const char *
     if (!e || e->held_ns > now_ns)
         return;
     /* Without a hold every request would leave a line. */
-    if (hold_ns >= LOG_SPARSE_NS || e->held_ns == 0 || now_ns - e->held_ns >= LOG_SPARSE_NS)
+    if (hold_ns >= LOG_WINDOW_NS || e->held_ns == 0 || now_ns - e->held_ns >= LOG_WINDOW_NS)
         log_warn(env->log, "marked endpoint unavailable", "endpoint", STR(fetch_pool_url(up)),
                  "why", STR(why), "for", NS(hold_ns));
     e->rank = ++d->last_rank;

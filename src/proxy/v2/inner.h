@@ -3,6 +3,7 @@
 #ifndef MOAT_PROXY_V2_INNER_H
 #define MOAT_PROXY_V2_INNER_H
 
+#include "core/env/log_limit.h"
 #include "proxy/v2/proxy.h"
 #include "proxy/v2/stats.h"
 
@@ -15,7 +16,7 @@ struct proxy {
     struct scout *scout; /* NULL: it was stopped */
     struct list errands;
     size_t errand_count;
-    struct log_sparse refused;
+    struct log_window refused;
     char via_text[32];
     struct slice via;
     struct proxy_stats stats;

@@ -44,7 +44,7 @@ void proxy_refuse(struct proxy *p, struct http_stream *s, const struct http_requ
                   struct proxy_error e)
 {
     struct answer a = {e.status, "application/json", explain(e.why)};
-    uint64_t count = log_sparse_count(&p->refused, env_now_ns(p->env));
+    uint64_t count = log_window_due(&p->refused, env_now_ns(p->env));
     if (count > 0)
         log_warn(p->env->log, "proxy.refused", "what", STR(e.message), "why", STR(e.why),
                  "requests", U64(count));

@@ -1,6 +1,7 @@
 #include "ssh/hub/audit.h"
 
 #include "core/base/mem.h"
+#include "core/env/log_limit.h"
 #include "core/os/chain_log.h"
 #include "wire/json_encode.h"
 
@@ -37,10 +38,10 @@ struct audit {
     struct env *env;
     char *path;
     int fd;
-    char hash[RECORD_HASH_LEN + 1];             /* of the last line */
-    struct buf rest;                            /* of that line: the disk has not taken it yet */
-    uint64_t spent_until_ms[AUDIT_RATIONS + 1]; /* the last is the strangers' */
-    uint64_t omitted, lost, torn_bytes;         /* since that line */
+    char hash[RECORD_HASH_LEN + 1];               /* of the last line */
+    struct buf rest;                              /* of that line: the disk has not taken it yet */
+    struct log_bucket buckets[AUDIT_RATIONS + 1]; /* the last one is for denied logins */
+    uint64_t omitted, lost, torn_bytes;           /* since that line */
     bool failing;
 };
 
@@ -107,7 +108,7 @@ enum rc audit_open(struct env *env, const char *path, struct audit **out, struct
     return rc;
 }
 
-static size_t ration_of(const struct audit_event *e)
+static size_t bucket_of(const struct audit_event *e)
 {
     size_t sum = 0;
     for (const char *c = e->key; c && *c; c++) /* a fingerprint is a hash already */
@@ -115,17 +116,14 @@ static size_t ration_of(const struct audit_event *e)
     return e->kind == AUDIT_STRANGER ? AUDIT_RATIONS : sum % AUDIT_RATIONS;
 }
 
-static bool within_ration(struct audit *a, const struct audit_event *e)
+static bool within_rate_limit(struct audit *a, const struct audit_event *e)
 {
     uint64_t every_ms = kinds[e->kind].every_ms;
     if (every_ms == 0)
         return true;
-    uint64_t *until_ms = &a->spent_until_ms[ration_of(e)];
     uint64_t now_ms = env_now_ns(a->env) / NS_PER_MS;
-    uint64_t spent_ms = *until_ms > now_ms ? *until_ms - now_ms : 0;
-    if (spent_ms + every_ms > AUDIT_BURST * every_ms)
+    if (!log_bucket_take(&a->buckets[bucket_of(e)], now_ms, every_ms, AUDIT_BURST))
         return false;
-    *until_ms = now_ms + spent_ms + every_ms;
     struct statvfs disk;
     return e->kind != AUDIT_STRANGER || fstatvfs(a->fd, &disk) != 0 ||
            disk.f_bavail >= disk.f_blocks / 10 || disk.f_bavail * disk.f_frsize >= AUDIT_RESERVE;
@@ -214,7 +212,7 @@ static void append(struct audit *a, const struct kind *kind, const struct audit_
 
 void audit_write(struct audit *a, const struct audit_event *e)
 {
-    if (a && within_ration(a, e))
+    if (a && within_rate_limit(a, e))
         append(a, &kinds[e->kind], e);
     else if (a)
         a->omitted++;

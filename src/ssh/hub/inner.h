@@ -40,7 +40,7 @@ struct hub_counts {
 struct hub {
     const struct hub_options *opt;
     struct hub_log log;
-    struct hub_noise noise; /* of strangers */
+    struct log_window noise; /* of strangers */
     struct io_loop *loop;
     struct env *env;
     struct keeper *keeper;
@@ -140,7 +140,7 @@ struct tenant {
     struct list credentials;
     struct list spare; /* its endpoints on picked ports that nobody serves */
     struct splice_rate rate;
-    struct hub_noise noise;
+    struct log_window noise;
 };
 
 struct account *account_find(const struct hub *hub, const char *name); /* NULL: none */

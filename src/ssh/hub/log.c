@@ -96,12 +96,10 @@ void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes)
                 "%s: %s: %s", sshconf_where(n->at, where), weights[n->weight], n->text);
 }
 
-bool hub_log_admit(struct hub_log *l, struct hub_noise *noise)
+bool hub_log_admit(struct hub_log *l, struct log_window *noise)
 {
-    uint64_t second = io_clock_now_ns() / NS_PER_S;
-    if (second != noise->second)
-        *noise = (struct hub_noise){second};
-    if (noise->lines == HUB_LOG_NOISE_PER_S)
+    uint64_t count = log_window_add(noise, io_clock_now_ns());
+    if (count == HUB_LOG_NOISE_PER_S + 1)
         HUB_INFO(l, "Suppressing similar log messages for the rest of this second.");
-    return noise->lines++ < HUB_LOG_NOISE_PER_S;
+    return count <= HUB_LOG_NOISE_PER_S;
 }

@@ -3,6 +3,7 @@
 #define MOAT_SSH_HUB_LOG_H
 
 #include "core/base/log.h"
+#include "core/env/log_limit.h"
 #include "ssh/hub/options.h"
 
 #define HUB_LOG_LINE_MAX    2048
@@ -16,12 +17,6 @@ struct hub_log {
     int starter; /* errors go there, too, while somebody waits for the start; -1: nobody */
 };
 
-/* Lines that a client can cause at no cost. {0} is the beginning. */
-struct hub_noise {
-    uint64_t second;
-    uint64_t lines;
-};
-
 MUST_USE enum rc hub_log_open(struct hub_log *l, const struct hub_options *opt, int starter,
                               struct err *err);
 void hub_log_close(struct hub_log *l);
@@ -33,7 +28,8 @@ void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...) PRINTF(3, 
 #define HUB_VERBOSE(l, ...) hub_log(l, SSHCONF_LEVEL_VERBOSE, __VA_ARGS__)
 
 void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes);
-/* May one more such line be written? The log tells of those that were left out. */
-bool hub_log_admit(struct hub_log *l, struct hub_noise *noise);
+/* Count a line that a client can cause at no cost. Returns false if the caller must skip the line
+ * because HUB_LOG_NOISE_PER_S is reached; the first skipped line of a second logs a notice. */
+bool hub_log_admit(struct hub_log *l, struct log_window *noise);
 
 #endif

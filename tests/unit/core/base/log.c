@@ -61,17 +61,6 @@ static void what_is_below_the_level_is_dropped(void **state)
     log_error(NULL, "nobody listens");
 }
 
-static void sparse_lines_say_how_many_there_were(void **state)
-{
-    (void)state;
-    struct log_sparse s = {0};
-    assert_int_equal(log_sparse_count(&s, 5), 1);
-    assert_int_equal(log_sparse_count(&s, 6), 0);
-    assert_int_equal(log_sparse_count(&s, 4 + LOG_SPARSE_NS), 0);
-    assert_int_equal(log_sparse_count(&s, 5 + LOG_SPARSE_NS), 3);
-    assert_int_equal(log_sparse_count(&s, 5 + 2 * LOG_SPARSE_NS), 1);
-}
-
 static void levels_have_etcds_names(void **state)
 {
     (void)state;
@@ -85,7 +74,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_arrive),
         cmocka_unit_test(what_is_below_the_level_is_dropped),
-        cmocka_unit_test(sparse_lines_say_how_many_there_were),
         cmocka_unit_test(levels_have_etcds_names),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

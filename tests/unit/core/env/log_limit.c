@@ -141,6 +141,43 @@ static void what_is_too_much_to_be_told_apart_is_counted_together(void **state)
     close_world(w);
 }
 
+static void sparse_lines_say_how_many_there_were(void **state)
+{
+    (void)state;
+    struct log_window w = {0};
+    assert_int_equal(log_window_due(&w, 5), 1);
+    assert_int_equal(log_window_due(&w, 6), 0);
+    assert_int_equal(log_window_due(&w, 4 + LOG_WINDOW_NS), 0);
+    assert_int_equal(log_window_due(&w, 5 + LOG_WINDOW_NS), 3);
+    assert_int_equal(log_window_due(&w, 5 + 2ull * LOG_WINDOW_NS), 1);
+}
+
+static void a_window_ends_with_the_second_of_the_clock(void **state)
+{
+    (void)state;
+    struct log_window w = {0};
+    assert_int_equal(log_window_add(&w, LOG_WINDOW_NS - 2), 1);
+    assert_int_equal(log_window_add(&w, LOG_WINDOW_NS - 1), 2);
+    assert_int_equal(w.previous, 0);
+    assert_int_equal(log_window_add(&w, LOG_WINDOW_NS), 1);
+    assert_int_equal(w.previous, 2);
+    assert_int_equal(log_window_add(&w, 9ull * LOG_WINDOW_NS), 1);
+    assert_int_equal(w.previous, 1);
+}
+
+static void a_bucket_allows_a_burst_and_then_a_steady_rate(void **state)
+{
+    (void)state;
+    struct log_bucket b = {0};
+    for (uint64_t start_ms = 1000; start_ms <= 9000; start_ms += 8000) {
+        for (int i = 0; i < 5; i++)
+            assert_int_equal(log_bucket_take(&b, start_ms, 100, 3), i < 3);
+        assert_false(log_bucket_take(&b, start_ms + 99, 100, 3));
+        assert_true(log_bucket_take(&b, start_ms + 100, 100, 3));
+        assert_false(log_bucket_take(&b, start_ms + 100, 100, 3));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +185,9 @@ int main(void)
         cmocka_unit_test(after_some_quiet_it_is_new_again),
         cmocka_unit_test(the_end_tells_what_is_left),
         cmocka_unit_test(what_is_too_much_to_be_told_apart_is_counted_together),
+        cmocka_unit_test(sparse_lines_say_how_many_there_were),
+        cmocka_unit_test(a_window_ends_with_the_second_of_the_clock),
+        cmocka_unit_test(a_bucket_allows_a_burst_and_then_a_steady_rate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
