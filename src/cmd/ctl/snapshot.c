@@ -6,6 +6,7 @@
 #include "cmd/ctl/progress.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
+#include "core/os/atomic_file.h"
 #include "core/text/gotext.h"
 
 #include <errno.h>
@@ -88,22 +89,9 @@ static int receive(struct ctl *ctl, struct saving *s)
     return code;
 }
 
-/* The file's name must survive a loss of power, too. */
-static bool sync_directory(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    char *dir = slash ? mem_printf("%.*s", (int)(slash - path + 1), path) : mem_strdup(".");
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool fine = fd >= 0 && fsync(fd) == 0;
-    if (fd >= 0)
-        close(fd);
-    free(dir);
-    return fine;
-}
-
 static int save(struct ctl *ctl, const char *path, const char *part, struct saving *s)
 {
-    s->fd = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    s->fd = atomic_file_begin(AT_FDCWD, part);
     if (s->fd < 0) {
         char *head = mem_printf("could not open %s (open %s: ", part, part);
         int code = failed(head, ")");
@@ -115,7 +103,7 @@ static int save(struct ctl *ctl, const char *path, const char *part, struct savi
         code = failed("could not fsync snapshot: ", "");
     if (close(s->fd) < 0 && code == EXIT_OK)
         code = failed("could not close file descriptor: ", "");
-    if (code == EXIT_OK && (rename(part, path) < 0 || !sync_directory(path))) {
+    if (code == EXIT_OK && !atomic_file_commit(AT_FDCWD, part, path)) {
         char *head =
             mem_printf("could not rename %s to %s (rename %s %s: ", part, path, part, path);
         code = failed(head, ")");

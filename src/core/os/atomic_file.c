@@ -44,6 +44,7 @@ static enum rc fill(int fd, const char *path, struct slice bytes, struct err *er
     return rc == RC_OK ? RC_OK : failed("write", path, errno, err);
 }
 
+/* Sync the directory that contains path. On failure errno is set, too. */
 static enum rc sync_parent(const char *path, struct err *err)
 {
     const char *slash = strrchr(path, '/');
@@ -55,7 +56,9 @@ static enum rc sync_parent(const char *path, struct err *err)
     int bad = fd < 0 || fsync(fd) != 0 ? errno : 0;
     if (fd >= 0)
         close(fd);
-    return bad == 0 ? RC_OK : failed("sync", dir, bad, err);
+    enum rc rc = bad == 0 ? RC_OK : failed("sync", dir, bad, err);
+    errno = bad;
+    return rc;
 }
 
 enum rc atomic_file_set_add(struct atomic_file_set *f, const char *path, struct slice bytes,
@@ -119,6 +122,17 @@ enum rc atomic_file_write(const char *path, struct slice bytes, enum atomic_file
         rc = atomic_file_set_commit(&f, err);
     atomic_file_set_fini(&f);
     return rc;
+}
+
+int atomic_file_begin(int dir, const char *part)
+{
+    return openat(dir, part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+}
+
+bool atomic_file_commit(int dir, const char *part, const char *path)
+{
+    return renameat(dir, part, dir, path) == 0 &&
+           (dir == AT_FDCWD ? sync_parent(path, NULL) == RC_OK : fsync(dir) == 0);
 }
 
 enum rc atomic_file_make_dir(const char *path, struct err *err)

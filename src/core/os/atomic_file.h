@@ -1,44 +1,55 @@
-/* atomic_file - certificates and keys on disk, replaced whole or not at all. */
+/* atomic_file - replaces files so that a reader or a power failure never sees a partial file.
+ *
+ * The data is written to a temporary file in the same directory and synced. That file is then
+ * renamed, and the directory is synced. */
 #ifndef MOAT_CORE_OS_ATOMIC_FILE_H
 #define MOAT_CORE_OS_ATOMIC_FILE_H
 
 #include "core/base/buf.h"
 #include "core/base/err.h"
 
-#define ATOMIC_FILE_READ_MAX (4u << 20) /* bytes of a file that is read */
+#define ATOMIC_FILE_READ_MAX (4u << 20) /* the largest file that atomic_file_read accepts */
 
 enum atomic_file_kind { ATOMIC_FILE_PUBLIC, ATOMIC_FILE_SECRET };
 
-/* Write a file so that neither a reader nor a loss of power finds half of it, by a temporary one
- * beside it. A new file has mode 0600 if it is secret, else what umask leaves of 0666. One that was
- * there keeps its owner and mode, and a symbolic link stays. A secret that replaces a file to which
- * all users had access is for its owner alone. */
+/* Create or replace a file. A new file gets mode 0600 if it is secret, and otherwise 0666 minus the
+ * umask. A replaced file keeps its owner and mode, and a symbolic link to it is followed. If a
+ * secret replaces a file that all users could access, only the owner keeps access. */
 MUST_USE enum rc atomic_file_write(const char *path, struct slice bytes, enum atomic_file_kind kind,
                                    struct err *err);
 
-/* Files that belong together, such as a key and its certificate. All are written beside their
- * places before the first gets there: a full disk changes none of them, and a server that reads
- * them meanwhile hardly ever finds a new one beside an old one. {0} is empty. */
+/* Files that are replaced together, such as a key and its certificate. All temporary files are
+ * written before the first is renamed. A full disk therefore changes none of the files, and a
+ * reader rarely sees a mix of old and new files. {0} is an empty set. */
 struct atomic_file_set {
     struct atomic_file_part {
-        char *part; /* the temporary file; NULL: it is in its place */
+        char *part; /* the path of the temporary file, or NULL after it has been renamed */
         char *path;
     } * v;
     size_t n;
 };
 
-/* Write the temporary one; everything else is as with atomic_file_write. */
+/* Write and sync the temporary file for path. Owner and mode are as for atomic_file_write. */
 MUST_USE enum rc atomic_file_set_add(struct atomic_file_set *f, const char *path,
                                      struct slice bytes, enum atomic_file_kind kind,
                                      struct err *err);
 MUST_USE enum rc atomic_file_set_commit(struct atomic_file_set *f, struct err *err);
-void atomic_file_set_fini(struct atomic_file_set *f); /* removes what was not placed */
+void atomic_file_set_fini(struct atomic_file_set *f); /* removes uncommitted temporary files */
 
-/* Make a directory of mode 0700, and those above it that are missing; their names are durable then.
- * One that is there stays as it is. */
+/* Create or truncate the temporary file part, with mode 0600, for a caller that writes and syncs
+ * the data itself. dir is a directory descriptor or AT_FDCWD. Returns -1 and sets errno on failure.
+ */
+int atomic_file_begin(int dir, const char *part);
+/* Rename the synced file part to path and sync the directory. Unless dir is AT_FDCWD, both files
+ * must be directly in dir. Returns false and sets errno on failure. */
+MUST_USE bool atomic_file_commit(int dir, const char *part, const char *path);
+
+/* Create a directory and any missing parents with mode 0700, and sync the new directory entries.
+ * An existing directory is left unchanged. */
 MUST_USE enum rc atomic_file_make_dir(const char *path, struct err *err);
 
-/* Append a file's bytes; "-": standard input's. out may have a key in it: secret_buf_fini. */
+/* Append the contents of a file to out; the path "-" means standard input. If the file may contain
+ * a key, free out with secret_buf_fini. */
 MUST_USE enum rc atomic_file_read(const char *path, struct buf *out, struct err *err);
 
 #endif

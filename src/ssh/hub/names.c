@@ -2,6 +2,7 @@
 
 #include "core/base/fd.h"
 #include "core/base/mem.h"
+#include "core/os/atomic_file.h"
 #include "net/io/resolve.h"
 #include "ssh/policy/policy.h"
 #include "ssh/proto/key.h"
@@ -285,10 +286,10 @@ enum rc names_replace(struct names *f, struct slice lines, size_t n)
     compaction_cancel(f);
     give_up(f);
     f->lines = n;
-    f->fd = openat(f->dir, PART, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    f->fd = atomic_file_begin(f->dir, PART);
     if (f->fd >= 0 && fd_write_all(f->fd, SLICE_LIT(HEAD)) == RC_OK &&
         fd_write_all(f->fd, lines) == RC_OK && fdatasync(f->fd) == 0 &&
-        renameat(f->dir, PART, f->dir, NAMES_FILE) == 0 && fsync(f->dir) == 0)
+        atomic_file_commit(f->dir, PART, NAMES_FILE))
         return RC_OK;
     enum rc rc = rc_of_errno(errno);
     give_up(f);
@@ -298,7 +299,7 @@ enum rc names_replace(struct names *f, struct slice lines, size_t n)
 void names_compact(struct names *f, struct buf lines, size_t n)
 {
     static const struct lookup_kind kind = {compaction_run, compaction_done, compaction_free};
-    int fd = openat(f->dir, PART, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int fd = atomic_file_begin(f->dir, PART);
     f->compaction = mem_alloc(sizeof(*f->compaction));
     *f->compaction = (struct compaction){{&kind}, f, fd, lines, .n = n};
     lookup_begin(f->loop, &f->compaction->job);

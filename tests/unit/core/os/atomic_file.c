@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 #include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -166,6 +168,26 @@ static void a_directory_is_made_with_those_above_it_for_its_owner_alone(void **s
     unlink("a");
 }
 
+static void a_file_written_by_the_caller_appears_when_it_is_committed(void **state)
+{
+    (void)state;
+    const int dirs[] = {AT_FDCWD, open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
+        assert_int_equal(atomic_file_write("a", SLICE_LIT("old"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
+        int fd = atomic_file_begin(dirs[i], "a.new");
+        assert_int_equal(write(fd, "new", 3), 3);
+        close(fd);
+        expect("a", "old");
+        assert_true(atomic_file_commit(dirs[i], "a.new", "a"));
+        expect("a", "new");
+        assert_int_equal(mode_of("a"), 0600);
+        assert_false(atomic_file_commit(dirs[i], "a.new", "a"));
+        assert_int_equal(errno, ENOENT);
+        unlink("a");
+    }
+    close(dirs[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -177,6 +199,7 @@ int main(void)
         cmocka_unit_test(files_that_belong_together_change_together_or_not_at_all),
         cmocka_unit_test(a_file_that_never_ends_is_too_long),
         cmocka_unit_test(a_directory_is_made_with_those_above_it_for_its_owner_alone),
+        cmocka_unit_test(a_file_written_by_the_caller_appears_when_it_is_committed),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
