@@ -19,14 +19,6 @@ static bool is_char(struct slice s, char lower)
 
 /* ---- Literals of Go ---- */
 
-static unsigned digit_value(uint8_t c)
-{
-    uint8_t lower = c | 0x20;
-    if (c >= '0' && c <= '9')
-        return (unsigned)(c - '0');
-    return lower >= 'a' && lower <= 'f' ? (unsigned)(lower - 'a') + 10 : UINT32_MAX;
-}
-
 /* The base that a literal's prefix gives; the prefix is taken off. */
 static unsigned literal_base(struct slice *s)
 {
@@ -39,18 +31,19 @@ static unsigned literal_base(struct slice *s)
     return letter ? bases[letter - letters] : 8;
 }
 
-/* strconv.ParseUint with base 0. */
-static enum rc literal(struct slice text, uint64_t *out)
+/* Go's strconv.ParseUint. With base 0, the prefix determines the base. */
+static enum rc parse_uint(struct slice text, unsigned base, bool underscores, uint64_t max,
+                          uint64_t *out)
 {
     struct slice s = text;
-    unsigned base = literal_base(&s);
+    base = base ? base : literal_base(&s);
     bool digit_before = s.n < text.n; /* an underscore stands between digits, or after a prefix */
     bool any = false;
     bool over = false;
     uint64_t v = 0;
     for (; s.n > 0; s = slice_skip(s, 1)) {
-        unsigned d = digit_value(s.p[0]);
-        if (s.p[0] == '_' && digit_before) {
+        unsigned d = (unsigned)hex_digit(s.p[0]);
+        if (s.p[0] == '_' && underscores && digit_before) {
             digit_before = false;
             continue;
         }
@@ -62,8 +55,15 @@ static enum rc literal(struct slice text, uint64_t *out)
     }
     if (!any || !digit_before)
         return RC_MALFORMED;
+    if (over || v > max)
+        return RC_LIMIT;
     *out = v;
-    return over ? RC_LIMIT : RC_OK;
+    return RC_OK;
+}
+
+enum rc value_digits(struct slice text, unsigned base, uint64_t max, uint64_t *out)
+{
+    return parse_uint(text, base, false, max, out);
 }
 
 /* ---- Decimals ---- */
@@ -259,7 +259,7 @@ static enum rc magnitude(struct slice s, enum value_unit unit, uint64_t *out)
 {
     uint64_t ns = 0;
     uint64_t one = unit == VALUE_MS ? 1000000 : 1000000000;
-    enum rc rc = literal(s, out);
+    enum rc rc = parse_uint(s, 0, true, UINT64_MAX, out);
     if (rc == RC_MALFORMED && !(s.n > 1 && s.p[0] == '0' && is_digit(slice_skip(s, 1))))
         rc = whole_decimal(s, out);
     if (rc != RC_MALFORMED || unit == VALUE_ONES)
@@ -340,7 +340,8 @@ enum rc value_duration(struct slice text, int64_t *out, struct err *err)
     enum rc rc = duration(s, &ns);
     if (rc == RC_LIMIT)
         return err_set(err, rc, "the duration must be at most 292 years");
-    if (rc != RC_OK && s.n > 0 && s.p[0] != '0' && literal(s, &number) == RC_OK)
+    if (rc != RC_OK && s.n > 0 && s.p[0] != '0' &&
+        parse_uint(s, 0, true, UINT64_MAX, &number) == RC_OK)
         return err_set(err, rc,
                        "the duration has no unit: write %.*ss for seconds, or use ms, m or h",
                        (int)(s.n < 20 ? s.n : 20), (const char *)s.p);

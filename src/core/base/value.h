@@ -32,4 +32,9 @@ MUST_USE enum rc value_duration(struct slice text, int64_t *out, struct err *err
 /* true, yes, on, t, y, 1 and their opposites, in any case. */
 MUST_USE enum rc value_bool(struct slice text, bool *out, struct err *err);
 
+/* Parse digits strictly: blanks, signs and underscores are rejected. base is 2 to 16, or 0 to take
+ * it from a prefix (0x, 0b, 0o or 0). Returns RC_MALFORMED if text is empty or has another
+ * character, and RC_LIMIT if the number is greater than max. */
+MUST_USE enum rc value_digits(struct slice text, unsigned base, uint64_t max, uint64_t *out);
+
 #endif

@@ -80,7 +80,7 @@ enum rc flag_value_set(struct flag_value *v, const char *text, struct err *err)
     enum rc rc = RC_OK;
     switch (v->flag->type) {
     case FLAG_BOOL:
-        rc = go_bool_parse(text, &v->boolean, &why);
+        rc = go_bool_parse(slice_str(text), &v->boolean, &why);
         break;
     case FLAG_INT:
         rc = go_int_parse(text, 0, &v->number, &why);

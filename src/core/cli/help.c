@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/text/edit_distance.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -107,27 +108,6 @@ void help_print(const struct program *p, const char *name, const struct command 
                    name);
 }
 
-/* Levenshtein's distance, without regard to case. */
-static size_t distance(const char *a, const char *b)
-{
-    size_t row[WORD_MAX + 1];
-    size_t n = strlen(b);
-    must(n <= WORD_MAX);
-    for (size_t j = 0; j <= n; j++)
-        row[j] = j;
-    for (size_t i = 1; a[i - 1]; i++) {
-        size_t corner = row[0];
-        row[0] = i;
-        for (size_t j = 1; j <= n; j++) {
-            size_t same = corner + ((a[i - 1] | 0x20) != (b[j - 1] | 0x20));
-            size_t step = 1 + (row[j] < row[j - 1] ? row[j] : row[j - 1]);
-            corner = row[j];
-            row[j] = same < step ? same : step;
-        }
-    }
-    return row[n];
-}
-
 void help_suggest(const struct program *p, const char *word, struct buf *out)
 {
     const char *question = "\n\nDid you mean this?\n";
@@ -135,7 +115,8 @@ void help_suggest(const struct program *p, const char *word, struct buf *out)
         const char *name = command_name(c);
         if (!command_is_below(c, NULL) || c->own || strlen(name) > WORD_MAX)
             continue;
-        if (distance(word, name) <= NEAR_MAX || strncasecmp(name, word, strlen(word)) == 0) {
+        if (edit_distance(slice_str(word), name, EDIT_IGNORE_CASE) <= NEAR_MAX ||
+            strncasecmp(name, word, strlen(word)) == 0) {
             buf_printf(out, "%s\t%s\n", question, name);
             question = "";
         }
@@ -161,7 +142,8 @@ static size_t remoteness(const struct command *c, const struct command *parent, 
     }
     if (!*word || strlen(name) > WORD_MAX)
         return SIZE_MAX;
-    size_t edits = is_swapped(word, name) ? 1 : distance(word, name);
+    size_t edits =
+        is_swapped(word, name) ? 1 : edit_distance(slice_str(word), name, EDIT_IGNORE_CASE);
     return edits > 1 && strncasecmp(name, word, strlen(word)) == 0 ? 1 : edits;
 }
 

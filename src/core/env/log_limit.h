@@ -9,10 +9,11 @@
 #include "core/base/timers.h"
 #include "core/env/env.h"
 
-#define LOG_WINDOW_NS   NS_PER_S
-#define LOG_LIMIT_NS    (10ull * NS_PER_S)
-#define LOG_LIMIT_KINDS 256u /* pairs of user and method; any further pairs are counted together   \
-                              */
+#define LOG_WINDOW_NS NS_PER_S
+#define LOG_LIMIT_NS  (10ull * NS_PER_S)
+#define LOG_LIMIT_KINDS                                                                            \
+    256u /* pairs of user and method; any further pairs are counted together                       \
+          */
 
 struct log_window {
     uint64_t until_ns;

@@ -1,10 +1,10 @@
 #include "core/text/gotext.h"
 
 #include "core/base/must.h"
+#include "core/base/value.h"
 #include "core/text/utf8.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -167,10 +167,10 @@ static int64_t unit_of(struct slice name)
     return 0;
 }
 
-static enum rc bad_text(const char *what, const char *text, const char *why, struct err *err)
+static enum rc bad_text(const char *what, struct slice text, const char *why, struct err *err)
 {
     struct buf quoted = {0};
-    go_quote(slice_str(text), &quoted);
+    go_quote(text, &quoted);
     enum rc rc =
         err_set(err, RC_MALFORMED, "%s %.*s%s", what, (int)quoted.n, (const char *)quoted.p, why);
     buf_fini(&quoted);
@@ -215,14 +215,14 @@ enum rc go_duration_parse(const char *text, int64_t *ns, struct err *err)
     while (rc == RC_OK && *p)
         rc = duration_part(&p, &sum, &unit);
     if (rc == RC_MALFORMED)
-        return bad_text("time: invalid duration", text, "", err);
+        return bad_text("time: invalid duration", slice_str(text), "", err);
     if (rc == RC_END && unit.n == 0)
-        return bad_text("time: missing unit in duration", text, "", err);
+        return bad_text("time: missing unit in duration", slice_str(text), "", err);
     if (rc == RC_END) {
         char what[64];
         snprintf(what, sizeof(what), "time: unknown unit \"%.*s\" in duration",
                  (int)(unit.n < 16 ? unit.n : 16), (const char *)unit.p);
-        return bad_text(what, text, "", err);
+        return bad_text(what, slice_str(text), "", err);
     }
     *ns = (int64_t)(negative ? -sum : sum);
     return RC_OK;
@@ -240,25 +240,11 @@ void go_errno(int error, struct buf *out)
 
 /* Numbers */
 
-static enum rc number_error(const char *func, const char *text, bool range, struct err *err)
+static enum rc number_error(const char *func, struct slice text, bool range, struct err *err)
 {
     char what[64];
     snprintf(what, sizeof(what), "strconv.%s: parsing", func);
     return bad_text(what, text, range ? ": value out of range" : ": invalid syntax", err);
-}
-
-/* The digits behind sign and prefix; base is settled. NULL: no digits, or something else. */
-static const char *digits_of(const char *p, int *base)
-{
-    if (*base == 0) {
-        int kind = *p == '0' ? p[1] | 0x20 : 0;
-        *base = kind == 'x' ? 16 : kind == 'b' ? 2 : *p == '0' && p[1] ? 8 : 10;
-        p += kind == 'x' || kind == 'b' || kind == 'o' ? 2 : 0;
-    }
-    /* strtoull would take spaces, signs and prefixes here. */
-    const char *digits = *base == 16 ? "0123456789abcdefABCDEF" : "0123456789";
-    size_t n = strspn(p, digits);
-    return n > 0 && p[n] == 0 ? p : NULL;
 }
 
 /* The magnitude of a number. */
@@ -267,16 +253,8 @@ static enum rc parse(const char *text, bool is_signed, int base, uint64_t *v, st
     const char *func = is_signed ? "ParseInt" : "ParseUint";
     bool has_sign = is_signed && (*text == '-' || *text == '+');
     uint64_t max = is_signed ? (uint64_t)INT64_MAX + (*text == '-') : UINT64_MAX;
-    const char *digits = digits_of(text + has_sign, &base);
-    char *end = NULL;
-    errno = 0;
-    unsigned long long parsed = digits ? strtoull(digits, &end, base) : 0;
-    if (!digits || *end)
-        return number_error(func, text, false, err);
-    if (errno == ERANGE || parsed > max)
-        return number_error(func, text, true, err);
-    *v = parsed;
-    return RC_OK;
+    enum rc rc = value_digits(slice_str(text + has_sign), (unsigned)base, max, v);
+    return rc == RC_OK ? RC_OK : number_error(func, slice_str(text), rc == RC_LIMIT, err);
 }
 
 enum rc go_int_parse(const char *text, int base, int64_t *v, struct err *err)
@@ -293,12 +271,12 @@ enum rc go_uint_parse(const char *text, int base, uint64_t *v, struct err *err)
     return parse(text, false, base, v, err);
 }
 
-enum rc go_bool_parse(const char *text, bool *v, struct err *err)
+enum rc go_bool_parse(struct slice text, bool *v, struct err *err)
 {
     static const char *const words[] = {"1", "t", "T", "true",  "TRUE",  "True",
                                         "0", "f", "F", "false", "FALSE", "False"};
     for (size_t i = 0; i < ARRAY_LEN(words); i++) {
-        if (strcmp(text, words[i]) == 0) {
+        if (slice_is(text, words[i])) {
             *v = i < ARRAY_LEN(words) / 2;
             return RC_OK;
         }

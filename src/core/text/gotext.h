@@ -24,7 +24,7 @@ MUST_USE enum rc go_duration_parse(const char *text, int64_t *ns, struct err *er
 /* base 0: by the prefix (0x, 0o, 0b, 0). err has strconv's sentence. */
 MUST_USE enum rc go_int_parse(const char *text, int base, int64_t *v, struct err *err);
 MUST_USE enum rc go_uint_parse(const char *text, int base, uint64_t *v, struct err *err);
-MUST_USE enum rc go_bool_parse(const char *text, bool *v, struct err *err);
+MUST_USE enum rc go_bool_parse(struct slice text, bool *v, struct err *err);
 
 /* An errno as Go says it: "no such file or directory". */
 void go_errno(int error, struct buf *out);

@@ -3,6 +3,7 @@
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/base/value.h"
 #include "core/text/url_split.h"
 
 #include <ctype.h>
@@ -71,14 +72,9 @@ static enum rc check_host_bytes(struct slice in, struct slice host, struct err *
 
 static enum rc parse_port(struct slice in, struct slice port, uint16_t *out, struct err *err)
 {
-    unsigned v = 0;
-    for (size_t i = 1; i < port.n; i++) {
-        if (!isdigit(port.p[i]))
-            return parse_err_at(in, "invalid port", port, " after host", err);
-        v = v * 10 + (unsigned)(port.p[i] - '0');
-        if (v > PORT_MAX)
-            return parse_err_at(in, "invalid port", port, " after host", err);
-    }
+    uint64_t v = 0;
+    if (port.n > 1 && value_digits(slice_skip(port, 1), 10, PORT_MAX, &v) != RC_OK)
+        return parse_err_at(in, "invalid port", port, " after host", err);
     *out = (uint16_t)v;
     return RC_OK;
 }

@@ -4,6 +4,7 @@
 #include "core/base/map.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
+#include "core/base/value.h"
 #include "core/crypto/digest.h"
 
 #include <stdlib.h>
@@ -84,12 +85,7 @@ uint64_t simple_token_index(struct slice text)
     if (text.n <= first || text.n > first + INDEX_DIGITS_MAX || text.p[first - 1] != '.' ||
         text.p[first] == '0')
         return 0;
-    for (size_t i = first; i < text.n; i++) {
-        if (text.p[i] < '0' || text.p[i] > '9')
-            return 0;
-        index = index * 10 + (uint64_t)(text.p[i] - '0');
-    }
-    return index;
+    return value_digits(slice_skip(text, first), 10, UINT64_MAX, &index) == RC_OK ? index : 0;
 }
 
 void simple_token_conceal(struct slice letters, struct buf *out)

@@ -1,5 +1,6 @@
 /* names - finding a row of the table by flag, alias, variable or YAML key. */
 #include "core/base/must.h"
+#include "core/text/edit_distance.h"
 #include "etcd/conf/table.h"
 
 #include <ctype.h>
@@ -167,31 +168,6 @@ static size_t least(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-/* Insertions, deletions, replacements and swaps of neighbours that turn a into b (Damerau,
- * Levenshtein), with the last three rows of the table. */
-static size_t edit_distance(struct slice a, const char *b)
-{
-    size_t rows[3][NAME_BYTES_MAX + 1];
-    size_t n = strlen(b);
-    must(n <= NAME_BYTES_MAX);
-    for (size_t j = 0; j <= n; j++)
-        rows[0][j] = j;
-    for (size_t i = 1; i <= a.n; i++) {
-        size_t *row = rows[i % 3];
-        const size_t *above = rows[(i + 2) % 3];
-        const size_t *second = rows[(i + 1) % 3];
-        row[0] = i;
-        for (size_t j = 1; j <= n; j++) {
-            bool same = a.p[i - 1] == (uint8_t)b[j - 1];
-            row[j] = least(least(above[j], row[j - 1]) + 1, above[j - 1] + !same);
-            if (i > 1 && j > 1 && a.p[i - 1] == (uint8_t)b[j - 2] &&
-                a.p[i - 2] == (uint8_t)b[j - 1])
-                row[j] = least(row[j], second[j - 2] + 1);
-        }
-    }
-    return rows[a.n % 3][n];
-}
-
 /* Normalise a name: --Data_Dir, ETCD_DATA_DIR, MOAT_DATA_DIR and data-dir are equal. */
 static struct slice flag_style(struct slice name, char out[NAME_BYTES_MAX])
 {
@@ -211,7 +187,7 @@ static struct slice flag_style(struct slice name, char out[NAME_BYTES_MAX])
 /* The distance of a name from a known one; SIZE_MAX: not similar. */
 static size_t distance(struct slice name, const char *known)
 {
-    size_t edits = edit_distance(name, known);
+    size_t edits = edit_distance(name, known, EDIT_ALLOW_SWAPS);
     /* Half of a short name is not a misspelling of it. */
     return edits * 2 < name.n ? edits : SIZE_MAX;
 }

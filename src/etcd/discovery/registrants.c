@@ -1,6 +1,7 @@
 #include "etcd/discovery/registrants.h"
 
 #include "core/base/text.h"
+#include "core/base/value.h"
 #include "etcd/conf/cluster.h"
 
 #include <stdlib.h>
@@ -11,17 +12,13 @@ static enum rc read_size(struct slice text, size_t *out, struct err *err)
 {
     char quoted[TEXT_QUOTED_MAX];
     struct slice digits = text_trim_blanks(text); /* echo adds a line end */
-    size_t size = 0;
-    size_t i = 0;
-    for (; i < digits.n && digits.p[i] >= '0' && digits.p[i] <= '9' && size <= CONF_MEMBERS_MAX;
-         i++)
-        size = size * 10 + (size_t)(digits.p[i] - '0');
-    if (i < digits.n || size == 0 || size > CONF_MEMBERS_MAX)
+    uint64_t size = 0;
+    if (value_digits(digits, 10, CONF_MEMBERS_MAX, &size) != RC_OK || size == 0)
         return err_set(err, RC_INVALID,
                        "discovery: size key is bad: the token's _config/size is %s, but must be a "
                        "number from 1 to %d",
                        text_quote(text, quoted), CONF_MEMBERS_MAX);
-    *out = size;
+    *out = (size_t)size;
     return RC_OK;
 }
 

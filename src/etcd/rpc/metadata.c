@@ -1,3 +1,4 @@
+#include "core/base/value.h"
 #include "etcd/rpc/inner.h"
 
 #include <stdio.h>
@@ -30,12 +31,7 @@ enum rc metadata_timeout(struct slice value, uint64_t *out_ns)
         return RC_MALFORMED;
     uint64_t unit = unit_ns(value.p[value.n - 1]);
     uint64_t n = 0;
-    for (size_t i = 0; i + 1 < value.n; i++) {
-        if (value.p[i] < '0' || value.p[i] > '9')
-            return RC_MALFORMED;
-        n = n * 10 + (uint64_t)(value.p[i] - '0');
-    }
-    if (unit == 0)
+    if (unit == 0 || value_digits(slice_of(value.p, value.n - 1), 10, UINT64_MAX, &n) != RC_OK)
         return RC_MALFORMED;
     *out_ns = n > UINT64_MAX / 4 / unit ? UINT64_MAX / 4 : n * unit;
     return RC_OK;

@@ -2,6 +2,7 @@
 #include "net/http/h1.h"
 
 #include "core/base/must.h"
+#include "core/base/value.h"
 
 void h1_client_refuse(struct h1 *h, const char *why)
 {
@@ -62,14 +63,10 @@ void h1_append_request(struct h1 *h, struct buf *out)
 static int64_t length_of(const struct http_request *r)
 {
     struct slice digits = http_request_header(r, "content-length");
-    int64_t length = 0;
-    if (!digits.p)
-        return -1;
-    for (size_t i = 0; i < digits.n; i++) {
-        must(i < 18 && digits.p[i] >= '0' && digits.p[i] <= '9');
-        length = length * 10 + (digits.p[i] - '0');
-    }
-    return length;
+    uint64_t length = 0;
+    enum rc rc = value_digits(digits, 10, INT64_MAX, &length);
+    must(rc == RC_OK || digits.n == 0);
+    return digits.p ? (int64_t)length : -1;
 }
 
 static void client_request(struct http_stream *s, const struct http_request *r)

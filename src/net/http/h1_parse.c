@@ -1,5 +1,6 @@
 #include "net/http/h1_parse.h"
 
+#include "core/base/value.h"
 #include "core/text/url_split.h"
 
 #include <strings.h>
@@ -263,14 +264,8 @@ static struct h1_refusal judge_host(const struct fields *f, struct http_stream *
 
 static struct h1_refusal judge_length(struct slice v, struct h1_head *out)
 {
-    if (v.n == 0 || v.n > H1_LENGTH_DIGITS)
+    if (v.n > H1_LENGTH_DIGITS || value_digits(v, 10, INT64_MAX, &out->length) != RC_OK)
         return bad("malformed Content-Length");
-    out->length = 0;
-    for (size_t i = 0; i < v.n; i++) {
-        if (v.p[i] < '0' || v.p[i] > '9')
-            return bad("malformed Content-Length");
-        out->length = out->length * 10 + (v.p[i] - '0');
-    }
     out->framing = out->length ? H1_LENGTH : H1_NO_BODY;
     return accepted;
 }

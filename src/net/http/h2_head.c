@@ -1,5 +1,6 @@
 #include "net/http/h2_head.h"
 
+#include "core/base/value.h"
 #include "core/base/wr.h"
 
 #include <strings.h>
@@ -87,15 +88,10 @@ static struct slice trim(struct slice s)
 
 static bool set_length(struct h2_head *head, struct slice value)
 {
-    if (head->has_length || value.n == 0 || value.n > H2_LENGTH_DIGITS)
+    if (head->has_length || value.n > H2_LENGTH_DIGITS)
         return false;
     head->has_length = true;
-    for (size_t i = 0; i < value.n; i++) {
-        if (value.p[i] < '0' || value.p[i] > '9')
-            return false;
-        head->length = head->length * 10 + (value.p[i] - '0');
-    }
-    return true;
+    return value_digits(value, 10, INT64_MAX, &head->length) == RC_OK;
 }
 
 static enum h2_field pseudo_named(struct slice name)

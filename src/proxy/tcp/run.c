@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/base/value.h"
 #include "core/os/notify.h"
 #include "core/os/process.h"
 #include "daemon/life/signals.h"
@@ -39,14 +40,14 @@ struct station {
 static bool split(const char *text, char host[IO_HOST_MAX], uint16_t *port)
 {
     AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
-    char *end;
+    uint64_t number;
     fetch_endpoint_parse(text_trim(slice_str(text)), &at);
-    if (!at.host || strlen(at.host) >= IO_HOST_MAX || *at.port < '0' || *at.port > '9')
+    if (!at.host || strlen(at.host) >= IO_HOST_MAX ||
+        value_digits(slice_str(at.port), 10, UINT16_MAX, &number) != RC_OK)
         return false;
-    unsigned long number = strtoul(at.port, &end, 10);
     memcpy(host, at.host, strlen(at.host) + 1);
     *port = (uint16_t)number;
-    return *end == '\0' && number <= UINT16_MAX;
+    return true;
 }
 
 static int resolve(const char *host, struct addrinfo **out)

@@ -1,6 +1,7 @@
 #include "proxy/v2/headers.h"
 
 #include "core/base/text.h"
+#include "core/base/value.h"
 #include "net/http/on_behalf.h"
 
 #define ADDED 4u /* headers of a request, at most */
@@ -108,15 +109,6 @@ struct http_request headers_of_request(const struct http_request *in,
     return (struct http_request){in->method, in->path, in->authority, v, n, 1};
 }
 
-/* HTTP/1's parser has seen to it that there are at most 18 digits, and nothing else. */
-static int64_t number_of(struct slice digits)
-{
-    int64_t number = 0;
-    for (size_t i = 0; i < digits.n; i++)
-        number = number * 10 + (digits.p[i] - '0');
-    return number;
-}
-
 size_t headers_of_answer(const struct http_response *in, bool cors,
                          struct http_header out[HEADERS_ANSWER_MAX], int64_t *length)
 {
@@ -125,8 +117,10 @@ size_t headers_of_answer(const struct http_response *in, bool cors,
     *length = -1;
     for (size_t i = 0; i < in->header_count; i++) {
         const struct http_header *h = &in->headers[i];
-        if (slice_eq(h->name, SLICE_LIT("content-length")))
-            *length = number_of(h->value);
+        uint64_t bytes;
+        if (slice_is(h->name, "content-length") &&
+            value_digits(h->value, 10, INT64_MAX, &bytes) == RC_OK)
+            *length = (int64_t)bytes;
         if (n < HEADERS_ANSWER_MAX && !is_for_one_hop(h->name, connection) &&
             !slice_eq(h->name, SLICE_LIT("date")) && /* http adds ours */
             (cors || !slice_has_prefix(h->name, SLICE_LIT("access-control-"))))

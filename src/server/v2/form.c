@@ -1,5 +1,8 @@
 #include "server/v2/form.h"
 
+#include "core/base/value.h"
+#include "core/text/gotext.h"
+
 #define INVALID(name) "invalid value for \"" name "\""
 
 /* The first refusal sticks. */
@@ -19,15 +22,7 @@ static uint64_t number(struct reader *r, const char *name, enum v2_code code, co
 {
     struct slice text = form_value(&r->form, name);
     uint64_t v = 0;
-    if (!text.p)
-        return 0;
-    bool good = text.n > 0;
-    for (size_t i = 0; good && i < text.n; i++) {
-        unsigned digit = (uint8_t)(text.p[i] - '0');
-        good = digit <= 9 && v <= (UINT64_MAX - digit) / 10;
-        v = v * 10 + digit;
-    }
-    if (!good)
+    if (text.p && value_digits(text, 10, UINT64_MAX, &v) != RC_OK)
         refuse(r, code, cause, "the value must be a whole number without a sign or unit");
     return v;
 }
@@ -35,16 +30,11 @@ static uint64_t number(struct reader *r, const char *name, enum v2_code code, co
 /* As Go's strconv.ParseBool. */
 static bool truth(struct reader *r, const char *name, const char *cause)
 {
-    static const char *const words[] = {"false", "true", "0",     "1",    "f",     "t",
-                                        "F",     "T",    "False", "True", "FALSE", "TRUE"};
     struct slice text = form_value(&r->form, name);
-    if (!text.p)
-        return false;
-    for (size_t i = 0; i < ARRAY_LEN(words); i++)
-        if (slice_is(text, words[i]))
-            return i % 2 == 1;
-    refuse(r, V2_INVALID_FIELD, cause, "the value must be true or false");
-    return false;
+    bool v = false;
+    if (text.p && go_bool_parse(text, &v, NULL) != RC_OK)
+        refuse(r, V2_INVALID_FIELD, cause, "the value must be true or false");
+    return v;
 }
 
 static void read_fields(struct reader *r, enum v2_call_method method, struct v2_form *out)

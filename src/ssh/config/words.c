@@ -1,5 +1,7 @@
 #include "ssh/config/words.h"
 
+#include "core/base/value.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -27,8 +29,8 @@ bool sshconf_count(const char *word, uint32_t max, uint32_t *out)
 {
     word += strspn(word, " \t");
     word += *word == '+'; /* OpenSSH allows both before a number */
-    unsigned long long number = strtoull(word, NULL, 10);
-    if (!*word || word[strspn(word, DIGITS)] || number > max)
+    uint64_t number;
+    if (value_digits(slice_str(word), 10, max, &number) != RC_OK)
         return false;
     *out = (uint32_t)number;
     return true;

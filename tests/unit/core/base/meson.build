@@ -1,5 +1,6 @@
 foreach name : [
   'arena',
+  'backoff',
   'base64',
   'blob',
   'buf',

@@ -152,7 +152,7 @@ static void limits_are_named(void **state)
     assert_string_equal(err[0].text, "the value must be at most 10");
     assert_int_equal(value_int(SLICE_LIT("9223372036854775808"), VALUE_ONES, &i, &err[1]),
                      RC_LIMIT);
-    assert_string_equal(err[1].text, "the value must be at most 9223372036854775807");
+    assert_string_equal(err[1].text, "the value must not be more than 9223372036854775807");
     assert_int_equal(value_int(SLICE_LIT("-9223372036854775809"), VALUE_ONES, &i, &err[2]),
                      RC_LIMIT);
     assert_string_equal(err[2].text, "the value must not be less than -9223372036854775808");
@@ -242,6 +242,43 @@ static void booleans(void **state)
     assert_string_equal(err.text, "expected true or false");
 }
 
+static void strict_digits(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        unsigned base;
+        enum rc rc;
+        uint64_t value; /* 7 is the value before the call */
+    } cases[] = {
+        {"0", 10, RC_OK, 0},
+        {"010", 10, RC_OK, 10},
+        {"255", 10, RC_OK, 255},
+        {"fF", 16, RC_OK, 255},
+        {"0", 0, RC_OK, 0},
+        {"010", 0, RC_OK, 8},
+        {"0x10", 0, RC_OK, 16},
+        {"0b11", 0, RC_OK, 3},
+        {"256", 10, RC_LIMIT, 7},
+        {"18446744073709551616", 10, RC_LIMIT, 7},
+        {"", 10, RC_MALFORMED, 7},
+        {"+1", 10, RC_MALFORMED, 7},
+        {" 1", 10, RC_MALFORMED, 7},
+        {"1a", 10, RC_MALFORMED, 7},
+        {"1_0", 0, RC_MALFORMED, 7},
+        {"0x1", 16, RC_MALFORMED, 7},
+        {"0x", 0, RC_MALFORMED, 7},
+        {"08", 0, RC_MALFORMED, 7},
+        {"18446744073709551616x", 10, RC_MALFORMED, 7},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        uint64_t v = 7;
+        assert_int_equal(value_digits(slice_str(cases[i].text), cases[i].base, 255, &v),
+                         cases[i].rc);
+        assert_int_equal(v, cases[i].value);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -253,6 +290,7 @@ int main(void)
         cmocka_unit_test(limits_are_named),
         cmocka_unit_test(durations),
         cmocka_unit_test(booleans),
+        cmocka_unit_test(strict_digits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -151,11 +151,11 @@ static void reads_booleans(void **state)
     (void)state;
     bool v = false;
     struct err err = {0};
-    assert_int_equal(go_bool_parse("True", &v, &err), RC_OK);
+    assert_int_equal(go_bool_parse(SLICE_LIT("True"), &v, &err), RC_OK);
     assert_true(v);
-    assert_int_equal(go_bool_parse("f", &v, &err), RC_OK);
+    assert_int_equal(go_bool_parse(SLICE_LIT("f"), &v, &err), RC_OK);
     assert_false(v);
-    assert_int_equal(go_bool_parse("yes", &v, &err), RC_MALFORMED);
+    assert_int_equal(go_bool_parse(SLICE_LIT("yes"), &v, &err), RC_MALFORMED);
     assert_string_equal(err.text, "strconv.ParseBool: parsing \"yes\": invalid syntax");
 }
 

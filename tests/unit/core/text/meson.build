@@ -1,4 +1,5 @@
 foreach name : [
+  'edit_distance',
   'gotext',
   'host_url',
   'json_lex',
