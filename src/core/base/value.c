@@ -180,8 +180,7 @@ static enum rc size(struct slice s, uint64_t *out)
 
 /* ---- Durations ---- */
 
-/* The nanoseconds of the unit at the front, which is taken off; 0: there is none. */
-static uint64_t take_duration_unit(struct slice *s)
+uint64_t value_unit_ns(struct slice name)
 {
     static const struct {
         const char *name;
@@ -197,19 +196,23 @@ static uint64_t take_duration_unit(struct slice *s)
         {"h", 3600000000000},
         {"d", 86400000000000}, /* which Go has not */
     };
+    for (size_t i = 0; i < ARRAY_LEN(units); i++)
+        if (slice_is(name, units[i].name))
+            return units[i].ns;
+    return 0;
+}
+
+/* Remove the unit from the front of s. Returns its nanoseconds, or 0 if the unit is unknown. */
+static uint64_t take_duration_unit(struct slice *s)
+{
     size_t n = 0;
     while (s->n > 0 && s->p[0] == ' ')
         *s = slice_skip(*s, 1);
     while (n < s->n && s->p[n] > ' ' && s->p[n] != '.' && !is_digit(slice_skip(*s, n)))
         n++;
     struct slice name = slice_of(s->p, n);
-    for (size_t i = 0; i < ARRAY_LEN(units); i++) {
-        if (slice_eq(name, slice_str(units[i].name))) {
-            *s = slice_skip(*s, n);
-            return units[i].ns;
-        }
-    }
-    return 0;
+    *s = slice_skip(*s, n);
+    return value_unit_ns(name);
 }
 
 /* Without its sign. */

@@ -28,6 +28,8 @@ MUST_USE enum rc value_int(struct slice text, enum value_unit unit, int64_t *out
 
 /* In nanoseconds, as time.ParseDuration: 90s, 1.5h, 1h30m; blanks may stand between the parts. */
 MUST_USE enum rc value_duration(struct slice text, int64_t *out, struct err *err);
+/* Return the nanoseconds in a duration unit (ns, us, µs, ms, s, m, h, d), or 0 for other names. */
+uint64_t value_unit_ns(struct slice name);
 
 /* true, yes, on, t, y, 1 and their opposites, in any case. */
 MUST_USE enum rc value_bool(struct slice text, bool *out, struct err *err);

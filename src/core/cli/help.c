@@ -123,14 +123,6 @@ void help_suggest(const struct program *p, const char *word, struct buf *out)
     }
 }
 
-/* Are the words equal except for two swapped neighbours? Levenshtein counts that typo twice. */
-static bool is_swapped(const char *a, const char *b)
-{
-    while (*a && *a == *b)
-        a++, b++;
-    return a[0] && b[0] && a[0] == b[1] && a[1] == b[0] && strcmp(a + 2, b + 2) == 0;
-}
-
 /* How unlikely it is that the word was meant to be c; above NEAR_MAX it was not. */
 static size_t remoteness(const struct command *c, const struct command *parent, const char *word)
 {
@@ -142,8 +134,9 @@ static size_t remoteness(const struct command *c, const struct command *parent, 
     }
     if (!*word || strlen(name) > WORD_MAX)
         return SIZE_MAX;
-    size_t edits =
-        is_swapped(word, name) ? 1 : edit_distance(slice_str(word), name, EDIT_IGNORE_CASE);
+    size_t edits = edit_distance(slice_str(word), name, EDIT_IGNORE_CASE);
+    if (edits == 2 && edit_distance(slice_str(word), name, EDIT_ALLOW_SWAPS) == 1)
+        return 1;
     return edits > 1 && strncasecmp(name, word, strlen(word)) == 0 ? 1 : edits;
 }
 

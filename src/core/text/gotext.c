@@ -153,20 +153,6 @@ void go_duration(int64_t ns, struct buf *out)
     }
 }
 
-static int64_t unit_of(struct slice name)
-{
-    static const struct {
-        const char *name;
-        int64_t ns;
-    } units[] = {{"ns", 1},  {"us", US}, {"µs", US}, {"μs", US},
-                 {"ms", MS}, {"s", S},   {"m", M},   {"h", H}};
-    for (size_t i = 0; i < ARRAY_LEN(units); i++) {
-        if (slice_eq(name, slice_str(units[i].name)))
-            return units[i].ns;
-    }
-    return 0;
-}
-
 static enum rc bad_text(const char *what, struct slice text, const char *why, struct err *err)
 {
     struct buf quoted = {0};
@@ -193,9 +179,9 @@ static enum rc duration_part(const char **p, double *ns, struct slice *unit)
         return RC_MALFORMED;
     *unit = slice_of(*p + digits, strcspn(*p + digits, numeric));
     *p += digits + unit->n;
-    if (unit_of(*unit) == 0)
+    if (value_unit_ns(*unit) == 0 || slice_is(*unit, "d")) /* Go has no unit for days */
         return RC_END;
-    *ns += v * (double)unit_of(*unit);
+    *ns += v * (double)value_unit_ns(*unit);
     return *ns < 9.2e18 ? RC_OK : RC_MALFORMED;
 }
 

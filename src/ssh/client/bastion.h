@@ -23,13 +23,15 @@ struct bastion_options {   /* their texts are borrowed for bastion_open */
 };
 
 /* clang-format off */
-#define BASTION_FLAGS                                                                              \
-    {"ssh-command", FLAG_STRING, NULL, "use this program (such as ssh), not the built-in client"}, \
+#define SSH_URL_FLAGS                                                                              \
     {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},   \
     {"ssh-id", FLAG_STRING, NULL, "private key file (default: the SSH agent and ~/.ssh)"},         \
     {"ssh-try-loopback-names", FLAG_BOOL, "true",                                                  \
      "if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1"},                             \
     {"ssh-url", FLAG_STRING, NULL, "connect through SSH host [user@]host[:port][?hostkey=KEY]"}
+#define BASTION_FLAGS                                                                              \
+    {"ssh-command", FLAG_STRING, NULL, "use this program (such as ssh), not the built-in client"}, \
+    SSH_URL_FLAGS
 /* clang-format on */
 
 /* From a command that has these flags. */
