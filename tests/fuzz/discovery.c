@@ -6,30 +6,52 @@
 #include "etcd/conf/cluster.h"
 #include "etcd/discovery/link.h"
 #include "etcd/discovery/registrants.h"
-#include "net/fetch/via.h"
+#include "net/stream/proxy_connect.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static struct layer *on_ready(void *arg)
+static enum rc above_feed(struct layer *l, struct slice in)
 {
-    ++*(unsigned *)arg;
-    return NULL;
+    (void)l;
+    must(in.n > 0);
+    return RC_OK;
 }
 
-static void on_fail(void *arg, const char *why)
+static void above_close(struct layer *l, enum rc why)
 {
-    must(*why);
+    (void)l;
+    (void)why;
+}
+
+static void wake(struct layer_below *b)
+{
+    (void)b;
+}
+
+static struct layer *on_opened(void *arg)
+{
+    static const struct layer_ops ops = {above_feed, .close = above_close};
+    static struct layer above = {.ops = &ops};
+    ++*(unsigned *)arg;
+    return &above;
+}
+
+static void on_failed(void *arg, enum rc rc, const char *why)
+{
+    must(rc == RC_CLOSED && *why);
     ++*(unsigned *)arg;
 }
 
 static void as_answer(struct slice bytes)
 {
-    unsigned told = 0;
-    struct layer *l = client_via_new(&(struct client_via_options){
-        .authority = "a:1", .arg = &told, .on_ready = on_ready, .on_fail = on_fail});
+    unsigned calls = 0;
+    struct layer_below below = {wake};
+    struct layer *l = proxy_connect_new_https(
+        "a:1", SLICE_LIT(""), (struct proxy_connect_callbacks){&calls, on_opened, on_failed});
+    l->below = &below;
     (void)l->ops->feed(l, bytes);
     l->ops->close(l, RC_END);
-    must(told == 1);
+    must(calls == 1);
 }
 
 static void as_roster(struct slice bytes)

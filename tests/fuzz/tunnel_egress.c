@@ -50,8 +50,8 @@ static struct outcome answer(const struct proxy_connect_url *proxy, struct slice
     static const struct layer_ops ops = {above_feed, .close = above_close};
     struct outcome o = {.above.ops = &ops};
     struct layer_below below = {wake};
-    struct layer *l = proxy_connect_new(
-        &(struct proxy_connect_options){*proxy, proxy->place, &o, on_opened, on_failed});
+    struct layer *l = proxy_connect_new(proxy, &proxy->place,
+                                        (struct proxy_connect_callbacks){&o, on_opened, on_failed});
     l->below = &below;
     while (in.n > 0 && l->ops->feed(l, slice_of(in.p, piece)) == RC_OK)
         in = slice_skip(in, piece);

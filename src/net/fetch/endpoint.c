@@ -42,6 +42,15 @@ void fetch_endpoint_parse(struct slice text, struct fetch_endpoint *out)
     out->port = copy(colon < text.n ? slice_skip(text, colon + 1) : SLICE_LIT(""));
 }
 
+struct fetch_endpoint fetch_endpoint_copy(const struct fetch_endpoint *e)
+{
+    struct fetch_endpoint to = *e;
+    char **texts[] = {&to.text, &to.host, &to.port, &to.path};
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        *texts[i] = *texts[i] ? mem_strdup(*texts[i]) : NULL;
+    return to;
+}
+
 void fetch_endpoint_fini(struct fetch_endpoint *e)
 {
     free(e->text);

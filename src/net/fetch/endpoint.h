@@ -20,6 +20,7 @@ struct fetch_endpoint {
 };
 
 void fetch_endpoint_parse(struct slice text, struct fetch_endpoint *out);
+struct fetch_endpoint fetch_endpoint_copy(const struct fetch_endpoint *e);
 void fetch_endpoint_fini(struct fetch_endpoint *e);
 
 /* HOST:PORT for a request's :authority; "localhost" for a socket. The caller frees it. */

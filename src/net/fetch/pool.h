@@ -1,71 +1,104 @@
-/* pool - requests to one URL of a member, on HTTP/1.1 connections that are kept for the next.
+/* pool - the HTTP/1.1 client: connects to one endpoint, sends requests and reuses connections.
  *
- * A connection has one request at a time, so a slow reader or a long wait holds up nobody else.
- * Every request ends with an outcome that says whether the member may have seen it. A member may
- * close a kept connection at any moment: that is no failure of the member, and a request that
- * meets it goes out on a new connection, if it was not sent yet or may be repeated. */
+ * A connection carries one request at a time, so a slow reader or a long poll delays no other
+ * request. Every request ends with an outcome that says whether the server may have received it. */
 #ifndef MOAT_NET_FETCH_POOL_H
 #define MOAT_NET_FETCH_POOL_H
 
+#include "net/fetch/endpoint.h"
 #include "net/http/client.h"
 #include "net/io/loop.h"
 #include "net/tls/tls.h"
 
-#define FETCH_POOL_IDLE_MAX     1024u  /* connections that are kept without a request, … */
-#define FETCH_POOL_IDLE_MS      90000u /* … for so long */
-#define FETCH_POOL_HANDSHAKE_MS 10000u /* of TLS */
+#define FETCH_POOL_IDLE_MAX     1024u  /* maximum number of idle connections in a pool */
+#define FETCH_POOL_IDLE_MS      90000u /* the v2 proxy closes an idle connection after this time */
+#define FETCH_POOL_HANDSHAKE_MS 10000u /* the v2 proxy's time limit for a TLS handshake */
 
-struct fetch_pool_options { /* a timeout of 0 is none */
+enum fetch_pool_mode {
+    /* For the v2 proxy. If the server has closed a reused connection, the request is sent again on
+     * a new connection, provided that it was not sent yet or is repeatable. Changed TLS files are
+     * reloaded before each handshake. Cancelling a request discards the unsent bytes. */
+    FETCH_POOL_FORWARD,
+    /* For moat's own requests. No request is sent again, handshakes and idle connections have no
+     * time limit, and a missing port defaults to 80 or 443. */
+    FETCH_POOL_CLIENT,
+};
+
+struct fetch_pool_options {
     struct io_loop *loop;
-    struct tls *tls; /* for https; read again before a connection is made, if its files changed */
-    uint32_t dial_ms;
-    uint32_t write_ms; /* for the member to take a byte */
-    uint32_t read_ms;  /* for its next byte, while we have room for one */
+    struct tls *tls;   /* required for a TLS endpoint; must outlive the pool */
+    uint32_t dial_ms;  /* time limit for connecting; 0 means no limit */
+    uint32_t write_ms; /* time limit for the server to accept a byte; 0 means no limit */
+    uint32_t read_ms;  /* time limit for the next byte while the caller is reading; 0 means none */
+    enum fetch_pool_mode mode;
+    const char *server_name; /* name to verify in the certificate, copied; NULL means the host */
 };
 
 enum fetch_pool_outcome {
     FETCH_POOL_DONE,
-    FETCH_POOL_UNSENT, /* no byte of the request has left */
-    FETCH_POOL_LOST,   /* the member may have carried it out; a part of the answer may have come */
+    FETCH_POOL_UNSENT, /* no byte of the request was sent */
+    FETCH_POOL_LOST,   /* the server may have executed the request, and may have partly responded */
 };
+
+/* The steps of a connection. The handshake includes the CONNECT request to a proxy. */
+enum fetch_pool_step { FETCH_POOL_DIAL, FETCH_POOL_HANDSHAKE, FETCH_POOL_HTTP };
 
 struct fetch_pool;
 struct fetch_pool_call;
 
+/* How a request ended. The fields after `of` are set only if the request failed. */
 struct fetch_pool_result {
     enum fetch_pool_outcome outcome;
     const struct fetch_pool *of;
-    bool blamed;     /* the member has failed: not a kept connection, nor this process */
-    const char *why; /* unless done */
+    bool blamed; /* the server is at fault, not a stale connection or a limit of this process */
+    enum fetch_pool_step step; /* the step that failed */
+    enum rc rc;
+    const char *why;
+    const char *tls_error; /* what ended an established TLS connection, or NULL */
 };
 
-/* Never called within a function of this header; each may cancel the call. Arguments borrow. */
+/* Each callback may cancel the call. The arguments are valid only during the callback. Only
+ * on_sent can run inside a fetch_pool function. */
 struct fetch_pool_call_ops {
     void (*on_response)(struct fetch_pool_call *call, const struct http_response *r);
-    /* The member is not read while about HTTP_WINDOW_FIRST bytes await fetch_pool_consumed. */
+    /* Receives a piece of the body. Reading pauses while about HTTP_WINDOW_FIRST bytes have not
+     * been acknowledged with fetch_pool_consumed. */
     void (*on_data)(struct fetch_pool_call *call, struct slice piece);
-    /* The last call. The struct may be freed, or asked with again. */
+    /* The last callback for a request. It may free the call or send it again. */
     void (*on_over)(struct fetch_pool_call *call, const struct fetch_pool_result *end);
+    /* Optional. The request was queued on an established connection. It must not cancel. */
+    void (*on_sent)(struct fetch_pool_call *call);
 };
 
-/* Embedded by who asks. What it points at must last until it is over, or canceled. */
+/* A request, embedded in the caller's struct. Everything that it points to must stay valid until
+ * the request ends or is cancelled. */
 struct fetch_pool_call {
     const struct fetch_pool_call_ops *ops;
-    struct http_request request; /* an empty authority is the URL's; a body has a content-length */
+    /* An empty authority means the endpoint's. A request with a body needs a content-length. */
+    struct http_request request;
     struct slice body;
-    bool repeatable;              /* it changes nothing */
-    struct fetch_pool_conn *link; /* NULL: not under way */
+    bool repeatable;                    /* the request changes nothing on the server */
+    const struct fetch_endpoint *proxy; /* HTTP proxy for a new connection, or NULL */
+    struct slice proxy_authorization;   /* Proxy-Authorization value for CONNECT, or empty */
+    struct fetch_pool_conn *conn; /* set by the pool; NULL unless the request is in progress */
 };
 
+/* Create a pool for an endpoint, given as a URL or already parsed. The arguments are copied. */
 struct fetch_pool *fetch_pool_new(const struct fetch_pool_options *opt, const char *url);
-/* Close the idle connections. Calls go on; it is freed behind the last. NULL is fine. */
-void fetch_pool_release(struct fetch_pool *u);
-const char *fetch_pool_url(const struct fetch_pool *u);
-bool fetch_pool_is_tls(const struct fetch_pool *u);
+struct fetch_pool *fetch_pool_new_at(const struct fetch_pool_options *opt,
+                                     const struct fetch_endpoint *at);
+/* Close the idle connections, and free the pool after its last request has ended. Accepts NULL. */
+void fetch_pool_release(struct fetch_pool *pool);
+const char *fetch_pool_url(const struct fetch_pool *pool);
+bool fetch_pool_is_tls(const struct fetch_pool *pool);
+/* Return true if the pool has an idle connection that accepts another request. */
+bool fetch_pool_has_idle(const struct fetch_pool *pool);
 
-void fetch_pool_send(struct fetch_pool *u, struct fetch_pool_call *call);
-/* Both do nothing if the call is not under way. */
+/* Send the request on the most recently used idle connection, or else on a new connection. */
+void fetch_pool_send(struct fetch_pool *pool, struct fetch_pool_call *call);
+/* Acknowledge n bytes of the response body. Does nothing if the request is not in progress. */
 void fetch_pool_consumed(struct fetch_pool_call *call, size_t n);
-void fetch_pool_cancel(struct fetch_pool_call *call); /* nothing more is called */
+/* Cancel the request, if it is in progress, and close its connection. No callback follows. */
+void fetch_pool_cancel(struct fetch_pool_call *call);
 
 #endif

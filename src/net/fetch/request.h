@@ -50,10 +50,10 @@ struct fetch_request {
 struct fetch_request *fetch_request_new(struct io_loop *loop, const struct fetch_endpoint *at,
                                         const struct fetch_request_options *opt);
 /* Hangs up, unless the connection is kept. NULL is fine. */
-void fetch_request_free(struct fetch_request *exchange);
+void fetch_request_free(struct fetch_request *request);
 void fetch_request_close_idle(struct list *kept); /* after the last exchange is freed */
 
 /* A header of the answer, by its name in lower case; empty: there is none. Borrowed from x. */
-struct slice fetch_request_header(const struct fetch_request *x, const char *name);
+struct slice fetch_request_header(const struct fetch_request *request, const char *name);
 
 #endif

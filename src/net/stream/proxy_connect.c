@@ -20,8 +20,10 @@ enum { ADDRESS_V4 = 1, ADDRESS_NAME = 3, ADDRESS_V6 = 4 };
 
 struct proxy_connect {
     struct layer layer;
-    struct proxy_connect_options opt;
-    /* Reads the answer that is due. RC_AGAIN: it is not whole yet. NULL: there are no more. */
+    struct proxy_connect_callbacks callbacks;
+    struct proxy_connect_url proxy; /* SOCKS5 only */
+    struct ssh_place to;            /* SOCKS5 only */
+    /* Parses the next response; returns RC_AGAIN if it is incomplete. NULL after the last one. */
     enum rc (*expect)(struct proxy_connect *e, struct rd *r);
     struct layer *above;
     struct buf in;
@@ -63,7 +65,7 @@ static struct slice status_of(struct slice line)
     return slice_of(status.p, n);
 }
 
-static enum rc http_answer(struct proxy_connect *e, struct rd *r)
+static enum rc http_response(struct proxy_connect *e, struct rd *r)
 {
     struct slice status = {0};
     for (;;) {
@@ -88,20 +90,38 @@ static enum rc http_answer(struct proxy_connect *e, struct rd *r)
     return RC_OK;
 }
 
-static void http_ask(struct proxy_connect *e)
+/* The variant for HTTPS requests. It reads the whole header before it checks the status. */
+static enum rc https_response(struct proxy_connect *e, struct rd *r)
 {
-    char to[SSH_PLACE_TEXT_MAX];
-    ssh_place_text(&e->opt.to, to);
-    buf_printf(&e->out, "CONNECT %s HTTP/1.1\r\nHost: %s\r\n", to, to);
-    if (*e->opt.proxy.user) {
-        AUTO(secret_buf_fini) struct buf both = {0};
-        buf_printf(&both, "%s:%s", e->opt.proxy.user, e->opt.proxy.password);
-        buf_append_str(&e->out, "Proxy-Authorization: Basic ");
-        base64_encode(buf_slice(&both), &e->out);
-        buf_append_str(&e->out, "\r\n");
+    const char *head = (const char *)r->in.p;
+    size_t n = 0;
+    while (!(n >= 2 && memcmp(head + n - 2, "\n\n", 2) == 0) &&
+           !(n >= 3 && memcmp(head + n - 3, "\n\r\n", 3) == 0)) {
+        if (n == r->in.n)
+            return RC_AGAIN;
+        if (n++ == PROXY_CONNECT_RESPONSE_MAX)
+            return err_set(&e->err, RC_CLOSED, "the proxy's response header is too long");
     }
+    struct slice line = slice_of(rd_bytes(r, n).p, 0);
+    while (line.p[line.n] != '\r' && line.p[line.n] != '\n')
+        line.n++;
+    size_t status = strlen("HTTP/1.1 ");
+    if (!slice_has_prefix(line, SLICE_LIT("HTTP/1.")) || line.n < status + 3)
+        return err_set(&e->err, RC_CLOSED, "the proxy's response is not HTTP");
+    if (line.p[status] != '2')
+        return err_set(&e->err, RC_CLOSED, "the proxy rejected the request: %.*s",
+                       (int)(line.n - status), head + status);
+    e->expect = NULL;
+    return RC_OK;
+}
+
+static void http_request(struct proxy_connect *e, const char *to, struct slice authorization)
+{
+    buf_printf(&e->out, "CONNECT %s HTTP/1.1\r\nHost: %s\r\n", to, to);
+    if (authorization.n > 0)
+        buf_printf(&e->out, "Proxy-Authorization: %.*s\r\n", (int)authorization.n,
+                   (const char *)authorization.p);
     buf_append_str(&e->out, "\r\n");
-    e->expect = http_answer;
 }
 
 /* ---- SOCKS5, from its last step to its first ---- */
@@ -137,16 +157,16 @@ static enum rc socks_reply(struct proxy_connect *e, struct rd *r)
 static enum rc socks_connect(struct proxy_connect *e)
 {
     uint8_t ip[16];
-    size_t n = ip_parse(e->opt.to.name, ip);
+    size_t n = ip_parse(e->to.name, ip);
     buf_append(&e->out, (uint8_t[]){SOCKS_VERSION, SOCKS_CONNECT, 0}, 3);
     if (n > 0) {
         buf_append_u8(&e->out, n == 4 ? ADDRESS_V4 : ADDRESS_V6);
         buf_append(&e->out, ip, n);
     } else {
         buf_append_u8(&e->out, ADDRESS_NAME);
-        append_counted(&e->out, e->opt.to.name);
+        append_counted(&e->out, e->to.name);
     }
-    buf_append(&e->out, (uint8_t[]){(uint8_t)(e->opt.to.port >> 8), (uint8_t)e->opt.to.port}, 2);
+    buf_append(&e->out, (uint8_t[]){(uint8_t)(e->to.port >> 8), (uint8_t)e->to.port}, 2);
     e->expect = socks_reply;
     return RC_OK;
 }
@@ -169,33 +189,33 @@ static enum rc socks_method(struct proxy_connect *e, struct rd *r)
         return err_set(&e->err, RC_PROTOCOL, "the proxy's response is not SOCKS5");
     if (method == METHOD_NONE)
         return socks_connect(e);
-    if (method != METHOD_PASSWORD || !*e->opt.proxy.user)
+    if (method != METHOD_PASSWORD || !*e->proxy.user)
         return err_set(&e->err, RC_PERMISSION,
                        "the proxy accepts none of the offered authentication methods; " LOGIN_HINT);
     buf_append_u8(&e->out, SOCKS_LOGIN_VERSION);
-    append_counted(&e->out, e->opt.proxy.user);
-    append_counted(&e->out, e->opt.proxy.password);
+    append_counted(&e->out, e->proxy.user);
+    append_counted(&e->out, e->proxy.password);
     e->expect = socks_logged_in;
     return RC_OK;
 }
 
 static void socks_greet(struct proxy_connect *e)
 {
-    uint8_t n = *e->opt.proxy.user ? 2 : 1;
+    uint8_t n = *e->proxy.user ? 2 : 1;
     buf_append(&e->out, (uint8_t[]){SOCKS_VERSION, n, METHOD_NONE, METHOD_PASSWORD}, 2u + n);
     e->expect = socks_method;
 }
 
 /* ---- The layer ---- */
 
-static struct proxy_connect *of(struct layer *l)
+static struct proxy_connect *from_layer(struct layer *l)
 {
     return CONTAINER_OF(l, struct proxy_connect, layer);
 }
 
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
-    struct proxy_connect *e = of(l);
+    struct proxy_connect *e = from_layer(l);
     if (e->above)
         return e->above->ops->feed(e->above, in);
     buf_append_slice(&e->in, in);
@@ -209,16 +229,16 @@ static enum rc layer_feed(struct layer *l, struct slice in)
             return rc == RC_AGAIN ? RC_OK : rc;
         buf_consume(&e->in, e->in.n - r.in.n);
     }
-    e->above = e->opt.opened(e->opt.arg);
+    e->above = e->callbacks.opened(e->callbacks.arg);
     e->above->below = l->below;
     return e->in.n > 0 ? e->above->ops->feed(e->above, buf_slice(&e->in)) : RC_OK;
 }
 
 static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct proxy_connect *e = of(l);
+    struct proxy_connect *e = from_layer(l);
     buf_append_slice(out, buf_slice(&e->out));
-    buf_clear(&e->out);
+    secret_buf_fini(&e->out);
     return e->above ? e->above->ops->emit(e->above, out, max) : RC_OK;
 }
 
@@ -230,26 +250,54 @@ static bool layer_pending(const struct layer *l)
 
 static void layer_close(struct layer *l, enum rc why)
 {
-    struct proxy_connect *e = of(l);
+    struct proxy_connect *e = from_layer(l);
     if (e->above)
         e->above->ops->close(e->above, why);
     else if (e->err.rc != RC_OK)
-        e->opt.failed(e->opt.arg, e->err.rc, e->err.text);
+        e->callbacks.failed(e->callbacks.arg, e->err.rc, e->err.text);
     else
-        e->opt.failed(e->opt.arg, RC_CLOSED, "the proxy closed the connection");
+        e->callbacks.failed(e->callbacks.arg, RC_CLOSED, "the proxy closed the connection");
     buf_fini(&e->in);
     secret_buf_fini(&e->out);
     free(e);
 }
 
-struct layer *proxy_connect_new(const struct proxy_connect_options *opt)
+static struct proxy_connect *layer_new(struct proxy_connect_callbacks callbacks)
 {
     static const struct layer_ops ops = {layer_feed, layer_emit, layer_pending, layer_close, NULL};
     struct proxy_connect *e = mem_alloc(sizeof(*e));
-    *e = (struct proxy_connect){.layer.ops = &ops, .opt = *opt};
-    if (opt->proxy.socks)
+    *e = (struct proxy_connect){.layer.ops = &ops, .callbacks = callbacks};
+    return e;
+}
+
+struct layer *proxy_connect_new(const struct proxy_connect_url *proxy, const struct ssh_place *to,
+                                struct proxy_connect_callbacks callbacks)
+{
+    struct proxy_connect *e = layer_new(callbacks);
+    if (proxy->socks) {
+        e->proxy = *proxy;
+        e->to = *to;
         socks_greet(e);
-    else
-        http_ask(e);
+        return &e->layer;
+    }
+    char authority[SSH_PLACE_TEXT_MAX];
+    AUTO(secret_buf_fini) struct buf credentials = {0};
+    AUTO(secret_buf_fini) struct buf authorization = {0};
+    if (*proxy->user) {
+        buf_printf(&credentials, "%s:%s", proxy->user, proxy->password);
+        buf_append_str(&authorization, "Basic ");
+        base64_encode(buf_slice(&credentials), &authorization);
+    }
+    http_request(e, ssh_place_text(to, authority), buf_slice(&authorization));
+    e->expect = http_response;
+    return &e->layer;
+}
+
+struct layer *proxy_connect_new_https(const char *authority, struct slice authorization,
+                                      struct proxy_connect_callbacks callbacks)
+{
+    struct proxy_connect *e = layer_new(callbacks);
+    http_request(e, authority, authorization);
+    e->expect = https_response;
     return &e->layer;
 }

@@ -367,8 +367,8 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
     l->conn = c;
     if (!l->opt.host->proxy_url)
         return log_in(l);
-    return proxy_connect_new(
-        &(struct proxy_connect_options){l->proxy, l->place, l, log_in, on_no_way_out});
+    return proxy_connect_new(&l->proxy, &l->place,
+                             (struct proxy_connect_callbacks){l, log_in, on_no_way_out});
 }
 
 static void on_no_connection(void *arg, enum rc rc, const char *why)
