@@ -1,4 +1,4 @@
-/* url - the URLs that etcd's flags take. */
+/* url - parses and compares the URLs in etcd's flags, such as --listen-client-urls. */
 #ifndef MOAT_CORE_TEXT_URL_H
 #define MOAT_CORE_TEXT_URL_H
 
@@ -6,42 +6,45 @@
 #include "core/base/err.h"
 #include "core/base/slice.h"
 
-#define CONF_URLS_MAX 64 /* in one list; more is a mistake, not a cluster */
+#define CONF_URLS_MAX 64 /* maximum number of URLs in one list */
 
 enum conf_scheme { CONF_HTTP, CONF_HTTPS, CONF_UNIX, CONF_UNIXS };
 
 struct conf_url {
     enum conf_scheme scheme;
     char *text;    /* the whole URL */
-    char *host;    /* without brackets, its zone decoded; "" for a socket */
-    char *path;    /* of the socket; "" for http and https */
-    uint16_t port; /* 0 when the URL has none after its colon: the system picks one */
+    char *host;    /* the host without brackets, with its IPv6 zone decoded; "" for a Unix socket */
+    char *path;    /* the path of a Unix socket; "" for http and https */
+    uint16_t port; /* 0 if no number follows the colon; the kernel then picks a port */
 };
 
-/* Sorted by text, each text once. */
+/* A list of URLs, sorted by text and without duplicates. */
 struct conf_urls {
     struct conf_url *v;
     size_t n;
 };
 
-/* Parse one URL. Fills out only on RC_OK; else err has etcd's sentence and rc is RC_INVALID. */
+/* Parse one URL. On failure, out is unchanged and err has etcd's error message. Returns RC_INVALID
+ * for a malformed URL and RC_LIMIT for one that is too long. */
 MUST_USE enum rc conf_url_parse(struct slice in, struct conf_url *out, struct err *err);
 void conf_url_fini(struct conf_url *url);
 
-/* Parse a comma-separated list, which must hold at least one URL. */
+/* Parse a comma-separated list of at least one URL. */
 MUST_USE enum rc conf_urls_parse(struct slice in, struct conf_urls *out, struct err *err);
 
-/* Move the URLs of from into to. RC_LIMIT: there would be too many. from is empty after. */
+/* Move all URLs from `from` into `to`. Returns RC_LIMIT if the lists together have more than
+ * CONF_URLS_MAX URLs. `from` is empty afterwards, also on failure. */
 MUST_USE enum rc conf_urls_merge(struct conf_urls *to, struct conf_urls *from);
 void conf_urls_fini(struct conf_urls *urls);
 
-/* Refuse a host name in a listen URL: a DNS lookup must not decide where we listen. */
+/* Reject a listen URL whose host is a name other than localhost, because a DNS lookup must not
+ * decide where the server listens. */
 MUST_USE enum rc conf_url_check_bind(const struct conf_url *url, struct err *err);
 
-/* Refuse an empty host in a URL that is advertised to others. */
+/* Reject an advertised URL that has an empty host. */
 MUST_USE enum rc conf_url_check_host(const struct conf_url *url, struct err *err);
 
-/* Do both mean the same address? localhost is 127.0.0.1. */
+/* Return true if both URLs have the same scheme and address. localhost equals 127.0.0.1. */
 bool conf_url_same(const struct conf_url *a, const struct conf_url *b);
 
 static inline bool conf_url_is_tls(const struct conf_url *url)

@@ -1,20 +1,21 @@
-/* link - the URL of a token or of an HTTP proxy, taken apart. Unlike those of core/text/url.h it
- * may have a login and a path, and need not have a port. */
+/* link - parses the URL of a discovery token or of an HTTP proxy. Unlike the URLs of
+ * core/text/url.h, such a URL may have credentials and a path, and its port is optional. */
 #ifndef MOAT_ETCD_DISCOVERY_LINK_H
 #define MOAT_ETCD_DISCOVERY_LINK_H
 
 #include "core/base/arena.h"
 #include "core/base/err.h"
 
-struct link { /* unescaped; each has a zero behind it */
+struct link { /* all texts are NUL-terminated, and all except origin are percent-decoded */
     bool tls;
-    struct slice origin; /* "https://host:port", as it was written */
+    struct slice origin; /* the scheme, host and optional port, such as "https://host:port" */
     struct slice user;
     struct slice password;
-    struct slice path; /* without a slash at its end */
+    struct slice path; /* the path without trailing slashes */
 };
 
-/* bare: without a scheme it is http. err has the reason alone, and no secret of the URL's. */
+/* Parse text into the arena. If bare is true, the scheme is optional and defaults to http. On
+ * failure, err contains only the reason, never a password or a token. */
 MUST_USE enum rc link_parse(struct slice text, bool bare, struct arena *arena, struct link *out,
                             struct err *err);
 

@@ -1,9 +1,9 @@
-/* endpoint - where a server listens, as etcd's clients write it.
+/* endpoint - parses a server address in the forms that etcd's clients accept:
  *
- *     HOST:PORT  http://HOST:PORT  https://HOST:PORT  unix://PATH  unix:PATH  unixs://PATH
+ * HOST:PORT, http://HOST:PORT, https://HOST:PORT, unix://PATH, unix:PATH, unixs://PATH
  *
- * Like etcd's client, a missing port is accepted here (connecting then fails), and a path after the
- * port is ignored. */
+ * Parsing never fails. As in etcd's client, a missing port is accepted, and a path after the port
+ * is ignored. */
 #ifndef MOAT_NET_FETCH_ENDPOINT_H
 #define MOAT_NET_FETCH_ENDPOINT_H
 
@@ -11,19 +11,20 @@
 #include "core/base/slice.h"
 
 struct fetch_endpoint {
-    char *text; /* as it was given */
-    char *host; /* without brackets; NULL for a socket */
-    char *port; /* a number or a service's name; NULL for a socket */
-    char *path; /* of the socket; NULL for HOST:PORT */
-    bool tls;   /* https or unixs */
-    bool bare;  /* has no scheme, or unix: uses TLS if the client was told to */
+    char *text; /* the original text */
+    char *host; /* the host without brackets; NULL for a Unix socket */
+    char *port; /* a port number, a service name or ""; NULL for a Unix socket */
+    char *path; /* the path of a Unix socket; NULL for HOST:PORT */
+    bool tls;   /* the scheme is https or unixs */
+    bool bare;  /* the scheme is missing or unix, so the client's settings decide about TLS */
 };
 
 void fetch_endpoint_parse(struct slice text, struct fetch_endpoint *out);
 struct fetch_endpoint fetch_endpoint_copy(const struct fetch_endpoint *e);
 void fetch_endpoint_fini(struct fetch_endpoint *e);
 
-/* HOST:PORT for a request's :authority; "localhost" for a socket. The caller frees it. */
+/* Return HOST:PORT for a request's Host header, or "localhost" for a Unix socket. The caller frees
+ * the string. */
 char *fetch_endpoint_authority(const struct fetch_endpoint *e);
 
 #endif

@@ -1,4 +1,4 @@
-/* get - one request of the kind that browsers and Prometheus make, over HTTP/1.1. */
+/* get - makes one blocking HTTP/1.1 request, such as a GET of /metrics. */
 #ifndef MOAT_NET_FETCH_GET_H
 #define MOAT_NET_FETCH_GET_H
 
@@ -10,12 +10,13 @@
 
 struct fetch_get_options {
     const char *path;
-    struct slice json; /* to POST; empty: GET */
-    struct tls *tls;   /* for an https endpoint */
+    struct slice json; /* the body of a POST request; if empty, the method is GET */
+    struct tls *tls;   /* required for a TLS endpoint */
 };
 
-/* Append the answer to out, whatever its status, and wait for it until the deadline. RC_TIMEOUT;
- * or with a sentence RC_LIMIT, RC_PROTOCOL, RC_CLOSED. */
+/* Send the request and append the response body to out, whatever the HTTP status is. Returns
+ * RC_TIMEOUT at the deadline, without setting err. Other failures (RC_LIMIT, RC_PROTOCOL,
+ * RC_CLOSED, or RC_INVALID if TLS is not configured) set err. */
 MUST_USE enum rc fetch_get(struct client_loop *loop, const struct fetch_endpoint *at,
                            const struct fetch_get_options *page, uint64_t deadline_ns,
                            struct buf *out, struct err *err);

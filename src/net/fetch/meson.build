@@ -3,5 +3,4 @@ lib = static_library(folder.underscorify(), files(
   'get.c',
   'pool.c',
   'request.c',
-  'via.c',
 ), kwargs: folder_options)

@@ -1,10 +1,10 @@
-/* request - one request and its answer over HTTP/1.1.
+/* request - sends one HTTP/1.1 request and collects the response in memory.
  *
- * Unless the caller asks for it, no connection is used twice. So it is known whether a server may
- * have seen a request: on a kept connection that the server has just closed, nobody can tell.
+ * By default, each request uses a new connection, so the caller always knows whether the server may
+ * have received the request. That is unknown if the server closes a reused connection.
  *
- * Nothing here blocks, and deadlines are the caller's. Errors are in the words of Go's HTTP client,
- * which etcd's users search for. */
+ * No function blocks, and the caller enforces its own deadlines. Error messages use the wording of
+ * Go's HTTP client, because etcd's users search for that wording. */
 #ifndef MOAT_NET_FETCH_REQUEST_H
 #define MOAT_NET_FETCH_REQUEST_H
 
@@ -14,46 +14,49 @@
 #include "net/io/loop.h"
 #include "net/tls/tls.h"
 
-struct fetch_request_options { /* copied, but for tls */
+struct fetch_request_options { /* the texts and the proxy are copied */
     const char *method;
-    struct slice target;      /* path and query, escaped */
-    const char *content_type; /* NULL: there is no body */
+    struct slice target;      /* the percent-encoded path and query */
+    const char *content_type; /* NULL if the request has no body */
     struct slice body;
-    struct slice authorization; /* the header's value; empty: none */
-    size_t answer_max;          /* bytes of the answer's body that wait here */
-    struct tls *tls;            /* for an endpoint that has TLS; it outlives the exchange */
-    const char *server_name;    /* what the certificate must be for; NULL: the endpoint's host */
-    const struct fetch_endpoint *proxy; /* an HTTP proxy to go through; NULL: none */
+    struct slice authorization;         /* the value of the Authorization header, or empty */
+    size_t answer_max;                  /* maximum size of the buffered response body, in bytes */
+    struct tls *tls;                    /* required for a TLS endpoint; must outlive the request */
+    const char *server_name;            /* name to verify in the certificate; NULL means the host */
+    const struct fetch_endpoint *proxy; /* the HTTP proxy to use, or NULL */
     struct slice proxy_authorization;
-    /* Connections wait here for the next exchange, which differs only in its request or endpoint.
-     * They are never more than were in use at once. NULL: none is kept. */
+    /* A list that stores idle connections for later requests, or NULL to close each connection. All
+     * requests that share the list must have the same TLS and proxy options. The list never holds
+     * more connections than were in use at the same time. */
     struct list *kept;
-    /* There is news. Called from a timer, so it may free the exchange. NULL: the owner waits on the
-     * loop instead. */
+    /* Called from a timer after the request's state has changed, so it may free the request. May be
+     * NULL if the caller waits on the event loop instead. */
     void (*changed)(void *arg);
     void *arg;
 };
 
-/* What is known so far. */
+/* The current state of a request and its response. */
 struct fetch_request {
-    /* RC_AGAIN: under way; RC_OK: the answer is complete; else why is set. */
+    /* RC_AGAIN while the request is in progress, RC_OK when the response is complete. For any other
+     * value, why has the error message. */
     enum rc rc;
     struct err why;
-    bool sent;        /* a server may have seen the request */
-    bool unreachable; /* it failed since no connection was made */
-    unsigned status;  /* 0: the answer's head has not come */
-    struct buf head;  /* for fetch_request_header */
-    struct buf body;  /* the owner may take bytes out */
+    bool sent;        /* the server may have received the request */
+    bool unreachable; /* the request failed because no connection could be made */
+    unsigned status;  /* the HTTP status; 0 until the response headers have arrived */
+    struct buf head;  /* the response headers; read them with fetch_request_header */
+    struct buf body;  /* the response body so far; the caller may remove bytes from it */
 };
 
-/* An endpoint without a port has its scheme's. */
+/* Start a request. If the endpoint has no port, the port is 80 for http and 443 for https. */
 struct fetch_request *fetch_request_new(struct io_loop *loop, const struct fetch_endpoint *at,
                                         const struct fetch_request_options *opt);
-/* Hangs up, unless the connection is kept. NULL is fine. */
+/* Free the request, and close its connection unless that can be stored for reuse. Accepts NULL. */
 void fetch_request_free(struct fetch_request *request);
-void fetch_request_close_idle(struct list *kept); /* after the last exchange is freed */
+void fetch_request_close_idle(struct list *kept); /* call after freeing the last request */
 
-/* A header of the answer, by its name in lower case; empty: there is none. Borrowed from x. */
+/* Return the response header with the given lower-case name, or an empty slice if there is none.
+ * The result is valid until the request is freed. */
 struct slice fetch_request_header(const struct fetch_request *request, const char *name);
 
 #endif

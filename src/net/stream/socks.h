@@ -1,21 +1,22 @@
-/* socks - the server's side of SOCKS 4, 4a and 5 (RFC 1928): where a client wants to go. No I/O.
+/* socks - parses a client's SOCKS 4, 4a or 5 request (RFC 1928) and builds the server's replies.
  *
- * It knows CONNECT alone, and asks for no password. A name is passed on as it is. */
+ * This module does no I/O. It supports only the CONNECT command, requires no authentication, and
+ * does not resolve host names. */
 #ifndef MOAT_NET_STREAM_SOCKS_H
 #define MOAT_NET_STREAM_SOCKS_H
 
 #include "core/base/buf.h"
 #include "core/text/address.h"
 
-#define SOCKS_REQUEST_MAX 600u /* bytes */
+#define SOCKS_REQUEST_MAX 600u /* maximum size of a SOCKS request, in bytes */
 
-struct socks { /* begins as {0} */
+struct socks { /* parser state of one connection; initialize it with {0} */
     uint8_t request[SOCKS_REQUEST_MAX];
     size_t n;
-    bool greeted; /* version 5, and the method is agreed on */
+    bool greeted; /* the SOCKS5 method negotiation has succeeded */
 };
 
-/* RFC 1928 6 */
+/* SOCKS5 reply codes (RFC 1928 6). */
 enum socks_reply {
     SOCKS_GRANTED = 0,
     SOCKS_FAILED = 1,
@@ -26,8 +27,9 @@ enum socks_reply {
     SOCKS_BAD_ADDRESS = 8,
 };
 
-/* Take bytes off `in`, and append what the client is to hear. RC_AGAIN: more must come. RC_OK: the
- * rest of `in` is for the target, and the client waits for a reply. Else it is to be hung up on. */
+/* Consume bytes from *in, and append any reply for the client to out. Returns RC_AGAIN if more
+ * bytes are needed. Returns RC_OK if the request is complete: the rest of *in is data for *target,
+ * and the client waits for socks_reply. After any other result, close the connection. */
 MUST_USE enum rc socks_read(struct socks *s, struct slice *in, struct buf *out,
                             struct ssh_place *target);
 void socks_reply(const struct socks *s, enum socks_reply reply, struct buf *out);

@@ -1,50 +1,60 @@
-/* splice - joins two streams: two layers (core/env/layer.h), each of which emits what the other is
- * fed.
+/* splice - copies data in both directions between two streams.
  *
- * Either may stand on a socket or on a channel. An end is paused while the other has not taken
- * enough. A half-close is passed on; when one end closes, the other sends the rest and finishes. An
- * end may be put on its stream later than the other; one that never gets a stream is closed by its
- * owner (ops->close). The splice is freed when both are closed. An idle one has no buffers. */
+ * A splice has two ends. Each end is a layer (core/env/layer.h) on a socket or an SSH channel, and
+ * sends what the other end receives. An end stops reading while the other end has too much unsent
+ * data. A half-close is forwarded. When one end closes, the other end sends its remaining data and
+ * closes too.
+ *
+ * The ends may be attached to their streams at different times. The owner must call ops->close on
+ * an end that is never attached. The splice frees itself when both ends are closed. An idle splice
+ * holds no buffers. */
 #ifndef MOAT_NET_STREAM_SPLICE_H
 #define MOAT_NET_STREAM_SPLICE_H
 
 #include "core/env/env.h"
 #include "core/env/layer.h"
 
-/* Bytes that wait in one direction before it pauses. More than a socket feeds in a turn: else a
- * channel's backlog would never shrink, and each byte be copied through it. */
+/* Reading pauses when this many bytes are buffered in one direction. The limit must exceed what a
+ * socket delivers in one event loop iteration. Otherwise an SSH channel's backlog would never
+ * shrink, and every byte would be copied through that backlog. */
 #define SPLICE_WAITING_MAX (256u << 10)
-/* A session that ends feeds all that it has, pause or not. So much is dropped when nobody has taken
- * any of it for so long. */
+/* An SSH session that closes delivers all its buffered data, even to a paused splice. If that
+ * leaves more than twice SPLICE_WAITING_MAX buffered and the other peer reads nothing for this
+ * long, the data is discarded. */
 #define SPLICE_DRAIN_MS 60000u
 
 struct splice;
 
-/* Bytes a second in each direction, shared by any number of splices, which it outlives. It holds
- * them back by pausing, and so a channel's peer by its window. */
+/* A bandwidth limit for each direction. Any number of splices can share it, and it must outlive
+ * them. A splice enforces the limit by pausing reads, which slows an SSH peer through its
+ * window. */
 struct splice_rate {
-    uint64_t bytes_per_s; /* 0: any number */
-    uint64_t even_ns[2];  /* then it allows for all that has come from its ends, and gone to them */
+    uint64_t bytes_per_s; /* 0 means no limit */
+    uint64_t even_ns[2];  /* when the bytes received [0] and sent [1] are within the limit again */
 };
 
 struct splice_options {
     struct env *env;
-    struct splice_rate *rates[2]; /* of each end; NULL: none */
+    struct splice_rate *rates[2]; /* the bandwidth limit of each end, or NULL */
     void *arg;
-    /* Both ends are closed; the last call. why: of the end that was first. May be NULL. */
+    /* Optional. Called when both ends are closed, just before the splice is freed. why is the
+     * reason for which the first end closed. */
     void (*done)(void *arg, const struct splice *s, enum rc why);
-    bool lean; /* pause as soon as a byte waits: between sockets, which have buffers of their own */
+    /* pause as soon as one byte is buffered; for sockets, which have their own buffers */
+    bool lean;
 };
 
 struct splice *splice_new(const struct splice_options *opt);
-struct layer *splice_end(struct splice *s, unsigned end); /* 0 or 1 */
+struct layer *splice_end(struct splice *s, unsigned end); /* end is 0 or 1 */
 
-/* Have an end emit these bytes next, such as a proxy's greeting. They are not counted. */
+/* Queue bytes to send on one end, for example a proxy's greeting. The bytes do not count towards
+ * splice_received or a bandwidth limit. */
 void splice_inject(struct splice *s, unsigned end, struct slice bytes);
-/* Drop what waits, and finish both ends. */
+/* Discard the buffered data and close both ends. */
 void splice_cut(struct splice *s);
 
-uint64_t splice_received(const struct splice *s, unsigned end); /* bytes */
-size_t splice_waiting(const struct splice *s);                  /* bytes, in both directions */
+/* total bytes read from an end */
+uint64_t splice_received(const struct splice *s, unsigned end);
+size_t splice_waiting(const struct splice *s); /* bytes buffered in both directions */
 
 #endif
