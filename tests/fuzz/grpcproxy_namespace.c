@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: proxy/grpc */
 /* Any bytes as a request or an answer of any method, chosen by the first byte: whatever a
  * transaction becomes, all its keys are within the namespace. */
 #include "core/base/must.h"

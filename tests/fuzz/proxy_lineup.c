@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: proxy/v2 */
 /* Any bytes as a list of members, and as a proxy's file: the peer URLs that are taken make a file
  * that is read back the same. */
 #include "proxy/v2/member_urls.h"

@@ -38,9 +38,7 @@ static int print(struct buf *text)
 
 static void open_log(struct logger *l)
 {
-    char *outputs[] = {(char[]){"stderr"}};
-    struct err unused = {0};
-    enum rc rc = logger_init(l, LOG_INFO, false, outputs, ARRAY_LEN(outputs), &unused);
+    enum rc rc = logger_open(l, &(struct logger_options){.level = LOG_INFO}, NULL);
     must(rc == RC_OK); /* it opens no file */
 }
 

@@ -4,6 +4,10 @@
 #include "core/base/text.h"
 #include "etcd/client/discover.h"
 #include "etcd/conf/durations.h"
+#include "etcd/conf/options.h"
+#include "etcd/conf/security.h"
+#include "etcd/conf/source.h"
+#include "etcd/conf/value.h"
 #include "proxy/grpc/run.h"
 
 #include <inttypes.h>
@@ -132,103 +136,120 @@ static enum rc check_flags(const struct flag_values *flags, struct err *err)
     return RC_OK;
 }
 
-/* ---- The side that listens is a server's, and is judged as that ---- */
+/* ---- The listeners ---- */
 
-static enum rc check_url(const char *flag, const char *text, struct err *err)
+/* What the listeners' options point to. */
+struct listen_flags {
+    struct conf_url url;
+    struct conf_url metrics_url;
+    struct conf_strings suites;
+};
+
+static void listen_flags_fini(struct listen_flags *l)
 {
-    struct conf_url url = {0};
+    conf_url_fini(&l->url);
+    conf_url_fini(&l->metrics_url);
+    conf_strings_fini(&l->suites);
+}
+
+static enum rc parse_url(const char *flag, const char *text, struct conf_url *out, struct err *err)
+{
     struct err why = {0};
-    enum rc rc = conf_url_parse(slice_str(text), &url, &why);
-    if (rc == RC_OK) {
-        rc = conf_url_check_bind(&url, &why);
-        conf_url_fini(&url);
-    }
+    enum rc rc = conf_url_parse(slice_str(text), out, &why);
+    if (rc == RC_OK)
+        rc = conf_url_check_bind(out, &why);
     return rc == RC_OK ? RC_OK : err_set(err, rc, "--%s: %s", flag, why.text);
 }
 
-static char *join_suites(const struct flag_values *flags)
+/* Check a value by the rule of the server's flag of the same name. */
+static enum rc check_value(const char *flag, const char *text, struct err *err)
 {
-    const struct flag_value *suites = flag_strings(flags, "listen-cipher-suites");
-    struct buf word = {0};
-    buf_append_str(&word, "--cipher-suites=");
-    for (size_t i = 0; i < suites->list_n; i++)
-        buf_printf(&word, "%s%s", i ? "," : "", suites->list[i]);
-    buf_append_u8(&word, 0);
-    return (char *)word.p;
+    struct err why = {0};
+    char quoted[TEXT_QUOTED_MAX];
+    if (conf_value_check(conf_flag_find(slice_str(flag)), text, &why) == RC_OK)
+        return RC_OK;
+    return err_set(err, RC_INVALID, "invalid value %s for flag -%s: %s",
+                   text_quote(slice_str(text), quoted), flag, why.text);
 }
 
-/* Write the server's flags for it; returns how many. */
-static size_t translate(const struct flag_values *flags, const char *url, char **words)
-{
-    static const char *const texts[] = {"cert-file",      "key-file",        "trusted-ca-file",
-                                        "data-dir",       "client-crl-file", "tls-min-version",
-                                        "tls-max-version"};
-    static const char *const times[] = {"grpc-keepalive-interval", "grpc-keepalive-min-time",
-                                        "grpc-keepalive-timeout"};
-    static const char *const numbers[] = {"max-concurrent-streams", "self-signed-cert-validity"};
-    static const char *const switches[] = {"auto-tls", "allow-loose-key-permissions"};
-    size_t n = 0;
-    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-        if (has(flags, texts[i]))
-            words[n++] = mem_printf("--%s=%s", texts[i], flag_string(flags, texts[i]));
-    for (size_t i = 0; i < ARRAY_LEN(times); i++)
-        words[n++] = mem_printf("--%s=%" PRId64 "ns", times[i], flag_duration(flags, times[i]));
-    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
-        words[n++] = mem_printf("--%s=%" PRIu64, numbers[i], flag_uint(flags, numbers[i]));
-    for (size_t i = 0; i < ARRAY_LEN(switches); i++)
-        if (flag_bool(flags, switches[i]))
-            words[n++] = mem_printf("--%s", switches[i]);
-    if (has(flags, "metrics-addr"))
-        words[n++] = mem_printf("--listen-metrics-urls=%s", flag_string(flags, "metrics-addr"));
-    if (flag_strings(flags, "listen-cipher-suites")->list_n > 0)
-        words[n++] = join_suites(flags);
-    words[n++] = mem_printf("--log-level=%s", flag_bool(flags, "debug") ? "debug" : "info");
-    words[n++] = mem_printf("--listen-client-urls=%s", url);
-    words[n++] = mem_strdup("--advertise-client-urls=http://localhost:23790"); /* of no use */
-    return n;
-}
-
-/* The way back: print what was said of a server's flags with the proxy's. */
-static void complain(const char *text)
-{
-    static const char *const names[][2] = {{"--cipher-suites", "--listen-cipher-suites"},
-                                           {"--listen-client-urls", "--listen-addr"},
-                                           {"--listen-metrics-urls", "--metrics-addr"}};
-    AUTO(buf_fini) struct buf out = {0};
-    while (*text) {
-        size_t i = 0;
-        while (i < ARRAY_LEN(names) && strncmp(text, names[i][0], strlen(names[i][0])) != 0)
-            i++;
-        bool found = i < ARRAY_LEN(names);
-        buf_append_slice(&out, found ? slice_str(names[i][1]) : slice_of(text, 1));
-        text += found ? strlen(names[i][0]) : 1;
-    }
-    fprintf(stderr, "moat: %.*s\n", (int)out.n, (const char *)out.p);
-}
-
-static enum rc load_conf(const struct flag_values *flags, struct conf *out, struct err *err)
+static enum rc read_listeners(const struct flag_values *flags, struct listen_flags *l,
+                              struct grpc_proxy_setup *setup, struct err *err)
 {
     const char *address = flag_string(flags, "listen-addr");
+    uint64_t streams = flag_uint(flags, "max-concurrent-streams");
+    AUTO(mem_free_at) char *streams_text = mem_printf("%" PRIu64, streams);
     AUTO(mem_free_at)
     char *url = mem_printf("http%s://%s", listens_with_tls(flags) ? "s" : "", address);
-    char *words[GRPC_PROXY_FLAG_COUNT];
-    enum conf_action action;
-    if (strstr(address, "://")) {
-        err_set(err, RC_INVALID, "invalid --listen-addr %s: use HOST:PORT without a URL scheme",
-                address);
-        return RC_INVALID;
-    }
-    enum rc rc = check_url("listen-addr", url, err);
+    setup->listen_urls = (struct conf_urls){&l->url, 1};
+    setup->metrics_urls = (struct conf_urls){&l->metrics_url, has(flags, "metrics-addr")};
+    setup->limits = (struct http_limits){
+        .streams = (uint32_t)streams,
+        .keepalive_ms = durations_ms(flag_duration(flags, "grpc-keepalive-interval")),
+        .keepalive_timeout_ms = durations_ms(flag_duration(flags, "grpc-keepalive-timeout")),
+        .ping_min_ms = durations_ms(flag_duration(flags, "grpc-keepalive-min-time"))};
+    if (strstr(address, "://"))
+        return err_set(err, RC_INVALID,
+                       "invalid --listen-addr %s: use HOST:PORT without a URL scheme", address);
+    enum rc rc = parse_url("listen-addr", url, &l->url, err);
     if (rc == RC_OK && has(flags, "metrics-addr"))
-        rc = check_url("metrics-addr", flag_string(flags, "metrics-addr"), err);
-    if (rc != RC_OK)
-        return rc;
-    size_t n = translate(flags, url, words);
-    rc = conf_load((int)n, words, (char *[]){NULL}, out, &action, err);
-    while (n > 0)
-        free(words[--n]);
+        rc = parse_url("metrics-addr", flag_string(flags, "metrics-addr"), &l->metrics_url, err);
     if (rc == RC_OK)
-        conf_urls_fini(&out->listen_peer_urls);
+        rc = check_value("data-dir", flag_string(flags, "data-dir"), err);
+    return rc == RC_OK ? check_value("max-concurrent-streams", streams_text, err) : rc;
+}
+
+/* A flag's value without the blanks and quotation marks around it. */
+static char *trimmed(const struct flag_values *flags, const char *name, struct arena *arena)
+{
+    struct slice text = text_trim(slice_str(flag_string(flags, name)));
+    char *copy = arena_zalloc(arena, text.n + 1);
+    return text.n > 0 ? memcpy(copy, text.p, text.n) : copy;
+}
+
+static void read_suites(const struct flag_values *flags, struct conf_strings *out)
+{
+    const struct flag_value *suites = flag_strings(flags, "listen-cipher-suites");
+    AUTO(buf_fini) struct buf list = {0};
+    for (size_t i = 0; i < suites->list_n; i++)
+        buf_printf(&list, "%s%s", i ? "," : "", suites->list[i]);
+    buf_append_u8(&list, 0);
+    conf_parse_strings((const char *)list.p, out);
+}
+
+static enum rc read_tls(const struct flag_values *flags, struct arena *arena,
+                        struct listen_flags *l, struct grpc_proxy_setup *setup, struct err *err)
+{
+    const char *min =
+        has(flags, "tls-min-version") ? trimmed(flags, "tls-min-version", arena) : "TLS1.2";
+    const char *max = trimmed(flags, "tls-max-version", arena);
+    const char *dir = has(flags, "data-dir") ? flag_string(flags, "data-dir") : "default.etcd";
+    uint64_t years = flag_uint(flags, "self-signed-cert-validity");
+    const struct conf_tls tls = {.cert = trimmed(flags, "cert-file", arena),
+                                 .key = trimmed(flags, "key-file", arena),
+                                 .ca = trimmed(flags, "trusted-ca-file", arena),
+                                 .crl = trimmed(flags, "client-crl-file", arena),
+                                 .automatic = flag_bool(flags, "auto-tls")};
+    read_suites(flags, &l->suites);
+    setup->clients = (struct tls_config_options){
+        .enabled = conf_url_is_tls(&l->url), /* required for a metrics URL with TLS, too */
+        .tls = {.cacert = tls.ca,
+                .cert = tls.cert,
+                .key = tls.key,
+                .clients.crl = tls.crl,
+                .min = conf_options_tls_version(min),
+                .max = conf_options_tls_version(max),
+                .ciphers = (const char *const *)l->suites.v,
+                .cipher_count = l->suites.n},
+        .auto_tls = {dir, "proxy", &setup->listen_urls, years},
+        .proxy = true,
+        .listen_urls = {&setup->listen_urls}};
+    enum rc rc = conf_check_tls_versions(min, max, l->suites.n, err);
+    if (rc == RC_OK)
+        rc = conf_check_auto_tls(&tls, "client", years, &setup->notes, err);
+    if (rc == RC_OK)
+        rc = conf_check_client_url(&tls, &l->url, false, &setup->notes, err);
+    if (rc == RC_OK && setup->metrics_urls.n > 0)
+        rc = conf_check_client_url(&tls, &l->metrics_url, true, &setup->notes, err);
     return rc;
 }
 
@@ -276,10 +297,9 @@ static enum rc find_endpoints(const struct flag_values *flags, struct arena *are
 }
 
 /* The default would send the clients of a proxy that listens elsewhere to nobody. */
-static const char *advertised(const struct flag_values *flags, const struct conf *conf,
+static const char *advertised(const struct flag_values *flags, const struct conf_url *at,
                               struct arena *arena)
 {
-    const struct conf_url *at = &conf->listen_client_urls.v[0];
     if (flag_changed(flags, "advertise-client-url"))
         return flag_string(flags, "advertise-client-url");
     if (*at->host && strcmp(at->host, "0.0.0.0") != 0 && strcmp(at->host, "::") != 0)
@@ -325,9 +345,9 @@ int moat_grpc_proxy(struct cli *cli)
 {
     const struct flag_values *flags = &cli->flags;
     AUTO(arena_fini) struct arena arena = {0};
-    AUTO(conf_fini) struct conf conf = {0};
+    AUTO(listen_flags_fini) struct listen_flags listen = {0};
     struct client_endpoints endpoints = {0};
-    struct grpc_proxy_setup setup = {.conf = &conf};
+    struct grpc_proxy_setup setup = {.log_level = flag_bool(flags, "debug") ? LOG_DEBUG : LOG_INFO};
     struct err err = {0};
     if (cli->args.n > 0)
         return cli_refuse(
@@ -335,19 +355,23 @@ int moat_grpc_proxy(struct cli *cli)
             cli->args.v[0]);
     enum rc rc = check_flags(flags, &err);
     if (rc == RC_OK)
-        rc = load_conf(flags, &conf, &err);
+        rc = read_listeners(flags, &listen, &setup, &err);
+    if (rc == RC_OK)
+        rc = read_tls(flags, &arena, &listen, &setup, &err);
     if (rc == RC_OK)
         rc = find_endpoints(flags, &arena, &endpoints, &err);
     if (rc == RC_OK) {
         describe(flags, &setup);
         setup.proxy.cluster.endpoints = endpoints.v;
         setup.proxy.cluster.endpoints_n = endpoints.n;
-        setup.proxy.advertised = advertised(flags, &conf, &arena);
-        /* Under the name etcd keys are taken as Kubernetes mounts them. */
-        setup.strict = strcmp(cli->name, "etcd") != 0 && !conf.allow_loose_keys;
+        setup.proxy.advertised = advertised(flags, &listen.url, &arena);
+        /* Under the name etcd, accept world-readable keys: Kubernetes mounts them that way. */
+        setup.clients.strict =
+            strcmp(cli->name, "etcd") != 0 && !flag_bool(flags, "allow-loose-key-permissions");
         rc = grpc_proxy_run(&setup, &err);
     }
+    conf_notes_fini(&setup.notes);
     if (rc != RC_OK)
-        complain(err.text[0] ? err.text : rc_text(rc));
+        fprintf(stderr, "moat: %s\n", err.text[0] ? err.text : rc_text(rc));
     return rc == RC_OK ? 0 : 1;
 }

@@ -1,6 +1,6 @@
 #include "cmd/common/cmd.h"
 
-#include "daemon/log/logger.h"
+#include "etcd/conf/options.h"
 #include "etcd/conf/source.h"
 #include "proxy/v2/run.h"
 #include "server/datadir/convert.h"
@@ -98,7 +98,8 @@ static int serve(struct cli *cli, bool proxy)
     rc = run(&conf, called, proxy, &err);
     if (rc != RC_OK) {
         const char *sentence = err.text[0] ? err.text : rc_text(rc);
-        logger_fatal(&conf, sentence);
+        const struct logger_options log = conf_options_log(&conf);
+        logger_fatal(&log, sentence);
         fprintf(stderr, "moat: %s\n", sentence);
         if (rc == RC_FOREIGN && !proxy)
             convert_advise(&conf, &text);

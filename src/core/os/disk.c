@@ -278,3 +278,36 @@ void io_disk_init(struct disk *d)
     };
     *d = (struct disk){.ops = &ops};
 }
+
+char *io_disk_parent(const char *path)
+{
+    char *copy = mem_strdup(path);
+    size_t n = strlen(copy);
+    while (n > 1 && copy[n - 1] == '/')
+        copy[--n] = '\0';
+    char *slash = strrchr(copy, '/');
+    if (!slash) {
+        free(copy);
+        return mem_strdup(".");
+    }
+    slash[slash == copy ? 1 : 0] = '\0';
+    return copy;
+}
+
+enum rc io_disk_make_path(struct disk *disk, const char *path, struct err *err)
+{
+    struct stat st;
+    if (stat(path, &st) == 0)
+        return RC_OK;
+    char *parent = io_disk_parent(path);
+    enum rc rc = strcmp(parent, path) == 0 ? RC_OK : io_disk_make_path(disk, parent, err);
+    if (rc == RC_OK) {
+        rc = disk_mkdir(disk, path, err);
+        if (rc == RC_EXISTS)
+            rc = RC_OK;
+    }
+    if (rc == RC_OK)
+        rc = disk_sync_dir(disk, parent, err);
+    free(parent);
+    return rc;
+}

@@ -1,3 +1,3 @@
 lib = static_library(folder.underscorify(), files(
-  'signals.c',
+  'daemon.c',
 ), kwargs: folder_options)

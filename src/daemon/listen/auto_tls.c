@@ -4,8 +4,8 @@
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "core/os/disk.h"
 #include "core/x509/member.h"
-#include "server/datadir/datadir.h"
 
 #include <stdlib.h>
 
@@ -86,18 +86,18 @@ static bool read_pair(const struct auto_tls *s, struct buf *pem, struct pki_temp
 }
 
 /* As etcd has it: its own CA, for servers. */
-static enum rc sign_itself(const struct auto_tls_options *wish, const struct pki_key *key,
+static enum rc sign_itself(const struct auto_tls_options *opt, const struct pki_key *key,
                            int64_t now_s, struct pki_cert **out, struct err *err)
 {
     struct pki_template t = {.usages = TO(PKI_DIGITAL_SIGNATURE) | TO(PKI_KEY_ENCIPHERMENT) |
                                        TO(PKI_CRL_SIGN) | TO(PKI_SERVER_AUTH),
                              .ca = true,
-                             .life = {now_s, now_s + (int64_t)wish->years * YEAR_S}};
+                             .life = {now_s, now_s + (int64_t)opt->years * YEAR_S}};
     char address[IP_TEXT_MAX];
     pki_list_add(&t.subject, PKI_ORGANIZATION, SLICE_LIT("etcd"));
-    for (size_t i = 0; i < wish->urls->n; i++)
-        if (!conf_url_is_socket(&wish->urls->v[i]))
-            pki_list_add_host(&t.names, slice_str(ip_without_zone(wish->urls->v[i].host, address)));
+    for (size_t i = 0; i < opt->urls->n; i++)
+        if (!conf_url_is_socket(&opt->urls->v[i]))
+            pki_list_add_host(&t.names, slice_str(ip_without_zone(opt->urls->v[i].host, address)));
     enum rc rc = pki_cert_issue(&t, key, &(struct pki_issuer){.key = key}, out, err);
     pki_template_fini(&t);
     return rc;
@@ -106,7 +106,7 @@ static enum rc sign_itself(const struct auto_tls_options *wish, const struct pki
 /* Other members may have pinned the key for peers (--peer-identity=tofu), so a renewal keeps it. It
  * changes with the issuer's key, which is on the same machine and is replaced after a theft. NULL:
  * make a new one. */
-static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_tls_options *wish,
+static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_tls_options *opt,
                                    const struct signer *by, struct slice old_chain)
 {
     static const char end[] = "-----END CERTIFICATE-----";
@@ -114,7 +114,7 @@ static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_t
     struct pki_cert *old_issuer = NULL;
     struct pki_key *key = NULL;
     const uint8_t *at = old_chain.n ? memmem(old_chain.p, old_chain.n, end, strlen(end)) : NULL;
-    if (!at || !by->cert || strcmp(wish->kind, "peer") != 0)
+    if (!at || !by->cert || strcmp(opt->kind, "peer") != 0)
         return NULL;
     struct slice above = slice_skip(old_chain, (size_t)(at - old_chain.p) + strlen(end));
     bool kept = pki_cert_read(above, &old_issuer, NULL) == RC_OK &&
@@ -125,24 +125,24 @@ static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_t
     return kept ? key : NULL;
 }
 
-static enum rc make(const struct auto_tls *s, const struct auto_tls_options *wish,
+static enum rc make(const struct auto_tls *s, const struct auto_tls_options *opt,
                     const struct signer *by, struct slice old_chain, int64_t now_s, struct err *err)
 {
     AUTO(buf_fini) struct buf text = {0};
     AUTO(secret_buf_fini) struct buf secret = {0};
     struct atomic_file_set files = {0};
-    struct pki_key *key = key_to_keep(s, wish, by, old_chain);
+    struct pki_key *key = key_to_keep(s, opt, by, old_chain);
     struct pki_cert *cert = NULL;
     struct err why = {0};
     enum rc rc = key ? RC_OK : pki_key_new(PKI_ECDSA, by->cert ? 256 : 521, &key, err);
     if (rc == RC_OK && !by->cert)
-        rc = sign_itself(wish, key, now_s, &cert, err);
+        rc = sign_itself(opt, key, now_s, &cert, err);
     else if (rc == RC_OK &&
              pki_member_issue(&(struct pki_issuer){by->cert, by->key}, key, now_s, &cert, &why))
         rc = err_set(err, why.rc,
                      "%s/cert.pem: %s: issue or renew this certificate with `moat pki`, and copy "
                      "it to that path",
-                     wish->issuer, why.text);
+                     opt->issuer, why.text);
     if (rc == RC_OK) {
         pki_key_write(key, &secret);
         pki_cert_write(cert, &text);
@@ -159,21 +159,21 @@ static enum rc make(const struct auto_tls *s, const struct auto_tls_options *wis
     return rc;
 }
 
-void auto_tls_log(const struct auto_tls *s, const struct auto_tls_options *wish, struct log *log)
+void auto_tls_log(const struct auto_tls *s, const struct auto_tls_options *opt, struct log *log)
 {
     if (!s->made)
         return;
-    if (wish->issuer)
-        log_info(log, "tls.issued", "certificate", STR(s->cert), "issuer", STR(wish->issuer));
+    if (opt->issuer)
+        log_info(log, "tls.issued", "certificate", STR(s->cert), "issuer", STR(opt->issuer));
     else
         log_warn(log, "automatically generate certificates", "certificate", STR(s->cert), "years",
-                 U64(wish->years));
+                 U64(opt->years));
 }
 
-enum rc auto_tls_renew(struct auto_tls *s, struct env *env, const struct auto_tls_options *wish,
+enum rc auto_tls_renew(struct auto_tls *s, struct env *env, const struct auto_tls_options *opt,
                        struct err *err)
 {
-    AUTO(mem_free_at) char *place = mem_printf("%s/fixtures/%s", wish->dir, wish->kind);
+    AUTO(mem_free_at) char *place = mem_printf("%s/fixtures/%s", opt->dir, opt->kind);
     AUTO(buf_fini) struct buf pem = {0};
     int64_t now_s = (int64_t)(env->clock->wall_ns(env->clock) / NS_PER_S);
     struct signer by = {0};
@@ -181,15 +181,15 @@ enum rc auto_tls_renew(struct auto_tls *s, struct env *env, const struct auto_tl
     auto_tls_fini(s);
     s->cert = mem_printf("%s/cert.pem", place);
     s->key = mem_printf("%s/key.pem", place);
-    enum rc rc = wish->issuer ? read_signer(wish->issuer, &by, err) : RC_OK;
+    enum rc rc = opt->issuer ? read_signer(opt->issuer, &by, err) : RC_OK;
     s->issuer_life = by.life;
     bool there = read_pair(s, &pem, &t);
-    s->usable = there && now_s < t.life.to_s && t.ca == !wish->issuer;
+    s->usable = there && now_s < t.life.to_s && t.ca == !opt->issuer;
     if (rc == RC_OK &&
         !(there && ends_with(buf_slice(&pem), buf_slice(&by.pem)) && lasts(&t, &by, now_s))) {
-        rc = datadir_make_path(env->disk, place, err);
+        rc = io_disk_make_path(env->disk, place, err);
         if (rc == RC_OK)
-            rc = make(s, wish, &by, buf_slice(&pem), now_s, err);
+            rc = make(s, opt, &by, buf_slice(&pem), now_s, err);
         s->made = rc == RC_OK;
     }
     pki_template_fini(&t);
@@ -197,11 +197,11 @@ enum rc auto_tls_renew(struct auto_tls *s, struct env *env, const struct auto_tl
     return rc;
 }
 
-enum rc auto_tls_find(struct auto_tls *s, struct env *env, const struct auto_tls_options *wish,
+enum rc auto_tls_find(struct auto_tls *s, struct env *env, const struct auto_tls_options *opt,
                       struct err *err)
 {
-    enum rc rc = auto_tls_renew(s, env, wish, err);
-    auto_tls_log(s, wish, env->log);
+    enum rc rc = auto_tls_renew(s, env, opt, err);
+    auto_tls_log(s, opt, env->log);
     return rc;
 }
 

@@ -1,6 +1,8 @@
-/* auto_tls - certificates that a server makes for itself. Those of --auto-tls and --peer-auto-tls
- * keep secrets from who only listens; nobody can tell by them whom he talks to. Those of --pki come
- * from the member's own issuer (core/x509/member.h), whom all trust for its hosts. */
+/* auto_tls - certificates that a server creates and renews for itself.
+ *
+ * With --auto-tls or --peer-auto-tls the certificate is self-signed: it prevents eavesdropping but
+ * does not authenticate the server. With --pki the certificate is signed by the member's own issuer
+ * (core/x509/member.h), which the cluster trusts for that member's hosts. */
 #ifndef MOAT_DAEMON_LISTEN_AUTO_TLS_H
 #define MOAT_DAEMON_LISTEN_AUTO_TLS_H
 
@@ -9,30 +11,32 @@
 #include "core/x509/template.h"
 
 struct auto_tls {
-    char *cert; /* the names of the files, where etcd has them, too */
+    char *cert; /* path of the certificate file, which is the same as in etcd */
     char *key;
-    bool usable;                 /* after a failure: what was there before still is, and good */
-    bool made;                   /* the pair is new */
-    struct pki_life issuer_life; /* {0} without one */
+    bool usable; /* the existing certificate is still valid, even if its renewal failed */
+    bool made;   /* a new certificate was just created */
+    struct pki_life issuer_life; /* validity period of the issuer; {0} if there is no issuer */
 };
 
 struct auto_tls_options {
-    const char *dir;              /* the pair is below DIR/fixtures/KIND */
-    const char *kind;             /* "client" or "peer" */
-    const struct conf_urls *urls; /* a new one is for their hosts, … */
-    uint64_t years;               /* … and so long; … */
-    const char *issuer; /* … or the issuer in this directory decides; NULL: there is none */
+    const char *dir;              /* the files are stored in DIR/fixtures/KIND */
+    const char *kind;             /* "client", "peer" or "proxy" */
+    const struct conf_urls *urls; /* a self-signed certificate covers the hosts of these URLs */
+    uint64_t years;               /* validity period of a self-signed certificate */
+    const char *issuer; /* directory of the issuer that signs the certificate; NULL: self-signed */
 };
 
-#define AUTO_TLS_RENEW_S 86400 /* before its end a certificate is made anew */
+#define AUTO_TLS_RENEW_S 86400 /* a self-signed certificate is renewed this long before expiry */
 
-/* Find the pair, or make one that lasts. To be called more often than that. */
+/* Find the certificate and key, and create them if they are missing or due for renewal. Call this
+ * more often than every AUTO_TLS_RENEW_S seconds. */
 MUST_USE enum rc auto_tls_find(struct auto_tls *s, struct env *env,
-                               const struct auto_tls_options *wish, struct err *err);
-/* The same in two steps, of which the first logs nothing and may run on a worker. */
+                               const struct auto_tls_options *opt, struct err *err);
+/* Like auto_tls_find, but logs nothing, so it can run on a worker thread. */
 MUST_USE enum rc auto_tls_renew(struct auto_tls *s, struct env *env,
-                                const struct auto_tls_options *wish, struct err *err);
-void auto_tls_log(const struct auto_tls *s, const struct auto_tls_options *wish, struct log *log);
+                                const struct auto_tls_options *opt, struct err *err);
+/* Log a line if auto_tls_renew created a new certificate. */
+void auto_tls_log(const struct auto_tls *s, const struct auto_tls_options *opt, struct log *log);
 void auto_tls_fini(struct auto_tls *s);
 
 #endif

@@ -7,16 +7,16 @@
 
 #define DAY_S 86400
 
-static int64_t now_s(const struct secure *s)
+static int64_t now_s(const struct tls_config *s)
 {
     return (int64_t)(s->env->clock->wall_ns(s->env->clock) / NS_PER_S);
 }
 
-static void check_start(const struct secure *s, const struct tls_own *own)
+static void check_start(const struct tls_config *s, const struct tls_own *own)
 {
     int64_t wait_s = own->from_s - now_s(s);
     if (wait_s > 0)
-        log_warn(s->env->log, "tls.not_yet_valid", "endpoint", STR(s->refusals.endpoint), "file",
+        log_warn(s->env->log, "tls.not_yet_valid", "endpoint", STR(s->errors.endpoint), "file",
                  STR(own->file), "days", U64((uint64_t)wait_s / DAY_S), "seconds",
                  U64((uint64_t)wait_s), "help",
                  STR("the certificate is rejected until it becomes valid: check the clocks of this "
@@ -39,24 +39,23 @@ static bool has_url(const struct conf_urls *urls, const struct conf_url *url)
 }
 
 /* checked: URLs that need no second warning, or NULL. */
-static void check_urls(const struct secure *s, const struct conf_urls *urls,
+static void check_urls(const struct tls_config *s, const struct conf_urls *urls,
                        const struct conf_urls *checked)
 {
-    for (size_t i = 0; i < urls->n; i++) {
+    for (size_t i = 0; urls && i < urls->n; i++) {
         const struct conf_url *url = &urls->v[i];
         if (url->scheme != CONF_HTTPS || is_wildcard(url->host) || has_url(checked, url) ||
             tls_own_covers(s->tls, url->host))
             continue;
-        log_warn(s->env->log, "tls.url_not_covered", "endpoint", STR(s->refusals.endpoint), "url",
+        log_warn(s->env->log, "tls.url_not_covered", "endpoint", STR(s->errors.endpoint), "url",
                  STR(url->text), "file", STR(s->issuer ? s->issuer : s->cert), "help",
                  STR("clients that connect to this URL reject the certificate: add the URL's host "
                      "to the certificate, or use a host that the certificate covers"));
     }
 }
 
-void cert_warnings_served(const struct secure *s)
+void cert_warnings_served(const struct tls_config *s)
 {
-    const struct conf *c = s->all;
     bool any_hosts = false;
     struct tls_own own;
     if (s->own.cert && !s->issuer)
@@ -65,7 +64,7 @@ void cert_warnings_served(const struct secure *s)
         check_start(s, &own);
         any_hosts = any_hosts || own.has_hosts;
         if (!own.has_hosts)
-            log_warn(s->env->log, "tls.no_san", "endpoint", STR(s->refusals.endpoint), "file",
+            log_warn(s->env->log, "tls.no_san", "endpoint", STR(s->errors.endpoint), "file",
                      STR(own.file), "help",
                      STR("the certificate has no DNS name or IP address as a subject alternative "
                          "name (SAN), and clients ignore the common name: issue it again with the "
@@ -73,16 +72,12 @@ void cert_warnings_served(const struct secure *s)
     }
     if (!any_hosts)
         return;
-    if (s->conf == &c->peer_tls) { /* members dial only the advertised URLs */
-        check_urls(s, &c->initial_advertise_peer_urls, NULL);
-        return;
-    }
-    check_urls(s, &c->advertise_client_urls, NULL);
-    check_urls(s, &c->listen_client_urls, &c->advertise_client_urls);
-    check_urls(s, &c->listen_client_http_urls, &c->advertise_client_urls);
+    check_urls(s, s->opt.advertised_urls, NULL);
+    for (size_t i = 0; i < ARRAY_LEN(s->opt.listen_urls); i++)
+        check_urls(s, s->opt.listen_urls[i], s->opt.advertised_urls);
 }
 
-void cert_warnings_outgoing(const struct secure *peers, const struct tls *outgoing)
+void cert_warnings_outgoing(const struct tls_config *peers, const struct tls *outgoing)
 {
     struct tls_own own;
     if (!tls_own_get(outgoing, 0, &own))
@@ -90,7 +85,7 @@ void cert_warnings_outgoing(const struct secure *peers, const struct tls *outgoi
     check_start(peers, &own);
     int64_t past_s = now_s(peers) - own.to_s;
     if (past_s >= 0)
-        log_warn(peers->env->log, "tls.expired", "endpoint", STR(peers->refusals.endpoint), "file",
+        log_warn(peers->env->log, "tls.expired", "endpoint", STR(peers->errors.endpoint), "file",
                  STR(own.file), "days", U64((uint64_t)past_s / DAY_S), "help",
                  STR("replace the file with a valid certificate"));
 }

@@ -7,8 +7,9 @@
 #include <stdlib.h>
 
 /* A URL, before it is listened on. */
-struct wish {
+struct listen_spec {
     enum listeners_role role;
+    const char *flag;
     const struct conf_url *url;
     struct io_address address;
     bool tls; /* what its connections speak: one of these, or both */
@@ -16,20 +17,16 @@ struct wish {
     bool served; /* another one's sockets take its connections */
 };
 
-static const char *const role_flags[LISTENERS_ROLE_COUNT] = {
-    [LISTENERS_PEER] = "--listen-peer-urls",
-    [LISTENERS_METRICS] = "--listen-metrics-urls",
-    [LISTENERS_CLIENT_HTTP] = "--listen-client-http-urls",
-    [LISTENERS_CLIENT] = "--listen-client-urls",
-};
-
-static enum rc make_wish(enum listeners_role role, const struct conf_url *url, struct wish *out,
-                         struct err *err)
+static enum rc make_spec(enum listeners_role role, const char *flag, const struct conf_url *url,
+                         struct listen_spec *out, struct err *err)
 {
     bool socket = conf_url_is_socket(url);
     const char *text = socket ? url->path : url->host;
-    *out = (struct wish){
-        .role = role, .url = url, .tls = conf_url_is_tls(url), .plaintext = !conf_url_is_tls(url)};
+    *out = (struct listen_spec){.role = role,
+                                .flag = flag,
+                                .url = url,
+                                .tls = conf_url_is_tls(url),
+                                .plaintext = !conf_url_is_tls(url)};
     char *to = socket ? out->address.path : out->address.host;
     size_t cap = socket ? sizeof(out->address.path) : sizeof(out->address.host);
     out->address.kind = socket ? IO_ADDRESS_UNIX : IO_ADDRESS_TCP;
@@ -49,14 +46,14 @@ static bool finds_all(enum listeners_role role, enum listeners_role that, bool a
                             that == (apart ? LISTENERS_CLIENT_HTTP : LISTENERS_CLIENT));
 }
 
-static bool speaks_all_of(const struct wish *a, const struct wish *b)
+static bool speaks_all_of(const struct listen_spec *a, const struct listen_spec *b)
 {
     return (a->tls || !b->tls) && (a->plaintext || !b->plaintext);
 }
 
 /* As in etcd, a client address may be given with both schemes. The addresses must be equal:
  * http://127.0.0.1 beside https://0.0.0.0 must not open plaintext to the network. */
-static void join_schemes(struct wish *a, struct wish *b)
+static void join_schemes(struct listen_spec *a, struct listen_spec *b)
 {
     bool for_clients = a->role == LISTENERS_CLIENT || a->role == LISTENERS_CLIENT_HTTP;
     if (a->served || b->served || !for_clients || a->role != b->role ||
@@ -70,7 +67,7 @@ static void join_schemes(struct wish *a, struct wish *b)
 
 /* The same address is often given twice, as 127.0.0.1 and localhost, or as 0.0.0.0 and a single
  * address. One socket serves both, if possible. */
-static enum rc join_two(struct wish *a, struct wish *b, bool apart, struct err *err)
+static enum rc join_two(struct listen_spec *a, struct listen_spec *b, bool apart, struct err *err)
 {
     if (a->served || b->served)
         return RC_OK;
@@ -84,7 +81,7 @@ static enum rc join_two(struct wish *a, struct wish *b, bool apart, struct err *
         return err_set(err, RC_ADDR_IN_USE,
                        "cannot listen on %s for %s: the address conflicts with %s (%s); use "
                        "another port for one of them",
-                       b->url->text, role_flags[b->role], role_flags[a->role], a->url->text);
+                       b->url->text, b->flag, a->flag, a->url->text);
     return RC_OK;
 }
 
@@ -93,9 +90,9 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice addres
     const struct listening *at = arg;
     const struct http_peer peer = {.address = address, .local = at->local};
     if (at->mixed)
-        return mixed_port_accept(at->secure, c, &peer, at->serve, at->arg);
-    return at->secure ? tls_config_accept_peer(at->secure, &peer, at->serve, at->arg)
-                      : at->serve(at->arg, &peer);
+        return mixed_port_accept(at->tls, c, &peer, at->serve, at->arg);
+    return at->tls ? tls_config_accept(at->tls, &peer, at->serve, at->arg)
+                   : at->serve(at->arg, &peer);
 }
 
 static bool is_local(const struct io_address *a)
@@ -107,24 +104,25 @@ static bool is_local(const struct io_address *a)
             io_sockaddr_is_loopback(sa));
 }
 
-static enum rc open_wish(struct listeners *l, const struct listeners_options *opt,
-                         const struct wish *w, struct err *err)
+static enum rc open_spec(struct listeners *l, const struct listeners_options *opt,
+                         const struct listen_spec *w, struct err *err)
 {
     struct listening *to = &l->v[l->n];
-    *to = (struct listening){
-        .role = w->role, .address = w->address, .serve = opt->serve[w->role], .arg = opt->arg};
+    *to = (struct listening){.role = w->role,
+                             .address = w->address,
+                             .serve = opt->roles[w->role].serve,
+                             .arg = opt->arg};
     to->local = is_local(&w->address);
     to->mixed = w->tls && w->plaintext;
     if (w->tls)
-        to->secure = w->role == LISTENERS_PEER ? opt->peers : opt->clients;
-    enum rc rc =
-        io_listener_bind(opt->loop,
-                         &(struct io_listener_options){.address = w->address,
-                                                       .limits = IO_LIMITS_DEFAULT,
-                                                       .reuse_port = opt->conf->socket_reuse_port,
-                                                       .arg = to,
-                                                       .on_accept = on_accept},
-                         &to->listener, err);
+        to->tls = opt->roles[w->role].tls;
+    enum rc rc = io_listener_bind(opt->loop,
+                                  &(struct io_listener_options){.address = w->address,
+                                                                .limits = IO_LIMITS_DEFAULT,
+                                                                .reuse_port = opt->reuse_port,
+                                                                .arg = to,
+                                                                .on_accept = on_accept},
+                                  &to->listener, err);
     if (rc != RC_OK)
         return rc;
     to->address.port = io_listener_port(to->listener);
@@ -132,37 +130,36 @@ static enum rc open_wish(struct listeners *l, const struct listeners_options *op
     return RC_OK;
 }
 
-static enum rc make_wishes(struct wish *wishes, size_t *n, const struct conf *conf, struct err *err)
+static enum rc plan_sockets(struct listen_spec *specs, size_t *n,
+                            const struct listeners_group *roles, struct err *err)
 {
-    const struct conf_urls *const urls[LISTENERS_ROLE_COUNT] = {
-        [LISTENERS_PEER] = &conf->listen_peer_urls,
-        [LISTENERS_METRICS] = &conf->listen_metrics_urls,
-        [LISTENERS_CLIENT_HTTP] = &conf->listen_client_http_urls,
-        [LISTENERS_CLIENT] = &conf->listen_client_urls,
-    };
+    const struct conf_urls *http = roles[LISTENERS_CLIENT_HTTP].urls;
     enum rc rc = RC_OK;
-    for (size_t role = 0; role < LISTENERS_ROLE_COUNT; role++)
-        for (size_t i = 0; i < urls[role]->n && rc == RC_OK; i++)
-            rc = make_wish((enum listeners_role)role, &urls[role]->v[i], &wishes[(*n)++], err);
+    for (enum listeners_role role = 0; role < LISTENERS_ROLE_COUNT; role++) {
+        const struct conf_urls *urls = roles[role].urls;
+        for (size_t i = 0; urls && i < urls->n && rc == RC_OK; i++)
+            rc = make_spec(role, roles[role].flag, &urls->v[i], &specs[(*n)++], err);
+    }
     for (size_t i = 0; i < *n && rc == RC_OK; i++)
         for (size_t j = i + 1; j < *n; j++)
-            join_schemes(&wishes[i], &wishes[j]);
+            join_schemes(&specs[i], &specs[j]);
     for (size_t i = 0; i < *n; i++)
         for (size_t j = i + 1; j < *n && rc == RC_OK; j++)
-            rc = join_two(&wishes[i], &wishes[j], conf->listen_client_http_urls.n > 0, err);
+            rc = join_two(&specs[i], &specs[j], http && http->n > 0, err);
     return rc;
 }
 
 enum rc listeners_open(struct listeners *l, const struct listeners_options *opt, struct err *err)
 {
-    struct wish *wishes = mem_calloc(LISTENERS_ROLE_COUNT * (size_t)CONF_URLS_MAX, sizeof(*wishes));
+    struct listen_spec *specs =
+        mem_calloc(LISTENERS_ROLE_COUNT * (size_t)CONF_URLS_MAX, sizeof(*specs));
     size_t n = 0;
-    enum rc rc = make_wishes(wishes, &n, opt->conf, err);
+    enum rc rc = plan_sockets(specs, &n, opt->roles, err);
     l->v = mem_calloc(n, sizeof(*l->v));
     for (size_t i = 0; i < n && rc == RC_OK; i++)
-        if (!wishes[i].served)
-            rc = open_wish(l, opt, &wishes[i], err);
-    free(wishes);
+        if (!specs[i].served)
+            rc = open_spec(l, opt, &specs[i], err);
+    free(specs);
     return rc;
 }
 
@@ -182,7 +179,7 @@ void listeners_url(const struct listening *at, bool to_connect, char out[LISTENE
         memcpy(address.host, "127.0.0.1", sizeof("127.0.0.1"));
     io_address_text(&address, text, sizeof(text));
     snprintf(out, LISTENERS_URL_MAX, "%s%s://%s", address.kind == IO_ADDRESS_UNIX ? "unix" : "http",
-             at->secure ? "s" : "", text);
+             at->tls ? "s" : "", text);
 }
 
 void listeners_close(struct listeners *l)

@@ -1,17 +1,18 @@
-/* listeners - all the sockets a server accepts connections on, as its configuration says. URLs with
- * the same address share a socket; if that cannot be, the start is refused with both names. */
+/* listeners - opens the listening sockets for a server's or a proxy's URLs.
+ *
+ * URLs with the same address share one socket. If two such URLs cannot share a socket, opening
+ * fails with an error that names both. */
 #ifndef MOAT_DAEMON_LISTEN_LISTENERS_H
 #define MOAT_DAEMON_LISTEN_LISTENERS_H
 
 #include "daemon/listen/tls_config.h"
-#include "etcd/conf/conf.h"
 #include "net/io/listener.h"
 
-/* What a socket's connections are for. */
+/* The kind of traffic that a listener serves. */
 enum listeners_role {
     LISTENERS_PEER,
     LISTENERS_METRICS,
-    LISTENERS_CLIENT_HTTP, /* --listen-client-http-urls: what is not gRPC */
+    LISTENERS_CLIENT_HTTP, /* --listen-client-http-urls: client requests other than gRPC */
     LISTENERS_CLIENT,
     LISTENERS_ROLE_COUNT
 };
@@ -19,10 +20,10 @@ enum listeners_role {
 struct listening {
     struct io_listener *listener;
     enum listeners_role role;
-    struct io_address address; /* its port is the real one */
-    struct secure *secure;     /* NULL: it speaks plaintext */
-    bool mixed;                /* it speaks plaintext as well as TLS */
-    bool local;                /* on loopback, or a Unix socket */
+    struct io_address address; /* has the actual port, even if port 0 was requested */
+    struct tls_config *tls;    /* NULL for a plaintext listener */
+    bool mixed;                /* the listener accepts both plaintext and TLS */
+    bool local;                /* the address is a loopback address or a Unix socket */
     listen_serve_fn *serve;
     void *arg;
 };
@@ -36,20 +37,23 @@ struct listeners {
 
 struct listeners_options {
     struct io_loop *loop;
-    const struct conf *conf;
-    struct secure *clients; /* TLS of client URLs, … */
-    struct secure *peers;   /* … and of the peers' */
-    listen_serve_fn *serve[LISTENERS_ROLE_COUNT];
-    void *arg;
+    struct listeners_group {
+        const struct conf_urls *urls; /* NULL: no listener has this role */
+        const char *flag;             /* the flag that sets the URLs, for error messages */
+        struct tls_config *tls;       /* TLS settings for the https and unixs URLs */
+        listen_serve_fn *serve;
+    } roles[LISTENERS_ROLE_COUNT];
+    bool reuse_port; /* set SO_REUSEPORT on the sockets */
+    void *arg;       /* passed to the serve functions */
 };
 
-/* Bind all addresses. After a failure call listeners_close, too. */
+/* Bind all addresses. The caller must call listeners_close even if this fails. */
 MUST_USE enum rc listeners_open(struct listeners *l, const struct listeners_options *opt,
                                 struct err *err);
-/* Begin to accept connections. After a failure call listeners_close, too. */
+/* Start accepting connections. The caller must call listeners_close even if this fails. */
 MUST_USE enum rc listeners_begin(struct listeners *l, struct err *err);
-/* Write the listener's URL. to_connect: one that works from this machine, even if the address is a
- * wildcard. */
+/* Write the listener's URL to out. If to_connect is true, a wildcard address is replaced by
+ * 127.0.0.1, so that a client on this machine can use the URL. */
 void listeners_url(const struct listening *at, bool to_connect, char out[LISTENERS_URL_MAX]);
 void listeners_close(struct listeners *l);
 

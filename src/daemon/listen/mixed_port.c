@@ -10,7 +10,7 @@
 struct undecided {
     struct layer layer;
     struct timer deadline;
-    struct secure *secure;
+    struct tls_config *config;
     struct io_conn *conn;
     struct http_peer peer;
     listen_serve_fn *serve;
@@ -21,7 +21,7 @@ static void on_close(struct layer *l, enum rc why)
 {
     struct undecided *u = CONTAINER_OF(l, struct undecided, layer);
     (void)why;
-    timer_stop(u->secure->env->timers, &u->deadline);
+    timer_stop(u->config->env->timers, &u->deadline);
     free(u);
 }
 
@@ -30,10 +30,10 @@ static enum rc on_feed(struct layer *l, struct slice in)
     struct undecided *u = CONTAINER_OF(l, struct undecided, layer);
     if (in.n == 0)
         return RC_OK;
-    if (!u->secure->tls) /* the server has stopped */
+    if (!u->config->tls) /* the server has stopped */
         return RC_CANCELED;
     struct layer *next = in.p[0] == RECORD_HANDSHAKE
-                             ? tls_config_accept_peer(u->secure, &u->peer, u->serve, u->arg)
+                             ? tls_config_accept(u->config, &u->peer, u->serve, u->arg)
                              : u->serve(u->arg, &u->peer);
     if (!next)
         return RC_CANCELED;
@@ -61,7 +61,7 @@ static void on_deadline(struct timer *t)
     io_conn_cut(CONTAINER_OF(t, struct undecided, deadline)->conn);
 }
 
-struct layer *mixed_port_accept(struct secure *secure, struct io_conn *c,
+struct layer *mixed_port_accept(struct tls_config *config, struct io_conn *c,
                                 const struct http_peer *peer, listen_serve_fn *serve, void *arg)
 {
     static const struct layer_ops ops = {
@@ -69,11 +69,11 @@ struct layer *mixed_port_accept(struct secure *secure, struct io_conn *c,
     struct undecided *u = mem_alloc(sizeof(*u));
     *u = (struct undecided){.layer.ops = &ops,
                             .deadline.fire = on_deadline,
-                            .secure = secure,
+                            .config = config,
                             .conn = c,
                             .peer = *peer,
                             .serve = serve,
                             .arg = arg};
-    env_after(secure->env, &u->deadline, TLS_HANDSHAKE_MS * (uint64_t)NS_PER_MS);
+    env_after(config->env, &u->deadline, TLS_HANDSHAKE_MS * (uint64_t)NS_PER_MS);
     return &u->layer;
 }

@@ -1,14 +1,17 @@
-/* mixed_port - a connection to a port that serves both http:// and https://. The client's first
- * byte decides which: a TLS connection begins with a handshake record (RFC 8446 5.1), and no HTTP
- * request does. A client that stays silent for TLS_HANDSHAKE_MS is disconnected. */
+/* mixed_port - detects the protocol on a port that serves both http:// and https://.
+ *
+ * The client's first byte decides: a TLS connection begins with a handshake record (RFC 8446 5.1),
+ * and an HTTP request never does. A client that sends nothing for TLS_HANDSHAKE_MS is
+ * disconnected. */
 #ifndef MOAT_DAEMON_LISTEN_MIXED_PORT_H
 #define MOAT_DAEMON_LISTEN_MIXED_PORT_H
 
 #include "daemon/listen/tls_config.h"
 #include "net/io/conn.h"
 
-/* The first layer of c. It replaces itself with TLS, or with the layer that serve returns. */
-struct layer *mixed_port_accept(struct secure *secure, struct io_conn *c,
+/* Create the first layer of the connection c. When the first byte arrives, this layer replaces
+ * itself with a TLS layer, or for plaintext with the layer that serve returns. */
+struct layer *mixed_port_accept(struct tls_config *config, struct io_conn *c,
                                 const struct http_peer *peer, listen_serve_fn *serve, void *arg);
 
 #endif

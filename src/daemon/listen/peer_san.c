@@ -21,9 +21,9 @@ static struct peer_san *of(struct layer *l)
     return CONTAINER_OF(l, struct peer_san, layer);
 }
 
-/* ---- The layer: it steps aside once the door is open ---- */
+/* ---- The layer: once the peer is verified, it passes everything through ---- */
 
-static enum rc door_feed(struct layer *l, struct slice in)
+static enum rc san_feed(struct layer *l, struct slice in)
 {
     struct peer_san *d = of(l);
     if (d->above)
@@ -33,19 +33,19 @@ static enum rc door_feed(struct layer *l, struct slice in)
     return RC_OK;
 }
 
-static enum rc door_emit(struct layer *l, struct buf *out, size_t max)
+static enum rc san_emit(struct layer *l, struct buf *out, size_t max)
 {
     struct peer_san *d = of(l);
     return d->above ? d->above->ops->emit(d->above, out, max) : RC_OK;
 }
 
-static bool door_pending(const struct layer *l)
+static bool san_pending(const struct layer *l)
 {
     const struct peer_san *d = (const void *)((const char *)l - offsetof(struct peer_san, layer));
     return d->above && d->above->ops->pending(d->above);
 }
 
-static void door_close(struct layer *l, enum rc why)
+static void san_close(struct layer *l, enum rc why)
 {
     struct peer_san *d = of(l);
     if (d->lookup)
@@ -63,7 +63,7 @@ static void door_close(struct layer *l, enum rc why)
 static void refuse(const struct peer_san_options *opt, const char *why)
 {
     tls_errors_add(
-        opt->refusals, opt->who.address,
+        opt->errors, opt->who.address,
         &(struct tls_failure){.why = why, .fault = TLS_FAULT_ADDRESS, .server_name = ""});
 }
 
@@ -136,7 +136,7 @@ static bool has_address(const struct tls_sans *sans, const char *host)
 static struct layer *ask_names(const struct peer_san_options *opt, struct tls_sans *sans,
                                const char *host)
 {
-    static const struct layer_ops ops = {door_feed, door_emit, door_pending, door_close};
+    static const struct layer_ops ops = {san_feed, san_emit, san_pending, san_close};
     struct peer_san *d = mem_zalloc(sizeof(*d));
     *d = (struct peer_san){.layer.ops = &ops, .opt = *opt, .sans = *sans};
     buf_append_slice(&d->name, opt->who.name);

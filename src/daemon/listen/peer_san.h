@@ -1,7 +1,8 @@
-/* peer_san - lets a peer in once its address is known to belong to its certificate.
+/* peer_san - verifies that a peer connects from an address that its certificate covers.
  *
- * As in etcd: an IP address in the certificate decides at once; host names are looked up, and the
- * connection stands still meanwhile. Without either, everybody may come who has a certificate. */
+ * As in etcd, the peer's IP address is compared with the certificate's subject alternative names
+ * (SANs). IP addresses are compared immediately. Host names are looked up in DNS, and the
+ * connection is paused meanwhile. A certificate with neither is accepted from any address. */
 #ifndef MOAT_DAEMON_LISTEN_PEER_SAN_H
 #define MOAT_DAEMON_LISTEN_PEER_SAN_H
 
@@ -10,19 +11,20 @@
 #include "net/io/loop.h"
 #include "net/tls/layer.h"
 
-/* Makes the layer that serves a connection. */
+/* Creates the application layer, such as HTTP, for an accepted connection. */
 typedef struct layer *listen_serve_fn(void *arg, const struct http_peer *peer);
 
 struct peer_san_options {
     struct io_loop *loop;
-    struct refusals *refusals;
+    struct tls_errors *errors;
     const struct tls_peer *peer;
-    struct http_peer who; /* its address must live as long as the connection */
+    struct http_peer who; /* who.address must stay valid until the connection closes */
     listen_serve_fn *serve;
     void *arg;
 };
 
-/* The layer above TLS. NULL: refused, and told. */
+/* Returns the layer to put on top of TLS, or NULL if the peer was rejected. A rejection is reported
+ * to opt->errors. */
 struct layer *peer_san_verify(const struct peer_san_options *opt);
 
 #endif

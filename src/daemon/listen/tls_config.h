@@ -1,6 +1,7 @@
-/* tls_config - TLS of a server's URLs of one kind: who may connect, and what the log says of those
- * who may not. Certificates, CAs and revocation lists are read again when their files have changed.
- */
+/* tls_config - the TLS settings of a daemon's client listeners or of its peer listeners.
+ *
+ * It performs the handshake of incoming connections, reloads certificates, CAs and revocation lists
+ * when their files change, and warns before they expire. */
 #ifndef MOAT_DAEMON_LISTEN_TLS_CONFIG_H
 #define MOAT_DAEMON_LISTEN_TLS_CONFIG_H
 
@@ -8,82 +9,96 @@
 #include "daemon/listen/auto_tls.h"
 #include "daemon/listen/peer_san.h"
 #include "daemon/listen/tls_rescan.h"
-#include "etcd/conf/conf.h"
 #include "net/http/http.h"
 #include "net/tls/tls.h"
 
-#define TLS_CONFIG_CHECK_S      10u /* between looks at the files, also when nobody connects */
-#define TLS_CONFIG_OUTGOING_S   1u  /* the same for a member, which dials its peers at any time */
-#define TLS_CONFIG_RENEW_H      12u /* then sessions are sealed with new keys */
-#define TLS_CONFIG_OUTGOING_MAX 2u  /* settings that tls_config_watch accepts */
+#define TLS_CONFIG_CHECK_S      10u /* seconds between checks for changed or expired files */
+#define TLS_CONFIG_OUTGOING_S   1u /* seconds between scans on a member that dials peers with TLS */
+#define TLS_CONFIG_RENEW_H      12u /* hours between rotations of the session ticket keys */
+#define TLS_CONFIG_OUTGOING_MAX 2u  /* maximum number of calls to tls_config_watch */
 
-struct secure {
+/* The strings and URL lists must outlive the tls_config. */
+struct tls_config_options {
+    bool enabled; /* if false, no file is loaded, because no listener uses TLS */
+    /* Files, client rules, versions and cipher suites. cert and cacert must not be NULL. If cert is
+     * empty, a certificate is created as auto_tls specifies. */
+    struct tls_options tls;
+    struct auto_tls_options auto_tls;
+    bool peers;       /* the settings are for peer listeners, not client listeners */
+    bool any_address; /* do not check a peer's address against its certificate */
+    bool proxy;       /* report a verified client's name even without tls.clients.ask */
+    bool strict;      /* a world-readable private key is an error, not a warning */
+    /* A warning is logged for each of these URLs that the certificate does not cover. Any of the
+     * lists may be NULL. */
+    const struct conf_urls *advertised_urls;
+    const struct conf_urls *listen_urls[2];
+};
+
+struct tls_config {
     struct io_loop *loop;
     struct env *env;
-    const struct conf *all;
-    const struct conf_tls *conf;
-    const char *cert; /* the files in use, … */
+    struct tls_config_options opt;
+    const char *cert; /* path of the certificate in use, whether configured or generated */
     const char *key;
-    struct auto_tls own;                           /* … if we made them */
-    struct tls *tls;                               /* NULL: no URL needs it */
-    struct tls *outgoing[TLS_CONFIG_OUTGOING_MAX]; /* borrowed: see tls_config_watch */
+    struct auto_tls own;                           /* the generated certificate, if any */
+    struct tls *tls;                               /* NULL if no listener uses TLS */
+    struct tls *outgoing[TLS_CONFIG_OUTGOING_MAX]; /* borrowed from callers of tls_config_watch */
     size_t outgoing_count;
-    struct timer look;
-    struct timer glance; /* every TLS_CONFIG_OUTGOING_S */
-    uint64_t renew_ns;   /* when keys are due */
-    bool upkeep_wanted;  /* the next scan renews our own certificate and the keys, if due */
-    bool reload_wanted;  /* by the next scan, even if no file has changed */
-    struct rescan rescan;
-    struct tls_config_scan { /* the worker's while a scan runs */
+    struct timer check;          /* fires every TLS_CONFIG_CHECK_S seconds */
+    struct timer outgoing_check; /* fires every TLS_CONFIG_OUTGOING_S seconds */
+    uint64_t renew_ns;           /* time of the next rotation of the session ticket keys */
+    bool upkeep_wanted; /* the next scan renews the generated certificate and ticket keys if due */
+    bool reload_wanted; /* the next scan reloads the files even if they have not changed */
+    struct tls_rescan rescan;
+    struct tls_config_scan { /* owned by the worker thread while a scan runs */
         bool upkeep;
         bool keys_due;
-        bool renews; /* our own certificate */
+        bool renews; /* this scan renews the generated certificate if it is due */
         struct auto_tls own;
         enum rc own_rc;
         struct err own_err;
-        struct tls_reading served; /* tls NULL: none */
+        struct tls_reading served; /* served.tls is NULL if no listener uses TLS */
         struct tls_reading outgoing[TLS_CONFIG_OUTGOING_MAX];
         size_t outgoing_count;
     } scan;
-    bool stuck;   /* our own certificate could not be renewed */
-    char *issuer; /* the file with whose certificate that is; NULL: it signs itself */
+    bool renewal_failed; /* the generated certificate could not be renewed */
+    char *issuer;        /* path of the issuer's certificate with --pki; otherwise NULL */
     struct tls_config_file {
         struct tls_end end;
-        unsigned days; /* it was last told that it ends within so many */
+        unsigned days; /* the threshold, in days, of the last expiry warning for this file */
     } files[TLS_ENDS_MAX];
     size_t file_count;
-    struct refusals refusals;
-    bool proxy; /* set by a proxy, after tls_config_open */
+    struct tls_errors errors;
 };
 
-/* Read the files for the client URLs, or the peers'. A key that all users can read is refused if
- * strict, else told. After a failure call tls_config_close, too. */
-MUST_USE enum rc tls_config_open(struct secure *s, struct io_loop *loop, const struct conf *conf,
-                                 bool peers, bool strict, struct err *err);
-/* Once there is a data directory: make a certificate if none was given. */
-MUST_USE enum rc tls_config_begin(struct secure *s, struct err *err);
-/* TLS towards other members, with the pair that is for that (--peer-client-cert-file), or the one
- * that we show them when they connect. *out is NULL where there is neither pair nor CA. It is
- * watched as by tls_config_watch. */
-MUST_USE enum rc tls_config_outgoing(struct secure *peers, struct tls **out, struct err *err);
-/* The revocation list and the allowed names of these flags, for either direction. */
-struct tls_clients secure_rules(const struct conf_tls *conf);
-/* Reload these settings for outgoing connections when their files change, and end the connections
- * that they would refuse now. Free them after tls_config_close. */
-void tls_config_watch(struct secure *s, struct tls *outgoing);
-/* Have a worker read them again, whether or not they seem to have changed. What does not work
- * changes nothing, and the log says why. */
-void tls_config_reload(struct secure *s);
-/* Append the metrics of both kinds, each of which may be without TLS. */
-void tls_config_metrics(const struct secure *clients, const struct secure *peers, struct buf *out);
-enum tls_version secure_version(const char *text); /* of --tls-min-version, and its like */
-void tls_config_close(struct secure *s);           /* connections go on */
+/* Load the configured certificate, key, CA and revocation list. The caller must call
+ * tls_config_close even if this fails, and s must not move until then. */
+MUST_USE enum rc tls_config_open(struct tls_config *s, struct io_loop *loop,
+                                 const struct tls_config_options *opt, struct err *err);
+/* Generate and load a certificate if none was configured. Call this once the data directory may be
+ * written to. */
+MUST_USE enum rc tls_config_begin(struct tls_config *s, struct err *err);
+/* Create the TLS settings for connections to other members from `to`, and watch them as
+ * tls_config_watch does. If `to` has no certificate, the peer listeners' certificate is used. *out
+ * is NULL if there is neither a certificate nor a CA. */
+MUST_USE enum rc tls_config_outgoing(struct tls_config *peers, const struct tls_options *to,
+                                     struct tls **out, struct err *err);
+/* Reload TLS settings for outgoing connections when their files change, and close connections that
+ * are no longer trusted. The caller frees `outgoing` after tls_config_close. */
+void tls_config_watch(struct tls_config *s, struct tls *outgoing);
+/* Reload the listeners' TLS files on a worker thread, even if they appear unchanged. If loading
+ * fails, the old settings stay in use and a warning is logged. */
+void tls_config_reload(struct tls_config *s);
+/* Append the certificate expiry and handshake failure metrics of the client and peer listeners to
+ * out. Settings that do not use TLS are skipped. */
+void tls_config_metrics(const struct tls_config *clients, const struct tls_config *peers,
+                        struct buf *out);
+/* Stop watching the files and free the settings. Established connections stay open. */
+void tls_config_close(struct tls_config *s);
 
-/* The bottom layer of a connection from address, which must live as long as that. */
-struct layer *tls_config_accept(struct secure *s, struct slice address, listen_serve_fn *serve,
-                                void *arg);
-/* The same where more than the address is known before the handshake. */
-struct layer *tls_config_accept_peer(struct secure *s, const struct http_peer *peer,
-                                     listen_serve_fn *serve, void *arg);
+/* Create the TLS layer for an incoming connection; serve is called after a successful handshake.
+ * peer->address must stay valid until the connection closes. */
+struct layer *tls_config_accept(struct tls_config *s, const struct http_peer *peer,
+                                listen_serve_fn *serve, void *arg);
 
 #endif

@@ -108,14 +108,14 @@ static const char *help_for(const struct tls_failure *f)
 }
 
 /* Of a client's list or hostnames the flag has "client-" in its name, too. */
-static void name_flag(const struct refusals *r, enum tls_fault fault, char out[64])
+static void name_flag(const struct tls_errors *r, enum tls_fault fault, char out[64])
 {
     bool of_peers = r->flags[2] != '\0';
     bool longer = !of_peers && (fault == TLS_FAULT_REVOKED || fault == TLS_FAULT_NOT_ALLOWED);
     const char *end = fault != TLS_FAULT_NOT_ALLOWED ? ""
-                      : r->conf->names.n > 0         ? "-cn"
+                      : r->rules->name_count > 0     ? "-cn"
                                                      : "-hostname";
-    bool by_ca = fault == TLS_FAULT_NO_CERTIFICATE && !r->conf->ask; /* a CA asks for one, too */
+    bool by_ca = fault == TLS_FAULT_NO_CERTIFICATE && !r->rules->ask; /* a CA asks for one, too */
     if (fault == TLS_FAULT_CIPHER && r->suites)
         snprintf(out, 64, "%s", r->suites);
     else if (fault == TLS_FAULT_CIPHER || fault == TLS_FAULT_VERSION)
@@ -126,7 +126,7 @@ static void name_flag(const struct refusals *r, enum tls_fault fault, char out[6
         snprintf(out, 64, "%s%s%s%s", r->flags, longer ? "client-" : "", rules[fault].flag, end);
 }
 
-static void log_refusal(struct refusals *r, struct slice address, const struct tls_failure *f)
+static void log_refusal(struct tls_errors *r, struct slice address, const struct tls_failure *f)
 {
     static const struct tls_shown nobody;
     const struct tls_shown *x = f->shown ? f->shown : &nobody;
@@ -154,7 +154,7 @@ static void log_refusal(struct refusals *r, struct slice address, const struct t
 }
 
 /* Whoever connects again and again must not fill the log. */
-static bool may_log(struct refusals *r)
+static bool may_log(struct tls_errors *r)
 {
     uint64_t count = log_window_add(&r->window, env_now_ns(r->env));
     if (count == 1 && r->window.previous > TLS_ERRORS_LINES_MAX)
@@ -163,14 +163,14 @@ static bool may_log(struct refusals *r)
     return count <= TLS_ERRORS_LINES_MAX;
 }
 
-void tls_errors_add(struct refusals *r, struct slice address, const struct tls_failure *f)
+void tls_errors_add(struct tls_errors *r, struct slice address, const struct tls_failure *f)
 {
     r->counts[f->fault]++;
     if (may_log(r))
         log_refusal(r, address, f);
 }
 
-void tls_errors_metrics(const struct refusals *r, struct buf *out)
+void tls_errors_metrics(const struct tls_errors *r, struct buf *out)
 {
     static const char *const reasons[TLS_FAULT_COUNT] = {
         [TLS_FAULT_OTHER] = "other",

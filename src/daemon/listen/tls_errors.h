@@ -1,27 +1,31 @@
-/* tls_errors - what the log and the metrics say of those whom TLS does not let in: etcd's words,
- * whose certificate it was, which rule that is, and what helps. */
+/* tls_errors - logs and counts the connections that fail the TLS handshake.
+ *
+ * A log line has etcd's error text, the rejected certificate, the flag whose rule was violated,
+ * and advice on how to fix the problem. */
 #ifndef MOAT_DAEMON_LISTEN_TLS_ERRORS_H
 #define MOAT_DAEMON_LISTEN_TLS_ERRORS_H
 
+#include "core/base/buf.h"
 #include "core/env/env.h"
 #include "core/env/log_limit.h"
-#include "etcd/conf/conf.h"
 #include "net/tls/failure.h"
+#include "net/tls/tls.h"
 
-#define TLS_ERRORS_LINES_MAX 50u /* are logged in a second; further ones are counted */
+#define TLS_ERRORS_LINES_MAX 50u /* log lines per second; further failures are only counted */
 
-struct refusals {
+struct tls_errors {
     struct env *env;
-    const struct conf_tls *conf;
-    const char *endpoint; /* "client" or "peer" */
-    const char *flags;    /* "--" or "--peer-": how the names of its flags begin */
-    const char *suites;   /* the flag for cipher suites; NULL: the server's */
+    const struct tls_clients *rules;
+    const char *endpoint; /* "client", "peer" or "proxy" */
+    const char *flags;    /* prefix of the TLS flags: "--" or "--peer-" */
+    const char *suites;   /* name of the cipher suites flag; NULL: --cipher-suites */
     struct log_window window;
     uint64_t counts[TLS_FAULT_COUNT];
 };
 
-void tls_errors_add(struct refusals *r, struct slice address, const struct tls_failure *f);
-/* Append the samples of moat_tls_refused_total. */
-void tls_errors_metrics(const struct refusals *r, struct buf *out);
+/* Count a failed handshake, and log it unless the rate limit is exceeded. */
+void tls_errors_add(struct tls_errors *r, struct slice address, const struct tls_failure *f);
+/* Append the Prometheus samples of the metric moat_tls_refused_total to out. */
+void tls_errors_metrics(const struct tls_errors *r, struct buf *out);
 
 #endif

@@ -4,13 +4,13 @@
 
 static void run(struct job *job)
 {
-    struct rescan *r = CONTAINER_OF(job, struct rescan, job);
+    struct tls_rescan *r = CONTAINER_OF(job, struct tls_rescan, job);
     r->ops->read(r);
 }
 
 static void on_done(struct job *job)
 {
-    struct rescan *r = CONTAINER_OF(job, struct rescan, job);
+    struct tls_rescan *r = CONTAINER_OF(job, struct tls_rescan, job);
     timer_stop(r->env->timers, &r->deadline);
     r->busy = false;
     r->ops->apply(r);
@@ -23,20 +23,20 @@ static void on_done(struct job *job)
 
 static void on_deadline(struct timer *t)
 {
-    struct rescan *r = CONTAINER_OF(t, struct rescan, deadline);
+    struct tls_rescan *r = CONTAINER_OF(t, struct tls_rescan, deadline);
     r->ops->overdue(r);
     deferred_release(&r->waiting);
     deferred_release(&r->waiting_next);
 }
 
-void tls_rescan_init(struct rescan *r, struct env *env, const struct tls_rescan_ops *ops)
+void tls_rescan_init(struct tls_rescan *r, struct env *env, const struct tls_rescan_ops *ops)
 {
-    *r = (struct rescan){.ops = ops, .env = env, .deadline.fire = on_deadline};
+    *r = (struct tls_rescan){.ops = ops, .env = env, .deadline.fire = on_deadline};
     list_init(&r->waiting);
     list_init(&r->waiting_next);
 }
 
-void tls_rescan_request(struct rescan *r)
+void tls_rescan_request(struct tls_rescan *r)
 {
     r->again = r->busy;
     if (r->busy)
@@ -49,7 +49,7 @@ void tls_rescan_request(struct rescan *r)
     worker_submit(r->env->workers, QUEUE_FILES, &r->job);
 }
 
-struct layer *tls_rescan_admit(struct rescan *r, struct layer *(*make)(void *arg), void *arg)
+struct layer *tls_rescan_admit(struct tls_rescan *r, struct layer *(*make)(void *arg), void *arg)
 {
     bool fresh = env_now_ns(r->env) - r->begun_ns < TLS_RESCAN_FRESH_MS * (uint64_t)NS_PER_MS;
     bool overdue = r->busy && !timer_active(&r->deadline);
@@ -60,7 +60,7 @@ struct layer *tls_rescan_admit(struct rescan *r, struct layer *(*make)(void *arg
     return deferred_new(r->again ? &r->waiting_next : &r->waiting, make, arg);
 }
 
-void tls_rescan_drain(struct rescan *r)
+void tls_rescan_drain(struct tls_rescan *r)
 {
     while (r->busy)
         worker_drain(r->env->workers, QUEUE_FILES);

@@ -1,4 +1,4 @@
-/* gzip - compresses a file into another (RFC 1952). */
+/* gzip - compresses a file in the gzip format (RFC 1952). */
 #ifndef MOAT_DAEMON_LOG_GZIP_H
 #define MOAT_DAEMON_LOG_GZIP_H
 
@@ -7,9 +7,9 @@
 
 #include <stdatomic.h>
 
-/* Compress `from` into `to`, with the same mode; replaces an existing file, and syncs it. Slow (a
- * second for about 50 MB): for a worker. RC_AGAIN: *stop became true. On failure `to` does not
- * exist. */
+/* Compress the file `from` into the file `to`, which gets the same permissions, replaces any
+ * existing file and is synced to disk. This takes about a second for 50 MB, so call it on a worker
+ * thread. Returns RC_AGAIN if *stop became true. After a failure, `to` does not exist. */
 MUST_USE enum rc gzip_file(const char *from, const char *to, const atomic_bool *stop);
 
 #endif

@@ -1,7 +1,6 @@
 #include "daemon/log/logger.h"
 
 #include "core/os/journal.h"
-#include "etcd/conf/output.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -100,7 +99,7 @@ static void format_json(struct logger *l, enum log_level level, const char *even
     struct buf *b = &l->line;
     buf_printf(b, "{\"level\":\"%s\",\"ts\":\"", log_level_name(level));
     append_time(b);
-    if (l->as_etcd) /* parsers of etcd's log require the key */
+    if (l->opt.as_etcd) /* parsers of etcd's log require the key */
         buf_append_str(b, "\",\"caller\":\"moat");
     buf_append_str(b, "\",\"msg\":");
     append_json_string(b, slice_str(event));
@@ -139,7 +138,7 @@ static void write_event(struct log *log, enum log_level level, const char *event
 {
     struct logger *l = CONTAINER_OF(log, struct logger, log);
     buf_clear(&l->line);
-    if (l->json || (l->as_etcd && is_awaited_as_json(level, pairs)))
+    if (l->opt.json || (l->opt.as_etcd && is_awaited_as_json(level, pairs)))
         format_json(l, level, event, pairs);
     else
         format_text(&l->line, level, event, pairs);
@@ -168,7 +167,7 @@ static enum rc open_output(struct logger *l, const char *name, struct err *err)
     if (l->fd_n == LOGGER_OUTPUTS_MAX)
         return err_set(err, RC_LIMIT, "--log-outputs: at most %d outputs are allowed",
                        LOGGER_OUTPUTS_MAX);
-    bool is_journal = strcmp(name, CONF_OUTPUT_JOURNAL) == 0;
+    bool is_journal = strcmp(name, LOGGER_JOURNAL) == 0;
     int fd = -1;
     if (strcmp(name, "stderr") == 0)
         fd = STDERR_FILENO;
@@ -189,60 +188,43 @@ static enum rc open_output(struct logger *l, const char *name, struct err *err)
     return RC_OK;
 }
 
-enum rc logger_init(struct logger *l, enum log_level level, bool json, char *const *outputs,
-                    size_t output_n, struct err *err)
+bool logger_is_file(const char *output)
 {
-    *l = (struct logger){.log = {.level = level, .write = write_event}, .json = json};
-    for (size_t i = 0; i < output_n; i++) {
-        enum rc rc = open_output(l, outputs[i], err);
+    return strcmp(output, "stderr") != 0 && strcmp(output, "stdout") != 0 &&
+           strcmp(output, LOGGER_JOURNAL) != 0;
+}
+
+enum rc logger_open(struct logger *l, const struct logger_options *opt, struct err *err)
+{
+    *l = (struct logger){.log = {.level = opt->level, .write = write_event}, .opt = *opt};
+    if (opt->output_n == 0)
+        return open_output(l, "stderr", err);
+    for (size_t i = 0; i < opt->output_n; i++) {
+        enum rc rc = open_output(l, opt->outputs[i], err);
         if (rc != RC_OK) {
             logger_fini(l);
             return rc;
         }
+        if (!opt->rotates || !logger_is_file(opt->outputs[i]))
+            continue;
+        l->rotate = (struct rotate){.rotated = opt->keep, .bytes_max = opt->rotate_bytes};
+        l->rotate.rotated.path = opt->outputs[i];
+        l->rotate_at = i;
+        rotate_begin(&l->rotate, l->fds[i]);
     }
     return RC_OK;
 }
 
-void logger_rotate(struct logger *l, char *const *outputs, size_t output_n,
-                   const struct rotate *rotate)
+void logger_fatal(const struct logger_options *opt, const char *sentence)
 {
-    for (size_t i = 0; i < output_n && i < l->fd_n; i++) {
-        if (!conf_output_is_file(outputs[i]))
-            continue;
-        l->rotate = *rotate;
-        l->rotate.rotated.path = outputs[i];
-        l->rotate_at = i;
-        rotate_begin(&l->rotate, l->fds[i]);
-    }
-}
-
-enum rc logger_open(struct logger *l, const struct conf *conf, struct err *err)
-{
-    const struct conf_strings *to = &conf->log_outputs;
-    const struct conf_rotation *r = &conf->log_rotation;
-    enum rc rc =
-        logger_init(l, conf->log_level, conf->log_format == CONF_LOG_JSON, to->v, to->n, err);
-    l->as_etcd = conf->as_etcd;
-    if (rc == RC_OK && conf->enable_log_rotation)
-        logger_rotate(l, to->v, to->n,
-                      &(struct rotate){.bytes_max = r->bytes_max,
-                                       .rotated = {.days_max = r->days_max,
-                                                   .backups_max = r->backups_max,
-                                                   .local_time = r->local_time,
-                                                   .compress = r->compress}});
-    return rc;
-}
-
-void logger_fatal(const struct conf *conf, const char *sentence)
-{
+    const struct logger_options fatal = {.level = LOG_FATAL,
+                                         .json = true,
+                                         .as_etcd = opt->as_etcd,
+                                         .outputs = opt->outputs,
+                                         .output_n = opt->output_n};
     struct logger l;
-    struct err unused = {0};
-    const struct conf_strings *to = &conf->log_outputs;
-    if (!conf->as_etcd && conf->log_format != CONF_LOG_JSON)
+    if ((!opt->as_etcd && !opt->json) || logger_open(&l, &fatal, &(struct err){0}) != RC_OK)
         return;
-    if (logger_init(&l, LOG_FATAL, true, to->v, to->n, &unused) != RC_OK)
-        return;
-    l.as_etcd = conf->as_etcd;
     struct log_pair pairs[3] = {{"error", STR(sentence)}};
     if (strncmp(sentence, CLUSTER_MISMATCH, strlen(CLUSTER_MISMATCH)) == 0) {
         pairs[0].value = STR(CLUSTER_MISMATCH);
@@ -262,11 +244,12 @@ void logger_workers(struct logger *l, struct workers *workers)
     }
 }
 
-size_t logger_reopen(struct logger *l, char *const *outputs, size_t output_n)
+size_t logger_reopen(struct logger *l)
 {
+    char *const *outputs = l->opt.outputs;
     size_t opened = 0;
-    for (size_t i = 0; i < output_n && i < l->fd_n; i++) {
-        if (!conf_output_is_file(outputs[i]))
+    for (size_t i = 0; i < l->opt.output_n; i++) {
+        if (!logger_is_file(outputs[i]))
             continue;
         int fd = open_file(outputs[i]);
         if (fd < 0) {

@@ -1,7 +1,7 @@
-/* logger - writes log events: as JSON lines like etcd's (zap), or as text for people.
+/* logger - writes log events, either as JSON lines in etcd's format (zap) or as plain text.
  *
- * Each line is one write() per output, so the lines of several processes do not mix. An output that
- * fails is ignored: a full disk for the log must not stop the server. */
+ * Each line is written with a single write() per output, so lines from several processes do not
+ * interleave. Write errors are ignored: a full log disk must not stop the server. */
 #ifndef MOAT_DAEMON_LOG_LOGGER_H
 #define MOAT_DAEMON_LOG_LOGGER_H
 
@@ -9,42 +9,49 @@
 #include "core/base/err.h"
 #include "core/base/log.h"
 #include "daemon/log/rotate.h"
-#include "etcd/conf/conf.h"
 
 #define LOGGER_OUTPUTS_MAX 8
+#define LOGGER_JOURNAL     "systemd/journal"
+
+struct logger_options {
+    enum log_level level;
+    bool json;
+    /* Set when the program runs under the name etcd. JSON lines then have the key "caller", and
+     * fatal errors and cluster ID mismatches are written as JSON even in a text log. */
+    bool as_etcd;
+    /* Each output is "stderr", "stdout", LOGGER_JOURNAL or the path of a file to append to. With no
+     * outputs, the log goes to standard error. The strings must outlive the logger. */
+    char *const *outputs;
+    size_t output_n;
+    bool rotates; /* rotate the log file; exactly one output must be a file */
+    uint64_t rotate_bytes;
+    struct rotated keep; /* which rotated files are kept; its path is ignored */
+};
 
 struct logger {
     struct log log;
-    bool json;
-    /* The program runs under the name etcd: JSON has the key "caller", and fatal errors and cluster
-     * ID mismatches are JSON in any format. */
-    bool as_etcd;
+    struct logger_options opt;
     int fds[LOGGER_OUTPUTS_MAX];
     size_t fd_n;
-    unsigned journals;    /* bit i: fds[i] is a socket to systemd's journal */
-    struct rotate rotate; /* of fds[rotate_at], if it has a path */
+    unsigned journals;    /* bit i is set if fds[i] is a socket to the systemd journal */
+    struct rotate rotate; /* rotation state of the file fds[rotate_at] */
     size_t rotate_at;
     struct buf line;
 };
 
-/* Open the outputs: "stderr", "stdout", "systemd/journal", or a file to append to. A line that the
- * journal does not get goes to standard error. */
-MUST_USE enum rc logger_init(struct logger *l, enum log_level level, bool json,
-                             char *const *outputs, size_t output_n, struct err *err);
-/* Rotate the one output that is a file (rotate.h), whose path lives as long as the logger. */
-void logger_rotate(struct logger *l, char *const *outputs, size_t output_n,
-                   const struct rotate *rotate);
-/* Open the logger, with rotation, as the configuration says. conf must outlive it. */
-MUST_USE enum rc logger_open(struct logger *l, const struct conf *conf, struct err *err);
-/* Log the error that has ended the server as a JSON line of level "fatal", to conf's outputs. Does
- * nothing if the log is text for people, who get the sentence on standard error. */
-void logger_fatal(const struct conf *conf, const char *sentence);
-/* Set the workers that look after old files; NULL: there are none any more. The logger must not
- * move meanwhile. */
+/* Returns true if a log output names a file, rather than a standard stream or the journal. */
+bool logger_is_file(const char *output);
+/* Open the log outputs. A line that the journal does not accept goes to standard error instead. */
+MUST_USE enum rc logger_open(struct logger *l, const struct logger_options *opt, struct err *err);
+/* Open the outputs once more and log the error that stopped the server, as a JSON line of level
+ * "fatal". Does nothing unless opt->json or opt->as_etcd is set. */
+void logger_fatal(const struct logger_options *opt, const char *sentence);
+/* Set the worker threads that delete and compress rotated files. Pass NULL before the workers are
+ * freed. The logger must not move while it has workers. */
 void logger_workers(struct logger *l, struct workers *workers);
-/* Reopen the log files under their names. If that fails for a file, the old one is used further and
- * a line says so. Returns how many were reopened. */
-size_t logger_reopen(struct logger *l, char *const *outputs, size_t output_n);
+/* Reopen the log files by name, and return how many were reopened. If a file cannot be reopened,
+ * the logger keeps the old descriptor and logs a warning. */
+size_t logger_reopen(struct logger *l);
 void logger_fini(struct logger *l);
 
 #endif

@@ -1,8 +1,8 @@
-/* rotated - the rotated log files: which are kept, and whether compressed.
+/* rotated - names, deletes and compresses rotated log files.
  *
- * Names are those of etcd's logger (lumberjack): moat-2026-01-31T23-59-59.123.log, with .gz when
- * compressed. The number and the age of the files are limited. After a crash a file may exist
- * together with its compressed form: the two count as one. */
+ * The file names are those of etcd's log library (lumberjack): moat-2026-01-31T23-59-59.123.log,
+ * with .gz appended after compression. After a crash, a file may exist both compressed and
+ * uncompressed; the two copies count as one file. */
 #ifndef MOAT_DAEMON_LOG_ROTATED_H
 #define MOAT_DAEMON_LOG_ROTATED_H
 
@@ -13,21 +13,22 @@
 #include <stdint.h>
 #include <time.h>
 
-#define ROTATED_NAME_MAX 4096 /* bytes of a path */
+#define ROTATED_NAME_MAX 4096 /* maximum length of a path, in bytes */
 
 struct rotated {
-    const char *path;     /* of the log; borrowed */
-    uint32_t days_max;    /* older files are deleted; 0: none is */
-    uint32_t backups_max; /* more files are deleted; 0: none is */
-    bool local_time;
+    const char *path;     /* path of the current log file; borrowed */
+    uint32_t days_max;    /* delete rotated files older than this many days; 0: no limit */
+    uint32_t backups_max; /* keep at most this many rotated files; 0: no limit */
+    bool local_time;      /* file names use local time instead of UTC */
     bool compress;
 };
 
-/* The name for a file that is rotated at that time. */
+/* Write the name that the log file gets if it is rotated at the time `now`. */
 void rotated_name(const struct rotated *b, struct timespec now, char out[ROTATED_NAME_MAX]);
 
-/* Delete excess and old files, and compress the others if wanted. May take seconds; runs on any
- * thread, and ends soon after *stop is true. Files for which this fails are left as they are. */
+/* Delete the rotated files that exceed the age or count limit, and compress the rest if that is
+ * enabled. A file that cannot be deleted or compressed is skipped. The call may take seconds, can
+ * run on any thread, and returns soon after *stop becomes true. */
 void rotated_tidy(const struct rotated *b, struct timespec now, const atomic_bool *stop);
 
 #endif

@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'gates.c',
   'help.c',
   'names.c',
+  'options.c',
   'peers.c',
   'proxy.c',
   'resolve.c',

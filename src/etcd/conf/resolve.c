@@ -4,10 +4,10 @@
 #include "core/base/must.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "daemon/log/logger.h"
 #include "etcd/conf/auth_token.h"
 #include "etcd/conf/cluster.h"
 #include "etcd/conf/gates.h"
-#include "etcd/conf/output.h"
 #include "etcd/conf/proxy.h"
 #include "etcd/conf/rotation.h"
 #include "etcd/conf/security.h"
@@ -72,7 +72,7 @@ static void store_all(const struct conf_values *values, struct conf *out)
 /* A file, or one of the words that etcd has for something else. */
 static enum rc resolve_output(char **text, bool alone, struct err *err)
 {
-    static const char *const words[] = {CONF_OUTPUT_JOURNAL, "default", "stderr", "stdout"};
+    static const char *const words[] = {LOGGER_JOURNAL, "default", "stderr", "stdout"};
     struct err why = {0};
     size_t i = 0;
     while (i < ARRAY_LEN(words) && strcasecmp(*text, words[i]) != 0)
@@ -124,7 +124,7 @@ static enum rc resolve_rotation(struct conf_values *values, struct conf *conf, s
         return RC_OK;
     }
     for (size_t i = 0; i < conf->log_outputs.n; i++)
-        files += conf_output_is_file(conf->log_outputs.v[i]);
+        files += logger_is_file(conf->log_outputs.v[i]);
     if (files != 1)
         return err_set(err, RC_INVALID,
                        "--log-outputs requires a single file path when --log-rotate-config-json is "

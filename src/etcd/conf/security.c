@@ -24,22 +24,16 @@ static bool is_bare(const struct conf_tls *tls)
     return is_empty(tls) && !tls->automatic;
 }
 
-/* Certificates of our own making. */
-static enum rc check_automatic(const struct conf *conf, struct conf_notes *notes, struct err *err)
+enum rc conf_check_auto_tls(const struct conf_tls *tls, const char *kind, uint64_t years,
+                            struct conf_notes *notes, struct err *err)
 {
-    const struct conf_tls *const kinds[] = {&conf->client_tls, &conf->peer_tls};
-    for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
-        if (!kinds[i]->automatic)
-            continue;
-        if (!is_empty(kinds[i]))
-            conf_note(notes, LOG_WARN, "ignoring %s auto TLS since certs given",
-                      i == 0 ? "client" : "peer");
-        else if (conf->self_signed_years == 0 || conf->self_signed_years > YEARS_MAX)
-            return err_set(err, RC_INVALID,
-                           "selfSignedCertValidity is invalid,it should be greater than 0 "
-                           "(--self-signed-cert-validity, in years, at most %u)",
-                           YEARS_MAX);
-    }
+    if (tls->automatic && !is_empty(tls))
+        conf_note(notes, LOG_WARN, "ignoring %s auto TLS since certs given", kind);
+    else if (tls->automatic && (years == 0 || years > YEARS_MAX))
+        return err_set(err, RC_INVALID,
+                       "selfSignedCertValidity is invalid,it should be greater than 0 "
+                       "(--self-signed-cert-validity, in years, at most %u)",
+                       YEARS_MAX);
     return RC_OK;
 }
 
@@ -48,10 +42,9 @@ static bool is_version(const char *text)
     return *text == '\0' || strcmp(text, "TLS1.2") == 0 || strcmp(text, "TLS1.3") == 0;
 }
 
-static enum rc check_versions(const struct conf *conf, struct err *err)
+enum rc conf_check_tls_versions(const char *min, const char *max, size_t suite_count,
+                                struct err *err)
 {
-    const char *min = conf->tls_min_version;
-    const char *max = conf->tls_max_version;
     const char *wrong = !is_version(min) ? min : !is_version(max) ? max : NULL;
     if (wrong)
         return err_set(err, RC_INVALID,
@@ -59,7 +52,7 @@ static enum rc check_versions(const struct conf *conf, struct err *err)
     if (*max && strcmp(min, max) > 0)
         return err_set(err, RC_INVALID, "min version (%s) is greater than max version (%s)", min,
                        max);
-    if (strcmp(min, "TLS1.3") == 0 && conf->cipher_suites.n > 0)
+    if (strcmp(min, "TLS1.3") == 0 && suite_count > 0)
         return err_set(err, RC_INVALID,
                        "cipher suites cannot be configured when only TLS1.3 is enabled");
     return RC_OK;
@@ -119,39 +112,54 @@ static void note_unasked(struct conf_notes *notes, const struct kind *kind,
                   url->text, kind->ask);
 }
 
+static enum rc check_tls_url(const struct kind *kind, const struct conf_url *url,
+                             struct conf_notes *notes, struct err *err)
+{
+    if (is_bare(kind->tls))
+        return err_set(err, RC_INVALID,
+                       "cannot listen on TLS for %s: KeyFile and CertFile are not presented (--%s)",
+                       url->text, kind->cert);
+    enum rc rc = check_pair(kind, err);
+    if (rc == RC_OK)
+        rc = check_allowed(kind, err);
+    if (rc == RC_OK)
+        note_unasked(notes, kind, url);
+    return rc;
+}
+
+enum rc conf_check_client_url(const struct conf_tls *tls, const struct conf_url *url, bool metrics,
+                              struct conf_notes *notes, struct err *err)
+{
+    if (!conf_url_is_tls(url))
+        return RC_OK;
+    if (is_bare(tls) && !metrics)
+        return err_set(err, RC_INVALID,
+                       "TLS key/cert (--cert-file, --key-file) must be provided for client url "
+                       "%s with HTTPS scheme",
+                       url->text);
+    if (is_bare(tls))
+        return err_set(err, RC_INVALID,
+                       "client TLS key/cert (--cert-file, --key-file) must be provided for "
+                       "metrics secure url %s",
+                       url->text);
+    return check_tls_url(&(struct kind){tls, "cert-file", "client-cert-auth"}, url, notes, err);
+}
+
 static enum rc check_kind(const struct conf *conf, struct conf_notes *notes,
                           const struct kind *kind, const struct conf_urls *urls, struct err *err)
 {
-    for (size_t i = 0; i < urls->n; i++) {
+    bool metrics = urls == &conf->listen_metrics_urls;
+    enum rc rc = RC_OK;
+    for (size_t i = 0; rc == RC_OK && i < urls->n; i++) {
         const struct conf_url *url = &urls->v[i];
-        if (!conf_url_is_tls(url)) {
-            if (urls != &conf->listen_metrics_urls) /* plain probes are the purpose of these */
-                note_plaintext(conf, notes, kind, url);
-            continue;
-        }
-        if (is_bare(kind->tls) && urls == &conf->listen_client_urls)
-            return err_set(err, RC_INVALID,
-                           "TLS key/cert (--cert-file, --key-file) must be provided for client url "
-                           "%s with HTTPS scheme",
-                           url->text);
-        if (is_bare(kind->tls) && urls == &conf->listen_metrics_urls)
-            return err_set(err, RC_INVALID,
-                           "client TLS key/cert (--cert-file, --key-file) must be provided for "
-                           "metrics secure url %s",
-                           url->text);
-        if (is_bare(kind->tls))
-            return err_set(err, RC_INVALID,
-                           "cannot listen on TLS for %s: KeyFile and CertFile are not presented "
-                           "(--%s)",
-                           url->text, kind->cert);
-        enum rc rc = check_pair(kind, err);
-        if (rc == RC_OK)
-            rc = check_allowed(kind, err);
-        if (rc != RC_OK)
-            return rc;
-        note_unasked(notes, kind, url);
+        if (metrics || (conf_url_is_tls(url) && urls == &conf->listen_client_urls))
+            rc = conf_check_client_url(kind->tls, url, metrics, notes, err);
+        else if (conf_url_is_tls(url))
+            rc = check_tls_url(kind, url, notes, err);
+        else
+            note_plaintext(conf, notes, kind, url);
     }
-    return RC_OK;
+    return rc;
 }
 
 /* Given by hand, it is not to do nothing without a word. */
@@ -178,9 +186,12 @@ enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, s
         conf_note(notes, LOG_WARN,
                   "--trusted-proxy has no effect: certificates identify users only with "
                   "--client-cert-auth");
-    enum rc rc = check_versions(conf, err);
+    enum rc rc = conf_check_tls_versions(conf->tls_min_version, conf->tls_max_version,
+                                         conf->cipher_suites.n, err);
     if (rc == RC_OK)
-        rc = check_automatic(conf, notes, err);
+        rc = conf_check_auto_tls(client.tls, "client", conf->self_signed_years, notes, err);
+    if (rc == RC_OK)
+        rc = conf_check_auto_tls(peer.tls, "peer", conf->self_signed_years, notes, err);
     if (rc == RC_OK && conf->proxy.mode == CONF_PROXY_OFF) /* no peer calls a proxy */
         rc = check_kind(conf, notes, &peer, &conf->listen_peer_urls, err);
     if (rc == RC_OK)

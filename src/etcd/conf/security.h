@@ -1,11 +1,24 @@
-/* security - which TLS flags go together, and with which URLs. */
+/* security - checks that the TLS flags are consistent with each other and with the listen URLs. */
 #ifndef MOAT_ETCD_CONF_SECURITY_H
 #define MOAT_ETCD_CONF_SECURITY_H
 
 #include "etcd/conf/conf.h"
 
-/* Refuse what etcd refuses, in its words, and note what has no effect. */
+/* Reject the TLS settings that etcd rejects, with etcd's messages, and add a note for each setting
+ * that has no effect. */
 MUST_USE enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes,
                                      struct err *err);
+
+/* The next three functions are parts of conf_check_security that the gRPC proxy also uses. */
+
+/* Check --tls-min-version and --tls-max-version, given the number of configured cipher suites. */
+MUST_USE enum rc conf_check_tls_versions(const char *min, const char *max, size_t suite_count,
+                                         struct err *err);
+/* Check --auto-tls and --self-signed-cert-validity. kind is "client" or "peer". */
+MUST_USE enum rc conf_check_auto_tls(const struct conf_tls *tls, const char *kind, uint64_t years,
+                                     struct conf_notes *notes, struct err *err);
+/* Check that a client or metrics URL that uses TLS has a certificate and a key. */
+MUST_USE enum rc conf_check_client_url(const struct conf_tls *tls, const struct conf_url *url,
+                                       bool metrics, struct conf_notes *notes, struct err *err);
 
 #endif

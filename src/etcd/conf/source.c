@@ -93,6 +93,12 @@ void conf_note(struct conf_notes *notes, enum log_level level, const char *fmt, 
     notes->v[notes->n++] = (struct conf_note){.level = level, .text = mem_strdup(text)};
 }
 
+void conf_notes_log(const struct conf_notes *notes, struct log *log)
+{
+    for (size_t i = 0; i < notes->n; i++)
+        log_event(log, notes->v[i].level, notes->v[i].text, (const struct log_pair[]){{NULL, {0}}});
+}
+
 void conf_notes_fini(struct conf_notes *notes)
 {
     for (size_t i = 0; i < notes->n; i++)

@@ -51,6 +51,8 @@ const struct conf_value *conf_values_given(const struct conf_values *values, con
 const char *conf_values_text(const struct conf_values *values, const char *name);
 
 void conf_note(struct conf_notes *notes, enum log_level level, const char *fmt, ...) PRINTF(3, 4);
+/* Log the messages that were collected before the log was open. */
+void conf_notes_log(const struct conf_notes *notes, struct log *log);
 void conf_notes_fini(struct conf_notes *notes);
 
 /* Read the command line. RC_MALFORMED as Go's flag package refuses it. *help is set at the first

@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'discovery.c',
   'link.c',
+  'peer_route.c',
   'records.c',
   'registrants.c',
   'registry.c',

@@ -8,7 +8,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* A server without a terminal keeps SIGHUP blocked during its start (daemon/life/signals.h). */
+/* A server without a terminal keeps SIGHUP blocked during its start (daemon/life/daemon.h). */
 static void on_signal(void *arg, int signum)
 {
     const struct search *s = arg;

@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'client.c',
   'conn.c',
   'date.c',
+  'fixed_page.c',
   'h1.c',
   'h1_client.c',
   'h1_parse.c',

@@ -2,6 +2,7 @@
  * then HTTP.
  */
 #include "core/base/mem.h"
+#include "daemon/life/daemon.h"
 #include "net/http/http.h"
 #include "net/io/listener.h"
 #include "net/tls/layer.h"
@@ -17,7 +18,8 @@ struct serve {
     struct http_handler handler;
     struct cfssl *c;
     struct desk *desk;
-    struct io_loop *loop;
+    struct daemon daemon;
+    struct io_listener *listener;
     struct tls *tls;           /* NULL: plaintext */
     struct whitelist *clients; /* -mutual-tls-cn; NULL: any common name */
     struct timer look;
@@ -84,7 +86,7 @@ static void on_end(struct http_handler *h, void *ctx)
                                             SLICE_INIT("application/json")};
     struct serve *s = CONTAINER_OF(h, struct serve, handler);
     struct call *call = ctx;
-    struct clock *clock = io_loop_env(s->loop)->clock;
+    struct clock *clock = s->daemon.env->clock;
     struct slice peer = http_conn_peer(http_stream_conn(call->stream))->address;
     struct buf out = {0};
     unsigned status = call->refused;
@@ -115,7 +117,7 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
 
 static struct layer *talk(struct serve *s, struct slice address)
 {
-    return http_conn_new(&(struct http_options){.env = io_loop_env(s->loop),
+    return http_conn_new(&(struct http_options){.env = s->daemon.env,
                                                 .handler = &s->handler,
                                                 .budget = &s->budget,
                                                 .conns = &s->conns,
@@ -164,7 +166,7 @@ static void on_look(struct timer *t)
     struct serve *s = CONTAINER_OF(t, struct serve, look);
     reload_if_changed(s);
     (void)tls_end_untrusted(s->tls);
-    env_after(io_loop_env(s->loop), t, LOOK_MS * (uint64_t)NS_PER_MS);
+    env_after(s->daemon.env, t, LOOK_MS * (uint64_t)NS_PER_MS);
 }
 
 static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice address)
@@ -176,11 +178,8 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice add
     reload_if_changed(s);
     struct guest *g = mem_alloc(sizeof(*g));
     *g = (struct guest){s, address};
-    return tls_layer_new(&(struct tls_layer_options){.tls = s->tls,
-                                                     .arg = g,
-                                                     .on_ready = on_ready,
-                                                     .on_fail = on_fail,
-                                                     .env = io_loop_env(s->loop)});
+    return tls_layer_new(&(struct tls_layer_options){
+        .tls = s->tls, .arg = g, .on_ready = on_ready, .on_fail = on_fail, .env = s->daemon.env});
 }
 
 /* ---- The server ---- */
@@ -188,7 +187,7 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice add
 static void on_signal(void *arg, int signum)
 {
     if (signum != SIGHUP) /* files are read again by themselves */
-        io_loop_stop(arg);
+        daemon_stop(&((struct serve *)arg)->daemon);
 }
 
 static enum rc open_tls(struct serve *s)
@@ -222,38 +221,41 @@ static enum rc open_tls(struct serve *s)
     return s->tls ? RC_OK : cfssl_fail(s->c, CFSSL_PLAIN, "%s", err.text);
 }
 
-static enum rc listen_and_run(struct serve *s)
+static enum rc start(void *arg, struct err *err)
 {
+    struct serve *s = arg;
     struct io_listener_options opt = {
         .limits = IO_LIMITS_DEFAULT, .arg = s, .on_accept = on_accept};
     const char *host = flag_string(s->c->flags, "address");
     uint64_t port = flag_uint(s->c->flags, "port");
-    struct io_listener *listener = NULL;
-    struct err err = {0};
     if (strlen(host) >= sizeof(opt.address.host) || port > UINT16_MAX)
-        return cfssl_fail(s->c, CFSSL_PLAIN,
-                          "-address and -port do not form a valid listen address");
+        return err_set(err, RC_INVALID, "-address and -port do not form a valid listen address");
     memcpy(opt.address.host, host, strlen(host) + 1);
     opt.address.port = (uint16_t)port;
-    enum rc rc = io_listener_bind(s->loop, &opt, &listener, &err);
+    enum rc rc = io_listener_bind(s->daemon.loop, &opt, &s->listener, err);
     if (rc == RC_OK)
-        rc = io_listener_begin(listener, &err);
+        rc = io_listener_begin(s->listener, err);
     if (rc == RC_OK)
-        rc = io_loop_on_signal(s->loop, on_signal, s->loop, &err);
-    if (rc == RC_OK) {
-        cfssl_log(s->c, CFSSL_INFO, "Now listening on %s%s:%u", s->tls ? "https://" : "", host,
-                  io_listener_port(listener));
-        if (s->tls)
-            on_look(&s->look);
-        io_loop_run(s->loop);
-        timer_stop(io_loop_env(s->loop)->timers, &s->look);
-    }
-    if (listener)
-        io_listener_close(listener);
+        rc = daemon_catch_signals(&s->daemon, err);
+    if (rc != RC_OK)
+        return rc;
+    cfssl_log(s->c, CFSSL_INFO, "Now listening on %s%s:%u", s->tls ? "https://" : "", host,
+              io_listener_port(s->listener));
+    if (s->tls)
+        on_look(&s->look);
+    return RC_OK;
+}
+
+static enum rc stop(void *arg, enum rc rc)
+{
+    struct serve *s = arg;
+    timer_stop(s->daemon.env->timers, &s->look);
+    if (s->listener)
+        io_listener_close(s->listener);
     http_conns_shutdown(&s->conns);
-    io_loop_drain(s->loop, IO_GOODBYE_MS);
-    io_loop_close_conns(s->loop);
-    return rc == RC_OK ? RC_OK : cfssl_fail(s->c, CFSSL_PLAIN, "%s", err.text);
+    io_loop_drain(s->daemon.loop, IO_GOODBYE_MS);
+    io_loop_close_conns(s->daemon.loop);
+    return rc;
 }
 
 enum rc cfssl_serve(struct cfssl *c)
@@ -262,6 +264,8 @@ enum rc cfssl_serve(struct cfssl *c)
         .on_request = on_request, .on_data = on_data, .on_end = on_end, .on_close = on_close};
     struct serve s = {
         .handler = {&ops}, .c = c, .look.fire = on_look, .budget = {.max = DESK_HELD_MAX}};
+    const struct daemon_options opt = {
+        .unmanaged = true, .arg = &s, .start = start, .stop = stop, .on_signal = on_signal};
     struct signer signer = {0};
     struct err err = {0};
     tls_guard_keys();
@@ -273,12 +277,8 @@ enum rc cfssl_serve(struct cfssl *c)
         rc = desk_new(c, &signer, &s.desk);
     if (rc == RC_OK)
         rc = open_tls(&s);
-    if (rc == RC_OK && io_loop_new(&(struct io_loop_options){0}, &s.loop, &err) != RC_OK)
+    if (rc == RC_OK && daemon_run(&s.daemon, &opt, &err) != RC_OK)
         rc = cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
-    if (rc == RC_OK)
-        rc = listen_and_run(&s);
-    if (s.loop)
-        io_loop_free(s.loop);
     tls_free(s.tls);
     whitelist_free(s.clients);
     desk_free(s.desk);

@@ -2,23 +2,18 @@
 
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
-#include "core/os/notify.h"
 #include "core/os/process.h"
 #include "core/x509/cert.h"
-#include "daemon/life/signals.h"
-#include "etcd/conf/durations.h"
-#include "server/run/announce.h"
+#include "daemon/life/daemon.h"
+#include "etcd/conf/source.h"
 
 #include <stdlib.h>
 
-struct front {
-    const struct conf *conf;
-    struct logger logger;
-    struct io_loop *loop;
-    struct env *env;
-    struct secure clients;
+struct grpc_proxy_daemon {
+    struct daemon daemon;
+    const struct grpc_proxy_setup *setup;
+    struct tls_config clients;
     struct listeners listeners;
-    struct signals signals;
     struct http_budget budget;
     struct http_conns conns;
     struct grpcproxy_options opt;
@@ -27,19 +22,14 @@ struct front {
     struct err *err;
 };
 
-static struct layer *serve(struct front *f, bool grpc, const struct http_peer *peer)
+static struct layer *serve(struct grpc_proxy_daemon *d, bool grpc, const struct http_peer *peer)
 {
-    const struct conf *c = f->conf;
-    return http_conn_new(&(struct http_options){
-        .env = f->env,
-        .handler = grpcproxy_handler(f->proxy, grpc),
-        .limits = {.streams = c->max_concurrent_streams,
-                   .keepalive_ms = durations_ms(c->grpc_keepalive_interval_ns),
-                   .keepalive_timeout_ms = durations_ms(c->grpc_keepalive_timeout_ns),
-                   .ping_min_ms = durations_ms(c->grpc_keepalive_min_time_ns)},
-        .budget = &f->budget,
-        .conns = &f->conns,
-        .peer = *peer});
+    return http_conn_new(&(struct http_options){.env = d->daemon.env,
+                                                .handler = grpcproxy_handler(d->proxy, grpc),
+                                                .limits = d->setup->limits,
+                                                .budget = &d->budget,
+                                                .conns = &d->conns,
+                                                .peer = *peer});
 }
 
 static struct layer *on_client(void *arg, const struct http_peer *peer)
@@ -54,31 +44,31 @@ static struct layer *on_metrics(void *arg, const struct http_peer *peer)
 
 static void on_turn(void *arg)
 {
-    grpcproxy_turn(((struct front *)arg)->proxy);
+    grpcproxy_turn(((struct grpc_proxy_daemon *)arg)->proxy);
 }
 
 static void on_hangup(void *arg)
 {
-    tls_config_reload(&((struct front *)arg)->clients);
+    tls_config_reload(&((struct grpc_proxy_daemon *)arg)->clients);
 }
 
 static void on_refused(void *arg, const char *sentence)
 {
-    struct front *f = arg;
-    err_set(f->err, RC_INVALID, "%s", sentence);
-    io_loop_stop(f->loop);
+    struct grpc_proxy_daemon *d = arg;
+    err_set(d->err, RC_INVALID, "%s", sentence);
+    io_loop_stop(d->daemon.loop);
 }
 
 static void write_metrics(void *arg, struct buf *out)
 {
-    const struct front *f = arg;
-    tls_config_metrics(&f->clients, &(struct secure){0}, out);
+    const struct grpc_proxy_daemon *d = arg;
+    tls_config_metrics(&d->clients, &(struct tls_config){0}, out);
     io_process_metrics(out);
 }
 
 /* ---- Start ---- */
 
-static enum rc read_name(struct front *f, const char *file, struct err *err)
+static enum rc read_name(struct grpc_proxy_daemon *d, const char *file, struct err *err)
 {
     AUTO(buf_fini) struct buf pem = {0};
     struct pki_cert *cert = NULL;
@@ -90,7 +80,7 @@ static enum rc read_name(struct front *f, const char *file, struct err *err)
     if (rc == RC_OK)
         rc = pki_cert_template(cert, &t, &why);
     const char *name = pki_list_find(&t.subject, PKI_COMMON_NAME);
-    f->name = name ? mem_strdup(name) : NULL;
+    d->name = name ? mem_strdup(name) : NULL;
     pki_template_fini(&t);
     pki_cert_free(cert);
     return rc == RC_OK ? RC_OK : err_set(err, rc, "--cert %s: %s", file, why.text);
@@ -109,125 +99,114 @@ static bool needs_tls(const struct grpcproxy_options *opt)
     return needed;
 }
 
-static enum rc open_outgoing(struct front *f, const struct tls_options *to, struct err *err)
+static enum rc open_outgoing(struct grpc_proxy_daemon *d, const struct tls_options *to,
+                             struct err *err)
 {
     struct tls_options page = *to;
     page.protocols = "http/1.1";
     tls_guard_keys();
-    f->opt.cluster.tls = client_tls_new(to, err);
-    f->opt.page_tls = f->opt.cluster.tls ? client_tls_new(&page, err) : NULL;
-    if (!f->opt.page_tls)
+    d->opt.cluster.tls = client_tls_new(to, err);
+    d->opt.page_tls = d->opt.cluster.tls ? client_tls_new(&page, err) : NULL;
+    if (!d->opt.page_tls)
         return err->rc;
-    tls_config_watch(&f->clients, f->opt.cluster.tls);
-    tls_config_watch(&f->clients, f->opt.page_tls);
+    tls_config_watch(&d->clients, d->opt.cluster.tls);
+    tls_config_watch(&d->clients, d->opt.page_tls);
     if (to->skip_verify)
-        log_warn(f->env->log, "grpc_proxy.unverified", "why",
+        log_warn(d->daemon.env->log, "grpc_proxy.unverified", "why",
                  STR("with --insecure-skip-tls-verify, anyone can impersonate the cluster"));
-    return *to->cert ? read_name(f, to->cert, err) : RC_OK;
+    return *to->cert ? read_name(d, to->cert, err) : RC_OK;
 }
 
-static enum rc start(struct front *f, const struct grpc_proxy_setup *setup, struct err *err)
-{
-    enum rc rc = tls_config_open(&f->clients, f->loop, f->conf, false, setup->strict, err);
-    f->clients.refusals.endpoint = "proxy"; /* also the folder of --auto-tls, as in etcd */
-    f->clients.refusals.suites = "--listen-cipher-suites";
-    f->clients.proxy = true;
-    if (rc == RC_OK && needs_tls(&f->opt))
-        rc = open_outgoing(f, &setup->to, err);
-    if (rc == RC_OK)
-        rc = listeners_open(
-            &f->listeners,
-            &(struct listeners_options){
-                .loop = f->loop,
-                .conf = f->conf,
-                .clients = &f->clients,
-                .serve = {[LISTENERS_METRICS] = on_metrics, [LISTENERS_CLIENT] = on_client},
-                .arg = f},
-            err);
-    if (rc == RC_OK)
-        rc = tls_config_begin(&f->clients, err);
-    if (rc == RC_OK)
-        rc = signals_begin(&f->signals, f->loop, err);
-    if (rc != RC_OK)
-        return rc;
-    f->opt.cluster.loop = f->loop;
-    f->opt.cluster.cert = setup->to.cert;
-    f->opt.cluster.name = f->name ? f->name : "";
-    f->opt.cluster.refused = on_refused;
-    f->opt.cluster.arg = f->opt.arg = f;
-    f->opt.budget = &f->budget;
-    f->opt.more_metrics = write_metrics;
-    f->proxy = grpcproxy_new(&f->opt);
-    io_loop_on_turn(f->loop, on_turn, f);
-    return listeners_begin(&f->listeners, err);
-}
-
-static void announce(const struct front *f)
+static void announce(const struct grpc_proxy_daemon *d)
 {
     char address[LISTENERS_URL_MAX];
-    announce_notes(f->conf, f->env->log);
-    for (size_t i = 0; i < f->listeners.n; i++) {
-        const struct listening *at = &f->listeners.v[i];
+    conf_notes_log(&d->setup->notes, d->daemon.env->log);
+    for (size_t i = 0; i < d->listeners.n; i++) {
+        const struct listening *at = &d->listeners.v[i];
         io_address_text(&at->address, address, sizeof(address));
-        log_info(f->env->log,
+        log_info(d->daemon.env->log,
                  at->role == LISTENERS_METRICS ? "gRPC proxy listening for metrics"
                                                : "started gRPC proxy",
-                 "address", STR(address), "tls", BOOL(at->secure));
+                 "address", STR(address), "tls", BOOL(at->tls));
     }
-    announce_state(IO_NOTIFY_READY, f->env->log);
+}
+
+static enum rc start(void *arg, struct err *err)
+{
+    struct grpc_proxy_daemon *d = arg;
+    const struct grpc_proxy_setup *setup = d->setup;
+    const struct listeners_options listen = {
+        .loop = d->daemon.loop,
+        .roles = {[LISTENERS_METRICS] = {&setup->metrics_urls, "--metrics-addr", &d->clients,
+                                         on_metrics},
+                  [LISTENERS_CLIENT] = {&setup->listen_urls, "--listen-addr", &d->clients,
+                                        on_client}},
+        .arg = d};
+    enum rc rc = tls_config_open(&d->clients, d->daemon.loop, &setup->clients, err);
+    d->clients.errors.endpoint = "proxy";
+    d->clients.errors.suites = "--listen-cipher-suites";
+    if (rc == RC_OK && needs_tls(&d->opt))
+        rc = open_outgoing(d, &setup->to, err);
+    if (rc == RC_OK)
+        rc = listeners_open(&d->listeners, &listen, err);
+    if (rc == RC_OK)
+        rc = tls_config_begin(&d->clients, err);
+    if (rc == RC_OK)
+        rc = daemon_catch_signals(&d->daemon, err);
+    if (rc != RC_OK)
+        return rc;
+    d->opt.cluster.loop = d->daemon.loop;
+    d->opt.cluster.cert = setup->to.cert;
+    d->opt.cluster.name = d->name ? d->name : "";
+    d->opt.cluster.refused = on_refused;
+    d->opt.cluster.arg = d->opt.arg = d;
+    d->opt.budget = &d->budget;
+    d->opt.more_metrics = write_metrics;
+    d->proxy = grpcproxy_new(&d->opt);
+    io_loop_on_turn(d->daemon.loop, on_turn, d);
+    rc = listeners_begin(&d->listeners, err);
+    if (rc == RC_OK)
+        announce(d);
+    return rc;
 }
 
 /* ---- Stop ---- */
 
 static bool is_idle(void *arg)
 {
-    const struct front *f = arg;
-    return (!f->conns.open.next || list_empty(&f->conns.open)) && grpcproxy_has_left(f->proxy);
+    const struct grpc_proxy_daemon *d = arg;
+    return (!d->conns.open.next || list_empty(&d->conns.open)) && grpcproxy_has_left(d->proxy);
 }
 
 /* Calls that are under way have a moment for their answers. */
-static void finish(struct front *f)
+static enum rc stop(void *arg, enum rc rc)
 {
-    listeners_close(&f->listeners);
-    if (f->proxy) {
-        grpcproxy_leave(f->proxy);
-        http_conns_shutdown(&f->conns);
-        if (!is_idle(f))
-            io_loop_run_until(f->loop, IO_GOODBYE_MS, is_idle, f);
+    struct grpc_proxy_daemon *d = arg;
+    if (rc == RC_OK)
+        rc = d->err->rc; /* set by on_refused */
+    listeners_close(&d->listeners);
+    if (d->proxy) {
+        grpcproxy_leave(d->proxy);
+        http_conns_shutdown(&d->conns);
+        if (!is_idle(d))
+            io_loop_run_until(d->daemon.loop, IO_GOODBYE_MS, is_idle, d);
     }
-    io_loop_on_turn(f->loop, NULL, NULL);
-    io_loop_close_conns(f->loop);
-    grpcproxy_free(f->proxy);
-    tls_config_close(&f->clients);
-    tls_free(f->opt.cluster.tls);
-    tls_free(f->opt.page_tls);
-    free(f->name);
+    io_loop_on_turn(d->daemon.loop, NULL, NULL);
+    io_loop_close_conns(d->daemon.loop);
+    grpcproxy_free(d->proxy);
+    tls_config_close(&d->clients);
+    tls_free(d->opt.cluster.tls);
+    tls_free(d->opt.page_tls);
+    free(d->name);
+    return rc;
 }
 
 enum rc grpc_proxy_run(const struct grpc_proxy_setup *setup, struct err *err)
 {
-    struct front f = {
-        .conf = setup->conf, .opt = setup->proxy, .err = err, .budget.max = GRPC_PROXY_BUDGET};
-    enum rc rc = logger_open(&f.logger, f.conf, err);
-    if (rc != RC_OK)
-        return rc;
-    signals_prepare(&f.signals, &f.logger, f.conf);
-    f.signals.on_hangup = on_hangup;
-    f.signals.arg = &f;
-    io_raise_fd_limit();
-    rc = io_loop_new(&(struct io_loop_options){.log = &f.logger.log}, &f.loop, err);
-    if (rc == RC_OK) {
-        f.env = io_loop_env(f.loop);
-        rc = start(&f, setup, err);
-        if (rc == RC_OK) {
-            announce(&f);
-            io_loop_run(f.loop);
-            rc = err->rc;
-            announce_state(IO_NOTIFY_STOPPING, f.env->log);
-        }
-        finish(&f);
-        io_loop_free(f.loop);
-    }
-    logger_fini(&f.logger);
-    return rc;
+    struct grpc_proxy_daemon d = {
+        .setup = setup, .opt = setup->proxy, .err = err, .budget.max = GRPC_PROXY_BUDGET};
+    const struct logger_options log = {.level = setup->log_level};
+    const struct daemon_options opt = {
+        .log = &log, .arg = &d, .start = start, .stop = stop, .reload = on_hangup};
+    return daemon_run(&d.daemon, &opt, err);
 }

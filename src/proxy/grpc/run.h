@@ -1,21 +1,25 @@
-/* run - puts a gRPC proxy (proxy/grpc/grpcproxy.h) together with listeners, TLS, a log and
- * signals, which are the server's, and runs it. */
+/* run - runs the gRPC proxy (proxy/grpc/grpcproxy.h) as a daemon, with its listeners and TLS. */
 #ifndef MOAT_PROXY_GRPC_RUN_H
 #define MOAT_PROXY_GRPC_RUN_H
 
+#include "daemon/listen/listeners.h"
 #include "etcd/conf/conf.h"
 #include "proxy/grpc/grpcproxy.h"
 
 #define GRPC_PROXY_BUDGET (512ull << 20) /* bytes that may wait in connections */
 
 struct grpc_proxy_setup {
-    const struct conf *conf;        /* of the side that listens */
-    struct tls_options to;          /* of the other side */
-    struct grpcproxy_options proxy; /* but for what exists only while it runs */
-    bool strict;                    /* about who can read keys */
+    enum log_level log_level;
+    struct conf_notes notes;           /* messages to log once the proxy has started */
+    struct conf_urls listen_urls;      /* from --listen-addr */
+    struct conf_urls metrics_urls;     /* from --metrics-addr; may be empty */
+    struct http_limits limits;         /* limits of each client connection */
+    struct tls_config_options clients; /* TLS for the listeners */
+    struct tls_options to;             /* TLS for connections to the cluster */
+    struct grpcproxy_options proxy;    /* grpc_proxy_run adds the event loop, TLS and callbacks */
 };
 
-/* Until a signal ends it, or the cluster turns out to be one that must not be served. */
+/* Run until a signal arrives, or until the proxy finds that it must not serve this cluster. */
 MUST_USE enum rc grpc_proxy_run(const struct grpc_proxy_setup *setup, struct err *err);
 
 #endif

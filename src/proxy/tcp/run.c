@@ -3,13 +3,10 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
-#include "core/os/notify.h"
-#include "core/os/process.h"
-#include "daemon/life/signals.h"
+#include "daemon/life/daemon.h"
 #include "net/dns/srv.h"
 #include "net/fetch/endpoint.h"
 #include "proxy/tcp/gateway.h"
-#include "server/run/announce.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,11 +14,9 @@
 #define LAST_RESORT  (UINT16_MAX + 1u) /* a priority behind that of any record */
 #define RETRY_MS_MIN 10u
 
-struct station {
+struct gateway_daemon {
     const struct gateway_flags *flags;
-    struct io_loop *loop;
-    struct log *log;
-    struct signals signals;
+    struct daemon daemon;
     struct io_address address;
     struct tcp_gateway_endpoint endpoints[BALANCE_MAX];
     size_t count;
@@ -64,7 +59,7 @@ static struct io_sockaddr sockaddr_of(const struct addrinfo *a, uint16_t port)
     return at;
 }
 
-static enum rc find_address(struct station *s, struct err *err)
+static enum rc find_address(struct gateway_daemon *s, struct err *err)
 {
     struct io_address *a = &s->address;
     struct addrinfo *all;
@@ -85,7 +80,7 @@ static enum rc find_address(struct station *s, struct err *err)
 }
 
 /* CVE-2020-15114: each connection would make another one, until no descriptor is left. */
-static enum rc check_endpoint(const struct station *s, const struct tcp_gateway_endpoint *e,
+static enum rc check_endpoint(const struct gateway_daemon *s, const struct tcp_gateway_endpoint *e,
                               struct err *err)
 {
     struct addrinfo *all;
@@ -110,7 +105,7 @@ static enum rc check_endpoint(const struct station *s, const struct tcp_gateway_
 
 /* ---- Endpoints ---- */
 
-static void add(struct station *s, const struct tcp_gateway_endpoint *e)
+static void add(struct gateway_daemon *s, const struct tcp_gateway_endpoint *e)
 {
     s->too_many |= s->count == BALANCE_MAX;
     if (!s->too_many)
@@ -119,7 +114,7 @@ static void add(struct station *s, const struct tcp_gateway_endpoint *e)
 
 static void on_records(void *arg, const struct srv *all, size_t n, const struct err *why)
 {
-    struct station *s = arg;
+    struct gateway_daemon *s = arg;
     s->answered = true;
     s->none = why ? *why : (struct err){0};
     for (size_t i = 0; i < n; i++) {
@@ -129,8 +124,9 @@ static void on_records(void *arg, const struct srv *all, size_t n, const struct 
                                          .unproven = !s->flags->insecure};
         bool taken = s->secure || s->flags->insecure;
         snprintf(e.host, sizeof(e.host), "%s", all[i].host);
-        log_info(s->log, taken ? "discovered endpoint from SRV" : "ignoring insecure endpoint",
-                 "host", STR(e.host), "port", U64(e.port), "priority", U64(e.priority), "weight",
+        log_info(s->daemon.env->log,
+                 taken ? "discovered endpoint from SRV" : "ignoring insecure endpoint", "host",
+                 STR(e.host), "port", U64(e.port), "priority", U64(e.priority), "weight",
                  U64(e.weight), "dnssec", BOOL(all[i].validated));
         if (taken)
             add(s, &e);
@@ -141,11 +137,11 @@ static void on_records(void *arg, const struct srv *all, size_t n, const struct 
 
 static bool has_answer(void *arg)
 {
-    const struct station *s = arg;
+    const struct gateway_daemon *s = arg;
     return s->answered;
 }
 
-static void ask_records(struct station *s, bool secure)
+static void ask_records(struct gateway_daemon *s, bool secure)
 {
     const struct gateway_flags *f = s->flags;
     AUTO(mem_free_at)
@@ -153,14 +149,14 @@ static void ask_records(struct station *s, bool secure)
                             *f->service ? "-" : "", f->service, f->domain);
     s->secure = secure;
     s->answered = false;
-    struct lookup *lookup = lookup_srv(s->loop, srv_ask, name, on_records, s);
-    while (!s->answered && !s->signals.ended)
-        io_loop_run_until(s->loop, GATEWAY_DIAL_MS, has_answer, s);
+    struct lookup *lookup = lookup_srv(s->daemon.loop, srv_ask, name, on_records, s);
+    while (!s->answered && !s->daemon.stopping)
+        io_loop_run_until(s->daemon.loop, GATEWAY_DIAL_MS, has_answer, s);
     if (!s->answered)
         lookup_cancel(lookup);
 }
 
-static enum rc discover(struct station *s, struct err *err)
+static enum rc discover(struct gateway_daemon *s, struct err *err)
 {
     ask_records(s, true);
     const struct err secure = s->none;
@@ -174,7 +170,7 @@ static enum rc discover(struct station *s, struct err *err)
     return s->tls ? RC_OK : err->rc;
 }
 
-static enum rc find_endpoints(struct station *s, struct err *err)
+static enum rc find_endpoints(struct gateway_daemon *s, struct err *err)
 {
     const struct gateway_flags *f = s->flags;
     enum rc rc = *f->domain ? discover(s, err) : RC_OK;
@@ -205,7 +201,7 @@ static enum rc find_endpoints(struct station *s, struct err *err)
 
 static bool has_asked(void *arg)
 {
-    const struct station *s = arg;
+    const struct gateway_daemon *s = arg;
     return !tcp_gateway_is_asking(s->gateway);
 }
 
@@ -217,55 +213,38 @@ static uint64_t retry_ns(int64_t given_ns)
     return (uint64_t)given_ns < least_ns ? least_ns : (uint64_t)given_ns;
 }
 
-static enum rc serve(struct station *s, struct err *err)
+static enum rc start(void *arg, struct err *err)
 {
-    enum rc rc = signals_begin(&s->signals, s->loop, err);
+    struct gateway_daemon *s = arg;
+    enum rc rc = daemon_catch_signals(&s->daemon, err);
     if (rc == RC_OK)
         rc = find_address(s, err);
     if (rc == RC_OK)
         rc = find_endpoints(s, err);
     if (rc == RC_OK)
-        rc = tcp_gateway_open(&(struct tcp_gateway_options){s->loop, s->address, s->endpoints,
-                                                            s->count, retry_ns(s->flags->retry_ns),
-                                                            s->tls, s->flags->domain},
-                              &s->gateway, err);
-    if (rc == RC_OK && !has_asked(s) && !s->signals.ended)
-        io_loop_run_until(s->loop, 2 * GATEWAY_DIAL_MS, has_asked, s);
-    if (s->signals.ended)
+        rc = tcp_gateway_open(
+            &(struct tcp_gateway_options){s->daemon.loop, s->address, s->endpoints, s->count,
+                                          retry_ns(s->flags->retry_ns), s->tls, s->flags->domain},
+            &s->gateway, err);
+    if (rc == RC_OK && !has_asked(s) && !s->daemon.stopping)
+        io_loop_run_until(s->daemon.loop, 2 * GATEWAY_DIAL_MS, has_asked, s);
+    if (s->daemon.stopping)
         return RC_OK;
-    if (rc == RC_OK)
-        rc = tcp_gateway_begin(s->gateway, err);
-    if (rc != RC_OK)
-        return rc;
-    announce_state(IO_NOTIFY_READY, s->log);
-    io_loop_run(s->loop);
-    announce_state(IO_NOTIFY_STOPPING, s->log);
-    return RC_OK;
+    return rc == RC_OK ? tcp_gateway_begin(s->gateway, err) : rc;
 }
 
-static void on_hangup(void *arg)
+static enum rc stop(void *arg, enum rc rc)
 {
-    (void)arg; /* there is no file to open again */
+    struct gateway_daemon *s = arg;
+    tcp_gateway_close(s->gateway);
+    tls_free(s->tls);
+    return rc;
 }
 
 enum rc gateway_run(const struct gateway_flags *flags, struct err *err)
 {
-    static const struct conf no_files;
-    struct logger logger;
-    struct station s = {.flags = flags, .log = &logger.log};
-    enum rc rc = logger_init(&logger, LOG_INFO, true, (char *[]){(char[]){"stderr"}}, 1, err);
-    if (rc != RC_OK)
-        return rc;
-    signals_prepare(&s.signals, &logger, &no_files);
-    s.signals.on_hangup = on_hangup;
-    io_raise_fd_limit();
-    rc = io_loop_new(&(struct io_loop_options){.log = s.log}, &s.loop, err);
-    if (rc == RC_OK) {
-        rc = serve(&s, err);
-        tcp_gateway_close(s.gateway);
-        tls_free(s.tls);
-        io_loop_free(s.loop);
-    }
-    logger_fini(&logger);
-    return rc;
+    struct gateway_daemon s = {.flags = flags};
+    const struct logger_options log = {.level = LOG_INFO, .json = true};
+    const struct daemon_options opt = {.log = &log, .arg = &s, .start = start, .stop = stop};
+    return daemon_run(&s.daemon, &opt, err);
 }

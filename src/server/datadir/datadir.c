@@ -2,6 +2,7 @@
 
 #include "core/base/buf.h"
 #include "core/base/mem.h"
+#include "core/os/disk.h"
 #include "core/text/shell_quote.h"
 #include "server/datadir/volume.h"
 
@@ -16,38 +17,6 @@ static bool exists(const char *path)
 {
     struct stat st;
     return stat(path, &st) == 0;
-}
-
-static char *parent_of(const char *path)
-{
-    char *copy = mem_strdup(path);
-    size_t n = strlen(copy);
-    while (n > 1 && copy[n - 1] == '/')
-        copy[--n] = '\0';
-    char *slash = strrchr(copy, '/');
-    if (!slash) {
-        free(copy);
-        return mem_strdup(".");
-    }
-    slash[slash == copy ? 1 : 0] = '\0';
-    return copy;
-}
-
-enum rc datadir_make_path(struct disk *disk, const char *path, struct err *err)
-{
-    if (exists(path))
-        return RC_OK;
-    char *parent = parent_of(path);
-    enum rc rc = strcmp(parent, path) == 0 ? RC_OK : datadir_make_path(disk, parent, err);
-    if (rc == RC_OK) {
-        rc = disk_mkdir(disk, path, err);
-        if (rc == RC_EXISTS)
-            rc = RC_OK;
-    }
-    if (rc == RC_OK)
-        rc = disk_sync_dir(disk, parent, err);
-    free(parent);
-    return rc;
 }
 
 static void set_paths(struct datadir *d, const char *data_dir, const char *wal_dir)
@@ -139,13 +108,13 @@ enum rc datadir_check_log(const struct datadir *d, struct disk *disk, uint64_t i
 
 enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err)
 {
-    AUTO(mem_free_at) char *parent = parent_of(d->wal);
+    AUTO(mem_free_at) char *parent = io_disk_parent(d->wal);
     enum rc rc = d->fresh && !datadir_has_log(d, disk) ? volume_check(d->root, d->wal, err) : RC_OK;
     if (rc == RC_OK)
-        rc = datadir_make_path(disk, d->home, err);
+        rc = io_disk_make_path(disk, d->home, err);
     if (rc == RC_OK && d->layout == LAYOUT_ETCD)
         rc = layout_complete(disk, d->data, !d->wal_apart, err);
-    return rc == RC_OK ? datadir_make_path(disk, parent, err) : rc;
+    return rc == RC_OK ? io_disk_make_path(disk, parent, err) : rc;
 }
 
 static void note_oldest(void *arg, const char *name)

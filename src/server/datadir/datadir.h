@@ -38,8 +38,6 @@ MUST_USE enum rc datadir_check(const struct datadir *d, struct disk *disk, struc
  * Refuse to begin a new one, and say where it may be. */
 MUST_USE enum rc datadir_check_log(const struct datadir *d, struct disk *disk, uint64_t index,
                                    struct err *err);
-/* mkdir -p with mode 0700, each new name made durable. */
-MUST_USE enum rc datadir_make_path(struct disk *disk, const char *path, struct err *err);
 /* Create what is missing (0700), each name synced in its directory. */
 MUST_USE enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err);
 /* Remove the log's segments, oldest first, so that what a crash leaves is still a valid log. */

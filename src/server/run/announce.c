@@ -2,7 +2,6 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
-#include "core/os/notify.h"
 #include "core/text/shell_quote.h"
 #include "db/member/address.h"
 #include "net/tls/own.h"
@@ -11,23 +10,16 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-void announce_notes(const struct conf *conf, struct log *log)
-{
-    for (size_t i = 0; i < conf->notes.n; i++)
-        log_event(log, conf->notes.v[i].level, conf->notes.v[i].text,
-                  (const struct log_pair[]){{NULL, {0}}});
-}
-
 /* A URL for the command to try: the listener's own, unless the certificate covers only an
  * advertised one. */
 static const char *url_to_try(const struct conf *conf, const struct listening *at, const char *own)
 {
     const struct conf_urls *urls = &conf->advertise_client_urls;
     const char *host = io_address_is_any(&at->address) ? "127.0.0.1" : at->address.host;
-    if (!at->secure || at->address.kind == IO_ADDRESS_UNIX || tls_own_covers(at->secure->tls, host))
+    if (!at->tls || at->address.kind == IO_ADDRESS_UNIX || tls_own_covers(at->tls->tls, host))
         return own;
     for (size_t i = 0; i < urls->n; i++)
-        if (urls->v[i].scheme == CONF_HTTPS && tls_own_covers(at->secure->tls, urls->v[i].host))
+        if (urls->v[i].scheme == CONF_HTTPS && tls_own_covers(at->tls->tls, urls->v[i].host))
             return urls->v[i].text;
     return own;
 }
@@ -52,14 +44,14 @@ static void announce_to_people(const struct announce *a)
     AUTO(mem_free_at) char *program = shell_word(a->program);
     AUTO(mem_free_at) char *endpoint = shell_word(url_to_try(a->conf, first, url));
     printf("  try      %s ctl --endpoints %s ", program, endpoint);
-    if (first->secure && *a->conf->pki && first->secure->own.cert) {
+    if (first->tls && *a->conf->pki && first->tls->own.cert) {
         AUTO(mem_free_at) char *members = mem_printf("%s/members.pem", a->conf->pki);
         AUTO(mem_free_at) char *ca = shell_word(members);
         printf("--cacert %s --cert YOURS.pem --key YOUR-KEY.pem ", ca);
-    } else if (first->secure && first->secure->own.cert) {
-        AUTO(mem_free_at) char *cert = shell_word(first->secure->own.cert);
+    } else if (first->tls && first->tls->own.cert) {
+        AUTO(mem_free_at) char *cert = shell_word(first->tls->own.cert);
         printf("--cacert %s ", cert);
-    } else if (first->secure) {
+    } else if (first->tls) {
         printf("--cacert CA.pem %s",
                *a->conf->client_tls.ca ? "--cert YOURS.pem --key YOUR-KEY.pem " : "");
     }
@@ -86,13 +78,13 @@ static void announce_listener(const struct listening *at, struct log *log)
 {
     char url[LISTENERS_URL_MAX];
     listeners_url(at, false, url);
-    if (!at->secure || at->mixed) {
+    if (!at->tls || at->mixed) {
         char plain[LISTENERS_URL_MAX];
         listeners_url(&(struct listening){.address = at->address}, false, plain);
         log_info(log, "serving client traffic insecurely; this is strongly discouraged!", "address",
                  STR(plain));
     }
-    if (!at->secure)
+    if (!at->tls)
         return;
     AUTO(mem_free_at)
     char *what = mem_printf("serving client requests on %s", url + strcspn(url, "/") + 2);
@@ -124,11 +116,4 @@ void announce_restored(const struct conf *conf, struct log *log)
         log_info(log, "added member", "cluster-id", HEX64(cluster), "added-peer-id",
                  HEX64(members[i].id), "added-peer-peer-urls", STR(urls));
     }
-}
-
-void announce_state(const char *state, struct log *log)
-{
-    enum rc rc = io_notify(state);
-    if (rc != RC_OK)
-        log_warn(log, "server.notify_failed", "state", STR(state), "why", STR(rc_text(rc)));
 }

@@ -3,9 +3,7 @@
 #define MOAT_SERVER_RUN_ANNOUNCE_H
 
 #include "daemon/listen/listeners.h"
-
-/* Log what the configuration noted before there was a log. */
-void announce_notes(const struct conf *conf, struct log *log);
+#include "etcd/conf/conf.h"
 
 /* The member serves clients: log the lines that scripts wait for. Then print, on standard output,
  * where the data are, what is served, and what to try. program is the name that moat was called by;
@@ -24,8 +22,5 @@ void announce_published(const struct announce *a, struct log *log);
 
 /* A snapshot has been restored: log the members that conf names, as etcdutl does. */
 void announce_restored(const struct conf *conf, struct log *log);
-
-/* Tell systemd (core/os/notify.h): the unit's Type=notify waits for IO_NOTIFY_READY. */
-void announce_state(const char *state, struct log *log);
 
 #endif

@@ -23,7 +23,7 @@ struct first { /* the pointers are the server's */
     struct datadir *dir;
     struct identity *id;
     struct others *others;
-    struct secure *peers;
+    struct tls_config *peers;
     bool undiscovered; /* discovery is to name the members, and was not asked */
     bool split;        /* the configured cluster runs without this server (server/run/conflict.h) */
     bool beside_single; /* another configured member runs alone, too */

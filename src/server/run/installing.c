@@ -2,43 +2,21 @@
 
 /* ---- Answers ---- */
 
-static void *on_request(struct http_handler *h, struct http_stream *s, const struct http_request *r)
+static unsigned write_page(void *arg, struct slice path, struct buf *body)
 {
-    static const struct http_header type = {SLICE_INIT("content-type"),
-                                            SLICE_INIT("text/plain; charset=utf-8")};
-    bool lives = slice_has_prefix(r->path, SLICE_LIT("/livez"));
-    struct slice body = slice_str(lives ? "ok\n" : INTERIM_REASON "\n");
-    (void)h;
-    if (slice_has_prefix(r->path, SLICE_LIT("/health")))
-        body = slice_str("{\"health\":\"false\",\"reason\":\"" INTERIM_REASON "\"}\n");
-    http_stream_headers(s, lives ? 200 : 503, &type, 1, (int64_t)body.n);
-    http_stream_send(s, body);
-    return s;
-}
-
-static void on_data(struct http_handler *h, void *stream, struct slice piece)
-{
-    (void)h;
-    http_stream_consumed(stream, piece.n);
-}
-
-static void on_end(struct http_handler *h, void *stream)
-{
-    (void)h;
-    (void)stream;
-}
-
-static void on_close(struct http_handler *h, void *stream, enum rc why)
-{
-    (void)h;
-    (void)stream;
-    (void)why;
+    bool lives = slice_has_prefix(path, SLICE_LIT("/livez"));
+    (void)arg;
+    if (slice_has_prefix(path, SLICE_LIT("/health")))
+        buf_append_str(body, "{\"health\":\"false\",\"reason\":\"" INTERIM_REASON "\"}\n");
+    else
+        buf_append_str(body, lives ? "ok\n" : INTERIM_REASON "\n");
+    return lives ? 200 : 503;
 }
 
 void interim_init(struct interim *i, struct io_loop *loop)
 {
-    static const struct http_handler_ops ops = {on_request, on_data, on_end, on_close, NULL};
-    *i = (struct interim){.handler.ops = &ops, .loop = loop};
+    *i = (struct interim){.loop = loop};
+    fixed_page_init(&i->page, "text/plain; charset=utf-8", write_page, NULL);
 }
 
 /* ---- The loop ---- */

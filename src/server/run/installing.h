@@ -5,14 +5,14 @@
 #ifndef MOAT_SERVER_RUN_INSTALLING_H
 #define MOAT_SERVER_RUN_INSTALLING_H
 
-#include "net/http/http.h"
+#include "net/http/fixed_page.h"
 #include "net/io/loop.h"
 
 #define INTERIM_REASON  "MEMBER INSTALLS SNAPSHOT"
 #define INTERIM_BUSY_MS 20u /* between two turns of the loop */
 
 struct interim {
-    struct http_handler handler; /* for the connections that come meanwhile */
+    struct fixed_page page; /* answers the connections that arrive during the installation */
     struct io_loop *loop;
     uint64_t next_ns;
 };

@@ -2,8 +2,10 @@
 
 #include "core/base/mem.h"
 #include "db/lmdb/image.h"
+#include "etcd/client/discover.h"
+#include "etcd/conf/options.h"
 #include "etcd/conf/peers.h"
-#include "net/io/source_address.h"
+#include "etcd/discovery/peer_route.h"
 #include "net/tls/certificate.h"
 #include "server/datadir/install.h"
 #include "server/peer/sniff.h"
@@ -13,18 +15,6 @@
 #include <stdlib.h>
 
 /* ---- The way to them ---- */
-
-enum rc others_route(struct io_loop *loop, const struct conf *conf, struct err *err)
-{
-    const struct bastion_options opt = {.url = {conf->ssh_url, conf->ssh_hostkey, conf->ssh_id},
-                                        .command = conf->ssh_command,
-                                        .try_names = conf->ssh_try_names,
-                                        .unattended = true};
-    bool wanted = *conf->ssh_url || *conf->ssh_hostkey || *conf->ssh_id || *conf->ssh_command;
-    if (!wanted && conf_peers_source_address(conf))
-        io_dial_from(loop, conf_peers_source_address(conf));
-    return wanted ? bastion_open(loop, &opt, err) : RC_OK;
-}
 
 static enum peers_identity identity_kind(const struct conf *c)
 {
@@ -46,13 +36,19 @@ enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *c
         if (tunnel_seed_parse(conf->seeds.v[i], &seed, err) != RC_OK)
             return RC_INVALID;
     shared_ca_warn(conf, identity_kind(conf) != PEERS_IDENTITY_OFF, io_loop_env(loop)->log);
-    return others_route(loop, conf, err);
+    return peer_route_set(loop, conf, err);
 }
 
-enum rc others_secure(struct others *o, struct secure *peers, struct err *err)
+enum rc others_secure(struct others *o, struct tls_config *peers, struct err *err)
 {
+    const struct conf *c = o->conf;
+    struct tls_options to = conf_options_trust(c, &c->peer_tls);
+    to.cert = c->peer_tls.client_cert;
+    to.key = c->peer_tls.client_key;
+    to.domain =
+        client_required_domain(c->discovery.domain, c->peer_tls.ca, c->discovery.require_domain);
     enum rc rc = tls_config_begin(peers, err);
-    return rc == RC_OK && !o->tls ? tls_config_outgoing(peers, &o->tls, err) : rc;
+    return rc == RC_OK && !o->tls ? tls_config_outgoing(peers, &to, &o->tls, err) : rc;
 }
 
 /* ---- Connections to peer URLs ---- */

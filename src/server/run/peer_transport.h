@@ -4,6 +4,7 @@
 #define MOAT_SERVER_RUN_PEER_TRANSPORT_H
 
 #include "daemon/listen/tls_config.h"
+#include "etcd/conf/conf.h"
 #include "net/http/http.h"
 #include "server/datadir/datadir.h"
 #include "server/datadir/identity.h"
@@ -31,14 +32,11 @@ struct others {
     uint64_t received_index; /* its last entry */
 };
 
-/* Have a loop dial the other members as the settings say: through an SSH host, from its
- * advertised address, or directly. */
-MUST_USE enum rc others_route(struct io_loop *loop, const struct conf *conf, struct err *err);
 /* Once, at the start: sets loop and conf, and the loop's route. */
 MUST_USE enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,
                              struct err *err);
 /* Make the member's certificate if none was given, and set tls. May be repeated. */
-MUST_USE enum rc others_secure(struct others *o, struct secure *peers, struct err *err);
+MUST_USE enum rc others_secure(struct others *o, struct tls_config *peers, struct err *err);
 /* Everything but peers and received is set. It stays where it is while peers is there. */
 void others_open(struct others *o);
 /* A connection to a peer URL: the layer above TLS. */

@@ -3,6 +3,7 @@
 #include "core/text/json_lex.h"
 #include "etcd/conf/cluster.h"
 #include "etcd/conf/peers.h"
+#include "etcd/discovery/peer_route.h"
 #include "net/fetch/get.h"
 #include "server/datadir/peer_urls.h"
 #include "server/run/peer_transport.h"
@@ -201,7 +202,7 @@ enum rc roster_fetch(const struct roster_query *query, struct roster *out, struc
     struct asking a = {.query = query};
     enum rc rc = client_loop_init(&a.loop, why);
     if (rc == RC_OK)
-        rc = others_route(a.loop.io, query->conf, why);
+        rc = peer_route_set(a.loop.io, query->conf, why);
     if (rc == RC_OK)
         rc = ask_all(&a, out, why);
     client_loop_fini(&a.loop);

@@ -6,16 +6,16 @@
 
 #include "core/base/mem.h"
 #include "core/env/metrics.h"
-#include "core/os/notify.h"
 #include "core/os/process.h"
 #include "core/os/random.h"
-#include "daemon/life/signals.h"
+#include "daemon/life/daemon.h"
 #include "daemon/listen/listeners.h"
-#include "daemon/log/logger.h"
 #include "db/lmdb/store.h"
 #include "db/member/serving.h"
 #include "db/state/members.h"
 #include "etcd/conf/durations.h"
+#include "etcd/conf/options.h"
+#include "etcd/conf/source.h"
 #include "server/datadir/bootstrap.h"
 #include "server/datadir/datadir.h"
 #include "server/datadir/identity.h"
@@ -40,7 +40,7 @@
 
 struct server {
     struct conf *conf;
-    struct logger logger;
+    struct daemon daemon;
     struct io_loop *loop;
     struct env *env;
     struct datadir dir;
@@ -58,13 +58,11 @@ struct server {
     struct http_conns conns;
     struct metrics metrics;
     struct http_limits http_limits;
-    bool strict;           /* about who can read keys */
-    struct secure clients; /* TLS */
-    struct secure peers;
+    struct tls_config clients; /* TLS */
+    struct tls_config peers;
     struct listeners listeners;
     struct timer removed;     /* runs when this member was removed from the cluster */
     const char **client_urls; /* texts, for the member list */
-    struct signals signals;
     struct resident resident;
     const char *program; /* server_run's */
     bool published;      /* the log says so */
@@ -123,12 +121,13 @@ static void on_turn(void *arg)
 static struct layer *serve(struct server *s, struct http_handler *handler,
                            const struct http_peer *peer)
 {
-    return http_conn_new(&(struct http_options){.env = s->env,
-                                                .handler = handler ? handler : &s->interim.handler,
-                                                .limits = s->http_limits,
-                                                .budget = &s->budget,
-                                                .conns = &s->conns,
-                                                .peer = *peer});
+    return http_conn_new(
+        &(struct http_options){.env = s->env,
+                               .handler = handler ? handler : &s->interim.page.handler,
+                               .limits = s->http_limits,
+                               .budget = &s->budget,
+                               .conns = &s->conns,
+                               .peer = *peer});
 }
 
 static struct layer *on_client(void *arg, const struct http_peer *peer)
@@ -350,18 +349,14 @@ static void make_api(struct server *s)
 static enum rc take_addresses(struct server *s, struct err *err)
 {
     bool apart = s->conf->listen_client_http_urls.n > 0;
-    return listeners_open(&s->listeners,
-                          &(struct listeners_options){
-                              .loop = s->loop,
-                              .conf = s->conf,
-                              .clients = &s->clients,
-                              .peers = &s->peers,
-                              .serve = {[LISTENERS_PEER] = on_peer,
-                                        [LISTENERS_METRICS] = on_metrics,
-                                        [LISTENERS_CLIENT_HTTP] = on_http_client,
-                                        [LISTENERS_CLIENT] = apart ? on_grpc_client : on_client},
-                              .arg = s},
-                          err);
+    struct listeners_options opt = conf_options_listeners(s->conf, &s->clients, &s->peers);
+    opt.loop = s->loop;
+    opt.arg = s;
+    opt.roles[LISTENERS_PEER].serve = on_peer;
+    opt.roles[LISTENERS_METRICS].serve = on_metrics;
+    opt.roles[LISTENERS_CLIENT_HTTP].serve = on_http_client;
+    opt.roles[LISTENERS_CLIENT].serve = apart ? on_grpc_client : on_client;
+    return listeners_open(&s->listeners, &opt, err);
 }
 
 static enum rc open_member_anew(struct server *s, struct err *err)
@@ -413,15 +408,26 @@ static enum rc open_data(struct server *s, struct err *err)
     return RC_OK;
 }
 
-static enum rc start(struct server *s, struct err *err)
+/* Does not wait for a quorum: `systemctl start` of a cluster's first member must return. */
+static enum rc start(void *arg, struct err *err)
 {
+    struct server *s = arg;
+    /* Under the name etcd, accept world-readable keys, because Kubernetes mounts them that way. */
+    bool strict = s->program && !s->conf->allow_loose_keys;
+    const struct tls_config_options clients = conf_options_client_tls(s->conf, strict);
+    const struct tls_config_options peers = conf_options_peer_tls(s->conf, strict);
+    s->loop = s->daemon.loop;
+    s->env = s->daemon.env;
+    metrics_init(&s->metrics);
+    s->env->metrics = &s->metrics;
+    conf_notes_log(&s->conf->notes, s->env->log);
     enum rc rc = jwt_load(&s->conf->jwt, &s->jwt, err);
     s->first = (struct first){s->conf, s->env, &s->dir, &s->id, &s->others, &s->peers};
     s->client_urls = urls_texts(&s->conf->advertise_client_urls);
     if (rc == RC_OK)
-        rc = tls_config_open(&s->clients, s->loop, s->conf, false, s->strict, err);
+        rc = tls_config_open(&s->clients, s->loop, &clients, err);
     if (rc == RC_OK)
-        rc = tls_config_open(&s->peers, s->loop, s->conf, true, s->strict, err);
+        rc = tls_config_open(&s->peers, s->loop, &peers, err);
     if (rc == RC_OK)
         rc = others_init(&s->others, s->loop, s->conf, err);
     if (rc == RC_OK)
@@ -435,8 +441,12 @@ static enum rc start(struct server *s, struct err *err)
     if (rc == RC_OK)
         rc = tls_config_begin(&s->clients, err);
     if (rc == RC_OK) /* before anybody can know that we run, and stop us */
-        rc = signals_begin(&s->signals, s->loop, err);
-    return rc == RC_OK ? listeners_begin(&s->listeners, err) : rc;
+        rc = daemon_catch_signals(&s->daemon, err);
+    if (rc == RC_OK)
+        rc = listeners_begin(&s->listeners, err);
+    if (rc == RC_OK)
+        announce_progress(s);
+    return rc;
 }
 
 /* ---- The leader's state in the place of ours ---- */
@@ -484,12 +494,13 @@ static enum rc install(struct server *s, struct err *err)
 }
 
 /* Until the server is to stop. */
-static enum rc run(struct server *s, struct err *err)
+static enum rc run(void *arg, struct err *err)
 {
+    struct server *s = arg;
     enum rc rc = RC_OK;
-    while (rc == RC_OK && s->fatal == RC_OK && !s->signals.ended) {
+    while (rc == RC_OK && s->fatal == RC_OK && !s->daemon.stopping) {
         io_loop_run(s->loop);
-        if (!s->others.received || s->fatal != RC_OK || s->signals.ended)
+        if (!s->others.received || s->fatal != RC_OK || s->daemon.stopping)
             break;
         /* Another leader may have had the entries that were lacking. What was confirmed to it since
          * must not be lost. */
@@ -529,8 +540,9 @@ static void say_goodbye(struct server *s)
 }
 
 /* Finish what is in flight, so that the next start has nothing to replay. */
-static void finish(struct server *s)
+static enum rc stop(void *arg, enum rc rc)
 {
+    struct server *s = arg;
     if (s->api && s->fatal == RC_OK)
         say_goodbye(s);
     listeners_close(&s->listeners);
@@ -550,48 +562,24 @@ static void finish(struct server *s)
     datadir_fini(&s->dir);
     identity_fini(&s->id);
     free(s->client_urls);
+    if (rc == RC_OK) /* finishing what is in flight may fail, too */
+        rc = s->fatal;
+    if (rc == RC_OK)
+        log_info(s->env->log, "server.stopped");
+    return rc;
 }
 
 enum rc server_run(struct conf *conf, const char *program, struct err *err)
 {
     struct server s = {.conf = conf, .program = program, .err = err, .budget.max = HTTP_BUDGET};
-    /* Under the name etcd keys are taken as Kubernetes mounts them. */
-    s.strict = program && !conf->allow_loose_keys;
-    enum rc rc = logger_open(&s.logger, conf, err);
-    if (rc != RC_OK)
-        return rc;
-    signals_prepare(&s.signals, &s.logger, conf);
-    s.signals.on_hangup = on_hangup;
-    s.signals.arg = &s;
+    const struct logger_options log = conf_options_log(conf);
+    const struct daemon_options opt = {.log = &log,
+                                       .lock_memory = conf->memory_mlock,
+                                       .arg = &s,
+                                       .start = start,
+                                       .run = run,
+                                       .stop = stop,
+                                       .reload = on_hangup};
     store_catch_sigbus();
-    io_raise_fd_limit();
-    if (conf->memory_mlock)
-        rc = io_lock_memory(err);
-    if (rc == RC_OK)
-        rc = io_loop_new(&(struct io_loop_options){.log = &s.logger.log}, &s.loop, err);
-    if (rc == RC_OK) {
-        s.env = io_loop_env(s.loop);
-        metrics_init(&s.metrics);
-        s.env->metrics = &s.metrics;
-        logger_workers(&s.logger, s.env->workers);
-        announce_notes(conf, s.env->log);
-        rc = start(&s, err);
-        if (rc == RC_OK) {
-            announce_progress(&s);
-            /* Without waiting for a quorum: `systemctl start` of a first member must return. */
-            announce_state(IO_NOTIFY_READY, s.env->log);
-            rc = run(&s, err);
-            announce_state(IO_NOTIFY_STOPPING, s.env->log);
-        }
-        rc = rc == RC_CANCELED ? RC_OK : rc; /* by a signal, while it waited for the others */
-        logger_workers(&s.logger, NULL);
-        finish(&s);
-        if (rc == RC_OK) /* finishing what is in flight may fail, too */
-            rc = s.fatal;
-        if (rc == RC_OK)
-            log_info(s.env->log, "server.stopped");
-        io_loop_free(s.loop);
-    }
-    logger_fini(&s.logger);
-    return rc;
+    return daemon_run(&s.daemon, &opt, err);
 }

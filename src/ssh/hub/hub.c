@@ -3,7 +3,7 @@
 
 #include "core/base/mem.h"
 #include "core/os/notify.h"
-#include "core/os/process.h"
+#include "daemon/life/daemon.h"
 #include "ssh/config/usable.h"
 #include "ssh/config/wrappers.h"
 #include "ssh/hub/admin.h"
@@ -23,6 +23,7 @@
 #define SCRAPERS_MAX 64
 
 struct process {
+    struct daemon daemon;
     struct hub hub;
     struct keeper_options keeper;
     struct privileges privileges;
@@ -32,17 +33,18 @@ struct process {
     int control_dir, state;
     struct timer tick;
     size_t lookups; /* that have no answer yet */
-    bool serving, stopping;
+    int report_fd;  /* where the start's messages and exit status go */
+    bool serving;
     int status;
+    struct err err;
 };
 
-static void stop(struct process *p, int status)
+static void request_stop(struct process *p, int status)
 {
-    if (p->stopping)
+    if (p->daemon.stopping)
         return;
-    p->stopping = true;
     p->status = status;
-    io_loop_stop(p->hub.loop);
+    daemon_stop(&p->daemon);
 }
 
 /* ---- The configuration ---- */
@@ -160,9 +162,9 @@ static void on_lockout(void *arg, struct slice line)
 static void on_lost(void *arg)
 {
     struct process *p = arg;
-    if (!p->stopping)
+    if (!p->daemon.stopping)
         HUB_ERROR(&p->hub.log, "A helper process exited; the hub cannot continue without it.");
-    stop(p, HUB_EXIT_FAILED);
+    request_stop(p, HUB_EXIT_FAILED);
 }
 
 static void on_signal(void *arg, int signum)
@@ -173,7 +175,7 @@ static void on_signal(void *arg, int signum)
         keeper_reload(p->hub.keeper);
     } else {
         HUB_INFO(&p->hub.log, "Received signal %d; terminating.", signum);
-        stop(p, 0);
+        request_stop(p, 0);
     }
 }
 
@@ -249,16 +251,12 @@ static enum rc open_helpers(struct process *p, struct err *err)
     return rc == RC_OK ? take_host_key_algorithms(hub, err) : rc;
 }
 
-static enum rc open_loop(struct process *p, struct err *err)
+static enum rc open_listeners(struct process *p, struct err *err)
 {
     static const struct keeper_events events = {on_config, on_account, on_lost, on_lockout};
     struct hub *hub = &p->hub;
-    sandbox_prepare();
-    enum rc rc = io_loop_new(&(struct io_loop_options){.log = &hub->log.events, .command = true},
-                             &hub->loop, err);
-    if (rc != RC_OK)
-        return rc;
-    hub->env = io_loop_env(hub->loop);
+    hub->loop = p->daemon.loop;
+    hub->env = p->daemon.env;
     hub->permit = (struct permit_hub){&hub->config.policy, hub->opt->args.strict, endpoints_next,
                                       hub, accounts_expect};
     hub->penalties = penalties_new(hub->env->rng);
@@ -277,7 +275,7 @@ static enum rc open_loop(struct process *p, struct err *err)
     (void)!permit_account_find(NULL, &p->starter, NULL);
     apply_config(p);
     signal(SIGHUP, SIG_DFL); /* it reloads under nohup, too */
-    rc = io_loop_on_signal(hub->loop, on_signal, p, err);
+    enum rc rc = daemon_catch_signals(&p->daemon, err);
     return rc == RC_OK ? doors_bind(hub, err) : rc;
 }
 
@@ -371,7 +369,7 @@ static void close_all(struct process *p)
 {
     struct hub *hub = &p->hub;
     p->serving = false;
-    p->stopping = hub->stopping = true;
+    p->daemon.stopping = hub->stopping = true;
     timer_stop(hub->env->timers, &p->tick);
     doors_close(hub);
     if (p->control)
@@ -400,12 +398,13 @@ static void close_all(struct process *p)
         audit_close(hub->audit);
 }
 
-/* Say what has failed, if anything, and give all back. Returns the exit status. */
-static int finish(struct process *p, const struct err *err)
+/* Log the error, if there is one, and close everything that uses the event loop. */
+static enum rc stop(void *arg, enum rc rc)
 {
+    struct process *p = arg;
     struct hub *hub = &p->hub;
-    if (err->rc != RC_OK) {
-        hub_log(&hub->log, SSHCONF_LEVEL_QUIET, "%s", err->text);
+    if (p->err.rc != RC_OK) {
+        hub_log(&hub->log, SSHCONF_LEVEL_QUIET, "%s", p->err.text);
         p->status = p->status ? p->status : HUB_EXIT_FAILED;
     }
     if (hub->loop)
@@ -414,8 +413,15 @@ static int finish(struct process *p, const struct err *err)
         signer_close(hub->signer);
     if (hub->keeper)
         keeper_close(hub->keeper);
-    if (hub->loop)
-        io_loop_free(hub->loop);
+    return rc;
+}
+
+/* Free the rest, and return the exit status. */
+static int finish(struct process *p)
+{
+    struct hub *hub = &p->hub;
+    if (!hub->loop) /* otherwise daemon_run has called stop */
+        stop(p, RC_OK);
     if (p->control_dir >= 0)
         close(p->control_dir);
     if (p->state >= 0)
@@ -429,38 +435,86 @@ static int finish(struct process *p, const struct err *err)
     return p->status;
 }
 
-int hub_run(const struct hub_options *opt)
+/* ---- The daemon ---- */
+
+/* Go into the background and fork the privileged helpers, which must not inherit the event loop. */
+static enum rc prepare(void *arg, struct err *err)
+{
+    struct process *p = arg;
+    const struct hub_options *opt = p->hub.opt;
+    p->hub.descriptors_max = p->daemon.fd_limit;
+    enum rc rc = opt->foreground ? RC_OK : background_begin(opt->log_to_stderr, &p->report_fd, err);
+    if (hub_log_open(&p->hub.log, opt, p->report_fd, err) != RC_OK)
+        rc = err->rc;
+    if (rc == RC_OK)
+        rc = open_helpers(p, err);
+    if (rc == RC_OK)
+        sandbox_prepare();
+    return rc;
+}
+
+/* Let the command that started the hub in the background exit with this status. */
+static void report(struct process *p, int status)
+{
+    if (p->report_fd != STDERR_FILENO)
+        background_report(p->report_fd, status);
+    p->report_fd = STDERR_FILENO;
+}
+
+static enum rc start(void *arg, struct err *err)
 {
     static enum rc (*const steps[])(struct process *, struct err *) = {
-        open_helpers, open_loop, open_state, open_control, open_metrics, confine, restore};
-    struct process p = {.hub.opt = opt, .control_dir = -1, .state = -1, .tick.fire = on_tick};
-    struct err err = {0};
-    int starter = STDERR_FILENO;
+        open_listeners, open_state, open_control, open_metrics, confine, restore};
+    struct process *p = arg;
+    enum rc rc = RC_OK;
+    for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(steps); i++)
+        rc = steps[i](p, err);
+    if (rc != RC_OK || p->daemon.stopping)
+        return rc;
+    report(p, 0);
+    p->hub.log.starter = -1;
+    p->serving = true;
+    return RC_OK;
+}
+
+static enum rc run(void *arg, struct err *err)
+{
+    struct process *p = arg;
+    (void)err;
+    on_tick(&p->tick);
+    io_loop_run(p->hub.loop);
+    return RC_OK;
+}
+
+static void on_notify_failed(void *arg, const char *state)
+{
+    struct process *p = arg;
+    if (strcmp(state, IO_NOTIFY_READY) == 0)
+        HUB_ERROR(&p->hub.log, "Cannot send the readiness notification to $NOTIFY_SOCKET.");
+}
+
+int hub_run(const struct hub_options *opt)
+{
+    struct process p = {.hub.opt = opt,
+                        .control_dir = -1,
+                        .state = -1,
+                        .tick.fire = on_tick,
+                        .report_fd = STDERR_FILENO};
+    const struct daemon_options daemon = {.loop = {.log = &p.hub.log.events, .command = true},
+                                          .arg = &p,
+                                          .prepare = prepare,
+                                          .start = start,
+                                          .run = run,
+                                          .stop = stop,
+                                          .on_signal = on_signal,
+                                          .on_notify_failed = on_notify_failed};
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
     p.hub.serves_all = geteuid() == 0;
-    p.hub.descriptors_max = io_raise_fd_limit();
-    enum rc rc = opt->foreground ? RC_OK : background_begin(opt->log_to_stderr, &starter, &err);
-    if (hub_log_open(&p.hub.log, opt, starter, &err) != RC_OK)
-        rc = err.rc;
-    for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(steps); i++)
-        rc = steps[i](&p, &err);
-    if (rc != RC_OK || p.stopping) {
-        int status = finish(&p, &err);
-        if (starter != STDERR_FILENO)
-            background_report(starter, status);
-        return status;
-    }
-    if (starter != STDERR_FILENO)
-        background_report(starter, 0);
-    p.hub.log.starter = -1;
-    p.serving = true;
-    if (io_notify(IO_NOTIFY_READY) != RC_OK)
-        HUB_ERROR(&p.hub.log, "Cannot send the readiness notification to $NOTIFY_SOCKET.");
-    on_tick(&p.tick);
-    io_loop_run(p.hub.loop);
-    (void)!io_notify(IO_NOTIFY_STOPPING);
-    return finish(&p, &err);
+    (void)!daemon_run(&p.daemon, &daemon, &p.err);
+    int status = finish(&p);
+    report(&p, status);
+    return status;
 }
 
 static enum rc print_config(const struct sshconf_server *s, const char *connection, struct err *err)
@@ -484,14 +538,13 @@ int hub_test(const struct hub_options *opt, bool print, const char *connection)
 {
     struct hub_options own = {.args = opt->args, .policy = opt->policy, .log_to_stderr = true};
     struct process p = {.hub.opt = &own, .control_dir = -1, .state = -1};
-    struct err err = {0};
-    if (hub_log_open(&p.hub.log, &own, -1, &err) != RC_OK || open_helpers(&p, &err) != RC_OK)
-        return finish(&p, &err);
+    if (hub_log_open(&p.hub.log, &own, -1, &p.err) != RC_OK || open_helpers(&p, &p.err) != RC_OK)
+        return finish(&p);
     if (print)
-        (void)print_config(p.hub.config.server, connection, &err);
+        (void)print_config(p.hub.config.server, connection, &p.err);
     else if (p.hub.config.server->notes.n[SSHCONF_DEAD] > 0)
         p.status = HUB_EXIT_FAILED; /* the configuration's notes have said why */
-    return finish(&p, &err);
+    return finish(&p);
 }
 
 enum rc hub_check_host_keys(const struct sshconf_server *s, struct err *err)

@@ -2,14 +2,14 @@
 #include "core/base/mem.h"
 #include "core/base/metric.h"
 #include "core/os/process.h"
-#include "net/http/http.h"
+#include "net/http/fixed_page.h"
 #include "ssh/hub/inner.h"
 
 #define STREAMS_MAX 8
 #define IDLE_MS     120000
 
 struct exporter {
-    struct http_handler handler;
+    struct fixed_page page;
     struct hub *hub;
 };
 
@@ -55,46 +55,21 @@ static void write_metrics(const struct hub *hub, struct buf *out)
     io_process_metrics(out);
 }
 
-static void *on_request(struct http_handler *h, struct http_stream *s, const struct http_request *r)
+static unsigned write_page(void *hub, struct slice path, struct buf *body)
 {
-    static const struct http_header type = {SLICE_INIT("content-type"),
-                                            SLICE_INIT(METRIC_CONTENT_TYPE)};
-    AUTO(buf_fini) struct buf body = {0};
-    bool found = slice_eq(r->path, SLICE_LIT("/metrics")) ||
-                 slice_has_prefix(r->path, SLICE_LIT("/metrics?"));
-    if (found)
-        write_metrics(CONTAINER_OF(h, struct exporter, handler)->hub, &body);
-    else
-        buf_append_str(&body, "Not found. The only path served here is /metrics.\n");
-    http_stream_headers(s, found ? 200 : 404, &type, 1, (int64_t)body.n);
-    http_stream_send(s, buf_slice(&body));
-    return s;
-}
-
-static void on_data(struct http_handler *h, void *stream, struct slice piece)
-{
-    (void)h;
-    http_stream_consumed(stream, piece.n);
-}
-
-static void on_end(struct http_handler *h, void *stream)
-{
-    (void)h;
-    (void)stream;
-}
-
-static void on_close(struct http_handler *h, void *stream, enum rc why)
-{
-    (void)h;
-    (void)stream;
-    (void)why;
+    if (slice_eq(path, SLICE_LIT("/metrics")) || slice_has_prefix(path, SLICE_LIT("/metrics?"))) {
+        write_metrics(hub, body);
+        return 200;
+    }
+    buf_append_str(body, "Not found. The only path served here is /metrics.\n");
+    return 404;
 }
 
 struct exporter *exporter_new(struct hub *hub)
 {
-    static const struct http_handler_ops ops = {on_request, on_data, on_end, on_close};
     struct exporter *e = mem_alloc(sizeof(*e));
-    *e = (struct exporter){{&ops}, hub};
+    e->hub = hub;
+    fixed_page_init(&e->page, METRIC_CONTENT_TYPE, write_page, hub);
     return e;
 }
 
@@ -104,7 +79,7 @@ struct layer *exporter_accept(void *exporter, struct io_conn *conn, struct slice
     (void)conn;
     return http_conn_new(
         &(struct http_options){.env = e->hub->env,
-                               .handler = &e->handler,
+                               .handler = &e->page.handler,
                                .limits = {.streams = STREAMS_MAX, .idle_ms = IDLE_MS},
                                .peer.address = peer});
 }

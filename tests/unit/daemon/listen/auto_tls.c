@@ -200,7 +200,7 @@ static void a_member_renews_its_own_without_help(void **state)
     struct err err = {0};
     const struct auto_tls_options wish = {b->dir, "client", &b->urls, 2, b->issuer};
     assert_int_equal(auto_tls_find(&b->own, &b->env, &wish, &err), RC_INVALID);
-    assert_non_null(strstr(err.text, "/issuer/cert.pem: it has ended"));
+    assert_non_null(strstr(err.text, "/issuer/cert.pem: the issuer certificate has expired"));
     assert_false(b->own.usable);
     /* Half of a file is no reason to give up what is good. */
     b->now_s = (uint64_t)end_s - 60;

@@ -46,28 +46,12 @@ static int remove_one(const char *path, const struct stat *st, int type, struct 
     return remove(path);
 }
 
-static void load(struct conf *conf, const char *dir, const char *ca)
-{
-    char *words[] = {mem_printf("--data-dir=%s", dir), mem_printf("--trusted-ca-file=%s", ca),
-                     mem_strdup("--auto-tls"),
-                     mem_strdup("--listen-client-urls=https://127.0.0.1:1"),
-                     mem_strdup("--advertise-client-urls=https://127.0.0.1:1")};
-    char *none[] = {NULL};
-    enum conf_action action;
-    struct err err = {0};
-    if (conf_load(ARRAY_LEN(words), words, none, conf, &action, &err) != RC_OK)
-        fail_msg("%s", err.text);
-    for (size_t i = 0; i < ARRAY_LEN(words); i++)
-        free(words[i]);
-}
-
 /* Any certificate will do for a CA: the server's own, from a start before. */
-static void make_ca(const struct conf *conf, struct env *env, const char *ca)
+static void make_ca(const struct auto_tls_options *opt, struct env *env, const char *ca)
 {
     AUTO(buf_fini) struct buf text = {0};
     struct auto_tls own = {0};
-    const struct auto_tls_options wish = {conf->data_dir, "client", &conf->listen_client_urls, 1};
-    assert_int_equal(auto_tls_find(&own, env, &wish, NULL), RC_OK);
+    assert_int_equal(auto_tls_find(&own, env, opt, NULL), RC_OK);
     assert_int_equal(atomic_file_read(own.cert, &text, NULL), RC_OK);
     assert_int_equal(atomic_file_write(ca, buf_slice(&text), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     auto_tls_fini(&own);
@@ -81,9 +65,9 @@ static void what_will_not_do_is_told_once(void **state)
                       .dir = "/tmp/moat-secure-XXXXXX"};
     struct io_loop *loop;
     struct err err = {0};
-    struct conf conf;
-    struct secure clients;
-    const struct secure peers = {0};
+    struct conf_urls urls;
+    struct tls_config clients;
+    const struct tls_config peers = {0};
     AUTO(buf_fini) struct buf metrics = {0};
     (void)state;
     assert_non_null(mkdtemp(b.dir));
@@ -91,9 +75,13 @@ static void what_will_not_do_is_told_once(void **state)
     assert_int_equal(io_loop_new(&(struct io_loop_options){.log = &b.log}, &loop, &err), RC_OK);
     struct env *env = io_loop_env(loop);
     env->clock = &b.clock;
-    load(&conf, b.dir, ca);
-    make_ca(&conf, env, ca);
-    assert_int_equal(tls_config_open(&clients, loop, &conf, false, true, &err), RC_OK);
+    assert_int_equal(conf_urls_parse(SLICE_LIT("https://127.0.0.1:1"), &urls, &err), RC_OK);
+    const struct tls_config_options opt = {.enabled = true,
+                                           .tls = {.cacert = ca, .cert = "", .key = ""},
+                                           .auto_tls = {b.dir, "client", &urls, 1},
+                                           .strict = true};
+    make_ca(&opt.auto_tls, env, ca);
+    assert_int_equal(tls_config_open(&clients, loop, &opt, &err), RC_OK);
     assert_int_equal(tls_config_begin(&clients, &err), RC_OK);
     assert_int_equal(atomic_file_write(ca, SLICE_LIT("half"), ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     b.now_ns += TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
@@ -110,7 +98,7 @@ static void what_will_not_do_is_told_once(void **state)
     worker_drain(env->workers, QUEUE_FILES);
     assert_int_equal(b.ending, 0); /* that is done for us */
     tls_config_close(&clients);
-    conf_fini(&conf);
+    conf_urls_fini(&urls);
     io_loop_free(loop);
     free(ca);
     nftw(b.dir, remove_one, 8, FTW_DEPTH | FTW_PHYS);

@@ -14,6 +14,7 @@
 
 struct bench {
     struct logger logger;
+    char *outputs[1];
     char path[128];
     char other[128];
     struct buf text;
@@ -48,11 +49,19 @@ static int teardown(void **state)
     return 0;
 }
 
+static enum rc open_outputs(struct bench *b, enum log_level level, bool json, char *const *outputs,
+                            size_t n, struct err *err)
+{
+    const struct logger_options opt = {
+        .level = level, .json = json, .outputs = outputs, .output_n = n};
+    return logger_open(&b->logger, &opt, err);
+}
+
 static void open_log(struct bench *b, enum log_level level, bool json)
 {
-    char *outputs[] = {b->path};
     struct err err = {0};
-    assert_int_equal(logger_init(&b->logger, level, json, outputs, 1, &err), RC_OK);
+    b->outputs[0] = b->path;
+    assert_int_equal(open_outputs(b, level, json, b->outputs, 1, &err), RC_OK);
 }
 
 static const char *read_all(struct bench *b, const char *path)
@@ -177,7 +186,7 @@ static void levels_and_outputs(void **state)
 {
     struct bench *b = *state;
     char *outputs[] = {b->path, b->other};
-    assert_int_equal(logger_init(&b->logger, LOG_WARN, false, outputs, 2, NULL), RC_OK);
+    assert_int_equal(open_outputs(b, LOG_WARN, false, outputs, 2, NULL), RC_OK);
     log_info(&b->logger.log, "unheard");
     log_warn(&b->logger.log, "heard");
     assert_null(strstr(read_all(b, b->path), "unheard"));
@@ -194,12 +203,11 @@ static void levels_and_outputs(void **state)
 static void a_file_that_was_moved_is_opened_anew(void **state)
 {
     struct bench *b = *state;
-    char *outputs[] = {b->path};
     open_log(b, LOG_INFO, false);
     log_info(&b->logger.log, "before");
     assert_int_equal(rename(b->path, b->other), 0);
     log_info(&b->logger.log, "moved");
-    assert_int_equal(logger_reopen(&b->logger, outputs, 1), 1);
+    assert_int_equal(logger_reopen(&b->logger), 1);
     log_info(&b->logger.log, "after");
     assert_non_null(strstr(read_all(b, b->other), "moved\n"));
     assert_null(strstr(read_all(b, b->other), "after"));
@@ -207,7 +215,7 @@ static void a_file_that_was_moved_is_opened_anew(void **state)
     assert_int_equal(unlink(b->path), 0);
     assert_int_equal(mkdir(b->path, 0700),
                      0); /* now it cannot: the file that is open must say so */
-    assert_int_equal(logger_reopen(&b->logger, outputs, 1), 0);
+    assert_int_equal(logger_reopen(&b->logger), 0);
     assert_int_equal(rmdir(b->path), 0);
 }
 
@@ -217,15 +225,14 @@ static void outputs_that_cannot_be_opened_are_named(void **state)
     struct err err = {0};
     char missing[] = "/nowhere/at/all.log";
     char *one[] = {missing};
-    assert_int_equal(logger_init(&b->logger, LOG_INFO, false, one, 1, &err), RC_NOT_FOUND);
+    assert_int_equal(open_outputs(b, LOG_INFO, false, one, 1, &err), RC_NOT_FOUND);
     assert_non_null(strstr(err.text, "--log-outputs"));
     assert_non_null(strstr(err.text, missing));
     char *many[LOGGER_OUTPUTS_MAX + 1];
     for (size_t i = 0; i < ARRAY_LEN(many); i++)
         many[i] = b->path;
     err = (struct err){0};
-    assert_int_equal(logger_init(&b->logger, LOG_INFO, false, many, ARRAY_LEN(many), &err),
-                     RC_LIMIT);
+    assert_int_equal(open_outputs(b, LOG_INFO, false, many, ARRAY_LEN(many), &err), RC_LIMIT);
     assert_non_null(strstr(err.text, "at most 8"));
 }
 

@@ -6,6 +6,6 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [fixtures['server/run'], all_folders, zlib, cmocka]),
+      dependencies: [fixtures['server/run'], folders['daemon/log'], zlib, cmocka]),
     kwargs: tap)
 endforeach

@@ -43,8 +43,9 @@ static void no_line_is_lost(void **state)
     const struct place *p = *state;
     struct logger l;
     char *outputs[] = {mem_strdup(p->path)};
-    assert_int_equal(logger_init(&l, LOG_INFO, false, outputs, 1, NULL), RC_OK);
-    logger_rotate(&l, outputs, 1, &(struct rotate){.bytes_max = 300});
+    const struct logger_options opt = {
+        .level = LOG_INFO, .outputs = outputs, .output_n = 1, .rotates = true, .rotate_bytes = 300};
+    assert_int_equal(logger_open(&l, &opt, NULL), RC_OK);
     uint64_t written = 0;
     for (unsigned i = 0; i < 20; i++) {
         log_info(&l.log, "event", "number", U64(i));

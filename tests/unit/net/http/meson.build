@@ -4,6 +4,7 @@ foreach name : [
   'client',
   'conn',
   'date',
+  'fixed_page',
   'h1',
   'h1_client',
   'h1_parse',

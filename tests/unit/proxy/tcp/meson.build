@@ -3,6 +3,6 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [all_folders, cmocka]),
+      dependencies: [folders['proxy/tcp'], cmocka]),
     kwargs: tap)
 endforeach

@@ -4,6 +4,6 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [all_folders, cmocka]),
+      dependencies: [folders['proxy/v2'], cmocka]),
     kwargs: tap)
 endforeach
