@@ -34,7 +34,7 @@ static enum rc ask(struct ctl2 *c, const char *url, bool *healthy, struct err *w
 {
     const struct fetch_request_options opt = {.method = "GET",
                                               .target = SLICE_LIT("/health"),
-                                              .answer_max = HEALTH_PAGE_MAX,
+                                              .response_max = HEALTH_PAGE_MAX,
                                               .tls = c->options.tls,
                                               .server_name = c->options.server_name};
     uint64_t deadline_ns = ctl2_asking(c).deadline_ns;

@@ -13,7 +13,7 @@
 #define URL_BYTES_MAX 1024
 #define PORT_MAX      65535
 
-static const uint8_t *find(struct slice s, char c)
+static const uint8_t *find_byte(struct slice s, char c)
 {
     return s.n ? memchr(s.p, c, s.n) : NULL;
 }
@@ -47,8 +47,8 @@ static enum rc split_scheme(struct slice in, struct slice *scheme, struct slice 
     found = found && isalpha(in.p[0]);
     *scheme = slice_of(in.p, found ? i : 0);
     *rest = found ? slice_skip(in, i + 1) : in;
-    const uint8_t *colon = find(in, ':');
-    const uint8_t *slash = find(in, '/');
+    const uint8_t *colon = find_byte(in, ':');
+    const uint8_t *slash = find_byte(in, '/');
     if (!found && colon && (!slash || colon < slash))
         return parse_err(
             in, err, "first path segment in URL cannot contain colon: add http:// at the start");
@@ -60,7 +60,7 @@ static enum rc check_host_bytes(struct slice in, struct slice host, struct err *
 {
     for (size_t i = 0; i < host.n; i++) {
         uint8_t c = host.p[i];
-        if (c == '%' && !find(host, '['))
+        if (c == '%' && !find_byte(host, '['))
             return parse_err_at(in, "invalid URL escape",
                                 slice_of(host.p + i, host.n - i < 3 ? host.n - i : 3), "", err);
         if (c <= ' ' || strchr("\"<>\\^`{|}", c))
@@ -205,7 +205,7 @@ enum rc conf_urls_parse(struct slice in, struct conf_urls *out, struct err *err)
 {
     struct conf_urls urls = {0};
     for (bool more = true; more;) {
-        const uint8_t *comma = find(in, ',');
+        const uint8_t *comma = find_byte(in, ',');
         struct slice item = slice_of(in.p, comma ? (size_t)(comma - in.p) : in.n);
         struct conf_url url;
         more = comma;

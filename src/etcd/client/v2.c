@@ -93,8 +93,8 @@ struct client_v2 *client_v2_new(struct client_loop *loop, const struct client_v2
     c->opt = *opt;
     list_init(&c->kept);
     c->server_name = opt->server_name ? mem_strdup(opt->server_name) : NULL;
-    if (c->opt.answer_max == 0)
-        c->opt.answer_max = CLIENT_V2_ANSWER_MAX;
+    if (c->opt.response_max == 0)
+        c->opt.response_max = CLIENT_V2_ANSWER_MAX;
     append_login(opt->user, opt->password, &c->authorization);
     append_login(opt->proxy.user, opt->proxy.password, &c->proxy_authorization);
     if (opt->proxy.url.n > 0)
@@ -220,7 +220,7 @@ static void send_to(struct client_v2_call *call, struct slice target)
         .content_type = call->request.content_type,
         .body = call->request.body,
         .authorization = home ? buf_slice(&c->authorization) : SLICE_LIT(""),
-        .answer_max = c->opt.answer_max,
+        .response_max = c->opt.response_max,
         .tls = c->opt.tls,
         .server_name = c->server_name,
         .proxy = c->proxy.text ? &c->proxy : NULL,

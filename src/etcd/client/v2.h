@@ -41,7 +41,7 @@ struct client_v2_options {
     struct tls *tls;
     const char *server_name;  /* what certificates must be for; NULL: each endpoint's host */
     uint64_t head_timeout_ms; /* for an endpoint to begin its answer; 0: none */
-    size_t answer_max;        /* 0: CLIENT_V2_ANSWER_MAX */
+    size_t response_max;      /* 0: CLIENT_V2_ANSWER_MAX */
     /* Use connections again, for many calls without a pause. A write fails if it meets one that
      * the server is just closing. */
     bool keeps_connections;

@@ -173,7 +173,7 @@ struct registry *registry_v2_new(struct search *s, struct err *err)
         .user = v->url.user,
         .password = v->url.password,
         .tls = v->tls,
-        .answer_max = REGISTRY_ANSWER_MAX,
+        .response_max = REGISTRY_ANSWER_MAX,
         .proxy = {.url = proxy.origin, .user = proxy.user, .password = proxy.password}};
     if (*s->conf->discovery.user)
         search_login(s, &opt.user, &opt.password);

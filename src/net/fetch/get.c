@@ -3,16 +3,16 @@
 #include "net/fetch/request.h"
 
 enum rc fetch_get(struct client_loop *loop, const struct fetch_endpoint *at,
-                  const struct fetch_get_options *page, uint64_t deadline_ns, struct buf *out,
+                  const struct fetch_get_options *options, uint64_t deadline_ns, struct buf *out,
                   struct err *err)
 {
-    bool post = page->json.n > 0;
+    bool post = options->json.n > 0;
     const struct fetch_request_options opt = {.method = post ? "POST" : "GET",
-                                              .target = slice_str(page->path),
+                                              .target = slice_str(options->path),
                                               .content_type = post ? "application/json" : NULL,
-                                              .body = page->json,
-                                              .answer_max = FETCH_GET_MAX,
-                                              .tls = page->tls};
+                                              .body = options->json,
+                                              .response_max = FETCH_GET_MAX,
+                                              .tls = options->tls};
     struct fetch_request *x = fetch_request_new(loop->io, at, &opt);
     while (x->rc == RC_AGAIN && client_now_ns() < deadline_ns)
         (void)client_loop_wait(loop, deadline_ns, -1);

@@ -18,7 +18,7 @@ struct fetch_get_options {
  * RC_TIMEOUT at the deadline, without setting err. Other failures (RC_LIMIT, RC_PROTOCOL,
  * RC_CLOSED, or RC_INVALID if TLS is not configured) set err. */
 MUST_USE enum rc fetch_get(struct client_loop *loop, const struct fetch_endpoint *at,
-                           const struct fetch_get_options *page, uint64_t deadline_ns,
+                           const struct fetch_get_options *options, uint64_t deadline_ns,
                            struct buf *out, struct err *err);
 
 #endif

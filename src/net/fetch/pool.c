@@ -130,8 +130,8 @@ static void on_timer(struct timer *t)
         conn->http ? "no data received within --proxy-read-timeout" : "TLS handshake timeout";
     conn->sent = conn->stream && !http_stream_is_unseen(conn->stream);
     conn_close(conn);
-    report_failure(
-        conn, (struct fetch_pool_result){.blamed = !conn->answered, .rc = RC_TIMEOUT, .why = why});
+    report_failure(conn, (struct fetch_pool_result){
+                             .server_failed = !conn->answered, .rc = RC_TIMEOUT, .why = why});
 }
 
 static void on_lost(struct http_handler *h, enum rc why, const char *text)
@@ -144,7 +144,7 @@ static void on_lost(struct http_handler *h, enum rc why, const char *text)
     if (forwards(conn->pool) && conn->call && stale && (!conn->sent || conn->call->repeatable))
         dial(conn->pool, take_call(conn));
     report_failure(conn, (struct fetch_pool_result){
-                             .blamed = !conn->answered && !stale,
+                             .server_failed = !conn->answered && !stale,
                              .rc = why,
                              .why = text,
                              .tls_error = conn->http->below ? conn->http->below->why : NULL});
@@ -261,8 +261,8 @@ static void on_connect_failed(void *arg, enum rc rc, const char *why)
     struct fetch_pool_conn *conn = arg;
     if (forwards(conn->pool) && rc == RC_TIMEOUT)
         why = "could not connect within --proxy-dial-timeout";
-    report_failure(conn,
-                   (struct fetch_pool_result){.blamed = rc != RC_NO_FDS, .rc = rc, .why = why});
+    report_failure(
+        conn, (struct fetch_pool_result){.server_failed = rc != RC_NO_FDS, .rc = rc, .why = why});
     conn_free(conn);
 }
 

@@ -50,7 +50,8 @@ struct fetch_pool_call;
 struct fetch_pool_result {
     enum fetch_pool_outcome outcome;
     const struct fetch_pool *of;
-    bool blamed; /* the server is at fault, not a stale connection or a limit of this process */
+    bool server_failed; /* the server is at fault, not a stale connection or a limit of this process
+                         */
     enum fetch_pool_step step; /* the step that failed */
     enum rc rc;
     const char *why;

@@ -23,7 +23,7 @@ struct request {
     struct io_loop *loop;
     struct fetch_endpoint at;
     struct fetch_endpoint proxy;
-    struct list in_kept;
+    struct list in_idle;
 };
 
 static struct request *request_of(struct fetch_pool_call *call)
@@ -88,11 +88,11 @@ static void on_data(struct fetch_pool_call *call, struct slice piece)
     fetch_pool_consumed(call, piece.n);
     if (x->state.rc != RC_AGAIN)
         return;
-    if (x->state.body.n + piece.n <= x->opt.answer_max)
+    if (x->state.body.n + piece.n <= x->opt.response_max)
         buf_append_slice(&x->state.body, piece);
     else
         x->state.rc = err_set(&x->state.why, RC_LIMIT, "%s: the response is larger than %zu bytes",
-                              x->at.text, x->opt.answer_max);
+                              x->at.text, x->opt.response_max);
     notify_owner(x);
 }
 
@@ -199,10 +199,10 @@ static void request_destroy(struct request *x)
 }
 
 /* Take the oldest usable connection to `at` from the list, and close all older ones. */
-static struct request *take_kept(struct list *kept, const struct fetch_endpoint *at)
+static struct request *take_idle(struct list *kept, const struct fetch_endpoint *at)
 {
     for (struct list *item; kept && (item = list_pop(kept));) {
-        struct request *x = CONTAINER_OF(item, struct request, in_kept);
+        struct request *x = CONTAINER_OF(item, struct request, in_idle);
         if (at && strcmp(x->at.text, at->text) == 0 && fetch_pool_has_idle(x->pool))
             return x;
         request_destroy(x);
@@ -213,7 +213,7 @@ static struct request *take_kept(struct list *kept, const struct fetch_endpoint 
 struct fetch_request *fetch_request_new(struct io_loop *loop, const struct fetch_endpoint *at,
                                         const struct fetch_request_options *opt)
 {
-    struct request *x = take_kept(opt->kept, at);
+    struct request *x = take_idle(opt->kept, at);
     if (!x)
         x = request_create(loop, at, opt);
     x->state = (struct fetch_request){.rc = RC_AGAIN};
@@ -238,14 +238,14 @@ void fetch_request_free(struct fetch_request *request)
     buf_fini(&request->head);
     buf_fini(&request->body);
     if (x->opt.kept && fetch_pool_has_idle(x->pool))
-        list_add_tail(x->opt.kept, &x->in_kept);
+        list_add_tail(x->opt.kept, &x->in_idle);
     else
         request_destroy(x);
 }
 
 void fetch_request_close_idle(struct list *kept)
 {
-    (void)take_kept(kept, NULL);
+    (void)take_idle(kept, NULL);
 }
 
 struct slice fetch_request_header(const struct fetch_request *request, const char *name)

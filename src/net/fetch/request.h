@@ -20,7 +20,7 @@ struct fetch_request_options { /* the texts and the proxy are copied */
     const char *content_type; /* NULL if the request has no body */
     struct slice body;
     struct slice authorization;         /* the value of the Authorization header, or empty */
-    size_t answer_max;                  /* maximum size of the buffered response body, in bytes */
+    size_t response_max;                /* maximum size of the buffered response body, in bytes */
     struct tls *tls;                    /* required for a TLS endpoint; must outlive the request */
     const char *server_name;            /* name to verify in the certificate; NULL means the host */
     const struct fetch_endpoint *proxy; /* the HTTP proxy to use, or NULL */

@@ -46,7 +46,7 @@ static struct request read_5(struct rd *r)
     return q;
 }
 
-static enum rc greet(struct socks *s, struct rd *r, struct buf *out)
+static enum rc negotiate_method(struct socks *s, struct rd *r, struct buf *out)
 {
     struct slice methods = rd_bytes(r, rd_u8(r));
     if (r->failed)
@@ -57,13 +57,13 @@ static enum rc greet(struct socks *s, struct rd *r, struct buf *out)
     return s->greeted ? RC_AGAIN : RC_UNSUPPORTED;
 }
 
-static enum rc judge(struct socks *s, struct buf *out, struct ssh_place *target)
+static enum rc parse_request(struct socks *s, struct buf *out, struct ssh_place *target)
 {
     char address[IP_TEXT_MAX];
     struct rd r = {.in = slice_of(s->request, s->n)};
     uint8_t version = rd_u8(&r);
     if (version == 5 && !s->greeted)
-        return greet(s, &r, out);
+        return negotiate_method(s, &r, out);
     if (version != (s->greeted ? 5 : 4))
         return RC_MALFORMED;
     struct request q = s->greeted ? read_5(&r) : read_4(&r);
@@ -83,7 +83,7 @@ enum rc socks_read(struct socks *s, struct slice *in, struct buf *out, struct ss
     enum rc rc = RC_AGAIN;
     for (; rc == RC_AGAIN && in->n > 0; *in = slice_skip(*in, 1)) {
         s->request[s->n++] = in->p[0];
-        rc = judge(s, out, target);
+        rc = parse_request(s, out, target);
     }
     return rc;
 }

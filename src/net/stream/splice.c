@@ -15,22 +15,22 @@ struct end {
     struct buf waiting; /* to be emitted, … */
     size_t at;          /* … from here on */
     uint64_t fed;
-    struct timer ahead; /* of a rate, while this runs */
+    struct timer rate_timer; /* of a rate, while this runs */
     bool paused;
     bool ended; /* nothing more will be fed */
     bool closed;
-    bool told; /* its stream knows of the other's end */
+    bool half_close_sent; /* its stream knows of the other's end */
 };
 
 struct splice {
     struct splice_options opt;
     struct end ends[2];
-    struct timer left;
+    struct timer drain_timer;
     bool cut;
     enum rc why;
 };
 
-static struct end *of(struct layer *l)
+static struct end *end_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct end, layer);
 }
@@ -47,12 +47,12 @@ static void drop(struct end *e)
 }
 
 /* Tell an end's stream how things are. */
-static void steer(struct end *e)
+static void update_stream(struct end *e)
 {
     const struct splice *s = e->splice;
     struct layer_below *below = e->layer.below;
-    size_t max = s->opt.lean ? 1 : SPLICE_WAITING_MAX;
-    bool pause = waiting(e->other) >= max || timer_active(&e->ahead);
+    size_t max = s->opt.pause_early ? 1 : SPLICE_WAITING_MAX;
+    bool pause = waiting(e->other) >= max || timer_active(&e->rate_timer);
     if (!below)
         return;
     if (pause != e->paused)
@@ -61,14 +61,14 @@ static void steer(struct end *e)
     /* Until all is sent it is read, too: its peer may be writing before it reads on. */
     if (s->cut || (e->other->closed && waiting(e) == 0))
         below->finish(below);
-    else if (e->other->ended && !e->told)
+    else if (e->other->ended && !e->half_close_sent)
         below->end(below);
-    e->told = e->other->ended;
+    e->half_close_sent = e->other->ended;
 }
 
-static void on_even(struct timer *t)
+static void on_rate_timer(struct timer *t)
 {
-    steer(CONTAINER_OF(t, struct end, ahead));
+    update_stream(CONTAINER_OF(t, struct end, rate_timer));
 }
 
 static void charge(struct end *e, size_t n)
@@ -80,30 +80,31 @@ static void charge(struct end *e, size_t n)
         if (!rate || rate->bytes_per_s == 0)
             continue;
         uint64_t now_ns = env_now_ns(s->opt.env);
-        uint64_t *even_ns = &rate->even_ns[e != &s->ends[i]];
-        *even_ns = (*even_ns > now_ns ? *even_ns : now_ns) + n * NS_PER_S / rate->bytes_per_s;
-        if (*even_ns > now_ns + BURST_NS && *even_ns > until_ns)
-            until_ns = *even_ns;
+        uint64_t *within_limit_ns = &rate->within_limit_ns[e != &s->ends[i]];
+        *within_limit_ns = (*within_limit_ns > now_ns ? *within_limit_ns : now_ns) +
+                           n * NS_PER_S / rate->bytes_per_s;
+        if (*within_limit_ns > now_ns + BURST_NS && *within_limit_ns > until_ns)
+            until_ns = *within_limit_ns;
     }
     if (until_ns > 0)
-        timer_start(s->opt.env->timers, &e->ahead, until_ns - BURST_NS / 2);
+        timer_start(s->opt.env->timers, &e->rate_timer, until_ns - BURST_NS / 2);
 }
 
-static void on_left(struct timer *t)
+static void on_drain_timer(struct timer *t)
 {
-    splice_cut(CONTAINER_OF(t, struct splice, left));
+    splice_cut(CONTAINER_OF(t, struct splice, drain_timer));
 }
 
-static void watch_rest(const struct end *e)
+static void update_drain_timer(const struct end *e)
 {
     struct splice *s = e->splice;
     if (waiting(e) > (size_t)2 * SPLICE_WAITING_MAX)
-        env_after(s->opt.env, &s->left, (uint64_t)SPLICE_DRAIN_MS * NS_PER_MS);
+        env_after(s->opt.env, &s->drain_timer, (uint64_t)SPLICE_DRAIN_MS * NS_PER_MS);
     else
-        timer_stop(s->opt.env->timers, &s->left);
+        timer_stop(s->opt.env->timers, &s->drain_timer);
 }
 
-static void put(struct end *e, struct slice bytes)
+static void enqueue(struct end *e, struct slice bytes)
 {
     if (e->closed || e->splice->cut)
         return;
@@ -122,17 +123,17 @@ static void put(struct end *e, struct slice bytes)
 
 static enum rc end_feed(struct layer *l, struct slice in)
 {
-    struct end *e = of(l);
+    struct end *e = end_of(l);
     e->fed += in.n;
-    put(e->other, in);
+    enqueue(e->other, in);
     charge(e, in.n);
-    steer(e);
+    update_stream(e);
     return RC_OK;
 }
 
 static enum rc end_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct end *e = of(l);
+    struct end *e = end_of(l);
     size_t n = waiting(e) < max ? waiting(e) : max;
     if (n > 0)
         buf_append(out, e->waiting.p + e->at, n);
@@ -140,9 +141,9 @@ static enum rc end_emit(struct layer *l, struct buf *out, size_t max)
     if (waiting(e) == 0)
         drop(e);
     if (e->other->closed)
-        watch_rest(e);
-    steer(e);
-    steer(e->other);
+        update_drain_timer(e);
+    update_stream(e);
+    update_stream(e->other);
     return RC_OK;
 }
 
@@ -150,34 +151,34 @@ static enum rc end_emit(struct layer *l, struct buf *out, size_t max)
 static bool end_pending(const struct layer *l)
 {
     const struct end *e = (const void *)l;
-    return waiting(e) > 0 || (e->other->ended && !e->told) ||
-           (timer_active(&e->ahead) && !e->paused);
+    return waiting(e) > 0 || (e->other->ended && !e->half_close_sent) ||
+           (timer_active(&e->rate_timer) && !e->paused);
 }
 
 static void end_ended(struct layer *l)
 {
-    of(l)->ended = true;
-    steer(of(l)->other);
+    end_of(l)->ended = true;
+    update_stream(end_of(l)->other);
 }
 
 static void end_close(struct layer *l, enum rc why)
 {
-    struct end *e = of(l);
+    struct end *e = end_of(l);
     struct splice *s = e->splice;
     must(!e->closed);
     e->closed = e->ended = true;
     l->below = NULL;
-    timer_stop(s->opt.env->timers, &e->ahead);
+    timer_stop(s->opt.env->timers, &e->rate_timer);
     drop(e);
     if (!e->other->closed) {
         s->why = why;
-        watch_rest(e->other);
-        steer(e->other);
+        update_drain_timer(e->other);
+        update_stream(e->other);
         return;
     }
     if (s->opt.done)
         s->opt.done(s->opt.arg, s, s->why);
-    timer_stop(s->opt.env->timers, &s->left);
+    timer_stop(s->opt.env->timers, &s->drain_timer);
     free(s);
 }
 
@@ -187,10 +188,12 @@ struct splice *splice_new(const struct splice_options *opt)
 {
     static const struct layer_ops ops = {end_feed, end_emit, end_pending, end_close, end_ended};
     struct splice *s = mem_alloc(sizeof(*s));
-    *s = (struct splice){.opt = *opt, .left.fire = on_left};
+    *s = (struct splice){.opt = *opt, .drain_timer.fire = on_drain_timer};
     for (size_t i = 0; i < 2; i++) {
-        s->ends[i] = (struct end){
-            .layer.ops = &ops, .splice = s, .other = &s->ends[1 - i], .ahead.fire = on_even};
+        s->ends[i] = (struct end){.layer.ops = &ops,
+                                  .splice = s,
+                                  .other = &s->ends[1 - i],
+                                  .rate_timer.fire = on_rate_timer};
         charge(&s->ends[i], 0); /* a new splice waits for what those before it have used */
     }
     return s;
@@ -203,7 +206,7 @@ struct layer *splice_end(struct splice *s, unsigned end)
 
 void splice_inject(struct splice *s, unsigned end, struct slice bytes)
 {
-    put(&s->ends[end], bytes);
+    enqueue(&s->ends[end], bytes);
 }
 
 void splice_cut(struct splice *s)
@@ -211,7 +214,7 @@ void splice_cut(struct splice *s)
     s->cut = s->ends[0].ended = s->ends[1].ended = true;
     for (size_t i = 0; i < 2; i++) {
         drop(&s->ends[i]);
-        steer(&s->ends[i]);
+        update_stream(&s->ends[i]);
     }
 }
 

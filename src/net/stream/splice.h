@@ -29,8 +29,9 @@ struct splice;
  * them. A splice enforces the limit by pausing reads, which slows an SSH peer through its
  * window. */
 struct splice_rate {
-    uint64_t bytes_per_s; /* 0 means no limit */
-    uint64_t even_ns[2];  /* when the bytes received [0] and sent [1] are within the limit again */
+    uint64_t bytes_per_s;        /* 0 means no limit */
+    uint64_t within_limit_ns[2]; /* when the bytes received [0] and sent [1] are within the limit
+                                    again */
 };
 
 struct splice_options {
@@ -41,7 +42,7 @@ struct splice_options {
      * reason for which the first end closed. */
     void (*done)(void *arg, const struct splice *s, enum rc why);
     /* pause as soon as one byte is buffered; for sockets, which have their own buffers */
-    bool lean;
+    bool pause_early;
 };
 
 struct splice *splice_new(const struct splice_options *opt);

@@ -147,7 +147,7 @@ static void serve_metrics(void *arg, struct rpc_http_request *req)
     e->exchange = fetch_request_new(p->up.opt.loop, uplink_endpoint(&p->up),
                                     &(struct fetch_request_options){.method = "GET",
                                                                     .target = SLICE_LIT("/metrics"),
-                                                                    .answer_max = FETCH_GET_MAX,
+                                                                    .response_max = FETCH_GET_MAX,
                                                                     .tls = p->opt.page_tls,
                                                                     .changed = on_scrape,
                                                                     .arg = e});

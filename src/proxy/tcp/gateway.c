@@ -429,8 +429,8 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
         return NULL;
     }
     keep_alive(c);
-    p->splice = splice_new(
-        &(struct splice_options){.env = p->gateway->env, .lean = true, .arg = p, .done = on_done});
+    p->splice = splice_new(&(struct splice_options){
+        .env = p->gateway->env, .pause_early = true, .arg = p, .done = on_done});
     dial_for(p);
     return tap(p, CLIENT, c, on_request);
 }

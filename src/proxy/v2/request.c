@@ -181,7 +181,7 @@ static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result
     err_set(&why, RC_CLOSED, "%s: %s%s", fetch_pool_url(end->of), end->why,
             again ? "" : "; the request was not retried, because the member may have executed it");
     x->counts->dropped[STATS_NOT_SENT]++;
-    if (end->blamed)
+    if (end->server_failed)
         director_fail(&p->director, end->of, end->why);
     if (again)
         try_next(x, why.text);

@@ -17,7 +17,7 @@ static struct fetch_request *ask(const struct singles *s, const struct conf_memb
     const struct conf_url *url = url_of(s, m);
     const struct fetch_request_options opt = {.method = "GET",
                                               .target = SLICE_LIT("/members?complete"),
-                                              .answer_max = ANSWER_MAX,
+                                              .response_max = ANSWER_MAX,
                                               .tls = o->tls};
     struct fetch_endpoint at;
     if (strcmp(m->name, o->conf->name) == 0 ||

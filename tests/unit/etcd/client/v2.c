@@ -262,7 +262,7 @@ static void an_answer_meets_its_limits(void **state)
     buf_append_u8(&deep, 0);
     const struct reply replies[] = {{200, (char *)deep.p}};
     for (size_t max = 0; max <= 100; max += 100) {
-        open_lab(&l, replies, replies, &(struct client_v2_options){.answer_max = max});
+        open_lab(&l, replies, replies, &(struct client_v2_options){.response_max = max});
         assert_int_equal(run(&l, CLIENT_V2_GET, "k"), RC_LIMIT);
         close_lab(&l, GET_K, "");
     }
