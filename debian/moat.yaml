@@ -1,17 +1,18 @@
-# Settings of the service moat. After a change: systemctl restart moat
+# Configuration of the moat service. After a change, run: systemctl restart moat
 #
-# Keys and values are those of etcd's configuration file; moat-server(8) explains each. Lines that
-# begin with "#" show other settings. Flags and ETCD_* variables do not count beside this file.
+# The format is that of etcd's configuration file; moat-server(8) describes each setting. Commented
+# settings are examples. When this file is used, flags and ETCD_* variables are ignored.
 
 name: default
 
-# The service may write below /var/lib/moat and /var/log/moat. Another place must belong to the user
-# moat, and must be allowed: "systemctl edit moat", [Service], ReadWritePaths=/srv/moat
+# The service can write to /var/lib/moat and /var/log/moat. To use another directory, make the user
+# moat its owner, run "systemctl edit moat", and add ReadWritePaths=/srv/moat under [Service].
 data-dir: /var/lib/moat
 #wal-dir: /var/lib/moat/log
 
-# Anybody who reaches an http URL may read and change all until authentication is enabled ("moat ctl auth
-# enable"). For clients on other machines use https, and let only those in who have a certificate.
+# Until authentication is enabled, anyone who can reach an http URL can read and change all data.
+# For clients on other machines, use https with client certificates (mutual TLS). See
+# /usr/share/doc/moat/docs/howto/secure-cluster.md.
 listen-client-urls: http://localhost:2379
 advertise-client-urls: http://localhost:2379
 #listen-client-urls: http://localhost:2379,unix:///run/moat/client
@@ -26,10 +27,10 @@ advertise-client-urls: http://localhost:2379
 listen-peer-urls: http://localhost:2380
 initial-advertise-peer-urls: http://localhost:2380
 
-# Writes stop when this many bytes are stored; 0 is 2 GiB.
+# Reject writes when the database reaches this many bytes. 0 means 2 GiB.
 #quota-backend-bytes: 8589934592
 
-# Keep each key's history of the last hour only; 0 keeps all until somebody compacts.
+# Keep only the last hour of key history. 0 keeps all history until a client compacts it.
 #auto-compaction-retention: 1h
 
 # Keep memory out of swap.

@@ -2,212 +2,302 @@ moat-ctl(1)
 
 # NAME
 
-moat-ctl - talk to an etcd or moat server
+moat-ctl - command-line client for moat and etcd
 
 # SYNOPSIS
 
-*moat ctl* _COMMAND_ [_OPTION_ ...] [_ARGUMENT_ ...]++
-*etcdctl* _COMMAND_ [_OPTION_ ...] [_ARGUMENT_ ...]
+*moat ctl* _COMMAND_ [_OPTION_ ...] [_ARGUMENT_ ...]
 
 # DESCRIPTION
 
-*moat ctl*, or *moat* run under the name *etcdctl*, is a client for etcd's v3 API. Commands, options,
-variables, what goes to standard output, lines that begin with "Error: " and exit codes are those of
-etcdctl 3.7; *snapshot status*, *snapshot restore* and *defrag --data-dir*, which etcdctl had before
-3.6, are here, too; *du* and *top* ask a moat server what etcd cannot tell. Words of commands may be
-cut short where that leaves no doubt.
+*moat ctl* is a client for etcd's v3 API, with the commands, options, output and exit codes of etcdctl
+3.7. For the v2 API, see *moat-ctl-v2*(1).
 
-Options and arguments may be mixed; *--* ends the options. *--some-option* can also be given as the
-variable *ETCDCTL\_SOME\_OPTION*; both at once is an error, and a wrong
-value is left out with a warning.
+Commands may be abbreviated, and *--* ends the options. Each global option *--some-option* can also be set
+as *ETCDCTL\_SOME\_OPTION*. Setting both is an error, and an invalid variable is ignored with a warning.
+*NO\_COLOR* disables colored output.
 
-The v2 API has commands and options of its own: see *API 2*.
+The client uses the first endpoint that responds, and fails over to the next. It retries reads and resumes
+watches, but never retries a write that a server may have received.
 
-Of several endpoints the first one that answers is used, and the next one when it is lost. Reads,
-and what no server has seen, are made again; a write that may have happened is not. A watch goes on
-behind the last event that it printed.
+TLS is used for https and unixs endpoints. *--cacert*, *--cert*, *--key* or *--insecure-transport=false*
+also enables TLS for unix endpoints and endpoints without a scheme. Without *--cacert*, the client trusts
+the system's CAs.
 
-An https or unixs endpoint is spoken to over TLS, and so is one without a scheme, or a unix one, when there is a
-*--cacert*, *--cert* or *--key*, or *--insecure-transport=false*. The server's certificate must come
-from a CA of *--cacert* (without it, one that the system trusts), and be for the endpoint's name or
-address.
+# DNS DISCOVERY
 
-*--discovery-srv*=example.org takes the endpoints from DNS: https ones from the SRV records of
-\_etcd-client-ssl.\_tcp.example.org, then http ones from those of \_etcd-client.\_tcp.example.org, unless
-*--insecure-discovery=false* leaves these out. With *--discovery-srv-name*=blue the records are those of
-\_etcd-client-ssl-blue and \_etcd-client-blue. If none are left, *--endpoints* counts. Records can be forged, so a
-server's certificate must then be for example.org, too. With *--discovery-srv-require-domain=false* and *--cacert* it
-need only be valid for its host, unless *--insecure-discovery=false* is given. *--debug* says whether the resolver has validated them by
-DNSSEC, which takes *options trust-ad* in _/etc/resolv.conf_.
+*--discovery-srv*=_DOMAIN_ reads https endpoints from the SRV records \_etcd-client-ssl.\_tcp._DOMAIN_,
+then http endpoints from \_etcd-client.\_tcp._DOMAIN_. *--discovery-srv-name*=blue
+appends -blue to both service names. If no usable record exists, *--endpoints* applies.
 
-# THROUGH SSH
+Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_.
+*--discovery-srv-require-domain=false* with *--cacert* disables this check, unless
+*--insecure-discovery=false* is given. *--debug* reports whether DNSSEC validated the records, which
+requires *options trust-ad* in /etc/resolv.conf.
 
-With *--ssh-url* all connections go through one session to that host, with no local port; TLS, where
-an endpoint asks for it, runs inside. Endpoints and *--seeds* are then meant as the SSH host sees them:
-127.0.0.1 is that host. The user is root and the port 22 unless the URL says otherwise; no
-*ssh\_config* is read. A lost session is made again, and watches go on.
+# SSH
 
-The host's key must be the one of *--ssh-hostkey*, or else of the URL (in base64, as the line of a .pub
-file, or as a SHA256: fingerprint); with neither it must be in *known\_hosts*.
+With *--ssh-url*, all connections go through one SSH session, without a local port. Endpoints are then
+addresses as seen from the SSH host. The default user is root, the default port is 22,
+and ssh\_config is not read. A lost session
+is reconnected.
 
-To OpenSSH's *permitopen*, localhost, 127.0.0.1 and ::1 are three hosts. Where it refuses one of them,
-moat uses one that it accepts, and says so. With *--ssh-try-loopback-names=false* it fails, and says
-which one would have worked.
+The host key must match *--ssh-hostkey*, or otherwise the key in the URL, or otherwise known\_hosts. Give
+the key as base64, as a public key line, or as a SHA256 fingerprint.
 
-*--ssh-command* is run with *-W* for each connection instead, and may have options of its own. Its
-settings decide about host keys and about what the URL leaves open; no other names are tried.
+OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies one
+of these names, moat uses another and reports it. With *--ssh-try-loopback-names=false*, moat fails and
+reports which name would work.
+
+With *--ssh-command*, moat runs that command with *-W* for each connection. The command may include options,
+and verifies the host key itself. No other loopback names are tried.
 
 # COMMANDS
 
-## Key-value commands
+## Keys and leases
 
-*get* \[options] <key> [range\_end]
-	Prints a key or a range of keys. Options: *--consistency*: l: linearizable, s: serializable; *--order*: ASCEND or DESCEND; *--sort-by*: CREATE, KEY, MODIFY, VALUE or VERSION; *--limit*: most keys to print; *--prefix*: all keys that begin with this one; *--from-key*: all keys from this one on; *--rev*: as it was at this revision; *--keys-only*: leave the values out; *--count-only*: only count the keys; *--print-value-only*: leave the keys out (simple format); *--min-create-rev*: created at this revision or later; *--max-create-rev*: created at this revision or earlier; *--min-mod-rev*: last changed at this revision or later; *--max-mod-rev*: last changed at this revision or earlier; *--stream*: fetch with RangeStream (servers from 3.7 on).
+*get* <key> [range\_end]
+	Prints a key or a range of keys.
 
-*put* \[options] <key> <value> (<value> can also be given from stdin)
-	Writes a key. Options: *--lease*: lease to attach, in hexadecimal; *--prev-kv*: print what was there before; *--ignore-value*: keep the value; *--ignore-lease*: keep the lease.
+	- *--consistency*: read consistency: l (linearizable) or s (serializable)
+	- *--order*: sort order: ASCEND or DESCEND
+	- *--sort-by*: sort field: CREATE, KEY, MODIFY, VALUE or VERSION
+	- *--limit*: maximum number of keys to print
+	- *--prefix*: get all keys with the given prefix
+	- *--from-key*: get all keys greater than or equal to the given key
+	- *--rev*: read the keys as they were at this revision
+	- *--keys-only*: print keys without their values
+	- *--count-only*: print only the number of keys
+	- *--print-value-only*: print values without their keys (simple format only)
+	- *--min-create-rev*: get only keys created at or after this revision
+	- *--max-create-rev*: get only keys created at or before this revision
+	- *--min-mod-rev*: get only keys last modified at or after this revision
+	- *--max-mod-rev*: get only keys last modified at or before this revision
+	- *--stream*: stream the result with the RangeStream RPC (needs etcd API 3.7)
 
-*del* \[options] <key> [range\_end]
-	Removes a key or the keys of a range [key, range\_end). Options: *--prefix*: all keys that begin with this one; *--prev-kv*: print what was deleted; *--from-key*: all keys from this one on; *--range*: delete a range without two seconds for second thoughts.
+*put* <key> <value>
+	Writes a key.
+	Without <value>, the value is read from standard input.
 
-*txn* \[options]
-	Runs requests as one transaction. Standard input has three parts, each ended by an empty line: comparisons such as mod("key") > "0" (also *create*, *version*, *value* and *lease*; =, !=, > and <); the *get*, *put* and *del* requests to run if all of them hold; those to run if not. What has blanks stands in quotation marks. Options: *--interactive* (*-i*): say what is read next.
+	- *--lease*: hexadecimal ID of the lease to attach to the key
+	- *--prev-kv*: print the previous key-value pair
+	- *--ignore-value*: keep the key's current value
+	- *--ignore-lease*: keep the key's current lease
 
-*compaction* \[options] <revision>
-	Drops the history before a revision. Options: *--physical*: wait until the old revisions are gone from disk.
+*del* <key> [range\_end]
+	Deletes a key, or all keys in the range [key, range\_end).
 
-*watch* \[options] [key or prefix] [range\_end] [--] [exec-command arg1 arg2 ...]
-	Prints changes of keys as they happen. Options: *--interactive* (*-i*): read watch commands from standard input; *--prefix*: all keys that begin with this one; *--rev*: begin with this revision; *--prev-kv*: print what was there before each event; *--progress-notify*: print the revision from time to time without events.
+	- *--prefix*: delete all keys with the given prefix
+	- *--prev-kv*: print the deleted key-value pairs
+	- *--from-key*: delete all keys greater than or equal to the given key
+	- *--range*: delete a key range without the two-second warning delay
+
+*txn*
+	Runs requests as one transaction.
+	Standard input has three parts, each ended by an empty line: comparisons such as mod("key") >
+	"0", the requests to run if all are true, and the requests to run otherwise. A comparison tests
+	*mod*, *create*, *version*, *value* or *lease* with =, !=, < or >. A request is a *get*, *put*
+	or *del* command. Quote arguments that contain spaces.
+
+	- *--interactive* (*-i*): prompt for each part of the transaction
+
+*compaction* <revision>
+	Discards the key history before a revision.
+
+	- *--physical*: wait until the old revisions are removed from the database
+
+*watch* [key or prefix] [range\_end] [--] [exec-command arg1 arg2 ...]
+	Prints changes to keys as they happen.
+	The command gets *ETCD\_WATCH\_REVISION*, *ETCD\_WATCH\_EVENT\_TYPE*, *ETCD\_WATCH\_KEY* and
+	*ETCD\_WATCH\_VALUE* in its environment; the last three are quoted as Go strings. Without
+	arguments, *ETCDCTL\_WATCH\_KEY* and *ETCDCTL\_WATCH\_RANGE\_END* select the keys.
+
+	- *--interactive* (*-i*): read watch commands from standard input
+	- *--prefix*: watch all keys with the given prefix
+	- *--rev*: start watching at this revision
+	- *--prev-kv*: print the previous key-value pair with each event
+	- *--progress-notify*: print the current revision periodically while there are no events
 
 *lease grant* <ttl>
-	Makes a lease.
+	Creates a lease with a TTL in seconds.
 
 *lease revoke* <leaseID>
-	Ends a lease and deletes its keys.
+	Revokes a lease and deletes its keys.
 
-*lease timetolive* <leaseID> \[options]
-	Prints the time that a lease has left. Options: *--keys*: list the keys of the lease.
+*lease timetolive* <leaseID>
+	Prints the remaining TTL of a lease.
+
+	- *--keys*: list the keys attached to the lease
 
 *lease list*
 	Lists all leases.
 
-*lease keep-alive* \[options] <leaseID>
-	Renews a lease until it is stopped. Options: *--once*: renew once and end.
+*lease keep-alive* <leaseID>
+	Renews a lease repeatedly until interrupted.
 
-## Cluster maintenance commands
+	- *--once*: renew the lease once and exit
+
+## Cluster maintenance
+
+A unique member name can replace a member ID, unless the program is named *etcdctl*. With *--cluster*,
+the *endpoint* commands query every member.
 
 *alarm disarm*
-	Ends all alarms.
+	Clears all alarms.
 
 *alarm list*
 	Lists all alarms.
 
 *defrag*
-	Gives unused space of the endpoints' files back. Options: *--cluster*: defragment all members of the cluster; *--data-dir*: work on the data of a stopped server instead.
+	Defragments each endpoint's database to free disk space.
 
-*du* \[options] [prefix]
-	Prints what fills a moat server, by prefix, and what history takes. Options: *--delimiter*: byte at which keys are split; *--limit*: most prefixes to print, 0: all; else 20, or all for programs.
+	- *--cluster*: defragment all members of the cluster
+	- *--data-dir*: defragment this data directory of a stopped server, offline
 
 *endpoint health*
-	Says whether each endpoint can answer.
+	Checks the health of each endpoint.
 
 *endpoint status*
 	Prints the status of each endpoint.
 
 *endpoint hashkv*
-	Prints the hash of each endpoint's history. Options: *--rev*: hash up to this revision.
+	Prints a hash of each endpoint's key history.
 
-*level* \[raise <level>]
-	Prints or raises the cluster level. Without arguments, it prints the level, the highest level that each member supports, and the protections that are off until the level is raised; *-w json* prints the same as JSON. *level raise* cannot be undone: afterwards, older releases cannot run the cluster. Every member, learners included, must be connected and support the level. With authentication enabled, it requires the root role.
+	- *--rev*: hash the key history up to this revision
 
 *move-leader* <memberID | name>
-	Makes another member the leader.
+	Transfers leadership to another member.
 
-*member add* <memberName> \[options]
-	Adds a member. Options: *--peer-urls*: peer URLs of the new member, by commas; *--learner*: add it as a learner, without a vote.
+*member add* <memberName>
+	Adds a member.
+
+	- *--peer-urls*: comma-separated peer URLs of the new member
+	- *--learner*: add the member as a non-voting learner
 
 *member remove* <memberID | name>
-	Removes a member. Wherever a member's ID is wanted, its name is accepted too, unless the
-	program's name is *etcdctl*. A name that several members have is refused.
+	Removes a member.
 
-*member update* <memberID | name> \[options]
-	Changes a member's peer URLs. Options: *--peer-urls*: new peer URLs of the member, by commas.
+*member update* <memberID | name>
+	Changes a member's peer URLs.
+
+	- *--peer-urls*: comma-separated new peer URLs of the member
 
 *member list*
-	Lists all members. Options: *--consistency*: l: linearizable, s: serializable.
+	Lists all members.
+
+	- *--consistency*: read consistency: l (linearizable) or s (serializable)
 
 *member promote* <memberID | name>
-	Gives a learner its vote.
+	Promotes a learner to a voting member.
 
-*member top* [*--once*]
-	Shows how all members are, every second, until it is stopped (q, Ctrl-C). The heading
-	names the leader and counts the voting members that answer. Each member has its role, ID,
-	term, applied index and lag, the log entries and reads per second, the 99th percentiles of
-	its fsync and round-trip times, the size of its data, and its alarms. Columns that do not
-	fit the terminal continue below. Without a terminal, or with *-w json*, it prints once.
-	The exit status is 1 if there is no leader. It also works with etcd; etcdctl has no such
-	command. Options: *--once*: print it once, also on a terminal.
+*member top* [--once]
+	Shows the status of all members, refreshed every second.
+	The status includes role, lag, request rates, latencies, size and alarms. Without a terminal, or
+	with *-w json*, it is printed once. The exit status is 1 if there is no leader. The command also
+	works with etcd.
+
+	- *--once*: print the status once and exit, even on a terminal
 
 *snapshot save* <filename>
-	Writes a member's data into a file.
+	Saves a snapshot of a member's database to a file.
 
 *snapshot status* <filename>
-	Prints what a snapshot file holds.
+	Prints the hash, revision, key count and size of a snapshot file.
 
-*snapshot restore* <filename> \[options]
-	Makes a data directory out of a snapshot file. Options: *--name*: name of the member; *--data-dir*: where the data are made; *--wal-dir*: where the log is made, if not there; *--initial-cluster*: the members, by commas: name=peer URL; *--initial-cluster-token*: token of the new cluster; *--initial-advertise-peer-urls*: peer URLs of the member, by commas; *--skip-hash-check*: take a file without a digest at its end.
+*snapshot restore* <filename>
+	Creates a data directory from a snapshot file.
+
+	- *--name*: name of the restored member
+	- *--data-dir*: data directory to create
+	- *--wal-dir*: write-ahead log (WAL) directory (default: inside --data-dir)
+	- *--initial-cluster*: comma-separated members of the new cluster, each name=peerURL
+	- *--initial-cluster-token*: initial cluster token of the new cluster
+	- *--initial-advertise-peer-urls*: comma-separated peer URLs of the restored member
+	- *--skip-hash-check*: accept a snapshot file that has no trailing SHA-256 checksum
+
+*du* [prefix]
+	Prints a moat server's storage use by key prefix.
+
+	- *--delimiter*: single byte that separates the segments of a key
+	- *--limit*: maximum number of prefixes, 0 for all (default: 20 with -w simple or table, else all)
+
+*top* [--watch [seconds]]
+	Prints a moat server's busiest prefixes, slow watchers and largest leases.
+
+	- *--cluster*: show the status of all members instead, like `member top`
+	- *--limit*: maximum number of lines in each list (at most 100)
+	- *--once*: with --cluster, print the status once, even on a terminal
+	- *--watch*: refresh every 2 seconds, or at the interval given; quit with q or Ctrl-C
+
+*level* [raise <level>]
+	Prints or raises the cluster's feature level.
+	The output lists each member's highest supported level, and the protections that need a higher
+	level. Raising the level is irreversible: older releases can then no longer run the cluster.
+	Every member, including learners, must be connected and support the level. With authentication,
+	raising it requires the root role.
 
 *downgrade validate* <TARGET\_VERSION>
-	Says whether it is possible.
+	Checks whether the cluster can be downgraded to a version.
 
 *downgrade enable* <TARGET\_VERSION>
-	Begins it.
+	Starts a downgrade of the cluster to a version.
 
 *downgrade cancel*
-	Ends it.
+	Cancels the downgrade that is in progress.
 
-*top* \[options] [--watch [seconds]]
-	Prints what keeps a moat server busy. Options: *--limit*: most lines of each list, up to 100; *--watch*: again every 2 seconds, or as many as follow, until stopped (q, Ctrl-C). On a terminal, size, connections and reads stand above. *--cluster*: show how all members are instead, as member top does; *--once*: with --cluster: print it once, also on a terminal.
-
-## Concurrency commands
+## Concurrency
 
 *lock* <lockname> [exec-command arg1 arg2 ...]
-	Holds a named lock. Options: *--ttl*: seconds after which a lost holder loses the lock.
+	Acquires and holds a named lock.
+	The command gets *ETCD\_LOCK\_KEY* and *ETCD\_LOCK\_REV* in its environment, and *lock* exits
+	with its status.
+
+	- *--ttl*: seconds until the lock is released if its holder disconnects
 
 *elect* <election-name> [proposal]
-	Takes part in an election. Options: *--listen* (*-l*): only watch who leads.
+	Joins or observes a leader election among clients.
 
-## Authentication commands
+	- *--listen* (*-l*): print the election's leaders without becoming a candidate
+
+## Authentication
 
 *auth enable*
-	Switches authentication on.
+	Enables authentication.
 
 *auth disable*
-	Switches authentication off.
+	Disables authentication.
 
 *auth status*
-	Says whether authentication is on.
+	Prints whether authentication is enabled.
 
-*user add* <user name or user:password> \[options]
-	Adds a user. Options: *--interactive*: ask for the password on the terminal; else read a line, whose one word it is; *--new-user-password*: the password; *--no-password*: a user without password (for certificates).
+*user add* <user name or user:password>
+	Adds a user.
+
+	- *--interactive*: prompt for the password; if false, read it from standard input
+	- *--new-user-password*: password of the new user
+	- *--no-password*: create a user without a password, for client certificate login
 
 *user delete* <user name>
 	Deletes a user.
 
-*user get* <user name> \[options]
-	Prints a user's roles. Options: *--detail*: print the permissions of each role.
+*user get* <user name>
+	Prints a user's roles.
+
+	- *--detail*: also print the permissions of each of the user's roles
 
 *user list*
 	Lists all users.
 
-*user passwd* <user name> \[options]
-	Changes a user's password. Options: *--interactive*: ask for the password on the terminal; else read a line.
+*user passwd* <user name>
+	Changes a user's password.
+
+	- *--interactive*: prompt for the password; if false, read it from standard input
 
 *user grant-role* <user name> <role name>
-	Gives a user a role.
+	Grants a role to a user.
 
 *user revoke-role* <user name> <role name>
-	Takes a role from a user.
+	Revokes a role from a user.
 
 *role add* <role name>
 	Adds a role.
@@ -221,313 +311,197 @@ settings decide about host keys and about what the URL leaves open; no other nam
 *role list*
 	Lists all roles.
 
-*role grant-permission* \[options] <role name> <permission type> <key> [endkey]
-	Lets a role at keys. Options: *--prefix*: all keys that begin with this one; *--from-key*: all keys from this one on.
+*role grant-permission* <role name> <permission type> <key> [endkey]
+	Grants a role access to a key or a range of keys.
+
+	- *--prefix*: the permission covers all keys with the given prefix
+	- *--from-key*: the permission covers all keys greater than or equal to the given key
 
 *role revoke-permission* <role name> <key> [endkey]
-	Takes a permission from a role. Options: *--prefix*: all keys that begin with this one; *--from-key*: all keys from this one on.
+	Revokes a permission from a role.
 
-## Utility commands
+	- *--prefix*: the permission covers all keys with the given prefix
+	- *--from-key*: the permission covers all keys greater than or equal to the given key
+
+## Utilities
 
 *version*
 	Prints the version.
 
-*make-mirror* \[options] <destination>
-	Copies changes to another cluster. Options: *--prefix*: mirror the keys that begin so; *--rev*: begin with the changes of this revision, without a first copy; *--max-txn-ops*: most operations of one transaction at the destination; *--dest-prefix*: what the prefix becomes at the destination; *--no-dest-prefix*: leave the prefix out at the destination; *--dest-cert*: certificate file to show to the destination; *--dest-key*: key file of --dest-cert; *--dest-cacert*: bundle of CA certificates to check the destination against; *--dest-insecure-transport*: talk to the destination in plaintext; *--dest-user*: name[:password] for the destination; *--dest-password*: password of --dest-user.
+*make-mirror* <destination>
+	Continuously replicates keys to another cluster.
 
-*check perf* \[options]
-	Measures how fast the cluster writes. Options: *--load*: s(mall), m(edium), l(arge) or xl (xLarge); *--prefix*: where to write; *--auto-compact*: compact afterwards; *--auto-defrag*: defragment afterwards.
+	- *--prefix*: mirror only keys with this prefix
+	- *--rev*: mirror changes from this revision on, and skip the initial copy
+	- *--max-txn-ops*: maximum number of operations per transaction at the destination
+	- *--dest-prefix*: prefix that replaces --prefix in the destination's keys
+	- *--no-dest-prefix*: remove --prefix from the keys written to the destination
+	- *--dest-cert*: client certificate file for the destination cluster
+	- *--dest-key*: private key file for --dest-cert
+	- *--dest-cacert*: CA bundle used to verify the destination's certificates
+	- *--dest-insecure-transport*: connect to the destination without TLS
+	- *--dest-user*: log in to the destination as name[:password]
+	- *--dest-password*: password for --dest-user
 
-*check datascale* \[options]
-	Measures the memory that data take. Options: *--load*: s(mall), m(edium), l(arge) or xl (xLarge); *--prefix*: where to write; *--auto-compact*: compact afterwards; *--auto-defrag*: defragment afterwards.
+*check perf*
+	Measures the cluster's write throughput and latency.
+
+	- *--load*: workload size: s (small), m (medium), l (large) or xl (xLarge)
+	- *--prefix*: key prefix for the test data
+	- *--auto-compact*: compact the key history after the test
+	- *--auto-defrag*: defragment the database after the test
+
+*check datascale*
+	Measures a server's memory use under a test workload.
+
+	- *--load*: workload size: s (small), m (medium), l (large) or xl (xLarge)
+	- *--prefix*: key prefix for the test data
+	- *--auto-compact*: compact the key history after the test
+	- *--auto-defrag*: defragment the database after the test
 
 *empty*
-	Connects to a server, and does nothing there. With it the words behind *mgmt run* work as they are.
+	Tests the connection to a server, and changes nothing.
 
 *completion* [bash|zsh|fish|powershell]
 	Prints a completion script for a shell.
 
 *options*
-	Lists the options that every command takes.
+	Lists the global options, which every command accepts.
 
 *help* [command]
 	Prints help about a command.
 
-# OPTIONS
-
-Every command takes these.
+# GLOBAL OPTIONS
 
 *--auth-jwt-token*=_TEXT_
-	token to send with each call, in place of --user.
+	authentication token to send with each request, instead of --user
 
 *--cacert*=_TEXT_
-	bundle of CA certificates to check the servers against.
+	CA bundle used to verify server certificates
 
 *--cert*=_TEXT_
-	certificate file to show to the servers.
+	client certificate file for mutual TLS
 
 *--command-timeout*=_DURATION_
-	time that a short command may take (default: 5s).
+	timeout for a short-running command (default: 5s)
 
 *--debug*
-	print the settings that are used.
+	print the effective client settings
 
 *--dial-timeout*=_DURATION_
-	time that a login, or one of several endpoints, may take (default: 2s).
+	timeout for logging in, and for connecting to one of several endpoints (default: 2s)
 
 *-d*, *--discovery-srv*=_TEXT_
-	domain whose SRV records name the endpoints.
+	domain whose DNS SRV records list the endpoints
 
 *--discovery-srv-name*=_TEXT_
-	service name in these SRV records.
+	suffix of the service name to look up in DNS SRV records
 
 *--discovery-srv-require-domain*
-	certificates must be valid for that domain; false: only without --cacert. Default: true.
+	require server certificates valid for the SRV domain (false applies only with --cacert) (default: true)
 
 *--endpoints*=_LIST_
-	addresses of the servers, by commas (default: 127.0.0.1:2379).
+	comma-separated server addresses (default: 127.0.0.1:2379)
 
 *--hex*
-	print keys and values in hexadecimal.
+	print keys and values in hexadecimal
 
 *--insecure-discovery*
-	take SRV records of plaintext endpoints (default: true).
+	accept SRV records that point to endpoints without TLS (default: true)
 
 *--insecure-skip-tls-verify*
-	do not check the servers' certificates.
+	do not verify server certificates
 
 *--insecure-transport*
-	talk in plaintext (default: true).
+	connect without TLS (default: true)
 
 *--keepalive-time*=_DURATION_
-	silence after which the connection is probed, at least 10s (default: 2s).
+	idle time before a keepalive ping is sent (at least 10s is used) (default: 2s)
 
 *--keepalive-timeout*=_DURATION_
-	time for the answer to such a probe (default: 6s).
+	timeout for the reply to a keepalive ping (default: 6s)
 
 *--key*=_TEXT_
-	key file of --cert.
+	private key file for --cert
 
 *--max-recv-bytes*=_N_
-	largest message to take (0: 2147483647 bytes).
+	maximum response size in bytes (0 means 2147483647)
 
 *--max-request-bytes*=_N_
-	largest message to send (0: 2097152 bytes).
+	maximum request size in bytes (0 means 2097152)
 
 *--no-magic*
-	mgmt's; changes nothing.
+	ignored; accepted for compatibility with the mgmt tool
 
 *--no-server*
-	mgmt's; changes nothing. *moat server --no-server* is *moat ctl*.
+	ignored; accepted for compatibility with the mgmt tool
 
 *--password*=_TEXT_
-	password of --user.
+	password for --user
 
 *--seeds*=_LIST_
-	URLs in place of --endpoints; the port is 2379 if left out.
+	server URLs, an alternative to --endpoints (default port 2379)
 
 *--ssh-command*=_TEXT_
-	program for --ssh-url in place of moat's own client: ssh.
+	use this program (such as ssh), not the built-in client
 
 *--ssh-hostkey*=_TEXT_
-	public key of the SSH host; else known\_hosts decides.
+	public key of the SSH host (default: use known\_hosts)
 
 *--ssh-id*=_TEXT_
-	private key's file; else the agent's and those in ~/.ssh (id\_\* with a .pub).
+	private key file (default: the SSH agent and ~/.ssh)
 
 *--ssh-try-loopback-names*
-	try localhost, 127.0.0.1 and ::1 where the SSH host refuses one (default: true).
+	if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1 (default: true)
 
 *--ssh-url*=_TEXT_
-	SSH host to go through: [user@]host[:port][?hostkey=KEY].
+	connect through SSH host [user@]host[:port][?hostkey=KEY]
 
 *--user*=_TEXT_
-	name[:password] to log in with; asks for a missing password.
+	log in as name[:password]; prompts if the password is omitted
 
 *-w*, *--write-out*=_TEXT_
-	output format: fields, json, protobuf, simple, table (default: simple).
+	output format: fields, json, protobuf, simple, table (default: simple)
 
-*endpoint* commands take
+*moat server --no-server* is the same as *moat ctl*.
 
-*--cluster*
-	ask all members of the cluster.
+# OUTPUT FORMATS
 
-# OUTPUT
-
-*simple*
-	For people and for scripts of one line.
-
-*fields*
-	One *"Name" : value* on each line.
-
-*json*
-	As Go writes etcd's structs: bytes in base64, 64-bit numbers as numbers, zero values left out.
-
-*protobuf*
-	The answer as it came over the wire.
-
-*table*
-	For *member list*, *endpoint*, *du* and *top*: a table with lines, on a terminal turned where it is too wide.
-
-Long work shows on a terminal how far it is, in colour unless *NO\_COLOR* is set.
+*fields* prints one *"Name" : value* pair per line. *json* prints bytes in base64 and 64-bit integers as
+numbers, and omits zero values. *protobuf* prints the raw response. *table* is available for *member list*,
+*endpoint*, *du* and *top*; a table that is wider than the terminal is transposed.
 
 # EXIT STATUS
 
-*0*
-	All went well.
-
 *1*
-	The server refused, or could not be reached in time. What a moat server explains about its
-	refusal stands in a line behind the error, unless the program's name is *etcdctl*. An unknown
-	command also has this status; only under the name *etcdctl* does an unknown subcommand, such as
-	*member lst*, print the help and exit with 0, as etcdctl does.
+	The server rejected the request or timed out, or the command is unknown. A moat server's explanation
+	follows the error. When the program is named *etcdctl*, it omits the explanation, and an unknown
+	subcommand prints help and exits with 0.
 
 *2*
-	No login, or no connection for a command that has no time limit.
+	The login failed, or a command without a timeout could not connect.
 
 *3*
-	The input of *txn* or *watch -i* was wrong.
+	The input of *txn* or *watch -i* is invalid.
 
 *4*
-	An option has a value that is not supported.
+	An option has an unsupported value.
 
 *5*
-	It was broken off: a watch that the server canceled, a snapshot that is not whole.
+	A watch was canceled, or a snapshot is incomplete.
 
 *128*
-	The arguments are wrong.
-
-*lock* ends with the exit status of the command that it ran.
-
-# ENVIRONMENT
-
-*ETCDCTL\_WATCH\_KEY*, *ETCDCTL\_WATCH\_RANGE\_END*
-	What *watch* watches when it has no arguments.
-
-*ETCD\_WATCH\_REVISION*, *ETCD\_WATCH\_EVENT\_TYPE*, *ETCD\_WATCH\_KEY*, *ETCD\_WATCH\_VALUE*
-	Set for the command of *watch*; the last three in double quotes, with Go's escapes.
-
-*ETCD\_LOCK\_KEY*, *ETCD\_LOCK\_REV*
-	Set for the command of *lock*.
-
-*NO\_COLOR*
-	No colours.
+	The arguments are invalid.
 
 # EXAMPLES
 
 ```
 moat ctl put greeting hello
-moat ctl get --prefix "" --keys-only
 moat ctl watch --prefix jobs/ -- sh -c 'echo "$ETCD_WATCH_KEY"'
-moat ctl lock nightly -- ./backup
-moat ctl du /registry/
-moat ctl top --watch 5
-moat ctl --ssh-url=etcd@etcdserver --seeds=http://127.0.0.1:2379 get greeting
-moat ctl --endpoints=a:2379,b:2379 endpoint status --cluster -w table
+moat ctl --ssh-url=etcd@etcdserver get greeting
+moat ctl endpoint status --cluster -w table
 ```
-
-# API 2
-
-With *ETCDCTL\_API=2*, commands, options, output and exit codes are those of etcdctl 3.4 with that
-variable. Without the variable, a command or an option that only API 2 has selects it: *ls* does, and
-so does *get --quorum*; *get* alone is API 3's. The two APIs have separate keys, users and roles.
-
-An option has one dash or two. Those for all commands stand before the command; behind it they count
-where they cannot be an argument. The first request asks the cluster for the URLs of its members,
-and these are used. An endpoint that fails is passed over; a change that a server may have seen is
-not sent again. An endpoint without a scheme is https if there are files for TLS, else http.
-
-## Keys
-
-*get* <key>
-	Prints a value. Options: *--quorum* (*-q*): ask the majority, so that the answer is not stale; *--sort*.
-
-*ls* \[key]
-	Lists a directory, without names that begin with \_. Options: *--recursive* (*-r*); *-p*: a slash behind each directory; *--sort*; *--quorum* (*-q*).
-
-*set*, *mk*, *update* <key> \[value]
-	Write a key: in any case; if it is not there; if it is. A missing value is read from standard input. Options: *--ttl*: seconds after which it is removed; for *set*, *--swap-with-value* and *--swap-with-index*: only if it has this value, or was last changed at this index; for *mk*, *--in-order*: make a key with the next number in the directory <key>.
-
-*setdir*, *mkdir*, *updatedir* <key>
-	Make a directory, also in the place of a key; make one where nothing is; set its *--ttl*.
-
-*rm*, *rmdir* <key>
-	Remove a key; *rmdir*, or *rm --dir*, an empty directory too. Options of *rm*: *--dir*; *--recursive* (*-r*); *--with-value* and *--with-index*: only if it has this value, or was last changed at this index.
-
-*watch* <key>
-	Prints the next change. Options: *--forever* (*-f*): go on until SIGINT; *--recursive* (*-r*); *--after-index*: begin with the first change after this index.
-
-*exec-watch* <key> -- <command> \[args...]
-	Starts the command for each change, and does not wait for it. It finds the change in *ETCD\_WATCH\_ACTION*, *ETCD\_WATCH\_KEY*, *ETCD\_WATCH\_VALUE* and *ETCD\_WATCH\_MODIFIED\_INDEX*. Options: *--recursive* (*-r*), *--after-index*.
-
-## The cluster
-
-*cluster-health*
-	Asks each member at its own client URLs. Options: *--forever* (*-f*): every 10 seconds, until SIGINT.
-
-*member list*, *member add* <name> <peerURL>, *member remove* <ID>, *member update* <ID> <peerURLs>
-	List and change the members.
-
-*backup* *--data-dir* DIR *--backup-dir* NEW
-	Makes NEW a data directory with the data of both APIs (*--with-v3* changes nothing). A server starts on it, with or without *--force-new-cluster*, as the only member of a new cluster; *member update* sets its peer URLs. If a server runs on DIR, it is asked for a snapshot: *--endpoints* must be given, and lead to it, and with API 3's authentication on *--username* is that root's. *--wal-dir* and *--backup-wal-dir* name logs that are elsewhere. What a failure leaves is in NEW/backup.part.
-
-## Users and roles
-
-*user add* <user>\[:<password>], *user passwd*, *user get*, *user remove* <user>, *user list*
-	A missing password is asked for, or is the next line of standard input.
-
-*user grant*, *user revoke* <user>
-	Give and take the *--roles*, by commas.
-
-*role add*, *role get*, *role remove* <role>, *role list*
-	A new role has no rights.
-
-*role grant*, *role revoke* <role>
-	Give and take *--read*, *--write* or *--readwrite* (*--rw*) on *--path*: a key, or a prefix with \* behind it.
-
-*auth enable*, *auth disable*
-	Turn authentication on, which needs a user root, and off.
-
-## Options for all commands
-
-Those of the first five entries are also variables, such as *ETCDCTL\_CA\_FILE*; the option wins.
-
-*--endpoints*, or its old names *--endpoint* and *--peers* (*-C*)
-	URLs by commas. Default: http://127.0.0.1:2379,http://127.0.0.1:4001.
-
-*--ca-file*, *--cert-file*, *--key-file*
-	Whom to trust, and the certificate to show with its key.
-
-*--discovery-srv* (*-D*), *--discovery-srv-name*, *--discovery-srv-require-domain*, *--insecure-discovery*
-	Endpoints from SRV records, as above. Certificates must be for the domain, unless *--discovery-srv-require-domain=false* and a CA file are given. Unless *--insecure-discovery* is given, only https endpoints count, and the domain stands in the place of their hosts.
-
-*--username* (*-u*)
-	name\[:password] to log in with; a missing password is asked for.
-
-*--ssh-url*, *--ssh-id*, *--ssh-hostkey*, *--ssh-command*, *--ssh-try-loopback-names*
-	See *THROUGH SSH*.
-
-*--no-sync*
-	Use the endpoints as given: for a proxy, or where the members' own URLs cannot be reached.
-
-*--output* (*-o*)
-	simple, extended or json.
-
-*--timeout*, *--total-timeout*
-	The time for an endpoint to begin its answer (2s), and for a command that does not watch (5s).
-
-*--debug*
-	Print a curl command for each request; and, unless the program is called *etcdctl*, whether SRV records are validated.
-
-*--version* (*-v*)
-	Print the version.
-
-## Exit status
-
-1: a wrong command line, or a failure about members, users, roles or a backup. 2: no connection for the
-first request. 3: an unknown command. 4: a request about keys failed, or *cluster-health* got no list of
-members. 5: not every member is healthy.
 
 # SEE ALSO
 
-*moat*(1), *moat-server*(8)
+*moat*(1), docs/reference/differences.md

@@ -2,79 +2,54 @@ moat-gateway(1)
 
 # NAME
 
-moat-gateway - pass TCP connections on to the members of a cluster
+moat-gateway - forward TCP connections to cluster members
 
 # SYNOPSIS
 
-*moat gateway start* [_OPTION_ ...]++
-*etcd gateway start* [_OPTION_ ...]
-
-# DESCRIPTION
-
-The gateway gives a cluster one address. It passes each connection on to one endpoint, unread, with its
-half-closes. So it serves every API, and TLS is between client and member, whose certificate must be for
-the name by which clients know the gateway.
-
-Endpoints take turns. One that takes no connection within 5 seconds is deactivated, and the client goes
-to another. It is tried again after *--retry-delay*, or as soon as a client finds no active one. The
-gateway does not ask who the members are, nor whether they have a leader.
-
-An endpoint that resolves to the gateway's own address is refused at the start, and deactivated if it
-does so later. One that leads back through other gateways is deactivated, too. To find that out, an
-endpoint that has said nothing on 64 connections in a row is sent *GET /version?moat-gateway=*_NUMBER_,
-without TLS, on a connection of its own; a member with TLS may log that as a failed handshake.
-
-The log goes to standard error.
+*moat gateway start* [_OPTION_ ...]
 
 # COMMANDS
 
 *gateway start*
-	Serve until a signal ends it.
+	Forward each client connection unchanged, including half-closes, to an endpoint, in round-robin order. TLS runs between
+	client and member, so the members' certificates must be valid for the gateway's name. The
+	gateway does not check membership or leadership, and logs to standard error.
+
+An endpoint that does not accept a connection within 5 seconds is deactivated, and the next one is
+tried.
+
+The gateway also rejects or deactivates endpoints that loop back to it. To detect loops, it sends a
+plaintext *GET /version?moat-gateway=*_NUMBER_ to an endpoint that was silent on 64 consecutive
+connections. A TLS member may log that request as a failed handshake.
 
 # OPTIONS
 
 *--listen-addr* _HOST_:_PORT_
-	Where clients connect. Default: 127.0.0.1:23790.
+	The address for clients (default: 127.0.0.1:23790).
 
 *--endpoints* _HOST_:_PORT_,...
-	At most 64; a scheme is ignored. Default: 127.0.0.1:2379. Beside *--discovery-srv* there is no
-	default, and those that are given get clients only while none of the domain's takes them.
+	Up to 64 members (default: 127.0.0.1:2379). URL schemes are ignored. With *--discovery-srv*,
+	these endpoints are only a fallback and have no default.
 
-*--discovery-srv* _DOMAIN_
-	Take the endpoints from the SRV records of \_etcd-client-ssl.\_tcp._DOMAIN_, once, at the start. The
-	lowest priority that has an active endpoint gets all clients, shared by weight. An endpoint gets none
-	before it has shown a certificate for _DOMAIN_.
-
-*--discovery-srv-name* _NAME_
-	Ask for \_etcd-client-ssl-_NAME_ instead.
+*--discovery-srv* _DOMAIN_, *--discovery-srv-name* _NAME_
+	Read the endpoints at startup from the SRV records \_etcd-client-ssl[-_NAME_].\_tcp._DOMAIN_,
+	honoring priority and weight. Each endpoint must present a certificate for _DOMAIN_.
 
 *--trusted-ca-file* _FILE_
-	The CAs of those certificates. Default: the system's. It does nothing for *--endpoints*.
+	The CAs that verify discovered endpoints (default: the system's CAs).
 
 *--insecure-discovery*
-	Ask for no certificate, and take the records of \_etcd-client.\_tcp._DOMAIN_, too.
+	Require no certificate, and also use the \_etcd-client records.
 
 *--retry-delay* _DURATION_
-	Default: 1m.
+	How long an endpoint stays deactivated, unless no active endpoint remains (default: 1m).
 
-# EXIT STATUS
-
-*0*
-	It was ended by a signal.
-
-*1*
-	It could not listen, or has no endpoints that it may use.
-
-*2*
-	The command line is wrong.
-
-# EXAMPLE
+# EXAMPLES
 
 ```
-moat gateway start --endpoints 10.0.1.10:2379,10.0.1.11:2379,10.0.1.12:2379
-moat ctl --endpoints 127.0.0.1:23790 put greeting hello
+moat gateway start --endpoints 10.0.1.10:2379,10.0.1.11:2379
 ```
 
 # SEE ALSO
 
-*moat*(1), *moat-proxy*(1), *moat-server*(8)
+*moat*(1)

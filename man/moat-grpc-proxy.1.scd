@@ -2,145 +2,119 @@ moat-grpc-proxy(1)
 
 # NAME
 
-moat-grpc-proxy - serve etcd's v3 API on behalf of a cluster
+moat-grpc-proxy - proxy etcd's v3 gRPC API
 
 # SYNOPSIS
 
-*moat grpc-proxy start* [_OPTION_ ...]++
-*etcd grpc-proxy start* [_OPTION_ ...]
-
-# DESCRIPTION
-
-*grpc-proxy* passes every call of etcd's gRPC API on to a cluster of moat or of etcd, with the
-client's token. Answers and errors come back as they are. It keeps no data, and, as etcd's, it reads no
-*ETCD\_* variables.
-
-It uses one endpoint at a time. When that fails, reads, watches and keep-alives go on at the next. A
-write is repeated only if no member can have seen it; else the client gets *Unavailable*. So does a call
-that has waited 7 seconds for any endpoint.
-
-Calls that end by themselves share one connection, and are never canceled there. Watches, keep-alives,
-locks, elections and other streams have up to 64 further ones, which are opened as the member's
-*--max-concurrent-streams* and clients' cancels require. When all are full, a new stream waits 7 seconds
-for room.
-
-Among clients with the same token and the same certificate's name, and only among those, it saves the
-cluster work:
-
-- Watches of the same keys share one watch at the cluster. The cluster still judges each client's
-  rights when its watch begins. A client that does not read holds up no other, and later gets all that
-  it has missed, unless that was compacted.
-- Keep-alives of one lease share a renewal. One may wait for it a twentieth of the TTL, at most half a
-  second, and answers for different leases may overtake each other.
-- The answer to a serializable range is kept for one second. A write through this proxy removes it at
-  once. Other writes, and rights that were taken away at the cluster, show when the second is over.
+*moat grpc-proxy start* [_OPTION_ ...]
 
 # COMMANDS
 
 *grpc-proxy start*
-	Run until SIGINT or SIGTERM. SIGHUP reads the certificates for clients again; so does a change of
-	their files.
+	Forward gRPC calls to a moat or etcd cluster until SIGINT or SIGTERM. Listener certificates
+	are reloaded on SIGHUP and when their files change. *ETCD\_* variables are ignored.
+
+# DESCRIPTION
+
+The proxy uses one endpoint at a time. If that endpoint fails, reads, watches and keep-alives continue on the
+next endpoint. A write is retried only if no member can have received it. Otherwise, or after 7
+seconds without an endpoint, the client gets *Unavailable*.
+
+Unary calls share one connection and are never canceled upstream. Streams, locks and elections use up
+to 64 more connections; if all are full, a new stream waits 7 seconds.
+
+The proxy reduces the load on the cluster in three ways, but only among clients with the same token and
+certificate name:
+
+- Watches on the same keys share one upstream watch. The cluster still authorizes each client. A slow
+  client does not delay others, and receives the events it missed unless they were compacted.
+- Keep-alives for one lease share a renewal. A response may be delayed by 5% of the TTL (at most
+  0.5 s) and arrive out of order.
+- Serializable ranges are cached for one second. A write through this proxy invalidates the cache
+  immediately; other writes and permission changes take effect when the entry expires.
 
 # OPTIONS
 
-## The cluster
-
 *--endpoints* _ADDRESS_,...
-	The members (127.0.0.1:2379).
+	The members (default: 127.0.0.1:2379).
 
-*--discovery-srv* _DOMAIN_, *--discovery-srv-name* _NAME_, *--insecure-discovery*
-	Take them from SRV records, as *moat-ctl*(1) does. Those without TLS count only with the last
-	option; the certificates of the others must be for _DOMAIN_, too.
-
-*--discovery-srv-require-domain*
-	With *=false* and *--cacert*, certificates need only be valid for their hosts. Default: true.
+*--discovery-srv* _DOMAIN_, *--discovery-srv-name*, *--discovery-srv-require-domain*, *--insecure-discovery*
+	Read the endpoints from SRV records, as in *moat-ctl*(1). Plaintext endpoints require
+	*--insecure-discovery*.
 
 *--endpoints-auto-sync-interval* _DURATION_
-	Ask the cluster for its members so often, and use their client URLs (never).
+	How often to update the endpoints from the member list (default: never).
 
-*--cacert* _FILE_, *--cert* _FILE_, *--key* _FILE_, *--insecure-skip-tls-verify*
-	TLS towards the cluster. With any of these, endpoints without a scheme have TLS. See IDENTITY.
+*--cacert*, *--cert*, *--key*, *--insecure-skip-tls-verify*
+	TLS settings for connections to the cluster. Any of them enables TLS for endpoints without a
+	scheme.
 
-*--dial-keepalive-time* _DURATION_, *--dial-keepalive-timeout* _DURATION_
-	Ping a silent member after this time (10s, which is the least; 0: never), and leave it if no answer
-	comes (20s).
+*--dial-keepalive-time*, *--dial-keepalive-timeout* _DURATION_
+	When to ping an idle member (default and minimum: 10s; 0 disables), and how long to wait for
+	its response (20s).
 
-*--max-send-bytes* _N_, *--max-recv-bytes* _N_
-	The largest request (1.5 MiB) and answer (2 GiB). Each is held in memory as a whole.
+*--max-send-bytes*, *--max-recv-bytes* _N_
+	The largest request (default: 1.5 MiB) and response (2 GiB). Each is buffered whole.
 
 *--experimental-serializable-ordering*
-	Never answer a read with an older revision than one before; ask another member instead.
-
-## Clients
+	Retry a read on another member if its revision is older than an earlier response.
 
 *--listen-addr* _HOST_:_PORT_
-	Where they connect (127.0.0.1:23790).
+	The address for clients (default: 127.0.0.1:23790).
 
 *--namespace* _PREFIX_
-	Put this before every key: in ranges, transactions, watches, locks and elections. A lease shows only
-	its keys within it, and is not revoked if it has others (but see SECURITY.md). Snapshots are refused.
-	Revisions, compaction, lease IDs, members, users and roles stay those of the whole cluster.
+	Prepend _PREFIX_ to every key. Snapshots are rejected, as is revoking a lease with keys outside
+	the namespace. Revisions, compaction, lease IDs, members, users and roles remain cluster-wide;
+	see SECURITY.md.
 
-*--cert-file* _FILE_, *--key-file* _FILE_, *--allow-loose-key-permissions*
-	Serve TLS. A key that all users can read is refused without the last option, except under the name
-	etcd.
+*--cert-file*, *--key-file*, *--allow-loose-key-permissions*
+	Serve TLS. A world-readable key requires the last option, unless the program is named etcd.
 
-*--trusted-ca-file* _FILE_, *--client-crl-file* _FILE_
-	Every client must show a certificate of these CAs that is not revoked.
+*--trusted-ca-file*, *--client-crl-file*
+	Require client certificates that these CAs issued and have not revoked.
 
 *--auto-tls*, *--self-signed-cert-validity* _YEARS_, *--data-dir* _DIR_
-	Make a certificate, in _DIR_/fixtures/proxy (default.proxy).
+	Create a self-signed certificate in _DIR_/fixtures/proxy. _DIR_ defaults to default.proxy.
 
 *--tls-min-version*, *--tls-max-version*, *--listen-cipher-suites*, *--max-concurrent-streams*, *--grpc-keepalive-min-time*, *--grpc-keepalive-interval*, *--grpc-keepalive-timeout*
-	As those of *moat-server*(8).
+	See *moat-server*(8).
 
 *--advertise-client-url* _ADDRESS_
-	What MemberList names in the place of the members, so that clients stay with the proxy (the address
-	that it listens on). Empty: name the members.
+	The address that MemberList returns instead of the members (default: the listen address). An
+	empty value returns the real members.
 
 *--resolver-prefix* _PREFIX_, *--resolver-ttl* _SECONDS_
-	Register below this key prefix, and name all proxies that do so, etcd's too. While authentication is
-	on, the user of *--cert* needs the right to read and write there.
-
-## Monitoring
+	Register the proxy under this key prefix, and return all registered proxies in MemberList. With
+	authentication, the user of *--cert* needs read and write permission on the prefix.
 
 *--metrics-addr* _URL_
-	Serve the following there as well, without gRPC.
-
-*/health* and */proxy/health* say whether the cluster answers a linearizable read through the proxy
-within a second. */metrics* are those of the member in use, */proxy/metrics* the proxy's own.
+	An additional listener for */metrics* (the current member's), */proxy/metrics*, */health* and
+	*/proxy/health*. The health checks require a linearizable read to succeed within one second.
 
 *--debug*, *--experimental-enable-grpc-logging*
-	Log more; log method, outcome and time of each call that is passed on as it is.
+	Log debug events, or each directly forwarded call.
 
-*--enable-pprof* and *--permit-without-stream* change nothing. *--experimental-leasing-prefix* is
-refused.
+*--enable-pprof* and *--permit-without-stream* are ignored. *--experimental-leasing-prefix* is
+rejected.
 
-# IDENTITY
+# CLIENT IDENTITY
 
-A cluster would take the common name in *--cert* for the user of every call without a token. So etcd's
-proxy refuses such a certificate. This one takes it where the cluster is a moat with
-*--client-cert-auth* whose *--trusted-proxy* lists that name. Each call is then that of the user whom the
-client's own certificate names, or nobody's.
+If *--cert* has no common name, clients must log in with a password.
 
-It asks at */version*, on each connection that it is going to use; so the member must run without
-*--listen-client-http-urls*, which takes HTTP away from that port. If the first member that answers does
-not believe it, the proxy ends with "cert has non empty Common Name". Later such a member is left out, and
-the log says so. The same holds for an endpoint that leads back to the proxy.
+If *--cert* has a common name, the members must be moat servers with *--client-cert-auth* that list this name in
+*--trusted-proxy*. Each call then runs as the user in the client's own certificate. The proxy checks
+this at */version*, so the members must not use *--listen-client-http-urls*.
 
-With a certificate without a common name, clients must log in.
+If the first member that responds does not trust the proxy, the proxy exits with "cert has non empty
+Common Name". Later, such members are logged and skipped, as are endpoints that loop back to the
+proxy.
 
-# EXIT STATUS
-
-0 after a signal to stop, 1 after an error, 2 for a wrong command line.
-
-# EXAMPLE
+# EXAMPLES
 
 ```
-moat grpc-proxy start --endpoints 10.0.1.10:2379,10.0.1.11:2379 --namespace shop/
-etcdctl --endpoints 127.0.0.1:23790 put greeting hello
+moat grpc-proxy start --endpoints 10.0.1.10:2379 --namespace shop/
 ```
 
 # SEE ALSO
 
-*moat*(1), *moat-ctl*(1), *moat-server*(8)
+*moat*(1)

@@ -2,7 +2,7 @@ moat-pki(1)
 
 # NAME
 
-moat-pki - keep a CA, and issue certificates with it
+moat-pki - issue, renew and revoke TLS and SSH certificates
 
 # SYNOPSIS
 
@@ -10,288 +10,191 @@ moat-pki - keep a CA, and issue certificates with it
 
 # DESCRIPTION
 
-*moat pki* makes the certificates that servers and clients of moat or etcd show each other over TLS, and, if you
-want, those of SSH (see SSH below). All that belongs to a CA is in one directory, *./pki* unless *--dir* names another:
+*moat pki* manages a certificate authority (CA) in one directory. Anyone who has the CA's key can issue
+certificates for any name, so keep the directory on a dedicated machine and back it up.
 
-```
-pki/policy.yaml        what is issued, and for how long: edit it
-pki/ca.pem             whose clients to trust: for servers
-pki/servers.pem        which servers to trust: for clients
-pki/crl.pem            who is revoked: give it to servers
-pki/record             what was issued and revoked: never edit it
-pki/ca/tls-1/          the CA: cert.pem, key.pem
-pki/issued/etcd-1/     what etcd-1 needs: cert.pem, key.pem, ca.pem, servers.pem
-```
+Every command can safely be run again, even after an interruption. Concurrent commands wait for each
+other.
 
-Members of a cluster can issue their own certificates (see MEMBERS below). For them there is a second CA,
-_ca/members-1_, with _members.pem_ and _members-crl.pem_. A server that took _servers.pem_ for its clients' CAs
-would let members pose as any user.
+# OPTIONS
 
-Whoever has a CA's key can make certificates for any name. Keep the directory on a machine that serves
-nothing else, and a copy of it in a safe place.
+*--dir* _DIRECTORY_
+	The CA directory (default: pki).
 
-Every command can be repeated, also after it was cut off: what is done already stays as it is, and what
-is missing is completed. Several at once wait for each other.
+*--passphrase-file* _FILE_
+	Read the CA key's passphrase from the first line of _FILE_ (*-* for standard input) instead of
+	prompting.
+
+*-w*, *--write-out* *simple*|*json*
+	The output format.
 
 # COMMANDS
 
-*pki init*
-	Make the directory with a new CA.
+*pki init* [*--key* _TYPE_] [*--life* _TIME_] [*--name* _TEXT_] [*--passphrase*] [*--permit* _HOST_,...]
+	Create a CA, valid for 3650d by default. _TYPE_ is *ecdsa-256* (default), *ecdsa-384*,
+	*ecdsa-521*, *ed25519*, or *rsa-2048* to *rsa-8192*. *--name* sets the common name, and
+	*--passphrase* encrypts the key. *--permit* adds name constraints that limit the CA to these
+	domains and networks.
 
-	*--key* _KIND_ is the kind of its key: *ecdsa-256* (the default),
-	*ecdsa-384*, *ecdsa-521*, *ed25519*, *rsa-2048* to *rsa-8192*. *--life* _TIME_
-	is how long it is good (3650d), *--name* _TEXT_ its common name.
+	*--ca* _FILE_ *--ca-key* _FILE_ import an existing CA, such as kubeadm's. An intermediate CA's
+	file must contain its whole chain. Repeat its earlier revocations with *pki revoke --serial*
+	before you distribute the new crl.pem.
 
-	*--permit* _HOST_, several by commas, is a domain with all below it, or a
-	network such as 10.0.0.0/8. The CA is then trusted for these hosts alone:
-	it cannot be misused for others, whoever has its key.
+*pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*]
+	Create a key and a certificate in issued/_NAME_. _NAME_ is the common name, which
+	*--client-cert-auth* uses as the user name. *--host* lists a server's names and addresses;
+	wildcards are allowed. Changing a certificate that is still valid requires *--replace*.
 
-	*--passphrase* asks for a passphrase, without which nobody can use the
-	CA's key. A script gives it with *--passphrase-file*.
-
-	*--ca* _FILE_ *--ca-key* _FILE_ take a CA that cfssl, kubeadm or others
-	made, in the place of a new one; both files are copied. A CA that another
-	one has signed needs the certificates of all above it, in the same file.
-	What it has revoked elsewhere has to be revoked here, too, with *--serial*,
-	before servers get the new _pki/crl.pem_.
-
-*pki issue* _NAME_ *--profile* _PROFILE_ *--host* _HOST_
-	Issue a certificate for a new key, both in _pki/issued/NAME_. Copy that
-	directory to where it is used.
-
-	_NAME_ is the common name: with *--client-cert-auth*, the user that a client
-	is. _PROFILE_ is one of the policy's (see below): *server* for client URLs,
-	*peer* for peer URLs or both, *client* for who connects, *member* for a
-	server that renews its own (see MEMBERS), *proxy* for etcd's grpc-proxy. An
-	etcd with *--client-cert-auth* needs *peer* for client URLs, too: its JSON
-	gateway is a client of its own, by the same certificate.
-
-	*--host*, several by commas, are the names and addresses at which a server
-	is reached; \*.example.org is any name right below example.org.
-
-	A name has one certificate. The same one again changes nothing; another
-	one, while the first is still good, takes *--replace*.
+	The default profiles are *server* (client URLs), *peer* (peer and client URLs), *client*, *member*
+	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs *peer* on its
+	client URLs, because its JSON gateway connects with the same certificate.
 
 *pki list* [*--all*]
-	List what was issued, with its end and state. *--all* has what was
-	replaced, too: others accept that until it ends or is revoked.
+	List certificates with their expiry and state. *--all* includes replaced certificates, which
+	remain valid until they expire or are revoked.
 
 *pki inspect* _NAME_
-	Show all of a certificate, or of a CA by its ID, such as *tls-1*.
+	Show the details of a certificate, or of a CA such as *tls-1*.
 
 *pki renew* _NAME_ ... | *--all* [*--before* _TIME_] [*--new-key*]
-	Issue certificates again for the same hosts, with the use and the life that
-	their profiles have now. *--before 30d* leaves out what does not end within 30
-	days. So a daily *moat pki renew --all --before 45d* is all that is needed;
-	servers begin to warn when 30 days are left. It prints what is new, and has
-	to be copied, and nothing else.
+	Reissue certificates for the same hosts under their current profiles, and print what to copy.
+	*--before* selects certificates that expire within _TIME_. Run
+	*moat pki renew --all --before 45d* daily; servers warn 30 days before expiry. Unless *--new-key*
+	is given, keys are unchanged and need not be present.
 
-	Keys stay as they are: only *cert.pem* changes, and *key.pem* need not be
-	here any more, but on its machine. *--new-key* makes new ones.
-
-*pki revoke* _NAME_ | *--serial* _SERIAL_
-	Have all certificates refused that _NAME_ has had, or a single one by its
-	serial number in hexadecimal, also if it was issued elsewhere by the same
-	CA. Then copy the new _pki/crl.pem_ to all servers: moat and etcd read it
-	anew for each connection (*--client-crl-file*, *--peer-crl-file*). etcd 3.7
-	wants _pki/crl.der_ instead, the same in another form.
+*pki revoke* _NAME_ | *--serial* _HEX_
+	Revoke every certificate issued to _NAME_, or one certificate by serial number. Then copy crl.pem
+	to each server's *--client-crl-file* and *--peer-crl-file*. moat reloads it within 10 seconds.
+	etcd 3.7 needs crl.der instead.
 
 *pki crl*
-	Make a new list of what is revoked. Each command that uses the CA's key
-	does so, too, when something is missing in the list or half of its life
-	is over.
+	Create a new certificate revocation list (CRL). Other commands that use the CA's key also do
+	so if the CRL is incomplete or past half its lifetime.
 
-*pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*]
-	Put another CA in the place of _tls-1_: because it ends soon, or somebody
-	may have its key. Each call does one step, if all servers are ready for it,
-	and says what to copy next, and where to:
+*pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
+	Replace the CA without downtime. Each run performs one step and prints what to copy:
 
-	. _tls-2_ is made, and trusted beside _tls-1_. It signs nothing yet.
-	. Once all servers trust it, it signs. *moat pki renew --all* has it issue
-	  all certificates anew.
-	. Once no server shows one of _tls-1_ any more, that is not trusted any
-	  more.
+	. Create a new CA and add it to the trusted CAs.
+	. When all servers trust the new CA, start signing with it. Then run *pki renew --all*.
+	. When no server presents an old certificate, stop trusting the old CA.
 
-	Between the steps, however long that takes, all certificates are good.
-	*--endpoints* are the client and peer URLs of all servers, etcd's too: each
-	is asked whom it trusts, which takes no password. *--status* only does that, and names those
-	that are not ready. The second step also waits for each member (see MEMBERS) that is not
-	heard of there; of other servers the directory does not know. Clients cannot be asked, and
-	what an adopted CA has issued elsewhere is not known here. After the second step the key
-	of _tls-1_ can be put away; it is needed to revoke what that has issued.
-	*--again* replaces a CA that is less than 30 days old itself.
+	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a
+	step, moat asks each server which CAs it trusts; this needs no password. *--status* only lists the
+	servers that are not ready. Step 2 also waits until every server with a *member* certificate has
+	been checked. moat cannot check clients, or certificates that an imported CA issued elsewhere.
 
-	*--members* replaces _members-1_ instead (see MEMBERS below), in the same
-	steps. The directory knows all members, and names those that are not heard
-	of at *--endpoints*: there have to be the client and peer URLs of each.
-	*moat pki renew --all* renews their issuers; copy them, and _members.pem_, to
-	the members, and _servers.pem_ to all clients.
+	After step 2, the old key is
+	needed only for revocation. *--again* replaces a CA that is less than 30 days old.
+
+	*--members* rotates the members' CA instead, and requires the URLs of every member. Copy the renewed issuers and members.pem to the
+	members, and servers.pem to all clients.
 
 *pki verify* [*--noted* _HASH_]
-	Check that nobody has changed the record, that the CA did issue what it
-	says, and that keys, certificates and lists are those. It prints the record's last
-	hash. Note it elsewhere, and give it with *--noted* the next time: whoever
-	can write to the whole directory could replace the record, but not by one
-	that has this hash.
+	Check that the record of issued certificates is unmodified and matches the keys, certificates and
+	CRLs, and print its last hash. Store that
+	hash elsewhere and pass it to *--noted* next time to detect a replaced record.
 
 *pki lint* [_NAME_ | _FILE_]
-	Say what others would refuse about what was issued, or about a file's
-	certificate, whoever issued that: with the cause, the rule and the fix, as
-	*moat doctor tls* does. And what is unwise: a CA's certificate in the place
-	of a server's or client's, one for every use, one that lives for more than
-	825 days. For a certificate that this directory issued, the fix is the *moat pki* command
-	to run.
+	Report why a certificate would be rejected, and how to fix it. Also warn about a CA certificate
+	used as a leaf, unrestricted usage, and lifetimes above 825 days.
 
-*pki export* _NAME_ *--out* _FILE_ [*--format* _FORMAT_]
-	Write certificate and key into one file: *pem*, one after the other, or
-	*pkcs12*, for browsers, Java and Windows, with a passphrase that is asked
-	for or in *--passphrase-file*. *-* is standard output.
+*pki export* _NAME_ *--out* _FILE_ [*--format* *pem*|*pkcs12*]
+	Write the certificate and key to one file (*-* for standard output). *pkcs12* requires a
+	passphrase.
 
 # MEMBERS
 
-A server that is started with *--pki* _DIRECTORY_ needs nobody to renew its certificate. The directory has what
-*moat pki issue* made with the profile *member*:
+*moat server --pki* _DIR_ renews its own certificates. _DIR_ must contain the files issued with the
+profile *member*, have mode 0700, and belong to the server's user.
 
-```
-moat pki issue etcd-1 --profile member --host etcd-1.example.org,10.0.0.1,localhost
-scp pki/issued/etcd-1/* etcd-1.example.org:/etc/moat/pki/
-moat server --pki /etc/moat/pki ...
-```
+These files include an _issuer_: an intermediate CA, valid for 10 years, that is limited to the
+member's hosts and their subdomains. The server uses it to sign 30-day certificates, and replaces them
+after 20 days without a restart. You still distribute renewed issuers, crl.pem and members-crl.pem.
+An expired CRL causes a warning but stays in force.
 
-_/etc/moat/pki_ is to be there before, with mode 0700; it and its files belong to the server's user.
+*--pki* implies *--client-cert-auth*. To identify users by password only, set
+*--client-cert-auth=false*.
 
-In it is no certificate for the server, but an issuer: a CA below _members-1_ that is good for 10 years, and for
-these hosts alone, with all names below them. With it the server makes certificates of 30 days for its client and
-peer URLs, and new ones after two thirds of that, without a restart. A member that was switched off for a year
-starts as ever, with no other machine's help. Clients must show a certificate of _tls-1_.
+By default, a server with *--pki* advertises port 2379 on the issuer's hosts, except the *--discovery-srv* domain.
+It listens on those that are local addresses, or on 0.0.0.0 if none is. If the hosts include a
+loopback name or address, it serves only that host.
 
-*--pki* implies *--client-cert-auth*: the common name of a client's certificate is its user. To use passwords only,
-give *--client-cert-auth=false*.
-
-Without *--listen-client-urls* and *--advertise-client-urls*, the server uses port 2379 of the issuer's hosts. If
-these include localhost, 127.0.0.1 or ::1, it serves only that host. Otherwise it advertises all hosts except the
-domain of *--discovery-srv*, and listens on those that are addresses of the machine, or on 0.0.0.0 if there is none.
-
-Copy what is new there: the issuer, when it is renewed, and the lists, _crl.pem_ and _members-crl.pem_, of which the
-server warns when they are old, and which stay in force.
-
-Who steals a member's key can pose as a server at its hosts, under any common name; no server takes what it signs
-for a client's. *moat pki revoke etcd-1* revokes the issuer, and so all that it has made, for other members.
-Clients such as etcdctl read no lists: for them it stays good until it ends. So give *member* a shorter *life* in
-the policy where that matters more than rest.
+A stolen issuer key can impersonate a server on the member's hosts, but not a client. After *pki revoke*,
+other members reject the issuer and all its certificates. Clients such as etcdctl do not read CRLs and
+accept them until the issuer expires, so consider a shorter *life* for the profile *member*.
 
 # SSH
 
-With certificates, nobody is asked whether to trust an unknown host, and nobody edits _authorized_keys_: clients and
-servers of OpenSSH trust a CA. There are two more for that, _ca/ssh-host-1_ and _ca/ssh-user-1_, so that no host
-can log in.
-
-*pki ssh* has these commands. To sign takes the key of that CA alone, to revoke none:
+*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing needs only that CA's key, and
+revoking needs none. *list*, *inspect* and *verify* include SSH certificates.
 
 *pki ssh init*
-	Make both, in the directory of *moat pki init*, and print the lines to put into
-	_known_hosts_ and _sshd_config_. Repeated, it prints these alone.
+	Create both CAs after *pki init*, and print the lines for known_hosts and sshd_config. Copy
+	ssh/user_ca.pub and ssh/revoked_keys to /etc/ssh first: sshd rejects all keys if revoked_keys
+	is missing.
 
-	_pki/ssh/_ has the files: _known_hosts_ for clients; _user_ca.pub_ and
-	_revoked_keys_ for servers, to be copied to _/etc/ssh_ before *sshd* reads
-	of them, since without the second it lets nobody in.
+*pki ssh host* _NAME_ *--host* _HOST_,... *--key* _FILE_ [*--valid* _TIME_] [*--out* _FILE_]
+	Sign a host's public key (Ed25519, ECDSA or RSA) for 365d by default. The certificate is written
+	next to the key unless *--out* is given; *-* means standard input or output. To renew, run the
+	command again.
 
-*pki ssh host* _NAME_ *--host* _HOST_ *--key* _FILE_ [*--valid* _TIME_]
-	Sign the key of a host. *--host*, several by commas, are the names and
-	addresses that people give to *ssh*, *--valid* is how long it is good
-	(365d): repeat the command before that ends, of which *pki list* reminds you.
-
-	_FILE_ is the public half, such as _ssh_host_ed25519_key.pub_: Ed25519,
-	ECDSA or RSA, for users on a FIDO token, too. The certificate is
-	written beside it (_ssh_host_ed25519_key-cert.pub_), or to *--out* _FILE_. *-* is
-	standard input and output.
-
-*pki ssh user* _NAME_ *--principal* _ACCOUNT_ *--key* _FILE_ [*--valid* _TIME_]
-	Sign the key of a user, who can log in to these accounts then (several by
-	commas), for 8 hours unless *--valid* says otherwise. *sshd* writes _NAME_ to its log.
-
-	*--force-command* _COMMAND_ runs that, whatever is asked for.
-	*--source-address* _ADDRESS_ are the addresses and networks from where
-	alone the certificate is good, by commas. *--no-agent-forwarding*,
-	*--no-port-forwarding*, *--no-pty*, *--no-user-rc* and *--no-x11-forwarding* forbid what
-	is allowed else.
+*pki ssh user* _NAME_ *--principal* _ACCOUNT_,... *--key* _FILE_ [*--valid* _TIME_] [*--out* _FILE_]
+	Sign a user's public key, which may be a FIDO key, for 8 hours by default. sshd logs _NAME_.
+	*--force-command*, *--source-address*, *--no-agent-forwarding*, *--no-port-forwarding*,
+	*--no-pty*, *--no-user-rc* and *--no-x11-forwarding* restrict the certificate as in
+	*ssh-keygen*(1).
 
 *pki ssh revoke* _NAME_
-	Revoke all certificates that a host or user has had. Then
-	copy the new _pki/ssh/revoked_keys_ to all servers, and for a host to its
-	clients (*RevokedHostKeys* in _ssh_config_).
+	Revoke all certificates of a host or user. Copy ssh/revoked_keys to all servers and, for a
+	host, to its clients' *RevokedHostKeys*.
 
-*pki list*, *inspect* and *verify* have these certificates, too.
+# FILES
 
-# OPTIONS OF ALL COMMANDS
+policy.yaml
+	Sets the type of new keys (*key*), the CRL lifetime (*crl*) and the *profiles*. A profile has
+	*use* (server, client or both) and *life*. *issuer: yes* creates a member's issuer, and
+	*common-name: no* omits the common name.
 
-*--dir* _DIRECTORY_
-	The directory of the CA: *pki*, unless given.
+ca.pem
+	The CAs with which servers verify clients.
 
-*--passphrase-file* _FILE_
-	The first line of this file is the passphrase of the CA's key; *-* is
-	standard input. Without it, who sits at a terminal is asked.
+servers.pem
+	The CAs with which clients verify servers. Never use it to verify clients: members could then
+	impersonate any user.
 
-*-w*, *--write-out* _FORMAT_
-	*simple*, for people, or *json*, one object for scripts.
+members.pem, members-crl.pem
+	The members' CA and its CRL.
 
-# THE POLICY
+record
+	The log of issued and revoked certificates. Do not edit it.
 
-*policy.yaml* has:
+crl.pem, crl.der
+	The list of revoked certificates, for servers.
 
-*key*
-	The kind of new keys, as of *--key* above.
+ca/
+	The CAs' keys and certificates: tls-1, members-1, ssh-host-1 and ssh-user-1.
 
-*crl*
-	How long a list of revoked certificates is good.
-
-*profiles*
-	What certificates can be for, by a name of your choice: *use* is *[server]*,
-	*[client]* or both; *life* is how long one is good, such as 365d or 720h;
-	*issuer: yes* makes it a member's issuer;
-	*common-name: no* leaves the common name out, as etcd's grpc-proxy wants
-	it.
+issued/_NAME_/
+	The files to copy to _NAME_'s machine, including cert.pem, key.pem, ca.pem and servers.pem.
 
 # EXAMPLES
 
-A CA, a server that wants certificates, and a client that has one:
+Create a CA, and certificates for a server and a client:
 
 ```
 moat pki init
 moat pki issue etcd-1 --profile peer --host etcd-1.example.org,10.0.0.1
 moat pki issue root --profile client
-
-cd pki/issued/etcd-1
-moat server --listen-client-urls https://10.0.0.1:2379 \\
-    --advertise-client-urls https://etcd-1.example.org:2379 \\
-    --cert-file cert.pem --key-file key.pem \\
-    --client-cert-auth --trusted-ca-file ca.pem
-
-cd pki/issued/root
-moat ctl --endpoints https://etcd-1.example.org:2379 \\
-    --cacert servers.pem --cert cert.pem --key key.pem put greeting hello
 ```
 
-Logins by certificate, for a day's work:
+Set up SSH logins with certificates:
 
 ```
 moat pki ssh init
 moat pki ssh host db1 --host db1.example.org --key ssh_host_ed25519_key.pub
 moat pki ssh user ann --principal deploy --key ~/.ssh/id_ed25519.pub
-ssh deploy@db1.example.org
 ```
-
-The CA of a Kubernetes cluster, for etcd's clients:
-
-```
-moat pki init --ca /etc/kubernetes/pki/etcd/ca.crt --ca-key /etc/kubernetes/pki/etcd/ca.key
-```
-
-# EXIT STATUS
-
-0: done. 1: not done, for the reason on standard error; *verify* and *lint*: something is wrong. 2: the
-command line was wrong.
 
 # SEE ALSO
 
-*moat*(1), *moat-server*(8), *moat-ctl*(1)
+*moat*(1), docs/howto/secure-cluster.md, docs/howto/certificates.md

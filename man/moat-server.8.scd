@@ -2,31 +2,28 @@ moat-server(8)
 
 # NAME
 
-moat-server - serve etcd's v3 API
+moat-server - run an etcd-compatible server
 
 # SYNOPSIS
 
 *moat server* [_FLAG_ ...]++
-*moat server* *--config-file* _FILE_++
-*moat server* *--help* | *--version*
+*moat server* *--config-file* _FILE_
 
 # DESCRIPTION
 
-*moat server* serves keys and values to etcd's clients, over gRPC, as
-JSON over HTTP, and for health, metrics and version, all on each URL of *--listen-client-urls*. A write is acknowledged when it is on disk.
+*moat server* runs one member of a cluster. It serves etcd's v3 API over gRPC and JSON, and optionally
+the v2 API. Writes are acknowledged only when they are on disk, and survive SIGKILL and power loss.
 
-It serves etcd's v3 API, and the v2 API where *--enable-v2* says. It asks nobody who they are before
-authentication is enabled, or certificates are asked for (*--client-cert-auth*): put it on an address
-that only those can reach who may. With *--proxy* it is no member: see *moat-proxy*(1).
+Until you enable authentication or mutual TLS, anyone who can connect has full access. Use plain HTTP
+only on loopback or on a fully trusted network.
 
-Settings come from flags, from variables (*--some-flag* is *ETCD\_SOME\_FLAG*), or from a YAML file
-alone: with *--config-file* all other flags and variables are ignored. A flag whose variable is set,
-too, is an error. All flags of etcd 3.4 to 3.7 are known. One that asks for what this version cannot do
-stops the start; one that changes nothing is logged.
+Each flag *--some-flag* can also be set as *ETCD\_SOME\_FLAG*; setting both is an error. With
+*--config-file* or *ETCD\_CONFIG\_FILE*, all other flags and variables are ignored. Unknown *ETCD\_*
+variables cause a warning. All flags of etcd 3.4 to 3.7 are recognized:
+an unsupported flag prevents startup, and a flag without effect is logged.
 
-With *--ssh-url* the connections that this member makes go through an SSH host,
-as in *moat-ctl*(1). The others make their own to its peer URL: through an SSH
-host, too, or to a port that *moat tunnel -R* holds for it.
+*--ssh-url* sends only this member's outgoing connections through SSH. The other members need their own
+route to its peer URL, such as *--ssh-url* or *moat tunnel -R*.
 
 # OPTIONS
 
@@ -502,140 +499,108 @@ host, too, or to a port that *moat tunnel -R* holds for it.
 
 # FILES
 
-_DIR_ is *--data-dir*, by default _NAME_.etcd in the working directory.
+_DATA-DIR_/moat/db
+	The database, in LMDB format. The lock file db-lock next to it needs no backup.
 
-_DIR_/moat/db
-	The applied state: an LMDB file. *db-lock* beside it is worthless when no server runs.
+_DATA-DIR_/moat/wal/
+	The write-ahead log (WAL), in segments of up to 64 MiB. The server does not start with only the
+	database or only the WAL.
 
-_DIR_/moat/wal/
-	The log, or the directory of *--wal-dir*: segments of up to 64 MiB, one of them or more in reserve. To
-	lose it is to lose the newest writes, and the server refuses to start with one but not the other.
+_DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
+	The same files, if the program was named *etcd*, *etcdctl* or *etcdutl* when it created them.
+	_DATA-DIR_/moat is then a symbolic link, and removing _DATA-DIR_/member erases the member.
 
-_DIR_/member/snap/db, _DIR_/member/wal/
-	The same files in a directory that was created under the name *etcd*, *etcdctl* or *etcdutl*.
-	_DIR_/moat is then a symbolic link. Move or remove _DIR_/member to empty the member.
-
-Files have mode 0600, directories 0700. Copy them only while no server runs. A data directory that
-the real etcd has written is refused.
-
-# ENVIRONMENT
-
-*ETCD\_...*
-	A setting for each flag, as above. *ETCD\_CONFIG\_FILE* names the YAML file.
-
-*NOTIFY\_SOCKET*
-	Set by systemd for *Type=notify*: the server sends READY=1 once it listens, and STOPPING=1 when it
-	begins to stop. It does not wait for a quorum, so that the first member of a cluster can be
-	started. Clients are served from the log line *ready to serve client requests* on.
-
-A variable that begins with ETCD\_ and belongs to no flag is warned of.
-
-# EXIT STATUS
-
-*0*
-	Stopped by a signal, or removed from its cluster, with everything in its place.
-
-*1*
-	A setting is wrong or asks for too much; the data cannot be opened; or going on had become unsafe (a
-	failed write or sync, damaged data). A sentence on standard error says why, and what to do.
-	What was acknowledged is in the log.
-
-*2*
-	The command line could not be read.
+Only the owner can access these files. Copy them only while the server is stopped. To convert etcd's
+data directory, use *moat-import*(1).
 
 # SIGNALS
 
-*SIGTERM*, *SIGINT*, *SIGQUIT*
-	Stop: finish the writes in progress, store what was applied, close connections. Takes a
-	moment; the next start has nothing to replay.
+SIGTERM, SIGINT and SIGQUIT stop the server after pending writes finish. SIGHUP reopens the log files and
+reloads certificates, but stops a server that was started on a terminal without *nohup*(1). SIGPIPE,
+SIGXFSZ, SIGUSR1 and SIGUSR2 are ignored.
 
-*SIGHUP*
-	Started at a terminal: stop, as it closes; under *nohup*(1) go on. Else open the files of *--log-outputs*
-	anew, as after *logrotate*(8).
-
-*SIGKILL*, and loss of power
-	Lose nothing that was acknowledged.
-
-*SIGPIPE*, *SIGXFSZ*, *SIGUSR1* and *SIGUSR2* are ignored.
+With systemd's *Type=notify*, the server reports readiness when it listens, without waiting for a quorum.
+It logs *ready to serve client requests* when it has caught up.
 
 # HTTP
 
-On the client URLs:
-
-*/version*
-	Versions, as JSON: etcd's that it behaves as, and its own.
+Client URLs serve these paths. Metrics URLs serve only */health*, */livez*, */readyz* and */metrics*.
+Peer URLs serve */members* and */version*.
 
 */health*
-	200 and health *true*, or 503 with the reason, as etcd. It fails unless a linearizable read
-	succeeds within 5 s; *?serializable=true* skips that read. *?exclude=NOSPACE* ignores that alarm.
+	200 if a linearizable read succeeds within 5 seconds and no alarm is active; otherwise 503.
+	*?serializable=true* skips the linearizable read, and *?exclude=NOSPACE* ignores that alarm.
 
 */livez*, */readyz*
-	200 or 503; *?verbose* lists the checks, *?exclude=NAME* leaves one out. Each check has a path of
-	its own below */readyz*, and *serializable\_read* one below */livez*.
+	200 or 503. *?verbose* lists the checks, and *?exclude=NAME* skips one. */readyz/*_NAME_ and
+	*/livez/serializable\_read* run a single check.
 
 */metrics*
-	What was counted, for Prometheus, under etcd's names; what etcd has not begins with _moat\__.
+	Prometheus metrics, under etcd's names or with the prefix moat\_.
 
-*/v3/kv/range* and the like
-	A POST with a JSON body is a call of that method, as etcd's gateway has it: 64-bit numbers are
-	strings, bytes base64. Also below */v3beta/*, and with *--enable-v3alpha* below */v3alpha/*. A
-	login token goes into the header _Authorization_. Each such path is a WebSocket, too (GET with
-	_Upgrade_): messages are the body's objects and the answer's lines, the token stands in the
-	subprotocol, _Bearer, TOKEN_.
+*/version*, */debug/vars*
+	The etcd and moat versions, and the Raft status.
 
-*/debug/vars*
-	Where raft stands, as JSON.
+*/v3/*, */v3beta/*
+	etcd's JSON gateway. Pass a token in the _Authorization_ header. Each path also accepts
+	WebSocket connections, with the token in the subprotocol: _Bearer, TOKEN_.
 
-On the URLs of *--listen-metrics-urls*: */metrics*, */health*, */livez* and */readyz*.
+# EXIT STATUS
 
-On the peer URLs, as etcd: */members*, the member list as JSON, and */version*.
+0 after a signal or removal from the cluster. 1 for invalid settings, damaged data or a failed disk
+write. 2 for an invalid command line.
 
 # EXAMPLES
 
-Serve other machines:
+Run one server with mutual TLS, and write a key:
 
 ```
-moat server --name one --data-dir /var/lib/moat \\
-    --listen-client-urls http://10.0.0.1:2379 \\
-    --advertise-client-urls http://10.0.0.1:2379
+moat pki init
+moat pki issue m1 --profile member --host 10.0.0.1
+moat pki issue root --profile client
+moat server --name m1 --pki pki/issued/m1 &
+moat ctl --endpoints https://10.0.0.1:2379 --cacert pki/servers.pem \\
+    --cert pki/issued/root/cert.pem --key pki/issued/root/key.pem \\
+    put greeting hello
 ```
 
-The same from a file:
+Start the first of three members. Issue certificates for m2 and m3 in the same way, copy each member's
+files to its /etc/moat/pki, and start it with its own name and address:
 
 ```
-name: one
+peers=m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380
+peers=$peers,m3=https://10.0.0.3:2380
+moat server --name m1 --data-dir /var/lib/moat --pki /etc/moat/pki \\
+    --listen-peer-urls https://10.0.0.1:2380 \\
+    --initial-advertise-peer-urls https://10.0.0.1:2380 \\
+    --initial-cluster "$peers"
+```
+
+The same settings in a configuration file:
+
+```
+name: m1
 data-dir: /var/lib/moat
-listen-client-urls: http://10.0.0.1:2379
-advertise-client-urls: http://10.0.0.1:2379
+pki: /etc/moat/pki
+listen-peer-urls: https://10.0.0.1:2380
+initial-advertise-peer-urls: https://10.0.0.1:2380
+initial-cluster: m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380,m3=https://10.0.0.3:2380
 ```
 
-On a Unix socket. Who may write to it may connect; the umask says who that is (022: this user, 007: its
-group, too):
-
-```
-moat server --listen-client-urls unix:///run/moat/moat.sock \\
-    --advertise-client-urls unix:///run/moat/moat.sock
-```
-
-Go on alone with all data when the other voting members are gone for good (never while one of them
-runs). It logs a line for each member that it drops; given once more, the flag does nothing:
-
-```
-moat server --name one --data-dir /var/lib/moat --force-new-cluster
-```
-
-Is it well?
-
-```
-curl --fail http://127.0.0.1:2379/health
-```
-
-Read the key _hello_ with nothing but curl:
+Read the key _hello_ from a local server through the JSON gateway:
 
 ```
 curl -d '{"key":"aGVsbG8="}' http://127.0.0.1:2379/v3/kv/range
 ```
 
+Serve on a Unix socket that the server's group can use:
+
+```
+umask 007
+moat server --listen-client-urls unix:///run/moat/moat.sock \\
+    --advertise-client-urls unix:///run/moat/moat.sock
+```
+
 # SEE ALSO
 
-*moat*(1), *etcdctl*(1)
+*moat*(1), *moat-pki*(1), *moat-recover*(1), docs/howto/secure-cluster.md, docs/reference/operations.md

@@ -3,29 +3,35 @@
 import os
 import re
 import shutil
+from pathlib import Path
 
 from certificates import Certificates
 from harness import MOAT, LeftOut, check, free_port, has, run, same, test
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKOUT = os.path.dirname(os.path.dirname(HERE))
-INSTALLED = {
-    "bin/moat",
-    "share/bash-completion/completions/moat",
-    "share/fish/vendor_completions.d/moat.fish",
-    "share/man/man1/moat-cfssl.1",
-    "share/man/man1/moat-ctl.1",
-    "share/man/man1/moat-gateway.1",
-    "share/man/man1/moat-grpc-proxy.1",
-    "share/man/man1/moat-pki.1",
-    "share/man/man1/moat-proxy.1",
-    "share/man/man1/moat-relay.1",
-    "share/man/man1/moat-tunnel.1",
+COMMAND_PAGES = [
+    "cfssl", "ctl", "ctl-v2", "doctor", "etcd-ca", "etcdutl", "gateway", "grpc-proxy", "import", "pki",
+    "proxy", "recover", "relay", "tunnel", "verify",
+]
+MAN_PAGES = {
+    *(f"share/man/man1/moat-{command}.1" for command in COMMAND_PAGES),
     "share/man/man1/moat.1",
     "share/man/man8/moat-hub.8",
     "share/man/man8/moat-server.8",
+}
+MAN_LINKS = {f"share/man/man1/moat-{command}.1" for command in ("cfssljson", "help", "version")}
+DOCUMENTS = {
+    *("README.md", "SECURITY.md", "CHANGELOG.md"),
+    *(str(path.relative_to(CHECKOUT)) for path in Path(CHECKOUT, "docs").rglob("[!.]*") if path.is_file()),
+}
+PROGRAM_FILES = {
+    "bin/moat",
+    "share/bash-completion/completions/moat",
+    "share/fish/vendor_completions.d/moat.fish",
     "share/zsh/site-functions/_moat",
 }
+INSTALLED = PROGRAM_FILES | MAN_PAGES | MAN_LINKS | {"share/doc/moat/" + name for name in DOCUMENTS}
 PACKAGES = {"moat-etcd": ["etcd", "etcdctl", "etcdutl", "etcd-ca"], "moat-cfssl": ["cfssl", "cfssljson"]}
 EXPOSURE_MAX = 2.0
 
@@ -56,7 +62,7 @@ def same_after(places, place):
         status, _, said = install(**places)
         same(status, 0, said)
     same(files_below(place), INSTALLED | {"bin/other"})
-    for name in INSTALLED:
+    for name in PROGRAM_FILES | MAN_PAGES | MAN_LINKS:
         check(os.path.getsize(os.path.join(place, name)) > 1000, name, "is next to empty")
     status, _, said = install("--remove", **places)
     same(status, 0, said)
@@ -95,13 +101,45 @@ def completion(scratch):
     same((status, out.decode()), (0, " ".join([*commands, "--help"]) + "\ngrant\n"), said)
 
 
-@test("moat help calls moat what its manual does, and names the manuals that are installed")
+def pages_named(text):
+    """The installed paths of the pages of moat that a text cites as NAME(SECTION)."""
+    found = re.findall(r"(moat[a-z0-9-]*)\*?\((\d)\)", text)
+    return {f"share/man/man{section}/{name}.{section}" for name, section in found}
+
+
+@test("moat help leads to moat(1), which names every installed man page; every command has a page")
 def help_and_manuals(_scratch):
     said = run([MOAT, "help"])[1].decode()
-    with open(os.path.join(CHECKOUT, "man/moat.1.scd"), encoding="utf-8") as f:
-        same(said.splitlines()[0], re.search("# NAME\n\n(.*)", f.read())[1])
-    named = {f"share/man/man{section}/{name}.{section}" for name, section in re.findall(r"([a-z-]+)\((\d)\)", said)}
-    same(named, {name for name in INSTALLED if "/man/" in name})
+    overview = Path(CHECKOUT, "man/moat.1.scd").read_text("utf-8")
+    same(said.splitlines()[0], re.search("# NAME\n\n(.*)", overview)[1])
+    check("share/man/man1/moat.1" in pages_named(said), said)
+    same(pages_named(said) - MAN_PAGES, set())
+    same(pages_named(overview), MAN_PAGES)
+    commands = {"moat-" + command for command in re.findall("(?m)^  ([a-z-]+)  ", said)}
+    same({Path(page).stem for page in MAN_PAGES | MAN_LINKS}, commands | {"moat", "moat-ctl-v2"})
+
+
+@test("the installed documents are complete, their links work, and they include what the man pages cite")
+def documents(scratch):
+    same(install(PREFIX=scratch.sub("place"))[0], 0)
+    root = Path(scratch.sub("place"), "share/doc/moat")
+    link = re.compile(r"\[([^][]*)\]\(([^)#\s]*)[^)\s]*\)")
+    broken = []
+    for name in sorted(DOCUMENTS):
+        source, text = (Path(top, name).read_text("utf-8") for top in (CHECKOUT, root))
+        same(link.sub(r"\1", text), link.sub(r"\1", source), name)
+        if name.endswith(".md"):
+            targets = [target for _, target in link.findall(text) if ":" not in target]
+            folder = (root / name).parent
+            broken += [(name, target) for target in targets if not (folder / target).exists()]
+            kept = [target for _, target in link.findall(source) if (folder / target).exists()]
+            same([target for target in kept if target not in targets], [], name)
+    for page in Path(CHECKOUT, "man").glob("*.scd"):
+        text = page.read_text("utf-8")
+        cited = re.findall(r"\bdocs/[\w./-]*[\w/]|\b[A-Z]+\.md", text)
+        broken += [(page.name, name) for name in cited if not (root / name).exists()]
+        broken += [(page.name, name) for name in pages_named(text) - MAN_PAGES]
+    same(broken, [])
 
 
 @test("make uninstall where nothing was installed says so")
@@ -146,7 +184,7 @@ def more_names(scratch):
         f.write("somebody else's")
     status, _, said = install(PREFIX=place, NAMES="cfssljson cfssl")
     same(status, 1)
-    has(said.decode(), "bin/cfssl is another program, and stays.")
+    has(said.decode(), "bin/cfssl is another program and was not replaced.")
     same(files_below(place), {"bin/cfssl"})
     same(install("--remove", PREFIX=place)[0], 1)
 

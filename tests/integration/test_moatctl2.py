@@ -347,9 +347,9 @@ def _(scratch):
         options = re.findall(r"(?:^   |, )(--?[a-zA-Z][-a-z0-9]*)", listed, re.M)
         return re.findall(r"^   ([-a-z]+) ", commands, re.M), set(options)
 
-    with open(os.path.join(os.path.dirname(__file__), "../../man/moat-ctl.1.scd"),
+    with open(os.path.join(os.path.dirname(__file__), "../../man/moat-ctl-v2.1.scd"),
               encoding="utf-8") as f:
-        manual = f.read().partition("# API 2")[2]
+        manual = f.read()
     with open(scratch.sub("completion"), "w", encoding="utf-8") as f:
         f.write(ctl("completion", "bash"))
     paths = [[]]

@@ -8,10 +8,8 @@ static const char about[] =
     "moat - an etcd-compatible key-value store\n\n"
     "When run under the name etcd, moat behaves as `moat server`. Under the names\n"
     "etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, it behaves as the commands\n"
-    "ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel. For details, see the manual\n"
-    "pages moat(1), moat-ctl(1), moat-cfssl(1), moat-pki(1), moat-relay(1),\n"
-    "moat-tunnel(1), moat-proxy(1), moat-gateway(1), moat-grpc-proxy(1), moat-hub(8)\n"
-    "and moat-server(8), which `make install` and the package install.";
+    "ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel. The manual page moat(1) lists\n"
+    "the page of each command, such as moat-server(8) and moat-ctl(1).";
 
 static const char about_doctor[] =
     "Diagnoses current and upcoming TLS failures, and prints the cause, rule and fix for each.\n\n"

@@ -19,7 +19,7 @@ static void assert_told(const char *before, const char *name)
     char word[64];
     snprintf(word, sizeof(word), "%s%s*", before, name);
     if (!memmem(page.p, page.n, word, strlen(word)))
-        fail_msg("man/moat.1.scd lacks %s", word);
+        fail_msg("man/moat-etcd-ca.1.scd lacks %s", word);
 }
 
 static void the_manual_has_every_command_and_flag(void **state)

@@ -1,0 +1,124 @@
+moat-ctl-v2(1)
+
+# NAME
+
+moat-ctl-v2 - command-line client for etcd's v2 API
+
+# SYNOPSIS
+
+*ETCDCTL\_API=2 moat ctl* [_OPTION_ ...] _COMMAND_ [_ARGUMENT_ ...]
+
+# DESCRIPTION
+
+With *ETCDCTL\_API=2*, *moat ctl* has the commands, output and exit codes of etcdctl 3.4's v2 mode.
+Without the variable, a command or option that exists only in v2 selects this mode, such as *ls* or
+*get --quorum*. The v2 and v3 APIs have separate keys, users and roles.
+
+The client first asks the cluster for its members' URLs, and then tries them in order. It never retries
+a write that a server may have received. An endpoint without a scheme uses https if TLS files are given.
+
+# COMMANDS
+
+*get* <key> [*--quorum*] [*--sort*]
+	Print a value. *--quorum* (*-q*) makes the read linearizable.
+
+*ls* [key] [*--recursive*] [*-p*] [*--sort*] [*--quorum*]
+	List a directory, except names that begin with \_. *-r* is short for *--recursive*, and *-p*
+	appends a slash to directories.
+
+*set*, *mk*, *update* <key> [value] [*--ttl* seconds]
+	Write a key; the value defaults to standard input. *mk* requires that the key does not exist, and
+	*update* that it does. *set* performs a compare-and-swap with *--swap-with-value* or
+	*--swap-with-index*. With *--in-order*, *mk* creates a sequentially numbered key in the directory.
+
+*setdir*, *mkdir*, *updatedir* <key> [*--ttl* seconds]
+	*setdir* creates a directory, replacing a key if necessary. *mkdir* fails if the name exists.
+	*updatedir* sets a directory's TTL.
+
+*rm*, *rmdir* <key>
+	Remove a key or, with *rmdir*, also an empty directory. *rm* accepts *--dir* and *--recursive*, and
+	performs a compare-and-delete with *--with-value* or *--with-index*.
+
+*watch* <key> [*--forever*] [*--recursive*] [*--after-index* index]
+	Print the next change, or every change with *--forever* (*-f*).
+
+*exec-watch* <key> [*--recursive*] [*--after-index* index] -- <command>
+	Start the command for each change, without waiting for it. The command gets *ETCD\_WATCH\_ACTION*,
+	*ETCD\_WATCH\_KEY*, *ETCD\_WATCH\_VALUE* and *ETCD\_WATCH\_MODIFIED\_INDEX* in its environment.
+
+*cluster-health* [*--forever*]
+	Check the health of each member, once or every 10 seconds.
+
+*member list*, *member add* <name> <peerURL>, *member remove* <ID>, *member update* <ID> <peerURLs>
+	List or change the members.
+
+*backup* *--data-dir* _DIR_ *--backup-dir* _NEW_ [*--wal-dir* _DIR_] [*--backup-wal-dir* _DIR_]
+	Copy the v2 and v3 data into a new data directory; *--with-v3* is implied. A server started on _NEW_
+	forms a new single-member cluster, even without *--force-new-cluster*.
+	Set its peer URLs with *member update*. A failed backup leaves
+	_NEW_/backup.part.
+
+	If a server is running on _DIR_, *--endpoints* must point to it. With v3 authentication,
+	*--username* must name a v3 root user.
+
+*user add* <user>[:<password>], *user passwd*, *user get*, *user remove* <user>, *user list*
+	Manage users. A missing password is read from the terminal or standard input.
+
+*user grant*, *user revoke* <user> *--roles* <role>,...
+	Grant or revoke roles.
+
+*role add*, *role get*, *role remove* <role>, *role list*
+	Manage roles. A new role has no permissions.
+
+*role grant*, *role revoke* <role> *--path* <path> *--read*|*--write*|*--readwrite*|*--rw*
+	Grant or revoke access to a key, or to a prefix followed by \*.
+
+*auth enable*, *auth disable*
+	Enable or disable v2 authentication. Enabling it requires a user named root.
+
+# OPTIONS
+
+Global options go before the command, or after it where they cannot be mistaken for an argument. The first
+five groups can also be set as variables, such as *ETCDCTL\_CA\_FILE*; an option overrides its variable.
+
+*--endpoints*, *--endpoint*, *--peers*, *-C*
+	Comma-separated server URLs (default: http://127.0.0.1:2379,http://127.0.0.1:4001).
+
+*--ca-file*, *--cert-file*, *--key-file*
+	The CA bundle, client certificate and key.
+
+*--discovery-srv* (*-D*), *--discovery-srv-name*, *--discovery-srv-require-domain*, *--insecure-discovery*
+	Read the endpoints from SRV records, as in *moat-ctl*(1). Without *--insecure-discovery*, only https
+	endpoints are used, and their certificates are verified against the domain instead of the host.
+
+*--username* (*-u*)
+	Log in as name[:password].
+
+*--ssh-url*, *--ssh-id*, *--ssh-hostkey*, *--ssh-command*, *--ssh-try-loopback-names*
+	Connect through SSH, as in *moat-ctl*(1).
+
+*--no-sync*
+	Use only the given endpoints, for example when they are proxies.
+
+*--output* (*-o*)
+	The output format: simple, extended or json.
+
+*--timeout*, *--total-timeout*
+	The timeouts for the start of a response (default: 2s), and for a command other than a watch (5s).
+
+*--debug*
+	Print a curl command for each request. Unless the program is named *etcdctl*, also report whether
+	DNSSEC validated the SRV records.
+
+*--version* (*-v*)
+	Print the version.
+
+# EXIT STATUS
+
+1 for an invalid command line, or a failed member, user, role or backup command. 2 if the first connection
+fails. 3 for an unknown command. 4 if a key request fails, or *cluster-health* cannot list the members.
+5 if a member is unhealthy.
+
+# SEE ALSO
+
+*moat-ctl*(1), docs/reference/v2-api.md

@@ -1,0 +1,51 @@
+moat-doctor(1)
+
+# NAME
+
+moat-doctor - diagnose TLS and SSH problems
+
+# SYNOPSIS
+
+*moat doctor* *tls*|*ssh* [_OPTION_ ...]
+
+# DESCRIPTION
+
+*moat doctor* reports each problem with its location, its cause, the violated rule and a fix. The
+exit status is 1 if it finds a problem.
+
+With *--write-out* *json* (*-w*), the command prints a list named _findings_. Each finding has a stable _id_,
+a _severity_ (_error_ or _warning_), _where_, _cause_, _rule_ and _fix_.
+
+# COMMANDS
+
+*doctor tls* [*--endpoint* _URL_] [*--cert* _FILE_ *--key* _FILE_] [*--cacert* _FILE_] [*--crl* _FILE_]
+	Check that the client certificate matches its key, was issued by the CA, and is not revoked.
+	With *--endpoint*, also connect to that server and verify its certificate.
+
+	With *--server*, check offline that *--cert* is a valid server certificate for *--endpoint*.
+	*--cert* and *--key* then accept comma-separated lists.
+
+*doctor ssh* [*--user* _NAME_] [*--hub*] [_FILE_ ...] [-- ssh _ARGUMENT_ ...]
+	Find lines in OpenSSH's files that cannot work, such as misspelled or overridden keywords.
+	An ssh command line is checked against the configuration. Each _FILE_ is recognized by its
+	name, or given with *--sshd-config* (*-f*), *--authorized-keys*, *--ssh-config* (*-F*) or
+	*--known-hosts*. By default, the four standard files are read.
+
+	The command also reports what sshd still allows a tunnel-only key to do, such as open a
+	shell. Keys are assumed to log in as *--user*, or as the owner of their file.
+
+	With *--hub*, the command instead reports the keys that *moat-hub*(8) would reject. Account rules are
+	checked only with *--user*, or for a file in its owner's ~/.ssh.
+
+# EXAMPLES
+
+Find out why a server rejects a client certificate:
+
+```
+moat doctor tls --endpoint https://etcd-1:2379 --cacert ca.pem \\
+    --cert client.pem --key client.key
+```
+
+# SEE ALSO
+
+*moat*(1), docs/howto/troubleshooting.md

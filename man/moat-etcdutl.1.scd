@@ -1,0 +1,33 @@
+moat-etcdutl(1)
+
+# NAME
+
+moat-etcdutl - work on snapshots and stopped members
+
+# SYNOPSIS
+
+*moat etcdutl* _COMMAND_ [*-w* simple|json|table|fields] [_OPTION_ ...]
+
+# COMMANDS
+
+*snapshot status* _FILE_
+	Print a snapshot's hash, revision, key count and size.
+
+*snapshot restore* _FILE_ *--data-dir* _DIR_
+	Create a data directory from a snapshot. The options are etcdutl's; *--help* lists them.
+
+*hashkv* _FILE_ [*--rev* _N_]
+	Print the hash of the key history.
+
+*defrag* *--data-dir* _DIR_
+	Shrink a stopped member's database.
+
+*migrate* *--data-dir* _DIR_ *--target-version* _X.Y_
+	Check the data directory without changing it. moat's data needs no migration.
+
+*completion* _SHELL_, *version*
+	Print a completion script, or the version.
+
+# SEE ALSO
+
+*moat*(1), docs/howto/backup-and-restore.md

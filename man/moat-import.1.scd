@@ -1,0 +1,50 @@
+moat-import(1)
+
+# NAME
+
+moat-import - create a data directory from etcd's data
+
+# SYNOPSIS
+
+*moat import* *--snapshot* _FILE_ | *--from* _URL_ [_OPTION_ ...]
+
+# DESCRIPTION
+
+*moat import* imports keys, revisions, leases, users, roles and alarms from etcd 3.4 to 3.7, or from
+moat. It also accepts the flags of *moat-server*(8); start the server with the same flags afterwards.
+
+# OPTIONS
+
+*--snapshot* _FILE_
+	Import a snapshot file.
+
+*--skip-hash-check*
+	Accept a file without a checksum, such as _DIR_/member/snap/db of a stopped etcd. With
+	*--data-dir* _DIR_, that directory is converted in place, and etcd's files are kept in
+	_DIR_/etcd-backup.
+
+*--bump-revision* _N_ *--mark-compacted*
+	Increase the revision by _N_, and mark all earlier revisions as compacted.
+
+*--from* _URL_ [*--until-level*]
+	Import from a running server, then replicate its changes until SIGINT or SIGTERM.
+	*--until-level* exits once the copy has caught up. The server must first respond within ten
+	seconds; later outages are retried indefinitely.
+
+*--from-user* _NAME_:_PASSWORD_, *--from-cacert*, *--from-cert*, *--from-key*
+	Credentials and TLS files for *--from*.
+
+*--ssh-url*, *--ssh-hostkey*, *--ssh-id*, *--ssh-command*, *--ssh-try-loopback-names*
+	Connect to *--from* through SSH, as in *moat-ctl*(1).
+
+*--v2* [*--v2-hidden* _KEY_,...]
+	Copy the v2 keys and directories of *--from*, with their remaining TTLs. Names that begin with
+	\_ are copied only if *--v2-hidden* lists them. Users, roles and indexes are not copied.
+	Existing keys are never overwritten.
+
+*--to* _URL_, *--to-user*, *--to-cacert*, *--to-cert*, *--to-key*
+	With *--v2*, write to this running server instead of a data directory.
+
+# SEE ALSO
+
+*moat-verify*(1), docs/howto/migrate-from-etcd.md

@@ -1,0 +1,33 @@
+moat-verify(1)
+
+# NAME
+
+moat-verify - compare the keys of two running servers
+
+# SYNOPSIS
+
+*moat verify* *--against* _URL_ [*--endpoint* _URL_] [*--rev* _N_]
+
+# DESCRIPTION
+
+*moat verify* compares two moat or etcd servers at revision _N_, by default the lower of their
+current revisions. It prints the first key that differs.
+
+# OPTIONS
+
+*--against-user* _NAME_:_PASSWORD_, *--against-cacert*, *--against-cert*, *--against-key*
+	Credentials and TLS files for *--against*.
+
+*--ssh-url*, *--ssh-hostkey*, *--ssh-id*, *--ssh-command*, *--ssh-try-loopback-names*
+	Connect to *--against* through SSH, as in *moat-ctl*(1).
+
+*--user*, *--cacert*, *--cert*, *--key*
+	Credentials and TLS files for *--endpoint* (default: 127.0.0.1:2379).
+
+# EXIT STATUS
+
+0 if the keys are equal, 1 if they differ, 2 if the comparison failed.
+
+# SEE ALSO
+
+*moat-import*(1)
