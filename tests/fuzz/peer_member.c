@@ -23,8 +23,8 @@ struct bench {
     struct sim_disk *disk;
     struct storage *storage;
     struct node_links links;
-    struct quorum_server servers[1 + OTHERS];
-    struct quorum_beginning beginning;
+    struct consensus_server servers[1 + OTHERS];
+    struct consensus_bootstrap beginning;
     struct buf command;
     struct node node;
     struct peers peers;
@@ -97,7 +97,7 @@ static void make_beginning(struct bench *b)
     struct slice texts[1 + OTHERS];
     struct buf body = {0};
     for (size_t i = 0; i <= OTHERS; i++) {
-        b->servers[i] = (struct quorum_server){FIRST + i, urls[i]};
+        b->servers[i] = (struct consensus_server){FIRST + i, urls[i]};
         texts[i] = slice_str(urls[i]);
         members[i] = (struct pb_member){.id = FIRST + i, .peer_urls = &texts[i], .peer_urls_n = 1};
     }
@@ -106,7 +106,7 @@ static void make_beginning(struct bench *b)
     raft_request_begin(&b->command, 1);
     raft_request_embed(&b->command, RAFT_REQUEST_MEMBER_BEGIN, buf_slice(&body));
     buf_fini(&body);
-    b->beginning = (struct quorum_beginning){b->servers, 1 + OTHERS, buf_slice(&b->command)};
+    b->beginning = (struct consensus_bootstrap){b->servers, 1 + OTHERS, buf_slice(&b->command)};
     b->links = (struct node_links){.id = FIRST,
                                    .address = urls[0],
                                    .beginning = &b->beginning,
@@ -178,8 +178,8 @@ static void begin(struct bench *b)
                                       .on_state = on_state,
                                       .on_removed = on_removed},
                               .env = &b->node.env};
-    list_init(&b->peers.inlets);
-    list_init(&b->peers.sources);
+    list_init(&b->peers.receivers);
+    list_init(&b->peers.snapshot_sends);
     for (size_t i = 0; i < ARRAY_LEN(b->others); i++)
         connect_other(b, i);
 }
@@ -215,12 +215,12 @@ static void pass_ms(struct bench *b, uint64_t ms)
 /* Another member votes for it, first on trial. */
 static void lead(struct bench *b)
 {
-    pass_ms(b, 3 * QUORUM_ELECTION_MS);
+    pass_ms(b, 3 * CONSENSUS_ELECTION_MS);
     for (unsigned trial = 2; trial-- > 0;) {
         struct raft_message m = {.type = RAFT_REQUEST_VOTE_RESULT};
         struct buf vote = {0};
         m.request_vote_result =
-            (struct raft_request_vote_result){.term = quorum_term(b->node.quorum) + trial,
+            (struct raft_request_vote_result){.term = consensus_term(b->node.consensus) + trial,
                                               .vote_granted = true,
                                               .pre_vote = trial,
                                               .capacity = UINT16_MAX};
@@ -229,18 +229,18 @@ static void lead(struct bench *b)
         buf_fini(&vote);
         turn(b);
     }
-    must(quorum_is_leader(b->node.quorum));
+    must(consensus_is_leader(b->node.consensus));
 }
 
 static void end(struct bench *b)
 {
     for (size_t i = 0; i < ARRAY_LEN(b->others); i++)
         hang_up(&b->others[i]);
-    fetch_close(b->peers.fetch);
-    sources_close(&b->peers);
+    snapshot_recv_close(b->peers.snapshot_recv);
+    snapshot_send_close_all(&b->peers);
     worker_drain(b->node.env.workers, QUEUE_POOL);
-    for (size_t i = 0; i < b->peers.guest_n; i++)
-        free(b->peers.guests[i].urls);
+    for (size_t i = 0; i < b->peers.announced_n; i++)
+        free(b->peers.announced[i].urls);
     node_stop(&b->node);
     storage_close(b->storage);
     sim_disk_free(b->disk);

@@ -20,7 +20,7 @@ void background_propose(struct member *m, uint32_t field, const struct wire_mess
     wire_encode(type, request, &body);
     raft_request_begin(&entry, ++m->next_id);
     raft_request_embed(&entry, field, buf_slice(&body));
-    quorum_propose(m->quorum, &entry, NULL);
+    consensus_propose(m->consensus, &entry, NULL);
     buf_fini(&body);
 }
 
@@ -33,7 +33,7 @@ void background_raise_no_space(struct member *m)
                                  .member_id = m->id.member,
                                  .alarm = PB_ALARM_TYPE_NOSPACE};
     uint64_t now = env_now_ns(m->env);
-    if (now < m->next_alarm_ns || !quorum_is_leader(m->quorum))
+    if (now < m->next_alarm_ns || !consensus_is_leader(m->consensus))
         return;
     m->next_alarm_ns = now + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
     background_propose(m, RAFT_REQUEST_ALARM, &wire_alarm_request, &r);
@@ -86,7 +86,7 @@ static bool propose_lease_entry(void *arg, struct lessor_proposal *of, uint32_t 
  * every lease by one election timeout. */
 void background_lead(struct member *m, bool leads)
 {
-    uint64_t election_ms = m->opt.election_ms ? m->opt.election_ms : QUORUM_ELECTION_MS;
+    uint64_t election_ms = m->opt.election_ms ? m->opt.election_ms : CONSENSUS_ELECTION_MS;
     const struct lessor_ops ops = {.propose = propose_lease_entry,
                                    .arg = m,
                                    .checkpoint_ns = m->opt.lease_checkpoint_ns,
@@ -143,7 +143,7 @@ static int64_t compacted(void *arg)
 static bool leads(void *arg)
 {
     struct member *m = arg;
-    return quorum_is_leader(m->quorum) && !m->stopped[0];
+    return consensus_is_leader(m->consensus) && !m->stopped[0];
 }
 
 static void compact(void *arg, int64_t revision)

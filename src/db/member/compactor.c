@@ -21,7 +21,7 @@ static uint64_t at_most_an_hour(int64_t period)
     return (uint64_t)period < COMPACTOR_HOUR_NS ? (uint64_t)period : COMPACTOR_HOUR_NS;
 }
 
-static void write_down(struct compactor *c)
+static void record_revision(struct compactor *c)
 {
     int64_t now = c->opt.revision(c->opt.arg);
     buf_append(&c->revisions, &now, sizeof(now));
@@ -29,7 +29,7 @@ static void write_down(struct compactor *c)
         buf_consume(&c->revisions, sizeof(now));
 }
 
-static void ask(struct compactor *c, int64_t revision)
+static void request_compaction(struct compactor *c, int64_t revision)
 {
     log_info(c->opt.env->log, "compactor.compact", "revision", I64(revision), "mode",
              STR(c->opt.by_revision ? "revision" : "periodic"));
@@ -46,16 +46,16 @@ static void step_by_time(struct compactor *c)
     if (c->opt.leads(c->opt.arg) && due && oldest != c->last) {
         c->wait_ns = at_most_an_hour(c->opt.retention); /* the first time it is the whole period */
         c->succeeded_ns = now;
-        ask(c, oldest);
+        request_compaction(c, oldest);
     }
-    write_down(c);
+    record_revision(c);
 }
 
 static void step_by_count(struct compactor *c)
 {
     int64_t revision = c->opt.revision(c->opt.arg) - c->opt.retention;
     if (c->opt.leads(c->opt.arg) && revision > 0 && revision != c->last)
-        ask(c, revision);
+        request_compaction(c, revision);
 }
 
 static void step(struct timer *t)
@@ -88,7 +88,7 @@ struct compactor *compactor_new(const struct compactor_options *opt)
             c->step_ns = COMPACTOR_STEP_MIN_NS;
         c->wait_ns = (uint64_t)opt->retention;
         c->revisions_max = (size_t)((uint64_t)opt->retention / c->step_ns) + 1;
-        write_down(c);
+        record_revision(c);
     }
     env_after(opt->env, &c->timer, c->step_ns);
     return c;

@@ -41,7 +41,7 @@ struct conflict {
     struct err warning;
 };
 
-static struct contact *find(const struct conflict *c, uint64_t id)
+static struct contact *find_contact(const struct conflict *c, uint64_t id)
 {
     for (size_t i = 0; i < c->n; i++)
         if (c->contacts[i]->id == id)
@@ -66,7 +66,7 @@ static struct contact *evict(struct conflict *c)
 /* NULL: there are too many. */
 static struct contact *contact_of(struct conflict *c, uint64_t id)
 {
-    struct contact *p = find(c, id);
+    struct contact *p = find_contact(c, id);
     if (p)
         return p;
     if (c->n < ARRAY_LEN(c->contacts))
@@ -96,18 +96,18 @@ static void add_mark(void *history, const struct wal_entry *e, uint64_t nonce)
 
 static void describe(const struct conflict *c, struct lineage *out)
 {
-    const struct quorum *q = c->member->quorum;
-    *out = (struct lineage){.unused =
-                                quorum_last_index(q) <= LINEAGE_FOUNDING_ENTRIES && !is_restored(c),
+    const struct consensus *q = c->member->consensus;
+    *out = (struct lineage){.unused = consensus_last_index(q) <= LINEAGE_FOUNDING_ENTRIES &&
+                                      !is_restored(c),
                             .lost = has_lost_data(c),
-                            .has_leader = quorum_leader(q) != 0,
-                            .applied = quorum_applied(q),
-                            .applied_term = quorum_applied_term(q),
+                            .has_leader = consensus_leader(q) != 0,
+                            .applied = consensus_applied(q),
+                            .applied_term = consensus_applied_term(q),
                             .raise = state_level_mark(c->member->state).mark,
                             .history = c->history,
                             .runs = c->runs.durable.own};
     uint64_t last = c->history.n > 0 ? c->history.marks[c->history.n - 1].index : 0;
-    quorum_each_mark(q, last + 1, add_mark, &out->history);
+    consensus_each_mark(q, last + 1, add_mark, &out->history);
 }
 
 static void report_to(struct conflict *c, const struct contact *p, struct lineage *own)
@@ -119,7 +119,7 @@ static void report_to(struct conflict *c, const struct contact *p, struct lineag
     own->seen = runs_sighting(&c->runs.now, p->id);
     buf_append_u8(&message, MEMBER_MESSAGE_LINEAGE);
     lineage_encode(own, &message);
-    quorum_say(c->member->quorum, p->id, buf_slice(&message));
+    consensus_send(c->member->consensus, p->id, buf_slice(&message));
 }
 
 static void report_to_all(struct conflict *c)
@@ -168,13 +168,13 @@ static bool is_sound(const struct contact *p)
  * leader may remove the others. */
 static void note_sighting(struct conflict *c, const struct contact *p)
 {
-    const struct quorum *q = c->member->quorum;
+    const struct consensus *q = c->member->consensus;
     const struct run_list *runs = &p->report.runs;
     if (!p->reported || !is_sound(p) || p->report.unused || !has_current_run(runs))
         return;
     struct sighting was = runs_sighting(&c->runs.now, p->id);
-    uint64_t match = quorum_match(q, p->id);
-    uint64_t index = match < quorum_committed(q) ? match : quorum_committed(q);
+    uint64_t match = consensus_match(q, p->id);
+    uint64_t index = match < consensus_committed(q) ? match : consensus_committed(q);
     index = index > p->report.applied ? index : p->report.applied;
     struct sighting now = {p->id, runs->first + runs->n - 1, runs->v[runs->n - 1].nonce,
                            index > was.index ? index : was.index};
@@ -199,7 +199,8 @@ static bool has_unsaved_sightings(const struct conflict *c)
 static bool has_seen_more(const struct conflict *c, const struct contact *p)
 {
     const struct members *ms = state_members(c->member->state);
-    bool member = ms->n == 0 || members_find(ms, p->id) || quorum_knows(c->member->quorum, p->id);
+    bool member =
+        ms->n == 0 || members_find(ms, p->id) || consensus_has_server(c->member->consensus, p->id);
     return member && p->reported && !run_list_contains(&c->runs.durable.own, p->report.seen);
 }
 
@@ -215,7 +216,7 @@ static bool predates_restore(const struct conflict *c, const struct contact *p)
 static enum divergence find_divergence(const struct conflict *c, const struct contact *p,
                                        const struct lineage *own)
 {
-    const struct quorum *q = c->member->quorum;
+    const struct consensus *q = c->member->consensus;
     const struct lineage *other = &p->report;
     if (predates_restore(c, p))
         return DIVERGENCE_ORIGIN;
@@ -224,7 +225,7 @@ static enum divergence find_divergence(const struct conflict *c, const struct co
         enum divergence d = lineage_compare(own, other);
         if (d != DIVERGENCE_NONE)
             return d;
-        agrees = agrees && quorum_agrees(q, other->applied, other->applied_term) &&
+        agrees = agrees && consensus_term_matches(q, other->applied, other->applied_term) &&
                  !unmarked_contradicts(&c->member->unmarked, other);
     }
     return agrees ? DIVERGENCE_NONE : DIVERGENCE_LOG;
@@ -244,7 +245,7 @@ static void advise_self(const struct conflict *c, struct err *out)
     enum loss loss = LOSS_OLDER;
     bool first_run = c->runs.now.own.first + c->runs.now.own.n <= 2; /* no copy is that young */
     if (first_run || c->runs.now.seen_n == 0 ||
-        quorum_last_index(m->quorum) <= LINEAGE_FOUNDING_ENTRIES)
+        consensus_last_index(m->consensus) <= LINEAGE_FOUNDING_ENTRIES)
         loss = is_restored(c) ? LOSS_RESTORED : LOSS_EMPTY;
     advise_own_loss(out, m->id.member, c->runs.now.witness, loss, m->opt.log_dir);
 }
@@ -259,7 +260,7 @@ static void on_stopping(struct timer *t)
 static void admit_loss(struct conflict *c, uint64_t witness)
 {
     struct member *m = c->member;
-    bool alone = quorum_majority(m->quorum).voters == 1; /* it would go on committing */
+    bool alone = consensus_quorum(m->consensus).voters == 1; /* it would go on committing */
     c->runs.now.witness = witness;
     c->isolated = c->blocked = true;
     c->warning = (struct err){0};
@@ -306,11 +307,11 @@ static bool yields_to(const struct conflict *c, const struct contact *p)
     return p->rival || (has_seen_more(c, p) && (p->report.has_leader || founded_again));
 }
 
-static void sum_up(struct conflict *c)
+static void update_status(struct conflict *c)
 {
     const struct member *m = c->member;
     const struct members *ms = state_members(m->state);
-    struct quorum_majority majority = quorum_majority(m->quorum);
+    struct consensus_quorum majority = consensus_quorum(m->consensus);
     size_t excluded = 0;
     c->isolated = false;
     c->warning = (struct err){0};
@@ -321,7 +322,7 @@ static void sum_up(struct conflict *c)
         if (is_sound(p) || (silent && (divergence_of(p) != DIVERGENCE_NONE || !noted)))
             continue;
         advise(c, p, &c->warning);
-        excluded += quorum_is_voter(m->quorum, p->id);
+        excluded += consensus_is_voter(m->consensus, p->id);
         c->isolated = c->isolated || yields_to(c, p);
     }
     c->blocked = c->isolated || (excluded > 0 && excluded + majority.needed > majority.voters);
@@ -339,7 +340,7 @@ static bool check_all(struct conflict *c)
         changed = check_contact(c, c->contacts[i], &own) || changed;
     if (has_lost_data(c))
         return true;
-    sum_up(c);
+    update_status(c);
     return changed;
 }
 
@@ -390,15 +391,16 @@ static struct contact *meet(struct conflict *c, uint64_t id)
 
 void conflict_applied(struct conflict *c, const struct wal_entry *e)
 {
-    uint64_t nonce = quorum_mark_of(e);
+    uint64_t nonce = consensus_mark_of(e);
     bool founding = e->index == 1 && e->term == 1; /* a restored log begins in term 2 */
     if (nonce == 0 && !founding)
         return;
     if (founding)
         c->history.origin = HISTORY_FOUNDED;
     else
-        history_add(&c->history, (struct history_mark){e->index, e->term, nonce,
-                                                       quorum_applied_term(c->member->quorum)});
+        history_add(&c->history,
+                    (struct history_mark){e->index, e->term, nonce,
+                                          consensus_applied_term(c->member->consensus)});
     history_store(c->member->state, &c->history);
 }
 
@@ -410,21 +412,21 @@ void conflict_marked(struct conflict *c)
     report_to_all(c);
 }
 
-void conflict_found(struct conflict *c, uint64_t id, enum quorum_conflict kind)
+void conflict_found(struct conflict *c, uint64_t id, enum consensus_conflict kind)
 {
     struct contact *p = meet(c, id);
     if (!p)
         return;
     p->heard_ns = env_now_ns(c->member->env);
-    p->log_differs = p->log_differs || kind == QUORUM_LOG_DIFFERS;
-    p->log_shrank = p->log_shrank || kind == QUORUM_LOG_SHRANK;
+    p->log_differs = p->log_differs || kind == CONSENSUS_LOG_DIFFERS;
+    p->log_shrank = p->log_shrank || kind == CONSENSUS_LOG_SHRANK;
     if (check_all(c))
         report_to_all(c);
 }
 
 void conflict_connected(struct conflict *c, uint64_t to, bool up)
 {
-    struct contact *p = up ? meet(c, to) : find(c, to);
+    struct contact *p = up ? meet(c, to) : find_contact(c, to);
     struct lineage own;
     if (!p)
         return;
@@ -466,7 +468,7 @@ enum rc conflict_receive(struct conflict *c, uint64_t from, struct slice body)
 
 bool conflict_admits(const struct conflict *c, uint64_t from)
 {
-    struct contact *p = find(c, from);
+    struct contact *p = find_contact(c, from);
     if (!p || is_sound(p))
         return !c->isolated;
     p->heard_ns = env_now_ns(c->member->env);
@@ -506,7 +508,7 @@ enum rc conflict_start(struct conflict *c, struct err *err)
 {
     struct member *m = c->member;
     enum rc rc = runs_open(&c->runs, m->env, m->opt.log_dir, m->id.member,
-                           quorum_last_index(m->quorum), err);
+                           consensus_last_index(m->consensus), err);
     if (rc != RC_OK)
         return rc;
     bool has_others = state_members(m->state)->n != 1 || m->opt.joins;

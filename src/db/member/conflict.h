@@ -49,8 +49,8 @@ void conflict_halt(struct conflict *c);
 void conflict_free(struct conflict *c);
 
 void conflict_applied(struct conflict *c, const struct wal_entry *e);
-void conflict_marked(struct conflict *c); /* quorum_options.on_mark */
-void conflict_found(struct conflict *c, uint64_t id, enum quorum_conflict kind);
+void conflict_marked(struct conflict *c); /* consensus_options.on_mark */
+void conflict_found(struct conflict *c, uint64_t id, enum consensus_conflict kind);
 
 void conflict_connected(struct conflict *c, uint64_t to, bool up);
 void conflict_accepted(struct conflict *c, uint64_t from);

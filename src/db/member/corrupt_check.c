@@ -23,7 +23,7 @@ struct answer {
     uint64_t v2;
 };
 
-struct compare {
+struct corrupt_check {
     struct member *member;
     struct timer all;         /* at our revision */
     struct timer compactions; /* at the last one */
@@ -48,7 +48,7 @@ struct compare {
 
 struct question {
     struct list link;
-    struct compare *of;
+    struct corrupt_check *of;
     struct kv_hash hash;
     uint64_t from;
     uint64_t number;
@@ -56,7 +56,7 @@ struct question {
     uint64_t v2;
 };
 
-static void say_hash(const struct question *q)
+static void send_hash(const struct question *q)
 {
     const struct kv_hash_value *v = &q->hash.value;
     struct buf message = {0};
@@ -67,7 +67,7 @@ static void say_hash(const struct question *q)
     buf_append_u64(&message, (uint64_t)v->revision);
     buf_append_u8(&message, q->has_v2);
     buf_append_u64(&message, q->v2);
-    quorum_say(q->of->member->quorum, q->from, buf_slice(&message));
+    consensus_send(q->of->member->consensus, q->from, buf_slice(&message));
     buf_fini(&message);
 }
 
@@ -75,13 +75,13 @@ static void question_done(struct kv_hash *hash, enum rc rc)
 {
     struct question *q = CONTAINER_OF(hash, struct question, hash);
     if (rc == RC_OK)
-        say_hash(q);
+        send_hash(q);
     list_remove(&q->link);
     free(q);
 }
 
 /* Who is behind that revision or v2 index, or has compacted the revision, says nothing. */
-static enum rc asked(struct compare *c, uint64_t from, struct rd *r)
+static enum rc receive_hash_request(struct corrupt_check *c, uint64_t from, struct rd *r)
 {
     struct kv *kv = state_kv(c->member->state);
     bool known;
@@ -141,7 +141,7 @@ static bool differ(const struct answer *a, const struct answer *b)
 }
 
 /* Who says nothing of v2 cannot settle a dispute about it. */
-static bool is_v2_disputed(const struct compare *c)
+static bool is_v2_disputed(const struct corrupt_check *c)
 {
     for (size_t i = 1; i < c->n; i++)
         if (c->answers[i].has_v2 && c->answers[i].v2 != c->answers[0].v2)
@@ -150,7 +150,7 @@ static bool is_v2_disputed(const struct compare *c)
 }
 
 /* What more than half of all members say; NULL: there is no such answer. */
-static const struct answer *majority_answer(const struct compare *c)
+static const struct answer *majority_answer(const struct corrupt_check *c)
 {
     bool disputed = is_v2_disputed(c);
     for (const struct answer *a = c->answers; a < c->answers + c->n; a++) {
@@ -164,7 +164,7 @@ static const struct answer *majority_answer(const struct compare *c)
     return NULL;
 }
 
-static void judge_all(struct compare *c)
+static void check_all_hashes(struct corrupt_check *c)
 {
     const struct answer *right = majority_answer(c);
     bool split = false;
@@ -179,7 +179,7 @@ static void judge_all(struct compare *c)
 }
 
 /* As in etcd, one other member that differs is enough. */
-static void judge_ourselves(struct compare *c)
+static void check_own_hash(struct corrupt_check *c)
 {
     char sentence[ERR_TEXT_MAX];
     for (size_t i = 1; i < c->n; i++) {
@@ -197,7 +197,7 @@ static void judge_ourselves(struct compare *c)
     c->unproven = false;
 }
 
-static bool has_answered(const struct compare *c, uint64_t id)
+static bool has_answered(const struct corrupt_check *c, uint64_t id)
 {
     for (size_t i = 0; i < c->n; i++)
         if (c->answers[i].id == id)
@@ -206,20 +206,20 @@ static bool has_answered(const struct compare *c, uint64_t id)
 }
 
 /* Returns whether there are any. */
-static bool ask_the_silent(struct compare *c)
+static bool request_missing_hashes(struct corrupt_check *c)
 {
     struct member *m = c->member;
-    struct quorum_server all[MEMBERS_MAX];
+    struct consensus_server all[MEMBERS_MAX];
     struct buf message = {0};
     bool any = false;
-    c->members = quorum_servers(m->quorum, all, MEMBERS_MAX);
+    c->members = consensus_servers(m->consensus, all, MEMBERS_MAX);
     buf_append_u8(&message, MEMBER_MESSAGE_HASH);
     buf_append_u64(&message, c->number);
     buf_append_u64(&message, (uint64_t)c->ours.value.revision);
     buf_append_u64(&message, c->v2_index);
     for (size_t i = 0; i < c->members; i++)
         if (!has_answered(c, all[i].id)) {
-            quorum_say(m->quorum, all[i].id, buf_slice(&message));
+            consensus_send(m->consensus, all[i].id, buf_slice(&message));
             any = true;
         }
     buf_fini(&message);
@@ -228,24 +228,24 @@ static bool ask_the_silent(struct compare *c)
 
 static void on_round(struct timer *t)
 {
-    struct compare *c = CONTAINER_OF(t, struct compare, round);
-    if (c->rounds++ < ROUNDS_MAX && ask_the_silent(c)) {
+    struct corrupt_check *c = CONTAINER_OF(t, struct corrupt_check, round);
+    if (c->rounds++ < ROUNDS_MAX && request_missing_hashes(c)) {
         env_after(c->member->env, t, (uint64_t)AGAIN_MS * NS_PER_MS);
         return;
     }
     c->number = 0;
     if (c->unproven)
-        judge_ourselves(c);
-    else if (quorum_is_leader(c->member->quorum))
-        judge_all(c);
+        check_own_hash(c);
+    else if (consensus_is_leader(c->member->consensus))
+        check_all_hashes(c);
     if (c->at_compaction)
         log_info(c->member->env->log, "finished compaction hash check", "revision",
                  I64(c->compared), "members-checked", U64(c->n));
 }
 
-static void ours_done(struct kv_hash *hash, enum rc rc)
+static void own_hash_done(struct kv_hash *hash, enum rc rc)
 {
-    struct compare *c = CONTAINER_OF(hash, struct compare, ours);
+    struct corrupt_check *c = CONTAINER_OF(hash, struct corrupt_check, ours);
     c->hashing = false;
     if (rc != RC_OK) {
         c->unproven = false;
@@ -261,48 +261,49 @@ static void ours_done(struct kv_hash *hash, enum rc rc)
 }
 
 /* One comparison at a time, and that of our own data first. */
-static bool may_judge_all(const struct compare *c)
+static bool can_check_all(const struct corrupt_check *c)
 {
-    return !c->unproven && !c->hashing && c->number == 0 && quorum_is_leader(c->member->quorum);
+    return !c->unproven && !c->hashing && c->number == 0 &&
+           consensus_is_leader(c->member->consensus);
 }
 
-static void begin(struct compare *c, int64_t revision)
+static void begin(struct corrupt_check *c, int64_t revision)
 {
     bool known;
     c->at_compaction = revision == c->compared;
     c->hashing = true;
-    c->ours = (struct kv_hash){.done = ours_done};
+    c->ours = (struct kv_hash){.done = own_hash_done};
     enum etcd_error e = kv_hash_begin(state_kv(c->member->state), revision, &c->ours, &known);
     if (e != ETCD_OK || known)
-        ours_done(&c->ours, e == ETCD_OK ? RC_OK : RC_NOT_FOUND);
+        own_hash_done(&c->ours, e == ETCD_OK ? RC_OK : RC_NOT_FOUND);
 }
 
 static void on_first(struct timer *t)
 {
-    struct compare *c = CONTAINER_OF(t, struct compare, first);
+    struct corrupt_check *c = CONTAINER_OF(t, struct corrupt_check, first);
     begin(c, kv_revision(state_kv(c->member->state)));
 }
 
 static void on_all(struct timer *t)
 {
-    struct compare *c = CONTAINER_OF(t, struct compare, all);
-    if (may_judge_all(c))
+    struct corrupt_check *c = CONTAINER_OF(t, struct corrupt_check, all);
+    if (can_check_all(c))
         begin(c, kv_revision(state_kv(c->member->state)));
     env_after(c->member->env, t, c->member->opt.compare_ns);
 }
 
 static void on_compactions(struct timer *t)
 {
-    struct compare *c = CONTAINER_OF(t, struct compare, compactions);
+    struct corrupt_check *c = CONTAINER_OF(t, struct corrupt_check, compactions);
     int64_t last = kv_hashed_compaction(state_kv(c->member->state));
-    if (last > c->compared && may_judge_all(c)) {
+    if (last > c->compared && can_check_all(c)) {
         c->compared = last;
         begin(c, last);
     }
     env_after(c->member->env, t, c->member->opt.compare_compactions_ns);
 }
 
-static enum rc answered(struct compare *c, uint64_t from, struct rd *r)
+static enum rc receive_hash(struct corrupt_check *c, uint64_t from, struct rd *r)
 {
     struct answer a = {.id = from};
     uint64_t number = rd_u64(r);
@@ -320,35 +321,38 @@ static enum rc answered(struct compare *c, uint64_t from, struct rd *r)
 
 /* ---- Both ---- */
 
-enum rc compare_receive(struct compare *c, uint64_t from, unsigned kind, struct slice body)
+enum rc corrupt_check_receive(struct corrupt_check *c, uint64_t from, unsigned kind,
+                              struct slice body)
 {
     struct rd r = {.in = body};
-    return kind == MEMBER_MESSAGE_HASH ? asked(c, from, &r) : answered(c, from, &r);
+    return kind == MEMBER_MESSAGE_HASH ? receive_hash_request(c, from, &r)
+                                       : receive_hash(c, from, &r);
 }
 
 bool member_is_unproven(const struct member *m)
 {
-    struct quorum_server all[MEMBERS_MAX];
-    return m->compare && m->compare->unproven && quorum_servers(m->quorum, all, MEMBERS_MAX) > 1;
+    struct consensus_server all[MEMBERS_MAX];
+    return m->corrupt_check && m->corrupt_check->unproven &&
+           consensus_servers(m->consensus, all, MEMBERS_MAX) > 1;
 }
 
-static void start(struct compare *c, struct timer *t, uint64_t after_ns)
+static void start(struct corrupt_check *c, struct timer *t, uint64_t after_ns)
 {
     if (after_ns > 0)
         env_after(c->member->env, t, after_ns);
 }
 
-struct compare *compare_new(struct member *m,
-                            void (*on_differs)(void *member, const char *sentence))
+struct corrupt_check *corrupt_check_new(struct member *m,
+                                        void (*on_differs)(void *member, const char *sentence))
 {
-    struct compare *c = mem_zalloc(sizeof(*c));
-    *c = (struct compare){.member = m,
-                          .all = {.fire = on_all},
-                          .compactions = {.fire = on_compactions},
-                          .first = {.fire = on_first},
-                          .round = {.fire = on_round},
-                          .unproven = m->opt.verify,
-                          .on_differs = on_differs};
+    struct corrupt_check *c = mem_zalloc(sizeof(*c));
+    *c = (struct corrupt_check){.member = m,
+                                .all = {.fire = on_all},
+                                .compactions = {.fire = on_compactions},
+                                .first = {.fire = on_first},
+                                .round = {.fire = on_round},
+                                .unproven = m->opt.verify,
+                                .on_differs = on_differs};
     list_init(&c->foreign);
     start(c, &c->all, m->opt.compare_ns);
     start(c, &c->compactions, m->opt.compare_compactions_ns);
@@ -356,7 +360,7 @@ struct compare *compare_new(struct member *m,
     return c;
 }
 
-void compare_free(struct compare *c)
+void corrupt_check_free(struct corrupt_check *c)
 {
     if (!c)
         return;

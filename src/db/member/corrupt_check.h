@@ -14,13 +14,13 @@
 
 #include "db/member/inner.h"
 
-struct compare;
+struct corrupt_check;
 
 /* on_differs: this member's own data do. */
-struct compare *compare_new(struct member *m,
-                            void (*on_differs)(void *member, const char *sentence));
-void compare_free(struct compare *c); /* NULL is fine */
-MUST_USE enum rc compare_receive(struct compare *c, uint64_t from, unsigned kind,
-                                 struct slice body);
+struct corrupt_check *corrupt_check_new(struct member *m,
+                                        void (*on_differs)(void *member, const char *sentence));
+void corrupt_check_free(struct corrupt_check *c); /* NULL is fine */
+MUST_USE enum rc corrupt_check_receive(struct corrupt_check *c, uint64_t from, unsigned kind,
+                                       struct slice body);
 
 #endif

@@ -29,10 +29,10 @@ static struct slice key_of(const uint64_t *id)
     return slice_of(id, sizeof(*id));
 }
 
-static struct member_proposal *find(const struct member *m, uint64_t id)
+static struct member_proposal *find_forwarded(const struct member *m, uint64_t id)
 {
-    uint64_t hash = map_hash(&m->away, key_of(&id));
-    for (struct map_node *n = map_find(&m->away, hash); n; n = map_find_next(n)) {
+    uint64_t hash = map_hash(&m->forwarded, key_of(&id));
+    for (struct map_node *n = map_find(&m->forwarded, hash); n; n = map_find_next(n)) {
         struct member_proposal *p = CONTAINER_OF(n, struct member_proposal, by_id);
         if (p->id == id)
             return p;
@@ -42,17 +42,17 @@ static struct member_proposal *find(const struct member *m, uint64_t id)
 
 void forward_keep(struct member *m, struct member_proposal *p, uint64_t term)
 {
-    p->away = true;
+    p->forwarded = true;
     p->term = term;
-    map_add(&m->away, &p->by_id, map_hash(&m->away, key_of(&p->id)));
-    m->away_bytes += p->waiter.entry.n;
+    map_add(&m->forwarded, &p->by_id, map_hash(&m->forwarded, key_of(&p->id)));
+    m->forwarded_bytes += p->waiter.entry.n;
 }
 
 void forward_send(struct member *m, struct member_proposal *p)
 {
     struct buf message = {0};
     const struct buf *entry = &p->waiter.entry;
-    forward_keep(m, p, quorum_term(m->quorum));
+    forward_keep(m, p, consensus_term(m->consensus));
     buf_reserve(&message, 33 + entry->n);
     buf_append_u8(&message, MEMBER_MESSAGE_FORWARD);
     buf_append_u64(&message, p->term);
@@ -60,33 +60,33 @@ void forward_send(struct member *m, struct member_proposal *p)
     buf_append_u64(&message, p->deletes);
     buf_append_u64(&message, p->origin);
     buf_append_slice(&message, buf_slice(entry));
-    quorum_say(m->quorum, quorum_route(m->quorum), buf_slice(&message));
+    consensus_send(m->consensus, consensus_connected_leader(m->consensus), buf_slice(&message));
     buf_fini(&message);
 }
 
 static void take_back(struct member *m, struct member_proposal *p)
 {
-    p->away = false;
-    map_remove(&m->away, &p->by_id);
-    m->away_bytes -= p->waiter.entry.n;
+    p->forwarded = false;
+    map_remove(&m->forwarded, &p->by_id);
+    m->forwarded_bytes -= p->waiter.entry.n;
 }
 
 void forward_forget(struct member *m, struct member_proposal *p)
 {
-    if (!p->away)
+    if (!p->forwarded)
         return;
     take_back(m, p);
     buf_fini(&p->waiter.entry);
 }
 
-void forward_settle(struct member *m, uint64_t term)
+void forward_resolve_term(struct member *m, uint64_t term)
 {
-    if (term <= m->settled_term)
+    if (term <= m->resolved_term)
         return;
-    m->settled_term = term;
+    m->resolved_term = term;
     list_each (item, &m->proposed) {
         struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
-        if (!p->away || p->term >= term)
+        if (!p->forwarded || p->term >= term)
             continue;
         take_back(m, p);
         propose_again(m, p);
@@ -96,14 +96,14 @@ void forward_settle(struct member *m, uint64_t term)
 struct member_proposal *forward_find(struct member *m, const struct wal_entry *e)
 {
     struct raft_request r;
-    if (m->away.n == 0 || e->kind != WAL_COMMAND || raft_request_parse(e->body, &r) != RC_OK)
+    if (m->forwarded.n == 0 || e->kind != WAL_COMMAND || raft_request_parse(e->body, &r) != RC_OK)
         return NULL;
-    return find(m, r.id);
+    return find_forwarded(m, r.id);
 }
 
 static enum rc refused(struct member *m, struct rd *r)
 {
-    struct member_proposal *p = find(m, rd_u64(r));
+    struct member_proposal *p = find_forwarded(m, rd_u64(r));
     uint64_t term = rd_u64(r);
     unsigned why = rd_u8(r);
     enum etcd_error known = etcd_error_of(r->in);
@@ -125,52 +125,52 @@ struct doubted {
 
 void forward_resend_lost(struct member *m)
 {
-    if (m->doubt.index == 0 || state_applied(m->state) < m->doubt.index)
+    if (m->lost_check.index == 0 || state_applied(m->state) < m->lost_check.index)
         return;
-    const struct doubted *all = (const void *)m->doubt.proposals.p;
-    for (size_t i = 0; i < m->doubt.proposals.n / sizeof(*all); i++) {
-        struct member_proposal *p = find(m, all[i].id);
+    const struct doubted *all = (const void *)m->lost_check.proposals.p;
+    for (size_t i = 0; i < m->lost_check.proposals.n / sizeof(*all); i++) {
+        struct member_proposal *p = find_forwarded(m, all[i].id);
         if (!p || p->term != all[i].term)
             continue;
         take_back(m, p);
         propose_again(m, p);
     }
-    m->doubt.index = 0;
-    buf_fini(&m->doubt.proposals);
+    m->lost_check.index = 0;
+    buf_fini(&m->lost_check.proposals);
 }
 
-static void forwards_done(struct member_ask *a, enum rc rc, int64_t index)
+static void forwards_done(struct leader_rpc *a, enum rc rc, int64_t index)
 {
-    struct member *m = CONTAINER_OF(a, struct member, doubt.ask);
+    struct member *m = CONTAINER_OF(a, struct member, lost_check.ask);
     if (rc == RC_OK) {
-        m->doubt.index = (uint64_t)index;
+        m->lost_check.index = (uint64_t)index;
         forward_resend_lost(m);
     } else {
-        buf_fini(&m->doubt.proposals);
+        buf_fini(&m->lost_check.proposals);
     }
 }
 
-void forward_doubt(struct member *m)
+void forward_check_lost(struct member *m)
 {
-    member_ask_cancel(&m->doubt.ask);
-    m->doubt.index = 0;
-    buf_fini(&m->doubt.proposals);
-    if (m->away.n == 0)
+    leader_rpc_cancel(&m->lost_check.ask);
+    m->lost_check.index = 0;
+    buf_fini(&m->lost_check.proposals);
+    if (m->forwarded.n == 0)
         return;
     list_each (item, &m->proposed) {
         const struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
-        if (p->away)
-            buf_append(&m->doubt.proposals, &(struct doubted){p->id, p->term},
+        if (p->forwarded)
+            buf_append(&m->lost_check.proposals, &(struct doubted){p->id, p->term},
                        sizeof(struct doubted));
     }
-    m->doubt.ask.done = forwards_done;
-    member_ask(m, MEMBER_PROGRESS, MEMBER_FORWARDS_DONE, &m->doubt.ask);
+    m->lost_check.ask.done = forwards_done;
+    leader_rpc(m, MEMBER_PROGRESS, MEMBER_FORWARDS_DONE, &m->lost_check.ask);
 }
 
 /* ---- Of others ---- */
 
 /* A proposal that another member waits for. */
-struct foreign {
+struct remote_proposal {
     struct member_proposal proposal;
     struct list link; /* in member.forwarded */
     uint64_t number;  /* from member.next_id, as that of a question */
@@ -180,21 +180,22 @@ struct foreign {
 
 bool forward_pending_before(const struct member *m, uint64_t number)
 {
-    if (list_empty(&m->forwarded))
+    if (list_empty(&m->remote))
         return false;
-    const struct foreign *oldest = CONTAINER_OF(m->forwarded.next, struct foreign, link);
+    const struct remote_proposal *oldest =
+        CONTAINER_OF(m->remote.next, struct remote_proposal, link);
     return (int64_t)(number - oldest->number) > 0; /* the counter may wrap around */
 }
 
-static void foreign_begin(struct member_proposal *p, struct state_reply *reply)
+static void remote_begin(struct member_proposal *p, struct state_reply *reply)
 {
-    CONTAINER_OF(p, struct foreign, proposal)->applied = true;
+    CONTAINER_OF(p, struct remote_proposal, proposal)->applied = true;
     reply->skip_body = true;
 }
 
-static void foreign_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+static void remote_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
 {
-    struct foreign *f = CONTAINER_OF(p, struct foreign, proposal);
+    struct remote_proposal *f = CONTAINER_OF(p, struct remote_proposal, proposal);
     struct buf message = {0};
     buf_fini(&reply->body);
     if (!f->applied && reply->error != ETCD_LEADER_CHANGED) {
@@ -203,16 +204,16 @@ static void foreign_done(struct member_proposal *p, struct state_reply *reply, e
         buf_append_u64(&message, p->term);
         buf_append_u8(&message, (uint8_t)why);
         buf_append_str(&message, etcd_error_text(reply->error));
-        quorum_say(p->member->quorum, f->from, buf_slice(&message));
+        consensus_send(p->member->consensus, f->from, buf_slice(&message));
         buf_fini(&message);
     }
     list_remove(&f->link);
     free(f);
 }
 
-static enum rc forwarded(struct member *m, uint64_t from, struct rd *r, struct err *err)
+static enum rc remote(struct member *m, uint64_t from, struct rd *r, struct err *err)
 {
-    static const struct member_proposal_ops ops = {.done = foreign_done, .begin = foreign_begin};
+    static const struct member_proposal_ops ops = {.done = remote_done, .begin = remote_begin};
     struct raft_request request;
     uint64_t term = rd_u64(r);
     uint64_t new_bytes = rd_u64(r);
@@ -222,17 +223,17 @@ static enum rc forwarded(struct member *m, uint64_t from, struct rd *r, struct e
     if (r->failed || entry.n > WAL_ENTRY_BYTES_MAX || raft_request_parse(entry, &request) != RC_OK)
         return RC_MALFORMED;
     enum rc rc = entry_check(entry, m->opt.level_max, err);
-    if (rc != RC_OK || !quorum_is_leader(m->quorum) || term != quorum_term(m->quorum))
+    if (rc != RC_OK || !consensus_is_leader(m->consensus) || term != consensus_term(m->consensus))
         return rc;
-    struct foreign *f = mem_zalloc(sizeof(*f));
-    *f = (struct foreign){.number = ++m->next_id, .from = from};
-    list_add_tail(&m->forwarded, &f->link);
+    struct remote_proposal *f = mem_zalloc(sizeof(*f));
+    *f = (struct remote_proposal){.number = ++m->next_id, .from = from};
+    list_add_tail(&m->remote, &f->link);
     f->proposal = (struct member_proposal){.ops = &ops,
                                            .member = m,
                                            .id = request.id,
                                            .origin = origin ^ from,
                                            .field = request.field,
-                                           .forwarded = true,
+                                           .remote = true,
                                            .stays = true,
                                            .term = term,
                                            .new_bytes = (size_t)new_bytes,
@@ -247,5 +248,5 @@ enum rc forward_receive(struct member *m, uint64_t from, unsigned kind, struct s
                         struct err *err)
 {
     struct rd r = {.in = body};
-    return kind == MEMBER_MESSAGE_FORWARD ? forwarded(m, from, &r, err) : refused(m, &r);
+    return kind == MEMBER_MESSAGE_FORWARD ? remote(m, from, &r, err) : refused(m, &r);
 }

@@ -10,24 +10,24 @@
 #include "db/state/members.h"
 #include "wire/raft_request.h"
 
-#define MEMBER_OVERDUE_LOOK_MS 500u
+#define MEMBER_OVERDUE_POLL_MS 500u
 /* The wall clock may jump: while v2 nodes wait to expire, the leader looks at it this often. */
-#define EXPIRY_LOOK_NS (500ull * NS_PER_MS)
+#define EXPIRY_POLL_NS (500ull * NS_PER_MS)
 
 struct member {
     struct member_options opt;
     struct member_identity id;
     struct env *env;
     char *address;
-    struct quorum_beginning beginning; /* of restored data */
+    struct consensus_bootstrap beginning; /* of restored data */
     struct unmarked unmarked;
     struct arena arena;
     struct storage *storage;
     struct state *state;
-    struct quorum *quorum;
+    struct consensus *consensus;
     struct wal *wal;
     struct compactor *compactor;
-    struct compare *compare;
+    struct corrupt_check *corrupt_check;
     struct conflict *conflict;
     struct list observers;
 
@@ -37,24 +37,24 @@ struct member {
     struct list sweeping;   /* applied, and waiting for storage: a sweep, the first v2 data */
     struct list reads;      /* oldest first */
     struct timer overdue;
-    struct map away; /* proposals that the leader has, by ID */
-    size_t away_bytes;
-    uint64_t settled_term;
-    struct list forwarded; /* other members' proposals that are not done, oldest first */
+    struct map forwarded; /* proposals that the leader has, by ID */
+    size_t forwarded_bytes;
+    uint64_t resolved_term;
+    struct list remote; /* other members' proposals that are not done, oldest first */
     struct {
-        struct member_ask ask;
+        struct leader_rpc ask;
         struct buf proposals; /* that may have been lost with a connection */
         uint64_t index;       /* the leader's answer; 0: none yet */
-    } doubt;
-    struct list asks; /* struct member_ask, oldest first */
-    uint64_t deletes; /* keys that proposals in the log are going to delete */
-    uint64_t next_id; /* of requests */
+    } lost_check;
+    struct list leader_rpcs; /* struct leader_rpc, oldest first */
+    uint64_t deletes;        /* keys that proposals in the log are going to delete */
+    uint64_t next_id;        /* of requests */
     uint64_t next_alarm_ns;
     /* Time spent so far on the entry being applied, if it takes several turns. */
     uint64_t applying_ns;
 
     uint64_t leader;                    /* as observers were last told; UINT64_MAX: not told yet */
-    bool minds_leases;                  /* they end by our clock */
+    bool expires_leases;                /* they end by our clock */
     struct member_proposal publication; /* of our name and client URLs */
     bool publishing;
     uint64_t publish_ns;   /* not before */
@@ -63,7 +63,7 @@ struct member {
     struct {
         struct member_proposal proposal;
         bool out;
-        struct timer look;
+        struct timer poll;
         uint64_t again_ns; /* after one that did not get through */
     } expiry;              /* of v2 nodes */
     struct {
@@ -102,12 +102,12 @@ struct member {
 static inline uint64_t member_due(struct member *m)
 {
     if (!timer_active(&m->overdue))
-        env_after(m->env, &m->overdue, (uint64_t)MEMBER_OVERDUE_LOOK_MS * NS_PER_MS);
+        env_after(m->env, &m->overdue, (uint64_t)MEMBER_OVERDUE_POLL_MS * NS_PER_MS);
     return env_now_ns(m->env) + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
 }
 
 /* propose.c */
-/* Apply the entry (quorum_options.on_apply). False: it needs another turn. */
+/* Apply the entry (consensus_options.on_apply). False: it needs another turn. */
 bool propose_applied(struct member *m, const struct wal_entry *e, struct member_proposal *p);
 void propose_dropped(struct member *m, struct member_proposal *p, struct buf *body, uint64_t term);
 /* It is in no log, and never will be: the next leader may have it. */
@@ -119,7 +119,7 @@ void propose_refused(struct member *m, struct member_proposal *p, enum etcd_erro
 void propose_entry(struct member *m, struct member_proposal *p);
 void propose_swept(struct member *m); /* answer compactions whose sweep has finished */
 void propose_waiting(struct member *m);
-void propose_give_up(struct member *m, uint64_t now);
+void propose_time_out(struct member *m, uint64_t now);
 void propose_refuse_all(struct member *m);
 /* Propose if the proposal need not wait. Else false, and done is not called. */
 MUST_USE bool propose_now(struct member *m, struct member_proposal *p, uint32_t field,
@@ -141,9 +141,9 @@ void forward_forget(struct member *m, struct member_proposal *p);
 /* It was in our log, in this term, and others may have it. */
 void forward_keep(struct member *m, struct member_proposal *p, uint64_t term);
 /* An entry of this term was applied: nothing older will be committed any more. */
-void forward_settle(struct member *m, uint64_t term);
+void forward_resolve_term(struct member *m, uint64_t term);
 /* There is a new connection: find out whether proposals were lost with the old one. */
-void forward_doubt(struct member *m);
+void forward_check_lost(struct member *m);
 /* Call after each applied entry. Proposes again what is known to be lost. */
 void forward_resend_lost(struct member *m);
 /* Is a proposal of another member unfinished that arrived before the question with this number? */
@@ -157,17 +157,18 @@ MUST_USE enum rc forward_receive(struct member *m, uint64_t from, unsigned kind,
 /* MEMBER_PROGRESS of this ID, which no member has, asks for the leader's applied index once every
  * forwarded proposal that arrived before is applied or dropped. moat 0.2 answers RC_NOT_FOUND. */
 #define MEMBER_FORWARDS_DONE 0
-void asks_step(struct member *m);                   /* put questions that are still to be put */
-void asks_repeat(struct member *m, uint64_t asked); /* its answers may have been lost */
-void asks_give_up(struct member *m, uint64_t now);
-void asks_refuse_all(struct member *m);
-MUST_USE enum rc ask_receive(struct member *m, uint64_t from, unsigned kind, struct slice body);
+void leader_rpc_step(struct member *m); /* put questions that are still to be put */
+void leader_rpc_repeat(struct member *m, uint64_t asked); /* its answers may have been lost */
+void leader_rpc_time_out(struct member *m, uint64_t now);
+void leader_rpc_refuse_all(struct member *m);
+MUST_USE enum rc leader_rpc_receive(struct member *m, uint64_t from, unsigned kind,
+                                    struct slice body);
 
 /* What members say to each other, beside consensus: docs/internals/formats/peer.md. */
 enum member_message {
     MEMBER_MESSAGE_FORWARD = 64, /* a proposal for the leader */
     MEMBER_MESSAGE_REFUSED,      /* it did not go into the log */
-    MEMBER_MESSAGE_ASK,          /* struct member_ask */
+    MEMBER_MESSAGE_ASK,          /* struct leader_rpc */
     MEMBER_MESSAGE_ANSWER,
     MEMBER_MESSAGE_HASH, /* compare.h */
     MEMBER_MESSAGE_HASHED,
@@ -183,7 +184,7 @@ void level_step(struct member *m); /* on the leader of a new cluster, propose th
 bool level_awaits_first_raise(const struct member *m);
 
 /* read.c */
-void read_give_up(struct member *m, uint64_t now);
+void read_time_out(struct member *m, uint64_t now);
 void read_refuse_all(struct member *m);
 
 /* publish.c: tell the others our name and client URLs, if they do not know them. */

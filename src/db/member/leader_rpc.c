@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-static void end(struct member_ask *a, enum rc rc, int64_t value)
+static void finish_rpc(struct leader_rpc *a, enum rc rc, int64_t value)
 {
     list_remove(&a->link);
     a->done(a, rc, value);
@@ -17,73 +17,74 @@ static void end(struct member_ask *a, enum rc rc, int64_t value)
 
 static void renewed(struct lessor_renewal *r, enum rc rc, int64_t ttl)
 {
-    struct member_ask *a = CONTAINER_OF(r, struct member_ask, renewal);
+    struct leader_rpc *a = CONTAINER_OF(r, struct leader_rpc, renewal);
     if (rc == RC_NOT_LEADER)
         a->asked = 0; /* the next leader is asked */
     else
-        end(a, rc, ttl);
+        finish_rpc(a, rc, ttl);
 }
 
-static void tell_time_left(struct member *m, struct member_ask *a)
+static void answer_time_left(struct member *m, struct leader_rpc *a)
 {
     const struct lease *l = leases_find(state_leases(m->state), a->id);
-    end(a, l ? RC_OK : RC_NOT_FOUND, l ? (int64_t)lessor_left_ns(state_lessor(m->state), l) : 0);
+    finish_rpc(a, l ? RC_OK : RC_NOT_FOUND,
+               l ? (int64_t)lessor_left_ns(state_lessor(m->state), l) : 0);
 }
 
-static void tell_progress(struct member *m, struct member_ask *a)
+static void answer_progress(struct member *m, struct leader_rpc *a)
 {
     uint64_t id = (uint64_t)a->id;
     uint64_t last = wal_next_index(m->wal) - 1;
-    bool there = quorum_address(m->quorum, id);
-    uint64_t has = id == m->id.member ? last : quorum_match(m->quorum, id);
-    end(a, there ? RC_OK : RC_NOT_FOUND, last > 0 ? (int64_t)(has * 1000 / last) : 0);
+    bool there = consensus_address(m->consensus, id);
+    uint64_t has = id == m->id.member ? last : consensus_match(m->consensus, id);
+    finish_rpc(a, there ? RC_OK : RC_NOT_FOUND, last > 0 ? (int64_t)(has * 1000 / last) : 0);
 }
 
-static bool asks_for_forwards(const struct member_ask *a)
+static bool asks_for_forwards(const struct leader_rpc *a)
 {
     return a->question == MEMBER_PROGRESS && a->id == MEMBER_FORWARDS_DONE;
 }
 
-static bool can_answer(const struct member *m, const struct member_ask *a)
+static bool can_answer(const struct member *m, const struct leader_rpc *a)
 {
-    return m->minds_leases && !(asks_for_forwards(a) && forward_pending_before(m, a->number));
+    return m->expires_leases && !(asks_for_forwards(a) && forward_pending_before(m, a->number));
 }
 
-static void answer_here(struct member *m, struct member_ask *a)
+static void answer_here(struct member *m, struct leader_rpc *a)
 {
     switch (a->question) {
     case MEMBER_RENEW:
         lessor_renew(state_lessor(m->state), a->id, &a->renewal);
         return;
     case MEMBER_TIME_LEFT:
-        tell_time_left(m, a);
+        answer_time_left(m, a);
         return;
     case MEMBER_PROGRESS:
         if (asks_for_forwards(a))
-            end(a, RC_OK, (int64_t)state_applied(m->state));
+            finish_rpc(a, RC_OK, (int64_t)state_applied(m->state));
         else
-            tell_progress(m, a);
+            answer_progress(m, a);
         return;
     }
 }
 
 /* ---- Elsewhere ---- */
 
-static void put_question(struct member *m, const struct member_ask *a)
+static void put_question(struct member *m, const struct leader_rpc *a)
 {
     struct buf message = {0};
     buf_append_u8(&message, MEMBER_MESSAGE_ASK);
     buf_append_u8(&message, (uint8_t)a->question);
     buf_append_u64(&message, a->number);
     buf_append_u64(&message, (uint64_t)a->id);
-    quorum_say(m->quorum, a->asked, buf_slice(&message));
+    consensus_send(m->consensus, a->asked, buf_slice(&message));
     buf_fini(&message);
 }
 
 /* Put the question unless it was, or nobody leads. a may be gone after. */
-static void step(struct member *m, struct member_ask *a)
+static void send_if_due(struct member *m, struct leader_rpc *a)
 {
-    uint64_t leader = quorum_route(m->quorum);
+    uint64_t leader = consensus_connected_leader(m->consensus);
     bool early = leader == m->id.member && !can_answer(m, a);
     if (leader == 0 || a->asked == leader || early)
         return;
@@ -95,24 +96,24 @@ static void step(struct member *m, struct member_ask *a)
 }
 
 /* Who is answered may ask again, but none of the others is answered within. */
-void asks_step(struct member *m)
+void leader_rpc_step(struct member *m)
 {
-    list_each (item, &m->asks)
-        step(m, CONTAINER_OF(item, struct member_ask, link));
+    list_each (item, &m->leader_rpcs)
+        send_if_due(m, CONTAINER_OF(item, struct leader_rpc, link));
 }
 
-void asks_repeat(struct member *m, uint64_t asked)
+void leader_rpc_repeat(struct member *m, uint64_t asked)
 {
-    list_each (item, &m->asks) {
-        struct member_ask *a = CONTAINER_OF(item, struct member_ask, link);
+    list_each (item, &m->leader_rpcs) {
+        struct leader_rpc *a = CONTAINER_OF(item, struct leader_rpc, link);
         if (a->asked == asked)
             a->asked = 0;
     }
 }
 
-void member_ask(struct member *m, enum member_question question, int64_t id, struct member_ask *a)
+void leader_rpc(struct member *m, enum leader_rpc_kind question, int64_t id, struct leader_rpc *a)
 {
-    *a = (struct member_ask){.done = a->done,
+    *a = (struct leader_rpc){.done = a->done,
                              .member = m,
                              .renewal = {.done = renewed},
                              .question = question,
@@ -120,11 +121,11 @@ void member_ask(struct member *m, enum member_question question, int64_t id, str
                              .number = ++m->next_id,
                              .due_ns = member_due(m)};
     list_init(&a->renewal.link);
-    list_add_tail(&m->asks, &a->link);
-    step(m, a);
+    list_add_tail(&m->leader_rpcs, &a->link);
+    send_if_due(m, a);
 }
 
-void member_ask_cancel(struct member_ask *a)
+void leader_rpc_cancel(struct leader_rpc *a)
 {
     if (!a->member || list_empty(&a->link))
         return;
@@ -134,21 +135,21 @@ void member_ask_cancel(struct member_ask *a)
 
 static void give_up(struct member *m, enum rc rc)
 {
-    struct member_ask *a = CONTAINER_OF(m->asks.next, struct member_ask, link);
+    struct leader_rpc *a = CONTAINER_OF(m->leader_rpcs.next, struct leader_rpc, link);
     lessor_cancel(&a->renewal);
-    end(a, rc, 0);
+    finish_rpc(a, rc, 0);
 }
 
-void asks_give_up(struct member *m, uint64_t now)
+void leader_rpc_time_out(struct member *m, uint64_t now)
 {
-    while (!list_empty(&m->asks) &&
-           CONTAINER_OF(m->asks.next, struct member_ask, link)->due_ns <= now)
+    while (!list_empty(&m->leader_rpcs) &&
+           CONTAINER_OF(m->leader_rpcs.next, struct leader_rpc, link)->due_ns <= now)
         give_up(m, RC_TIMEOUT);
 }
 
-void asks_refuse_all(struct member *m)
+void leader_rpc_refuse_all(struct member *m)
 {
-    while (!list_empty(&m->asks))
+    while (!list_empty(&m->leader_rpcs))
         give_up(m, RC_CLOSED);
 }
 
@@ -156,37 +157,37 @@ void asks_refuse_all(struct member *m)
 
 /* Another member's question. It is answered once a quorum has said that we still lead: a new leader
  * would end the lease by its own clock. */
-struct foreign_ask {
+struct remote_rpc {
     struct member_read leading;
-    struct member_ask ask;
+    struct leader_rpc ask;
     uint64_t from;
     uint64_t number;
 };
 
-static void say_answer(struct member *m, const struct foreign_ask *f, enum rc rc, int64_t value)
+static void send_answer(struct member *m, const struct remote_rpc *f, enum rc rc, int64_t value)
 {
     struct buf message = {0};
     buf_append_u8(&message, MEMBER_MESSAGE_ANSWER);
     buf_append_u64(&message, f->number);
     buf_append_u8(&message, (uint8_t)(rc == RC_OK ? 0 : rc == RC_NOT_FOUND ? 1 : 2));
     buf_append_u64(&message, (uint64_t)value);
-    quorum_say(m->quorum, f->from, buf_slice(&message));
+    consensus_send(m->consensus, f->from, buf_slice(&message));
     buf_fini(&message);
 }
 
-static void foreign_done(struct member_ask *a, enum rc rc, int64_t value)
+static void remote_done(struct leader_rpc *a, enum rc rc, int64_t value)
 {
-    struct foreign_ask *f = CONTAINER_OF(a, struct foreign_ask, ask);
+    struct remote_rpc *f = CONTAINER_OF(a, struct remote_rpc, ask);
     if (rc != RC_TIMEOUT && rc != RC_CLOSED)
-        say_answer(a->member, f, rc, value);
+        send_answer(a->member, f, rc, value);
     free(f);
 }
 
-static void foreign_leads(struct member_read *r, enum rc rc)
+static void remote_leads(struct member_read *r, enum rc rc)
 {
-    struct foreign_ask *f = CONTAINER_OF(r, struct foreign_ask, leading);
+    struct remote_rpc *f = CONTAINER_OF(r, struct remote_rpc, leading);
     if (rc == RC_OK)
-        member_ask(r->member, f->ask.question, f->ask.id, &f->ask);
+        leader_rpc(r->member, f->ask.question, f->ask.id, &f->ask);
     else
         free(f);
 }
@@ -199,17 +200,17 @@ static enum rc receive_answer(struct member *m, uint64_t from, struct rd *r)
     int64_t value = (int64_t)rd_u64(r);
     if (rd_done(r) != RC_OK || code >= ARRAY_LEN(codes))
         return RC_MALFORMED;
-    list_each (item, &m->asks) {
-        struct member_ask *a = CONTAINER_OF(item, struct member_ask, link);
+    list_each (item, &m->leader_rpcs) {
+        struct leader_rpc *a = CONTAINER_OF(item, struct leader_rpc, link);
         if (a->number != number || a->asked != from)
             continue;
-        end(a, codes[code], value);
+        finish_rpc(a, codes[code], value);
         break;
     }
     return RC_OK;
 }
 
-enum rc ask_receive(struct member *m, uint64_t from, unsigned kind, struct slice body)
+enum rc leader_rpc_receive(struct member *m, uint64_t from, unsigned kind, struct slice body)
 {
     struct rd r = {.in = body};
     if (kind == MEMBER_MESSAGE_ANSWER)
@@ -219,10 +220,10 @@ enum rc ask_receive(struct member *m, uint64_t from, unsigned kind, struct slice
     int64_t id = (int64_t)rd_u64(&r);
     if (kind != MEMBER_MESSAGE_ASK || rd_done(&r) != RC_OK || question > MEMBER_PROGRESS)
         return RC_MALFORMED;
-    struct foreign_ask *f = mem_zalloc(sizeof(*f));
-    *f = (struct foreign_ask){.leading = {.done = foreign_leads}, .from = from, .number = number};
-    f->ask = (struct member_ask){
-        .done = foreign_done, .question = (enum member_question)question, .id = id};
+    struct remote_rpc *f = mem_zalloc(sizeof(*f));
+    *f = (struct remote_rpc){.leading = {.done = remote_leads}, .from = from, .number = number};
+    f->ask = (struct leader_rpc){
+        .done = remote_done, .question = (enum leader_rpc_kind)question, .id = id};
     member_read(m, &f->leading);
     return RC_OK;
 }

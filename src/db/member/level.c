@@ -44,7 +44,7 @@ enum rc member_check_support(const struct member *m, uint64_t id, unsigned level
 static enum rc check_member(const struct member *m, uint64_t id, unsigned level, struct err *err)
 {
     unsigned supported = member_support(m, id).level;
-    if (id != m->id.member && !quorum_is_connected(m->quorum, id))
+    if (id != m->id.member && !consensus_is_connected(m->consensus, id))
         return err_set(err, RC_AGAIN,
                        "cannot raise the feature level to %u: member %s is not connected; start "
                        "that member, or remove it from the cluster",
@@ -62,15 +62,15 @@ static enum rc check_member(const struct member *m, uint64_t id, unsigned level,
 enum rc member_check_raise(const struct member *m, unsigned level, struct err *err)
 {
     const struct members *ms = state_members(m->state);
-    struct quorum_server servers[MEMBERS_MAX];
-    size_t server_n = quorum_servers(m->quorum, servers, MEMBERS_MAX);
+    struct consensus_server servers[MEMBERS_MAX];
+    size_t server_n = consensus_servers(m->consensus, servers, MEMBERS_MAX);
     enum rc rc = check_member(m, m->id.member, level, err);
     for (size_t i = 0; rc == RC_OK && i < ms->n; i++)
         rc = check_member(m, ms->v[i]->m.id, level, err);
     for (size_t i = 0; rc == RC_OK && i < server_n; i++)
         rc = check_member(m, servers[i].id, level, err);
-    if (rc == RC_OK && quorum_leader(m->quorum) != 0)
-        rc = check_member(m, quorum_leader(m->quorum), level, err);
+    if (rc == RC_OK && consensus_leader(m->consensus) != 0)
+        rc = check_member(m, consensus_leader(m->consensus), level, err);
     return rc;
 }
 
@@ -107,7 +107,7 @@ bool level_allows(const struct member *m, const struct member_proposal *p)
     unsigned needed = entry_level(p->field);
     /* A follower may apply a raise before the leader does. The raise is in the leader's log then.
      */
-    return needed <= state_level(m->state) || (p->forwarded && needed <= m->level.logged);
+    return needed <= state_level(m->state) || (p->remote && needed <= m->level.logged);
 }
 
 /* ---- A new cluster ---- */
@@ -157,7 +157,7 @@ void level_step(struct member *m)
 {
     static const struct member_proposal_ops ops = {.done = on_raised};
     unsigned level = due_level(m);
-    if (level == 0 || m->level.proposing || !quorum_is_level_leader(m->quorum) ||
+    if (level == 0 || m->level.proposing || !consensus_is_caught_up_leader(m->consensus) ||
         env_now_ns(m->env) < m->level.retry_ns)
         return;
     m->level.proposing = true;

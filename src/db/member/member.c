@@ -17,16 +17,16 @@
 
 /* ---- Time limits ---- */
 
-static void look_for_overdue(struct timer *t)
+static void time_out_overdue(struct timer *t)
 {
     struct member *m = CONTAINER_OF(t, struct member, overdue);
     uint64_t now = env_now_ns(m->env);
-    propose_give_up(m, now);
-    read_give_up(m, now);
-    asks_give_up(m, now);
+    propose_time_out(m, now);
+    read_time_out(m, now);
+    leader_rpc_time_out(m, now);
     if (!waiting_empty(&m->waiting) || !list_empty(&m->proposed) || !list_empty(&m->reads) ||
-        !list_empty(&m->asks))
-        env_after(m->env, &m->overdue, (uint64_t)MEMBER_OVERDUE_LOOK_MS * NS_PER_MS);
+        !list_empty(&m->leader_rpcs))
+        env_after(m->env, &m->overdue, (uint64_t)MEMBER_OVERDUE_POLL_MS * NS_PER_MS);
 }
 
 /* ---- What cannot go on ---- */
@@ -52,8 +52,8 @@ static void on_fatal(void *arg, const char *sentence)
 static void on_durable(void *arg, uint64_t index)
 {
     struct member *m = arg;
-    m->holds_back = !quorum_is_leader(m->quorum) && state_congested(m->state);
-    quorum_durable(m->quorum, m->holds_back ? 0 : index);
+    m->holds_back = !consensus_is_leader(m->consensus) && state_congested(m->state);
+    consensus_durable(m->consensus, m->holds_back ? 0 : index);
 }
 
 /* Log or storage have run out of space, as the sentence says, or have some again. */
@@ -72,7 +72,7 @@ static void note_space(struct member *m, bool *full, const char *sentence)
 static void on_log_tight(void *arg)
 {
     struct member *m = arg;
-    state_settle(m->state); /* on_flushed trims */
+    state_request_sync(m->state); /* on_flushed trims */
 }
 
 static void on_log_error(void *arg, enum rc rc, const char *sentence)
@@ -96,7 +96,7 @@ static void load_entry(void *arg, const struct wal_entry *e)
     if (e->index <= m->unmarked.applied)
         unmarked_load(&m->unmarked, e);
     else
-        quorum_load(m->quorum, e);
+        consensus_load(m->consensus, e);
 }
 
 /* ---- What consensus says ---- */
@@ -131,7 +131,7 @@ static void on_mark(void *arg)
     conflict_marked(m->conflict);
 }
 
-static void on_conflict(void *arg, uint64_t from, enum quorum_conflict kind)
+static void on_conflict(void *arg, uint64_t from, enum consensus_conflict kind)
 {
     const struct member *m = arg;
     conflict_found(m->conflict, from, kind);
@@ -142,7 +142,7 @@ static void on_conflict(void *arg, uint64_t from, enum quorum_conflict kind)
 static void configuration(void *arg, uint64_t *index, struct buf *out)
 {
     struct member *m = arg;
-    quorum_configuration(m->quorum, index, out);
+    consensus_configuration(m->consensus, index, out);
 }
 
 static void count_snapshot(struct env *env, uint64_t trim_ns)
@@ -161,7 +161,7 @@ static void on_flushed(void *arg, uint64_t safe_index)
         log_info(m->env->log, "saved snapshot", "snapshot-index", U64(safe_index));
     if (tight || due) {
         uint64_t begun_ns = env_now_ns(m->env);
-        quorum_trim(m->quorum, safe_index, tight ? 0 : m->opt.trailing);
+        consensus_trim(m->consensus, safe_index, tight ? 0 : m->opt.trailing);
         m->trimmed = safe_index;
         if (due)
             count_snapshot(m->env, env_now_ns(m->env) - begun_ns);
@@ -204,9 +204,9 @@ static bool take_noted_address(struct member *m)
 }
 
 /* All data are read. */
-static void settle_address(struct member *m)
+static void resolve_address(struct member *m)
 {
-    const char *first = quorum_address(m->quorum, m->id.member);
+    const char *first = consensus_address(m->consensus, m->id.member);
     if (!take_noted_address(m) && first)
         take_address(m, mem_strdup(first));
 }
@@ -256,45 +256,45 @@ static enum rc check_entry(void *arg, struct slice body, struct err *err)
 static void take_beginning(struct member *m)
 {
     const struct members *ms = state_members(m->state);
-    struct quorum_server *servers = arena_alloc(&m->arena, MEMBERS_MAX * sizeof(*servers));
+    struct consensus_server *servers = arena_alloc(&m->arena, MEMBERS_MAX * sizeof(*servers));
     for (size_t i = 0; i < ms->n; i++) {
         AUTO(mem_free_at) char *urls = address_join(ms->v[i]->m.peer_urls, ms->v[i]->m.peer_urls_n);
         size_t n = strlen(urls) + 1;
         char *kept = arena_alloc(&m->arena, n);
         memcpy(kept, urls, n);
-        servers[i] = (struct quorum_server){ms->v[i]->m.id, kept};
+        servers[i] = (struct consensus_server){ms->v[i]->m.id, kept};
     }
-    m->beginning = (struct quorum_beginning){.servers = servers, .server_n = ms->n};
+    m->beginning = (struct consensus_bootstrap){.servers = servers, .server_n = ms->n};
     m->opt.beginning = ms->n > 1 ? &m->beginning : NULL;
     m->opt.joins = false;
 }
 
-static struct quorum *make_quorum(struct member *m)
+static struct consensus *make_consensus(struct member *m)
 {
-    return quorum_new(&(struct quorum_options){.env = m->env,
-                                               .member_id = m->id.member,
-                                               .address = m->address,
-                                               .election_ms = m->opt.election_ms,
-                                               .heartbeat_ms = m->opt.heartbeat_ms,
-                                               .alone = m->opt.alone,
-                                               .beginning = m->opt.beginning,
-                                               .joins = m->opt.joins,
-                                               .no_pre_vote = m->opt.no_pre_vote,
-                                               .patient = m->opt.patient,
-                                               .arg = m,
-                                               .on_apply = on_apply,
-                                               .on_drop = on_drop,
-                                               .check = check_entry,
-                                               .removes = voters_removed_by,
-                                               .wake = on_wake,
-                                               .on_snapshot = on_snapshot,
-                                               .on_mark = on_mark,
-                                               .on_conflict = on_conflict,
-                                               .on_fatal = on_fatal});
+    return consensus_new(&(struct consensus_options){.env = m->env,
+                                                     .member_id = m->id.member,
+                                                     .address = m->address,
+                                                     .election_ms = m->opt.election_ms,
+                                                     .heartbeat_ms = m->opt.heartbeat_ms,
+                                                     .alone = m->opt.alone,
+                                                     .beginning = m->opt.beginning,
+                                                     .joins = m->opt.joins,
+                                                     .no_pre_vote = m->opt.no_pre_vote,
+                                                     .patient = m->opt.patient,
+                                                     .arg = m,
+                                                     .on_apply = on_apply,
+                                                     .on_drop = on_drop,
+                                                     .check = check_entry,
+                                                     .removes = voters_removed_by,
+                                                     .wake = on_wake,
+                                                     .on_snapshot = on_snapshot,
+                                                     .on_mark = on_mark,
+                                                     .on_conflict = on_conflict,
+                                                     .on_fatal = on_fatal});
 }
 
 /* Restored data have a log now: record that, so that no other log is accepted. */
-static enum rc know_log(struct member *m, struct err *err)
+static enum rc record_log_exists(struct member *m, struct err *err)
 {
     enum rc rc = wal_sync(m->wal); /* its beginning is applied within */
     if (rc == RC_OK)
@@ -307,7 +307,7 @@ static enum rc know_log(struct member *m, struct err *err)
 static enum rc forget_others(struct member *m, struct err *err)
 {
     background_forget_others(m);
-    quorum_flush(m->quorum);
+    consensus_flush(m->consensus);
     enum rc rc = wal_sync(m->wal); /* applied within */
     return rc == RC_OK ? rc : err_set(err, rc, "cannot write to the WAL: %s", rc_text(rc));
 }
@@ -337,20 +337,20 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
         (restored->restored || found.hard.term <= 1))
         state_set_founding_level(m->state, m->opt.level_max);
     if (rc == RC_OK)
-        rc = quorum_start(m->quorum, m->wal, &found,
-                          &(struct quorum_snapshot){.index = restored->index,
-                                                    .term = restored->term,
-                                                    .conf_index = restored->conf_index,
-                                                    .conf = buf_slice(&restored->conf),
-                                                    .restored = restored->restored,
-                                                    .installed = restored->installed},
-                          err);
+        rc = consensus_start(m->consensus, m->wal, &found,
+                             &(struct consensus_snapshot){.index = restored->index,
+                                                          .term = restored->term,
+                                                          .conf_index = restored->conf_index,
+                                                          .conf = buf_slice(&restored->conf),
+                                                          .restored = restored->restored,
+                                                          .installed = restored->installed},
+                             err);
     if (rc == RC_OK)
         rc = conflict_start(m->conflict, err);
     if (rc == RC_OK && restored->restored)
-        rc = know_log(m, err);
+        rc = record_log_exists(m, err);
     if (rc == RC_OK)
-        settle_address(m);
+        resolve_address(m);
     if (rc == RC_OK && m->opt.alone)
         rc = forget_others(m, err);
     return rc;
@@ -358,7 +358,7 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
 
 static void note_leader(struct member *m)
 {
-    uint64_t leader = quorum_leader(m->quorum);
+    uint64_t leader = consensus_leader(m->consensus);
     if (leader == m->leader)
         return;
     m->leader = leader;
@@ -372,12 +372,12 @@ static void note_leader(struct member *m)
 }
 
 /* An earlier leader may have renewed leases with entries that we have not applied yet. */
-static void mind_leases(struct member *m)
+static void update_lessor_role(struct member *m)
 {
-    bool leads = quorum_is_level_leader(m->quorum);
-    if (leads == m->minds_leases)
+    bool leads = consensus_is_caught_up_leader(m->consensus);
+    if (leads == m->expires_leases)
         return;
-    m->minds_leases = leads;
+    m->expires_leases = leads;
     background_lead(m, leads);
 }
 
@@ -387,9 +387,9 @@ static void begin(struct member *m)
     m->members_seen = state_members(m->state)->changes - 1; /* also entries from before the start */
     voters_follow(m);
     background_compactor(m);
-    m->compare = compare_new(m, on_fatal);
+    m->corrupt_check = corrupt_check_new(m, on_fatal);
     note_leader(m);
-    mind_leases(m);
+    update_lessor_role(m);
     serving_begin(m);
 }
 
@@ -400,17 +400,17 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     *m = (struct member){.opt = *opt, .env = opt->env, .leader = NOBODY_TOLD};
     m->opt.level_max = opt->level_max ? opt->level_max : LEVEL_NEWEST;
     take_address(m, mem_strdup(opt->address));
-    m->overdue.fire = look_for_overdue;
+    m->overdue.fire = time_out_overdue;
     m->next_id = rng_u64(opt->env->rng);
-    waiting_init(&m->waiting, opt->waiting ? opt->waiting : &waiting_usual);
+    waiting_init(&m->waiting, opt->waiting ? opt->waiting : &waiting_defaults);
     list_init(&m->observers);
     list_init(&m->proposed);
     list_init(&m->late);
     list_init(&m->sweeping);
     list_init(&m->reads);
-    list_init(&m->asks);
-    list_init(&m->forwarded);
-    map_init(&m->away, opt->env->rng);
+    list_init(&m->leader_rpcs);
+    list_init(&m->remote);
+    map_init(&m->forwarded, opt->env->rng);
     if (opt->observer)
         list_add_tail(&m->observers, &opt->observer->link);
     *out = m;
@@ -420,7 +420,7 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
         if (restored.restored)
             take_beginning(m);
         m->conflict = conflict_new(m, restored.restored, stop_for);
-        m->quorum = make_quorum(m);
+        m->consensus = make_consensus(m);
         rc = open_log(m, &restored, err);
     }
     buf_fini(&restored.conf);
@@ -447,7 +447,7 @@ static void leave_lead_if_storage_hangs(struct member *m)
     if (state_unflushed_bytes(m->state) == 0)
         m->stored_ns = now;
     if (!waiting_empty(&m->waiting) && now - m->stored_ns >= STORAGE_HANGS_NS) {
-        enum rc rc = quorum_transfer(m->quorum, 0); /* tried again in the next turn */
+        enum rc rc = consensus_transfer(m->consensus, 0); /* tried again in the next turn */
         (void)rc;
     }
 }
@@ -458,15 +458,15 @@ bool member_turn(struct member *m)
     if (m->holds_back)
         on_durable(m, wal_durable_index(m->wal));
     note_leader(m);
-    mind_leases(m);
+    update_lessor_role(m);
     voters_leave(m);
-    asks_step(m);
+    leader_rpc_step(m);
     level_step(m);
     publish_step(m);
     expiry_step(m);
     background_renew_tokens(m);
     propose_waiting(m);
-    quorum_flush(m->quorum);
+    consensus_flush(m->consensus);
     leave_lead_if_storage_hangs(m);
     bool began_serving = serving_step(m);
     return state_turn(m->state) || began_serving;
@@ -479,7 +479,7 @@ void member_refuse_all(struct member *m)
     if (!m->state)
         return;
     lessor_follow(state_lessor(m->state));
-    asks_refuse_all(m);
+    leader_rpc_refuse_all(m);
     read_refuse_all(m);
     propose_refuse_all(m);
 }
@@ -488,10 +488,10 @@ void member_stop(struct member *m)
 {
     if (m->wal && !m->stopped[0]) {
         propose_waiting(m); /* clients that went may have left proposals: keys of locks, leases */
-        quorum_flush(m->quorum);
+        consensus_flush(m->consensus);
         conflict_flush(m->conflict);
         worker_drain(m->env->workers, QUEUE_WAL);
-        quorum_finish(m->quorum);
+        consensus_finish(m->consensus);
         enum rc rc = state_sync(m->state);
         if (rc != RC_OK)
             log_warn(m->env->log, "server.unfinished_flush", "why", STR(rc_text(rc)), "note",
@@ -508,17 +508,17 @@ void member_free(struct member *m)
     worker_drain(m->env->workers, QUEUE_STORE);
     member_refuse_all(m);
     timer_stop(m->env->timers, &m->overdue);
-    timer_stop(m->env->timers, &m->expiry.look);
+    timer_stop(m->env->timers, &m->expiry.poll);
     compactor_free(m->compactor);
-    compare_free(m->compare);
+    corrupt_check_free(m->corrupt_check);
     conflict_halt(m->conflict);
-    quorum_free(m->quorum);
+    consensus_free(m->consensus);
     if (m->wal)
         wal_close(m->wal);
     conflict_free(m->conflict);
     state_free(m->state);
-    map_fini(&m->away);
-    buf_fini(&m->doubt.proposals);
+    map_fini(&m->forwarded);
+    buf_fini(&m->lost_check.proposals);
     free(m->address);
     arena_fini(&m->arena);
     free(m);
@@ -536,9 +536,9 @@ struct state *member_state(struct member *m)
     return m->state;
 }
 
-const struct quorum *member_quorum(const struct member *m)
+const struct consensus *member_consensus(const struct member *m)
 {
-    return m->quorum;
+    return m->consensus;
 }
 
 size_t member_pending(const struct member *m)

@@ -34,13 +34,13 @@ struct member_options {
     uint64_t trim_step;     /* the log is trimmed each time storage has this many entries more */
     uint64_t trailing;      /* entries that trimming leaves */
     size_t entry_bytes_max; /* --max-request-bytes */
-    const struct waiting_limits *waiting; /* NULL: waiting_usual */
+    const struct waiting_limits *waiting; /* NULL: waiting_defaults */
     int64_t quota_bytes;                  /* <= 0: none */
     bool verify;                          /* judge every stored value when loading */
     uint64_t token_ttl_ns;                /* as state_options has it, … */
     size_t keys_at_once;                  /* … and this; 0: STATE_KEYS_AT_ONCE */
-    uint32_t election_ms;                 /* 0: QUORUM_ELECTION_MS */
-    uint32_t heartbeat_ms;                /* 0: QUORUM_HEARTBEAT_MS */
+    uint32_t election_ms;                 /* 0: CONSENSUS_ELECTION_MS */
+    uint32_t heartbeat_ms;                /* 0: CONSENSUS_HEARTBEAT_MS */
     bool alone;                           /* drop all other members (--force-new-cluster) */
     bool compact_by_revision;
     int64_t compact_retention;       /* revisions, or ns; 0: never by itself */
@@ -75,8 +75,8 @@ struct member_options {
     const char *name;
     const char *const *client_urls;
     size_t client_url_count;
-    const struct quorum_beginning *beginning; /* quorum.h; NULL: of this member alone */
-    bool joins;                               /* the same */
+    const struct consensus_bootstrap *beginning; /* quorum.h; NULL: of this member alone */
+    bool joins;                                  /* the same */
     /* Nothing can be written safely any more. What was acknowledged is on disk. */
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
 };
@@ -104,7 +104,7 @@ struct member_request {
     uint32_t field;             /* RAFT_REQUEST_… */
     struct slice body;          /* the encoded request message; borrowed for the call */
     const struct auth_who *who; /* the user who asks; NULL: nobody, and no permission is needed */
-    bool judged;                /* another member has checked the permission already */
+    bool authorized;            /* another member has checked the permission already */
     size_t
         new_bytes; /* bytes that it adds (db/state/check.h); 0: accepted even when space is short */
     uint64_t deletes; /* keys, about: a delete takes room, too, and is refused if that is short */
@@ -125,8 +125,8 @@ struct member_proposal {
     uint64_t deletes;
     struct member *member;
     uint32_t field; /* RAFT_REQUEST_… */
-    bool forwarded; /* another member has sent it here */
-    bool away;      /* others may have put it into the log */
+    bool remote;    /* another member has sent it here */
+    bool forwarded; /* others may have put it into the log */
     bool stays;     /* it is only for this member to propose, while it leads, … */
     uint64_t term;  /* … or only in this term; of one that is away: in which it may be */
     bool late;      /* its time limit has passed */
@@ -185,22 +185,22 @@ void member_read_cancel(struct member_read *r);
 
 /* ---- Questions for the leader ---- */
 
-enum member_question {
+enum leader_rpc_kind {
     MEMBER_RENEW,     /* the lease: value is its time to live */
     MEMBER_TIME_LEFT, /* of the lease, in nanoseconds */
     MEMBER_PROGRESS   /* how much of the log a member has, in thousandths of the leader's */
 };
 
 /* Embed it, with done set. */
-struct member_ask {
+struct leader_rpc {
     /* RC_OK: value is the answer. RC_NOT_FOUND: there is no such lease, or member. RC_AGAIN: the
      * log takes nothing now. RC_TIMEOUT: nobody leads, or answers. RC_CLOSED: the member stops. */
-    void (*done)(struct member_ask *a, enum rc rc, int64_t value);
+    void (*done)(struct leader_rpc *a, enum rc rc, int64_t value);
     /* member's own */
     struct list link;
     struct member *member;
     struct lessor_renewal renewal;
-    enum member_question question;
+    enum leader_rpc_kind question;
     int64_t id; /* of the lease, or the member */
     uint64_t number;
     uint64_t asked; /* which member; 0: none yet */
@@ -208,8 +208,8 @@ struct member_ask {
 };
 
 /* done runs once, perhaps within the call, unless it is cancelled. */
-void member_ask(struct member *m, enum member_question question, int64_t id, struct member_ask *a);
-void member_ask_cancel(struct member_ask *a); /* harmless when it does not wait */
+void leader_rpc(struct member *m, enum leader_rpc_kind question, int64_t id, struct leader_rpc *a);
+void leader_rpc_cancel(struct leader_rpc *a); /* harmless when it does not wait */
 
 /* ---- Other members ---- */
 
@@ -218,7 +218,7 @@ void member_connected(struct member *m, uint64_t to, bool up);
 /* One from that member begins. */
 void member_accepted(struct member *m, uint64_t from);
 bool member_reaches(const struct member *m, uint64_t id); /* is it connected, or this one? */
-/* As quorum_emit, and quorum_has_output. */
+/* As consensus_emit, and consensus_has_output. */
 void member_emit(struct member *m, uint64_t to, struct buf *out, size_t max);
 bool member_has_output(const struct member *m, uint64_t to);
 /* Handle a message of that member's stream (core/base/frames.h), each once and in order. A failure
@@ -228,7 +228,7 @@ MUST_USE enum rc member_receive(struct member *m, uint64_t from, struct slice me
 
 /* Send it a message of one's own, which begins with a byte that no other has (0); lost if it is not
  * connected. */
-void member_say(struct member *m, uint64_t to, struct slice message);
+void member_send(struct member *m, uint64_t to, struct slice message);
 /* Somebody gets a copy of the state, and needs what comes after it: trim nothing from the log for
  * so long, unless the disk is full. */
 void member_keep_log(struct member *m, uint64_t ns);
@@ -237,7 +237,7 @@ uint64_t member_peers_version(const struct member *m);
 /* Was that member removed, so that it must be told so, and stay out? Not as long as consensus still
  * knows it: that follows the state, and may need its vote to do so. */
 bool member_has_left(const struct member *m, uint64_t id);
-/* As quorum_transfer. */
+/* As consensus_transfer. */
 MUST_USE enum rc member_transfer(struct member *m, uint64_t to);
 
 /* ---- Observe ---- */
@@ -261,7 +261,7 @@ void member_observe(struct member *m, struct member_observer *o);
 struct member_identity member_identity(const struct member *m);
 struct state *member_state(struct member *m);
 /* For queries; only member changes it. */
-const struct quorum *member_quorum(const struct member *m);
+const struct consensus *member_consensus(const struct member *m);
 /* Is there disk space for entries that add data? */
 bool member_has_room(const struct member *m);
 /* With `verify`: are its data yet to be compared with those of the other members? */

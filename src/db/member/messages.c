@@ -15,15 +15,15 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
     if (kind != MEMBER_MESSAGE_LINEAGE && !conflict_admits(m->conflict, from))
         return RC_OK;
     if (message.n > 0 && kind < MEMBER_MESSAGE_FORWARD)
-        return quorum_receive(m->quorum, from, message, err);
+        return consensus_receive(m->consensus, from, message, err);
     if (kind == MEMBER_MESSAGE_LINEAGE)
         rc = conflict_receive(m->conflict, from, r.in);
     else if (kind == MEMBER_MESSAGE_FORWARD || kind == MEMBER_MESSAGE_REFUSED)
         rc = forward_receive(m, from, kind, r.in, &why);
     else if (kind == MEMBER_MESSAGE_HASH || kind == MEMBER_MESSAGE_HASHED)
-        rc = compare_receive(m->compare, from, kind, r.in);
+        rc = corrupt_check_receive(m->corrupt_check, from, kind, r.in);
     else
-        rc = ask_receive(m, from, kind, r.in);
+        rc = leader_rpc_receive(m, from, kind, r.in);
     return rc == RC_OK
                ? rc
                : err_set(err, rc, "member %llx sent a message of type %u that %s",
@@ -32,39 +32,39 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
 
 void member_connected(struct member *m, uint64_t to, bool up)
 {
-    asks_repeat(m, to);
-    quorum_connected(m->quorum, to, up);
+    leader_rpc_repeat(m, to);
+    consensus_connected(m->consensus, to, up);
     conflict_connected(m->conflict, to, up);
     if (up)
-        forward_doubt(m);
+        forward_check_lost(m);
 }
 
 void member_accepted(struct member *m, uint64_t from)
 {
-    asks_repeat(m, from);
+    leader_rpc_repeat(m, from);
     conflict_accepted(m->conflict, from);
-    quorum_accepted(m->quorum, from);
-    forward_doubt(m); /* a refusal may have been lost */
+    consensus_accepted(m->consensus, from);
+    forward_check_lost(m); /* a refusal may have been lost */
 }
 
 bool member_reaches(const struct member *m, uint64_t id)
 {
-    return id == m->id.member || quorum_is_connected(m->quorum, id);
+    return id == m->id.member || consensus_is_connected(m->consensus, id);
 }
 
 void member_emit(struct member *m, uint64_t to, struct buf *out, size_t max)
 {
-    quorum_emit(m->quorum, to, out, max);
+    consensus_emit(m->consensus, to, out, max);
 }
 
-void member_say(struct member *m, uint64_t to, struct slice message)
+void member_send(struct member *m, uint64_t to, struct slice message)
 {
-    quorum_say(m->quorum, to, message);
+    consensus_send(m->consensus, to, message);
 }
 
 bool member_has_output(const struct member *m, uint64_t to)
 {
-    return quorum_has_output(m->quorum, to);
+    return consensus_has_output(m->consensus, to);
 }
 
 void member_keep_log(struct member *m, uint64_t ns)
@@ -74,11 +74,12 @@ void member_keep_log(struct member *m, uint64_t ns)
 
 uint64_t member_peers_version(const struct member *m)
 {
-    uint64_t configured = quorum_configuration_index(m->quorum) * 2 + quorum_is_changing(m->quorum);
+    uint64_t configured =
+        consensus_configuration_index(m->consensus) * 2 + consensus_is_changing(m->consensus);
     return state_members(m->state)->changes << 40 ^ configured;
 }
 
 enum rc member_transfer(struct member *m, uint64_t to)
 {
-    return quorum_transfer(m->quorum, to);
+    return consensus_transfer(m->consensus, to);
 }

@@ -8,13 +8,14 @@
 #include "db/state/alarm.h"
 #include "db/state/members.h"
 
-static struct member_proposal *of(struct waiter *waiter)
+static struct member_proposal *proposal_of(struct waiter *waiter)
 {
     return CONTAINER_OF(waiter, struct member_proposal, waiter);
 }
 
 /* Report the outcome. The proposal's memory may be gone afterwards. */
-static void refuse(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+static void finish_refused(struct member_proposal *p, struct state_reply *reply,
+                           enum member_why why)
 {
     list_remove(&p->link);
     forward_forget(p->member, p);
@@ -24,7 +25,7 @@ static void refuse(struct member_proposal *p, struct state_reply *reply, enum me
 
 static void fail(struct member_proposal *p, enum etcd_error e, enum member_why why)
 {
-    refuse(p, &(struct state_reply){.error = e}, why);
+    finish_refused(p, &(struct state_reply){.error = e}, why);
 }
 
 /* ---- Time limits ---- */
@@ -32,7 +33,7 @@ static void fail(struct member_proposal *p, enum etcd_error e, enum member_why w
 static bool is_overdue(void *arg, struct waiter *waiter)
 {
     const uint64_t *now = arg;
-    return of(waiter)->due_ns <= *now;
+    return proposal_of(waiter)->due_ns <= *now;
 }
 
 /* A large delete holds up all that comes after it, whatever else would. */
@@ -43,13 +44,14 @@ static enum member_why or_many_keys(const struct member *m, enum member_why why)
 
 static void give_up_waiting(struct member *m, uint64_t now)
 {
-    bool leads = quorum_route(m->quorum) != 0;
+    bool leads = consensus_connected_leader(m->consensus) != 0;
     for (struct waiter *w; (w = waiting_old(&m->waiting, is_overdue, &now));) {
         env_count(m->env, proposals_failed, 1);
         if (leads)
-            fail(of(w), ETCD_REQUEST_TOO_MANY_REQUESTS, or_many_keys(m, MEMBER_WHY_SLOW_DISK));
+            fail(proposal_of(w), ETCD_REQUEST_TOO_MANY_REQUESTS,
+                 or_many_keys(m, MEMBER_WHY_SLOW_DISK));
         else
-            fail(of(w), ETCD_NOT_PROPOSED, MEMBER_WHY_VOTERS);
+            fail(proposal_of(w), ETCD_NOT_PROPOSED, MEMBER_WHY_VOTERS);
     }
 }
 
@@ -59,8 +61,8 @@ static void give_up_proposed(struct member *m, uint64_t now)
         struct member_proposal *p = CONTAINER_OF(m->proposed.next, struct member_proposal, link);
         if (p->due_ns > now)
             break;
-        if (p->away) { /* it may still take effect */
-            bool same = p->term == quorum_term(m->quorum);
+        if (p->forwarded) { /* it may still take effect */
+            bool same = p->term == consensus_term(m->consensus);
             propose_refused(m, p, same ? ETCD_TIMEOUT : ETCD_TIMEOUT_DUE_TO_LEADER_FAIL,
                             MEMBER_WHY_VOTERS);
             continue;
@@ -76,7 +78,7 @@ static void give_up_proposed(struct member *m, uint64_t now)
     }
 }
 
-void propose_give_up(struct member *m, uint64_t now)
+void propose_time_out(struct member *m, uint64_t now)
 {
     give_up_waiting(m, now);
     give_up_proposed(m, now);
@@ -119,13 +121,13 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
         return ETCD_NO_SPACE;
     }
     if (deletes > 0 && !state_can_delete(m->state, m->deletes + deletes)) {
-        state_settle(m->state); /* the next batch tells whether there is more room by now */
+        state_request_sync(m->state); /* the next batch tells whether there is more room by now */
         *why = MEMBER_WHY_DELETES;
         return ETCD_NO_SPACE;
     }
     /* While a timed-out proposal still waits, the log makes no progress, and more proposals would
      * only pile up. Without a leader none gets into the log. */
-    if (!list_empty(&m->late) && quorum_is_leader(m->quorum)) {
+    if (!list_empty(&m->late) && consensus_is_leader(m->consensus)) {
         *why = or_many_keys(m, MEMBER_WHY_SLOW_DISK);
         return ETCD_REQUEST_TOO_MANY_REQUESTS;
     }
@@ -135,14 +137,15 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
 static struct waiting_load load_of(const struct member *m)
 {
     size_t withheld = state_is_tight(m->state) ? m->waiting.limits->withheld : 0;
-    return (struct waiting_load){quorum_pending_bytes(m->quorum) + m->away_bytes,
+    return (struct waiting_load){consensus_pending_bytes(m->consensus) + m->forwarded_bytes,
                                  state_unflushed_bytes(m->state) + withheld};
 }
 
 /* May an entry be proposed now, here or by the leader? Without one it waits, as in etcd. */
 static bool may_pass(const struct member *m, size_t bytes)
 {
-    return quorum_route(m->quorum) != 0 && waiting_may_pass(&m->waiting, bytes, load_of(m));
+    return consensus_connected_leader(m->consensus) != 0 &&
+           waiting_may_pass(&m->waiting, bytes, load_of(m));
 }
 
 /* Keep the list in order of time limits: a proposal that has waited may be older than others that
@@ -157,14 +160,14 @@ static void propose(struct member *m, struct member_proposal *p)
     m->deletes += p->deletes;
     if (p->field == RAFT_REQUEST_LEVEL_RAISE)
         level_note_entry(m, buf_slice(&p->waiter.entry));
-    if (quorum_is_leader(m->quorum))
-        quorum_propose(m->quorum, &p->waiter.entry, p);
+    if (consensus_is_leader(m->consensus))
+        consensus_propose(m->consensus, &p->waiter.entry, p);
     else
         forward_send(m, p);
 }
 
 /* Propose now, or queue until there is room. */
-static void send_off(struct member *m, struct member_proposal *p)
+static void propose_or_queue(struct member *m, struct member_proposal *p)
 {
     p->due_ns = member_due(m);
     if (may_pass(m, p->waiter.entry.n))
@@ -204,14 +207,14 @@ bool member_propose(struct member *m, struct member_proposal *p, const struct me
     /* As in etcd, whoever asks. */
     if (reply.error == ETCD_OK && r->who)
         reply.error = alarm_refusal(m->state, r->field, 0);
-    if (reply.error == ETCD_OK && r->who && !r->judged) /* and once more when it is applied */
-        reply.error = auth_judge(m->state, r->who, r->field, r->body, &reply.denial);
+    if (reply.error == ETCD_OK && r->who && !r->authorized) /* and once more when it is applied */
+        reply.error = auth_authorize(m->state, r->who, r->field, r->body, &reply.denial);
     if (reply.error != ETCD_OK) {
-        refuse(p, &reply, why);
+        finish_refused(p, &reply, why);
         return false;
     }
     p->origin = r->origin;
-    send_off(m, p);
+    propose_or_queue(m, p);
     return true;
 }
 
@@ -220,7 +223,7 @@ void propose_entry(struct member *m, struct member_proposal *p)
     enum member_why why = MEMBER_WHY_ERROR;
     enum etcd_error e = refusal(m, p, &why);
     if (e == ETCD_OK)
-        send_off(m, p);
+        propose_or_queue(m, p);
     else
         fail(p, e, why);
 }
@@ -231,8 +234,8 @@ bool propose_now(struct member *m, struct member_proposal *p, uint32_t field, st
     enum member_why why;
     make_entry(m, p, &nobody, field, body);
     p->stays = true;
-    p->term = quorum_term(m->quorum);
-    if (!quorum_is_leader(m->quorum) || refusal(m, p, &why) != ETCD_OK ||
+    p->term = consensus_term(m->consensus);
+    if (!consensus_is_leader(m->consensus) || refusal(m, p, &why) != ETCD_OK ||
         !may_pass(m, p->waiter.entry.n)) {
         buf_fini(&p->waiter.entry);
         return false;
@@ -244,25 +247,25 @@ bool propose_now(struct member *m, struct member_proposal *p, uint32_t field, st
 
 static bool needs_room(struct waiter *waiter)
 {
-    return of(waiter)->new_bytes > 0;
+    return proposal_of(waiter)->new_bytes > 0;
 }
 
 void propose_waiting(struct member *m)
 {
     struct waiter *w;
     while (m->filled && (w = waiting_pick(&m->waiting, needs_room)))
-        fail(of(w), ETCD_NO_SPACE, MEMBER_WHY_DISK_FULL); /* it would wait in vain */
+        fail(proposal_of(w), ETCD_NO_SPACE, MEMBER_WHY_DISK_FULL); /* it would wait in vain */
     m->filled = false;
     while ((w = waiting_excess(&m->waiting)))
-        fail(of(w), ETCD_REQUEST_TOO_MANY_REQUESTS, MEMBER_WHY_SLOW_DISK);
-    for (struct waiter *next;
-         quorum_route(m->quorum) != 0 && (next = waiting_next(&m->waiting, load_of(m)));) {
-        struct member_proposal *p = of(next);
+        fail(proposal_of(w), ETCD_REQUEST_TOO_MANY_REQUESTS, MEMBER_WHY_SLOW_DISK);
+    for (struct waiter *next; consensus_connected_leader(m->consensus) != 0 &&
+                              (next = waiting_next(&m->waiting, load_of(m)));) {
+        struct member_proposal *p = proposal_of(next);
         enum member_why why = MEMBER_WHY_ERROR;
         enum etcd_error e = refusal(m, p, &why);
         if (e == ETCD_OK && p->ops->gone && p->ops->gone(p))
             e = ETCD_CANCELED;
-        if (p->stays && p->term != quorum_term(m->quorum))
+        if (p->stays && p->term != consensus_term(m->consensus))
             e = ETCD_LEADER_CHANGED;
         if (e != ETCD_OK)
             fail(p, e, why);
@@ -274,18 +277,18 @@ void propose_waiting(struct member *m)
 /* ---- Out of the log ---- */
 
 /* Must the answer to an applied entry wait for storage? */
-static bool is_early(const struct member *m, const struct state_reply *reply)
+static bool must_wait_for_storage(const struct member *m, const struct state_reply *reply)
 {
     if (reply->v2.index != 0)
         return !state_v2_is_declared(m->state);
     return reply->sweep != 0 && !state_swept(m->state, reply->sweep);
 }
 
-static void tell(struct member *m, struct member_proposal *p, struct state_reply *reply)
+static void report_outcome(struct member *m, struct member_proposal *p, struct state_reply *reply)
 {
     list_remove(&p->link);
     forward_forget(m, p);
-    if (reply->error == ETCD_OK && is_early(m, reply)) {
+    if (reply->error == ETCD_OK && must_wait_for_storage(m, reply)) {
         p->reply = *reply;
         list_add_tail(&m->sweeping, &p->link);
         return;
@@ -297,7 +300,7 @@ static void tell(struct member *m, struct member_proposal *p, struct state_reply
 static void count_promotion(struct member *m, struct slice entry)
 {
     struct raft_request r;
-    if (m->members_seen != state_members(m->state)->changes && quorum_is_leader(m->quorum) &&
+    if (m->members_seen != state_members(m->state)->changes && consensus_is_leader(m->consensus) &&
         raft_request_parse(entry, &r) == RC_OK && r.field == RAFT_REQUEST_MEMBER_PROMOTE)
         env_count(m->env, learner_promotions, 1);
 }
@@ -344,11 +347,11 @@ bool propose_applied(struct member *m, const struct wal_entry *e, struct member_
     }
     if (p) {
         m->deletes -= p->deletes;
-        tell(m, p, &reply);
+        report_outcome(m, p, &reply);
     } else {
         buf_fini(&reply.body);
     }
-    forward_settle(m, e->term);
+    forward_resolve_term(m, e->term);
     forward_resend_lost(m);
     return true;
 }
@@ -391,7 +394,7 @@ void propose_swept(struct member *m)
         struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
         struct state_reply reply = p->reply;
         bool in_vain = damaged && reply.sweep != 0;
-        if (!in_vain && is_early(m, &reply))
+        if (!in_vain && must_wait_for_storage(m, &reply))
             continue;
         list_remove(&p->link);
         if (in_vain) {
@@ -414,7 +417,7 @@ static void refuse_list(struct list *proposals)
 void propose_refuse_all(struct member *m)
 {
     for (struct waiter *w; (w = waiting_any(&m->waiting));)
-        fail(of(w), ETCD_STOPPED, MEMBER_WHY_ERROR);
+        fail(proposal_of(w), ETCD_STOPPED, MEMBER_WHY_ERROR);
     refuse_list(&m->proposed);
     refuse_list(&m->late);
     refuse_list(&m->sweeping);

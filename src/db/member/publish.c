@@ -52,7 +52,7 @@ static void publish(struct member *m)
 void publish_step(struct member *m)
 {
     const struct pb_member *noted = members_find(state_members(m->state), m->id.member);
-    if (m->opt.name && noted && !m->publishing && quorum_route(m->quorum) != 0 &&
+    if (m->opt.name && noted && !m->publishing && consensus_connected_leader(m->consensus) != 0 &&
         env_now_ns(m->env) >= m->publish_ns && !publish_is_known(m, noted))
         publish(m);
 }

@@ -24,7 +24,7 @@ void member_read(struct member *m, struct member_read *r)
     r->due_ns = member_due(m);
     list_init(&r->link);
     list_add_tail(&m->reads, &r->link);
-    quorum_read(m->quorum, &r->waiter); /* r may be gone after */
+    consensus_read(m->consensus, &r->waiter); /* r may be gone after */
 }
 
 void member_read_cancel(struct member_read *r)
@@ -32,28 +32,28 @@ void member_read_cancel(struct member_read *r)
     if (!r->member || list_empty(&r->link))
         return;
     list_remove(&r->link);
-    quorum_read_cancel(&r->waiter);
+    consensus_read_cancel(&r->waiter);
 }
 
-static void end(struct member *m, enum rc rc)
+static void finish_oldest_read(struct member *m, enum rc rc)
 {
     struct member_read *r = CONTAINER_OF(m->reads.next, struct member_read, link);
     member_read_cancel(r);
     r->done(r, rc);
 }
 
-void read_give_up(struct member *m, uint64_t now)
+void read_time_out(struct member *m, uint64_t now)
 {
     while (!list_empty(&m->reads) &&
            CONTAINER_OF(m->reads.next, struct member_read, link)->due_ns <= now) {
         env_count(m->env, slow_read_indexes, 1);
         env_count(m->env, read_indexes_failed, 1);
-        end(m, RC_TIMEOUT);
+        finish_oldest_read(m, RC_TIMEOUT);
     }
 }
 
 void read_refuse_all(struct member *m)
 {
     while (!list_empty(&m->reads))
-        end(m, RC_CLOSED);
+        finish_oldest_read(m, RC_CLOSED);
 }

@@ -29,7 +29,7 @@ static void run_list_add(struct run_list *list, struct run run)
     list->v[list->n++] = run;
 }
 
-static size_t find(const struct runs_record *record, uint64_t member)
+static size_t find_sighting(const struct runs_record *record, uint64_t member)
 {
     size_t i = 0;
     while (i < record->seen_n && record->seen[i].member != member)
@@ -39,13 +39,13 @@ static size_t find(const struct runs_record *record, uint64_t member)
 
 struct sighting runs_sighting(const struct runs_record *record, uint64_t member)
 {
-    size_t i = find(record, member);
+    size_t i = find_sighting(record, member);
     return i < record->seen_n ? record->seen[i] : (struct sighting){.member = member};
 }
 
 void runs_note(struct runs_record *record, struct sighting s)
 {
-    size_t i = find(record, s.member);
+    size_t i = find_sighting(record, s.member);
     if (i < record->seen_n)
         record->seen[i] = record->seen[--record->seen_n];
     if (s.number != 0 && record->seen_n < RUNS_SEEN_MAX)

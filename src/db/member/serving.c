@@ -8,7 +8,7 @@
  * read or a publication: on a full disk neither would finish. */
 static bool is_only_voter(const struct member *m)
 {
-    return quorum_is_leader(m->quorum) && quorum_majority(m->quorum).voters == 1;
+    return consensus_is_leader(m->consensus) && consensus_quorum(m->consensus).voters == 1;
 }
 
 /* The first clients of a new server must not be served at the lowest cluster level. The wait is
@@ -39,35 +39,35 @@ static void on_confirmed(struct read_waiter *w, enum rc rc)
 void serving_begin(struct member *m)
 {
     m->serving.leaderless_ns = env_now_ns(m->env);
-    if (is_only_voter(m)) { /* quorum_start has applied its whole log */
+    if (is_only_voter(m)) { /* consensus_start has applied its whole log */
         m->serving.founding_until_ns =
             env_now_ns(m->env) + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
         m->serving.all = !awaits_level(m);
         return;
     }
     m->serving.read = (struct read_waiter){.ready = on_confirmed};
-    quorum_read(m->quorum, &m->serving.read);
+    consensus_read(m->consensus, &m->serving.read);
 }
 
 bool serving_step(struct member *m)
 {
     if (m->serving.all)
         return false;
-    if (quorum_leader(m->quorum) != 0)
+    if (consensus_leader(m->consensus) != 0)
         m->serving.leaderless_ns = env_now_ns(m->env);
     if (m->serving.founding_until_ns != 0)
         m->serving.all = !awaits_level(m);
     else
         m->serving.all =
-            has_caught_up(m) || (is_only_voter(m) && quorum_is_level_leader(m->quorum));
+            has_caught_up(m) || (is_only_voter(m) && consensus_is_caught_up_leader(m->consensus));
     return m->serving.all;
 }
 
 static bool finds_no_leader(const struct member *m)
 {
-    uint64_t election_ms = m->opt.election_ms ? m->opt.election_ms : QUORUM_ELECTION_MS;
+    uint64_t election_ms = m->opt.election_ms ? m->opt.election_ms : CONSENSUS_ELECTION_MS;
     uint64_t waited_ns = env_now_ns(m->env) - m->serving.leaderless_ns;
-    return quorum_leader(m->quorum) == 0 &&
+    return consensus_leader(m->consensus) == 0 &&
            waited_ns >= SERVING_LEADERLESS_MAX * election_ms * NS_PER_MS;
 }
 

@@ -2,7 +2,7 @@
 #include "db/member/inner.h"
 #include "db/member/level.h"
 
-static size_t find(const struct member *m, uint64_t id)
+static size_t find_peer(const struct member *m, uint64_t id)
 {
     size_t i = 0;
     while (i < m->level.peer_n && m->level.peers[i].id != id)
@@ -21,7 +21,7 @@ static size_t find_unused(const struct member *m)
 
 void member_set_support(struct member *m, uint64_t id, struct member_support support)
 {
-    size_t i = find(m, id);
+    size_t i = find_peer(m, id);
     if (i == ARRAY_LEN(m->level.peers))
         i = find_unused(m);
     else if (i == m->level.peer_n)
@@ -34,6 +34,6 @@ struct member_support member_support(const struct member *m, uint64_t id)
     if (id == m->id.member)
         return (struct member_support){.level = m->opt.level_max,
                                        .founding = state_founding_level(m->state)};
-    size_t i = find(m, id);
+    size_t i = find_peer(m, id);
     return i < m->level.peer_n ? m->level.peers[i].support : (struct member_support){0};
 }

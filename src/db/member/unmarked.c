@@ -7,7 +7,7 @@ bool unmarked_is_possible(const struct history *h, uint64_t applied_term)
 
 void unmarked_load(struct unmarked *u, const struct wal_entry *e)
 {
-    if (quorum_mark_of(e) != 0)
+    if (consensus_mark_of(e) != 0)
         u->first = e->index + 1;
     else if (u->first == 0)
         u->first = e->index;

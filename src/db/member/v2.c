@@ -46,7 +46,7 @@ static void expired(struct member_proposal *p, struct state_reply *reply, enum m
     buf_fini(&reply->body);
     m->expiry.out = false;
     if (reply->error != ETCD_OK)
-        m->expiry.again_ns = env_now_ns(m->env) + EXPIRY_LOOK_NS;
+        m->expiry.again_ns = env_now_ns(m->env) + EXPIRY_POLL_NS;
 }
 
 static bool propose_expiry(struct member *m, int64_t now_ns)
@@ -71,15 +71,15 @@ static void wake(struct timer *t)
 void expiry_step(struct member *m)
 {
     int64_t next_ns;
-    if (m->expiry.out || !m->minds_leases || !v2_next_expiration(state_v2(m->state), &next_ns))
+    if (m->expiry.out || !m->expires_leases || !v2_next_expiration(state_v2(m->state), &next_ns))
         return;
     int64_t now_ns = (int64_t)m->env->clock->wall_ns(m->env->clock);
-    uint64_t wait_ns = EXPIRY_LOOK_NS;
+    uint64_t wait_ns = EXPIRY_POLL_NS;
     if (next_ns > now_ns && (uint64_t)next_ns - (uint64_t)now_ns < wait_ns)
         wait_ns = (uint64_t)next_ns - (uint64_t)now_ns;
     if (next_ns <= now_ns && env_now_ns(m->env) >= m->expiry.again_ns)
         m->expiry.out = propose_expiry(m, now_ns);
-    m->expiry.look.fire = wake;
-    if (!timer_active(&m->expiry.look) || m->expiry.look.due_ns > env_now_ns(m->env) + wait_ns)
-        env_after(m->env, &m->expiry.look, wait_ns);
+    m->expiry.poll.fire = wake;
+    if (!timer_active(&m->expiry.poll) || m->expiry.poll.due_ns > env_now_ns(m->env) + wait_ns)
+        env_after(m->env, &m->expiry.poll, wait_ns);
 }

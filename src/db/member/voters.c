@@ -4,19 +4,20 @@
 
 bool member_has_left(const struct member *m, uint64_t id)
 {
-    return members_was_removed(state_members(m->state), id) && !quorum_knows(m->quorum, id);
+    return members_was_removed(state_members(m->state), id) &&
+           !consensus_has_server(m->consensus, id);
 }
 
 void voters_follow(struct member *m)
 {
     const struct members *ms = state_members(m->state);
-    struct quorum_member all[MEMBERS_MAX];
+    struct consensus_member all[MEMBERS_MAX];
     if (m->members_seen == ms->changes)
         return;
     m->members_seen = ms->changes;
     for (size_t i = 0; i < ms->n; i++)
-        all[i] = (struct quorum_member){ms->v[i]->m.id, ms->v[i]->m.is_learner};
-    quorum_members(m->quorum, all, ms->n);
+        all[i] = (struct consensus_member){ms->v[i]->m.id, ms->v[i]->m.is_learner};
+    consensus_set_members(m->consensus, all, ms->n);
 }
 
 bool voters_removed_by(struct slice command)

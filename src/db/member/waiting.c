@@ -2,13 +2,13 @@
 
 #include "core/base/must.h"
 
-const struct waiting_limits waiting_usual = {.bytes_max = WAITING_BYTES_MAX,
-                                             .small = WAITING_SMALL,
-                                             .log_large = WAITING_LOG_LARGE,
-                                             .log_small = WAITING_LOG_SMALL,
-                                             .store_large = WAITING_STORE_LARGE,
-                                             .store_small = WAITING_STORE_SMALL,
-                                             .withheld = WAITING_WITHHELD};
+const struct waiting_limits waiting_defaults = {.bytes_max = WAITING_BYTES_MAX,
+                                                .small = WAITING_SMALL,
+                                                .log_large = WAITING_LOG_LARGE,
+                                                .log_small = WAITING_LOG_SMALL,
+                                                .store_large = WAITING_STORE_LARGE,
+                                                .store_small = WAITING_STORE_SMALL,
+                                                .withheld = WAITING_WITHHELD};
 
 void waiting_init(struct waiting *w, const struct waiting_limits *limits)
 {

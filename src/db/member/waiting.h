@@ -30,7 +30,7 @@ struct waiting_limits {
     size_t store_large, store_small;
     size_t withheld;
 };
-extern const struct waiting_limits waiting_usual;
+extern const struct waiting_limits waiting_defaults;
 
 /* What is in flight. */
 struct waiting_load {

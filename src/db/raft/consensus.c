@@ -11,20 +11,20 @@
 #include <stdlib.h>
 
 /* Entries that stay in memory for others, once they are applied, … */
-#define QUORUM_KEPT       10000u
-#define QUORUM_KEPT_BYTES (8u << 20) /* … and bytes of them */
+#define CONSENSUS_KEPT       10000u
+#define CONSENSUS_KEPT_BYTES (8u << 20) /* … and bytes of them */
 
 /* The synthetic candidate of R8: an ID no member can have by chance (a member ID is a hash). */
 #define NOBODY       1u
 #define ASK_AGAIN_MS 500u
 
-static void apply_entries(struct quorum *q);
+static void apply_entries(struct consensus *q);
 /* As in etcd, a heartbeat has failed if more than two intervals have passed since the last one. */
-static void count_late_heartbeats(struct quorum *q)
+static void count_late_heartbeats(struct consensus *q)
 {
     uint64_t latest_ms = raft_timeout(&q->raft) + q->raft.heartbeat_timeout;
-    if (quorum_is_leader(q) && env_now_ns(q->env) / NS_PER_MS > latest_ms)
-        env_count(q->env, heartbeat_send_failures, q->link_n);
+    if (consensus_is_leader(q) && env_now_ns(q->env) / NS_PER_MS > latest_ms)
+        env_count(q->env, heartbeat_send_failures, q->peer_n);
 }
 
 static void on_timeout(struct timer *t);
@@ -32,9 +32,9 @@ static void ask_voters(void *arg, uint64_t number, uint64_t term);
 static void ask_leader(void *arg, uint64_t leader, uint64_t number);
 static void ask_again(struct timer *t);
 
-struct quorum *quorum_new(const struct quorum_options *opt)
+struct consensus *consensus_new(const struct consensus_options *opt)
 {
-    struct quorum *q = mem_zalloc(sizeof(*q));
+    struct consensus *q = mem_zalloc(sizeof(*q));
     q->opt = *opt;
     q->env = opt->env;
     int rv = raft_init(&q->raft, NULL, NULL, opt->member_id, opt->address);
@@ -42,10 +42,11 @@ struct quorum *quorum_new(const struct quorum_options *opt)
     q->raft.tracer = NULL; /* it would format text at every step */
     raft_seed(&q->raft, (unsigned)rng_u64(q->env->rng));
     raft_set_pre_vote(&q->raft, !opt->no_pre_vote);
-    raft_set_election_timeout(&q->raft, opt->election_ms ? opt->election_ms : QUORUM_ELECTION_MS);
+    raft_set_election_timeout(&q->raft,
+                              opt->election_ms ? opt->election_ms : CONSENSUS_ELECTION_MS);
     raft_set_heartbeat_timeout(&q->raft,
-                               opt->heartbeat_ms ? opt->heartbeat_ms : QUORUM_HEARTBEAT_MS);
-    raft_set_max_inflight_entries(&q->raft, QUORUM_INFLIGHT_MAX); /* R10 */
+                               opt->heartbeat_ms ? opt->heartbeat_ms : CONSENSUS_HEARTBEAT_MS);
+    raft_set_max_inflight_entries(&q->raft, CONSENSUS_INFLIGHT_MAX); /* R10 */
     q->timeout.fire = on_timeout;
     q->ask_again.fire = ask_again;
     read_index_init(&q->reads, opt->member_id, q, ask_voters);
@@ -54,18 +55,18 @@ struct quorum *quorum_new(const struct quorum_options *opt)
     return q;
 }
 
-void quorum_free(struct quorum *q)
+void consensus_free(struct consensus *q)
 {
     if (!q)
         return;
     timer_stop(q->env->timers, &q->timeout);
     timer_stop(q->env->timers, &q->ask_again);
     read_index_fail(&q->reads);
-    links_free(q);
+    progress_free_all(q);
     if (!q->started)
         raft_configuration_close(&q->raft.configuration);
     raft_close(&q->raft, NULL);
-    tail_fini(&q->tail);
+    entry_cache_fini(&q->entry_cache);
     for (size_t i = 0; i < q->proposal_n; i++)
         buf_fini(&q->proposals[i].body);
     free(q->proposals);
@@ -73,7 +74,7 @@ void quorum_free(struct quorum *q)
     free(q);
 }
 
-void quorum_propose(struct quorum *q, struct buf *body, void *ctx)
+void consensus_propose(struct consensus *q, struct buf *body, void *ctx)
 {
     if (q->proposal_n == q->proposal_cap) {
         q->proposal_cap = q->proposal_cap ? q->proposal_cap * 2 : 64;
@@ -85,7 +86,7 @@ void quorum_propose(struct quorum *q, struct buf *body, void *ctx)
     *body = (struct buf){0};
 }
 
-static void drop_proposals(struct quorum *q, size_t from, size_t to)
+static void drop_proposals(struct consensus *q, size_t from, size_t to)
 {
     for (size_t i = from; i < to; i++) {
         struct proposal p = q->proposals[i]; /* on_drop may propose anew and move the array */
@@ -97,9 +98,9 @@ static void drop_proposals(struct quorum *q, size_t from, size_t to)
     }
 }
 
-/* Submit up to QUORUM_SUBMIT_MAX proposals in one step. The update returns our entries, where
+/* Submit up to CONSENSUS_SUBMIT_MAX proposals in one step. The update returns our entries, where
  * keep_entries moves their bodies into the tail; it finds them by position. */
-static void submit(struct quorum *q, size_t from, size_t n)
+static void submit(struct consensus *q, size_t from, size_t n)
 {
     if (n > q->scratch_cap) {
         q->scratch_cap = n;
@@ -120,16 +121,16 @@ static void submit(struct quorum *q, size_t from, size_t n)
     drop_proposals(q, from, from + n);
 }
 
-void quorum_flush(struct quorum *q)
+void consensus_flush(struct consensus *q)
 {
     if (!q->started)
         return;
     size_t n = q->proposal_n;
-    for (size_t from = 0; from < n; from += QUORUM_SUBMIT_MAX) {
-        size_t count = n - from < QUORUM_SUBMIT_MAX ? n - from : QUORUM_SUBMIT_MAX;
-        /* Who proposes counts on the term (quorum_propose); the first has the oldest. */
+    for (size_t from = 0; from < n; from += CONSENSUS_SUBMIT_MAX) {
+        size_t count = n - from < CONSENSUS_SUBMIT_MAX ? n - from : CONSENSUS_SUBMIT_MAX;
+        /* Who proposes counts on the term (consensus_propose); the first has the oldest. */
         bool timely = q->proposals[from].term == q->raft.current_term;
-        if (quorum_is_leader(q) && !raft_transferee(&q->raft) && timely)
+        if (consensus_is_leader(q) && !raft_transferee(&q->raft) && timely)
             submit(q, from, count);
         else
             drop_proposals(q, from, from + count);
@@ -146,26 +147,26 @@ void quorum_flush(struct quorum *q)
     }
 }
 
-bool quorum_is_applying(const struct quorum *q)
+bool consensus_is_applying(const struct consensus *q)
 {
     return q->unfinished;
 }
 
-void quorum_finish(struct quorum *q)
+void consensus_finish(struct consensus *q)
 {
     while (q->unfinished && !q->failed)
         apply_entries(q);
     driver_apply(q);
 }
 
-void quorum_durable(struct quorum *q, uint64_t index)
+void consensus_durable(struct consensus *q, uint64_t index)
 {
     /* R2: report only entries that are in the log now, and that the core does not know as durable
      * yet. wal reports indexes after any truncation; entries that the core has not appended yet do
      * not concern it. */
     if (!q->started || q->failed)
         return;
-    links_wake(q); /* hard state may have held them back */
+    progress_wake_all(q); /* hard state may have held them back */
     if (index <= q->raft.last_stored)
         return;
     struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES};
@@ -179,7 +180,7 @@ void quorum_durable(struct quorum *q, uint64_t index)
  * entry only after applying it; a learner might have applied it before. So reads need not wait for
  * an entry that is still being applied, once everything is applied that earlier leaders may have
  * acknowledged. */
-static uint64_t acknowledged(const struct quorum *q)
+static uint64_t acknowledged(const struct consensus *q)
 {
     const struct raft *r = &q->raft;
     bool alone = driver_sole_voter(q) && r->configuration.n == 1 &&
@@ -188,11 +189,11 @@ static uint64_t acknowledged(const struct quorum *q)
     return alone ? q->applied : raft_commit_index(&q->raft);
 }
 
-static void step_reads(struct quorum *q)
+static void step_reads(struct consensus *q)
 {
-    uint64_t leader = quorum_route(q);
+    uint64_t leader = consensus_connected_leader(q);
     if (leader == 0) {
-        read_index_again(&q->reads);
+        read_index_restart(&q->reads);
         return;
     }
     if (leader != q->opt.member_id) {
@@ -208,56 +209,58 @@ static void step_reads(struct quorum *q)
 }
 
 /* Questions and answers may have been lost with a connection. */
-void driver_linked(struct quorum *q)
+void driver_connection_changed(struct consensus *q)
 {
-    read_index_again(&q->reads);
+    read_index_restart(&q->reads);
     if (q->started && !q->failed)
         step_reads(q);
 }
 
-void quorum_read(struct quorum *q, struct read_waiter *w)
+void consensus_read(struct consensus *q, struct read_waiter *w)
 {
     read_index_add(&q->reads, w);
     step_reads(q);
 }
 
-void quorum_read_cancel(struct read_waiter *w)
+void consensus_read_cancel(struct read_waiter *w)
 {
     list_remove(&w->link); /* whichever of the lists it is in */
 }
 
 /* Send a question about reads, which is repeated until it is answered. */
-static void ask(struct quorum *q, uint64_t to, enum message_kind kind, struct message_pair pair)
+static void send_read_request(struct consensus *q, uint64_t to, enum message_kind kind,
+                              struct message_pair pair)
 {
-    link_say_pair(q, to, kind, pair);
+    progress_send_pair(q, to, kind, pair);
     if (!timer_active(&q->ask_again))
         env_after(q->env, &q->ask_again, ASK_AGAIN_MS * (uint64_t)NS_PER_MS);
 }
 
 static void ask_again(struct timer *t)
 {
-    read_index_repeat(&CONTAINER_OF(t, struct quorum, ask_again)->reads);
+    read_index_repeat(&CONTAINER_OF(t, struct consensus, ask_again)->reads);
 }
 
 static void ask_voters(void *arg, uint64_t number, uint64_t term)
 {
-    struct quorum *q = arg;
+    struct consensus *q = arg;
     uint64_t ids[READ_INDEX_VOTERS_MAX];
     size_t n = driver_voters(q, ids);
     for (size_t i = 0; i < n; i++)
         if (ids[i] != q->opt.member_id)
-            ask(q, ids[i], MESSAGE_CHECK, (struct message_pair){number, term});
+            send_read_request(q, ids[i], MESSAGE_READ_HEARTBEAT,
+                              (struct message_pair){number, term});
 }
 
 static void ask_leader(void *arg, uint64_t leader, uint64_t number)
 {
-    ask(arg, leader, MESSAGE_READ, (struct message_pair){number, 0});
+    send_read_request(arg, leader, MESSAGE_READ_INDEX, (struct message_pair){number, 0});
 }
 
-void driver_keep_change(struct quorum *q, uint64_t index)
+void driver_commit_change(struct consensus *q, uint64_t index)
 {
     struct raft_event event = {.type = RAFT_CONFIGURATION};
-    const struct buf *body = &tail_at(&q->tail, index)->body;
+    const struct buf *body = &entry_cache_at(&q->entry_cache, index)->body;
     event.configuration.index = index;
     if (configuration_decode(buf_slice(body), &event.configuration.conf) != RC_OK) {
         driver_fail(q, "cannot read a membership entry in the Raft log", RAFT_MALFORMED);
@@ -268,30 +271,30 @@ void driver_keep_change(struct quorum *q, uint64_t index)
 
 /* R3: a follower's commit index may be ahead of its disk: apply only what is committed and on
  * disk. */
-static bool has_more(const struct quorum *q)
+static bool has_more(const struct consensus *q)
 {
     return q->applied < raft_commit_index(&q->raft) && q->applied < q->raft.last_stored;
 }
 
 /* Entries that are applied stay in memory for a while if there are others, who may need them. */
-static void forget_applied(struct quorum *q)
+static void forget_applied(struct consensus *q)
 {
     bool alone = q->raft.configuration.n <= 1;
-    while (q->tail.first <= q->applied &&
-           (alone || q->tail.bytes - q->waiting_bytes > QUORUM_KEPT_BYTES ||
-            q->applied - q->tail.first >= QUORUM_KEPT))
-        tail_pop_first(&q->tail);
+    while (q->entry_cache.first <= q->applied &&
+           (alone || q->entry_cache.bytes - q->waiting_bytes > CONSENSUS_KEPT_BYTES ||
+            q->applied - q->entry_cache.first >= CONSENSUS_KEPT))
+        entry_cache_pop_first(&q->entry_cache);
 }
 
-static void apply_entries(struct quorum *q)
+static void apply_entries(struct consensus *q)
 {
     q->applying = true;
     while (!q->failed && (q->unfinished || has_more(q))) {
         uint64_t index = q->applied + 1;
-        const struct tail_entry *e = tail_at(&q->tail, index);
+        const struct cached_entry *e = entry_cache_at(&q->entry_cache, index);
         struct wal_entry entry = {index, e->term, e->kind, buf_slice(&e->body)};
         if (!q->unfinished && e->kind == WAL_CHANGE)
-            driver_keep_change(q, index);
+            driver_commit_change(q, index);
         q->unfinished = true;
         bool finished = q->opt.on_apply(q->opt.arg, &entry, e->ctx);
         /* First others are served; at a start there are none. */
@@ -300,7 +303,7 @@ static void apply_entries(struct quorum *q)
         if (!finished)
             continue;
         q->unfinished = false;
-        tail_at(&q->tail, index)->ctx = NULL; /* who proposed it may be gone */
+        entry_cache_at(&q->entry_cache, index)->ctx = NULL; /* who proposed it may be gone */
         q->applied = index;
         q->applied_term = entry.term;
         q->waiting_bytes -= entry.body.n;
@@ -309,11 +312,11 @@ static void apply_entries(struct quorum *q)
     q->applying = false;
 }
 
-void driver_apply(struct quorum *q)
+void driver_apply(struct consensus *q)
 {
     if (q->applying) /* changes by the inner step are seen by the outer loop */
         return;
-    if (!q->unfinished) /* else quorum_flush goes on with it */
+    if (!q->unfinished) /* else consensus_flush goes on with it */
         apply_entries(q);
     /* Before anything else can commit: who votes may have changed. */
     membership_follow(q);
@@ -323,18 +326,18 @@ void driver_apply(struct quorum *q)
 
 /* A leader whose disk hangs can commit what others have, and apply nothing: another one had better
  * lead. */
-static void leave_lead_if_stuck(struct quorum *q)
+static void leave_lead_if_stuck(struct consensus *q)
 {
     uint64_t patience = (uint64_t)q->raft.election_timeout * NS_PER_MS / 2;
-    if (!quorum_is_leader(q) || driver_sole_voter(q) || wal_writing_ns(q->wal) < patience)
+    if (!consensus_is_leader(q) || driver_sole_voter(q) || wal_writing_ns(q->wal) < patience)
         return;
-    enum rc rc = quorum_transfer(q, 0); /* tried again at the next heartbeat */
+    enum rc rc = consensus_transfer(q, 0); /* tried again at the next heartbeat */
     (void)rc;
 }
 
 /* R13: who does not vote by its own log never becomes a candidate, and the core would never forget
  * a leader that is gone. It would refuse its vote to every other. */
-static void forget_lost_leader(struct quorum *q)
+static void forget_lost_leader(struct consensus *q)
 {
     bool over = env_now_ns(q->env) / NS_PER_MS >= raft_timeout(&q->raft);
     if (raft_state(&q->raft) == RAFT_FOLLOWER && over)
@@ -343,7 +346,7 @@ static void forget_lost_leader(struct quorum *q)
 
 static void on_timeout(struct timer *t)
 {
-    struct quorum *q = CONTAINER_OF(t, struct quorum, timeout);
+    struct consensus *q = CONTAINER_OF(t, struct consensus, timeout);
     count_late_heartbeats(q);
     leave_lead_if_stuck(q);
     forget_lost_leader(q);
@@ -369,7 +372,7 @@ static void on_timeout(struct timer *t)
         timer_start(q->env->timers, &q->timeout, due > soonest ? due : soonest);
 }
 
-static void core_trim(struct quorum *q, uint64_t index, uint64_t trailing)
+static void core_trim(struct consensus *q, uint64_t index, uint64_t trailing)
 {
     /* The configuration can be empty: the core uses it only if its index is newer than the
      * committed one, which it never is. */
@@ -381,7 +384,7 @@ static void core_trim(struct quorum *q, uint64_t index, uint64_t trailing)
     driver_step(q, &event);
 }
 
-void quorum_trim(struct quorum *q, uint64_t index, uint64_t trailing)
+void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
 {
     const struct raft_trail *t = &q->raft.trail;
     if (index == 0 || index < t->snapshot.index || index > q->applied)
@@ -391,38 +394,38 @@ void quorum_trim(struct quorum *q, uint64_t index, uint64_t trailing)
     wal_trim(q->wal, index > trailing ? index - trailing : 0);
 }
 
-void quorum_configuration(const struct quorum *q, uint64_t *index, struct buf *out)
+void consensus_configuration(const struct consensus *q, uint64_t *index, struct buf *out)
 {
     *index = q->raft.configuration_committed_index;
     buf_clear(out);
     configuration_encode(&q->raft.configuration_committed, out);
 }
 
-uint64_t quorum_configuration_index(const struct quorum *q)
+uint64_t consensus_configuration_index(const struct consensus *q)
 {
     const struct raft *r = &q->raft;
     return r->configuration_uncommitted_index ? r->configuration_uncommitted_index
                                               : r->configuration_committed_index;
 }
 
-bool quorum_is_changing(const struct quorum *q)
+bool consensus_is_changing(const struct consensus *q)
 {
     return q->raft.configuration_uncommitted_index != 0;
 }
 
-size_t quorum_servers(const struct quorum *q, struct quorum_server *out, size_t max)
+size_t consensus_servers(const struct consensus *q, struct consensus_server *out, size_t max)
 {
     const struct raft_configuration *c = &q->raft.configuration;
     size_t n = 0;
     while (n < c->n && n < max) {
-        out[n] = (struct quorum_server){c->servers[n].id, c->servers[n].address};
+        out[n] = (struct consensus_server){c->servers[n].id, c->servers[n].address};
         n++;
     }
     return n;
 }
 
-size_t quorum_voters_of(struct slice conf, struct arena *arena, struct quorum_server *out,
-                        size_t max)
+size_t consensus_voters_of(struct slice conf, struct arena *arena, struct consensus_server *out,
+                           size_t max)
 {
     struct raft_configuration c;
     size_t n = 0;
@@ -432,13 +435,13 @@ size_t quorum_voters_of(struct slice conf, struct arena *arena, struct quorum_se
         const struct raft_server *s = &c.servers[i];
         struct slice address = slice_of((const uint8_t *)s->address, strlen(s->address) + 1);
         if (s->role == RAFT_VOTER)
-            out[n++] = (struct quorum_server){s->id, (const char *)arena_copy(arena, address).p};
+            out[n++] = (struct consensus_server){s->id, (const char *)arena_copy(arena, address).p};
     }
     raft_configuration_close(&c);
     return n;
 }
 
-const char *quorum_address(const struct quorum *q, uint64_t id)
+const char *consensus_address(const struct consensus *q, uint64_t id)
 {
     const struct raft_configuration *c = &q->raft.configuration;
     for (unsigned i = 0; i < c->n; i++)
@@ -447,21 +450,21 @@ const char *quorum_address(const struct quorum *q, uint64_t id)
     return NULL;
 }
 
-bool quorum_knows(const struct quorum *q, uint64_t id)
+bool consensus_has_server(const struct consensus *q, uint64_t id)
 {
     const struct raft_configuration *c = &q->raft.configuration_committed;
     for (unsigned i = 0; i < c->n; i++)
         if (c->servers[i].id == id)
             return true;
-    return quorum_address(q, id);
+    return consensus_address(q, id);
 }
 
-void quorum_say(struct quorum *q, uint64_t to, struct slice message)
+void consensus_send(struct consensus *q, uint64_t to, struct slice message)
 {
-    link_say(q, to, message);
+    progress_send(q, to, message);
 }
 
-uint64_t quorum_match(const struct quorum *q, uint64_t id)
+uint64_t consensus_match(const struct consensus *q, uint64_t id)
 {
     raft_index index = 0;
     if (!q->started || raft_match_index(&q->raft, id, &index) != 0)
@@ -470,21 +473,21 @@ uint64_t quorum_match(const struct quorum *q, uint64_t id)
 }
 
 /* The voter whose log is the longest, of those that are connected. */
-static uint64_t furthest(const struct quorum *q)
+static uint64_t furthest(const struct consensus *q)
 {
     uint64_t ids[READ_INDEX_VOTERS_MAX];
     size_t n = driver_voters(q, ids);
     uint64_t best = 0;
     for (size_t i = 0; i < n; i++)
-        if (ids[i] != q->opt.member_id && link_is_up(q, ids[i]) &&
-            (best == 0 || quorum_match(q, ids[i]) > quorum_match(q, best)))
+        if (ids[i] != q->opt.member_id && progress_is_connected(q, ids[i]) &&
+            (best == 0 || consensus_match(q, ids[i]) > consensus_match(q, best)))
             best = ids[i];
     return best;
 }
 
-enum rc quorum_transfer(struct quorum *q, uint64_t to)
+enum rc consensus_transfer(struct consensus *q, uint64_t to)
 {
-    if (!quorum_is_leader(q) || raft_transferee(&q->raft))
+    if (!consensus_is_leader(q) || raft_transferee(&q->raft))
         return RC_NOT_LEADER;
     to = to ? to : furthest(q);
     if (to == 0)
@@ -492,74 +495,74 @@ enum rc quorum_transfer(struct quorum *q, uint64_t to)
     struct raft_event event = {.type = RAFT_TRANSFER};
     event.transfer.server_id = to;
     driver_step(q, &event);
-    return !quorum_is_leader(q) || raft_transferee(&q->raft) ? RC_OK : RC_NOT_FOUND;
+    return !consensus_is_leader(q) || raft_transferee(&q->raft) ? RC_OK : RC_NOT_FOUND;
 }
 
-uint64_t quorum_transferee(const struct quorum *q)
+uint64_t consensus_transferee(const struct consensus *q)
 {
-    return quorum_is_leader(q) ? raft_transferee(&q->raft) : 0;
+    return consensus_is_leader(q) ? raft_transferee(&q->raft) : 0;
 }
 
-uint64_t quorum_transfer_term(const struct quorum *q)
+uint64_t consensus_transfer_term(const struct consensus *q)
 {
     return q->transfer_term;
 }
 
-struct quorum_majority quorum_majority(const struct quorum *q)
+struct consensus_quorum consensus_quorum(const struct consensus *q)
 {
     uint64_t ids[READ_INDEX_VOTERS_MAX];
     size_t n = driver_voters(q, ids);
-    return (struct quorum_majority){n / 2 + 1, n};
+    return (struct consensus_quorum){n / 2 + 1, n};
 }
 
-bool quorum_is_leader(const struct quorum *q)
+bool consensus_is_leader(const struct consensus *q)
 {
     return q->started && !q->failed && q->raft.state == RAFT_LEADER;
 }
 
-bool quorum_is_level_leader(const struct quorum *q)
+bool consensus_is_caught_up_leader(const struct consensus *q)
 {
-    return quorum_is_leader(q) && q->applied >= q->leader_since;
+    return consensus_is_leader(q) && q->applied >= q->leader_since;
 }
 
-uint64_t quorum_leader(const struct quorum *q)
+uint64_t consensus_leader(const struct consensus *q)
 {
     if (q->raft.state == RAFT_FOLLOWER) /* the core still names the one before an election */
         return q->led_term == q->raft.current_term ? q->raft.follower_state.current_leader.id : 0;
-    return quorum_is_leader(q) ? q->opt.member_id : 0;
+    return consensus_is_leader(q) ? q->opt.member_id : 0;
 }
 
-uint64_t quorum_route(const struct quorum *q)
+uint64_t consensus_connected_leader(const struct consensus *q)
 {
-    uint64_t leader = quorum_leader(q);
-    return leader == q->opt.member_id || link_is_up(q, leader) ? leader : 0;
+    uint64_t leader = consensus_leader(q);
+    return leader == q->opt.member_id || progress_is_connected(q, leader) ? leader : 0;
 }
 
-uint64_t quorum_term(const struct quorum *q)
+uint64_t consensus_term(const struct consensus *q)
 {
     return q->raft.current_term;
 }
 
-uint64_t quorum_applied(const struct quorum *q)
+uint64_t consensus_applied(const struct consensus *q)
 {
     return q->applied;
 }
 
-uint64_t quorum_committed(const struct quorum *q)
+uint64_t consensus_committed(const struct consensus *q)
 {
     return q->raft.commit_index;
 }
 
-size_t quorum_pending_bytes(const struct quorum *q)
+size_t consensus_pending_bytes(const struct consensus *q)
 {
     return q->proposal_bytes + q->waiting_bytes;
 }
 
-void quorum_check(const struct quorum *q)
+void consensus_check(const struct consensus *q)
 {
     if (!q->started)
         return;
     must(q->applied <= q->raft.commit_index);
     must(q->applied <= q->raft.last_stored);
-    must(q->tail.first <= q->applied + 1);
+    must(q->entry_cache.first <= q->applied + 1);
 }

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-void driver_fail(struct quorum *q, const char *what, int raft_code)
+void driver_fail(struct consensus *q, const char *what, int raft_code)
 {
     if (q->failed)
         return;
@@ -19,7 +19,7 @@ void driver_fail(struct quorum *q, const char *what, int raft_code)
     q->opt.on_fatal(q->opt.arg, sentence);
 }
 
-size_t driver_voters(const struct quorum *q, uint64_t ids[READ_INDEX_VOTERS_MAX])
+size_t driver_voters(const struct consensus *q, uint64_t ids[READ_INDEX_VOTERS_MAX])
 {
     const struct raft_configuration *c = &q->raft.configuration;
     size_t n = 0;
@@ -29,44 +29,46 @@ size_t driver_voters(const struct quorum *q, uint64_t ids[READ_INDEX_VOTERS_MAX]
     return n;
 }
 
-bool driver_sole_voter(const struct quorum *q)
+bool driver_sole_voter(const struct consensus *q)
 {
     return configuration_sole_voter(&q->raft.configuration, q->opt.member_id);
 }
 
 /* Drop entries that a leader replaces, and tell their proposers. */
-static void truncate_tail(struct quorum *q, uint64_t from)
+static void truncate_cache(struct consensus *q, uint64_t from)
 {
     must(from > q->applied);
-    while (tail_next(&q->tail) > from) {
-        const struct tail_entry e = *tail_at(&q->tail, tail_next(&q->tail) - 1);
-        AUTO(buf_fini) struct buf body = tail_pop_last(&q->tail);
+    while (entry_cache_next(&q->entry_cache) > from) {
+        const struct cached_entry e =
+            *entry_cache_at(&q->entry_cache, entry_cache_next(&q->entry_cache) - 1);
+        AUTO(buf_fini) struct buf body = entry_cache_pop_last(&q->entry_cache);
         q->waiting_bytes -= body.n;
         if (e.ctx)
             q->opt.on_drop(q->opt.arg, e.ctx, &body, e.term);
     }
 }
 
-void driver_keep(struct quorum *q, enum wal_entry_kind kind, uint64_t term, struct buf *body,
-                 void *ctx)
+void driver_append(struct consensus *q, enum wal_entry_kind kind, uint64_t term, struct buf *body,
+                   void *ctx)
 {
     q->waiting_bytes += body->n;
-    const struct tail_entry *e = tail_push(&q->tail, term, kind, body, ctx);
-    const struct wal_entry entry = {tail_next(&q->tail) - 1, e->term, e->kind, buf_slice(&e->body)};
+    const struct cached_entry *e = entry_cache_push(&q->entry_cache, term, kind, body, ctx);
+    const struct wal_entry entry = {entry_cache_next(&q->entry_cache) - 1, e->term, e->kind,
+                                    buf_slice(&e->body)};
     wal_append(q->wal, &entry, 1);
 }
 
-static void put_mark(struct quorum *q, struct buf *barrier)
+static void put_mark(struct consensus *q, struct buf *barrier)
 {
     buf_append_u64(barrier, rng_u64(q->env->rng) | 1);
 }
 
 /*~ 5. Take over new entries, into the tail and into the log. For an entry that was proposed here,
  * batch points at its proposal, whose body moves without a copy; other entries are copied. */
-static void keep_entries(struct quorum *q, const struct raft_update *u, bool submission)
+static void keep_entries(struct consensus *q, const struct raft_update *u, bool submission)
 {
     bool marked = false;
-    truncate_tail(q, u->entries.index);
+    truncate_cache(q, u->entries.index);
     for (unsigned i = 0; i < u->entries.n; i++) {
         const struct raft_entry *e = &u->entries.batch[i];
         struct buf body = {0};
@@ -83,7 +85,7 @@ static void keep_entries(struct quorum *q, const struct raft_update *u, bool sub
             buf_append(&body, e->buf.base, e->buf.len);
         }
         marked = marked || e->type == RAFT_BARRIER;
-        driver_keep(q, (enum wal_entry_kind)e->type, e->term, &body, ctx);
+        driver_append(q, (enum wal_entry_kind)e->type, e->term, &body, ctx);
     }
     if (!submission) /* the core's own barrier, or what receive.c made */
         raft_free(u->entries.batch[0].batch);
@@ -92,8 +94,8 @@ static void keep_entries(struct quorum *q, const struct raft_update *u, bool sub
 }
 
 /* R1: a new term or vote goes into the log before the entries that come with it, and no message
- * leaves before it is on disk (quorum_emit). The loop waits for nothing. */
-static void keep_hard_state(struct quorum *q)
+ * leaves before it is on disk (consensus_emit). The loop waits for nothing. */
+static void keep_hard_state(struct consensus *q)
 {
     wal_set_hard_state(
         q->wal, (struct wal_hard_state){.term = q->raft.current_term, .vote = q->raft.voted_for});
@@ -102,19 +104,19 @@ static void keep_hard_state(struct quorum *q)
 /* A new leader's first entry tells it what is committed (raft thesis 6.4), and allows it to change
  * the configuration (R9). The core makes one only if it knows of entries that may be uncommitted.
  * A sole voter needs none. */
-static void note_state(struct quorum *q)
+static void note_state(struct consensus *q)
 {
     if (q->raft.state != RAFT_LEADER) {
-        read_index_again(&q->reads);
+        read_index_restart(&q->reads);
         return;
     }
-    uint64_t last = tail_next(&q->tail) - 1;
-    const struct tail_entry *e = tail_at(&q->tail, last);
+    uint64_t last = entry_cache_next(&q->entry_cache) - 1;
+    const struct cached_entry *e = entry_cache_at(&q->entry_cache, last);
     q->lacks_barrier = !driver_sole_voter(q) && !(e && e->term == q->raft.current_term);
     q->leader_since = last + q->lacks_barrier;
 }
 
-static void send(struct quorum *q, struct raft_message *m)
+static void send(struct consensus *q, struct raft_message *m)
 {
     struct raft_append_entries_result *r = &m->append_entries_result;
     struct raft_request_vote_result *v = &m->request_vote_result;
@@ -130,10 +132,10 @@ static void send(struct quorum *q, struct raft_message *m)
         r->rejected = UINT64_MAX;
         r->last_log_index = 0;
     }
-    link_queue(q, m);
+    progress_queue(q, m);
 }
 
-static void carry_out(struct quorum *q, const struct raft_update *u, bool submission)
+static void carry_out(struct consensus *q, const struct raft_update *u, bool submission)
 {
     if (u->flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR))
         keep_hard_state(q);
@@ -149,12 +151,12 @@ static void carry_out(struct quorum *q, const struct raft_update *u, bool submis
         timer_start(q->env->timers, &q->timeout, raft_timeout(&q->raft) * NS_PER_MS);
     if (u->flags & RAFT_UPDATE_COMMIT_INDEX) {
         driver_apply(q);
-        if (quorum_is_leader(q))
-            links_wake(q);
+        if (consensus_is_leader(q))
+            progress_wake_all(q);
     }
 }
 
-static void step(struct quorum *q, struct raft_event *event)
+static void step(struct consensus *q, struct raft_event *event)
 {
     struct raft_update update = {0};
     bool submission = event->type == RAFT_SUBMIT;
@@ -168,22 +170,22 @@ static void step(struct quorum *q, struct raft_event *event)
         return;
     }
     carry_out(q, &update, submission);
-    CHECKED(quorum_check(q));
+    CHECKED(consensus_check(q));
 }
 
-void driver_step(struct quorum *q, struct raft_event *event)
+void driver_step(struct consensus *q, struct raft_event *event)
 {
     struct buf barrier = {0};
     if (!q->failed)
         step(q, event);
-    if (!q->failed && q->lacks_barrier && quorum_is_leader(q)) {
+    if (!q->failed && q->lacks_barrier && consensus_is_leader(q)) {
         q->lacks_barrier = false;
         put_mark(q, &barrier);
         driver_submit(q, WAL_BARRIER, &barrier);
     }
 }
 
-void driver_submit(struct quorum *q, enum wal_entry_kind kind, struct buf *body)
+void driver_submit(struct consensus *q, enum wal_entry_kind kind, struct buf *body)
 {
     struct proposal p = {.body = *body};
     *body = (struct buf){0};
@@ -200,7 +202,7 @@ void driver_submit(struct quorum *q, enum wal_entry_kind kind, struct buf *body)
     buf_fini(&p.body);
 }
 
-enum rc driver_check(const struct quorum *q, enum wal_entry_kind kind, struct slice body,
+enum rc driver_check(const struct consensus *q, enum wal_entry_kind kind, struct slice body,
                      struct err *err)
 {
     struct raft_configuration conf;

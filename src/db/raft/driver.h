@@ -15,7 +15,7 @@
 /* Later versions change who owns an entry's memory; earlier ones lose data. */
 _Static_assert(RAFT_VERSION_NUMBER == 2201, "the driver fits libraft 0.22.1 only");
 
-struct link;
+struct progress;
 
 struct proposal {
     struct buf body;
@@ -30,20 +30,20 @@ enum answer {
     ANSWER_NONE
 };
 
-struct quorum {
-    struct quorum_options opt;
+struct consensus {
+    struct consensus_options opt;
     struct env *env;
     struct wal *wal;
     struct raft raft;
     bool started;
-    bool ready;                     /* quorum_start has returned */
+    bool ready;                     /* consensus_start has returned */
     bool applying;                  /* in driver_apply */
     bool unfinished;                /* on_apply wants another turn for the entry after `applied` */
     bool failed;                    /* R11: on_fatal was called, nothing runs any more */
     bool lacks_barrier;             /* a new leader: its first entry is still to be made */
     enum answer answer;             /* while a message is received */
     struct raft_message invitation; /* to lead, once the log is on disk; server_id 0: none */
-    struct tail tail;               /* entries up to the last, with their contexts */
+    struct entry_cache entry_cache; /* entries up to the last, with their contexts */
     size_t waiting_bytes;           /* of those not applied yet */
     uint64_t applied;
     uint64_t applied_term;
@@ -57,53 +57,54 @@ struct quorum {
     struct raft_entry *scratch; /* for one step's entries */
     size_t scratch_cap;
     struct read_index reads;
-    struct timer ask_again;                                 /* runs while they wait for an answer */
-    struct quorum_member wanted[CONFIGURATION_SERVERS_MAX]; /* the members according to the state */
-    size_t wanted_n;                                        /* 0: not known yet */
-    struct link **links;                                    /* in no order */
-    size_t link_n;
-    size_t link_cap;
+    struct timer ask_again; /* runs while they wait for an answer */
+    struct consensus_member
+        wanted[CONFIGURATION_SERVERS_MAX]; /* the members according to the state */
+    size_t wanted_n;                       /* 0: not known yet */
+    struct progress **peers;               /* in no order */
+    size_t peer_n;
+    size_t peer_cap;
     struct timer timeout;
     struct traffic traffic;
 };
 
 /* Feed one event to the core and carry out the update, in the order of R1. */
-void driver_step(struct quorum *q, struct raft_event *event);
+void driver_step(struct consensus *q, struct raft_event *event);
 
 /* Check whether this member can apply an entry that another member, or an earlier run, has written:
  * once in the log, one that cannot be applied would stop every member that has it. err completes
  * "entry 12 ". */
-MUST_USE enum rc driver_check(const struct quorum *q, enum wal_entry_kind kind, struct slice body,
-                              struct err *err);
+MUST_USE enum rc driver_check(const struct consensus *q, enum wal_entry_kind kind,
+                              struct slice body, struct err *err);
 
 /* Take over an entry, behind the last one, into the tail and into the log. */
-void driver_keep(struct quorum *q, enum wal_entry_kind kind, uint64_t term, struct buf *body,
-                 void *ctx);
+void driver_append(struct consensus *q, enum wal_entry_kind kind, uint64_t term, struct buf *body,
+                   void *ctx);
 
 /* Append an entry as leader; takes *body over. */
-void driver_submit(struct quorum *q, enum wal_entry_kind kind, struct buf *body);
+void driver_submit(struct consensus *q, enum wal_entry_kind kind, struct buf *body);
 
 /* The configuration that this entry of the tail brings is committed: the core goes back to no older
  * one. */
-void driver_keep_change(struct quorum *q, uint64_t index);
+void driver_commit_change(struct consensus *q, uint64_t index);
 
 /* The log is on disk: take the lead if the leader has asked for it. */
-void driver_take_lead(struct quorum *q);
+void driver_take_lead(struct consensus *q);
 
 /* A connection has come or gone: reads that wait for an answer ask again. */
-void driver_linked(struct quorum *q);
+void driver_connection_changed(struct consensus *q);
 
 /* Apply the entries that are committed and durable here (R3), then answer reads that waited for
  * them. */
-void driver_apply(struct quorum *q);
+void driver_apply(struct consensus *q);
 
 /* The process must end: report why, once. */
-void driver_fail(struct quorum *q, const char *what, int raft_code);
+void driver_fail(struct consensus *q, const char *what, int raft_code);
 
 /* The core's voters, for read rounds. */
-size_t driver_voters(const struct quorum *q, uint64_t ids[READ_INDEX_VOTERS_MAX]);
+size_t driver_voters(const struct consensus *q, uint64_t ids[READ_INDEX_VOTERS_MAX]);
 
 /* R8: are we the only voter of the latest configuration? */
-bool driver_sole_voter(const struct quorum *q);
+bool driver_sole_voter(const struct consensus *q);
 
 #endif

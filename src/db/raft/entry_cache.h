@@ -10,15 +10,15 @@
 #include "core/base/buf.h"
 #include "db/wal/wal.h"
 
-struct tail_entry {
+struct cached_entry {
     uint64_t term;
     enum wal_entry_kind kind;
     struct buf body;
     void *ctx; /* of the proposal, or NULL */
 };
 
-struct tail {
-    struct tail_entry *ring;
+struct entry_cache {
+    struct cached_entry *ring;
     size_t cap; /* a power of two */
     size_t head;
     size_t n;
@@ -26,21 +26,21 @@ struct tail {
     size_t bytes;   /* of bodies */
 };
 
-void tail_init(struct tail *t, uint64_t first);
-void tail_fini(struct tail *t);
+void entry_cache_init(struct entry_cache *t, uint64_t first);
+void entry_cache_fini(struct entry_cache *t);
 
 /* Append an entry with the next index; takes *body over and empties it. */
-struct tail_entry *tail_push(struct tail *t, uint64_t term, enum wal_entry_kind kind,
-                             struct buf *body, void *ctx);
+struct cached_entry *entry_cache_push(struct entry_cache *t, uint64_t term,
+                                      enum wal_entry_kind kind, struct buf *body, void *ctx);
 
 /* The entry of that index, or NULL. Valid until the next push. */
-struct tail_entry *tail_at(const struct tail *t, uint64_t index);
+struct cached_entry *entry_cache_at(const struct entry_cache *t, uint64_t index);
 
 /* Drop the oldest entry, or the newest; there is one. The newest's body is returned. */
-void tail_pop_first(struct tail *t);
-MUST_USE struct buf tail_pop_last(struct tail *t);
+void entry_cache_pop_first(struct entry_cache *t);
+MUST_USE struct buf entry_cache_pop_last(struct entry_cache *t);
 
-static inline uint64_t tail_next(const struct tail *t)
+static inline uint64_t entry_cache_next(const struct entry_cache *t)
 {
     return t->first + t->n;
 }

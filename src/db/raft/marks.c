@@ -2,25 +2,27 @@
 #include "core/base/rd.h"
 #include "db/raft/driver.h"
 
-uint64_t quorum_mark_of(const struct wal_entry *e)
+uint64_t consensus_mark_of(const struct wal_entry *e)
 {
     struct rd r = {.in = e->body};
     return e->kind == WAL_BARRIER && e->body.n == sizeof(uint64_t) ? rd_u64(&r) : 0;
 }
 
-void quorum_each_mark(const struct quorum *q, uint64_t from,
-                      void (*visit)(void *arg, const struct wal_entry *e, uint64_t mark), void *arg)
+void consensus_each_mark(const struct consensus *q, uint64_t from,
+                         void (*visit)(void *arg, const struct wal_entry *e, uint64_t mark),
+                         void *arg)
 {
-    for (uint64_t i = from > q->applied ? from : q->applied + 1; i < tail_next(&q->tail); i++) {
-        const struct tail_entry *t = tail_at(&q->tail, i);
+    for (uint64_t i = from > q->applied ? from : q->applied + 1;
+         i < entry_cache_next(&q->entry_cache); i++) {
+        const struct cached_entry *t = entry_cache_at(&q->entry_cache, i);
         const struct wal_entry e = {i, t->term, t->kind, buf_slice(&t->body)};
-        uint64_t mark = quorum_mark_of(&e);
+        uint64_t mark = consensus_mark_of(&e);
         if (mark != 0)
             visit(arg, &e, mark);
     }
 }
 
-bool quorum_agrees(const struct quorum *q, uint64_t index, uint64_t term)
+bool consensus_term_matches(const struct consensus *q, uint64_t index, uint64_t term)
 {
     uint64_t oldest = wal_first_index(q->wal) - 1; /* whose term is still known */
     /* While the core takes entries, its commit index may be ahead of the log. */
@@ -29,7 +31,7 @@ bool quorum_agrees(const struct quorum *q, uint64_t index, uint64_t term)
     return index >= oldest ? term == wal_term(q->wal, index) : term <= wal_term(q->wal, oldest);
 }
 
-bool quorum_is_voter(const struct quorum *q, uint64_t id)
+bool consensus_is_voter(const struct consensus *q, uint64_t id)
 {
     const struct raft_configuration *c = &q->raft.configuration;
     for (unsigned i = 0; i < c->n; i++)
@@ -38,12 +40,12 @@ bool quorum_is_voter(const struct quorum *q, uint64_t id)
     return false;
 }
 
-uint64_t quorum_last_index(const struct quorum *q)
+uint64_t consensus_last_index(const struct consensus *q)
 {
-    return tail_next(&q->tail) - 1;
+    return entry_cache_next(&q->entry_cache) - 1;
 }
 
-uint64_t quorum_applied_term(const struct quorum *q)
+uint64_t consensus_applied_term(const struct consensus *q)
 {
     return q->applied_term;
 }

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static bool is_alone(const struct quorum *q, struct slice encoded)
+static bool is_alone(const struct consensus *q, struct slice encoded)
 {
     struct raft_configuration conf;
     if (configuration_decode(encoded, &conf) != RC_OK)
@@ -22,20 +22,20 @@ static bool is_alone(const struct quorum *q, struct slice encoded)
  * future leader can lack them either: it needs this member's vote, so its log must be at least as
  * long.) Otherwise serializable reads would, after a restart, miss writes that were acknowledged
  * and are not in storage yet. */
-void membership_read(const struct quorum *q, const struct quorum_snapshot *snap,
+void membership_read(const struct consensus *q, const struct consensus_snapshot *snap,
                      struct membership *out)
 {
     struct slice conf = snap->conf;
     uint64_t conf_index = snap->conf_index;
-    *out = (struct membership){.alone = snap->index > 0 && is_alone(q, conf), .settled = *snap};
-    for (uint64_t i = q->tail.first; i < tail_next(&q->tail); i++) {
-        const struct tail_entry *e = tail_at(&q->tail, i);
+    *out = (struct membership){.alone = snap->index > 0 && is_alone(q, conf), .committed = *snap};
+    for (uint64_t i = q->entry_cache.first; i < entry_cache_next(&q->entry_cache); i++) {
+        const struct cached_entry *e = entry_cache_at(&q->entry_cache, i);
         if (e->kind != WAL_CHANGE)
             continue;
-        if (out->alone && i > out->settled.index + 1)
-            out->settled = (struct quorum_snapshot){
+        if (out->alone && i > out->committed.index + 1)
+            out->committed = (struct consensus_snapshot){
                 .index = i - 1,
-                .term = tail_at(&q->tail, i - 1)->term,
+                .term = entry_cache_at(&q->entry_cache, i - 1)->term,
                 .conf_index = conf_index,
                 .conf = conf,
             };
@@ -45,7 +45,7 @@ void membership_read(const struct quorum *q, const struct quorum_snapshot *snap,
     }
 }
 
-enum rc membership_force(struct quorum *q, struct wal_hard_state *hard)
+enum rc membership_force(struct consensus *q, struct wal_hard_state *hard)
 {
     struct raft_configuration conf;
     struct buf body = {0};
@@ -56,18 +56,18 @@ enum rc membership_force(struct quorum *q, struct wal_hard_state *hard)
     raft_configuration_close(&conf);
     *hard = (struct wal_hard_state){.term = hard->term + 1};
     wal_set_hard_state(q->wal, *hard);
-    driver_keep(q, WAL_CHANGE, hard->term, &body, NULL);
+    driver_append(q, WAL_CHANGE, hard->term, &body, NULL);
     return wal_sync(q->wal);
 }
 
 /* ---- Following ---- */
 
-static int role_of(const struct quorum_member *m)
+static int role_of(const struct consensus_member *m)
 {
     return m->learner ? RAFT_STANDBY : RAFT_VOTER;
 }
 
-static const struct quorum_member *find_wanted(const struct quorum *q, raft_id id)
+static const struct consensus_member *find_wanted(const struct consensus *q, raft_id id)
 {
     for (size_t i = 0; i < q->wanted_n; i++)
         if (q->wanted[i].id == id)
@@ -94,7 +94,7 @@ static bool is_only_voter(const struct raft_configuration *c, raft_id id)
 /* A server by which configuration and members differ, or 0. Who is to vote, and has the log, comes
  * first, and who is to leave comes before those that are new. But the last voter stays until there
  * is another: without any, nobody could lead again. */
-static raft_id first_difference(const struct quorum *q)
+static raft_id first_difference(const struct consensus *q)
 {
     const struct raft_configuration *c = &q->raft.configuration;
     for (size_t i = 0; i < q->wanted_n; i++) {
@@ -120,10 +120,10 @@ static void add_server(struct raft_configuration *c, raft_id id, const char *add
 /* The configuration with this server as the members have it: gone, added, or with another role. The
  * address of one that is added is just its ID: a member's URLs may change, and are found in the
  * state. */
-static void change(const struct quorum *q, raft_id id, struct buf *out)
+static void change(const struct consensus *q, raft_id id, struct buf *out)
 {
     const struct raft_configuration *c = &q->raft.configuration;
-    const struct quorum_member *wanted = find_wanted(q, id);
+    const struct consensus_member *wanted = find_wanted(q, id);
     struct raft_configuration next;
     char address[24];
     raft_configuration_init(&next);
@@ -145,26 +145,27 @@ static void change(const struct quorum *q, raft_id id, struct buf *out)
 /* R9: change one server at a time, not while another change is in progress, and only after
  * committing an entry of our own term: otherwise the change could overlap with one of a previous
  * leader. If this member is the only voter, there is no such leader. */
-static bool may_change(const struct quorum *q)
+static bool may_change(const struct consensus *q)
 {
-    return quorum_is_leader(q) && q->raft.configuration_uncommitted_index == 0 &&
+    return consensus_is_leader(q) && q->raft.configuration_uncommitted_index == 0 &&
            !raft_transferee(&q->raft) && q->raft.leader_state.promotee_id == 0 &&
            (driver_sole_voter(q) || q->applied_term == raft_current_term(&q->raft));
 }
 
 /* Who is removed, and in no configuration up to there, ends for good. So no configuration behind
  * that entry may bring it in: its vote would be needed, and never come. */
-static bool removal_is_under_way(const struct quorum *q)
+static bool removal_is_under_way(const struct consensus *q)
 {
-    for (uint64_t i = q->applied + 1; q->opt.removes && i < tail_next(&q->tail); i++) {
-        const struct tail_entry *e = tail_at(&q->tail, i);
+    for (uint64_t i = q->applied + 1; q->opt.removes && i < entry_cache_next(&q->entry_cache);
+         i++) {
+        const struct cached_entry *e = entry_cache_at(&q->entry_cache, i);
         if (e->kind == WAL_COMMAND && q->opt.removes(buf_slice(&e->body)))
             return true;
     }
     return false;
 }
 
-void membership_follow(struct quorum *q)
+void membership_follow(struct consensus *q)
 {
     struct buf body = {0};
     /* Wait for an entry that is still being applied: it may change the members, too. */
@@ -177,7 +178,7 @@ void membership_follow(struct quorum *q)
     driver_submit(q, WAL_CHANGE, &body);
 }
 
-void quorum_members(struct quorum *q, const struct quorum_member *v, size_t n)
+void consensus_set_members(struct consensus *q, const struct consensus_member *v, size_t n)
 {
     must(n <= CONFIGURATION_SERVERS_MAX);
     if (!q->ready)

@@ -5,8 +5,8 @@
  * applied, a configuration that follows from them is appended, one server at a time (R9). The core
  * uses a configuration as soon as it is appended (raft thesis 4.1), so from then on an entry needs
  * the new majority to commit. A crash between the two steps leaves an old configuration; the next
- * leader notices that at its start and continues (quorum_members). Learners are in it as standbys.
- * Private to this folder. */
+ * leader notices that at its start and continues (consensus_set_members). Learners are in it as
+ * standbys. Private to this folder. */
 #ifndef MOAT_DB_RAFT_MEMBERSHIP_H
 #define MOAT_DB_RAFT_MEMBERSHIP_H
 
@@ -17,16 +17,16 @@ struct membership {
     bool alone; /* the latest configuration has this member only */
     /* The last entry known to be committed, and the configuration at that point: from storage, or
      * from a later entry. Borrows from the tail and from storage. */
-    struct quorum_snapshot settled;
+    struct consensus_snapshot committed;
 };
-void membership_read(const struct quorum *q, const struct quorum_snapshot *snap,
+void membership_read(const struct consensus *q, const struct consensus_snapshot *snap,
                      struct membership *out);
 
 /* --force-new-cluster: append a configuration with this member alone, in a new term, and sync
  * it. */
-MUST_USE enum rc membership_force(struct quorum *q, struct wal_hard_state *hard);
+MUST_USE enum rc membership_force(struct consensus *q, struct wal_hard_state *hard);
 
 /* Append the next configuration if one is needed and allowed now. */
-void membership_follow(struct quorum *q);
+void membership_follow(struct consensus *q);
 
 #endif

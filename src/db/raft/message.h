@@ -18,12 +18,12 @@ enum message_kind {
     MESSAGE_VOTE,
     MESSAGE_VOTED,
     MESSAGE_TIMEOUT_NOW,
-    MESSAGE_SNAPSHOT,  /* the receiver needs one; the leader's is at least as new as it says */
-    MESSAGE_COMMITTED, /* as MESSAGE_APPEND without entries, and not answered */
-    MESSAGE_CHECK,     /* is this term still yours? */
-    MESSAGE_CHECKED,   /* yes */
-    MESSAGE_READ,      /* to the leader: from which index on may I answer reads? */
-    MESSAGE_READABLE,  /* from this one */
+    MESSAGE_SNAPSHOT,       /* the receiver needs one; the leader's is at least as new as it says */
+    MESSAGE_COMMITTED,      /* as MESSAGE_APPEND without entries, and not answered */
+    MESSAGE_READ_HEARTBEAT, /* is this term still yours? */
+    MESSAGE_READ_HEARTBEAT_RESP, /* yes */
+    MESSAGE_READ_INDEX,          /* to the leader: from which index on may I answer reads? */
+    MESSAGE_READ_INDEX_RESP,     /* from this one */
     MESSAGE_OTHERS = 64
 };
 

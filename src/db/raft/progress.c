@@ -7,48 +7,48 @@
 
 #define PLAIN_KEEP_BYTES (64u << 10) /* a larger buffer is freed after a burst */
 
-static struct link *find(const struct quorum *q, uint64_t id)
+static struct progress *find_progress(const struct consensus *q, uint64_t id)
 {
-    for (size_t i = 0; i < q->link_n; i++)
-        if (q->links[i]->id == id)
-            return q->links[i];
+    for (size_t i = 0; i < q->peer_n; i++)
+        if (q->peers[i]->id == id)
+            return q->peers[i];
     return NULL;
 }
 
-static void wake(struct link *l)
+static void wake(struct progress *l)
 {
-    l->quorum->opt.wake(l->quorum->opt.arg, l->id);
+    l->consensus->opt.wake(l->consensus->opt.arg, l->id);
 }
 
-bool link_is_up(const struct quorum *q, uint64_t id)
+bool progress_is_connected(const struct consensus *q, uint64_t id)
 {
-    const struct link *l = find(q, id);
+    const struct progress *l = find_progress(q, id);
     return l && l->up;
 }
 
-static bool is_empty(const struct link *l)
+static bool is_empty(const struct progress *l)
 {
     return l->append_n == 0 && l->plain_at == l->plain.n;
 }
 
-static void forget(struct link *l)
+static void forget(struct progress *l)
 {
     buf_fini(&l->plain);
     l->plain_at = l->append_n = 0;
-    l->older = l->newer = (struct load){0};
-    l->term = l->sent = l->sent_term = l->fed = l->told = 0;
-    l->knock = false;
+    l->older = l->newer = (struct inflight){0};
+    l->term = l->sent = l->sent_term = l->sent_index = l->sent_commit = 0;
+    l->heartbeat_due = false;
 }
 
 /* Nobody is connected any more. */
-static void discard(struct link *l)
+static void discard(struct progress *l)
 {
-    struct quorum *q = l->quorum;
+    struct consensus *q = l->consensus;
     size_t at = 0;
-    while (q->links[at] != l)
+    while (q->peers[at] != l)
         at++;
-    q->links[at] = q->links[--q->link_n];
-    wal_read_fini(&l->fetch.read);
+    q->peers[at] = q->peers[--q->peer_n];
+    wal_read_fini(&l->log_read.read);
     forget(l);
     free(l->appends);
     free(l);
@@ -56,7 +56,7 @@ static void discard(struct link *l)
 
 /* ---- In ---- */
 
-static void queue_append(struct link *l, const struct raft_append_entries *a)
+static void queue_append(struct progress *l, const struct raft_append_entries *a)
 {
     size_t after = l->plain.n - l->plain_at;
     for (size_t i = 0; i < l->append_n; i++)
@@ -73,20 +73,20 @@ static void queue_append(struct link *l, const struct raft_append_entries *a)
 }
 
 /* What was sent counts for the term in which it was sent: later nobody confirms it. */
-static void note_sent(struct link *l, uint64_t term, uint64_t index, uint64_t index_term)
+static void note_sent(struct progress *l, uint64_t term, uint64_t index, uint64_t index_term)
 {
     if (l->term != term) {
-        l->told = l->fed = 0;
-        l->older = l->newer = (struct load){0};
+        l->sent_commit = l->sent_index = 0;
+        l->older = l->newer = (struct inflight){0};
     }
     l->term = term;
     l->sent = index;
     l->sent_term = index_term;
 }
 
-void link_queue(struct quorum *q, const struct raft_message *m)
+void progress_queue(struct consensus *q, const struct raft_message *m)
 {
-    struct link *l = find(q, m->server_id);
+    struct progress *l = find_progress(q, m->server_id);
     const struct raft_append_entries *a = &m->append_entries;
     if (!l || !l->up) {
         if (m->type == RAFT_APPEND_ENTRIES)
@@ -101,13 +101,13 @@ void link_queue(struct quorum *q, const struct raft_message *m)
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES && l->append_n > 0) { /* it would wait behind entries */
-        l->knock = true;
+        l->heartbeat_due = true;
         wake(l);
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES) {
         note_sent(l, a->term, a->prev_log_index, a->prev_log_term);
-        l->told = a->leader_commit;
+        l->sent_commit = a->leader_commit;
     }
     size_t begun = frame_begin(&l->plain);
     message_encode(m, &l->plain);
@@ -115,9 +115,9 @@ void link_queue(struct quorum *q, const struct raft_message *m)
     wake(l);
 }
 
-void link_say(struct quorum *q, uint64_t to, struct slice message)
+void progress_send(struct consensus *q, uint64_t to, struct slice message)
 {
-    struct link *l = find(q, to);
+    struct progress *l = find_progress(q, to);
     if (!l || !l->up)
         return;
     size_t begun = frame_begin(&l->plain);
@@ -126,37 +126,39 @@ void link_say(struct quorum *q, uint64_t to, struct slice message)
     wake(l);
 }
 
-void link_say_pair(struct quorum *q, uint64_t to, enum message_kind kind, struct message_pair pair)
+void progress_send_pair(struct consensus *q, uint64_t to, enum message_kind kind,
+                        struct message_pair pair)
 {
     struct buf message = {0};
     message_encode_pair(kind, pair, &message);
-    link_say(q, to, buf_slice(&message));
+    progress_send(q, to, buf_slice(&message));
     buf_fini(&message);
 }
 
 /* ---- How much is on its way ---- */
 
-static void count_sent(struct link *l, uint64_t last, size_t bytes)
+static void count_sent(struct progress *l, uint64_t last, size_t bytes)
 {
-    struct load *to = l->older.bytes == 0 ? &l->older : &l->newer;
+    struct inflight *to = l->older.bytes == 0 ? &l->older : &l->newer;
     to->last = last;
     to->bytes += bytes;
 }
 
-void link_confirmed(struct quorum *q, uint64_t from, const struct raft_append_entries_result *r)
+void progress_confirmed(struct consensus *q, uint64_t from,
+                        const struct raft_append_entries_result *r)
 {
-    struct link *l = find(q, from);
+    struct progress *l = find_progress(q, from);
     if (!l)
         return;
     bool waits = l->append_n > 0;
     if (r->rejected == 0)
         traffic_confirmed(&q->traffic, from, r->last_log_index, env_now_ns(q->env));
     if (r->rejected > 0) { /* what follows is sent again */
-        l->older = l->newer = (struct load){0};
-        l->fed = 0;
+        l->older = l->newer = (struct inflight){0};
+        l->sent_index = 0;
     } else if (r->last_log_index >= l->older.last) {
-        l->older = r->last_log_index >= l->newer.last ? (struct load){0} : l->newer;
-        l->newer = (struct load){0};
+        l->older = r->last_log_index >= l->newer.last ? (struct inflight){0} : l->newer;
+        l->newer = (struct inflight){0};
     }
     if (waits)
         wake(l);
@@ -164,16 +166,16 @@ void link_confirmed(struct quorum *q, uint64_t from, const struct raft_append_en
 
 /* ---- Entries ---- */
 
-static void fetch_run(struct job *job)
+static void log_read_run(struct job *job)
 {
-    struct fetch *f = CONTAINER_OF(job, struct fetch, job);
-    f->rc = wal_read(f->wal, f->first, LINK_APPEND_BYTES, &f->read);
+    struct log_read *f = CONTAINER_OF(job, struct log_read, job);
+    f->rc = wal_read(f->wal, f->first, PROGRESS_APPEND_BYTES, &f->read);
 }
 
-static void fetch_done(struct job *job)
+static void log_read_done(struct job *job)
 {
-    struct fetch *f = CONTAINER_OF(job, struct fetch, job);
-    struct link *l = CONTAINER_OF(f, struct link, fetch);
+    struct log_read *f = CONTAINER_OF(job, struct log_read, job);
+    struct progress *l = CONTAINER_OF(f, struct progress, log_read);
     f->busy = false;
     if (l->up)
         wake(l);
@@ -181,23 +183,23 @@ static void fetch_done(struct job *job)
         discard(l);
 }
 
-static void begin_fetch(struct link *l, uint64_t first)
+static void begin_log_read(struct progress *l, uint64_t first)
 {
-    struct fetch *f = &l->fetch;
+    struct log_read *f = &l->log_read;
     wal_read_fini(&f->read);
-    *f = (struct fetch){.job = {.run = fetch_run, .done = fetch_done},
-                        .busy = true,
-                        .wal = l->quorum->wal,
-                        .first = first};
-    worker_submit(l->quorum->env->workers, QUEUE_POOL, &f->job);
+    *f = (struct log_read){.job = {.run = log_read_run, .done = log_read_done},
+                           .busy = true,
+                           .wal = l->consensus->wal,
+                           .first = first};
+    worker_submit(l->consensus->env->workers, QUEUE_POOL, &f->job);
 }
 
 /* Find an entry in memory, or among those that were read. */
-static bool get_entry(const struct link *l, uint64_t index, struct wal_entry *out)
+static bool get_entry(const struct progress *l, uint64_t index, struct wal_entry *out)
 {
-    const struct quorum *q = l->quorum;
-    const struct fetch *f = &l->fetch;
-    const struct tail_entry *e = tail_at(&q->tail, index);
+    const struct consensus *q = l->consensus;
+    const struct log_read *f = &l->log_read;
+    const struct cached_entry *e = entry_cache_at(&q->entry_cache, index);
     if (e) {
         *out = (struct wal_entry){index, e->term, e->kind, buf_slice(&e->body)};
         return true;
@@ -211,22 +213,22 @@ static bool get_entry(const struct link *l, uint64_t index, struct wal_entry *ou
 
 /* ---- Out ---- */
 
-static void put_append(struct link *l, enum message_kind kind, const struct append *a, uint64_t n,
-                       struct buf *out)
+static void put_append(struct progress *l, enum message_kind kind, const struct append *a,
+                       uint64_t n, struct buf *out)
 {
     struct raft_message m = {.type = RAFT_APPEND_ENTRIES};
     m.append_entries = (struct raft_append_entries){
         .term = a->term, .prev_log_index = a->prev, .prev_log_term = a->prev_term};
-    m.append_entries.leader_commit = raft_commit_index(&l->quorum->raft);
+    m.append_entries.leader_commit = raft_commit_index(&l->consensus->raft);
     m.append_entries.n_entries = (unsigned)n;
     size_t at = out->n;
     message_encode(&m, out);
     out->p[at] = (uint8_t)kind;
-    l->told = m.append_entries.leader_commit;
+    l->sent_commit = m.append_entries.leader_commit;
 }
 
 /* A message without entries, at the point that it has reached. */
-static void put_empty(struct link *l, enum message_kind kind, struct buf *out)
+static void put_empty(struct progress *l, enum message_kind kind, struct buf *out)
 {
     const struct append at = {.term = l->term, .prev = l->sent, .prev_term = l->sent_term};
     size_t begun = frame_begin(out);
@@ -234,19 +236,19 @@ static void put_empty(struct link *l, enum message_kind kind, struct buf *out)
     frame_end(out, begun);
 }
 
-static void drop_first(struct link *l)
+static void drop_first(struct progress *l)
 {
     l->append_n--;
     memmove(l->appends, l->appends + 1, l->append_n * sizeof(*l->appends));
 }
 
 /* Write out as many of its entries as fit into a message. */
-static void put_entries(struct link *l, struct append *a, struct buf *out)
+static void put_entries(struct progress *l, struct append *a, struct buf *out)
 {
     struct wal_entry e;
     uint64_t n = 0;
     size_t bytes = 0;
-    while (n < a->n && bytes < LINK_APPEND_BYTES && get_entry(l, a->prev + 1 + n, &e)) {
+    while (n < a->n && bytes < PROGRESS_APPEND_BYTES && get_entry(l, a->prev + 1 + n, &e)) {
         bytes += MESSAGE_ENTRY_BYTES + e.body.n;
         n++;
     }
@@ -260,19 +262,20 @@ static void put_entries(struct link *l, struct append *a, struct buf *out)
     frame_end(out, begun);
     a->n -= n;
     note_sent(l, a->term, a->prev, a->prev_term);
-    l->fed = a->prev;
+    l->sent_index = a->prev;
     count_sent(l, a->prev, bytes);
-    traffic_sent(&l->quorum->traffic, l->id, a->prev, out->n - begun, env_now_ns(l->quorum->env));
+    traffic_sent(&l->consensus->traffic, l->id, a->prev, out->n - begun,
+                 env_now_ns(l->consensus->env));
 }
 
 /* The core sends all again that is not confirmed by the next heartbeat. Here nothing gets lost on
  * its way. */
-static void skip_fed(const struct link *l, struct append *a)
+static void skip_sent(const struct progress *l, struct append *a)
 {
-    const struct wal *wal = l->quorum->wal;
-    if (l->term != a->term || l->fed <= a->prev)
+    const struct wal *wal = l->consensus->wal;
+    if (l->term != a->term || l->sent_index <= a->prev)
         return;
-    uint64_t n = l->fed - a->prev < a->n ? l->fed - a->prev : a->n;
+    uint64_t n = l->sent_index - a->prev < a->n ? l->sent_index - a->prev : a->n;
     if (a->prev + n < wal_first_index(wal))
         return; /* its term is not known any more */
     a->n -= n;
@@ -281,44 +284,44 @@ static void skip_fed(const struct link *l, struct append *a)
 }
 
 /* False: it must wait. */
-static bool emit_append(struct link *l, struct buf *out)
+static bool emit_append(struct progress *l, struct buf *out)
 {
     struct append *a = &l->appends[0];
-    struct quorum *q = l->quorum;
+    struct consensus *q = l->consensus;
     struct wal_entry e;
-    if (!quorum_is_leader(q) || quorum_term(q) != a->term) {
+    if (!consensus_is_leader(q) || consensus_term(q) != a->term) {
         drop_first(l);
         return true;
     }
-    skip_fed(l, a);
+    skip_sent(l, a);
     if (a->n == 0) {
         drop_first(l);
         put_empty(l, MESSAGE_APPEND, out); /* it was a heartbeat, too */
         return true;
     }
-    bool full = l->older.bytes + l->newer.bytes >= LINK_WINDOW_BYTES;
+    bool full = l->older.bytes + l->newer.bytes >= PROGRESS_WINDOW_BYTES;
     if (!full && get_entry(l, a->prev + 1, &e)) {
         put_entries(l, a, out);
         if (a->n == 0)
             drop_first(l);
         return true;
     }
-    if (!full && !l->fetch.busy && l->fetch.first == a->prev + 1 && l->fetch.rc != RC_OK) {
-        l->fetch.first = 0;
+    if (!full && !l->log_read.busy && l->log_read.first == a->prev + 1 && l->log_read.rc != RC_OK) {
+        l->log_read.first = 0;
         drop_first(l); /* trimmed meanwhile: the follower will say what it lacks */
         return true;
     }
-    if (!full && !l->fetch.busy)
-        begin_fetch(l, a->prev + 1);
-    if (l->knock && l->term == a->term)
+    if (!full && !l->log_read.busy)
+        begin_log_read(l, a->prev + 1);
+    if (l->heartbeat_due && l->term == a->term)
         put_empty(l, MESSAGE_APPEND, out);
-    l->knock = false;
+    l->heartbeat_due = false;
     return false;
 }
 
 /* What was said after entries that must wait goes before them: others wait for it, and the
  * follower's sign of life. */
-static bool overtake(struct link *l)
+static bool send_plain_first(struct progress *l)
 {
     for (size_t i = 0; i < l->append_n; i++)
         l->appends[i].after = 0;
@@ -326,12 +329,12 @@ static bool overtake(struct link *l)
     return l->appends[0].after > 0;
 }
 
-static bool emit_next(struct link *l, struct buf *out, size_t max)
+static bool emit_next(struct progress *l, struct buf *out, size_t max)
 {
     size_t plain = l->append_n > 0 ? l->appends[0].after : l->plain.n - l->plain_at;
     size_t n = plain < max ? plain : max;
     if (plain == 0)
-        return l->append_n > 0 && (emit_append(l, out) || overtake(l));
+        return l->append_n > 0 && (emit_append(l, out) || send_plain_first(l));
     buf_append(out, l->plain.p + l->plain_at, n);
     l->plain_at += n;
     if (l->append_n > 0)
@@ -345,80 +348,80 @@ static bool emit_next(struct link *l, struct buf *out, size_t max)
     return true;
 }
 
-void quorum_emit(struct quorum *q, uint64_t to, struct buf *out, size_t max)
+void consensus_emit(struct consensus *q, uint64_t to, struct buf *out, size_t max)
 {
-    struct link *l = find(q, to);
+    struct progress *l = find_progress(q, to);
     size_t end = out->n + max;
     if (!l || !l->up || q->failed || !wal_hard_is_durable(q->wal)) /* R1 */
         return;
     while (out->n < end && emit_next(l, out, end - out->n))
         continue;
     /* Else followers would learn of a commit with the next entries only, or a heartbeat. */
-    if (is_empty(l) && quorum_is_leader(q) && l->term == quorum_term(q) && l->sent > 0 &&
-        l->told < raft_commit_index(&q->raft))
+    if (is_empty(l) && consensus_is_leader(q) && l->term == consensus_term(q) && l->sent > 0 &&
+        l->sent_commit < raft_commit_index(&q->raft))
         put_empty(l, MESSAGE_COMMITTED, out);
 }
 
-bool quorum_has_output(const struct quorum *q, uint64_t to)
+bool consensus_has_output(const struct consensus *q, uint64_t to)
 {
-    const struct link *l = find(q, to);
+    const struct progress *l = find_progress(q, to);
     return l && l->up && !q->failed && !is_empty(l) && wal_hard_is_durable(q->wal);
 }
 
 /* ---- Connections ---- */
 
-static struct link *make(struct quorum *q, uint64_t id)
+static struct progress *add_progress(struct consensus *q, uint64_t id)
 {
-    struct link *l = mem_zalloc(sizeof(*l));
-    if (q->link_n == q->link_cap) {
-        q->link_cap = q->link_cap ? q->link_cap * 2 : 8;
-        q->links = mem_realloc(q->links, q->link_cap * sizeof(struct link *));
+    struct progress *l = mem_zalloc(sizeof(*l));
+    if (q->peer_n == q->peer_cap) {
+        q->peer_cap = q->peer_cap ? q->peer_cap * 2 : 8;
+        q->peers = mem_realloc(q->peers, q->peer_cap * sizeof(struct progress *));
     }
-    *l = (struct link){.quorum = q, .id = id};
-    q->links[q->link_n++] = l;
+    *l = (struct progress){.consensus = q, .id = id};
+    q->peers[q->peer_n++] = l;
     return l;
 }
 
-void quorum_connected(struct quorum *q, uint64_t to, bool up)
+void consensus_connected(struct consensus *q, uint64_t to, bool up)
 {
-    struct link *l = find(q, to);
+    struct progress *l = find_progress(q, to);
     if (!l && !up)
         return;
     if (!l)
-        l = make(q, to);
+        l = add_progress(q, to);
     forget(l);
     l->up = up;
-    if (!up && !l->fetch.busy) /* else fetch_done does it */
+    if (!up && !l->log_read.busy) /* else fetch_done does it */
         discard(l);
-    driver_linked(q);
+    driver_connection_changed(q);
 }
 
-bool quorum_is_connected(const struct quorum *q, uint64_t to)
+bool consensus_is_connected(const struct consensus *q, uint64_t to)
 {
-    return link_is_up(q, to);
+    return progress_is_connected(q, to);
 }
 
-void quorum_accepted(struct quorum *q, uint64_t from)
+void consensus_accepted(struct consensus *q, uint64_t from)
 {
     (void)from;
-    driver_linked(q);
+    driver_connection_changed(q);
 }
 
-void links_wake(struct quorum *q)
+void progress_wake_all(struct consensus *q)
 {
-    for (size_t i = 0; i < q->link_n; i++)
-        if (q->links[i]->up)
-            wake(q->links[i]);
+    for (size_t i = 0; i < q->peer_n; i++)
+        if (q->peers[i]->up)
+            wake(q->peers[i]);
 }
 
-void links_free(struct quorum *q)
+void progress_free_all(struct consensus *q)
 {
-    for (size_t i = 0; i < q->link_n; i++)
-        q->links[i]->up = false;
-    while (q->link_n > 0)
-        if (q->links[0]->fetch.busy)
+    for (size_t i = 0; i < q->peer_n; i++)
+        q->peers[i]->up = false;
+    while (q->peer_n > 0)
+        if (q->peers[0]->log_read.busy)
             worker_drain(q->env->workers, QUEUE_POOL);
         else
-            discard(q->links[0]);
-    free(q->links);
+            discard(q->peers[0]);
+    free(q->peers);
 }

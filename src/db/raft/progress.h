@@ -13,8 +13,9 @@
 #include "db/raft/driver.h"
 #include "db/raft/message.h"
 
-#define LINK_APPEND_BYTES (1u << 20)  /* of entries in one message, but at least one entry (R10) */
-#define LINK_WINDOW_BYTES (16u << 20) /* sent to a follower, and not confirmed */
+#define PROGRESS_APPEND_BYTES                                                                      \
+    (1u << 20) /* of entries in one message, but at least one entry (R10) */
+#define PROGRESS_WINDOW_BYTES (16u << 20) /* sent to a follower, and not confirmed */
 
 /* A message with entries. */
 struct append {
@@ -25,12 +26,12 @@ struct append {
     size_t after; /* bytes of `plain` that go before it, behind the last append */
 };
 
-struct load {
+struct inflight {
     uint64_t last; /* entry */
     size_t bytes;
 };
 
-struct fetch {
+struct log_read {
     struct job job;
     bool busy;
     struct wal *wal;
@@ -39,8 +40,8 @@ struct fetch {
     struct wal_read read;
 };
 
-struct link {
-    struct quorum *quorum;
+struct progress {
+    struct consensus *consensus;
     uint64_t id;
     bool up;
     struct buf plain; /* other messages, framed */
@@ -48,28 +49,30 @@ struct link {
     struct append *appends;
     size_t append_n;
     size_t append_cap;
-    struct load older, newer; /* sent, and not confirmed */
-    uint64_t term;            /* in which we sent the following */
-    uint64_t sent;            /* the last entry that it has got, or should have */
+    struct inflight older, newer; /* sent, and not confirmed */
+    uint64_t term;                /* in which we sent the following */
+    uint64_t sent;                /* the last entry that it has got, or should have */
     uint64_t sent_term;
-    uint64_t fed;  /* entries up to this one are on their way, or there */
-    uint64_t told; /* the commit index that it knows */
-    bool knock;    /* say that we are alive, although entries must wait */
-    struct fetch fetch;
+    uint64_t sent_index;  /* entries up to this one are on their way, or there */
+    uint64_t sent_commit; /* the commit index that it knows */
+    bool heartbeat_due;   /* say that we are alive, although entries must wait */
+    struct log_read log_read;
 };
 
 /* Queue a message of the core's, for the server that it names. */
-void link_queue(struct quorum *q, const struct raft_message *m);
+void progress_queue(struct consensus *q, const struct raft_message *m);
 /* Queue a message of ours. It is lost if there is no connection. */
-void link_say(struct quorum *q, uint64_t to, struct slice message);
-void link_say_pair(struct quorum *q, uint64_t to, enum message_kind kind, struct message_pair pair);
+void progress_send(struct consensus *q, uint64_t to, struct slice message);
+void progress_send_pair(struct consensus *q, uint64_t to, enum message_kind kind,
+                        struct message_pair pair);
 
 /* A follower has answered. */
-void link_confirmed(struct quorum *q, uint64_t from, const struct raft_append_entries_result *r);
+void progress_confirmed(struct consensus *q, uint64_t from,
+                        const struct raft_append_entries_result *r);
 
 /* There is something new to emit for all, such as a commit. */
-void links_wake(struct quorum *q);
-bool link_is_up(const struct quorum *q, uint64_t id);
-void links_free(struct quorum *q);
+void progress_wake_all(struct consensus *q);
+bool progress_is_connected(const struct consensus *q, uint64_t id);
+void progress_free_all(struct consensus *q);
 
 #endif

@@ -94,7 +94,7 @@ void read_index_step(struct read_index *ri, uint64_t term, uint64_t committed, u
     must(applied <= committed);
     /* Leader again, but in another term: the old answers prove nothing. */
     if (ri->out && (ri->leader != 0 || ri->term != term))
-        read_index_again(ri);
+        read_index_restart(ri);
     if (!ri->out && !list_empty(&ri->queued))
         ask_voters(ri, term, committed);
     if (ri->out && is_quorum(ri, voters)) {
@@ -108,7 +108,7 @@ void read_index_step(struct read_index *ri, uint64_t term, uint64_t committed, u
 void read_index_follow(struct read_index *ri, uint64_t leader, uint64_t applied)
 {
     if (ri->out && ri->leader != leader)
-        read_index_again(ri);
+        read_index_restart(ri);
     if (!ri->out && !list_empty(&ri->queued)) {
         begin_round(ri, leader);
         ri->ask_leader(ri->arg, leader, ri->number);
@@ -116,7 +116,7 @@ void read_index_follow(struct read_index *ri, uint64_t leader, uint64_t applied)
     finish_applied(ri, applied);
 }
 
-void read_index_told(struct read_index *ri, uint64_t from, uint64_t number, uint64_t index)
+void read_index_leader_answer(struct read_index *ri, uint64_t from, uint64_t number, uint64_t index)
 {
     if (ri->out && ri->leader == from && number == ri->number)
         confirm(ri, index);
@@ -133,7 +133,7 @@ void read_index_answer(struct read_index *ri, uint64_t from, uint64_t number, ui
         ri->acked[ri->acked_n++] = from;
 }
 
-void read_index_again(struct read_index *ri)
+void read_index_restart(struct read_index *ri)
 {
     ri->out = false;
     move_all(&ri->applying, &ri->queued);

@@ -68,11 +68,12 @@ void read_index_answer(struct read_index *ri, uint64_t from, uint64_t number, ui
 void read_index_follow(struct read_index *ri, uint64_t leader, uint64_t applied);
 
 /* The leader answers: up to this index everything must be applied. */
-void read_index_told(struct read_index *ri, uint64_t from, uint64_t number, uint64_t index);
+void read_index_leader_answer(struct read_index *ri, uint64_t from, uint64_t number,
+                              uint64_t index);
 
 /* Nobody leads, or an answer may have been lost: waiting reads are asked again, or
  * cancelled before. */
-void read_index_again(struct read_index *ri);
+void read_index_restart(struct read_index *ri);
 
 /* Send the question of the round in progress again: it, or an answer, may have met a connection
  * that the other end did not have yet. Who has answered is not counted twice. */

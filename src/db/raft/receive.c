@@ -9,7 +9,7 @@
 /* The core keeps a server's address, and uses it for nothing. */
 #define NO_ADDRESS "-"
 
-static void step(struct quorum *q, struct raft_message *m, enum answer answer)
+static void step_with_message(struct consensus *q, struct raft_message *m, enum answer answer)
 {
     struct raft_event event = {.type = RAFT_RECEIVE};
     event.receive.message = m;
@@ -18,7 +18,8 @@ static void step(struct quorum *q, struct raft_message *m, enum answer answer)
     q->answer = ANSWER_GIVEN;
 }
 
-static enum rc report_conflict(const struct quorum *q, uint64_t from, enum quorum_conflict kind)
+static enum rc report_conflict(const struct consensus *q, uint64_t from,
+                               enum consensus_conflict kind)
 {
     if (q->opt.on_conflict)
         q->opt.on_conflict(q->opt.arg, from, kind);
@@ -27,7 +28,8 @@ static enum rc report_conflict(const struct quorum *q, uint64_t from, enum quoru
 
 /* ---- Entries ---- */
 
-static enum rc check_entries(const struct quorum *q, const struct raft_message *m, struct err *err)
+static enum rc check_entries(const struct consensus *q, const struct raft_message *m,
+                             struct err *err)
 {
     const struct raft_append_entries *a = &m->append_entries;
     struct err why = {0};
@@ -46,18 +48,18 @@ static enum rc check_entries(const struct quorum *q, const struct raft_message *
 /* R5: the leader of our term, or of a later one, has every committed entry, unless some member has
  * lost data. The core cannot check entries that are skipped, and would end the process for others.
  */
-static bool agrees_with_committed(const struct quorum *q, const struct raft_append_entries *a)
+static bool agrees_with_committed(const struct consensus *q, const struct raft_append_entries *a)
 {
     uint64_t committed = raft_commit_index(&q->raft);
-    bool agrees = quorum_agrees(q, a->prev_log_index, a->prev_log_term);
+    bool agrees = consensus_term_matches(q, a->prev_log_index, a->prev_log_term);
     for (unsigned i = 0; agrees && i < a->n_entries && a->prev_log_index + i < committed; i++)
-        agrees = quorum_agrees(q, a->prev_log_index + 1 + i, a->entries[i].term);
+        agrees = consensus_term_matches(q, a->prev_log_index + 1 + i, a->entries[i].term);
     return agrees;
 }
 
 /* R5: the core would append committed entries again if it has forgotten them. They are the same
  * here, so the message may as well begin behind them. */
-static void skip_committed(const struct quorum *q, struct raft_append_entries *a)
+static void skip_committed(const struct consensus *q, struct raft_append_entries *a)
 {
     uint64_t committed = raft_commit_index(&q->raft);
     if (a->prev_log_index >= committed)
@@ -73,7 +75,7 @@ static void skip_committed(const struct quorum *q, struct raft_append_entries *a
 
 /* The same entries may come again, with new ones. The core hands over the new ones only, and loses
  * what the first one's batch points at. */
-static void skip_known(const struct quorum *q, struct raft_append_entries *a)
+static void skip_known(const struct consensus *q, struct raft_append_entries *a)
 {
     while (a->n_entries > 0 && a->prev_log_index + 1 < wal_next_index(q->wal) &&
            wal_term(q->wal, a->prev_log_index + 1) == a->entries[0].term) {
@@ -87,17 +89,17 @@ static void skip_known(const struct quorum *q, struct raft_append_entries *a)
 /* R14: a leader changes the configuration only when the last change is committed (R9). The core
  * does not conclude that: it would go back behind both if the later one is given up before the
  * earlier one is applied here. */
-static void keep_last_change(struct quorum *q, const struct raft_append_entries *a)
+static void keep_last_change(struct consensus *q, const struct raft_append_entries *a)
 {
     uint64_t last = q->raft.configuration_uncommitted_index;
     if (a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE && last > 0 &&
         last <= a->prev_log_index && a->prev_log_index < wal_next_index(q->wal) &&
         a->prev_log_term == wal_term(q->wal, a->prev_log_index))
-        driver_keep_change(q, last);
+        driver_commit_change(q, last);
 }
 
 /* The core frees what the first entry's batch points at, or gives it to keep_entries. */
-static void append_piece(struct quorum *q, struct raft_message *m, enum answer answer)
+static void append_piece(struct consensus *q, struct raft_message *m, enum answer answer)
 {
     struct raft_append_entries *a = &m->append_entries;
     keep_last_change(q, a);
@@ -105,12 +107,12 @@ static void append_piece(struct quorum *q, struct raft_message *m, enum answer a
         a->entries[0].batch = raft_malloc(1);
         must(a->entries[0].batch);
     }
-    step(q, m, answer);
+    step_with_message(q, m, answer);
 }
 
 /* R6: a change of the configuration is to be the first entry of its message: the core notes it
  * under the first one's index. */
-static void append(struct quorum *q, struct raft_message *m, enum answer answer)
+static void append(struct consensus *q, struct raft_message *m, enum answer answer)
 {
     struct raft_append_entries rest = m->append_entries;
     do {
@@ -132,10 +134,10 @@ static void append(struct quorum *q, struct raft_message *m, enum answer answer)
 
 /* The core never asks whether it leads itself in a leader's term: it would take its own state for a
  * follower's. Two lead in one term only if somebody has lost a vote that he had given. */
-static enum rc check_leader(const struct quorum *q, const struct raft_message *m, uint64_t term,
+static enum rc check_leader(const struct consensus *q, const struct raft_message *m, uint64_t term,
                             struct err *err)
 {
-    if (!quorum_is_leader(q) || term != raft_current_term(&q->raft))
+    if (!consensus_is_leader(q) || term != raft_current_term(&q->raft))
         return RC_OK;
     return err_set(err, RC_CORRUPT,
                    "member %llx also claims to be the leader in term %llu: a member has lost its "
@@ -143,7 +145,7 @@ static enum rc check_leader(const struct quorum *q, const struct raft_message *m
                    (unsigned long long)m->server_id, (unsigned long long)term);
 }
 
-static enum rc receive_append(struct quorum *q, struct raft_message *m, bool answered,
+static enum rc receive_append(struct consensus *q, struct raft_message *m, bool answered,
                               struct err *err)
 {
     struct raft_append_entries *a = &m->append_entries;
@@ -156,7 +158,7 @@ static enum rc receive_append(struct quorum *q, struct raft_message *m, bool ans
     if (a->term < raft_current_term(&q->raft)) {
         answer = answered ? ANSWER_STALE : ANSWER_NONE;
     } else if (!agrees_with_committed(q, a)) {
-        return report_conflict(q, m->server_id, QUORUM_LOG_DIFFERS);
+        return report_conflict(q, m->server_id, CONSENSUS_LOG_DIFFERS);
     } else {
         skip_committed(q, a);
         skip_known(q, a);
@@ -170,38 +172,38 @@ static enum rc receive_append(struct quorum *q, struct raft_message *m, bool ans
 /* ---- Reads ---- */
 
 /* Another member's question, from which index on it may answer reads. */
-struct foreign_read {
+struct remote_read {
     struct read_waiter waiter;
-    struct quorum *quorum;
+    struct consensus *consensus;
     uint64_t from;
     uint64_t number;
 };
 
-static void foreign_ready(struct read_waiter *w, enum rc rc)
+static void remote_read_ready(struct read_waiter *w, enum rc rc)
 {
-    struct foreign_read *r = CONTAINER_OF(w, struct foreign_read, waiter);
+    struct remote_read *r = CONTAINER_OF(w, struct remote_read, waiter);
     if (rc == RC_OK)
-        link_say_pair(r->quorum, r->from, MESSAGE_READABLE,
-                      (struct message_pair){r->number, w->index});
+        progress_send_pair(r->consensus, r->from, MESSAGE_READ_INDEX_RESP,
+                           (struct message_pair){r->number, w->index});
     free(r);
 }
 
-static void receive_pair(struct quorum *q, uint64_t from, enum message_kind kind,
+static void receive_pair(struct consensus *q, uint64_t from, enum message_kind kind,
                          struct message_pair pair)
 {
-    if (kind == MESSAGE_CHECK && pair.value == raft_current_term(&q->raft))
-        link_say_pair(q, from, MESSAGE_CHECKED, pair);
-    if (kind == MESSAGE_CHECKED)
+    if (kind == MESSAGE_READ_HEARTBEAT && pair.value == raft_current_term(&q->raft))
+        progress_send_pair(q, from, MESSAGE_READ_HEARTBEAT_RESP, pair);
+    if (kind == MESSAGE_READ_HEARTBEAT_RESP)
         read_index_answer(&q->reads, from, pair.number, pair.value);
-    if (kind == MESSAGE_READABLE)
-        read_index_told(&q->reads, from, pair.number, pair.value);
-    if (kind == MESSAGE_READ) {
-        struct foreign_read *r = mem_zalloc(sizeof(*r));
-        *r = (struct foreign_read){.waiter = {.ready = foreign_ready, .elsewhere = true},
-                                   .quorum = q,
-                                   .from = from,
-                                   .number = pair.number};
-        quorum_read(q, &r->waiter);
+    if (kind == MESSAGE_READ_INDEX_RESP)
+        read_index_leader_answer(&q->reads, from, pair.number, pair.value);
+    if (kind == MESSAGE_READ_INDEX) {
+        struct remote_read *r = mem_zalloc(sizeof(*r));
+        *r = (struct remote_read){.waiter = {.ready = remote_read_ready, .elsewhere = true},
+                                  .consensus = q,
+                                  .from = from,
+                                  .number = pair.number};
+        consensus_read(q, &r->waiter);
     }
 }
 
@@ -210,7 +212,7 @@ static void receive_pair(struct quorum *q, uint64_t from, enum message_kind kind
 /* R13: whoever our log calls the only voter has all that is committed, though its own log may be
  * shorter: if this member led, and was removed by an entry that has not left it, neither could ever
  * lead again. The core's removed members do not try, as those of the thesis do (4.2.2). */
-static void forgive_short_log(const struct quorum *q, struct raft_request_vote *v)
+static void forgive_short_log(const struct consensus *q, struct raft_request_vote *v)
 {
     uint64_t last = wal_next_index(q->wal) - 1;
     if (last == 0 || !configuration_sole_voter(&q->raft.configuration, v->candidate_id))
@@ -222,7 +224,7 @@ static void forgive_short_log(const struct quorum *q, struct raft_request_vote *
 /* R13: a member votes whatever its own log says of it (raft thesis 4.1). It may lack the entry that
  * has made a voter of it, and then whoever has that entry may need its vote. The core would refuse;
  * so it is told meanwhile that we do vote. */
-static void vote(struct quorum *q, struct raft_message *m)
+static void vote(struct consensus *q, struct raft_message *m)
 {
     struct raft_configuration own = q->raft.configuration;
     bool votes = false;
@@ -230,15 +232,15 @@ static void vote(struct quorum *q, struct raft_message *m)
     for (unsigned i = 0; i < own.n; i++)
         votes =
             votes || (own.servers[i].id == q->opt.member_id && own.servers[i].role == RAFT_VOTER);
-    if (votes || quorum_is_leader(q)) {
-        step(q, m, ANSWER_GIVEN);
+    if (votes || consensus_is_leader(q)) {
+        step_with_message(q, m, ANSWER_GIVEN);
         return;
     }
     raft_configuration_init(&q->raft.configuration);
     int rv =
         raft_configuration_add(&q->raft.configuration, q->opt.member_id, NO_ADDRESS, RAFT_VOTER);
     must(rv == 0); /* only memory can be missing */
-    step(q, m, ANSWER_GIVEN);
+    step_with_message(q, m, ANSWER_GIVEN);
     raft_configuration_close(&q->raft.configuration);
     q->raft.configuration = own;
 }
@@ -248,7 +250,8 @@ static void vote(struct quorum *q, struct raft_message *m)
 /* The core takes a follower for one that still gets the state until it has our newest snapshot, and
  * that may have moved on. So ask whether we agree at its last entry: then the core goes on there.
  */
-static void meet_follower(struct quorum *q, uint64_t id, const struct raft_append_entries_result *r)
+static void meet_follower(struct consensus *q, uint64_t id,
+                          const struct raft_append_entries_result *r)
 {
     const struct raft_trail *t = &q->raft.trail;
     struct raft_message m = {.type = RAFT_APPEND_ENTRIES, .server_id = id};
@@ -259,24 +262,24 @@ static void meet_follower(struct quorum *q, uint64_t id, const struct raft_appen
                                      .prev_log_index = r->last_log_index,
                                      .prev_log_term = wal_term(q->wal, r->last_log_index),
                                      .leader_commit = raft_commit_index(&q->raft)};
-    link_queue(q, &m);
+    progress_queue(q, &m);
 }
 
 /* R16: streams are ordered (R4), so a follower's log never ends before what it has confirmed in
  * this term, unless it has lost data. The core would ignore that for ever, or fail an assertion. */
-static bool has_shrunk(const struct quorum *q, uint64_t from,
+static bool has_shrunk(const struct consensus *q, uint64_t from,
                        const struct raft_append_entries_result *r)
 {
-    return quorum_is_leader(q) && r->term == raft_current_term(&q->raft) && r->rejected > 0 &&
-           r->rejected != UINT64_MAX && r->last_log_index < quorum_match(q, from);
+    return consensus_is_leader(q) && r->term == raft_current_term(&q->raft) && r->rejected > 0 &&
+           r->rejected != UINT64_MAX && r->last_log_index < consensus_match(q, from);
 }
 
-static void receive_answer(struct quorum *q, uint64_t from,
+static void receive_answer(struct consensus *q, uint64_t from,
                            const struct raft_append_entries_result *r)
 {
-    if (!quorum_is_leader(q) || r->term != raft_current_term(&q->raft))
+    if (!consensus_is_leader(q) || r->term != raft_current_term(&q->raft))
         return;
-    link_confirmed(q, from, r);
+    progress_confirmed(q, from, r);
     meet_follower(q, from, r);
 }
 
@@ -285,19 +288,19 @@ static void receive_answer(struct quorum *q, uint64_t from,
 /* A candidate names its last entry that is on disk, and is refused by who has later ones, on disk
  * or not. So it waits for its own disk. Should the leader have changed meanwhile, the core ignores
  * the message. */
-void driver_take_lead(struct quorum *q)
+void driver_take_lead(struct consensus *q)
 {
     struct raft_message m = q->invitation;
-    if (m.server_id == 0 || q->raft.last_stored + 1 < tail_next(&q->tail))
+    if (m.server_id == 0 || q->raft.last_stored + 1 < entry_cache_next(&q->entry_cache))
         return;
     q->invitation.server_id = 0;
     if (!driver_sole_voter(q)) /* R8: on_timeout makes it lead, in a term of its own */
-        step(q, &m, ANSWER_GIVEN);
+        step_with_message(q, &m, ANSWER_GIVEN);
 }
 
 /* ---- Each message ---- */
 
-static enum rc receive_core(struct quorum *q, struct raft_message *m, bool answered,
+static enum rc receive_core(struct consensus *q, struct raft_message *m, bool answered,
                             struct err *err)
 {
     enum rc rc;
@@ -310,8 +313,9 @@ static enum rc receive_core(struct quorum *q, struct raft_message *m, bool answe
         rc = check_leader(q, m, m->install_snapshot.term, err);
         if (rc != RC_OK)
             return rc;
-        if (!quorum_agrees(q, m->install_snapshot.last_index, m->install_snapshot.last_term))
-            return report_conflict(q, m->server_id, QUORUM_LOG_DIFFERS);
+        if (!consensus_term_matches(q, m->install_snapshot.last_index,
+                                    m->install_snapshot.last_term))
+            return report_conflict(q, m->server_id, CONSENSUS_LOG_DIFFERS);
         if (m->install_snapshot.last_index <= raft_commit_index(&q->raft)) {
             /* The core is to say that it has that, and so it has: all that is committed. */
             m->install_snapshot.last_index = raft_commit_index(&q->raft);
@@ -329,7 +333,7 @@ static enum rc receive_core(struct quorum *q, struct raft_message *m, bool answe
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
         if (has_shrunk(q, m->server_id, &m->append_entries_result))
-            return report_conflict(q, m->server_id, QUORUM_LOG_SHRANK);
+            return report_conflict(q, m->server_id, CONSENSUS_LOG_SHRANK);
         receive_answer(q, m->server_id, &m->append_entries_result);
         break;
     case RAFT_TIMEOUT_NOW:
@@ -343,11 +347,11 @@ static enum rc receive_core(struct quorum *q, struct raft_message *m, bool answe
         vote(q, m);
         return RC_OK;
     }
-    step(q, m, ANSWER_GIVEN);
+    step_with_message(q, m, ANSWER_GIVEN);
     return RC_OK;
 }
 
-enum rc quorum_receive(struct quorum *q, uint64_t from, struct slice message, struct err *err)
+enum rc consensus_receive(struct consensus *q, uint64_t from, struct slice message, struct err *err)
 {
     enum message_kind kind = message.n > 0 ? (enum message_kind)message.p[0] : 0;
     struct raft_message m;
@@ -355,7 +359,7 @@ enum rc quorum_receive(struct quorum *q, uint64_t from, struct slice message, st
     enum rc rc;
     if (!q->started || q->failed)
         return RC_OK;
-    if (kind >= MESSAGE_CHECK) {
+    if (kind >= MESSAGE_READ_HEARTBEAT) {
         rc = message_decode_pair(message, &pair);
         if (rc == RC_OK)
             receive_pair(q, from, kind, pair);

@@ -7,29 +7,29 @@
 #include <stdlib.h>
 
 /* Entries before the stored state that the core knows of after a start. */
-#define QUORUM_TOLD 5000u
+#define CONSENSUS_START_ENTRIES 5000u
 
-void quorum_load(struct quorum *q, const struct wal_entry *e)
+void consensus_load(struct consensus *q, const struct wal_entry *e)
 {
     must(!q->started);
-    if (q->tail.first == 0)
-        tail_init(&q->tail, e->index);
-    must(e->index == tail_next(&q->tail));
+    if (q->entry_cache.first == 0)
+        entry_cache_init(&q->entry_cache, e->index);
+    must(e->index == entry_cache_next(&q->entry_cache));
     struct buf body = {0};
     buf_append_slice(&body, e->body);
     q->waiting_bytes += body.n;
-    tail_push(&q->tail, e->term, e->kind, &body, NULL);
+    entry_cache_push(&q->entry_cache, e->term, e->kind, &body, NULL);
 }
 
 /* A new cluster begins with its configuration as entry 1 of term 1, durable before anything else,
  * because the core requires the first entry at its start, and the same one on all members. On
  * restored state the term is 2, so that nobody takes the log for a complete history (lacks_past).
  */
-static enum rc bootstrap(struct quorum *q, bool restored, struct wal_hard_state *hard)
+static enum rc bootstrap(struct consensus *q, bool restored, struct wal_hard_state *hard)
 {
-    const struct quorum_server self = {q->opt.member_id, q->opt.address};
-    const struct quorum_beginning alone = {.servers = &self, .server_n = 1};
-    const struct quorum_beginning *b = q->opt.beginning ? q->opt.beginning : &alone;
+    const struct consensus_server self = {q->opt.member_id, q->opt.address};
+    const struct consensus_bootstrap alone = {.servers = &self, .server_n = 1};
+    const struct consensus_bootstrap *b = q->opt.beginning ? q->opt.beginning : &alone;
     struct raft_configuration conf;
     struct buf body = {0};
     raft_configuration_init(&conf);
@@ -41,50 +41,51 @@ static enum rc bootstrap(struct quorum *q, bool restored, struct wal_hard_state 
     raft_configuration_close(&conf);
     *hard = (struct wal_hard_state){.term = restored ? 2 : 1};
     wal_set_hard_state(q->wal, *hard);
-    driver_keep(q, WAL_CHANGE, hard->term, &body, NULL);
+    driver_append(q, WAL_CHANGE, hard->term, &body, NULL);
     buf_append_slice(&body, b->command);
     if (body.n > 0)
-        driver_keep(q, WAL_COMMAND, hard->term, &body, NULL);
+        driver_append(q, WAL_COMMAND, hard->term, &body, NULL);
     return wal_sync(q->wal);
 }
 
 /* Does the log go on from restored state, which is in storage alone? */
-static bool lacks_past(const struct quorum *q)
+static bool lacks_past(const struct consensus *q)
 {
     return wal_first_index(q->wal) == 1 && wal_next_index(q->wal) > 1 && wal_term(q->wal, 1) != 1;
 }
 
 /* Who joins needs that state, too, and not just the log from entry 1 on. So the core begins with a
  * snapshot and does not hear of entry 1. It can offer none that ends there: hence entry 2. */
-static enum rc add_second(struct quorum *q, uint64_t term)
+static enum rc add_second(struct consensus *q, uint64_t term)
 {
     struct buf nothing = {0};
     if (!lacks_past(q) || wal_next_index(q->wal) > 2)
         return RC_OK;
-    driver_keep(q, WAL_BARRIER, term, &nothing, NULL);
+    driver_append(q, WAL_BARRIER, term, &nothing, NULL);
     return wal_sync(q->wal);
 }
 
 /* Every member has the first two entries. */
-static void settle_past(const struct quorum *q, struct quorum_snapshot *settled)
+static void commit_bootstrap_entries(const struct consensus *q,
+                                     struct consensus_snapshot *committed)
 {
-    if (!lacks_past(q) || settled->index >= 2)
+    if (!lacks_past(q) || committed->index >= 2)
         return;
-    if (settled->index == 0) {
-        settled->conf_index = 1;
-        settled->conf = buf_slice(&tail_at(&q->tail, 1)->body);
+    if (committed->index == 0) {
+        committed->conf_index = 1;
+        committed->conf = buf_slice(&entry_cache_at(&q->entry_cache, 1)->body);
     }
-    settled->index = 2;
-    settled->term = wal_term(q->wal, 2);
+    committed->index = 2;
+    committed->term = wal_term(q->wal, 2);
 }
 
 /* What the core learns of the log: also of older entries than ours in memory, so that a follower
  * that is only a little behind needs no snapshot. Of these it needs the terms. */
-static struct raft_entry *list_entries(const struct quorum *q, uint64_t first, size_t n)
+static struct raft_entry *list_entries(const struct consensus *q, uint64_t first, size_t n)
 {
     struct raft_entry *entries = mem_calloc(n, sizeof(*entries));
     for (size_t i = 0; i < n; i++) {
-        const struct tail_entry *e = tail_at(&q->tail, first + i);
+        const struct cached_entry *e = entry_cache_at(&q->entry_cache, first + i);
         entries[i] = (struct raft_entry){.type = RAFT_COMMAND, .batch = entries};
         entries[i].term = e ? e->term : wal_term(q->wal, first + i);
         if (!e)
@@ -95,20 +96,22 @@ static struct raft_entry *list_entries(const struct quorum *q, uint64_t first, s
     return entries;
 }
 
-static uint64_t first_to_tell(const struct quorum *q)
+static uint64_t first_index_for_core(const struct consensus *q)
 {
     uint64_t first = wal_first_index(q->wal) + lacks_past(q);
-    uint64_t before = q->tail.first > QUORUM_TOLD ? q->tail.first - QUORUM_TOLD : 1;
+    uint64_t before = q->entry_cache.first > CONSENSUS_START_ENTRIES
+                          ? q->entry_cache.first - CONSENSUS_START_ENTRIES
+                          : 1;
     return first > before ? first : before;
 }
 
-static void start_core(struct quorum *q, struct wal_hard_state hard,
-                       const struct quorum_snapshot *snap)
+static void start_core(struct consensus *q, struct wal_hard_state hard,
+                       const struct consensus_snapshot *snap)
 {
     struct raft_snapshot_metadata metadata = {
         .index = snap->index, .term = snap->term, .configuration_index = snap->conf_index};
-    uint64_t first = snap->index > 0 ? first_to_tell(q) : q->tail.first;
-    size_t n = (size_t)(tail_next(&q->tail) - first);
+    uint64_t first = snap->index > 0 ? first_index_for_core(q) : q->entry_cache.first;
+    size_t n = (size_t)(entry_cache_next(&q->entry_cache) - first);
     struct raft_entry *entries = list_entries(q, first, n);
     if (snap->index > 0) {
         enum rc rc = configuration_decode(snap->conf, &metadata.configuration);
@@ -130,7 +133,7 @@ static void start_core(struct quorum *q, struct wal_hard_state hard,
     }
 }
 
-static enum rc check_log(const struct wal_recovered *found, const struct quorum_snapshot *snap,
+static enum rc check_log(const struct wal_recovered *found, const struct consensus_snapshot *snap,
                          struct err *err)
 {
     if (found->created && snap->index > 0)
@@ -166,12 +169,12 @@ static enum rc check_log(const struct wal_recovered *found, const struct quorum_
 /* Restored state gets a log of its own, which it records before anybody is served (quorum.h). If
  * there is another log with requests, it belongs to the data before the restore. Applying it would
  * undo the restore. */
-static enum rc check_restored(const struct quorum *q, const struct wal_recovered *found,
-                              const struct quorum_snapshot *snap, struct err *err)
+static enum rc check_restored(const struct consensus *q, const struct wal_recovered *found,
+                              const struct consensus_snapshot *snap, struct err *err)
 {
     bool foreign = !found->created && found->first_index > 1;
-    for (uint64_t i = q->tail.first; i < tail_next(&q->tail); i++)
-        foreign = foreign || tail_at(&q->tail, i)->kind == WAL_COMMAND;
+    for (uint64_t i = q->entry_cache.first; i < entry_cache_next(&q->entry_cache); i++)
+        foreign = foreign || entry_cache_at(&q->entry_cache, i)->kind == WAL_COMMAND;
     if (!snap->restored || !foreign)
         return RC_OK;
     return err_set(err, RC_FOREIGN,
@@ -181,7 +184,7 @@ static enum rc check_restored(const struct quorum *q, const struct wal_recovered
 }
 
 /* A log can rebuild lost state, but not a snapshot from which the state was restored. */
-static enum rc check_beginning(const struct quorum *q, const struct quorum_snapshot *snap,
+static enum rc check_beginning(const struct consensus *q, const struct consensus_snapshot *snap,
                                struct err *err)
 {
     if (snap->index > 0 || snap->restored || !lacks_past(q))
@@ -194,11 +197,11 @@ static enum rc check_beginning(const struct quorum *q, const struct quorum_snaps
 
 /* The core must never see a configuration that it cannot decode: a failed start frees the entries'
  * memory (start_core), which is ours. And an applied entry can no longer be refused. */
-static enum rc check_entries(const struct quorum *q, struct err *err)
+static enum rc check_entries(const struct consensus *q, struct err *err)
 {
     struct err why = {0};
-    for (uint64_t i = q->tail.first; i < tail_next(&q->tail); i++) {
-        const struct tail_entry *e = tail_at(&q->tail, i);
+    for (uint64_t i = q->entry_cache.first; i < entry_cache_next(&q->entry_cache); i++) {
+        const struct cached_entry *e = entry_cache_at(&q->entry_cache, i);
         if (driver_check(q, e->kind, buf_slice(&e->body), &why) != RC_OK)
             return err_set(err, RC_VERSION,
                            "WAL entry %llu %s; start the version of moat that wrote it",
@@ -207,16 +210,16 @@ static enum rc check_entries(const struct quorum *q, struct err *err)
     return RC_OK;
 }
 
-static void forget_tail(struct quorum *q)
+static void forget_cached(struct consensus *q)
 {
-    tail_fini(&q->tail);
+    entry_cache_fini(&q->entry_cache);
     q->waiting_bytes = 0;
 }
 
 /* The leader's snapshot is here. A log that has its last entry goes on from there, with what comes
  * after it. Any other one begins anew. */
-static enum rc take_installed(struct quorum *q, struct wal_recovered *found,
-                              const struct quorum_snapshot *snap, struct err *err)
+static enum rc take_installed(struct consensus *q, struct wal_recovered *found,
+                              const struct consensus_snapshot *snap, struct err *err)
 {
     bool has = snap->index + 1 >= found->first_index && snap->index < found->next_index;
     if (!snap->installed || (has && wal_term(q->wal, snap->index) == snap->term))
@@ -225,15 +228,15 @@ static enum rc take_installed(struct quorum *q, struct wal_recovered *found,
     if (rc != RC_OK)
         return err_set(err, rc, "cannot reset the WAL after installing the leader's snapshot: %s",
                        rc_text(rc));
-    forget_tail(q);
+    forget_cached(q);
     found->first_index = found->next_index = snap->index + 1;
     found->prev_term = snap->term;
     found->created = false;
     return RC_OK;
 }
 
-enum rc quorum_start(struct quorum *q, struct wal *wal, const struct wal_recovered *recovered,
-                     const struct quorum_snapshot *snap, struct err *err)
+enum rc consensus_start(struct consensus *q, struct wal *wal, const struct wal_recovered *recovered,
+                        const struct consensus_snapshot *snap, struct err *err)
 {
     struct wal_recovered log = *recovered;
     const struct wal_recovered *found = &log;
@@ -255,10 +258,10 @@ enum rc quorum_start(struct quorum *q, struct wal *wal, const struct wal_recover
     q->applied = snap->index;
     q->applied_term = snap->term;
     if (snap->restored) /* its log begins now, also where another one had only begun */
-        forget_tail(q);
-    if (q->tail.first == 0)
-        tail_init(&q->tail, snap->index + 1);
-    if (snap->index == 0 && q->tail.n == 0 && !q->opt.joins)
+        forget_cached(q);
+    if (q->entry_cache.first == 0)
+        entry_cache_init(&q->entry_cache, snap->index + 1);
+    if (snap->index == 0 && q->entry_cache.n == 0 && !q->opt.joins)
         rc = bootstrap(q, snap->restored, &hard);
     if (rc == RC_OK)
         rc = add_second(q, hard.term);
@@ -278,8 +281,8 @@ enum rc quorum_start(struct quorum *q, struct wal *wal, const struct wal_recover
     }
     if (rc != RC_OK)
         return err_set(err, rc, "cannot write to the WAL: %s", rc_text(rc));
-    settle_past(q, &m.settled);
-    start_core(q, hard, &m.settled);
+    commit_bootstrap_entries(q, &m.committed);
+    start_core(q, hard, &m.committed);
     q->ready = true;
     return q->failed ? err_set(err, RC_CORRUPT, "the Raft library rejected the contents of the WAL")
                      : RC_OK;

@@ -4,7 +4,7 @@
 
 #define ROOT_STEPS 96 /* of Heron's method: enough from 2^128 down */
 
-const struct traffic *quorum_traffic(const struct quorum *q)
+const struct traffic *consensus_traffic(const struct consensus *q)
 {
     return &q->traffic;
 }

@@ -7,7 +7,7 @@
 
 #define TRAFFIC_FOLLOWERS_MAX 64u /* beyond it the one that was sent nothing for longest goes */
 
-struct quorum;
+struct consensus;
 
 /* Messages in one direction. {0} is none. */
 struct traffic_flow {
@@ -39,7 +39,7 @@ struct traffic {
     struct traffic_follower followers[TRAFFIC_FOLLOWERS_MAX];
 };
 
-const struct traffic *quorum_traffic(const struct quorum *q);
+const struct traffic *consensus_traffic(const struct consensus *q);
 
 /* Entries up to index were sent; they could not be; the follower has confirmed them. */
 void traffic_sent(struct traffic *t, uint64_t to, uint64_t index, size_t bytes, uint64_t now_ns);

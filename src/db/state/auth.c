@@ -94,7 +94,7 @@ static void store_number(struct auth *a, const char *key, uint64_t value)
     pending_put(a->pending, TABLE_META, slice_str(key), slice_of(bytes, sizeof(bytes)));
 }
 
-static void move_on(struct auth *a)
+static void bump_revision(struct auth *a)
 {
     a->revision++;
     a->changes++;
@@ -223,7 +223,7 @@ static enum etcd_error disable(struct applying *p, const void *request)
     if (a->enabled) {
         a->enabled = false;
         store_number(a, META_AUTH_ENABLED, 0);
-        move_on(a);
+        bump_revision(a);
         if (a->tokens)
             simple_tokens_forget_all(a->tokens);
     }
@@ -290,7 +290,7 @@ static enum etcd_error user_add(struct applying *p, const void *request)
     }
     auth_table_put(&p->a->users, &user);
     secret_buf_fini(&hash);
-    move_on(p->a);
+    bump_revision(p->a);
     return respond_header(p);
 }
 
@@ -302,7 +302,7 @@ static enum etcd_error user_delete(struct applying *p, const void *request)
     if (!auth_table_find(&p->a->users, r->name))
         return ETCD_USER_NOT_FOUND;
     auth_table_delete(&p->a->users, r->name);
-    move_on(p->a);
+    bump_revision(p->a);
     forget_tokens(p->a, r->name);
     return respond_header(p);
 }
@@ -353,7 +353,7 @@ static enum etcd_error user_change_password(struct applying *p, const void *requ
     }
     auth_table_put(&p->a->users, &changed);
     secret_buf_fini(&hash);
-    move_on(p->a);
+    bump_revision(p->a);
     forget_tokens(p->a, r->name);
     return respond_header(p);
 }
@@ -370,7 +370,7 @@ static enum etcd_error user_grant_role(struct applying *p, const void *request)
         return respond_header(p);
     struct pb_user changed = with_role(&p->s->arena, &user->user, r->role);
     auth_table_put(&p->a->users, &changed);
-    move_on(p->a);
+    bump_revision(p->a);
     return respond_header(p);
 }
 
@@ -386,7 +386,7 @@ static enum etcd_error user_revoke_role(struct applying *p, const void *request)
         return ETCD_ROLE_NOT_GRANTED;
     struct pb_user changed = without_role(&p->s->arena, &user->user, r->role);
     auth_table_put(&p->a->users, &changed);
-    move_on(p->a);
+    bump_revision(p->a);
     return respond_header(p);
 }
 
@@ -399,7 +399,7 @@ static enum etcd_error role_add(struct applying *p, const void *request)
         return ETCD_ROLE_ALREADY_EXIST;
     struct pb_role role = {.name = r->name};
     auth_table_put(&p->a->roles, &role);
-    move_on(p->a);
+    bump_revision(p->a);
     return respond_header(p);
 }
 
@@ -418,7 +418,7 @@ static enum etcd_error role_delete(struct applying *p, const void *request)
         struct pb_user changed = without_role(&p->s->arena, &users->v[i]->user, r->role);
         auth_table_put(users, &changed);
     }
-    move_on(p->a);
+    bump_revision(p->a);
     return respond_header(p);
 }
 
@@ -483,7 +483,7 @@ static enum etcd_error role_grant_permission(struct applying *p, const void *req
     struct pb_role changed = {
         .name = role->name, .key_permission = perms, .key_permission_n = n + !change};
     auth_table_put(&p->a->roles, &changed);
-    move_on(p->a);
+    bump_revision(p->a);
     return respond_header(p);
 }
 
@@ -504,7 +504,7 @@ static enum etcd_error role_revoke_permission(struct applying *p, const void *re
     if (changed.key_permission_n == n)
         return ETCD_PERMISSION_NOT_GRANTED;
     auth_table_put(&p->a->roles, &changed);
-    move_on(p->a);
+    bump_revision(p->a);
     return respond_header(p);
 }
 

@@ -62,12 +62,13 @@ MUST_USE enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *w
 
 /* May the user have this request of an entry (enum raft_request_field) carried out now? It decodes
  * the request. */
-MUST_USE enum etcd_error auth_judge(struct state *s, const struct auth_who *who, uint32_t field,
-                                    struct slice request, struct auth_denial *why);
+MUST_USE enum etcd_error auth_authorize(struct state *s, const struct auth_who *who, uint32_t field,
+                                        struct slice request, struct auth_denial *why);
 
 /* The same for a transaction that only reads, and is in no entry. */
-MUST_USE enum etcd_error auth_judge_txn(struct state *s, const struct auth_who *who,
-                                        const struct pb_txn_request *r, struct auth_denial *why);
+MUST_USE enum etcd_error auth_authorize_txn(struct state *s, const struct auth_who *who,
+                                            const struct pb_txn_request *r,
+                                            struct auth_denial *why);
 
 /* Find the user of a simple token. The name borrows until the next entry is applied. False: unknown
  * token. */

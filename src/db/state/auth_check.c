@@ -76,10 +76,10 @@ enum etcd_error auth_may(struct auth *a, const struct auth_who *who, enum auth_n
 
 /* How many of the lease's newest keys were not checked yet for this user and the current
  * permissions. */
-static uint64_t unjudged(const struct auth *a, const struct auth_record *u, enum auth_need need,
-                         const struct lease *l)
+static uint64_t count_unchecked_keys(const struct auth *a, const struct auth_record *u,
+                                     enum auth_need need, const struct lease *l)
 {
-    const struct lease_judged *j = &l->judged;
+    const struct lease_authorized *j = &l->authorized;
     bool known = u && j->user == u->id && j->changes == a->changes && j->need == (int)need;
     return known ? l->bound - j->bound : l->bound;
 }
@@ -91,51 +91,51 @@ enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who, enum 
     if (!a->enabled || !l || l->key_n == 0 || may_rule(a, who) == ETCD_OK)
         return ETCD_OK;
     const struct auth_record *u = auth_table_find(&a->users, who->user);
-    uint64_t left = unjudged(a, u, need, l);
+    uint64_t left = count_unchecked_keys(a, u, need, l);
     const struct leased_key *k = lease_key_before(l, NULL);
     do { /* at least one, because the auth revision may have changed */
         e = auth_may(a, who, need, leased_key_bytes(k), (struct slice){0}, why);
         k = lease_key_before(l, k);
     } while (e == ETCD_OK && k && --left > 0);
     if (e == ETCD_OK)
-        l->judged = (struct lease_judged){u->id, a->changes, l->bound, (int)need};
+        l->authorized = (struct lease_authorized){u->id, a->changes, l->bound, (int)need};
     return e;
 }
 
 /* ---- Requests ---- */
 
-struct judging {
+struct authorizing {
     struct auth *a;
     const struct leases *leases;
     const struct auth_who *who;
     struct auth_denial *why;
 };
 
-static enum etcd_error may(struct judging *j, enum auth_need need, struct slice key,
+static enum etcd_error may(struct authorizing *j, enum auth_need need, struct slice key,
                            struct slice range_end)
 {
     return auth_may(j->a, j->who, need, key, range_end, j->why);
 }
 
-static enum etcd_error judge_lease(struct judging *j, int64_t id)
+static enum etcd_error authorize_lease(struct authorizing *j, int64_t id)
 {
     return auth_may_lease(j->a, j->who, AUTH_WRITE, leases_find(j->leases, id), j->why);
 }
 
-static enum etcd_error judge_put(struct judging *j, const struct pb_put_request *r)
+static enum etcd_error authorize_put(struct authorizing *j, const struct pb_put_request *r)
 {
     static const struct slice point = {0};
     enum etcd_error e = may(j, AUTH_WRITE, r->key, point);
     /* Binding a key to a lease needs the same permission as revoking it. */
     if (e == ETCD_OK && r->lease != 0)
-        e = judge_lease(j, r->lease);
+        e = authorize_lease(j, r->lease);
     if (e == ETCD_OK && r->prev_kv)
         e = may(j, AUTH_READ, r->key, point);
     return e;
 }
 
-static enum etcd_error judge_delete(struct judging *j, const struct pb_delete_range_request *r,
-                                    bool read_first)
+static enum etcd_error authorize_delete(struct authorizing *j,
+                                        const struct pb_delete_range_request *r, bool read_first)
 {
     enum etcd_error e = ETCD_OK;
     if (r->prev_kv && read_first) /* within a transaction */
@@ -147,19 +147,19 @@ static enum etcd_error judge_delete(struct judging *j, const struct pb_delete_ra
     return e;
 }
 
-static enum etcd_error judge_txn(struct judging *j, const struct pb_txn_request *r);
+static enum etcd_error authorize_txn(struct authorizing *j, const struct pb_txn_request *r);
 
-static enum etcd_error judge_op(struct judging *j, const struct pb_request_op *op)
+static enum etcd_error authorize_op(struct authorizing *j, const struct pb_request_op *op)
 {
     switch (op->request_case) {
     case PB_OP_RANGE:
         return may(j, AUTH_READ, op->request_range->key, op->request_range->range_end);
     case PB_OP_PUT:
-        return judge_put(j, op->request_put);
+        return authorize_put(j, op->request_put);
     case PB_OP_DELETE_RANGE:
-        return judge_delete(j, op->request_delete_range, true);
+        return authorize_delete(j, op->request_delete_range, true);
     case PB_OP_TXN:
-        return judge_txn(j, op->request_txn);
+        return authorize_txn(j, op->request_txn);
     default:
         return ETCD_OK;
     }
@@ -167,25 +167,27 @@ static enum etcd_error judge_op(struct judging *j, const struct pb_request_op *o
 
 /* Check both branches, whichever will be taken: otherwise a refusal would reveal the result of the
  * comparison. Decoding has limited the nesting. */
-static enum etcd_error judge_txn(struct judging *j, const struct pb_txn_request *r)
+static enum etcd_error authorize_txn(struct authorizing *j, const struct pb_txn_request *r)
 {
     enum etcd_error e = ETCD_OK;
     for (size_t i = 0; i < r->compare_n && e == ETCD_OK; i++)
         e = may(j, AUTH_READ, r->compare[i].key, r->compare[i].range_end);
     for (size_t i = 0; i < r->success_n && e == ETCD_OK; i++)
-        e = judge_op(j, &r->success[i]);
+        e = authorize_op(j, &r->success[i]);
     for (size_t i = 0; i < r->failure_n && e == ETCD_OK; i++)
-        e = judge_op(j, &r->failure[i]);
+        e = authorize_op(j, &r->failure[i]);
     return e;
 }
 
-static enum etcd_error judge_user_get(struct judging *j, const struct pb_auth_user_get_request *r)
+static enum etcd_error authorize_user_get(struct authorizing *j,
+                                          const struct pb_auth_user_get_request *r)
 {
     enum etcd_error e = may(j, AUTH_ROOT, (struct slice){0}, (struct slice){0});
     return slice_eq(r->name, j->who->user) ? ETCD_OK : e;
 }
 
-static enum etcd_error judge_role_get(struct judging *j, const struct pb_auth_role_get_request *r)
+static enum etcd_error authorize_role_get(struct authorizing *j,
+                                          const struct pb_auth_role_get_request *r)
 {
     enum etcd_error e = may(j, AUTH_ROOT, (struct slice){0}, (struct slice){0});
     if (e == ETCD_OK)
@@ -194,8 +196,8 @@ static enum etcd_error judge_role_get(struct judging *j, const struct pb_auth_ro
     return u && auth_has_role(&u->user, r->role) ? ETCD_OK : e;
 }
 
-static enum etcd_error judge_message(struct judging *j, uint32_t field, struct slice request,
-                                     struct arena *arena)
+static enum etcd_error authorize_message(struct authorizing *j, uint32_t field,
+                                         struct slice request, struct arena *arena)
 {
     union {
         struct pb_put_request put;
@@ -225,25 +227,25 @@ static enum etcd_error judge_message(struct judging *j, uint32_t field, struct s
     must(rc == RC_OK); /* it was decoded before it was proposed */
     switch (field) {
     case RAFT_REQUEST_PUT:
-        return judge_put(j, &m.put);
+        return authorize_put(j, &m.put);
     case RAFT_REQUEST_DELETE_RANGE:
-        return judge_delete(j, &m.delete_range, false);
+        return authorize_delete(j, &m.delete_range, false);
     case RAFT_REQUEST_TXN:
-        return judge_txn(j, &m.txn);
+        return authorize_txn(j, &m.txn);
     case RAFT_REQUEST_LEASE_REVOKE:
-        return judge_lease(j, m.revoke.id);
+        return authorize_lease(j, m.revoke.id);
     case RAFT_REQUEST_AUTH_USER_GET:
-        return judge_user_get(j, &m.user_get);
+        return authorize_user_get(j, &m.user_get);
     default:
-        return judge_role_get(j, &m.role_get);
+        return authorize_role_get(j, &m.role_get);
     }
 }
 
-enum etcd_error auth_judge_txn(struct state *s, const struct auth_who *who,
-                               const struct pb_txn_request *r, struct auth_denial *why)
+enum etcd_error auth_authorize_txn(struct state *s, const struct auth_who *who,
+                                   const struct pb_txn_request *r, struct auth_denial *why)
 {
-    struct judging j = {.a = s->auth, .leases = &s->leases, .who = who, .why = why};
-    return s->auth->enabled ? judge_txn(&j, r) : ETCD_OK;
+    struct authorizing j = {.a = s->auth, .leases = &s->leases, .who = who, .why = why};
+    return s->auth->enabled ? authorize_txn(&j, r) : ETCD_OK;
 }
 
 /* Only root manages users and roles, and sees lists of them. */
@@ -254,15 +256,15 @@ static bool needs_root(uint32_t field)
            field != RAFT_REQUEST_AUTH_USER_GET && field != RAFT_REQUEST_AUTH_ROLE_GET;
 }
 
-enum etcd_error auth_judge(struct state *s, const struct auth_who *who, uint32_t field,
-                           struct slice request, struct auth_denial *why)
+enum etcd_error auth_authorize(struct state *s, const struct auth_who *who, uint32_t field,
+                               struct slice request, struct auth_denial *why)
 {
-    struct judging j = {.a = s->auth, .leases = &s->leases, .who = who, .why = why};
+    struct authorizing j = {.a = s->auth, .leases = &s->leases, .who = who, .why = why};
     struct arena arena = {0};
     if (!s->auth->enabled)
         return ETCD_OK;
     enum etcd_error e = needs_root(field) ? may(&j, AUTH_ROOT, (struct slice){0}, (struct slice){0})
-                                          : judge_message(&j, field, request, &arena);
+                                          : authorize_message(&j, field, request, &arena);
     arena_fini(&arena);
     return e;
 }

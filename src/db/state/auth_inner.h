@@ -29,7 +29,8 @@ bool auth_has_role(const struct pb_user *u, struct slice role);
 
 /* The message type of a request of the Auth service; NULL: another service. */
 const struct wire_message *auth_message(uint32_t field);
-/* Carry out a request of the Auth service that auth_judge has allowed; false: another service. */
+/* Carry out a request of the Auth service that auth_authorize has allowed; false: another service.
+ */
 bool auth_apply(struct state *s, const struct raft_request *r, struct state_reply *reply);
 
 uint64_t auth_hash(const struct auth *a, uint64_t h);

@@ -132,7 +132,7 @@ static bool covers(const struct span *s, struct slice key)
 }
 
 /* Merge overlapping ranges in a sorted list. */
-static size_t melt(struct span *v, size_t n)
+static size_t merge_spans(struct span *v, size_t n)
 {
     size_t kept = 0;
     for (size_t i = 0; i < n; i++) {
@@ -178,7 +178,7 @@ static void join_spans(struct arena *a, struct touched *t, const struct touched 
         bool own = n > 0 && compare_spans(&t->spans[n - 1], &more->spans[m - 1]) > 0;
         t->spans[to - 1] = own ? t->spans[--n] : more->spans[--m];
     }
-    t->span_n = melt(t->spans, t->span_n + more->span_n);
+    t->span_n = merge_spans(t->spans, t->span_n + more->span_n);
 }
 
 /* Merge two sorted lists of puts: sorting them again at each of many levels would take a second. */
@@ -281,7 +281,7 @@ static enum etcd_error touch(struct arena *a, const struct pb_request_op *ops, s
             add_span(a, t, ops[i].request_delete_range);
     if (t->span_n > 1)
         qsort(t->spans, t->span_n, sizeof(*t->spans), compare_spans);
-    t->span_n = melt(t->spans, t->span_n);
+    t->span_n = merge_spans(t->spans, t->span_n);
     for (size_t i = 0; i < n && e == ETCD_OK; i++)
         if (ops[i].request_case == PB_OP_TXN)
             e = touch_nested(a, ops[i].request_txn, i, t);

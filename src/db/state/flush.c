@@ -25,7 +25,7 @@ static void run(struct job *job)
     s->flush.rc = fault_hit(s->env->faults, "state.flush")
                       ? RC_IO
                       : storage_commit(s->opt.storage, s->flush.batch.ops, s->flush.batch.n);
-    if (s->flush.rc == RC_OK && s->flush.settling)
+    if (s->flush.rc == RC_OK && s->flush.syncing)
         s->flush.rc = storage_sync(s->opt.storage);
     if (s->flush.rc == RC_OK && s->flush.batch.cap / 4 > STATE_FLUSH_OPS)
         kv_flush_fini(&s->flush.batch); /* so many are seldom */
@@ -36,8 +36,8 @@ static void run(struct job *job)
 static void submit(struct state *s)
 {
     s->flush.out = true;
-    s->flush.settling = s->flush.settle || s->flush.low;
-    s->flush.settle = false;
+    s->flush.syncing = s->flush.sync_wanted || s->flush.low;
+    s->flush.sync_wanted = false;
     s->flush.shrinking = s->flush.shrink == SHRINK_ON;
     worker_submit(s->env->workers, QUEUE_STORE, &s->flush.job);
 }
@@ -77,21 +77,21 @@ static bool is_sweeping(const struct state *s)
  * not counting those for which that failed last time. While the disk is full they are kept, because
  * writing into them needs no new space; but when the reserve is used up, it is filled up again from
  * them. */
-static void note_air(struct state *s, const struct storage_stats *stats)
+static void plan_shrink(struct state *s, const struct storage_stats *stats)
 {
-    uint64_t air = stats->file_bytes - stats->used_bytes;
+    uint64_t free_bytes = stats->file_bytes - stats->used_bytes;
     bool enough = s->flush.refill && !stats->room_tight;
     if (s->flush.shrinking && (enough || !s->flush.shrink_more)) {
         s->flush.shrink = s->flush.shrink_again ? SHRINK_WANTED : SHRINK_IDLE;
         s->flush.shrink_again = false;
-        s->flush.air = air;
+        s->flush.free_bytes = free_bytes;
     } else if (s->flush.shrink == SHRINK_WANTED && !is_sweeping(s)) {
         s->flush.shrink = SHRINK_ON;
     }
-    s->flush.air = air < s->flush.air ? air : s->flush.air;
-    uint64_t kept = s->flush.full ? STATE_AIR_BYTES / 2 : STATE_AIR_BYTES + stats->used_bytes / 2;
+    s->flush.free_bytes = free_bytes < s->flush.free_bytes ? free_bytes : s->flush.free_bytes;
+    uint64_t kept = s->flush.full ? STATE_FREE_BYTES / 2 : STATE_FREE_BYTES + stats->used_bytes / 2;
     if (s->flush.shrink == SHRINK_IDLE && (!stats->room_tight || s->flush.full) &&
-        air > s->flush.air + kept) {
+        free_bytes > s->flush.free_bytes + kept) {
         s->flush.shrink = SHRINK_WANTED;
         s->flush.refill = s->flush.full;
     }
@@ -102,7 +102,7 @@ static uint64_t next_ms(const struct state *s)
 {
     if (s->flush.shrink == SHRINK_ON)
         return STATE_SHRINK_MS;
-    if (s->flush.dirty || s->flush.settle || s->flush.shrink == SHRINK_WANTED ||
+    if (s->flush.dirty || s->flush.sync_wanted || s->flush.shrink == SHRINK_WANTED ||
         (s->flush.low && !s->flush.full))
         return STATE_FLUSH_MS;
     return s->flush.full ? STATE_RETRY_MS : 0; /* is there room again? */
@@ -110,7 +110,7 @@ static uint64_t next_ms(const struct state *s)
 
 /* Report when storage runs out of space, and when it has some again. Low space is reported only the
  * second time, as the log may free enough meanwhile. */
-static void tell_room(struct state *s, bool was_low)
+static void report_space(struct state *s, bool was_low)
 {
     bool full = s->flush.retry || (s->flush.low && (was_low || s->flush.full));
     if (full == s->flush.full)
@@ -131,13 +131,13 @@ static void committed(struct state *s)
     storage_stats(s->opt.storage, &stats);
     s->used_bytes = stats.used_bytes;
     s->room_bytes = stats.room_bytes;
-    s->flush.safe = s->flush.settling ? s->flush.index : s->flush.kept;
+    s->flush.safe = s->flush.syncing ? s->flush.index : s->flush.kept;
     s->flush.kept = s->flush.index;
     s->flush.retry = false;
     s->flush.low = stats.room_low;
     s->flush.tight = stats.room_tight;
-    tell_room(s, was_low);
-    note_air(s, &stats);
+    report_space(s, was_low);
+    plan_shrink(s, &stats);
     if (next_ms(s) > 0)
         env_after(s->env, &s->flush.timer, next_ms(s) * NS_PER_MS);
     s->opt.on_flushed(s->opt.arg, s->flush.safe);
@@ -145,7 +145,7 @@ static void committed(struct state *s)
 
 /* A batch had no room, and free pages were given back to the disk. If the next batch fits,
  * everything goes on as usual; if it does not, there is nothing more to free. */
-static void note_no_air(struct state *s)
+static void shrink_after_no_space(struct state *s)
 {
     if (s->flush.shrink == SHRINK_IDLE || s->flush.shrink_more)
         return;
@@ -167,9 +167,9 @@ static void done(struct job *job)
         /* Nothing was written. The log keeps every entry, and the same batch is repeated until it
          * fits. */
         s->flush.retry = true;
-        note_no_air(s);
+        shrink_after_no_space(s);
         env_after(s->env, &s->flush.timer, (uint64_t)STATE_RETRY_MS * NS_PER_MS);
-        tell_room(s, true);
+        report_space(s, true);
         s->opt.on_flushed(s->opt.arg, s->flush.safe); /* the log may be able to free space */
         return;
     }
@@ -178,22 +178,22 @@ static void done(struct job *job)
 }
 
 /* The same batch. */
-static void again(struct state *s)
+static void retry_batch(struct state *s)
 {
     storage_refresh(s->opt.storage); /* it may have to open its file anew */
     submit(s);
 }
 
 /* Is everything safe from a power loss already, so that another batch would change nothing? */
-static bool is_settled(const struct state *s)
+static bool is_synced(const struct state *s)
 {
     return !s->flush.dirty && s->flush.safe == s->applied && !s->flush.low &&
            s->flush.shrink == SHRINK_IDLE;
 }
 
-static void tell_settled(struct state *s)
+static void report_synced(struct state *s)
 {
-    s->flush.settle = false;
+    s->flush.sync_wanted = false;
     s->opt.on_flushed(s->opt.arg, s->flush.safe);
 }
 
@@ -203,9 +203,9 @@ static void due(struct timer *t)
     if (s->flush.out || s->flush.broken)
         return;
     if (s->flush.retry)
-        again(s);
-    else if (s->flush.settle && is_settled(s))
-        tell_settled(s);
+        retry_batch(s);
+    else if (s->flush.sync_wanted && is_synced(s))
+        report_synced(s);
     else if (!v2_is_tidy(s->v2)) /* a batch has all rows of a removal, or none */
         env_after(s->env, t, NS_PER_MS);
     else
@@ -239,14 +239,14 @@ void flush_note(struct state *s)
 
 void flush_hurry(struct state *s)
 {
-    s->flush.settle = true;
+    s->flush.sync_wanted = true;
     if (!s->flush.out && !s->flush.retry)
         env_after(s->env, &s->flush.timer, 0);
 }
 
-void state_settle(struct state *s)
+void state_request_sync(struct state *s)
 {
-    s->flush.settle = true;
+    s->flush.sync_wanted = true;
     if (!s->flush.out && !timer_active(&s->flush.timer))
         env_after(s->env, &s->flush.timer, 0);
 }
@@ -273,7 +273,7 @@ bool state_is_tight(const struct state *s)
     return s->flush.tight || s->flush.low || s->flush.retry;
 }
 
-static bool is_much(const struct state *s)
+static bool is_batch_full(const struct state *s)
 {
     return kv_flush_urgent(s->kv) ||
            kv_unflushed_ops(s->kv) + pending_count(&s->pending) + v2_unsaved_rows(s->v2) >=
@@ -291,7 +291,7 @@ bool state_turn(struct state *s)
     /* The job's end brings the next turn. */
     if (s->flush.out || s->flush.retry || s->flush.broken)
         return applying;
-    if (is_much(s) && v2_is_tidy(s->v2))
+    if (is_batch_full(s) && v2_is_tidy(s->v2))
         begin(s);
     return more || applying;
 }
@@ -302,7 +302,7 @@ enum rc state_sync(struct state *s)
     if (s->flush.broken)
         return RC_IO;
     if (s->flush.retry) {
-        again(s);
+        retry_batch(s);
         worker_drain(s->env->workers, QUEUE_STORE);
     }
     if (s->flush.dirty && !s->flush.retry) {

@@ -41,27 +41,27 @@ struct state {
     struct flush {
         struct timer timer; /* a batch is due, or must be repeated */
         struct job job;
-        uint64_t ns;   /* duration of the job */
-        bool out;      /* the job is in progress */
-        bool retry;    /* it had no room: repeat the same batch */
-        bool refill;   /* shrinking only until the reserve is whole again */
-        bool tight;    /* storage gets no more space from the disk … */
-        bool low;      /* … and has nearly used up its reserve */
-        bool full;     /* on_storage was told that storage is full */
-        bool dirty;    /* something was applied since the last batch began */
-        bool broken;   /* storage failed for good */
-        bool settle;   /* make the next batch safe from power loss at once … */
-        bool settling; /* … and so with the current one */
-        enum rc rc;    /* the job's outcome */
+        uint64_t ns;      /* duration of the job */
+        bool out;         /* the job is in progress */
+        bool retry;       /* it had no room: repeat the same batch */
+        bool refill;      /* shrinking only until the reserve is whole again */
+        bool tight;       /* storage gets no more space from the disk … */
+        bool low;         /* … and has nearly used up its reserve */
+        bool full;        /* on_storage was told that storage is full */
+        bool dirty;       /* something was applied since the last batch began */
+        bool broken;      /* storage failed for good */
+        bool sync_wanted; /* make the next batch safe from power loss at once … */
+        bool syncing;     /* … and so with the current one */
+        enum rc rc;       /* the job's outcome */
         enum shrink {
             SHRINK_IDLE,
             SHRINK_WANTED, /* shrink once the compaction is swept, and the sweep is in storage */
             SHRINK_ON,     /* free some pages with each batch */
         } shrink;
         bool shrink_again;
-        bool shrinking;   /* the job does … */
-        bool shrink_more; /* … and left some */
-        uint64_t air;     /* free pages that could not be given back last time */
+        bool shrinking;      /* the job does … */
+        bool shrink_more;    /* … and left some */
+        uint64_t free_bytes; /* free pages that could not be given back last time */
         struct kv_flush batch;
         struct buf meta;     /* the values of the batch's meta operations */
         uint64_t applied_ns; /* wall clock, when the oldest of what is dirty was applied */

@@ -327,7 +327,7 @@ size_t leases_biggest(const struct leases *ls, const struct lease **out, size_t 
     for (unsigned size = LEASE_SIZES - 1; size > 0 && n < max; size--) {
         const struct list *same = &ls->sizes[size];
         unsigned looked = 0;
-        for (struct list *i = same->next; i != same && looked < LEASE_LOOK_MAX;
+        for (struct list *i = same->next; i != same && looked < LEASE_SCAN_MAX;
              i = i->next, looked++)
             n = insert(out, n, max, CONTAINER_OF(i, struct lease, sized));
     }

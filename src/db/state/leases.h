@@ -14,12 +14,12 @@
 
 #define LEASE_TTL_MAX   9000000000 /* seconds, etcd's limit: in nanoseconds it is below 2^63 */
 #define LEASE_SIZES     65u        /* classes by number of keys: 0, 1, 2 to 3, 4 to 7, … */
-#define LEASE_LOOK_MAX  10000u     /* leases of one class that are looked at to find the biggest */
+#define LEASE_SCAN_MAX  10000u     /* leases of one class that are looked at to find the biggest */
 #define LEASES_TIDY_MAX 1000u      /* keys freed at once */
 #define LEASE_COST      64u        /* bytes that etcd's quota counts for a lease */
 
 /* The lessor's data of a lease. */
-struct lease_term {
+struct lease_deadline {
     struct timer timer; /* due at the deadline, or at a checkpoint before it */
     uint64_t deadline_ns;
     struct list renewals; /* struct lessor_renewal that wait for an entry */
@@ -32,7 +32,7 @@ struct lease_term {
 /* The last user that the auth store has allowed to use all keys of the lease. Without it each put
  * with the lease would check every key: with a lease of a million keys a client could block all
  * others. */
-struct lease_judged {
+struct lease_authorized {
     uint64_t user;    /* record ID; 0: nobody yet */
     uint64_t changes; /* auth.changes at that time */
     uint64_t bound;   /* lease.bound at that time */
@@ -49,8 +49,8 @@ struct lease {
     size_t key_n;
     struct list sized; /* in its list of leases.sizes */
     uint64_t bound;    /* keys ever bound to it */
-    struct lease_judged judged;
-    struct lease_term term;
+    struct lease_authorized authorized;
+    struct lease_deadline term;
 };
 
 struct leases {
@@ -100,7 +100,7 @@ struct lease *leases_after(const struct leases *ls, const struct lease *l);
 
 size_t leases_key_count(const struct leases *ls);
 /* The leases with the most keys, biggest first, at most max; leases without keys are left out.
- * Returns how many. If more than LEASE_LOOK_MAX leases have a similar size, a missed one may have
+ * Returns how many. If more than LEASE_SCAN_MAX leases have a similar size, a missed one may have
  * up to twice as many keys. */
 size_t leases_biggest(const struct leases *ls, const struct lease **out, size_t max);
 

@@ -101,13 +101,13 @@ uint64_t lessor_left_ns(const struct lessor *l, const struct lease *lease)
 /* ---- Renewals ---- */
 
 /* A callback may renew again at once: that is a new renewal. */
-static void tell(struct lease *lease, enum rc rc, int64_t ttl)
+static void finish_renewals(struct lease *lease, enum rc rc, int64_t ttl)
 {
-    struct list told;
-    list_init(&told);
+    struct list finished;
+    list_init(&finished);
     for (struct list *i = list_pop(&lease->term.renewals); i; i = list_pop(&lease->term.renewals))
-        list_add_tail(&told, i);
-    for (struct list *i = list_pop(&told); i; i = list_pop(&told)) {
+        list_add_tail(&finished, i);
+    for (struct list *i = list_pop(&finished); i; i = list_pop(&finished)) {
         struct lessor_renewal *r = CONTAINER_OF(i, struct lessor_renewal, link);
         r->done(r, rc, ttl);
     }
@@ -138,7 +138,7 @@ static void clear_done(struct lessor_proposal *p, bool applied)
     lease->term.clearing = false;
     if (applied && l->leading)
         renew_now(l, lease);
-    tell(lease, applied ? RC_OK : RC_NOT_LEADER, lease->ttl);
+    finish_renewals(lease, applied ? RC_OK : RC_NOT_LEADER, lease->ttl);
 }
 
 static bool propose_clear(struct lessor *l, struct lease *lease)
@@ -170,7 +170,7 @@ void lessor_renew(struct lessor *l, int64_t id, struct lessor_renewal *r)
         r->done(r, l->leading ? RC_NOT_FOUND : RC_NOT_LEADER, 0);
         return;
     }
-    struct lease_term *t = &lease->term;
+    struct lease_deadline *t = &lease->term;
     if (t->expiring || t->clearing) {
         list_add_tail(&t->renewals, &r->link);
         return;
@@ -196,7 +196,7 @@ void lessor_revoked(struct lessor *l, struct lease *lease)
     arm(l);
     l->counts.expired += lease->term.expiring;
     lease->term.over = true; /* who is told may ask for it once more, from within */
-    tell(lease, RC_NOT_FOUND, 0);
+    finish_renewals(lease, RC_NOT_FOUND, 0);
 }
 
 /* ---- What is due: leases that end, or whose checkpoint is ---- */
@@ -288,7 +288,7 @@ static bool propose_checkpoint(struct lessor *l)
 }
 
 /* The batch's entry was applied or dropped. Leases that it did not end are tried again later. */
-static void settle(struct lessor *l, bool applied)
+static void finish_batch(struct lessor *l, bool applied)
 {
     const int64_t *ids = (const int64_t *)(const void *)l->batch.ids.p;
     uint64_t again = env_now_ns(l->env) + RETRY_NS;
@@ -301,7 +301,7 @@ static void settle(struct lessor *l, bool applied)
         if (l->leading && (!applied || l->batch.expires))
             timer_start(&l->terms, &lease->term.timer, again);
         if (l->batch.expires)
-            tell(lease, RC_NOT_LEADER, 0);
+            finish_renewals(lease, RC_NOT_LEADER, 0);
     }
 }
 
@@ -309,7 +309,7 @@ static void batch_done(struct lessor_proposal *p, bool applied)
 {
     struct lessor *l = CONTAINER_OF(p, struct lessor, batch.proposal);
     l->batch.out = false;
-    settle(l, applied);
+    finish_batch(l, applied);
     run(l);
 }
 
@@ -321,7 +321,7 @@ static void run(struct lessor *l)
     if (batch_count(&l->batch) > 0) {
         l->batch.out = l->batch.expires ? propose_expiry(l) : propose_checkpoint(l);
         if (!l->batch.out)
-            settle(l, false);
+            finish_batch(l, false);
     }
     arm(l);
 }
@@ -332,7 +332,7 @@ void lessor_follow(struct lessor *l)
     timer_stop(l->env->timers, &l->wake);
     for (struct lease *i = leases_after(l->leases, NULL); i; i = leases_after(l->leases, i)) {
         timer_stop(&l->terms, &i->term.timer);
-        tell(i, RC_NOT_LEADER, 0);
+        finish_renewals(i, RC_NOT_LEADER, 0);
     }
 }
 

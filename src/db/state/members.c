@@ -57,7 +57,7 @@ static struct member_row *make_row(struct slice encoded)
 }
 
 /* Add a member, or replace the one with the same ID. */
-static void hold(struct members *ms, struct member_row *row)
+static void insert_row(struct members *ms, struct member_row *row)
 {
     size_t at = place(ms, row->m.id);
     if (is_there(ms, at, row->m.id)) {
@@ -100,7 +100,7 @@ static void note_removed(struct state *s, uint64_t id)
     remember(&s->members, id);
 }
 
-static void note_back(struct state *s, uint64_t id)
+static void clear_removed(struct state *s, uint64_t id)
 {
     struct members *ms = &s->members;
     uint8_t key[KEY_LEN + 1];
@@ -125,8 +125,8 @@ static void put(struct state *s, const struct pb_member *m)
     struct member_row *row = make_row(buf_slice(&encoded));
     must(row);
     buf_fini(&encoded);
-    hold(&s->members, row);
-    note_back(s, m->id);
+    insert_row(&s->members, row);
+    clear_removed(s, m->id);
 }
 
 static void drop(struct state *s, uint64_t id)
@@ -180,8 +180,8 @@ size_t members_voters(const struct members *ms, uint64_t ids[MEMBERS_MAX])
     return n;
 }
 
-static enum etcd_error judge_room(const struct members *ms,
-                                  const struct pb_member_change_request *r)
+static enum etcd_error validate_limits(const struct members *ms,
+                                       const struct pb_member_change_request *r)
 {
     bool full = ms->n == MEMBERS_MAX;
     if (r->member->is_learner)
@@ -190,8 +190,8 @@ static enum etcd_error judge_room(const struct members *ms,
 }
 
 /* Check a change as etcd does, in the same order. */
-static enum etcd_error judge(const struct members *ms, uint32_t field,
-                             const struct pb_member_change_request *r)
+static enum etcd_error validate_change(const struct members *ms, uint32_t field,
+                                       const struct pb_member_change_request *r)
 {
     const struct pb_member *known = members_find(ms, r->member->id);
     /* Its data may be gone, and its votes with them: it can only come back as another. */
@@ -211,7 +211,7 @@ static enum etcd_error judge(const struct members *ms, uint32_t field,
         return ETCD_MEMBER_NOT_FOUND;
     if (collides(ms, r->member))
         return ETCD_PEER_URL_EXIST;
-    return adds ? judge_room(ms, r) : ETCD_OK;
+    return adds ? validate_limits(ms, r) : ETCD_OK;
 }
 
 /* --force-new-cluster: in one entry, so that a crash leaves all members or this one. A learner gets
@@ -292,7 +292,7 @@ enum rc member_dispatch(struct state *s, const struct raft_request *r, struct st
         put(s, change.self);
     if (r->field == RAFT_REQUEST_MEMBER_ALONE)
         return RC_OK;
-    reply->error = judge(&s->members, r->field, &change);
+    reply->error = validate_change(&s->members, r->field, &change);
     if (reply->error == ETCD_OK)
         carry_out(s, r->field, change.member);
     return RC_OK;
@@ -316,7 +316,7 @@ static bool load_one(void *arg, struct slice key, struct slice value)
     struct member_row *row = make_row(value);
     bool sound = row && key.n == KEY_LEN && load_u64_big(key.p) == row->m.id;
     if (sound && ms->n < MEMBERS_MAX) {
-        hold(ms, row);
+        insert_row(ms, row);
         return true;
     }
     l->rc = sound ? RC_LIMIT : RC_CORRUPT;

@@ -4,7 +4,7 @@
  * changes, a learner has no vote. A cluster of several begins with an entry that has them all. One
  * member alone writes none at its start; so the first change also carries the member that proposes
  * it. Each member tells its own name and client URLs. The members decide who votes
- * (quorum_members). Stored in TABLE_MEMBER: docs/internals/formats/store.md. */
+ * (consensus_set_members). Stored in TABLE_MEMBER: docs/internals/formats/store.md. */
 #ifndef MOAT_DB_STATE_MEMBERS_H
 #define MOAT_DB_STATE_MEMBERS_H
 

@@ -54,7 +54,7 @@ static bool covers(const struct pb_delete_range_request *r, struct slice key)
 
 /* Is a key put and then deleted? Some transactions may do that (db/state/check.h), but it cannot be
  * planned. The answer is also yes if checking takes too long. */
-static bool takes_back(const struct pb_request_op *const *writes, size_t n)
+static bool deletes_own_put(const struct pb_request_op *const *writes, size_t n)
 {
     size_t pairs = 0;
     for (size_t i = 0; i < n; i++) {
@@ -95,7 +95,7 @@ static bool keep_pair(void *arg, const struct index_hit *hit, struct slice encod
     return p->pairs.n <= STATE_REPLY_BYTES_MAX;
 }
 
-bool plan_go_on(struct state *s)
+bool plan_resume(struct state *s)
 {
     struct previous *p = &s->previous;
     if (!p->reading)
@@ -124,7 +124,7 @@ bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r
     list_writes(path, r, &list);
     const struct pb_request_op *const *writes = (const void *)list.p;
     size_t n = list.n / sizeof(struct pb_request_op *);
-    bool plan = !takes_back(writes, n);
+    bool plan = !deletes_own_put(writes, n);
     size_t puts = 0;
     for (size_t i = 0; i < n && plan; i++) {
         puts++;

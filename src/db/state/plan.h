@@ -23,7 +23,7 @@ struct previous {
 bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body);
 bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r);
 /* Work on the plan for one turn. True: all is ready, or nothing is planned. */
-bool plan_go_on(struct state *s);
+bool plan_resume(struct state *s);
 void plan_fini(struct state *s); /* the plan was carried out, or never will be */
 
 #endif

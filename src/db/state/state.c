@@ -195,7 +195,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         return true;
     }
     must(index == s->applied + 1);
-    if (!plan_go_on(s))
+    if (!plan_resume(s))
         return false;
     uint64_t term_before = s->applied_term;
     s->applied = index;
@@ -211,7 +211,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
                             ? ETCD_NOT_CAPABLE
                             : alarm_refusal(s, r.field, 0); /* whoever asks */
         if (answer->error == ETCD_OK)
-            answer->error = auth_judge(s, &who, r.field, r.body, &answer->denial);
+            answer->error = auth_authorize(s, &who, r.field, r.body, &answer->denial);
         if (answer->error == ETCD_OK)
             dispatch(s, &r, answer);
         buf_fini(&unused.body);

@@ -23,7 +23,7 @@
 #define STATE_RETRY_MS      1000u       /* after storage had no room */
 #define STATE_SHRINK_MS     10u         /* of giving free pages back, before others may write */
 /* Free pages are kept up to this size, plus half of what is in use. */
-#define STATE_AIR_BYTES (64u << 20)
+#define STATE_FREE_BYTES (64u << 20)
 /* Size of a nested answer, beyond which it counts once for each level. */
 #define STATE_COPY_FREE        (64u << 10)
 #define STATE_REPLY_BYTES_MAX  (128u << 20) /* of pairs in the answer to a transaction or delete */
@@ -52,7 +52,7 @@ struct state_options {
     size_t keys_at_once;   /* keys deleted in one go, without serving others in between; 0: all */
     void *arg;
     /* Returns the committed configuration, which is stored with the next batch
-     * (quorum_configuration). */
+     * (consensus_configuration). */
     void (*configuration)(void *arg, uint64_t *index, struct buf *out);
     /* A batch is in storage, or had no room. Entries up to safe_index are safe even from a power
      * loss: the log may be trimmed. */
@@ -131,7 +131,7 @@ bool state_turn(struct state *s);
 
 /* The log needs space: make on_flushed name the last applied entry soon, so that everything up to
  * it can be trimmed. */
-void state_settle(struct state *s);
+void state_request_sync(struct state *s);
 /* Give unused pages back to the disk, in steps. When it is done, on_flushed is called and
  * state_is_shrinking is false. */
 void state_shrink(struct state *s);

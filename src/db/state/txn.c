@@ -113,14 +113,14 @@ static enum rc decide(struct state *s, const struct pb_txn_request *r, struct pa
 /* Which keys exist after the operations checked so far, for a later ignore_value. No transaction
  * puts a key that it also deletes (db/state/check.h), except when the delete covers everything from
  * a key on. */
-struct judging {
+struct validating {
     struct state *s;
     struct path *path;
     bool cut; /* every key from here on is deleted */
     struct slice from;
 };
 
-static void note_delete(struct judging *j, const struct pb_delete_range_request *r)
+static void note_delete(struct validating *j, const struct pb_delete_range_request *r)
 {
     if (!kv_range_is_open(r->range_end) || (j->cut && slice_cmp(j->from, r->key) <= 0))
         return;
@@ -128,12 +128,12 @@ static void note_delete(struct judging *j, const struct pb_delete_range_request 
     j->from = r->key;
 }
 
-static bool will_exist(const struct judging *j, struct slice key)
+static bool will_exist(const struct validating *j, struct slice key)
 {
     return !(j->cut && slice_cmp(j->from, key) <= 0) && kv_exists(j->s->kv, key);
 }
 
-static enum etcd_error judge_put(const struct judging *j, const struct pb_put_request *r)
+static enum etcd_error validate_put(const struct validating *j, const struct pb_put_request *r)
 {
     if (r->lease != 0 && !leases_find(&j->s->leases, r->lease))
         return ETCD_LEASE_NOT_FOUND;
@@ -142,7 +142,7 @@ static enum etcd_error judge_put(const struct judging *j, const struct pb_put_re
     return ETCD_OK;
 }
 
-static enum etcd_error judge_range(const struct judging *j, const struct pb_range_request *r)
+static enum etcd_error validate_range(const struct validating *j, const struct pb_range_request *r)
 {
     if (r->revision == 0)
         return ETCD_OK;
@@ -151,7 +151,7 @@ static enum etcd_error judge_range(const struct judging *j, const struct pb_rang
     return r->revision < kv_compacted(j->s->kv) ? ETCD_COMPACTED : ETCD_OK;
 }
 
-static enum etcd_error judge(struct judging *j, const struct pb_txn_request *r)
+static enum etcd_error validate_txn(struct validating *j, const struct pb_txn_request *r)
 {
     bool success;
     struct branch b = next_branch(j->path, r, &success);
@@ -159,11 +159,11 @@ static enum etcd_error judge(struct judging *j, const struct pb_txn_request *r)
     for (size_t i = 0; i < b.n && e == ETCD_OK; i++) {
         const struct pb_request_op *op = &b.ops[i];
         if (op->request_case == PB_OP_RANGE) {
-            e = judge_range(j, op->request_range);
+            e = validate_range(j, op->request_range);
         } else if (op->request_case == PB_OP_PUT) {
-            e = judge_put(j, op->request_put);
+            e = validate_put(j, op->request_put);
         } else if (op->request_case == PB_OP_TXN) {
-            e = judge(j, op->request_txn);
+            e = validate_txn(j, op->request_txn);
         } else if (op->request_case == PB_OP_DELETE_RANGE) {
             note_delete(j, op->request_delete_range);
         }
@@ -377,7 +377,7 @@ static struct carrying carrying_of(struct state *s, struct path *path,
 
 /* Storage does not have what the index says. Nothing more can be applied, because this member would
  * differ from the others. Changes in memory do not reach storage any more. */
-static void settle(const struct carrying *c, enum rc rc, struct state_reply *reply)
+static void finish_write(const struct carrying *c, enum rc rc, struct state_reply *reply)
 {
     reply->too_large = c->cut;
     if (rc == RC_OK)
@@ -391,10 +391,10 @@ static void settle(const struct carrying *c, enum rc rc, struct state_reply *rep
 static bool begin_txn(struct carrying *c, const struct pb_txn_request *r, struct state_reply *reply,
                       enum rc *rc)
 {
-    struct judging j = {.s = c->s, .path = c->path};
+    struct validating j = {.s = c->s, .path = c->path};
     *rc = decide(c->s, r, c->path);
     if (*rc == RC_OK)
-        reply->error = judge(&j, r);
+        reply->error = validate_txn(&j, r);
     return *rc == RC_OK && reply->error == ETCD_OK;
 }
 
@@ -420,10 +420,10 @@ void apply_txn(struct state *s, const struct pb_txn_request *r, struct state_rep
     struct carrying c = carrying_of(s, &path, reply);
     bool goes = begin_txn(&c, r, reply, &rc);
     if (!goes) {
-        settle(&c, rc, reply);
+        finish_write(&c, rc, reply);
     } else if (!plan_txn(s, &path, r)) {
         kv_begin(s->kv);
-        settle(&c, carry_out(&c, r, reply), reply);
+        finish_write(&c, carry_out(&c, r, reply), reply);
         kv_end(s->kv);
     }
     buf_fini(&path.taken);
@@ -447,14 +447,14 @@ void state_read_txn(struct state *s, const struct pb_txn_request *r, struct stat
  * relies on, and then carried out. do_put also writes the answer. */
 void apply_put(struct state *s, const struct pb_put_request *r, struct state_reply *reply)
 {
-    struct judging j = {.s = s};
-    reply->error = judge_put(&j, r);
+    struct validating j = {.s = s};
+    reply->error = validate_put(&j, r);
     if (reply->error != ETCD_OK)
         return;
     struct pb_response_header h = state_header(s, reply->raft_term);
     struct carrying c = carrying_of(s, NULL, reply);
     kv_begin(s->kv);
-    settle(&c, do_put(&c, r, &h, &reply->body), reply);
+    finish_write(&c, do_put(&c, r, &h, &reply->body), reply);
     kv_end(s->kv);
 }
 
@@ -466,7 +466,7 @@ void apply_delete(struct state *s, const struct pb_delete_range_request *r,
     struct pb_response_header h = state_header(s, reply->raft_term);
     struct carrying c = carrying_of(s, NULL, reply);
     kv_begin(s->kv);
-    settle(&c, do_delete(&c, r, &h, &reply->body), reply);
+    finish_write(&c, do_delete(&c, r, &h, &reply->body), reply);
     kv_end(s->kv);
 }
 

@@ -59,7 +59,7 @@ static uint64_t visits(const struct work *w, const struct pb_txn_request *r)
     return sum + (yes > no ? yes : no);
 }
 
-bool work_is_bearable(const struct kv *kv, const struct pb_txn_request *r)
+bool work_is_within_limit(const struct kv *kv, const struct pb_txn_request *r)
 {
     struct kv_stats stats;
     kv_stats(kv, &stats);

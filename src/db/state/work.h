@@ -12,7 +12,7 @@
 #define WORK_VISITS_MIN     1000000u /* keys that any transaction may read */
 #define WORK_VISITS_PER_KEY 8u       /* in a larger store: this many reads for each key */
 
-bool work_is_bearable(const struct kv *kv, const struct pb_txn_request *r);
+bool work_is_within_limit(const struct kv *kv, const struct pb_txn_request *r);
 /* The most keys that the deletes of a branch match now. */
 uint64_t work_deletions(const struct kv *kv, const struct pb_txn_request *r);
 uint64_t work_deletions_of(const struct kv *kv, const struct pb_delete_range_request *r);

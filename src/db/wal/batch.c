@@ -77,7 +77,8 @@ enum rc batch_write(struct batch *b, struct env *env, struct file *f, const stru
     return rc;
 }
 
-void batch_mark(const struct batch *b, struct marks *m, uint64_t seq, uint64_t at)
+void batch_record_positions(const struct batch *b, struct offset_index *m, uint64_t seq,
+                            uint64_t at)
 {
     const uint8_t *items = b->b.p + WAL_HEAD_BYTES;
     size_t n = batch_body_bytes(b);
@@ -87,12 +88,12 @@ void batch_mark(const struct batch *b, struct marks *m, uint64_t seq, uint64_t a
         must(rc == RC_OK);
         uint64_t record = pos / WAL_RECORD_BODY_MAX;
         if (item.kind != WAL_ITEM_HARD_STATE)
-            marks_add(m, &(struct mark){
-                             .index = item.entry.index,
-                             .seq = seq,
-                             .at = at + record * (WAL_HEAD_BYTES + WAL_RECORD_BODY_MAX),
-                             .skip = (uint32_t)(pos % WAL_RECORD_BODY_MAX),
-                         });
+            offset_index_add(m, &(struct wal_position){
+                                    .index = item.entry.index,
+                                    .seq = seq,
+                                    .at = at + record * (WAL_HEAD_BYTES + WAL_RECORD_BODY_MAX),
+                                    .skip = (uint32_t)(pos % WAL_RECORD_BODY_MAX),
+                                });
         pos += WAL_ITEM_BYTES + item.entry.body.n;
     }
 }

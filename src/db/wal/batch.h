@@ -47,6 +47,7 @@ MUST_USE enum rc batch_write(struct batch *b, struct env *env, struct file *f,
                              const struct wal_header *h, uint64_t number, uint64_t at);
 
 /* Record where the entries of a batch written at offset `at` lie. */
-void batch_mark(const struct batch *b, struct marks *m, uint64_t seq, uint64_t at);
+void batch_record_positions(const struct batch *b, struct offset_index *m, uint64_t seq,
+                            uint64_t at);
 
 #endif

@@ -109,7 +109,7 @@ static enum rc gather(struct cursor *c, uint8_t *out, size_t n)
     return RC_OK;
 }
 
-enum rc cursor_item(struct cursor *c, struct wal_item *out, struct mark *where)
+enum rc cursor_item(struct cursor *c, struct wal_item *out, struct wal_position *where)
 {
     if (c->left.n == 0) {
         struct wal_head head;
@@ -117,7 +117,7 @@ enum rc cursor_item(struct cursor *c, struct wal_item *out, struct mark *where)
         if (rc != RC_OK)
             return rc;
     }
-    struct mark from = {
+    struct wal_position from = {
         .seq = c->header->seq,
         .at = c->record_at,
         .skip = c->record_len - (uint32_t)c->left.n,
@@ -148,7 +148,7 @@ enum rc cursor_item(struct cursor *c, struct wal_item *out, struct mark *where)
     return RC_OK;
 }
 
-enum rc cursor_seek(struct cursor *c, const struct mark *m)
+enum rc cursor_seek(struct cursor *c, const struct wal_position *m)
 {
     c->at = m->at;
     c->begun = false;

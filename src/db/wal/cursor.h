@@ -39,9 +39,9 @@ MUST_USE enum rc cursor_record(struct cursor *c, struct wal_head *head);
 
 /* Read the next item. Its data is valid until the next call. *where (may be NULL) gets its
  * position. RC_END, RC_CORRUPT. */
-MUST_USE enum rc cursor_item(struct cursor *c, struct wal_item *out, struct mark *where);
+MUST_USE enum rc cursor_item(struct cursor *c, struct wal_item *out, struct wal_position *where);
 
 /* Start at the item that the mark points to. */
-MUST_USE enum rc cursor_seek(struct cursor *c, const struct mark *m);
+MUST_USE enum rc cursor_seek(struct cursor *c, const struct wal_position *m);
 
 #endif

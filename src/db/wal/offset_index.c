@@ -7,14 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-void marks_fini(struct marks *m)
+void offset_index_fini(struct offset_index *m)
 {
     free(m->v);
-    *m = (struct marks){0};
+    *m = (struct offset_index){0};
 }
 
 /* The number of marks with an index below this one. */
-static size_t count_below(const struct marks *m, uint64_t index)
+static size_t count_below(const struct offset_index *m, uint64_t index)
 {
     size_t lo = 0;
     size_t hi = m->n;
@@ -28,15 +28,15 @@ static size_t count_below(const struct marks *m, uint64_t index)
     return lo;
 }
 
-void marks_add(struct marks *m, const struct mark *at)
+void offset_index_add(struct offset_index *m, const struct wal_position *at)
 {
     bool follows = at->index == m->next_index;
     if (!follows)
         m->n = count_below(m, at->index);
     m->next_index = at->index + 1;
     if (follows && m->n > 0) {
-        const struct mark *last = &m->v[m->n - 1];
-        if (last->seq == at->seq && at->at + at->skip < last->at + last->skip + MARKS_EVERY)
+        const struct wal_position *last = &m->v[m->n - 1];
+        if (last->seq == at->seq && at->at + at->skip < last->at + last->skip + OFFSET_INDEX_EVERY)
             return;
     }
     if (m->n == m->cap) {
@@ -47,7 +47,7 @@ void marks_add(struct marks *m, const struct mark *at)
     m->v[m->n++] = *at;
 }
 
-void marks_trim(struct marks *m, uint64_t seq)
+void offset_index_trim(struct offset_index *m, uint64_t seq)
 {
     size_t gone = 0;
     while (gone < m->n && m->v[gone].seq < seq)
@@ -58,7 +58,8 @@ void marks_trim(struct marks *m, uint64_t seq)
     memmove(m->v, m->v + gone, m->n * sizeof(*m->v));
 }
 
-const struct mark *marks_find(const struct marks *m, uint64_t index, uint64_t *end)
+const struct wal_position *offset_index_find(const struct offset_index *m, uint64_t index,
+                                             uint64_t *end)
 {
     size_t below = count_below(m, index + 1);
     if (below == 0 || index >= m->next_index)

@@ -15,8 +15,8 @@ struct visitor {
 /* Read from one mark up to the next. */
 static enum rc visit_stretch(struct cursor *c, const struct segments_found *at, struct visitor *v)
 {
-    enum rc rc = cursor_seek(c, &at->mark);
-    for (uint64_t index = at->mark.index; rc == RC_OK && index < at->stop;) {
+    enum rc rc = cursor_seek(c, &at->wal_position);
+    for (uint64_t index = at->wal_position.index; rc == RC_OK && index < at->stop;) {
         struct wal_item item;
         rc = cursor_item(c, &item, NULL);
         if (rc != RC_OK)

@@ -85,7 +85,7 @@ static enum rc enter_dir(struct segments *s, struct listing *l, struct err *err)
     enum rc rc = list_dir(s, l, &absent);
     if (rc == RC_OK)
         return rc;
-    if (rc != RC_NOT_FOUND || s->looks)
+    if (rc != RC_NOT_FOUND || s->read_only)
         return err_set(err, rc, "%s", absent.text);
     rc = disk_mkdir(s->env->disk, s->dir, err);
     return rc == RC_EXISTS ? RC_OK : rc;
@@ -94,7 +94,7 @@ static enum rc enter_dir(struct segments *s, struct listing *l, struct err *err)
 static enum rc take_lock(struct segments *s, struct err *err)
 {
     AUTO(mem_free_at) char *path = segments_path(s, "lock");
-    enum rc rc = wal_open_file(s->env, path, s->looks ? 0 : DISK_CREATE, &s->lock_file, err);
+    enum rc rc = wal_open_file(s->env, path, s->read_only ? 0 : DISK_CREATE, &s->lock_file, err);
     if (rc != RC_OK)
         return rc;
     rc = file_lock(s->lock_file);
@@ -143,8 +143,8 @@ static enum rc adopt_spares(struct segments *s, const struct listing *l, struct 
     return RC_OK;
 }
 
-static enum rc judge_header(const struct segments *s, const char *path, uint64_t seq,
-                            const struct wal_header *h, struct err *err)
+static enum rc validate_header(const struct segments *s, const char *path, uint64_t seq,
+                               const struct wal_header *h, struct err *err)
 {
     if (h->seq != seq)
         return err_set(err, RC_CORRUPT,
@@ -184,7 +184,7 @@ static enum rc read_header(struct segments *s, struct segment *seg, const char *
         return err_set(err, RC_CORRUPT,
                        "%s has %" PRIu64 " bytes and should have %" PRIu64 WHAT_TO_DO, path, size,
                        seg->header.size);
-    return judge_header(s, path, seq, &seg->header, err);
+    return validate_header(s, path, seq, &seg->header, err);
 }
 
 static enum rc open_segment(struct segments *s, uint64_t seq, struct segment **out, struct err *err)
@@ -251,11 +251,11 @@ static enum rc remove_void(struct segments *s, const struct listing *l, struct e
 }
 
 static enum rc take_entry(struct segments *s, const struct segment *seg, struct recovered *out,
-                          const struct wal_entry *e, const struct mark *where)
+                          const struct wal_entry *e, const struct wal_position *where)
 {
     if (e->index < seg->header.first_index || e->index > out->next_index)
         return RC_CORRUPT;
-    marks_add(&s->marks, where);
+    offset_index_add(&s->offset_index, where);
     terms_put(&out->terms, e->index, e->term);
     out->next_index = e->index + 1;
     return RC_OK;
@@ -283,7 +283,7 @@ static enum rc replay(struct segments *s, struct segment *seg, struct recovered 
     cursor_init(&c, s->env, seg->file, h);
     c.end = seg->end;
     struct wal_item item;
-    struct mark where;
+    struct wal_position where;
     enum rc rc;
     while ((rc = cursor_item(&c, &item, &where)) == RC_OK) {
         if (item.kind == WAL_ITEM_HARD_STATE)
@@ -302,7 +302,7 @@ static enum rc replay(struct segments *s, struct segment *seg, struct recovered 
 }
 
 /* Clean the end of the log, and make everything that was read durable. */
-static enum rc settle(struct segments *s, const struct tail *t, struct err *err)
+static enum rc repair_and_sync_tail(struct segments *s, const struct tail *t, struct err *err)
 {
     struct segment *last = segments_last(s);
     enum rc rc = tail_rewrite(s->env, last, t);
@@ -344,7 +344,7 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
     s->hard = out->hard;
     s->readable = out->next_index;
     out->torn = tail.dirty > tail.end;
-    return s->looks ? RC_OK : settle(s, &tail, err);
+    return s->read_only ? RC_OK : repair_and_sync_tail(s, &tail, err);
 }
 
 enum rc segments_recover(struct segments *s, struct recovered *out, struct err *err)
@@ -359,15 +359,15 @@ enum rc segments_recover(struct segments *s, struct recovered *out, struct err *
         rc = list_dir(s, &l, err);
     if (rc == RC_OK && l.n > 0)
         rc = open_segments(s, &l, err);
-    if (rc == RC_OK && !s->looks)
+    if (rc == RC_OK && !s->read_only)
         rc = adopt_spares(s, &l, err);
     if (rc != RC_OK)
         return rc;
     if (l.n > 0) {
         rc = replay_all(s, out, err);
-        return rc == RC_OK && !s->looks ? remove_void(s, &l, err) : rc;
+        return rc == RC_OK && !s->read_only ? remove_void(s, &l, err) : rc;
     }
-    if (s->looks)
+    if (s->read_only)
         return err_set(err, RC_NOT_FOUND, "%s contains no write-ahead log (WAL)", s->dir);
     out->created = true;
     out->next_index = 1;

@@ -35,7 +35,7 @@ void segments_fini(struct segments *s)
     for (size_t i = 0; i < SPARES_MAX; i++)
         file_close(s->spares[i].file);
     file_close(s->lock_file);
-    marks_fini(&s->marks);
+    offset_index_fini(&s->offset_index);
     free(s->v);
     free(s->dir);
     mtx_destroy(s->lock);
@@ -123,7 +123,7 @@ void segments_set_lean(struct segments *s, bool lean)
 }
 
 /* Would the log have more segments than the two that it needs, while disk space is short? */
-static bool is_too_much(const struct segments *s, size_t more)
+static bool exceeds_lean_limit(const struct segments *s, size_t more)
 {
     lock(s);
     size_t full = more;
@@ -142,7 +142,7 @@ static enum rc spare_make(struct segments *s, int slot, uint64_t size, struct er
     struct spare *spare = &s->spares[slot];
     if (spare->file && spare->size >= size)
         return RC_OK;
-    if (!spare->file && is_too_much(s, 1)) {
+    if (!spare->file && exceeds_lean_limit(s, 1)) {
         err_set(
             err, RC_NO_SPACE,
             "cannot extend the WAL in %s: the remaining disk space is reserved for the database",
@@ -280,7 +280,7 @@ enum rc segments_begin(struct segments *s, uint64_t first_index, uint64_t prev_t
         return rc;
     lock(s);
     s->live = s->n - 1;
-    marks_fini(&s->marks);
+    offset_index_fini(&s->offset_index);
     s->readable = first_index;
     unlock(s);
     return RC_OK;
@@ -322,7 +322,7 @@ enum rc segments_write(struct segments *s, struct batch *b, struct err *err)
     last = segments_last(s);
     lock(s);
     last->end = at + span;
-    batch_mark(b, &s->marks, last->header.seq, at);
+    batch_record_positions(b, &s->offset_index, last->header.seq, at);
     unlock(s);
     return RC_OK;
 }
@@ -334,7 +334,7 @@ bool segments_void(struct segments *s, uint64_t index)
         if (s->v[i]->header.first_index <= index + 1)
             s->live = i;
     if (s->live < s->n)
-        marks_trim(&s->marks, s->v[s->live]->header.seq);
+        offset_index_trim(&s->offset_index, s->v[s->live]->header.seq);
     bool some = s->live > 0;
     unlock(s);
     return some;
@@ -392,7 +392,7 @@ enum rc segments_remove(struct segments *s, struct err *err)
     int slot;
     while (rc == RC_OK && (seg = take_void(s)) != NULL)
         rc = remove_one(s, seg, err);
-    while (rc == RC_OK && is_too_much(s, 0) && (slot = spare_slot(s, true)) >= 0)
+    while (rc == RC_OK && exceeds_lean_limit(s, 0) && (slot = spare_slot(s, true)) >= 0)
         rc = drop_spare(s, slot, err);
     return rc;
 }
@@ -401,12 +401,12 @@ enum rc segments_find(struct segments *s, uint64_t index, struct segments_found 
 {
     enum rc rc = RC_OK;
     lock(s);
-    const struct mark *m = NULL;
+    const struct wal_position *m = NULL;
     uint64_t stop = 0;
     if (index >= s->readable)
         rc = RC_END;
     else
-        m = marks_find(&s->marks, index, &stop);
+        m = offset_index_find(&s->offset_index, index, &stop);
     if (rc == RC_OK && !m)
         rc = RC_NOT_FOUND;
     if (m) {
@@ -416,7 +416,7 @@ enum rc segments_find(struct segments *s, uint64_t index, struct segments_found 
         s->v[i]->readers++;
         *out = (struct segments_found){
             .segment = s->v[i],
-            .mark = *m,
+            .wal_position = *m,
             .stop = stop < s->readable ? stop : s->readable,
             .end = s->v[i]->end,
         };

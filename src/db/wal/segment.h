@@ -36,7 +36,7 @@ struct segments {
     uint64_t cluster_id;
     uint64_t member_id;
     struct file *lock_file;
-    bool looks;     /* read only: change nothing on disk */
+    bool read_only; /* read only: change nothing on disk */
     struct rng rng; /* for salts; used by QUEUE_WAL only */
 
     uint64_t next_batch;
@@ -50,7 +50,7 @@ struct segments {
     size_t n;
     size_t cap;
     size_t live; /* segments before this one are void; they are removed once no reader pins them */
-    struct marks marks;
+    struct offset_index offset_index;
     uint64_t readable;   /* entries below this index are durable */
     uint64_t disk_bytes; /* of all files */
     bool lean;           /* set by segments_set_lean */
@@ -101,7 +101,7 @@ MUST_USE enum rc segments_remove(struct segments *s, struct err *err);
  * index up to which it leads. RC_NOT_FOUND: trimmed. RC_END: not there yet. */
 struct segments_found {
     struct segment *segment;
-    struct mark mark;
+    struct wal_position wal_position;
     uint64_t stop; /* first index that it does not lead to */
     uint64_t end;  /* of the segment's records */
 };

@@ -151,14 +151,14 @@ static enum rc visit_all(struct segments *s, const struct wal_options *opt, uint
     return err_set(err, rc, "cannot reread the WAL in %s: %s", opt->dir, rc_text(rc));
 }
 
-enum rc wal_look(const struct wal_options *opt, uint64_t from,
-                 void (*visit)(void *arg, const struct wal_entry *e), struct wal_recovered *found,
-                 struct err *err)
+enum rc wal_inspect(const struct wal_options *opt, uint64_t from,
+                    void (*visit)(void *arg, const struct wal_entry *e),
+                    struct wal_recovered *found, struct err *err)
 {
     struct segments s;
     struct recovered rec = {0};
     segments_init(&s, opt->env, opt->dir, 0);
-    s.looks = true;
+    s.read_only = true;
     enum rc rc = recover(&s, opt, &rec, found, err);
     if (rc == RC_OK)
         rc = visit_all(&s, opt, from, visit, err);
@@ -215,7 +215,7 @@ void wal_close(struct wal *w)
 }
 
 /* Entries from index on are about to be replaced. */
-static void cut(struct wal *w, uint64_t index)
+static void truncate_durable(struct wal *w, uint64_t index)
 {
     if (w->flying && w->flying->last_index >= index)
         w->flying->last_index = index - 1;
@@ -236,7 +236,7 @@ void wal_append(struct wal *w, const struct wal_entry *entries, size_t n)
         must(e->index > 0 && e->index <= w->next_index);
         if (e->index < w->next_index) {
             must(e->index >= wal_first_index(w));
-            cut(w, e->index);
+            truncate_durable(w, e->index);
         }
         bool lowest = e->index < w->filling->first_index;
         batch_put_entry(w->filling, e, lowest ? terms_at(&w->terms, e->index - 1) : 0);

@@ -90,9 +90,9 @@ MUST_USE enum rc wal_open(const struct wal_options *opt, uint64_t from,
 
 /* Read the log of a member that does not run, as wal_open does, and change nothing. Of opt only
  * env, dir, the IDs and arg are used. RC_NOT_FOUND: there is no log. */
-MUST_USE enum rc wal_look(const struct wal_options *opt, uint64_t from,
-                          void (*visit)(void *arg, const struct wal_entry *e),
-                          struct wal_recovered *found, struct err *err);
+MUST_USE enum rc wal_inspect(const struct wal_options *opt, uint64_t from,
+                             void (*visit)(void *arg, const struct wal_entry *e),
+                             struct wal_recovered *found, struct err *err);
 
 /* Read whose log is in the directory, without opening it. RC_NOT_FOUND: there is none. */
 MUST_USE enum rc wal_owner(struct env *env, const char *dir, uint64_t *cluster_id,

@@ -114,12 +114,12 @@ void bootstrap_plan(const struct conf *conf, struct bootstrap *out)
     out->addresses = mem_calloc(n, sizeof(*out->addresses));
     for (size_t i = 0; i < n; i++) {
         out->addresses[i] = address_join(members[i].peer_urls, members[i].peer_urls_n);
-        out->servers[i] = (struct quorum_server){members[i].id, out->addresses[i]};
+        out->servers[i] = (struct consensus_server){members[i].id, out->addresses[i]};
     }
     wire_encode(&wire_member_begin_request, &(struct pb_member_begin_request){members, n}, &body);
     raft_request_begin(&out->command, FIRST_REQUEST);
     raft_request_embed(&out->command, RAFT_REQUEST_MEMBER_BEGIN, buf_slice(&body));
-    out->beginning = (struct quorum_beginning){out->servers, n, buf_slice(&out->command)};
+    out->beginning = (struct consensus_bootstrap){out->servers, n, buf_slice(&out->command)};
     buf_fini(&body);
     arena_fini(&arena);
 }

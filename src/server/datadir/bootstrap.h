@@ -11,8 +11,8 @@
 #include "wire/etcd.h"
 
 struct bootstrap {
-    struct quorum_beginning beginning; /* no servers: the member begins alone */
-    struct quorum_server *servers;
+    struct consensus_bootstrap beginning; /* no servers: the member begins alone */
+    struct consensus_server *servers;
     char **addresses;
     struct buf command;
     bool joins;

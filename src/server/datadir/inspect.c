@@ -97,7 +97,8 @@ static enum rc read_log(const struct survey *s, struct env *env, const struct da
         .env = env, .dir = dir->wal, .cluster_id = s->cluster, .member_id = s->member};
     options.arg = written;
     *found = (struct wal_recovered){.next_index = 1};
-    return datadir_has_log(dir, env->disk) ? wal_look(&options, 1, note_entry, found, err) : RC_OK;
+    return datadir_has_log(dir, env->disk) ? wal_inspect(&options, 1, note_entry, found, err)
+                                           : RC_OK;
 }
 
 static enum rc open_store(struct survey *s, struct env *env, const char *db, struct err *err)

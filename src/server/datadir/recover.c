@@ -190,12 +190,12 @@ static enum rc read_log(struct site *s, struct reading *r, struct err *err)
     struct wal_recovered found;
     enum rc rc = find_log(s, out, err);
     if (rc == RC_OK)
-        rc = wal_look(&(struct wal_options){.env = s->env,
-                                            .dir = s->dir.wal,
-                                            .cluster_id = s->log_cluster,
-                                            .member_id = out->member_id,
-                                            .arg = r},
-                      out->applied_index + 1, note_change, &found, err);
+        rc = wal_inspect(&(struct wal_options){.env = s->env,
+                                               .dir = s->dir.wal,
+                                               .cluster_id = s->log_cluster,
+                                               .member_id = out->member_id,
+                                               .arg = r},
+                         out->applied_index + 1, note_change, &found, err);
     if (rc != RC_OK)
         return rc;
     out->term = found.hard.term;
@@ -208,9 +208,9 @@ static enum rc read_log(struct site *s, struct reading *r, struct err *err)
 static void list_voters(struct reading *r)
 {
     struct pb_recover_report *out = r->out;
-    struct quorum_server voters[MEMBERS_MAX];
+    struct consensus_server voters[MEMBERS_MAX];
     bool noted = out->members_n > 0;
-    out->voters_n = quorum_voters_of(buf_slice(&r->conf), r->arena, voters, MEMBERS_MAX);
+    out->voters_n = consensus_voters_of(buf_slice(&r->conf), r->arena, voters, MEMBERS_MAX);
     out->voters = arena_alloc(r->arena, MEMBERS_MAX * sizeof(*out->voters));
     for (size_t i = 0; i < out->voters_n; i++) {
         out->voters[i] = voters[i].id;

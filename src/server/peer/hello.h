@@ -32,7 +32,7 @@ struct peer_hello {
 };
 
 enum peer_refusal {
-    PEER_TAKEN,
+    PEER_ACCEPTED,
     PEER_REFUSED,
     PEER_REMOVED, /* the sender is no member any more */
 };

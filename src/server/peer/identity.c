@@ -16,19 +16,20 @@ static bool is_recorded(const struct peers *p, uint64_t member)
 
 bool identity_is_stranger(const struct peers *p, uint64_t member)
 {
-    return !quorum_knows(member_quorum(p->opt.member), member) && !is_recorded(p, member);
+    return !consensus_has_server(member_consensus(p->opt.member), member) &&
+           !is_recorded(p, member);
 }
 
 bool identity_is_alone(const struct peers *p)
 {
     return state_members(member_state(p->opt.member))->n <= 1 &&
-           quorum_is_leader(member_quorum(p->opt.member));
+           consensus_is_leader(member_consensus(p->opt.member));
 }
 
 /* A learner never starts an election, so consensus names its last leader for ever. */
 bool identity_has_known_leader(const struct peers *p)
 {
-    uint64_t leader = quorum_leader(member_quorum(p->opt.member));
+    uint64_t leader = consensus_leader(member_consensus(p->opt.member));
     if (leader == 0 || identity_is_stranger(p, leader))
         return false;
     return leader == p->opt.self ||
@@ -37,8 +38,8 @@ bool identity_has_known_leader(const struct peers *p)
 
 /* ---- By host ---- */
 
-static enum rc judge_hosts(const struct peers *p, uint64_t member, struct x509_st *certificate,
-                           struct err *why)
+static enum rc verify_hosts(const struct peers *p, uint64_t member, struct x509_st *certificate,
+                            struct err *why)
 {
     const struct pb_member *m = members_find(state_members(member_state(p->opt.member)), member);
     if (!m) /* it is judged again when its URLs are known */
@@ -63,7 +64,7 @@ static enum rc judge_hosts(const struct peers *p, uint64_t member, struct x509_s
 
 /* ---- All checks ---- */
 
-enum rc identity_judge(struct peers *p, struct identity_claim *claim, struct err *why)
+enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct err *why)
 {
     enum rc rc = RC_OK;
     if (!claim->certificate)
@@ -77,7 +78,7 @@ enum rc identity_judge(struct peers *p, struct identity_claim *claim, struct err
                        "accepted when the membership change arrives from the leader",
                        claim->member);
     if (p->opt.identity == PEERS_IDENTITY_HOSTS)
-        rc = judge_hosts(p, claim->member, claim->certificate, why);
+        rc = verify_hosts(p, claim->member, claim->certificate, why);
     if (p->opt.identity == PEERS_IDENTITY_FIRST_KEY)
         rc = pins_check(p, claim, why);
     claim->bound = rc == RC_OK && is_recorded(p, claim->member);
@@ -88,5 +89,5 @@ enum rc identity_judge(struct peers *p, struct identity_claim *claim, struct err
 bool identity_holds(struct peers *p, struct identity_claim *claim)
 {
     struct err unused = {0};
-    return claim->bound || identity_judge(p, claim, &unused) == RC_OK;
+    return claim->bound || identity_verify(p, claim, &unused) == RC_OK;
 }

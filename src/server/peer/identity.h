@@ -42,7 +42,7 @@ bool identity_has_known_leader(const struct peers *p);
 
 /* Unless the result is RC_OK, why has a sentence. RC_AGAIN: ask again after peers_review; why is
  * for a caller that gives up. */
-MUST_USE enum rc identity_judge(struct peers *p, struct identity_claim *claim, struct err *why);
+MUST_USE enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct err *why);
 /* May an accepted connection stay, by what is known now? A bound one outlasts a change of its
  * member's URLs, because `member update` comes before the move. */
 bool identity_holds(struct peers *p, struct identity_claim *claim);

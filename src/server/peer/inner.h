@@ -13,14 +13,14 @@
 #include "server/peer/stats.h"
 #include "server/peer/transfer.h"
 
-#define PEERS_MAX     64u
-#define PEER_PING     0u    /* the kind of a message that is answered with the same bytes */
-#define PEER_WORD_MAX 4096u /* bytes of a hello, or of an answer */
+#define PEERS_MAX            64u
+#define PEER_PING            0u    /* the kind of a message that is answered with the same bytes */
+#define PEER_HELLO_BYTES_MAX 4096u /* bytes of a hello, or of an answer */
 /* The beginning of the refusal of a member of another cluster; etcd's text. */
 #define PEER_OTHER_CLUSTER "cluster ID mismatch"
 
 /* A member that has connected, and where it says that it is. */
-struct guest {
+struct announced_peer {
     uint64_t id;
     char *urls;
 };
@@ -28,18 +28,18 @@ struct guest {
 struct peers {
     struct peers_options opt;
     struct env *env;
-    struct outlet *outlets[PEERS_MAX];
+    struct sender *senders[PEERS_MAX];
     size_t n;
-    struct list inlets;
-    struct guest guests[PEERS_MAX];
-    size_t guest_n;
+    struct list receivers;
+    struct announced_peer announced[PEERS_MAX];
+    size_t announced_n;
     uint64_t seen; /* of member_peers_version */
-    struct list sources;
-    enum rc source_rc;      /* of what one of them did last: a failure is said once */
-    struct fetch *fetch;    /* NULL: none */
-    uint64_t rest_ns;       /* none begins until then */
-    struct backoff backoff; /* delay after a snapshot could not be stored */
-    struct tallies tallies;
+    struct list snapshot_sends;
+    enum rc snapshot_send_rc;            /* of what one of them did last: a failure is said once */
+    struct snapshot_recv *snapshot_recv; /* NULL: none */
+    uint64_t backoff_until_ns;           /* none begins until then */
+    struct backoff backoff;              /* delay after a snapshot could not be stored */
+    struct peer_stats_table peer_stats_table;
     struct pins *pins; /* NULL until a key is checked */
     struct removal removal;
     uint64_t led_ns;            /* when the leader's last entries or heartbeat arrived */
@@ -47,7 +47,7 @@ struct peers {
 };
 
 /* Remember where a member says that it is. */
-void peers_note_guest(struct peers *p, uint64_t id, struct slice urls);
+void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
 /* Has that member accepted our connection? */
 bool peers_is_connected(const struct peers *p, uint64_t id);
 /* Check all connections again at the end of this turn: what some wait for has happened. */

@@ -14,15 +14,15 @@ struct peers *peers_new(const struct peers_options *opt)
 {
     struct peers *p = mem_zalloc(sizeof(*p));
     *p = (struct peers){.opt = *opt, .env = io_loop_env(opt->loop), .seen = UINT64_MAX};
-    list_init(&p->inlets);
-    list_init(&p->sources);
+    list_init(&p->receivers);
+    list_init(&p->snapshot_sends);
     return p;
 }
 
-static size_t find(const struct peers *p, uint64_t id)
+static size_t find_sender(const struct peers *p, uint64_t id)
 {
     size_t i = 0;
-    while (i < p->n && outlet_id(p->outlets[i]) != id)
+    while (i < p->n && sender_id(p->senders[i]) != id)
         i++;
     return i;
 }
@@ -31,30 +31,30 @@ void peers_free(struct peers *p)
 {
     if (!p)
         return;
-    fetch_close(p->fetch);
-    sources_close(p);
+    snapshot_recv_close(p->snapshot_recv);
+    snapshot_send_close_all(p);
     while (p->n > 0)
-        outlet_close(p->outlets[--p->n]);
-    inlets_close(p);
+        sender_close(p->senders[--p->n]);
+    receivers_close(p);
     io_loop_close_conns(p->opt.loop);
     worker_drain(p->env->workers, QUEUE_POOL);
     pins_free(p->pins);
-    for (size_t i = 0; i < p->guest_n; i++)
-        free(p->guests[i].urls);
+    for (size_t i = 0; i < p->announced_n; i++)
+        free(p->announced[i].urls);
     free(p);
 }
 
 /* ---- Who is there ---- */
 
-static const char *guest_urls(const struct peers *p, uint64_t id)
+static const char *announced_urls(const struct peers *p, uint64_t id)
 {
-    for (size_t i = 0; i < p->guest_n; i++)
-        if (p->guests[i].id == id)
-            return p->guests[i].urls;
+    for (size_t i = 0; i < p->announced_n; i++)
+        if (p->announced[i].id == id)
+            return p->announced[i].urls;
     return NULL;
 }
 
-void peers_note_guest(struct peers *p, uint64_t id, struct slice urls)
+void peers_note_announced(struct peers *p, uint64_t id, struct slice urls)
 {
     size_t i = 0;
     struct err unused = {0};
@@ -62,24 +62,24 @@ void peers_note_guest(struct peers *p, uint64_t id, struct slice urls)
     if (conf_urls_parse(urls, &parsed, &unused) != RC_OK)
         return;
     conf_urls_fini(&parsed);
-    while (i < p->guest_n && p->guests[i].id != id)
+    while (i < p->announced_n && p->announced[i].id != id)
         i++;
     if (i == PEERS_MAX) { /* the first may have left long ago */
-        free(p->guests[0].urls);
-        memmove(p->guests, p->guests + 1, --p->guest_n * sizeof(*p->guests));
+        free(p->announced[0].urls);
+        memmove(p->announced, p->announced + 1, --p->announced_n * sizeof(*p->announced));
         i--;
     }
-    if (i == p->guest_n)
-        p->guests[p->guest_n++] = (struct guest){.id = id};
-    free(p->guests[i].urls);
-    p->guests[i].urls = mem_printf("%.*s", (int)urls.n, (const char *)urls.p);
+    if (i == p->announced_n)
+        p->announced[p->announced_n++] = (struct announced_peer){.id = id};
+    free(p->announced[i].urls);
+    p->announced[i].urls = mem_printf("%.*s", (int)urls.n, (const char *)urls.p);
     peers_review(p);
 }
 
 bool peers_is_connected(const struct peers *p, uint64_t id)
 {
-    size_t at = find(p, id);
-    return at < p->n && outlet_is_up(p->outlets[at]);
+    size_t at = find_sender(p, id);
+    return at < p->n && sender_is_up(p->senders[at]);
 }
 
 struct wanted {
@@ -102,7 +102,7 @@ static void want(const struct peers *p, struct wanted *v, size_t *n, uint64_t id
  * get without answering it. So where it says that it is comes first. */
 static void add_own_urls(const struct peers *p, struct wanted *w)
 {
-    const char *own = guest_urls(p, w->id);
+    const char *own = announced_urls(p, w->id);
     if (!own || strcmp(own, w->urls) == 0)
         return;
     char *both = mem_printf("%s,%s", own, w->urls);
@@ -115,21 +115,21 @@ static void add_own_urls(const struct peers *p, struct wanted *w)
 static size_t list_wanted(const struct peers *p, struct wanted v[PEERS_MAX])
 {
     const struct members *ms = state_members(member_state(p->opt.member));
-    const struct quorum *q = member_quorum(p->opt.member);
-    struct quorum_server servers[PEERS_MAX];
+    const struct consensus *q = member_consensus(p->opt.member);
+    struct consensus_server servers[PEERS_MAX];
     size_t n = 0;
     for (size_t i = 0; i < ms->n; i++)
         want(p, v, &n, ms->v[i]->m.id,
              address_join(ms->v[i]->m.peer_urls, ms->v[i]->m.peer_urls_n));
-    size_t configured = quorum_servers(q, servers, PEERS_MAX);
+    size_t configured = consensus_servers(q, servers, PEERS_MAX);
     for (size_t i = 0; i < configured; i++)
         if (strstr(servers[i].address, "://"))
             want(p, v, &n, servers[i].id, mem_strdup(servers[i].address));
     for (size_t i = 0; i < n; i++)
         add_own_urls(p, &v[i]);
-    for (size_t i = p->guest_n; i-- > 0;) /* for the newest there is room */
-        if (!member_has_left(p->opt.member, p->guests[i].id))
-            want(p, v, &n, p->guests[i].id, mem_strdup(p->guests[i].urls));
+    for (size_t i = p->announced_n; i-- > 0;) /* for the newest there is room */
+        if (!member_has_left(p->opt.member, p->announced[i].id))
+            want(p, v, &n, p->announced[i].id, mem_strdup(p->announced[i].urls));
     return n;
 }
 
@@ -148,20 +148,20 @@ void peers_turn(struct peers *p)
     if (now == p->seen)
         return;
     p->seen = now;
-    inlets_part(p);
+    receivers_review(p);
     size_t n = list_wanted(p, v);
     for (size_t i = p->n; i-- > 0;)
-        if (!is_wanted(v, n, outlet_id(p->outlets[i]))) {
-            outlet_close(p->outlets[i]);
-            p->outlets[i] = p->outlets[--p->n];
+        if (!is_wanted(v, n, sender_id(p->senders[i]))) {
+            sender_close(p->senders[i]);
+            p->senders[i] = p->senders[--p->n];
         }
     for (size_t i = 0; i < n; i++) {
-        size_t at = find(p, v[i].id);
+        size_t at = find_sender(p, v[i].id);
         if (at < p->n)
-            outlet_move(p->outlets[at], v[i].urls);
+            sender_set_urls(p->senders[at], v[i].urls);
         else
-            p->outlets[p->n++] = outlet_new(p, v[i].id, v[i].urls);
-        sources_locate(p, v[i].id, v[i].urls);
+            p->senders[p->n++] = sender_new(p, v[i].id, v[i].urls);
+        snapshot_send_set_urls(p, v[i].id, v[i].urls);
         free(v[i].urls);
     }
 }
@@ -170,44 +170,44 @@ void peers_turn(struct peers *p)
 
 bool peers_is_fetching(const struct peers *p)
 {
-    return p->fetch || env_now_ns(p->env) < p->rest_ns;
+    return p->snapshot_recv || env_now_ns(p->env) < p->backoff_until_ns;
 }
 
 void peers_fetch(struct peers *p, uint64_t leader, uint64_t index)
 {
-    fetch_begin(p, leader, index);
+    snapshot_recv_begin(p, leader, index);
 }
 
 void peers_decline(struct peers *p)
 {
-    fetch_decline(p->fetch);
+    snapshot_recv_decline(p->snapshot_recv);
 }
 
 void peers_wake(struct peers *p, uint64_t to)
 {
-    size_t at = find(p, to);
+    size_t at = find_sender(p, to);
     if (at < p->n)
-        outlet_wake(p->outlets[at]);
+        sender_wake(p->senders[at]);
 }
 
 void peers_metrics(const struct peers *p, struct buf *out)
 {
-    tallies_print(&p->tallies, p->opt.self, out);
+    peer_stats_print(&p->peer_stats_table, p->opt.self, out);
 }
 
 struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st *certificate)
 {
-    return inlet_new(p, address, certificate);
+    return receiver_new(p, address, certificate);
 }
 
 uint64_t peers_rtt_ns(const struct peers *p, uint64_t id)
 {
-    size_t at = find(p, id);
-    return at < p->n ? outlet_rtt_ns(p->outlets[at]) : 0;
+    size_t at = find_sender(p, id);
+    return at < p->n ? sender_rtt_ns(p->senders[at]) : 0;
 }
 
-const char *peers_trouble(const struct peers *p, uint64_t id)
+const char *peers_last_error(const struct peers *p, uint64_t id)
 {
-    size_t at = find(p, id);
-    return at < p->n ? outlet_trouble(p->outlets[at]) : "";
+    size_t at = find_sender(p, id);
+    return at < p->n ? sender_last_error(p->senders[at]) : "";
 }

@@ -82,6 +82,6 @@ void peers_metrics(const struct peers *p, struct buf *out);
 /* The time that a message and its answer take, as last measured; 0: not connected. */
 uint64_t peers_rtt_ns(const struct peers *p, uint64_t id);
 /* Why that member is not connected; "": it is, or was not tried yet. */
-const char *peers_trouble(const struct peers *p, uint64_t id);
+const char *peers_last_error(const struct peers *p, uint64_t id);
 
 #endif

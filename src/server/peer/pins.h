@@ -13,7 +13,7 @@
 
 struct pins;
 
-/* As identity_judge, for the key alone. */
+/* As identity_verify, for the key alone. */
 MUST_USE enum rc pins_check(struct peers *p, struct identity_claim *claim, struct err *why);
 void pins_free(struct pins *pins); /* after the worker pool was drained; NULL is fine */
 

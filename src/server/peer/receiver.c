@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct inlet {
+struct receiver {
     struct layer layer;
     struct list link; /* in peers.inlets */
     struct peers *peers;
@@ -26,17 +26,17 @@ struct inlet {
     struct buf out;
 };
 
-static struct inlet *of(struct layer *l)
+static struct receiver *receiver_of(struct layer *l)
 {
-    return CONTAINER_OF(l, struct inlet, layer);
+    return CONTAINER_OF(l, struct receiver, layer);
 }
 
-static void end(struct inlet *i)
+static void end_connection(struct receiver *i)
 {
     i->over = true;
     if (!i->feeding) /* else the message that is being read may lie in this buffer */
         frames_fini(&i->in);
-    fetch_disconnected(i->peers->fetch, i);
+    snapshot_recv_disconnected(i->peers->snapshot_recv, i);
     i->layer.below->finish(i->layer.below);
 }
 
@@ -46,11 +46,11 @@ static enum rc call_back(struct peers *p, struct identity_claim *claim, struct s
                          struct err *why)
 {
     if (!claim->called_back)
-        peers_note_guest(p, claim->member, urls);
+        peers_note_announced(p, claim->member, urls);
     claim->called_back = true;
     if (peers_is_connected(p, claim->member))
         return RC_OK;
-    const char *trouble = peers_trouble(p, claim->member);
+    const char *trouble = peers_last_error(p, claim->member);
     return err_set(why, RC_AGAIN,
                    "%" PRIx64
                    " is not a known member, and could not be verified at its peer URL: %s",
@@ -61,14 +61,15 @@ static enum rc call_back(struct peers *p, struct identity_claim *claim, struct s
 static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice urls,
                      struct err *why)
 {
-    enum rc rc = identity_judge(p, claim, why);
+    enum rc rc = identity_verify(p, claim, why);
     if (rc != RC_OK || !claim->certificate || !identity_is_stranger(p, claim->member))
         return rc;
     return call_back(p, claim, urls, why);
 }
 
 /* Why we cannot talk; why is a sentence then, with RC_AGAIN if that may change soon. */
-static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, struct err *why)
+static enum peer_refusal check_hello(struct receiver *i, const struct peer_hello *h,
+                                     struct err *why)
 {
     struct peers *p = i->peers;
     const struct peers_options *opt = &p->opt;
@@ -108,23 +109,23 @@ static enum peer_refusal judge(struct inlet *i, const struct peer_hello *h, stru
         return PEER_REMOVED;
     return why->rc == RC_OK && admit(p, &i->claim, h->urls, why) == RC_OK &&
                    member_check_support(opt->member, h->from, h->level, why) == RC_OK
-               ? PEER_TAKEN
+               ? PEER_ACCEPTED
                : PEER_REFUSED;
 }
 
 /* Of each member only the newest connection for each purpose counts. */
-static void replace(struct inlet *by)
+static void replace(struct receiver *by)
 {
-    list_each (item, &by->peers->inlets) {
-        struct inlet *i = CONTAINER_OF(item, struct inlet, link);
+    list_each (item, &by->peers->receivers) {
+        struct receiver *i = CONTAINER_OF(item, struct receiver, link);
         if (i != by && i->from == by->from && i->for_state == by->for_state && !i->over)
-            end(i);
+            end_connection(i);
     }
 }
 
 /* A refused member tries again every second, so a repeated reason is not logged. Returns whether
  * a line was written. */
-static bool log_refusal(struct inlet *i, uint64_t from, const char *why)
+static bool log_refusal(struct receiver *i, uint64_t from, const char *why)
 {
     struct peers *p = i->peers;
     if (strcmp(p->refusal, why) == 0)
@@ -148,15 +149,15 @@ static void log_mismatch(const struct peers *p, const struct peer_hello *h)
                  HEX64(h->from), "cluster-id", HEX64(p->opt.cluster));
 }
 
-static void postpone(struct inlet *i, struct slice message)
+static void postpone(struct receiver *i, struct slice message)
 {
     buf_append_slice(&i->hello, message);
     if (!i->postponed)
-        env_after(i->peers->env, &i->deadline, INLET_CHECK_MS * (uint64_t)NS_PER_MS);
+        env_after(i->peers->env, &i->deadline, RECEIVER_CHECK_MS * (uint64_t)NS_PER_MS);
     i->postponed = true;
 }
 
-static enum rc take_hello(struct inlet *i, struct slice message, bool may_wait)
+static enum rc take_hello(struct receiver *i, struct slice message, bool may_wait)
 {
     struct peers *p = i->peers;
     struct peer_hello h;
@@ -164,7 +165,7 @@ static enum rc take_hello(struct inlet *i, struct slice message, bool may_wait)
     if (peer_hello_decode(message, &h) != RC_OK)
         return RC_MALFORMED;
     i->claim.member = h.from;
-    struct peer_answer a = {.refusal = judge(i, &h, &why), .version = peer_version(&h)};
+    struct peer_answer a = {.refusal = check_hello(i, &h, &why), .version = peer_version(&h)};
     if (why.rc == RC_AGAIN && may_wait) {
         postpone(i, message);
         return RC_OK;
@@ -178,12 +179,12 @@ static enum rc take_hello(struct inlet *i, struct slice message, bool may_wait)
         member_prove_history(p->opt.member, a.marks);
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
-    if (a.refusal != PEER_TAKEN) {
+    if (a.refusal != PEER_ACCEPTED) {
         if (log_refusal(i, h.from, why.text))
             log_mismatch(p, &h);
         if (h.cluster != p->opt.cluster && p->opt.on_foreign)
             p->opt.on_foreign(p->opt.arg, h.cluster, h.to, h.urls);
-        end(i);
+        end_connection(i);
         return RC_OK;
     }
     timer_stop(p->env->timers, &i->deadline);
@@ -192,28 +193,28 @@ static enum rc take_hello(struct inlet *i, struct slice message, bool may_wait)
     replace(i);
     if (i->for_state)
         return RC_OK;
-    peers_note_guest(p, h.from, h.urls);
+    peers_note_announced(p, h.from, h.urls);
     member_set_support(p->opt.member, h.from,
                        (struct member_support){a.version, h.level, h.founding_level});
     member_accepted(p->opt.member, h.from);
     return RC_OK;
 }
 
-static void resume_hello(struct inlet *i, bool may_wait)
+static void resume_hello(struct receiver *i, bool may_wait)
 {
     AUTO(buf_fini) struct buf hello = i->hello;
     i->hello = (struct buf){0};
     if (take_hello(i, buf_slice(&hello), may_wait) != RC_OK)
-        end(i);
+        end_connection(i);
 }
 
 /* ---- The layer ---- */
 
-static enum rc answer_ping(struct inlet *i, struct slice message)
+static enum rc answer_ping(struct receiver *i, struct slice message)
 {
-    if (message.n > PEER_WORD_MAX || i->out.n > INLET_UNREAD_MAX)
+    if (message.n > PEER_HELLO_BYTES_MAX || i->out.n > RECEIVER_UNREAD_MAX)
         return RC_LIMIT;
-    inlet_say(i, message);
+    receiver_reply(i, message);
     return RC_OK;
 }
 
@@ -227,7 +228,7 @@ static bool is_for_members(struct slice message)
 }
 
 /* A server that is alone has no leader to follow, so a stranger may only report its lineage. */
-static bool is_open_to_strangers(const struct inlet *i, struct slice message)
+static bool is_open_to_strangers(const struct receiver *i, struct slice message)
 {
     enum { LINEAGE = 70 };
     if (i->claim.certificate && identity_is_alone(i->peers))
@@ -236,21 +237,21 @@ static bool is_open_to_strangers(const struct inlet *i, struct slice message)
 }
 
 /* By what is known now; if not, it hears why when it connects again. */
-static bool may_stay(struct inlet *i)
+static bool may_stay(struct receiver *i)
 {
     return !member_has_left(i->peers->opt.member, i->from) && identity_holds(i->peers, &i->claim);
 }
 
-static void note_leader(struct inlet *i, struct slice message)
+static void note_leader(struct receiver *i, struct slice message)
 {
     enum { APPEND = 1 };
     struct peers *p = i->peers;
     if (message.n > 0 && message.p[0] == APPEND &&
-        i->from == quorum_leader(member_quorum(p->opt.member)))
+        i->from == consensus_leader(member_consensus(p->opt.member)))
         p->led_ns = env_now_ns(p->env);
 }
 
-static enum rc take(struct inlet *i, struct slice message)
+static enum rc take(struct receiver *i, struct slice message)
 {
     struct err err = {0};
     if (i->from == 0) /* a member says nothing more until its hello is answered */
@@ -259,14 +260,14 @@ static enum rc take(struct inlet *i, struct slice message)
         return answer_ping(i, message);
     if (identity_is_stranger(i->peers, i->from)) {
         if (!may_stay(i))
-            end(i);
+            end_connection(i);
         if (i->over || !is_open_to_strangers(i, message))
             return RC_OK;
     }
     if (i->for_state)
-        return fetch_receive(i->peers->fetch, i, i->from, message);
+        return snapshot_recv_message(i->peers->snapshot_recv, i, i->from, message);
     if (message.n > 0 && message.p[0] == TRANSFER_ASK)
-        return sources_asked(i->peers, i->from, message);
+        return snapshot_send_requested(i->peers, i->from, message);
     enum rc rc = member_receive(i->peers->opt.member, i->from, message, &err);
     if (rc != RC_OK)
         log_error(i->peers->env->log, "peer.not_understood", "remote-peer-id", HEX64(i->from),
@@ -276,7 +277,7 @@ static enum rc take(struct inlet *i, struct slice message)
     return rc;
 }
 
-static size_t stranger_bytes(const struct inlet *i)
+static size_t stranger_bytes(const struct receiver *i)
 {
     bool counts = !i->over && i->from != 0 && identity_is_stranger(i->peers, i->from);
     return counts ? i->in.part.n + i->out.n : 0;
@@ -284,34 +285,34 @@ static size_t stranger_bytes(const struct inlet *i)
 
 /* IDs can be invented without limit. The connection that is sending stays, so that one which has
  * stalled in mid-message cannot keep a real leader out. */
-static void limit_strangers(struct inlet *sending)
+static void limit_strangers(struct receiver *sending)
 {
     size_t bytes = stranger_bytes(sending);
     if (bytes == 0)
         return;
-    list_each (item, &sending->peers->inlets) {
-        struct inlet *i = CONTAINER_OF(item, struct inlet, link);
+    list_each (item, &sending->peers->receivers) {
+        struct receiver *i = CONTAINER_OF(item, struct receiver, link);
         size_t held = i == sending ? 0 : stranger_bytes(i);
-        if (held == 0 || bytes + held <= INLET_STRANGERS_BYTES_MAX) {
+        if (held == 0 || bytes + held <= RECEIVER_STRANGERS_BYTES_MAX) {
             bytes += held;
             continue;
         }
         log_refusal(i, i->from, "incomplete messages from unknown members use too much memory");
-        end(i);
+        end_connection(i);
         buf_fini(&i->out);
     }
 }
 
-static enum rc inlet_feed(struct layer *l, struct slice in)
+static enum rc receiver_feed(struct layer *l, struct slice in)
 {
-    struct inlet *i = of(l);
+    struct receiver *i = receiver_of(l);
     struct slice message;
     if (i->from != 0)
-        tally_of(&i->peers->tallies, i->from)->received += in.n;
+        peer_stats_of(&i->peers->peer_stats_table, i->from)->received += in.n;
     enum rc rc = RC_OK;
     i->feeding = true;
     while (!i->over) {
-        i->in.max = i->from == 0 ? PEER_WORD_MAX : INLET_MESSAGE_MAX;
+        i->in.max = i->from == 0 ? PEER_HELLO_BYTES_MAX : RECEIVER_MESSAGE_MAX;
         rc = frames_next(&i->in, &in, &message);
         if (rc == RC_OK)
             rc = take(i, message);
@@ -325,28 +326,28 @@ static enum rc inlet_feed(struct layer *l, struct slice in)
     return rc == RC_AGAIN ? RC_OK : rc;
 }
 
-static enum rc inlet_emit(struct layer *l, struct buf *out, size_t max)
+static enum rc receiver_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct inlet *i = of(l);
+    struct receiver *i = receiver_of(l);
     (void)max;
     buf_append_slice(out, buf_slice(&i->out));
     buf_fini(&i->out);
     return RC_OK;
 }
 
-static bool inlet_pending(const struct layer *l)
+static bool receiver_pending(const struct layer *l)
 {
-    const struct inlet *i = (const void *)((const char *)l - offsetof(struct inlet, layer));
+    const struct receiver *i = (const void *)((const char *)l - offsetof(struct receiver, layer));
     return i->out.n > 0;
 }
 
-static void inlet_closed(struct layer *l, enum rc why)
+static void receiver_closed(struct layer *l, enum rc why)
 {
-    struct inlet *i = of(l);
+    struct receiver *i = receiver_of(l);
     if (why != RC_END && i->from != 0 && !i->over)
-        tally_of(&i->peers->tallies, i->from)->receive_failures++;
+        peer_stats_of(&i->peers->peer_stats_table, i->from)->receive_failures++;
     timer_stop(i->peers->env->timers, &i->deadline);
-    fetch_disconnected(i->peers->fetch, i);
+    snapshot_recv_disconnected(i->peers->snapshot_recv, i);
     list_remove(&i->link);
     frames_fini(&i->in);
     buf_fini(&i->out);
@@ -356,26 +357,27 @@ static void inlet_closed(struct layer *l, enum rc why)
 
 static void on_deadline(struct timer *t)
 {
-    struct inlet *i = CONTAINER_OF(t, struct inlet, deadline);
+    struct receiver *i = CONTAINER_OF(t, struct receiver, deadline);
     if (i->hello.n > 0 && !i->over)
         resume_hello(i, false);
     else
-        end(i);
+        end_connection(i);
 }
 
-struct layer *inlet_new(struct peers *p, struct slice address, struct x509_st *certificate)
+struct layer *receiver_new(struct peers *p, struct slice address, struct x509_st *certificate)
 {
-    static const struct layer_ops ops = {inlet_feed, inlet_emit, inlet_pending, inlet_closed, NULL};
-    struct inlet *i = mem_zalloc(sizeof(*i));
-    *i = (struct inlet){
+    static const struct layer_ops ops = {receiver_feed, receiver_emit, receiver_pending,
+                                         receiver_closed, NULL};
+    struct receiver *i = mem_zalloc(sizeof(*i));
+    *i = (struct receiver){
         .layer.ops = &ops, .peers = p, .address = address, .claim.certificate = certificate};
     i->deadline.fire = on_deadline;
     env_after(p->env, &i->deadline, PEER_SILENT_MS * (uint64_t)NS_PER_MS);
-    list_add_tail(&p->inlets, &i->link);
+    list_add_tail(&p->receivers, &i->link);
     return &i->layer;
 }
 
-void inlet_say(struct inlet *i, struct slice message)
+void receiver_reply(struct receiver *i, struct slice message)
 {
     size_t begun = frame_begin(&i->out);
     buf_append_slice(&i->out, message);
@@ -383,22 +385,22 @@ void inlet_say(struct inlet *i, struct slice message)
     i->layer.below->wake(i->layer.below);
 }
 
-void inlets_part(struct peers *p)
+void receivers_review(struct peers *p)
 {
-    list_each (item, &p->inlets) {
-        struct inlet *i = CONTAINER_OF(item, struct inlet, link);
+    list_each (item, &p->receivers) {
+        struct receiver *i = CONTAINER_OF(item, struct receiver, link);
         if (!i->over && i->hello.n > 0)
             resume_hello(i, true);
         else if (!i->over && i->from != 0 && !may_stay(i))
-            end(i);
+            end_connection(i);
     }
 }
 
-void inlets_close(struct peers *p)
+void receivers_close(struct peers *p)
 {
-    list_each (item, &p->inlets) {
-        struct inlet *i = CONTAINER_OF(item, struct inlet, link);
+    list_each (item, &p->receivers) {
+        struct receiver *i = CONTAINER_OF(item, struct receiver, link);
         if (!i->over)
-            end(i);
+            end_connection(i);
     }
 }

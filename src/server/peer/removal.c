@@ -11,7 +11,7 @@ static bool is_current(const struct removal_report *r, uint64_t now_ns)
     return r->member != 0 && now_ns - r->last_ns < REMOVAL_KEPT_MS * (uint64_t)NS_PER_MS;
 }
 
-static struct removal_report *find(struct peers *p, uint64_t member, uint64_t now_ns)
+static struct removal_report *find_report(struct peers *p, uint64_t member, uint64_t now_ns)
 {
     for (size_t i = 0; i < MEMBERS_MAX; i++) {
         struct removal_report *r = &p->removal.reports[i];
@@ -24,7 +24,7 @@ static struct removal_report *find(struct peers *p, uint64_t member, uint64_t no
 /* NULL: there is no room. */
 static struct removal_report *note(struct peers *p, uint64_t member, uint64_t now_ns)
 {
-    struct removal_report *r = find(p, member, now_ns);
+    struct removal_report *r = find_report(p, member, now_ns);
     for (size_t i = 0; i < MEMBERS_MAX && !r; i++)
         if (!is_current(&p->removal.reports[i], now_ns)) {
             r = &p->removal.reports[i];
@@ -45,15 +45,15 @@ static bool has_majority(struct peers *p, uint64_t now_ns)
         if (m->is_learner || m->id == p->opt.self)
             continue;
         voters++;
-        agree += find(p, m->id, now_ns) && !member_reaches(p->opt.member, m->id);
+        agree += find_report(p, m->id, now_ns) && !member_reaches(p->opt.member, m->id);
     }
     return agree >= 2 && agree > voters / 2;
 }
 
 static bool is_contradicted(const struct peers *p)
 {
-    struct quorum_server servers[PEERS_MAX];
-    size_t n = quorum_servers(member_quorum(p->opt.member), servers, PEERS_MAX);
+    struct consensus_server servers[PEERS_MAX];
+    size_t n = consensus_servers(member_consensus(p->opt.member), servers, PEERS_MAX);
     for (size_t i = 0; i < n; i++)
         if (servers[i].id != p->opt.self && member_reaches(p->opt.member, servers[i].id))
             return true;

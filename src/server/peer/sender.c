@@ -19,25 +19,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum outlet_state { OUTLET_RESTS, OUTLET_DIALS, OUTLET_GREETS, OUTLET_SPEAKS };
+enum sender_state { SENDER_BACKOFF, SENDER_CONNECTING, SENDER_HANDSHAKE, SENDER_ACTIVE };
 
 /* Nothing is sent to, or believed from, a server that is not trusted. */
-enum outlet_trust { TRUST_PENDING, TRUST_GRANTED, TRUST_DENIED };
+enum sender_trust { TRUST_PENDING, TRUST_GRANTED, TRUST_DENIED };
 
-#define FAILURES_TOLD 4u
+#define FAILURES_BEFORE_LOG 4u
 
-struct outlet {
+struct sender {
     struct layer layer; /* while it greets or speaks */
     struct peers *peers;
     uint64_t id;
-    struct source *source; /* that speaks here until it is gone; NULL: consensus does */
-    struct buf out;        /* what is said beside that source's parts */
+    struct snapshot_send
+        *snapshot_send; /* that speaks here until it is gone; NULL: consensus does */
+    struct buf out;     /* what is said beside that source's parts */
     struct conf_urls urls;
     size_t next; /* URL to try */
-    enum outlet_state state;
+    enum sender_state state;
     bool gone; /* free it when the connection has ended */
-    bool greeted;
-    enum outlet_trust trust;
+    bool hello_sent;
+    enum sender_trust trust;
     struct identity_claim claim; /* owns its certificate */
     struct io_dial *dial;
     struct layer *bottom; /* once it is connected: TLS, or our own */
@@ -47,20 +48,20 @@ struct outlet {
     uint64_t heard_ns;
     uint64_t rtt_ns;
     char address[IO_PEER_TEXT_MAX]; /* that its name had last */
-    char trouble[ERR_TEXT_MAX];
-    bool told;         /* trouble is in the log */
+    char last_error[ERR_TEXT_MAX];
+    bool logged;       /* trouble is in the log */
     bool explained;    /* it is of the present connection */
     unsigned failures; /* since it was connected */
 };
 
-static void try_next(struct outlet *o);
+static void try_next(struct sender *o);
 
-static void start_timer(struct outlet *o, uint64_t ms)
+static void start_timer(struct sender *o, uint64_t ms)
 {
     env_after(o->peers->env, &o->timer, ms * NS_PER_MS);
 }
 
-static void outlet_free(struct outlet *o)
+static void sender_free(struct sender *o)
 {
     timer_stop(o->peers->env->timers, &o->timer);
     conf_urls_fini(&o->urls);
@@ -70,60 +71,60 @@ static void outlet_free(struct outlet *o)
 
 /* ---- Trouble ---- */
 
-static const struct conf_url *url_of(const struct outlet *o)
+static const struct conf_url *url_of(const struct sender *o)
 {
     return &o->urls.v[o->next % o->urls.n];
 }
 
 /* Say what is new. The same again is no news, and members seldom start all at once. */
-static void complain(struct outlet *o, const char *why)
+static void log_failure(struct sender *o, const char *why)
 {
-    bool same = strcmp(o->trouble, why) == 0;
+    bool same = strcmp(o->last_error, why) == 0;
     o->explained = true;
     if (!same)
-        snprintf(o->trouble, sizeof(o->trouble), "%s", why);
-    if ((o->told && same) || ++o->failures < FAILURES_TOLD)
+        snprintf(o->last_error, sizeof(o->last_error), "%s", why);
+    if ((o->logged && same) || ++o->failures < FAILURES_BEFORE_LOG)
         return;
-    o->told = true;
+    o->logged = true;
     log_warn(o->peers->env->log, "peer.unreachable", "remote-peer-id", HEX64(o->id), "url",
              STR(o->urls.n > 0 ? url_of(o)->text : ""), "why", STR(why));
 }
 
-static void lose_link(struct outlet *o)
+static void count_disconnect(struct sender *o)
 {
-    struct tally *tally = tally_of(&o->peers->tallies, o->id);
-    if (o->state == OUTLET_SPEAKS)
+    struct peer_stats *peer_stats = peer_stats_of(&o->peers->peer_stats_table, o->id);
+    if (o->state == SENDER_ACTIVE)
         member_connected(o->peers->opt.member, o->id, false);
-    tally->lost += tally->connected;
-    tally->send_failures++;
-    tally->connected = false;
+    peer_stats->lost += peer_stats->connected;
+    peer_stats->send_failures++;
+    peer_stats->connected = false;
 }
 
-static void rest(struct outlet *o, const char *why)
+static void back_off(struct sender *o, const char *why)
 {
-    if (!o->source)
-        lose_link(o);
+    if (!o->snapshot_send)
+        count_disconnect(o);
     buf_fini(&o->out);
-    o->state = OUTLET_RESTS;
+    o->state = SENDER_BACKOFF;
     o->rtt_ns = 0;
     o->next++;
     if (o->gone) {
-        outlet_free(o);
+        sender_free(o);
         return;
     }
-    complain(o, why);
-    uint64_t ms = backoff_next(&o->backoff, OUTLET_RETRY_MS_MIN, OUTLET_RETRY_MS_MAX);
+    log_failure(o, why);
+    uint64_t ms = backoff_next(&o->backoff, SENDER_BACKOFF_MS_MIN, SENDER_BACKOFF_MS_MAX);
     start_timer(o, ms + rng_below(o->peers->env->rng, ms));
 }
 
 /* ---- The layer ---- */
 
-static struct outlet *of(struct layer *l)
+static struct sender *sender_of(struct layer *l)
 {
-    return CONTAINER_OF(l, struct outlet, layer);
+    return CONTAINER_OF(l, struct sender, layer);
 }
 
-static void greet(struct outlet *o, struct buf *out)
+static void append_hello(struct sender *o, struct buf *out)
 {
     const struct peers_options *opt = &o->peers->opt;
     const struct pb_member *noted =
@@ -131,7 +132,7 @@ static void greet(struct outlet *o, struct buf *out)
     AUTO(mem_free_at)
     char *urls = noted ? address_join(noted->peer_urls, noted->peer_urls_n) : mem_strdup(opt->urls);
     const struct member_support own = member_support(opt->member, opt->self);
-    o->greeted = true;
+    o->hello_sent = true;
     buf_append_str(out, PEER_PREFACE);
     peer_hello_encode(&(struct peer_hello){.oldest = PEER_VERSION_OLDEST,
                                            .newest = PEER_VERSION_NEWEST,
@@ -139,81 +140,81 @@ static void greet(struct outlet *o, struct buf *out)
                                            .from = opt->self,
                                            .to = o->id,
                                            .urls = slice_str(urls),
-                                           .for_state = o->source,
+                                           .for_state = o->snapshot_send,
                                            .level = own.level,
                                            .founding_level = own.founding},
                       out);
 }
 
-static bool has_parts(const struct outlet *o)
+static bool has_parts(const struct sender *o)
 {
-    return !o->gone && o->state == OUTLET_SPEAKS && source_has_output(o->source);
+    return !o->gone && o->state == SENDER_ACTIVE && snapshot_send_has_output(o->snapshot_send);
 }
 
-static void emit_state(struct outlet *o, struct buf *out)
+static void emit_state(struct sender *o, struct buf *out)
 {
     buf_append_slice(out, buf_slice(&o->out));
     buf_clear(&o->out);
     if (has_parts(o))
-        source_emit(o->source, out);
+        snapshot_send_emit(o->snapshot_send, out);
 }
 
-static enum rc outlet_emit(struct layer *l, struct buf *out, size_t max)
+static enum rc sender_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct outlet *o = of(l);
+    struct sender *o = sender_of(l);
     size_t before = out->n;
     if (o->trust != TRUST_GRANTED)
         return RC_OK;
-    if (!o->greeted)
-        greet(o, out);
-    else if (o->source)
+    if (!o->hello_sent)
+        append_hello(o, out);
+    else if (o->snapshot_send)
         emit_state(o, out);
-    else if (o->state == OUTLET_SPEAKS)
+    else if (o->state == SENDER_ACTIVE)
         member_emit(o->peers->opt.member, o->id, out, max);
-    tally_of(&o->peers->tallies, o->id)->sent += out->n - before;
+    peer_stats_of(&o->peers->peer_stats_table, o->id)->sent += out->n - before;
     return RC_OK;
 }
 
-static bool outlet_pending(const struct layer *l)
+static bool sender_pending(const struct layer *l)
 {
-    const struct outlet *o = (const void *)((const char *)l - offsetof(struct outlet, layer));
+    const struct sender *o = (const void *)((const char *)l - offsetof(struct sender, layer));
     if (o->trust != TRUST_GRANTED)
         return false;
-    if (o->source)
-        return !o->greeted || o->out.n > 0 || has_parts(o);
-    return !o->greeted ||
-           (o->state == OUTLET_SPEAKS && member_has_output(o->peers->opt.member, o->id));
+    if (o->snapshot_send)
+        return !o->hello_sent || o->out.n > 0 || has_parts(o);
+    return !o->hello_sent ||
+           (o->state == SENDER_ACTIVE && member_has_output(o->peers->opt.member, o->id));
 }
 
-static void begin_speech(struct outlet *o)
+static void become_active(struct sender *o)
 {
     struct peers *p = o->peers;
-    o->state = OUTLET_SPEAKS;
+    o->state = SENDER_ACTIVE;
     backoff_reset(&o->backoff);
     o->heard_ns = env_now_ns(p->env);
-    if (o->told)
+    if (o->logged)
         log_info(p->env->log, "peer.connected", "remote-peer-id", HEX64(o->id), "url",
                  STR(url_of(o)->text));
-    o->told = false;
+    o->logged = false;
     o->failures = 0;
-    o->trouble[0] = '\0';
-    start_timer(o, OUTLET_PING_MS);
-    if (o->source) {
-        source_connected(o->source);
+    o->last_error[0] = '\0';
+    start_timer(o, SENDER_PING_MS);
+    if (o->snapshot_send) {
+        snapshot_send_connected(o->snapshot_send);
         return;
     }
     /* Start scripts take etcd's line as proof that the cluster still accepts this member. */
     log_info(p->env->log, "established TCP streaming connection with remote peer",
              "local-member-id", HEX64(p->opt.self), "remote-peer-id", HEX64(o->id));
-    tally_of(&p->tallies, o->id)->connected = true;
+    peer_stats_of(&p->peer_stats_table, o->id)->connected = true;
     member_connected(p->opt.member, o->id, true);
-    fetch_again(p->fetch, o->id);
+    snapshot_recv_reconnected(p->snapshot_recv, o->id);
     if (identity_is_stranger(p, o->id)) /* its hello waits for this */
         peers_review(p);
 }
 
 /* An older member accepts the connection, because it does not know the cluster's level. */
-static enum rc take_welcome(struct outlet *o, const struct peer_answer *a)
+static enum rc take_welcome(struct sender *o, const struct peer_answer *a)
 {
     struct member *m = o->peers->opt.member;
     struct err why = {0};
@@ -222,31 +223,31 @@ static enum rc take_welcome(struct outlet *o, const struct peer_answer *a)
         err_set(&why, RC_VERSION,
                 "the member chose peer protocol version %u, which was not offered", a->version);
     if (why.rc != RC_OK || member_check_support(m, o->id, a->level, &why) != RC_OK) {
-        complain(o, why.text);
+        log_failure(o, why.text);
         return RC_CLOSED;
     }
-    begin_speech(o);
+    become_active(o);
     return RC_OK;
 }
 
-static enum rc take_answer(struct outlet *o, struct slice message)
+static enum rc take_answer(struct sender *o, struct slice message)
 {
     struct peer_answer a;
     char why[ERR_TEXT_MAX];
     if (peer_answer_decode(message, &a) != RC_OK)
         return RC_MALFORMED;
-    if (a.refusal == PEER_TAKEN)
+    if (a.refusal == PEER_ACCEPTED)
         return take_welcome(o, &a);
     snprintf(why, sizeof(why), "the peer rejected this member: %.*s", (int)a.why.n,
              (const char *)a.why.p);
     /* Start scripts delete the data after this error, so only the refused member logs it. */
-    if (slice_has_prefix(a.why, SLICE_LIT(PEER_OTHER_CLUSTER)) && strcmp(o->trouble, why) != 0)
+    if (slice_has_prefix(a.why, SLICE_LIT(PEER_OTHER_CLUSTER)) && strcmp(o->last_error, why) != 0)
         log_warn(o->peers->env->log,
                  "request sent was ignored by remote peer due to cluster ID mismatch",
                  "remote-peer-id", HEX64(o->id), "local-member-id", HEX64(o->peers->opt.self),
                  "local-member-cluster-id", HEX64(o->peers->opt.cluster), "error",
                  STR(PEER_OTHER_CLUSTER));
-    complain(o, why);
+    log_failure(o, why);
     if (a.refusal == PEER_REMOVED && member_shares_history(o->peers->opt.member, a.marks))
         removal_proved(o->peers, o->id);
     else if (a.refusal == PEER_REMOVED)
@@ -254,7 +255,7 @@ static enum rc take_answer(struct outlet *o, struct slice message)
     return RC_CLOSED;
 }
 
-static void take_pong(struct outlet *o, struct slice message)
+static void take_pong(struct sender *o, struct slice message)
 {
     struct rd r = {.in = message};
     unsigned kind = rd_u8(&r);
@@ -263,32 +264,32 @@ static void take_pong(struct outlet *o, struct slice message)
     if (kind != PEER_PING || rd_done(&r) != RC_OK || sent_ns > o->heard_ns)
         return;
     o->rtt_ns = o->heard_ns - sent_ns;
-    metric_observe_ns(&tally_of(&o->peers->tallies, o->id)->rtt, o->rtt_ns);
+    metric_observe_ns(&peer_stats_of(&o->peers->peer_stats_table, o->id)->rtt, o->rtt_ns);
 }
 
 /* Pings wait behind parts here, so they tell nothing of the distance. */
-static enum rc take_progress(struct outlet *o, struct slice message)
+static enum rc take_progress(struct sender *o, struct slice message)
 {
     o->heard_ns = env_now_ns(o->peers->env);
     if (message.n > 0 && message.p[0] == PEER_PING)
         return RC_OK;
-    return source_receive(o->source, message);
+    return snapshot_send_receive(o->snapshot_send, message);
 }
 
-static enum rc outlet_feed(struct layer *l, struct slice in)
+static enum rc sender_feed(struct layer *l, struct slice in)
 {
-    struct outlet *o = of(l);
+    struct sender *o = sender_of(l);
     struct slice message;
     enum rc rc;
     if (o->trust != TRUST_GRANTED)
         return RC_CLOSED;
-    o->in.max = PEER_WORD_MAX;
+    o->in.max = PEER_HELLO_BYTES_MAX;
     while ((rc = frames_next(&o->in, &in, &message)) == RC_OK) {
         if (o->gone)
             return RC_OK;
-        if (o->state == OUTLET_GREETS)
+        if (o->state == SENDER_HANDSHAKE)
             rc = take_answer(o, message);
-        else if (o->source)
+        else if (o->snapshot_send)
             rc = take_progress(o, message);
         else
             take_pong(o, message);
@@ -297,24 +298,24 @@ static enum rc outlet_feed(struct layer *l, struct slice in)
     }
     if (rc == RC_AGAIN)
         return RC_OK;
-    complain(o, "the server at the peer URL is not moat (it may be etcd or a proxy)");
+    log_failure(o, "the server at the peer URL is not moat (it may be etcd or a proxy)");
     return rc;
 }
 
 /* Who refuses a connection before it has read our hello tells his own log why. */
-static void outlet_closed(struct layer *l, enum rc why)
+static void sender_closed(struct layer *l, enum rc why)
 {
-    struct outlet *o = of(l);
+    struct sender *o = sender_of(l);
     const char *known = l->below->why;
     char text[ERR_TEXT_MAX + 64];
     if (o->explained)
-        snprintf(text, sizeof(text), "%s", o->trouble);
-    else if (o->state == OUTLET_GREETS && known && conf_url_is_tls(url_of(o))) /* TLS 1.3 */
+        snprintf(text, sizeof(text), "%s", o->last_error);
+    else if (o->state == SENDER_HANDSHAKE && known && conf_url_is_tls(url_of(o))) /* TLS 1.3 */
         snprintf(
             text, sizeof(text),
             "the peer rejected this member's certificate (see the peer's log for the reason): %s",
             known);
-    else if (o->state == OUTLET_GREETS && !known)
+    else if (o->state == SENDER_HANDSHAKE && !known)
         snprintf(text, sizeof(text),
                  "the peer rejected the connection; see the peer's log for the reason");
     else
@@ -322,36 +323,36 @@ static void outlet_closed(struct layer *l, enum rc why)
     frames_fini(&o->in);
     tls_certificate_drop(o->claim.certificate);
     o->claim.certificate = NULL;
-    rest(o, text);
+    back_off(o, text);
 }
 
 /* ---- Connecting ---- */
 
-static void hang_up(struct outlet *o)
+static void hang_up(struct sender *o)
 {
     o->bottom->below->finish(o->bottom->below);
 }
 
-static void check_identity(struct outlet *o)
+static void check_identity(struct sender *o)
 {
     struct err why = {0};
-    enum rc rc = identity_judge(o->peers, &o->claim, &why);
+    enum rc rc = identity_verify(o->peers, &o->claim, &why);
     if (rc == RC_OK) {
         o->trust = TRUST_GRANTED;
     } else if (rc != RC_AGAIN || o->trust == TRUST_GRANTED) {
         o->trust = TRUST_DENIED;
-        complain(o, why.text);
+        log_failure(o, why.text);
         hang_up(o);
     }
 }
 
-static struct layer *speak(struct outlet *o, const struct x509_st *certificate)
+static struct layer *begin_handshake(struct sender *o, const struct x509_st *certificate)
 {
-    static const struct layer_ops ops = {outlet_feed, outlet_emit, outlet_pending, outlet_closed,
+    static const struct layer_ops ops = {sender_feed, sender_emit, sender_pending, sender_closed,
                                          NULL};
     o->layer = (struct layer){.ops = &ops};
-    o->state = OUTLET_GREETS;
-    o->greeted = false;
+    o->state = SENDER_HANDSHAKE;
+    o->hello_sent = false;
     o->trust = TRUST_PENDING;
     o->claim = (struct identity_claim){
         .member = o->id, .certificate = tls_certificate_keep(certificate), .dialled = true};
@@ -361,16 +362,16 @@ static struct layer *speak(struct outlet *o, const struct x509_st *certificate)
 
 static struct layer *on_secure(void *arg, const struct tls_peer *peer)
 {
-    return speak(arg, peer->certificate);
+    return begin_handshake(arg, peer->certificate);
 }
 
 static void on_insecure(void *arg, const struct tls_failure *failure)
 {
-    rest(arg, failure->why);
+    back_off(arg, failure->why);
 }
 
 /* What a name has turned out to be, when that is news; in the words of etcd's log. */
-static void tell_address(struct outlet *o, const struct conf_url *url, struct slice address)
+static void log_address(struct sender *o, const struct conf_url *url, struct slice address)
 {
     if (conf_url_is_socket(url) || ip_is_address(url->host) ||
         slice_eq(address, slice_str(o->address)))
@@ -383,14 +384,14 @@ static void tell_address(struct outlet *o, const struct conf_url *url, struct sl
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice address)
 {
-    struct outlet *o = arg;
+    struct sender *o = arg;
     const struct conf_url *url = url_of(o);
     if (c) /* else an SSH host has looked the name up */
-        tell_address(o, url, address);
+        log_address(o, url, address);
     o->dial = NULL;
-    start_timer(o, OUTLET_DIAL_MS);
+    start_timer(o, SENDER_DIAL_MS);
     if (!conf_url_is_tls(url))
-        o->bottom = speak(o, NULL);
+        o->bottom = begin_handshake(o, NULL);
     else
         o->bottom = tls_layer_new(
             &(struct tls_layer_options){.tls = o->peers->opt.tls,
@@ -403,97 +404,98 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice addre
 
 static void on_no_connection(void *arg, enum rc rc, const char *why)
 {
-    struct outlet *o = arg;
+    struct sender *o = arg;
     (void)rc;
     o->dial = NULL;
-    rest(o, why);
+    back_off(o, why);
 }
 
-static void dial(struct outlet *o)
+static void dial(struct sender *o)
 {
     const struct conf_url *url = url_of(o);
     char port[8];
     bool socket = conf_url_is_socket(url);
     snprintf(port, sizeof(port), "%u", url->port);
-    o->state = OUTLET_DIALS;
+    o->state = SENDER_CONNECTING;
     o->explained = false;
     o->trust = TRUST_PENDING;
     o->dial =
         io_dial(o->peers->opt.loop, &(struct io_dial_options){.path = socket ? url->path : NULL,
                                                               .host = url->host,
                                                               .port = port,
-                                                              .timeout_ms = OUTLET_DIAL_MS,
-                                                              .stall_ms = OUTLET_SILENT_MS,
+                                                              .timeout_ms = SENDER_DIAL_MS,
+                                                              .stall_ms = SENDER_SILENT_MS,
                                                               .arg = o,
                                                               .on_connect = on_connect,
                                                               .on_fail = on_no_connection});
 }
 
-static bool is_forbidden(const struct outlet *o)
+static bool is_forbidden(const struct sender *o)
 {
     return o->peers->opt.tls_only && !conf_url_is_tls(url_of(o));
 }
 
-static void try_next(struct outlet *o)
+static void try_next(struct sender *o)
 {
     if (o->urls.n == 0)
-        return; /* until outlet_move */
+        return; /* until sender_set_urls */
     for (size_t i = 1; i < o->urls.n && is_forbidden(o); i++)
         o->next++;
     if (is_forbidden(o)) {
-        rest(o, "the peer URL does not use TLS, but this member requires peer certificates: give "
-                "that member an https URL with `moat ctl member update`, or remove it");
+        back_off(o,
+                 "the peer URL does not use TLS, but this member requires peer certificates: give "
+                 "that member an https URL with `moat ctl member update`, or remove it");
         return;
     }
     if (conf_url_is_tls(url_of(o)) && !o->peers->opt.tls) {
-        rest(o, "the peer URL is https, but this member has no peer TLS configuration: set "
-                "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file");
+        back_off(o, "the peer URL is https, but this member has no peer TLS configuration: set "
+                    "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file");
         return;
     }
     dial(o);
 }
 
-static void ping(struct outlet *o)
+static void ping(struct sender *o)
 {
     struct env *env = o->peers->env;
     struct buf message = {0};
-    if (env_now_ns(env) - o->heard_ns > (uint64_t)OUTLET_SILENT_MS * NS_PER_MS) {
-        complain(o, "the peer has stopped responding");
+    if (env_now_ns(env) - o->heard_ns > (uint64_t)SENDER_SILENT_MS * NS_PER_MS) {
+        log_failure(o, "the peer has stopped responding");
         hang_up(o);
         return;
     }
     buf_append_u8(&message, PEER_PING);
     buf_append_u64(&message, env_now_ns(env));
-    outlet_say(o, buf_slice(&message));
+    sender_send(o, buf_slice(&message));
     buf_fini(&message);
-    start_timer(o, OUTLET_PING_MS);
+    start_timer(o, SENDER_PING_MS);
 }
 
 static void on_timer(struct timer *t)
 {
-    struct outlet *o = CONTAINER_OF(t, struct outlet, timer);
-    if (o->state == OUTLET_RESTS) {
+    struct sender *o = CONTAINER_OF(t, struct sender, timer);
+    if (o->state == SENDER_BACKOFF) {
         try_next(o);
-    } else if (o->state == OUTLET_SPEAKS) {
+    } else if (o->state == SENDER_ACTIVE) {
         ping(o);
     } else {
-        complain(o,
-                 o->state == OUTLET_GREETS && o->trust == TRUST_PENDING
-                     ? "timed out waiting for the file of pinned member keys (--peer-identity=tofu)"
-                     : "the peer does not respond");
+        log_failure(
+            o, o->state == SENDER_HANDSHAKE && o->trust == TRUST_PENDING
+                   ? "timed out waiting for the file of pinned member keys (--peer-identity=tofu)"
+                   : "the peer does not respond");
         hang_up(o);
     }
 }
 
 /* ---- From outside ---- */
 
-static void stop_dialling(struct outlet *o)
+static void stop_dialling(struct sender *o)
 {
     if (!o->dial)
         return;
     io_dial_cancel(o->dial);
     o->dial = NULL;
-    o->state = OUTLET_RESTS;
+    o->state = SENDER_BACKOFF;
 }
 
 static bool are_same(const struct conf_urls *a, const struct conf_urls *b)
@@ -504,7 +506,7 @@ static bool are_same(const struct conf_urls *a, const struct conf_urls *b)
     return same;
 }
 
-static void review(struct outlet *o)
+static void review(struct sender *o)
 {
     if (!o->claim.certificate || o->claim.bound || o->trust == TRUST_DENIED)
         return;
@@ -513,7 +515,7 @@ static void review(struct outlet *o)
         o->layer.below->wake(o->layer.below);
 }
 
-void outlet_move(struct outlet *o, const char *urls)
+void sender_set_urls(struct sender *o, const char *urls)
 {
     struct err err = {0};
     struct conf_urls next = {0};
@@ -526,70 +528,71 @@ void outlet_move(struct outlet *o, const char *urls)
     conf_urls_fini(&o->urls);
     o->urls = next;
     /* Checks of a refused key end in a review, which must not cut the pause short each time. */
-    if (o->state == OUTLET_RESTS && (moved || o->trust != TRUST_DENIED))
+    if (o->state == SENDER_BACKOFF && (moved || o->trust != TRUST_DENIED))
         start_timer(o, 0);
 }
 
-struct outlet *outlet_new(struct peers *p, uint64_t id, const char *urls)
+struct sender *sender_new(struct peers *p, uint64_t id, const char *urls)
 {
-    struct outlet *o = mem_zalloc(sizeof(*o));
-    *o = (struct outlet){.peers = p, .id = id};
+    struct sender *o = mem_zalloc(sizeof(*o));
+    *o = (struct sender){.peers = p, .id = id};
     o->timer.fire = on_timer;
-    outlet_move(o, urls);
+    sender_set_urls(o, urls);
     return o;
 }
 
-struct outlet *outlet_for_state(struct peers *p, uint64_t id, const char *urls, struct source *s)
+struct sender *sender_new_for_snapshot(struct peers *p, uint64_t id, const char *urls,
+                                       struct snapshot_send *s)
 {
-    struct outlet *o = outlet_new(p, id, urls);
-    o->source = s;
+    struct sender *o = sender_new(p, id, urls);
+    o->snapshot_send = s;
     return o;
 }
 
-void outlet_close(struct outlet *o)
+void sender_close(struct sender *o)
 {
     o->gone = true;
     stop_dialling(o);
-    if (o->state == OUTLET_RESTS)
-        outlet_free(o);
+    if (o->state == SENDER_BACKOFF)
+        sender_free(o);
     else
         hang_up(o);
 }
 
-void outlet_wake(struct outlet *o)
+void sender_wake(struct sender *o)
 {
-    if (o->state == OUTLET_SPEAKS)
+    if (o->state == SENDER_ACTIVE)
         o->layer.below->wake(o->layer.below);
 }
 
-void outlet_say(struct outlet *o, struct slice message)
+void sender_send(struct sender *o, struct slice message)
 {
-    if (!o->source) {
-        member_say(o->peers->opt.member, o->id, message);
-    } else if (o->state == OUTLET_SPEAKS) {
+    if (!o->snapshot_send) {
+        member_send(o->peers->opt.member, o->id, message);
+    } else if (o->state == SENDER_ACTIVE) {
         size_t begun = frame_begin(&o->out);
         buf_append_slice(&o->out, message);
         frame_end(&o->out, begun);
-        outlet_wake(o);
+        sender_wake(o);
     }
 }
 
-uint64_t outlet_id(const struct outlet *o)
+uint64_t sender_id(const struct sender *o)
 {
     return o->id;
 }
 
-bool outlet_is_up(const struct outlet *o)
+bool sender_is_up(const struct sender *o)
 {
-    return o->state == OUTLET_SPEAKS && o->trust == TRUST_GRANTED;
+    return o->state == SENDER_ACTIVE && o->trust == TRUST_GRANTED;
 }
 
-uint64_t outlet_rtt_ns(const struct outlet *o)
+uint64_t sender_rtt_ns(const struct sender *o)
 {
     return o->rtt_ns;
 }
 
-const char *outlet_trouble(const struct outlet *o)
+const char *sender_last_error(const struct sender *o)
 {
-    return o->trouble;
+    return o->last_error;
 }

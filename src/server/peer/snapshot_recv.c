@@ -15,7 +15,7 @@
 /* Something that a worker does. */
 struct step {
     struct job job;
-    struct fetch *fetch;
+    struct snapshot_recv *snapshot_recv;
     bool busy;
     uint64_t goal;    /* the offset that it works towards, … */
     uint64_t reached; /* … and that of the last time */
@@ -24,16 +24,16 @@ struct step {
     struct err err;
 };
 
-struct fetch {
+struct snapshot_recv {
     struct peers *peers;
     uint64_t from;
-    uint64_t lacked;     /* the last entry that was missing */
-    struct inlet *inlet; /* where the leader has named its image; NULL: none now */
-    uint64_t number;     /* of that image; 0: not known yet */
+    uint64_t lacked;           /* the last entry that was missing */
+    struct receiver *receiver; /* where the leader has named its image; NULL: none now */
+    uint64_t number;           /* of that image; 0: not known yet */
     uint64_t size;
-    struct transfer_place received;
+    struct transfer_position received;
     struct buf waiting; /* parts, as frames */
-    struct timer look;
+    struct timer poll;
     bool over; /* nothing is left to do but to remove the file */
     bool here; /* the file is on_state's, and this member about to begin anew */
     uint64_t began_ns;
@@ -62,12 +62,12 @@ static struct step *step_of(struct job *job)
 static void note(struct step *s, enum rc rc)
 {
     if (rc != RC_OK)
-        err_set(&s->err, rc, "cannot write %s: %s", s->fetch->path,
+        err_set(&s->err, rc, "cannot write %s: %s", s->snapshot_recv->path,
                 rc == RC_NO_SPACE ? "the disk is full" : rc_text(rc));
 }
 
 /* All zeros, for the parts that come without bytes. */
-static enum rc make_file(struct fetch *f)
+static enum rc make_file(struct snapshot_recv *f)
 {
     enum rc rc = disk_open(f->peers->env->disk, f->path, DISK_CREATE, &f->file, NULL);
     if (rc == RC_OK)
@@ -77,7 +77,7 @@ static enum rc make_file(struct fetch *f)
 
 static void write_part(struct step *s, struct slice part)
 {
-    struct fetch *f = s->fetch;
+    struct snapshot_recv *f = s->snapshot_recv;
     struct rd r = {.in = slice_skip(part, 1)};
     uint32_t crc = rd_u32(&r);
     f->crc = crc32c(f->crc, r.in);
@@ -96,7 +96,7 @@ static void write_part(struct step *s, struct slice part)
 static void write_portion(struct job *job)
 {
     struct step *s = step_of(job);
-    struct fetch *f = s->fetch;
+    struct snapshot_recv *f = s->snapshot_recv;
     struct rd r = {.in = f->unwritten};
     if (!f->file)
         note(s, make_file(f));
@@ -110,13 +110,13 @@ static void write_portion(struct job *job)
 static void sync_file(struct job *job)
 {
     struct step *s = step_of(job);
-    note(s, file_sync(s->fetch->file));
+    note(s, file_sync(s->snapshot_recv->file));
 }
 
 static void adopt_file(struct job *job)
 {
     struct step *s = step_of(job);
-    struct fetch *f = s->fetch;
+    struct snapshot_recv *f = s->snapshot_recv;
     const struct peers_options *opt = &f->peers->opt;
     file_close(f->file);
     f->file = NULL;
@@ -125,7 +125,7 @@ static void adopt_file(struct job *job)
 
 static void remove_file(struct job *job)
 {
-    struct fetch *f = step_of(job)->fetch;
+    struct snapshot_recv *f = step_of(job)->snapshot_recv;
     file_close(f->file);
     if (!f->here)
         (void)disk_unlink(f->peers->env->disk, f->path, NULL);
@@ -133,140 +133,140 @@ static void remove_file(struct job *job)
 
 /* ---- On the loop ---- */
 
-static void go_on(struct fetch *f);
+static void resume_receiving(struct snapshot_recv *f);
 
 static void submit(struct step *s, void (*run)(struct job *job), void (*done)(struct job *job))
 {
     s->busy = true;
-    s->began_ns = env_now_ns(s->fetch->peers->env);
+    s->began_ns = env_now_ns(s->snapshot_recv->peers->env);
     s->job = (struct job){.run = run, .done = done};
-    worker_submit(s->fetch->peers->env->workers, QUEUE_POOL, &s->job);
+    worker_submit(s->snapshot_recv->peers->env->workers, QUEUE_POOL, &s->job);
 }
 
-static void give_up(struct fetch *f, const char *why)
+static void give_up(struct snapshot_recv *f, const char *why)
 {
     if (!f->over)
         log_warn(f->peers->env->log, "peer.state_not_received", "remote-peer-id", HEX64(f->from),
                  "why", STR(why), "effect", STR("this member requests the snapshot again"));
-    fetch_close(f);
+    snapshot_recv_close(f);
 }
 
-static void ask(struct fetch *f)
+static void request_snapshot(struct snapshot_recv *f)
 {
     AUTO(buf_fini) struct buf message = {0};
     buf_append_u8(&message, TRANSFER_ASK);
     buf_append_u64(&message, f->number);
-    member_say(f->peers->opt.member, f->from, buf_slice(&message));
+    member_send(f->peers->opt.member, f->from, buf_slice(&message));
 }
 
-static void tell_progress(struct fetch *f)
+static void send_progress(struct snapshot_recv *f)
 {
     AUTO(buf_fini) struct buf message = {0};
     buf_append_u8(&message, TRANSFER_HAVE);
     buf_append_u64(&message, f->received.at);
     buf_append_u32(&message, f->received.crc);
     buf_append_u64(&message, f->syncing.reached);
-    if (f->inlet)
-        inlet_say(f->inlet, buf_slice(&message));
+    if (f->receiver)
+        receiver_reply(f->receiver, buf_slice(&message));
 }
 
-static void say_enough(struct inlet *inlet)
+static void send_enough(struct receiver *receiver)
 {
-    inlet_say(inlet, slice_of(&(uint8_t){TRANSFER_ENOUGH}, 1));
+    receiver_reply(receiver, slice_of(&(uint8_t){TRANSFER_ENOUGH}, 1));
 }
 
-static void hang_up(struct fetch *f)
+static void hang_up(struct snapshot_recv *f)
 {
-    timer_stop(f->peers->env->timers, &f->look);
-    if (f->inlet)
-        say_enough(f->inlet);
-    f->inlet = NULL;
+    timer_stop(f->peers->env->timers, &f->poll);
+    if (f->receiver)
+        send_enough(f->receiver);
+    f->receiver = NULL;
 }
 
-static bool is_whole(const struct fetch *f)
+static bool is_whole(const struct snapshot_recv *f)
 {
     return f->size > 0 && f->syncing.reached == f->size;
 }
 
-static bool awaits(const struct fetch *f, uint64_t member)
+static bool awaits(const struct snapshot_recv *f, uint64_t member)
 {
     return f && f->from == member && !f->over && !is_whole(f);
 }
 
 /* Only an upgrade helps, and that restarts this member. */
-static void give_up_for_good(struct fetch *f, const char *why)
+static void give_up_for_good(struct snapshot_recv *f, const char *why)
 {
     struct peers *p = f->peers;
-    p->rest_ns = UINT64_MAX;
+    p->backoff_until_ns = UINT64_MAX;
     log_error(p->env->log, "peer.state_not_received", "remote-peer-id", HEX64(f->from), "why",
               STR(why), "effect",
               STR("this member cannot catch up and does not request the snapshot again; upgrade "
                   "this member"));
-    fetch_close(f);
+    snapshot_recv_close(f);
 }
 
 /* False: it has failed. That may happen again, and each time the leader would send all: so the
  * pauses grow. */
 static bool end_step(struct step *s)
 {
-    struct peers *p = s->fetch->peers;
+    struct peers *p = s->snapshot_recv->peers;
     s->busy = false;
     if (s->err.rc == RC_OK) {
         s->reached = s->goal;
         return true;
     }
     if (s->err.rc == RC_VERSION) {
-        give_up_for_good(s->fetch, s->err.text);
+        give_up_for_good(s->snapshot_recv, s->err.text);
         return false;
     }
-    uint64_t ms = backoff_next(&p->backoff, FETCH_LOOK_MS, FETCH_REST_MS);
-    p->rest_ns = env_now_ns(p->env) + ms * NS_PER_MS;
-    give_up(s->fetch, s->err.text);
+    uint64_t ms = backoff_next(&p->backoff, SNAPSHOT_RECV_POLL_MS, SNAPSHOT_RECV_BACKOFF_MS);
+    p->backoff_until_ns = env_now_ns(p->env) + ms * NS_PER_MS;
+    give_up(s->snapshot_recv, s->err.text);
     return false;
 }
 
 static void on_written(struct job *job)
 {
     if (end_step(step_of(job)))
-        go_on(step_of(job)->fetch);
+        resume_receiving(step_of(job)->snapshot_recv);
 }
 
-static void time_sync(struct fetch *f)
+static void time_sync(struct snapshot_recv *f)
 {
     uint64_t took_ns = env_now_ns(f->peers->env) - f->syncing.began_ns;
     if (f->syncs_timed++ == 0 || took_ns < f->quickest_ns)
         f->quickest_ns = took_ns;
 }
 
-static size_t portion_bytes(const struct fetch *f)
+static size_t portion_bytes(const struct snapshot_recv *f)
 {
-    uint64_t bytes = f->quickest_ns / NS_PER_MS * FETCH_PORTION_BYTES;
-    if (f->syncs_timed < FETCH_SYNCS_TIMED || bytes == 0)
-        return FETCH_PORTION_BYTES;
+    uint64_t bytes = f->quickest_ns / NS_PER_MS * SNAPSHOT_RECV_PORTION_BYTES;
+    if (f->syncs_timed < SNAPSHOT_RECV_SYNCS_TIMED || bytes == 0)
+        return SNAPSHOT_RECV_PORTION_BYTES;
     return bytes < PORTION_BYTES_MAX ? (size_t)bytes : PORTION_BYTES_MAX;
 }
 
 static void on_synced(struct job *job)
 {
-    struct fetch *f = step_of(job)->fetch;
+    struct snapshot_recv *f = step_of(job)->snapshot_recv;
     if (!end_step(step_of(job)))
         return;
     struct env *env = f->peers->env;
     env_observe_ns(env, snap_db_fsync, env_now_ns(env) - f->syncing.began_ns);
-    if (f->syncing.full && f->syncs_timed < FETCH_SYNCS_TIMED)
+    if (f->syncing.full && f->syncs_timed < SNAPSHOT_RECV_SYNCS_TIMED)
         time_sync(f);
-    tell_progress(f);
-    go_on(f);
+    send_progress(f);
+    resume_receiving(f);
 }
 
 static void on_adopted(struct job *job)
 {
-    struct fetch *f = step_of(job)->fetch;
+    struct snapshot_recv *f = step_of(job)->snapshot_recv;
     struct peers *p = f->peers;
     if (!end_step(step_of(job)))
         return;
     if (f->over) {
-        fetch_close(f);
+        snapshot_recv_close(f);
         return;
     }
     log_info(p->env->log, "peer.state_received", "remote-peer-id", HEX64(f->from), "bytes",
@@ -278,8 +278,8 @@ static void on_adopted(struct job *job)
 
 static void on_removed(struct job *job)
 {
-    struct fetch *f = step_of(job)->fetch;
-    f->peers->fetch = NULL;
+    struct snapshot_recv *f = step_of(job)->snapshot_recv;
+    f->peers->snapshot_recv = NULL;
     env_gauge(f->peers->env, snapshot_applying, 0);
     buf_fini(&f->waiting);
     buf_fini(&f->parts);
@@ -288,13 +288,13 @@ static void on_removed(struct job *job)
 }
 
 /* Parts without bytes do not fill a portion, but they do fill the window. */
-static bool has_portion(const struct fetch *f)
+static bool has_portion(const struct snapshot_recv *f)
 {
     return f->waiting.n >= f->portion_bytes || f->received.at == f->size ||
            f->received.at - f->writing.reached >= PORTION_BYTES_MAX;
 }
 
-static void write_more(struct fetch *f)
+static void write_more(struct snapshot_recv *f)
 {
     f->portion_bytes = portion_bytes(f);
     if (f->unwritten.n == 0 && has_portion(f)) {
@@ -309,7 +309,7 @@ static void write_more(struct fetch *f)
 }
 
 /* Writing stays one portion ahead: a sync takes along all that it finds. */
-static void store_more(struct fetch *f)
+static void store_more(struct snapshot_recv *f)
 {
     if (f->writing.busy)
         return;
@@ -322,7 +322,7 @@ static void store_more(struct fetch *f)
         write_more(f);
 }
 
-static void go_on(struct fetch *f)
+static void resume_receiving(struct snapshot_recv *f)
 {
     if (!f->over && !is_whole(f)) {
         store_more(f);
@@ -337,56 +337,56 @@ static void go_on(struct fetch *f)
         submit(&f->writing, adopt_file, on_adopted);
 }
 
-static void on_look(struct timer *t)
+static void on_poll(struct timer *t)
 {
-    struct fetch *f = CONTAINER_OF(t, struct fetch, look);
-    env_after(f->peers->env, t, FETCH_LOOK_MS * (uint64_t)NS_PER_MS);
-    if (quorum_applied(member_quorum(f->peers->opt.member)) >= f->lacked)
-        fetch_close(f); /* another leader's log has reached back */
-    else                /* also with a connection: nothing tells when its other end has gone */
-        ask(f);
+    struct snapshot_recv *f = CONTAINER_OF(t, struct snapshot_recv, poll);
+    env_after(f->peers->env, t, SNAPSHOT_RECV_POLL_MS * (uint64_t)NS_PER_MS);
+    if (consensus_applied(member_consensus(f->peers->opt.member)) >= f->lacked)
+        snapshot_recv_close(f); /* another leader's log has reached back */
+    else /* also with a connection: nothing tells when its other end has gone */
+        request_snapshot(f);
 }
 
-void fetch_begin(struct peers *p, uint64_t from, uint64_t index)
+void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index)
 {
-    if (p->fetch && p->fetch->from != from && !is_whole(p->fetch))
-        give_up(p->fetch, "the leader has changed");
+    if (p->snapshot_recv && p->snapshot_recv->from != from && !is_whole(p->snapshot_recv))
+        give_up(p->snapshot_recv, "the leader has changed");
     if (peers_is_fetching(p))
         return;
-    struct fetch *f = mem_alloc(sizeof(*f));
-    *f = (struct fetch){.peers = p, .from = from, .lacked = index, .look.fire = on_look};
-    f->writing.fetch = f->syncing.fetch = f;
+    struct snapshot_recv *f = mem_alloc(sizeof(*f));
+    *f = (struct snapshot_recv){.peers = p, .from = from, .lacked = index, .poll.fire = on_poll};
+    f->writing.snapshot_recv = f->syncing.snapshot_recv = f;
     f->path = mem_printf("%s-state", p->opt.spool);
     f->began_ns = env_now_ns(p->env);
-    p->fetch = f;
+    p->snapshot_recv = f;
     env_gauge(p->env, snapshot_applying, 1);
-    ask(f);
-    env_after(p->env, &f->look, FETCH_LOOK_MS * (uint64_t)NS_PER_MS);
+    request_snapshot(f);
+    env_after(p->env, &f->poll, SNAPSHOT_RECV_POLL_MS * (uint64_t)NS_PER_MS);
     log_info(p->env->log, "peer.state_asked", "remote-peer-id", HEX64(from), "index", U64(index),
              "why", STR("the leader has already discarded the log entries that this member needs"));
 }
 
-void fetch_close(struct fetch *f)
+void snapshot_recv_close(struct snapshot_recv *f)
 {
     if (!f)
         return;
     f->over = true;
-    go_on(f);
+    resume_receiving(f);
 }
 
-void fetch_decline(struct fetch *f)
+void snapshot_recv_decline(struct snapshot_recv *f)
 {
     f->here = false;
-    fetch_close(f);
+    snapshot_recv_close(f);
 }
 
-void fetch_again(struct fetch *f, uint64_t member)
+void snapshot_recv_reconnected(struct snapshot_recv *f, uint64_t member)
 {
-    if (awaits(f, member) && !f->inlet)
-        ask(f);
+    if (awaits(f, member) && !f->receiver)
+        request_snapshot(f);
 }
 
-static enum rc take_image(struct fetch *f, struct inlet *inlet, struct slice message)
+static enum rc take_image(struct snapshot_recv *f, struct receiver *receiver, struct slice message)
 {
     struct rd r = {.in = message};
     unsigned kind = rd_u8(&r);
@@ -399,15 +399,15 @@ static enum rc take_image(struct fetch *f, struct inlet *inlet, struct slice mes
         f->number = number;
         f->size = size;
     }
-    f->inlet = inlet;
+    f->receiver = receiver;
     if (f->number != number)
         give_up(f, "the leader no longer has the snapshot that it started to send");
     else
-        tell_progress(f);
+        send_progress(f);
     return RC_OK;
 }
 
-static enum rc take_part(struct fetch *f, struct slice message)
+static enum rc take_part(struct snapshot_recv *f, struct slice message)
 {
     struct rd r = {.in = message};
     unsigned kind = rd_u8(&r);
@@ -419,23 +419,24 @@ static enum rc take_part(struct fetch *f, struct slice message)
         return RC_MALFORMED;
     if (at >= f->syncing.reached + TRANSFER_WINDOW_BYTES)
         return RC_LIMIT;
-    f->received = (struct transfer_place){at + n, crc};
+    f->received = (struct transfer_position){at + n, crc};
     buf_append_u32(&f->waiting, (uint32_t)message.n);
     buf_append_slice(&f->waiting, message);
-    go_on(f);
+    resume_receiving(f);
     return RC_OK;
 }
 
-enum rc fetch_receive(struct fetch *f, struct inlet *inlet, uint64_t from, struct slice message)
+enum rc snapshot_recv_message(struct snapshot_recv *f, struct receiver *receiver, uint64_t from,
+                              struct slice message)
 {
     if (awaits(f, from))
-        return f->inlet == inlet ? take_part(f, message) : take_image(f, inlet, message);
-    say_enough(inlet);
+        return f->receiver == receiver ? take_part(f, message) : take_image(f, receiver, message);
+    send_enough(receiver);
     return RC_CLOSED;
 }
 
-void fetch_disconnected(struct fetch *f, const struct inlet *inlet)
+void snapshot_recv_disconnected(struct snapshot_recv *f, const struct receiver *receiver)
 {
-    if (f && f->inlet == inlet)
-        f->inlet = NULL;
+    if (f && f->receiver == receiver)
+        f->receiver = NULL;
 }

@@ -9,32 +9,34 @@
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define FETCH_LOOK_MS 3000u  /* then it is asked for again, if it is still needed */
-#define FETCH_REST_MS 60000u /* at most, after one that was of no use here, as on a full disk */
+#define SNAPSHOT_RECV_POLL_MS 3000u /* then it is asked for again, if it is still needed */
+#define SNAPSHOT_RECV_BACKOFF_MS                                                                   \
+    60000u /* at most, after one that was of no use here, as on a full disk */
 
 /* Whoever else syncs on that disk waits for a portion, so it is small. But where a sync takes long
  * by itself, small ones would never end: the first syncs are timed, and later portions have so many
  * bytes for each millisecond that the quickest took. */
-#define FETCH_PORTION_BYTES (256u << 10)
-#define FETCH_SYNCS_TIMED   8u
+#define SNAPSHOT_RECV_PORTION_BYTES (256u << 10)
+#define SNAPSHOT_RECV_SYNCS_TIMED   8u
 
-struct fetch;
-struct inlet;
+struct snapshot_recv;
+struct receiver;
 struct peers;
 
 /* Get the state of that member, which leads, up to this entry at least: p->fetch is there until
  * that is over. If one is there already, it goes on; or ends, if it is from another member. */
-void fetch_begin(struct peers *p, uint64_t from, uint64_t index);
+void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index);
 /* It is gone once QUEUE_POOL is drained. NULL is fine. */
-void fetch_close(struct fetch *f);
-void fetch_decline(struct fetch *f); /* the same, with the file that on_state has got */
+void snapshot_recv_close(struct snapshot_recv *f);
+void snapshot_recv_decline(
+    struct snapshot_recv *f); /* the same, with the file that on_state has got */
 
 /* A link to that member has begun: what was asked before is lost. NULL is fine, … */
-void fetch_again(struct fetch *f, uint64_t member);
+void snapshot_recv_reconnected(struct snapshot_recv *f, uint64_t member);
 
 /* … and here: from a connection for a state. RC_CLOSED: none is wanted from there. */
-MUST_USE enum rc fetch_receive(struct fetch *f, struct inlet *inlet, uint64_t from,
-                               struct slice message);
-void fetch_disconnected(struct fetch *f, const struct inlet *inlet);
+MUST_USE enum rc snapshot_recv_message(struct snapshot_recv *f, struct receiver *receiver,
+                                       uint64_t from, struct slice message);
+void snapshot_recv_disconnected(struct snapshot_recv *f, const struct receiver *receiver);
 
 #endif

@@ -12,22 +12,22 @@
 #define LATE_NS     (20 * (uint64_t)NS_PER_MS) /* so much of its time may be used later */
 
 /* Of the present connection. */
-enum source_state {
-    SOURCE_OPENS, /* there can be none yet */
-    SOURCE_WAITS, /* to hear how much the member has */
-    SOURCE_SEEKS, /* it has heard, and what was read before is of no use */
-    SOURCE_SENDS,
+enum send_state {
+    SEND_OPENING, /* there can be none yet */
+    SEND_WAITING, /* to hear how much the member has */
+    SEND_SEEKING, /* it has heard, and what was read before is of no use */
+    SEND_ACTIVE,
 };
 
-struct source {
+struct snapshot_send {
     struct list link; /* in peers.sources */
     struct peers *peers;
     uint64_t to;
     uint64_t number; /* of the image; never used again */
-    struct outlet *outlet;
-    enum source_state state;
+    struct sender *sender;
+    enum send_state state;
     bool used; /* the member has heard of the image */
-    struct transfer_place wanted;
+    struct transfer_position wanted;
     uint64_t durable; /* bytes that the member has confirmed */
     uint64_t next_ns; /* when more may go, at the limited rate */
     struct timer pace;
@@ -38,20 +38,20 @@ struct source {
     struct job job;
     struct image *image;
     uint64_t size;
-    struct transfer_place next;
+    struct transfer_position next;
     uint64_t until; /* no part is read that begins here, or later */
     struct buf out; /* whole messages */
     enum rc rc;
 };
 
-static void go_on(struct source *s);
+static void resume_sending(struct snapshot_send *s);
 
-static void end(struct source *s)
+static void end_transfer(struct snapshot_send *s)
 {
     struct peers *p = s->peers;
-    if (s->outlet)
-        outlet_close(s->outlet);
-    s->outlet = NULL;
+    if (s->sender)
+        sender_close(s->sender);
+    s->sender = NULL;
     s->over = true;
     timer_stop(p->env->timers, &s->pace);
     timer_stop(p->env->timers, &s->unused);
@@ -65,22 +65,22 @@ static void end(struct source *s)
 }
 
 /* The member will need the entries that follow the image. */
-static void keep(struct source *s)
+static void extend_idle_timeout(struct snapshot_send *s)
 {
-    env_after(s->peers->env, &s->unused, SOURCE_KEPT_MS * (uint64_t)NS_PER_MS);
-    member_keep_log(s->peers->opt.member, SOURCE_KEPT_MS * (uint64_t)NS_PER_MS);
+    env_after(s->peers->env, &s->unused, SNAPSHOT_SEND_IDLE_MS * (uint64_t)NS_PER_MS);
+    member_keep_log(s->peers->opt.member, SNAPSHOT_SEND_IDLE_MS * (uint64_t)NS_PER_MS);
 }
 
 /* ---- In a worker ---- */
 
 static void open_image(struct job *job)
 {
-    struct source *s = CONTAINER_OF(job, struct source, job);
+    struct snapshot_send *s = CONTAINER_OF(job, struct snapshot_send, job);
     const struct peers_options *opt = &s->peers->opt;
     s->rc = opt->images->open(opt->storage, &s->image, &s->size);
 }
 
-static enum rc read_part(struct source *s)
+static enum rc read_part(struct snapshot_send *s)
 {
     size_t n = transfer_part_bytes(s->size, s->next.at);
     size_t begun = frame_begin(&s->out);
@@ -102,7 +102,7 @@ static enum rc read_part(struct source *s)
 
 static void read_parts(struct job *job)
 {
-    struct source *s = CONTAINER_OF(job, struct source, job);
+    struct snapshot_send *s = CONTAINER_OF(job, struct snapshot_send, job);
     while (s->rc == RC_OK && s->next.at < s->until)
         s->rc = read_part(s);
 }
@@ -111,36 +111,36 @@ static void read_parts(struct job *job)
 
 static void on_done(struct job *job)
 {
-    struct source *s = CONTAINER_OF(job, struct source, job);
+    struct snapshot_send *s = CONTAINER_OF(job, struct snapshot_send, job);
     struct peers *p = s->peers;
     s->busy = false;
-    if (s->rc != RC_OK && s->rc != p->source_rc) /* the member asks again and again */
+    if (s->rc != RC_OK && s->rc != p->snapshot_send_rc) /* the member asks again and again */
         log_warn(p->env->log, "peer.state_not_sent", "remote-peer-id", HEX64(s->to), "why",
                  STR(s->rc == RC_NO_SPACE ? "the disk is nearly full" : rc_text(s->rc)), "effect",
                  STR("the follower cannot catch up until a snapshot can be sent"));
-    p->source_rc = s->rc;
+    p->snapshot_send_rc = s->rc;
     if (s->over || s->rc != RC_OK || member_has_left(p->opt.member, s->to)) {
-        end(s);
+        end_transfer(s);
         return;
     }
-    if (s->state == SOURCE_OPENS) {
-        s->state = SOURCE_WAITS;
-        p->seen = UINT64_MAX; /* for sources_locate */
+    if (s->state == SEND_OPENING) {
+        s->state = SEND_WAITING;
+        p->seen = UINT64_MAX; /* for snapshot_send_set_urls */
     }
-    keep(s);
-    go_on(s);
+    extend_idle_timeout(s);
+    resume_sending(s);
 }
 
-static void submit(struct source *s, void (*run)(struct job *job))
+static void submit(struct snapshot_send *s, void (*run)(struct job *job))
 {
     s->busy = true;
     s->job = (struct job){.run = run, .done = on_done};
     worker_submit(s->peers->env->workers, QUEUE_POOL, &s->job);
 }
 
-static void seek(struct source *s)
+static void seek(struct snapshot_send *s)
 {
-    s->state = SOURCE_SENDS;
+    s->state = SEND_ACTIVE;
     s->next = s->wanted;
     buf_clear(&s->out);
     log_info(s->peers->env->log, "peer.sending_state", "remote-peer-id", HEX64(s->to), "bytes",
@@ -152,7 +152,7 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-static void read_more(struct source *s)
+static void read_more(struct snapshot_send *s)
 {
     uint64_t rate = s->peers->opt.rate;
     uint64_t batch = rate > 0 ? least(rate, BATCH_BYTES) : BATCH_BYTES;
@@ -161,15 +161,15 @@ static void read_more(struct source *s)
         submit(s, read_parts);
 }
 
-static void go_on(struct source *s)
+static void resume_sending(struct snapshot_send *s)
 {
     struct env *env = s->peers->env;
-    if (s->busy || s->state == SOURCE_WAITS)
+    if (s->busy || s->state == SEND_WAITING)
         return;
-    if (s->state == SOURCE_SEEKS)
+    if (s->state == SEND_SEEKING)
         seek(s);
     if (s->out.n > 0)
-        outlet_wake(s->outlet);
+        sender_wake(s->sender);
     else if (env_now_ns(env) < s->next_ns)
         timer_start(env->timers, &s->pace, s->next_ns);
     else
@@ -178,84 +178,85 @@ static void go_on(struct source *s)
 
 static void on_pace(struct timer *t)
 {
-    go_on(CONTAINER_OF(t, struct source, pace));
+    resume_sending(CONTAINER_OF(t, struct snapshot_send, pace));
 }
 
 static void on_unused(struct timer *t)
 {
-    end(CONTAINER_OF(t, struct source, unused));
+    end_transfer(CONTAINER_OF(t, struct snapshot_send, unused));
 }
 
 static void begin(struct peers *p, uint64_t to)
 {
     size_t n = 0;
-    list_each (item, &p->sources)
+    list_each (item, &p->snapshot_sends)
         n++;
-    if (n == SOURCES_MAX)
+    if (n == SNAPSHOT_SENDS_MAX)
         return;
-    struct source *s = mem_alloc(sizeof(*s));
-    *s = (struct source){.peers = p, .to = to, .pace.fire = on_pace, .unused.fire = on_unused};
+    struct snapshot_send *s = mem_alloc(sizeof(*s));
+    *s = (struct snapshot_send){
+        .peers = p, .to = to, .pace.fire = on_pace, .unused.fire = on_unused};
     s->number = rng_u64(p->env->rng) | 1;
-    list_add_tail(&p->sources, &s->link);
+    list_add_tail(&p->snapshot_sends, &s->link);
     submit(s, open_image);
 }
 
-static struct source *of_member(const struct peers *p, uint64_t to)
+static struct snapshot_send *find_transfer(const struct peers *p, uint64_t to)
 {
-    list_each (item, &p->sources) {
-        struct source *s = CONTAINER_OF(item, struct source, link);
+    list_each (item, &p->snapshot_sends) {
+        struct snapshot_send *s = CONTAINER_OF(item, struct snapshot_send, link);
         if (s->to == to && !s->over)
             return s;
     }
     return NULL;
 }
 
-enum rc sources_asked(struct peers *p, uint64_t from, struct slice message)
+enum rc snapshot_send_requested(struct peers *p, uint64_t from, struct slice message)
 {
     struct rd r = {.in = slice_skip(message, 1)};
     uint64_t number = rd_u64(&r);
     if (rd_done(&r) != RC_OK)
         return RC_MALFORMED;
-    struct source *s = of_member(p, from);
+    struct snapshot_send *s = find_transfer(p, from);
     if (s && (s->number == number || !s->used))
         return RC_OK;
     if (s) /* the member begins anew, and may as well have the newest */
-        end(s);
+        end_transfer(s);
     begin(p, from);
     return RC_OK;
 }
 
-void sources_locate(struct peers *p, uint64_t id, const char *urls)
+void snapshot_send_set_urls(struct peers *p, uint64_t id, const char *urls)
 {
-    struct source *s = of_member(p, id);
-    if (s && s->outlet)
-        outlet_move(s->outlet, urls);
-    else if (s && s->state != SOURCE_OPENS)
-        s->outlet = outlet_for_state(p, id, urls, s);
+    struct snapshot_send *s = find_transfer(p, id);
+    if (s && s->sender)
+        sender_set_urls(s->sender, urls);
+    else if (s && s->state != SEND_OPENING)
+        s->sender = sender_new_for_snapshot(p, id, urls, s);
 }
 
-void sources_close(struct peers *p)
+void snapshot_send_close_all(struct peers *p)
 {
-    for (struct list *item = p->sources.next; item != &p->sources;) {
-        struct source *s = CONTAINER_OF(item, struct source, link);
+    for (struct list *item = p->snapshot_sends.next; item != &p->snapshot_sends;) {
+        struct snapshot_send *s = CONTAINER_OF(item, struct snapshot_send, link);
         item = item->next;
-        end(s);
+        end_transfer(s);
     }
 }
 
 /* ---- Its connection ---- */
 
-void source_connected(struct source *s)
+void snapshot_send_connected(struct snapshot_send *s)
 {
     AUTO(buf_fini) struct buf message = {0};
     buf_append_u8(&message, TRANSFER_IMAGE);
     buf_append_u64(&message, s->number);
     buf_append_u64(&message, s->size);
-    outlet_say(s->outlet, buf_slice(&message));
-    s->state = SOURCE_WAITS;
+    sender_send(s->sender, buf_slice(&message));
+    s->state = SEND_WAITING;
 }
 
-enum rc source_receive(struct source *s, struct slice message)
+enum rc snapshot_send_receive(struct snapshot_send *s, struct slice message)
 {
     struct rd r = {.in = message};
     unsigned kind = rd_u8(&r);
@@ -263,7 +264,7 @@ enum rc source_receive(struct source *s, struct slice message)
         if (s->used && !s->busy && s->next.at == s->size)
             log_info(s->peers->env->log, "sent database snapshot", "to", HEX64(s->to), "bytes",
                      U64(s->size));
-        end(s);
+        end_transfer(s);
         return RC_OK;
     }
     uint64_t at = rd_u64(&r);
@@ -273,20 +274,20 @@ enum rc source_receive(struct source *s, struct slice message)
         return RC_MALFORMED;
     s->used = true;
     s->durable = durable;
-    if (s->state == SOURCE_WAITS) {
-        s->state = SOURCE_SEEKS;
-        s->wanted = (struct transfer_place){at, crc};
+    if (s->state == SEND_WAITING) {
+        s->state = SEND_SEEKING;
+        s->wanted = (struct transfer_position){at, crc};
     }
-    go_on(s);
+    resume_sending(s);
     return RC_OK;
 }
 
-bool source_has_output(const struct source *s)
+bool snapshot_send_has_output(const struct snapshot_send *s)
 {
-    return s->state == SOURCE_SENDS && !s->busy && s->out.n > 0;
+    return s->state == SEND_ACTIVE && !s->busy && s->out.n > 0;
 }
 
-void source_emit(struct source *s, struct buf *out)
+void snapshot_send_emit(struct snapshot_send *s, struct buf *out)
 {
     uint64_t rate = s->peers->opt.rate;
     uint64_t now = env_now_ns(s->peers->env);
@@ -295,5 +296,5 @@ void source_emit(struct source *s, struct buf *out)
     s->next_ns += rate > 0 ? s->out.n * NS_PER_S / rate : 0;
     buf_append_slice(out, buf_slice(&s->out));
     buf_clear(&s->out);
-    go_on(s);
+    resume_sending(s);
 }

@@ -9,23 +9,23 @@
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define SOURCES_MAX    4u     /* at once */
-#define SOURCE_KEPT_MS 60000u /* when its member takes nothing any more */
+#define SNAPSHOT_SENDS_MAX    4u     /* at once */
+#define SNAPSHOT_SEND_IDLE_MS 60000u /* when its member takes nothing any more */
 
 struct peers;
-struct source;
+struct snapshot_send;
 
 /* That member has said TRANSFER_ASK. If nothing comes of it, it asks again. */
-MUST_USE enum rc sources_asked(struct peers *p, uint64_t from, struct slice message);
+MUST_USE enum rc snapshot_send_requested(struct peers *p, uint64_t from, struct slice message);
 /* That member is at these URLs. */
-void sources_locate(struct peers *p, uint64_t id, const char *urls);
+void snapshot_send_set_urls(struct peers *p, uint64_t id, const char *urls);
 /* End all. They are gone once QUEUE_POOL is drained. */
-void sources_close(struct peers *p);
+void snapshot_send_close_all(struct peers *p);
 
 /* For its outlet. */
-void source_connected(struct source *s);
-MUST_USE enum rc source_receive(struct source *s, struct slice message);
-bool source_has_output(const struct source *s);
-void source_emit(struct source *s, struct buf *out); /* only if it has */
+void snapshot_send_connected(struct snapshot_send *s);
+MUST_USE enum rc snapshot_send_receive(struct snapshot_send *s, struct slice message);
+bool snapshot_send_has_output(const struct snapshot_send *s);
+void snapshot_send_emit(struct snapshot_send *s, struct buf *out); /* only if it has */
 
 #endif

@@ -5,21 +5,21 @@
 
 #include <stdlib.h>
 
-struct fork {
+struct peer_sniff {
     struct layer layer;
-    struct fork_options opt;
+    struct peer_sniff_options opt;
     struct layer *above; /* NULL: not decided yet */
     uint8_t first[PEER_PREFACE_BYTES];
     size_t n; /* of them that have come */
     struct timer deadline;
 };
 
-static struct fork *of(struct layer *l)
+static struct peer_sniff *sniff_of(struct layer *l)
 {
-    return CONTAINER_OF(l, struct fork, layer);
+    return CONTAINER_OF(l, struct peer_sniff, layer);
 }
 
-static enum rc decide(struct fork *f, bool member)
+static enum rc decide(struct peer_sniff *f, bool member)
 {
     timer_stop(f->opt.env->timers, &f->deadline);
     f->above = f->opt.next(f->opt.arg, member);
@@ -34,9 +34,9 @@ static enum rc decide(struct fork *f, bool member)
     return rc;
 }
 
-static enum rc fork_feed(struct layer *l, struct slice in)
+static enum rc sniff_feed(struct layer *l, struct slice in)
 {
-    struct fork *f = of(l);
+    struct peer_sniff *f = sniff_of(l);
     enum rc rc = RC_OK;
     while (!f->above && in.n > 0 && rc == RC_OK) {
         if (in.p[0] != (uint8_t)PEER_PREFACE[f->n]) {
@@ -51,21 +51,22 @@ static enum rc fork_feed(struct layer *l, struct slice in)
     return rc == RC_OK && f->above && in.n > 0 ? f->above->ops->feed(f->above, in) : rc;
 }
 
-static enum rc fork_emit(struct layer *l, struct buf *out, size_t max)
+static enum rc sniff_emit(struct layer *l, struct buf *out, size_t max)
 {
-    const struct fork *f = of(l);
+    const struct peer_sniff *f = sniff_of(l);
     return f->above ? f->above->ops->emit(f->above, out, max) : RC_OK;
 }
 
-static bool fork_pending(const struct layer *l)
+static bool sniff_pending(const struct layer *l)
 {
-    const struct fork *f = (const void *)((const char *)l - offsetof(struct fork, layer));
+    const struct peer_sniff *f =
+        (const void *)((const char *)l - offsetof(struct peer_sniff, layer));
     return f->above && f->above->ops->pending(f->above);
 }
 
-static void fork_close(struct layer *l, enum rc why)
+static void sniff_close(struct layer *l, enum rc why)
 {
-    struct fork *f = of(l);
+    struct peer_sniff *f = sniff_of(l);
     timer_stop(f->opt.env->timers, &f->deadline);
     if (f->above)
         f->above->ops->close(f->above, why);
@@ -75,15 +76,15 @@ static void fork_close(struct layer *l, enum rc why)
 
 static void on_deadline(struct timer *t)
 {
-    struct fork *f = CONTAINER_OF(t, struct fork, deadline);
+    struct peer_sniff *f = CONTAINER_OF(t, struct peer_sniff, deadline);
     f->layer.below->finish(f->layer.below);
 }
 
-struct layer *fork_new(const struct fork_options *opt)
+struct layer *peer_sniff_new(const struct peer_sniff_options *opt)
 {
-    static const struct layer_ops ops = {fork_feed, fork_emit, fork_pending, fork_close, NULL};
-    struct fork *f = mem_zalloc(sizeof(*f));
-    *f = (struct fork){.layer.ops = &ops, .opt = *opt, .deadline.fire = on_deadline};
+    static const struct layer_ops ops = {sniff_feed, sniff_emit, sniff_pending, sniff_close, NULL};
+    struct peer_sniff *f = mem_zalloc(sizeof(*f));
+    *f = (struct peer_sniff){.layer.ops = &ops, .opt = *opt, .deadline.fire = on_deadline};
     env_after(opt->env, &f->deadline, PEER_SILENT_MS * (uint64_t)NS_PER_MS);
     return &f->layer;
 }

@@ -8,7 +8,7 @@
 #include "core/env/env.h"
 #include "core/env/layer.h"
 
-struct fork_options {
+struct peer_sniff_options {
     void *arg;
     /* The layer for a member, or for others. NULL ends the connection. */
     struct layer *(*next)(void *arg, bool member);
@@ -16,6 +16,6 @@ struct fork_options {
     struct env *env;             /* for PEER_SILENT_MS */
 };
 
-struct layer *fork_new(const struct fork_options *opt);
+struct layer *peer_sniff_new(const struct peer_sniff_options *opt);
 
 #endif

@@ -12,17 +12,17 @@ static const struct metric_bucket rtt_bounds[] = {
     {0.4096, "0.4096"}, {0.8192, "0.8192"}, {1.6384, "1.6384"}, {3.2768, "3.2768"}};
 static const struct metric_buckets rtt_buckets = {rtt_bounds, ARRAY_LEN(rtt_bounds)};
 
-struct tally *tally_of(struct tallies *t, uint64_t id)
+struct peer_stats *peer_stats_of(struct peer_stats_table *t, uint64_t id)
 {
     size_t i = 0;
     while (i < t->n && t->v[i].id != id)
         i++;
-    if (i == TALLIES_MAX) {
+    if (i == PEER_STATS_MAX) {
         t->rest.rtt.buckets = &rtt_buckets;
         return &t->rest;
     }
     if (i == t->n)
-        t->v[t->n++] = (struct tally){.id = id, .rtt.buckets = &rtt_buckets};
+        t->v[t->n++] = (struct peer_stats){.id = id, .rtt.buckets = &rtt_buckets};
     return &t->v[i];
 }
 
@@ -33,16 +33,17 @@ static const struct family {
     size_t value; /* offset in struct tally */
 } families[] = {
     {"etcd_network_peer_sent_bytes_total", "To", "The total number of bytes sent to peers.",
-     offsetof(struct tally, sent)},
+     offsetof(struct peer_stats, sent)},
     {"etcd_network_peer_received_bytes_total", "From",
-     "The total number of bytes received from peers.", offsetof(struct tally, received)},
+     "The total number of bytes received from peers.", offsetof(struct peer_stats, received)},
     {"etcd_network_peer_sent_failures_total", "To", "The total number of send failures from peers.",
-     offsetof(struct tally, send_failures)},
+     offsetof(struct peer_stats, send_failures)},
     {"etcd_network_peer_received_failures_total", "From",
-     "The total number of receive failures from peers.", offsetof(struct tally, receive_failures)},
+     "The total number of receive failures from peers.",
+     offsetof(struct peer_stats, receive_failures)},
 };
 
-static void print_family(const struct tallies *t, const struct family *f, struct buf *out)
+static void print_family(const struct peer_stats_table *t, const struct family *f, struct buf *out)
 {
     metric_family(out, f->name, METRIC_COUNTER, f->help);
     for (size_t i = 0; i < t->n; i++) {
@@ -54,7 +55,7 @@ static void print_family(const struct tallies *t, const struct family *f, struct
     }
 }
 
-static void print_connections(const struct tallies *t, uint64_t self, struct buf *out)
+static void print_connections(const struct peer_stats_table *t, uint64_t self, struct buf *out)
 {
     static const char active[] = "etcd_network_active_peers";
     static const char lost[] = "etcd_network_disconnected_peers_total";
@@ -73,7 +74,7 @@ static void print_connections(const struct tallies *t, uint64_t self, struct buf
     }
 }
 
-void tallies_print(const struct tallies *t, uint64_t self, struct buf *out)
+void peer_stats_print(const struct peer_stats_table *t, uint64_t self, struct buf *out)
 {
     static const char rtt[] = "etcd_network_peer_round_trip_time_seconds";
     if (t->n == 0)

@@ -5,9 +5,9 @@
 
 #include "core/base/metric.h"
 
-#define TALLIES_MAX 64u
+#define PEER_STATS_MAX 64u
 
-struct tally {
+struct peer_stats {
     uint64_t id;
     uint64_t sent, received; /* bytes */
     uint64_t send_failures, receive_failures;
@@ -16,13 +16,13 @@ struct tally {
     struct metric_histogram rtt;
 };
 
-struct tallies {
-    struct tally v[TALLIES_MAX];
+struct peer_stats_table {
+    struct peer_stats v[PEER_STATS_MAX];
     size_t n;
-    struct tally rest; /* of members beyond that */
+    struct peer_stats rest; /* of members beyond that */
 };
 
-struct tally *tally_of(struct tallies *t, uint64_t id);
-void tallies_print(const struct tallies *t, uint64_t self, struct buf *out);
+struct peer_stats *peer_stats_of(struct peer_stats_table *t, uint64_t id);
+void peer_stats_print(const struct peer_stats_table *t, uint64_t self, struct buf *out);
 
 #endif

@@ -25,7 +25,7 @@ enum transfer_kind {
 };
 
 /* How far it has come. */
-struct transfer_place {
+struct transfer_position {
     uint64_t at;
     uint32_t crc; /* of all parts before */
 };

@@ -45,7 +45,7 @@ static void remember_members(struct cluster_log *c, const struct members *ms)
 #define log_change(c, event, ...)                                                                  \
     log_info((c)->log, event, "cluster-id", HEX64(member_identity((c)->member).cluster),           \
              "local-member-id", HEX64(self(c)), "term",                                            \
-             U64(quorum_term(member_quorum((c)->member))), __VA_ARGS__)
+             U64(consensus_term(member_consensus((c)->member))), __VA_ARGS__)
 
 static void log_present(const struct cluster_log *c, const struct pb_member *m)
 {
@@ -70,8 +70,8 @@ static void log_members(struct cluster_log *c, const struct members *ms)
             log_change(c, "removed member", "removed-remote-peer-id", HEX64(c->members[i].id),
                        "removed-remote-peer-urls", STR(c->members[i].urls));
     /* A single member is only recorded with the first change, but it is not added then. */
-    bool alone = c->members_n == 0 && quorum_address(member_quorum(c->member), self(c)) &&
-                 quorum_majority(member_quorum(c->member)).voters == 1;
+    bool alone = c->members_n == 0 && consensus_address(member_consensus(c->member), self(c)) &&
+                 consensus_quorum(member_consensus(c->member)).voters == 1;
     for (size_t i = 0; i < ms->n; i++)
         if (!alone || ms->v[i]->m.id != self(c))
             log_present(c, &ms->v[i]->m);
@@ -96,56 +96,56 @@ static void on_applied(struct member_observer *o, struct state *s, const struct 
 
 /* ---- Leaders ---- */
 
-static const char *why_lost(const struct cluster_log *c, const struct quorum *q)
+static const char *why_lost(const struct cluster_log *c, const struct consensus *q)
 {
-    if (c->transferee != 0 || quorum_transfer_term(q) > c->term)
+    if (c->transferee != 0 || consensus_transfer_term(q) > c->term)
         return why_transfer;
     if (members_was_removed(state_members(member_state(c->member)), c->leader))
         return "the leader was removed from the cluster";
     if (!member_reaches(c->member, c->leader))
         return "the connection to the leader was lost";
-    if (quorum_term(q) > c->term && quorum_leader(q) != self(c))
+    if (consensus_term(q) > c->term && consensus_leader(q) != self(c))
         return "another member started an election";
     return c->leader == self(c) ? "the old leader lost contact with a quorum"
                                 : "no heartbeat came from the leader within the election timeout";
 }
 
 /* "what" has the words of etcd's Raft library, which operators and scripts search for. */
-static void log_lost(struct cluster_log *c, const struct quorum *q)
+static void log_lost(struct cluster_log *c, const struct consensus *q)
 {
     char what[96];
     c->why_lost = why_lost(c, q);
     snprintf(what, sizeof(what), "raft.node: %" PRIx64 " lost leader %" PRIx64 " at term %" PRIu64,
-             self(c), c->leader, quorum_term(q));
+             self(c), c->leader, consensus_term(q));
     LOG_AT(c->log, c->why_lost == why_transfer ? LOG_INFO : LOG_WARN, "cluster.leader_lost", "term",
-           U64(quorum_term(q)), "old-leader", HEX64(c->leader), "old-leader-name",
+           U64(consensus_term(q)), "old-leader", HEX64(c->leader), "old-leader-name",
            BYTES(name_of(c, c->leader)), "why", STR(c->why_lost), "what", STR(what), );
 }
 
-static void log_elected(const struct cluster_log *c, const struct quorum *q)
+static void log_elected(const struct cluster_log *c, const struct consensus *q)
 {
-    uint64_t leader = quorum_leader(q);
+    uint64_t leader = consensus_leader(q);
     char what[160];
     int n = snprintf(what, sizeof(what),
                      "raft.node: %" PRIx64 " elected leader %" PRIx64 " at term %" PRIu64, self(c),
-                     leader, quorum_term(q));
+                     leader, consensus_term(q));
     if (leader == self(c))
         snprintf(what + n, sizeof(what) - (size_t)n, "; %" PRIx64 " became leader at term %" PRIu64,
-                 leader, quorum_term(q));
+                 leader, consensus_term(q));
     const char *why = c->why_lost ? c->why_lost : "this member has started";
-    if (quorum_transfer_term(q) == quorum_term(q))
+    if (consensus_transfer_term(q) == consensus_term(q))
         why = why_transfer;
-    if (leader == c->last_leader && quorum_term(q) == c->led_term)
+    if (leader == c->last_leader && consensus_term(q) == c->led_term)
         why = "the leader is reachable again";
-    log_info(c->log, "cluster.leader_elected", "term", U64(quorum_term(q)), "old-leader",
+    log_info(c->log, "cluster.leader_elected", "term", U64(consensus_term(q)), "old-leader",
              HEX64(c->last_leader), "new-leader", HEX64(leader), "new-leader-name",
              BYTES(name_of(c, leader)), "why", STR(why), "what", STR(what));
 }
 
-static void log_transfer(struct cluster_log *c, const struct quorum *q)
+static void log_transfer(struct cluster_log *c, const struct consensus *q)
 {
-    uint64_t to = quorum_transferee(q);
-    uint64_t leader = quorum_leader(q);
+    uint64_t to = consensus_transferee(q);
+    uint64_t leader = consensus_leader(q);
     if (c->transferee != 0 && c->transferee != to && leader != 0) {
         if (leader == c->transferee)
             log_info(c->log, "leadership transfer finished", "local-member-id", HEX64(self(c)),
@@ -165,9 +165,9 @@ static void log_transfer(struct cluster_log *c, const struct quorum *q)
 
 void cluster_log_turn(struct cluster_log *c)
 {
-    const struct quorum *q = member_quorum(c->member);
-    uint64_t term = quorum_term(q);
-    uint64_t leader = quorum_leader(q);
+    const struct consensus *q = member_consensus(c->member);
+    uint64_t term = consensus_term(q);
+    uint64_t leader = consensus_leader(q);
     if (leader != c->leader || term != c->term) {
         if (c->leader != 0)
             log_lost(c, q);
@@ -199,7 +199,7 @@ void cluster_log_follow(struct cluster_log *c, struct member *member, struct log
     /* A member that was opened again has yet to hear from its leader, which is no loss. */
     c->leader = 0;
     c->why_lost = first ? NULL : "this member has installed the leader's snapshot";
-    c->term = quorum_term(member_quorum(member));
+    c->term = consensus_term(member_consensus(member));
     c->observer = (struct member_observer){.applied = on_applied};
     member_observe(member, &c->observer);
 }

@@ -94,9 +94,9 @@ static enum rc check_cluster(struct first *f, struct err *err)
 
 static bool is_single(const struct first *f, struct member *m)
 {
-    struct quorum_server servers[MEMBERS_MAX];
+    struct consensus_server servers[MEMBERS_MAX];
     return state_members(member_state(m))->n <= 1 &&
-           quorum_servers(member_quorum(m), servers, MEMBERS_MAX) == 1 &&
+           consensus_servers(member_consensus(m), servers, MEMBERS_MAX) == 1 &&
            servers[0].id == f->id->member_id;
 }
 

@@ -212,9 +212,9 @@ void first_fini(struct first *f)
 
 bool first_was_cut(const struct first *f, struct member *m)
 {
-    struct quorum_server voters[MEMBERS_MAX];
+    struct consensus_server voters[MEMBERS_MAX];
     return f->undiscovered && f->conf->initial_cluster_state == CONF_CLUSTER_NEW &&
-           quorum_servers(member_quorum(m), voters, MEMBERS_MAX) == 0;
+           consensus_servers(member_consensus(m), voters, MEMBERS_MAX) == 0;
 }
 
 enum rc first_resume(struct first *f, struct member_identity was, struct err *err)

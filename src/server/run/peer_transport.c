@@ -83,7 +83,7 @@ struct layer *others_accept(struct others *o, const struct http_peer *peer)
     *c = (struct caller){o, *peer, tls_certificate_keep(peer->certificate)};
     c->peer.certificate = NULL; /* these borrow for this call, and nobody asks for them here */
     c->peer.name = (struct slice){0};
-    return fork_new(&(struct fork_options){
+    return peer_sniff_new(&(struct peer_sniff_options){
         .arg = c, .next = on_known, .free_arg = on_gone, .env = io_loop_env(o->loop)});
 }
 

@@ -289,15 +289,16 @@ static enum rc open_member(struct server *s, struct err *err)
 /* The stored data decide who this member is, whatever the flags say. */
 static void settle_identity(struct server *s)
 {
-    const struct quorum *q = member_quorum(s->member);
+    const struct consensus *q = member_consensus(s->member);
     struct member_identity id = member_identity(s->member);
-    struct quorum_server voters[MEMBERS_MAX];
+    struct consensus_server voters[MEMBERS_MAX];
     size_t noted = state_members(member_state(s->member))->n;
     s->id.cluster_id = id.cluster;
     s->id.member_id = id.member;
     identity_set_address(&s->id, id.address);
-    identity_compare(&s->id, quorum_address(q, id.member),
-                     noted ? noted : quorum_servers(q, voters, MEMBERS_MAX), s->conf, s->env->log);
+    identity_compare(&s->id, consensus_address(q, id.member),
+                     noted ? noted : consensus_servers(q, voters, MEMBERS_MAX), s->conf,
+                     s->env->log);
 }
 
 static void write_metrics(void *arg, struct buf *out)
@@ -519,7 +520,7 @@ static enum rc run(void *arg, struct err *err)
 static bool follows(void *arg)
 {
     const struct server *s = arg;
-    return !quorum_is_leader(member_quorum(s->member));
+    return !consensus_is_leader(member_consensus(s->member));
 }
 
 static bool has_no_clients(void *arg)

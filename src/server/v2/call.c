@@ -53,8 +53,8 @@ static struct rpc_http_reply http_reply(const struct api *a, struct v2_reply *re
     if (reply->indexed)
         add_number(numbers, SLICE_LIT("x-etcd-index"), reply->index, 10);
     if (reply->raft) {
-        add_number(numbers, SLICE_LIT("x-raft-index"), quorum_committed(a->quorum), 10);
-        add_number(numbers, SLICE_LIT("x-raft-term"), quorum_term(a->quorum), 10);
+        add_number(numbers, SLICE_LIT("x-raft-index"), consensus_committed(a->consensus), 10);
+        add_number(numbers, SLICE_LIT("x-raft-term"), consensus_term(a->consensus), 10);
     }
     struct rpc_http_reply out = {.status = reply->status,
                                  .content_type = reply->type ? reply->type : "application/json",

@@ -82,7 +82,7 @@ static void tell_leader(struct v2_call *call)
     size_t n;
     const struct pb_member *members = api_members(call->api, &call->arena, &n);
     for (size_t i = 0; i < n; i++)
-        if (members[i].id == quorum_leader(call->api->quorum))
+        if (members[i].id == consensus_leader(call->api->consensus))
             append_member(&reply.body, &members[i], known_to(call) == API_MEMBERS_FULL);
     if (reply.body.n == 0) {
         refuse(call, 503, "During election");

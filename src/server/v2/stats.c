@@ -42,15 +42,15 @@ void v2_stats_self(struct v2_call *call)
                api_raft_state(a));
     v2_text_time(out, (int64_t)a->started.wall_ns);
     buf_append_str(out, ",\"leaderInfo\":{\"leader\":\"");
-    if (quorum_leader(a->quorum) != 0)
-        buf_printf(out, "%" PRIx64, quorum_leader(a->quorum));
+    if (consensus_leader(a->consensus) != 0)
+        buf_printf(out, "%" PRIx64, consensus_leader(a->consensus));
     buf_append_str(out, "\",\"uptime\":\"");
     append_uptime(out, now_ns - a->led.mono_ns);
     buf_append_str(out, "\",\"startTime\":");
     v2_text_time(out, (int64_t)a->led.wall_ns);
     buf_append_u8(out, '}');
-    append_flow(out, "recv", &quorum_traffic(a->quorum)->received, now_ns);
-    append_flow(out, "send", &quorum_traffic(a->quorum)->sent, now_ns);
+    append_flow(out, "recv", &consensus_traffic(a->consensus)->received, now_ns);
+    append_flow(out, "send", &consensus_traffic(a->consensus)->sent, now_ns);
     buf_append_u8(out, '}');
     v2_call_answer(call, &reply);
 }
@@ -71,7 +71,7 @@ void v2_stats_leader(struct v2_call *call)
     const struct api *a = call->api;
     if (!v2_members_may_know(call, API_MEMBERS_FULL))
         return;
-    if (!quorum_is_leader(a->quorum)) {
+    if (!consensus_is_leader(a->consensus)) {
         v2_call_refuse(call, 403, "not current leader", NULL, false);
         return;
     }
@@ -83,7 +83,8 @@ void v2_stats_leader(struct v2_call *call)
     for (size_t i = 0; i < n; i++) {
         if (members[i].id == a->opt.self.id)
             continue;
-        struct traffic_follower f = traffic_follower(quorum_traffic(a->quorum), members[i].id);
+        struct traffic_follower f =
+            traffic_follower(consensus_traffic(a->consensus), members[i].id);
         buf_append_str(&reply.body, comma);
         append_follower(&reply.body, &f);
         comma = ",";

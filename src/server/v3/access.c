@@ -183,7 +183,7 @@ bool access_allows_txn(struct api *a, struct rpc_call *call, const struct pb_txn
     struct auth_who who;
     enum etcd_error e = access_who(a, call, &who);
     if (e == ETCD_OK)
-        e = auth_judge_txn(a->state, &who, r, &why);
+        e = auth_authorize_txn(a->state, &who, r, &why);
     if (e == ETCD_OK && who.revision != 0 && who.revision != auth_revision(state_auth(a->state)))
         e = ETCD_AUTH_OLD_REVISION;
     if (e != ETCD_OK)
@@ -231,7 +231,7 @@ bool access_admit(void *arg, struct rpc_call *call, struct slice message)
     struct auth *auth = state_auth(a->state);
     struct auth_denial why = {0};
     struct auth_who who;
-    if (call->needs_leader && quorum_leader(a->quorum) == 0) {
+    if (call->needs_leader && consensus_leader(a->consensus) == 0) {
         rpc_fail_etcd(call, ETCD_NO_LEADER, api_explain_voters(a));
         return false;
     }

@@ -53,7 +53,7 @@ struct api *api_new(const struct api_options *opt)
     a->opt = *opt;
     a->member = opt->member;
     a->state = member_state(a->member);
-    a->quorum = member_quorum(a->member);
+    a->consensus = member_consensus(a->member);
     list_init(&a->defrags);
     list_init(&a->hashing);
     list_init(&a->moving);

@@ -92,7 +92,7 @@ struct api_options {
     unsigned bcrypt_cost;
     enum api_member_list member_list;
     uint64_t max_learners;             /* the most learners that can be added */
-    uint32_t election_ms;              /* 0: QUORUM_ELECTION_MS */
+    uint32_t election_ms;              /* 0: CONSENSUS_ELECTION_MS */
     bool peers_tls_only;               /* refuse to add or move a member to peer URLs without TLS */
     bool strict_reconfig;              /* refuse member changes that would lose the majority */
     void (*random)(void *p, size_t n); /* fit for secrets */

@@ -33,12 +33,12 @@ static void read_now(struct api *a, struct rpc_call *call, void *request)
     struct auth_who who;
     enum etcd_error e = access_who(a, call, &who);
     if (e == ETCD_OK)
-        e = auth_judge(a->state, &who, r->field, r->request, &why);
+        e = auth_authorize(a->state, &who, r->field, r->request, &why);
     if (e != ETCD_OK) {
         access_refuse(a, call, e, &why);
         return;
     }
-    struct state_reply reply = {.raft_term = quorum_term(a->quorum)};
+    struct state_reply reply = {.raft_term = consensus_term(a->consensus)};
     rpc_body_begin(&reply.body);
     state_read_auth(a->state, r->field, r->request, &reply);
     if (reply.error != ETCD_OK)

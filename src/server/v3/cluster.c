@@ -385,7 +385,7 @@ void serve_member_update(void *arg, struct rpc_call *call, struct slice message)
 #define READY_PERMILLE 900
 
 struct promotion {
-    struct member_ask ask;
+    struct leader_rpc ask;
     struct api *api;
     struct rpc_call *call;
     uint64_t id;
@@ -398,7 +398,7 @@ static void refuse_promotion(struct api *a, struct rpc_call *call, enum etcd_err
     rpc_fail_etcd(call, e, explain);
 }
 
-static void on_progress(struct member_ask *ask, enum rc rc, int64_t permille)
+static void on_progress(struct leader_rpc *ask, enum rc rc, int64_t permille)
 {
     struct promotion *p = CONTAINER_OF(ask, struct promotion, ask);
     struct pb_member member = {.id = p->id};
@@ -425,7 +425,7 @@ static void promote_now(struct api *a, struct rpc_call *call, void *request)
     }
     struct promotion *p = arena_alloc(&call->arena, sizeof(*p));
     *p = (struct promotion){.ask.done = on_progress, .api = a, .call = call, .id = r->id};
-    member_ask(a->member, MEMBER_PROGRESS, (int64_t)r->id, &p->ask);
+    leader_rpc(a->member, MEMBER_PROGRESS, (int64_t)r->id, &p->ask);
 }
 
 void serve_member_promote(void *arg, struct rpc_call *call, struct slice message)

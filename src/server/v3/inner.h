@@ -24,8 +24,8 @@ struct api {
     struct api_options opt;
     struct member *member;
     struct member_observer observer;
-    struct state *state;         /* the member's */
-    const struct quorum *quorum; /* the member's, for queries */
+    struct state *state;               /* the member's */
+    const struct consensus *consensus; /* the member's, for queries */
     struct rpc_server *rpc;
     struct rpc_server *peer_rpc;
     struct rpc_server *metrics_rpc; /* --listen-metrics-urls */

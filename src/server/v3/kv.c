@@ -240,7 +240,7 @@ static void read_txn_now(struct api *a, struct rpc_call *call, void *request)
         latency_read(a, &wire_methods[METHOD_TXN], begun_ns, false);
         return;
     }
-    struct state_reply reply = {.raft_term = quorum_term(a->quorum),
+    struct state_reply reply = {.raft_term = consensus_term(a->consensus),
                                 .room = api_reply_room(a),
                                 .skip_body = rpc_gone(call)};
     rpc_body_begin(&reply.body);
@@ -293,7 +293,7 @@ void serve_txn(void *arg, struct rpc_call *call, struct slice message)
     enum etcd_error e = check_txn(r, a->opt.txn_ops_max);
     if (e != ETCD_OK)
         rpc_fail_etcd(call, e, NULL);
-    else if (!work_is_bearable(state_kv(a->state), r))
+    else if (!work_is_within_limit(state_kv(a->state), r))
         rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
                       "the transaction would scan too many keys because its ranges overlap; split "
                       "the transaction, or set a limit on its ranges");

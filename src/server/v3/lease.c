@@ -54,13 +54,13 @@ void serve_lease_revoke(void *arg, struct rpc_call *call, struct slice message)
 
 /* What the leader knows is still to come; in its call's arena. */
 struct time_to_live {
-    struct member_ask ask;
+    struct leader_rpc ask;
     struct api *api;
     struct rpc_call *call;
     const struct pb_lease_time_to_live_request *request;
 };
 
-static void time_to_live_known(struct member_ask *ask, enum rc rc, int64_t left_ns)
+static void time_to_live_known(struct leader_rpc *ask, enum rc rc, int64_t left_ns)
 {
     struct time_to_live *t = CONTAINER_OF(ask, struct time_to_live, ask);
     const struct lease *l = leases_find(state_leases(t->api->state), t->request->id);
@@ -93,7 +93,7 @@ static void time_to_live_now(struct api *a, struct rpc_call *call, void *request
     struct time_to_live *t = arena_alloc(&call->arena, sizeof(*t));
     *t = (struct time_to_live){
         .ask = {.done = time_to_live_known}, .api = a, .call = call, .request = r};
-    member_ask(a->member, MEMBER_TIME_LEFT, r->id, &t->ask);
+    leader_rpc(a->member, MEMBER_TIME_LEFT, r->id, &t->ask);
 }
 
 void serve_lease_time_to_live(void *arg, struct rpc_call *call, struct slice message)
@@ -161,7 +161,7 @@ struct keeper {
     struct api *api;
     struct rpc_call *call;
     struct member_read leading; /* first it must be known which leases there are */
-    struct member_ask renewal;
+    struct leader_rpc renewal;
     struct pb_response_header header;
     int64_t id;
 };
@@ -179,7 +179,7 @@ static void fail(struct keeper *k, enum etcd_error e, const char *explain)
     rpc_fail_etcd(call, e, explain);
 }
 
-static void renewed(struct member_ask *ask, enum rc rc, int64_t ttl)
+static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)
 {
     struct keeper *k = CONTAINER_OF(ask, struct keeper, renewal);
     if (rc == RC_TIMEOUT) {
@@ -218,7 +218,7 @@ static void may_renew(struct member_read *r, enum rc rc)
     struct lease *l = leases_find(state_leases(k->api->state), k->id);
     enum etcd_error e = access_to_lease(k->api, k->call, AUTH_WRITE, l);
     if (e == ETCD_OK)
-        member_ask(k->api->member, MEMBER_RENEW, k->id, &k->renewal);
+        leader_rpc(k->api->member, MEMBER_RENEW, k->id, &k->renewal);
     else
         fail(k, e, NULL);
 }
@@ -261,7 +261,7 @@ static void keep_alive_closed(void *arg, struct rpc_call *call)
     struct keeper *k = call->user;
     (void)arg;
     member_read_cancel(&k->leading);
-    member_ask_cancel(&k->renewal);
+    leader_rpc_cancel(&k->renewal);
     forget(k);
 }
 

@@ -64,10 +64,10 @@ void serve_status(void *arg, struct rpc_call *call, struct slice message)
         .header = &header,
         .version = slice_str(a->opt.etcd_version),
         .db_size = (int64_t)sizes.file_bytes,
-        .leader = quorum_leader(a->quorum),
-        .raft_index = quorum_committed(a->quorum),
-        .raft_term = quorum_term(a->quorum),
-        .raft_applied_index = quorum_applied(a->quorum),
+        .leader = consensus_leader(a->consensus),
+        .raft_index = consensus_committed(a->consensus),
+        .raft_term = consensus_term(a->consensus),
+        .raft_applied_index = consensus_applied(a->consensus),
         .db_size_in_use = (int64_t)sizes.used_bytes,
         .storage_version = slice_str(api_cluster_version(a)),
         .db_size_quota = a->opt.quota_bytes,
@@ -216,7 +216,7 @@ static void on_move_look(struct timer *t)
 {
     struct move *m = CONTAINER_OF(t, struct move, look);
     const struct pb_move_leader_response out = {0};
-    bool leads = quorum_leader(m->api->quorum) == m->to;
+    bool leads = consensus_leader(m->api->consensus) == m->to;
     if (!leads && ++m->looks <= MOVE_LOOKS_MAX) {
         look_again(m);
         return;
@@ -237,7 +237,7 @@ void serve_move_leader(void *arg, struct rpc_call *call, struct slice message)
     struct move *m = arena_alloc(&call->arena, sizeof(*m));
     if (!api_decode(call, &wire_move_leader_request, message, &r))
         return;
-    if (!quorum_is_leader(a->quorum)) {
+    if (!consensus_is_leader(a->consensus)) {
         rpc_fail_etcd(call, ETCD_NOT_LEADER, NULL);
         return;
     }

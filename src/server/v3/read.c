@@ -13,7 +13,7 @@ struct read { /* in its call's arena */
 static void read_done(struct member_read *waiting, enum rc rc)
 {
     struct read *r = CONTAINER_OF(waiting, struct read, waiting);
-    bool leaderless = r->call->method->spec->leader && quorum_leader(r->api->quorum) == 0;
+    bool leaderless = r->call->method->spec->leader && consensus_leader(r->api->consensus) == 0;
     if (rc != RC_OK || r->call->method->spec->entry) /* Range and Txn count their own success */
         latency_read(r->api, r->call->method->spec, r->call->in.begun_ns, rc == RC_OK);
     if (rc == RC_OK)

@@ -19,9 +19,9 @@ bool readiness_allows(const struct api *a, bool local)
 
 bool readiness_is_founding(const struct api *a)
 {
-    const struct quorum *q = a->quorum;
-    return quorum_leader(q) == 0 && quorum_applied(q) <= FOUNDING_ENTRIES &&
-           quorum_configuration_index(q) == 1 && quorum_address(q, a->opt.self.id);
+    const struct consensus *q = a->consensus;
+    return consensus_leader(q) == 0 && consensus_applied(q) <= FOUNDING_ENTRIES &&
+           consensus_configuration_index(q) == 1 && consensus_address(q, a->opt.self.id);
 }
 
 static bool is_method(const struct rpc_call *call, enum wire_method_id id)
@@ -73,7 +73,7 @@ const char *readiness_explain(struct api *a)
 {
     if (*member_conflict(a->member))
         return member_conflict(a->member);
-    const char *voters = quorum_leader(a->quorum) == 0 ? api_explain_voters(a) : NULL;
+    const char *voters = consensus_leader(a->consensus) == 0 ? api_explain_voters(a) : NULL;
     return voters ? voters
                   : "this member has not caught up with the leader since it started; try again "
                     "later, or use another member";
@@ -97,7 +97,8 @@ bool readiness_defers(void *arg, struct rpc_call *call, struct slice message, ui
     if (a->readiness.all || a->readiness.stopping || waited_ns >= WAIT_NS_MAX ||
         *member_conflict(a->member))
         return false;
-    if (allows_call(a, call, message) || (call->needs_leader && quorum_leader(a->quorum) == 0))
+    if (allows_call(a, call, message) ||
+        (call->needs_leader && consensus_leader(a->consensus) == 0))
         return false;
     retry_later(a);
     return true;
@@ -108,7 +109,7 @@ static enum etcd_error error_for(const struct api *a, const struct rpc_call *cal
                                  struct slice message)
 {
     const struct wire_method *spec = call->method->spec;
-    if ((spec->leader && quorum_leader(a->quorum) == 0) || *member_conflict(a->member))
+    if ((spec->leader && consensus_leader(a->consensus) == 0) || *member_conflict(a->member))
         return ETCD_NO_LEADER;
     bool reads = spec->repeatable || spec->leader || is_local_read(call, message);
     return reads ? ETCD_TIMEOUT : ETCD_NOT_PROPOSED;

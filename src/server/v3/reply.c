@@ -6,7 +6,7 @@
 
 struct pb_response_header api_header(const struct api *a)
 {
-    return state_header(a->state, quorum_term(a->quorum));
+    return state_header(a->state, consensus_term(a->consensus));
 }
 
 void api_reply(struct rpc_call *call, const struct wire_message *m, const void *msg)

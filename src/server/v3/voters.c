@@ -10,8 +10,8 @@
 static size_t find_missing(struct api *a, bool names)
 {
     const struct members *ms = state_members(a->state);
-    struct quorum_server all[MEMBERS_MAX];
-    size_t n = quorum_servers(a->quorum, all, MEMBERS_MAX);
+    struct consensus_server all[MEMBERS_MAX];
+    size_t n = consensus_servers(a->consensus, all, MEMBERS_MAX);
     size_t missing = 0;
     for (size_t i = 0; i < n; i++) {
         const struct pb_member *m = members_find(ms, all[i].id);
@@ -32,17 +32,17 @@ static size_t find_missing(struct api *a, bool names)
 /* NULL: it votes alone. */
 static const char *explain(struct api *a, bool names)
 {
-    struct quorum_majority majority = quorum_majority(a->quorum);
+    struct consensus_quorum majority = consensus_quorum(a->consensus);
     if (*member_conflict(a->member))
         return member_conflict(a->member);
     /* It has no log yet, or the leader's state of before it was added. */
-    if (!quorum_address(a->quorum, a->opt.self.id))
+    if (!consensus_address(a->consensus, a->opt.self.id))
         return "this member has joined the cluster but has not heard from the leader yet";
     if (majority.needed == 1 && !api_is_learner(a))
         return NULL;
     buf_clear(&a->missing);
     bool reachable = majority.voters - find_missing(a, false) >= majority.needed;
-    if (!reachable || quorum_leader(a->quorum) == 0)
+    if (!reachable || consensus_leader(a->consensus) == 0)
         buf_append_str(&a->missing, reachable ? "no leader: " : "no quorum: ");
     buf_printf(&a->missing, "a quorum needs %zu of %zu voting members, and ", majority.needed,
                majority.voters);
@@ -67,9 +67,9 @@ const char *api_explain_voters(struct api *a)
 
 bool api_lacks_quorum(struct api *a)
 {
-    struct quorum_majority majority = quorum_majority(a->quorum);
-    if (!quorum_is_leader(a->quorum))
-        return quorum_route(a->quorum) == 0;
+    struct consensus_quorum majority = consensus_quorum(a->consensus);
+    if (!consensus_is_leader(a->consensus))
+        return consensus_connected_leader(a->consensus) == 0;
     return majority.voters - find_missing(a, false) < majority.needed;
 }
 
@@ -89,7 +89,7 @@ void api_leaderless(struct timer *t)
 void api_led(struct member_observer *o, uint64_t leader)
 {
     struct api *a = CONTAINER_OF(o, struct api, observer);
-    uint64_t election_ms = a->opt.election_ms ? a->opt.election_ms : QUORUM_ELECTION_MS;
+    uint64_t election_ms = a->opt.election_ms ? a->opt.election_ms : CONSENSUS_ELECTION_MS;
     if (leader != 0)
         timer_stop(a->opt.env->timers, &a->leaderless);
     else if (!timer_active(&a->leaderless))

@@ -8,7 +8,7 @@
 
 static bool has_leader(const struct api *a)
 {
-    return quorum_leader(a->quorum) != 0;
+    return consensus_leader(a->consensus) != 0;
 }
 
 bool api_lacks_space(const struct api *a)

@@ -56,13 +56,13 @@ static void set_leases(const struct api *a, struct metrics *m)
 
 static void set_consensus(const struct api *a, struct metrics *m)
 {
-    m->has_leader = quorum_leader(a->quorum) != 0;
-    m->is_leader = quorum_is_leader(a->quorum);
+    m->has_leader = consensus_leader(a->consensus) != 0;
+    m->is_leader = consensus_is_leader(a->consensus);
     m->is_learner = api_is_learner(a);
-    m->proposals_committed = quorum_committed(a->quorum);
-    m->proposals_applied = quorum_applied(a->quorum);
+    m->proposals_committed = consensus_committed(a->consensus);
+    m->proposals_applied = consensus_applied(a->consensus);
     m->proposals_pending = member_pending(a->member);
-    m->proposal_bytes = quorum_pending_bytes(a->quorum);
+    m->proposal_bytes = consensus_pending_bytes(a->consensus);
 }
 
 static void set_edge(const struct api *a, struct metrics *m)

@@ -32,7 +32,7 @@ static void serve_version(void *arg, struct rpc_http_request *req)
 static bool knows_members(const struct api *a, struct slice query)
 {
     if (slice_eq(query, SLICE_LIT("complete")) && state_members(a->state)->n == 0 &&
-        quorum_majority(a->quorum).voters > 1)
+        consensus_quorum(a->consensus).voters > 1)
         return false;
     return member_has_joined(a->member) || readiness_is_founding(a) ||
            members_find(state_members(a->state), a->opt.self.id);
@@ -64,9 +64,9 @@ static void serve_members(void *arg, struct rpc_http_request *req)
 
 const char *api_raft_state(const struct api *a)
 {
-    return quorum_is_leader(a->quorum) ? "StateLeader"
-           : quorum_leader(a->quorum)  ? "StateFollower"
-                                       : "StateCandidate";
+    return consensus_is_leader(a->consensus) ? "StateLeader"
+           : consensus_leader(a->consensus)  ? "StateFollower"
+                                             : "StateCandidate";
 }
 
 /* Of what Go's expvar shows there, the part that etcd's users look for: the state of raft. */
@@ -78,8 +78,8 @@ static void serve_vars(void *arg, struct rpc_http_request *req)
                "{\n\"raft.status\": {\"id\":\"%" PRIx64 "\",\"term\":%" PRIu64
                ",\"commit\":%" PRIu64 ",\"lead\":\"%" PRIx64
                "\",\"raftState\":\"%s\",\"applied\":%" PRIu64 "}\n}\n",
-               a->opt.self.id, quorum_term(a->quorum), quorum_committed(a->quorum),
-               quorum_leader(a->quorum), api_raft_state(a), quorum_applied(a->quorum));
+               a->opt.self.id, consensus_term(a->consensus), consensus_committed(a->consensus),
+               consensus_leader(a->consensus), api_raft_state(a), consensus_applied(a->consensus));
     rpc_http_answer(req, &out);
 }
 

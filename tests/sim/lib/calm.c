@@ -129,7 +129,7 @@ static struct calm *begin(const struct calm_options *opt, struct calm_result *ou
     for (unsigned i = 0; i < CLUSTER_HEAL_S && !k->leader; i++) {
         pass(c, NS_PER_S);
         for (size_t at = 0; at < opt->members; at++)
-            if (c->sites[at].up && quorum_is_level_leader(c->sites[at].node.quorum)) {
+            if (c->sites[at].up && consensus_is_caught_up_leader(c->sites[at].node.consensus)) {
                 k->leader = &c->sites[at];
                 k->follower = &c->sites[(at + 1) % opt->members];
             }

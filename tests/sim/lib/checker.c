@@ -8,16 +8,16 @@
 
 #include <stdlib.h>
 
-void judge_init(struct judge *j)
+void checker_init(struct checker *j)
 {
-    *j = (struct judge){0};
+    *j = (struct checker){0};
     struct rng rng;
     rng_seed(&rng, 1);
     map_init(&j->seen, &rng);
     model_init(&j->model);
 }
 
-void judge_fini(struct judge *j)
+void checker_fini(struct checker *j)
 {
     model_fini(&j->model);
     v2_model_fini(&j->v2);
@@ -29,7 +29,7 @@ void judge_fini(struct judge *j)
     buf_fini(&j->expected);
 }
 
-static void grow(struct judge *j, uint64_t index)
+static void grow(struct checker *j, uint64_t index)
 {
     if (index < j->cap)
         return;
@@ -44,7 +44,7 @@ struct seen {
     uint64_t id;
 };
 
-static bool applied_before(struct judge *j, uint64_t id)
+static bool applied_before(struct checker *j, uint64_t id)
 {
     uint64_t hash = map_hash(&j->seen, slice_of(&id, sizeof(id)));
     for (struct map_node *n = map_find(&j->seen, hash); n; n = map_find_next(n))
@@ -57,7 +57,7 @@ static bool applied_before(struct judge *j, uint64_t id)
 }
 
 /* The model's answer, encoded, with those header fields that the model does not know. */
-static enum etcd_error ask_model(struct judge *j, const struct raft_request *r,
+static enum etcd_error ask_model(struct checker *j, const struct raft_request *r,
                                  const struct wire_message **message, void **response,
                                  struct pb_response_header **header)
 {
@@ -144,7 +144,7 @@ static uint64_t granted_by(const struct model *m, int64_t id)
     return l ? l->granted : 0;
 }
 
-static const char *judge_unanswered(struct judge *j, const struct raft_request *r,
+static const char *check_unanswered(struct checker *j, const struct raft_request *r,
                                     const struct state_reply *reply)
 {
     struct pb_lease_expire_request ends = {0};
@@ -160,7 +160,7 @@ static const char *judge_unanswered(struct judge *j, const struct raft_request *
     return !refused && reply->body.n == 0 ? NULL : "there is an answer to nobody";
 }
 
-static const char *judge_first(struct judge *j, const struct raft_request *r,
+static const char *check_first(struct checker *j, const struct raft_request *r,
                                const struct state_reply *reply)
 {
     const struct wire_message *message = NULL;
@@ -173,7 +173,7 @@ static const char *judge_first(struct judge *j, const struct raft_request *r,
         return v2_model_judge(&j->v2, r->body, &reply->v2);
     }
     if (is_unanswered(r->field))
-        return judge_unanswered(j, r, reply);
+        return check_unanswered(j, r, reply);
     enum etcd_error may = rights_judge(&j->auth, &j->model, r);
     if (may != ETCD_OK)
         return reply->error == may ? NULL : "its user has not the right to it";
@@ -200,8 +200,8 @@ static const char *judge_first(struct judge *j, const struct raft_request *r,
                : "the answer is not the model's";
 }
 
-const char *judge_entry(struct judge *j, uint64_t index, struct slice body,
-                        const struct state_reply *reply, uint64_t hash)
+const char *checker_entry(struct checker *j, uint64_t index, struct slice body,
+                          const struct state_reply *reply, uint64_t hash)
 {
     struct raft_request r = {0};
     const char *wrong = NULL;
@@ -216,7 +216,7 @@ const char *judge_entry(struct judge *j, uint64_t index, struct slice body,
     if (index != j->applied + 1)
         return "an entry before it was never applied";
     if (body.n > 0)
-        wrong = judge_first(j, &r, reply);
+        wrong = check_first(j, &r, reply);
     arena_fini(&j->arena);
     j->applied = index;
     j->ids[index] = r.id;
@@ -224,12 +224,12 @@ const char *judge_entry(struct judge *j, uint64_t index, struct slice body,
     return wrong;
 }
 
-const char *judge_v2(const struct judge *j, uint64_t index, struct state *s)
+const char *checker_v2(const struct checker *j, uint64_t index, struct state *s)
 {
     return index == j->v2_entry ? v2_model_check(&j->v2, state_v2(s)) : NULL;
 }
 
-void judge_acknowledge(struct judge *j, uint64_t index, int64_t revision)
+void checker_acknowledge(struct checker *j, uint64_t index, int64_t revision)
 {
     if (index <= j->acknowledged) /* a compaction is answered later */
         return;
@@ -237,14 +237,14 @@ void judge_acknowledge(struct judge *j, uint64_t index, int64_t revision)
     j->acknowledged_revision = revision;
 }
 
-const char *judge_state(const struct judge *j, uint64_t index, uint64_t hash)
+const char *checker_state(const struct checker *j, uint64_t index, uint64_t hash)
 {
     if (index == 0 || index > j->applied)
         return index == 0 ? NULL : "storage is ahead of everything applied";
     return j->hashes[index] == hash ? NULL : "storage does not hold the state of that entry";
 }
 
-const char *judge_range(struct judge *j, struct kv *kv, const struct pb_range_request *r)
+const char *checker_range(struct checker *j, struct kv *kv, const struct pb_range_request *r)
 {
     struct pb_range_response want = {0};
     struct kv_range range;

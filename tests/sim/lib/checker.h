@@ -10,7 +10,7 @@
 #include "sim/lib/roster.h"
 #include "sim/lib/v2_model.h"
 
-struct judge {
+struct checker {
     struct model model;
     struct auth_model auth;
     struct roster roster;
@@ -28,23 +28,23 @@ struct judge {
     struct buf expected;
 };
 
-void judge_init(struct judge *j);
-void judge_fini(struct judge *j);
+void checker_init(struct checker *j);
+void checker_fini(struct checker *j);
 
 /* The judge_* functions return NULL, or a text that says what is wrong. */
 
 /* An entry was applied, with this reply and this hash of the state. The first time, the model says
  * what the reply must be. When it is applied again, it must be the same entry and lead to the same
  * state. */
-const char *judge_entry(struct judge *j, uint64_t index, struct slice body,
-                        const struct state_reply *reply, uint64_t hash);
+const char *checker_entry(struct checker *j, uint64_t index, struct slice body,
+                          const struct state_reply *reply, uint64_t hash);
 /* Right after judge_entry: compare the nodes of the v2 store, if that entry was about them. */
-const char *judge_v2(const struct judge *j, uint64_t index, struct state *s);
+const char *checker_v2(const struct checker *j, uint64_t index, struct state *s);
 /* A client was told that the entry is applied, and the revision after it. */
-void judge_acknowledge(struct judge *j, uint64_t index, int64_t revision);
+void checker_acknowledge(struct checker *j, uint64_t index, int64_t revision);
 /* Check the state that storage held when the node started. */
-const char *judge_state(const struct judge *j, uint64_t index, uint64_t hash);
+const char *checker_state(const struct checker *j, uint64_t index, uint64_t hash);
 /* Read a range of the live key space, and compare it with the model's. */
-const char *judge_range(struct judge *j, struct kv *kv, const struct pb_range_request *r);
+const char *checker_range(struct checker *j, struct kv *kv, const struct pb_range_request *r);
 
 #endif

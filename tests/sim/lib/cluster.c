@@ -12,12 +12,12 @@
  * nobody else votes (R9). */
 static void check_change(struct site *s, bool leads)
 {
-    const struct quorum *q = s->node.quorum;
-    struct consensus *before = &s->before;
-    uint64_t configured = quorum_configuration_index(q);
-    uint64_t committed = quorum_committed(q);
+    const struct consensus *q = s->node.consensus;
+    struct consensus_view *before = &s->before;
+    uint64_t configured = consensus_configuration_index(q);
+    uint64_t committed = consensus_committed(q);
     if (!leads)
-        *before = (struct consensus){configured, committed, quorum_majority(q).voters};
+        *before = (struct consensus_view){configured, committed, consensus_quorum(q).voters};
     else if (committed == before->committed && configured > before->configured &&
              before->voters > 1)
         cluster_fail(s->c, "member %zu changes the configuration too early in its term", s->at);
@@ -30,7 +30,7 @@ static void check_change(struct site *s, bool leads)
 static void note_term(struct site *s)
 {
     struct cluster *c = s->c;
-    uint64_t term = quorum_term(s->node.quorum);
+    uint64_t term = consensus_term(s->node.consensus);
     if (term != s->term && !c->healing && rng_chance(&c->rng, 100000))
         sim_disk_die_at(s->disk, sim_disk_effects(s->disk) + rng_below(&c->rng, 3));
     s->term = term;
@@ -39,13 +39,13 @@ static void note_term(struct site *s)
 /* A change that is given up does not take the one before it along (R14). */
 static void note_configuration(struct site *s)
 {
-    uint64_t configured = quorum_configuration_index(s->node.quorum);
+    uint64_t configured = consensus_configuration_index(s->node.consensus);
     if (configured < s->settled)
         cluster_fail(s->c, "member %zu gives up the committed configuration of entry %llu", s->at,
                      (unsigned long long)s->settled);
     if (configured > s->configured && s->configured == s->c->configured)
         s->settled = s->configured;
-    if (configured > s->configured && quorum_is_leader(s->node.quorum) && !s->c->healing)
+    if (configured > s->configured && consensus_is_leader(s->node.consensus) && !s->c->healing)
         trouble_change(s);
     s->configured = configured;
 }
@@ -54,12 +54,12 @@ static void note_configuration(struct site *s)
 static void note_leader(struct site *s)
 {
     struct cluster *c = s->c;
-    bool leads = quorum_is_leader(s->node.quorum);
+    bool leads = consensus_is_leader(s->node.consensus);
     check_change(s, leads);
     if (!leads)
         return;
     uint64_t id = s->links.id;
-    uint64_t term = quorum_term(s->node.quorum);
+    uint64_t term = consensus_term(s->node.consensus);
     size_t at = term % ARRAY_LEN(c->led);
     if (c->led[at].term == term && c->led[at].leader != id)
         cluster_fail(c, "members %llx and %llx both lead in term %llu",
@@ -207,7 +207,7 @@ void cluster_bootstrap(struct cluster *c, size_t n)
     struct buf body = {0};
     for (size_t i = 0; i < n; i++) {
         site_make(&c->sites[i], c->next_member++, &c->beginning, false);
-        c->servers[i] = (struct quorum_server){c->sites[i].links.id, c->sites[i].address};
+        c->servers[i] = (struct consensus_server){c->sites[i].links.id, c->sites[i].address};
         urls[i] = slice_str(c->sites[i].address);
         members[i] =
             (struct pb_member){.id = c->servers[i].id, .peer_urls = &urls[i], .peer_urls_n = 1};
@@ -216,7 +216,7 @@ void cluster_bootstrap(struct cluster *c, size_t n)
     raft_request_begin(&c->command, 1);
     raft_request_embed(&c->command, RAFT_REQUEST_MEMBER_BEGIN, buf_slice(&body));
     buf_fini(&body);
-    c->beginning = (struct quorum_beginning){c->servers, n, buf_slice(&c->command)};
+    c->beginning = (struct consensus_bootstrap){c->servers, n, buf_slice(&c->command)};
 }
 
 struct cluster *cluster_new(const struct cluster_options *opt, struct cluster_result *out)
@@ -231,7 +231,7 @@ struct cluster *cluster_new(const struct cluster_options *opt, struct cluster_re
     c->promises.now_ns = &c->now_ns;
     rng_seed(&c->rng, opt->seed);
     c->client_ns = c->admin_ns = c->trouble_ns = c->levels.due_ns = UINT64_MAX;
-    judge_init(&c->judge);
+    checker_init(&c->checker);
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
         c->sites[i] = (struct site){.c = c, .at = i};
     return c;
@@ -245,8 +245,8 @@ void cluster_free(struct cluster *c)
     }
     c->out->sim_ns = c->now_ns;
     net_free(c);
-    c->out->v2_expired = c->judge.v2.expired;
-    judge_fini(&c->judge);
+    c->out->v2_expired = c->checker.v2.expired;
+    checker_fini(&c->checker);
     arena_fini(&c->arena);
     buf_fini(&c->scratch);
     buf_fini(&c->command);

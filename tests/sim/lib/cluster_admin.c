@@ -11,7 +11,7 @@
 
 static size_t voters(const struct cluster *c)
 {
-    return roster_count(&c->judge.roster, ROSTER_VOTER);
+    return roster_count(&c->checker.roster, ROSTER_VOTER);
 }
 
 static bool has_place(struct cluster *c)
@@ -19,13 +19,13 @@ static bool has_place(struct cluster *c)
     size_t n = 0;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
         n++;
-    return n < CLUSTER_MEMBERS_MAX && c->judge.roster.n + 1 < ROSTER_MAX;
+    return n < CLUSTER_MEMBERS_MAX && c->checker.roster.n + 1 < ROSTER_MAX;
 }
 
 /* Some member; 0: there is none of that role. */
 static uint64_t pick_member(struct cluster *c, enum roster_role role)
 {
-    const struct roster *r = &c->judge.roster;
+    const struct roster *r = &c->checker.roster;
     size_t n = roster_count(r, role);
     size_t skip = n > 0 ? (size_t)rng_below(&c->rng, n) : 0;
     for (size_t i = 0; i < r->n; i++)
@@ -54,8 +54,8 @@ static bool is_settled(struct cluster *c)
         if (s->lost)
             return false;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
-        const struct quorum *q = s->node.quorum;
-        if (s->up && quorum_is_leader(q) && !quorum_is_changing(q))
+        const struct consensus *q = s->node.consensus;
+        if (s->up && consensus_is_leader(q) && !consensus_is_changing(q))
             return !admin_disagreement(c);
     }
     return false;
@@ -64,7 +64,7 @@ static bool is_settled(struct cluster *c)
 bool admin_can_lose(struct site *s)
 {
     struct cluster *c = s->c;
-    return c->errand.field == 0 && voters(c) >= 3 && roster_has(&c->judge.roster, s->links.id) &&
+    return c->errand.field == 0 && voters(c) >= 3 && roster_has(&c->checker.roster, s->links.id) &&
            is_settled(c);
 }
 
@@ -140,7 +140,7 @@ void admin_step(struct cluster *c)
     if (e->field == 0 && !c->healing && c->changes)
         choose(c);
     bool there = s && !s->lost && !site_is_still(s) && !s->node.stopped &&
-                 (c->judge.roster.n == 0 || roster_has(&c->judge.roster, s->links.id));
+                 (c->checker.roster.n == 0 || roster_has(&c->checker.roster, s->links.id));
     if (e->field != 0 && !e->busy && there)
         ask(c, s);
     uint64_t pause = e->field != 0 ? AGAIN_MS : PAUSE_MS;
@@ -196,10 +196,10 @@ void admin_applied(struct cluster *c, struct slice body, const struct state_repl
 
 void admin_configured(struct cluster *c, const struct wal_entry *e)
 {
-    struct quorum_server servers[CLUSTER_MEMBERS_MAX];
+    struct consensus_server servers[CLUSTER_MEMBERS_MAX];
     struct arena a = {0};
     c->configured = e->index;
-    c->voter_n = quorum_voters_of(e->body, &a, servers, ARRAY_LEN(servers));
+    c->voter_n = consensus_voters_of(e->body, &a, servers, ARRAY_LEN(servers));
     for (size_t i = 0; i < c->voter_n; i++)
         c->voters[i] = servers[i].id;
     arena_fini(&a);
@@ -209,11 +209,11 @@ bool admin_is_done(struct cluster *c)
 {
     if (c->errand.field != 0)
         return false;
-    if (c->judge.roster.n == 0) /* one that was always alone, or nothing is applied yet */
+    if (c->checker.roster.n == 0) /* one that was always alone, or nothing is applied yet */
         return c->voter_n == 1;
     for (size_t i = 0; i < c->voter_n; i++) {
         const struct site *s = site_of(c, c->voters[i]);
-        if (!s || s->alone || !roster_has(&c->judge.roster, s->links.id))
+        if (!s || s->alone || !roster_has(&c->checker.roster, s->links.id))
             return false;
     }
     return c->voter_n == voters(c);
@@ -223,10 +223,10 @@ bool admin_is_done(struct cluster *c)
 
 static const char *disagreement_of(const struct cluster *c, const struct site *s)
 {
-    const struct roster *r = &c->judge.roster;
+    const struct roster *r = &c->checker.roster;
     const struct members *ms = state_members(s->node.state);
-    const struct quorum *q = s->node.quorum;
-    struct quorum_server servers[CLUSTER_MEMBERS_MAX + 1];
+    const struct consensus *q = s->node.consensus;
+    struct consensus_server servers[CLUSTER_MEMBERS_MAX + 1];
     size_t there = r->n - roster_count(r, ROSTER_REMOVED);
     if (r->n == 0)
         return NULL;
@@ -236,12 +236,12 @@ static const char *disagreement_of(const struct cluster *c, const struct site *s
         const struct roster_row *row = roster_find(r, ms->v[i]->m.id);
         if (!row || row->role != (ms->v[i]->m.is_learner ? ROSTER_LEARNER : ROSTER_VOTER))
             return "the state has other members";
-        if (!quorum_address(q, row->id))
+        if (!consensus_address(q, row->id))
             return "the configuration lacks a member";
     }
-    if (quorum_servers(q, servers, ARRAY_LEN(servers)) != there)
+    if (consensus_servers(q, servers, ARRAY_LEN(servers)) != there)
         return "the configuration has a member too many";
-    if (quorum_majority(q).voters != voters(c))
+    if (consensus_quorum(q).voters != voters(c))
         return "other members vote than should";
     return NULL;
 }
@@ -250,7 +250,7 @@ const char *admin_disagreement(struct cluster *c)
 {
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         const char *wrong =
-            s->up && roster_has(&c->judge.roster, s->links.id) ? disagreement_of(c, s) : NULL;
+            s->up && roster_has(&c->checker.roster, s->links.id) ? disagreement_of(c, s) : NULL;
         if (wrong)
             return wrong;
     }

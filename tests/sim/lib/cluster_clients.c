@@ -23,7 +23,7 @@ static void done(struct member_proposal *p, struct state_reply *reply, enum memb
         cluster_fail(c, "a write is acknowledged that was not applied");
     if (f->entry == 0 || refused)
         return;
-    judge_acknowledge(&c->judge, f->entry, f->revision);
+    checker_acknowledge(&c->checker, f->entry, f->revision);
     if (f->lease != 0 && reply->error == ETCD_OK)
         promises_hold(&c->promises, f->lease, f->entry, f->begun_ns);
     f->site->written += f->begun_ns >= c->healed_ns;
@@ -73,7 +73,7 @@ static void write_once(struct site *s)
     uint32_t field = RAFT_REQUEST_V2;
     size_t cost = 0;
     if (rng_chance(&c->rng, V2_MODEL_PPM))
-        cost = v2_model_write(&c->judge.v2, &c->rng, node_wall_ns(&s->node), &c->scratch);
+        cost = v2_model_write(&c->checker.v2, &c->rng, node_wall_ns(&s->node), &c->scratch);
     else
         field = client_write(&c->rng, ++c->next_id, kv_revision(kv), kv_compacted(kv), &c->arena,
                              &c->scratch);
@@ -84,7 +84,7 @@ static void write_once(struct site *s)
                          .busy = true,
                          .lease = granted_lease(field, body, &c->arena),
                          .begun_ns = c->now_ns,
-                         .after = c->judge.acknowledged};
+                         .after = c->checker.acknowledged};
     cluster_trace(c, 4, body.n);
     (void)member_propose(s->node.member, &f->proposal,
                          &(struct member_request){.field = field,
@@ -103,11 +103,11 @@ static void check_range(struct site *s)
     struct kv *kv = state_kv(s->node.state);
     struct pb_range_request r;
     client_range(&c->rng, kv_revision(kv), kv_compacted(kv), &c->arena, &r);
-    if (state_applied(s->node.state) != c->judge.applied && r.revision <= 0)
+    if (state_applied(s->node.state) != c->checker.applied && r.revision <= 0)
         r.revision = kv_revision(kv);
-    if (state_applied(s->node.state) == c->judge.applied ||
-        (r.revision > c->judge.model.compacted && r.revision <= kv_revision(kv))) {
-        const char *wrong = judge_range(&c->judge, kv, &r);
+    if (state_applied(s->node.state) == c->checker.applied ||
+        (r.revision > c->checker.model.compacted && r.revision <= kv_revision(kv))) {
+        const char *wrong = checker_range(&c->checker, kv, &r);
         if (wrong)
             cluster_fail(c, "member %zu, a read at revision %lld: %s", s->at,
                          (long long)kv_revision(kv), wrong);
@@ -130,7 +130,7 @@ static void read_done(struct member_read *read, enum rc rc)
         cluster_fail(c, "member %zu reads at revision %lld, and %lld was known before", s->at,
                      (long long)revision, (long long)s->reading.acknowledged);
     check_range(s);
-    judge_acknowledge(&c->judge, state_applied(s->node.state), revision);
+    checker_acknowledge(&c->checker, state_applied(s->node.state), revision);
     s->reading.answered++;
     c->out->reads++;
 }
@@ -141,13 +141,13 @@ static void read_once(struct site *s)
         return;
     s->reading.read = (struct member_read){.done = read_done};
     s->reading.waiting = true;
-    s->reading.acknowledged = s->c->judge.acknowledged_revision;
+    s->reading.acknowledged = s->c->checker.acknowledged_revision;
     member_read(s->node.member, &s->reading.read);
 }
 
 /* ---- Leases ---- */
 
-static void renewed(struct member_ask *ask, enum rc rc, int64_t ttl)
+static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)
 {
     struct site *s = CONTAINER_OF(ask, struct site, keeping.ask);
     struct cluster *c = s->c;
@@ -164,7 +164,7 @@ static void may_renew(struct member_read *read, enum rc rc)
     struct site *s = CONTAINER_OF(read, struct site, keeping.read);
     s->keeping.waiting = rc == RC_OK;
     if (rc == RC_OK)
-        member_ask(s->node.member, MEMBER_RENEW, s->keeping.id, &s->keeping.ask);
+        leader_rpc(s->node.member, MEMBER_RENEW, s->keeping.id, &s->keeping.ask);
 }
 
 /* As server/v3/lease.c does it. */

@@ -89,9 +89,9 @@ struct site {
         int64_t acknowledged; /* the greatest revision acknowledged before it began */
         uint64_t answered;
     } reading;
-    struct keeping { /* a lease is renewed: member_read, then member_ask */
+    struct keeping { /* a lease is renewed: member_read, then leader_rpc */
         struct member_read read;
-        struct member_ask ask;
+        struct leader_rpc ask;
         bool waiting;
         int64_t id;
         uint64_t granted;
@@ -102,7 +102,7 @@ struct site {
     uint64_t settled;      /* a committed configuration that another has followed in its log */
     uint64_t applied_term; /* the greatest of any entry that it has applied */
     uint64_t said;         /* the term in which it has last said something */
-    struct consensus {
+    struct consensus_view {
         uint64_t configured; /* the last change of the configuration in its log */
         uint64_t committed;
         size_t voters;
@@ -137,13 +137,13 @@ struct cluster {
     struct cluster_options opt;
     struct cluster_result *out;
     struct rng rng;
-    struct judge judge;
+    struct checker checker;
     struct promises promises;
     struct site sites[CLUSTER_MEMBERS_MAX];
     unsigned existing; /* sites that have a member, as bits */
     struct pipe pipes[CLUSTER_MEMBERS_MAX][CLUSTER_MEMBERS_MAX]; /* [from][to] */
-    struct quorum_server servers[CLUSTER_MEMBERS_MAX];
-    struct quorum_beginning beginning;
+    struct consensus_server servers[CLUSTER_MEMBERS_MAX];
+    struct consensus_bootstrap beginning;
     struct buf command;
     uint64_t now_ns;
     uint64_t client_ns;
@@ -171,8 +171,8 @@ struct cluster {
         bool has_erred; /* some member has lost its data */
         bool unjudged;  /* the model does not apply any more (cluster_mistakes.c) */
         uint64_t writes;
-        struct quorum_server servers[CLUSTER_MEMBERS_MAX];
-        struct quorum_beginning beginning; /* of a joiner that takes itself for a founder */
+        struct consensus_server servers[CLUSTER_MEMBERS_MAX];
+        struct consensus_bootstrap beginning; /* of a joiner that takes itself for a founder */
     } losses;
     struct flight flights[CLUSTER_FLIGHTS];
     struct {
@@ -198,7 +198,8 @@ void cluster_say(const struct cluster *c, const char *fmt, ...) PRINTF(2, 3);
 struct site *cluster_pick(struct cluster *c, bool up); /* NULL: there is none */
 
 /* cluster_site.c */
-void site_make(struct site *s, uint64_t id, const struct quorum_beginning *beginning, bool joins);
+void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *beginning,
+               bool joins);
 void site_start(struct site *s);
 void site_stop(struct site *s, bool power_loss);
 void site_free(struct site *s);           /* the member is gone, with its disk */

@@ -18,7 +18,7 @@ static bool is_old(const struct site *s)
 
 static bool holds_level(const struct site *s)
 {
-    const struct roster *roster = &s->c->judge.roster;
+    const struct roster *roster = &s->c->checker.roster;
     return s->holds_level && (roster->n == 0 || roster_has(roster, s->links.id));
 }
 

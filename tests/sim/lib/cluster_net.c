@@ -75,7 +75,8 @@ static void look_who_is_there(struct site *s)
         if (left && pipe_of(s->c, o->at, s->at)->up)
             lose(s->c, o->at, s->at); /* it will be told why */
         bool guest = !left && (s->guests >> o->at & 1);
-        bool known = members_find(ms, o->links.id) || quorum_knows(s->node.quorum, o->links.id);
+        bool known =
+            members_find(ms, o->links.id) || consensus_has_server(s->node.consensus, o->links.id);
         if (o != s && (known || guest))
             s->known |= 1u << o->at;
         else if (pipe_of(s->c, s->at, o->at)->up)
@@ -106,7 +107,7 @@ static void end_stall(struct site *s)
 
 void net_pump(struct site *s)
 {
-    if (is_stalled(s) && quorum_leader(s->node.quorum) == 0)
+    if (is_stalled(s) && consensus_leader(s->node.consensus) == 0)
         end_stall(s);
     look_who_is_there(s);
     for (struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o)) {
@@ -118,7 +119,7 @@ void net_pump(struct site *s)
             member_emit(s->node.member, o->links.id, &bytes, EMIT_BYTES);
             p->woken = bytes.n > 0;
             if (bytes.n > 0) {
-                s->said = quorum_term(s->node.quorum);
+                s->said = consensus_term(s->node.consensus);
                 send(s->c, p, &bytes);
             }
         }
@@ -130,10 +131,10 @@ void net_pump(struct site *s)
 static void receive(struct site *s, const struct site *from, struct slice message)
 {
     struct cluster *c = s->c;
-    const struct quorum *q = s->node.quorum;
+    const struct consensus *q = s->node.consensus;
     struct err err = {0};
-    uint64_t term = quorum_term(q);
-    bool late_vote = message.n > 0 && message.p[0] == MESSAGE_VOTED && quorum_leader(q) != 0;
+    uint64_t term = consensus_term(q);
+    bool late_vote = message.n > 0 && message.p[0] == MESSAGE_VOTED && consensus_leader(q) != 0;
     c->out->messages++;
     c->out->bytes += FRAME_HEAD_BYTES + message.n;
     cluster_trace(c, 2, from->at << 8 ^ s->at ^ message.n << 16);
@@ -142,7 +143,7 @@ static void receive(struct site *s, const struct site *from, struct slice messag
         return;
     if (rc != RC_OK)
         cluster_fail(c, "a message is refused: %s", err.text);
-    if (late_vote && quorum_term(q) > term && quorum_term(q) > from->said) /* R12 */
+    if (late_vote && consensus_term(q) > term && consensus_term(q) > from->said) /* R12 */
         cluster_fail(c, "member %zu has a leader, and begins a term because of a late vote", s->at);
 }
 
@@ -203,7 +204,7 @@ static uint64_t pipe_due(const struct site *from, const struct site *to)
         return p->due_ns;
     if (site_is_still(to))
         return UINT64_MAX;
-    if (is_stalled(to) && quorum_leader(to->node.quorum) == from->links.id)
+    if (is_stalled(to) && consensus_leader(to->node.consensus) == from->links.id)
         return UINT64_MAX;
     return p->chunks[0].due_ns;
 }

@@ -20,7 +20,7 @@ static const char *const loss_names[LOSS_KINDS] = {
 struct storage *operator_back_up(struct site *from, uint64_t members)
 {
     struct cluster *c = from->c;
-    if (!from->up || from->node.stopped || quorum_is_applying(from->node.quorum) ||
+    if (!from->up || from->node.stopped || consensus_is_applying(from->node.consensus) ||
         state_applied(from->node.state) == 0 || state_sync(from->node.state) != RC_OK)
         return NULL;
     struct storage *backup = restore_back_up(from->storage);
@@ -39,8 +39,8 @@ static void invert_state(struct site *s)
     if (s->links.joins)
         return;
     for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
-        c->losses.servers[n++] = (struct quorum_server){o->links.id, o->address};
-    c->losses.beginning = (struct quorum_beginning){c->losses.servers, n};
+        c->losses.servers[n++] = (struct consensus_server){o->links.id, o->address};
+    c->losses.beginning = (struct consensus_bootstrap){c->losses.servers, n};
     s->links.beginning = &c->losses.beginning;
     s->foreign = true;
 }
@@ -89,7 +89,7 @@ static bool is_seen_by_all(struct site *s)
 static struct site *find_leader(struct cluster *c)
 {
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
-        if (s->up && quorum_is_leader(s->node.quorum))
+        if (s->up && consensus_is_leader(s->node.consensus))
             return s;
     return NULL;
 }
@@ -119,9 +119,10 @@ void operator_err(struct site *s)
 void operator_watch(struct site *s)
 {
     const char *warning = member_warning(s->node.member);
-    s->was_among_three = quorum_majority(s->node.quorum).voters >= 3 &&
-                         !quorum_is_changing(s->node.quorum) &&
-                         quorum_configuration_index(s->node.quorum) <= state_flushed(s->node.state);
+    s->was_among_three =
+        consensus_quorum(s->node.consensus).voters >= 3 &&
+        !consensus_is_changing(s->node.consensus) &&
+        consensus_configuration_index(s->node.consensus) <= state_flushed(s->node.state);
     if (*warning && !s->c->losses.has_erred)
         cluster_fail(s->c, "member %zu raises a false alarm: %s", s->at, warning);
     if (!s->lost && *member_conflict(s->node.member) && admin_is_done(s->c))

@@ -56,10 +56,10 @@ struct storage *restore_back_up(struct storage *from)
 /* Entries and terms are counted anew. What clients were told, and promised, still holds. */
 static void forget_log(struct cluster *c)
 {
-    c->judge.applied = c->judge.acknowledged = c->judge.v2_entry = 0;
-    c->judge.roster.n = c->voter_n = 0;
+    c->checker.applied = c->checker.acknowledged = c->checker.v2_entry = 0;
+    c->checker.roster.n = c->voter_n = 0;
     for (size_t i = 0; i < MODEL_LEASES_MAX; i++)
-        c->judge.model.leases[i].granted = 0;
+        c->checker.model.leases[i].granted = 0;
     for (size_t i = 0; i < CLIENT_LEASES; i++)
         c->promises.v[i].granted = 0;
     c->configured = 0;
@@ -81,7 +81,7 @@ void restore_note_member(struct storage *backup, const struct site *s)
 
 static void add_member(struct site *s, struct storage *backup)
 {
-    struct roster *roster = &s->c->judge.roster;
+    struct roster *roster = &s->c->checker.roster;
     site_make(s, s->c->next_member++, NULL, false);
     restore_note_member(backup, s);
     roster->v[roster->n++] = (struct roster_row){s->links.id, ROSTER_VOTER};
@@ -90,8 +90,8 @@ static void add_member(struct site *s, struct storage *backup)
 /* The model cannot go back, so the backup must have all that was applied anywhere. */
 static bool is_current(const struct site *s)
 {
-    return s->up && !s->lost && !s->node.stopped && !quorum_is_applying(s->node.quorum) &&
-           s->c->judge.applied > 0 && state_applied(s->node.state) == s->c->judge.applied;
+    return s->up && !s->lost && !s->node.stopped && !consensus_is_applying(s->node.consensus) &&
+           s->c->checker.applied > 0 && state_applied(s->node.state) == s->c->checker.applied;
 }
 
 void cluster_restore(struct site *from)

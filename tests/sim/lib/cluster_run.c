@@ -6,7 +6,7 @@
 /* Who should serve, and does not yet; NULL: nobody. */
 static const char *lacking_service(struct cluster *c, size_t *at)
 {
-    const struct roster *r = &c->judge.roster;
+    const struct roster *r = &c->checker.roster;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         *at = s->at;
         if (s->stranded || (r->n > 0 && !roster_has(r, s->links.id)))
@@ -26,15 +26,15 @@ static const char *lacking_service(struct cluster *c, size_t *at)
 /* What is still not as it should be, and where; NULL: nothing. */
 static const char *lacking(struct cluster *c, size_t *at)
 {
-    const struct roster *r = &c->judge.roster;
+    const struct roster *r = &c->checker.roster;
     if (!admin_is_done(c))
         return "a change of members is not done";
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         *at = s->at;
         if (r->n > 0 && !roster_has(r, s->links.id))
             return "a removed member is still there";
-        if (s->up && quorum_is_leader(s->node.quorum) &&
-            v2_model_is_overdue(&c->judge.v2, node_wall_ns(&s->node)))
+        if (s->up && consensus_is_leader(s->node.consensus) &&
+            v2_model_is_overdue(&c->checker.v2, node_wall_ns(&s->node)))
             return "a v2 node whose time is up is still there";
     }
     const char *lack = lacking_service(c, at);
@@ -46,9 +46,10 @@ static const char *lacking(struct cluster *c, size_t *at)
 static void end_strangers(struct cluster *c)
 {
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
-        bool heard = roster_has(&c->judge.roster, s->links.id) || c->judge.roster.n == 0;
+        bool heard = roster_has(&c->checker.roster, s->links.id) || c->checker.roster.n == 0;
         for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
-            heard = heard || (roster_has(&c->judge.roster, o->links.id) && (s->known >> o->at & 1));
+            heard =
+                heard || (roster_has(&c->checker.roster, o->links.id) && (s->known >> o->at & 1));
         if (!heard && s->up)
             site_free(s);
     }

@@ -54,7 +54,7 @@ static void applied(struct member_observer *o, struct state *state, const struct
     struct site *s = CONTAINER_OF(o, struct site, observer);
     struct cluster *c = s->c;
     struct slice body = e->kind == WAL_COMMAND ? e->body : (struct slice){0};
-    bool first = e->index > c->judge.applied;
+    bool first = e->index > c->checker.applied;
     (void)took_ns;
     if (c->losses.unjudged) {
         mistakes_applied(s, state, e->index);
@@ -63,9 +63,9 @@ static void applied(struct member_observer *o, struct state *state, const struct
     if (s->foreign && e->index <= 2) /* it writes these by itself */
         return;
     levels_applied(s, state, body, first);
-    const char *wrong = judge_entry(&c->judge, e->index, body, reply, state_hash(state));
+    const char *wrong = checker_entry(&c->checker, e->index, body, reply, state_hash(state));
     if (!wrong)
-        wrong = judge_v2(&c->judge, e->index, state);
+        wrong = checker_v2(&c->checker, e->index, state);
     if (!wrong && first && s->lost)
         wrong = "it has lost its data, and takes part in the cluster";
     if (!wrong && first)
@@ -73,7 +73,7 @@ static void applied(struct member_observer *o, struct state *state, const struct
     if (wrong)
         cluster_fail(c, "member %zu, entry %llu: %s", s->at, (unsigned long long)e->index, wrong);
     if (!wrong && e->kind == WAL_CHANGE && s->up &&
-        quorum_configuration_index(s->node.quorum) < e->index)
+        consensus_configuration_index(s->node.consensus) < e->index)
         cluster_fail(c, "member %zu forgets the configuration of entry %llu", s->at,
                      (unsigned long long)e->index);
     if (!wrong && first && body.n > 0)
@@ -139,15 +139,16 @@ static void check_start(struct site *s)
 {
     struct cluster *c = s->c;
     uint64_t index = state_applied(s->node.state);
-    const char *wrong =
-        index <= c->judge.applied ? judge_state(&c->judge, index, state_hash(s->node.state)) : NULL;
+    const char *wrong = index <= c->checker.applied
+                            ? checker_state(&c->checker, index, state_hash(s->node.state))
+                            : NULL;
     if (wrong)
         cluster_fail(c, "member %zu after a start at entry %llu: %s", s->at,
                      (unsigned long long)index, wrong);
-    if (quorum_term(s->node.quorum) < s->said)
+    if (consensus_term(s->node.consensus) < s->said)
         cluster_fail(c, "member %zu has spoken in term %llu, and forgets it", s->at,
                      (unsigned long long)s->said);
-    if (quorum_term(s->node.quorum) < s->applied_term)
+    if (consensus_term(s->node.consensus) < s->applied_term)
         cluster_fail(c, "member %zu has applied an entry of term %llu that was not on its disk",
                      s->at, (unsigned long long)s->applied_term);
     cluster_say(c, "member %zu starts: applied %llu", s->at, (unsigned long long)index);
@@ -167,7 +168,7 @@ void site_start(struct site *s)
                                      .links = &s->links,
                                      .name = "member",
                                      .client_url = s->address};
-    uint64_t applied_before = c->judge.applied;
+    uint64_t applied_before = c->checker.applied;
     enum rc rc = node_start(&s->node, &place, &err);
     c->out->broken_installs += s->installs && rc != RC_OK;
     s->installs = false;
@@ -187,7 +188,7 @@ void site_start(struct site *s)
     s->up = true;
     s->alone = s->alone && (s->node.stopped || sim_disk_dead(s->disk));
     s->known_seen = UINT64_MAX;
-    s->before = (struct consensus){0};
+    s->before = (struct consensus_view){0};
     s->schedule.steady = c->calm_delay_ns != 0;
     s->node.wall_ns = V2_MODEL_WALL_NS + s->at * 300 * (uint64_t)NS_PER_MS; /* clocks differ */
     admission_started(s, applied_before);
@@ -255,7 +256,7 @@ void site_install(struct site *s)
     site_endanger_start(s);
 }
 
-void site_make(struct site *s, uint64_t id, const struct quorum_beginning *beginning, bool joins)
+void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *beginning, bool joins)
 {
     struct cluster *c = s->c;
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) { /* they knew another one here */
@@ -275,7 +276,7 @@ void site_make(struct site *s, uint64_t id, const struct quorum_beginning *begin
                                    .on_snapshot = on_snapshot};
     levels_choose(s);
     s->observer = (struct member_observer){.applied = applied, .answers = true};
-    watchers_init(&s->watchers, &c->judge.model);
+    watchers_init(&s->watchers, &c->checker.model);
     rng_seed(&s->disk_rng, rng_u64(&c->rng));
     s->disk = sim_disk_new(&s->disk_rng);
     sim_disk_lie(s->disk, c->opt.lies);
@@ -287,7 +288,7 @@ void site_leave(struct site *s)
 {
     struct cluster *c = s->c;
     cluster_say(c, "member %zu learns that it was removed", s->at);
-    if (roster_has(&c->judge.roster, s->links.id))
+    if (roster_has(&c->checker.roster, s->links.id))
         cluster_fail(c, "member %zu is told that it was removed, and was not", s->at);
     c->out->left++;
     site_free(s);

@@ -90,9 +90,9 @@ static void fill(struct site *s)
  * alone. */
 static void lose_majority(struct cluster *c, struct site *s)
 {
-    const struct roster_row *row = roster_find(&c->judge.roster, s->links.id);
+    const struct roster_row *row = roster_find(&c->checker.roster, s->links.id);
     if (!s->up || s->node.stopped || !row || row->role != ROSTER_VOTER ||
-        state_applied(s->node.state) != c->judge.applied)
+        state_applied(s->node.state) != c->checker.applied)
         return;
     cluster_say(c, "all are gone but member %zu, which is forced to go on", s->at);
     for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
@@ -111,7 +111,7 @@ static struct site *pick(struct cluster *c)
     if (rng_chance(&c->rng, 600000))
         return any;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
-        if (s->up && quorum_is_leader(s->node.quorum))
+        if (s->up && consensus_is_leader(s->node.consensus))
             return s;
     return any;
 }
@@ -120,7 +120,7 @@ static struct site *pick(struct cluster *c)
  * hears its leader too late. */
 static void estrange(struct cluster *c, struct site *s)
 {
-    if (!s->up || !quorum_is_leader(s->node.quorum)) {
+    if (!s->up || !consensus_is_leader(s->node.consensus)) {
         cluster_say(c, "member %zu hears its leader late", s->at);
         s->stalls = 6;
         return;
@@ -232,7 +232,7 @@ void trouble_change(struct site *leader)
     struct cluster *c = leader->c;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
         if (s != leader && s->up && s->hung_until_ns > c->now_ns &&
-            s->configured > quorum_applied(s->node.quorum)) {
+            s->configured > consensus_applied(s->node.consensus)) {
             die_before_witness(leader, s);
             return;
         }

@@ -26,7 +26,8 @@ bool majority_forces(struct majority *m, struct rng *rng)
 const char *majority_note(struct majority *m, const struct node *n)
 {
     uint64_t ids[MEMBERS_MAX];
-    if (quorum_is_applying(n->quorum)) /* what was committed before a voter came is still applied */
+    if (consensus_is_applying(
+            n->consensus)) /* what was committed before a voter came is still applied */
         return NULL;
     bool alone = members_voters(state_members(n->state), ids) <= 1;
     if (alone && m->lost && !m->forced)

@@ -118,7 +118,7 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
                                  .on_stop = on_stop},
         &n->member, err);
     n->state = member_state(n->member);
-    n->quorum = member_quorum(n->member);
+    n->consensus = member_consensus(n->member);
     if (rc != RC_OK)
         node_crash(n);
     return rc;
@@ -126,7 +126,7 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
 
 bool node_turn(struct node *n)
 {
-    return member_turn(n->member) || quorum_is_applying(n->quorum);
+    return member_turn(n->member) || consensus_is_applying(n->consensus);
 }
 
 static void end(struct node *n)
@@ -134,7 +134,7 @@ static void end(struct node *n)
     member_free(n->member);
     n->member = NULL;
     n->state = NULL;
-    n->quorum = NULL;
+    n->consensus = NULL;
     timers_fini(&n->timers);
 }
 

@@ -19,7 +19,7 @@
 struct node_links {
     uint64_t id;
     const char *address;
-    const struct quorum_beginning *beginning; /* NULL: it begins alone, or joins */
+    const struct consensus_bootstrap *beginning; /* NULL: it begins alone, or joins */
     bool joins;
     unsigned level_max; /* as in member_options */
     bool raises_new_cluster;
@@ -36,11 +36,11 @@ struct node {
     struct log log;
     struct sim_workers workers;
     uint64_t now_ns;
-    uint64_t wall_ns;            /* the wall clock, which is independent of now_ns */
-    struct storage *storage;     /* the world's */
-    struct member *member;       /* NULL while it is down */
-    struct state *state;         /* the member's */
-    const struct quorum *quorum; /* the member's */
+    uint64_t wall_ns;                  /* the wall clock, which is independent of now_ns */
+    struct storage *storage;           /* the world's */
+    struct member *member;             /* NULL while it is down */
+    struct state *state;               /* the member's */
+    const struct consensus *consensus; /* the member's */
     const struct node_links *links;
     const char *client_url;
     bool stopped; /* after a disk error: a real server would exit */

@@ -50,9 +50,9 @@ void world_say(struct world *w, const char *fmt, ...)
 
 static void check_rights(struct world *w, struct state *s)
 {
-    const char *wrong = rights_check(&w->judge.auth, state_auth(s));
+    const char *wrong = rights_check(&w->checker.auth, state_auth(s));
     if (wrong)
-        world_fail(w, "after entry %llu: %s", (unsigned long long)w->judge.applied, wrong);
+        world_fail(w, "after entry %llu: %s", (unsigned long long)w->checker.applied, wrong);
 }
 
 static void applied(struct member_observer *o, struct state *s, const struct wal_entry *e,
@@ -62,18 +62,18 @@ static void applied(struct member_observer *o, struct state *s, const struct wal
     struct slice body = e->kind == WAL_COMMAND ? e->body : (struct slice){0};
     uint64_t hash = state_hash(s);
     (void)took_ns;
-    if (e->index <= w->judge.applied)
+    if (e->index <= w->checker.applied)
         w->out->replayed++;
-    if (e->index <= w->judge.applied && w->clean)
+    if (e->index <= w->checker.applied && w->clean)
         world_fail(w, "entry %llu is replayed after a clean stop", (unsigned long long)e->index);
-    const char *wrong = judge_entry(&w->judge, e->index, body, reply, hash);
+    const char *wrong = checker_entry(&w->checker, e->index, body, reply, hash);
     if (!wrong)
-        wrong = judge_v2(&w->judge, e->index, s);
+        wrong = checker_v2(&w->checker, e->index, s);
     if (!wrong)
         wrong = promises_judge(&w->promises, e, reply, world_is_flight(p));
     if (wrong)
         world_fail(w, "entry %llu: %s", (unsigned long long)e->index, wrong);
-    if (e->index == w->judge.applied)
+    if (e->index == w->checker.applied)
         check_rights(w, s);
     world_trace(w, 1, e->index ^ hash);
     if (p && w->majority.lost)
@@ -149,8 +149,8 @@ static void clean_stop(struct world *w)
 static void after_start(struct world *w)
 {
     uint64_t applied = state_applied(w->node.state);
-    uint64_t term = quorum_term(w->node.quorum);
-    bool leads = quorum_is_leader(w->node.quorum);
+    uint64_t term = consensus_term(w->node.consensus);
+    bool leads = consensus_is_leader(w->node.consensus);
     w->node.wall_ns = V2_MODEL_WALL_NS;
     note_majority(w);
     if (!leads && !w->majority.lost)
@@ -159,12 +159,12 @@ static void after_start(struct world *w)
         world_fail(w, "term %llu after term %llu", (unsigned long long)term,
                    (unsigned long long)w->last_term);
     w->last_term = term;
-    if (applied < w->judge.acknowledged)
+    if (applied < w->checker.acknowledged)
         world_fail(w, "entry %llu was acknowledged, but after the crash the log ends at %llu",
-                   (unsigned long long)w->judge.acknowledged, (unsigned long long)applied);
-    if (applied == w->judge.applied)
+                   (unsigned long long)w->checker.acknowledged, (unsigned long long)applied);
+    if (applied == w->checker.applied)
         check_rights(w, w->node.state);
-    const char *wrong = judge_state(&w->judge, applied, state_hash(w->node.state));
+    const char *wrong = checker_state(&w->checker, applied, state_hash(w->node.state));
     if (wrong)
         world_fail(w, "after a start at entry %llu: %s", (unsigned long long)applied, wrong);
     world_say(w, "started: applied %llu", (unsigned long long)applied);
@@ -301,7 +301,7 @@ static void turn(struct world *w)
 {
     if (!w->node.stopped && !sim_disk_dead(w->disk))
         (void)node_turn(&w->node);
-    w->out->slices += quorum_is_applying(w->node.quorum);
+    w->out->slices += consensus_is_applying(w->node.consensus);
     note_majority(w);
     world_flights_check(w);
     if (sim_disk_dead(w->disk)) {
@@ -342,7 +342,7 @@ static void outlive_leases(struct world *w)
     }
     if (!w->out->failed && leases_count(state_leases(w->node.state)) > 0)
         world_fail(w, "a lease whose time is up is still there");
-    if (v2_model_is_overdue(&w->judge.v2, node_wall_ns(&w->node)))
+    if (v2_model_is_overdue(&w->checker.v2, node_wall_ns(&w->node)))
         world_fail(w, "a v2 node whose time is up is still there");
 }
 
@@ -386,8 +386,8 @@ void world_run(const struct world_options *opt, struct world_result *out)
     w->guarded = rng_chance(&w->rng, GUARDED_PPM);
     w->disk = sim_disk_new(&w->disk_rng);
     w->storage = map_storage_new();
-    judge_init(&w->judge);
-    watchers_init(&w->watchers, &w->judge.model);
+    checker_init(&w->checker);
+    watchers_init(&w->watchers, &w->checker.model);
     w->promises.now_ns = &w->now_ns;
     start(w);
     live(w);
@@ -403,8 +403,8 @@ void world_run(const struct world_options *opt, struct world_result *out)
     out->sim_ns = w->now_ns;
     out->majorities = w->majority.times;
     out->renewals = w->promises.renewed;
-    out->v2_expired = w->judge.v2.expired;
-    judge_fini(&w->judge);
+    out->v2_expired = w->checker.v2.expired;
+    checker_fini(&w->checker);
     storage_close(w->storage);
     sim_disk_free(w->disk);
     arena_fini(&w->arena);

@@ -12,7 +12,7 @@ static struct auth_who somebody(struct world *w, bool manages)
 {
     struct auth_who who;
     const char *wrong =
-        rights_who(&w->judge.auth, &w->rng, state_auth(w->node.state), manages, &who);
+        rights_who(&w->checker.auth, &w->rng, state_auth(w->node.state), manages, &who);
     if (wrong)
         world_fail(w, "%s", wrong);
     return who;
@@ -27,10 +27,10 @@ static void check_range(struct world *w)
     client_range(&w->rng, kv_revision(kv), kv_compacted(kv), &w->arena, &r);
     struct auth_who who = somebody(w, false);
     struct auth_denial why;
-    enum etcd_error may = rights_read(&w->judge.auth, &who, r.key, r.range_end);
+    enum etcd_error may = rights_read(&w->checker.auth, &who, r.key, r.range_end);
     if (auth_may(state_auth(w->node.state), &who, AUTH_READ, r.key, r.range_end, &why) != may)
         world_fail(w, "a read is judged otherwise than by the model");
-    const char *wrong = may == ETCD_OK ? judge_range(&w->judge, kv, &r) : NULL;
+    const char *wrong = may == ETCD_OK ? checker_range(&w->checker, kv, &r) : NULL;
     if (wrong)
         world_fail(w, "a read: %s", wrong);
     w->out->reads++;
@@ -60,7 +60,7 @@ static void read_once(struct world *w)
         return;
     w->reading.waiting = true;
     w->reading.begun_ns = w->now_ns;
-    w->reading.acknowledged = w->judge.acknowledged_revision;
+    w->reading.acknowledged = w->checker.acknowledged_revision;
     member_read(w->node.member, &w->reading.read);
 }
 
@@ -80,8 +80,8 @@ static void read_lazily(struct world *w)
 static bool is_judged(struct world *w, const struct raft_request *r, const struct auth_who *who)
 {
     struct auth_denial why;
-    enum etcd_error may = rights_judge(&w->judge.auth, &w->judge.model, r);
-    if (auth_judge(w->node.state, who, r->field, r->body, &why) != may)
+    enum etcd_error may = rights_judge(&w->checker.auth, &w->checker.model, r);
+    if (auth_authorize(w->node.state, who, r->field, r->body, &why) != may)
         world_fail(w, "a request is judged otherwise than by the model");
     return rng_chance(&w->rng, 300000);
 }
@@ -91,14 +91,14 @@ static uint32_t make_write(struct world *w, uint64_t id)
     struct kv *kv = state_kv(w->node.state);
     buf_clear(&w->scratch);
     if (rng_chance(&w->rng, w->guarded ? AUTH_MODEL_PPM_MAX : AUTH_MODEL_PPM))
-        return auth_model_write(&w->rng, &w->judge.auth, w->guarded, &w->scratch);
+        return auth_model_write(&w->rng, &w->checker.auth, w->guarded, &w->scratch);
     return client_write(&w->rng, id, kv_revision(kv), kv_compacted(kv), &w->arena, &w->scratch);
 }
 
 static void write_v2(struct world *w)
 {
     buf_clear(&w->scratch);
-    size_t cost = v2_model_write(&w->judge.v2, &w->rng, node_wall_ns(&w->node), &w->scratch);
+    size_t cost = v2_model_write(&w->checker.v2, &w->rng, node_wall_ns(&w->node), &w->scratch);
     w->out->writes++;
     world_propose(w, &(struct member_request){.field = RAFT_REQUEST_V2,
                                               .body = buf_slice(&w->scratch),
@@ -123,7 +123,7 @@ static void write_once(struct world *w)
     world_propose(w, &(struct member_request){.field = r.field,
                                               .body = r.body,
                                               .who = &who,
-                                              .judged = is_judged(w, &r, &who),
+                                              .authorized = is_judged(w, &r, &who),
                                               .new_bytes = adds ? r.body.n : 0,
                                               .origin = rng_below(&w->rng, 8)});
 }

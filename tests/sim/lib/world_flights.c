@@ -23,7 +23,7 @@ static void done(struct member_proposal *p, struct state_reply *reply, enum memb
         world_fail(w, "entry %llu is refused after it was applied", (unsigned long long)f->entry);
     if (f->sweep != 0 && !state_swept(w->node.state, f->sweep))
         world_fail(w, "a compaction is acknowledged before its sweep");
-    judge_acknowledge(&w->judge, f->entry, f->revision);
+    checker_acknowledge(&w->checker, f->entry, f->revision);
     w->out->acknowledged++;
 }
 
@@ -60,7 +60,7 @@ void world_propose(struct world *w, const struct member_request *r)
                          .w = w,
                          .busy = true,
                          .begun_ns = w->now_ns,
-                         .after = w->judge.acknowledged};
+                         .after = w->checker.acknowledged};
     (void)member_propose(w->node.member, &f->proposal, r);
 }
 

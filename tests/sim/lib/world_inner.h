@@ -47,7 +47,7 @@ struct world {
     struct storage *storage;
     struct node node;
     struct member_observer observer;
-    struct judge judge;
+    struct checker checker;
     struct watchers watchers;
     uint64_t now_ns;
     uint64_t next_client_ns;

@@ -18,7 +18,7 @@ struct bench {
     struct log log;
     struct storage *storage;
     struct state *state;
-    struct judge judge;
+    struct checker checker;
     struct buf entry;
     struct state_reply reply;
     uint64_t index;
@@ -64,14 +64,14 @@ static void begin(struct bench *b)
                                                  .configuration = configuration,
                                                  .on_flushed = on_flushed,
                                                  .on_storage = on_storage});
-    judge_init(&b->judge);
+    checker_init(&b->checker);
 }
 
 static void end(struct bench *b)
 {
     state_free(b->state);
     storage_close(b->storage);
-    judge_fini(&b->judge);
+    checker_fini(&b->checker);
     buf_fini(&b->entry);
     buf_fini(&b->reply.body);
     timers_fini(&b->timers);
@@ -93,7 +93,8 @@ static void apply(struct bench *b, uint64_t id, const char *key)
 
 static const char *judged(struct bench *b)
 {
-    return judge_entry(&b->judge, b->index, buf_slice(&b->entry), &b->reply, state_hash(b->state));
+    return checker_entry(&b->checker, b->index, buf_slice(&b->entry), &b->reply,
+                         state_hash(b->state));
 }
 
 static void expect_blame(const char *wrong, const char *part)
@@ -113,9 +114,9 @@ static void nothing_is_wrong_with_what_is_right(void **state)
         assert_null(judged(&b));
     }
     const struct pb_range_request all = {.key = SLICE_LIT("\0"), .range_end = SLICE_LIT("\0")};
-    assert_null(judge_range(&b.judge, state_kv(b.state), &all));
-    assert_null(judge_state(&b.judge, 20, state_hash(b.state)));
-    assert_null(judge_state(&b.judge, 0, 0));
+    assert_null(checker_range(&b.checker, state_kv(b.state), &all));
+    assert_null(checker_state(&b.checker, 20, state_hash(b.state)));
+    assert_null(checker_state(&b.checker, 0, 0));
     assert_null(judged(&b)); /* applied again by the next life, to the same end */
     end(&b);
 }
@@ -136,20 +137,21 @@ static void each_wrong_has_its_name(void **state)
     apply(&b, 3, "a");
     expect_blame(judged(&b), "applied twice");
     uint64_t hash = state_hash(b.state);
-    expect_blame(judge_entry(&b.judge, 9, buf_slice(&b.entry), &b.reply, hash),
+    expect_blame(checker_entry(&b.checker, 9, buf_slice(&b.entry), &b.reply, hash),
                  "an entry before it was never applied");
-    expect_blame(judge_entry(&b.judge, 1, buf_slice(&b.entry), &b.reply, hash),
+    expect_blame(checker_entry(&b.checker, 1, buf_slice(&b.entry), &b.reply, hash),
                  "another request stands here");
-    expect_blame(judge_entry(&b.judge, 4, buf_slice(&b.entry), &b.reply, hash + 1),
+    expect_blame(checker_entry(&b.checker, 4, buf_slice(&b.entry), &b.reply, hash + 1),
                  "leads to another state");
-    expect_blame(judge_entry(&b.judge, 5, SLICE_LIT("\xff"), &b.reply, hash), "cannot be read");
-    expect_blame(judge_state(&b.judge, 2, hash), "does not hold the state");
-    expect_blame(judge_state(&b.judge, 99, hash), "ahead of everything");
+    expect_blame(checker_entry(&b.checker, 5, SLICE_LIT("\xff"), &b.reply, hash), "cannot be read");
+    expect_blame(checker_state(&b.checker, 2, hash), "does not hold the state");
+    expect_blame(checker_state(&b.checker, 99, hash), "ahead of everything");
     kv_begin(state_kv(b.state)); /* a change that no entry made */
     kv_put(state_kv(b.state), SLICE_LIT("x"), SLICE_LIT("y"), 0);
     kv_end(state_kv(b.state));
     const struct pb_range_request all = {.key = SLICE_LIT("\0"), .range_end = SLICE_LIT("\0")};
-    expect_blame(judge_range(&b.judge, state_kv(b.state), &all), "the answer is not the model's");
+    expect_blame(checker_range(&b.checker, state_kv(b.state), &all),
+                 "the answer is not the model's");
     end(&b);
 }
 

@@ -34,7 +34,7 @@ static int five_calm_members(void **state)
     c->calm_delay_ns = NS_PER_MS;
     cluster_bootstrap(c, 5);
     pass_ms(5000);
-    stage.leader = site_of(c, quorum_leader(c->sites[0].node.quorum));
+    stage.leader = site_of(c, consensus_leader(c->sites[0].node.consensus));
     stage.follower = &c->sites[stage.leader == c->sites];
     return stage.leader ? 0 : -1;
 }
@@ -61,13 +61,13 @@ static void a_member_whose_core_fails_ends(void **state)
     (void)state;
     stage.heap.calloc = no_memory;
     stage.follower->stalls = 1;
-    for (unsigned ms = 0; ms < 3 * QUORUM_ELECTION_MS && stage.follower->up; ms++)
+    for (unsigned ms = 0; ms < 3 * CONSENSUS_ELECTION_MS && stage.follower->up; ms++)
         pass_ms(1);
     assert_non_null(strstr(stage.follower->node.why, "the Raft library rejected an event"));
     raft_heap_set_default();
     pass_ms(5000);
     assert_true(stage.follower->up);
-    assert_int_equal(quorum_leader(stage.follower->node.quorum), stage.leader->links.id);
+    assert_int_equal(consensus_leader(stage.follower->node.consensus), stage.leader->links.id);
 }
 
 static void *at_round_address(void *data, size_t size)

@@ -66,14 +66,14 @@ static void a_majority_is_lost_and_found(void **state)
     worker_drain(l.node.env.workers, QUEUE_WAL);
     assert_null(majority_note(&m, &l.node));
     assert_true(m.lost);
-    assert_int_equal(quorum_majority(l.node.quorum).needed, 2);
+    assert_int_equal(consensus_quorum(l.node.consensus).needed, 2);
     node_turn(&l.node);
     worker_drain(l.node.env.workers, QUEUE_WAL);
     crash(&l);
     start(&l, false);
     assert_null(majority_note(&m, &l.node));
     assert_true(m.lost);
-    assert_false(quorum_is_leader(l.node.quorum));
+    assert_false(consensus_is_leader(l.node.consensus));
     while (!majority_forces(&m, &l.rng))
         ;
     crash(&l);
@@ -83,7 +83,7 @@ static void a_majority_is_lost_and_found(void **state)
     assert_null(majority_note(&m, &l.node));
     assert_false(m.lost);
     assert_int_equal(m.times, 1);
-    assert_true(quorum_is_leader(l.node.quorum));
+    assert_true(consensus_is_leader(l.node.consensus));
     crash(&l);
     storage_close(l.storage);
     sim_disk_free(l.disk);

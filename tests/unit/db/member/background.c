@@ -47,7 +47,7 @@ static void a_new_leader_extends_leases_by_an_election_timeout(void **state)
     lab_restart(&l, false);
     const struct lease *lease = leases_find(state_leases(l.node.state), 5);
     assert_int_equal(lessor_left_ns(state_lessor(l.node.state), lease),
-                     2ull * NS_PER_S + (uint64_t)QUORUM_ELECTION_MS * NS_PER_MS);
+                     2ull * NS_PER_S + (uint64_t)CONSENSUS_ELECTION_MS * NS_PER_MS);
     lab_close(&l);
 }
 

@@ -21,8 +21,8 @@ static struct group group;
 static void compare_again(struct group *g, size_t i, void (*on_differs)(void *, const char *))
 {
     struct member *m = g->m[i].node.member;
-    compare_free(m->compare);
-    m->compare = compare_new(m, on_differs);
+    corrupt_check_free(m->corrupt_check);
+    m->corrupt_check = corrupt_check_new(m, on_differs);
 }
 
 /* Members with some keys, which compare themselves. */

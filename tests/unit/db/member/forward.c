@@ -30,7 +30,7 @@ static void expect_done(const struct asker *a)
 
 static uint64_t term_of(const struct group *g, size_t i)
 {
-    return quorum_term(g->m[i].node.quorum);
+    return consensus_term(g->m[i].node.consensus);
 }
 
 static void every_member_takes_writes(void **state)
@@ -80,11 +80,11 @@ static void what_is_lost_with_a_leader_is_sent_again(void **state)
     struct group *g = opened();
     struct asker a;
     int64_t before = group_revision(g);
-    uint64_t next = quorum_applied(g->m[0].node.quorum) + 1;
+    uint64_t next = consensus_applied(g->m[0].node.consensus) + 1;
     g->silent[0][1] = g->silent[0][2] = true;
     assert_true(lab_put(&g->m[1], &a, "k", 1));
     group_run(g);
-    assert_non_null(tail_at(&g->m[0].node.member->quorum->tail, next));
+    assert_non_null(entry_cache_at(&g->m[0].node.member->consensus->entry_cache, next));
     group_connect(g, 0, false);
     (void)group_elect(g, term_of(g, 0), 0);
     group_pass_ms(g, 500);
@@ -203,7 +203,7 @@ static void without_an_answer_the_client_is_told_in_time(void **state)
     assert_true(lab_put(&g->m[1], &sent, "k", 1));
     group_run(g);
     group_pass_ms(g, 3000);
-    assert_int_equal(quorum_leader(g->m[1].node.quorum), 0);
+    assert_int_equal(consensus_leader(g->m[1].node.consensus), 0);
     assert_true(lab_put(&g->m[1], &waits, "k", 1)); /* for a leader */
     group_pass_ms(g, MEMBER_WAIT_MS_MAX - 3000 + 1000);
     assert_int_equal(sent.told, 1);
@@ -282,11 +282,11 @@ static void answer_question(struct group *g, uint8_t code, uint64_t value)
     struct buf message = {0};
     struct err err = {0};
     buf_append_u8(&message, MEMBER_MESSAGE_ANSWER);
-    buf_append_u64(&message, m->doubt.ask.number);
+    buf_append_u64(&message, m->lost_check.ask.number);
     buf_append_u8(&message, code);
     buf_append_u64(&message, value);
     assert_int_equal(member_receive(m, GROUP_FIRST, buf_slice(&message), &err), RC_OK);
-    assert_true(list_empty(&m->asks));
+    assert_true(list_empty(&m->leader_rpcs));
     buf_fini(&message);
 }
 
@@ -340,7 +340,7 @@ static void what_cannot_be_read_never_gets_into_the_log(void **state)
     struct buf message = {0};
     struct err err;
     int64_t before = group_revision(g);
-    uint64_t applied = quorum_applied(g->m[0].node.quorum);
+    uint64_t applied = consensus_applied(g->m[0].node.consensus);
     buf_append_u8(&message, MEMBER_MESSAGE_FORWARD);
     buf_append_u64(&message, term_of(g, 0));
     for (int i = 0; i < 3; i++)
@@ -366,7 +366,7 @@ static void what_cannot_be_read_never_gets_into_the_log(void **state)
     buf_fini(&message);
     group_run(g);
     assert_int_equal(group_revision(g), before);
-    assert_int_equal(quorum_applied(g->m[0].node.quorum), applied);
+    assert_int_equal(consensus_applied(g->m[0].node.consensus), applied);
     group_close(g);
 }
 

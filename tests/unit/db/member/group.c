@@ -105,8 +105,8 @@ size_t group_elect(struct group *g, uint64_t term, size_t but)
 {
     for (int step = 0; step < 1000; step++) {
         for (size_t i = 0; i < GROUP_N; i++)
-            if (i != but && quorum_is_leader(g->m[i].node.quorum) &&
-                quorum_term(g->m[i].node.quorum) > term)
+            if (i != but && consensus_is_leader(g->m[i].node.consensus) &&
+                consensus_term(g->m[i].node.consensus) > term)
                 return i;
         group_pass_ms(g, STEP_MS);
     }
@@ -121,7 +121,7 @@ void group_lead(struct group *g, size_t i)
     if (leader != i)
         assert_int_equal(member_transfer(g->m[leader].node.member, GROUP_FIRST + i), RC_OK);
     group_pass_ms(g, 500);
-    assert_true(quorum_is_leader(g->m[i].node.quorum));
+    assert_true(consensus_is_leader(g->m[i].node.consensus));
 }
 
 /* ---- Life ---- */
@@ -136,7 +136,7 @@ static void make_beginning(struct group *g)
     for (size_t i = 0; i < GROUP_N; i++) {
         snprintf(g->urls[i], sizeof(g->urls[i]), "http://10.0.0.%zu:2380", i + 1);
         urls[i] = slice_str(g->urls[i]);
-        g->servers[i] = (struct quorum_server){GROUP_FIRST + i, g->urls[i]};
+        g->servers[i] = (struct consensus_server){GROUP_FIRST + i, g->urls[i]};
         members[i] =
             (struct pb_member){.id = GROUP_FIRST + i, .peer_urls = &urls[i], .peer_urls_n = 1};
     }
@@ -144,7 +144,7 @@ static void make_beginning(struct group *g)
     raft_request_begin(&g->command, 1);
     raft_request_embed(&g->command, RAFT_REQUEST_MEMBER_BEGIN, buf_slice(&body));
     buf_fini(&body);
-    g->beginning = (struct quorum_beginning){g->servers, GROUP_N, buf_slice(&g->command)};
+    g->beginning = (struct consensus_bootstrap){g->servers, GROUP_N, buf_slice(&g->command)};
 }
 
 static void open_members(struct group *g, const char *const names[GROUP_N],

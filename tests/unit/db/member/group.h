@@ -11,8 +11,8 @@ struct group {
     struct lab m[GROUP_N];
     char urls[GROUP_N][32];
     struct node_links links[GROUP_N];
-    struct quorum_server servers[GROUP_N];
-    struct quorum_beginning beginning;
+    struct consensus_server servers[GROUP_N];
+    struct consensus_bootstrap beginning;
     struct buf command;
     bool up[GROUP_N][GROUP_N];     /* connections, from and to */
     bool silent[GROUP_N][GROUP_N]; /* … on which nothing arrives for now */

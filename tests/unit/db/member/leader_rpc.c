@@ -15,13 +15,13 @@
 static struct group group;
 
 struct question {
-    struct member_ask ask;
+    struct leader_rpc ask;
     unsigned told;
     enum rc rc;
     int64_t value;
 };
 
-static void done(struct member_ask *a, enum rc rc, int64_t value)
+static void done(struct leader_rpc *a, enum rc rc, int64_t value)
 {
     struct question *q = CONTAINER_OF(a, struct question, ask);
     q->told++;
@@ -29,11 +29,11 @@ static void done(struct member_ask *a, enum rc rc, int64_t value)
     q->value = value;
 }
 
-static void ask(struct group *g, size_t i, enum member_question question, int64_t id,
+static void ask(struct group *g, size_t i, enum leader_rpc_kind question, int64_t id,
                 struct question *q)
 {
     *q = (struct question){.ask.done = done};
-    member_ask(g->m[i].node.member, question, id, &q->ask);
+    leader_rpc(g->m[i].node.member, question, id, &q->ask);
 }
 
 /* Member 0 leads, and there is a lease. */
@@ -99,17 +99,17 @@ static void how_far_each_member_is(void **state)
 
 /* A client puts its next question as soon as one is answered. */
 struct eager {
-    struct member_ask ask;
+    struct leader_rpc ask;
     struct question next;
 };
 
-static void ask_again(struct member_ask *a, enum rc rc, int64_t value)
+static void ask_again(struct leader_rpc *a, enum rc rc, int64_t value)
 {
     struct eager *e = CONTAINER_OF(a, struct eager, ask);
     (void)value;
     assert_int_equal(rc, RC_OK);
     e->next = (struct question){.ask.done = done};
-    member_ask(a->member, MEMBER_TIME_LEFT, LEASE, &e->next.ask);
+    leader_rpc(a->member, MEMBER_TIME_LEFT, LEASE, &e->next.ask);
 }
 
 static void who_is_answered_may_ask_again_at_once(void **state)
@@ -121,10 +121,10 @@ static void who_is_answered_may_ask_again_at_once(void **state)
     group_connect(g, 0, false);
     for (size_t i = 1; i < GROUP_N; i++) { /* one of them will lead */
         first[i].ask.done = ask_again;
-        member_ask(g->m[i].node.member, MEMBER_TIME_LEFT, LEASE, &first[i].ask);
+        leader_rpc(g->m[i].node.member, MEMBER_TIME_LEFT, LEASE, &first[i].ask);
         ask(g, i, MEMBER_TIME_LEFT, LEASE, &second[i]);
     }
-    (void)group_elect(g, quorum_term(g->m[0].node.quorum), 0);
+    (void)group_elect(g, consensus_term(g->m[0].node.consensus), 0);
     group_pass_ms(g, 1000);
     for (size_t i = 1; i < GROUP_N; i++) {
         assert_int_equal(second[i].told, 1);
@@ -172,7 +172,7 @@ static void a_question_without_an_answer_is_put_again(void **state)
     ask(g, 1, MEMBER_RENEW, LEASE, &q);
     group_run(g);
     group_connect(g, 0, false);
-    (void)group_elect(g, quorum_term(g->m[0].node.quorum), 0);
+    (void)group_elect(g, consensus_term(g->m[0].node.consensus), 0);
     group_pass_ms(g, 500);
     assert_int_equal(q.told, 1);
     assert_int_equal(q.rc, RC_OK);
@@ -193,7 +193,7 @@ static void a_leader_that_hears_nobody_answers_nothing(void **state)
     g->silent[1][0] = g->silent[2][0] = true; /* nor their answers */
     g->silent[0][1] = g->silent[0][2] = false;
     group_run(g);
-    assert_true(quorum_is_leader(g->m[0].node.quorum));
+    assert_true(consensus_is_leader(g->m[0].node.consensus));
     assert_int_equal(q.told, 0);
     g->silent[1][0] = g->silent[2][0] = false;
     group_run(g);
@@ -210,8 +210,8 @@ static void nobody_waits_for_ever(void **state)
     group_connect(g, 1, false);
     ask(g, 1, MEMBER_RENEW, LEASE, &q);
     ask(g, 1, MEMBER_RENEW, LEASE, &cancelled);
-    member_ask_cancel(&cancelled.ask);
-    member_ask_cancel(&cancelled.ask);
+    leader_rpc_cancel(&cancelled.ask);
+    leader_rpc_cancel(&cancelled.ask);
     group_pass_ms(g, MEMBER_WAIT_MS_MAX - 500);
     assert_int_equal(q.told, 0);
     group_pass_ms(g, 1500);

@@ -66,10 +66,10 @@ static void a_newer_entry_stays_out_of_the_log_until_the_raise(void **state)
     (void)state;
     group_open(&g);
     group_lead(&g, 0);
-    uint64_t committed = quorum_committed(g.m[0].node.quorum);
+    uint64_t committed = consensus_committed(g.m[0].node.consensus);
     assert_int_equal(propose_newest_kind(&g, 0), ETCD_NOT_CAPABLE);
     assert_int_equal(propose_newest_kind(&g, 1), ETCD_NOT_CAPABLE);
-    assert_int_equal(quorum_committed(g.m[0].node.quorum), committed);
+    assert_int_equal(consensus_committed(g.m[0].node.consensus), committed);
     assert_int_equal(raise_through(&g, 1), ETCD_OK);
     assert_level(&g, LEVEL_NEWEST);
     assert_int_equal(propose_newest_kind(&g, 2), ETCD_OK);

@@ -48,8 +48,8 @@ static void observers_see_each_entry_and_who_leads(void **state)
     assert_int_equal(w.applied, 1);
     assert_int_equal(w.proposed, 1);
     lab_add_voter(&l);
-    lab_pass_ms(&l, QUORUM_ELECTION_MS);
-    lab_pass_ms(&l, QUORUM_ELECTION_MS);
+    lab_pass_ms(&l, CONSENSUS_ELECTION_MS);
+    lab_pass_ms(&l, CONSENSUS_ELECTION_MS);
     assert_int_equal(w.leader, 0);
     lab_close(&l);
 }
@@ -78,7 +78,7 @@ static uint64_t forgotten_after(struct lab *l, int writes)
         lab_pass_ms(l, 100); /* storage has it */
         lab_run(l);
     }
-    return l->node.member->quorum->raft.trail.offset;
+    return l->node.member->consensus->raft.trail.offset;
 }
 
 /* Else another member that gets a copy of the state lacks what came after it. */

@@ -45,14 +45,14 @@ static void only_what_is_new_is_written(void **state)
     struct group *g = &group;
     group_open_named(g, names, urls);
     group_lead(g, 0);
-    uint64_t applied = quorum_applied(g->m[0].node.quorum);
+    uint64_t applied = consensus_applied(g->m[0].node.consensus);
     group_restart(g, 1);
     group_pass_ms(g, 3000);
-    assert_int_equal(quorum_applied(g->m[0].node.quorum), applied);
+    assert_int_equal(consensus_applied(g->m[0].node.consensus), applied);
     g->m[1].client_url = "https://elsewhere:2379";
     group_restart(g, 1);
     group_pass_ms(g, 3000);
-    assert_int_equal(quorum_applied(g->m[0].node.quorum), applied + 1);
+    assert_int_equal(consensus_applied(g->m[0].node.consensus), applied + 1);
     expect_known(g, 1, names[1], "https://elsewhere:2379");
     group_close(g);
 }
@@ -79,10 +79,10 @@ static void who_is_alone_writes_nothing(void **state)
     (void)state;
     struct lab l = {.name = "alone", .client_url = urls[0]};
     lab_open_among(&l, NULL);
-    uint64_t applied = quorum_applied(l.node.quorum);
+    uint64_t applied = consensus_applied(l.node.consensus);
     for (int i = 0; i < 3; i++)
         lab_pass_ms(&l, 1000);
-    assert_int_equal(quorum_applied(l.node.quorum), applied);
+    assert_int_equal(consensus_applied(l.node.consensus), applied);
     assert_int_equal(state_members(l.node.state)->n, 0);
     lab_close(&l);
 }

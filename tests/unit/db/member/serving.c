@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#define LEADERLESS_MS ((uint64_t)SERVING_LEADERLESS_MAX * QUORUM_ELECTION_MS)
+#define LEADERLESS_MS ((uint64_t)SERVING_LEADERLESS_MAX * CONSENSUS_ELECTION_MS)
 
 static struct group group;
 
@@ -70,7 +70,7 @@ static void a_restarted_member_serves_local_reads_only_without_a_leader(void **s
     g->silent[1][0] = true; /* it hears the leader, but its read is not answered */
     group_connect(g, 1, true);
     group_pass_ms(g, 2 * LEADERLESS_MS);
-    assert_int_equal(quorum_leader(g->m[1].node.quorum), GROUP_FIRST);
+    assert_int_equal(consensus_leader(g->m[1].node.consensus), GROUP_FIRST);
     assert_int_equal(service(g, 1), MEMBER_SERVES_NOTHING);
     g->silent[1][0] = false;
     group_pass_ms(g, 500);

@@ -14,14 +14,14 @@ static void a_voter_that_is_added_is_needed_until_a_forced_start(void **state)
     struct lab l;
     struct asker a;
     lab_open(&l);
-    assert_int_equal(quorum_majority(l.node.quorum).needed, 1);
+    assert_int_equal(consensus_quorum(l.node.consensus).needed, 1);
     lab_add_voter(&l);
-    assert_int_equal(quorum_majority(l.node.quorum).needed, 2);
+    assert_int_equal(consensus_quorum(l.node.consensus).needed, 2);
     lab_restart(&l, false);
-    assert_int_equal(quorum_majority(l.node.quorum).needed, 2);
+    assert_int_equal(consensus_quorum(l.node.consensus).needed, 2);
     assert_int_equal(state_members(l.node.state)->n, 2);
     lab_restart(&l, true);
-    assert_int_equal(quorum_majority(l.node.quorum).needed, 1);
+    assert_int_equal(consensus_quorum(l.node.consensus).needed, 1);
     assert_int_equal(state_members(l.node.state)->n, 1);
     assert_true(slice_eq(members_find(state_members(l.node.state), NODE_ID)->peer_urls[0],
                          SLICE_LIT(NODE_URL)));
@@ -65,7 +65,7 @@ static void a_voter_that_is_removed_at_once_is_never_needed(void **state)
     lab_run(&l);
     assert_true(added.told == 1 && added.error == ETCD_OK);
     assert_true(removed.told == 1 && removed.error == ETCD_OK);
-    assert_int_equal(quorum_majority(l.node.quorum).needed, 1);
+    assert_int_equal(consensus_quorum(l.node.consensus).needed, 1);
     lab_close(&l);
 }
 
@@ -77,7 +77,7 @@ static void a_removed_member_leaves_once_consensus_has_followed(void **state)
     lab_open(&l);
     assert_int_equal(change(&l, RAFT_REQUEST_MEMBER_ADD), ETCD_OK);
     lab_run(&l);
-    assert_true(quorum_knows(l.node.quorum, 7));
+    assert_true(consensus_has_server(l.node.consensus, 7));
     uint64_t version = member_peers_version(l.node.member);
     assert_int_equal(change(&l, RAFT_REQUEST_MEMBER_REMOVE), ETCD_OK);
     assert_true(members_was_removed(state_members(l.node.state), 7));

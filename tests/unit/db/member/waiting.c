@@ -31,7 +31,7 @@ static void nothing_waits_while_there_is_room(void **state)
 {
     (void)state;
     struct waiting w;
-    waiting_init(&w, &waiting_usual);
+    waiting_init(&w, &waiting_defaults);
     assert_true(waiting_may_pass(&w, 100, none));
     assert_true(waiting_may_pass(&w, MIB, none));
     assert_true(waiting_may_pass(&w, MIB, (struct waiting_load){WAITING_LOG_LARGE - 1, 0}));
@@ -51,7 +51,7 @@ static void who_waits_again_keeps_his_turn(void **state)
     struct waiting w;
     struct waiter v[5];
     static const size_t order[] = {1, 2, 3, 4, 0};
-    waiting_init(&w, &waiting_usual);
+    waiting_init(&w, &waiting_defaults);
     add(&w, &v[0], 100); /* it came later than the others */
     for (size_t i = 1; i < ARRAY_LEN(v); i++) {
         v[i] = (struct waiter){0};
@@ -75,7 +75,7 @@ static void small_ones_go_before_large_ones(void **state)
     struct waiter large;
     struct waiter small;
     const struct waiting_load much = {WAITING_LOG_LARGE, 0};
-    waiting_init(&w, &waiting_usual);
+    waiting_init(&w, &waiting_defaults);
     add(&w, &large, MIB);
     assert_false(waiting_may_pass(&w, MIB, none)); /* not before those that wait */
     assert_true(waiting_may_pass(&w, 100, none));
@@ -99,7 +99,7 @@ static void the_oldest_gives_up_first(void **state)
     struct waiting w;
     struct waiter first;
     struct waiter second;
-    waiting_init(&w, &waiting_usual);
+    waiting_init(&w, &waiting_defaults);
     assert_null(waiting_old(&w, is_the_one, NULL));
     add(&w, &first, MIB);
     add(&w, &second, 100);
@@ -121,7 +121,7 @@ static void the_oldest_of_a_kind_is_found(void **state)
     (void)state;
     struct waiting w;
     struct waiter v[3];
-    waiting_init(&w, &waiting_usual);
+    waiting_init(&w, &waiting_defaults);
     add(&w, &v[0], MIB);
     add(&w, &v[1], 100);
     add(&w, &v[2], 100);
@@ -139,7 +139,7 @@ static void too_much_is_taken_out_of_the_fuller_queue(void **state)
     struct waiting w;
     struct waiter large;
     struct waiter small[3];
-    struct waiting_limits limits = waiting_usual;
+    struct waiting_limits limits = waiting_defaults;
     limits.bytes_max = MIB + 300;
     waiting_init(&w, &limits);
     add(&w, &large, MIB);

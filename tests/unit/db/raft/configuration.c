@@ -52,12 +52,12 @@ static void who_votes_is_told(void **state)
     (void)state;
     AUTO(buf_fini) struct buf b = encoded(3, RAFT_STANDBY);
     struct arena arena = {0};
-    struct quorum_server found[3];
-    assert_int_equal(quorum_voters_of(buf_slice(&b), &arena, found, 3), 2);
+    struct consensus_server found[3];
+    assert_int_equal(consensus_voters_of(buf_slice(&b), &arena, found, 3), 2);
     assert_true(found[0].id == 1 && found[1].id == 3);
     assert_string_equal(found[1].address, "http://10.0.0.3:2380");
-    assert_int_equal(quorum_voters_of(buf_slice(&b), &arena, found, 1), 1);
-    assert_int_equal(quorum_voters_of(SLICE_LIT("x"), &arena, found, 3), 0);
+    assert_int_equal(consensus_voters_of(buf_slice(&b), &arena, found, 1), 1);
+    assert_int_equal(consensus_voters_of(SLICE_LIT("x"), &arena, found, 3), 0);
     arena_fini(&arena);
 }
 

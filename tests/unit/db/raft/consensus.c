@@ -30,14 +30,14 @@ static void a_new_log_is_a_cluster_of_one(void **state)
     (void)state;
     struct lab *l = opened();
     assert_true(l->found.created);
-    assert_true(quorum_is_leader(l->quorum));
-    assert_int_equal(quorum_leader(l->quorum), LAB_MEMBER);
+    assert_true(consensus_is_leader(l->consensus));
+    assert_int_equal(consensus_leader(l->consensus), LAB_MEMBER);
     assert_int_equal(l->seen[0].index, 1);
     assert_int_equal(l->seen[0].term, 1);
     assert_int_equal(l->seen[0].kind, WAL_CHANGE);
     uint64_t index = 0;
     AUTO(buf_fini) struct buf conf = {0};
-    quorum_configuration(l->quorum, &index, &conf);
+    consensus_configuration(l->consensus, &index, &conf);
     assert_int_equal(index, 1);
     assert_true(conf.n > 0);
     lab_fini(l);
@@ -48,7 +48,7 @@ static void proposals_are_applied_in_order(void **state)
     (void)state;
     struct lab *l = opened();
     size_t before = l->seen_n;
-    uint64_t first = quorum_applied(l->quorum) + 1;
+    uint64_t first = consensus_applied(l->consensus) + 1;
     char text[24];
     int ctx[5000];
     for (int i = 0; i < 5000; i++) { /* more than the core is handed at once */
@@ -56,7 +56,7 @@ static void proposals_are_applied_in_order(void **state)
         lab_propose(l, text, &ctx[i]);
     }
     assert_int_equal(l->seen_n, before); /* never from within the call */
-    assert_true(quorum_pending_bytes(l->quorum) > 5000 * 9);
+    assert_true(consensus_pending_bytes(l->consensus) > 5000 * 9);
     lab_run(l);
     assert_int_equal(l->seen_n, before + 5000);
     for (int i = 0; i < 5000; i++) {
@@ -65,11 +65,11 @@ static void proposals_are_applied_in_order(void **state)
         assert_string_equal(e->text, text);
         assert_ptr_equal(e->ctx, &ctx[i]);
         assert_int_equal(e->index, first + (uint64_t)i);
-        assert_int_equal(e->term, quorum_term(l->quorum));
+        assert_int_equal(e->term, consensus_term(l->consensus));
         assert_int_equal(e->kind, WAL_COMMAND);
     }
-    assert_int_equal(quorum_pending_bytes(l->quorum), 0);
-    assert_int_equal(quorum_applied(l->quorum), quorum_committed(l->quorum));
+    assert_int_equal(consensus_pending_bytes(l->consensus), 0);
+    assert_int_equal(consensus_applied(l->consensus), consensus_committed(l->consensus));
     assert_int_equal(l->dropped_n, 0);
     lab_fini(l);
 }
@@ -80,7 +80,7 @@ static void nothing_is_applied_before_it_is_durable(void **state)
     struct lab *l = opened();
     size_t before = l->seen_n;
     lab_propose(l, "x", l);
-    quorum_flush(l->quorum);
+    consensus_flush(l->consensus);
     assert_int_equal(l->seen_n, before);
     assert_true(sim_workers_begin(&l->workers, QUEUE_WAL)); /* written and synced, not yet told */
     assert_int_equal(l->seen_n, before);
@@ -123,7 +123,7 @@ static void each_life_has_a_term_of_its_own(void **state)
 {
     (void)state;
     struct lab *l = opened();
-    uint64_t term = quorum_term(l->quorum);
+    uint64_t term = consensus_term(l->consensus);
     assert_true(term > 1);
     for (int life = 0; life < 5; life++) {
         if (life % 2)
@@ -131,12 +131,12 @@ static void each_life_has_a_term_of_its_own(void **state)
         else
             lab_power_loss(l);
         lab_started(l);
-        assert_true(quorum_term(l->quorum) > term);
-        term = quorum_term(l->quorum);
+        assert_true(consensus_term(l->consensus) > term);
+        term = consensus_term(l->consensus);
         lab_stop(l); /* at once: it must be durable already */
         lab_started(l);
         assert_int_equal(l->found.hard.term, term);
-        term = quorum_term(l->quorum);
+        term = consensus_term(l->consensus);
         lab_propose(l, "x", l);
         lab_run(l);
         assert_int_equal(last(l)->term, term);
@@ -151,18 +151,18 @@ static void what_storage_holds_is_trimmed(void **state)
     char text[600];
     memset(text, 'x', sizeof(text) - 1);
     text[sizeof(text) - 1] = '\0';
-    quorum_trim(l->quorum, 1000, 10); /* beyond what is applied: not yet */
+    consensus_trim(l->consensus, 1000, 10); /* beyond what is applied: not yet */
     for (int i = 0; i < 200; i++) {
         lab_propose(l, text, l);
         lab_run(l);
     }
     assert_int_equal(wal_first_index(l->wal), 1);
     lab_snapshot(l);
-    quorum_trim(l->quorum, l->snap.index, 10);
+    consensus_trim(l->consensus, l->snap.index, 10);
     lab_run(l);
     uint64_t first = wal_first_index(l->wal);
     assert_true(first > 100 && first <= l->snap.index - 9);
-    quorum_trim(l->quorum, l->snap.index - 5, 0); /* older than the last: nothing */
+    consensus_trim(l->consensus, l->snap.index - 5, 0); /* older than the last: nothing */
     lab_propose(l, "after", l);
     lab_run(l);
     lab_power_loss(l);
@@ -170,12 +170,12 @@ static void what_storage_holds_is_trimmed(void **state)
     assert_string_equal(l->seen[0].text, "after");
     for (int life = 0; life < 2; life++) { /* all of it, and once more when nothing is left */
         lab_snapshot(l);
-        quorum_trim(l->quorum, l->snap.index, 0);
-        quorum_trim(l->quorum, l->snap.index, 0);
+        consensus_trim(l->consensus, l->snap.index, 0);
+        consensus_trim(l->consensus, l->snap.index, 0);
         lab_run(l);
         lab_stop(l);
         lab_started(l);
-        quorum_trim(l->quorum, l->snap.index, 0);
+        consensus_trim(l->consensus, l->snap.index, 0);
     }
     lab_fini(l);
 }
@@ -203,13 +203,14 @@ static void reads_see_what_was_acknowledged_before(void **state)
     lab_started(l);
     struct waiter early = {.read = {.ready = ready}};
     struct waiter late = {.read = {.ready = ready}};
-    quorum_read(l->quorum, &early.read); /* all that the log had is applied when a start returns */
+    consensus_read(l->consensus,
+                   &early.read); /* all that the log had is applied when a start returns */
     assert_int_equal(early.calls, 1);
     assert_int_equal(early.rc, RC_OK);
     lab_run(l);
     lab_propose(l, "x", l);
     lab_run(l);
-    quorum_read(l->quorum, &late.read);
+    consensus_read(l->consensus, &late.read);
     assert_int_equal(late.calls, 1);
     assert_int_equal(late.applied, l->seen_n);
     lab_fini(l);
@@ -225,28 +226,28 @@ static void an_entry_may_take_several_turns(void **state)
     lab_propose(l, "a", l);
     lab_propose(l, "slow", l);
     lab_propose(l, "b", l);
-    quorum_flush(l->quorum);
+    consensus_flush(l->consensus);
     worker_drain(&l->workers.workers, QUEUE_WAL);
     for (unsigned turn = 1; turn <= 3; turn++) {
         assert_int_equal(l->went_on, turn);
         assert_string_equal(last(l)->text, "a");
-        assert_true(quorum_is_applying(l->quorum));
-        assert_int_equal(quorum_applied(l->quorum), last(l)->index);
-        quorum_read(l->quorum, &meanwhile.read);
+        assert_true(consensus_is_applying(l->consensus));
+        assert_int_equal(consensus_applied(l->consensus), last(l)->index);
+        consensus_read(l->consensus, &meanwhile.read);
         assert_int_equal(meanwhile.calls, turn);
         lab_propose(l, "c", l);
-        quorum_flush(l->quorum);
+        consensus_flush(l->consensus);
         worker_drain(&l->workers.workers, QUEUE_WAL); /* what becomes durable moves nothing on */
     }
-    assert_false(quorum_is_applying(l->quorum));
+    assert_false(consensus_is_applying(l->consensus));
     assert_string_equal(l->seen[l->seen_n - 5].text, "slow");
     assert_string_equal(l->seen[l->seen_n - 4].text, "b");
     assert_string_equal(last(l)->text, "c");
     lab_propose(l, "slow", l);
     lab_propose(l, "d", l);
-    quorum_flush(l->quorum);
+    consensus_flush(l->consensus);
     worker_drain(&l->workers.workers, QUEUE_WAL);
-    quorum_finish(l->quorum);
+    consensus_finish(l->consensus);
     assert_string_equal(last(l)->text, "d");
     lab_fini(l);
 }
@@ -254,20 +255,20 @@ static void an_entry_may_take_several_turns(void **state)
 /* It may have applied what the only voter has not, and told its clients. */
 static void who_has_a_learner_reads_what_is_committed(void **state)
 {
-    static const struct quorum_member both[] = {{LAB_MEMBER, false}, {LAB_MEMBER + 1, true}};
+    static const struct consensus_member both[] = {{LAB_MEMBER, false}, {LAB_MEMBER + 1, true}};
     (void)state;
     struct lab *l = opened();
     struct waiter w = {.read = {.ready = ready}};
-    quorum_members(l->quorum, both, 2);
+    consensus_set_members(l->consensus, both, 2);
     lab_run(l);
     l->slow = 2;
     lab_propose(l, "slow", l);
-    quorum_flush(l->quorum);
+    consensus_flush(l->consensus);
     worker_drain(&l->workers.workers, QUEUE_WAL);
-    assert_true(quorum_is_applying(l->quorum));
-    quorum_read(l->quorum, &w.read);
+    assert_true(consensus_is_applying(l->consensus));
+    consensus_read(l->consensus, &w.read);
     assert_int_equal(w.calls, 0);
-    quorum_finish(l->quorum);
+    consensus_finish(l->consensus);
     assert_int_equal(w.calls, 1);
     lab_fini(l);
 }
@@ -279,27 +280,27 @@ static void a_leader_whose_disk_hangs_hands_over(void **state)
     struct lab *l = lab_one_of_three(&lab);
     uint64_t ms = 0;
     bool asked = false;
-    quorum_connected(l->quorum, LAB_MEMBER + 1, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
     lab_lead(l);
     lab_run(l);
-    for (uint64_t idle = 0; idle < 2 * QUORUM_ELECTION_MS; idle += QUORUM_HEARTBEAT_MS) {
+    for (uint64_t idle = 0; idle < 2 * CONSENSUS_ELECTION_MS; idle += CONSENSUS_HEARTBEAT_MS) {
         lab_confirm(l, 1, wal_next_index(l->wal) - 1);
-        lab_pass_ms(l, QUORUM_HEARTBEAT_MS);
+        lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS);
     }
     lab_propose(l, "x", NULL);
-    quorum_flush(l->quorum); /* and no worker writes it */
-    while (!asked && ms < QUORUM_ELECTION_MS) {
+    consensus_flush(l->consensus); /* and no worker writes it */
+    while (!asked && ms < CONSENSUS_ELECTION_MS) {
         struct lab_talk t;
         lab_confirm(l, 1, wal_next_index(l->wal) - 1);
-        lab_pass_ms(l, QUORUM_HEARTBEAT_MS);
-        ms += QUORUM_HEARTBEAT_MS;
+        lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS);
+        ms += CONSENSUS_HEARTBEAT_MS;
         lab_hear(l, 1, 4096, &t);
         for (size_t i = 0; i < t.n; i++)
             asked = asked || t.v[i].kind == MESSAGE_TIMEOUT_NOW;
         lab_forget(&t);
     }
     assert_true(asked);
-    assert_in_range(ms, QUORUM_ELECTION_MS / 2, QUORUM_ELECTION_MS);
+    assert_in_range(ms, CONSENSUS_ELECTION_MS / 2, CONSENSUS_ELECTION_MS);
     lab_run(l);
     lab_fini(l);
 }
@@ -311,13 +312,13 @@ static void a_start_finishes_what_takes_long(void **state)
     l->slow = 2;
     lab_propose(l, "slow", l);
     lab_propose(l, "b", l);
-    quorum_flush(l->quorum);
+    consensus_flush(l->consensus);
     worker_drain(&l->workers.workers, QUEUE_WAL);
-    assert_true(quorum_is_applying(l->quorum));
+    assert_true(consensus_is_applying(l->consensus));
     lab_power_loss(l);
     l->went_on = 0;
     lab_started(l);
-    assert_false(quorum_is_applying(l->quorum));
+    assert_false(consensus_is_applying(l->consensus));
     assert_string_equal(l->seen[l->seen_n - 2].text, "slow");
     assert_string_equal(last(l)->text, "b");
     lab_fini(l);
@@ -337,29 +338,29 @@ static void who_does_not_lead_drops(void **state)
     lab_stop(l);
     lab_members(l, 3, l->snap.index, l->snap.term); /* the others do not answer */
     lab_started(l);
-    assert_false(quorum_is_leader(l->quorum));
-    assert_int_equal(quorum_leader(l->quorum), 0);
+    assert_false(consensus_is_leader(l->consensus));
+    assert_int_equal(consensus_leader(l->consensus), 0);
     struct waiter w = {.read = {.ready = ready}};
-    quorum_read(l->quorum, &w.read);
+    consensus_read(l->consensus, &w.read);
     assert_int_equal(w.calls, 0); /* it waits for a leader … */
-    uint64_t term = quorum_term(l->quorum);
-    lab_pass_ms(l, 10 * QUORUM_ELECTION_MS);
-    lab_pass_ms(l, 10 * QUORUM_ELECTION_MS);
-    assert_false(quorum_is_leader(l->quorum));
-    assert_int_equal(quorum_term(l->quorum), term); /* pre-vote: nothing is disturbed */
+    uint64_t term = consensus_term(l->consensus);
+    lab_pass_ms(l, 10 * CONSENSUS_ELECTION_MS);
+    lab_pass_ms(l, 10 * CONSENSUS_ELECTION_MS);
+    assert_false(consensus_is_leader(l->consensus));
+    assert_int_equal(consensus_term(l->consensus), term); /* pre-vote: nothing is disturbed */
     lab_propose(l, "x", l);
     lab_propose(l, "nobody waits", NULL);
     assert_int_equal(l->dropped_n, 0);
     l->on_drop = propose_again;
-    quorum_flush(l->quorum);
+    consensus_flush(l->consensus);
     assert_int_equal(l->dropped_n, 1);
     assert_ptr_equal(l->dropped[0], l);
-    quorum_flush(l->quorum); /* what was proposed meanwhile has its own turn */
+    consensus_flush(l->consensus); /* what was proposed meanwhile has its own turn */
     assert_int_equal(l->dropped_n, 2);
-    quorum_flush(l->quorum);
-    quorum_flush(l->quorum);
+    consensus_flush(l->consensus);
+    consensus_flush(l->consensus);
     assert_int_equal(l->dropped_n, 3);
-    assert_int_equal(quorum_pending_bytes(l->quorum), 0);
+    assert_int_equal(consensus_pending_bytes(l->consensus), 0);
     assert_int_equal(w.calls, 0);
     lab_fini(l);
     assert_int_equal(w.rc, RC_NOT_LEADER); /* … or the end */

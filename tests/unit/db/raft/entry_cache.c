@@ -8,20 +8,20 @@
 
 #include <cmocka.h>
 
-static void push(struct tail *t)
+static void push(struct entry_cache *t)
 {
     struct buf body = {0};
-    uint64_t index = tail_next(t);
+    uint64_t index = entry_cache_next(t);
     buf_printf(&body, "%llu", (unsigned long long)index);
-    struct tail_entry *e =
-        tail_push(t, index / 10, index % 2 ? WAL_COMMAND : WAL_BARRIER, &body, NULL);
+    struct cached_entry *e =
+        entry_cache_push(t, index / 10, index % 2 ? WAL_COMMAND : WAL_BARRIER, &body, NULL);
     assert_null(body.p); /* taken over */
     e->ctx = t;
 }
 
-static void expect(const struct tail *t, uint64_t index)
+static void expect(const struct entry_cache *t, uint64_t index)
 {
-    const struct tail_entry *e = tail_at(t, index);
+    const struct cached_entry *e = entry_cache_at(t, index);
     struct buf want = {0};
     buf_printf(&want, "%llu", (unsigned long long)index);
     assert_non_null(e);
@@ -32,17 +32,17 @@ static void expect(const struct tail *t, uint64_t index)
     buf_fini(&want);
 }
 
-static void take(struct tail *t)
+static void take(struct entry_cache *t)
 {
     uint64_t index = t->first;
     expect(t, index);
-    tail_pop_first(t);
+    entry_cache_pop_first(t);
     assert_int_equal(t->first, index + 1);
 }
 
-static void drop_last(struct tail *t)
+static void drop_last(struct entry_cache *t)
 {
-    struct buf body = tail_pop_last(t);
+    struct buf body = entry_cache_pop_last(t);
     assert_true(body.n > 0);
     buf_fini(&body);
 }
@@ -50,10 +50,10 @@ static void drop_last(struct tail *t)
 static void entries_keep_their_index(void **state)
 {
     (void)state;
-    struct tail t;
+    struct entry_cache t;
     struct rng rng;
     rng_seed(&rng, 1);
-    tail_init(&t, 1000);
+    entry_cache_init(&t, 1000);
     for (int step = 0; step < 5000; step++) {
         uint64_t what = rng_below(&rng, 10);
         if (what < 5)
@@ -62,22 +62,22 @@ static void entries_keep_their_index(void **state)
             take(&t);
         else if (t.n > 0)
             drop_last(&t);
-        assert_null(tail_at(&t, t.first - 1));
-        assert_null(tail_at(&t, tail_next(&t)));
-        assert_null(tail_at(&t, 0));
-        assert_null(tail_at(&t, UINT64_MAX));
+        assert_null(entry_cache_at(&t, t.first - 1));
+        assert_null(entry_cache_at(&t, entry_cache_next(&t)));
+        assert_null(entry_cache_at(&t, 0));
+        assert_null(entry_cache_at(&t, UINT64_MAX));
         if (step % 50)
             continue;
         size_t bytes = 0;
-        for (uint64_t i = t.first; i < tail_next(&t); i++) {
+        for (uint64_t i = t.first; i < entry_cache_next(&t); i++) {
             expect(&t, i);
-            bytes += tail_at(&t, i)->body.n;
+            bytes += entry_cache_at(&t, i)->body.n;
         }
         assert_int_equal(t.bytes, bytes);
     }
     for (int i = 0; i < 1000; i++)
         push(&t);
-    tail_fini(&t);
+    entry_cache_fini(&t);
     assert_int_equal(t.n, 0);
 }
 

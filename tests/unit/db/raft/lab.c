@@ -40,7 +40,7 @@ void lab_fini(struct lab *l)
 static void on_durable(void *arg, uint64_t index)
 {
     struct lab *l = arg;
-    quorum_durable(l->quorum, index);
+    consensus_durable(l->consensus, index);
 }
 
 static void on_error(void *arg, enum rc rc, const char *sentence)
@@ -59,7 +59,7 @@ static void on_room(void *arg)
 static void load(void *arg, const struct wal_entry *e)
 {
     struct lab *l = arg;
-    quorum_load(l->quorum, e);
+    consensus_load(l->consensus, e);
 }
 
 static bool on_apply(void *arg, const struct wal_entry *e, void *ctx)
@@ -99,7 +99,7 @@ static void wake(void *arg, uint64_t to)
     l->wakes++;
 }
 
-static void on_conflict(void *arg, uint64_t from, enum quorum_conflict kind)
+static void on_conflict(void *arg, uint64_t from, enum consensus_conflict kind)
 {
     struct lab *l = arg;
     (void)from;
@@ -135,22 +135,22 @@ static enum rc check(void *arg, struct slice body, struct err *err)
 
 enum rc lab_start(struct lab *l)
 {
-    assert_null(l->quorum);
+    assert_null(l->consensus);
     l->seen_n = l->dropped_n = 0;
     l->err = (struct err){0};
-    l->quorum = quorum_new(&(struct quorum_options){.env = &l->env,
-                                                    .member_id = LAB_MEMBER,
-                                                    .address = "http://10.0.0.1:2380",
-                                                    .alone = l->alone,
-                                                    .arg = l,
-                                                    .on_apply = on_apply,
-                                                    .on_drop = on_drop,
-                                                    .check = check,
-                                                    .removes = removes,
-                                                    .wake = wake,
-                                                    .on_snapshot = on_snapshot,
-                                                    .on_conflict = on_conflict,
-                                                    .on_fatal = on_fatal});
+    l->consensus = consensus_new(&(struct consensus_options){.env = &l->env,
+                                                             .member_id = LAB_MEMBER,
+                                                             .address = "http://10.0.0.1:2380",
+                                                             .alone = l->alone,
+                                                             .arg = l,
+                                                             .on_apply = on_apply,
+                                                             .on_drop = on_drop,
+                                                             .check = check,
+                                                             .removes = removes,
+                                                             .wake = wake,
+                                                             .on_snapshot = on_snapshot,
+                                                             .on_conflict = on_conflict,
+                                                             .on_fatal = on_fatal});
     const struct wal_options opt = {.env = &l->env,
                                     .dir = "/wal",
                                     .cluster_id = 1,
@@ -163,7 +163,7 @@ enum rc lab_start(struct lab *l)
                                     .on_room = on_room};
     enum rc rc = wal_open(&opt, l->snap.index + 1, load, &l->wal, &l->found, &l->err);
     if (rc == RC_OK)
-        rc = quorum_start(l->quorum, l->wal, &l->found, &l->snap, &l->err);
+        rc = consensus_start(l->consensus, l->wal, &l->found, &l->snap, &l->err);
     return rc;
 }
 
@@ -178,8 +178,8 @@ void lab_stop(struct lab *l)
 {
     if (l->wal)
         worker_drain(&l->workers.workers, QUEUE_WAL);
-    quorum_free(l->quorum);
-    l->quorum = NULL;
+    consensus_free(l->consensus);
+    l->consensus = NULL;
     if (l->wal)
         wal_close(l->wal);
     l->wal = NULL;
@@ -198,14 +198,14 @@ void lab_propose(struct lab *l, const char *text, void *ctx)
 {
     struct buf body = {0};
     buf_append_str(&body, text);
-    quorum_propose(l->quorum, &body, ctx);
+    consensus_propose(l->consensus, &body, ctx);
     assert_null(body.p);
 }
 
 void lab_run(struct lab *l)
 {
     do {
-        quorum_flush(l->quorum);
+        consensus_flush(l->consensus);
         worker_drain(&l->workers.workers, QUEUE_WAL);
         wal_submit(l->wal);
     } while (!sim_workers_idle(&l->workers, QUEUE_WAL));
@@ -219,10 +219,10 @@ void lab_pass_ms(struct lab *l, uint64_t ms)
 
 void lab_snapshot(struct lab *l)
 {
-    l->snap.index = quorum_applied(l->quorum);
+    l->snap.index = consensus_applied(l->consensus);
     if (l->seen_n > 0) /* else it is as it was */
         l->snap.term = l->seen[l->seen_n - 1].term;
-    quorum_configuration(l->quorum, &l->snap.conf_index, &l->conf);
+    consensus_configuration(l->consensus, &l->snap.conf_index, &l->conf);
     l->snap.conf = buf_slice(&l->conf);
 }
 
@@ -238,7 +238,7 @@ void lab_members(struct lab *l, unsigned n, uint64_t index, uint64_t term)
     buf_clear(&l->conf);
     configuration_encode(&c, &l->conf);
     raft_configuration_close(&c);
-    l->snap = (struct quorum_snapshot){index, term, 1, buf_slice(&l->conf)};
+    l->snap = (struct consensus_snapshot){index, term, 1, buf_slice(&l->conf)};
 }
 
 void lab_learns(struct lab *l)
@@ -261,7 +261,7 @@ struct lab *lab_one_of_three(struct lab *l)
     lab_init(l);
     lab_started(l);
     lab_run(l);
-    while (quorum_applied(l->quorum) < 10) {
+    while (consensus_applied(l->consensus) < 10) {
         lab_propose(l, "x", l);
         lab_run(l);
     }
@@ -269,14 +269,14 @@ struct lab *lab_one_of_three(struct lab *l)
     lab_stop(l);
     lab_members(l, 3, l->snap.index, l->snap.term);
     lab_started(l);
-    assert_false(quorum_is_leader(l->quorum));
+    assert_false(consensus_is_leader(l->consensus));
     return l;
 }
 
 void lab_receive_bytes(struct lab *l, unsigned from, struct buf *message)
 {
     struct err err = {0};
-    if (quorum_receive(l->quorum, LAB_MEMBER + from, buf_slice(message), &err) != RC_OK)
+    if (consensus_receive(l->consensus, LAB_MEMBER + from, buf_slice(message), &err) != RC_OK)
         snprintf(l->refused, sizeof(l->refused), "%s", err.text);
     buf_fini(message);
 }
@@ -299,7 +299,7 @@ void lab_receive_pair(struct lab *l, unsigned from, enum message_kind kind,
 static void grant(struct lab *l, bool pre_vote)
 {
     struct raft_message m = {.type = RAFT_REQUEST_VOTE_RESULT};
-    uint64_t term = quorum_term(l->quorum) + (pre_vote ? 1 : 0);
+    uint64_t term = consensus_term(l->consensus) + (pre_vote ? 1 : 0);
     m.request_vote_result = (struct raft_request_vote_result){.version = 2,
                                                               .term = term,
                                                               .vote_granted = true,
@@ -310,10 +310,10 @@ static void grant(struct lab *l, bool pre_vote)
 
 void lab_lead(struct lab *l)
 {
-    lab_pass_ms(l, 3 * QUORUM_ELECTION_MS);
+    lab_pass_ms(l, 3 * CONSENSUS_ELECTION_MS);
     grant(l, true);
     grant(l, false);
-    assert_true(quorum_is_leader(l->quorum));
+    assert_true(consensus_is_leader(l->consensus));
 }
 
 void lab_append(struct lab *l, uint64_t term, uint64_t prev, uint64_t prev_term, uint64_t commit,
@@ -335,7 +335,7 @@ void lab_confirm(struct lab *l, unsigned from, uint64_t index)
 {
     struct raft_message m = {.type = RAFT_APPEND_ENTRIES_RESULT};
     m.append_entries_result = (struct raft_append_entries_result){
-        .term = quorum_term(l->quorum), .last_log_index = index, .capacity = UINT16_MAX};
+        .term = consensus_term(l->consensus), .last_log_index = index, .capacity = UINT16_MAX};
     lab_receive(l, from, &m);
 }
 
@@ -346,7 +346,7 @@ static void take_word(struct slice message, struct lab_talk *t)
     *w = (struct lab_word){.kind = message.p[0], .bytes = message.n};
     if (w->kind >= MESSAGE_OTHERS)
         return;
-    if (w->kind >= MESSAGE_CHECK) {
+    if (w->kind >= MESSAGE_READ_HEARTBEAT) {
         assert_int_equal(message_decode_pair(message, &w->pair), RC_OK);
         return;
     }
@@ -363,7 +363,7 @@ void lab_hear(struct lab *l, unsigned to, size_t max, struct lab_talk *out)
     *out = (struct lab_talk){0};
     do {
         before = out->bytes.n;
-        quorum_emit(l->quorum, LAB_MEMBER + to, &out->bytes, max);
+        consensus_emit(l->consensus, LAB_MEMBER + to, &out->bytes, max);
     } while (out->bytes.n > before);
     struct slice in = buf_slice(&out->bytes);
     while (in.n > 0) {

@@ -28,11 +28,11 @@ struct lab {
     struct sim_disk *disk;
     struct sim_workers workers;
     struct wal *wal;
-    struct quorum *quorum;
+    struct consensus *consensus;
     struct wal_recovered found;
     struct err err;
 
-    struct quorum_snapshot snap; /* what storage holds, for the next start */
+    struct consensus_snapshot snap; /* what storage holds, for the next start */
     struct buf conf;
 
     struct lab_entry seen[LAB_SEEN_MAX]; /* applied in this life */
@@ -44,7 +44,7 @@ struct lab {
     unsigned wal_errors;
     unsigned wakes;
     char refused[ERR_TEXT_MAX]; /* why the last message was */
-    unsigned conflicts[2];      /* by enum quorum_conflict */
+    unsigned conflicts[2];      /* by enum consensus_conflict */
     uint64_t lacks;             /* an entry that only the leader's snapshot has; 0: none */
     void (*on_drop)(struct lab *l, void *ctx); /* may be NULL */
     void (*on_apply)(struct lab *l);           /* the last of seen; may be NULL */

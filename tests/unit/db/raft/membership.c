@@ -14,8 +14,8 @@
 
 static struct lab lab;
 
-static const struct quorum_member alone[] = {{LAB_MEMBER, false}};
-static const struct quorum_member both[] = {{SECOND, false}, {LAB_MEMBER, false}};
+static const struct consensus_member alone[] = {{LAB_MEMBER, false}};
+static const struct consensus_member both[] = {{SECOND, false}, {LAB_MEMBER, false}};
 
 /* A member that has written so many entries. */
 static struct lab *member(int entries)
@@ -52,37 +52,37 @@ static void ready(struct read_waiter *w, enum rc rc)
 static void expect_no_majority(struct lab *l)
 {
     struct waiter w = {.read = {.ready = ready}};
-    uint64_t term = quorum_term(l->quorum);
+    uint64_t term = consensus_term(l->consensus);
     size_t before = l->seen_n;
-    quorum_read(l->quorum, &w.read);
+    consensus_read(l->consensus, &w.read);
     lab_propose(l, "after", NULL);
     lab_run(l);
-    lab_pass_ms(l, QUORUM_ELECTION_MS);
-    assert_false(quorum_is_leader(l->quorum));
-    assert_int_equal(quorum_leader(l->quorum), 0);
+    lab_pass_ms(l, CONSENSUS_ELECTION_MS);
+    assert_false(consensus_is_leader(l->consensus));
+    assert_int_equal(consensus_leader(l->consensus), 0);
     lab_propose(l, "after", NULL);
     lab_run(l);
     for (int i = 0; i < 20; i++)
-        lab_pass_ms(l, QUORUM_ELECTION_MS);
-    assert_int_equal(quorum_term(l->quorum), term);
+        lab_pass_ms(l, CONSENSUS_ELECTION_MS);
+    assert_int_equal(consensus_term(l->consensus), term);
     assert_int_equal(l->seen_n, before);
     assert_int_equal(w.calls, 0);
-    assert_int_equal(quorum_majority(l->quorum).needed, 2);
-    assert_int_equal(quorum_majority(l->quorum).voters, 2);
-    quorum_read_cancel(&w.read);
+    assert_int_equal(consensus_quorum(l->consensus).needed, 2);
+    assert_int_equal(consensus_quorum(l->consensus).voters, 2);
+    consensus_read_cancel(&w.read);
 }
 
 static void with_a_second_voter_nothing_commits_alone(void **state)
 {
     (void)state;
     struct lab *l = member(3);
-    assert_int_equal(quorum_majority(l->quorum).needed, 1);
-    quorum_members(l->quorum, alone, 0); /* nobody says */
-    quorum_members(l->quorum, alone, 1); /* as it is */
+    assert_int_equal(consensus_quorum(l->consensus).needed, 1);
+    consensus_set_members(l->consensus, alone, 0); /* nobody says */
+    consensus_set_members(l->consensus, alone, 1); /* as it is */
     lab_run(l);
     assert_int_equal(wal_next_index(l->wal), 5);
-    quorum_members(l->quorum, both, 2);
-    assert_true(quorum_is_leader(l->quorum)); /* until it is missed for long enough */
+    consensus_set_members(l->consensus, both, 2);
+    assert_true(consensus_is_leader(l->consensus)); /* until it is missed for long enough */
     expect_no_majority(l);
     lab_fini(l);
 }
@@ -93,8 +93,8 @@ static void what_is_on_its_way_waits_for_the_new_majority(void **state)
     (void)state;
     struct lab *l = member(1);
     lab_propose(l, "on its way", l);
-    quorum_flush(l->quorum);
-    quorum_members(l->quorum, both, 2);
+    consensus_flush(l->consensus);
+    consensus_set_members(l->consensus, both, 2);
     lab_run(l);
     assert_int_equal(applied(l, "on its way"), 0);
     expect_no_majority(l);
@@ -104,7 +104,7 @@ static void what_is_on_its_way_waits_for_the_new_majority(void **state)
 static void shrink_within(struct lab *l)
 {
     if (strcmp(l->seen[l->seen_n - 1].text, "remove") == 0)
-        quorum_members(l->quorum, alone, 1);
+        consensus_set_members(l->consensus, alone, 1);
 }
 
 /* It would learn of its removal first, and end: no majority would be left. */
@@ -114,9 +114,9 @@ static void who_is_removed_at_once_never_votes(void **state)
     struct lab *l = member(1);
     l->on_apply = shrink_within;
     lab_propose(l, "remove", l);
-    quorum_flush(l->quorum);
-    quorum_members(l->quorum, both, 2);
-    assert_int_equal(quorum_majority(l->quorum).voters, 1);
+    consensus_flush(l->consensus);
+    consensus_set_members(l->consensus, both, 2);
+    assert_int_equal(consensus_quorum(l->consensus).voters, 1);
     lab_propose(l, "after", l);
     lab_run(l);
     assert_int_equal(applied(l, "after"), 1);
@@ -134,17 +134,17 @@ static void a_restart_takes_nothing_back(void **state)
         for (int i = 0; i < 4; i++)
             lab_propose(l, "late", l);
         lab_run(l);
-        quorum_members(l->quorum, both, 2);
+        consensus_set_members(l->consensus, both, 2);
         lab_propose(l, "after", l);
         lab_run(l);
         for (int life = 0; life < 3; life++) {
             lab_power_loss(l);
             lab_started(l);
-            assert_false(quorum_is_leader(l->quorum));
+            assert_false(consensus_is_leader(l->consensus));
             assert_int_equal(applied(l, "before"), stored ? 0 : 3);
             assert_int_equal(applied(l, "late"), 4);
             assert_int_equal(applied(l, "after"), 0);
-            quorum_members(l->quorum, both, 2);
+            consensus_set_members(l->consensus, both, 2);
             if (life > 0)
                 expect_no_majority(l);
         }
@@ -157,11 +157,11 @@ static void a_change_that_was_lost_is_made_again(void **state)
 {
     (void)state;
     struct lab *l = member(3);
-    quorum_members(l->quorum, both, 2); /* not written: no turn of the loop ends */
+    consensus_set_members(l->consensus, both, 2); /* not written: no turn of the loop ends */
     lab_power_loss(l);
     lab_started(l);
-    assert_true(quorum_is_leader(l->quorum));
-    quorum_members(l->quorum, both, 2);
+    assert_true(consensus_is_leader(l->consensus));
+    consensus_set_members(l->consensus, both, 2);
     expect_no_majority(l);
     lab_fini(l);
 }
@@ -169,9 +169,9 @@ static void a_change_that_was_lost_is_made_again(void **state)
 static void grow_within(struct lab *l)
 {
     if (strcmp(l->seen[l->seen_n - 1].text, "grow") == 0)
-        quorum_members(l->quorum, both, 2);
+        consensus_set_members(l->consensus, both, 2);
     if (strcmp(l->seen[l->seen_n - 1].text, "shrink") == 0)
-        quorum_members(l->quorum, alone, 1);
+        consensus_set_members(l->consensus, alone, 1);
 }
 
 static void what_was_committed_together_is_applied_first(void **state)
@@ -182,16 +182,16 @@ static void what_was_committed_together_is_applied_first(void **state)
     lab_propose(l, "grow", l);
     lab_propose(l, "shrink", l);
     lab_run(l);
-    assert_int_equal(quorum_majority(l->quorum).voters, 1); /* it never came to that */
+    assert_int_equal(consensus_quorum(l->consensus).voters, 1); /* it never came to that */
     assert_int_equal(wal_next_index(l->wal), 4);
     l->slow = 2;
     lab_propose(l, "grow", l);
     lab_propose(l, "slow", l);
     lab_propose(l, "shrink", l);
     lab_run(l);
-    assert_true(quorum_is_applying(l->quorum));
-    quorum_finish(l->quorum);
-    assert_int_equal(quorum_majority(l->quorum).voters, 1);
+    assert_true(consensus_is_applying(l->consensus));
+    consensus_finish(l->consensus);
+    assert_int_equal(consensus_quorum(l->consensus).voters, 1);
     lab_propose(l, "grow", l);
     lab_propose(l, "with it", l);
     lab_run(l);
@@ -211,8 +211,8 @@ static void a_start_is_told_when_it_is_over(void **state)
     lab_stop(l);
     l->on_apply = grow_within;
     lab_started(l);
-    assert_true(quorum_is_leader(l->quorum));
-    assert_int_equal(quorum_majority(l->quorum).voters, 1);
+    assert_true(consensus_is_leader(l->consensus));
+    assert_int_equal(consensus_quorum(l->consensus).voters, 1);
     lab_fini(l);
 }
 
@@ -220,15 +220,15 @@ static void a_start_is_told_when_it_is_over(void **state)
 static void members_come_one_at_a_time(void **state)
 {
     (void)state;
-    static const struct quorum_member three[] = {
+    static const struct consensus_member three[] = {
         {SECOND, false}, {LAB_MEMBER, false}, {THIRD, false}};
     struct lab *l = member(1);
-    quorum_members(l->quorum, three, 3);
+    consensus_set_members(l->consensus, three, 3);
     lab_run(l);
-    assert_int_equal(quorum_majority(l->quorum).voters, 2);
-    quorum_members(l->quorum, alone, 1);
+    assert_int_equal(consensus_quorum(l->consensus).voters, 2);
+    consensus_set_members(l->consensus, alone, 1);
     lab_run(l);
-    assert_int_equal(quorum_majority(l->quorum).voters, 2); /* the first is not through yet */
+    assert_int_equal(consensus_quorum(l->consensus).voters, 2); /* the first is not through yet */
     expect_no_majority(l);
     lab_fini(l);
 }
@@ -238,15 +238,15 @@ static void members_come_one_at_a_time(void **state)
 static void the_last_voter_stays_until_there_is_another(void **state)
 {
     (void)state;
-    static const struct quorum_member learner[] = {{SECOND, true}, {LAB_MEMBER, false}};
-    static const struct quorum_member other[] = {{SECOND, false}};
+    static const struct consensus_member learner[] = {{SECOND, true}, {LAB_MEMBER, false}};
+    static const struct consensus_member other[] = {{SECOND, false}};
     struct lab *l = member(1);
-    quorum_members(l->quorum, learner, 2);
+    consensus_set_members(l->consensus, learner, 2);
     lab_run(l);
-    assert_int_equal(quorum_majority(l->quorum).voters, 1);
-    quorum_members(l->quorum, other, 1);
+    assert_int_equal(consensus_quorum(l->consensus).voters, 1);
+    consensus_set_members(l->consensus, other, 1);
     lab_run(l);
-    assert_int_equal(quorum_majority(l->quorum).voters, 2);
+    assert_int_equal(consensus_quorum(l->consensus).voters, 2);
     lab_fini(l);
 }
 
@@ -254,30 +254,30 @@ static void forced_it_goes_on_alone(void **state)
 {
     (void)state;
     struct lab *l = member(3);
-    quorum_members(l->quorum, both, 2);
+    consensus_set_members(l->consensus, both, 2);
     lab_propose(l, "uncertain", l);
     lab_run(l);
     lab_power_loss(l);
     uint64_t next = 0;
     l->alone = true;
     for (int life = 0; life < 3; life++) {
-        uint64_t term = life ? quorum_term(l->quorum) : 0;
+        uint64_t term = life ? consensus_term(l->consensus) : 0;
         if (life)
             lab_power_loss(l);
         lab_started(l);
-        assert_true(quorum_is_leader(l->quorum));
-        assert_true(quorum_term(l->quorum) > term);
+        assert_true(consensus_is_leader(l->consensus));
+        assert_true(consensus_term(l->consensus) > term);
         assert_int_equal(applied(l, "before"), 3);
         assert_int_equal(applied(l, "uncertain"), 1); /* nobody was told that it is not */
         assert_true(life == 0 || wal_next_index(l->wal) == next); /* once is enough */
         next = wal_next_index(l->wal);
-        quorum_members(l->quorum, alone, 1);
+        consensus_set_members(l->consensus, alone, 1);
     }
     lab_snapshot(l);
     l->alone = false;
     lab_power_loss(l);
     lab_started(l);
-    assert_int_equal(quorum_majority(l->quorum).voters, 1);
+    assert_int_equal(consensus_quorum(l->consensus).voters, 1);
     lab_propose(l, "again", l);
     lab_run(l);
     assert_int_equal(applied(l, "again"), 1);
@@ -292,7 +292,7 @@ static void a_crash_leaves_the_old_or_the_new(void **state)
     for (uint64_t effects = 0; !forced; effects++) {
         assert_true(effects < 100);
         struct lab *l = member(3);
-        quorum_members(l->quorum, both, 2);
+        consensus_set_members(l->consensus, both, 2);
         lab_run(l);
         lab_power_loss(l);
         l->alone = true;
@@ -302,8 +302,8 @@ static void a_crash_leaves_the_old_or_the_new(void **state)
         l->fatals = l->wal_errors = 0;
         lab_power_loss(l);
         lab_started(l);
-        bool leads = quorum_is_leader(l->quorum);
-        assert_int_equal(quorum_majority(l->quorum).voters, leads ? 1 : 2);
+        bool leads = consensus_is_leader(l->consensus);
+        assert_int_equal(consensus_quorum(l->consensus).voters, leads ? 1 : 2);
         assert_int_equal(applied(l, "before"), 3);
         assert_true(leads || !forced);
         lab_fini(l);
@@ -320,14 +320,14 @@ static void the_last_of_many_goes_on_alone(void **state)
     lab_members(l, 3, l->snap.index, l->snap.term);
     l->alone = true;
     lab_started(l);
-    assert_true(quorum_is_leader(l->quorum));
+    assert_true(consensus_is_leader(l->consensus));
     lab_propose(l, "x", l);
     lab_run(l);
     assert_int_equal(applied(l, "x"), 1);
     uint64_t at;
     struct buf conf = {0};
     struct raft_configuration c;
-    quorum_configuration(l->quorum, &at, &conf);
+    consensus_configuration(l->consensus, &at, &conf);
     assert_int_equal(at, l->snap.index + 1);
     assert_int_equal(configuration_decode(buf_slice(&conf), &c), RC_OK);
     assert_int_equal(c.n, 1);
@@ -341,20 +341,20 @@ static void a_full_cluster_may_have_its_last_voter_beside_it(void **state)
 {
     (void)state;
     struct lab *l = member(1);
-    struct quorum_member all[64] = {{LAB_MEMBER, false}};
-    struct quorum_server found[ARRAY_LEN(all) + 1];
+    struct consensus_member all[64] = {{LAB_MEMBER, false}};
+    struct consensus_server found[ARRAY_LEN(all) + 1];
     for (size_t i = 1; i < ARRAY_LEN(all); i++)
-        all[i] = (struct quorum_member){1000 + i, true};
-    quorum_members(l->quorum, all, ARRAY_LEN(all));
+        all[i] = (struct consensus_member){1000 + i, true};
+    consensus_set_members(l->consensus, all, ARRAY_LEN(all));
     lab_run(l);
-    assert_int_equal(quorum_servers(l->quorum, found, ARRAY_LEN(found)), ARRAY_LEN(all));
-    all[0] = (struct quorum_member){SECOND, false};
-    quorum_members(l->quorum, all, ARRAY_LEN(all));
+    assert_int_equal(consensus_servers(l->consensus, found, ARRAY_LEN(found)), ARRAY_LEN(all));
+    all[0] = (struct consensus_member){SECOND, false};
+    consensus_set_members(l->consensus, all, ARRAY_LEN(all));
     lab_run(l);
-    assert_int_equal(quorum_servers(l->quorum, found, ARRAY_LEN(found)), ARRAY_LEN(found));
+    assert_int_equal(consensus_servers(l->consensus, found, ARRAY_LEN(found)), ARRAY_LEN(found));
     lab_stop(l);
     lab_started(l);
-    assert_int_equal(quorum_servers(l->quorum, found, ARRAY_LEN(found)), ARRAY_LEN(found));
+    assert_int_equal(consensus_servers(l->consensus, found, ARRAY_LEN(found)), ARRAY_LEN(found));
     assert_int_equal(l->fatals, 0);
     lab_fini(l);
 }

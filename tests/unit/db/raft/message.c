@@ -150,7 +150,7 @@ static void the_bytes_are_those_of_the_format(void **state)
     assert_int_equal(bytes.n, sizeof(appended));
     assert_memory_equal(bytes.p, appended, sizeof(appended));
     buf_clear(&bytes);
-    message_encode_pair(MESSAGE_CHECK, (struct message_pair){5, 6}, &bytes);
+    message_encode_pair(MESSAGE_READ_HEARTBEAT, (struct message_pair){5, 6}, &bytes);
     assert_int_equal(bytes.n, sizeof(check));
     assert_memory_equal(bytes.p, check, sizeof(check));
     buf_clear(&bytes);
@@ -254,8 +254,9 @@ static void pairs_survive_the_way(void **state)
     (void)state;
     struct buf bytes = {0};
     struct message_pair got;
-    message_encode_pair(MESSAGE_READABLE, (struct message_pair){0x1122334455667788, 3}, &bytes);
-    assert_int_equal(bytes.p[0], MESSAGE_READABLE);
+    message_encode_pair(MESSAGE_READ_INDEX_RESP, (struct message_pair){0x1122334455667788, 3},
+                        &bytes);
+    assert_int_equal(bytes.p[0], MESSAGE_READ_INDEX_RESP);
     assert_int_equal(message_decode_pair(buf_slice(&bytes), &got), RC_OK);
     assert_int_equal(got.number, 0x1122334455667788);
     assert_int_equal(got.value, 3);

@@ -21,8 +21,8 @@ static struct lab *leader(void)
 {
     struct lab *l = lab_one_of_three(&lab);
     struct lab_talk t;
-    quorum_connected(l->quorum, LAB_MEMBER + 1, true);
-    quorum_connected(l->quorum, LAB_MEMBER + 2, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
     lab_lead(l);
     lab_run(l);
     for (unsigned i = 1; i <= 2; i++) {
@@ -34,7 +34,7 @@ static struct lab *leader(void)
         lab_hear(l, i, ALL, &t);
         lab_forget(&t);
     }
-    assert_int_equal(quorum_applied(l->quorum), 11);
+    assert_int_equal(consensus_applied(l->consensus), 11);
     return l;
 }
 
@@ -43,7 +43,7 @@ static void propose_large(struct lab *l, size_t n, size_t bytes)
     for (size_t i = 0; i < n; i++) {
         struct buf body = {0};
         memset(buf_extend(&body, bytes), 'a' + (int)(i % 26), bytes);
-        quorum_propose(l->quorum, &body, NULL);
+        consensus_propose(l->consensus, &body, NULL);
     }
     lab_run(l);
 }
@@ -59,12 +59,13 @@ static void entries_go_out_once(void **state)
     struct lab *l = leader();
     struct lab_talk t;
     unsigned wakes = l->wakes;
-    assert_false(quorum_has_output(l->quorum, LAB_MEMBER + 2));
+    assert_false(consensus_has_output(l->consensus, LAB_MEMBER + 2));
     lab_propose(l, "first", l);
     lab_propose(l, "second", l);
-    quorum_flush(l->quorum);
+    consensus_flush(l->consensus);
     assert_true(l->wakes > wakes);
-    assert_true(quorum_has_output(l->quorum, LAB_MEMBER + 2)); /* before our own disk has them */
+    assert_true(
+        consensus_has_output(l->consensus, LAB_MEMBER + 2)); /* before our own disk has them */
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.n, 1);
     const struct raft_append_entries *a = &t.v[0].m.append_entries;
@@ -73,7 +74,7 @@ static void entries_go_out_once(void **state)
     assert_true(slice_eq(body_of(&a->entries[0]), SLICE_LIT("first")));
     assert_true(slice_eq(body_of(&a->entries[1]), SLICE_LIT("second")));
     lab_forget(&t);
-    assert_false(quorum_has_output(l->quorum, LAB_MEMBER + 2));
+    assert_false(consensus_has_output(l->consensus, LAB_MEMBER + 2));
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.n, 0);
     lab_forget(&t);
@@ -85,10 +86,10 @@ static void the_order_is_that_of_speaking(void **state)
     (void)state;
     struct lab *l = leader();
     struct lab_talk t;
-    quorum_say(l->quorum, LAB_MEMBER + 2, SLICE_LIT("\x40 before"));
+    consensus_send(l->consensus, LAB_MEMBER + 2, SLICE_LIT("\x40 before"));
     lab_propose(l, "entry", l);
-    quorum_flush(l->quorum);
-    quorum_say(l->quorum, LAB_MEMBER + 2, SLICE_LIT("\x41 after"));
+    consensus_flush(l->consensus);
+    consensus_send(l->consensus, LAB_MEMBER + 2, SLICE_LIT("\x41 after"));
     lab_hear(l, 2, 5, &t); /* also when it is taken in small pieces */
     assert_int_equal(t.n, 3);
     assert_int_equal(t.v[0].kind, 0x40);
@@ -133,7 +134,7 @@ static void large_messages_are_split(void **state)
     assert_int_equal(t.entries, 300);
     uint64_t next = 11;
     for (size_t i = 0; i < t.n; i++) {
-        assert_true(t.v[i].bytes < LINK_APPEND_BYTES + 2 * 10000);
+        assert_true(t.v[i].bytes < PROGRESS_APPEND_BYTES + 2 * 10000);
         assert_int_equal(t.v[i].m.append_entries.prev_log_index, next);
         next += t.v[i].m.append_entries.n_entries;
     }
@@ -147,7 +148,7 @@ static void a_slow_follower_is_sent_a_window(void **state)
     (void)state;
     struct lab *l = leader();
     struct lab_talk t;
-    size_t window = LINK_WINDOW_BYTES / LARGE;
+    size_t window = PROGRESS_WINDOW_BYTES / LARGE;
     propose_large(l, window + 10, LARGE);
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.entries, window);
@@ -172,15 +173,15 @@ static void a_heartbeat_passes_what_must_wait(void **state)
     (void)state;
     struct lab *l = leader();
     struct lab_talk t;
-    propose_large(l, LINK_WINDOW_BYTES / LARGE + 10, LARGE);
+    propose_large(l, PROGRESS_WINDOW_BYTES / LARGE + 10, LARGE);
     lab_hear(l, 2, ALL, &t);
     lab_forget(&t);
-    lab_pass_ms(l, QUORUM_HEARTBEAT_MS + 1);
+    lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS + 1);
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.n, 1);
     assert_int_equal(t.entries, 0);
     assert_int_equal(t.v[0].kind, MESSAGE_APPEND);
-    assert_int_equal(t.v[0].m.append_entries.prev_log_index, 11 + LINK_WINDOW_BYTES / LARGE);
+    assert_int_equal(t.v[0].m.append_entries.prev_log_index, 11 + PROGRESS_WINDOW_BYTES / LARGE);
     lab_forget(&t);
     lab_fini(l);
 }
@@ -198,14 +199,14 @@ static void what_is_on_its_way_is_not_sent_again(void **state)
     lab_forget(&t);
     for (int beat = 0; beat < 5; beat++) {
         lab_confirm(l, 1, 14);
-        lab_pass_ms(l, QUORUM_HEARTBEAT_MS + 1);
+        lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS + 1);
         lab_hear(l, 2, ALL, &t);
         assert_true(t.n > 0);
         assert_int_equal(t.entries, 0);
         lab_forget(&t);
     }
     propose_large(l, 1, 1000);
-    lab_pass_ms(l, QUORUM_HEARTBEAT_MS + 1);
+    lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS + 1);
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.entries, 1);
     lab_forget(&t);
@@ -218,11 +219,11 @@ static void small_messages_pass_entries_that_must_wait(void **state)
     (void)state;
     struct lab *l = leader();
     struct lab_talk t;
-    size_t window = LINK_WINDOW_BYTES / LARGE;
+    size_t window = PROGRESS_WINDOW_BYTES / LARGE;
     propose_large(l, window + 5, LARGE);
-    quorum_say(l->quorum, LAB_MEMBER + 2, SLICE_LIT("\x40 first"));
+    consensus_send(l->consensus, LAB_MEMBER + 2, SLICE_LIT("\x40 first"));
     propose_large(l, 5, LARGE);
-    quorum_say(l->quorum, LAB_MEMBER + 2, SLICE_LIT("\x41 second"));
+    consensus_send(l->consensus, LAB_MEMBER + 2, SLICE_LIT("\x41 second"));
     lab_hear(l, 2, 100000, &t);
     assert_int_equal(t.entries, window);
     assert_int_equal(t.v[t.n - 2].kind, 0x40);
@@ -238,10 +239,11 @@ static void small_messages_pass_entries_that_must_wait(void **state)
 static void reject(struct lab *l, unsigned from, uint64_t rejected, uint64_t last)
 {
     struct raft_message m = {.type = RAFT_APPEND_ENTRIES_RESULT};
-    m.append_entries_result = (struct raft_append_entries_result){.term = quorum_term(l->quorum),
-                                                                  .rejected = rejected,
-                                                                  .last_log_index = last,
-                                                                  .capacity = UINT16_MAX};
+    m.append_entries_result =
+        (struct raft_append_entries_result){.term = consensus_term(l->consensus),
+                                            .rejected = rejected,
+                                            .last_log_index = last,
+                                            .capacity = UINT16_MAX};
     lab_receive(l, from, &m);
 }
 
@@ -250,17 +252,17 @@ static struct lab *leader_of_one_behind(void)
 {
     struct lab *l = leader();
     struct lab_talk t;
-    quorum_connected(l->quorum, LAB_MEMBER + 2, false);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, false);
     for (int i = 0; i < 12; i++) {
         propose_large(l, 1, LARGE);
         lab_hear(l, 1, ALL, &t);
         lab_forget(&t);
         lab_confirm(l, 1, wal_next_index(l->wal) - 1);
     }
-    assert_int_equal(quorum_applied(l->quorum), 23);
-    assert_null(tail_at(&l->quorum->tail, 12));
-    quorum_connected(l->quorum, LAB_MEMBER + 2, true);
-    lab_pass_ms(l, QUORUM_HEARTBEAT_MS + 1);
+    assert_int_equal(consensus_applied(l->consensus), 23);
+    assert_null(entry_cache_at(&l->consensus->entry_cache, 12));
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
+    lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS + 1);
     lab_hear(l, 2, ALL, &t);
     assert_true(t.n > 0 && t.entries == 0);
     uint64_t prev = t.v[t.n - 1].m.append_entries.prev_log_index;
@@ -307,7 +309,7 @@ static void what_was_read_may_be_trimmed_before_it_is_sent(void **state)
     lab_hear(l, 2, ALL, &t);
     lab_forget(&t);
     worker_drain(&l->workers.workers, QUEUE_POOL);
-    quorum_trim(l->quorum, 23, 0);
+    consensus_trim(l->consensus, 23, 0);
     assert_true(wal_first_index(l->wal) > 13);
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.entries, 0);
@@ -325,12 +327,12 @@ static void a_connection_may_end_while_a_worker_reads(void **state)
         lab_forget(&t);
         assert_false(sim_workers_idle(&l->workers, QUEUE_POOL));
         if (again < 2)
-            quorum_connected(l->quorum, LAB_MEMBER + 2, false);
+            consensus_connected(l->consensus, LAB_MEMBER + 2, false);
         if (again == 1)
-            quorum_connected(l->quorum, LAB_MEMBER + 2, true);
+            consensus_connected(l->consensus, LAB_MEMBER + 2, true);
         if (again < 2)
             worker_drain(&l->workers.workers, QUEUE_POOL);
-        assert_int_equal(quorum_is_connected(l->quorum, LAB_MEMBER + 2), again > 0);
+        assert_int_equal(consensus_is_connected(l->consensus, LAB_MEMBER + 2), again > 0);
         lab_hear(l, 2, ALL, &t);
         assert_int_equal(t.entries, 0); /* what was wanted is not any more */
         lab_forget(&t);
@@ -344,10 +346,11 @@ static void each_term_has_its_own_window(void **state)
     (void)state;
     struct lab *l = leader();
     struct lab_talk t;
-    propose_large(l, LINK_WINDOW_BYTES / LARGE + 10, LARGE);
+    propose_large(l, PROGRESS_WINDOW_BYTES / LARGE + 10, LARGE);
     lab_hear(l, 2, ALL, &t);
     lab_forget(&t);
-    lab_append(l, quorum_term(l->quorum) + 1, 11, quorum_term(l->quorum), 0, "of another leader");
+    lab_append(l, consensus_term(l->consensus) + 1, 11, consensus_term(l->consensus), 0,
+               "of another leader");
     lab_run(l);
     lab_lead(l);
     lab_run(l);
@@ -370,7 +373,7 @@ static void commit_small(struct lab *l, size_t n)
 static void reject_heartbeat(struct lab *l, unsigned from, uint64_t last)
 {
     struct lab_talk t;
-    lab_pass_ms(l, QUORUM_HEARTBEAT_MS + 1);
+    lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS + 1);
     lab_hear(l, from, ALL, &t);
     assert_true(t.n > 0 && t.entries == 0);
     uint64_t prev = t.v[t.n - 1].m.append_entries.prev_log_index;
@@ -385,21 +388,21 @@ static void who_has_got_the_state_goes_on_from_there(void **state)
     struct lab *l = leader();
     struct lab_talk t;
     uint64_t has = 26;
-    quorum_connected(l->quorum, LAB_MEMBER + 2, false);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, false);
     commit_small(l, 12);
-    quorum_trim(l->quorum, 23, 0);
-    quorum_connected(l->quorum, LAB_MEMBER + 2, true);
+    consensus_trim(l->consensus, 23, 0);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
     reject_heartbeat(l, 2, 11);
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.v[0].kind, MESSAGE_SNAPSHOT);
     lab_forget(&t);
     commit_small(l, 5);
-    quorum_trim(l->quorum, 28, 3);
-    quorum_connected(l->quorum, LAB_MEMBER + 2, false);
-    quorum_connected(l->quorum, LAB_MEMBER + 2, true);
+    consensus_trim(l->consensus, 28, 3);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, false);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
     reject_heartbeat(l, 2, has);
     for (int i = 0; i < 9 && has < 28; i++) {
-        lab_pass_ms(l, QUORUM_HEARTBEAT_MS + 1);
+        lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS + 1);
         lab_hear(l, 2, ALL, &t);
         for (size_t k = 0; k < t.n; k++) {
             const struct raft_append_entries *a = &t.v[k].m.append_entries;
@@ -422,16 +425,16 @@ static void nothing_of_a_lost_connection_is_left(void **state)
     struct lab *l = leader();
     struct lab_talk t;
     struct buf half = {0};
-    quorum_say(l->quorum, LAB_MEMBER + 2, SLICE_LIT("\x40 never whole"));
+    consensus_send(l->consensus, LAB_MEMBER + 2, SLICE_LIT("\x40 never whole"));
     lab_propose(l, "entry", l);
-    quorum_flush(l->quorum);
-    quorum_emit(l->quorum, LAB_MEMBER + 2, &half, 3);
+    consensus_flush(l->consensus);
+    consensus_emit(l->consensus, LAB_MEMBER + 2, &half, 3);
     assert_int_equal(half.n, 3);
     buf_fini(&half);
-    quorum_connected(l->quorum, LAB_MEMBER + 2, false);
-    assert_false(quorum_has_output(l->quorum, LAB_MEMBER + 2));
-    quorum_say(l->quorum, LAB_MEMBER + 2, SLICE_LIT("\x40 to nobody"));
-    quorum_connected(l->quorum, LAB_MEMBER + 2, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, false);
+    assert_false(consensus_has_output(l->consensus, LAB_MEMBER + 2));
+    consensus_send(l->consensus, LAB_MEMBER + 2, SLICE_LIT("\x40 to nobody"));
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.n, 0);
     lab_forget(&t);
@@ -446,7 +449,8 @@ static void who_leads_no_more_sends_no_entries(void **state)
     struct lab_talk t;
     lab_propose(l, "of the old term", l);
     lab_run(l);
-    lab_append(l, quorum_term(l->quorum) + 1, 11, quorum_term(l->quorum), 0, "of the new one");
+    lab_append(l, consensus_term(l->consensus) + 1, 11, consensus_term(l->consensus), 0,
+               "of the new one");
     lab_run(l);
     lab_hear(l, 1, ALL, &t);
     assert_int_equal(t.entries, 0);
@@ -461,14 +465,15 @@ static void what_was_queued_in_one_term_is_not_sent_in_another(void **state)
     struct lab_talk t;
     lab_propose(l, "of the old term", l);
     lab_run(l);
-    lab_append(l, quorum_term(l->quorum) + 1, 11, quorum_term(l->quorum), 0, "of another leader");
+    lab_append(l, consensus_term(l->consensus) + 1, 11, consensus_term(l->consensus), 0,
+               "of another leader");
     lab_run(l);
     lab_lead(l);
     lab_run(l);
     lab_hear(l, 1, ALL, &t);
     for (size_t i = 0; i < t.n; i++)
         if (t.v[i].kind == MESSAGE_APPEND)
-            assert_int_equal(t.v[i].m.append_entries.term, quorum_term(l->quorum));
+            assert_int_equal(t.v[i].m.append_entries.term, consensus_term(l->consensus));
     lab_forget(&t);
     lab_fini(l);
 }
@@ -479,12 +484,12 @@ static void there_may_be_more_links_than_members(void **state)
     (void)state;
     struct lab *l = leader();
     for (uint64_t i = 0; i < 2 * CONFIGURATION_SERVERS_MAX; i++)
-        quorum_connected(l->quorum, 1000 + i, true);
+        consensus_connected(l->consensus, 1000 + i, true);
     for (uint64_t i = 0; i < 2 * CONFIGURATION_SERVERS_MAX; i++) {
-        assert_true(quorum_is_connected(l->quorum, 1000 + i));
-        quorum_connected(l->quorum, 1000 + i, false);
+        assert_true(consensus_is_connected(l->consensus, 1000 + i));
+        consensus_connected(l->consensus, 1000 + i, false);
     }
-    assert_true(quorum_is_connected(l->quorum, LAB_MEMBER + 1));
+    assert_true(consensus_is_connected(l->consensus, LAB_MEMBER + 1));
     lab_fini(l);
 }
 

@@ -237,7 +237,7 @@ static void without_the_lead_all_wait(void **state)
     answer(&b, 2, b.number, 5);
     add(&b, &asking);
     add(&b, &queued);
-    read_index_again(&b.ri);
+    read_index_restart(&b.ri);
     uint64_t old = b.number;
     answer(&b, 3, old, 5); /* the lead came back in the same step: still a new question */
     assert_true(b.number > old);

@@ -40,11 +40,11 @@ static void committed_entries_are_not_appended_again(void **state)
     enum wal_entry_kind kinds[12];
     uint64_t next = wal_next_index(l->wal);
     assert_int_equal(next, 11);
-    quorum_trim(l->quorum, 10, 0);
+    consensus_trim(l->consensus, 10, 0);
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
         kinds[i] = WAL_COMMAND;
-    append_kinds(l, quorum_term(l->quorum) + 1, 0, 0, kinds, 5); /* R5 */
-    append_kinds(l, quorum_term(l->quorum), 0, 0, kinds, ARRAY_LEN(kinds));
+    append_kinds(l, consensus_term(l->consensus) + 1, 0, 0, kinds, 5); /* R5 */
+    append_kinds(l, consensus_term(l->consensus), 0, 0, kinds, ARRAY_LEN(kinds));
     lab_run(l);
     assert_int_equal(wal_next_index(l->wal), 13);
     assert_int_equal(l->fatals, 0);
@@ -57,7 +57,7 @@ static void entries_may_come_again_with_new_ones(void **state)
     static const enum wal_entry_kind kinds[] = {WAL_COMMAND, WAL_COMMAND, WAL_COMMAND};
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
-    uint64_t term = quorum_term(l->quorum) + 1;
+    uint64_t term = consensus_term(l->consensus) + 1;
     for (unsigned n = 1; n <= ARRAY_LEN(kinds); n++)
         append_kinds(l, term, 10, l->snap.term, kinds, n);
     lab_run(l);
@@ -71,16 +71,16 @@ static void a_change_is_noted_under_its_own_entry(void **state)
     static const enum wal_entry_kind kinds[] = {WAL_COMMAND, WAL_COMMAND, WAL_CHANGE, WAL_COMMAND};
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
-    uint64_t term = quorum_term(l->quorum) + 1;
-    uint64_t before = quorum_configuration_index(l->quorum);
+    uint64_t term = consensus_term(l->consensus) + 1;
+    uint64_t before = consensus_configuration_index(l->consensus);
     append_kinds(l, term, 10, l->snap.term, kinds, ARRAY_LEN(kinds)); /* R6 */
     lab_run(l);
     assert_int_equal(wal_next_index(l->wal), 15);
-    assert_int_equal(quorum_configuration_index(l->quorum), 13);
+    assert_int_equal(consensus_configuration_index(l->consensus), 13);
     lab_append(l, term + 1, 13, term, 0, "instead of the last");
-    assert_int_equal(quorum_configuration_index(l->quorum), 13);
+    assert_int_equal(consensus_configuration_index(l->consensus), 13);
     lab_append(l, term + 2, 12, term, 0, "instead of the change");
-    assert_int_equal(quorum_configuration_index(l->quorum), before);
+    assert_int_equal(consensus_configuration_index(l->consensus), before);
     lab_run(l);
     lab_fini(l);
 }
@@ -92,11 +92,11 @@ static void a_change_before_another_is_not_given_up(void **state)
     static const enum wal_entry_kind kinds[] = {WAL_CHANGE, WAL_CHANGE};
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
-    uint64_t term = quorum_term(l->quorum) + 1;
+    uint64_t term = consensus_term(l->consensus) + 1;
     append_kinds(l, term, 10, l->snap.term, kinds, ARRAY_LEN(kinds));
-    assert_int_equal(quorum_configuration_index(l->quorum), 12);
+    assert_int_equal(consensus_configuration_index(l->consensus), 12);
     lab_append(l, term + 1, 11, term, 0, "instead of the second");
-    assert_int_equal(quorum_configuration_index(l->quorum), 11);
+    assert_int_equal(consensus_configuration_index(l->consensus), 11);
     lab_run(l);
     lab_fini(l);
 }
@@ -112,8 +112,8 @@ static void whoever_is_asked_votes(void **state)
     lab_stop(l);
     lab_learns(l);
     lab_started(l);
-    uint64_t term = quorum_term(l->quorum) + 1;
-    quorum_connected(l->quorum, LAB_MEMBER + 1, true);
+    uint64_t term = consensus_term(l->consensus) + 1;
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
     lab_append(l, term, 10, l->snap.term, 10, "of a leader that is lost then");
     lab_run(l);
     m.request_vote = (struct raft_request_vote){.version = 2,
@@ -129,9 +129,9 @@ static void whoever_is_asked_votes(void **state)
         assert_int_equal(t.v[0].kind, MESSAGE_VOTED);
         assert_int_equal(t.v[0].m.request_vote_result.vote_granted, late);
         lab_forget(&t);
-        lab_pass_ms(l, 2 * QUORUM_ELECTION_MS);
+        lab_pass_ms(l, 2 * CONSENSUS_ELECTION_MS);
     }
-    assert_int_equal(quorum_majority(l->quorum).voters, 2);
+    assert_int_equal(consensus_quorum(l->consensus).voters, 2);
     lab_fini(l);
 }
 
@@ -155,13 +155,13 @@ static void the_only_voter_gets_a_vote_with_a_shorter_log(void **state)
     struct lab *l = lab_one_of_three(&lab);
     struct lab_talk t;
     struct raft_message m = {.type = RAFT_REQUEST_VOTE};
-    uint64_t term = quorum_term(l->quorum) + 1;
+    uint64_t term = consensus_term(l->consensus) + 1;
     leave_only(l, LAB_MEMBER + 1);
     append_kinds(l, term, 10, l->snap.term, kinds, ARRAY_LEN(kinds));
     lab_run(l);
-    lab_pass_ms(l, 2 * QUORUM_ELECTION_MS);
+    lab_pass_ms(l, 2 * CONSENSUS_ELECTION_MS);
     for (unsigned from = 2; from > 0; from--) {
-        quorum_connected(l->quorum, LAB_MEMBER + from, true);
+        consensus_connected(l->consensus, LAB_MEMBER + from, true);
         m.request_vote = (struct raft_request_vote){.version = 2,
                                                     .term = term + 3 - from,
                                                     .candidate_id = LAB_MEMBER + from,
@@ -190,11 +190,11 @@ static void the_lead_is_taken_once_the_log_is_on_disk(void **state)
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
     struct lab_talk t;
-    uint64_t term = quorum_term(l->quorum) + 1;
+    uint64_t term = consensus_term(l->consensus) + 1;
     struct raft_message now = {.type = RAFT_TIMEOUT_NOW};
     now.timeout_now =
         (struct raft_timeout_now){.term = term, .last_log_index = 11, .last_log_term = term};
-    quorum_connected(l->quorum, LAB_MEMBER + 1, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
     lab_append(l, term, 10, l->snap.term, 10, "on its way to the disk");
     lab_receive(l, 2, &now);
     lab_run(l);
@@ -212,7 +212,7 @@ static void an_older_term_hears_of_ours(void **state)
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
     struct lab_talk t;
-    uint64_t term = quorum_term(l->quorum) + 5;
+    uint64_t term = consensus_term(l->consensus) + 5;
     struct raft_message m = {.type = RAFT_REQUEST_VOTE};
     m.request_vote = (struct raft_request_vote){.version = 2,
                                                 .term = term - 2,
@@ -220,7 +220,7 @@ static void an_older_term_hears_of_ours(void **state)
                                                 .last_log_index = 99,
                                                 .last_log_term = term - 3,
                                                 .pre_vote = true};
-    quorum_connected(l->quorum, LAB_MEMBER + 1, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
     lab_append(l, term, 10, l->snap.term, 10, "of a leader");
     lab_run(l);
     lab_hear(l, 1, 4096, &t);
@@ -242,7 +242,7 @@ static void who_votes_alone_leads_in_a_new_term(void **state)
 {
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
-    uint64_t term = quorum_term(l->quorum) + 1;
+    uint64_t term = consensus_term(l->consensus) + 1;
     struct raft_message now = {.type = RAFT_TIMEOUT_NOW};
     now.timeout_now =
         (struct raft_timeout_now){.term = term, .last_log_index = 11, .last_log_term = term};
@@ -250,9 +250,9 @@ static void who_votes_alone_leads_in_a_new_term(void **state)
     append_kinds(l, term, 10, l->snap.term, (enum wal_entry_kind[]){WAL_CHANGE}, 1);
     lab_run(l);
     lab_receive(l, 2, &now);
-    lab_pass_ms(l, 2 * QUORUM_ELECTION_MS);
-    assert_true(quorum_is_leader(l->quorum));
-    assert_int_equal(quorum_term(l->quorum), term + 1);
+    lab_pass_ms(l, 2 * CONSENSUS_ELECTION_MS);
+    assert_true(consensus_is_leader(l->consensus));
+    assert_int_equal(consensus_term(l->consensus), term + 1);
     lab_run(l);
     lab_fini(l);
 }
@@ -262,8 +262,8 @@ static void a_stale_leader_is_told_no(void **state)
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
     struct lab_talk t;
-    uint64_t term = quorum_term(l->quorum);
-    quorum_connected(l->quorum, LAB_MEMBER + 2, true);
+    uint64_t term = consensus_term(l->consensus);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
     lab_append(l, term + 5, 10, l->snap.term, 0, "of the new one");
     lab_run(l);
     lab_hear(l, 2, 4096, &t);
@@ -293,13 +293,13 @@ static void votes_count_for_candidates_only(void **state)
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
     lab_lead(l);
-    uint64_t term = quorum_term(l->quorum);
+    uint64_t term = consensus_term(l->consensus);
     struct raft_message m = {.type = RAFT_REQUEST_VOTE_RESULT};
     m.request_vote_result = (struct raft_request_vote_result){
         .version = 2, .term = term + 1, .vote_granted = true, .pre_vote = true};
     lab_receive(l, 2, &m); /* R12 */
-    assert_true(quorum_is_leader(l->quorum));
-    assert_int_equal(quorum_term(l->quorum), term);
+    assert_true(consensus_is_leader(l->consensus));
+    assert_int_equal(consensus_term(l->consensus), term);
     lab_fini(l);
 }
 
@@ -310,7 +310,7 @@ static void a_second_leader_of_our_term_is_refused(void **state)
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
     lab_lead(l);
-    uint64_t term = quorum_term(l->quorum);
+    uint64_t term = consensus_term(l->consensus);
     lab_append(l, term, 10, l->snap.term, 0, "of whom?");
     assert_non_null(strstr(l->refused, "also claims to be the leader in term"));
     l->refused[0] = '\0';
@@ -319,7 +319,7 @@ static void a_second_leader_of_our_term_is_refused(void **state)
         (struct raft_install_snapshot){.term = term, .last_index = 10, .last_term = 1};
     lab_receive(l, 2, &m);
     assert_non_null(strstr(l->refused, "also claims to be the leader in term"));
-    assert_true(quorum_is_leader(l->quorum));
+    assert_true(consensus_is_leader(l->consensus));
     lab_fini(l);
 }
 
@@ -331,18 +331,18 @@ static void a_snapshot_is_asked_for_when_it_is_lacking(void **state)
     struct lab_talk t;
     struct raft_message m = {.type = RAFT_INSTALL_SNAPSHOT};
     m.install_snapshot = (struct raft_install_snapshot){
-        .term = quorum_term(l->quorum) + 1, .last_index = 500, .last_term = 1};
-    quorum_connected(l->quorum, LAB_MEMBER + 1, true);
+        .term = consensus_term(l->consensus) + 1, .last_index = 500, .last_term = 1};
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
     lab_receive(l, 1, &m);
     assert_int_equal(l->lacks, 500);
     lab_hear(l, 1, 4096, &t);
     assert_int_equal(t.n, 0);
     lab_forget(&t);
     l->lacks = 0;
-    lab_append(l, quorum_term(l->quorum) + 1, 10, l->snap.term, 11, "committed");
+    lab_append(l, consensus_term(l->consensus) + 1, 10, l->snap.term, 11, "committed");
     lab_run(l);
     for (uint64_t index = 9; index <= 11; index++) { /* they are here */
-        m.install_snapshot.term = quorum_term(l->quorum);
+        m.install_snapshot.term = consensus_term(l->consensus);
         m.install_snapshot.last_index = index;
         m.install_snapshot.last_term = wal_term(l->wal, index);
         lab_receive(l, 1, &m);
@@ -359,7 +359,7 @@ static void a_leader_that_contradicts_committed_entries_is_ignored(void **state)
 {
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
-    uint64_t term = quorum_term(l->quorum);
+    uint64_t term = consensus_term(l->consensus);
     struct raft_message m = {.type = RAFT_INSTALL_SNAPSHOT};
     m.install_snapshot =
         (struct raft_install_snapshot){.term = term + 1, .last_index = 9, .last_term = term + 1};
@@ -367,8 +367,8 @@ static void a_leader_that_contradicts_committed_entries_is_ignored(void **state)
     lab_append(l, term + 1, 7, l->snap.term, 8, "another entry 8");
     lab_append(l, term + 1, 10, term + 1, 11, "after another entry 10");
     lab_run(l);
-    assert_int_equal(l->conflicts[QUORUM_LOG_DIFFERS], 3);
-    assert_int_equal(quorum_term(l->quorum), term);
+    assert_int_equal(l->conflicts[CONSENSUS_LOG_DIFFERS], 3);
+    assert_int_equal(consensus_term(l->consensus), term);
     assert_int_equal(wal_next_index(l->wal), 11);
     assert_int_equal(l->fatals, 0);
     lab_fini(l);
@@ -383,13 +383,13 @@ static void a_follower_that_lacks_what_it_has_confirmed_is_reported(void **state
     lab_lead(l);
     lab_confirm(l, 1, 11);
     m.append_entries_result = (struct raft_append_entries_result){
-        .term = quorum_term(l->quorum), .rejected = 12, .last_log_index = 11};
+        .term = consensus_term(l->consensus), .rejected = 12, .last_log_index = 11};
     lab_receive(l, 1, &m);
-    assert_int_equal(l->conflicts[QUORUM_LOG_SHRANK], 0);
+    assert_int_equal(l->conflicts[CONSENSUS_LOG_SHRANK], 0);
     m.append_entries_result.rejected = 11;
     m.append_entries_result.last_log_index = 5;
     lab_receive(l, 1, &m);
-    assert_int_equal(l->conflicts[QUORUM_LOG_SHRANK], 1);
+    assert_int_equal(l->conflicts[CONSENSUS_LOG_SHRANK], 1);
     lab_fini(l);
 }
 
@@ -399,13 +399,13 @@ static void a_commit_is_not_answered(void **state)
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
     struct lab_talk t;
-    uint64_t term = quorum_term(l->quorum) + 1;
-    quorum_connected(l->quorum, LAB_MEMBER + 2, true);
+    uint64_t term = consensus_term(l->consensus) + 1;
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
     lab_append(l, term, 10, l->snap.term, 10, "x");
     lab_run(l);
     lab_hear(l, 2, 4096, &t);
     lab_forget(&t);
-    assert_int_equal(quorum_applied(l->quorum), 10);
+    assert_int_equal(consensus_applied(l->consensus), 10);
     struct buf message = {0};
     struct raft_message m = {.type = RAFT_APPEND_ENTRIES};
     m.append_entries = (struct raft_append_entries){
@@ -413,7 +413,7 @@ static void a_commit_is_not_answered(void **state)
     message_encode(&m, &message);
     message.p[0] = MESSAGE_COMMITTED;
     lab_receive_bytes(l, 2, &message);
-    assert_int_equal(quorum_applied(l->quorum), 11);
+    assert_int_equal(consensus_applied(l->consensus), 11);
     lab_hear(l, 2, 4096, &t);
     assert_int_equal(t.n, 0);
     lab_forget(&t);
@@ -429,14 +429,14 @@ static void a_term_is_confirmed_only_while_it_is_ours(void **state)
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
     struct lab_talk t;
-    uint64_t term = quorum_term(l->quorum);
-    quorum_connected(l->quorum, LAB_MEMBER + 1, true);
-    lab_receive_pair(l, 1, MESSAGE_CHECK, (struct message_pair){77, term - 1});
-    lab_receive_pair(l, 1, MESSAGE_CHECK, (struct message_pair){78, term + 1});
-    lab_receive_pair(l, 1, MESSAGE_CHECK, (struct message_pair){79, term});
+    uint64_t term = consensus_term(l->consensus);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
+    lab_receive_pair(l, 1, MESSAGE_READ_HEARTBEAT, (struct message_pair){77, term - 1});
+    lab_receive_pair(l, 1, MESSAGE_READ_HEARTBEAT, (struct message_pair){78, term + 1});
+    lab_receive_pair(l, 1, MESSAGE_READ_HEARTBEAT, (struct message_pair){79, term});
     lab_hear(l, 1, 4096, &t);
     assert_int_equal(t.n, 1);
-    assert_int_equal(t.v[0].kind, MESSAGE_CHECKED);
+    assert_int_equal(t.v[0].kind, MESSAGE_READ_HEARTBEAT_RESP);
     assert_int_equal(t.v[0].pair.number, 79);
     assert_int_equal(t.v[0].pair.value, term);
     lab_forget(&t);
@@ -449,8 +449,8 @@ static void a_follower_is_told_from_where_it_may_read(void **state)
     (void)state;
     struct lab *l = lab_one_of_three(&lab);
     struct lab_talk t;
-    quorum_connected(l->quorum, LAB_MEMBER + 1, true);
-    quorum_connected(l->quorum, LAB_MEMBER + 2, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
     lab_lead(l);
     lab_run(l);
     lab_confirm(l, 1, wal_next_index(l->wal) - 1);
@@ -458,17 +458,17 @@ static void a_follower_is_told_from_where_it_may_read(void **state)
     lab_forget(&t);
     lab_hear(l, 1, 4096, &t);
     lab_forget(&t);
-    lab_receive_pair(l, 2, MESSAGE_READ, (struct message_pair){5, 0});
+    lab_receive_pair(l, 2, MESSAGE_READ_INDEX, (struct message_pair){5, 0});
     lab_hear(l, 2, 4096, &t);
     assert_int_equal(t.n, 1); /* a question of its own: there is no answer yet */
-    assert_int_equal(t.v[0].kind, MESSAGE_CHECK);
-    lab_receive_pair(l, 1, MESSAGE_CHECKED, t.v[0].pair);
+    assert_int_equal(t.v[0].kind, MESSAGE_READ_HEARTBEAT);
+    lab_receive_pair(l, 1, MESSAGE_READ_HEARTBEAT_RESP, t.v[0].pair);
     lab_forget(&t);
     lab_hear(l, 2, 4096, &t);
     assert_int_equal(t.n, 1);
-    assert_int_equal(t.v[0].kind, MESSAGE_READABLE);
+    assert_int_equal(t.v[0].kind, MESSAGE_READ_INDEX_RESP);
     assert_int_equal(t.v[0].pair.number, 5);
-    assert_int_equal(t.v[0].pair.value, quorum_committed(l->quorum));
+    assert_int_equal(t.v[0].pair.value, consensus_committed(l->consensus));
     lab_forget(&t);
     lab_fini(l);
 }

@@ -47,7 +47,7 @@ static void a_log_older_than_the_data_is_refused(void **state)
 {
     (void)state;
     struct lab *l = opened();
-    uint64_t end = quorum_applied(l->quorum);
+    uint64_t end = consensus_applied(l->consensus);
     lab_stop(l);
     lab_members(l, 1, end + 5, 3);
     char sentence[64];
@@ -67,7 +67,7 @@ static void a_gap_between_data_and_log_is_refused(void **state)
         lab_run(l);
     }
     lab_snapshot(l);
-    quorum_trim(l->quorum, l->snap.index, 0);
+    consensus_trim(l->consensus, l->snap.index, 0);
     lab_run(l);
     assert_true(wal_first_index(l->wal) > 20);
     lab_stop(l);
@@ -116,19 +116,19 @@ static void who_joins_after_a_restore_needs_the_state(void **state)
     lab_init(l);
     l->snap.restored = true;
     for (int life = 0; life < 2; life++) {
-        const struct quorum_member both[] = {{LAB_MEMBER, false}, {LAB_MEMBER + 1, true}};
+        const struct consensus_member both[] = {{LAB_MEMBER, false}, {LAB_MEMBER + 1, true}};
         struct raft_message m = {.type = RAFT_APPEND_ENTRIES_RESULT};
         lab_started(l);
         lab_snapshot(l);
         l->snap.restored = false;
-        quorum_members(l->quorum, both, 2);
+        consensus_set_members(l->consensus, both, 2);
         lab_run(l);
-        quorum_connected(l->quorum, LAB_MEMBER + 1, true);
-        lab_pass_ms(l, 2 * QUORUM_HEARTBEAT_MS);
+        consensus_connected(l->consensus, LAB_MEMBER + 1, true);
+        lab_pass_ms(l, 2 * CONSENSUS_HEARTBEAT_MS);
         m.append_entries_result = (struct raft_append_entries_result){
-            .term = quorum_term(l->quorum), .rejected = wal_next_index(l->wal) - 1};
+            .term = consensus_term(l->consensus), .rejected = wal_next_index(l->wal) - 1};
         lab_receive(l, 1, &m); /* it has nothing */
-        lab_pass_ms(l, 2 * QUORUM_HEARTBEAT_MS);
+        lab_pass_ms(l, 2 * CONSENSUS_HEARTBEAT_MS);
         lab_hear(l, 1, SIZE_MAX / 2, &t);
         size_t offered = 0;
         for (size_t i = 0; i < t.n; i++)
@@ -156,7 +156,7 @@ static void an_entry_of_a_later_version_is_refused(void **state)
 {
     (void)state;
     struct lab *l = opened();
-    struct wal_entry later = {wal_next_index(l->wal), quorum_term(l->quorum), WAL_CHANGE,
+    struct wal_entry later = {wal_next_index(l->wal), consensus_term(l->consensus), WAL_CHANGE,
                               SLICE_LIT("\x02 of a later version")};
     wal_append(l->wal, &later, 1);
     assert_int_equal(wal_sync(l->wal), RC_OK);
@@ -178,14 +178,14 @@ static void a_start_that_cannot_write_says_so(void **state)
         enum rc rc = lab_start(l);
         if (rc == RC_OK) {
             effects = at;
-            assert_true(quorum_is_leader(l->quorum));
+            assert_true(consensus_is_leader(l->consensus));
         } else {
             assert_int_equal(rc, RC_IO);
             assert_true(l->err.text[0] != '\0');
             assert_int_equal(l->seen_n, 0);
             lab_power_loss(l);
             lab_started(l);
-            assert_true(quorum_is_leader(l->quorum));
+            assert_true(consensus_is_leader(l->consensus));
         }
         lab_fini(l);
     }

@@ -227,15 +227,15 @@ static void a_lease_is_judged_once_for_each_key(void **state)
     const struct lease *lease = leases_find(state_leases(l.state), 7);
     assert_int_equal(put_leased(&l, "alice", "inbox/1", 7), ETCD_OK);
     assert_int_equal(put_leased(&l, "alice", "inbox/2", 7), ETCD_OK);
-    assert_int_equal(lease->judged.bound, 1);
+    assert_int_equal(lease->authorized.bound, 1);
     assert_int_equal(put_leased(&l, "alice", "inbox/2", 7), ETCD_OK);
-    assert_int_equal(lease->judged.bound, 2);
+    assert_int_equal(lease->authorized.bound, 2);
     assert_int_equal(put_leased(&l, "root", "secret", 7), ETCD_OK);
     assert_int_equal(put_leased(&l, "root", "inbox/3", 7), ETCD_OK);
     assert_int_equal(put_leased(&l, "alice", "inbox/2", 7), ETCD_PERMISSION_DENIED);
     assert_int_equal(put_leased(&l, "root", "secret", 0), ETCD_OK);
     assert_int_equal(put_leased(&l, "alice", "inbox/2", 7), ETCD_OK);
-    assert_int_equal(lease->judged.bound, lease->bound);
+    assert_int_equal(lease->authorized.bound, lease->bound);
     users_user(&l, "root", "bob"); /* who may do nothing */
     assert_int_equal(put_leased(&l, "bob", "inbox/2", 7), ETCD_PERMISSION_DENIED);
     users_ok(&l, "root", USER_REVOKE_ROLE, user_revoke_role, .name = SLICE_LIT("alice"),

@@ -189,7 +189,7 @@ static void room_is_looked_for_though_all_is_settled(void **state)
     assert_int_equal(l.storage_events, 1);
     assert_int_equal(l.storage_rc, RC_NO_SPACE);
     assert_int_equal(l.safe, 1);
-    state_settle(l.state);
+    state_request_sync(l.state);
     map_storage_set_low(l.storage, false);
     go_on(&l, 2);
     assert_int_equal(l.storage_events, 2);
@@ -203,11 +203,11 @@ static void free_pages_go_though_all_is_settled(void **state)
     struct lab l = {0};
     lab_open(&l);
     lab_put(&l, "a", "1");
-    state_settle(l.state);
+    state_request_sync(l.state);
     go_on(&l, 1);
     assert_int_equal(l.safe, 1);
     state_shrink(l.state);
-    state_settle(l.state);
+    state_request_sync(l.state);
     go_on(&l, 3);
     assert_false(state_is_shrinking(l.state));
     lab_close(&l);

@@ -183,7 +183,7 @@ static void test_the_biggest_is_found_in_a_crowd(void **state)
     char text[16];
     rng_seed(&rng, 6);
     leases_init(&ls, &rng);
-    for (int i = 1; i <= 2 * (int)LEASE_LOOK_MAX; i++) {
+    for (int i = 1; i <= 2 * (int)LEASE_SCAN_MAX; i++) {
         leases_add(&ls, i, 60, 1);
         leases_bind(&ls, key_of(i, text), i);
     }

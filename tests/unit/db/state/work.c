@@ -37,7 +37,7 @@ static bool bearable(struct lab *l, struct pb_range_request *r)
     for (unsigned i = 0; i < OPS; i++)
         nests[i] = (struct pb_request_op){.request_case = PB_OP_TXN, .request_txn = &inner};
     struct pb_txn_request outer = {.failure = nests, .failure_n = OPS};
-    return work_is_bearable(state_kv(l->state), &outer);
+    return work_is_within_limit(state_kv(l->state), &outer);
 }
 
 static void going_over_all_again_and_again_is_too_much(void **state)
@@ -92,12 +92,12 @@ static void comparisons_count(void **state)
     for (unsigned i = 0; i < OPS; i++)
         compares[i] = (struct pb_compare){.key = SLICE_LIT("\0"), .range_end = SLICE_LIT("\0")};
     struct pb_txn_request txn = {.compare = compares, .compare_n = OPS};
-    assert_true(work_is_bearable(state_kv(l.state), &txn));
+    assert_true(work_is_within_limit(state_kv(l.state), &txn));
     struct pb_request_op nests[OPS];
     for (unsigned i = 0; i < OPS; i++)
         nests[i] = (struct pb_request_op){.request_case = PB_OP_TXN, .request_txn = &txn};
     struct pb_txn_request outer = {.success = nests, .success_n = OPS};
-    assert_false(work_is_bearable(state_kv(l.state), &outer));
+    assert_false(work_is_within_limit(state_kv(l.state), &outer));
     lab_close(&l);
 }
 

@@ -18,7 +18,7 @@ struct bench {
     struct rig rig;
     struct file *file;
     struct wal_header header;
-    struct marks marks;
+    struct offset_index offset_index;
     uint64_t end;
     uint64_t next;
 };
@@ -54,7 +54,7 @@ static int setup(void **state)
         assert_int_equal(batch_write(&batch, &b.rig.env, b.file, &b.header, n, b.end), RC_OK);
         /* Unchanged, and so written the same again: as when there was no room at first. */
         assert_int_equal(batch_write(&batch, &b.rig.env, b.file, &b.header, n, b.end), RC_OK);
-        batch_mark(&batch, &b.marks, b.header.seq, b.end);
+        batch_record_positions(&batch, &b.offset_index, b.header.seq, b.end);
         b.end += wal_batch_span(batch_body_bytes(&batch));
     }
     batch_fini(&batch);
@@ -65,7 +65,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     struct bench *b = *state;
-    marks_fini(&b->marks);
+    offset_index_fini(&b->offset_index);
     file_close(b->file);
     rig_fini(&b->rig);
     return 0;
@@ -86,39 +86,39 @@ static void all_items_come_back(void **state)
     c.end = b->end;
     uint64_t index = 1;
     struct wal_item item;
-    struct mark where;
-    struct marks marks = {0};
+    struct wal_position where;
+    struct offset_index offset_index = {0};
     enum rc rc;
     while ((rc = cursor_item(&c, &item, &where)) == RC_OK) {
         if (item.kind == WAL_ITEM_HARD_STATE)
             continue;
         expect_entry(&item.entry, index++);
-        marks_add(&marks, &where);
+        offset_index_add(&offset_index, &where);
     }
     assert_int_equal(rc, RC_END);
     assert_int_equal(index, b->next);
     /* Writer and reader agree on where entries are. */
-    assert_int_equal(marks.n, b->marks.n);
-    for (size_t i = 0; i < marks.n; i++) {
-        assert_int_equal(marks.v[i].index, b->marks.v[i].index);
-        assert_int_equal(marks.v[i].at, b->marks.v[i].at);
-        assert_int_equal(marks.v[i].skip, b->marks.v[i].skip);
+    assert_int_equal(offset_index.n, b->offset_index.n);
+    for (size_t i = 0; i < offset_index.n; i++) {
+        assert_int_equal(offset_index.v[i].index, b->offset_index.v[i].index);
+        assert_int_equal(offset_index.v[i].at, b->offset_index.v[i].at);
+        assert_int_equal(offset_index.v[i].skip, b->offset_index.v[i].skip);
     }
-    marks_fini(&marks);
+    offset_index_fini(&offset_index);
     cursor_fini(&c);
 }
 
 static void each_mark_leads_to_its_entry(void **state)
 {
     struct bench *b = *state;
-    assert_true(b->marks.n > 10);
-    for (size_t i = 0; i < b->marks.n; i++) {
+    assert_true(b->offset_index.n > 10);
+    for (size_t i = 0; i < b->offset_index.n; i++) {
         struct cursor c;
         cursor_init(&c, &b->rig.env, b->file, &b->header);
         c.end = b->end;
-        assert_int_equal(cursor_seek(&c, &b->marks.v[i]), RC_OK);
+        assert_int_equal(cursor_seek(&c, &b->offset_index.v[i]), RC_OK);
         struct wal_item item;
-        for (uint64_t index = b->marks.v[i].index; index < b->next;) {
+        for (uint64_t index = b->offset_index.v[i].index; index < b->next;) {
             assert_int_equal(cursor_item(&c, &item, NULL), RC_OK);
             if (item.kind != WAL_ITEM_HARD_STATE)
                 expect_entry(&item.entry, index++);
@@ -133,10 +133,10 @@ static void a_wrong_mark_is_seen(void **state)
     struct cursor c;
     cursor_init(&c, &b->rig.env, b->file, &b->header);
     c.end = b->end;
-    struct mark m = b->marks.v[1];
+    struct wal_position m = b->offset_index.v[1];
     m.at += WAL_ALIGN;
     assert_int_equal(cursor_seek(&c, &m), RC_CORRUPT);
-    m = b->marks.v[1];
+    m = b->offset_index.v[1];
     m.skip = WAL_RECORD_BODY_MAX;
     assert_int_equal(cursor_seek(&c, &m), RC_CORRUPT);
     cursor_fini(&c);

@@ -87,16 +87,16 @@ static void to_look_changes_nothing(void **state)
     struct wal_options opt = r->opt;
     opt.arg = &seen;
     rig_fill(r, 1, 40, 3, 1500);
-    assert_int_equal(wal_look(&opt, 0, count, &found, &err), RC_LOCKED);
+    assert_int_equal(wal_inspect(&opt, 0, count, &found, &err), RC_LOCKED);
     rig_close(r);
     uint64_t effects = sim_disk_effects(r->disk);
     err = (struct err){0};
-    assert_int_equal(wal_look(&opt, 31, count, &found, &err), RC_OK);
+    assert_int_equal(wal_inspect(&opt, 31, count, &found, &err), RC_OK);
     assert_int_equal(seen, 10);
     assert_int_equal(found.next_index, 41);
     assert_int_equal(found.last_term, 3);
     opt.dir = "/data/none";
-    assert_int_equal(wal_look(&opt, 0, count, &found, &err), RC_NOT_FOUND);
+    assert_int_equal(wal_inspect(&opt, 0, count, &found, &err), RC_NOT_FOUND);
     assert_int_equal(sim_disk_effects(r->disk), effects);
 }
 

@@ -108,7 +108,7 @@ static void add_other(struct life *l)
     propose(l, RAFT_REQUEST_MEMBER_ADD, &wire_member_change_request, &r);
 }
 
-static void live(const struct bench *b, const struct quorum_beginning *with,
+static void live(const struct bench *b, const struct consensus_bootstrap *with,
                  void (*act)(struct life *l))
 {
     struct log quiet = {.level = LOG_FATAL};
@@ -190,8 +190,8 @@ static void have_two(const struct bench *b)
 static void a_member_without_a_majority_knows_the_others_from_its_log(void **state)
 {
     struct bench *b = *state;
-    const struct quorum_server servers[] = {{SELF, OWN_URL}, {OTHER, URL}, {7, "http://c:1"}};
-    live(b, &(struct quorum_beginning){.servers = servers, .server_n = 3}, NULL);
+    const struct consensus_server servers[] = {{SELF, OWN_URL}, {OTHER, URL}, {7, "http://c:1"}};
+    live(b, &(struct consensus_bootstrap){.servers = servers, .server_n = 3}, NULL);
     const struct pb_recover_report *r = report(b);
     assert_true(r->cluster_id == CLUSTER && r->member_id == SELF && r->left_cluster_id == 0);
     assert_true(r->last_index == 1 && r->last_term == 1);

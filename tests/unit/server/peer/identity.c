@@ -55,7 +55,7 @@ static enum rc settle(struct peers *p, struct identity_claim claim, struct err *
     do {
         worker_drain(p->env->workers, QUEUE_POOL);
         *why = (struct err){0};
-        rc = identity_judge(p, &claim, why);
+        rc = identity_verify(p, &claim, why);
     } while (rc == RC_AGAIN);
     assert_int_equal(rc != RC_OK, why->text[0] != '\0');
     return rc;
@@ -138,7 +138,7 @@ static void a_server_key_is_pinned_too(void **state)
     p->opt.keys = keys;
     struct identity_claim first = {.member = SECOND, .certificate = client};
     why = (struct err){0};
-    assert_int_equal(identity_judge(p, &first, &why), RC_AGAIN); /* a worker reads the file */
+    assert_int_equal(identity_verify(p, &first, &why), RC_AGAIN); /* a worker reads the file */
     assert_int_equal(settle(p, first, &why), RC_OK);
     assert_int_equal(judge_dialled(p, SECOND, server, &why), RC_OK); /* --peer-client-cert-file */
     assert_int_equal(judge_dialled(p, SECOND, renewed, &why), RC_FOREIGN);

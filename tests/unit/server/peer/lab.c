@@ -196,8 +196,8 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
     struct visitor *v = malloc(sizeof(*v));
     assert_non_null(v);
     *v = (struct visitor){s, peer};
-    return fork_new(
-        &(struct fork_options){.arg = v, .next = on_known, .free_arg = free, .env = &s->outside});
+    return peer_sniff_new(&(struct peer_sniff_options){
+        .arg = v, .next = on_known, .free_arg = free, .env = &s->outside});
 }
 
 static void bind_at(struct side *s)
@@ -303,7 +303,7 @@ static void make_side(struct lab *l, size_t i)
     s->env.rng = &s->rng;
     s->env.disk = sim_disk_env(s->disk);
     s->env.workers = &s->workers.workers;
-    l->servers[i] = (struct quorum_server){s->id, s->url};
+    l->servers[i] = (struct consensus_server){s->id, s->url};
 }
 
 static void make_beginning(struct lab *l)
@@ -321,7 +321,7 @@ static void make_beginning(struct lab *l)
     raft_request_begin(&l->command, 1);
     raft_request_embed(&l->command, RAFT_REQUEST_MEMBER_BEGIN, buf_slice(&body));
     buf_fini(&body);
-    l->beginning = (struct quorum_beginning){l->servers, LAB_SIDES, buf_slice(&l->command)};
+    l->beginning = (struct consensus_bootstrap){l->servers, LAB_SIDES, buf_slice(&l->command)};
 }
 
 void lab_open(struct lab *l)
@@ -363,7 +363,7 @@ void lab_close(struct lab *l)
 size_t lab_leader(const struct lab *l)
 {
     for (size_t i = 0; i < LAB_SIDES; i++)
-        if (l->sides[i].member && quorum_is_leader(member_quorum(l->sides[i].member)))
+        if (l->sides[i].member && consensus_is_leader(member_consensus(l->sides[i].member)))
             return i;
     return LAB_SIDES;
 }

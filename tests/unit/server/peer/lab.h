@@ -52,8 +52,8 @@ struct lab {
     struct log log;
     char logged[4096]; /* "event why\n" … */
     struct side sides[LAB_SIDES];
-    struct quorum_server servers[LAB_SIDES];
-    struct quorum_beginning beginning;
+    struct consensus_server servers[LAB_SIDES];
+    struct consensus_bootstrap beginning;
     struct buf command;
 };
 

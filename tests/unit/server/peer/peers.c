@@ -51,7 +51,8 @@ static void members_find_each_other(void **state)
     lab_until(l, all_have_written);
     lab_until(l, all_are_measured);
     for (size_t i = 0; i < LAB_SIDES; i++) {
-        assert_string_equal(peers_trouble(l->sides[i].peers, LAB_FIRST + (i + 1) % LAB_SIDES), "");
+        assert_string_equal(peers_last_error(l->sides[i].peers, LAB_FIRST + (i + 1) % LAB_SIDES),
+                            "");
         assert_int_equal(peers_rtt_ns(l->sides[i].peers, 0x9999), 0);
     }
     assert_string_equal(l->logged, "");
@@ -60,8 +61,8 @@ static void members_find_each_other(void **state)
 
 static bool is_missed(struct lab *l)
 {
-    return peers_trouble(l->sides[0].peers, LAB_FIRST + 2)[0] &&
-           peers_trouble(l->sides[1].peers, LAB_FIRST + 2)[0];
+    return peers_last_error(l->sides[0].peers, LAB_FIRST + 2)[0] &&
+           peers_last_error(l->sides[1].peers, LAB_FIRST + 2)[0];
 }
 
 static void a_member_may_be_away(void **state)
@@ -74,7 +75,7 @@ static void a_member_may_be_away(void **state)
     lab_start(l, 2);
     lab_until(l, lab_all_connected);
     lab_until(l, all_have_written);
-    assert_string_equal(peers_trouble(l->sides[0].peers, LAB_FIRST + 2), "");
+    assert_string_equal(peers_last_error(l->sides[0].peers, LAB_FIRST + 2), "");
     lab_close(l);
 }
 
@@ -152,14 +153,14 @@ static void the_newest_guests_count(void **state)
     lab_start(l, 0);
     struct peers *p = l->sides[0].peers;
     for (uint64_t i = 0; i < 2 * PEERS_MAX; i++)
-        peers_note_guest(p, 1000 + i, slice_str(l->sides[0].url));
-    assert_int_equal(p->guest_n, PEERS_MAX);
-    assert_int_equal(p->guests[0].id, 1000 + PEERS_MAX);
-    assert_int_equal(p->guests[PEERS_MAX - 1].id, 1000 + 2 * PEERS_MAX - 1);
+        peers_note_announced(p, 1000 + i, slice_str(l->sides[0].url));
+    assert_int_equal(p->announced_n, PEERS_MAX);
+    assert_int_equal(p->announced[0].id, 1000 + PEERS_MAX);
+    assert_int_equal(p->announced[PEERS_MAX - 1].id, 1000 + 2 * PEERS_MAX - 1);
     lab_start(l, 1);
     lab_until(l, is_reached);
     for (uint64_t i = 0; i < 2 * PEERS_MAX; i++)
-        peers_note_guest(p, 2000 + i, slice_str(l->sides[0].url));
+        peers_note_announced(p, 2000 + i, slice_str(l->sides[0].url));
     lab_turns(l, 10);
     assert_int_equal(p->n, PEERS_MAX);
     lab_close(l);

@@ -174,7 +174,7 @@ static void a_member_is_taken_and_answered(void **state)
     call(l, &c);
     assert_int_equal(greet(&c, &h), RC_OK);
     struct peer_answer a = answer(&c);
-    assert_int_equal(a.refusal, PEER_TAKEN);
+    assert_int_equal(a.refusal, PEER_ACCEPTED);
     assert_int_equal(a.version, PEER_VERSION_NEWEST);
     assert_false(c.finished);
     assert_int_equal(say_message(&c, slice_of(ping, sizeof(ping))), RC_OK);
@@ -224,7 +224,7 @@ static void what_cannot_be_understood_ends_the_connection(void **state)
     call(l, &c);
     assert_int_equal(say_message(&c, SLICE_LIT("no hello")), RC_MALFORMED);
     hang_up(&c);
-    store_u32(head, PEER_WORD_MAX + 1); /* nobody is known yet who may say so much */
+    store_u32(head, PEER_HELLO_BYTES_MAX + 1); /* nobody is known yet who may say so much */
     buf_append(&bytes, head, sizeof(head));
     call(l, &c);
     assert_int_equal(say(&c, &bytes), RC_LIMIT);
@@ -271,9 +271,9 @@ static void send_half(struct caller *c)
 {
     static const uint8_t piece[1u << 20];
     uint8_t head[FRAME_HEAD_BYTES];
-    store_u32(head, INLET_MESSAGE_MAX);
+    store_u32(head, RECEIVER_MESSAGE_MAX);
     assert_int_equal(c->layer->ops->feed(c->layer, slice_of(head, sizeof(head))), RC_OK);
-    for (size_t sent = 0; sent < INLET_MESSAGE_MAX / 3 * 2; sent += sizeof(piece))
+    for (size_t sent = 0; sent < RECEIVER_MESSAGE_MAX / 3 * 2; sent += sizeof(piece))
         assert_int_equal(c->layer->ops->feed(c->layer, slice_of(piece, sizeof(piece))), RC_OK);
 }
 
@@ -327,7 +327,7 @@ static void who_does_not_say_who_it_is_is_hung_up_on(void **state)
 
 static void answers_that_nobody_reads_come_to_an_end(void **state)
 {
-    static const uint8_t ping[PEER_WORD_MAX] = {PEER_PING};
+    static const uint8_t ping[PEER_HELLO_BYTES_MAX] = {PEER_PING};
     (void)state;
     struct lab *l = opened();
     struct caller c;
@@ -335,7 +335,8 @@ static void answers_that_nobody_reads_come_to_an_end(void **state)
     enum rc rc = RC_OK;
     call(l, &c);
     assert_int_equal(greet(&c, &h), RC_OK);
-    for (size_t sent = 0; rc == RC_OK && sent <= 2 * (size_t)INLET_UNREAD_MAX; sent += sizeof(ping))
+    for (size_t sent = 0; rc == RC_OK && sent <= 2 * (size_t)RECEIVER_UNREAD_MAX;
+         sent += sizeof(ping))
         rc = say_message(&c, slice_of(ping, sizeof(ping)));
     assert_int_equal(rc, RC_LIMIT);
     hang_up(&c);

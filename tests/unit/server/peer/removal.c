@@ -118,7 +118,7 @@ static void a_silent_leader_does_not_count(void **state)
     in_a_cluster();
     const struct side *follower = &lab.sides[lab_leader(&lab) == 0];
     lab_skip_ms(&lab, IDENTITY_LEADER_SILENT_MS);
-    assert_int_not_equal(quorum_leader(member_quorum(follower->member)), 0);
+    assert_int_not_equal(consensus_leader(member_consensus(follower->member)), 0);
     assert_false(identity_has_known_leader(follower->peers));
     lab_close(&lab);
 }

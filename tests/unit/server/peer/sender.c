@@ -99,7 +99,7 @@ static void answer(enum peer_refusal refusal, const char *why)
 
 static const char *trouble(const struct lab *l)
 {
-    return peers_trouble(l->sides[0].peers, LAB_FIRST + 1);
+    return peers_last_error(l->sides[0].peers, LAB_FIRST + 1);
 }
 
 static bool is_troubled(struct lab *l)
@@ -121,7 +121,7 @@ static void a_member_says_who_it_is(void **state)
 {
     (void)state;
     struct lab *l = greeted();
-    struct frames f = {.max = PEER_WORD_MAX};
+    struct frames f = {.max = PEER_HELLO_BYTES_MAX};
     struct slice in = buf_slice(&other.in);
     struct slice message;
     struct peer_hello h;
@@ -142,7 +142,7 @@ static void a_member_says_who_it_is(void **state)
 /* Find a ping, and answer it; what else comes is for consensus. */
 static bool is_pinged(struct lab *l)
 {
-    struct frames f = {.max = PEER_WORD_MAX};
+    struct frames f = {.max = PEER_HELLO_BYTES_MAX};
     struct slice in = buf_slice(&other.in);
     struct slice message;
     bool found = false;
@@ -170,9 +170,9 @@ static void who_is_taken_speaks(void **state)
     (void)state;
     struct lab *l = greeted();
     buf_clear(&other.in);
-    answer(PEER_TAKEN, "");
+    answer(PEER_ACCEPTED, "");
     lab_until(l, is_connected);
-    lab_skip_ms(l, OUTLET_PING_MS);
+    lab_skip_ms(l, SENDER_PING_MS);
     lab_until(l, is_pinged);
     lab_until(l, is_measured);
     assert_string_equal(trouble(l), "");
@@ -188,12 +188,12 @@ static void silence_ends_a_connection(void **state)
 {
     (void)state;
     struct lab *l = greeted();
-    answer(PEER_TAKEN, "");
+    answer(PEER_ACCEPTED, "");
     lab_until(l, is_connected);
-    lab_skip_ms(l, OUTLET_PING_MS + 1);
+    lab_skip_ms(l, SENDER_PING_MS + 1);
     lab_turns(l, 20);
     assert_true(is_connected(l)); /* one ping without an answer is nothing */
-    lab_skip_ms(l, OUTLET_SILENT_MS + 1);
+    lab_skip_ms(l, SENDER_SILENT_MS + 1);
     lab_until(l, is_disconnected);
     assert_string_equal(trouble(l), "the peer has stopped responding");
     lab_until(l, is_called_again);
@@ -204,7 +204,7 @@ static void who_does_not_answer_the_hello_is_left(void **state)
 {
     (void)state;
     struct lab *l = greeted();
-    lab_skip_ms(l, OUTLET_DIAL_MS + 1);
+    lab_skip_ms(l, SENDER_DIAL_MS + 1);
     lab_until(l, is_troubled);
     assert_string_equal(trouble(l), "the peer does not respond");
     end(l);
@@ -304,7 +304,7 @@ static void answers_without_a_meaning_do_no_harm(void **state)
     static const uint8_t nonsense[] = {0, 0, 0, 0, 1, 0, 0, 0, 0, 2, 0, 0, 0, 7, 7};
     (void)state;
     struct lab *l = greeted();
-    answer(PEER_TAKEN, "");
+    answer(PEER_ACCEPTED, "");
     buf_append(&other.out, nonsense, sizeof(nonsense));
     lab_until(l, is_connected);
     lab_turns(l, 20);
@@ -317,12 +317,12 @@ static void without_tls_there_is_no_way_to_https(void **state)
 {
     (void)state;
     struct lab *l = greeted();
-    struct outlet *o = outlet_new(l->sides[0].peers, 0x99, "https://127.0.0.1:1");
-    while (!outlet_trouble(o)[0])
+    struct sender *o = sender_new(l->sides[0].peers, 0x99, "https://127.0.0.1:1");
+    while (!sender_last_error(o)[0])
         lab_turns(l, 1);
-    assert_non_null(strstr(outlet_trouble(o), "--peer-cert-file"));
-    assert_int_equal(outlet_id(o), 0x99);
-    outlet_close(o);
+    assert_non_null(strstr(sender_last_error(o), "--peer-cert-file"));
+    assert_int_equal(sender_id(o), 0x99);
+    sender_close(o);
     end(l);
 }
 
@@ -331,16 +331,16 @@ static void a_member_may_move(void **state)
 {
     (void)state;
     struct lab *l = greeted();
-    struct outlet *o = outlet_new(l->sides[0].peers, LAB_FIRST + 2, "http://127.0.0.1:1");
-    while (!outlet_trouble(o)[0])
+    struct sender *o = sender_new(l->sides[0].peers, LAB_FIRST + 2, "http://127.0.0.1:1");
+    while (!sender_last_error(o)[0])
         lab_turns(l, 1);
     lab_listen(l, 2);
     l->sides[2].instead = take;
-    outlet_move(o, l->sides[2].url);
+    sender_set_urls(o, l->sides[2].url);
     unsigned before = other.accepted;
     while (other.accepted == before)
         lab_turns(l, 1);
-    outlet_close(o);
+    sender_close(o);
     end(l);
 }
 
@@ -354,13 +354,13 @@ static void a_member_may_move_while_it_is_dialled(void **state)
     snprintf(secure, sizeof(secure), "https%s", s->url + 4);
     lab_listen(l, 2);
     s->instead = take;
-    struct outlet *o = outlet_new(l->sides[0].peers, LAB_FIRST + 2, s->url);
+    struct sender *o = sender_new(l->sides[0].peers, LAB_FIRST + 2, s->url);
     timers_run(&l->timers, env_now_ns(&l->sides[0].outside));
-    outlet_move(o, secure);
-    while (!outlet_trouble(o)[0])
+    sender_set_urls(o, secure);
+    while (!sender_last_error(o)[0])
         lab_turns(l, 1);
-    assert_non_null(strstr(outlet_trouble(o), "the peer URL is https"));
-    outlet_close(o);
+    assert_non_null(strstr(sender_last_error(o), "the peer URL is https"));
+    sender_close(o);
     end(l);
 }
 

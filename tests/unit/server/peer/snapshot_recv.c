@@ -60,7 +60,7 @@ static bool is_tidy(struct lab *l)
 
 static bool has_ended(struct lab *l)
 {
-    return !l->sides[1].peers->fetch;
+    return !l->sides[1].peers->snapshot_recv;
 }
 
 static void the_state_comes_as_it_was(void **state)
@@ -85,7 +85,8 @@ static void zeros_do_not_travel(void **state)
     peers_fetch(l->sides[1].peers, LAB_FIRST, LACKS);
     lab_until(l, is_here);
     expect_whole(l);
-    assert_true(tally_of(&l->sides[1].peers->tallies, LAB_FIRST)->received < STATE_BYTES / 10);
+    assert_true(peer_stats_of(&l->sides[1].peers->peer_stats_table, LAB_FIRST)->received <
+                STATE_BYTES / 10);
     lab_close(l);
 }
 
@@ -145,15 +146,16 @@ static void syncs_are_small_unless_they_are_slow(void **state)
     lab_until(l, is_here);
     env->disk = watched.real_disk;
     expect_whole(l);
-    for (size_t i = 0; i < FETCH_SYNCS_TIMED; i++)
-        assert_true(watched.found[i] <= 2 * FETCH_PORTION_BYTES);
-    assert_true(watched.syncs < STATE_BYTES / FETCH_PORTION_BYTES * 3 / 4);
+    for (size_t i = 0; i < SNAPSHOT_RECV_SYNCS_TIMED; i++)
+        assert_true(watched.found[i] <= 2 * SNAPSHOT_RECV_PORTION_BYTES);
+    assert_true(watched.syncs < STATE_BYTES / SNAPSHOT_RECV_PORTION_BYTES * 3 / 4);
     lab_close(l);
 }
 
 static bool has_begun(struct lab *l)
 {
-    return tally_of(&l->sides[1].peers->tallies, LAB_FIRST)->received > STATE_BYTES / 8;
+    return peer_stats_of(&l->sides[1].peers->peer_stats_table, LAB_FIRST)->received >
+           STATE_BYTES / 8;
 }
 
 static struct lab *under_way(void)
@@ -225,7 +227,7 @@ static void who_cannot_write_it_does_not_ask_at_once(void **state)
     peers_fetch(s->peers, LAB_FIRST, LACKS);
     lab_turns(l, 20);
     assert_string_equal(l->logged, "");
-    lab_skip_ms(l, FETCH_REST_MS);
+    lab_skip_ms(l, SNAPSHOT_RECV_BACKOFF_MS);
     peers_fetch(s->peers, LAB_FIRST, LACKS);
     lab_until(l, is_here);
     expect_whole(l);
@@ -242,11 +244,11 @@ static void who_has_caught_up_needs_none(void **state)
 {
     (void)state;
     struct lab *l = opened();
-    uint64_t applied = quorum_applied(member_quorum(l->sides[1].member));
+    uint64_t applied = consensus_applied(member_consensus(l->sides[1].member));
     lab_stop(l, 0);
     peers_fetch(l->sides[1].peers, LAB_FIRST, applied);
     assert_true(peers_is_fetching(l->sides[1].peers));
-    lab_skip_ms(l, FETCH_LOOK_MS);
+    lab_skip_ms(l, SNAPSHOT_RECV_POLL_MS);
     lab_until(l, is_content);
     lab_close(l);
 }
@@ -258,7 +260,7 @@ static void an_image_goes_when_nobody_wants_it(void **state)
     lab_stop(l, 1);
     assert_false(is_tidy(l)); /* the other one may come back */
     for (unsigned i = 0; i < 100 && !is_tidy(l); i++) {
-        lab_skip_ms(l, SOURCE_KEPT_MS);
+        lab_skip_ms(l, SNAPSHOT_SEND_IDLE_MS);
         lab_turns(l, 10);
     }
     assert_true(is_tidy(l));
@@ -293,9 +295,9 @@ static void a_state_of_a_newer_format_is_fetched_only_once(void **state)
     peers_fetch(p, LAB_FIRST, LACKS);
     lab_until(l, has_ended);
     assert_non_null(strstr(l->logged, "peer.state_not_received a newer format is in"));
-    lab_skip_ms(l, 2 * (uint64_t)FETCH_REST_MS);
+    lab_skip_ms(l, 2 * (uint64_t)SNAPSHOT_RECV_BACKOFF_MS);
     peers_fetch(p, LAB_FIRST, LACKS);
-    assert_null(p->fetch);
+    assert_null(p->snapshot_recv);
     lab_close(l);
 }
 
@@ -392,7 +394,7 @@ static void nonsense_is_refused(void **state)
     struct lab *l = opened();
     struct layer *c = called(l);
     for (size_t n = 1; n < sizeof(ask); n++)
-        assert_int_equal(sources_asked(l->sides[1].peers, LAB_FIRST, slice_of(ask, n)),
+        assert_int_equal(snapshot_send_requested(l->sides[1].peers, LAB_FIRST, slice_of(ask, n)),
                          RC_MALFORMED);
     assert_int_equal(tell_image(c, 7, 1000), RC_CLOSED); /* nothing was asked for */
     peers_fetch(l->sides[1].peers, LAB_FIRST, LACKS);

@@ -93,8 +93,8 @@ static void begin(struct bench *b)
 {
     *b = (struct bench){.below = {.wake = wake, .finish = finish}, .clock.mono_ns = now_ns};
     b->env = (struct env){.clock = &b->clock, .timers = &b->timers};
-    b->fork = fork_new(
-        &(struct fork_options){.arg = b, .next = next, .free_arg = free_arg, .env = &b->env});
+    b->fork = peer_sniff_new(
+        &(struct peer_sniff_options){.arg = b, .next = next, .free_arg = free_arg, .env = &b->env});
     b->fork->below = &b->below;
 }
 

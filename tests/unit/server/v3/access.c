@@ -104,10 +104,10 @@ static void a_refused_write_is_not_in_the_log(void **state)
     lab_open(&l, NULL);
     users_enable_auth(&l);
     users_log_in(&l, "alice", "alice-pw");
-    uint64_t before = quorum_committed(l.quorum);
+    uint64_t before = consensus_committed(l.consensus);
     caller_refused(lab_put(&l, "k", "v"), GRPC_PERMISSION_DENIED, denied);
     lab_run(&l);
-    assert_int_equal(quorum_committed(l.quorum), before);
+    assert_int_equal(consensus_committed(l.consensus), before);
     users_close(&l);
 }
 

@@ -22,9 +22,9 @@ static void status_says_how_far_it_is(void **state)
     storage_stats(l.storage, &sizes);
     assert_true(slice_eq(s.version, SLICE_LIT("3.7.0")));
     assert_int_equal(s.leader, LAB_MEMBER);
-    assert_int_equal(s.raft_term, quorum_term(l.quorum));
-    assert_int_equal(s.raft_index, quorum_committed(l.quorum));
-    assert_int_equal(s.raft_applied_index, quorum_applied(l.quorum));
+    assert_int_equal(s.raft_term, consensus_term(l.consensus));
+    assert_int_equal(s.raft_index, consensus_committed(l.consensus));
+    assert_int_equal(s.raft_applied_index, consensus_applied(l.consensus));
     assert_int_equal(s.db_size, sizes.file_bytes);
     assert_int_equal(s.db_size_in_use, sizes.used_bytes);
     assert_int_equal(s.db_size_quota, 1 << 30);
@@ -153,7 +153,7 @@ static void a_learner_comes_and_goes_without_a_vote(void **state)
     assert_true(out.member->is_learner);
     expect_urls(&l, id, "http://10.0.0.2:2380", 2);
     expect_urls(&l, LAB_MEMBER, "http://10.0.0.1:2380", 1);
-    assert_true(quorum_is_leader(l.quorum));
+    assert_true(consensus_is_leader(l.consensus));
     lab_put(&l, "k", "v");
     assert_int_equal(lab_count(&l), 1);
     caller_refused(CALL(&l, "MemberAdd", member_add_request, &add), GRPC_FAILED_PRECONDITION,
@@ -214,8 +214,8 @@ static void a_second_voter_costs_the_majority(void **state)
     const struct pb_status_request ask = {0};
     uint64_t id = add_second(&l, NULL);
     struct caller_reply *in_the_log = lab_put(&l, "k", "2");
-    lab_pass_ms(&l, QUORUM_ELECTION_MS);
-    assert_false(quorum_is_leader(l.quorum));
+    lab_pass_ms(&l, CONSENSUS_ELECTION_MS);
+    assert_false(consensus_is_leader(l.consensus));
     lab_response(&l, lab_call(&l, "/etcdserverpb.Maintenance/Status", &wire_status_request, &ask),
                  &wire_status_response, &s);
     assert_int_equal(s.leader, 0);

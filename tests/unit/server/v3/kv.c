@@ -133,11 +133,11 @@ static void requests_are_judged_before_they_cost(void **state)
         {"/etcdserverpb.KV/Txn", &wire_txn_request, &duplicate,
          "etcdserver: duplicate key given in txn request"},
     };
-    uint64_t applied = quorum_applied(l.quorum);
+    uint64_t applied = consensus_applied(l.consensus);
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         caller_refused(lab_call(&l, cases[i].path, cases[i].m, cases[i].request),
                        GRPC_INVALID_ARGUMENT, cases[i].text);
-    assert_int_equal(quorum_applied(l.quorum), applied);
+    assert_int_equal(consensus_applied(l.consensus), applied);
     lab_close(&l);
 }
 
@@ -157,13 +157,13 @@ static void transactions_write_and_read(void **state)
     assert_true(out.succeeded);
     assert_int_equal(out.header->revision, 2);
     assert_int_equal(out.responses[1].response_range->count, 1);
-    uint64_t applied = quorum_applied(l.quorum);
+    uint64_t applied = consensus_applied(l.consensus);
     t.success = ops + 1;
     t.success_n = 1;
     lab_response(&l, lab_call(&l, "/etcdserverpb.KV/Txn", &wire_txn_request, &t),
                  &wire_txn_response, &out);
     assert_int_equal(out.responses[0].response_range->count, 1);
-    assert_int_equal(quorum_applied(l.quorum), applied); /* reading costs no entry */
+    assert_int_equal(consensus_applied(l.consensus), applied); /* reading costs no entry */
     get.revision = 99;
     caller_refused(lab_call(&l, "/etcdserverpb.KV/Txn", &wire_txn_request, &t), GRPC_OUT_OF_RANGE,
                    "etcdserver: mvcc: required revision is a future revision");

@@ -84,7 +84,7 @@ static void start_member(struct lab *l, const struct lab_options *opt)
                     &l->member, &err) != RC_OK)
         fail_msg("%s", err.text);
     l->state = l->member->state;
-    l->quorum = l->member->quorum;
+    l->consensus = l->member->consensus;
     l->wal = l->member->wal;
 }
 

@@ -30,7 +30,7 @@ struct lab {
     struct storage *storage;
     struct member *member;
     struct wal *wal; /* the member's, as the next two */
-    struct quorum *quorum;
+    struct consensus *consensus;
     struct state *state;
     struct api *api;
     struct http_budget budget;

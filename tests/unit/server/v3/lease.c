@@ -251,7 +251,7 @@ static void test_without_a_leader_none_is_kept_alive(void **state)
     keep_alive(&l, s, 5, false);
     answered(&l, s, &at, 5, 100);
     lab_add_voter(&l, "http://10.0.0.2:2380");
-    lab_pass_ms(&l, QUORUM_ELECTION_MS);
+    lab_pass_ms(&l, CONSENSUS_ELECTION_MS);
     keep_alive(&l, s, 5, false);
     struct caller_reply *gone = open_stream(&l);
     keep_alive(&l, gone, 5, false);

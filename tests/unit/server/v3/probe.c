@@ -36,7 +36,7 @@ static void open_unconfirmed(struct lab *l)
 {
     lab_open(l, NULL);
     lab_add_voter(l, "http://10.0.0.2:2380");
-    assert_int_equal(quorum_majority(l->quorum).needed, 2);
+    assert_int_equal(consensus_quorum(l->consensus).needed, 2);
 }
 
 /* Run the probes' timer alone. */
@@ -46,7 +46,7 @@ static void pass_ms(struct lab *l, uint64_t ms)
     timer_stop(&l->timers, &l->api->probes.limit);
     l->api->probes.limit.fire(&l->api->probes.limit);
     caller_pump(&l->caller);
-    assert_true(quorum_is_leader(l->quorum));
+    assert_true(consensus_is_leader(l->consensus));
 }
 
 static void probes_share_a_read_and_each_has_its_time_limit(void **state)

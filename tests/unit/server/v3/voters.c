@@ -16,10 +16,10 @@ static void consensus_follows_the_members(void **state)
     (void)state;
     struct lab l;
     lab_open(&l, NULL);
-    assert_int_equal(quorum_majority(l.quorum).voters, 1);
+    assert_int_equal(consensus_quorum(l.consensus).voters, 1);
     assert_null(api_explain_voters(l.api));
     uint64_t id = lab_add_voter(&l, "http://10.0.0.2:2380");
-    assert_int_equal(quorum_majority(l.quorum).voters, 2);
+    assert_int_equal(consensus_quorum(l.consensus).voters, 2);
     char its[64];
     snprintf(its, sizeof(its), "these members are unreachable: %llx (", (unsigned long long)id);
     assert_non_null(strstr(api_explain_voters(l.api), its));
@@ -33,9 +33,9 @@ static void who_has_just_joined_is_told_so(void **state)
     (void)state;
     struct lab l;
     lab_open(&l, NULL);
-    l.quorum->raft.configuration.servers[0].id++;
+    l.consensus->raft.configuration.servers[0].id++;
     assert_non_null(strstr(api_explain_voters(l.api), "has not heard from the leader yet"));
-    l.quorum->raft.configuration.servers[0].id--;
+    l.consensus->raft.configuration.servers[0].id--;
     lab_close(&l);
 }
 
@@ -72,7 +72,7 @@ static void receive(struct lab *l, uint64_t from, struct raft_message *m)
     m->server_id = from;
     m->server_address = "http://10.0.0.2:2380";
     event.receive.message = m;
-    driver_step(l->quorum, &event);
+    driver_step(l->consensus, &event);
 }
 
 static void grant(struct lab *l, uint64_t from, bool pre_vote)
@@ -80,7 +80,7 @@ static void grant(struct lab *l, uint64_t from, bool pre_vote)
     struct raft_message m = {.type = RAFT_REQUEST_VOTE_RESULT};
     m.request_vote_result =
         (struct raft_request_vote_result){.version = 2,
-                                          .term = quorum_term(l->quorum) + (pre_vote ? 1 : 0),
+                                          .term = consensus_term(l->consensus) + (pre_vote ? 1 : 0),
                                           .vote_granted = true,
                                           .pre_vote = pre_vote,
                                           .capacity = UINT16_MAX};
@@ -92,7 +92,7 @@ static void hold_all(struct lab *l, uint64_t from)
     struct raft_message m = {.type = RAFT_APPEND_ENTRIES_RESULT};
     m.append_entries_result =
         (struct raft_append_entries_result){.version = 1,
-                                            .term = quorum_term(l->quorum),
+                                            .term = consensus_term(l->consensus),
                                             .last_log_index = wal_next_index(l->wal) - 1,
                                             .capacity = UINT16_MAX};
     receive(l, from, &m);
@@ -104,24 +104,25 @@ static void what_waits_for_a_leader_goes_on_when_one_comes(void **state)
     struct lab l;
     lab_open(&l, NULL);
     uint64_t other = lab_add_voter(&l, "http://10.0.0.2:2380");
-    lab_pass_ms(&l, QUORUM_ELECTION_MS);
-    size_t pending = quorum_pending_bytes(l.quorum);
+    lab_pass_ms(&l, CONSENSUS_ELECTION_MS);
+    size_t pending = consensus_pending_bytes(l.consensus);
     struct caller_reply *put = lab_put(&l, "k", "v");
     const struct pb_range_request key = {.key = SLICE_LIT("k")};
     struct caller_reply *range = lab_range(&l, &key);
-    assert_int_equal(quorum_pending_bytes(l.quorum), pending); /* none is in the log */
-    lab_pass_ms(&l, 3 * QUORUM_ELECTION_MS);
+    assert_int_equal(consensus_pending_bytes(l.consensus), pending); /* none is in the log */
+    lab_pass_ms(&l, 3 * CONSENSUS_ELECTION_MS);
     grant(&l, other, true);
     grant(&l, other, false);
-    assert_true(quorum_is_leader(l.quorum));
+    assert_true(consensus_is_leader(l.consensus));
     lab_run(&l);
     assert_false(put->ended || range->ended);
     hold_all(&l, other);
     lab_run(&l);
     caller_message(put);
     assert_false(range->ended); /* do we still lead? */
-    read_index_answer(&l.quorum->reads, other, l.quorum->reads.number, quorum_term(l.quorum));
-    driver_apply(l.quorum);
+    read_index_answer(&l.consensus->reads, other, l.consensus->reads.number,
+                      consensus_term(l.consensus));
+    driver_apply(l.consensus);
     lab_run(&l);
     caller_message(range);
     lab_close(&l);
@@ -136,11 +137,11 @@ static void without_the_lead_no_lease_ends(void **state)
     caller_message(
         lab_call(&l, "/etcdserverpb.Lease/LeaseGrant", &wire_lease_grant_request, &grant));
     lab_add_voter(&l, "http://10.0.0.2:2380");
-    lab_pass_ms(&l, QUORUM_ELECTION_MS);
+    lab_pass_ms(&l, CONSENSUS_ELECTION_MS);
     assert_false(state_lessor(l.state)->leading);
-    uint64_t bytes = quorum_pending_bytes(l.quorum);
+    uint64_t bytes = consensus_pending_bytes(l.consensus);
     lab_pass_ms(&l, 20000);
-    assert_int_equal(quorum_pending_bytes(l.quorum), bytes);
+    assert_int_equal(consensus_pending_bytes(l.consensus), bytes);
     assert_non_null(leases_find(state_leases(l.state), 5));
     lab_close(&l);
 }
@@ -179,9 +180,9 @@ static void who_needs_a_leader_is_told_when_there_is_none(void **state)
     assert_true(needs->body.n > 0);
     caller_cancel(&l.caller, gone);
     lab_add_voter(&l, "http://10.0.0.2:2380");
-    lab_pass_ms(&l, QUORUM_ELECTION_MS);
+    lab_pass_ms(&l, CONSENSUS_ELECTION_MS);
     assert_false(needs->ended); /* a leader may come */
-    lab_pass_ms(&l, API_LEADERLESS_MAX * QUORUM_ELECTION_MS);
+    lab_pass_ms(&l, API_LEADERLESS_MAX * CONSENSUS_ELECTION_MS);
     assert_true(needs->ended);
     assert_string_equal(needs->message, "etcdserver: no leader");
     assert_int_equal(needs->grpc_status, GRPC_UNAVAILABLE);
@@ -213,8 +214,8 @@ static void so_is_who_waits_for_answers_to_one_message(void **state)
     lab_run(&l);
     assert_false(health->ended);
     lab_add_voter(&l, "http://10.0.0.2:2380");
-    lab_pass_ms(&l, QUORUM_ELECTION_MS);
-    lab_pass_ms(&l, API_LEADERLESS_MAX * QUORUM_ELECTION_MS);
+    lab_pass_ms(&l, CONSENSUS_ELECTION_MS);
+    lab_pass_ms(&l, API_LEADERLESS_MAX * CONSENSUS_ELECTION_MS);
     assert_true(health->ended);
     assert_string_equal(health->message, "etcdserver: no leader");
     buf_fini(&framed);
@@ -228,10 +229,10 @@ static void others_are_dropped_when_there_are_any(void **state)
     struct slice url = SLICE_LIT("http://10.0.0.2:2380");
     const struct pb_member_add_request add = {&url, 1, true};
     lab_open(&l, NULL);
-    uint64_t applied = quorum_applied(l.quorum);
+    uint64_t applied = consensus_applied(l.consensus);
     background_forget_others(l.member);
     lab_run(&l);
-    assert_int_equal(quorum_applied(l.quorum), applied); /* nobody: no entry */
+    assert_int_equal(consensus_applied(l.consensus), applied); /* nobody: no entry */
     caller_message(lab_call(&l, "/etcdserverpb.Cluster/MemberAdd", &wire_member_add_request, &add));
     assert_int_equal(state_members(l.state)->n, 2);
     background_forget_others(l.member);

@@ -31,7 +31,7 @@ static void a_write_waits_for_the_log(void **state)
     assert_int_equal(out.header->cluster_id, LAB_CLUSTER);
     assert_int_equal(out.header->member_id, LAB_MEMBER);
     assert_int_equal(out.header->revision, 2);
-    assert_int_equal(out.header->raft_term, quorum_term(l.quorum));
+    assert_int_equal(out.header->raft_term, consensus_term(l.consensus));
     assert_int_equal(lab_count(&l), 1);
     assert_int_equal(api_open_calls(l.api), 0);
     lab_close(&l);
@@ -78,7 +78,7 @@ static void send_much(struct lab *l, struct caller_reply *replies[MANY])
     }
     free(value);
     assert_true(MANY * LARGE > 2 * WAITING_LOG_LARGE);
-    assert_true(quorum_pending_bytes(l->quorum) < WAITING_LOG_LARGE + 2 * LARGE);
+    assert_true(consensus_pending_bytes(l->consensus) < WAITING_LOG_LARGE + 2 * LARGE);
 }
 
 static void what_has_no_room_waits_and_is_written_all_the_same(void **state)
@@ -87,9 +87,9 @@ static void what_has_no_room_waits_and_is_written_all_the_same(void **state)
     struct lab l;
     struct caller_reply *replies[MANY];
     send_much(&l, replies);
-    size_t before = quorum_pending_bytes(l.quorum);
+    size_t before = consensus_pending_bytes(l.consensus);
     const struct caller_reply *small = lab_put(&l, "small", "v");
-    assert_true(quorum_pending_bytes(l.quorum) > before); /* it need not wait */
+    assert_true(consensus_pending_bytes(l.consensus) > before); /* it need not wait */
     for (unsigned i = 0; i < MANY; i++)
         assert_false(replies[i]->ended);
     l.halted = false;

@@ -40,8 +40,8 @@ static void where_raft_stands(void **state)
              "{\n\"raft.status\": {\"id\":\"%" PRIx64 "\",\"term\":%" PRIu64 ",\"commit\":%" PRIu64
              ",\"lead\":\"%" PRIx64 "\",\"raftState\":\"StateLeader\",\"applied\":%" PRIu64
              "}\n}\n",
-             (uint64_t)LAB_MEMBER, quorum_term(l.quorum), quorum_committed(l.quorum),
-             (uint64_t)LAB_MEMBER, quorum_applied(l.quorum));
+             (uint64_t)LAB_MEMBER, consensus_term(l.consensus), consensus_committed(l.consensus),
+             (uint64_t)LAB_MEMBER, consensus_applied(l.consensus));
     expect(&l, "/debug/vars", 200, want);
     lab_close(&l);
 }
