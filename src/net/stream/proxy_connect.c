@@ -53,7 +53,7 @@ enum rc proxy_connect_parse(const char *url, struct proxy_connect_url *out, stru
 
 /* ---- HTTP ---- */
 
-/* What a status line says, as far as a terminal may be shown it. Empty: it is none. */
+/* Return the printable status code and reason, or an empty slice if this is no status line. */
 static struct slice status_of(struct slice line)
 {
     if (line.n < sizeof("HTTP/1.1") || !slice_has_prefix(line, SLICE_LIT("HTTP/1.")))

@@ -5,21 +5,21 @@
 
 #include <stdlib.h>
 
-#define BURST_NS (100ull * NS_PER_MS) /* so far a rate may be ahead of the clock */
-#define BULK     (16u << 10) /* more follows such a piece, and a buffer that grows is copied */
+#define BURST_NS (100ull * NS_PER_MS) /* allowed burst, as time at the limited rate */
+#define BULK     (16u << 10) /* from this size on, reserve the whole buffer to avoid copying later */
 
 struct end {
     struct layer layer; /* below is NULL before it has a stream, and after its close */
     struct splice *splice;
     struct end *other;
-    struct buf waiting; /* to be emitted, … */
-    size_t at;          /* … from here on */
+    struct buf waiting; /* data to send */
+    size_t at;          /* offset of the first unsent byte */
     uint64_t fed;
-    struct timer rate_timer; /* of a rate, while this runs */
+    struct timer rate_timer; /* runs while a bandwidth limit pauses this end */
     bool paused;
     bool ended; /* nothing more will be fed */
     bool closed;
-    bool half_close_sent; /* its stream knows of the other's end */
+    bool half_close_sent; /* the other end's EOF was forwarded to this stream */
 };
 
 struct splice {
@@ -46,7 +46,7 @@ static void drop(struct end *e)
     e->at = 0;
 }
 
-/* Tell an end's stream how things are. */
+/* Pause, resume, half-close or close the end's stream, as the current state requires. */
 static void update_stream(struct end *e)
 {
     const struct splice *s = e->splice;
@@ -58,7 +58,7 @@ static void update_stream(struct end *e)
     if (pause != e->paused)
         below->pause(below, pause);
     e->paused = pause;
-    /* Until all is sent it is read, too: its peer may be writing before it reads on. */
+    /* Keep reading until everything is sent, because the peer may write before it reads. */
     if (s->cut || (e->other->closed && waiting(e) == 0))
         below->finish(below);
     else if (e->other->ended && !e->half_close_sent)
@@ -147,7 +147,7 @@ static enum rc end_emit(struct layer *l, struct buf *out, size_t max)
     return RC_OK;
 }
 
-/* An end that came late to its stream has that to hear what happened before. */
+/* An end that was attached late also needs an emit call to apply earlier events. */
 static bool end_pending(const struct layer *l)
 {
     const struct end *e = (const void *)l;
@@ -182,7 +182,7 @@ static void end_close(struct layer *l, enum rc why)
     free(s);
 }
 
-/* ---- From outside ---- */
+/* ---- Public functions ---- */
 
 struct splice *splice_new(const struct splice_options *opt)
 {

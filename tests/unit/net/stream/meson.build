@@ -1,4 +1,5 @@
 foreach name : [
+  'proxy_connect',
   'socks',
   'splice',
 ]
