@@ -14,6 +14,7 @@ foreach name : [
   test(folder / name,
     executable('test_' + name, name + '.c',
       dependencies: [fixtures['etcd/conf'], folders['etcd/conf'], cmocka]),
-    args: name == 'table' ? files('flags-3.4.txt', 'flags-3.5.txt', 'flags-3.6.txt', 'flags-3.7.txt') : [], workdir: meson.current_build_dir(),
+    args: name == 'table' ? files('flags-3.4.txt', 'flags-3.5.txt', 'flags-3.6.txt', 'flags-3.7.txt') : [],
+    workdir: meson.current_build_dir(),
     kwargs: tap)
 endforeach
