@@ -131,7 +131,7 @@ int main(int argc, char **argv)
         int fd = dial((uint16_t)atoi(argv[2]));
         make_tunnel(&l, fd);
         if (hold)
-            l.listen.place.port++;
+            l.listen.addr.port++;
         else
             close(fd);
     }

@@ -34,7 +34,7 @@ static void serve(struct slice requests)
         snprintf(config, sizeof(config), "/proc/self/fd/%d", file_of(SLICE_LIT(CONFIG)));
     must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0);
     must(fd_write_all(pair[0], requests) == RC_OK && shutdown(pair[0], SHUT_WR) == 0);
-    keeper_serve(pair[1], &(struct keeper_options){.args.file = config});
+    monitor_serve(pair[1], &(struct monitor_options){.args.file = config});
     close(pair[1]);
     for (; message_receive(pair[0], PTRDIFF_MAX, &m) == RC_OK; message_fini(&m))
         must(m.fd < 0 && (m.kind <= MESSAGE_ACCOUNT || m.kind == MESSAGE_LOCKOUT));

@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     must((rc == RC_OK) == !err.text[0]);
     for (size_t i = 0; i < PERMIT_SECTION_COUNT; i++) {
         for (const struct permit_rule *r = policy.rules[i]; r; r = r->next) {
-            must(permit_match_rule(r, r->account, &r->place) != PERMIT_MISSES);
+            must(permit_match_rule(r, r->account, &r->addr) != PERMIT_MISSES);
             must(!r->to_key || permit_is_fingerprint(slice_str(r->to_key)));
         }
     }

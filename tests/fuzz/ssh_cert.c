@@ -28,7 +28,7 @@ static void check_again(const struct pki_key *ca, const struct ssh_cert *cert)
     must(rc == RC_OK && again.key.type == cert->key.type && again.kind == cert->kind);
     must(slice_eq(again.key.fields, cert->key.fields) && slice_eq(again.id, cert->id));
     must(slice_eq(again.principals, cert->principals) && slice_eq(again.critical, cert->critical));
-    (void)!ssh_cert_judge(cert, cert->kind, "db1.example", cert->from_s, NULL);
+    (void)!ssh_cert_check(cert, cert->kind, "db1.example", cert->from_s, NULL);
     buf_fini(&blob);
 }
 

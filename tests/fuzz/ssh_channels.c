@@ -22,7 +22,7 @@ static void move_stream(struct stream *s, enum move move, unsigned n)
     if (state != CHANNEL_OPEN)
         return;
     if (move == GIVE_UP)
-        ssh_channel_cut(s->channel, "cut");
+        ssh_channel_abort(s->channel, "cut");
     if (move == SEND && s->stays)
         stream_send(s, n);
     if (move == PAUSE)

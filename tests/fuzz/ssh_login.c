@@ -14,7 +14,7 @@ static void skip_exchange(struct ssh_session *s)
     s->offer = offer;
     s->muted = false;
     s->facts.exchanges = 1;
-    ssh_move(s, PHASE_SERVICE);
+    ssh_set_phase(s, PHASE_SERVICE);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

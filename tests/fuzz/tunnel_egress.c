@@ -50,7 +50,7 @@ static struct outcome answer(const struct proxy_connect_url *proxy, struct slice
     static const struct layer_ops ops = {above_feed, .close = above_close};
     struct outcome o = {.above.ops = &ops};
     struct layer_below below = {wake};
-    struct layer *l = proxy_connect_new(proxy, &proxy->place,
+    struct layer *l = proxy_connect_new(proxy, &proxy->addr,
                                         (struct proxy_connect_callbacks){&o, on_opened, on_failed});
     l->below = &below;
     while (in.n > 0 && l->ops->feed(l, slice_of(in.p, piece)) == RC_OK)
@@ -73,9 +73,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct proxy_connect_url proxy;
     const char *key;
     if (tunnel_url_parse(&(struct tunnel_url){url}, &arena, &parts, &key, NULL) == RC_OK)
-        must(*parts.place.name && *parts.place.name != '-');
+        must(*parts.addr.name && *parts.addr.name != '-');
     if (tunnel_seed_parse(url, &seed, NULL) == RC_OK)
-        must(seed.place.is_path || seed.place.port > 0);
+        must(seed.addr.is_path || seed.addr.port > 0);
     if (proxy_connect_parse(url, &proxy, NULL) != RC_OK)
         return 0;
     struct outcome whole = answer(&proxy, rest, rest.n);

@@ -91,7 +91,7 @@ static void report_notes(struct examination *e, const struct sshconf_notes *note
     };
     char where[SSHCONF_WHERE_MAX];
     for (const struct sshconf_note *n = notes->first; n; n = n->next)
-        (void)doctor_apply(rules, ARRAY_LEN(rules), TO(n->weight), n, sshconf_where(n->at, where),
+        (void)doctor_apply(rules, ARRAY_LEN(rules), TO(n->severity), n, sshconf_where(n->at, where),
                            &e->report);
 }
 
@@ -159,7 +159,7 @@ static void report_file(struct examination *e, const struct permit_keys *keys)
         AUTO(mem_free_at)
         char *real = n->at.file && n->at.line == 0 ? realpath(n->at.file, NULL) : NULL;
         if (real && strcmp(real, given) == 0)
-            sshconf_note(&e->notes, n->weight, n->at, "%s", n->text);
+            sshconf_note(&e->notes, n->severity, n->at, "%s", n->text);
     }
 }
 
@@ -272,7 +272,7 @@ static enum rc take_arguments(struct examination *e, const struct cli *cli, stru
     for (size_t i = 0; i < cli->args.n; i++) {
         const char *word = cli->args.v[i];
         if (e->command)
-            e->command[n++] = sshconf_keep(&e->arena, slice_str(word));
+            e->command[n++] = sshconf_strdup(&e->arena, slice_str(word));
         else if (strcmp(word, "ssh") == 0)
             e->command = arena_zalloc(&e->arena, cli->args.n * sizeof(char *));
         else if (take_file(e, word, err) != RC_OK)
@@ -308,7 +308,7 @@ static void take_usual_files(struct examination *e, const char *home)
         AUTO(mem_free_at)
         char *path = *usual == '/' ? mem_strdup(usual) : mem_printf("%s/%s", home, usual);
         if (access(path, F_OK) == 0)
-            e->paths[kind] = sshconf_keep(&e->arena, slice_str(path));
+            e->paths[kind] = sshconf_strdup(&e->arena, slice_str(path));
     }
 }
 

@@ -168,7 +168,7 @@ int moat_hub(struct cli *cli)
     bool placed = l.opt.state_dir || l.opt.control;
     hub_options_complete(&l.opt);
     if (!placed && hub_admin_finds_hub(l.opt.control))
-        hub_options_step_aside(&l.opt);
+        hub_options_use_alternate_paths(&l.opt);
     return hub_run(&l.opt);
 }
 
@@ -188,7 +188,7 @@ static int ask(const struct cli *cli, const char *verb, const char *name)
     AUTO(hub_options_fini) struct hub_options opt = hub_options_of(cli);
     AUTO(buf_fini) struct buf answer = {0};
     struct err err = {0};
-    if (hub_admin_ask(opt.control, verb, name, &answer, &err) != RC_OK)
+    if (hub_admin_request(opt.control, verb, name, &answer, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
     return print(&answer);
 }

@@ -173,7 +173,7 @@ static enum rc load(const struct cli *cli, struct slice certificate, struct inqu
     add_accounts(q, from, certificate);
     if (q->hub_runs)
         add_held(q);
-    permit_survey_foresee(&q->survey);
+    permit_survey_predict(&q->survey);
     return RC_OK;
 }
 
@@ -185,13 +185,13 @@ static void print(const struct buf *text)
 
 /* ---- check ---- */
 
-static void print_notes(const struct sshconf_notes *notes, size_t counts[SSHCONF_WEIGHTS])
+static void print_notes(const struct sshconf_notes *notes, size_t counts[SSHCONF_SEVERITIES])
 {
     static const char *const weights[] = {"note", "warning", "error"};
     char where[SSHCONF_WHERE_MAX];
     for (const struct sshconf_note *n = notes->first; n; n = n->next) {
-        printf("%s: %s: %s\n", sshconf_where(n->at, where), weights[n->weight], n->text);
-        counts[n->weight]++;
+        printf("%s: %s: %s\n", sshconf_where(n->at, where), weights[n->severity], n->text);
+        counts[n->severity]++;
     }
 }
 
@@ -215,7 +215,7 @@ static int fail_check(const struct inquiry *q)
 int moat_hub_check(struct cli *cli)
 {
     AUTO(inquiry_fini) struct inquiry q = {.checks = true};
-    size_t counts[SSHCONF_WEIGHTS] = {0};
+    size_t counts[SSHCONF_SEVERITIES] = {0};
     size_t keys = 0;
     if (cli->args.n > 0)
         return cli_refuse(cli,
@@ -240,9 +240,9 @@ int moat_hub_check(struct cli *cli)
 /* ---- What is asked about ---- */
 
 struct target {
-    char account[SSH_PLACE_NAME_MAX]; /* "": none was written */
-    struct ssh_place asked;
-    struct ssh_place name; /* normalized */
+    char account[ADDRESS_NAME_MAX]; /* "": none was written */
+    struct address asked;
+    struct address name; /* normalized */
 };
 
 /* [ACCOUNT/]PLACE. With an account it is an endpoint, which is assumed if none is known. */
@@ -255,27 +255,27 @@ static enum rc find_target(struct inquiry *q, const char *text, struct target *t
     }
     AUTO(mem_free_at)
     char *whole = mem_printf("%s%s", text[strspn(text, "0123456789")] ? "" : "localhost:", text);
-    enum rc rc = ssh_place_parse(whole, &t->asked, &q->err);
+    enum rc rc = address_parse(whole, &t->asked, &q->err);
     if (rc != RC_OK)
         return rc;
-    struct ssh_place endpoint;
+    struct address endpoint;
     t->name = t->asked;
-    ssh_place_normalize(&t->name);
-    if (permit_name(&t->name, &endpoint) && (endpoint.is_path || ssh_place_eq(&endpoint, &t->name)))
+    address_normalize(&t->name);
+    if (permit_name(&t->name, &endpoint) && (endpoint.is_path || address_eq(&endpoint, &t->name)))
         t->name = endpoint;
     else if (t->account[0])
         return err_set(&q->err, RC_INVALID,
                        "invalid endpoint: expected ACCOUNT/localhost:PORT or ACCOUNT/unix:/PATH");
     if (t->account[0])
-        permit_survey_place(&q->survey, t->account, &t->name);
+        permit_survey_target(&q->survey, t->account, &t->name);
     return RC_OK;
 }
 
 /* The first of the target's endpoints, from this place on. */
-static const struct permit_survey_place *find_endpoint(const struct target *t,
-                                                       const struct permit_survey_place *p)
+static const struct permit_survey_target *find_endpoint(const struct target *t,
+                                                        const struct permit_survey_target *p)
 {
-    while (p && !(p->is.account && ssh_place_eq(&p->is.name, &t->name) &&
+    while (p && !(p->is.account && address_eq(&p->is.name, &t->name) &&
                   (!t->account[0] || strcmp(p->is.account, t->account) == 0)))
         p = p->next;
     return p;
@@ -285,7 +285,7 @@ static void note_absence(const struct permit_survey *s, const struct permit_endp
                          struct permit_verdict *v)
 {
     size_t n = strlen(v->text);
-    for (const struct permit_survey_place *p = s->places; p; p = p->next)
+    for (const struct permit_survey_target *p = s->targets; p; p = p->next)
         if (&p->is == e && !p->held)
             snprintf(v->text + n, sizeof(v->text) - n, "; the endpoint's owner is not connected");
 }
@@ -295,7 +295,7 @@ static void note_absence(const struct permit_survey *s, const struct permit_endp
 static struct permit_verdict judge(const struct permit_survey *s,
                                    const struct permit_survey_key *key, const struct target *t)
 {
-    const struct permit_survey_place *first = s->hub.strict ? NULL : find_endpoint(t, s->places);
+    const struct permit_survey_target *first = s->hub.strict ? NULL : find_endpoint(t, s->targets);
     struct permit_opening o;
     struct permit_verdict v;
     permit_survey_open(s, key, &t->asked, &o);
@@ -303,10 +303,10 @@ static struct permit_verdict judge(const struct permit_survey *s,
         note_absence(s, o.endpoint, &o.verdict);
     if (!first || !o.verdict.allowed || (o.endpoint && !t->account[0]))
         return o.verdict;
-    for (const struct permit_survey_place *p = first; p; p = find_endpoint(t, p->next))
+    for (const struct permit_survey_target *p = first; p; p = find_endpoint(t, p->next))
         if (permit_survey_reaches(s, key, p, &v))
             return v;
-    o.verdict.allowed = !t->account[0] && o.dials && !o.shuns_published;
+    o.verdict.allowed = !t->account[0] && o.dials && !o.skips_published;
     snprintf(o.verdict.text, sizeof(o.verdict.text),
              "this key %s the endpoint %s: to allow that, add grants: [{endpoint: '%s', to: "
              "'key:%s'}] to the policy",
@@ -382,7 +382,7 @@ static void add_shut_out(const struct permit_survey *s, const struct permit_surv
             keys[j] = NULL;
         }
         struct permit_opening o;
-        permit_survey_open(s, k, &(struct ssh_place){0}, &o);
+        permit_survey_open(s, k, &(struct address){0}, &o);
         if (alike < 2)
             add_answer(k, &o.verdict, out);
         else
@@ -477,7 +477,7 @@ int moat_hub_who_can(struct cli *cli)
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
         add_line(&q.survey, k, &target, &out);
     print(&out);
-    if (!target.account[0] && !q.opt.args.strict && find_endpoint(&target, q.survey.places))
+    if (!target.account[0] && !q.opt.args.strict && find_endpoint(&target, q.survey.targets))
         fputs("This address is the name of a hub endpoint. For keys that reach a real service at "
               "the same address through a wildcard or PermitOpen, see \"moat hub graph\".\n",
               stderr);

@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 /* A port alone is localhost's, and any other word without a colon is a path. */
-static enum rc read_place(const char *text, struct ssh_place *out, struct err *err)
+static enum rc read_place(const char *text, struct address *out, struct err *err)
 {
     const char *before = text[strspn(text, "0123456789")] ? "unix:" : "localhost:";
     AUTO(mem_free_at) char *whole = mem_printf("%s%s", strchr(text, ':') ? "" : before, text);
-    return ssh_place_parse(whole, out, err);
+    return address_parse(whole, out, err);
 }
 
 /* Why these options do not go together; NULL: they do. */
@@ -37,8 +37,8 @@ int moat_relay(struct cli *cli)
     const char *listen = flag_given(&cli->flags, "listen");
     const char *connect = flag_given(&cli->flags, "connect");
     bool each = flag_bool(&cli->flags, "each");
-    struct ssh_place from;
-    struct ssh_place to;
+    struct address from;
+    struct address to;
     struct err err = {0};
     char *end;
     unsigned long mode = strtoul(flag_string(&cli->flags, "mode"), &end, 8);

@@ -97,22 +97,22 @@ static enum rc add_seeds(struct call *c, struct err *err)
     if (listens->list_n > seeds->list_n)
         return err_set(err, RC_INVALID, "--listen has more addresses than --seeds has URLs");
     for (size_t i = 0; i < seeds->list_n; i++) {
-        char text[SSH_PLACE_TEXT_MAX];
+        char text[ADDRESS_TEXT_MAX];
         struct tunnel_seed seed;
         if (tunnel_seed_parse(seeds->list[i], &seed, err) != RC_OK)
             return RC_INVALID;
-        if (seed.place.is_path && i >= listens->list_n)
+        if (seed.addr.is_path && i >= listens->list_n)
             return err_set(err, RC_INVALID,
                            "%s has no port: use --listen to choose a local address for it",
                            seeds->list[i]);
-        port = seed.place.port > port ? seed.place.port : port + 1;
+        port = seed.addr.port > port ? seed.addr.port : port + 1;
         AUTO(mem_free_at)
         char *here =
             i < listens->list_n ? mem_strdup(listens->list[i]) : mem_printf("127.0.0.1:%u", port);
         AUTO(mem_free_at)
-        char *forward = seed.place.is_path
-                            ? mem_printf("%s:[%s]", here, seed.place.name)
-                            : mem_printf("%s:%s", here, ssh_place_text(&seed.place, text));
+        char *forward = seed.addr.is_path
+                            ? mem_printf("%s:[%s]", here, seed.addr.name)
+                            : mem_printf("%s:%s", here, address_format(&seed.addr, text));
         sshconf_switches_set(&c->switches, &c->arena, "LocalForward", forward);
         sshconf_switches_set(&c->switches, &c->arena, "ExitOnForwardFailure", "yes");
     }
@@ -262,14 +262,14 @@ static void tell_notes(const struct call *c, const struct sshconf_host *host)
 
 static void tell_seeds(const struct sshconf_host *host)
 {
-    char here[SSH_PLACE_TEXT_MAX];
-    char there[SSH_PLACE_TEXT_MAX];
+    char here[ADDRESS_TEXT_MAX];
+    char there[ADDRESS_TEXT_MAX];
     for (size_t i = 0; i < host->n_forwards && host->log_level >= SSHCONF_LOG_INFO; i++) {
         const struct sshconf_forward *f = &host->forwards[i];
         if (!f->remote && !f->socks)
             say("%s%s forwards to %s via %s",
                 *f->listen.name || host->gateway_ports ? "" : "localhost",
-                ssh_place_text(&f->listen, here), ssh_place_text(&f->target, there), host->alias);
+                address_format(&f->listen, here), address_format(&f->target, there), host->alias);
     }
 }
 

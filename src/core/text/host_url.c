@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-static enum rc parse_address(struct slice text, struct ssh_place *out, struct err *err)
+static enum rc parse_address(struct slice text, struct address *out, struct err *err)
 {
     AUTO(mem_free_at) char *both = mem_printf("%.*s", (int)text.n, (const char *)text.p);
     size_t n = strcspn(both, "/");
@@ -27,7 +27,7 @@ static enum rc parse_address(struct slice text, struct ssh_place *out, struct er
         return err_set(err, RC_INVALID, "invalid port: expected a number from 1 to 65535");
     if (host.name.n == 0)
         return err_set(err, RC_INVALID, "empty hostname");
-    if (!ssh_place_set(host.name, (uint32_t)number, false, out) || out->name[0] == '-' ||
+    if (!address_set(host.name, (uint32_t)number, false, out) || out->name[0] == '-' ||
         strpbrk(out->name, "[] "))
         return err_set(err, RC_INVALID, "invalid hostname");
     return RC_OK;
@@ -48,7 +48,7 @@ enum rc host_url_parse(const char *text, struct arena *arena, struct host_url *o
                            .user = (const char *)percent_copy(parts.user, arena).p,
                            .password = (const char *)percent_copy(parts.password, arena).p,
                            .query = (const char *)percent_copy(query, arena).p};
-    enum rc rc = parse_address(parts.host_port, &url.place, err);
+    enum rc rc = parse_address(parts.host_port, &url.addr, err);
     if (rc == RC_OK)
         *out = url;
     return rc;

@@ -13,7 +13,7 @@ struct host_url {
     const char *scheme; /* in lower case */
     const char *user;
     const char *password;
-    struct ssh_place place;
+    struct address addr;
     const char *query;
 };
 

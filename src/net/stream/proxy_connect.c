@@ -22,7 +22,7 @@ struct proxy_connect {
     struct layer layer;
     struct proxy_connect_callbacks callbacks;
     struct proxy_connect_url proxy; /* SOCKS5 only */
-    struct ssh_place to;            /* SOCKS5 only */
+    struct address to;              /* SOCKS5 only */
     /* Parses the next response; returns RC_AGAIN if it is incomplete. NULL after the last one. */
     enum rc (*expect)(struct proxy_connect *e, struct rd *r);
     struct layer *above;
@@ -43,9 +43,9 @@ enum rc proxy_connect_parse(const char *url, struct proxy_connect_url *out, stru
     if (strlen(parts.user) > UINT8_MAX || strlen(parts.password) > UINT8_MAX)
         return err_set(err, RC_INVALID,
                        "the user name and the password must each be at most 255 bytes long");
-    *out = (struct proxy_connect_url){parts.place, socks};
-    if (parts.place.port == 0)
-        out->place.port = socks ? SOCKS_PORT : HTTP_PORT;
+    *out = (struct proxy_connect_url){parts.addr, socks};
+    if (parts.addr.port == 0)
+        out->addr.port = socks ? SOCKS_PORT : HTTP_PORT;
     snprintf(out->user, sizeof(out->user), "%s", parts.user);
     snprintf(out->password, sizeof(out->password), "%s", parts.password);
     return RC_OK;
@@ -270,7 +270,7 @@ static struct proxy_connect *layer_new(struct proxy_connect_callbacks callbacks)
     return e;
 }
 
-struct layer *proxy_connect_new(const struct proxy_connect_url *proxy, const struct ssh_place *to,
+struct layer *proxy_connect_new(const struct proxy_connect_url *proxy, const struct address *to,
                                 struct proxy_connect_callbacks callbacks)
 {
     struct proxy_connect *e = layer_new(callbacks);
@@ -280,7 +280,7 @@ struct layer *proxy_connect_new(const struct proxy_connect_url *proxy, const str
         socks_greet(e);
         return &e->layer;
     }
-    char authority[SSH_PLACE_TEXT_MAX];
+    char authority[ADDRESS_TEXT_MAX];
     AUTO(secret_buf_fini) struct buf credentials = {0};
     AUTO(secret_buf_fini) struct buf authorization = {0};
     if (*proxy->user) {
@@ -288,7 +288,7 @@ struct layer *proxy_connect_new(const struct proxy_connect_url *proxy, const str
         buf_append_str(&authorization, "Basic ");
         base64_encode(buf_slice(&credentials), &authorization);
     }
-    http_request(e, ssh_place_text(to, authority), buf_slice(&authorization));
+    http_request(e, address_format(to, authority), buf_slice(&authorization));
     e->expect = http_response;
     return &e->layer;
 }

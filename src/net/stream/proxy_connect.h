@@ -12,7 +12,7 @@
 #define PROXY_CONNECT_RESPONSE_MAX (16u << 10) /* size limit of a proxy's response, in bytes */
 
 struct proxy_connect_url {
-    struct ssh_place place;
+    struct address addr;
     bool socks;
     char user[UINT8_MAX + 1]; /* "" means no authentication */
     char password[UINT8_MAX + 1];
@@ -34,7 +34,7 @@ struct proxy_connect_callbacks {
 };
 
 /* Create the layer for an SSH connection to the server `to`. The arguments are copied. */
-struct layer *proxy_connect_new(const struct proxy_connect_url *proxy, const struct ssh_place *to,
+struct layer *proxy_connect_new(const struct proxy_connect_url *proxy, const struct address *to,
                                 struct proxy_connect_callbacks callbacks);
 
 /* Create the layer for an HTTPS request to authority ("host:port") through an HTTP proxy.

@@ -57,7 +57,7 @@ static enum rc negotiate_method(struct socks *s, struct rd *r, struct buf *out)
     return s->greeted ? RC_AGAIN : RC_UNSUPPORTED;
 }
 
-static enum rc parse_request(struct socks *s, struct buf *out, struct ssh_place *target)
+static enum rc parse_request(struct socks *s, struct buf *out, struct address *target)
 {
     char address[IP_TEXT_MAX];
     struct rd r = {.in = slice_of(s->request, s->n)};
@@ -71,14 +71,14 @@ static enum rc parse_request(struct socks *s, struct buf *out, struct ssh_place 
         return s->n < SOCKS_REQUEST_MAX ? RC_AGAIN : RC_LIMIT;
     if (!q.is_name && ip_write(q.host, address))
         q.host = slice_str(address);
-    if (q.command == CONNECT && q.host.n > 0 && ssh_place_set(q.host, q.port, false, target))
+    if (q.command == CONNECT && q.host.n > 0 && address_set(q.host, q.port, false, target))
         return RC_OK;
     socks_reply(s, q.command == CONNECT ? SOCKS_BAD_ADDRESS : SOCKS_BAD_COMMAND, out);
     return RC_UNSUPPORTED;
 }
 
 /* Byte by byte, so that none is taken that lies behind the request. */
-enum rc socks_read(struct socks *s, struct slice *in, struct buf *out, struct ssh_place *target)
+enum rc socks_read(struct socks *s, struct slice *in, struct buf *out, struct address *target)
 {
     enum rc rc = RC_AGAIN;
     for (; rc == RC_AGAIN && in->n > 0; *in = slice_skip(*in, 1)) {

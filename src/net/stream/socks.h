@@ -31,7 +31,7 @@ enum socks_reply {
  * bytes are needed. Returns RC_OK if the request is complete: the rest of *in is data for *target,
  * and the client waits for socks_reply. After any other result, close the connection. */
 MUST_USE enum rc socks_read(struct socks *s, struct slice *in, struct buf *out,
-                            struct ssh_place *target);
+                            struct address *target);
 void socks_reply(const struct socks *s, enum socks_reply reply, struct buf *out);
 
 #endif

@@ -35,12 +35,12 @@ struct attempt {
     struct list item;
     struct bastion *bastion;
     struct io_dial_options opt;
-    struct ssh_place place;
+    struct address addr;
     bool possible;
     struct direct *opening;
 };
 
-static void tell(const struct bastion *b, const char *text)
+static void log_notice(const struct bastion *b, const char *text)
 {
     if (b->env->log)
         log_warn(b->env->log, "ssh.notice", "host", STR(b->host->hostname), "what", STR(text));
@@ -70,14 +70,14 @@ static void fail(struct attempt *p, enum rc rc, const char *why)
     free(p);
 }
 
-static struct layer *arrive(struct attempt *p)
+static struct layer *attach_attempt(struct attempt *p)
 {
     struct layer *layer = p->opt.on_connect(p->opt.arg, NULL, SLICE_LIT("ssh"));
     free(p);
     return layer;
 }
 
-static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
+static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct address *accepted,
                                const char *note)
 {
     struct bastion *b = ((struct attempt *)arg)->bastion;
@@ -85,10 +85,10 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ss
     (void)accepted;
     if (note && !b->noted) {
         AUTO(mem_free_at) char *line = mem_printf("note: %s", note);
-        tell(b, line);
+        log_notice(b, line);
         b->noted = true;
     }
-    return arrive(arg);
+    return attach_attempt(arg);
 }
 
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
@@ -100,17 +100,17 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, co
 static struct layer *on_started(void *arg, struct io_conn *c)
 {
     (void)c;
-    return arrive(arg);
+    return attach_attempt(arg);
 }
 
 static void run_command(struct bastion *b, struct attempt *p)
 {
-    char place[SSH_PLACE_TEXT_MAX];
+    char addr[ADDRESS_TEXT_MAX];
     struct err err = {0};
     AUTO(mem_free_at) const char **argv = mem_calloc(b->command.n + 2, sizeof(*argv));
     memcpy(argv, b->command.at, b->command.n * sizeof(*argv));
     argv[b->command.n] = argv[b->command.n - 1]; /* the host stands last */
-    argv[b->command.n - 1] = p->place.is_path ? p->place.name : ssh_place_text(&p->place, place);
+    argv[b->command.n - 1] = p->addr.is_path ? p->addr.name : address_format(&p->addr, addr);
     if (io_child_start(b->loop, argv, on_started, p, &err) != RC_OK)
         fail(p, err.rc, err.text);
 }
@@ -132,7 +132,7 @@ static void release(struct bastion *b)
         else
             p->opening = direct_open(
                 link_session(b->link),
-                &(struct direct_options){.place = p->place,
+                &(struct direct_options){.addr = p->addr,
                                          .names = b->opt.try_names ? DIRECT_TRY : DIRECT_EXPLAIN,
                                          .arg = p,
                                          .opened = on_opened,
@@ -154,7 +154,7 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     struct bastion *b = arg;
     bool was_ready = link_session(b->link);
     if (rc == RC_FOREIGN && b->failure.rc != rc) /* a page, which is shown once */
-        tell(b, why);
+        log_notice(b, why);
     b->link = NULL;
     b->failure = (struct err){0};
     if (rc == RC_FOREIGN)
@@ -163,20 +163,20 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     else
         join_lines(&b->failure, rc, slice_str(why));
     if (rc == RC_FOREIGN || rc == RC_PERMISSION)
-        b->rested_ns = env_now_ns(b->env) + (uint64_t)BASTION_REST_MS * NS_PER_MS;
+        b->rested_ns = env_now_ns(b->env) + (uint64_t)BASTION_BACKOFF_MS * NS_PER_MS;
     if (!was_ready)
         release(b);
 }
 
-static void on_said(void *arg, const char *line, bool show)
+static void on_notice(void *arg, const char *line, bool show)
 {
     if (show)
-        tell(arg, line);
+        log_notice(arg, line);
 }
 
 static void log_in(struct bastion *b)
 {
-    static const struct ssh_session_ops ops = {on_ready, on_closed, .said = on_said};
+    static const struct ssh_session_ops ops = {on_ready, on_closed, .notice = on_notice};
     b->link = link_open(&(struct link_options){b->loop, b->host, b->keyring, &ops, b});
 }
 
@@ -195,29 +195,28 @@ static void on_soon(struct timer *t)
 
 /* ---- The route ---- */
 
-static struct bastion *of(struct io_route *r)
+static struct bastion *bastion_of(struct io_route *r)
 {
     return CONTAINER_OF(r, struct bastion, route);
 }
 
-static bool place_of(const struct io_dial_options *opt, struct ssh_place *out)
+static bool address_from(const struct io_dial_options *opt, struct address *out)
 {
     char *end;
     if (opt->path)
-        return ssh_place_set(slice_str(opt->path), 0, true, out);
+        return address_set(slice_str(opt->path), 0, true, out);
     unsigned long port = strtoul(opt->port, &end, 10);
     return !*end && port > 0 && port <= UINT16_MAX &&
-           ssh_place_set(slice_str(*opt->host ? opt->host : "localhost"), (uint32_t)port, false,
-                         out);
+           address_set(slice_str(*opt->host ? opt->host : "localhost"), (uint32_t)port, false, out);
 }
 
 static void *route_dial(struct io_route *r, const struct io_dial_options *opt)
 {
     struct attempt *p = mem_alloc(sizeof(*p));
-    *p = (struct attempt){.bastion = of(r), .opt = *opt};
-    p->possible = place_of(opt, &p->place);
-    list_add_tail(&of(r)->waiting, &p->item);
-    env_after(of(r)->env, &of(r)->soon, 0);
+    *p = (struct attempt){.bastion = bastion_of(r), .opt = *opt};
+    p->possible = address_from(opt, &p->addr);
+    list_add_tail(&bastion_of(r)->waiting, &p->item);
+    env_after(bastion_of(r)->env, &bastion_of(r)->soon, 0);
     return p;
 }
 
@@ -233,13 +232,13 @@ static void route_cancel(void *attempt)
 /* After this turn, in which the channels send their last words. */
 static void route_drain(struct io_route *r)
 {
-    of(r)->draining = true;
-    env_after(of(r)->env, &of(r)->soon, 0);
+    bastion_of(r)->draining = true;
+    env_after(bastion_of(r)->env, &bastion_of(r)->soon, 0);
 }
 
 static void route_free(struct io_route *r)
 {
-    struct bastion *b = of(r);
+    struct bastion *b = bastion_of(r);
     timer_stop(b->env->timers, &b->soon);
     keyring_free(b->keyring);
     arena_fini(&b->arena);
@@ -281,13 +280,13 @@ static enum rc prepare_command(struct bastion *b, struct err *err)
         return err_set(err, RC_INVALID,
                        "--ssh-command cannot verify a host key given with --ssh-hostkey or "
                        "?hostkey=; add the key to that program's known_hosts file instead");
-    snprintf(port, sizeof(port), "%u", url.place.port);
+    snprintf(port, sizeof(port), "%u", url.addr.port);
     add_pair(b, "/bin/sh", "-c");
     add_pair(b, line, "--ssh-command");
     add_pair(b, "-l", url.user);
-    add_pair(b, "-p", url.place.port ? port : NULL);
+    add_pair(b, "-p", url.addr.port ? port : NULL);
     add_pair(b, "-i", b->opt.url.id);
-    add_pair(b, "-W", url.place.name);
+    add_pair(b, "-W", url.addr.name);
     return RC_OK;
 }
 

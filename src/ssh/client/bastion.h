@@ -13,7 +13,7 @@
 
 /* After a key was refused, ours or the host's, dials fail at once for so long: servers shut out a
  * client that keeps trying. */
-#define BASTION_REST_MS 10000u
+#define BASTION_BACKOFF_MS 10000u
 
 struct bastion_options {   /* their texts are borrowed for bastion_open */
     struct tunnel_url url; /* url.url NULL: dials stay as they are */

@@ -13,21 +13,22 @@ struct direct {
     struct direct_options opt;
     struct ssh_session *session;
     struct ssh_channel *channel;
-    struct ssh_place trying;
+    struct address trying;
     size_t next;       /* of loopback_names; 0 while the name that was given is tried */
     char *prohibition; /* what the server has said to that name */
 };
 
-static void ask(struct direct *d);
+static void open_channel(struct direct *d);
 
-static void let_go(struct direct *d)
+static void direct_free(struct direct *d)
 {
     free(d->prohibition);
     free(d);
 }
 
 /* Takes over `cause`, which may be NULL. */
-static void refuse(struct direct *d, enum ssh_refusal refusal, const char *text, char *cause)
+static void report_refusal(struct direct *d, enum ssh_refusal refusal, const char *text,
+                           char *cause)
 {
     /* What a hub adds to OpenSSH's words stands behind the bracket, for those who look for them. */
     bool explained = slice_has_prefix(slice_str(text), SLICE_LIT(NO_REASON));
@@ -38,16 +39,16 @@ static void refuse(struct direct *d, enum ssh_refusal refusal, const char *text,
                    refusal == SSH_REFUSAL_LOST ? text : why);
     free(why);
     free(cause);
-    let_go(d);
+    direct_free(d);
 }
 
 /* The server has let another name pass than the one that was given. */
 static char *of_other_name(const struct direct *d)
 {
-    char given[SSH_PLACE_TEXT_MAX];
-    char other[SSH_PLACE_TEXT_MAX];
-    ssh_place_text(&d->opt.place, given);
-    ssh_place_text(&d->trying, other);
+    char given[ADDRESS_TEXT_MAX];
+    char other[ADDRESS_TEXT_MAX];
+    address_format(&d->opt.addr, given);
+    address_format(&d->trying, other);
     if (d->opt.names == DIRECT_TRY)
         return mem_printf("the SSH server accepts %s but not %s, because it compares host names "
                           "literally; using %s",
@@ -60,11 +61,11 @@ static char *of_other_name(const struct direct *d)
 
 static char *of_prohibition(const struct direct *d)
 {
-    char given[SSH_PLACE_TEXT_MAX];
-    ssh_place_text(&d->opt.place, given);
+    char given[ADDRESS_TEXT_MAX];
+    address_format(&d->opt.addr, given);
     if (strcmp(d->prohibition, NO_REASON) != 0)
         return NULL;
-    if (d->opt.place.is_path)
+    if (d->opt.addr.is_path)
         return mem_printf("the SSH server does not allow this key to connect to %s; see "
                           "AllowStreamLocalForwarding in the server's sshd_config",
                           given);
@@ -80,12 +81,12 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c)
     struct direct *d = arg;
     char *note = d->next > 0 ? of_other_name(d) : NULL;
     if (note && d->opt.names == DIRECT_EXPLAIN) {
-        refuse(d, SSH_REFUSAL_PROHIBITED, d->prohibition, note);
+        report_refusal(d, SSH_REFUSAL_PROHIBITED, d->prohibition, note);
         return NULL;
     }
     struct layer *layer = d->opt.opened(d->opt.arg, c, &d->trying, note);
     free(note);
-    let_go(d);
+    direct_free(d);
     return layer;
 }
 
@@ -99,12 +100,12 @@ static bool is_final(const char *prohibition)
 
 static bool take_next_name(struct direct *d)
 {
-    const struct ssh_place *given = &d->opt.place;
-    if (d->opt.names == DIRECT_LITERAL || given->is_path || !ssh_host_is_localhost(given->name))
+    const struct address *given = &d->opt.addr;
+    if (d->opt.names == DIRECT_LITERAL || given->is_path || !address_host_is_localhost(given->name))
         return false;
     while (d->next < ARRAY_LEN(loopback_names)) {
         snprintf(d->trying.name, sizeof(d->trying.name), "%s", loopback_names[d->next++]);
-        if (!ssh_place_eq(&d->trying, given))
+        if (!address_eq(&d->trying, given))
             return true;
     }
     return false;
@@ -113,30 +114,31 @@ static bool take_next_name(struct direct *d)
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
 {
     struct direct *d = arg;
-    char place[SSH_PLACE_TEXT_MAX];
+    char addr[ADDRESS_TEXT_MAX];
     if (refusal == SSH_REFUSAL_PROHIBITED) {
         if (!d->prohibition)
             d->prohibition = mem_strdup(text);
         if (!is_final(text) && take_next_name(d))
-            ask(d);
+            open_channel(d);
         else
-            refuse(d, refusal, d->prohibition, of_prohibition(d));
+            report_refusal(d, refusal, d->prohibition, of_prohibition(d));
     } else if (refusal != SSH_REFUSAL_CONNECT_FAILED) {
-        refuse(d, refusal, text, NULL);
+        report_refusal(d, refusal, text, NULL);
     } else if (d->next > 0 && d->opt.names == DIRECT_EXPLAIN) {
-        refuse(d, SSH_REFUSAL_PROHIBITED, d->prohibition, of_other_name(d));
+        report_refusal(d, SSH_REFUSAL_PROHIBITED, d->prohibition, of_other_name(d));
     } else if (d->trying.is_path && strcmp(text, NO_REASON) == 0) { /* sshd's answer to any cause */
-        refuse(d, refusal, text,
-               mem_printf("the SSH server could not reach %s, or does not permit it "
-                          "(AllowStreamLocalForwarding, or the key's options)",
-                          ssh_place_text(&d->trying, place)));
+        report_refusal(d, refusal, text,
+                       mem_printf("the SSH server could not reach %s, or does not permit it "
+                                  "(AllowStreamLocalForwarding, or the key's options)",
+                                  address_format(&d->trying, addr)));
     } else {
-        refuse(d, refusal, text,
-               mem_printf("the SSH server could not reach %s", ssh_place_text(&d->trying, place)));
+        report_refusal(
+            d, refusal, text,
+            mem_printf("the SSH server could not reach %s", address_format(&d->trying, addr)));
     }
 }
 
-static void ask(struct direct *d)
+static void open_channel(struct direct *d)
 {
     static const struct ssh_opener opener = {on_opened, on_refused};
     const struct ssh_open open = {SSH_CHANNEL_DIRECT, d->trying, d->opt.origin};
@@ -146,13 +148,13 @@ static void ask(struct direct *d)
 struct direct *direct_open(struct ssh_session *s, const struct direct_options *opt)
 {
     struct direct *d = mem_alloc(sizeof(*d));
-    *d = (struct direct){.opt = *opt, .session = s, .trying = opt->place};
-    ask(d);
+    *d = (struct direct){.opt = *opt, .session = s, .trying = opt->addr};
+    open_channel(d);
     return d;
 }
 
 void direct_cancel(struct direct *d)
 {
     ssh_channel_cancel(d->channel);
-    let_go(d);
+    direct_free(d);
 }

@@ -17,13 +17,13 @@ enum direct_names {
 struct direct;
 
 struct direct_options { /* copied */
-    struct ssh_place place;
-    struct ssh_place origin; /* without a name: 127.0.0.1 */
+    struct address addr;
+    struct address origin; /* without a name: 127.0.0.1 */
     enum direct_names names;
     void *arg;
     /* One of the two is called, once, as an ssh_opener's. `accepted` is the place by the name that
      * worked; `note` a sentence for the user if that is another name, else NULL. */
-    struct layer *(*opened)(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
+    struct layer *(*opened)(void *arg, struct ssh_channel *c, const struct address *accepted,
                             const char *note);
     /* `text` is the server's, less what a hub adds. `why` is one line for the user: "ssh: rejected:
      * administratively prohibited (open failed)", as Go says it, then the cause and what to do. */

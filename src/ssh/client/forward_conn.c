@@ -14,7 +14,7 @@
 
 enum { FRONT, BACK };
 
-struct passage {
+struct forward_conn {
     struct layer greeter; /* stands before the front, if that speaks SOCKS */
     struct socks *socks;
     bool is_asking; /* its SOCKS request is not complete */
@@ -22,33 +22,33 @@ struct passage {
     struct forward *forward;
     struct splice *splice;
     struct ssh_channel *offered; /* a front that is accepted only once the target has answered */
-    struct ssh_place origin;
-    struct ssh_place target;
+    struct address origin;
+    struct address target;
     uint64_t number;
     struct list in_forward;
     struct list in_waiting;
-    struct timer patience;
+    struct timer timeout;
 };
 
-static struct layer *end_of(const struct passage *p, unsigned end)
+static struct layer *end_of(const struct forward_conn *p, unsigned end)
 {
     return splice_end(p->splice, end);
 }
 
-static void close_end(const struct passage *p, unsigned end)
+static void close_end(const struct forward_conn *p, unsigned end)
 {
     end_of(p, end)->ops->close(end_of(p, end), RC_CLOSED);
 }
 
-static void stop_waiting(struct passage *p)
+static void stop_waiting(struct forward_conn *p)
 {
     p->tunnel->n_waiting -= !list_empty(&p->in_waiting);
     list_remove(&p->in_waiting);
-    timer_stop(p->tunnel->env->timers, &p->patience);
+    timer_stop(p->tunnel->env->timers, &p->timeout);
     p->is_asking = false;
 }
 
-static void reply(const struct passage *p, enum socks_reply how)
+static void reply(const struct forward_conn *p, enum socks_reply how)
 {
     AUTO(buf_fini) struct buf bytes = {0};
     if (!p->socks)
@@ -58,14 +58,14 @@ static void reply(const struct passage *p, enum socks_reply how)
 }
 
 /* There will be no back. If the front has gone already, this frees the passage. */
-PRINTF(3, 4) static void refuse(struct passage *p, enum socks_reply how, const char *fmt, ...)
+PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
     vsnprintf(p->forward->failure, sizeof(p->forward->failure), fmt, args);
     va_end(args);
     if (!p->tunnel->is_over)
-        tunnel_say(p->tunnel, SSHCONF_LOG_INFO, "%s", p->forward->failure);
+        tunnel_log(p->tunnel, SSHCONF_LOG_INFO, "%s", p->forward->failure);
     if (!p->is_asking)
         reply(p, how);
     stop_waiting(p);
@@ -92,7 +92,7 @@ static bool has_forward(const struct sshconf_host *host, const struct sshconf_fo
     return false;
 }
 
-static struct ssh_session *session_for(const struct passage *p)
+static struct ssh_session *session_for(const struct forward_conn *p)
 {
     const struct uplink *first = p->forward->uplink;
     for (const struct uplink *u = first; u < p->tunnel->uplinks + p->tunnel->opt.n_hosts; u++)
@@ -101,35 +101,35 @@ static struct ssh_session *session_for(const struct passage *p)
     return NULL;
 }
 
-static void turn_away(struct passage *p)
+static void reject_conn(struct forward_conn *p)
 {
-    char text[SSH_PLACE_TEXT_MAX];
+    char text[ADDRESS_TEXT_MAX];
     const struct uplink *u = p->forward->uplink;
     const char *why = u->failure ? u->failure : "the login has not finished yet";
     refuse(p, SOCKS_NO_NETWORK,
            "Rejected a connection to %s because the tunnel to %s is down: %.*s",
-           ssh_place_text(&p->forward->listen, text), u->host->alias, (int)strcspn(why, "\n"), why);
+           address_format(&p->forward->listen, text), u->host->alias, (int)strcspn(why, "\n"), why);
 }
 
-static void wait_for_host(struct passage *p)
+static void wait_for_host(struct forward_conn *p)
 {
     struct tunnel *t = p->tunnel;
     if (t->is_over || t->n_waiting == TUNNEL_WAITING_MAX) {
-        turn_away(p);
+        reject_conn(p);
         return;
     }
     t->n_waiting++;
     list_add_tail(&t->waiting, &p->in_waiting);
-    env_after(t->env, &p->patience, t->opt.wait_ns);
+    env_after(t->env, &p->timeout, t->opt.wait_ns);
 }
 
-static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
+static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct address *accepted,
                                const char *note)
 {
-    struct passage *p = arg;
+    struct forward_conn *p = arg;
     (void)c;
-    if (note && !ssh_place_eq(&p->forward->target, accepted)) {
-        tunnel_say(p->tunnel, SSHCONF_LOG_INFO, "%s", note);
+    if (note && !address_eq(&p->forward->target, accepted)) {
+        tunnel_log(p->tunnel, SSHCONF_LOG_INFO, "%s", note);
         p->forward->target = *accepted;
     }
     reply(p, SOCKS_GRANTED);
@@ -138,13 +138,13 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ss
 
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
 {
-    struct passage *p = arg;
+    struct forward_conn *p = arg;
     if (refusal == SSH_REFUSAL_LOST) { /* none of its bytes has left, so it can go another way */
         tunnel_changed(p->tunnel);
         wait_for_host(p);
         return;
     }
-    tunnel_say(p->tunnel, SSHCONF_LOG_INFO, "channel %" PRIu64 ": open failed: %s: %s", p->number,
+    tunnel_log(p->tunnel, SSHCONF_LOG_INFO, "channel %" PRIu64 ": open failed: %s: %s", p->number,
                ssh_refusal_text(refusal), text);
     refuse(p,
            refusal == SSH_REFUSAL_PROHIBITED       ? SOCKS_NOT_ALLOWED
@@ -153,10 +153,10 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, co
            "%s", why);
 }
 
-static void open_channel(struct passage *p)
+static void open_channel(struct forward_conn *p)
 {
     struct ssh_session *session = session_for(p);
-    const struct direct_options opt = {.place = p->target,
+    const struct direct_options opt = {.addr = p->target,
                                        .origin = p->origin,
                                        .names = p->tunnel->opt.names,
                                        .arg = p,
@@ -172,7 +172,7 @@ static void open_channel(struct passage *p)
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 {
-    struct passage *p = arg;
+    struct forward_conn *p = arg;
     (void)c;
     (void)peer;
     if (p->offered)
@@ -183,7 +183,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 
 static void on_no_connection(void *arg, enum rc rc, const char *why)
 {
-    struct passage *p = arg;
+    struct forward_conn *p = arg;
     (void)rc;
     if (p->target.is_path)
         refuse(p, SOCKS_REFUSED, "connect_to %s: failed. %s", p->target.name, why);
@@ -194,35 +194,35 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
 
 /* Permissions are compared with the normalized name, which may stand for more than they name. So
  * the place is made as specific as the permissions that fit it, if they agree. */
-static bool permits(const struct sshconf_texts *permissions, struct ssh_place *place)
+static bool permits(const struct sshconf_texts *permissions, struct address *addr)
 {
-    struct ssh_place agreed = *place;
+    struct address agreed = *addr;
     bool found = false;
     for (size_t i = 0; i < permissions->n; i++) {
-        struct ssh_place narrowed = *place;
-        if (!sshconf_forward_permits(permissions->at[i], place))
+        struct address narrowed = *addr;
+        if (!sshconf_forward_permits(permissions->at[i], addr))
             continue;
         sshconf_forward_narrow(permissions->at[i], &narrowed);
-        if (found && !ssh_place_eq(&narrowed, &agreed)) {
-            ssh_place_tidy(place);
+        if (found && !address_eq(&narrowed, &agreed)) {
+            address_tidy(addr);
             return true;
         }
         agreed = narrowed;
         found = true;
     }
-    *place = agreed;
+    *addr = agreed;
     return found || permissions->n == 0;
 }
 
-static void dial(struct passage *p)
+static void dial(struct forward_conn *p)
 {
-    char text[SSH_PLACE_TEXT_MAX];
+    char text[ADDRESS_TEXT_MAX];
     char port[sizeof("65535")];
     bool by_option = permits(&p->tunnel->opt.permitted, &p->target);
     if (!by_option ||
         (p->socks && !permits(&p->forward->uplink->host->permit_remote_open, &p->target))) {
         refuse(p, SOCKS_NOT_ALLOWED, "Rejected a connection from %s; to allow it, add %s to %s",
-               p->forward->uplink->host->alias, ssh_place_text(&p->target, text),
+               p->forward->uplink->host->alias, address_format(&p->target, text),
                by_option ? "PermitRemoteOpen" : "--permit-remote-open");
         return;
     }
@@ -240,7 +240,7 @@ static void dial(struct passage *p)
     io_dial(p->tunnel->loop, &opt);
 }
 
-static void set_out(struct passage *p)
+static void connect_target(struct forward_conn *p)
 {
     stop_waiting(p);
     if (p->forward->is->remote)
@@ -251,37 +251,37 @@ static void set_out(struct passage *p)
 
 /* ---- A front that speaks SOCKS ---- */
 
-static struct passage *of(struct layer *l)
+static struct forward_conn *forward_conn_of(struct layer *l)
 {
-    return CONTAINER_OF(l, struct passage, greeter);
+    return CONTAINER_OF(l, struct forward_conn, greeter);
 }
 
 static struct layer *front_of(struct layer *l)
 {
-    struct layer *front = end_of(of(l), FRONT);
+    struct layer *front = end_of(forward_conn_of(l), FRONT);
     front->below = l->below;
     return front;
 }
 
-static void refuse_request(struct passage *p)
+static void refuse_request(struct forward_conn *p)
 {
-    char text[SSH_PLACE_TEXT_MAX];
+    char text[ADDRESS_TEXT_MAX];
     refuse(p, SOCKS_FAILED,
            "Rejected a connection to %s: expected a SOCKS4 or SOCKS5 CONNECT request without "
            "authentication",
-           ssh_place_text(&p->forward->listen, text));
+           address_format(&p->forward->listen, text));
 }
 
 static enum rc greeter_feed(struct layer *l, struct slice in)
 {
-    struct passage *p = of(l);
+    struct forward_conn *p = forward_conn_of(l);
     struct layer *front = front_of(l);
     if (p->is_asking) {
         AUTO(buf_fini) struct buf answer = {0};
         enum rc rc = socks_read(p->socks, &in, &answer, &p->target);
         splice_inject(p->splice, FRONT, buf_slice(&answer));
         if (rc == RC_OK)
-            set_out(p);
+            connect_target(p);
         else if (rc != RC_AGAIN)
             refuse_request(p);
     }
@@ -299,7 +299,7 @@ static bool greeter_pending(const struct layer *l)
     return front->ops->pending(front);
 }
 
-static void give_up_asking(struct passage *p)
+static void give_up_asking(struct forward_conn *p)
 {
     if (!p->is_asking)
         return;
@@ -310,45 +310,45 @@ static void give_up_asking(struct passage *p)
 static void greeter_ended(struct layer *l)
 {
     front_of(l)->ops->ended(front_of(l));
-    give_up_asking(of(l));
+    give_up_asking(forward_conn_of(l));
 }
 
 static void greeter_close(struct layer *l, enum rc why)
 {
     (void)why;
-    end_of(of(l), FRONT)->below = NULL;
-    give_up_asking(of(l));
-    close_end(of(l), FRONT);
+    end_of(forward_conn_of(l), FRONT)->below = NULL;
+    give_up_asking(forward_conn_of(l));
+    close_end(forward_conn_of(l), FRONT);
 }
 
 /* ---- Life ---- */
 
-static void on_impatient(struct timer *t)
+static void on_timeout(struct timer *t)
 {
-    struct passage *p = CONTAINER_OF(t, struct passage, patience);
+    struct forward_conn *p = CONTAINER_OF(t, struct forward_conn, timeout);
     if (p->is_asking) {
         (void)front_of(&p->greeter); /* it may not have said a word */
         refuse_request(p);
     } else {
-        turn_away(p);
+        reject_conn(p);
     }
 }
 
 static void on_done(void *arg, const struct splice *s, enum rc why)
 {
-    struct passage *p = arg;
+    struct forward_conn *p = arg;
     (void)why;
     p->forward->bytes[FRONT] += splice_received(s, FRONT);
     p->forward->bytes[BACK] += splice_received(s, BACK);
     list_remove(&p->in_forward);
-    if (--p->tunnel->n_passages == 0 && p->tunnel->is_done)
+    if (--p->tunnel->n_conns == 0 && p->tunnel->is_done)
         tunnel_changed(p->tunnel);
     free(p->socks);
     free(p);
 }
 
 /* HAProxy's "The PROXY protocol", 2.2. An origin that is no address is told as unknown. */
-static void announce(const struct passage *p, const struct ssh_place *entrance)
+static void announce(const struct forward_conn *p, const struct address *entrance)
 {
     enum { VERSION_2_PROXY = 0x21, UNKNOWN = 0, TCP_4 = 0x11, TCP_6 = 0x21 };
     AUTO(buf_fini) struct buf header = {0};
@@ -365,7 +365,8 @@ static void announce(const struct passage *p, const struct ssh_place *entrance)
                4);
     if (n > 0) {
         const char *loopback = n == 4 ? "127.0.0.1" : "::1";
-        if (ip_parse(ssh_host_is_localhost(entrance->name) ? loopback : entrance->name, to) != n)
+        if (ip_parse(address_host_is_localhost(entrance->name) ? loopback : entrance->name, to) !=
+            n)
             memset(to, 0, sizeof(to));
         buf_append(&header, from, n);
         buf_append(&header, to, n);
@@ -374,78 +375,79 @@ static void announce(const struct passage *p, const struct ssh_place *entrance)
     splice_inject(p->splice, BACK, buf_slice(&header));
 }
 
-static struct passage *passage_new(struct forward *f, const struct ssh_open *open)
+static struct forward_conn *forward_conn_new(struct forward *f, const struct ssh_open *open)
 {
     static const struct layer_ops ops = {greeter_feed, greeter_emit, greeter_pending, greeter_close,
                                          greeter_ended};
     struct tunnel *t = f->uplink->tunnel;
-    struct passage *p = mem_alloc(sizeof(*p));
-    *p = (struct passage){.greeter.ops = &ops,
-                          .tunnel = t,
-                          .forward = f,
-                          .origin = open->origin,
-                          .target = f->target,
-                          .number = f->connections++,
-                          .patience.fire = on_impatient};
+    struct forward_conn *p = mem_alloc(sizeof(*p));
+    *p = (struct forward_conn){.greeter.ops = &ops,
+                               .tunnel = t,
+                               .forward = f,
+                               .origin = open->origin,
+                               .target = f->target,
+                               .number = f->connections++,
+                               .timeout.fire = on_timeout};
     p->splice = splice_new(&(struct splice_options){.env = t->env, .arg = p, .done = on_done});
     list_init(&p->in_waiting);
-    list_add_tail(&f->passages, &p->in_forward);
-    t->n_passages++;
+    list_add_tail(&f->conns, &p->in_forward);
+    t->n_conns++;
     if (f->is->socks) {
         p->socks = mem_zalloc(sizeof(*p->socks));
         p->is_asking = true;
-        env_after(t->env, &p->patience, (uint64_t)TUNNEL_STEP_MS * NS_PER_MS);
+        env_after(t->env, &p->timeout, (uint64_t)TUNNEL_STEP_MS * NS_PER_MS);
     } else if (t->opt.proxy_protocol) {
-        announce(p, &open->place);
+        announce(p, &open->addr);
     }
     return p;
 }
 
-static struct ssh_place place_of(struct io_sockaddr address)
+static struct address address_from(struct io_sockaddr address)
 {
-    struct ssh_place place = {.port = io_sockaddr_port(&address)};
-    io_sockaddr_host(&address, place.name);
-    return place;
+    struct address addr = {.port = io_sockaddr_port(&address)};
+    io_sockaddr_host(&address, addr.name);
+    return addr;
 }
 
-struct layer *passage_from_socket(void *forward, struct io_conn *c, struct slice peer)
+struct layer *forward_conn_from_socket(void *forward, struct io_conn *c, struct slice peer)
 {
-    const struct ssh_open open = {.place = place_of(io_conn_local(c)),
-                                  .origin = place_of(io_conn_remote(c))};
-    struct passage *p = passage_new(forward, &open);
+    const struct ssh_open open = {.addr = address_from(io_conn_local(c)),
+                                  .origin = address_from(io_conn_remote(c))};
+    struct forward_conn *p = forward_conn_new(forward, &open);
     (void)peer;
     if (p->socks)
         return &p->greeter;
-    set_out(p);
+    connect_target(p);
     return end_of(p, FRONT);
 }
 
-void passage_from_channel(struct forward *f, struct ssh_channel *c, const struct ssh_open *open)
+void forward_conn_from_channel(struct forward *f, struct ssh_channel *c,
+                               const struct ssh_open *open)
 {
-    struct passage *p = passage_new(f, open);
+    struct forward_conn *p = forward_conn_new(f, open);
     if (p->socks) {
         ssh_channel_accept(c, &p->greeter);
         return;
     }
     p->offered = c;
-    set_out(p);
+    connect_target(p);
 }
 
-void passages_resume(struct tunnel *t)
+void forward_conns_resume(struct tunnel *t)
 {
     list_each (item, &t->waiting) {
-        struct passage *p = CONTAINER_OF(item, struct passage, in_waiting);
+        struct forward_conn *p = CONTAINER_OF(item, struct forward_conn, in_waiting);
         if (t->is_over || session_for(p))
-            set_out(p);
+            connect_target(p);
     }
 }
 
-size_t passages_count(const struct forward *f, uint64_t bytes[2])
+size_t forward_conns_count(const struct forward *f, uint64_t bytes[2])
 {
     size_t n = 0;
     memcpy(bytes, f->bytes, sizeof(f->bytes));
-    list_each (item, &f->passages) {
-        const struct splice *s = CONTAINER_OF(item, struct passage, in_forward)->splice;
+    list_each (item, &f->conns) {
+        const struct splice *s = CONTAINER_OF(item, struct forward_conn, in_forward)->splice;
         bytes[FRONT] += splice_received(s, FRONT);
         bytes[BACK] += splice_received(s, BACK);
         n++;

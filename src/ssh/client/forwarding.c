@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static struct forward *of(struct list *item)
+static struct forward *forward_of(struct list *item)
 {
     return CONTAINER_OF(item, struct forward, item);
 }
@@ -21,7 +21,7 @@ static enum rc listen_at(struct forward *f, struct io_listener_options *opt, str
     struct io_listener *l;
     opt->limits.connections = IO_CONNECTIONS_MAX;
     opt->arg = f;
-    opt->on_accept = passage_from_socket;
+    opt->on_accept = forward_conn_from_socket;
     enum rc rc = io_listener_bind(f->uplink->tunnel->loop, opt, &l, err);
     if (rc != RC_OK)
         return rc;
@@ -49,7 +49,7 @@ static void listen_on_path(struct forward *f, struct err *err)
     if (host->bind_unlink && lstat(path, &st) == 0 && S_ISSOCK(st.st_mode))
         (void)unlink(path);
     if (listen_at(f, &opt, err) == RC_OK)
-        tunnel_say(f->uplink->tunnel, SSHCONF_LOG_DEBUG, "Local forwarding listening on path %s.",
+        tunnel_log(f->uplink->tunnel, SSHCONF_LOG_DEBUG, "Local forwarding listening on path %s.",
                    path);
 }
 
@@ -78,12 +78,12 @@ static void listen_on_port(struct forward *f, struct err *err)
                         NI_NUMERICHOST) != 0)
             continue;
         if (listen_at(f, &opt, &why) == RC_OK)
-            tunnel_say(t, SSHCONF_LOG_DEBUG, "Local forwarding listening on %s port %u.", host,
+            tunnel_log(t, SSHCONF_LOG_DEBUG, "Local forwarding listening on %s port %u.", host,
                        f->listen.port);
         else if (err->rc == RC_OK || err->rc == RC_INVALID) /* that IPv6 is missing says least */
             *err = why;
         if (why.rc == RC_ADDR_IN_USE)
-            tunnel_say(t, SSHCONF_LOG_ERROR, "bind [%s]:%u: Address already in use", host,
+            tunnel_log(t, SSHCONF_LOG_ERROR, "bind [%s]:%u: Address already in use", host,
                        f->listen.port);
     }
     freeaddrinfo(all);
@@ -103,8 +103,8 @@ static void listen_here(struct forward *f)
         return;
     snprintf(f->failure, sizeof(f->failure), "%s", err.text);
     if (!f->listen.is_path)
-        tunnel_say(t, SSHCONF_LOG_ERROR, "cannot listen to port: %u", f->listen.port);
-    tunnel_say(t, SSHCONF_LOG_ERROR, "Could not request local forwarding.\n%s: %s",
+        tunnel_log(t, SSHCONF_LOG_ERROR, "cannot listen to port: %u", f->listen.port);
+    tunnel_log(t, SSHCONF_LOG_ERROR, "Could not request local forwarding.\n%s: %s",
                is_fatal ? "Error" : "Warning", err.text);
     if (is_fatal)
         tunnel_end(t, TUNNEL_FAILED);
@@ -112,43 +112,43 @@ static void listen_here(struct forward *f)
 
 /* ---- There ---- */
 
-static struct ssh_place on_the_wire(const struct forward *f)
+static struct address on_the_wire(const struct forward *f)
 {
-    return strcmp(f->listen.name, "*") == 0 ? (struct ssh_place){"", f->listen.port} : f->listen;
+    return strcmp(f->listen.name, "*") == 0 ? (struct address){"", f->listen.port} : f->listen;
 }
 
-static void pass_on_said(struct uplink *u)
+static void log_pending_notice(struct uplink *u)
 {
-    if (*u->said)
-        tunnel_say(u->tunnel, u->said_shows ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG, "Remote: %s",
-                   u->said);
-    *u->said = '\0';
+    if (*u->notice)
+        tunnel_log(u->tunnel, u->said_shows ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG, "Remote: %s",
+                   u->notice);
+    *u->notice = '\0';
 }
 
 static void take_grant(struct forward *f, struct slice body)
 {
-    char listen[SSH_PLACE_TEXT_MAX];
-    char text[SSH_PLACE_TEXT_MAX];
+    char listen[ADDRESS_TEXT_MAX];
+    char text[ADDRESS_TEXT_MAX];
     const struct tunnel *t = f->uplink->tunnel;
-    const char *target = f->is->socks ? "socks:0" : ssh_place_text(&f->target, text);
+    const char *target = f->is->socks ? "socks:0" : address_format(&f->target, text);
     if (!f->listen.is_path && f->listen.port == 0) {
         f->listen.port = (uint16_t)rd_u32_big(&(struct rd){.in = body});
-        tunnel_say(t, SSHCONF_LOG_INFO, "Allocated port %u for remote forward to %s",
+        tunnel_log(t, SSHCONF_LOG_INFO, "Allocated port %u for remote forward to %s",
                    f->listen.port, target);
     }
-    tunnel_say(t, f->backoff.last_ms ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG,
+    tunnel_log(t, f->backoff.last_ms ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG,
                "remote forward success for: listen %s, connect %s",
-               ssh_place_text(&f->listen, listen), target);
+               address_format(&f->listen, listen), target);
     f->uplink->said_shows &= !f->has_listened;
-    pass_on_said(f->uplink);
+    log_pending_notice(f->uplink);
     f->listens = f->has_listened = true;
     *f->failure = '\0';
 }
 
 static const char *reason_for_refusal(const struct forward *f)
 {
-    if (*f->uplink->said)
-        return f->uplink->said;
+    if (*f->uplink->notice)
+        return f->uplink->notice;
     if (f->listen.is_path)
         return "The server gave no reason. An old socket file may exist (set StreamLocalBindUnlink "
                "yes in the server's sshd_config to replace it), or the account may not create a "
@@ -165,13 +165,13 @@ static void take_refusal(struct forward *f)
     struct tunnel *t = u->tunnel;
     bool is_fatal = u->host->exit_on_forward_failure && !f->has_listened;
     bool is_near =
-        f->has_listened && env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_NEAR_S * NS_PER_S;
+        f->has_listened && env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_EARLY_S * NS_PER_S;
     AUTO(mem_free_at)
     char *where = f->listen.is_path ? mem_printf("path %s", f->listen.name)
                                     : mem_printf("port %u", f->listen.port);
     snprintf(f->failure, sizeof(f->failure), "%s", reason_for_refusal(f));
-    *u->said = '\0';
-    tunnel_say(t,
+    *u->notice = '\0';
+    tunnel_log(t,
                is_fatal             ? SSHCONF_LOG_ERROR
                : f->backoff.last_ms ? SSHCONF_LOG_DEBUG
                                     : SSHCONF_LOG_INFO,
@@ -179,12 +179,12 @@ static void take_refusal(struct forward *f)
                is_fatal ? "Error" : "Warning", where, u->host->alias, f->failure);
     f->listen.port = f->is->listen.port; /* if the server has chosen it, any other will do */
     if (!f->has_listened)
-        f->backoff.last_ms = TUNNEL_PAUSE_MS_MAX;
+        f->backoff.last_ms = TUNNEL_BACKOFF_MS_MAX;
     if (is_fatal)
         tunnel_end(t, TUNNEL_FAILED);
     else if (t->opt.reconnect)
-        tunnel_back_off(t, &f->again, &f->backoff,
-                        is_near ? TUNNEL_PAUSE_MS_NEAR : TUNNEL_PAUSE_MS_MAX);
+        tunnel_back_off(t, &f->retry, &f->backoff,
+                        is_near ? TUNNEL_BACKOFF_MS_EARLY : TUNNEL_BACKOFF_MS_MAX);
 }
 
 static void on_answer(void *arg, enum rc rc, struct slice body)
@@ -204,12 +204,12 @@ static void on_caught_up(void *arg, enum rc rc, struct slice body)
 {
     (void)rc;
     (void)body;
-    pass_on_said(arg);
+    log_pending_notice(arg);
 }
 
-static void ask(struct timer *again)
+static void request_remote_forward(struct timer *retry)
 {
-    struct forward *f = CONTAINER_OF(again, struct forward, again);
+    struct forward *f = CONTAINER_OF(retry, struct forward, retry);
     struct ssh_session *s = uplink_session(f->uplink);
     if (!s)
         return;
@@ -225,7 +225,7 @@ static void ask(struct timer *again)
 static bool listens_already(struct tunnel *t, const struct sshconf_forward *is)
 {
     list_each (item, &t->forwards)
-        if (!is->remote && sshconf_forward_eq(of(item)->is, is))
+        if (!is->remote && sshconf_forward_eq(forward_of(item)->is, is))
             return true;
     return false;
 }
@@ -238,9 +238,12 @@ void forwards_open(struct uplink *u)
         if (listens_already(t, is))
             continue;
         struct forward *f = mem_alloc(sizeof(*f));
-        *f = (struct forward){
-            .is = is, .uplink = u, .listen = is->listen, .target = is->target, .again.fire = ask};
-        list_init(&f->passages);
+        *f = (struct forward){.is = is,
+                              .uplink = u,
+                              .listen = is->listen,
+                              .target = is->target,
+                              .retry.fire = request_remote_forward};
+        list_init(&f->conns);
         list_add_tail(&t->forwards, &f->item);
         if (!*f->listen.name)
             snprintf(f->listen.name, sizeof(f->listen.name), "%s",
@@ -253,71 +256,71 @@ void forwards_open(struct uplink *u)
 void forwards_close(struct tunnel *t)
 {
     list_each (item, &t->forwards)
-        while (of(item)->n_listeners > 0)
-            io_listener_close(of(item)->listeners[--of(item)->n_listeners]);
+        while (forward_of(item)->n_listeners > 0)
+            io_listener_close(forward_of(item)->listeners[--forward_of(item)->n_listeners]);
 }
 
-void forwards_ask(struct uplink *u)
+void forwards_request(struct uplink *u)
 {
     list_each (item, &u->tunnel->forwards)
-        if (of(item)->uplink == u && of(item)->is->remote)
-            ask(&of(item)->again);
+        if (forward_of(item)->uplink == u && forward_of(item)->is->remote)
+            request_remote_forward(&forward_of(item)->retry);
 }
 
-void forwards_lose(struct uplink *u)
+void forwards_disconnected(struct uplink *u)
 {
-    pass_on_said(u);
+    log_pending_notice(u);
     u->asked = 0;
     list_each (item, &u->tunnel->forwards) {
-        struct forward *f = of(item);
+        struct forward *f = forward_of(item);
         if (f->uplink != u || !f->is->remote)
             continue;
         f->listens = false;
         backoff_reset(&f->backoff);
-        timer_stop(u->tunnel->env->timers, &f->again);
+        timer_stop(u->tunnel->env->timers, &f->retry);
     }
 }
 
-void forwards_hear(void *arg, const char *line, bool show)
+void forwards_on_notice(void *arg, const char *line, bool show)
 {
     struct uplink *u = arg;
-    pass_on_said(u);
+    log_pending_notice(u);
     u->said_shows = show;
     if (u->asked > 0)
-        snprintf(u->said, sizeof(u->said), "%s", line);
+        snprintf(u->notice, sizeof(u->notice), "%s", line);
     else
-        tunnel_say(u->tunnel, show ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG, "%s", line);
+        tunnel_log(u->tunnel, show ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG, "%s", line);
 }
 
 /* Some servers name the address that they have bound, and not the one that they were asked for. */
-static struct forward *find_granted(const struct uplink *u, const struct ssh_place *place)
+static struct forward *find_granted(const struct uplink *u, const struct address *addr)
 {
     struct forward *by_port = NULL;
     list_each (item, &u->tunnel->forwards) {
-        struct forward *f = of(item);
-        if (f->uplink != u || !f->is->remote || !f->listens || f->listen.port != place->port)
+        struct forward *f = forward_of(item);
+        if (f->uplink != u || !f->is->remote || !f->listens || f->listen.port != addr->port)
             continue;
-        const struct ssh_place asked = on_the_wire(f);
-        if (ssh_place_eq(&asked, place))
+        const struct address asked = on_the_wire(f);
+        if (address_eq(&asked, addr))
             return f;
-        if (!by_port && place->port > 0)
+        if (!by_port && addr->port > 0)
             by_port = f;
     }
     return by_port;
 }
 
-void forwards_take(void *arg, struct ssh_channel *c, const struct ssh_open *open)
+void forwards_on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open)
 {
     struct uplink *u = arg;
-    struct forward *f = open->kind == SSH_CHANNEL_FORWARDED ? find_granted(u, &open->place) : NULL;
-    char text[SSH_PLACE_TEXT_MAX];
+    struct forward *f = open->kind == SSH_CHANNEL_FORWARDED ? find_granted(u, &open->addr) : NULL;
+    char text[ADDRESS_TEXT_MAX];
     if (f) {
-        passage_from_channel(f, c, open);
+        forward_conn_from_channel(f, c, open);
         return;
     }
-    tunnel_say(u->tunnel, SSHCONF_LOG_ERROR,
+    tunnel_log(u->tunnel, SSHCONF_LOG_ERROR,
                "WARNING: Server requests forwarding for unknown %s; the request was rejected",
-               open->kind == SSH_CHANNEL_SESSION ? "program" : ssh_place_text(&open->place, text));
+               open->kind == SSH_CHANNEL_SESSION ? "program" : address_format(&open->addr, text));
     ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED,
                        "open failed: the client did not request this forwarding");
 }

@@ -16,23 +16,23 @@
 #define REVOKED      USER_ALARM("       WARNING: REVOKED HOST KEY DETECTED!               ")
 #define ANSWER_TRIES 10 /* a program that answers may never learn */
 
-enum rc trust_pin_check(const char *pin, struct err *err)
+enum rc hostkey_pin_check(const char *pin, struct err *err)
 {
     return pin_parse(pin, &(struct pin){0}, err);
 }
 
-struct trust *trust_new(const struct trust_options *opt)
+struct hostkey_verifier *hostkey_new(const struct hostkey_options *opt)
 {
     const struct sshconf_host *host = opt->host;
-    struct trust *t = mem_alloc(sizeof(*t));
-    *t = (struct trust){.opt = *opt, .user = {opt->said, opt->arg, host->batch_mode}};
+    struct hostkey_verifier *t = mem_alloc(sizeof(*t));
+    *t = (struct hostkey_verifier){.opt = *opt, .user = {opt->notice, opt->arg, host->batch_mode}};
     if (host->pinned_host_key)
         (void)!pin_parse(host->pinned_host_key, &t->pin, &t->broken);
-    trust_read_known(t);
+    hostkey_read_known(t);
     return t;
 }
 
-void trust_free(struct trust *t)
+void hostkey_free(struct hostkey_verifier *t)
 {
     if (!t)
         return;
@@ -40,7 +40,7 @@ void trust_free(struct trust *t)
         lookup_cancel(t->lookup);
     if (t->command)
         io_capture_cancel(t->command);
-    for (size_t i = 0; i < TRUST_NAMES; i++) {
+    for (size_t i = 0; i < HOSTKEY_NAMES; i++) {
         free(t->names[i]);
         known_hosts_fini(&t->known[i]);
     }
@@ -54,14 +54,14 @@ void trust_free(struct trust *t)
 
 /* ---- Refusals ---- */
 
-static const char *hints(struct trust *t)
+static const char *hints(struct hostkey_verifier *t)
 {
     buf_append_u8(&t->hints, '\0');
     t->hints.n--;
     return (const char *)t->hints.p;
 }
 
-static void say_how_to_check(struct trust *t)
+static void say_how_to_check(struct hostkey_verifier *t)
 {
     static const char *const files[] = {
         [PKI_RSA] = "rsa", [PKI_ECDSA] = "ecdsa", [PKI_ED25519] = "ed25519"};
@@ -71,10 +71,10 @@ static void say_how_to_check(struct trust *t)
                hints(t), files[t->key.type->kind], t->fingerprint);
 }
 
-static bool refuse_changed(struct trust *t, const struct known_host *offending)
+static bool refuse_changed(struct hostkey_verifier *t, const struct known_host *offending)
 {
-    const struct known_hosts *known = &t->known[TRUST_EXACT];
-    const char *name = t->names[TRUST_EXACT];
+    const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
+    const char *name = t->names[HOSTKEY_EXACT];
     AUTO(buf_fini) struct buf types = {0};
     char fingerprint[SSH_FINGERPRINT_MAX];
     for (size_t i = 0; i < known->n; i++) {
@@ -111,15 +111,15 @@ static bool refuse_changed(struct trust *t, const struct known_host *offending)
     return false;
 }
 
-static bool refuse_unknown(struct trust *t, const char *cause)
+static bool refuse_unknown(struct hostkey_verifier *t, const char *cause)
 {
     const struct sshconf_texts *files = &t->opt.host->user_known_hosts;
     AUTO(buf_fini) struct buf blob = {0};
     buf_printf(&t->refusal, "No %s host key is known for %s and %s.\n" FAILED,
-               ssh_key_label(&t->key), t->names[TRUST_EXACT], cause);
+               ssh_key_label(&t->key), t->names[HOSTKEY_EXACT], cause);
     size_t before = t->refusal.n;
     if (files->n > 0)
-        trust_advise_on_utf16(t, files->at[0], &t->refusal);
+        hostkey_advise_on_utf16(t, files->at[0], &t->refusal);
     if (t->refusal.n > before) {
         buf_printf(&t->refusal, "%sThen connect again.", hints(t));
         return false;
@@ -128,26 +128,26 @@ static bool refuse_unknown(struct trust *t, const char *cause)
     buf_printf(&t->refusal,
                "If the fingerprint matches, add this line to %s:\n"
                "%s ",
-               files->n > 0 ? files->at[0] : "a UserKnownHostsFile", t->names[TRUST_EXACT]);
+               files->n > 0 ? files->at[0] : "a UserKnownHostsFile", t->names[HOSTKEY_EXACT]);
     ssh_key_blob(&t->key, &blob);
     ssh_line_write(buf_slice(&blob), "", &t->refusal);
     return false;
 }
 
-static bool refuse_unusable(struct trust *t, const struct known_host *h)
+static bool refuse_unusable(struct hostkey_verifier *t, const struct known_host *h)
 {
     buf_printf(
         &t->refusal,
         FAILED
         "%s is already a known host: %s:%u lists a different key for it, which moat cannot use.\n",
-        t->names[TRUST_EXACT], h->at.file, h->at.line);
+        t->names[HOSTKEY_EXACT], h->at.file, h->at.line);
     say_how_to_check(t);
     buf_printf(&t->refusal, "If the fingerprint matches, remove line %u of %s.", h->at.line,
                h->at.file);
     return false;
 }
 
-static bool refuse_uncertified(struct trust *t)
+static bool refuse_uncertified(struct hostkey_verifier *t)
 {
     buf_printf(&t->refusal,
                "host key %s not permitted by HostkeyAlgorithms\n" FAILED
@@ -156,13 +156,13 @@ static bool refuse_uncertified(struct trust *t)
     return false;
 }
 
-static bool refuse_swapped(struct trust *t)
+static bool refuse_swapped(struct hostkey_verifier *t)
 {
     buf_printf(&t->refusal,
                CHANGED "The fingerprint for the %s key sent by the remote host is\n"
                        "%s.\n" FAILED "At the first login, %s presented the key %s, which could "
                        "not be saved in a known_hosts file.\n",
-               ssh_key_label(&t->key), t->fingerprint, t->names[TRUST_EXACT],
+               ssh_key_label(&t->key), t->fingerprint, t->names[HOSTKEY_EXACT],
                t->opt.host->unsaved_key);
     say_how_to_check(t);
     buf_append_str(&t->refusal, "If the fingerprint matches, restart moat.");
@@ -171,37 +171,38 @@ static bool refuse_swapped(struct trust *t)
 
 /* ---- What speaks against a key, whatever else is known ---- */
 
-const struct known_host *trust_revocation(const struct trust *t, const struct ssh_key *key)
+const struct known_host *hostkey_revocation(const struct hostkey_verifier *t,
+                                            const struct ssh_key *key)
 {
     const struct known_host *h = NULL;
-    for (size_t i = 0; !h && i < TRUST_NAMES; i++)
+    for (size_t i = 0; !h && i < HOSTKEY_NAMES; i++)
         h = known_hosts_find(&t->known[i], KNOWN_HOST_REVOKED, key);
     return h;
 }
 
-bool trust_is_too_short(const struct trust *t, const struct ssh_key *key)
+bool hostkey_is_too_short(const struct hostkey_verifier *t, const struct ssh_key *key)
 {
     return key->type->kind == PKI_RSA && ssh_key_bits(key) < t->opt.host->required_rsa_size;
 }
 
-static bool is_admissible(struct trust *t)
+static bool is_admissible(struct hostkey_verifier *t)
 {
-    const struct known_host *own = trust_revocation(t, &t->key);
-    const struct known_host *revoked = own ? own : trust_revocation(t, &t->ca);
-    const char *file = trust_revoking_file(t, t->blob);
+    const struct known_host *own = hostkey_revocation(t, &t->key);
+    const struct known_host *revoked = own ? own : hostkey_revocation(t, &t->ca);
+    const char *file = hostkey_revoking_file(t, t->blob);
     if (revoked)
         buf_printf(&t->refusal,
                    REVOKED
                    "The %s host key for %s is marked as revoked.\n" FAILED
                    "%s:%u revokes %s%s. The key may have been stolen; the server needs a new one.",
-                   ssh_key_label(&t->key), t->names[TRUST_EXACT], revoked->at.file,
+                   ssh_key_label(&t->key), t->names[HOSTKEY_EXACT], revoked->at.file,
                    revoked->at.line, own ? "" : "the key of the CA that signed ", t->fingerprint);
     else if (file)
         buf_printf(&t->refusal,
                    "Host key %s %s revoked by file %s\n" FAILED
                    "The key may have been stolen; the server needs a new one.",
                    ssh_key_label(&t->key), t->fingerprint, file);
-    else if (trust_is_too_short(t, &t->key))
+    else if (hostkey_is_too_short(t, &t->key))
         buf_printf(&t->refusal,
                    "Bad server host key: Invalid key length\n" FAILED
                    "The server's RSA key has %u bits, but RequiredRSASize is %u. Give the server "
@@ -211,7 +212,7 @@ static bool is_admissible(struct trust *t)
 }
 
 /* CheckHostIP: known_hosts must not have only other keys under the server's address. */
-static bool fits_address(struct trust *t, enum trust_name name)
+static bool fits_address(struct hostkey_verifier *t, enum hostkey_name name)
 {
     const struct known_hosts *known = &t->known[name];
     const struct known_host *other = known_hosts_find(known, KNOWN_HOST_KEY, NULL);
@@ -222,7 +223,7 @@ static bool fits_address(struct trust *t, enum trust_name name)
     buf_printf(&t->refusal,
                "Warning: the %s host key for '%s' differs from the key for the IP address '%s'\n"
                "Offending key for IP in %s:%u\n" FAILED,
-               ssh_key_label(&t->key), t->names[TRUST_EXACT], t->names[name], other->at.file,
+               ssh_key_label(&t->key), t->names[HOSTKEY_EXACT], t->names[name], other->at.file,
                other->at.line);
     say_how_to_check(t);
     buf_printf(&t->refusal,
@@ -232,9 +233,9 @@ static bool fits_address(struct trust *t, enum trust_name name)
 }
 
 /* A line that moat cannot use, and by which the host has another key; NULL: there is none. */
-static const struct known_host *find_unusable(const struct trust *t)
+static const struct known_host *find_unusable(const struct hostkey_verifier *t)
 {
-    const struct known_hosts *known = &t->known[TRUST_EXACT];
+    const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
     /* ssh reads these lines, and does not read a damaged one that has the server's key. */
     for (size_t i = 0; i < known->n; i++)
         if (known->at[i].kind == KNOWN_HOST_UNUSABLE && !known->at[i].is_bad)
@@ -246,14 +247,14 @@ static const struct known_host *find_unusable(const struct trust *t)
 
 /* ---- What speaks for it ---- */
 
-static bool is_pinned(struct trust *t)
+static bool is_pinned(struct hostkey_verifier *t)
 {
     if (strcmp(t->pin.fingerprint, t->fingerprint) == 0)
         return true;
     buf_printf(&t->refusal,
                FAILED "ssh: host key mismatch: %s presented the %s key %s, but --ssh-hostkey (or "
                       "?hostkey= in the URL) is %s.\n",
-               t->names[TRUST_EXACT], ssh_key_label(&t->key), t->fingerprint, t->pin.fingerprint);
+               t->names[HOSTKEY_EXACT], ssh_key_label(&t->key), t->fingerprint, t->pin.fingerprint);
     buf_clear(&t->hints);
     say_how_to_check(t);
     buf_append_str(&t->refusal, "If the fingerprint matches, specify that key instead.");
@@ -261,7 +262,7 @@ static bool is_pinned(struct trust *t)
 }
 
 /* The signature is a certificate's last string, behind its CA's key. */
-static bool is_signed_as_allowed(const struct trust *t)
+static bool is_signed_as_allowed(const struct hostkey_verifier *t)
 {
     const char *allowed = t->opt.host->ca_algorithms;
     size_t at = (size_t)(t->cert.signer.p - t->blob.p) + t->cert.signer.n;
@@ -271,14 +272,14 @@ static bool is_signed_as_allowed(const struct trust *t)
 }
 
 /* The line of the CA that vouches for the key; NULL: none does, and the key stands for itself. */
-static const struct known_host *find_authority(struct trust *t)
+static const struct known_host *find_authority(struct hostkey_verifier *t)
 {
     struct clock *clock = io_loop_env(t->opt.loop)->clock;
-    const char *principal = t->names[t->names[TRUST_BARE] ? TRUST_BARE : TRUST_EXACT];
+    const char *principal = t->names[t->names[HOSTKEY_BARE] ? HOSTKEY_BARE : HOSTKEY_EXACT];
     const struct known_host *h = NULL;
     char fingerprint[SSH_FINGERPRINT_MAX];
     struct err err = {0};
-    for (size_t i = TRUST_EXACT; !h && i <= TRUST_BARE; i++)
+    for (size_t i = HOSTKEY_EXACT; !h && i <= HOSTKEY_BARE; i++)
         h = known_hosts_find(&t->known[i], KNOWN_HOST_AUTHORITY, &t->ca);
     if (!h)
         buf_printf(&t->hints,
@@ -292,7 +293,7 @@ static const struct known_host *find_authority(struct trust *t)
         buf_append_str(
             &t->hints,
             "Certificate invalid: its signature algorithm is not in CASignatureAlgorithms.\n");
-    else if (ssh_cert_judge(&t->cert, SSH_CERT_HOST, principal, clock->wall_ns(clock) / 1000000000u,
+    else if (ssh_cert_check(&t->cert, SSH_CERT_HOST, principal, clock->wall_ns(clock) / 1000000000u,
                             &err) != RC_OK)
         buf_printf(&t->hints, "Certificate invalid: %s.\n", err.text);
     else
@@ -301,35 +302,35 @@ static const struct known_host *find_authority(struct trust *t)
 }
 
 /* A key that no file keeps is kept in memory, for the next logins of this process. */
-static bool remember(struct trust *t)
+static bool remember(struct hostkey_verifier *t)
 {
     const struct sshconf_host *host = t->opt.host;
     const char *path = host->user_known_hosts.at[0];
     struct err err = {0};
     struct stat st;
     enum rc rc =
-        known_hosts_add(path, t->names[TRUST_EXACT], &t->key, host->hash_known_hosts, &err);
+        known_hosts_add(path, t->names[HOSTKEY_EXACT], &t->key, host->hash_known_hosts, &err);
     if (host->strict_host_key_checking != SSHCONF_NO &&
         (rc != RC_OK || stat(path, &st) != 0 || !S_ISREG(st.st_mode)))
         memcpy(host->unsaved_key, t->fingerprint, sizeof(t->fingerprint));
     if (rc == RC_OK)
-        user_tell(&t->user, true,
-                  "Warning: Permanently added '%s' (%s) to the list of known hosts.",
-                  t->names[TRUST_EXACT], ssh_key_label(&t->key));
+        user_notify(&t->user, true,
+                    "Warning: Permanently added '%s' (%s) to the list of known hosts.",
+                    t->names[HOSTKEY_EXACT], ssh_key_label(&t->key));
     else
-        user_tell(&t->user, true, "Failed to add the host to the list of known hosts (%s).",
-                  err.text);
+        user_notify(&t->user, true, "Failed to add the host to the list of known hosts (%s).",
+                    err.text);
     return true;
 }
 
-static bool is_confirmed(struct trust *t)
+static bool is_confirmed(struct hostkey_verifier *t)
 {
     char answer[USER_ANSWER_MAX];
     AUTO(mem_free_at)
     char *question = mem_printf(
         "The authenticity of host '%s' can't be established.\n%s key fingerprint is %s.\n%s"
         "Are you sure you want to continue connecting (yes/no/[fingerprint])? ",
-        t->names[TRUST_EXACT], ssh_key_label(&t->key), t->fingerprint, hints(t));
+        t->names[HOSTKEY_EXACT], ssh_key_label(&t->key), t->fingerprint, hints(t));
     for (int i = 0; i < ANSWER_TRIES; i++) {
         if (!user_ask(&t->user, i == 0 ? question : "Please type 'yes', 'no' or the fingerprint: ",
                       false, answer))
@@ -342,7 +343,7 @@ static bool is_confirmed(struct trust *t)
     return refuse_unknown(t, "you did not accept the key");
 }
 
-static bool judge_unknown(struct trust *t)
+static bool check_unknown_host(struct hostkey_verifier *t)
 {
     enum sshconf_choice strict = t->opt.host->strict_host_key_checking;
     if (strict == SSHCONF_YES)
@@ -359,40 +360,40 @@ static bool judge_unknown(struct trust *t)
     }
     if (strict == SSHCONF_ACCEPT_NEW && t->dns == SSHFP_MISMATCH && t->dns_validated)
         return refuse_unknown(t, "the host's signed SSHFP records list different keys");
-    user_tell(&t->user, true, "%s", hints(t));
+    user_notify(&t->user, true, "%s", hints(t));
     return remember(t);
 }
 
-static bool judge_by_files(struct trust *t)
+static bool check_known_hosts(struct hostkey_verifier *t)
 {
-    const struct known_host *any = known_hosts_find(&t->known[TRUST_EXACT], KNOWN_HOST_KEY, NULL);
+    const struct known_host *any = known_hosts_find(&t->known[HOSTKEY_EXACT], KNOWN_HOST_KEY, NULL);
     const struct known_host *h = t->ca.type ? find_authority(t) : NULL;
     const struct known_host *unusable = find_unusable(t);
-    if (!h && !trust_allows_plain_key(t))
+    if (!h && !hostkey_allows_plain_key(t))
         return refuse_uncertified(t);
-    if (!h && !fits_address(t, TRUST_ADDRESS))
+    if (!h && !fits_address(t, HOSTKEY_ADDRESS))
         return false;
     if (!h)
-        h = known_hosts_find(&t->known[any || unusable ? TRUST_EXACT : TRUST_BARE], KNOWN_HOST_KEY,
-                             &t->key);
+        h = known_hosts_find(&t->known[any || unusable ? HOSTKEY_EXACT : HOSTKEY_BARE],
+                             KNOWN_HOST_KEY, &t->key);
     if (!h)
         return any        ? refuse_changed(t, any)
                : unusable ? refuse_unusable(t, unusable)
-                          : judge_unknown(t);
-    if (!any && h->kind == KNOWN_HOST_KEY && !fits_address(t, TRUST_BARE_ADDRESS))
+                          : check_unknown_host(t);
+    if (!any && h->kind == KNOWN_HOST_KEY && !fits_address(t, HOSTKEY_BARE_ADDRESS))
         return false;
     bool plain = h->kind == KNOWN_HOST_KEY;
-    user_tell(&t->user, false, "Host '%s' is known and matches the %s%s.\nFound %s in %s:%u",
-              t->names[TRUST_EXACT], ssh_key_label(&t->key),
-              plain ? " host key" : "-CERT host certificate", plain ? "key" : "CA key", h->at.file,
-              h->at.line);
+    user_notify(&t->user, false, "Host '%s' is known and matches the %s%s.\nFound %s in %s:%u",
+                t->names[HOSTKEY_EXACT], ssh_key_label(&t->key),
+                plain ? " host key" : "-CERT host certificate", plain ? "key" : "CA key",
+                h->at.file, h->at.line);
     t->may_update = any && plain;
     return true;
 }
 
 /* ---- The verdict ---- */
 
-static void conclude(struct trust *t, bool trusted)
+static void conclude(struct hostkey_verifier *t, bool trusted)
 {
     buf_append_u8(&t->refusal, '\0');
     t->opt.verdict(t->opt.arg, trusted ? NULL : (const char *)t->refusal.p);
@@ -410,22 +411,23 @@ static struct sshfp_key as_in_dns(const struct ssh_key *key)
     return out;
 }
 
-static void warn_of_dns(const struct trust *t, const struct sshfp_key *key)
+static void warn_of_dns(const struct hostkey_verifier *t, const struct sshfp_key *key)
 {
     AUTO(buf_fini) struct buf hex = {0};
     for (size_t i = 0; i < sizeof(key->sha256); i++)
         buf_printf(&hex, "%02x", key->sha256[i]);
-    user_tell(&t->user, true,
-              CHANGED "The fingerprint for the %s key sent by the remote host is\n%s.\n"
-                      "Update the SSHFP RR in DNS with the new host key to get rid of this "
-                      "message.\nIf that key is the server's, its record is: %s IN SSHFP %u 2 %.*s",
-              ssh_key_label(&t->key), t->fingerprint, t->opt.host->hostname, key->algorithm,
-              (int)hex.n, (const char *)hex.p);
+    user_notify(&t->user, true,
+                CHANGED
+                "The fingerprint for the %s key sent by the remote host is\n%s.\n"
+                "Update the SSHFP RR in DNS with the new host key to get rid of this "
+                "message.\nIf that key is the server's, its record is: %s IN SSHFP %u 2 %.*s",
+                ssh_key_label(&t->key), t->fingerprint, t->opt.host->hostname, key->algorithm,
+                (int)hex.n, (const char *)hex.p);
 }
 
 static void on_sshfp(void *arg, const struct dns_answer *answer)
 {
-    struct trust *t = arg;
+    struct hostkey_verifier *t = arg;
     const struct sshfp_key key = as_in_dns(&t->key);
     t->lookup = NULL;
     t->dns = sshfp_compare(answer, &key);
@@ -441,16 +443,16 @@ static void on_sshfp(void *arg, const struct dns_answer *answer)
             "The DNS result is not trusted without DNSSEC, which requires a signed zone, a "
             "validating resolver, and `options trust-ad` in /etc/resolv.conf.\n");
     if (matches)
-        user_tell(&t->user, false, "matching host key fingerprint found in DNS (%s)",
-                  answer->validated ? "secure" : "insecure");
+        user_notify(&t->user, false, "matching host key fingerprint found in DNS (%s)",
+                    answer->validated ? "secure" : "insecure");
     if (t->dns == SSHFP_MISMATCH)
         warn_of_dns(t, &key);
     bool proved = matches && answer->validated && t->opt.host->verify_host_key_dns == SSHCONF_YES;
-    conclude(t, proved || judge_by_files(t));
+    conclude(t, proved || check_known_hosts(t));
 }
 
 /* Behind a proxy, localhost is another machine. */
-static bool is_this_machine(const struct trust *t)
+static bool is_this_machine(const struct hostkey_verifier *t)
 {
     const char *peer = t->opt.peer;
     return peer && !t->opt.host->host_key_alias &&
@@ -459,7 +461,7 @@ static bool is_this_machine(const struct trust *t)
 
 /* A signature that moat does not verify (SHA-1, or by a short RSA key) vouches for nothing, but the
  * key may be known by itself. The CA is noted all the same, since it may be revoked. */
-static void take_certificate(struct trust *t)
+static void take_certificate(struct hostkey_verifier *t)
 {
     struct err err = {0};
     if (!ssh_is_cert(t->blob) || ssh_cert_parse(t->blob, &t->cert, &t->broken) != RC_OK ||
@@ -472,20 +474,20 @@ static void take_certificate(struct trust *t)
         err_set(&t->broken, rc, "%s", err.text);
 }
 
-void trust_check(struct trust *t, struct slice blob)
+void hostkey_check(struct hostkey_verifier *t, struct slice blob)
 {
     t->blob = arena_copy(&t->arena, blob);
     take_certificate(t);
     if (t->broken.rc == RC_OK && ssh_key_claimed(t->blob, &t->key, &t->broken) == RC_OK) {
-        user_tell(&t->user, false, "Server host key: %s %s", t->key.type->name,
-                  ssh_key_fingerprint(&t->key, t->fingerprint));
-        trust_complete_known(t);
+        user_notify(&t->user, false, "Server host key: %s %s", t->key.type->name,
+                    ssh_key_fingerprint(&t->key, t->fingerprint));
+        hostkey_complete_known(t);
     } else {
-        trust_decide(t);
+        hostkey_decide(t);
     }
 }
 
-void trust_decide(struct trust *t)
+void hostkey_decide(struct hostkey_verifier *t)
 {
     const struct sshconf_host *host = t->opt.host;
     if (t->broken.rc != RC_OK) {
@@ -502,5 +504,5 @@ void trust_decide(struct trust *t)
     else if (host->verify_host_key_dns != SSHCONF_NO && !ip_is_address(host->hostname))
         t->lookup = lookup_sshfp(t->opt.loop, host->hostname, on_sshfp, t);
     else
-        conclude(t, judge_by_files(t));
+        conclude(t, check_known_hosts(t));
 }

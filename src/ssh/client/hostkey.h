@@ -10,13 +10,13 @@
 #include "net/io/loop.h"
 #include "ssh/proto/session.h"
 
-#define TRUST_HOST_KEYS_MAX 32u /* that a server may announce; with more, none is learned */
-#define TRUST_COMMAND_S     30u /* for each run of KnownHostsCommand */
+#define HOSTKEY_ANNOUNCED_MAX 32u /* that a server may announce; with more, none is learned */
+#define HOSTKEY_COMMAND_S     30u /* for each run of KnownHostsCommand */
 
 struct sshconf_host;
-struct trust;
+struct hostkey_verifier;
 
-struct trust_options {
+struct hostkey_options {
     struct io_loop *loop;
     const struct sshconf_host *host; /* outlives it */
     const char *peer; /* the server's ADDRESS:PORT; outlives it; NULL: behind a proxy */
@@ -26,25 +26,25 @@ struct trust_options {
      * cause and what to do. trust_free may not be called from within. */
     void (*verdict)(void *arg, const char *refusal);
     /* A line for the user; show false: only for -v. May be NULL. */
-    void (*said)(void *arg, const char *line, bool show);
+    void (*notice)(void *arg, const char *line, bool show);
     void *arg;
 };
 
 /* Can this be a pinned key (ssh/client/pin.h)? */
-MUST_USE enum rc trust_pin_check(const char *pin, struct err *err);
+MUST_USE enum rc hostkey_pin_check(const char *pin, struct err *err);
 
-struct trust *trust_new(const struct trust_options *opt); /* reads files */
-/* No verdict follows. Once trust_update was called, not before that session's `closed`. */
-void trust_free(struct trust *t);
+struct hostkey_verifier *hostkey_new(const struct hostkey_options *opt); /* reads files */
+/* No verdict follows. Once hostkey_update was called, not before that session's `closed`. */
+void hostkey_free(struct hostkey_verifier *t);
 
 /* Once, before trust_check. `ordered` comes within the call, or after KnownHostsCommand has run. */
-void trust_order(struct trust *t);
+void hostkey_order(struct hostkey_verifier *t);
 
 /* For `host_key` of ssh/proto/client.h, once. The verdict comes within the call, or later. */
-void trust_check(struct trust *t, struct slice blob);
+void hostkey_check(struct hostkey_verifier *t, struct slice blob);
 
 /* UpdateHostKeys: for the `keys` of an SSH_REQUEST_HOST_KEYS, which the caller answers. New keys
  * are proved and then written down, and those that the host has no more are removed. */
-void trust_update(struct trust *t, struct ssh_session *s, struct slice keys);
+void hostkey_update(struct hostkey_verifier *t, struct ssh_session *s, struct slice keys);
 
 #endif

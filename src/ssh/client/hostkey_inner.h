@@ -12,24 +12,24 @@
 #include "ssh/proto/cert.h"
 
 /* The names that a host may stand under in known_hosts. */
-enum trust_name {
-    TRUST_EXACT,
-    TRUST_BARE,    /* without its port: a key there is good for all ports */
-    TRUST_MISTAKE, /* "[host]:22", "[alias]:port": no ssh looks there */
-    TRUST_ADDRESS, /* the server's IP address, for CheckHostIP */
-    TRUST_BARE_ADDRESS,
-    TRUST_NAMES,
+enum hostkey_name {
+    HOSTKEY_EXACT,
+    HOSTKEY_BARE,    /* without its port: a key there is good for all ports */
+    HOSTKEY_MISTAKE, /* "[host]:22", "[alias]:port": no ssh looks there */
+    HOSTKEY_ADDRESS, /* the server's IP address, for CheckHostIP */
+    HOSTKEY_BARE_ADDRESS,
+    HOSTKEY_NAMES,
 };
 
-struct trust {
-    struct trust_options opt;
+struct hostkey_verifier {
+    struct hostkey_options opt;
     struct user user;
     struct arena arena;
     char *algorithms;
 
     /* What is known. */
-    char *names[TRUST_NAMES]; /* NULL: it has no such name */
-    struct known_hosts known[TRUST_NAMES];
+    char *names[HOSTKEY_NAMES]; /* NULL: it has no such name */
+    struct known_hosts known[HOSTKEY_NAMES];
     struct pin pin;
     struct slice *revoked; /* the text of each file of RevokedHostKeys */
     struct err broken;     /* something that might speak against a key cannot be understood */
@@ -38,9 +38,9 @@ struct trust {
 
     /* KnownHostsCommand. */
     struct io_capture *command; /* NULL: it does not run */
-    enum trust_name asked;
-    void (*then)(struct trust *t);
-    size_t from_files; /* lines of known[TRUST_EXACT] */
+    enum hostkey_name asked;
+    void (*then)(struct hostkey_verifier *t);
+    size_t from_files; /* lines of known[HOSTKEY_EXACT] */
 
     /* What the server shows. */
     struct slice blob;
@@ -61,21 +61,23 @@ struct trust {
     struct buf fresh;       /* those of them that are to be proved */
 };
 
-void trust_read_known(struct trust *t); /* the files */
-/* Once the server's key is set: ask KnownHostsCommand, and report bad lines. trust_decide follows,
- * within the call or later. */
-void trust_complete_known(struct trust *t);
-void trust_decide(struct trust *t);
+void hostkey_read_known(struct hostkey_verifier *t); /* the files */
+/* Once the server's key is set: ask KnownHostsCommand, and report bad lines. hostkey_decide
+ * follows, within the call or later. */
+void hostkey_complete_known(struct hostkey_verifier *t);
+void hostkey_decide(struct hostkey_verifier *t);
 /* Append, for each known_hosts file with text in UTF-16, lines that say how to convert it.
  * only: the one file to consider; NULL: all. */
-void trust_advise_on_utf16(const struct trust *t, const char *only, struct buf *out);
+void hostkey_advise_on_utf16(const struct hostkey_verifier *t, const char *only, struct buf *out);
 /* The file of RevokedHostKeys that revokes a key or certificate; NULL: none does. */
-const char *trust_revoking_file(const struct trust *t, struct slice blob);
+const char *hostkey_revoking_file(const struct hostkey_verifier *t, struct slice blob);
 /* Does HostKeyAlgorithms allow the server's key without a certificate? */
-bool trust_allows_plain_key(const struct trust *t);
+bool hostkey_allows_plain_key(const struct hostkey_verifier *t);
 
 /* The @revoked line for a key, under any of the host's names; NULL: there is none. */
-const struct known_host *trust_revocation(const struct trust *t, const struct ssh_key *key);
-bool trust_is_too_short(const struct trust *t, const struct ssh_key *key); /* RequiredRSASize */
+const struct known_host *hostkey_revocation(const struct hostkey_verifier *t,
+                                            const struct ssh_key *key);
+bool hostkey_is_too_short(const struct hostkey_verifier *t,
+                          const struct ssh_key *key); /* RequiredRSASize */
 
 #endif

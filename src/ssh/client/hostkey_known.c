@@ -17,7 +17,7 @@
 #define REPORTS_MAX 10u /* bad lines that are reported for one login */
 
 /* CheckHostIP. As in ssh, it does not apply on this machine, or to a host given by its address. */
-static void name_address(struct trust *t)
+static void name_address(struct hostkey_verifier *t)
 {
     const char *peer = t->opt.peer;
     const char *colon = peer ? strrchr(peer, ':') : NULL;
@@ -27,25 +27,25 @@ static void name_address(struct trust *t)
     char *address = mem_printf("%.*s", (int)(colon - peer) - 2 * bracket, peer + bracket);
     if (strncmp(address, "127.", 4) != 0 && strcmp(address, "::1") != 0 &&
         strcmp(address, t->opt.host->hostname) != 0) {
-        t->names[TRUST_ADDRESS] = known_hosts_name(address, t->opt.host->port);
-        t->names[TRUST_BARE_ADDRESS] = t->names[TRUST_BARE] ? mem_strdup(address) : NULL;
+        t->names[HOSTKEY_ADDRESS] = known_hosts_name(address, t->opt.host->port);
+        t->names[HOSTKEY_BARE_ADDRESS] = t->names[HOSTKEY_BARE] ? mem_strdup(address) : NULL;
     }
     free(address);
 }
 
-static void name_host(struct trust *t)
+static void name_host(struct hostkey_verifier *t)
 {
     const struct sshconf_host *host = t->opt.host;
     char *bare = known_hosts_name(host->host_key_alias ? host->host_key_alias : host->hostname, 22);
     bool is_exact = host->host_key_alias || host->port == 22;
-    t->names[is_exact ? TRUST_EXACT : TRUST_BARE] = bare;
-    t->names[is_exact ? TRUST_MISTAKE : TRUST_EXACT] = mem_printf("[%s]:%u", bare, host->port);
+    t->names[is_exact ? HOSTKEY_EXACT : HOSTKEY_BARE] = bare;
+    t->names[is_exact ? HOSTKEY_MISTAKE : HOSTKEY_EXACT] = mem_printf("[%s]:%u", bare, host->port);
     name_address(t);
 }
 
 /* A file that cannot be opened is skipped, as by ssh. One that ssh could read and moat cannot is
  * not skipped: a changed key would pass for a new one. */
-static void read_known(struct trust *t, const char *path)
+static void read_known(struct hostkey_verifier *t, const char *path)
 {
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     AUTO(buf_fini) struct buf text = {0};
@@ -53,7 +53,7 @@ static void read_known(struct trust *t, const char *path)
     struct stat st;
     enum rc rc = sshconf_files_read(&files, path, NULL, &text, &err);
     struct slice kept = arena_copy(&t->arena, buf_slice(&text));
-    for (size_t i = 0; rc == RC_OK && i < TRUST_NAMES; i++)
+    for (size_t i = 0; rc == RC_OK && i < HOSTKEY_NAMES; i++)
         if (t->names[i])
             known_hosts_collect(&t->known[i], t->names[i], path, kept);
     if (rc == RC_LIMIT || rc == RC_NO_FDS ||
@@ -63,7 +63,7 @@ static void read_known(struct trust *t, const char *path)
         buf_printf(&t->hints, "Note: %s.\n", err.text);
 }
 
-static struct slice read_revoked(struct trust *t, const char *path)
+static struct slice read_revoked(struct hostkey_verifier *t, const char *path)
 {
     AUTO(buf_fini) struct buf text = {0};
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
@@ -76,7 +76,7 @@ static struct slice read_revoked(struct trust *t, const char *path)
 }
 
 /* Before the server has shown its key, the key's tokens are "NONE". */
-static void append_token(const struct trust *t, char letter, struct buf *out)
+static void append_token(const struct hostkey_verifier *t, char letter, struct buf *out)
 {
     if (letter == '%')
         buf_append_u8(out, '%');
@@ -90,7 +90,7 @@ static void append_token(const struct trust *t, char letter, struct buf *out)
         buf_append_slice(out, ssh_rd_string(&(struct rd){.in = t->blob}));
 }
 
-static const char *expand_word(struct trust *t, const char *word, const char *reason,
+static const char *expand_word(struct hostkey_verifier *t, const char *word, const char *reason,
                                const char *name)
 {
     AUTO(buf_fini) struct buf out = {0};
@@ -108,7 +108,7 @@ static const char *expand_word(struct trust *t, const char *word, const char *re
 
 static void on_command_done(void *arg, struct slice output, const struct err *err)
 {
-    struct trust *t = arg;
+    struct hostkey_verifier *t = arg;
     t->command = NULL;
     if (err->rc != RC_OK)
         err_set(&t->broken, err->rc, "KnownHostsCommand failed: %s", err->text);
@@ -119,7 +119,7 @@ static void on_command_done(void *arg, struct slice output, const struct err *er
 }
 
 /* As in ssh, a KnownHostsCommand that is not installed is skipped, and one that fails is fatal. */
-static void start_command(struct trust *t, const char *reason)
+static void start_command(struct hostkey_verifier *t, const char *reason)
 {
     const struct sshconf_texts *words = &t->opt.host->known_hosts_command;
     struct err err = {0};
@@ -127,16 +127,17 @@ static void start_command(struct trust *t, const char *reason)
     if (words->n == 0 || t->broken.rc != RC_OK)
         return;
     if (words->at[0][0] != '/' || stat(words->at[0], &st) != 0) {
-        user_tell(&t->user, strcmp(reason, "HOSTNAME") == 0,
-                  "Warning: ignoring KnownHostsCommand: %s is not the absolute path of a program.",
-                  words->at[0]);
+        user_notify(
+            &t->user, strcmp(reason, "HOSTNAME") == 0,
+            "Warning: ignoring KnownHostsCommand: %s is not the absolute path of a program.",
+            words->at[0]);
         return;
     }
     const char **argv = arena_zalloc(&t->arena, (words->n + 1) * sizeof(*argv));
     argv[0] = words->at[0];
     for (size_t i = 1; i < words->n; i++)
         argv[i] = expand_word(t, words->at[i], reason, t->names[t->asked]);
-    const struct io_capture_options opt = {argv, TRUST_COMMAND_S * 1000, SSHCONF_FILE_MAX,
+    const struct io_capture_options opt = {argv, HOSTKEY_COMMAND_S * 1000, SSHCONF_FILE_MAX,
                                            on_command_done, t};
     t->command = io_capture_start(t->opt.loop, &opt, &err);
     if (!t->command)
@@ -144,8 +145,8 @@ static void start_command(struct trust *t, const char *reason)
 }
 
 /* `then` is called when the command has ended, or at once if it does not run. */
-static void ask_command(struct trust *t, const char *reason, enum trust_name name,
-                        void (*then)(struct trust *t))
+static void ask_command(struct hostkey_verifier *t, const char *reason, enum hostkey_name name,
+                        void (*then)(struct hostkey_verifier *t))
 {
     t->asked = name;
     t->then = then;
@@ -154,9 +155,9 @@ static void ask_command(struct trust *t, const char *reason, enum trust_name nam
         then(t);
 }
 
-void trust_advise_on_utf16(const struct trust *t, const char *only, struct buf *out)
+void hostkey_advise_on_utf16(const struct hostkey_verifier *t, const char *only, struct buf *out)
 {
-    const struct known_hosts *exact = &t->known[TRUST_EXACT];
+    const struct known_hosts *exact = &t->known[HOSTKEY_EXACT];
     const char *last = "";
     for (size_t i = 0; exact->at && i < exact->n; i++) {
         const char *file = exact->at[i].at.file;
@@ -173,26 +174,26 @@ void trust_advise_on_utf16(const struct trust *t, const char *only, struct buf *
     }
 }
 
-static void report_bad_lines(const struct trust *t)
+static void report_bad_lines(const struct hostkey_verifier *t)
 {
-    const struct known_hosts *exact = &t->known[TRUST_EXACT];
+    const struct known_hosts *exact = &t->known[HOSTKEY_EXACT];
     unsigned n = 0;
     for (const struct known_host *h = exact->at; h && h < exact->at + exact->n; h++)
         if (h->is_bad && h->kind != KNOWN_HOST_BAD_REVOCATION && n++ < REPORTS_MAX)
-            user_tell(&t->user, true, "Warning: %s:%u is skipped: %s.", h->at.file, h->at.line,
-                      h->flaw);
+            user_notify(&t->user, true, "Warning: %s:%u is skipped: %s.", h->at.file, h->at.line,
+                        h->flaw);
     if (n > REPORTS_MAX)
-        user_tell(&t->user, true, "Warning: %u more lines are skipped.", n - REPORTS_MAX);
+        user_notify(&t->user, true, "Warning: %u more lines are skipped.", n - REPORTS_MAX);
     AUTO(buf_fini) struct buf advice = {0};
-    trust_advise_on_utf16(t, NULL, &advice);
+    hostkey_advise_on_utf16(t, NULL, &advice);
     if (advice.n > 0)
-        user_tell(&t->user, true, "%.*s", (int)advice.n, (const char *)advice.p);
+        user_notify(&t->user, true, "%.*s", (int)advice.n, (const char *)advice.p);
 }
 
-static void hint_at_idle_lines(struct trust *t)
+static void hint_at_idle_lines(struct hostkey_verifier *t)
 {
-    const struct known_hosts *exact = &t->known[TRUST_EXACT];
-    const struct known_hosts *mistaken = &t->known[TRUST_MISTAKE];
+    const struct known_hosts *exact = &t->known[HOSTKEY_EXACT];
+    const struct known_hosts *mistaken = &t->known[HOSTKEY_MISTAKE];
     for (size_t i = 0; i < exact->n; i++)
         if (exact->at[i].flaw && !exact->at[i].is_bad)
             buf_printf(&t->hints, "%s:%u is skipped: %s.\n", exact->at[i].at.file,
@@ -203,9 +204,9 @@ static void hint_at_idle_lines(struct trust *t)
             buf_printf(&t->hints,
                        "%s:%u lists %s, which never matches: %s must be written without brackets "
                        "and port. Change it to %s.\n",
-                       h->at.file, h->at.line, t->names[TRUST_MISTAKE],
+                       h->at.file, h->at.line, t->names[HOSTKEY_MISTAKE],
                        t->opt.host->host_key_alias ? "a HostKeyAlias" : "a host on port 22",
-                       t->names[TRUST_EXACT]);
+                       t->names[HOSTKEY_EXACT]);
     }
 }
 
@@ -223,35 +224,35 @@ static bool brings(const char *algorithm, const struct ssh_key_type *type)
 }
 
 /* Lower is better: the first name under which something is known that this algorithm may bring. */
-static enum trust_name rank(const struct trust *t, const char *algorithm)
+static enum hostkey_name rank(const struct hostkey_verifier *t, const char *algorithm)
 {
-    enum trust_name otherwise = TRUST_NAMES;
+    enum hostkey_name otherwise = HOSTKEY_NAMES;
     bool certified = is_certified(algorithm);
     if (t->opt.host->pinned_host_key)
-        return !certified && (!t->pin.type || brings(algorithm, t->pin.type)) ? TRUST_EXACT
-                                                                              : TRUST_NAMES;
+        return !certified && (!t->pin.type || brings(algorithm, t->pin.type)) ? HOSTKEY_EXACT
+                                                                              : HOSTKEY_NAMES;
     if (t->opt.host->host_keys_in_order)
-        return TRUST_EXACT;
-    for (enum trust_name name = TRUST_EXACT; name <= TRUST_BARE; name++)
+        return HOSTKEY_EXACT;
+    for (enum hostkey_name name = HOSTKEY_EXACT; name <= HOSTKEY_BARE; name++)
         for (size_t i = 0; i < t->known[name].n; i++) {
             const struct known_host *h = &t->known[name].at[i];
             if (h->kind == KNOWN_HOST_AUTHORITY && certified)
                 return name;
             if (h->kind != KNOWN_HOST_KEY || !brings(algorithm, h->key.type))
                 continue;
-            if (!trust_revocation(t, &h->key) && !trust_is_too_short(t, &h->key))
+            if (!hostkey_revocation(t, &h->key) && !hostkey_is_too_short(t, &h->key))
                 return name;
-            otherwise = TRUST_MISTAKE; /* it will be refused, but for the true reason */
+            otherwise = HOSTKEY_MISTAKE; /* it will be refused, but for the true reason */
         }
     return otherwise;
 }
 
-static char *order_algorithms(const struct trust *t)
+static char *order_algorithms(const struct hostkey_verifier *t)
 {
     AUTO(mem_free_at)
     char *all = ssh_algorithms_select(SSH_FOR_HOSTS, t->opt.host->offer.host_keys);
     struct buf out = {0};
-    for (enum trust_name name = TRUST_EXACT; name <= TRUST_NAMES; name++)
+    for (enum hostkey_name name = HOSTKEY_EXACT; name <= HOSTKEY_NAMES; name++)
         for (struct slice one, list = slice_str(all); ssh_names_next(&list, &one);) {
             const char *algorithm = ssh_algorithm_find(SSH_FOR_HOSTS, one);
             if (algorithm && rank(t, algorithm) == name)
@@ -261,7 +262,7 @@ static char *order_algorithms(const struct trust *t)
     return (char *)out.p;
 }
 
-void trust_read_known(struct trust *t)
+void hostkey_read_known(struct hostkey_verifier *t)
 {
     const struct sshconf_host *host = t->opt.host;
     name_host(t);
@@ -272,54 +273,54 @@ void trust_read_known(struct trust *t)
         read_known(t, host->user_known_hosts.at[i]);
     for (size_t i = 0; i < host->global_known_hosts.n; i++)
         read_known(t, host->global_known_hosts.at[i]);
-    t->from_files = t->known[TRUST_EXACT].n;
+    t->from_files = t->known[HOSTKEY_EXACT].n;
 }
 
 /* As in ssh, the command's first answer decides only the order. */
-static void finish_order(struct trust *t)
+static void finish_order(struct hostkey_verifier *t)
 {
     t->algorithms = order_algorithms(t);
-    t->known[TRUST_EXACT].n = t->from_files;
+    t->known[HOSTKEY_EXACT].n = t->from_files;
     t->opt.ordered(t->opt.arg, t->algorithms);
 }
 
-void trust_order(struct trust *t)
+void hostkey_order(struct hostkey_verifier *t)
 {
     if (t->opt.host->host_keys_in_order)
         finish_order(t);
     else
-        ask_command(t, "ORDER", TRUST_EXACT, finish_order);
+        ask_command(t, "ORDER", HOSTKEY_EXACT, finish_order);
 }
 
-static void finish_known(struct trust *t)
+static void finish_known(struct hostkey_verifier *t)
 {
     report_bad_lines(t);
     hint_at_idle_lines(t);
-    for (size_t i = 0; i < TRUST_NAMES; i++) {
+    for (size_t i = 0; i < HOSTKEY_NAMES; i++) {
         const struct known_host *h =
             known_hosts_find(&t->known[i], KNOWN_HOST_BAD_REVOCATION, NULL);
-        if (h && i != TRUST_MISTAKE)
+        if (h && i != HOSTKEY_MISTAKE)
             err_set(&t->broken, RC_MALFORMED,
                     "%s:%u revokes a key of %s, but %s. Fix or remove that line.", h->at.file,
                     h->at.line, t->names[i], h->flaw);
     }
-    trust_decide(t);
+    hostkey_decide(t);
 }
 
-static void ask_for_address(struct trust *t)
+static void ask_for_address(struct hostkey_verifier *t)
 {
-    if (t->names[TRUST_ADDRESS] && !t->ca.type)
-        ask_command(t, "ADDRESS", TRUST_ADDRESS, finish_known);
+    if (t->names[HOSTKEY_ADDRESS] && !t->ca.type)
+        ask_command(t, "ADDRESS", HOSTKEY_ADDRESS, finish_known);
     else
         finish_known(t);
 }
 
-void trust_complete_known(struct trust *t)
+void hostkey_complete_known(struct hostkey_verifier *t)
 {
-    ask_command(t, "HOSTNAME", TRUST_EXACT, ask_for_address);
+    ask_command(t, "HOSTNAME", HOSTKEY_EXACT, ask_for_address);
 }
 
-const char *trust_revoking_file(const struct trust *t, struct slice blob)
+const char *hostkey_revoking_file(const struct hostkey_verifier *t, struct slice blob)
 {
     const struct sshconf_texts *files = &t->opt.host->revoked_host_keys;
     for (size_t i = 0; i < files->n; i++)
@@ -328,7 +329,7 @@ const char *trust_revoking_file(const struct trust *t, struct slice blob)
     return NULL;
 }
 
-bool trust_allows_plain_key(const struct trust *t)
+bool hostkey_allows_plain_key(const struct hostkey_verifier *t)
 {
     for (struct slice one, list = slice_str(t->algorithms); ssh_names_next(&list, &one);) {
         const char *algorithm = ssh_algorithm_find(SSH_FOR_HOSTS, one);

@@ -18,7 +18,7 @@ static bool is_among(struct slice blobs, const struct ssh_key *key)
     return false;
 }
 
-static bool is_the_user_s(const struct trust *t, const struct known_host *h)
+static bool is_the_user_s(const struct hostkey_verifier *t, const struct known_host *h)
 {
     const struct sshconf_texts *files = &t->opt.host->user_known_hosts;
     for (size_t i = 0; i < files->n; i++)
@@ -28,9 +28,9 @@ static bool is_the_user_s(const struct trust *t, const struct known_host *h)
 }
 
 /* Certificates, patterns and the system's files are somebody's plan, which we leave alone. */
-static bool is_ours_to_keep(const struct trust *t)
+static bool is_ours_to_keep(const struct hostkey_verifier *t)
 {
-    const struct known_hosts *known = &t->known[TRUST_EXACT];
+    const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
     for (size_t i = 0; i < known->n; i++)
         if (known->at[i].kind == KNOWN_HOST_KEY &&
             (known_host_has_patterns(&known->at[i]) || !is_the_user_s(t, &known->at[i])))
@@ -38,13 +38,14 @@ static bool is_ours_to_keep(const struct trust *t)
     return !t->ca.type && t->opt.host->user_known_hosts.n > 0;
 }
 
-static bool is_worth_learning(const struct trust *t, struct slice blob)
+static bool is_worth_learning(const struct hostkey_verifier *t, struct slice blob)
 {
     struct ssh_key key;
     const char *name;
     if (ssh_key_parse(blob, &key, NULL) != RC_OK || ssh_key_same(&key, &t->key) ||
-        known_hosts_find(&t->known[TRUST_EXACT], KNOWN_HOST_KEY, &key) ||
-        trust_is_too_short(t, &key) || trust_revocation(t, &key) || trust_revoking_file(t, blob))
+        known_hosts_find(&t->known[HOSTKEY_EXACT], KNOWN_HOST_KEY, &key) ||
+        hostkey_is_too_short(t, &key) || hostkey_revocation(t, &key) ||
+        hostkey_revoking_file(t, blob))
         return false;
     for (size_t i = 0; (name = ssh_algorithm(SSH_FOR_HOSTS, i)); i++)
         if (ssh_algorithm_fits(name, blob) && ssh_names_have(slice_str(t->algorithms), name))
@@ -57,15 +58,15 @@ static bool next_fresh(struct rd *r, struct ssh_key *key)
     return ssh_key_parse(ssh_rd_string(r), key, NULL) == RC_OK;
 }
 
-static bool is_retired(const struct trust *t, const struct known_host *h)
+static bool is_retired(const struct hostkey_verifier *t, const struct known_host *h)
 {
     return h->kind == KNOWN_HOST_KEY && !is_among(t->announced, &h->key);
 }
 
 /* False also if there is nothing to agree to. */
-static bool is_agreed(const struct trust *t)
+static bool is_agreed(const struct hostkey_verifier *t)
 {
-    const struct known_hosts *known = &t->known[TRUST_EXACT];
+    const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
     AUTO(buf_fini) struct buf text = {0};
     char fingerprint[SSH_FINGERPRINT_MAX];
     struct ssh_key key;
@@ -80,7 +81,7 @@ static bool is_agreed(const struct trust *t)
     if (text.n == 0)
         return false;
     if (t->opt.host->update_host_keys != SSHCONF_ASK) {
-        user_tell(&t->user, false, "%.*s", (int)text.n, (const char *)text.p);
+        user_notify(&t->user, false, "%.*s", (int)text.n, (const char *)text.p);
         return true;
     }
     buf_append_str(&text, "Accept updated hostkeys? (yes/no): ");
@@ -88,11 +89,11 @@ static bool is_agreed(const struct trust *t)
     return user_agrees(&t->user, (const char *)text.p);
 }
 
-static void write_down(const struct trust *t)
+static void write_down(const struct hostkey_verifier *t)
 {
     const struct sshconf_host *host = t->opt.host;
-    const struct known_hosts *known = &t->known[TRUST_EXACT];
-    const char *name = t->names[TRUST_EXACT];
+    const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
+    const char *name = t->names[HOSTKEY_EXACT];
     struct ssh_key key;
     struct err err = {0};
     enum rc rc = RC_OK;
@@ -105,13 +106,13 @@ static void write_down(const struct trust *t)
         if (is_retired(t, &known->at[i]))
             rc = known_hosts_remove(known->at[i].at.file, name, &known->at[i].key, &err);
     if (rc != RC_OK)
-        user_tell(&t->user, true, "The known host keys of %s were not updated: %s.", name,
-                  err.text);
+        user_notify(&t->user, true, "The known host keys of %s were not updated: %s.", name,
+                    err.text);
 }
 
 static void on_proofs(void *arg, enum rc rc, struct slice body)
 {
-    const struct trust *t = arg;
+    const struct hostkey_verifier *t = arg;
     struct rd proofs = {.in = body};
     struct ssh_key key;
     for (struct rd r = {.in = buf_slice(&t->fresh)}; rc == RC_OK && next_fresh(&r, &key);) {
@@ -124,19 +125,19 @@ static void on_proofs(void *arg, enum rc rc, struct slice body)
     if (rc == RC_OK)
         write_down(t);
     else if (rc != RC_CLOSED) /* old servers prove by SHA-1, which is worth no warning */
-        user_tell(&t->user, rc != RC_UNSUPPORTED,
-                  "The known host keys of %s were not updated: the server did not prove that it "
-                  "owns the new keys.",
-                  t->names[TRUST_EXACT]);
+        user_notify(&t->user, rc != RC_UNSUPPORTED,
+                    "The known host keys of %s were not updated: the server did not prove that it "
+                    "owns the new keys.",
+                    t->names[HOSTKEY_EXACT]);
 }
 
-void trust_update(struct trust *t, struct ssh_session *s, struct slice keys)
+void hostkey_update(struct hostkey_verifier *t, struct ssh_session *s, struct slice keys)
 {
     struct rd r = {.in = keys};
     if (!t->may_update || t->opt.host->update_host_keys == SSHCONF_NO || !is_ours_to_keep(t))
         return;
     t->may_update = false; /* once in a session */
-    for (unsigned i = 0; r.in.n > 0 && i < TRUST_HOST_KEYS_MAX; i++) {
+    for (unsigned i = 0; r.in.n > 0 && i < HOSTKEY_ANNOUNCED_MAX; i++) {
         struct slice blob = ssh_rd_string(&r);
         if (is_worth_learning(t, blob))
             ssh_wr_string(&t->fresh, blob);

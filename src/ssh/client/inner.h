@@ -19,16 +19,16 @@ struct uplink {
     struct tunnel *tunnel;
     const struct sshconf_host *host;
     struct link *link;
-    struct timer again;
+    struct timer retry;
     struct backoff backoff;
     uint32_t failures; /* since the last login */
     uint64_t logins;
     uint64_t since_ns; /* it is up, or away */
     char *failure;     /* the last */
     bool is_up;
-    bool has_begun;          /* this session's forwards were answered, and its command started */
-    size_t asked;            /* remote forwards without an answer */
-    char said[SSH_TEXT_MAX]; /* by the host meanwhile: it may explain the next answer */
+    bool has_begun;            /* this session's forwards were answered, and its command started */
+    size_t asked;              /* remote forwards without an answer */
+    char notice[SSH_TEXT_MAX]; /* by the host meanwhile: it may explain the next answer */
     bool said_shows;
     uint64_t probed_ns;     /* 0: no probe is under way */
     uint64_t asked_at_byte; /* the session's bytes_in when somebody asked */
@@ -38,17 +38,17 @@ struct uplink {
 struct forward {
     struct list item;
     const struct sshconf_forward *is;
-    struct uplink *uplink;   /* of a local one: the first that has it */
-    struct ssh_place listen; /* with the port that the server has chosen */
-    struct ssh_place target; /* by the name that worked last */
+    struct uplink *uplink; /* of a local one: the first that has it */
+    struct address listen; /* with the port that the server has chosen */
+    struct address target; /* by the name that worked last */
     struct io_listener *listeners[FORWARD_LISTENERS];
     size_t n_listeners;
-    struct timer again;
+    struct timer retry;
     struct backoff backoff;
     bool listens;
     bool has_listened;
     char failure[SSH_TEXT_MAX]; /* the last: of listening, or of a connection */
-    struct list passages;
+    struct list conns;
     uint64_t connections;
     uint64_t bytes[2]; /* of passages that are over: to the target, and back */
 };
@@ -62,7 +62,7 @@ struct tunnel {
     struct list forwards;
     struct list waiting; /* passages */
     size_t n_waiting;
-    size_t n_passages;
+    size_t n_conns;
     size_t n_programs;
     struct io_listener *control;
     struct timer soon;
@@ -88,7 +88,7 @@ static inline void tunnel_end(struct tunnel *t, int status)
 }
 
 PRINTF(3, 4)
-static inline void tunnel_say(const struct tunnel *t, enum sshconf_log level, const char *fmt, ...)
+static inline void tunnel_log(const struct tunnel *t, enum sshconf_log level, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
@@ -99,11 +99,11 @@ static inline void tunnel_say(const struct tunnel *t, enum sshconf_log level, co
 
 /* Start the retry timer with a random delay between half and all of the next backoff delay, so that
  * clients that lose a host at the same time do not reconnect at the same time. */
-static inline void tunnel_back_off(struct tunnel *t, struct timer *again, struct backoff *b,
+static inline void tunnel_back_off(struct tunnel *t, struct timer *retry, struct backoff *b,
                                    uint32_t max_ms)
 {
-    uint64_t ms = backoff_next(b, TUNNEL_PAUSE_MS_MIN, max_ms);
-    env_after(t->env, again, rng_between(t->env->rng, ms / 2, ms) * NS_PER_MS);
+    uint64_t ms = backoff_next(b, TUNNEL_BACKOFF_MS_MIN, max_ms);
+    env_after(t->env, retry, rng_between(t->env->rng, ms / 2, ms) * NS_PER_MS);
 }
 
 static inline struct ssh_session *uplink_session(const struct uplink *u) /* NULL: it is away */
@@ -117,7 +117,7 @@ MUST_USE enum rc status_listen(struct tunnel *t, struct err *err);
 
 /* ---- report.c ---- */
 
-bool report_is_well(const struct tunnel *t);
+bool report_is_healthy(const struct tunnel *t);
 void report_as_text(const struct tunnel *t, struct buf *out);
 void report_as_json(const struct tunnel *t, struct buf *out);
 
@@ -128,19 +128,20 @@ void program_start(struct uplink *u);
 /* ---- forwarding.c: where forwards listen ---- */
 
 void forwards_open(struct uplink *u);
-void forwards_close(struct tunnel *t); /* they are still to be freed */
-void forwards_ask(struct uplink *u);   /* after each login */
-void forwards_lose(struct uplink *u);
+void forwards_close(struct tunnel *t);   /* they are still to be freed */
+void forwards_request(struct uplink *u); /* after each login */
+void forwards_disconnected(struct uplink *u);
 /* A session's `said` and `channel`; arg is the uplink. */
-void forwards_hear(void *arg, const char *line, bool show);
-void forwards_take(void *arg, struct ssh_channel *c, const struct ssh_open *open);
+void forwards_on_notice(void *arg, const char *line, bool show);
+void forwards_on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open);
 
 /* ---- passage.c: one connection through a forward ---- */
 
-struct layer *passage_from_socket(void *forward, struct io_conn *c, struct slice peer);
-void passage_from_channel(struct forward *f, struct ssh_channel *c, const struct ssh_open *open);
-void passages_resume(struct tunnel *t); /* a host may have come, or the tunnel be over */
+struct layer *forward_conn_from_socket(void *forward, struct io_conn *c, struct slice peer);
+void forward_conn_from_channel(struct forward *f, struct ssh_channel *c,
+                               const struct ssh_open *open);
+void forward_conns_resume(struct tunnel *t); /* a host may have come, or the tunnel be over */
 /* How many a forward has now; and the bytes of all that it has had. */
-size_t passages_count(const struct forward *f, uint64_t bytes[2]);
+size_t forward_conns_count(const struct forward *f, uint64_t bytes[2]);
 
 #endif

@@ -85,11 +85,11 @@ static enum rc read_private(const struct keyring_offer *o, const char *path, str
     if (rc != RC_OK || st.st_uid != getuid() || !(st.st_mode & 077) || text->n == 0 ||
         !memmem(text->p, text->n, "PRIVATE KEY", strlen("PRIVATE KEY")))
         return rc;
-    user_tell(&o->user, true,
-              USER_ALARM("         WARNING: UNPROTECTED PRIVATE KEY FILE!          "));
-    user_tell(&o->user, true,
-              "Permissions 0%03o for '%s' are too open.\nThis private key will be ignored.",
-              st.st_mode & 0777, path);
+    user_notify(&o->user, true,
+                USER_ALARM("         WARNING: UNPROTECTED PRIVATE KEY FILE!          "));
+    user_notify(&o->user, true,
+                "Permissions 0%03o for '%s' are too open.\nThis private key will be ignored.",
+                st.st_mode & 0777, path);
     return err_set(err, RC_INVALID,
                    "bad permissions: other users can access the key file; run `chmod 600 %s`",
                    path);
@@ -125,7 +125,7 @@ static void give_to_agent(const struct keyring_offer *o, const char *path,
     if (adding == SSHCONF_ADD_NO || (adding == SSHCONF_ADD_ASK && !user_agrees(&o->user, question)))
         return;
     if (agent_add(o->agent, key, path, constraints, &err) != RC_OK)
-        user_tell(&o->user, true, "Could not add identity \"%s\": %s", path, err.text);
+        user_notify(&o->user, true, "Could not add identity \"%s\": %s", path, err.text);
 }
 
 /* The key stays the keyring's. NULL: err says why. */
@@ -196,7 +196,7 @@ static void identify(struct keyring_offer *o, struct identity *id, struct slice 
         err_set(&id->flaw, RC_INVALID, "the key type is not in PubkeyAcceptedAlgorithms");
 }
 
-static const char *keep(struct keyring_offer *o, const char *text)
+static const char *offer_strdup(struct keyring_offer *o, const char *text)
 {
     return (const char *)arena_copy(&o->arena, slice_of(text, strlen(text) + 1)).p;
 }
@@ -209,7 +209,7 @@ static struct identity *add(struct keyring_offer *o, const char *name, struct sl
         if (blob.n > 0 && slice_eq((*at)->blob, blob) && (*at)->flaw.rc == RC_OK)
             return *at;
     *at = arena_zalloc(&o->arena, sizeof(**at));
-    (*at)->name = keep(o, name);
+    (*at)->name = offer_strdup(o, name);
     if (blob.n > 0)
         identify(o, *at, blob);
     return *at;
@@ -262,13 +262,13 @@ static void add_file(struct keyring_offer *o, const char *path)
         return;
     struct identity *id = add(o, path, buf_slice(&blob));
     if (usable && !id->path)
-        id->path = keep(o, path);
+        id->path = offer_strdup(o, path);
     if (!id->path && in_agent(o, &id->key).n == 0) {
         id->flaw = err;
-        user_tell(&o->user, !o->host->default_identities,
-                  err.rc == RC_NOT_FOUND ? "Warning: Identity file %s not accessible: %s."
-                                         : "Load key \"%s\": %s",
-                  path, err.text);
+        user_notify(&o->user, !o->host->default_identities,
+                    err.rc == RC_NOT_FOUND ? "Warning: Identity file %s not accessible: %s."
+                                           : "Load key \"%s\": %s",
+                    path, err.text);
     }
     if (o->host->certificate_files.n == 0 && access(cert, F_OK) == 0)
         add_certificate(o, cert, id->path);
@@ -280,7 +280,7 @@ static void add_named(struct keyring_offer *o, const char *path)
     const char *suffix = strrchr(path, '-');
     if (suffix && strcmp(suffix, "-cert.pub") == 0) {
         AUTO(mem_free_at) char *key = mem_printf("%.*s", (int)(suffix - path), path);
-        add_certificate(o, path, access(key, F_OK) == 0 ? keep(o, key) : NULL);
+        add_certificate(o, path, access(key, F_OK) == 0 ? offer_strdup(o, key) : NULL);
     } else {
         add_file(o, path);
     }
@@ -340,12 +340,12 @@ struct keyring_offer *keyring_offer_new(struct keyring *k, const struct keyring_
     const struct sshconf_host *host = opt->host;
     struct keyring_offer *o = mem_alloc(sizeof(*o));
     *o = (struct keyring_offer){
-        .ring = k, .host = host, .user = {opt->said, opt->arg, host->batch_mode}, .agent = -1};
+        .ring = k, .host = host, .user = {opt->notice, opt->arg, host->batch_mode}, .agent = -1};
     if (denial_forbids_keys(host))
         return o;
     if (host->agent && ask_agent(o, opt->binding) != RC_OK)
-        user_tell(&o->user, false, "Cannot use the SSH agent at %s: %s", host->agent,
-                  o->agent_flaw.text);
+        user_notify(&o->user, false, "Cannot use the SSH agent at %s: %s", host->agent,
+                    o->agent_flaw.text);
     /* Keys that were named come first: rights depend on the key, and a full agent would use up
      * the server's tries. */
     if (host->default_identities)
@@ -408,7 +408,7 @@ struct slice keyring_offer_key(struct keyring_offer *o, size_t number)
         return (struct slice){0};
     AUTO(mem_free_at) char *described = describe(id);
     if (!id->offered)
-        user_tell(&o->user, false, "Offering public key: %s", described);
+        user_notify(&o->user, false, "Offering public key: %s", described);
     id->offered = true;
     return id->blob;
 }
@@ -422,7 +422,7 @@ bool keyring_offer_sign(struct keyring_offer *o, size_t number, const char *algo
     if (!id)
         return false;
     AUTO(mem_free_at) char *described = describe(id);
-    user_tell(&o->user, false, "Server accepts key: %s", described);
+    user_notify(&o->user, false, "Server accepts key: %s", described);
     struct slice held = in_agent(o, &id->key);
     if (held.n > 0) /* its refusal may be the user's: the file does not overrule that */
         return agent_sign(o->agent, held, algorithm, data, out, &id->flaw) == RC_OK;
@@ -450,7 +450,7 @@ static bool explain_offered(const struct keyring_offer *o, const struct identity
     io_clock_init(&clock);
     buf_printf(out, "  %s: %s", accepted ? "accepted" : "refused", described);
     if (!accepted && ssh_cert_read(id->blob, &cert, NULL) == RC_OK &&
-        ssh_cert_judge(&cert, SSH_CERT_USER, o->host->user, clock.wall_ns(&clock) / 1000000000u,
+        ssh_cert_check(&cert, SSH_CERT_USER, o->host->user, clock.wall_ns(&clock) / 1000000000u,
                        &err) != RC_OK)
         buf_printf(out, " (%s)", err.text);
     buf_append_u8(out, '\n');

@@ -21,7 +21,7 @@ void keyring_free(struct keyring *k); /* after its offers */
 struct keyring_options {
     const struct sshconf_host *host; /* outlives the offer */
     /* A line for the user; show false: only for -v. May be NULL. */
-    void (*said)(void *arg, const char *line, bool show);
+    void (*notice)(void *arg, const char *line, bool show);
     void *arg;
     const struct ssh_binding *binding; /* borrowed for the call; NULL: there is no session yet */
 };

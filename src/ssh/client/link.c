@@ -22,16 +22,16 @@
 struct link {
     struct link_options opt; /* ops NULL: the link that went through this one is over */
     struct env *env;
-    struct ssh_place place;
+    struct address addr;
     struct proxy_connect_url proxy;
-    char from[SSH_PLACE_NAME_MAX]; /* the address of BindInterface */
-    char peer[SSH_PLACE_TEXT_MAX]; /* the server's address and port; "": behind a proxy */
+    char from[ADDRESS_NAME_MAX]; /* the address of BindInterface */
+    char peer[ADDRESS_TEXT_MAX]; /* the server's address and port; "": behind a proxy */
     struct io_dial *dial;
     struct link *jump;
     struct direct *opening;
     struct io_conn *conn; /* NULL on a channel */
     struct ssh_session *session;
-    struct trust *trust;
+    struct hostkey_verifier *hostkey_verifier;
     struct keyring_offer *offer; /* from the host key's verdict until it is ready */
     struct timer timer;          /* the end of a step's time; with a reason, of the link */
     uint64_t step_ns;            /* when the step began */
@@ -46,17 +46,17 @@ static uint32_t ms_of(uint32_t s)
     return s < UINT32_MAX / 1000 ? s * 1000 : UINT32_MAX;
 }
 
-static void on_said(void *arg, const char *line, bool show)
+static void on_notice(void *arg, const char *line, bool show)
 {
     const struct link *l = arg;
-    if (l->opt.ops && l->opt.ops->said)
-        l->opt.ops->said(l->opt.arg, line, show);
+    if (l->opt.ops && l->opt.ops->notice)
+        l->opt.ops->notice(l->opt.arg, line, show);
 }
 
 /* This and the next functions take over the text that they are given. */
 static void debug(struct link *l, char *line)
 {
-    on_said(l, line, false);
+    on_notice(l, line, false);
     free(line);
 }
 
@@ -82,7 +82,7 @@ static void finish(struct link *l, enum rc rc, char *why)
         give_up(l->jump, RC_CANCELED,
                 mem_strdup("the connection to the jump host is not needed any more"));
     }
-    trust_free(l->trust);
+    hostkey_free(l->hostkey_verifier);
     keyring_offer_free(l->offer);
     if (l->opt.ops)
         l->opt.ops->closed(l->opt.arg, l->rc, l->why);
@@ -93,11 +93,11 @@ static void finish(struct link *l, enum rc rc, char *why)
 
 static char *unreachable(const struct link *l, const char *why)
 {
-    char proxy[SSH_PLACE_TEXT_MAX];
+    char proxy[ADDRESS_TEXT_MAX];
     if (l->opt.host->proxy_url)
-        return mem_printf("ssh: connect to host %s port %u: proxy %s: %s", l->place.name,
-                          l->place.port, ssh_place_text(&l->proxy.place, proxy), why);
-    return mem_printf("ssh: connect to host %s port %u: %s", l->place.name, l->place.port, why);
+        return mem_printf("ssh: connect to host %s port %u: proxy %s: %s", l->addr.name,
+                          l->addr.port, address_format(&l->proxy.addr, proxy), why);
+    return mem_printf("ssh: connect to host %s port %u: %s", l->addr.name, l->addr.port, why);
 }
 
 static char *too_late(const struct link *l)
@@ -106,8 +106,8 @@ static char *too_late(const struct link *l)
         return unreachable(l, "Connection timed out");
     bool greeted = *ssh_session_facts(l->session)->version;
     return mem_printf("%sConnection to %s port %u timed out",
-                      greeted ? "" : "Connection timed out during banner exchange\n", l->place.name,
-                      l->place.port);
+                      greeted ? "" : "Connection timed out during banner exchange\n", l->addr.name,
+                      l->addr.port);
 }
 
 static struct transit on_transit(void *arg)
@@ -125,13 +125,13 @@ static uint32_t step_limit_s(struct link *l)
         return on_transit(l).failing ? LINK_STEP_S : LINK_ANSWER_S;
     if (host->connect_timeout_s > 0)
         return host->connect_timeout_s;
-    if (l->opening && ssh_place_needs_lookup(&l->place))
+    if (l->opening && address_needs_lookup(&l->addr))
         return LINK_ANSWER_S;
     return l->session && host->proxy_command && !host->jump && !l->greeted ? LINK_SIGN_ON_S
                                                                            : LINK_STEP_S;
 }
 
-static void look_at_step(struct link *l)
+static void check_step_timeout(struct link *l)
 {
     uint64_t now_ns = env_now_ns(l->env);
     const struct ssh_facts *facts = l->session ? ssh_session_facts(l->session) : NULL;
@@ -153,8 +153,8 @@ static void on_timer(struct timer *t)
     struct link *l = CONTAINER_OF(t, struct link, timer);
     if (!l->why) {
         if (l->offer)
-            ssh_session_nudge(l->session);
-        look_at_step(l);
+            ssh_session_send_ignore(l->session);
+        check_step_timeout(l);
     } else if (l->session) {
         link_close(l);
     } else if (l->conn) {
@@ -174,7 +174,7 @@ static void begin_step(struct link *l)
 {
     l->step_ns = env_now_ns(l->env);
     if (!l->why)
-        look_at_step(l);
+        check_step_timeout(l);
 }
 
 /* ---- The session ---- */
@@ -199,7 +199,7 @@ static void on_verdict(void *arg, const char *refusal)
         return;
     const struct ssh_binding binding = ssh_client_binding(l->session);
     l->offer = keyring_offer_new(l->opt.keyring,
-                                 &(struct keyring_options){l->opt.host, on_said, l, &binding});
+                                 &(struct keyring_options){l->opt.host, on_notice, l, &binding});
     begin_step(l);
     ssh_client_trust(l->session);
 }
@@ -214,7 +214,7 @@ static void on_host_key(void *arg, struct slice blob)
     if (l->why)
         return;
     timer_stop(l->env->timers, &l->timer); /* name servers and commands have their own limits */
-    trust_check(l->trust, blob);
+    hostkey_check(l->hostkey_verifier, blob);
 }
 
 static struct slice on_key(void *arg, size_t number)
@@ -248,7 +248,7 @@ static void on_ready(void *arg)
     ssh_session_rekey_after(l->session, host->rekey_bytes, host->rekey_s);
     debug(l, mem_printf("kex: client->server cipher: %s", ssh_session_facts(l->session)->cipher));
     debug(l, mem_printf("Authenticated to %s ([%s]:%u) using \"publickey\".", host->alias,
-                        l->place.name, l->place.port));
+                        l->addr.name, l->addr.port));
     l->opt.ops->ready(l->opt.arg);
 }
 
@@ -265,7 +265,7 @@ static void on_request(void *arg, const struct ssh_request *request)
 {
     struct link *l = arg;
     if (!l->why && request->kind == SSH_REQUEST_HOST_KEYS)
-        trust_update(l->trust, l->session, request->keys);
+        hostkey_update(l->hostkey_verifier, l->session, request->keys);
     ssh_request_answer(l->session, false, (struct slice){0});
 }
 
@@ -283,8 +283,8 @@ static char *with_keys(const struct link *l, enum rc rc, char *why)
 /* Why a session has ended, as ssh says it. */
 static char *in_words(const struct link *l, enum rc rc, const char *why)
 {
-    const char *name = l->place.name;
-    unsigned port = l->place.port;
+    const char *name = l->addr.name;
+    unsigned port = l->addr.port;
     const char *detail = strstr(why, ": ");
     bool greeted = *ssh_session_facts(l->session)->version;
     if (rc == RC_PERMISSION)
@@ -329,25 +329,25 @@ static void on_closed(void *arg, enum rc rc, const char *why)
 static struct layer *log_in(void *arg)
 {
     static const struct ssh_session_ops ops = {on_ready,   on_closed, on_channel,
-                                               on_request, on_said,   on_transit};
+                                               on_request, on_notice, on_transit};
     static const struct ssh_client_ops client = {on_host_key, on_key, on_sign};
     struct link *l = arg;
     const struct sshconf_host *host = l->opt.host;
     struct ssh_session_options opt = {.env = l->env, .ops = &ops, .arg = l};
     debug(l, mem_strdup("Connection established."));
-    l->trust = trust_new(&(struct trust_options){.loop = l->opt.loop,
-                                                 .host = host,
-                                                 .peer = *l->peer ? l->peer : NULL,
-                                                 .ordered = on_ordered,
-                                                 .verdict = on_verdict,
-                                                 .said = on_said,
-                                                 .arg = l});
+    l->hostkey_verifier = hostkey_new(&(struct hostkey_options){.loop = l->opt.loop,
+                                                                .host = host,
+                                                                .peer = *l->peer ? l->peer : NULL,
+                                                                .ordered = on_ordered,
+                                                                .verdict = on_verdict,
+                                                                .notice = on_notice,
+                                                                .arg = l});
     l->session = ssh_client_new_waiting(&opt, &client, host->user);
     ssh_client_sign_with(l->session, host->user_algorithms,
                          host->pubkey_authentication != SSHCONF_PUBKEY_UNBOUND);
     if (!l->why)
         timer_stop(l->env->timers, &l->timer); /* KnownHostsCommand has its own limit */
-    trust_order(l->trust);
+    hostkey_order(l->hostkey_verifier);
     return ssh_session_layer(l->session);
 }
 
@@ -367,7 +367,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
     l->conn = c;
     if (!l->opt.host->proxy_url)
         return log_in(l);
-    return proxy_connect_new(&l->proxy, &l->place,
+    return proxy_connect_new(&l->proxy, &l->addr,
                              (struct proxy_connect_callbacks){l, log_in, on_no_way_out});
 }
 
@@ -375,12 +375,12 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
 {
     struct link *l = arg;
     if (rc == RC_NOT_FOUND && !l->opt.host->proxy_url)
-        finish(l, rc, mem_printf("ssh: Could not resolve hostname %s: %s", l->place.name, why));
+        finish(l, rc, mem_printf("ssh: Could not resolve hostname %s: %s", l->addr.name, why));
     else
         on_no_way_out(l, RC_CLOSED, why);
 }
 
-static void dial(struct link *l, const struct ssh_place *to)
+static void dial(struct link *l, const struct address *to)
 {
     static const int families[] = {
         [SSHCONF_FAMILY_INET] = AF_INET, [SSHCONF_FAMILY_INET6] = AF_INET6};
@@ -413,7 +413,7 @@ static void dial(struct link *l, const struct ssh_place *to)
 
 /* ---- By another host ---- */
 
-static struct layer *on_jumped(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
+static struct layer *on_jumped(void *arg, struct ssh_channel *c, const struct address *accepted,
                                const char *note)
 {
     struct link *l = arg;
@@ -430,7 +430,7 @@ static void on_jump_refused(void *arg, enum ssh_refusal refusal, const char *tex
     finish(l, refusal == SSH_REFUSAL_PROHIBITED ? RC_PERMISSION : RC_CLOSED,
            mem_printf(
                "channel 0: open failed: %s: %s\nstdio forwarding failed\nAt the jump host %s: %s",
-               ssh_refusal_text(refusal), text, l->jump->place.name, why));
+               ssh_refusal_text(refusal), text, l->jump->addr.name, why));
 }
 
 static void on_jump_ready(void *arg)
@@ -439,7 +439,7 @@ static void on_jump_ready(void *arg)
     l->opening = direct_open(
         l->jump->session,
         &(struct direct_options){
-            .place = l->place, .arg = l, .opened = on_jumped, .refused = on_jump_refused});
+            .addr = l->addr, .arg = l, .opened = on_jumped, .refused = on_jump_refused});
     begin_step(l);
 }
 
@@ -453,7 +453,7 @@ static void on_jump_closed(void *arg, enum rc rc, const char *why)
 
 static void jump(struct link *l)
 {
-    static const struct ssh_session_ops ops = {on_jump_ready, on_jump_closed, .said = on_said};
+    static const struct ssh_session_ops ops = {on_jump_ready, on_jump_closed, .notice = on_notice};
     l->jump =
         link_open(&(struct link_options){l->opt.loop, l->opt.host->jump, l->opt.keyring, &ops, l});
 }
@@ -484,16 +484,16 @@ struct link *link_open(const struct link_options *opt)
     struct err err = {0};
     *l = (struct link){.opt = *opt, .env = io_loop_env(opt->loop), .timer.fire = on_timer};
     debug(l, mem_printf("Connecting to %s port %u.", host->hostname, host->port));
-    if (!ssh_place_set(slice_str(host->hostname), host->port, false, &l->place))
+    if (!address_set(slice_str(host->hostname), host->port, false, &l->addr))
         give_up(l, RC_INVALID, mem_strdup("hostname contains invalid characters"));
     else if (host->jump)
         jump(l);
     else if (host->proxy_command)
         run_command(l);
     else if (!host->proxy_url)
-        dial(l, &l->place);
+        dial(l, &l->addr);
     else if (proxy_connect_parse(host->proxy_url, &l->proxy, &err) == RC_OK)
-        dial(l, &l->proxy.place);
+        dial(l, &l->proxy.addr);
     else
         give_up(l, RC_INVALID, mem_printf("Bad ProxyURL: %s", err.text));
     return l;
@@ -506,7 +506,7 @@ struct ssh_session *link_session(const struct link *l)
 
 void link_close(struct link *l)
 {
-    give_up(l, RC_CANCELED, mem_printf("Connection to %s closed.", l->place.name));
+    give_up(l, RC_CANCELED, mem_printf("Connection to %s closed.", l->addr.name));
     if (l->session)
         ssh_session_end(l->session, SSH_REASON_APPLICATION, "disconnected by user");
 }

@@ -71,23 +71,23 @@ static void below_finish(struct layer_below *b)
 
 /* ---- Towards the splice ---- */
 
-static struct far_program *of(struct layer *l)
+static struct far_program *program_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct far_program, layer);
 }
 
 static enum rc program_feed(struct layer *l, struct slice in)
 {
-    if (of(l)->above)
-        return of(l)->above->ops->feed(of(l)->above, in);
-    print(of(l), STDOUT_FILENO, in);
+    if (program_of(l)->above)
+        return program_of(l)->above->ops->feed(program_of(l)->above, in);
+    print(program_of(l), STDOUT_FILENO, in);
     return RC_OK;
 }
 
 static enum rc program_emit(struct layer *l, struct buf *out, size_t max)
 {
-    if (of(l)->above)
-        return of(l)->above->ops->emit(of(l)->above, out, max);
+    if (program_of(l)->above)
+        return program_of(l)->above->ops->emit(program_of(l)->above, out, max);
     l->below->end(l->below);
     return RC_OK;
 }
@@ -100,17 +100,17 @@ static bool program_pending(const struct layer *l)
 
 static void program_ended(struct layer *l)
 {
-    of(l)->has_ended = true;
-    if (of(l)->above)
-        of(l)->above->ops->ended(of(l)->above);
+    program_of(l)->has_ended = true;
+    if (program_of(l)->above)
+        program_of(l)->above->ops->ended(program_of(l)->above);
     /* ssh -W ends here. A program's input is seen to its end, but a person's is not waited for. */
-    if (of(l)->uplink->tunnel->opt.stdio && isatty(STDIN_FILENO))
+    if (program_of(l)->uplink->tunnel->opt.stdio && isatty(STDIN_FILENO))
         l->below->finish(l->below);
 }
 
 static void program_close(struct layer *l, enum rc why)
 {
-    struct far_program *p = of(l);
+    struct far_program *p = program_of(l);
     if (p->uplink->tunnel->opt.stdio && why != RC_CLOSED)
         p->status = 0;
     if (p->above)
@@ -124,7 +124,7 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
     struct far_program *p = arg;
     (void)s;
     if (why != RC_OK && why != RC_END && why != RC_CLOSED) {
-        tunnel_say(p->uplink->tunnel, SSHCONF_LOG_ERROR, "cannot write to standard output: %s",
+        tunnel_log(p->uplink->tunnel, SSHCONF_LOG_ERROR, "cannot write to standard output: %s",
                    rc_text(why));
         p->status = TUNNEL_FAILED;
     }
@@ -164,7 +164,7 @@ static void on_answered(void *arg, bool yes)
     const struct uplink *u = ((struct far_program *)arg)->uplink;
     if (yes)
         return;
-    tunnel_say(u->tunnel, SSHCONF_LOG_ERROR,
+    tunnel_log(u->tunnel, SSHCONF_LOG_ERROR,
                "%s request failed on channel 0\n"
                "If you only need port forwarding, add -N.",
                kind_of(u->host));
@@ -184,7 +184,7 @@ static struct layer *on_session(void *arg, struct ssh_channel *c)
     const struct sshconf_host *host = p->uplink->host;
     if (host->remote_command)
         ssh_wr_string(&body, slice_str(host->remote_command));
-    ssh_channel_attend(c, &ops, p);
+    ssh_channel_set_program(c, &ops, p);
     ssh_channel_request(c, kind_of(host), buf_slice(&body), true);
     if (!p->uplink->tunnel->opt.reconnect)
         splice_to_stdio(p);
@@ -196,7 +196,7 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, co
     struct far_program *p = arg;
     const struct tunnel *t = p->uplink->tunnel;
     if (refusal != SSH_REFUSAL_LOST)
-        tunnel_say(t, SSHCONF_LOG_ERROR, "channel 0: open failed: %s: %s\n%s%s",
+        tunnel_log(t, SSHCONF_LOG_ERROR, "channel 0: open failed: %s: %s\n%s%s",
                    ssh_refusal_text(refusal), text, t->opt.stdio ? "stdio forwarding failed\n" : "",
                    why);
     program_free(p, refusal != SSH_REFUSAL_LOST);
@@ -209,14 +209,14 @@ static void on_no_session(void *arg, enum ssh_refusal refusal, const char *text)
 
 /* ---- A place ---- */
 
-static struct layer *on_place(void *arg, struct ssh_channel *c, const struct ssh_place *accepted,
-                              const char *note)
+static struct layer *on_stdio_channel(void *arg, struct ssh_channel *c,
+                                      const struct address *accepted, const char *note)
 {
     struct far_program *p = arg;
     (void)c;
     (void)accepted;
     if (note)
-        tunnel_say(p->uplink->tunnel, SSHCONF_LOG_INFO, "%s", note);
+        tunnel_log(p->uplink->tunnel, SSHCONF_LOG_INFO, "%s", note);
     splice_to_stdio(p);
     return &p->layer;
 }
@@ -234,10 +234,10 @@ void program_start(struct uplink *u)
                               .status = TUNNEL_FAILED};
     t->n_programs++;
     if (t->opt.stdio)
-        direct_open(uplink_session(u), &(struct direct_options){.place = *t->opt.stdio,
+        direct_open(uplink_session(u), &(struct direct_options){.addr = *t->opt.stdio,
                                                                 .names = t->opt.names,
                                                                 .arg = p,
-                                                                .opened = on_place,
+                                                                .opened = on_stdio_channel,
                                                                 .refused = on_refused});
     else
         ssh_channel_open(uplink_session(u), &(struct ssh_open){SSH_CHANNEL_SESSION}, &opener, p);

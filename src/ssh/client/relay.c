@@ -85,7 +85,7 @@ static void close_end(struct splice *splice, unsigned end)
 }
 
 /* It has got nowhere. */
-static void strand(struct stream *s, const char *why)
+static void fail_stream(struct stream *s, const char *why)
 {
     struct relay *r = s->relay;
     struct splice *splice = s->splice;
@@ -118,13 +118,12 @@ static void on_unreachable(void *arg, enum rc rc, const char *why)
 {
     struct stream *s = arg;
     struct err err = {0};
-    char place[SSH_PLACE_TEXT_MAX];
-    err_set(&err, rc, "cannot connect to %s: %s", ssh_place_text(s->relay->opt.connect, place),
-            why);
-    strand(s, err.text);
+    char addr[ADDRESS_TEXT_MAX];
+    err_set(&err, rc, "cannot connect to %s: %s", address_format(s->relay->opt.connect, addr), why);
+    fail_stream(s, err.text);
 }
 
-static void dial(struct stream *s, const struct ssh_place *to)
+static void dial(struct stream *s, const struct address *to)
 {
     char port[8];
     snprintf(port, sizeof(port), "%u", to->port);
@@ -149,7 +148,7 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c)
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
 {
     (void)refusal;
-    strand(arg, text);
+    fail_stream(arg, text);
 }
 
 static struct layer *on_program(void *arg, struct io_conn *c)
@@ -174,7 +173,7 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
     else if (r->session)
         ssh_channel_open(r->session, &open, &opener, s);
     else if (io_child_start(r->loop, r->opt.command, on_program, s, &err) != RC_OK)
-        strand(s, err.text);
+        fail_stream(s, err.text);
     return splice_end(s->splice, FROM);
 }
 
@@ -185,9 +184,9 @@ static void stop_listening(struct relay *r)
     r->listener = NULL;
 }
 
-static enum rc listen_at(struct relay *r, struct ssh_place at)
+static enum rc listen_at(struct relay *r, struct address at)
 {
-    char text[SSH_PLACE_TEXT_MAX];
+    char text[ADDRESS_TEXT_MAX];
     struct io_listener_options opt = {
         .address = {at.is_path ? IO_ADDRESS_UNIX : IO_ADDRESS_TCP, .port = at.port, .exact = true},
         .limits.connections = IO_CONNECTIONS_MAX,
@@ -203,14 +202,14 @@ static enum rc listen_at(struct relay *r, struct ssh_place at)
         return r->err.rc;
     at.port = io_listener_port(r->listener);
     if (r->opt.verbose || at.port != opt.address.port)
-        say("listening on %s", ssh_place_text(&at, text));
+        say("listening on %s", address_format(&at, text));
     return RC_OK;
 }
 
 /* ---- The other relay ---- */
 
 /* Each tells the other its part. */
-static const char *part(const struct relay *r)
+static const char *own_role(const struct relay *r)
 {
     return r->opt.listen ? "--listen" : "--connect";
 }
@@ -219,19 +218,19 @@ static void on_ready(void *arg)
 {
     struct relay *r = arg;
     r->met = true;
-    ssh_session_say(r->session, part(r));
+    ssh_session_notify(r->session, own_role(r));
     ssh_session_keep_alive(r->session, RELAY_PROBE_MS, RELAY_PROBES);
     if (r->opt.listen && listen_at(r, *r->opt.listen) != RC_OK)
         ssh_session_end(r->session, SSH_REASON_APPLICATION, r->err.text);
 }
 
-static void on_said(void *arg, const char *line, bool show)
+static void on_notice(void *arg, const char *line, bool show)
 {
     struct relay *r = arg;
     (void)show;
     if (!r->met) {
         say("output from the remote side: %s", line);
-    } else if (strcmp(line, part(r)) == 0) {
+    } else if (strcmp(line, own_role(r)) == 0) {
         err_set(&r->err, RC_INVALID,
                 "both relays were started with %s; one must listen and the other must connect",
                 line);
@@ -270,9 +269,10 @@ static void on_closed(void *arg, enum rc rc, const char *why)
         err_set(&r->err, rc, "lost the connection to the other relay: %s", why);
 }
 
-static struct layer *meet(void *arg, struct io_conn *c)
+static struct layer *start_session(void *arg, struct io_conn *c)
 {
-    static const struct ssh_session_ops ops = {on_ready, on_closed, on_channel, .said = on_said};
+    static const struct ssh_session_ops ops = {on_ready, on_closed, on_channel,
+                                               .notice = on_notice};
     struct relay *r = arg;
     (void)c;
     r->session = ssh_session_bare(&(struct ssh_session_options){io_loop_env(r->loop), &ops, r});
@@ -295,11 +295,11 @@ static enum rc start(struct relay *r)
     if (opt->listen && (opt->connect || opt->plain))
         return listen_at(r, *opt->listen);
     if (opt->command)
-        return io_child_start(r->loop, opt->command, meet, r, &r->err);
+        return io_child_start(r->loop, opt->command, start_session, r, &r->err);
     if (opt->plain)
         dial(stream_new(r, NULL), opt->connect);
     else
-        io_stdio_start(r->loop, meet(r, NULL), true);
+        io_stdio_start(r->loop, start_session(r, NULL), true);
     return RC_OK;
 }
 

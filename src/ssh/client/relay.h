@@ -14,9 +14,9 @@
 #define RELAY_PROBES     3u     /* … and given up when so many probes had no answer */
 
 struct relay_options {
-    const struct ssh_place *listen;  /* NULL: streams come from the other side */
-    const struct ssh_place *connect; /* NULL: they go to it */
-    const char *const *command;      /* the other side; NULL: standard input and output */
+    const struct address *listen;  /* NULL: streams come from the other side */
+    const struct address *connect; /* NULL: they go to it */
+    const char *const *command;    /* the other side; NULL: standard input and output */
     /* The other side is no relay: it is one stream itself, or a command to run for each. */
     bool plain;
     unsigned mode; /* of a socket's file */

@@ -12,7 +12,7 @@ static bool answers(const struct uplink *u)
 }
 
 /* On a slow link the answer to the probe waits behind the data, but other bytes arrive. */
-static bool is_heard(const struct uplink *u)
+static bool is_responding(const struct uplink *u)
 {
     const struct ssh_session *s = uplink_session(u);
     return answers(u) || (s && ssh_session_facts(s)->bytes_in != u->asked_at_byte);
@@ -20,7 +20,7 @@ static bool is_heard(const struct uplink *u)
 
 static const char *state_of_host(const struct uplink *u)
 {
-    return is_heard(u) ? "up" : uplink_session(u) ? "silent" : "away";
+    return is_responding(u) ? "up" : uplink_session(u) ? "silent" : "away";
 }
 
 static uint64_t seconds_so(const struct uplink *u)
@@ -40,16 +40,16 @@ static const char *state_of_forward(const struct forward *f)
     return !f->is->remote || (f->uplink->is_up && *f->failure) ? "refused" : "waiting";
 }
 
-static const char *target_of(const struct forward *f, char text[SSH_PLACE_TEXT_MAX])
+static const char *target_of(const struct forward *f, char text[ADDRESS_TEXT_MAX])
 {
-    return f->is->socks ? "SOCKS" : ssh_place_text(&f->target, text);
+    return f->is->socks ? "SOCKS" : address_format(&f->target, text);
 }
 
-bool report_is_well(const struct tunnel *t)
+bool report_is_healthy(const struct tunnel *t)
 {
     bool well = true;
     for (size_t i = 0; i < t->opt.n_hosts; i++)
-        well &= is_heard(&t->uplinks[i]);
+        well &= is_responding(&t->uplinks[i]);
     list_each (item, &t->forwards)
         well &= CONTAINER_OF(item, struct forward, item)->listens;
     return well;
@@ -73,7 +73,7 @@ static void host_as_text(const struct uplink *u, struct buf *out)
     uint64_t s = seconds_so(u);
     buf_printf(out, "  %s (%s@%s port %u): %s", u->host->alias, u->host->user, u->host->hostname,
                u->host->port, state_of_host(u));
-    if (is_heard(u) || !uplink_session(u))
+    if (is_responding(u) || !uplink_session(u))
         buf_printf(out, " for %" PRIu64 ":%02" PRIu64 ":%02" PRIu64, s / 3600, s / 60 % 60, s % 60);
     if (answers(u))
         buf_printf(out, ", round trip %.1f ms", (double)u->round_trip_ns / NS_PER_MS);
@@ -83,10 +83,10 @@ static void host_as_text(const struct uplink *u, struct buf *out)
 
 static void forward_as_text(const struct forward *f, struct buf *out)
 {
-    char text[SSH_PLACE_TEXT_MAX];
+    char text[ADDRESS_TEXT_MAX];
     uint64_t bytes[2];
-    size_t open = passages_count(f, bytes);
-    buf_printf(out, "  forward %s", ssh_place_text(&f->listen, text));
+    size_t open = forward_conns_count(f, bytes);
+    buf_printf(out, "  forward %s", address_format(&f->listen, text));
     if (f->is->remote)
         buf_printf(out, " on %s", f->uplink->host->alias);
     buf_printf(out,
@@ -135,10 +135,10 @@ static void host_as_json(const struct uplink *u, struct buf *out)
 
 static void forward_as_json(const struct forward *f, struct buf *out)
 {
-    char text[SSH_PLACE_TEXT_MAX];
+    char text[ADDRESS_TEXT_MAX];
     uint64_t bytes[2];
-    size_t open = passages_count(f, bytes);
-    member("listen", ssh_place_text(&f->listen, text), out);
+    size_t open = forward_conns_count(f, bytes);
+    member("listen", address_format(&f->listen, text), out);
     member("on", f->is->remote ? f->uplink->host->alias : NULL, out);
     member("target", target_of(f, text), out);
     member("state", state_of_forward(f), out);

@@ -50,7 +50,7 @@ struct talk {
     bool is_stale;
 };
 
-static struct talk *of(struct layer *l)
+static struct talk *talk_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct talk, layer);
 }
@@ -58,8 +58,8 @@ static struct talk *of(struct layer *l)
 static enum rc talk_emit(struct layer *l, struct buf *out, size_t max)
 {
     (void)max;
-    buf_append_slice(out, buf_slice(&of(l)->unsent));
-    buf_fini(&of(l)->unsent);
+    buf_append_slice(out, buf_slice(&talk_of(l)->unsent));
+    buf_fini(&talk_of(l)->unsent);
     return RC_OK;
 }
 
@@ -95,7 +95,7 @@ static bool probe(struct tunnel *t)
     return all;
 }
 
-static void on_look(struct timer *timer)
+static void on_poll(struct timer *timer)
 {
     struct talk *k = CONTAINER_OF(timer, struct talk, look);
     struct tunnel *t = k->tunnel;
@@ -103,14 +103,14 @@ static void on_look(struct timer *timer)
         env_after(t->env, timer, LOOK_NS);
         return;
     }
-    buf_append_u8(&k->unsent, report_is_well(t) ? WELL : UNWELL);
+    buf_append_u8(&k->unsent, report_is_healthy(t) ? WELL : UNWELL);
     (k->heard.p[0] == AS_JSON ? report_as_json : report_as_text)(t, &k->unsent);
     k->layer.below->finish(k->layer.below);
 }
 
 static enum rc take_question(struct layer *l, struct slice in)
 {
-    struct talk *k = of(l);
+    struct talk *k = talk_of(l);
     if (k->heard.n > 0)
         return RC_OK;
     buf_append(&k->heard, in.p, 1);
@@ -120,17 +120,17 @@ static enum rc take_question(struct layer *l, struct slice in)
         u->asked_at_byte = uplink_session(u) ? ssh_session_facts(uplink_session(u))->bytes_in : 0;
     }
     k->until_ns = env_now_ns(k->tunnel->env) + (uint64_t)TUNNEL_PROBE_MS * NS_PER_MS;
-    on_look(&k->look);
+    on_poll(&k->look);
     return RC_OK;
 }
 
 static void forget_asker(struct layer *l, enum rc why)
 {
     (void)why;
-    timer_stop(of(l)->tunnel->env->timers, &of(l)->look);
-    buf_fini(&of(l)->unsent);
-    buf_fini(&of(l)->heard);
-    free(of(l));
+    timer_stop(talk_of(l)->tunnel->env->timers, &talk_of(l)->look);
+    buf_fini(&talk_of(l)->unsent);
+    buf_fini(&talk_of(l)->heard);
+    free(talk_of(l));
 }
 
 static struct layer *on_asker(void *arg, struct io_conn *c, struct slice peer)
@@ -139,7 +139,7 @@ static struct layer *on_asker(void *arg, struct io_conn *c, struct slice peer)
     struct talk *k = mem_alloc(sizeof(*k));
     (void)c;
     (void)peer;
-    *k = (struct talk){.layer.ops = &ops, .tunnel = arg, .look.fire = on_look};
+    *k = (struct talk){.layer.ops = &ops, .tunnel = arg, .look.fire = on_poll};
     return &k->layer;
 }
 
@@ -170,15 +170,15 @@ enum rc status_listen(struct tunnel *t, struct err *err)
 
 static enum rc take_answer(struct layer *l, struct slice in)
 {
-    buf_append_slice(&of(l)->heard, in);
-    return of(l)->heard.n > TUNNEL_STATUS_MAX ? RC_LIMIT : RC_OK;
+    buf_append_slice(&talk_of(l)->heard, in);
+    return talk_of(l)->heard.n > TUNNEL_STATUS_MAX ? RC_LIMIT : RC_OK;
 }
 
 static void on_hung_up(struct layer *l, enum rc why)
 {
-    const struct buf *heard = &of(l)->heard;
+    const struct buf *heard = &talk_of(l)->heard;
     bool is_report = heard->n > 0 && (heard->p[0] == WELL || heard->p[0] == UNWELL);
-    (void)err_set(&of(l)->outcome, why == RC_END && is_report ? RC_END : RC_PROTOCOL,
+    (void)err_set(&talk_of(l)->outcome, why == RC_END && is_report ? RC_END : RC_PROTOCOL,
                   "no status report was received");
 }
 
@@ -197,7 +197,7 @@ static void on_fail(void *arg, enum rc rc, const char *why)
 }
 
 /* Its outcome is RC_END if there is a report. */
-static void ask(const char *path, bool json, struct talk *k)
+static void query_tunnel(const char *path, bool json, struct talk *k)
 {
     static const struct layer_ops ops = {take_answer, talk_emit, talk_pending, on_hung_up};
     struct io_loop *loop;
@@ -239,7 +239,7 @@ enum rc tunnel_status(const char *control, bool json, struct buf *out, bool *wel
     for (size_t at = 0; at < paths.n; at += strlen((const char *)paths.p + at) + 1) {
         const char *path = (const char *)paths.p + at;
         struct talk k;
-        ask(path, json, &k);
+        query_tunnel(path, json, &k);
         if (k.outcome.rc == RC_END && k.heard.p) {
             buf_append_str(out, reports++ == 0 ? "" : json ? "," : "\n");
             buf_append_slice(out, slice_skip(buf_slice(&k.heard), 1));

@@ -16,7 +16,7 @@ static void notify(const struct tunnel *t, const char *state)
 {
     enum rc rc = t->is_service ? io_notify(state) : RC_OK;
     if (rc != RC_OK)
-        tunnel_say(t, SSHCONF_LOG_DEBUG, "cannot send %s to $NOTIFY_SOCKET: %s", state,
+        tunnel_log(t, SSHCONF_LOG_DEBUG, "cannot send %s to $NOTIFY_SOCKET: %s", state,
                    rc_text(rc));
 }
 
@@ -27,14 +27,14 @@ static void on_login(void *arg)
     struct uplink *u = arg;
     uint64_t now_ns = env_now_ns(u->tunnel->env);
     if (u->failure)
-        tunnel_say(u->tunnel, SSHCONF_LOG_INFO, "%s to %s after %.1f s.",
+        tunnel_log(u->tunnel, SSHCONF_LOG_INFO, "%s to %s after %.1f s.",
                    u->logins ? "Reconnected" : "Connected", u->host->alias,
                    (double)(now_ns - u->since_ns) / NS_PER_S);
     u->is_up = true;
     u->logins++;
     u->failures = 0;
     u->since_ns = now_ns;
-    forwards_ask(u);
+    forwards_request(u);
     tunnel_changed(u->tunnel);
 }
 
@@ -55,14 +55,14 @@ static bool tries_again(const struct uplink *u, enum rc rc)
 static void try_later(struct uplink *u, enum rc rc)
 {
     struct tunnel *t = u->tunnel;
-    bool is_near = env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_NEAR_S * NS_PER_S;
+    bool is_near = env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_EARLY_S * NS_PER_S;
     bool is_counted = u->logins == 0 && t->opt.first_attempts > 0;
-    if ((is_refusal(rc) || is_counted) && u->backoff.last_ms < TUNNEL_PAUSE_MS_NEAR)
-        u->backoff.last_ms = TUNNEL_PAUSE_MS_NEAR;
-    tunnel_back_off(t, &u->again, &u->backoff,
-                    is_refusal(rc) ? TUNNEL_PAUSE_MS_MAX
-                    : is_near      ? TUNNEL_PAUSE_MS_NEAR
-                                   : TUNNEL_PAUSE_MS_FAR);
+    if ((is_refusal(rc) || is_counted) && u->backoff.last_ms < TUNNEL_BACKOFF_MS_EARLY)
+        u->backoff.last_ms = TUNNEL_BACKOFF_MS_EARLY;
+    tunnel_back_off(t, &u->retry, &u->backoff,
+                    is_refusal(rc) ? TUNNEL_BACKOFF_MS_MAX
+                    : is_near      ? TUNNEL_BACKOFF_MS_EARLY
+                                   : TUNNEL_BACKOFF_MS_LATE);
 }
 
 static void on_closed(void *arg, enum rc rc, const char *why)
@@ -79,23 +79,25 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     u->is_up = u->has_begun = false;
     free(u->failure);
     u->failure = mem_strdup(why);
-    forwards_lose(u);
+    forwards_disconnected(u);
     tunnel_changed(t);
     if (t->is_over || t->is_done)
         return;
-    tunnel_say(t, is_news ? SSHCONF_LOG_ERROR : SSHCONF_LOG_DEBUG, "%s", why);
+    tunnel_log(t, is_news ? SSHCONF_LOG_ERROR : SSHCONF_LOG_DEBUG, "%s", why);
     if (!tries_again(u, rc))
         return;
     if (u->failures == 1)
-        tunnel_say(t, SSHCONF_LOG_INFO, "Reconnecting to %s.", u->host->alias);
+        tunnel_log(t, SSHCONF_LOG_INFO, "Reconnecting to %s.", u->host->alias);
     try_later(u, rc);
 }
 
-static void connect_now(struct timer *again)
+static void connect_now(struct timer *retry)
 {
-    static const struct ssh_session_ops ops = {
-        .ready = on_login, .closed = on_closed, .channel = forwards_take, .said = forwards_hear};
-    struct uplink *u = CONTAINER_OF(again, struct uplink, again);
+    static const struct ssh_session_ops ops = {.ready = on_login,
+                                               .closed = on_closed,
+                                               .channel = forwards_on_channel,
+                                               .notice = forwards_on_notice};
+    struct uplink *u = CONTAINER_OF(retry, struct uplink, retry);
     const struct tunnel *t = u->tunnel;
     if (!t->is_over)
         u->link = link_open(&(struct link_options){
@@ -107,7 +109,7 @@ static void begin(struct uplink *u)
 {
     struct tunnel *t = u->tunnel;
     u->has_begun = true;
-    tunnel_say(t, SSHCONF_LOG_DEBUG, "Entering interactive session.");
+    tunnel_log(t, SSHCONF_LOG_DEBUG, "Entering interactive session.");
     if (!t->is_ready) {
         t->is_ready = true;
         notify(t, IO_NOTIFY_READY);
@@ -128,23 +130,23 @@ static void on_changed(struct timer *soon)
     for (struct uplink *u = t->uplinks; u < t->uplinks + t->opt.n_hosts; u++) {
         if (uplink_session(u) && u->asked == 0 && !u->has_begun)
             begin(u);
-        has_hope |= u->link || timer_active(&u->again);
+        has_hope |= u->link || timer_active(&u->retry);
         has_channels |= uplink_session(u) && ssh_session_facts(uplink_session(u))->channels > 0;
     }
     /* As with ssh, connections that have come while the command ran are seen to their end. */
-    bool is_through = t->n_programs == 0 && (!has_hope || (t->is_done && t->n_passages == 0));
+    bool is_through = t->n_programs == 0 && (!has_hope || (t->is_done && t->n_conns == 0));
     /* Until a host has closed a channel, too, it may hold bytes that our leaving would drop. */
     if (is_through && has_channels)
         env_after(t->env, soon, LOOK_NS);
     else if (is_through)
         t->is_over = true;
-    passages_resume(t);
+    forward_conns_resume(t);
 }
 
 static void on_signal(void *arg, int signum)
 {
     struct tunnel *t = arg;
-    tunnel_say(t, SSHCONF_LOG_DEBUG, "Killed by signal %d.", signum);
+    tunnel_log(t, SSHCONF_LOG_DEBUG, "Killed by signal %d.", signum);
     tunnel_end(
         t, t->opt.reconnect || (t->opt.hosts[0]->no_session && !t->opt.stdio) ? 0 : TUNNEL_FAILED);
 }
@@ -175,15 +177,15 @@ static void start(struct tunnel *t)
         struct uplink *u = &t->uplinks[i];
         *u = (struct uplink){.tunnel = t,
                              .host = t->opt.hosts[i],
-                             .again.fire = connect_now,
+                             .retry.fire = connect_now,
                              .since_ns = env_now_ns(t->env)};
         forwards_open(u);
-        env_after(t->env, &u->again, 0);
+        env_after(t->env, &u->retry, 0);
     }
     /* A mere command, or another's ProxyCommand, is no service that anybody would ask about. */
     t->is_service = t->opt.control || t->opt.reconnect || !list_empty(&t->forwards);
     if (t->is_service && status_listen(t, &err) != RC_OK) {
-        tunnel_say(t, SSHCONF_LOG_ERROR,
+        tunnel_log(t, SSHCONF_LOG_ERROR,
                    "%s: cannot create the control socket for `moat tunnel status` (--control): %s",
                    t->opt.control ? "Error" : "Warning", err.text);
         if (t->opt.control)
@@ -205,7 +207,7 @@ static bool has_hung_up(void *arg)
     for (size_t i = 0; i < t->opt.n_hosts; i++)
         if (t->uplinks[i].link)
             return false;
-    return t->n_passages == 0;
+    return t->n_conns == 0;
 }
 
 static void stop(struct tunnel *t)
@@ -217,7 +219,7 @@ static void stop(struct tunnel *t)
     for (size_t i = 0; i < t->opt.n_hosts; i++)
         if (t->uplinks[i].link)
             link_close(t->uplinks[i].link);
-    passages_resume(t);
+    forward_conns_resume(t);
     if (!has_hung_up(t))
         io_loop_run_until(t->loop, IO_GOODBYE_MS, has_hung_up, t);
     io_loop_free(t->loop);

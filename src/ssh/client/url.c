@@ -39,7 +39,7 @@ enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, stru
                        why.text);
     bool apart = is_given(url->hostkey);
     const char *key = apart ? url->hostkey : parts.query + (*parts.query ? PARAMETER.n : 0);
-    if (*key && trust_pin_check(key, &why) != RC_OK)
+    if (*key && hostkey_pin_check(key, &why) != RC_OK)
         return err_set(err, RC_INVALID, "%s: %s", apart ? "--ssh-hostkey" : "--ssh-url", why.text);
     *out = parts;
     *hostkey = *key ? (const char *)arena_copy(arena, slice_of(key, strlen(key) + 1)).p : NULL;
@@ -65,9 +65,9 @@ enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_qu
     if (tunnel_url_parse(url, arena, &parts, &hostkey, err) != RC_OK)
         return RC_INVALID;
     AUTO(mem_free_at)
-    char *destination = mem_printf("%s@%s", *parts.user ? parts.user : "root", parts.place.name);
+    char *destination = mem_printf("%s@%s", *parts.user ? parts.user : "root", parts.addr.name);
     AUTO(mem_free_at)
-    char *port = mem_printf("Port=%u", parts.place.port ? parts.place.port : SSH_PORT);
+    char *port = mem_printf("Port=%u", parts.addr.port ? parts.addr.port : SSH_PORT);
     struct sshconf_query query = {.destination = destination,
                                   .file = more && more->file ? more->file : "none",
                                   .files = more ? more->files : NULL};
@@ -98,7 +98,7 @@ static enum rc read_seed(const char *text, struct tunnel_seed *out, struct err *
     struct host_url parts;
     struct slice path = url_socket_path(slice_str(text), &out->tls);
     if (path.p) {
-        bool fine = path.n > 0 && ssh_place_set(path, 0, true, &out->place);
+        bool fine = path.n > 0 && address_set(path, 0, true, &out->addr);
         return fine ? RC_OK : err_set(err, RC_INVALID, "invalid path");
     }
     if (host_url_parse(text, &arena, &parts, err) != RC_OK)
@@ -108,8 +108,8 @@ static enum rc read_seed(const char *text, struct tunnel_seed *out, struct err *
         return err_set(err, RC_INVALID, "invalid scheme: %s", parts.scheme);
     if (*parts.user || *parts.query)
         return err_set(err, RC_INVALID, "the URL must not have a user name or a query");
-    out->place = parts.place;
-    out->place.port = parts.place.port ? parts.place.port : SEED_PORT;
+    out->addr = parts.addr;
+    out->addr.port = parts.addr.port ? parts.addr.port : SEED_PORT;
     return RC_OK;
 }
 
@@ -129,14 +129,14 @@ enum rc tunnel_seed_parse(const char *text, struct tunnel_seed *out, struct err 
 enum rc tunnel_seed_url(const char *text, struct arena *arena, const char **out, struct err *err)
 {
     struct tunnel_seed seed = {0};
-    char place[SSH_PLACE_TEXT_MAX];
+    char addr[ADDRESS_TEXT_MAX];
     if (tunnel_seed_parse(text, &seed, err) != RC_OK)
         return RC_INVALID;
     const char *scheme = seed.tls ? "https://" : "http://";
     AUTO(mem_free_at)
-    char *url = seed.place.is_path ? mem_strdup(text)
-                                   : mem_printf("%s%s", strstr(text, "://") ? scheme : "",
-                                                ssh_place_text(&seed.place, place));
+    char *url = seed.addr.is_path ? mem_strdup(text)
+                                  : mem_printf("%s%s", strstr(text, "://") ? scheme : "",
+                                               address_format(&seed.addr, addr));
     *out = (const char *)arena_copy(arena, slice_of(url, strlen(url) + 1)).p;
     return RC_OK;
 }

@@ -25,7 +25,7 @@ MUST_USE enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct s
                                     struct err *err);
 
 struct tunnel_seed {
-    struct ssh_place place; /* the server's address, as seen from the SSH host */
+    struct address addr; /* the server's address, as seen from the SSH host */
     bool tls;
 };
 

@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-void user_tell(const struct user *u, bool show, const char *fmt, ...)
+void user_notify(const struct user *u, bool show, const char *fmt, ...)
 {
     AUTO(mem_free_at) char *text = NULL;
     va_list args;
@@ -22,8 +22,8 @@ void user_tell(const struct user *u, bool show, const char *fmt, ...)
     int n = vasprintf(&text, fmt, args);
     va_end(args);
     must(n >= 0);
-    for (char *rest = text; u->said && rest && *rest;)
-        u->said(u->arg, strsep(&rest, "\n"), show);
+    for (char *rest = text; u->notice && rest && *rest;)
+        u->notice(u->arg, strsep(&rest, "\n"), show);
 }
 
 static const char *variable(const char *name)

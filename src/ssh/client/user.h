@@ -10,13 +10,13 @@
 #define USER_ANSWER_MAX 1024 /* bytes, terminating zero included */
 
 struct user {
-    void (*said)(void *arg, const char *line, bool show); /* may be NULL */
+    void (*notice)(void *arg, const char *line, bool show); /* may be NULL */
     void *arg;
     bool absent; /* BatchMode */
 };
 
 /* Line by line. show false: only for -v. */
-void user_tell(const struct user *u, bool show, const char *fmt, ...) PRINTF(3, 4);
+void user_notify(const struct user *u, bool show, const char *fmt, ...) PRINTF(3, 4);
 
 /* The answer has no line end. False: nobody can be asked, or the question was canceled. */
 MUST_USE bool user_ask(const struct user *u, const char *question, bool secret,

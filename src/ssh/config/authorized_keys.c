@@ -22,7 +22,7 @@ struct parser {
     unsigned variables;
 };
 
-static bool is(const char *name, const char *option)
+static bool option_is(const char *name, const char *option)
 {
     return strcasecmp(name, option) == 0;
 }
@@ -49,20 +49,21 @@ static bool set_flag(struct sshconf_key_options *o, const char *name)
 {
     bool no = strncasecmp(name, "no-", 3) == 0;
     const char *what = no ? name + 3 : name;
-    if (is(name, "restrict"))
+    if (option_is(name, "restrict"))
         o->restricted = o->no_port_forwarding = o->no_pty = true;
-    else if (is(name, "cert-authority"))
+    else if (option_is(name, "cert-authority"))
         o->cert_authority = true;
-    else if (is(what, "port-forwarding"))
+    else if (option_is(what, "port-forwarding"))
         o->no_port_forwarding = no;
-    else if (is(what, "pty"))
+    else if (option_is(what, "pty"))
         o->no_pty = no;
-    else if (is(what, "touch-required"))
+    else if (option_is(what, "touch-required"))
         o->no_touch_required = no;
-    else if (is(what, "verify-required"))
+    else if (option_is(what, "verify-required"))
         o->verify_required = !no;
     else /* a hub has none of these, whatever the line says */
-        return is(what, "agent-forwarding") || is(what, "X11-forwarding") || is(what, "user-rc");
+        return option_is(what, "agent-forwarding") || option_is(what, "X11-forwarding") ||
+               option_is(what, "user-rc");
     return true;
 }
 
@@ -95,7 +96,7 @@ static enum rc set_once(struct parser *p, const char *name, const char *value, c
 static const char *up_to_empty_entry(struct parser *p, const char *list)
 {
     const char *gap = *list == ',' ? list : strstr(list, ",,");
-    return gap ? sshconf_keep(p->arena, slice_of(list, (size_t)(gap - list))) : list;
+    return gap ? sshconf_strdup(p->arena, slice_of(list, (size_t)(gap - list))) : list;
 }
 
 static enum rc set_expiry(struct parser *p, const char *value)
@@ -162,22 +163,22 @@ static enum rc add_permit(struct parser *p, enum sshconf_permit_use use, const c
 static enum rc set_value(struct parser *p, const char *name, const char *value)
 {
     uint32_t device;
-    if (is(name, "permitopen"))
+    if (option_is(name, "permitopen"))
         return add_permit(p, SSHCONF_TO_OPEN, value);
-    if (is(name, "permitlisten"))
+    if (option_is(name, "permitlisten"))
         return add_permit(p, SSHCONF_TO_LISTEN, value);
-    if (is(name, "command"))
+    if (option_is(name, "command"))
         return set_once(p, name, value, &p->options.command);
-    if (is(name, "from"))
+    if (option_is(name, "from"))
         return set_once(p, name, value, &p->options.from);
-    if (is(name, "principals"))
+    if (option_is(name, "principals"))
         return set_once(p, name, up_to_empty_entry(p, value), &p->options.principals);
-    if (is(name, "expiry-time"))
+    if (option_is(name, "expiry-time"))
         return set_expiry(p, value);
-    if (is(name, "environment"))
+    if (option_is(name, "environment"))
         return set_variable(p, value);
-    if (is(name, "tunnel"))
-        return is(value, "any") || sshconf_count(value, TUNNEL_MAX, &device)
+    if (option_is(name, "tunnel"))
+        return option_is(value, "any") || sshconf_count(value, TUNNEL_MAX, &device)
                    ? RC_OK
                    : err_set(&p->why, RC_INVALID, "invalid tun device");
     return err_set(&p->why, RC_INVALID, "unknown key option \"%.40s\"", name);
@@ -277,7 +278,7 @@ enum rc sshconf_authorized_key(struct slice line, struct sshconf_at at, bool str
 {
     AUTO(buf_fini) struct buf blob = {0};
     struct parser p = parser_of(at, strict, arena);
-    char *rest = sshconf_keep(arena, line);
+    char *rest = sshconf_strdup(arena, line);
     char *options = begins_with_type(rest) ? NULL : take_field(&rest, BLANKS);
     if (!begins_with_type(rest) || text_hidden(slice_of(rest, strcspn(rest, BLANKS))))
         return explain_no_key(line, err);
@@ -296,7 +297,7 @@ enum rc sshconf_authorized_principal(struct slice line, struct sshconf_at at, bo
                                      struct err *err)
 {
     struct parser p = parser_of(at, strict, arena);
-    char *rest = sshconf_keep(arena, line);
+    char *rest = sshconf_strdup(arena, line);
     rest[strcspn(rest, "#")] = '\0';
     for (size_t n = strlen(rest); n > 0 && strchr(BLANKS, rest[n - 1]); n--)
         rest[n - 1] = '\0';
@@ -381,10 +382,10 @@ bool sshconf_command_echoes(const char *command, struct slice *text)
 {
     if (!command || !skip(&command, "echo ") || *command != '\'')
         return false;
-    struct slice said = slice_of(command + 1, strcspn(command + 1, "'"));
-    command += 1 + said.n;
+    struct slice notice = slice_of(command + 1, strcspn(command + 1, "'"));
+    command += 1 + notice.n;
     if (!skip(&command, "'") || (skip(&command, ";") && !skip(&command, "exit")) || *command)
         return false;
-    *text = said;
+    *text = notice;
     return true;
 }

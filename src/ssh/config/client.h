@@ -138,7 +138,7 @@ MUST_USE enum rc sshconf_host_resolve(const struct sshconf_query *query, struct 
 /* The address of the host's BindInterface for a connection to `to`: IPv4 if possible. False: the
  * interface has none now. */
 MUST_USE bool sshconf_interface_address(const struct sshconf_host *host, const char *to,
-                                        char out[SSH_PLACE_NAME_MAX]);
+                                        char out[ADDRESS_NAME_MAX]);
 
 /* Append the settings of a host from sshconf_host_resolve, as `ssh -G` prints them. */
 void sshconf_host_print(const struct sshconf_host *host, struct buf *out);

@@ -74,7 +74,7 @@ static enum rc refuse_unknown(const char *name, struct err *err)
         name);
 }
 
-static size_t find(const char *name)
+static size_t find_ignored(const char *name)
 {
     size_t i = 0;
     while (i < ARRAY_LEN(missed) && strcasecmp(name, missed[i].name) != 0)
@@ -85,7 +85,7 @@ static size_t find(const char *name)
 enum rc client_draft_ignore(struct client_draft *d, const struct sshconf_setting *s, bool applies,
                             struct err *err)
 {
-    size_t i = find(s->keyword);
+    size_t i = find_ignored(s->keyword);
     if (i == ARRAY_LEN(missed))
         return client_word_is(s->keyword, idle) ||
                        (d->ignore_unknown && client_word_is(s->keyword, d->ignore_unknown))
@@ -106,14 +106,14 @@ enum rc client_draft_ignore(struct client_draft *d, const struct sshconf_setting
 
 static bool is_on(const struct client_draft *d, const char *name)
 {
-    const char *word = d->ignored[find(name)];
+    const char *word = d->ignored[find_ignored(name)];
     return word && !client_word_is(word, "no,false,none") &&
            !(client_word_is(name, "RequestTTY") && client_word_is(word, "auto"));
 }
 
 bool client_draft_shares_nothing(const struct client_draft *d)
 {
-    return d->ignored[find("ControlPath")] && !is_on(d, "ControlPath");
+    return d->ignored[find_ignored("ControlPath")] && !is_on(d, "ControlPath");
 }
 
 /* Without a ControlPath, ssh does not share connections either. */

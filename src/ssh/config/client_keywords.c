@@ -101,7 +101,7 @@ bool client_word_is(const char *word, const char *patterns)
     return ssh_patterns_match(slice_str(patterns), slice_str(word), true) == SSH_MATCH_YES;
 }
 
-static const struct client_keyword *find(const char *name)
+static const struct client_keyword *find_keyword(const char *name)
 {
     for (size_t i = 0; i < ARRAY_LEN(old_names); i++)
         if (strcasecmp(name, old_names[i][0]) == 0)
@@ -114,7 +114,7 @@ static const struct client_keyword *find(const char *name)
 
 static bool is_set(const struct client_draft *d, const char *name)
 {
-    return d->words[find(name) - client_keywords];
+    return d->words[find_keyword(name) - client_keywords];
 }
 
 /* ---- Lists ---- */
@@ -334,8 +334,8 @@ static enum rc take_forward(struct client_draft *d, char letter, const struct ss
     return RC_OK;
 }
 
-static enum rc take(struct client_draft *d, const struct client_keyword *k,
-                    const struct sshconf_setting *s, struct err *err)
+static enum rc take_value(struct client_draft *d, const struct client_keyword *k,
+                          const struct sshconf_setting *s, struct err *err)
 {
     void *field = (char *)d + k->at;
     const char *word = k->kind == KIND_COMMAND ? s->rest : s->words[0];
@@ -397,7 +397,7 @@ static bool is_open(const struct client_draft *d, const struct client_keyword *k
 enum rc client_draft_set(struct client_draft *d, const struct sshconf_setting *s, bool applies,
                          struct err *err)
 {
-    const struct client_keyword *k = find(s->keyword);
+    const struct client_keyword *k = find_keyword(s->keyword);
     if (!k)
         return client_draft_ignore(d, s, applies, err);
     if (s->n > (k->kind < KIND_COMMAND ? 1 : k->kind >= KIND_REKEY ? 2 : SIZE_MAX))
@@ -409,8 +409,8 @@ enum rc client_draft_set(struct client_draft *d, const struct sshconf_setting *s
     if (!applies || !is_open(d, k))
         return k->kind == KIND_ALGORITHMS || (k->kind == KIND_FORWARD && strstr(s->rest, "${"))
                    ? RC_OK
-                   : take(&(struct client_draft){.arena = d->arena}, k, s, err);
-    enum rc rc = take(d, k, s, err);
+                   : take_value(&(struct client_draft){.arena = d->arena}, k, s, err);
+    enum rc rc = take_value(d, k, s, err);
     /* As in ssh, a later line may still set a time that is "none". */
     if (k->kind == KIND_SECONDS && client_word_is(s->words[0], "none"))
         d->probes_off |= k->at == AT(alive_interval_s);

@@ -65,7 +65,7 @@ struct client_destination client_destination_split(const struct client_draft *d,
 static bool is_harmless(const char *name, const char *forbidden)
 {
     size_t n = strlen(name);
-    return n > 0 && n < SSH_PLACE_NAME_MAX && name[0] != '-' && name[n - 1] != '\\' &&
+    return n > 0 && n < ADDRESS_NAME_MAX && name[0] != '-' && name[n - 1] != '\\' &&
            !strpbrk(name, "'`\";&<>|(){}\t") && !strpbrk(name, forbidden) && !strstr(name, " -") &&
            !text_hidden(slice_str(name));
 }
@@ -189,18 +189,18 @@ enum rc client_draft_canonicalize(struct client_draft *d, struct err *err)
 /* ---- Local interfaces ---- */
 
 /* False: the interface is down, or this is no IP address. */
-static bool address_of(const struct ifaddrs *i, char out[SSH_PLACE_NAME_MAX])
+static bool address_of(const struct ifaddrs *i, char out[ADDRESS_NAME_MAX])
 {
     int family = i->ifa_addr && i->ifa_flags & IFF_UP ? i->ifa_addr->sa_family : AF_UNSPEC;
     socklen_t size = family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
     return (family == AF_INET || family == AF_INET6) &&
-           getnameinfo(i->ifa_addr, size, out, SSH_PLACE_NAME_MAX, NULL, 0, NI_NUMERICHOST) == 0;
+           getnameinfo(i->ifa_addr, size, out, ADDRESS_NAME_MAX, NULL, 0, NI_NUMERICHOST) == 0;
 }
 
 bool client_is_in_network(struct slice networks)
 {
     struct ifaddrs *all = NULL;
-    char address[SSH_PLACE_NAME_MAX];
+    char address[ADDRESS_NAME_MAX];
     bool found = false;
     if (getifaddrs(&all) != 0)
         return false;
@@ -215,10 +215,10 @@ bool client_is_in_network(struct slice networks)
 }
 
 bool sshconf_interface_address(const struct sshconf_host *host, const char *to,
-                               char out[SSH_PLACE_NAME_MAX])
+                               char out[ADDRESS_NAME_MAX])
 {
     struct ifaddrs *all = NULL;
-    char address[SSH_PLACE_NAME_MAX];
+    char address[ADDRESS_NAME_MAX];
     bool no_ipv4 = host->family == SSHCONF_FAMILY_INET6 || strchr(to, ':');
     bool no_ipv6 = host->family == SSHCONF_FAMILY_INET || !to[strspn(to, "0123456789.")];
     int best = 0;

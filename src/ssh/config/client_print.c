@@ -16,7 +16,7 @@ static void begin_line(const struct client_keyword *k, struct buf *out)
         buf_append_u8(out, (uint8_t)tolower((unsigned char)*c));
 }
 
-static void print_place(const struct ssh_place *p, bool is_empty, struct buf *out)
+static void print_address(const struct address *p, bool is_empty, struct buf *out)
 {
     if (p->is_path)
         buf_printf(out, " %s", p->name);
@@ -34,9 +34,9 @@ static void print_forwards(const struct sshconf_host *h, const struct client_key
         if (k->name[0] != (f->remote ? 'R' : f->socks ? 'D' : 'L'))
             continue;
         begin_line(k, out);
-        print_place(&f->listen, f->empty_address, out);
+        print_address(&f->listen, f->empty_address, out);
         if (!f->socks)
-            print_place(&f->target, false, out);
+            print_address(&f->target, false, out);
         else if (f->remote)
             buf_append_str(out, " [socks]:0");
     }

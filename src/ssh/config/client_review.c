@@ -29,7 +29,7 @@ struct review {
     struct sshconf_notes *notes;
 };
 
-static bool is(const char *word, const char *other)
+static bool word_is(const char *word, const char *other)
 {
     return word && strcasecmp(word, other) == 0;
 }
@@ -46,32 +46,32 @@ static enum rc review_setting(struct review *r, const struct sshconf_setting *s,
 {
     struct block *b = r->blocks;
     uint16_t port;
-    if (is(s->keyword, "host") || is(s->keyword, "match")) {
-        begin_block(r, is(s->keyword, "host") ? s->words[0] : NULL);
+    if (word_is(s->keyword, "host") || word_is(s->keyword, "match")) {
+        begin_block(r, word_is(s->keyword, "host") ? s->words[0] : NULL);
         return RC_OK;
     }
-    if (is(s->keyword, "include"))
+    if (word_is(s->keyword, "include"))
         return RC_OK;
-    if (is(s->keyword, "hostname"))
+    if (word_is(s->keyword, "hostname"))
         b->hostname = s->words[0];
-    if (is(s->keyword, "proxyjump"))
+    if (word_is(s->keyword, "proxyjump"))
         b->jump = s->words[0];
-    if (is(s->keyword, "port") && sshconf_tcp_port(s->words[0], &port))
+    if (word_is(s->keyword, "port") && sshconf_tcp_port(s->words[0], &port))
         b->port = port;
-    if (is(s->keyword, "user") && !b->user) {
+    if (word_is(s->keyword, "user") && !b->user) {
         b->user = s->words[0];
         b->user_at = at;
     }
-    return client_draft_set(&r->draft, s, is(s->keyword, "ignoreunknown"), why);
+    return client_draft_set(&r->draft, s, word_is(s->keyword, "ignoreunknown"), why);
 }
 
 /* Two recipes for one host with different accounts: the key is mostly authorized in only one. */
 static void compare_user(struct review *r, const struct sshconf_host *h, const char *source)
 {
     const struct block *other = NULL;
-    for (const struct block *b = r->blocks; b && !is(h->user, UNNAMED); b = b->next) {
-        if (!b->user ||
-            !(is(b->alias, h->alias) || (is(b->hostname, h->hostname) && b->port == h->port)))
+    for (const struct block *b = r->blocks; b && !word_is(h->user, UNNAMED); b = b->next) {
+        if (!b->user || !(word_is(b->alias, h->alias) ||
+                          (word_is(b->hostname, h->hostname) && b->port == h->port)))
             continue;
         if (strcmp(b->user, h->user) == 0)
             return;
@@ -176,6 +176,6 @@ void sshconf_review_known_hosts(struct sshconf_lines lines, struct sshconf_notes
         else if (h->flaw)
             sshconf_note(notes, SSHCONF_WARNING, h->at, "the line is skipped: %s", h->flaw);
         for (struct slice name, names = h->names; ssh_names_next(&names, &name);)
-            review_name(sshconf_keep(&all.arena, name), h->at, notes);
+            review_name(sshconf_strdup(&all.arena, name), h->at, notes);
     }
 }

@@ -39,7 +39,7 @@ const char *client_draft_hostname(const struct client_draft *d)
         return d->host.hostname;
     AUTO(buf_fini) struct buf name = {0};
     for (const char *c = d->host.hostname ? d->host.hostname : "%h";
-         *c && name.n < SSH_PLACE_NAME_MAX; c++) {
+         *c && name.n < ADDRESS_NAME_MAX; c++) {
         bool is_token = c[0] == '%' && (c[1] == 'h' || c[1] == '%');
         c += is_token;
         if (is_token && *c == 'h')
@@ -178,13 +178,13 @@ enum rc client_draft_expand(const struct client_draft *d, unsigned how, const ch
     return RC_OK;
 }
 
-static enum rc expand_place(const struct client_draft *d, struct ssh_place *p, struct err *err)
+static enum rc expand_address(const struct client_draft *d, struct address *p, struct err *err)
 {
     const char *path = p->name;
     if (!p->is_path)
         return RC_OK;
     enum rc rc = client_draft_expand(d, EXPAND_TOKENS | EXPAND_TILDE, &path, err);
-    if (rc == RC_OK && !ssh_place_set(slice_str(path), 0, true, p))
+    if (rc == RC_OK && !address_set(slice_str(path), 0, true, p))
         return err_set(err, RC_INVALID, "%s is not a valid socket path", path);
     return rc;
 }
@@ -257,8 +257,8 @@ static enum rc expand_printed(struct client_draft *d, struct err *err)
         expand_list(d, EXPAND_PATH, &h->revoked_host_keys, err) != RC_OK)
         return RC_INVALID;
     for (size_t i = 0; i < h->n_forwards; i++)
-        if (expand_place(d, &h->forwards[i].listen, err) != RC_OK ||
-            expand_place(d, &h->forwards[i].target, err) != RC_OK)
+        if (expand_address(d, &h->forwards[i].listen, err) != RC_OK ||
+            expand_address(d, &h->forwards[i].target, err) != RC_OK)
             return RC_INVALID;
     return RC_OK;
 }

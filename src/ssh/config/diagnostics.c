@@ -8,13 +8,13 @@
 
 #define NOTE_MAX 1024
 
-void sshconf_note(struct sshconf_notes *notes, enum sshconf_weight weight, struct sshconf_at at,
+void sshconf_note(struct sshconf_notes *notes, enum sshconf_severity severity, struct sshconf_at at,
                   const char *fmt, ...)
 {
     char raw[NOTE_MAX];
     char text[NOTE_MAX];
     va_list args;
-    if (!notes || notes->n[weight] == SSHCONF_NOTES_MAX)
+    if (!notes || notes->n[severity] == SSHCONF_NOTES_MAX)
         return;
     va_start(args, fmt);
     vsnprintf(raw, sizeof(raw), fmt, args);
@@ -25,10 +25,11 @@ void sshconf_note(struct sshconf_notes *notes, enum sshconf_weight weight, struc
         if (sshconf_at_eq((*end)->at, at) && strcmp((*end)->text, text) == 0)
             return;
     if (at.file)
-        at.file = sshconf_keep(&notes->arena, slice_str(at.file));
+        at.file = sshconf_strdup(&notes->arena, slice_str(at.file));
     *end = arena_alloc(&notes->arena, sizeof(**end));
-    **end = (struct sshconf_note){NULL, weight, at, sshconf_keep(&notes->arena, slice_str(text))};
-    notes->n[weight]++;
+    **end =
+        (struct sshconf_note){NULL, severity, at, sshconf_strdup(&notes->arena, slice_str(text))};
+    notes->n[severity]++;
 }
 
 void sshconf_notes_fini(struct sshconf_notes *notes)

@@ -9,7 +9,7 @@
 #include <strings.h>
 
 #define PARTS_MAX 4
-#define TEXT_MAX  ((size_t)PARTS_MAX * SSH_PLACE_TEXT_MAX)
+#define TEXT_MAX  ((size_t)PARTS_MAX * ADDRESS_TEXT_MAX)
 
 struct parts {
     struct slice at[PARTS_MAX];
@@ -46,7 +46,7 @@ static enum rc expand_variables(const char *text, struct buf *out, struct err *e
             buf_append_u8(out, (uint8_t)*c);
             continue;
         }
-        char name[SSH_PLACE_NAME_MAX];
+        char name[ADDRESS_NAME_MAX];
         snprintf(name, sizeof(name), "%.*s", (int)strcspn(c + 2, "}"), c + 2);
         const char *value = getenv(name); /* NOLINT(concurrency-mt-unsafe): nobody sets any */
         if (!value)
@@ -59,7 +59,7 @@ static enum rc expand_variables(const char *text, struct buf *out, struct err *e
 }
 
 /* Take a place off the end: a path, or a port with the host before it, if there is one. */
-static bool take_place(struct parts *p, struct ssh_place *out)
+static bool take_address(struct parts *p, struct address *out)
 {
     struct slice host = SLICE_LIT("");
     uint16_t port;
@@ -67,26 +67,26 @@ static bool take_place(struct parts *p, struct ssh_place *out)
         return false;
     struct slice last = p->at[--p->n];
     if (memchr(last.p, '/', last.n))
-        return ssh_place_set(last, 0, true, out);
+        return address_set(last, 0, true, out);
     if (p->n > 0) {
         host = p->at[--p->n];
         host = host.n > 0 ? host : SLICE_LIT("*");
     }
     return sshconf_forward_port(last, &port) && !memchr(host.p, '/', host.n) &&
-           ssh_place_set(host, port, false, out);
+           address_set(host, port, false, out);
 }
 
 static bool parse(char letter, const char *text, struct sshconf_forward *f)
 {
     struct parts parts;
-    if (!split(text, &parts) || !take_place(&parts, &f->listen))
+    if (!split(text, &parts) || !take_address(&parts, &f->listen))
         return false;
     f->empty_address = parts.at[0].n == 0;
     f->socks = parts.n == 0;
     if (f->socks)
         return letter != 'L';
     f->target = f->listen;
-    return letter != 'D' && take_place(&parts, &f->listen) && parts.n == 0 &&
+    return letter != 'D' && take_address(&parts, &f->listen) && parts.n == 0 &&
            (f->target.is_path || (f->target.port > 0 && strcmp(f->target.name, "*") != 0));
 }
 
@@ -118,29 +118,29 @@ enum rc sshconf_forward_parse(char letter, const char *text, struct sshconf_forw
 bool sshconf_forward_eq(const struct sshconf_forward *a, const struct sshconf_forward *b)
 {
     return a->remote == b->remote && a->socks == b->socks && a->empty_address == b->empty_address &&
-           ssh_place_eq(&a->listen, &b->listen) && ssh_place_eq(&a->target, &b->target);
+           address_eq(&a->listen, &b->listen) && address_eq(&a->target, &b->target);
 }
 
 /* Port 0 stands for all. */
-static bool parse_permission(const char *text, struct ssh_place *out)
+static bool parse_permission(const char *text, struct address *out)
 {
     struct parts p;
     uint16_t port = 0;
     if (strncmp(text, "unix:/", 6) == 0 || text[0] == '/')
-        return ssh_place_parse(text, out, NULL) == RC_OK;
+        return address_parse(text, out, NULL) == RC_OK;
     return split(text, &p) && p.n == 2 && p.at[0].n > 0 && !memchr(p.at[0].p, '/', p.at[0].n) &&
            (slice_eq(p.at[1], SLICE_LIT("*")) || (sshconf_forward_port(p.at[1], &port) && port)) &&
-           ssh_place_set(p.at[0], port, false, out);
+           address_set(p.at[0], port, false, out);
 }
 
-bool sshconf_forward_permits(const char *permission, const struct ssh_place *place)
+bool sshconf_forward_permits(const char *permission, const struct address *addr)
 {
-    struct ssh_place permitted;
-    struct ssh_place asked = *place;
+    struct address permitted;
+    struct address asked = *addr;
     if (!parse_permission(permission, &permitted))
         return strcasecmp(permission, "any") == 0;
-    ssh_place_normalize(&permitted);
-    ssh_place_normalize(&asked);
+    address_normalize(&permitted);
+    address_normalize(&asked);
     if (permitted.is_path || asked.is_path)
         return permitted.is_path == asked.is_path &&
                ssh_pattern_matches(slice_str(permitted.name), slice_str(asked.name), false);
@@ -149,17 +149,17 @@ bool sshconf_forward_permits(const char *permission, const struct ssh_place *pla
            (strcmp(permitted.name, "*") == 0 || strcmp(permitted.name, asked.name) == 0);
 }
 
-void sshconf_forward_narrow(const char *permission, struct ssh_place *place)
+void sshconf_forward_narrow(const char *permission, struct address *addr)
 {
-    struct ssh_place permitted;
-    ssh_place_narrow(place, parse_permission(permission, &permitted) ? permitted.name : "*");
+    struct address permitted;
+    address_narrow(addr, parse_permission(permission, &permitted) ? permitted.name : "*");
 }
 
 enum rc sshconf_forward_check_permission(const char *permission, struct err *err)
 {
-    struct ssh_place place;
+    struct address addr;
     if (strcasecmp(permission, "any") == 0 || strcasecmp(permission, "none") == 0 ||
-        parse_permission(permission, &place))
+        parse_permission(permission, &addr))
         return RC_OK;
     return err_set(err, RC_INVALID,
                    "\"%s\" is not a valid permission; expected HOST:PORT (either may be *), "

@@ -5,11 +5,11 @@
 #include "core/text/address.h"
 
 struct sshconf_forward {
-    bool remote;             /* the server listens: -R */
-    bool socks;              /* who comes says where to: -D, or -R with no target */
-    bool empty_address;      /* ":PORT", which means the same as "*:PORT" */
-    struct ssh_place listen; /* its name is "" if none was given, and "*" for all addresses */
-    struct ssh_place target;
+    bool remote;           /* the server listens: -R */
+    bool socks;            /* who comes says where to: -D, or -R with no target */
+    bool empty_address;    /* ":PORT", which means the same as "*:PORT" */
+    struct address listen; /* its name is "" if none was given, and "*" for all addresses */
+    struct address target;
 };
 
 /* letter: 'L', 'R' or 'D'. What has a slash in it is a path; brackets or a backslash keep a
@@ -20,9 +20,9 @@ bool sshconf_forward_eq(const struct sshconf_forward *a, const struct sshconf_fo
 
 /* A permission is a word of PermitRemoteOpen: any, none, HOST:PORT (either may be *), unix:PATTERN.
  */
-bool sshconf_forward_permits(const char *permission, const struct ssh_place *place);
-/* ssh_place_narrow by the host of a permission that permits the place. */
-void sshconf_forward_narrow(const char *permission, struct ssh_place *place);
+bool sshconf_forward_permits(const char *permission, const struct address *addr);
+/* address_narrow by the host of a permission that permits the place. */
+void sshconf_forward_narrow(const char *permission, struct address *addr);
 MUST_USE enum rc sshconf_forward_check_permission(const char *permission, struct err *err);
 
 /* A number, 0 included, or a name from /etc/services. */

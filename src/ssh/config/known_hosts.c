@@ -253,7 +253,8 @@ void known_hosts_fini(struct known_hosts *k)
     *k = (struct known_hosts){0};
 }
 
-static bool is(const struct known_host *h, enum known_host_kind kind, const struct ssh_key *key)
+static bool line_matches(const struct known_host *h, enum known_host_kind kind,
+                         const struct ssh_key *key)
 {
     return h->kind == kind && (!key || ssh_key_same(&h->key, key));
 }
@@ -262,7 +263,7 @@ const struct known_host *known_hosts_find(const struct known_hosts *k, enum know
                                           const struct ssh_key *key)
 {
     for (size_t i = 0; i < k->n; i++)
-        if (is(&k->at[i], kind, key))
+        if (line_matches(&k->at[i], kind, key))
             return &k->at[i];
     return NULL;
 }
@@ -387,7 +388,8 @@ enum rc known_hosts_remove(const char *path, const char *name, const struct ssh_
     enum rc rc = change_begin(&c, path, name, err);
     struct slice rest = buf_slice(&c.text);
     for (size_t i = 0; rest.n > 0 && i < c.known.n; i++)
-        if (is(&c.known.at[i], KNOWN_HOST_KEY, key) && !known_host_has_patterns(&c.known.at[i]))
+        if (line_matches(&c.known.at[i], KNOWN_HOST_KEY, key) &&
+            !known_host_has_patterns(&c.known.at[i]))
             rest = cut_name(rest, &c.known.at[i], name, &kept);
     if (rest.n == c.text.n)
         return rc;

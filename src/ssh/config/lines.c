@@ -183,14 +183,14 @@ static bool take_scaled(const char **word, const char *letters, const uint64_t *
 {
     size_t digits = strspn(*word, "0123456789");
     uint64_t number = strtoull(*word, NULL, 10);
-    size_t places = (*word)[digits] == '.' ? strspn(*word + digits + 1, "0123456789") : 0;
-    const char *end = *word + digits + (places > 0) + places;
+    size_t targets = (*word)[digits] == '.' ? strspn(*word + digits + 1, "0123456789") : 0;
+    const char *end = *word + digits + (targets > 0) + targets;
     const char *letter = strchr(letters, tolower((unsigned char)*end));
     if (digits == 0 || digits > 19 || !letter)
         return false;
     uint64_t factor = *letter ? factors[letter - letters] : 1;
     uint64_t fraction = 0;
-    for (const char *digit = end; places > 0; places--)
+    for (const char *digit = end; targets > 0; targets--)
         fraction = (fraction + (uint64_t)(*--digit - '0') * factor) / 10;
     *word = end + (*letter != '\0');
     return !__builtin_mul_overflow(number, factor, out) &&

@@ -50,7 +50,7 @@ static enum rc parse_port(enum sshconf_permit_use use, struct arena *arena,
     if (!port || (strcmp(port, "*") != 0 && !sshconf_tcp_port(port, &p->port)))
         return bad_port(p->text, err);
     p->kind = SSHCONF_PERMIT_PORT;
-    p->name = sshconf_keep(arena, host);
+    p->name = sshconf_strdup(arena, host);
     p->literal = p->port != SSHCONF_PORT_ANY;
     return RC_OK;
 }
@@ -62,10 +62,10 @@ enum rc sshconf_permits_add(struct sshconf_permits *list, enum sshconf_permit_us
     if (list->n == SSHCONF_PERMITS_MAX)
         return err_set(err, RC_LIMIT, "too many permission directives: the limit is %u",
                        SSHCONF_PERMITS_MAX);
-    if (hidden || strlen(text) >= SSH_PLACE_NAME_MAX)
+    if (hidden || strlen(text) >= ADDRESS_NAME_MAX)
         return err_set(err, RC_INVALID, "invalid permission hostname: \"%.60s\" contains %s", text,
                        hidden ? hidden : "too many characters");
-    struct sshconf_permit p = {.text = sshconf_keep(arena, slice_str(text)), .name = ""};
+    struct sshconf_permit p = {.text = sshconf_strdup(arena, slice_str(text)), .name = ""};
     bool marked = slice_has_prefix(slice_str(text), SLICE_LIT(UNIX));
     bool is_path = marked || use == SSHCONF_FOR_PATHS;
     const char *rest = p.text + (marked ? strlen(UNIX) : 0);

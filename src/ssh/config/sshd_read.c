@@ -90,7 +90,7 @@ static enum rc expand_tilde(struct reader *r, const struct sshd_line *line, cons
     if (path.n == 0 || path.p[path.n - 1] != '/')
         buf_append_u8(&path, '/');
     buf_append_str(&path, rest + strspn(rest, "/"));
-    *word = sshconf_keep(&r->s->arena, buf_slice(&path));
+    *word = sshconf_strdup(&r->s->arena, buf_slice(&path));
     if (!*user && (k->type == &sshd_own_path || k->type == &sshd_own_paths))
         sshconf_note(
             &r->s->server.notes, SSHCONF_WARNING, line->at,
@@ -245,7 +245,7 @@ static enum rc read_file(struct reader *r, const char *path, struct err *why)
 {
     AUTO(buf_fini) struct buf text = {0};
     struct sshconf_lines lines;
-    const char *name = sshconf_keep(&r->s->arena, slice_str(path));
+    const char *name = sshconf_strdup(&r->s->arena, slice_str(path));
     enum rc rc = sshconf_files_read(r->files, path, NULL, &text, why);
     if (rc == RC_OK)
         rc = sshconf_lines_init(&lines, name, buf_slice(&text), why);
@@ -274,7 +274,7 @@ static enum rc take_switches(struct reader *r, const char *keyword, const char *
     for (size_t i = 0; i < n; i++) {
         struct err why = {0};
         const char **word = arena_alloc(&r->s->arena, sizeof(*word));
-        *word = sshconf_keep(&r->s->arena, slice_str(values[i]));
+        *word = sshconf_strdup(&r->s->arena, slice_str(values[i]));
         struct sshconf_setting setting = {keyword, *word, word, 1};
         if (take_keyword(r, sshd_keyword_find(keyword), &setting, COMMAND_LINE, &why) != RC_OK)
             return fail(r, COMMAND_LINE, &why);
@@ -341,7 +341,7 @@ static enum rc add_address(struct sshd *s, const char *word, struct sshconf_at a
     return RC_OK;
 }
 
-static enum rc settle_listens(struct reader *r, const struct sshd_line *line)
+static enum rc resolve_listens(struct reader *r, const struct sshd_line *line)
 {
     struct err why = {0};
     for (; line; line = line->next) {
@@ -354,7 +354,7 @@ static enum rc settle_listens(struct reader *r, const struct sshd_line *line)
     return RC_OK;
 }
 
-static void settle_penalties(struct sshd *s)
+static void resolve_penalties(struct sshd *s)
 {
     struct sshconf_penalties p = {.enabled = true,
                                   .crash_s = 90,
@@ -378,7 +378,7 @@ static void settle_penalties(struct sshd *s)
     s->server.per_source_penalties = p;
 }
 
-static enum rc settle(struct reader *r)
+static enum rc finish_config(struct reader *r)
 {
     struct sshd *s = r->s;
     bool seen[SSHD_KEYWORDS_MAX] = {0};
@@ -391,9 +391,9 @@ static enum rc settle(struct reader *r)
     sshconf_server_rules(&s->server, &(struct sshconf_connection){0}, &s->arena, &s->server.rules);
     s->server.offer = (struct ssh_offer){s->kex.value, s->host_key_algorithms.value,
                                          s->ciphers.value, s->macs.value};
-    settle_penalties(s);
+    resolve_penalties(s);
     for (const struct sshd_block *b = s->blocks; b && rc == RC_OK; b = b->next)
-        rc = settle_listens(r, b->lines);
+        rc = resolve_listens(r, b->lines);
     const struct sshconf_strings *methods = &s->server.rules.authentication_methods;
     if (rc == RC_OK && !s->for_sshd && !sshconf_one_key_suffices(methods))
         return fail(r, methods->at,
@@ -414,7 +414,7 @@ static enum rc read_all(struct reader *r)
     enum rc rc = take_command_line(r);
     if (rc == RC_OK)
         rc = read_main_file(r);
-    return rc == RC_OK ? settle(r) : rc;
+    return rc == RC_OK ? finish_config(r) : rc;
 }
 
 enum rc sshconf_server_read(const struct sshconf_server_args *args, struct sshconf_files *files,

@@ -13,7 +13,7 @@
 #define STRING  sizeof(struct sshconf_string)
 #define STRINGS sizeof(struct sshconf_strings)
 
-static bool is(const char *word, const char *other)
+static bool word_is(const char *word, const char *other)
 {
     return strcasecmp(word, other) == 0;
 }
@@ -96,11 +96,11 @@ static bool parse_token_flags(struct sshd_line *line)
 {
     for (size_t i = 0; i < line->setting.n; i++) {
         const char *word = line->setting.words[i];
-        if (is(word, "touch-required"))
+        if (word_is(word, "touch-required"))
             *number_of(line) |= SSH_TOKEN_TOUCHED;
-        else if (is(word, "verify-required"))
+        else if (word_is(word, "verify-required"))
             *number_of(line) |= SSH_TOKEN_VERIFIED;
-        else if (!is(word, "none"))
+        else if (!word_is(word, "none"))
             return false;
     }
     return true;
@@ -130,7 +130,7 @@ const struct sshd_type sshd_token_flags = {NUMBER, 0, "none, touch-required or v
 
 static bool set_string(struct sshd_line *line, const char *text)
 {
-    line->value.string = (struct sshconf_string){is(text, "none") ? NULL : text, line->at};
+    line->value.string = (struct sshconf_string){word_is(text, "none") ? NULL : text, line->at};
     return true;
 }
 
@@ -174,7 +174,7 @@ static bool parse_algorithms(struct sshd_line *line)
     AUTO(mem_free_at) char *left = ssh_algorithms_select(purpose, first(line));
     AUTO(mem_free_at) char *all = ssh_algorithms_select(purpose, NULL);
     if (*left || line->of->for_sshd || purpose == SSH_FOR_MAC) /* most ciphers need no MAC */
-        return set_string(line, sshconf_keep(&line->of->arena, slice_str(left)));
+        return set_string(line, sshconf_strdup(&line->of->arena, slice_str(left)));
     (void)err_set(line->cause, RC_INVALID,
                   "the list selects no supported algorithm; the hub supports: %s", all);
     return false;
@@ -210,7 +210,7 @@ static bool set_strings(struct sshd_line *line, bool (*good)(const char *word))
 static bool set_none(struct sshd_line *line)
 {
     line->value.strings.at = line->at;
-    return line->setting.n == 1 && is(first(line), "none");
+    return line->setting.n == 1 && word_is(first(line), "none");
 }
 
 static bool parse_paths(struct sshd_line *line)
@@ -220,7 +220,7 @@ static bool parse_paths(struct sshd_line *line)
 
 static bool is_not_none(const char *word)
 {
-    return !is(word, "none");
+    return !word_is(word, "none");
 }
 
 static bool parse_path_list(struct sshd_line *line)
@@ -235,7 +235,7 @@ static bool parse_own_paths(struct sshd_line *line)
     struct sshconf_strings *paths = &line->value.strings;
     paths->n = 0;
     for (size_t i = 0; i < line->setting.n; i++) /* sshd skips "none" wherever it is */
-        if (!is(line->setting.words[i], "none"))
+        if (!word_is(line->setting.words[i], "none"))
             line->setting.words[paths->n++] = line->setting.words[i];
     return true;
 }
@@ -293,7 +293,7 @@ bool sshd_address_parse(const char *word, struct arena *arena, struct sshconf_li
     bool bare_ipv6 = *word != '[' && strchr(word, ':') != strrchr(word, ':');
     if (strchr(word, '/') || (!bare_ipv6 && !sshconf_host_split(word, &host, &port)))
         return false;
-    out->host = sshconf_keep(arena, host);
+    out->host = sshconf_strdup(arena, host);
     return host.n > 0 && (!port || sshconf_tcp_port(port, &out->port));
 }
 
@@ -343,7 +343,7 @@ static enum rc add_permit(struct sshd_line *line, const char *word, struct err *
                        use == SSHCONF_TO_OPEN ? "Open" : "Listen");
     if (use != SSHCONF_FOR_PATHS && strchr(word, '/')) /* only a key's line may have HOST/PORT */
         return err_set(err, RC_INVALID, "networks are not supported; list HOST:PORT for each host");
-    if (line->setting.n > 1 && (is(word, "none") || is(word, "any")))
+    if (line->setting.n > 1 && (word_is(word, "none") || word_is(word, "any")))
         return err_set(err, RC_INVALID, "\"%s\" must appear alone", word);
     list->at = line->at;
     return sshconf_permits_add(list, use, word, &line->of->arena, err);
@@ -379,9 +379,9 @@ static bool parse_rekey(struct sshd_line *line)
 {
     struct sshconf_rekey *rekey = &line->value.rekey;
     const char *time = line->setting.n > 1 ? line->setting.words[1] : "none";
-    return (is(first(line), "default") || sshconf_bytes(first(line), &rekey->bytes)) &&
+    return (word_is(first(line), "default") || sshconf_bytes(first(line), &rekey->bytes)) &&
            (rekey->bytes == 0 || rekey->bytes >= 16) &&
-           (is(time, "none") || sshconf_seconds(time, &rekey->seconds));
+           (word_is(time, "none") || sshconf_seconds(time, &rekey->seconds));
 }
 
 static void print_rekey(const struct sshd_line *line, struct buf *out)
@@ -467,10 +467,10 @@ bool sshd_penalty_set(struct sshconf_penalties *p, const char *word)
         if (slice_has_prefix(slice_str(word), slice_str(penalties[i].prefix)))
             return sshconf_seconds(word + strlen(penalties[i].prefix),
                                    (void *)((char *)p + penalties[i].offset));
-    if (is(word, "overflow:deny-all") || is(word, "overflow:permissive"))
-        p->overflow_denies = is(word, "overflow:deny-all");
-    else if (is(word, "overflow6:deny-all") || is(word, "overflow6:permissive"))
-        p->overflow6_denies = is(word, "overflow6:deny-all");
+    if (word_is(word, "overflow:deny-all") || word_is(word, "overflow:permissive"))
+        p->overflow_denies = word_is(word, "overflow:deny-all");
+    else if (word_is(word, "overflow6:deny-all") || word_is(word, "overflow6:permissive"))
+        p->overflow6_denies = word_is(word, "overflow6:deny-all");
     else
         return sshconf_flag(word, &p->enabled);
     return true;

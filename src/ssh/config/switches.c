@@ -92,17 +92,17 @@ static enum rc take_setting(struct sshconf_switches *s, struct arena *arena, cha
 static enum rc take_stdio(struct sshconf_switches *s, struct arena *arena, const char *value,
                           struct err *err)
 {
-    struct ssh_place *place = arena_alloc(arena, sizeof(*place));
+    struct address *addr = arena_alloc(arena, sizeof(*addr));
     if (s->stdio)
         return err_set(err, RC_INVALID, "stdio forward already specified");
     struct sshconf_forward f; /* ssh reads it as it reads -D */
     if (sshconf_forward_parse('D', value, &f, NULL) == RC_OK && *f.listen.name && !f.empty_address)
-        *place = f.listen;
-    else if (strstr(value, "${") || ssh_place_parse(value, place, NULL) != RC_OK)
+        *addr = f.listen;
+    else if (strstr(value, "${") || address_parse(value, addr, NULL) != RC_OK)
         return err_set(
             err, RC_INVALID,
             "Bad stdio forwarding specification '%s': expected HOST:PORT or a socket path", value);
-    s->stdio = place;
+    s->stdio = addr;
     s->query.is_stdio = true;
     override(s, arena, "SessionType", "none");
     return RC_OK;

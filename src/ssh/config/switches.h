@@ -11,7 +11,7 @@ struct sshconf_switches {
     struct sshconf_query query;        /* its destination may be NULL */
     const char *command;               /* its words, with blanks between; NULL: none */
     struct sshconf_texts long_options; /* with their values, word by word */
-    const struct ssh_place *stdio;     /* -W */
+    const struct address *stdio;       /* -W */
     const char *log_file;              /* -E */
     const char *question;              /* -Q */
     unsigned verbosity;                /* how many -v */

@@ -26,15 +26,15 @@ static void try_variant(void *arg, const struct sshconf_rules *rules)
     s->lifted = s->lifted || !s->obstacle->blocks(rules);
 }
 
-static enum rc refuse(struct err *err, struct sshconf_at at, const char *text)
+static enum rc fail_at_line(struct err *err, struct sshconf_at at, const char *text)
 {
     char where[SSHCONF_WHERE_MAX];
     return err_set(err, RC_INVALID, "%s: nobody can log in: %s", sshconf_where(at, where), text);
 }
 
 /* The text of the first obstacle that no Match lifts; NULL: there is none. */
-static const char *find(const struct sshconf_server *s, const struct obstacle *all,
-                        struct sshconf_at *at)
+static const char *find_obstacle(const struct sshconf_server *s, const struct obstacle *all,
+                                 struct sshconf_at *at)
 {
     for (const struct obstacle *o = all; o->blocks; o++) {
         struct search search = {o};
@@ -100,11 +100,11 @@ enum rc sshconf_check_methods(const struct sshconf_server *s, struct err *err)
         char *text = mem_printf("every cipher in Ciphers needs a MAC, but MACs selects none that "
                                 "the hub supports; add one of %s",
                                 macs);
-        return refuse(err, s->whole->macs.at, text);
+        return fail_at_line(err, s->whole->macs.at, text);
     }
     struct sshconf_at at;
-    const char *cause = find(s, obstacles, &at);
-    return cause ? refuse(err, at, cause) : RC_OK;
+    const char *cause = find_obstacle(s, obstacles, &at);
+    return cause ? fail_at_line(err, at, cause) : RC_OK;
 }
 
 enum rc sshconf_check_host_keys(const struct sshconf_server *s,
@@ -128,7 +128,7 @@ enum rc sshconf_check_host_keys(const struct sshconf_server *s,
     char *text = mem_printf("HostKeyAlgorithms matches no loaded HostKey or HostCertificate; add "
                             "%s to HostKeyAlgorithms",
                             example);
-    return refuse(err, setting->at, text);
+    return fail_at_line(err, setting->at, text);
 }
 
 /* ---- Access rules ---- */
@@ -206,6 +206,6 @@ enum rc sshconf_check_access(const struct sshconf_server *s, struct sshconf_at *
         {has_no_key_files, RULE(authorized_keys_file),
          "AuthorizedKeysFile is none, and TrustedUserCAKeys is not set; set one of them to a file"},
         {0}};
-    const char *cause = find(s, obstacles, at);
+    const char *cause = find_obstacle(s, obstacles, at);
     return cause ? err_set(err, RC_PERMISSION, "nobody can log in: %s", cause) : RC_OK;
 }

@@ -9,7 +9,7 @@
 
 #define DIGITS "0123456789"
 
-char *sshconf_keep(struct arena *arena, struct slice word)
+char *sshconf_strdup(struct arena *arena, struct slice word)
 {
     char *copy = arena_zalloc(arena, word.n + 1);
     return word.n > 0 ? memcpy(copy, word.p, word.n) : copy;

@@ -5,7 +5,7 @@
 #include "core/base/arena.h"
 
 /* A copy with a zero behind it. */
-char *sshconf_keep(struct arena *arena, struct slice word);
+char *sshconf_strdup(struct arena *arena, struct slice word);
 /* An array of n items that only this function has made, with room for one more. */
 MUST_USE void *sshconf_grow(struct arena *arena, const void *items, size_t n, size_t size);
 

@@ -76,8 +76,8 @@ static enum rc begin(const char *control, const char *verb, const char *name, in
     return err_set(err, RC_INVALID, "%s", line);
 }
 
-enum rc hub_admin_ask(const char *control, const char *verb, const char *name, struct buf *out,
-                      struct err *err)
+enum rc hub_admin_request(const char *control, const char *verb, const char *name, struct buf *out,
+                          struct err *err)
 {
     char piece[BUFSIZ];
     int fd = -1;
@@ -115,7 +115,7 @@ static bool parse_endpoint(char *line, struct arena *arena, struct permit_endpoi
         .allowed = allowed};
     for (char *key; allowed->n < PERMIT_ALLOWED_MAX && (key = strsep(&f[ALLOWED], ",")) && *key;)
         snprintf(allowed->keys[allowed->n++], SSH_FINGERPRINT_MAX, "%s", key);
-    return ssh_place_parse(f[NAME], &e->name, NULL) == RC_OK;
+    return address_parse(f[NAME], &e->name, NULL) == RC_OK;
 }
 
 enum rc hub_admin_endpoints(const char *control, struct arena *arena, struct permit_endpoint **out,
@@ -123,7 +123,7 @@ enum rc hub_admin_endpoints(const char *control, struct arena *arena, struct per
 {
     AUTO(buf_fini) struct buf answer = {0};
     size_t lines = 0;
-    enum rc rc = hub_admin_ask(control, "endpoints", "", &answer, err);
+    enum rc rc = hub_admin_request(control, "endpoints", "", &answer, err);
     if (rc != RC_OK)
         return rc;
     buf_append_u8(&answer, '\0');
@@ -164,7 +164,7 @@ enum rc hub_admin_settings(const char *control, struct arena *arena, struct hub_
                            struct err *err)
 {
     AUTO(buf_fini) struct buf answer = {0};
-    enum rc rc = hub_admin_ask(control, "settings", "", &answer, err);
+    enum rc rc = hub_admin_request(control, "settings", "", &answer, err);
     if (rc != RC_OK)
         return rc;
     struct slice all = arena_copy(arena, buf_slice(&answer));

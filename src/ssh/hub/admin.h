@@ -9,8 +9,8 @@
 #define HUB_ADMIN_WAIT_S 60 /* for an answer */
 
 /* Append the answer to a request. RC_NOT_FOUND: no hub runs there. RC_INVALID: it refuses. */
-MUST_USE enum rc hub_admin_ask(const char *control, const char *verb, const char *name,
-                               struct buf *out, struct err *err);
+MUST_USE enum rc hub_admin_request(const char *control, const char *verb, const char *name,
+                                   struct buf *out, struct err *err);
 bool hub_admin_finds_hub(const char *control);
 
 /* All endpoints, the oldest first, in the arena. */

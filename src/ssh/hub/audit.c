@@ -31,7 +31,7 @@ static const struct kind {
     [AUDIT_ALLOW] = {"allow"},
     [AUDIT_RELEASE] = {"release"},
     [AUDIT_DENIED] = {"denied", .every_ms = AUDIT_DENIED_MS},
-    [AUDIT_STRANGER] = {"login-denied", .every_ms = AUDIT_STRANGER_MS},
+    [AUDIT_LOGIN_DENIED] = {"login-denied", .every_ms = AUDIT_LOGIN_DENIED_MS},
 };
 
 struct audit {
@@ -40,7 +40,7 @@ struct audit {
     int fd;
     char hash[RECORD_HASH_LEN + 1];               /* of the last line */
     struct buf rest;                              /* of that line: the disk has not taken it yet */
-    struct log_bucket buckets[AUDIT_RATIONS + 1]; /* the last one is for denied logins */
+    struct log_bucket buckets[AUDIT_BUCKETS + 1]; /* the last one is for denied logins */
     uint64_t omitted, lost, torn_bytes;           /* since that line */
     bool failing;
 };
@@ -113,7 +113,7 @@ static size_t bucket_of(const struct audit_event *e)
     size_t sum = 0;
     for (const char *c = e->key; c && *c; c++) /* a fingerprint is a hash already */
         sum += (uint8_t)*c;
-    return e->kind == AUDIT_STRANGER ? AUDIT_RATIONS : sum % AUDIT_RATIONS;
+    return e->kind == AUDIT_LOGIN_DENIED ? AUDIT_BUCKETS : sum % AUDIT_BUCKETS;
 }
 
 static bool within_rate_limit(struct audit *a, const struct audit_event *e)
@@ -125,7 +125,7 @@ static bool within_rate_limit(struct audit *a, const struct audit_event *e)
     if (!log_bucket_take(&a->buckets[bucket_of(e)], now_ms, every_ms, AUDIT_BURST))
         return false;
     struct statvfs disk;
-    return e->kind != AUDIT_STRANGER || fstatvfs(a->fd, &disk) != 0 ||
+    return e->kind != AUDIT_LOGIN_DENIED || fstatvfs(a->fd, &disk) != 0 ||
            disk.f_bavail >= disk.f_blocks / 10 || disk.f_bavail * disk.f_frsize >= AUDIT_RESERVE;
 }
 
@@ -176,7 +176,7 @@ static void describe(const struct audit *a, const struct kind *kind, const struc
     add_text(json, "from", e->from);
     add_text(json, "account", e->account);
     add_text(json, "key", e->key);
-    add_text(json, "place", e->place);
+    add_text(json, "place", e->addr);
     add_text(json, "reason", e->reason);
     if (kind->has_totals)
         buf_printf(json,

@@ -13,26 +13,26 @@
 
 #include <stdio.h>
 
-#define AUDIT_FILE        "audit.log" /* in the state directory */
-#define AUDIT_TEXT_MAX    1024u       /* bytes; a longer one is cut */
-#define AUDIT_LINE_MAX    (32u << 10)
-#define AUDIT_BURST       1000u      /* denials of either kind in a row; after these … */
-#define AUDIT_DENIED_MS   100u       /* … one in so long to clients that have logged in, */
-#define AUDIT_STRANGER_MS 10000u     /* and one to strangers, */
-#define AUDIT_RESERVE     (1u << 30) /* who leave so many bytes of the disk free, or a tenth */
-#define AUDIT_RATIONS     61u /* that keys are spread over, so that a flood hides few others */
+#define AUDIT_FILE            "audit.log" /* in the state directory */
+#define AUDIT_TEXT_MAX        1024u       /* bytes; a longer one is cut */
+#define AUDIT_LINE_MAX        (32u << 10)
+#define AUDIT_BURST           1000u      /* denials of either kind in a row; after these … */
+#define AUDIT_DENIED_MS       100u       /* … one in so long to clients that have logged in, */
+#define AUDIT_LOGIN_DENIED_MS 10000u     /* and one to strangers, */
+#define AUDIT_RESERVE         (1u << 30) /* who leave so many bytes of the disk free, or a tenth */
+#define AUDIT_BUCKETS         61u /* that keys are spread over, so that a flood hides few others */
 
 enum audit_kind {
     AUDIT_LOGIN,
-    AUDIT_LOGOUT,   /* with totals */
-    AUDIT_LISTEN,   /* a reverse tunnel begins */
-    AUDIT_UNLISTEN, /* with totals */
-    AUDIT_FORWARD,  /* a connection is let through */
-    AUDIT_CLOSE,    /* with totals */
-    AUDIT_ALLOW,    /* an owner lets in the key that is the reason */
-    AUDIT_RELEASE,  /* an administrator has freed a name */
-    AUDIT_DENIED,   /* to a client that has logged in */
-    AUDIT_STRANGER, /* a login is denied */
+    AUDIT_LOGOUT,       /* with totals */
+    AUDIT_LISTEN,       /* a reverse tunnel begins */
+    AUDIT_UNLISTEN,     /* with totals */
+    AUDIT_FORWARD,      /* a connection is let through */
+    AUDIT_CLOSE,        /* with totals */
+    AUDIT_ALLOW,        /* an owner lets in the key that is the reason */
+    AUDIT_RELEASE,      /* an administrator has freed a name */
+    AUDIT_DENIED,       /* to a client that has logged in */
+    AUDIT_LOGIN_DENIED, /* a login is denied */
 };
 
 struct audit_event { /* texts may be NULL, and may hold any bytes */
@@ -41,7 +41,7 @@ struct audit_event { /* texts may be NULL, and may hold any bytes */
     const char *from; /* address and port */
     const char *account;
     const char *key;    /* fingerprint */
-    const char *place;  /* what is listened at, or opened */
+    const char *addr;   /* what is listened at, or opened */
     const char *reason; /* the rule that allowed it, the refusal, or why it ended */
     uint64_t bytes_in, bytes_out, duration_ms; /* totals; "in" is from the client */
 };

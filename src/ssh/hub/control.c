@@ -19,7 +19,7 @@ struct control {
 };
 
 /* [ACCOUNT/]PORT, [ACCOUNT/]HOST:PORT, [ACCOUNT/]unix:PATH, or PATH */
-static struct endpoint *find(struct hub *hub, const char *text, struct err *err)
+static struct endpoint *find_endpoint(struct hub *hub, const char *text, struct err *err)
 {
     size_t n = strcspn(text, "/:");
     struct slice account = slice_of(text, text[n] == '/' ? n : 0);
@@ -27,9 +27,9 @@ static struct endpoint *find(struct hub *hub, const char *text, struct err *err)
     AUTO(mem_free_at)
     char *whole = mem_printf("%s%s", strpbrk(rest, ":/") ? "" : "localhost:", rest);
     const struct permit_endpoint *found = NULL;
-    struct ssh_place asked;
-    struct ssh_place name;
-    bool is_name = ssh_place_parse(whole, &asked, NULL) == RC_OK && permit_name(&asked, &name);
+    struct address asked;
+    struct address name;
+    bool is_name = address_parse(whole, &asked, NULL) == RC_OK && permit_name(&asked, &name);
     for (const struct permit_endpoint *e = NULL; is_name && (e = endpoints_next(hub, &name, e));) {
         if (account.n > 0 && !slice_eq(account, slice_str(e->account)))
             continue;
@@ -50,7 +50,7 @@ static struct endpoint *find(struct hub *hub, const char *text, struct err *err)
 
 static void serve_connect(struct control *c, const char *name, struct err *err)
 {
-    struct endpoint *e = find(c->hub, name, err);
+    struct endpoint *e = find_endpoint(c->hub, name, err);
     if (e && list_empty(&e->claims)) {
         err_set(err, RC_CLOSED, "the owner of endpoint %s (key %s) is not connected", name,
                 e->is.owner);
@@ -63,55 +63,55 @@ static void serve_connect(struct control *c, const char *name, struct err *err)
 
 static void serve_release(struct control *c, const char *name, struct err *err)
 {
-    char place[SSH_PLACE_TEXT_MAX];
-    struct endpoint *e = find(c->hub, name, err);
+    char addr[ADDRESS_TEXT_MAX];
+    struct endpoint *e = find_endpoint(c->hub, name, err);
     if (!e)
         return;
-    ssh_place_text(&e->is.name, place);
+    address_format(&e->is.name, addr);
     audit_write(c->hub->audit, &(struct audit_event){AUDIT_RELEASE, .account = e->is.account,
-                                                     .key = e->is.owner, .place = place});
-    buf_printf(&c->answer, "released %s/%s, which was owned by %s\n", e->is.account, place,
+                                                     .key = e->is.owner, .addr = addr});
+    buf_printf(&c->answer, "released %s/%s, which was owned by %s\n", e->is.account, addr,
                e->is.owner);
     listen_release(e, "an administrator has released it");
 }
 
 static void serve_status(const struct hub *hub, struct buf *out)
 {
-    char place[SSH_PLACE_TEXT_MAX];
+    char addr[ADDRESS_TEXT_MAX];
     buf_printf(out, "sessions %" PRIu64 ", logging in %u, endpoints %zu, channels %" PRIu64 "\n",
-               hub->counts.sessions, hub->lobby.n, hub->by_name.n, hub->counts.channels);
-    list_each (item, &hub->guests) {
-        const struct guest *g = CONTAINER_OF(item, struct guest, link);
-        const struct ssh_facts *facts = ssh_session_facts(g->session);
-        if (g->ready)
+               hub->counts.sessions, hub->preauth.n, hub->by_name.n, hub->counts.channels);
+    list_each (item, &hub->clients) {
+        const struct client_conn *cc = CONTAINER_OF(item, struct client_conn, link);
+        const struct ssh_facts *facts = ssh_session_facts(cc->session);
+        if (cc->ready)
             buf_printf(out,
                        "session %" PRIu64 " %s %s from %s for %" PRIu64
                        " s, channels %u, bytes in %" PRIu64 " out %" PRIu64 "\n",
-                       g->number, g->account->name, g->tenant->key, ssh_place_text(&g->from, place),
-                       hub_ms_since(hub, g->since_ns) / 1000, facts->channels, facts->bytes_in,
-                       facts->bytes_out);
+                       cc->number, cc->account->name, cc->tenant->key,
+                       address_format(&cc->from, addr), hub_ms_since(hub, cc->since_ns) / 1000,
+                       facts->channels, facts->bytes_in, facts->bytes_out);
     }
     list_each (item, &hub->endpoints) {
         const struct endpoint *e = CONTAINER_OF(item, struct endpoint, link);
         buf_printf(out, "endpoint %s/%s %s %s, %s", e->is.account,
-                   ssh_place_text(&e->is.name, place), e->is.owner,
+                   address_format(&e->is.name, addr), e->is.owner,
                    e->is.published ? "published" : "virtual",
                    list_empty(&e->claims) ? "owner away" : "served by session");
         list_each (claim, &e->claims)
             buf_printf(out, " %" PRIu64,
-                       CONTAINER_OF(claim, struct claim, in_endpoint)->guest->number);
+                       CONTAINER_OF(claim, struct claim, in_endpoint)->client_conn->number);
         buf_append_u8(out, '\n');
     }
 }
 
 static void serve_endpoints(const struct hub *hub, struct buf *out)
 {
-    char place[SSH_PLACE_TEXT_MAX];
+    char addr[ADDRESS_TEXT_MAX];
     char file[SSHCONF_WHERE_MAX];
     list_each (item, &hub->endpoints) {
         const struct permit_endpoint *e = &CONTAINER_OF(item, struct endpoint, link)->is;
         text_show(slice_str(e->at.file ? e->at.file : ""), file, sizeof(file));
-        buf_printf(out, "%s\t%s\t%s\t%d\t%d\t%s\t%u\t", e->account, ssh_place_text(&e->name, place),
+        buf_printf(out, "%s\t%s\t%s\t%d\t%d\t%s\t%u\t", e->account, address_format(&e->name, addr),
                    e->owner, e->published, e->invites, file, e->at.line);
         for (size_t i = 0; e->allowed && i < e->allowed->n; i++)
             buf_printf(out, "%s%s", i > 0 ? "," : "", e->allowed->keys[i]);
@@ -169,14 +169,14 @@ static void serve(struct control *c)
 
 /* ---- The layer ---- */
 
-static struct control *of(struct layer *l)
+static struct control *control_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct control, layer);
 }
 
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
-    struct control *c = of(l);
+    struct control *c = control_of(l);
     for (; !c->stream && in.n > 0; in = slice_skip(in, 1)) {
         if (in.p[0] != '\n' && c->n < REQUEST_MAX - 1) {
             c->request[c->n++] = (char)in.p[0];
@@ -191,7 +191,7 @@ static enum rc layer_feed(struct layer *l, struct slice in)
 
 static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct control *c = of(l);
+    struct control *c = control_of(l);
     if (c->stream)
         return c->stream->ops->emit(c->stream, out, max);
     buf_append_slice(out, buf_slice(&c->answer));
@@ -207,7 +207,7 @@ static bool layer_pending(const struct layer *l)
 
 static void layer_close(struct layer *l, enum rc why)
 {
-    struct control *c = of(l);
+    struct control *c = control_of(l);
     if (c->stream)
         c->stream->ops->close(c->stream, why);
     buf_fini(&c->answer);
@@ -216,8 +216,8 @@ static void layer_close(struct layer *l, enum rc why)
 
 static void layer_ended(struct layer *l)
 {
-    if (of(l)->stream)
-        of(l)->stream->ops->ended(of(l)->stream);
+    if (control_of(l)->stream)
+        control_of(l)->stream->ops->ended(control_of(l)->stream);
     else
         l->below->finish(l->below);
 }

@@ -33,7 +33,7 @@ static struct buf reference_to(struct slice blob)
 }
 
 /* By its blob, or by a reference. */
-static struct credential *find(const struct tenant *t, struct slice wanted)
+static struct credential *find_credential(const struct tenant *t, struct slice wanted)
 {
     bool by_reference = is_reference(wanted);
     list_each (item, &t->credentials) {
@@ -48,7 +48,7 @@ enum rc credential_has_room(const struct tenant *t, struct slice blob, struct er
 {
     bool by_policy = t->limits.memory > 0 && t->limits.memory < HUB_CREDENTIALS_MAX;
     uint64_t max = by_policy ? t->limits.memory : HUB_CREDENTIALS_MAX;
-    if (!is_shared(blob) || t->kept + blob.n <= max || find(t, blob))
+    if (!is_shared(blob) || t->kept + blob.n <= max || find_credential(t, blob))
         return RC_OK;
     return err_set(
         err, RC_LIMIT,
@@ -60,7 +60,7 @@ enum rc credential_has_room(const struct tenant *t, struct slice blob, struct er
 
 struct credential *credential_hold(struct tenant *t, struct slice blob)
 {
-    struct credential *c = find(t, blob);
+    struct credential *c = find_credential(t, blob);
     if (!c && is_shared(blob)) {
         c = mem_alloc(sizeof(*c));
         *c = (struct credential){.owner = t, .reference = reference_to(blob)};

@@ -5,10 +5,10 @@
 
 #include <stdlib.h>
 
-static uint64_t hash_of(const struct hub *hub, const struct ssh_place *name)
+static uint64_t hash_of(const struct hub *hub, const struct address *name)
 {
-    char text[SSH_PLACE_TEXT_MAX];
-    return map_hash(&hub->by_name, slice_str(ssh_place_text(name, text)));
+    char text[ADDRESS_TEXT_MAX];
+    return map_hash(&hub->by_name, slice_str(address_format(name, text)));
 }
 
 /* ---- The file ---- */
@@ -77,11 +77,11 @@ static void store(struct hub *hub, struct credential *c, struct slice line)
     bool due =
         names_are_stale(hub->names, hub->by_name.n) && hub_ms_since(hub, hub->rewritten_ns) >= 1000;
     write_line(hub, c, line, &text);
-    bool repairs = due && !names_work(hub->names);
+    bool repairs = due && !names_are_writable(hub->names);
     enum rc rc = repairs ? store_all(hub) : names_append(hub->names, buf_slice(&text));
     if (due && !repairs && rc == RC_OK)
         names_compact(hub->names, all_lines(hub), hub->by_name.n);
-    if (rc != RC_OK && hub_log_admit(&hub->log, &hub->noise))
+    if (rc != RC_OK && hub_log_allow(&hub->log, &hub->ratelimit))
         HUB_ERROR(&hub->log,
                   "Cannot save the endpoint names in %s: %s; recent changes will be lost if the "
                   "hub restarts",
@@ -94,7 +94,7 @@ static void refresh(struct endpoint *e)
     e->is.allowed = NULL;
     list_each (item, &e->claims)
         if (!e->is.allowed)
-            e->is.allowed = CONTAINER_OF(item, struct claim, in_endpoint)->guest->allowed;
+            e->is.allowed = CONTAINER_OF(item, struct claim, in_endpoint)->client_conn->allowed;
     list_remove(&e->in_spare);
     if (e->picked && list_empty(&e->claims))
         list_add_tail(&e->owner->spare, &e->in_spare);
@@ -103,9 +103,9 @@ static void refresh(struct endpoint *e)
 static void restore(void *arg, const struct name *name, bool taken)
 {
     struct hub *hub = arg;
-    const struct permit_endpoint *old = endpoints_next(hub, &name->place, NULL);
+    const struct permit_endpoint *old = endpoints_next(hub, &name->addr, NULL);
     while (old && strcmp(old->account, name->account) != 0)
-        old = endpoints_next(hub, &name->place, old);
+        old = endpoints_next(hub, &name->addr, old);
     struct endpoint *e = endpoint_of(old);
     if (e && (!taken || strcmp(e->is.owner, name->owner) != 0)) {
         endpoint_remove(e);
@@ -114,7 +114,7 @@ static void restore(void *arg, const struct name *name, bool taken)
     if (!taken)
         return;
     struct tenant *owner = tenant_hold(hub, name->account, name->owner);
-    e = e ? e : endpoint_new(owner, &name->place);
+    e = e ? e : endpoint_new(owner, &name->addr);
     tenant_drop(owner);
     e->picked = name->picked;
     remember(e, *name);
@@ -133,18 +133,18 @@ enum rc endpoints_open(struct hub *hub, int dir, struct err *err)
 
 /* ---- Endpoints ---- */
 
-const struct permit_endpoint *endpoints_next(void *hub, const struct ssh_place *name,
+const struct permit_endpoint *endpoints_next(void *hub, const struct address *name,
                                              const struct permit_endpoint *after)
 {
     const struct hub *h = hub;
     const struct endpoint *next = NULL;
     if (after) {
-        next = CONTAINER_OF(endpoint_of(after)->namesakes.next, struct endpoint, namesakes);
+        next = CONTAINER_OF(endpoint_of(after)->same_name.next, struct endpoint, same_name);
         return next->number > endpoint_of(after)->number ? &next->is : NULL;
     }
     for (struct map_node *n = map_find(&h->by_name, hash_of(h, name)); n; n = map_find_next(n)) {
         const struct endpoint *e = CONTAINER_OF(n, struct endpoint, node);
-        if ((!next || e->number < next->number) && ssh_place_eq(&e->is.name, name))
+        if ((!next || e->number < next->number) && address_eq(&e->is.name, name))
             next = e;
     }
     return next ? &next->is : NULL;
@@ -160,7 +160,7 @@ struct endpoint *endpoint_of(const struct permit_endpoint *is)
     return same.ours;
 }
 
-struct endpoint *endpoint_new(struct tenant *owner, const struct ssh_place *name)
+struct endpoint *endpoint_new(struct tenant *owner, const struct address *name)
 {
     struct hub *hub = owner->account->hub;
     struct endpoint *e = mem_alloc(sizeof(*e));
@@ -174,18 +174,18 @@ struct endpoint *endpoint_new(struct tenant *owner, const struct ssh_place *name
     owner->names++;
     list_init(&e->claims);
     list_init(&e->in_spare);
-    list_init(&e->namesakes);
+    list_init(&e->same_name);
     struct endpoint *oldest = endpoint_of(endpoints_next(hub, name, NULL));
     if (oldest)
-        list_add_tail(&oldest->namesakes, &e->namesakes);
+        list_add_tail(&oldest->same_name, &e->same_name);
     list_add_tail(&hub->endpoints, &e->link);
     list_add_tail(&owner->account->endpoints, &e->in_account);
     map_add(&hub->by_name, &e->node, hash_of(hub, name));
     return e;
 }
 
-void endpoint_judged(struct endpoint *e, const struct permit_listening *listening,
-                     struct sshconf_at at)
+void endpoint_apply_verdict(struct endpoint *e, const struct permit_listening *listening,
+                            struct sshconf_at at)
 {
     free(e->file);
     e->file = at.file ? mem_strdup(at.file) : NULL;
@@ -199,7 +199,7 @@ void endpoint_remove(struct endpoint *e)
     must(list_empty(&e->claims) && !e->publication);
     list_remove(&e->link);
     list_remove(&e->in_account);
-    list_remove(&e->namesakes);
+    list_remove(&e->same_name);
     list_remove(&e->in_spare);
     map_remove(&e->hub->by_name, &e->node);
     e->owner->names--;
@@ -223,32 +223,32 @@ void endpoint_drop(struct endpoint *e)
 
 /* ---- Claims ---- */
 
-struct claim *claim_add(struct endpoint *e, struct guest *g, const struct ssh_place *asked,
+struct claim *claim_add(struct endpoint *e, struct client_conn *cc, const struct address *asked,
                         bool picked)
 {
     AUTO(buf_fini) struct buf before = e->line;
     struct claim *c = mem_alloc(sizeof(*c));
     *c = (struct claim){.endpoint = e,
-                        .guest = g,
+                        .client_conn = cc,
                         .asked = *asked,
                         .since_ns = env_now_ns(e->hub->env),
                         .bytes_in = e->bytes_in,
                         .bytes_out = e->bytes_out};
     list_add_tail(&e->claims, &c->in_endpoint);
-    list_add_tail(&g->claims, &c->in_guest);
+    list_add_tail(&cc->claims, &c->in_client);
     e->hub->counts.claims++;
     e->picked = picked;
     refresh(e);
     e->line = (struct buf){0};
-    remember(e, (struct name){e->is.account, e->is.name, e->is.owner, g->login.ca_fingerprint,
-                              asked->name, picked, g->from.name, g->local_address, g->local_port,
-                              g->key.blob});
+    remember(e, (struct name){e->is.account, e->is.name, e->is.owner, cc->login.ca_fingerprint,
+                              asked->name, picked, cc->from.name, cc->local_address, cc->local_port,
+                              cc->key.blob});
     if (!slice_eq(buf_slice(&before), buf_slice(&e->line)))
         store(e->hub, e->credential, buf_slice(&e->line));
     return c;
 }
 
-void claim_judged(struct claim *c, const struct permit_listening *listening)
+void claim_apply_verdict(struct claim *c, const struct permit_listening *listening)
 {
     memcpy(c->binds, listening->binds, sizeof(c->binds));
 }
@@ -277,22 +277,23 @@ void claim_withdraw(struct claim *c)
 
 void claim_record_end(struct claim *c, const char *why)
 {
-    char place[SSH_PLACE_TEXT_MAX];
+    char addr[ADDRESS_TEXT_MAX];
     struct endpoint *e = c->endpoint;
-    guest_audit(c->guest, (struct audit_event){.kind = AUDIT_UNLISTEN,
-                                               .place = ssh_place_text(&e->is.name, place),
-                                               .reason = why,
-                                               .bytes_in = c->bytes_in,
-                                               .bytes_out = c->bytes_out,
-                                               .duration_ms = hub_ms_since(e->hub, c->since_ns)});
-    list_remove(&c->in_guest);
+    client_conn_audit(c->client_conn,
+                      (struct audit_event){.kind = AUDIT_UNLISTEN,
+                                           .addr = address_format(&e->is.name, addr),
+                                           .reason = why,
+                                           .bytes_in = c->bytes_in,
+                                           .bytes_out = c->bytes_out,
+                                           .duration_ms = hub_ms_since(e->hub, c->since_ns)});
+    list_remove(&c->in_client);
     endpoint_drop(e);
     free(c);
 }
 
-void claims_allow(struct guest *g, const struct permit_allowed *allowed)
+void claims_allow(struct client_conn *cc, const struct permit_allowed *allowed)
 {
-    g->allowed = allowed;
-    list_each (item, &g->claims)
-        refresh(CONTAINER_OF(item, struct claim, in_guest)->endpoint);
+    cc->allowed = allowed;
+    list_each (item, &cc->claims)
+        refresh(CONTAINER_OF(item, struct claim, in_client)->endpoint);
 }

@@ -19,27 +19,27 @@ enum { NEAR, FAR }; /* sides, and the splice's ends */
 struct side {
     struct list link;
     struct forward *forward;
-    struct guest *guest;         /* NULL: it is a socket */
-    struct ssh_channel *channel; /* once it is open: while its end of the splice has a stream */
-    uint64_t fed;                /* as far as it is counted */
+    struct client_conn *client_conn; /* NULL: it is a socket */
+    struct ssh_channel *channel;     /* once it is open: while its end of the splice has a stream */
+    uint64_t fed;                    /* as far as it is counted */
 };
 
 struct forward {
     struct hub *hub;
     struct side sides[2];
-    struct ssh_place place, origin;
-    struct ssh_place target; /* the place before it was normalized, or the listener's address */
+    struct address addr, origin;
+    struct address target; /* the place before it was normalized, or the listener's address */
     char *rule;
     char *if_absent; /* as permit_opening's; may be NULL */
     bool for_admin;
     struct endpoint *endpoint;
     struct tenant *payer; /* of its socket */
     struct io_dial *dial;
-    struct keeper_call *call;
-    struct ssh_mark asked; /* of the request to the endpoint's owner */
-    unsigned waits;        /* times that HUB_CONNECT_MS has passed */
-    struct timer patience; /* with the guest that was asked */
-    size_t tries;          /* that are left, among the guests of a pool */
+    struct monitor_call *call;
+    struct ssh_mark asked;     /* of the request to the endpoint's owner */
+    unsigned waits;            /* times that HUB_CONNECT_MS has passed */
+    struct timer open_timeout; /* with the guest that was asked */
+    size_t tries;              /* that are left, among the guests of a pool */
     struct splice *splice;
     bool joined;
     const char *cut; /* why; NULL: it was not */
@@ -51,23 +51,24 @@ static void ask_next(struct forward *f, const char *why);
 
 /* ---- Life ---- */
 
-static void side_take(struct forward *f, unsigned which, struct guest *g, struct ssh_channel *c)
+static void side_take(struct forward *f, unsigned which, struct client_conn *cc,
+                      struct ssh_channel *c)
 {
-    f->sides[which] = (struct side){.forward = f, .guest = g, .channel = c};
-    list_add_tail(&g->sides, &f->sides[which].link);
-    g->refs++;
-    g->tenant->channels++;
-    g->used_ns = g->active_ns = env_now_ns(f->hub->env);
+    f->sides[which] = (struct side){.forward = f, .client_conn = cc, .channel = c};
+    list_add_tail(&cc->sides, &f->sides[which].link);
+    cc->refs++;
+    cc->tenant->channels++;
+    cc->used_ns = cc->active_ns = env_now_ns(f->hub->env);
 }
 
 static void side_clear(struct side *s)
 {
-    if (!s->guest)
+    if (!s->client_conn)
         return;
     list_remove(&s->link);
-    s->guest->tenant->channels--;
-    s->guest->used_ns = env_now_ns(s->guest->hub->env);
-    guest_drop(s->guest);
+    s->client_conn->tenant->channels--;
+    s->client_conn->used_ns = env_now_ns(s->client_conn->hub->env);
+    client_conn_unref(s->client_conn);
     *s = (struct side){0};
 }
 
@@ -86,32 +87,32 @@ static void stop_trying(struct forward *f)
         io_dial_cancel(f->dial);
     if (f->sides[FAR].channel && !f->joined)
         ssh_channel_cancel(f->sides[FAR].channel);
-    keeper_cancel(f->call);
+    monitor_cancel(f->call);
     f->dial = NULL;
     f->call = NULL;
     side_clear(&f->sides[FAR]);
-    timer_stop(f->hub->env->timers, &f->patience);
+    timer_stop(f->hub->env->timers, &f->open_timeout);
 }
 
 /* On a slow link the request, or the owner's answer, waits behind other streams' data. */
 static bool is_delayed(struct forward *f)
 {
-    const struct ssh_session *s = f->sides[FAR].guest->session;
+    const struct ssh_session *s = f->sides[FAR].client_conn->session;
     uint64_t moving_ns = ssh_session_transit(s).moving_ns;
     return f->waits++ < SSH_BACKLOG_S * 1000 / HUB_CONNECT_MS &&
-           (ssh_session_nears(s, &f->asked) ||
+           (ssh_session_mark_advanced(s, &f->asked) ||
             (moving_ns > 0 && hub_ms_since(f->hub, moving_ns) < HUB_CONNECT_MS / 2));
 }
 
-static void on_patience(struct timer *t)
+static void on_open_timeout(struct timer *t)
 {
-    struct forward *f = CONTAINER_OF(t, struct forward, patience);
+    struct forward *f = CONTAINER_OF(t, struct forward, open_timeout);
     if (f->tries == 0 && f->sides[FAR].channel && is_delayed(f)) {
         env_after(f->hub->env, t, (uint64_t)HUB_CONNECT_MS * NS_PER_MS);
         return;
     }
     if (f->tries > 0)
-        guest_doubt(f->sides[FAR].guest);
+        client_conn_probe(f->sides[FAR].client_conn);
     ask_next(f, "Connection timed out");
 }
 
@@ -119,7 +120,7 @@ static struct forward *forward_new(struct hub *hub, struct endpoint *e, const ch
 {
     struct forward *f = mem_alloc(sizeof(*f));
     *f = (struct forward){
-        .hub = hub, .endpoint = e, .rule = mem_strdup(rule), .patience.fire = on_patience};
+        .hub = hub, .endpoint = e, .rule = mem_strdup(rule), .open_timeout.fire = on_open_timeout};
     if (e)
         e->refs++;
     return f;
@@ -144,20 +145,20 @@ static void count(struct forward *f)
         uint64_t more = splice_received(f->splice, i) - f->sides[i].fed;
         f->sides[i].fed += more;
         f->hub->counts.bytes += more;
-        if (f->sides[FAR].guest)
+        if (f->sides[FAR].client_conn)
             *(i == FAR ? &f->endpoint->bytes_in : &f->endpoint->bytes_out) += more;
         if (more > 0)
             f->active_ns = env_now_ns(f->hub->env);
     }
     for (unsigned i = NEAR; i <= FAR; i++)
-        if (f->sides[i].guest && f->sides[i].guest->active_ns < f->active_ns)
-            f->sides[i].guest->active_ns = f->active_ns;
+        if (f->sides[i].client_conn && f->sides[i].client_conn->active_ns < f->active_ns)
+            f->sides[i].client_conn->active_ns = f->active_ns;
 }
 
 /* Who answers for it. A stream that came by a socket is that of the guest that serves it. */
-static struct guest *holder(const struct forward *f)
+static struct client_conn *holder(const struct forward *f)
 {
-    return f->sides[f->sides[NEAR].guest ? NEAR : FAR].guest;
+    return f->sides[f->sides[NEAR].client_conn ? NEAR : FAR].client_conn;
 }
 
 static void hold(struct forward *f, size_t bytes)
@@ -174,7 +175,7 @@ static void cut(struct forward *f, const char *why)
     splice_cut(f->splice);
     /* A socket whose reader has stalled would keep its descriptor and its unsent bytes for ever. */
     for (unsigned i = NEAR; i <= FAR; i++)
-        if (!f->sides[i].guest && splice_end(f->splice, i)->below)
+        if (!f->sides[i].client_conn && splice_end(f->splice, i)->below)
             io_conn_cut(io_conn_of(splice_end(f->splice, i)->below));
 }
 
@@ -189,28 +190,29 @@ static void limit_memory(struct forward *f)
     hold(f, bytes);
     if (bytes == 0 || t->held + t->kept <= (t->limits.memory ? t->limits.memory : HUB_MEMORY_MAX))
         return;
-    guest_denied(holder(f), "Closed a forwarded connection.", &f->place,
-                 "too much data is buffered for slow readers on this key's connections; raise "
-                 "\"memory:\" under \"limits:\" in the hub's policy");
+    client_conn_denied(
+        holder(f), "Closed a forwarded connection.", &f->addr,
+        "too much data is buffered for slow readers on this key's connections; raise "
+        "\"memory:\" under \"limits:\" in the hub's policy");
     cut(f, "the limit of memory");
 }
 
 static void audit(const struct forward *f, enum audit_kind kind, const char *reason)
 {
-    char place[SSH_PLACE_TEXT_MAX];
-    char from[SSH_PLACE_TEXT_MAX];
+    char addr[ADDRESS_TEXT_MAX];
+    char from[ADDRESS_TEXT_MAX];
     struct audit_event event = {.kind = kind,
                                 .from =
-                                    f->origin.port > 0 ? ssh_place_text(&f->origin, from) : "local",
-                                .place = ssh_place_text(&f->place, place),
+                                    f->origin.port > 0 ? address_format(&f->origin, from) : "local",
+                                .addr = address_format(&f->addr, addr),
                                 .reason = reason,
                                 .bytes_in = f->sides[NEAR].fed,
                                 .bytes_out = f->sides[FAR].fed,
                                 .duration_ms = hub_ms_since(f->hub, f->since_ns)};
     if (kind == AUDIT_CLOSE)
-        guest_audit_paced(holder(f), event);
+        client_conn_audit_paced(holder(f), event);
     else
-        guest_audit(holder(f), event);
+        client_conn_audit(holder(f), event);
 }
 
 static void on_done(void *arg, const struct splice *s, enum rc why)
@@ -241,9 +243,10 @@ static struct layer *join(struct forward *f)
 {
     struct side *near = &f->sides[NEAR];
     struct side *far = &f->sides[FAR];
-    timer_stop(f->hub->env->timers, &f->patience);
-    if (near->guest) {
-        make_splice(f, near->guest->tenant, far->guest ? far->guest->tenant : NULL);
+    timer_stop(f->hub->env->timers, &f->open_timeout);
+    if (near->client_conn) {
+        make_splice(f, near->client_conn->tenant,
+                    far->client_conn ? far->client_conn->tenant : NULL);
         ssh_channel_accept(near->channel, splice_end(f->splice, NEAR));
     }
     if (f->for_admin)
@@ -258,18 +261,17 @@ static struct layer *join(struct forward *f)
 
 static void fail(struct forward *f, enum ssh_refusal refusal, const char *why)
 {
-    char place[SSH_PLACE_TEXT_MAX];
+    char addr[ADDRESS_TEXT_MAX];
     const struct side *near = &f->sides[NEAR];
     AUTO(mem_free_at)
     char *text = mem_printf("open failed: %s: %.600s",
-                            ssh_place_text(near->guest ? &f->target : &f->place, place), why);
+                            address_format(near->client_conn ? &f->target : &f->addr, addr), why);
     stop_trying(f);
-    if (near->guest) {
+    if (near->client_conn) {
         AUTO(mem_free_at)
-        char *headline =
-            mem_printf("connect_to %s port %u: failed.", f->target.name, f->place.port);
+        char *headline = mem_printf("connect_to %s port %u: failed.", f->target.name, f->addr.port);
         bool bare = f->hub->permit.strict && refusal == SSH_REFUSAL_CONNECT_FAILED;
-        guest_denied(near->guest, headline, &f->place, text);
+        client_conn_denied(near->client_conn, headline, &f->addr, text);
         ssh_channel_refuse(near->channel, refusal, bare ? why : text);
         forward_free(f);
         return;
@@ -300,10 +302,10 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
 /* Would a listener that was asked for like this get the stream? */
 static bool listens_at(const struct claim *c, const char *address)
 {
-    struct ssh_place asked = c->asked;
+    struct address asked = c->asked;
     if (c->binds[0][0])
         return claim_binds(c, address) || claim_binds(c, strchr(address, ':') ? "::" : "0.0.0.0");
-    ssh_place_tidy(&asked);
+    address_tidy(&asked);
     return strcmp(asked.name, address) == 0;
 }
 
@@ -311,15 +313,15 @@ static bool listens_at(const struct claim *c, const char *address)
 static bool serves(const struct claim *c, const struct forward *f)
 {
     const char *address = f->target.name;
-    if (f->place.is_path || !ip_is_address(address))
+    if (f->addr.is_path || !ip_is_address(address))
         return true;
-    if (!f->sides[NEAR].guest)
+    if (!f->sides[NEAR].client_conn)
         return claim_binds(c, address);
     if (listens_at(c, address))
         return true;
     list_each (item, &f->endpoint->claims) {
         const struct claim *other = CONTAINER_OF(item, struct claim, in_endpoint);
-        if (other->guest == c->guest && listens_at(other, address))
+        if (other->client_conn == c->client_conn && listens_at(other, address))
             return false;
     }
     return true;
@@ -352,16 +354,16 @@ static void ask_next(struct forward *f, const char *why)
     struct ssh_open open = {SSH_CHANNEL_FORWARDED, c->asked, f->origin};
     list_add_tail(&f->endpoint->claims, item);
     stop_trying(f);
-    side_take(f, FAR, c->guest, ssh_channel_open(c->guest->session, &open, &opener, f));
-    f->asked = ssh_session_mark(c->guest->session);
+    side_take(f, FAR, c->client_conn, ssh_channel_open(c->client_conn->session, &open, &opener, f));
+    f->asked = ssh_session_mark(c->client_conn->session);
     uint64_t wait_ms = --f->tries > 0 ? HUB_PROBE_MS : HUB_CONNECT_MS;
-    env_after(f->hub->env, &f->patience, wait_ms * NS_PER_MS);
+    env_after(f->hub->env, &f->open_timeout, wait_ms * NS_PER_MS);
 }
 
 static void ask_endpoint(struct forward *f)
 {
     struct err err = {0};
-    const struct guest *asker = f->sides[NEAR].guest;
+    const struct client_conn *asker = f->sides[NEAR].client_conn;
     struct endpoint *e = f->endpoint;
     if (e && (!asker || asker->tenant != e->owner) &&
         tenant_has_room(e->owner, TENANT_CHANNEL, &err) != RC_OK) {
@@ -397,7 +399,7 @@ static bool is_this_machine(struct io_sockaddr at)
 static bool is_not_published(void *arg, const struct io_sockaddr *at)
 {
     const struct forward *f = arg;
-    struct ssh_place name = {"localhost", io_sockaddr_port(at)};
+    struct address name = {"localhost", io_sockaddr_port(at)};
     for (const struct permit_endpoint *e = NULL; (e = endpoints_next(f->hub, &name, e));)
         if (e->published)
             return !is_this_machine(*at);
@@ -418,17 +420,17 @@ static void on_dial_failed(void *arg, enum rc rc, const char *why)
     struct forward *f = arg;
     bool unknown = rc == RC_TIMEOUT || rc == RC_NO_FDS; /* a real service may well be there */
     f->dial = NULL;
-    if (rc == RC_PERMISSION || (ssh_host_is_localhost(f->place.name) && !unknown))
+    if (rc == RC_PERMISSION || (address_host_is_localhost(f->addr.name) && !unknown))
         ask_endpoint(f);
     else
         fail(f, SSH_REFUSAL_CONNECT_FAILED, why);
 }
 
-static void dial(struct forward *f, bool shuns_published)
+static void dial(struct forward *f, bool skips_published)
 {
     char port[sizeof("65535")];
-    const struct tenant *t = f->sides[NEAR].guest->tenant;
-    snprintf(port, sizeof(port), "%u", f->place.port);
+    const struct tenant *t = f->sides[NEAR].client_conn->tenant;
+    snprintf(port, sizeof(port), "%u", f->addr.port);
     f->dial = io_dial(f->hub->loop,
                       &(struct io_dial_options){.host = f->target.name,
                                                 .port = port,
@@ -440,7 +442,7 @@ static void dial(struct forward *f, bool shuns_published)
                                                 .owner = {t->account->node.hash, t->node.hash},
                                                 .share = t->account->io,
                                                 .arg = f,
-                                                .allows = shuns_published ? is_not_published : NULL,
+                                                .allows = skips_published ? is_not_published : NULL,
                                                 .on_connect = on_connect,
                                                 .on_fail = on_dial_failed});
 }
@@ -466,45 +468,45 @@ static void on_socket(void *arg, int fd, const struct err *err)
 
 /* ---- From outside ---- */
 
-void forward_open(struct guest *g, struct ssh_channel *c, const struct ssh_open *open)
+void forward_open(struct client_conn *cc, struct ssh_channel *c, const struct ssh_open *open)
 {
     char headline[PERMIT_TEXT_MAX];
     struct permit_opening o;
     struct err err = {0};
-    permit_open(&g->hub->permit, &g->login, &open->place, &o);
+    permit_open(&cc->hub->permit, &cc->login, &open->addr, &o);
     if (!o.verdict.allowed) {
-        permit_open_log(&o.verdict, &open->place, &g->from, &open->origin, headline);
-        guest_denied(g, headline, &open->place, o.verdict.text);
+        permit_open_log(&o.verdict, &open->addr, &cc->from, &open->origin, headline);
+        client_conn_denied(cc, headline, &open->addr, o.verdict.text);
         ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, o.verdict.text);
         return;
     }
-    enum rc room = tenant_has_room(g->tenant, TENANT_CHANNEL, &err);
-    struct forward *f = forward_new(g->hub, endpoint_of(o.endpoint), o.verdict.rule);
-    f->place = o.place;
+    enum rc room = tenant_has_room(cc->tenant, TENANT_CHANNEL, &err);
+    struct forward *f = forward_new(cc->hub, endpoint_of(o.endpoint), o.verdict.rule);
+    f->addr = o.addr;
     f->target = o.target;
     f->if_absent = o.if_absent[0] ? mem_strdup(o.if_absent) : NULL;
-    f->origin = g->from; /* what the guest claims is not passed on as if the hub had seen it */
-    side_take(f, NEAR, g, c);
-    charge_socket(f, g->tenant);
+    f->origin = cc->from; /* what the guest claims is not passed on as if the hub had seen it */
+    side_take(f, NEAR, cc, c);
+    charge_socket(f, cc->tenant);
     if (room != RC_OK)
         fail(f, SSH_REFUSAL_SHORTAGE, err.text);
     else if (!o.dials)
         ask_endpoint(f);
-    else if (!o.place.is_path)
-        dial(f, o.shuns_published);
+    else if (!o.addr.is_path)
+        dial(f, o.skips_published);
     else
-        f->call = keeper_connect(
-            g->hub->keeper,
-            &(struct keeper_socket){g->account->name, f->place.name, .from = guest_way(g)},
-            on_socket, f);
+        f->call = monitor_connect(cc->hub->monitor,
+                                  &(struct monitor_socket){cc->account->name, f->addr.name,
+                                                           .from = client_conn_addresses(cc)},
+                                  on_socket, f);
 }
 
-struct layer *forward_accept(struct endpoint *e, const struct ssh_place *from, const char *bound)
+struct layer *forward_accept(struct endpoint *e, const struct address *from, const char *bound)
 {
     struct forward *f = forward_new(e->hub, e, from ? "published" : "moat hub connect");
-    f->place = e->is.name;
+    f->addr = e->is.name;
     snprintf(f->target.name, sizeof(f->target.name), "%s", bound);
-    f->origin = from ? *from : (struct ssh_place){0};
+    f->origin = from ? *from : (struct address){0};
     f->for_admin = !from;
     make_splice(f, NULL, e->owner);
     struct layer *near = splice_end(f->splice, NEAR);
@@ -512,20 +514,20 @@ struct layer *forward_accept(struct endpoint *e, const struct ssh_place *from, c
     return near;
 }
 
-void forwards_tick(struct guest *g)
+void forwards_tick(struct client_conn *cc)
 {
     static const char *const types[2][2] = {
         [NEAR] = {"direct-tcpip", "direct-streamlocal@openssh.com"},
         [FAR] = {"forwarded-tcpip", "forwarded-streamlocal@openssh.com"}};
-    list_each (item, &g->sides)
+    list_each (item, &cc->sides)
         count(CONTAINER_OF(item, struct side, link)->forward);
-    list_each (item, &g->sides) {
+    list_each (item, &cc->sides) {
         const struct side *s = CONTAINER_OF(item, struct side, link);
         struct forward *f = s->forward;
         if (!f->joined || f->cut)
             continue;
-        if (g->login.rules.channel_timeout.n > 0 &&
-            guest_finds_idle(g, types[s - f->sides][f->place.is_path], f->active_ns))
+        if (cc->login.rules.channel_timeout.n > 0 &&
+            client_conn_is_idle(cc, types[s - f->sides][f->addr.is_path], f->active_ns))
             cut(f, "ChannelTimeout");
         else
             limit_memory(f);
@@ -538,7 +540,7 @@ void forwards_tick_left(struct hub *hub)
         const struct side *s = CONTAINER_OF(item, struct side, link);
         if (s->forward->cut)
             continue;
-        if (s->guest->revoked)
+        if (s->client_conn->revoked)
             cut(s->forward, "its key is no longer authorized");
         else
             limit_memory(s->forward);
@@ -546,13 +548,13 @@ void forwards_tick_left(struct hub *hub)
 }
 
 /* Streams that are open end by themselves, when the other side has had the rest. */
-void forwards_leave(struct guest *g)
+void forwards_leave(struct client_conn *cc)
 {
-    for (struct list *item; (item = list_pop(&g->sides));) {
+    for (struct list *item; (item = list_pop(&cc->sides));) {
         const struct side *s = CONTAINER_OF(item, struct side, link);
         count(s->forward);
         if (s->forward->joined) {
-            list_add_tail(&g->hub->left_sides, item);
+            list_add_tail(&cc->hub->left_sides, item);
             continue;
         }
         ssh_channel_refuse(s->channel, SSH_REFUSAL_LOST, "");

@@ -25,7 +25,7 @@
 struct process {
     struct daemon daemon;
     struct hub hub;
-    struct keeper_options keeper;
+    struct monitor_options monitor;
     struct privileges privileges;
     struct permit_account starter; /* the user who has started it */
     struct io_listener *control, *metrics;
@@ -60,10 +60,10 @@ static void on_looked_up(void *arg, int fd, const struct err *err)
 static void look_up(struct process *p, const struct account *a)
 {
     p->lookups++;
-    (void)keeper_look_up(p->hub.keeper, a->name, on_looked_up, p);
+    (void)monitor_look_up(p->hub.monitor, a->name, on_looked_up, p);
 }
 
-static void take_config(struct hub *hub, const struct keeper_config *config)
+static void take_config(struct hub *hub, const struct monitor_config *config)
 {
     sshconf_server_free(hub->config.server);
     permit_policy_fini(&hub->config.policy);
@@ -93,15 +93,16 @@ static void apply_config(struct process *p)
     struct hub *hub = &p->hub;
     const struct sshconf_server *s = hub->config.server;
     uint32_t all = s->max_startups.full;
-    uint64_t crowd = 2ull * all > LOBBY_CROWD_MAX ? 2ull * all : LOBBY_CROWD_MAX;
-    hub->lobby.limits = (struct lobby_limits){
+    uint64_t hard_max = 2ull * all > PREAUTH_HARD_MAX ? 2ull * all : PREAUTH_HARD_MAX;
+    hub->preauth.limits = (struct preauth_limits){
         .all = all,
         .per_source = s->per_source_max_startups.value,
-        .crowd = (uint32_t)(crowd < hub->descriptors_max / 2 ? crowd : hub->descriptors_max / 2),
+        .hard_max =
+            (uint32_t)(hard_max < hub->descriptors_max / 2 ? hard_max : hub->descriptors_max / 2),
         .bits4 = s->per_source_net_block_size.bits4,
         .bits6 = s->per_source_net_block_size.bits6};
-    if (s->has_banner && !hub->house && p->starter.name)
-        look_up(p, hub->house = account_hold(hub, p->starter.name));
+    if (s->has_banner && !hub->banner_account && p->starter.name)
+        look_up(p, hub->banner_account = account_hold(hub, p->starter.name));
 }
 
 static bool same_strings(const struct sshconf_strings *a, const struct sshconf_strings *b)
@@ -112,7 +113,7 @@ static bool same_strings(const struct sshconf_strings *a, const struct sshconf_s
     return a->n == b->n;
 }
 
-static void on_config(void *arg, struct keeper_config *config, const struct err *err)
+static void on_config(void *arg, struct monitor_config *config, const struct err *err)
 {
     struct process *p = arg;
     struct hub *hub = &p->hub;
@@ -137,7 +138,8 @@ static void on_config(void *arg, struct keeper_config *config, const struct err 
                   "Reload failed for HostKeyAlgorithms; the previous value stays in effect: %s",
                   unfit.text);
     }
-    if (p->serving && (doors_bind(hub, &why) != RC_OK || doors_begin(hub, &why) != RC_OK))
+    if (p->serving &&
+        (hub_listeners_bind(hub, &why) != RC_OK || hub_listeners_start(hub, &why) != RC_OK))
         HUB_ERROR(&hub->log,
                   "%s Changes to Port and ListenAddress take effect when the hub restarts.",
                   why.text);
@@ -172,7 +174,7 @@ static void on_signal(void *arg, int signum)
     struct process *p = arg;
     if (signum == SIGHUP) {
         HUB_INFO(&p->hub.log, "Received SIGHUP; reloading.");
-        keeper_reload(p->hub.keeper);
+        monitor_reload(p->hub.monitor);
     } else {
         HUB_INFO(&p->hub.log, "Received signal %d; terminating.", signum);
         request_stop(p, 0);
@@ -184,12 +186,12 @@ static void on_tick(struct timer *t)
     struct hub *hub = &CONTAINER_OF(t, struct process, tick)->hub;
     uint64_t until_ns = env_now_ns(hub->env) + HUB_SLICE_US * 1000ull;
     if (!hub->next_ticked)
-        hub->next_ticked = hub->guests.next;
+        hub->next_ticked = hub->clients.next;
     /* In slices, because a tick visits every stream, and a key may have very many. */
-    while (hub->next_ticked != &hub->guests) {
-        struct guest *g = CONTAINER_OF(hub->next_ticked, struct guest, link);
-        hub->next_ticked = g->link.next;
-        session_tick(g);
+    while (hub->next_ticked != &hub->clients) {
+        struct client_conn *cc = CONTAINER_OF(hub->next_ticked, struct client_conn, link);
+        hub->next_ticked = cc->link.next;
+        session_tick(cc);
         if (env_now_ns(hub->env) >= until_ns) {
             env_after(hub->env, t, 0);
             return;
@@ -227,10 +229,10 @@ static enum rc open_helpers(struct process *p, struct err *err)
 {
     AUTO(buf_fini) struct buf warnings = {0};
     struct hub *hub = &p->hub;
-    struct keeper_config config;
-    p->keeper = (struct keeper_options){hub->opt->args, hub->opt->policy, hub->opt->control};
+    struct monitor_config config;
+    p->monitor = (struct monitor_options){hub->opt->args, hub->opt->policy, hub->opt->control};
     p->privileges = privileges_choose();
-    enum rc rc = keeper_open(&p->keeper, &config, &hub->keeper, err);
+    enum rc rc = monitor_open(&p->monitor, &config, &hub->monitor, err);
     if (rc != RC_OK) {
         log_faults(hub, err);
         return rc;
@@ -253,30 +255,30 @@ static enum rc open_helpers(struct process *p, struct err *err)
 
 static enum rc open_listeners(struct process *p, struct err *err)
 {
-    static const struct keeper_events events = {on_config, on_account, on_lost, on_lockout};
+    static const struct monitor_events events = {on_config, on_account, on_lost, on_lockout};
     struct hub *hub = &p->hub;
     hub->loop = p->daemon.loop;
     hub->env = p->daemon.env;
     hub->permit = (struct permit_hub){&hub->config.policy, hub->opt->args.strict, endpoints_next,
                                       hub, accounts_expect};
     hub->penalties = penalties_new(hub->env->rng);
-    list_init(&hub->doors);
-    list_init(&hub->guests);
+    list_init(&hub->listeners);
+    list_init(&hub->clients);
     list_init(&hub->endpoints);
     list_init(&hub->left_sides);
     map_init(&hub->accounts, hub->env->rng);
     map_init(&hub->tenants, hub->env->rng);
     map_init(&hub->by_name, hub->env->rng);
     work_init(hub);
-    ssh_share_init(&hub->strangers, hub->env);
-    lobby_init(&hub->lobby, hub->env, session_evicted);
-    keeper_attach(hub->keeper, hub->loop, &events, p);
+    ssh_share_init(&hub->unauthenticated, hub->env);
+    preauth_init(&hub->preauth, hub->env, session_evicted);
+    monitor_attach(hub->monitor, hub->loop, &events, p);
     signer_attach(hub->signer, hub->loop, on_lost, p);
     (void)!permit_account_find(NULL, &p->starter, NULL);
     apply_config(p);
     signal(SIGHUP, SIG_DFL); /* it reloads under nohup, too */
     enum rc rc = daemon_catch_signals(&p->daemon, err);
-    return rc == RC_OK ? doors_bind(hub, err) : rc;
+    return rc == RC_OK ? hub_listeners_bind(hub, err) : rc;
 }
 
 static enum rc open_state(struct process *p, struct err *err)
@@ -300,7 +302,7 @@ static enum rc open_control(struct process *p, struct err *err)
 static enum rc open_metrics(struct process *p, struct err *err)
 {
     const char *given = p->hub.opt->metrics;
-    struct ssh_place at;
+    struct address at;
     if (!given)
         return RC_OK;
     given += slice_has_prefix(slice_str(given), SLICE_LIT("http://")) ? strlen("http://") : 0;
@@ -310,7 +312,7 @@ static enum rc open_metrics(struct process *p, struct err *err)
                              : strchr(given, ':') ? ""
                                                   : "localhost:",
                              given);
-    if (ssh_place_parse(whole, &at, NULL) != RC_OK || at.is_path)
+    if (address_parse(whole, &at, NULL) != RC_OK || at.is_path)
         return err_set(err, RC_INVALID, "--metrics %s: expected PORT or ADDRESS:PORT", given);
     p->exporter = exporter_new(&p->hub);
     struct io_listener_options opt = {.address.port = at.port,
@@ -360,7 +362,7 @@ static enum rc restore(struct process *p, struct err *err)
         io_loop_run_until(hub->loop, RESTORE_MS, is_restored, p);
     HUB_INFO(&hub->log, "State directory is %s; endpoints restored: %zu.", hub->opt->state_dir,
              hub->by_name.n);
-    return doors_begin(hub, err);
+    return hub_listeners_start(hub, err);
 }
 
 /* ---- The stop ---- */
@@ -371,14 +373,14 @@ static void close_all(struct process *p)
     p->serving = false;
     p->daemon.stopping = hub->stopping = true;
     timer_stop(hub->env->timers, &p->tick);
-    doors_close(hub);
+    hub_listeners_close(hub);
     if (p->control)
         io_listener_close(p->control);
     if (p->metrics)
         io_listener_close(p->metrics);
-    list_each (item, &hub->guests)
-        guest_end(CONTAINER_OF(item, struct guest, link), SSH_REASON_APPLICATION,
-                  "the hub is shutting down");
+    list_each (item, &hub->clients)
+        client_conn_disconnect(CONTAINER_OF(item, struct client_conn, link), SSH_REASON_APPLICATION,
+                               "the hub is shutting down");
     io_loop_drain(hub->loop, IO_GOODBYE_MS);
     io_loop_close_conns(hub->loop);
     while (!work_is_done(hub)) /* a thread may still use an account */
@@ -391,8 +393,8 @@ static void close_all(struct process *p)
     }
     map_fini(&hub->by_name);
     accounts_close(hub);
-    ssh_share_fini(&hub->strangers);
-    lobby_fini(&hub->lobby);
+    ssh_share_fini(&hub->unauthenticated);
+    preauth_fini(&hub->preauth);
     penalties_free(hub->penalties);
     if (hub->audit)
         audit_close(hub->audit);
@@ -411,8 +413,8 @@ static enum rc stop(void *arg, enum rc rc)
         close_all(p);
     if (hub->signer)
         signer_close(hub->signer);
-    if (hub->keeper)
-        keeper_close(hub->keeper);
+    if (hub->monitor)
+        monitor_close(hub->monitor);
     return rc;
 }
 

@@ -32,35 +32,35 @@
 #define HUB_LOGIN_FREE      (64u << 10) /* bytes of a login that are not charged to its key */
 
 struct hub_counts {
-    uint64_t sessions, claims, channels;                           /* now */
-    uint64_t connections, logins, strangers, evictions, penalties; /* since the start */
+    uint64_t sessions, claims, channels;                                 /* now */
+    uint64_t connections, logins, unauthenticated, evictions, penalties; /* since the start */
     uint64_t forwards, denials, takeovers, bytes, reloads, reloads_failed;
 };
 
 struct hub {
     const struct hub_options *opt;
     struct hub_log log;
-    struct log_window noise; /* of strangers */
+    struct log_window ratelimit; /* of strangers */
     struct io_loop *loop;
     struct env *env;
-    struct keeper *keeper;
+    struct monitor *monitor;
     struct signer *signer;
-    struct keeper_config config;
+    struct monitor_config config;
     char *host_key_algorithms; /* the latest setting that fits the signer's keys */
     struct permit_hub permit;
     struct audit *audit;
     struct penalties *penalties;
     struct names *names; /* NULL: they are not kept */
-    struct lobby lobby;
-    struct ssh_share strangers; /* of all that have not logged in */
-    struct list doors;
-    struct list guests;       /* whose sessions have not closed */
+    struct preauth preauth;
+    struct ssh_share unauthenticated; /* of all that have not logged in */
+    struct list listeners;
+    struct list clients;      /* whose sessions have not closed */
     struct list endpoints;    /* the oldest first */
     struct list left_sides;   /* of streams that still send the rest of a closed session's data */
     struct list *next_ticked; /* in `guests`, while a tick is under way; else NULL */
     struct map accounts, tenants, by_name;
-    struct account *house; /* has the Banner for accounts that do not exist; may be NULL */
-    bool serves_all;       /* accounts */
+    struct account *banner_account; /* has the Banner for accounts that do not exist; may be NULL */
+    bool serves_all;                /* accounts */
     bool stopping;
     struct list runnable; /* accounts whose next job waits for the loop */
     struct timer work;
@@ -101,10 +101,10 @@ struct account {
     struct permit_keys *keys; /* NULL: there is no such account, or the keeper has not said yet */
     bool is_large;            /* its files are not parsed on the loop */
     bool is_stale;            /* a reload waits for it */
-    struct list guests, endpoints; /* those that `update` has still to check are in its lists */
-    struct ssh_share share;        /* of its sessions */
-    struct io_share *io;           /* of its sessions' sockets, streams and published ports */
-    uint64_t records_turn; /* of the loop, in which guest_audit_paced has written `records` */
+    struct list clients, endpoints; /* those that `update` has still to check are in its lists */
+    struct ssh_share share;         /* of its sessions */
+    struct io_share *io;            /* of its sessions' sockets, streams and published ports */
+    uint64_t records_turn; /* of the loop, in which client_conn_audit_paced has written `records` */
     unsigned records;
     struct list jobs;
     struct list in_runnable;
@@ -140,30 +140,32 @@ struct tenant {
     struct list credentials;
     struct list spare; /* its endpoints on picked ports that nobody serves */
     struct splice_rate rate;
-    struct log_window noise;
+    struct log_window ratelimit;
 };
 
 struct account *account_find(const struct hub *hub, const char *name); /* NULL: none */
 struct account *account_hold(struct hub *hub, const char *name);
 void account_drop(struct account *a); /* takes NULL */
-/* How a job is to run account_judge for this key. */
-enum job_next account_pace(const struct account *a, struct slice blob);
-/* permit_login_judge, within a job's `run`. */
-MUST_USE enum rc account_judge(const struct account *a, struct permit_attempt attempt,
-                               struct permit_login *out, struct permit_refusal *refusal);
+/* How a job is to run account_authorize for this key. */
+enum job_next account_authorize_where(const struct account *a, struct slice blob);
+/* permit_login_authorize, within a job's `run`. */
+MUST_USE enum rc account_authorize(const struct account *a, struct permit_attempt attempt,
+                                   struct permit_login *out, struct permit_refusal *refusal);
 /* The configuration has changed. The reload is reported once all accounts have settled. */
 void accounts_reload(struct hub *hub);
-void account_settle(struct account *a); /* its sessions and endpoints follow the configuration */
+void account_reload_done(
+    struct account *a); /* its sessions and endpoints follow the configuration */
 /* As permit_hub.expects. */
-bool accounts_expect(void *hub, const struct permit_login *login, const struct ssh_place *name);
+bool accounts_expect(void *hub, const struct permit_login *login, const struct address *name);
 void accounts_close(struct hub *hub);
 
 struct tenant *tenant_hold(struct hub *hub, const char *account, const char *key);
 void tenant_drop(struct tenant *t);  /* takes NULL */
 void tenant_limit(struct tenant *t); /* as the policy has it now */
-enum tenant_wish { TENANT_SESSION, TENANT_CHANNEL, TENANT_NAME };
+enum tenant_resource { TENANT_SESSION, TENANT_CHANNEL, TENANT_NAME };
 /* May it have one more? RC_LIMIT. */
-MUST_USE enum rc tenant_has_room(const struct tenant *t, enum tenant_wish wish, struct err *err);
+MUST_USE enum rc tenant_has_room(const struct tenant *t, enum tenant_resource pending_listen,
+                                 struct err *err);
 
 /* ---- work.c ---- */
 
@@ -194,7 +196,7 @@ void credential_drop(struct credential *c); /* takes NULL */
 
 /* ---- guest.c ---- */
 
-struct guest {
+struct client_conn {
     struct layer layer; /* below the session's, which it outlives */
     struct list link;
     struct hub *hub;
@@ -205,16 +207,16 @@ struct guest {
     bool ready;   /* it has logged in */
     bool ending;  /* it was told to go, or has gone */
     bool revoked; /* its key is no longer authorized */
-    struct ssh_place from;
+    struct address from;
     char local_address[IO_PEER_TEXT_MAX];
     uint16_t local_port;
-    struct lobby_seat seat;
-    struct keeper_call *signing; /* of an exchange */
-    struct keeper_call *call;    /* for its login; later for a proof of the host's keys */
-    struct timer delay;          /* of a refusal */
+    struct preauth_slot slot;
+    struct monitor_call *signing; /* of an exchange */
+    struct monitor_call *call;    /* for its login; later for a proof of the host's keys */
+    struct timer delay;           /* of a refusal */
     struct timer linger;
-    struct timer doubt;      /* runs until it is heard again */
-    struct ssh_mark doubted; /* of the probe */
+    struct timer probe_timer;   /* runs until it is heard again */
+    struct ssh_mark probe_mark; /* of the probe */
 
     struct account *account; /* NULL: it has not named one */
     struct ssh_login key;    /* the one that it has tried last */
@@ -227,34 +229,37 @@ struct guest {
     unsigned reviews;       /* of its login, that wait or run */
 
     struct list claims, sides, programs;
-    struct wish *wish;                    /* its request to listen, until that is answered */
-    const struct permit_allowed *allowed; /* a program's */
+    struct pending_listen *pending_listen; /* its request to listen, until that is answered */
+    const struct permit_allowed *allowed;  /* a program's */
     uint64_t since_ns;
     uint64_t used_ns;   /* when it last had a channel, … */
     uint64_t active_ns; /* … and when one last carried something */
 };
 
-void guest_drop(struct guest *g);
+void client_conn_unref(struct client_conn *cc);
 /* What a login is charged for its copy of the key's lines: nothing, unless they are unusually
  * large. */
 static inline uint64_t login_weight(const struct permit_login *l)
 {
     return l->arena.total > HUB_LOGIN_FREE ? l->arena.total : 0;
 }
-struct sshconf_connection guest_way(const struct guest *g); /* its addresses and port */
-void guest_end(struct guest *g, enum ssh_reason reason, const char *fmt, ...) PRINTF(3, 4);
+struct sshconf_connection
+client_conn_addresses(const struct client_conn *cc); /* its addresses and port */
+void client_conn_disconnect(struct client_conn *cc, enum ssh_reason reason, const char *fmt, ...)
+    PRINTF(3, 4);
 /* End it unless it is heard within HUB_PROBE_MS, or later on a slow link: its key has another
  * session that could serve. */
-void guest_doubt(struct guest *g);
-void guest_audit(const struct guest *g, struct audit_event event); /* fills in who it is */
+void client_conn_probe(struct client_conn *cc);
+void client_conn_audit(const struct client_conn *cc,
+                       struct audit_event event); /* fills in who it is */
 /* The same for events that may come in thousands: beyond HUB_RECORDS_AT_ONCE in one turn, they are
  * written by the account's jobs. `from`, `place` and `reason` must be set, and are copied. */
-void guest_audit_paced(struct guest *g, struct audit_event event);
+void client_conn_audit_paced(struct client_conn *cc, struct audit_event event);
 /* Record a refusal. headline: sshd's words for it. place may be NULL. */
-void guest_denied(struct guest *g, const char *headline, const struct ssh_place *place,
-                  const char *text);
+void client_conn_denied(struct client_conn *cc, const char *headline, const struct address *addr,
+                        const char *text);
 /* Is ChannelTimeout over, for a channel of this type that was last active then? */
-bool guest_finds_idle(const struct guest *g, const char *type, uint64_t active_ns);
+bool client_conn_is_idle(const struct client_conn *cc, const char *type, uint64_t active_ns);
 
 /* ---- endpoint.c ---- */
 
@@ -262,7 +267,7 @@ struct endpoint {
     struct permit_endpoint is;
     struct map_node node;
     struct list link;      /* empty: it was removed */
-    struct list namesakes; /* a ring without a head, by number */
+    struct list same_name; /* a ring without a head, by number */
     struct list in_spare, in_account;
     struct hub *hub;
     size_t refs;
@@ -278,11 +283,11 @@ struct endpoint {
 };
 
 struct claim {
-    struct list in_endpoint, in_guest;
+    struct list in_endpoint, in_client;
     struct endpoint *endpoint;
-    struct guest *guest;
-    struct ssh_place asked;            /* as the guest spelled it, which is how it knows it again */
-    char binds[2][SSH_PLACE_NAME_MAX]; /* the addresses on which its port is published, or "" */
+    struct client_conn *client_conn;
+    struct address asked;            /* as the guest spelled it, which is how it knows it again */
+    char binds[2][ADDRESS_NAME_MAX]; /* the addresses on which its port is published, or "" */
     uint64_t since_ns;
     uint64_t bytes_in, bytes_out; /* the endpoint's, at that time; once withdrawn, its own */
 };
@@ -290,35 +295,35 @@ struct claim {
 /* Read the names, and write them anew. The endpoints are not judged yet. */
 MUST_USE enum rc endpoints_open(struct hub *hub, int dir, struct err *err);
 /* As permit_hub.next. */
-const struct permit_endpoint *endpoints_next(void *hub, const struct ssh_place *name,
+const struct permit_endpoint *endpoints_next(void *hub, const struct address *name,
                                              const struct permit_endpoint *after);
 struct endpoint *endpoint_of(const struct permit_endpoint *is); /* takes NULL */
 
-struct endpoint *endpoint_new(struct tenant *owner, const struct ssh_place *name);
-void endpoint_judged(struct endpoint *e, const struct permit_listening *listening,
-                     struct sshconf_at at); /* the owner's line */
-void endpoint_remove(struct endpoint *e);   /* one without claims and publication */
-void endpoint_drop(struct endpoint *e);     /* takes NULL */
+struct endpoint *endpoint_new(struct tenant *owner, const struct address *name);
+void endpoint_apply_verdict(struct endpoint *e, const struct permit_listening *listening,
+                            struct sshconf_at at); /* the owner's line */
+void endpoint_remove(struct endpoint *e);          /* one without claims and publication */
+void endpoint_drop(struct endpoint *e);            /* takes NULL */
 
-struct claim *claim_add(struct endpoint *e, struct guest *g, const struct ssh_place *asked,
+struct claim *claim_add(struct endpoint *e, struct client_conn *cc, const struct address *asked,
                         bool picked);
 void claim_remove(struct claim *c, const char *why);
 /* The same in two parts: nobody is led to it any more; then it is recorded, and freed. */
 void claim_withdraw(struct claim *c);
 void claim_record_end(struct claim *c, const char *why);
-void claim_judged(struct claim *c, const struct permit_listening *listening);
+void claim_apply_verdict(struct claim *c, const struct permit_listening *listening);
 bool claim_binds(const struct claim *c, const char *address);
-void claims_allow(struct guest *g, const struct permit_allowed *allowed);
+void claims_allow(struct client_conn *cc, const struct permit_allowed *allowed);
 
 /* ---- forward.c ---- */
 
-void forward_open(struct guest *g, struct ssh_channel *c, const struct ssh_open *open);
+void forward_open(struct client_conn *cc, struct ssh_channel *c, const struct ssh_open *open);
 /* The layer for a socket that has come to an endpoint. from NULL: it is an administrator's, who
  * gets the control socket's line first. bound: the listener's address, or "". */
-struct layer *forward_accept(struct endpoint *e, const struct ssh_place *from, const char *bound);
-void forwards_tick(struct guest *g);
+struct layer *forward_accept(struct endpoint *e, const struct address *from, const char *bound);
+void forwards_tick(struct client_conn *cc);
 void forwards_tick_left(struct hub *hub); /* the streams of sessions that have closed */
-void forwards_leave(struct guest *g);
+void forwards_leave(struct client_conn *cc);
 
 /* ---- publish.c ---- */
 
@@ -333,9 +338,9 @@ void publish_trim(
 
 /* ---- listen.c ---- */
 
-void listen_request(struct guest *g, const struct ssh_place *asked);
-void listen_cancel(struct guest *g, const struct ssh_place *asked);
-void listen_leave(struct guest *g, const char *why);
+void listen_request(struct client_conn *cc, const struct address *asked);
+void listen_cancel(struct client_conn *cc, const struct address *asked);
+void listen_leave(struct client_conn *cc, const char *why);
 /* Check its claims again. True: its owner is away, and has still to be checked. */
 bool listen_review(struct endpoint *e);
 void listen_review_absent(struct endpoint *e, const struct permit_login *login);
@@ -343,35 +348,36 @@ void listen_release(struct endpoint *e, const char *why); /* it is gone afterwar
 
 /* ---- program.c ---- */
 
-void program_open(struct guest *g, struct ssh_channel *c);
-void programs_tick(struct guest *g);
+void program_open(struct client_conn *cc, struct ssh_channel *c);
+void programs_tick(struct client_conn *cc);
 
 /* ---- login.c ---- */
 
-void login_begin(struct guest *g, const char *user);
-void login_try(struct guest *g, const struct ssh_login *key);
-void login_failed(struct guest *g, enum rc rc, const char *why); /* its session has closed */
-struct hub_job *login_review(struct guest *g); /* a job that ends it if its key is refused now */
+void login_begin(struct client_conn *cc, const char *user);
+void login_try(struct client_conn *cc, const struct ssh_login *key);
+void login_failed(struct client_conn *cc, enum rc rc, const char *why); /* its session has closed */
+struct hub_job *
+login_review(struct client_conn *cc); /* a job that ends it if its key is refused now */
 
 /* ---- update.c ---- */
 
-/* As keeper_events.account. */
+/* As monitor_events.account. */
 void update_account(struct hub *hub, const char *name, struct permit_account *entry,
                     struct sshconf_files *files);
 
 /* ---- session.c ---- */
 
 struct layer *session_accept(void *hub, struct io_conn *conn, struct slice peer);
-void session_evicted(struct lobby_seat *seat, const char *limit);
-void session_tick(struct guest *g);
+void session_evicted(struct preauth_slot *slot, const char *limit);
+void session_tick(struct client_conn *cc);
 
 /* ---- doors.c ---- */
 
 /* Bind what the configuration names, and close the rest. It fails if none can be bound, and then
  * closes none. */
-MUST_USE enum rc doors_bind(struct hub *hub, struct err *err);
-MUST_USE enum rc doors_begin(struct hub *hub, struct err *err);
-void doors_close(struct hub *hub);
+MUST_USE enum rc hub_listeners_bind(struct hub *hub, struct err *err);
+MUST_USE enum rc hub_listeners_start(struct hub *hub, struct err *err);
+void hub_listeners_close(struct hub *hub);
 
 /* ---- control.c, metrics.c: on_accept of their listeners ---- */
 

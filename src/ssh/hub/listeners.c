@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct door {
+struct hub_listener {
     struct list link;
     struct hub *hub;
     struct io_address address;
@@ -18,7 +18,7 @@ struct door {
     bool begun;
 };
 
-static void door_close(struct door *d)
+static void listener_close(struct hub_listener *d)
 {
     io_listener_close(d->listener);
     list_remove(&d->link);
@@ -26,10 +26,10 @@ static void door_close(struct door *d)
     free(d);
 }
 
-static struct door *door_find(const struct list *doors, const struct io_address *a)
+static struct hub_listener *listener_find(const struct list *listeners, const struct io_address *a)
 {
-    list_each (item, doors) {
-        struct door *d = CONTAINER_OF(item, struct door, link);
+    list_each (item, listeners) {
+        struct hub_listener *d = CONTAINER_OF(item, struct hub_listener, link);
         /* NOLINTNEXTLINE(clang-analyzer-core.Undefined*): it takes the head for a door */
         if (d->address.port == a->port && strcmp(d->address.host, a->host) == 0)
             return d;
@@ -43,7 +43,7 @@ static void complain(struct hub *hub, const struct io_address *a, const struct e
               err->rc == RC_ADDR_IN_USE ? "Address already in use: " : "", err->text);
 }
 
-static bool serves(const struct door *d, const struct io_conn *conn)
+static bool serves(const struct hub_listener *d, const struct io_conn *conn)
 {
     char host[IO_PEER_TEXT_MAX];
     struct io_sockaddr local = io_conn_local(conn);
@@ -56,25 +56,25 @@ static bool serves(const struct door *d, const struct io_conn *conn)
 
 static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice peer)
 {
-    const struct door *d = arg;
+    const struct hub_listener *d = arg;
     if (d->only.n == 0 || serves(d, conn))
         return session_accept(d->hub, conn, peer);
-    if (hub_log_admit(&d->hub->log, &d->hub->noise))
+    if (hub_log_allow(&d->hub->log, &d->hub->ratelimit))
         HUB_INFO(&d->hub->log,
                  "Refused a connection from %.*s: its destination address matches no ListenAddress",
                  (int)peer.n, (const char *)peer.p);
     return NULL;
 }
 
-static enum rc door_open(struct hub *hub, const struct io_address *a, struct list *doors,
-                         struct err *err)
+static enum rc listener_open(struct hub *hub, const struct io_address *a, struct list *listeners,
+                             struct err *err)
 {
-    struct door *d = mem_alloc(sizeof(*d));
+    struct hub_listener *d = mem_alloc(sizeof(*d));
     struct io_listener_options opt = {.address = *a, .arg = d, .on_accept = on_accept};
-    *d = (struct door){.hub = hub, .address = *a};
+    *d = (struct hub_listener){.hub = hub, .address = *a};
     enum rc rc = io_listener_bind(hub->loop, &opt, &d->listener, err);
     if (rc == RC_OK)
-        list_add_tail(doors, &d->link);
+        list_add_tail(listeners, &d->link);
     else
         free(d);
     return rc;
@@ -86,10 +86,10 @@ static bool covers(const struct io_address *all, const struct io_address *a)
 }
 
 /* Move to `to` those of the doors that cannot be open together with a socket at this address. */
-static void take_overlapping(struct list *doors, const struct io_address *a, struct list *to)
+static void take_overlapping(struct list *listeners, const struct io_address *a, struct list *to)
 {
-    list_each (item, doors) {
-        struct door *d = CONTAINER_OF(item, struct door, link);
+    list_each (item, listeners) {
+        struct hub_listener *d = CONTAINER_OF(item, struct hub_listener, link);
         if (covers(&d->address, a) || covers(a, &d->address)) {
             list_remove(&d->link);
             list_add_tail(to, &d->link);
@@ -97,10 +97,10 @@ static void take_overlapping(struct list *doors, const struct io_address *a, str
     }
 }
 
-static void close_all(struct list *doors)
+static void close_all(struct list *listeners)
 {
-    list_each (item, doors)
-        door_close(CONTAINER_OF(item, struct door, link));
+    list_each (item, listeners)
+        listener_close(CONTAINER_OF(item, struct hub_listener, link));
 }
 
 /* Let an open socket on all addresses serve this one. False: there is none. */
@@ -108,12 +108,12 @@ static bool serve_by_wider(struct hub *hub, const struct io_address *a, struct l
 {
     struct io_address all = {.port = a->port};
     snprintf(all.host, sizeof(all.host), "%s", strchr(a->host, ':') ? "::" : "0.0.0.0");
-    struct door *d = door_find(&hub->doors, &all);
+    struct hub_listener *d = listener_find(&hub->listeners, &all);
     if (d) {
         list_remove(&d->link);
         list_add_tail(wanted, &d->link);
         buf_clear(&d->only);
-    } else if (!(d = door_find(wanted, &all))) {
+    } else if (!(d = listener_find(wanted, &all))) {
         return false;
     } else if (d->only.n == 0) {
         return true; /* a ListenAddress of its own wants all addresses */
@@ -126,12 +126,12 @@ static bool serve_by_wider(struct hub *hub, const struct io_address *a, struct l
     return true;
 }
 
-static void want(struct hub *hub, const struct io_address *a, struct list *wanted)
+static void want_address(struct hub *hub, const struct io_address *a, struct list *wanted)
 {
-    struct door *d = door_find(wanted, a);
+    struct hub_listener *d = listener_find(wanted, a);
     struct list in_the_way;
     struct err err = {0};
-    if (!d && (d = door_find(&hub->doors, a))) {
+    if (!d && (d = listener_find(&hub->listeners, a))) {
         list_remove(&d->link);
         list_add_tail(wanted, &d->link);
     }
@@ -139,19 +139,19 @@ static void want(struct hub *hub, const struct io_address *a, struct list *wante
         buf_clear(&d->only);
         return;
     }
-    enum rc rc = door_open(hub, a, wanted, &err);
+    enum rc rc = listener_open(hub, a, wanted, &err);
     list_init(&in_the_way);
     if (rc == RC_ADDR_IN_USE)
-        take_overlapping(&hub->doors, a, &in_the_way);
+        take_overlapping(&hub->listeners, a, &in_the_way);
     if (!list_empty(&in_the_way)) {
         close_all(&in_the_way);
         err = (struct err){0};
-        rc = door_open(hub, a, wanted, &err);
+        rc = listener_open(hub, a, wanted, &err);
     }
     if (rc == RC_OK || serve_by_wider(hub, a, wanted))
         return;
     complain(hub, a, &err);
-    take_overlapping(&hub->doors, a, wanted); /* they serve a part of what is wanted */
+    take_overlapping(&hub->listeners, a, wanted); /* they serve a part of what is wanted */
 }
 
 static void want_all(struct hub *hub, const struct sshconf_listen *l, struct list *wanted)
@@ -169,17 +169,17 @@ static void want_all(struct hub *hub, const struct sshconf_listen *l, struct lis
         struct io_address a = {.port = l->port, .exact = true};
         if (getnameinfo(i->ai_addr, i->ai_addrlen, a.host, IO_HOST_MAX, NULL, 0, NI_NUMERICHOST) ==
             0)
-            want(hub, &a, wanted);
+            want_address(hub, &a, wanted);
     }
     freeaddrinfo(all);
 }
 
-static enum rc have_any(const struct list *doors, struct err *err)
+static enum rc have_any(const struct list *listeners, struct err *err)
 {
-    return list_empty(doors) ? err_set(err, RC_ADDR_IN_USE, "Cannot bind any address.") : RC_OK;
+    return list_empty(listeners) ? err_set(err, RC_ADDR_IN_USE, "Cannot bind any address.") : RC_OK;
 }
 
-enum rc doors_bind(struct hub *hub, struct err *err)
+enum rc hub_listeners_bind(struct hub *hub, struct err *err)
 {
     struct list wanted;
     list_init(&wanted);
@@ -187,32 +187,33 @@ enum rc doors_bind(struct hub *hub, struct err *err)
         want_all(hub, &hub->config.server->listens[i], &wanted);
     enum rc rc = have_any(&wanted, err);
     if (rc == RC_OK)
-        doors_close(hub);
-    list_move_all(&hub->doors, &wanted);
+        hub_listeners_close(hub);
+    list_move_all(&hub->listeners, &wanted);
     return rc;
 }
 
-enum rc doors_begin(struct hub *hub, struct err *err)
+enum rc hub_listeners_start(struct hub *hub, struct err *err)
 {
-    list_each (item, &hub->doors) {
-        struct door *d = CONTAINER_OF(item, struct door, link);
+    list_each (item, &hub->listeners) {
+        struct hub_listener *d = CONTAINER_OF(item, struct hub_listener, link);
         struct err why = {0};
         if (!d->begun && io_listener_begin(d->listener, &why) != RC_OK) {
             complain(hub, &d->address, &why);
-            door_close(d);
+            listener_close(d);
         }
     }
-    list_each (item, &hub->doors) { /* whoever waits for the first of these lines finds all open */
-        struct door *d = CONTAINER_OF(item, struct door, link);
+    list_each (item,
+               &hub->listeners) { /* whoever waits for the first of these lines finds all open */
+        struct hub_listener *d = CONTAINER_OF(item, struct hub_listener, link);
         if (!d->begun)
             HUB_INFO(&hub->log, "Server listening on %s port %u.", d->address.host,
                      io_listener_port(d->listener));
         d->begun = true;
     }
-    return have_any(&hub->doors, err);
+    return have_any(&hub->listeners, err);
 }
 
-void doors_close(struct hub *hub)
+void hub_listeners_close(struct hub *hub)
 {
-    close_all(&hub->doors);
+    close_all(&hub->listeners);
 }

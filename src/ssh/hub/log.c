@@ -89,17 +89,17 @@ void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...)
 
 void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes)
 {
-    static const char *const weights[SSHCONF_WEIGHTS] = {"note", "warning", "error"};
+    static const char *const weights[SSHCONF_SEVERITIES] = {"note", "warning", "error"};
     char where[SSHCONF_WHERE_MAX];
     for (const struct sshconf_note *n = notes->first; n; n = n->next)
-        hub_log(l, n->weight == SSHCONF_NOTE ? SSHCONF_LEVEL_INFO : SSHCONF_LEVEL_ERROR,
-                "%s: %s: %s", sshconf_where(n->at, where), weights[n->weight], n->text);
+        hub_log(l, n->severity == SSHCONF_NOTE ? SSHCONF_LEVEL_INFO : SSHCONF_LEVEL_ERROR,
+                "%s: %s: %s", sshconf_where(n->at, where), weights[n->severity], n->text);
 }
 
-bool hub_log_admit(struct hub_log *l, struct log_window *noise)
+bool hub_log_allow(struct hub_log *l, struct log_window *ratelimit)
 {
-    uint64_t count = log_window_add(noise, io_clock_now_ns());
-    if (count == HUB_LOG_NOISE_PER_S + 1)
+    uint64_t count = log_window_add(ratelimit, io_clock_now_ns());
+    if (count == HUB_LOG_LINES_PER_S + 1)
         HUB_INFO(l, "Suppressing similar log messages for the rest of this second.");
-    return count <= HUB_LOG_NOISE_PER_S;
+    return count <= HUB_LOG_LINES_PER_S;
 }

@@ -7,7 +7,7 @@
 #include "ssh/hub/options.h"
 
 #define HUB_LOG_LINE_MAX    2048
-#define HUB_LOG_NOISE_PER_S 200u /* lines about strangers, or about refusals to one key */
+#define HUB_LOG_LINES_PER_S 200u /* lines about strangers, or about refusals to one key */
 
 struct hub_log {
     struct log events; /* for the libraries */
@@ -29,7 +29,7 @@ void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...) PRINTF(3, 
 
 void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes);
 /* Count a line that a client can cause at no cost. Returns false if the caller must skip the line
- * because HUB_LOG_NOISE_PER_S is reached; the first skipped line of a second logs a notice. */
-bool hub_log_admit(struct hub_log *l, struct log_window *noise);
+ * because HUB_LOG_LINES_PER_S is reached; the first skipped line of a second logs a notice. */
+bool hub_log_allow(struct hub_log *l, struct log_window *ratelimit);
 
 #endif

@@ -22,7 +22,7 @@ static void write_metrics(const struct hub *hub, struct buf *out)
         const char *help;
     } rows[] = {
         {"moat_hub_sessions", c->sessions, "Number of authenticated SSH sessions."},
-        {"moat_hub_startups", hub->lobby.n,
+        {"moat_hub_startups", hub->preauth.n,
          "Number of connections that have not authenticated yet."},
         {"moat_hub_endpoints", hub->by_name.n,
          "Number of endpoints owned by a key, whether or not the owner is connected."},
@@ -30,7 +30,7 @@ static void write_metrics(const struct hub *hub, struct buf *out)
         {"moat_hub_channels", c->channels, "Number of open forwarded connections."},
         {"moat_hub_connections_total", c->connections, "Total number of SSH connections accepted."},
         {"moat_hub_logins_total", c->logins, "Logins."},
-        {"moat_hub_login_failures_total", c->strangers,
+        {"moat_hub_login_failures_total", c->unauthenticated,
          "Total number of connections closed without a successful login."},
         {"moat_hub_evictions_total", c->evictions,
          "Total number of unauthenticated connections closed because of MaxStartups."},

@@ -81,7 +81,7 @@ bool names_parse_line(struct slice text, names_visit *visit, void *arg)
                              .blob = buf_slice(&blob)};
     }
     name.account = f[ACCOUNT];
-    if (ssh_place_parse(f[PLACE], &name.place, NULL) != RC_OK)
+    if (address_parse(f[PLACE], &name.addr, NULL) != RC_OK)
         return false;
     visit(arg, &name, taken);
     return true;
@@ -110,9 +110,9 @@ enum rc names_parse(struct slice text, names_visit *visit, void *arg, struct err
 
 void names_format(const struct name *name, bool taken, struct buf *out)
 {
-    char place[SSH_PLACE_TEXT_MAX];
+    char addr[ADDRESS_TEXT_MAX];
     buf_printf(out, "%c\t%s\t%s", taken ? '+' : '-', name->account,
-               ssh_place_text(&name->place, place));
+               address_format(&name->addr, addr));
     if (taken) {
         buf_printf(out, "\t%s\t%s\t%s\t%s\t%s\t%s\t%u\t", name->owner, name->ca, name->host,
                    name->picked ? "picked" : "asked", name->address, name->local_address,
@@ -305,7 +305,7 @@ void names_compact(struct names *f, struct buf lines, size_t n)
     lookup_begin(f->loop, &f->compaction->job);
 }
 
-bool names_work(const struct names *f)
+bool names_are_writable(const struct names *f)
 {
     return f->fd >= 0;
 }

@@ -15,7 +15,7 @@
 /* With all that it takes to judge the owner's request again while it is away. */
 struct name {
     const char *account;
-    struct ssh_place place;
+    struct address addr;
     const char *owner; /* fingerprints */
     const char *ca;    /* "": none */
     const char *host;  /* as the owner spelled it; of a socket, the path */
@@ -50,6 +50,7 @@ MUST_USE enum rc names_replace(struct names *f, struct slice lines, size_t n);
 /* The same for a file that still works, without waiting for the disk: appends go on meanwhile, and
  * are carried over. Takes over `lines`. If it fails, the old file stays. */
 void names_compact(struct names *f, struct buf lines, size_t n);
-bool names_work(const struct names *f); /* no write has failed since the file was replaced */
+bool names_are_writable(
+    const struct names *f); /* no write has failed since the file was replaced */
 
 #endif

@@ -10,7 +10,7 @@
 
 #define SYSTEM_STATE "/var/lib/moat-hub"
 
-static const char *keep(struct hub_options *opt, char *text)
+static const char *options_keep(struct hub_options *opt, char *text)
 {
     struct slice copy = arena_copy(&opt->arena, slice_of(text, strlen(text) + 1));
     free(text);
@@ -41,9 +41,9 @@ static char *absolute(const char *path)
 
 static bool is_systems(const char *path)
 {
-    static const char *const places[] = {"/etc/", "/usr/", "/proc/", "/dev/null", "/dev/stdin"};
-    for (size_t i = 0; i < ARRAY_LEN(places); i++)
-        if (slice_has_prefix(slice_str(path), slice_str(places[i])))
+    static const char *const targets[] = {"/etc/", "/usr/", "/proc/", "/dev/null", "/dev/stdin"};
+    for (size_t i = 0; i < ARRAY_LEN(targets); i++)
+        if (slice_has_prefix(slice_str(path), slice_str(targets[i])))
             return true;
     return path[0] != '/';
 }
@@ -73,22 +73,22 @@ static char *default_state(const char *file)
 
 void hub_options_complete(struct hub_options *opt)
 {
-    opt->config_path = opt->args.file ? keep(opt, absolute(opt->args.file)) : NULL;
-    opt->policy_path = opt->policy ? keep(opt, absolute(opt->policy)) : NULL;
+    opt->config_path = opt->args.file ? options_keep(opt, absolute(opt->args.file)) : NULL;
+    opt->policy_path = opt->policy ? options_keep(opt, absolute(opt->policy)) : NULL;
     if (!opt->state_dir)
-        opt->state_dir = keep(opt, default_state(opt->args.file));
+        opt->state_dir = options_keep(opt, default_state(opt->args.file));
     if (!opt->control)
-        opt->control = keep(opt, mem_printf("%s/control", opt->state_dir));
+        opt->control = options_keep(opt, mem_printf("%s/control", opt->state_dir));
 }
 
-void hub_options_step_aside(struct hub_options *opt)
+void hub_options_use_alternate_paths(struct hub_options *opt)
 {
     uint32_t hash = 0;
     for (size_t i = 0; i < opt->args.n_ports; i++)
         hash = hash_of(hash, opt->args.ports[i]);
     for (size_t i = 0; i < opt->args.n_options; i++)
         hash = hash_of(hash, opt->args.options[i]);
-    opt->state_dir = keep(opt, mem_printf("%s/%08x", opt->state_dir, hash));
+    opt->state_dir = options_keep(opt, mem_printf("%s/%08x", opt->state_dir, hash));
     opt->control = NULL;
     hub_options_complete(opt);
 }

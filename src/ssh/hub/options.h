@@ -21,7 +21,7 @@ struct hub_options {                 /* {0} with what was given; NULL: it was no
  * configuration, so whoever knows that finds them (moat-hub(8), FILES). */
 void hub_options_complete(struct hub_options *opt);
 /* Other places for both, which follow from -p and -o, too: for a second hub with the same file. */
-void hub_options_step_aside(struct hub_options *opt);
+void hub_options_use_alternate_paths(struct hub_options *opt);
 void hub_options_fini(struct hub_options *opt);
 
 /* Make state_dir, unless it is there. RC_PERMISSION: another user may have put it there. */

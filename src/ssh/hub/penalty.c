@@ -85,7 +85,7 @@ static uint64_t hash_of(const struct penalties *p, const struct block *block)
     return map_hash(&p->sources, slice_of(block, sizeof(*block)));
 }
 
-static struct source *find(const struct penalties *p, const struct block *block)
+static struct source *find_source(const struct penalties *p, const struct block *block)
 {
     for (struct map_node *n = map_find(&p->sources, hash_of(p, block)); n; n = map_find_next(n)) {
         struct source *s = CONTAINER_OF(n, struct source, node);
@@ -114,7 +114,7 @@ bool penalty_add(struct penalties *p, const struct sshconf_server *conf, const c
     if (costs_s[offence] == 0 || !block_of(conf, address, &block))
         return false;
     struct family *f = &p->families[block.is_ipv6];
-    struct source *s = find(p, &block);
+    struct source *s = find_source(p, &block);
     if (s) {
         list_remove(&s->link);
     } else {
@@ -148,7 +148,7 @@ uint32_t penalty_left_s(const struct penalties *p, const struct sshconf_server *
         [PENALTY_REFUSED] = "connections prohibited by RefuseConnection",
     };
     struct block block;
-    const struct source *s = block_of(conf, address, &block) ? find(p, &block) : NULL;
+    const struct source *s = block_of(conf, address, &block) ? find_source(p, &block) : NULL;
     if (!s || !s->in_force || s->until_ns <= now_ns)
         return 0;
     uint32_t left_s = (uint32_t)((s->until_ns - now_ns + NS_PER_S - 1) / NS_PER_S);

@@ -12,41 +12,41 @@
 #include "core/base/map.h"
 #include "core/env/env.h"
 
-#define LOBBY_CROWD_MAX 4096u
-#define LOBBY_SILENT_MS 200u  /* the moment for the first byte, … */
-#define LOBBY_STEP_MS   1000u /* … and for each further step */
+#define PREAUTH_HARD_MAX      4096u
+#define PREAUTH_FIRST_BYTE_MS 200u  /* the moment for the first byte, … */
+#define PREAUTH_STEP_MS       1000u /* … and for each further step */
 
-struct lobby_limits {
+struct preauth_limits {
     uint32_t all;
     uint32_t per_source;   /* 0: none */
-    uint32_t crowd;        /* one source may have half of it */
+    uint32_t hard_max;     /* one source may have half of it */
     uint32_t bits4, bits6; /* of an address, that make a source */
 };
 
-struct lobby_seat { /* {0}: it is not in the lobby */
-    struct lobby_source *source;
+struct preauth_slot { /* {0}: it is not in the lobby */
+    struct preauth_source *source;
     struct list in_all, in_source;
     uint64_t until_ns; /* the end of its moment */
 };
 
-struct lobby {
+struct preauth {
     struct env *env;
-    struct lobby_limits limits; /* may be changed at any time */
+    struct preauth_limits limits; /* may be changed at any time */
     /* The seat has left. limit is the setting's name. */
-    void (*evicted)(struct lobby_seat *seat, const char *limit);
-    struct list seats; /* the longest without a step first */
+    void (*evicted)(struct preauth_slot *slot, const char *limit);
+    struct list slots; /* the longest without a step first */
     uint32_t n;
     struct map sources;
     struct timer timer;
 };
 
-void lobby_init(struct lobby *l, struct env *env,
-                void (*evicted)(struct lobby_seat *seat, const char *limit));
-void lobby_fini(struct lobby *l); /* when all have left */
+void preauth_init(struct preauth *l, struct env *env,
+                  void (*evicted)(struct preauth_slot *slot, const char *limit));
+void preauth_fini(struct preauth *l); /* when all have left */
 
-void lobby_enter(struct lobby *l, struct lobby_seat *seat, const char *address);
+void preauth_enter(struct preauth *l, struct preauth_slot *slot, const char *address);
 /* Both do nothing to a seat that has left. */
-void lobby_step(struct lobby *l, struct lobby_seat *seat);
-void lobby_leave(struct lobby *l, struct lobby_seat *seat);
+void preauth_step(struct preauth *l, struct preauth_slot *slot);
+void preauth_leave(struct preauth *l, struct preauth_slot *slot);
 
 #endif

@@ -12,7 +12,7 @@
 struct session_channel {
     struct layer layer;
     struct list link;
-    struct guest *guest; /* whose session closes it before it ends */
+    struct client_conn *client_conn; /* whose session closes it before it ends */
     struct ssh_channel *channel;
     struct buf output;
     bool started;
@@ -22,16 +22,16 @@ struct session_channel {
     struct permit_allowed allowed;
 };
 
-static struct session_channel *of(struct layer *l)
+static struct session_channel *session_channel_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct session_channel, layer);
 }
 
-static void denied(struct guest *g, const char *what, const char *text)
+static void denied(struct client_conn *cc, const char *what, const char *text)
 {
     AUTO(mem_free_at)
-    char *headline = mem_printf("Refused %s from %s port %u.", what, g->from.name, g->from.port);
-    guest_denied(g, headline, NULL, text);
+    char *headline = mem_printf("Refused %s from %s port %u.", what, cc->from.name, cc->from.port);
+    client_conn_denied(cc, headline, NULL, text);
 }
 
 static void on_exit_due(struct timer *t)
@@ -43,40 +43,40 @@ static void on_exit_due(struct timer *t)
     p->layer.below->finish(p->layer.below);
 }
 
-static bool echoes(const struct guest *g, struct slice *text)
+static bool echoes(const struct client_conn *cc, struct slice *text)
 {
-    return g->login.command && sshconf_command_echoes(g->login.command, text);
+    return cc->login.command && sshconf_command_echoes(cc->login.command, text);
 }
 
 static void start(struct session_channel *p, struct slice command)
 {
-    struct guest *g = p->guest;
+    struct client_conn *cc = p->client_conn;
     struct err err = {0};
     struct slice text;
-    enum rc rc = permit_allow(&g->hub->permit, &g->login, command, &p->allowed, &err);
+    enum rc rc = permit_allow(&cc->hub->permit, &cc->login, command, &p->allowed, &err);
     p->started = true;
     p->layer.below->wake(p->layer.below);
     if (rc == RC_OK) {
-        claims_allow(g, &p->allowed);
+        claims_allow(cc, &p->allowed);
         for (size_t i = 0; i < p->allowed.n; i++) {
             buf_printf(&p->output, "Key %s is allowed to connect until this session ends.\n",
                        p->allowed.keys[i]);
-            guest_audit(g, (struct audit_event){AUDIT_ALLOW, .reason = p->allowed.keys[i]});
-            if (hub_log_admit(&g->hub->log, &g->tenant->noise))
-                HUB_INFO(&g->hub->log, "User %s %s allowed key %s to connect to its endpoints",
-                         g->account->name, g->tenant->key, p->allowed.keys[i]);
+            client_conn_audit(cc, (struct audit_event){AUDIT_ALLOW, .reason = p->allowed.keys[i]});
+            if (hub_log_allow(&cc->hub->log, &cc->tenant->ratelimit))
+                HUB_INFO(&cc->hub->log, "User %s %s allowed key %s to connect to its endpoints",
+                         cc->account->name, cc->tenant->key, p->allowed.keys[i]);
         }
         return;
     }
-    if (rc != RC_NOT_FOUND || !echoes(g, &text)) {
+    if (rc != RC_NOT_FOUND || !echoes(cc, &text)) {
         const char *why = rc == RC_NOT_FOUND ? NOTHING_RUNS : err.text;
-        denied(g, command.n > 0 ? "a command" : "a shell", why);
+        denied(cc, command.n > 0 ? "a command" : "a shell", why);
         text = slice_str(why);
         p->status = 1;
     }
     buf_append_slice(&p->output, text);
     buf_append_u8(&p->output, '\n');
-    env_after(g->hub->env, &p->exit, 0);
+    env_after(cc->hub->env, &p->exit, 0);
 }
 
 static bool on_request(void *arg, struct slice name, struct slice body)
@@ -90,14 +90,14 @@ static bool on_request(void *arg, struct slice name, struct slice body)
     if (p->started)
         return false;
     if (is_exec || slice_eq(name, SLICE_LIT("shell")) ||
-        (slice_eq(name, SLICE_LIT("subsystem")) && echoes(p->guest, &text))) {
+        (slice_eq(name, SLICE_LIT("subsystem")) && echoes(p->client_conn, &text))) {
         start(p, is_exec ? ssh_rd_string(&r) : SLICE_LIT(""));
         return true;
     }
     for (size_t i = 0; i < ARRAY_LEN(absent); i++) {
         if (slice_eq(name, slice_str(absent[i]))) {
-            denied(p->guest, absent[i], NOTHING_RUNS);
-            ssh_session_say(p->guest->session, NOTHING_RUNS);
+            denied(p->client_conn, absent[i], NOTHING_RUNS);
+            ssh_session_notify(p->client_conn->session, NOTHING_RUNS);
         }
     }
     return false;
@@ -115,8 +115,8 @@ static enum rc layer_feed(struct layer *l, struct slice in)
 static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
     (void)max;
-    buf_append_slice(out, buf_slice(&of(l)->output));
-    buf_fini(&of(l)->output);
+    buf_append_slice(out, buf_slice(&session_channel_of(l)->output));
+    buf_fini(&session_channel_of(l)->output);
     return RC_OK;
 }
 
@@ -127,13 +127,13 @@ static bool layer_pending(const struct layer *l)
 
 static void layer_close(struct layer *l, enum rc why)
 {
-    struct session_channel *p = of(l);
-    struct guest *g = p->guest;
+    struct session_channel *p = session_channel_of(l);
+    struct client_conn *cc = p->client_conn;
     (void)why;
-    if (g->allowed == &p->allowed)
-        claims_allow(g, NULL);
-    g->used_ns = env_now_ns(g->hub->env);
-    timer_stop(g->hub->env->timers, &p->exit);
+    if (cc->allowed == &p->allowed)
+        claims_allow(cc, NULL);
+    cc->used_ns = env_now_ns(cc->hub->env);
+    timer_stop(cc->hub->env->timers, &p->exit);
     list_remove(&p->link);
     buf_fini(&p->output);
     free(p);
@@ -144,7 +144,7 @@ static void layer_ended(struct layer *l)
     (void)l; /* ssh -n ends its input at once, and means to stay */
 }
 
-void program_open(struct guest *g, struct ssh_channel *c)
+void program_open(struct client_conn *cc, struct ssh_channel *c)
 {
     static const struct layer_ops ops = {layer_feed, layer_emit, layer_pending, layer_close,
                                          layer_ended};
@@ -152,27 +152,27 @@ void program_open(struct guest *g, struct ssh_channel *c)
     static const char too_many[] =
         "open failed: too many sessions; use ssh -N, or raise MaxSessions";
     uint32_t n = 0;
-    list_each (item, &g->programs)
+    list_each (item, &cc->programs)
         n++;
-    if (n >= g->login.rules.max_sessions.value) {
-        denied(g, "a session", too_many);
+    if (n >= cc->login.rules.max_sessions.value) {
+        denied(cc, "a session", too_many);
         ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, too_many);
         return;
     }
     struct session_channel *p = mem_alloc(sizeof(*p));
     *p = (struct session_channel){
-        .layer.ops = &ops, .guest = g, .channel = c, .exit.fire = on_exit_due};
-    p->since_ns = g->active_ns = env_now_ns(g->hub->env);
-    list_add_tail(&g->programs, &p->link);
+        .layer.ops = &ops, .client_conn = cc, .channel = c, .exit.fire = on_exit_due};
+    p->since_ns = cc->active_ns = env_now_ns(cc->hub->env);
+    list_add_tail(&cc->programs, &p->link);
     ssh_channel_accept(c, &p->layer);
-    ssh_channel_attend(c, &requests, p);
+    ssh_channel_set_program(c, &requests, p);
 }
 
-void programs_tick(struct guest *g)
+void programs_tick(struct client_conn *cc)
 {
-    list_each (item, &g->programs) {
+    list_each (item, &cc->programs) {
         const struct session_channel *p = CONTAINER_OF(item, struct session_channel, link);
-        if (guest_finds_idle(g, "session", p->since_ns))
-            ssh_channel_cut(p->channel, "ChannelTimeout");
+        if (client_conn_is_idle(cc, "session", p->since_ns))
+            ssh_channel_abort(p->channel, "ChannelTimeout");
     }
 }

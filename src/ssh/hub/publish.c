@@ -19,7 +19,7 @@ struct publication {
     struct list bindings;
     size_t n_bindings;
     uint32_t mask; /* of a socket */
-    struct keeper_call *call;
+    struct monitor_call *call;
     struct err failure; /* of that call */
 };
 
@@ -35,7 +35,7 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
 {
     const struct binding *b = arg;
     struct io_sockaddr remote = io_conn_remote(c);
-    struct ssh_place from = {.port = io_sockaddr_port(&remote)};
+    struct address from = {.port = io_sockaddr_port(&remote)};
     (void)peer;
     if (!is_claimed(b) || tenant_has_room(b->endpoint->owner, TENANT_CHANNEL, NULL) != RC_OK)
         return NULL;
@@ -159,7 +159,7 @@ static void on_bound(void *arg, int fd, const struct err *err)
     p->failure = *err;
     if (err->rc == RC_OK &&
         io_listener_adopt(e->hub->loop, &opt, fd, &b->listener, &p->failure) != RC_OK)
-        keeper_unbind(e->hub->keeper, e->is.name.name);
+        monitor_unbind(e->hub->monitor, e->is.name.name);
     if (p->failure.rc != RC_OK && e->line.n > 0) /* else a request waits to hear it */
         HUB_ERROR(&e->hub->log, "Cannot publish %s: %s", e->is.name.name, p->failure.text);
 }
@@ -168,10 +168,10 @@ static enum rc bind_socket(struct endpoint *e, const struct sshconf_rules *rules
                            struct sshconf_connection from, struct err *err)
 {
     struct publication *p = e->publication;
-    struct keeper_socket s = {e->is.account, e->is.name.name, p->mask,
-                              rules->stream_local_bind_unlink.value, from};
+    struct monitor_socket s = {e->is.account, e->is.name.name, p->mask,
+                               rules->stream_local_bind_unlink.value, from};
     if (p->n_bindings == 0)
-        p->call = keeper_bind(e->hub->keeper, &s, on_bound, binding_new(e, ""));
+        p->call = monitor_bind(e->hub->monitor, &s, on_bound, binding_new(e, ""));
     if (p->failure.rc == RC_OK)
         return p->call ? RC_AGAIN : RC_OK;
     return err_set(err, p->failure.rc == RC_AGAIN ? RC_LIMIT : p->failure.rc, "%s",
@@ -216,11 +216,11 @@ void unpublish(struct endpoint *e)
     struct publication *p = e->publication;
     if (!p)
         return;
-    keeper_cancel(p->call);
+    monitor_cancel(p->call);
     list_each (item, &p->bindings) {
         struct binding *b = CONTAINER_OF(item, struct binding, link);
         if (e->is.name.is_path && b->listener)
-            keeper_unbind(e->hub->keeper, e->is.name.name);
+            monitor_unbind(e->hub->monitor, e->is.name.name);
         binding_free(b);
     }
     e->is.published = false;

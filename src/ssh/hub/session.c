@@ -14,45 +14,46 @@
 
 static struct slice on_key(void *arg, size_t number)
 {
-    const struct guest *g = arg;
-    return signer_key(g->hub->signer, number);
+    const struct client_conn *cc = arg;
+    return signer_key(cc->hub->signer, number);
 }
 
 static void on_signed(void *arg, struct slice signature)
 {
-    struct guest *g = arg;
-    g->signing = NULL;
-    if (!g->account && ssh_session_facts(g->session)->exchanges == 0)
-        lobby_step(&g->hub->lobby, &g->seat);
+    struct client_conn *cc = arg;
+    cc->signing = NULL;
+    if (!cc->account && ssh_session_facts(cc->session)->exchanges == 0)
+        preauth_step(&cc->hub->preauth, &cc->slot);
     if (signature.n > 0)
-        ssh_server_signed(g->session, signature);
+        ssh_server_signed(cc->session, signature);
     else
-        guest_end(g, SSH_REASON_KEY_EXCHANGE, "the hub cannot sign with its host key");
+        client_conn_disconnect(cc, SSH_REASON_KEY_EXCHANGE,
+                               "the hub cannot sign with its host key");
 }
 
 static void on_sign(void *arg, size_t number, const char *algorithm, struct slice hash)
 {
-    struct guest *g = arg;
-    g->signing = signer_sign(g->hub->signer, number, algorithm, hash, on_signed, g);
+    struct client_conn *cc = arg;
+    cc->signing = signer_sign(cc->hub->signer, number, algorithm, hash, on_signed, cc);
 }
 
 /* OpenSSH's PROTOCOL 2.5 */
-static void announce_keys(struct guest *g)
+static void announce_keys(struct client_conn *cc)
 {
     AUTO(buf_fini) struct buf keys = {0};
     struct slice blob;
-    for (size_t i = 0; (blob = on_key(g, i)).n > 0 && !ssh_is_cert(blob); i++)
+    for (size_t i = 0; (blob = on_key(cc, i)).n > 0 && !ssh_is_cert(blob); i++)
         ssh_wr_string(&keys, blob);
-    ssh_request_send(g->session,
+    ssh_request_send(cc->session,
                      &(struct ssh_request){SSH_REQUEST_HOST_KEYS, .keys = buf_slice(&keys)}, NULL,
                      NULL);
 }
 
 static void on_proved(void *arg, struct slice signatures)
 {
-    struct guest *g = arg;
-    g->call = NULL;
-    ssh_request_answer(g->session, signatures.n > 0, signatures);
+    struct client_conn *cc = arg;
+    cc->call = NULL;
+    ssh_request_answer(cc->session, signatures.n > 0, signatures);
 }
 
 /* ---- What the session asks ---- */
@@ -70,19 +71,20 @@ static void on_login(void *arg, const struct ssh_login *key)
 static void on_ready(void *arg)
 {
     char where[SSHCONF_WHERE_MAX];
-    struct guest *g = arg;
-    struct hub *hub = g->hub;
-    lobby_leave(&hub->lobby, &g->seat);
-    g->ready = true;
-    ssh_session_share(g->session, &g->account->share);
-    io_conn_share(g->conn, g->account->io);
-    g->since_ns = g->used_ns = env_now_ns(hub->env);
+    struct client_conn *cc = arg;
+    struct hub *hub = cc->hub;
+    preauth_leave(&hub->preauth, &cc->slot);
+    cc->ready = true;
+    ssh_session_share(cc->session, &cc->account->share);
+    io_conn_share(cc->conn, cc->account->io);
+    cc->since_ns = cc->used_ns = env_now_ns(hub->env);
     hub->counts.sessions++;
     hub->counts.logins++;
-    HUB_INFO(&hub->log, "Accepted publickey for %s from %s port %u ssh2: %s", g->account->name,
-             g->from.name, g->from.port, g->login.description);
-    guest_audit(g, (struct audit_event){AUDIT_LOGIN, .reason = sshconf_where(g->login.at, where)});
-    announce_keys(g);
+    HUB_INFO(&hub->log, "Accepted publickey for %s from %s port %u ssh2: %s", cc->account->name,
+             cc->from.name, cc->from.port, cc->login.description);
+    client_conn_audit(
+        cc, (struct audit_event){AUDIT_LOGIN, .reason = sshconf_where(cc->login.at, where)});
+    announce_keys(cc);
 }
 
 static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open)
@@ -96,7 +98,7 @@ static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *
         forward_open(arg, c, open);
         break;
     case SSH_CHANNEL_FORWARDED:
-        guest_denied(arg, "Refused a channel.", &open->place, backwards);
+        client_conn_denied(arg, "Refused a channel.", &open->addr, backwards);
         ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, backwards);
         break;
     }
@@ -104,113 +106,114 @@ static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *
 
 static void on_request(void *arg, const struct ssh_request *r)
 {
-    struct guest *g = arg;
-    const struct ssh_facts *facts = ssh_session_facts(g->session);
+    struct client_conn *cc = arg;
+    const struct ssh_facts *facts = ssh_session_facts(cc->session);
     if (r->kind == SSH_REQUEST_LISTEN)
-        listen_request(g, &r->place);
+        listen_request(cc, &r->addr);
     else if (r->kind == SSH_REQUEST_CANCEL)
-        listen_cancel(g, &r->place);
+        listen_cancel(cc, &r->addr);
     else if (r->kind == SSH_REQUEST_PROVE)
-        g->call = signer_prove(g->hub->signer, facts->id, facts->host_key, r->keys, on_proved, g);
+        cc->call =
+            signer_prove(cc->hub->signer, facts->id, facts->host_key, r->keys, on_proved, cc);
     else
-        ssh_request_answer(g->session, false, (struct slice){0});
+        ssh_request_answer(cc->session, false, (struct slice){0});
 }
 
 static struct transit on_transit(void *arg)
 {
-    return io_conn_transit(((const struct guest *)arg)->conn);
+    return io_conn_transit(((const struct client_conn *)arg)->conn);
 }
 
-static void log_out(struct guest *g, const char *why)
+static void log_out(struct client_conn *cc, const char *why)
 {
-    const struct ssh_facts *facts = ssh_session_facts(g->session);
-    forwards_leave(g);
-    listen_leave(g, why);
-    g->hub->counts.sessions--;
-    guest_audit(g, (struct audit_event){.kind = AUDIT_LOGOUT,
-                                        .reason = why,
-                                        .bytes_in = facts->bytes_in,
-                                        .bytes_out = facts->bytes_out,
-                                        .duration_ms = hub_ms_since(g->hub, g->since_ns)});
-    HUB_INFO(&g->hub->log, "Disconnected from user %s %s port %u: %s", g->account->name,
-             g->from.name, g->from.port, why);
+    const struct ssh_facts *facts = ssh_session_facts(cc->session);
+    forwards_leave(cc);
+    listen_leave(cc, why);
+    cc->hub->counts.sessions--;
+    client_conn_audit(cc, (struct audit_event){.kind = AUDIT_LOGOUT,
+                                               .reason = why,
+                                               .bytes_in = facts->bytes_in,
+                                               .bytes_out = facts->bytes_out,
+                                               .duration_ms = hub_ms_since(cc->hub, cc->since_ns)});
+    HUB_INFO(&cc->hub->log, "Disconnected from user %s %s port %u: %s", cc->account->name,
+             cc->from.name, cc->from.port, why);
 }
 
 static void on_closed(void *arg, enum rc rc, const char *why)
 {
-    struct guest *g = arg;
-    g->ending = true;
-    if (g->hub->next_ticked == &g->link)
-        g->hub->next_ticked = g->link.next;
-    list_remove(&g->link);
-    lobby_leave(&g->hub->lobby, &g->seat);
-    keeper_cancel(g->signing);
-    keeper_cancel(g->call);
-    timer_stop(g->hub->env->timers, &g->delay);
-    timer_stop(g->hub->env->timers, &g->doubt);
-    env_after(g->hub->env, &g->linger, LINGER_NS);
-    if (g->tenant)
-        g->tenant->sessions--;
-    if (g->ready)
-        log_out(g, why);
+    struct client_conn *cc = arg;
+    cc->ending = true;
+    if (cc->hub->next_ticked == &cc->link)
+        cc->hub->next_ticked = cc->link.next;
+    list_remove(&cc->link);
+    preauth_leave(&cc->hub->preauth, &cc->slot);
+    monitor_cancel(cc->signing);
+    monitor_cancel(cc->call);
+    timer_stop(cc->hub->env->timers, &cc->delay);
+    timer_stop(cc->hub->env->timers, &cc->probe_timer);
+    env_after(cc->hub->env, &cc->linger, LINGER_NS);
+    if (cc->tenant)
+        cc->tenant->sessions--;
+    if (cc->ready)
+        log_out(cc, why);
     else
-        login_failed(g, rc, why);
+        login_failed(cc, rc, why);
 }
 
 /* ---- The connection ---- */
 
 static void on_lingered(struct timer *t)
 {
-    io_conn_cut(CONTAINER_OF(t, struct guest, linger)->conn);
+    io_conn_cut(CONTAINER_OF(t, struct client_conn, linger)->conn);
 }
 
-static struct layer *above(const struct layer *l)
+static struct layer *session_layer_of(const struct layer *l)
 {
-    return ssh_session_layer(((const struct guest *)(const void *)l)->session);
+    return ssh_session_layer(((const struct client_conn *)(const void *)l)->session);
 }
 
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
-    struct guest *g = CONTAINER_OF(l, struct guest, layer);
-    if (ssh_session_facts(g->session)->bytes_in == 0)
-        lobby_step(&g->hub->lobby, &g->seat);
-    timer_stop(g->hub->env->timers, &g->doubt);
-    return above(l)->ops->feed(above(l), in);
+    struct client_conn *cc = CONTAINER_OF(l, struct client_conn, layer);
+    if (ssh_session_facts(cc->session)->bytes_in == 0)
+        preauth_step(&cc->hub->preauth, &cc->slot);
+    timer_stop(cc->hub->env->timers, &cc->probe_timer);
+    return session_layer_of(l)->ops->feed(session_layer_of(l), in);
 }
 
 static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
-    return above(l)->ops->emit(above(l), out, max);
+    return session_layer_of(l)->ops->emit(session_layer_of(l), out, max);
 }
 
 static bool layer_pending(const struct layer *l)
 {
-    return above(l)->ops->pending(above(l));
+    return session_layer_of(l)->ops->pending(session_layer_of(l));
 }
 
 static void layer_close(struct layer *l, enum rc why)
 {
-    struct guest *g = CONTAINER_OF(l, struct guest, layer);
-    above(l)->ops->close(above(l), why);
-    timer_stop(g->hub->env->timers, &g->linger);
-    g->session = NULL;
-    guest_drop(g);
+    struct client_conn *cc = CONTAINER_OF(l, struct client_conn, layer);
+    session_layer_of(l)->ops->close(session_layer_of(l), why);
+    timer_stop(cc->hub->env->timers, &cc->linger);
+    cc->session = NULL;
+    client_conn_unref(cc);
 }
 
-static struct ssh_session *session_for(struct guest *g)
+static struct ssh_session *session_for(struct client_conn *cc)
 {
     static const struct ssh_session_ops ops = {on_ready, on_closed, on_channel, on_request,
                                                .transit = on_transit};
     static const struct ssh_server_ops server = {
         .key = on_key, .sign = on_sign, .user = on_user, .login = on_login};
-    const struct sshconf_server *conf = g->hub->config.server;
+    const struct sshconf_server *conf = cc->hub->config.server;
     uint64_t grace_ms = conf->login_grace_time_s.value * 1000ull;
-    struct ssh_session_options opt = {.env = g->hub->env,
+    struct ssh_session_options opt = {.env = cc->hub->env,
                                       .ops = &ops,
-                                      .arg = g,
+                                      .arg = cc,
                                       .offer = conf->offer,
                                       .login_ms = grace_ms < UINT32_MAX ? (uint32_t)grace_ms : 0};
-    opt.offer.host_keys = g->hub->host_key_algorithms;
+    opt.offer.host_keys = cc->hub->host_key_algorithms;
     return ssh_server_new(&opt, &server, conf->rules.max_auth_tries.value);
 }
 
@@ -223,54 +226,58 @@ struct layer *session_accept(void *hub, struct io_conn *conn, struct slice peer)
     (void)peer;
     if (remote.any.sa_family == AF_UNSPEC || local.any.sa_family == AF_UNSPEC)
         return NULL;
-    struct guest *g = mem_alloc(sizeof(*g));
-    *g = (struct guest){.layer.ops = &ops,
-                        .hub = h,
-                        .refs = 1,
-                        .number = ++h->counts.connections,
-                        .conn = conn,
-                        .from.port = io_sockaddr_port(&remote),
-                        .local_port = io_sockaddr_port(&local),
-                        .linger.fire = on_lingered};
-    io_sockaddr_host_and_zone(&remote, g->from.name);
-    io_sockaddr_host_and_zone(&local, g->local_address);
-    list_init(&g->claims);
-    list_init(&g->sides);
-    list_init(&g->programs);
-    list_add_tail(&h->guests, &g->link);
+    struct client_conn *cc = mem_alloc(sizeof(*cc));
+    *cc = (struct client_conn){.layer.ops = &ops,
+                               .hub = h,
+                               .refs = 1,
+                               .number = ++h->counts.connections,
+                               .conn = conn,
+                               .from.port = io_sockaddr_port(&remote),
+                               .local_port = io_sockaddr_port(&local),
+                               .linger.fire = on_lingered};
+    io_sockaddr_host_and_zone(&remote, cc->from.name);
+    io_sockaddr_host_and_zone(&local, cc->local_address);
+    list_init(&cc->claims);
+    list_init(&cc->sides);
+    list_init(&cc->programs);
+    list_add_tail(&h->clients, &cc->link);
     if (!h->config.server->tcp_keep_alive.value)
         (void)setsockopt(io_conn_fd(conn), SOL_SOCKET, SO_KEEPALIVE, &(int){0}, sizeof(int));
-    g->session = session_for(g);
-    ssh_session_share(g->session, &h->strangers);
-    above(&g->layer)->below = io_conn_below(conn);
-    HUB_VERBOSE(&h->log, "Connection from %s port %u on %s port %u", g->from.name, g->from.port,
-                g->local_address, g->local_port);
-    lobby_enter(&h->lobby, &g->seat, g->from.name);
-    return &g->layer;
+    cc->session = session_for(cc);
+    ssh_session_share(cc->session, &h->unauthenticated);
+    session_layer_of(&cc->layer)->below = io_conn_below(conn);
+    HUB_VERBOSE(&h->log, "Connection from %s port %u on %s port %u", cc->from.name, cc->from.port,
+                cc->local_address, cc->local_port);
+    preauth_enter(&h->preauth, &cc->slot, cc->from.name);
+    return &cc->layer;
 }
 
-void session_evicted(struct lobby_seat *seat, const char *limit)
+void session_evicted(struct preauth_slot *slot, const char *limit)
 {
-    struct guest *g = CONTAINER_OF(seat, struct guest, seat);
-    const struct lobby *lobby = &g->hub->lobby;
-    g->hub->counts.evictions++;
-    guest_end(g, SSH_REASON_TOO_MANY, "Exceeded %s: too many unauthenticated connections", limit);
-    if (lobby->n >= lobby->limits.crowd / 2) /* a goodbye keeps the descriptor for a second */
-        io_conn_cut(g->conn);
+    struct client_conn *cc = CONTAINER_OF(slot, struct client_conn, slot);
+    const struct preauth *preauth = &cc->hub->preauth;
+    cc->hub->counts.evictions++;
+    client_conn_disconnect(cc, SSH_REASON_TOO_MANY,
+                           "Exceeded %s: too many unauthenticated connections", limit);
+    if (preauth->n >=
+        preauth->limits.hard_max / 2) /* a goodbye keeps the descriptor for a second */
+        io_conn_cut(cc->conn);
 }
 
-void session_tick(struct guest *g)
+void session_tick(struct client_conn *cc)
 {
-    uint32_t unused_s = g->login.rules.unused_connection_timeout_s.value;
-    if (!g->ready || g->ending)
+    uint32_t unused_s = cc->login.rules.unused_connection_timeout_s.value;
+    if (!cc->ready || cc->ending)
         return;
-    forwards_tick(g);
-    programs_tick(g);
-    if (g->login.until_s != UINT64_MAX && hub_now_s(g->hub) >= g->login.until_s && g->reviews == 0)
-        work_add_urgent(g->account, login_review(g));
-    if (unused_s > 0 && list_empty(&g->sides) && list_empty(&g->programs) &&
-        hub_ms_since(g->hub, g->used_ns) >= unused_s * 1000ull)
-        guest_end(g, SSH_REASON_APPLICATION,
-                  "terminating inactive connection: no channel for %u s (UnusedConnectionTimeout)",
-                  unused_s);
+    forwards_tick(cc);
+    programs_tick(cc);
+    if (cc->login.until_s != UINT64_MAX && hub_now_s(cc->hub) >= cc->login.until_s &&
+        cc->reviews == 0)
+        work_add_urgent(cc->account, login_review(cc));
+    if (unused_s > 0 && list_empty(&cc->sides) && list_empty(&cc->programs) &&
+        hub_ms_since(cc->hub, cc->used_ns) >= unused_s * 1000ull)
+        client_conn_disconnect(
+            cc, SSH_REASON_APPLICATION,
+            "terminating inactive connection: no channel for %u s (UnusedConnectionTimeout)",
+            unused_s);
 }

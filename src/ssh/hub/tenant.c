@@ -24,7 +24,7 @@ struct account *account_hold(struct hub *hub, const char *name)
     if (!a) {
         a = mem_alloc(sizeof(*a));
         *a = (struct account){.hub = hub, .name = mem_strdup(name)};
-        list_init(&a->guests);
+        list_init(&a->clients);
         list_init(&a->endpoints);
         list_init(&a->jobs);
         ssh_share_init(&a->share, hub->env);
@@ -37,9 +37,9 @@ struct account *account_hold(struct hub *hub, const char *name)
 
 static void account_free(struct account *a)
 {
-    keeper_forget(a->hub->keeper, a->name);
+    monitor_forget(a->hub->monitor, a->name);
     map_remove(&a->hub->accounts, &a->node);
-    account_settle(a);
+    account_reload_done(a);
     ssh_share_fini(&a->share);
     io_share_drop(a->io);
     permit_keys_free(a->keys);
@@ -54,17 +54,17 @@ void account_drop(struct account *a)
         account_free(a);
 }
 
-enum job_next account_pace(const struct account *a, struct slice blob)
+enum job_next account_authorize_where(const struct account *a, struct slice blob)
 {
     return !a->keys || permit_login_is_quick(a->keys, blob) ? JOB_RUN_HERE : JOB_RUN_ON_THREAD;
 }
 
-enum rc account_judge(const struct account *a, struct permit_attempt attempt,
-                      struct permit_login *out, struct permit_refusal *refusal)
+enum rc account_authorize(const struct account *a, struct permit_attempt attempt,
+                          struct permit_login *out, struct permit_refusal *refusal)
 {
     if (!a->keys)
         return err_set(&refusal->why, RC_NOT_FOUND, "the hub does not serve this account");
-    return permit_login_judge(a->keys, &attempt, out, refusal);
+    return permit_login_authorize(a->keys, &attempt, out, refusal);
 }
 
 void tenant_limit(struct tenant *t)
@@ -93,14 +93,14 @@ void accounts_reload(struct hub *hub)
     report_reloads(hub);
 }
 
-void account_settle(struct account *a)
+void account_reload_done(struct account *a)
 {
     a->hub->stale_accounts -= a->is_stale;
     a->is_stale = false;
     report_reloads(a->hub);
 }
 
-bool accounts_expect(void *hub, const struct permit_login *login, const struct ssh_place *name)
+bool accounts_expect(void *hub, const struct permit_login *login, const struct address *name)
 {
     const struct account *a = account_find(hub, login->account);
     return a && a->keys && permit_keys_expect(a->keys, name);
@@ -143,7 +143,7 @@ void tenant_drop(struct tenant *t)
     free(t);
 }
 
-enum rc tenant_has_room(const struct tenant *t, enum tenant_wish wish, struct err *err)
+enum rc tenant_has_room(const struct tenant *t, enum tenant_resource resource, struct err *err)
 {
     const struct {
         const char *name;
@@ -154,11 +154,11 @@ enum rc tenant_has_room(const struct tenant *t, enum tenant_wish wish, struct er
         [TENANT_NAME] = {"endpoints", t->names,
                          t->limits.endpoints ? t->limits.endpoints : HUB_NAMES_MAX},
     };
-    if (kinds[wish].max > 0 && kinds[wish].n >= kinds[wish].max)
+    if (kinds[resource].max > 0 && kinds[resource].n >= kinds[resource].max)
         return err_set(err, RC_LIMIT,
                        "the key has reached its limit of %u %s; raise \"%s:\" under \"limits:\" in "
                        "the hub's policy",
-                       kinds[wish].max, kinds[wish].name, kinds[wish].name);
+                       kinds[resource].max, kinds[resource].name, kinds[resource].name);
     if (t->sessions + t->sockets >= t->account->hub->descriptors_max * HUB_SOCKETS_PART / 100)
         return err_set(err, RC_LIMIT,
                        "the key has reached its share of the hub's file descriptors; raise the "

@@ -27,15 +27,15 @@ struct update {
     struct sshconf_files files;
     struct permit_keys *keys; /* the new ones; once they are installed, the old ones */
     bool is_large;
-    struct list guests, endpoints; /* that are still to be checked */
-    uint64_t endpoints_ns;         /* when their check began */
-    struct endpoint *absent;       /* whose owner is being checked */
+    struct list clients, endpoints; /* that are still to be checked */
+    uint64_t endpoints_ns;          /* when their check began */
+    struct endpoint *absent;        /* whose owner is being checked */
     struct absence absence;
     uint64_t now_s;
     const struct sshconf_note *note; /* the next to be logged */
 };
 
-static struct update *of(struct hub_job *job)
+static struct update *update_of(struct hub_job *job)
 {
     return CONTAINER_OF(job, struct update, job);
 }
@@ -44,14 +44,14 @@ static struct update *of(struct hub_job *job)
 
 static void parse(struct hub_job *job)
 {
-    struct update *u = of(job);
+    struct update *u = update_of(job);
     u->keys = u->entry.name ? permit_keys_new(u->server, &u->entry, &u->files) : NULL;
     sshconf_files_fini(&u->files);
 }
 
 static void free_old_keys(struct hub_job *job)
 {
-    permit_keys_free(of(job)->keys);
+    permit_keys_free(update_of(job)->keys);
 }
 
 static void install(struct update *u)
@@ -66,7 +66,7 @@ static void install(struct update *u)
     permit_account_fini(&a->entry);
     a->entry = u->entry;
     u->note = a->keys ? permit_keys_notes(a->keys)->first : NULL;
-    list_move_all(&u->guests, &a->guests);
+    list_move_all(&u->clients, &a->clients);
     list_move_all(&u->endpoints, &a->endpoints);
 }
 
@@ -86,12 +86,12 @@ static bool log_note(struct update *u)
 
 static void check_session(struct update *u)
 {
-    struct list *item = u->guests.next;
+    struct list *item = u->clients.next;
     list_remove(item);
-    struct guest *g = CONTAINER_OF(item, struct guest, in_account);
-    list_add_tail(&u->account->guests, item);
-    tenant_limit(g->tenant);
-    work_add_before(&u->job, login_review(g));
+    struct client_conn *cc = CONTAINER_OF(item, struct client_conn, in_account);
+    list_add_tail(&u->account->clients, item);
+    tenant_limit(cc->tenant);
+    work_add_before(&u->job, login_review(cc));
 }
 
 static void ask_about(void *arg, const struct name *name, bool taken)
@@ -108,12 +108,13 @@ static void ask_about(void *arg, const struct name *name, bool taken)
     permit_login_fini(&absence->login);
     absence->is_listed = keys && (permit_keys_have(keys, name->owner) ||
                                   (*name->ca && permit_keys_have(keys, name->ca)));
-    absence->rc = account_judge(u->account, attempt, &absence->login, &(struct permit_refusal){0});
+    absence->rc =
+        account_authorize(u->account, attempt, &absence->login, &(struct permit_refusal){0});
 }
 
-static void judge_absent(struct hub_job *job)
+static void authorize_absent(struct hub_job *job)
 {
-    (void)names_parse_line(buf_slice(&of(job)->absence.line), ask_about, of(job));
+    (void)names_parse_line(buf_slice(&update_of(job)->absence.line), ask_about, update_of(job));
 }
 
 static void write_question(void *out, const struct name *name, bool taken)
@@ -156,11 +157,11 @@ static enum job_next check_endpoint(struct update *u)
     else
         (void)names_parse_line(buf_slice(&e->line), take_blob, &absence->blob);
     u->now_s = hub_now_s(u->account->hub);
-    u->job.run = judge_absent;
-    return account_pace(u->account, buf_slice(&absence->blob));
+    u->job.run = authorize_absent;
+    return account_authorize_where(u->account, buf_slice(&absence->blob));
 }
 
-static void settle_absent(struct update *u)
+static void apply_absent(struct update *u)
 {
     struct endpoint *e = u->absent;
     const struct absence *absence = &u->absence;
@@ -195,7 +196,7 @@ static void end_endpoints(struct update *u)
 
 static enum job_next step(struct hub_job *job)
 {
-    struct update *u = of(job);
+    struct update *u = update_of(job);
     struct account *a = u->account;
     switch (u->stage) {
     case TO_PARSE:
@@ -211,7 +212,7 @@ static enum job_next step(struct hub_job *job)
         u->stage = log_note(u) ? NOTES : SESSIONS;
         return JOB_AGAIN;
     case SESSIONS:
-        if (list_empty(&u->guests))
+        if (list_empty(&u->clients))
             u->stage = ENDPOINTS;
         else
             check_session(u);
@@ -219,7 +220,7 @@ static enum job_next step(struct hub_job *job)
         return JOB_AGAIN;
     case ENDPOINTS:
         if (u->absent)
-            settle_absent(u);
+            apply_absent(u);
         if (has_endpoints(u))
             return check_endpoint(u);
         end_endpoints(u);
@@ -230,7 +231,7 @@ static enum job_next step(struct hub_job *job)
         break;
     }
     if (u->server == a->hub->config.server || !a->keys)
-        account_settle(a);
+        account_reload_done(a);
     sshconf_server_free(u->server);
     return JOB_DONE;
 }
@@ -245,7 +246,7 @@ void update_account(struct hub *hub, const char *name, struct permit_account *en
     if (!u) {
         u = a->update = mem_alloc(sizeof(*u));
         *u = (struct update){.job.step = step, .account = a};
-        list_init(&u->guests);
+        list_init(&u->clients);
         list_init(&u->endpoints);
         work_add_urgent(a, &u->job);
     }

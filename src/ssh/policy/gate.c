@@ -145,7 +145,7 @@ static bool pass_switches(const struct permit_gate *g)
  * the quotation there, or be a pattern. */
 static bool pass_name(struct permit_gate *g)
 {
-    struct ssh_place *p = &g->asked;
+    struct address *p = &g->asked;
     bool everywhere = !p->name[0] || strcmp(p->name, "*") == 0;
     if (p->is_path && !permit_name(p, p)) {
         permit_gate_cite(g, g->login->at, "socket paths must be absolute");
@@ -161,13 +161,13 @@ static bool pass_name(struct permit_gate *g)
 
 static void show(struct permit_gate *g)
 {
-    struct ssh_place place = g->asked;
+    struct address addr = g->asked;
     if (!g->hub->strict)
-        ssh_place_normalize(&place);
-    if (!place.name[0])
-        snprintf(place.name, sizeof(place.name), "*");
-    ssh_place_text(&place, g->shown);
-    if (listens(g) && !place.is_path && place.port == 0)
+        address_normalize(&addr);
+    if (!addr.name[0])
+        snprintf(addr.name, sizeof(addr.name), "*");
+    address_format(&addr, g->shown);
+    if (listens(g) && !addr.is_path && addr.port == 0)
         g->shown[strlen(g->shown) - 1] = '*';
 }
 

@@ -10,10 +10,10 @@ struct permit_gate {
     const struct permit_hub *hub;
     const struct permit_login *login;
     enum sshconf_permit_use use;
-    struct ssh_place asked; /* a path in it is clean once it has passed */
+    struct address asked; /* a path in it is clean once it has passed */
     struct permit_verdict *verdict;
     /* Set by permit_gate_pass: */
-    char shown[SSH_PLACE_TEXT_MAX];
+    char shown[ADDRESS_TEXT_MAX];
     const char *keyword; /* of the ceiling */
     struct sshconf_at ceiling_at;
     struct permit_match by_ceiling;

@@ -1,10 +1,10 @@
 #include "ssh/policy/graph.h"
 
 #include "core/base/mem.h"
-#include "ssh/policy/shared_uid.h"
+#include "ssh/policy/equivalents.h"
 
 /* Every endpoint is shown, and a real place if somebody reaches it. */
-static bool is_shown(const struct permit_survey *s, const struct permit_survey_place *p)
+static bool is_shown(const struct permit_survey *s, const struct permit_survey_target *p)
 {
     struct permit_verdict v;
     for (const struct permit_survey_key *k = s->keys; k && !p->is.account; k = k->next)
@@ -13,7 +13,7 @@ static bool is_shown(const struct permit_survey *s, const struct permit_survey_p
     return p->is.account != NULL;
 }
 
-static char *describe(const struct permit_survey *s, const struct permit_survey_place *p)
+static char *describe(const struct permit_survey *s, const struct permit_survey_target *p)
 {
     const struct permit_survey_key *owner = permit_survey_owner(s, &p->is);
     const char *unknown = p->held ? p->is.owner : "the first key that listens";
@@ -26,7 +26,7 @@ static char *describe(const struct permit_survey *s, const struct permit_survey_
 void permit_graph_text(const struct permit_survey *s, struct buf *out)
 {
     size_t before = out->n;
-    for (const struct permit_survey_place *p = s->places; p; p = p->next) {
+    for (const struct permit_survey_target *p = s->targets; p; p = p->next) {
         if (!is_shown(s, p))
             continue;
         AUTO(mem_free_at) char *kind = describe(s, p);
@@ -132,9 +132,10 @@ static void draw_arrow(enum way way, unsigned x1, unsigned y1, unsigned x2, unsi
     buf_printf(out, "<path d='M%u %u l-9 -4 v8 z' fill='%s'/>", x2, y2, ways[way].color);
 }
 
-static bool is_drawn(const struct permit_twins *twins, const struct permit_survey_key *k)
+static bool is_drawn(const struct permit_equivalents *equivalents,
+                     const struct permit_survey_key *k)
 {
-    return !k->refusal && permit_twins_leads(twins, k->login.account);
+    return !k->refusal && permit_equivalents_is_first(equivalents, k->login.account);
 }
 
 static enum way way_of(const struct permit_verdict *v)
@@ -147,8 +148,8 @@ static enum way way_of(const struct permit_verdict *v)
     return slice_has_prefix(rule, SLICE_LIT("its own")) ? BY_OWNING : BY_LINE;
 }
 
-static void draw_arrows(const struct permit_survey *s, const struct permit_twins *twins,
-                        const struct permit_survey_place *p, unsigned y, struct buf *out)
+static void draw_arrows(const struct permit_survey *s, const struct permit_equivalents *equivalents,
+                        const struct permit_survey_target *p, unsigned y, struct buf *out)
 {
     struct permit_verdict v;
     char where[SSHCONF_WHERE_MAX];
@@ -156,9 +157,9 @@ static void draw_arrows(const struct permit_survey *s, const struct permit_twins
     unsigned drawn = 0;
     unsigned from = TOP + BOX_HEIGHT / 2;
     for (const struct permit_survey_key *k = s->keys; k; k = k->next)
-        gaps += is_drawn(twins, k) && permit_survey_reaches(s, k, p, &v);
+        gaps += is_drawn(equivalents, k) && permit_survey_reaches(s, k, p, &v);
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
-        if (!is_drawn(twins, k))
+        if (!is_drawn(equivalents, k))
             continue;
         if (permit_survey_reaches(s, k, p, &v)) {
             AUTO(mem_free_at) char *why = mem_printf("%s %s", sshconf_where(v.at, where), v.rule);
@@ -172,15 +173,15 @@ static void draw_arrows(const struct permit_survey *s, const struct permit_twins
 }
 
 /* These two return where their column ends. */
-static unsigned draw_keys(const struct permit_survey *s, const struct permit_twins *twins,
-                          struct buf *out)
+static unsigned draw_keys(const struct permit_survey *s,
+                          const struct permit_equivalents *equivalents, struct buf *out)
 {
     unsigned y = TOP;
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
-        if (!is_drawn(twins, k))
+        if (!is_drawn(equivalents, k))
             continue;
         AUTO(buf_fini) struct buf others = {0};
-        size_t n = permit_twins_list(twins, k->login.account, &others);
+        size_t n = permit_equivalents_list(equivalents, k->login.account, &others);
         const char *kind = k->login.options.cert_authority ? "certificates" : "key";
         AUTO(mem_free_at)
         char *detail = n ? mem_printf("%s in %s and %zu more", kind, k->login.account, n)
@@ -193,15 +194,15 @@ static unsigned draw_keys(const struct permit_survey *s, const struct permit_twi
     return y;
 }
 
-static unsigned draw_places(const struct permit_survey *s, const struct permit_twins *twins,
-                            struct buf *out)
+static unsigned draw_targets(const struct permit_survey *s,
+                             const struct permit_equivalents *equivalents, struct buf *out)
 {
     unsigned y = TOP;
-    for (const struct permit_survey_place *p = s->places; p; p = p->next) {
-        if (!is_shown(s, p) || !permit_twins_leads(twins, p->is.account))
+    for (const struct permit_survey_target *p = s->targets; p; p = p->next) {
+        if (!is_shown(s, p) || !permit_equivalents_is_first(equivalents, p->is.account))
             continue;
         AUTO(buf_fini) struct buf others = {0};
-        size_t n = permit_twins_list(twins, p->is.account, &others);
+        size_t n = permit_equivalents_list(equivalents, p->is.account, &others);
         AUTO(mem_free_at) char *own = describe(s, p);
         AUTO(mem_free_at)
         char *kind = n ? mem_printf("%s; in %zu accounts", own, n + 1) : mem_strdup(own);
@@ -209,7 +210,7 @@ static unsigned draw_places(const struct permit_survey *s, const struct permit_t
         begin_folded_group(p->label, &others, out);
         draw_box(right, y, p->is.account ? fill : "#ffffff", p->label, kind, out);
         buf_append_str(out, "</g>\n");
-        draw_arrows(s, twins, p, y, out);
+        draw_arrows(s, equivalents, p, y, out);
         y += ROW;
     }
     return y;
@@ -218,11 +219,11 @@ static unsigned draw_places(const struct permit_survey *s, const struct permit_t
 void permit_graph_svg(const struct permit_survey *s, struct buf *out)
 {
     AUTO(buf_fini) struct buf body = {0};
-    struct permit_twins *twins = permit_twins_find(s);
-    unsigned keys_end = draw_keys(s, twins, &body);
-    unsigned places_end = draw_places(s, twins, &body);
-    permit_twins_free(twins);
-    unsigned legend = (keys_end > places_end ? keys_end : places_end) + 12;
+    struct permit_equivalents *equivalents = permit_equivalents_find(s);
+    unsigned keys_end = draw_keys(s, equivalents, &body);
+    unsigned targets_end = draw_targets(s, equivalents, &body);
+    permit_equivalents_free(equivalents);
+    unsigned legend = (keys_end > targets_end ? keys_end : targets_end) + 12;
     unsigned height = legend + MARGIN;
     buf_printf(out,
                "<svg xmlns='http://www.w3.org/2000/svg' width='%d' height='%u' viewBox='0 0 %d %u' "

@@ -20,7 +20,7 @@ enum rc permit_line_parse(const struct permit_keys *k, const struct permit_file 
                           const struct permit_line *line, struct arena *arena,
                           struct sshconf_authorized *out, struct err *err)
 {
-    struct sshconf_at at = {sshconf_keep(arena, slice_str(f->path)), line->number};
+    struct sshconf_at at = {sshconf_strdup(arena, slice_str(f->path)), line->number};
     if (f->role == PERMIT_PRINCIPALS)
         return sshconf_authorized_principal(line->text, at, k->server->strict, arena, out, err);
     enum rc rc = sshconf_authorized_key(line->text, at, k->server->strict, arena, out, err);
@@ -69,7 +69,7 @@ bool permit_file_revokes(const struct permit_file *f, struct slice blob, const c
 
 /* ---- Reading ---- */
 
-static uint64_t hash_of(const struct ssh_place *name)
+static uint64_t hash_of(const struct address *name)
 {
     return fnv_add(fnv_hash(FNV_SEED, slice_str(name->name)), name->port);
 }
@@ -83,7 +83,7 @@ static int compare_hashes(const void *x, const void *y)
 
 static void add_expected(struct permit_keys *k, const struct sshconf_key_options *o)
 {
-    struct ssh_place name;
+    struct address name;
     for (size_t i = 0; !o->no_port_forwarding && i < o->listen.n; i++) {
         if (!permit_name_of(&o->listen.entries[i], &name))
             continue;
@@ -307,7 +307,7 @@ bool permit_login_is_quick(const struct permit_keys *k, struct slice blob)
     return sum <= PERMIT_QUICK_BYTES;
 }
 
-bool permit_keys_expect(const struct permit_keys *k, const struct ssh_place *name)
+bool permit_keys_expect(const struct permit_keys *k, const struct address *name)
 {
     uint64_t hash = hash_of(name);
     return k->n_expected > 0 &&

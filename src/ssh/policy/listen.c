@@ -6,8 +6,8 @@
 
 #define FIRST_UNPRIVILEGED_PORT 1024
 
-static const struct permit_rule *find(const struct permit_gate *g, enum permit_section section,
-                                      const struct ssh_place *name)
+static const struct permit_rule *find_rule(const struct permit_gate *g, enum permit_section section,
+                                           const struct address *name)
 {
     if (g->hub->strict)
         return NULL;
@@ -27,7 +27,7 @@ static bool pass_key(const struct permit_gate *g)
 
 static bool pass_reserved(const struct permit_gate *g, const struct permit_listening *l)
 {
-    const struct permit_rule *r = find(g, PERMIT_RESERVE, &l->name);
+    const struct permit_rule *r = find_rule(g, PERMIT_RESERVE, &l->name);
     if (r)
         permit_gate_cite(g, r->at, "%s", r->text);
     else if (l->published && g->login->uid != 0 && l->name.port > 0 &&
@@ -40,7 +40,7 @@ static bool pass_reserved(const struct permit_gate *g, const struct permit_liste
 }
 
 /* A tenant chooses the path, and an administrator may copy it into a shell. */
-static const char *quote(const struct ssh_place *name)
+static const char *quote(const struct address *name)
 {
     return name->is_path ? "'" : "";
 }
@@ -49,7 +49,7 @@ static const char *quote(const struct ssh_place *name)
 static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
 {
     const struct permit_hub *hub = g->hub;
-    char name[SSH_PLACE_TEXT_MAX];
+    char name[ADDRESS_TEXT_MAX];
     if (hub->strict && !l->name.is_path) /* the kernel knows whether the address is free */
         return true;
     for (const struct permit_endpoint *e = NULL; (e = hub->next(hub->arg, &l->name, e));) {
@@ -63,7 +63,7 @@ static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
                 "another key owns this endpoint; choose another port or path, or ask the "
                 "administrator to run \"moat hub release %s%s%s%s%s\"",
                 quote(&l->name), same_account ? e->account : "", same_account ? "/" : "",
-                ssh_place_text(&l->name, name), quote(&l->name));
+                address_format(&l->name, name), quote(&l->name));
         }
     }
     return true;
@@ -71,7 +71,7 @@ static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
 
 static void bind_to(struct permit_listening *l, const char *address)
 {
-    snprintf(l->binds[l->bind_count++], SSH_PLACE_NAME_MAX, "%s", address);
+    snprintf(l->binds[l->bind_count++], ADDRESS_NAME_MAX, "%s", address);
 }
 
 /* sshd_config(5), GatewayPorts; RFC 4254 7.1. */
@@ -84,11 +84,11 @@ static void choose_binds(uint32_t gateway, const char *host, struct permit_liste
     } else if (strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0) {
         bind_to(l, host);
     } else {
-        struct ssh_place place = {0};
-        snprintf(place.name, sizeof(place.name), "%s", host);
-        ssh_place_tidy(&place);
-        bool loopback = !chooses || strcmp(place.name, "localhost") == 0;
-        bind_to(l, loopback ? "127.0.0.1" : place.name);
+        struct address addr = {0};
+        snprintf(addr.name, sizeof(addr.name), "%s", host);
+        address_tidy(&addr);
+        bool loopback = !chooses || strcmp(addr.name, "localhost") == 0;
+        bind_to(l, loopback ? "127.0.0.1" : addr.name);
         if (loopback)
             bind_to(l, "::1");
     }
@@ -119,8 +119,8 @@ static bool pass_family(const struct permit_gate *g, struct permit_listening *l)
 static void announce(const struct permit_gate *g, const struct permit_listening *l)
 {
     const char *account = g->login->account;
-    char name[SSH_PLACE_TEXT_MAX];
-    ssh_place_text(&l->name, name);
+    char name[ADDRESS_TEXT_MAX];
+    address_format(&l->name, name);
     if (l->bind_count > 0)
         permit_gate_allow(g, "%s/%s is published as a real port on %s%s%s", account, name,
                           l->binds[0], l->bind_count > 1 ? " and " : "", l->binds[1]);
@@ -137,7 +137,7 @@ static void announce(const struct permit_gate *g, const struct permit_listening 
 }
 
 void permit_listen(const struct permit_hub *hub, const struct permit_login *login,
-                   const struct ssh_place *asked, struct permit_listening *out)
+                   const struct address *asked, struct permit_listening *out)
 {
     const struct sshconf_number *gateway = &login->rules.gateway_ports;
     struct permit_gate g = {hub, login, SSHCONF_TO_LISTEN, *asked, &out->verdict};
@@ -145,9 +145,9 @@ void permit_listen(const struct permit_hub *hub, const struct permit_login *logi
     if (!permit_gate_pass(&g) || !permit_name(&g.asked, &out->name) || !pass_key(&g))
         return;
     out->invites = !hub->strict && g.by_key.fit == PERMIT_NAMES;
-    out->pooled = find(&g, PERMIT_POOL, &out->name) != NULL;
+    out->pooled = find_rule(&g, PERMIT_POOL, &out->name) != NULL;
     out->published = hub->strict || (gateway->at.file && !out->name.is_path) ||
-                     find(&g, PERMIT_PUBLISH, &out->name);
+                     find_rule(&g, PERMIT_PUBLISH, &out->name);
     if (!pass_reserved(&g, out) || !pass_others(&g, out))
         return;
     if (out->published && !out->name.is_path) {

@@ -35,16 +35,16 @@ PRINTF(3, 4) static bool refuse(struct trial *t, struct sshconf_at at, const cha
     return false;
 }
 
-static const char *keep(struct trial *t, struct slice text)
+static const char *trial_strdup(struct trial *t, struct slice text)
 {
-    return sshconf_keep(&t->login.arena, text);
+    return sshconf_strdup(&t->login.arena, text);
 }
 
 static const char *keep_shown(struct trial *t, struct slice text)
 {
     char shown[COMMENT_MAX];
     text_show(text, shown, sizeof(shown));
-    return keep(t, slice_str(shown));
+    return trial_strdup(t, slice_str(shown));
 }
 
 /* sshd compares a link-local address with its zone, so that fe80::/10 has no client in it. Where a
@@ -156,7 +156,7 @@ static bool identify(struct trial *t)
     if (ca.type)
         buf_printf(&text, " ID %s (serial %" PRIu64 ") CA %s %s", l->comment, t->cert.serial,
                    ssh_key_label(&ca), ssh_key_fingerprint(&ca, l->ca_fingerprint));
-    l->description = keep(t, buf_slice(&text));
+    l->description = trial_strdup(t, buf_slice(&text));
     return true;
 }
 
@@ -178,7 +178,7 @@ static bool ca_algorithm_is_accepted(struct trial *t)
     const struct sshconf_string *accepted = &t->login.rules.ca_signature_algorithms;
     /* The signature follows the signer. */
     struct rd r = {slice_skip(t->blob, (size_t)(t->cert.signer.p - t->blob.p) + t->cert.signer.n)};
-    const char *used = keep(t, ssh_rd_string(&(struct rd){ssh_rd_string(&r)}));
+    const char *used = trial_strdup(t, ssh_rd_string(&(struct rd){ssh_rd_string(&r)}));
     return ssh_names_have(slice_str(accepted->value), used) ||
            refuse(t, accepted->at,
                   "certificate signature algorithm %s not in CASignatureAlgorithms", used);
@@ -282,7 +282,7 @@ static bool obey_critical(struct trial *t, struct sshconf_at at, struct slice na
 {
     struct rd r = {data};
     struct slice value = ssh_rd_string(&r);
-    const char *text = keep(t, value);
+    const char *text = trial_strdup(t, value);
     bool is_text = rd_done(&r) == RC_OK && strlen(text) == value.n;
     if (slice_eq(name, SLICE_LIT("verify-required"))) {
         o->verify_required = true;
@@ -349,13 +349,13 @@ static bool options_agree(struct trial *t, struct sshconf_at at,
     char where[SSHCONF_WHERE_MAX];
     char date[SSHCONF_DATE_MAX];
     if (o->expiry_s && t->attempt->now_s > o->expiry_s) {
-        (void)err_set(&t->refusal.told, RC_PERMISSION, "%s: entry expired at %s",
+        (void)err_set(&t->refusal.for_client, RC_PERMISSION, "%s: entry expired at %s",
                       sshconf_where(at, where), sshconf_date_text(o->expiry_s, date));
         return refuse(t, at, "entry expired at %s", date);
     }
     if (!o->from || comes_from(t, slice_str(o->from)))
         return true;
-    (void)err_set(&t->refusal.told, RC_PERMISSION,
+    (void)err_set(&t->refusal.for_client, RC_PERMISSION,
                   "%s: Your host '%s' is not permitted to use this key for login.",
                   sshconf_where(at, where), t->address);
     return refuse(t, at,
@@ -530,8 +530,8 @@ void trial_begin(struct trial *t, const struct permit_keys *k, const struct perm
                                    attempt->local_port};
     *t = (struct trial){k, attempt, attempt->address ? attempt->address : "UNKNOWN",
                         attempt->key.blob};
-    t->login.account = keep(t, slice_str(a->name));
-    t->login.home = keep(t, slice_str(a->home));
+    t->login.account = trial_strdup(t, slice_str(a->name));
+    t->login.home = trial_strdup(t, slice_str(a->home));
     t->login.uid = a->uid;
     t->login.until_s = UINT64_MAX;
     t->login.server = sshconf_server_share(k->server);
@@ -549,8 +549,8 @@ bool trial_of_line(struct trial *t, const struct permit_file *f, const struct pe
            account_is_open(t) && key_is_good(t) && conclude(t);
 }
 
-enum rc permit_login_judge(const struct permit_keys *k, const struct permit_attempt *attempt,
-                           struct permit_login *out, struct permit_refusal *refusal)
+enum rc permit_login_authorize(const struct permit_keys *k, const struct permit_attempt *attempt,
+                               struct permit_login *out, struct permit_refusal *refusal)
 {
     struct trial t;
     trial_begin(&t, k, attempt);

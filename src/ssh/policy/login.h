@@ -31,7 +31,7 @@ const struct sshconf_notes *permit_keys_notes(const struct permit_keys *k);
  * that has expired, or has a slip in its options, counts; so does a file that cannot be read. */
 bool permit_keys_have(const struct permit_keys *k, const char *fingerprint);
 /* Does a permitlisten of the account name this endpoint (as permit_name spells it)? */
-bool permit_keys_expect(const struct permit_keys *k, const struct ssh_place *name);
+bool permit_keys_expect(const struct permit_keys *k, const struct address *name);
 /* The text of these settings' Banner; empty: none. It lives as long as k. */
 struct slice permit_keys_banner(const struct permit_keys *k, const struct sshconf_rules *rules);
 
@@ -62,16 +62,16 @@ struct permit_login { /* {0} is empty; it owns all that it points to, and may be
 };
 
 struct permit_refusal {
-    struct sshconf_at at; /* the line that decides, if one does; it lives as long as the keys */
-    struct err why;       /* for the log, in sshd's words, with the place */
-    struct err told;      /* what sshd says to the client in a debug message; mostly "" */
+    struct sshconf_at at;  /* the line that decides, if one does; it lives as long as the keys */
+    struct err why;        /* for the log, in sshd's words, with the place */
+    struct err for_client; /* what sshd says to the client in a debug message; mostly "" */
 };
 
 /* RC_NOT_FOUND: no line has this key, which is common: clients try all that they have.
  * RC_PERMISSION: something refuses it. */
-MUST_USE enum rc permit_login_judge(const struct permit_keys *k,
-                                    const struct permit_attempt *attempt, struct permit_login *out,
-                                    struct permit_refusal *refusal);
+MUST_USE enum rc permit_login_authorize(const struct permit_keys *k,
+                                        const struct permit_attempt *attempt,
+                                        struct permit_login *out, struct permit_refusal *refusal);
 void permit_login_fini(struct permit_login *l);
 /* Is the judgement of this key sure to take microseconds? Not for a certificate, or a key with many
  * or long lines. */

@@ -42,14 +42,14 @@ static bool path_fits(const char *pattern, const char *path)
     return !*pattern && !*path;
 }
 
-static bool is_same_host(const char *written, struct ssh_place asked)
+static bool is_same_host(const char *written, struct address asked)
 {
-    struct ssh_place place;
-    if (!ssh_place_set(slice_str(written), asked.port, false, &place))
+    struct address addr;
+    if (!address_set(slice_str(written), asked.port, false, &addr))
         return false;
-    ssh_place_normalize(&place);
-    ssh_place_normalize(&asked);
-    return ssh_place_eq(&place, &asked);
+    address_normalize(&addr);
+    address_normalize(&asked);
+    return address_eq(&addr, &asked);
 }
 
 /* sshd turns the request into lower case, but not the pattern. */
@@ -62,7 +62,7 @@ static bool listen_host_fits(const char *pattern, const char *host)
 /* sshd(8): a host to listen on is a pattern; one to connect to is a star, or meant to the letter.
  */
 static enum permit_fit port_fit(const struct sshconf_permit *p, enum sshconf_permit_use use,
-                                bool strict, const struct ssh_place *asked)
+                                bool strict, const struct address *asked)
 {
     if (asked->is_path || (p->port != SSHCONF_PORT_ANY && p->port != asked->port))
         return PERMIT_MISSES;
@@ -73,7 +73,7 @@ static enum permit_fit port_fit(const struct sshconf_permit *p, enum sshconf_per
 }
 
 static enum permit_fit entry_fit(const struct sshconf_permit *p, enum sshconf_permit_use use,
-                                 bool strict, const struct ssh_place *asked)
+                                 bool strict, const struct address *asked)
 {
     switch (p->kind) {
     case SSHCONF_PERMIT_ANY:
@@ -92,7 +92,7 @@ static enum permit_fit entry_fit(const struct sshconf_permit *p, enum sshconf_pe
 
 struct permit_match permit_match_list(const struct sshconf_permits *list,
                                       enum sshconf_permit_use use, bool strict,
-                                      const struct ssh_place *asked)
+                                      const struct address *asked)
 {
     struct permit_match best = {PERMIT_MISSES, ""};
     for (size_t i = 0; i < list->n && best.fit != PERMIT_NAMES; i++) {
@@ -108,33 +108,33 @@ bool permit_is_nowhere(const struct sshconf_permit *p)
     return p->kind == SSHCONF_PERMIT_NONE || strcmp(p->name, "255.255.255.255") == 0;
 }
 
-bool permit_place_of(const struct sshconf_permit *p, struct ssh_place *out)
+bool permit_address_of(const struct sshconf_permit *p, struct address *out)
 {
     bool is_path = p->kind == SSHCONF_PERMIT_PATH || p->kind == SSHCONF_PERMIT_ANY_PATH;
     const char *any = is_path ? "any" : "*";
     return !permit_is_nowhere(p) &&
-           ssh_place_set(slice_str(*p->name ? p->name : any), p->port, is_path, out);
+           address_set(slice_str(*p->name ? p->name : any), p->port, is_path, out);
 }
 
 enum permit_fit permit_match_rule(const struct permit_rule *r, const char *account,
-                                  const struct ssh_place *place)
+                                  const struct address *addr)
 {
-    const struct ssh_place *p = &r->place;
-    if (p->is_path != place->is_path || (p->port && p->port != place->port) ||
+    const struct address *p = &r->addr;
+    if (p->is_path != addr->is_path || (p->port && p->port != addr->port) ||
         (account && r->account && !name_fits(r->account, account)))
         return PERMIT_MISSES;
     bool literal = is_literal(p->name) && (!r->account || is_literal(r->account));
     if (!p->is_path)
-        return fit_of(host_fits(p->name, place->name), literal && p->port);
+        return fit_of(host_fits(p->name, addr->name), literal && p->port);
     if (strcmp(p->name, "any") == 0)
         return PERMIT_COVERS;
-    return fit_of(path_fits(p->name, place->name), literal);
+    return fit_of(path_fits(p->name, addr->name), literal);
 }
 
 const struct permit_rule *permit_match_section(const struct permit_rule *first, const char *account,
-                                               const struct ssh_place *place)
+                                               const struct address *addr)
 {
-    while (first && permit_match_rule(first, account, place) == PERMIT_MISSES)
+    while (first && permit_match_rule(first, account, addr) == PERMIT_MISSES)
         first = first->next;
     return first;
 }

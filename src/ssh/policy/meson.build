@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'account.c',
   'allow.c',
+  'equivalents.c',
   'gate.c',
   'graph.c',
   'keys.c',
@@ -12,7 +13,6 @@ lib = static_library(folder.underscorify(), files(
   'policy.c',
   'reach.c',
   'review.c',
-  'shared_uid.c',
   'socket.c',
   'survey.c',
   'walk.c',

@@ -27,7 +27,7 @@ struct grant {
 
 struct search {
     struct permit_gate gate;
-    struct ssh_place name;
+    struct address name;
     enum permit_fit real; /* the right to the real place */
     struct grant awaited; /* for an endpoint of this name, whether there is one or not */
 };
@@ -51,33 +51,33 @@ static void cite_rule(const struct search *s, const struct permit_rule *r)
     permit_gate_cite(&s->gate, r->at, "%s", r->text);
 }
 
-/* ssh_place_narrow by the entries of the list that fit the target, if they all agree. */
-static void narrow(const struct sshconf_permits *list, struct ssh_place *target)
+/* address_narrow by the entries of the list that fit the target, if they all agree. */
+static void narrow(const struct sshconf_permits *list, struct address *target)
 {
-    struct ssh_place agreed = *target;
+    struct address agreed = *target;
     bool found = false;
     for (size_t i = 0; i < list->n; i++) {
         const struct sshconf_permits one = {.entries = &list->entries[i], .n = 1};
-        struct ssh_place place = *target;
+        struct address addr = *target;
         if (permit_match_list(&one, SSHCONF_TO_OPEN, false, target).fit == PERMIT_MISSES)
             continue;
-        ssh_place_narrow(&place, one.entries->name);
-        if (found && !ssh_place_eq(&place, &agreed))
+        address_narrow(&addr, one.entries->name);
+        if (found && !address_eq(&addr, &agreed))
             return;
-        agreed = place;
+        agreed = addr;
         found = true;
     }
     *target = agreed;
 }
 
 /* Cites the line that gives the right, or the key's, which lacks it. */
-static enum permit_fit find_real_right(const struct search *s, struct ssh_place *target)
+static enum permit_fit find_real_right(const struct search *s, struct address *target)
 {
     const struct permit_gate *g = &s->gate;
     struct grant grant = find_grant(s, false, NULL);
     if (grant.rule && grant.fit > g->by_key.fit) {
         cite_rule(s, grant.rule);
-        ssh_place_narrow(target, grant.rule->host);
+        address_narrow(target, grant.rule->host);
         return grant.fit;
     }
     narrow(&g->login->options.open, target);
@@ -114,7 +114,7 @@ struct candidate {
     const struct permit_rule *rule; /* if the claim is the policy's */
 };
 
-static struct candidate weigh(const struct search *s, const struct permit_endpoint *e)
+static struct candidate rank_endpoint(const struct search *s, const struct permit_endpoint *e)
 {
     const struct permit_login *l = s->gate.login;
     bool at_home = strcmp(e->account, l->account) == 0;
@@ -156,15 +156,15 @@ static void lead_to(const struct search *s, struct candidate c, const struct per
 
 static bool may_be_endpoint(const struct search *s)
 {
-    return s->name.is_path || ssh_host_is_localhost(s->name.name);
+    return s->name.is_path || address_host_is_localhost(s->name.name);
 }
 
 static bool is_own_name(const struct search *s)
 {
     const struct sshconf_permits *list = &s->gate.login->options.listen;
-    struct ssh_place name;
+    struct address name;
     for (size_t i = 0; i < list->n; i++)
-        if (permit_name_of(&list->entries[i], &name) && ssh_place_eq(&name, &s->name))
+        if (permit_name_of(&list->entries[i], &name) && address_eq(&name, &s->name))
             return true;
     return false;
 }
@@ -203,7 +203,7 @@ static void explain_absence(const struct search *s, const char *account, struct 
 /* The key reads the refusal, so it is named by its fingerprint: its line's comment is the
  * administrator's. The grant must work as it stands, and must not tell which account has the name.
  */
-static void refuse(const struct search *s)
+static void refuse_open(const struct search *s)
 {
     const struct permit_gate *g = &s->gate;
     const char *key = g->login->fingerprint;
@@ -235,11 +235,11 @@ static void lead_past_endpoints(const struct search *s, struct permit_opening *o
 {
     const struct permit_gate *g = &s->gate;
     const char *promised = find_promise(s);
-    char target[SSH_PLACE_TEXT_MAX];
+    char target[ADDRESS_TEXT_MAX];
     explain_absence(s, promised, out);
     if (s->real != PERMIT_MISSES) {
         permit_gate_allow(g, "connects to the real address %s",
-                          ssh_place_text(&out->target, target));
+                          address_format(&out->target, target));
     } else if (promised) {
         if (s->awaited.rule)
             cite_rule(s, s->awaited.rule);
@@ -248,35 +248,35 @@ static void lead_past_endpoints(const struct search *s, struct permit_opening *o
         permit_gate_allow(g, "connects to the endpoint %s/%s once a key listens on it", promised,
                           g->shown);
     } else {
-        refuse(s);
+        refuse_open(s);
     }
 }
 
 void permit_open(const struct permit_hub *hub, const struct permit_login *login,
-                 const struct ssh_place *asked, struct permit_opening *out)
+                 const struct address *asked, struct permit_opening *out)
 {
     struct search s = {.gate = {hub, login, SSHCONF_TO_OPEN, *asked, &out->verdict}};
     *out = (struct permit_opening){0};
     if (!permit_gate_pass(&s.gate))
         return;
-    out->place = out->target = s.gate.asked;
+    out->addr = out->target = s.gate.asked;
     if (hub->strict) {
         out->dials = sshd_opens(&s.gate);
         return;
     }
-    ssh_place_normalize(&out->place);
-    s.name = out->place;
-    ssh_place_tidy(&out->target);
+    address_normalize(&out->addr);
+    s.name = out->addr;
+    address_tidy(&out->target);
     s.real = find_real_right(&s, &out->target);
     narrow(&login->rules.permit_open, &out->target);
     s.awaited = find_grant(&s, true, NULL);
     out->dials = s.real != PERMIT_MISSES;
-    out->shuns_published = s.real == PERMIT_COVERS;
+    out->skips_published = s.real == PERMIT_COVERS;
 
     struct candidate best = {CLAIM_NONE};
     bool published = false;
     for (const struct permit_endpoint *e = NULL; (e = hub->next(hub->arg, &s.name, e));) {
-        struct candidate c = weigh(&s, e);
+        struct candidate c = rank_endpoint(&s, e);
         if (c.claim > best.claim) {
             best = c;
             out->endpoint = e;
@@ -284,7 +284,7 @@ void permit_open(const struct permit_hub *hub, const struct permit_login *login,
         published = published || e->published;
     }
     /* What is published is the hub's own listener, and no real service. */
-    if (published && (out->endpoint || out->shuns_published))
+    if (published && (out->endpoint || out->skips_published))
         out->dials = false;
     if (out->endpoint) {
         lead_to(&s, best, out->endpoint, out);

@@ -36,7 +36,7 @@ static PRINTF(3, 4) void fail(struct reader *r, yaml_mark_t at, const char *fmt,
     r->failed = true;
 }
 
-static const char *keep(struct reader *r, const char *text, size_t n)
+static const char *reader_strdup(struct reader *r, const char *text, size_t n)
 {
     return memcpy(arena_zalloc(&r->policy.arena, n + 1), text, n);
 }
@@ -58,8 +58,8 @@ static const char *scalar(struct reader *r, const yaml_node_t *node)
     struct err why = {0};
     if (node->type != YAML_SCALAR_NODE || is_null(node))
         fail(r, node->start_mark, "expected a single string; put the value in 'quotes'");
-    else if (node->data.scalar.length >= SSH_PLACE_NAME_MAX)
-        fail(r, node->start_mark, "the value is longer than %d bytes", SSH_PLACE_NAME_MAX - 1);
+    else if (node->data.scalar.length >= ADDRESS_NAME_MAX)
+        fail(r, node->start_mark, "the value is longer than %d bytes", ADDRESS_NAME_MAX - 1);
     else if (memchr(node->data.scalar.value, 0, node->data.scalar.length))
         fail(r, node->start_mark, "the value contains a NUL byte; remove it");
     else if (text_check(slice_of(node->data.scalar.value, node->data.scalar.length), &why) != RC_OK)
@@ -111,7 +111,7 @@ static void take_fields(struct reader *r, const yaml_node_t *map, const char *co
 
 /* ---- Values ---- */
 
-static const char *behind(const char *prefix, const char *text)
+static const char *after_prefix(const char *prefix, const char *text)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
@@ -124,20 +124,20 @@ static const char *take_account(struct reader *r, const char **text)
     if (n == 0 || account[n] != '/')
         return NULL;
     *text += n + 1;
-    return keep(r, account, n);
+    return reader_strdup(r, account, n);
 }
 
-static bool parse_place(const char *text, struct ssh_place *out)
+static bool parse_rule_address(const char *text, struct address *out)
 {
-    char whole[2 * SSH_PLACE_NAME_MAX];
-    if (*text == '/' || behind("unix:", text))
-        return ssh_place_parse(text, out, NULL) == RC_OK &&
+    char whole[2 * ADDRESS_NAME_MAX];
+    if (*text == '/' || after_prefix("unix:", text))
+        return address_parse(text, out, NULL) == RC_OK &&
                (strcmp(out->name, "any") == 0 || permit_name(out, out));
     int n = snprintf(whole, sizeof(whole), "%s%s", strchr(text, ':') ? "" : "localhost:", text);
     bool every_port = n > 2 && strcmp(whole + n - 2, ":*") == 0;
     if (every_port)
         whole[n - 1] = '0';
-    if (ssh_place_parse(whole, out, NULL) != RC_OK || out->is_path)
+    if (address_parse(whole, out, NULL) != RC_OK || out->is_path)
         return false;
     return every_port || out->port > 0;
 }
@@ -147,23 +147,23 @@ static void read_endpoint(struct reader *r, enum permit_section section, const y
 {
     const char *whole = scalar(r, node);
     const char *text = whole;
-    char *host = rule->place.name;
+    char *host = rule->addr.name;
     rule->account = take_account(r, &text);
-    if (!parse_place(text, &rule->place))
+    if (!parse_rule_address(text, &rule->addr))
         fail(r, node->start_mark,
              "\"%s\" is not an endpoint; expected 'ACCOUNT/localhost:PORT' (PORT is 1 to 65535, or "
              "*) or 'ACCOUNT/unix:/PATH' (an absolute path without ..)",
              whole);
-    else if (behind("ACCOUNT/", whole))
+    else if (after_prefix("ACCOUNT/", whole))
         fail(r, node->start_mark,
              "replace ACCOUNT with the account that the endpoint's owner logs in to");
-    rule->host = keep(r, host, strlen(host));
-    ssh_place_normalize(&rule->place);
-    if (rule->place.is_path || ssh_host_is_localhost(host) ||
+    rule->host = reader_strdup(r, host, strlen(host));
+    address_normalize(&rule->addr);
+    if (rule->addr.is_path || address_host_is_localhost(host) ||
         (section == PERMIT_GRANTS && !rule->account))
         return;
     if (strcmp(host, "*") == 0 || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
-        snprintf(host, SSH_PLACE_NAME_MAX, "localhost");
+        snprintf(host, ADDRESS_NAME_MAX, "localhost");
     else
         fail(r, node->start_mark,
              "an endpoint's host must be localhost; replace \"%s\" with localhost%s", host,
@@ -174,17 +174,17 @@ static void read_endpoint(struct reader *r, enum permit_section section, const y
 static void read_to(struct reader *r, const yaml_node_t *node, struct permit_rule *rule)
 {
     const char *whole = scalar(r, node);
-    const char *account = behind("account:", whole);
+    const char *account = after_prefix("account:", whole);
     const char *key = whole;
     if (strcmp(whole, "any") == 0 || strcmp(whole, "*") == 0)
         return;
     if (account && *account && !strpbrk(account, "/:, ")) {
-        rule->to_account = keep(r, account, strlen(account));
+        rule->to_account = reader_strdup(r, account, strlen(account));
         return;
     }
     rule->to_account = take_account(r, &key);
-    key += behind("key:", key) ? strlen("key:") : 0;
-    rule->to_key = keep(r, key, strlen(key));
+    key += after_prefix("key:", key) ? strlen("key:") : 0;
+    rule->to_key = reader_strdup(r, key, strlen(key));
     if (!permit_is_fingerprint(slice_str(key)))
         fail(r, node->start_mark,
              "\"%s\" is not an account or a key; expected 'account:NAME', 'key:SHA256:...' (as "
@@ -243,7 +243,7 @@ static struct permit_rule *add(struct reader *r, enum permit_section section, ya
         buf_printf(&text, " to %s", scalar(r, to));
     }
     rule->at = (struct sshconf_at){r->path, (unsigned)at.line + 1};
-    rule->text = keep(r, (const char *)text.p, text.n);
+    rule->text = reader_strdup(r, (const char *)text.p, text.n);
     *r->tail = rule;
     r->tail = &rule->next;
     return rule;
@@ -367,7 +367,7 @@ enum rc permit_policy_parse(const char *path, struct slice text, struct permit_p
                             struct err *err)
 {
     struct reader r = {.err = err};
-    r.path = keep(&r, path, strlen(path));
+    r.path = reader_strdup(&r, path, strlen(path));
     check_shape(&r, text);
     if (!r.failed)
         load(&r, text);

@@ -41,7 +41,7 @@ struct permit_rule {
     struct sshconf_at at;
     const char *text;       /* the rule in one line */
     const char *account;    /* a pattern for the endpoint's account; NULL: none is written */
-    struct ssh_place place; /* normalized; a pattern, in which port 0 is every port */
+    struct address addr;    /* normalized; a pattern, in which port 0 is every port */
     const char *to_account; /* a pattern; NULL: any */
     const char *to_key;     /* a fingerprint; NULL: any */
     struct permit_limits limits;

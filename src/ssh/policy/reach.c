@@ -5,13 +5,13 @@
 
 #include <stdio.h>
 
-bool permit_name(const struct ssh_place *asked, struct ssh_place *out)
+bool permit_name(const struct address *asked, struct address *out)
 {
     if (!asked->is_path) {
-        *out = (struct ssh_place){.name = "localhost", .port = asked->port};
+        *out = (struct address){.name = "localhost", .port = asked->port};
         return true;
     }
-    struct ssh_place clean = {.is_path = true};
+    struct address clean = {.is_path = true};
     size_t n = 0;
     for (const char *slash = asked->name; *slash == '/';) {
         struct slice part = slice_of(slash, 1 + strcspn(slash + 1, "/"));
@@ -28,28 +28,28 @@ bool permit_name(const struct ssh_place *asked, struct ssh_place *out)
     return n > 0;
 }
 
-bool permit_name_of(const struct sshconf_permit *p, struct ssh_place *out)
+bool permit_name_of(const struct sshconf_permit *p, struct address *out)
 {
-    struct ssh_place place;
-    return p->literal && permit_place_of(p, &place) && permit_name(&place, out);
+    struct address addr;
+    return p->literal && permit_address_of(p, &addr) && permit_name(&addr, out);
 }
 
-static const char *denied(const char *wish, const char *quote, const struct ssh_place *asked,
-                          const struct ssh_place *client, char out[PERMIT_TEXT_MAX])
+static const char *denied(const char *wish, const char *quote, const struct address *asked,
+                          const struct address *client, char out[PERMIT_TEXT_MAX])
 {
-    char place[SSH_PLACE_NAME_MAX + sizeof("host  port 65535")];
+    char addr[ADDRESS_NAME_MAX + sizeof("host  port 65535")];
     if (asked->is_path)
-        snprintf(place, sizeof(place), "path %s%s%s", quote, asked->name, quote);
+        snprintf(addr, sizeof(addr), "path %s%s%s", quote, asked->name, quote);
     else
-        snprintf(place, sizeof(place), "host %s port %u", asked->name, asked->port);
+        snprintf(addr, sizeof(addr), "host %s port %u", asked->name, asked->port);
     snprintf(out, PERMIT_TEXT_MAX,
              "Received request from %s port %u to %s to %s, but the request was denied.",
-             client->name, client->port, wish, place);
+             client->name, client->port, wish, addr);
     return out;
 }
 
-const char *permit_open_log(const struct permit_verdict *v, const struct ssh_place *asked,
-                            const struct ssh_place *client, const struct ssh_place *originator,
+const char *permit_open_log(const struct permit_verdict *v, const struct address *asked,
+                            const struct address *client, const struct address *originator,
                             char out[PERMIT_TEXT_MAX])
 {
     if (v->cause != PERMIT_SWITCHED_OFF)
@@ -65,7 +65,7 @@ const char *permit_open_log(const struct permit_verdict *v, const struct ssh_pla
     return out;
 }
 
-const char *permit_listen_log(const struct ssh_place *asked, const struct ssh_place *client,
+const char *permit_listen_log(const struct address *asked, const struct address *client,
                               char out[PERMIT_TEXT_MAX])
 {
     return denied("remote forward", "\"", asked, client, out);

@@ -27,7 +27,7 @@ struct permit_endpoint {
     const char *account;
     const char *owner; /* the key's fingerprint */
     /* From the last struct permit_listening, with the strings kept alive by the hub: */
-    struct ssh_place name;
+    struct address name;
     bool published;
     bool invites;
     struct sshconf_at at;                 /* the owner's line; {0}: not known */
@@ -39,11 +39,11 @@ struct permit_hub {
     bool strict;                        /* --strict-openssh: of the policy only limits count */
     /* The endpoints with exactly this name, of all accounts, oldest first: the one behind `after`,
      * or the first if that is NULL. NULL: no more. */
-    const struct permit_endpoint *(*next)(void *arg, const struct ssh_place *name,
+    const struct permit_endpoint *(*next)(void *arg, const struct address *name,
                                           const struct permit_endpoint *after);
     void *arg;
     /* Does a permitlisten in the login's account name this endpoint? May be NULL. */
-    bool (*expects)(void *arg, const struct permit_login *login, const struct ssh_place *name);
+    bool (*expects)(void *arg, const struct permit_login *login, const struct address *name);
 };
 
 enum permit_cause {
@@ -66,27 +66,27 @@ struct permit_verdict {
 
 struct permit_listening {
     struct permit_verdict verdict;
-    struct ssh_place name; /* localhost:PORT whatever host was asked for, or a clean path */
-    bool invites;          /* its line invites the account's plain keys */
-    bool pooled;           /* sessions of its key share it */
-    bool published;        /* as a real port or socket, too */
+    struct address name; /* localhost:PORT whatever host was asked for, or a clean path */
+    bool invites;        /* its line invites the account's plain keys */
+    bool pooled;         /* sessions of its key share it */
+    bool published;      /* as a real port or socket, too */
     /* Of a published port; as in sshd, one that can be bound is enough. Addresses, but under
      * "GatewayPorts clientspecified" whatever the client wrote. */
-    char binds[2][SSH_PLACE_NAME_MAX];
+    char binds[2][ADDRESS_NAME_MAX];
     size_t bind_count;
     const struct permit_endpoint *held; /* this key has the name already */
 };
 
 /* If port 0 is allowed, the hub picks a port and asks again with that. */
 void permit_listen(const struct permit_hub *hub, const struct permit_login *login,
-                   const struct ssh_place *asked, struct permit_listening *out);
+                   const struct address *asked, struct permit_listening *out);
 
 /* The name that a listener on this place has, for cancels and administrators. False: it is a path
  * that is not absolute, or has ".." in it. */
-MUST_USE bool permit_name(const struct ssh_place *asked, struct ssh_place *out);
+MUST_USE bool permit_name(const struct address *asked, struct address *out);
 
 /* The endpoint that an entry of permitlisten names. False: it has a wildcard, or names none. */
-MUST_USE bool permit_name_of(const struct sshconf_permit *p, struct ssh_place *out);
+MUST_USE bool permit_name_of(const struct sshconf_permit *p, struct address *out);
 
 /* A session's command "allow=SHA256:…[,…] …", for all endpoints of that session; permit_open asks
  * the policy each time. RC_NOT_FOUND: it is some other command. Otherwise a failure has a sentence
@@ -102,15 +102,15 @@ MUST_USE enum rc permit_allow(const struct permit_hub *hub, const struct permit_
 struct permit_opening {
     struct permit_verdict verdict;
     bool dials;
-    struct ssh_place place; /* normalized: the name in rules, and of an endpoint */
+    struct address addr; /* normalized: the name in rules, and of an endpoint */
     /* What to dial: the address that was asked for. "localhost" is 127.0.0.1 and ::1, and is never
      * looked up. */
-    struct ssh_place target;
+    struct address target;
     /* The right to dial does not cover what the hub publishes. A name can resolve to any address,
      * so the hub sees to it: where it has published this port, it takes each address of this
      * machine (127.0.0.2, 0.0.0.0, ::ffff:127.0.0.1, an interface's) for one where nothing listens.
      */
-    bool shuns_published;
+    bool skips_published;
     const struct permit_endpoint *endpoint;
     /* For the client, if neither a service nor an endpoint answers; may be "". It is the same
      * whether or not there is an endpoint that the key may not reach. */
@@ -118,15 +118,15 @@ struct permit_opening {
 };
 
 void permit_open(const struct permit_hub *hub, const struct permit_login *login,
-                 const struct ssh_place *asked, struct permit_opening *out);
+                 const struct address *asked, struct permit_opening *out);
 
 /* ---- sshd's words for a refusal, for those who search logs. They return out. ---- */
 
 /* client: the session's address. originator: what the channel's request says. */
-const char *permit_open_log(const struct permit_verdict *v, const struct ssh_place *asked,
-                            const struct ssh_place *client, const struct ssh_place *originator,
+const char *permit_open_log(const struct permit_verdict *v, const struct address *asked,
+                            const struct address *client, const struct address *originator,
                             char out[PERMIT_TEXT_MAX]);
-const char *permit_listen_log(const struct ssh_place *asked, const struct ssh_place *client,
+const char *permit_listen_log(const struct address *asked, const struct address *client,
                               char out[PERMIT_TEXT_MAX]);
 
 #endif

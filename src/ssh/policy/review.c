@@ -7,22 +7,22 @@
 static void review_rule(struct permit_survey *s, enum permit_section section,
                         const struct permit_rule *r)
 {
-    const struct permit_survey_place *place =
-        section == PERMIT_GRANTS ? permit_survey_place(s, r->account, &r->place) : NULL;
-    bool literal = place && !strpbrk(place->label, "*?") && strcmp(r->place.name, "any") != 0;
+    const struct permit_survey_target *addr =
+        section == PERMIT_GRANTS ? permit_survey_target(s, r->account, &r->addr) : NULL;
+    bool literal = addr && !strpbrk(addr->label, "*?") && strcmp(r->addr.name, "any") != 0;
     bool has_account = !r->account;
-    bool works = !r->to_account && !r->to_key && !place;
+    bool works = !r->to_account && !r->to_key && !addr;
     struct permit_verdict v = {.text = "no authorized key matches the rule's \"to\" field"};
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         const struct permit_login *l = &k->login;
-        has_account = has_account || permit_match_rule(r, l->account, &r->place) != PERMIT_MISSES;
+        has_account = has_account || permit_match_rule(r, l->account, &r->addr) != PERMIT_MISSES;
         if (section == PERMIT_LIMITS && r->to_key && strcmp(r->to_key, l->ca_fingerprint) == 0)
             sshconf_note(
                 &s->notes, SSHCONF_WARNING, r->at,
                 "\"%s\" does not apply to certificates signed by this CA; use to: 'account:%s'",
                 r->text, l->account);
         if (!works && permit_match_login(r, l))
-            works = !literal || permit_survey_reaches(s, k, place, &v) || v.allowed;
+            works = !literal || permit_survey_reaches(s, k, addr, &v) || v.allowed;
         else if (l->options.cert_authority && r->to_key)
             works = true; /* the key may come with a certificate */
     }
@@ -34,7 +34,7 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
 /* Another key that could take the name, though no line means it to. */
 static const struct permit_survey_key *find_squatter(const struct permit_survey *s,
                                                      const struct permit_survey_key *key,
-                                                     const struct ssh_place *name)
+                                                     const struct address *name)
 {
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         struct permit_listening l;
@@ -42,7 +42,7 @@ static const struct permit_survey_key *find_squatter(const struct permit_survey 
             continue;
         permit_listen(&s->hub, &k->login, name, &l);
         bool near = strcmp(k->login.account, key->login.account) == 0 || l.bind_count > 0;
-        if (l.verdict.allowed && near && !l.invites && ssh_place_eq(&l.name, name))
+        if (l.verdict.allowed && near && !l.invites && address_eq(&l.name, name))
             return k;
     }
     return NULL;
@@ -52,12 +52,12 @@ static void review_permitopen(struct permit_survey *s, const struct permit_surve
                               const struct sshconf_permit *p)
 {
     struct permit_opening o;
-    struct ssh_place place;
+    struct address addr;
     char where[SSHCONF_WHERE_MAX];
-    if (!p->literal || strcmp(p->name, "*") == 0 || !permit_place_of(p, &place))
+    if (!p->literal || strcmp(p->name, "*") == 0 || !permit_address_of(p, &addr))
         return;
-    permit_survey_open(s, key, &place, &o);
-    const struct permit_survey_key *other = o.dials ? find_squatter(s, key, &o.place) : NULL;
+    permit_survey_open(s, key, &addr, &o);
+    const struct permit_survey_key *other = o.dials ? find_squatter(s, key, &o.addr) : NULL;
     if (!o.verdict.allowed)
         sshconf_note(&s->notes, SSHCONF_WARNING, key->login.at,
                      "permitopen=\"%s\" has no effect: %s", p->text, o.verdict.text);
@@ -68,45 +68,45 @@ static void review_permitopen(struct permit_survey *s, const struct permit_surve
                      p->text, sshconf_where(other->login.at, where), p->text);
 }
 
-static void review_place(struct permit_survey *s, const struct permit_survey_place *place)
+static void review_target(struct permit_survey *s, const struct permit_survey_target *addr)
 {
-    const struct permit_survey_place *first = s->places;
+    const struct permit_survey_target *first = s->targets;
     char where[SSHCONF_WHERE_MAX];
-    while (strcmp(first->label, place->label) != 0)
+    while (strcmp(first->label, addr->label) != 0)
         first = first->next;
-    if (first != place)
-        sshconf_note(&s->notes, SSHCONF_WARNING, place->is.at,
+    if (first != addr)
+        sshconf_note(&s->notes, SSHCONF_WARNING, addr->is.at,
                      "the key at %s is also configured to listen on %s; the first key to listen "
                      "will own the endpoint",
-                     sshconf_where(first->is.at, where), place->label);
+                     sshconf_where(first->is.at, where), addr->label);
 }
 
-static void note_invited(struct permit_survey *s, const struct permit_survey_place *place,
+static void note_invited(struct permit_survey *s, const struct permit_survey_target *addr,
                          struct buf *names)
 {
-    char name[SSH_PLACE_TEXT_MAX];
+    char name[ADDRESS_TEXT_MAX];
     if (names->n > 0)
-        sshconf_note(&s->notes, SSHCONF_NOTE, place->is.at,
+        sshconf_note(&s->notes, SSHCONF_NOTE, addr->is.at,
                      "permitlisten also lets every unrestricted key of the account connect to %s: "
                      "%.*s. To exclude a key, begin its line with restrict,port-forwarding",
-                     ssh_place_text(&place->is.name, name), (int)names->n, (const char *)names->p);
+                     address_format(&addr->is.name, name), (int)names->n, (const char *)names->p);
     buf_clear(names);
 }
 
 /* In OpenSSH permitlisten only restricts, so an administrator may not expect it to invite. */
-static void review_invitation(struct permit_survey *s, const struct permit_survey_place *place)
+static void review_invitation(struct permit_survey *s, const struct permit_survey_target *addr)
 {
     AUTO(buf_fini) struct buf names = {0};
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         struct permit_verdict v;
-        if (!permit_survey_reaches(s, k, place, &v) ||
+        if (!permit_survey_reaches(s, k, addr, &v) ||
             !slice_has_prefix(slice_str(v.rule), SLICE_LIT("permitlisten")))
             continue;
         buf_printf(&names, "%s%s", names.n ? ", " : "", k->name);
         if (names.n > NAMES_BYTES)
-            note_invited(s, place, &names);
+            note_invited(s, addr, &names);
     }
-    note_invited(s, place, &names);
+    note_invited(s, addr, &names);
 }
 
 /* Did the reader of the file already report this refusal? */
@@ -119,7 +119,7 @@ static bool is_noted(const struct permit_survey *s, const struct permit_survey_k
         for (size_t i = 0; i < ARRAY_LEN(causes); i++)
             if (strstr(n->text, causes[i]) && strstr(key->refusal, causes[i]))
                 return true;
-        if (n->weight == SSHCONF_DEAD)
+        if (n->severity == SSHCONF_DEAD)
             return true;
     }
     return false;
@@ -144,8 +144,8 @@ void permit_survey_review(struct permit_survey *s)
     for (const struct permit_survey_key *k = s->keys; k; k = k->next)
         if (k->refusal)
             review_refusal(s, k);
-    for (const struct permit_survey_place *p = s->places; p; p = p->next) {
-        review_place(s, p);
+    for (const struct permit_survey_target *p = s->targets; p; p = p->next) {
+        review_target(s, p);
         if (p->is.invites)
             review_invitation(s, p);
     }

@@ -15,7 +15,7 @@ enum rc permit_socket(const struct sshconf_server *server, const struct permit_a
     from.groups = a->groups;
     from.n_groups = a->n_groups;
     sshconf_server_rules(server, &from, &login.arena, &login.rules);
-    if (!ssh_place_set(slice_str(path), 0, true, &gate.asked))
+    if (!address_set(slice_str(path), 0, true, &gate.asked))
         return err_set(err, RC_INVALID,
                        "the socket path is too long or contains control characters");
     return permit_gate_pass(&gate) ? RC_OK : err_set(err, RC_PERMISSION, "%s", verdict.text);

@@ -6,18 +6,18 @@
 
 #include <stdio.h>
 
-static const char *keep(struct permit_survey *s, const char *text)
+static const char *survey_strdup(struct permit_survey *s, const char *text)
 {
     return (const char *)arena_copy(&s->arena, slice_of(text, strlen(text) + 1)).p;
 }
 
-static const struct permit_endpoint *next_endpoint(void *arg, const struct ssh_place *name,
+static const struct permit_endpoint *next_endpoint(void *arg, const struct address *name,
                                                    const struct permit_endpoint *after)
 {
     const struct permit_survey *s = arg;
-    const struct permit_survey_place *p = (const void *)after;
-    for (p = p ? p->next : s->places; p; p = p->next)
-        if (p->is.account && (p->held || s->foresees) && ssh_place_eq(&p->is.name, name))
+    const struct permit_survey_target *p = (const void *)after;
+    for (p = p ? p->next : s->targets; p; p = p->next)
+        if (p->is.account && (p->held || s->predicts) && address_eq(&p->is.name, name))
             return &p->is;
     return NULL;
 }
@@ -48,9 +48,9 @@ static void add_key(void *arg, struct permit_login *login, const struct permit_r
     key->login = *login;
     key->name = login->comment && *login->comment ? login->comment : key->login.fingerprint;
     if (refusal) {
-        key->refusal = keep(s, refusal->why.text);
+        key->refusal = survey_strdup(s, refusal->why.text);
         key->refused_at = refusal->at.file ? refusal->at : login->at;
-        key->refused_at.file = keep(s, key->refused_at.file);
+        key->refused_at.file = survey_strdup(s, key->refused_at.file);
     }
     *login = (struct permit_login){0};
 }
@@ -61,12 +61,13 @@ static void add_offered(struct permit_survey *s, const struct permit_keys *keys,
     AUTO(permit_login_fini) struct permit_login login = {0};
     struct permit_refusal refusal = {0};
     struct ssh_key key;
-    enum rc rc = permit_login_judge(keys, attempt, &login, &refusal);
+    enum rc rc = permit_login_authorize(keys, attempt, &login, &refusal);
     if (rc == RC_NOT_FOUND)
         return;
     if (rc != RC_OK) {
-        login = (struct permit_login){keep(s, account), .fingerprint = "-", .ca_fingerprint = "-",
-                                      .comment = "certificate", .at = {"certificate"}};
+        login = (struct permit_login){survey_strdup(s, account), .fingerprint = "-",
+                                      .ca_fingerprint = "-", .comment = "certificate",
+                                      .at = {"certificate"}};
         if (ssh_key_within(attempt->key.blob, &key, NULL) == RC_OK)
             ssh_key_fingerprint(&key, login.fingerprint);
     }
@@ -81,7 +82,7 @@ void permit_survey_add_keys(struct permit_survey *s, const struct permit_keys *k
                             const char *account, const struct permit_attempt *attempt)
 {
     for (const struct sshconf_note *n = permit_keys_notes(keys)->first; n; n = n->next)
-        sshconf_note(&s->notes, n->weight, n->at, "%s", n->text);
+        sshconf_note(&s->notes, n->severity, n->at, "%s", n->text);
     permit_keys_walk(keys, attempt, add_key, s);
     if (attempt->key.blob.n > 0)
         add_offered(s, keys, account, attempt);
@@ -90,15 +91,15 @@ void permit_survey_add_keys(struct permit_survey *s, const struct permit_keys *k
 /* ---- Places ---- */
 
 /* Several keys may be meant to listen on one name: each of them makes a place. */
-static struct permit_survey_place *add_place(struct permit_survey *s, struct permit_endpoint e)
+static struct permit_survey_target *add_target(struct permit_survey *s, struct permit_endpoint e)
 {
-    char name[SSH_PLACE_TEXT_MAX];
-    ssh_place_text(&e.name, name);
+    char name[ADDRESS_TEXT_MAX];
+    address_format(&e.name, name);
     if (!e.name.is_path && e.name.port == 0)
         name[strlen(name) - 1] = '*';
     AUTO(mem_free_at)
     char *label = e.account ? mem_printf("%s/%s", e.account, name) : mem_strdup(name);
-    struct permit_survey_place **end = &s->places;
+    struct permit_survey_target **end = &s->targets;
     for (; *end; end = &(*end)->next)
         if (strcmp((*end)->label, label) == 0 &&
             (!*e.owner || strcmp((*end)->is.owner, e.owner) == 0))
@@ -107,17 +108,17 @@ static struct permit_survey_place *add_place(struct permit_survey *s, struct per
         snprintf(e.name.name, sizeof(e.name.name), "/*");
     for (char *wild = e.name.name; (wild = strpbrk(wild, "*?"));)
         *wild = '%';
-    e.account = e.account ? keep(s, e.account) : NULL;
-    e.owner = keep(s, e.owner);
+    e.account = e.account ? survey_strdup(s, e.account) : NULL;
+    e.owner = survey_strdup(s, e.owner);
     *end = arena_alloc(&s->arena, sizeof(**end));
-    **end = (struct permit_survey_place){e, .label = keep(s, label)};
+    **end = (struct permit_survey_target){e, .label = survey_strdup(s, label)};
     return *end;
 }
 
 void permit_survey_add_held(struct permit_survey *s, const struct permit_endpoint *e)
 {
     const struct permit_survey_key *owner = permit_survey_owner(s, e);
-    struct permit_survey_place *p = add_place(s, *e);
+    struct permit_survey_target *p = add_target(s, *e);
     size_t size = sizeof(*e->allowed);
     p->held = true;
     p->is.at = owner ? owner->login.at : (struct sshconf_at){0};
@@ -125,56 +126,56 @@ void permit_survey_add_held(struct permit_survey *s, const struct permit_endpoin
         p->is.allowed = memcpy(arena_alloc(&s->arena, size), e->allowed, size);
 }
 
-static void foresee_endpoints(struct permit_survey *s, const struct permit_login *login)
+static void predict_endpoints(struct permit_survey *s, const struct permit_login *login)
 {
     for (size_t i = 0; i < login->options.listen.n; i++) {
         const struct sshconf_permit *p = &login->options.listen.entries[i];
         struct permit_listening l;
-        struct ssh_place place;
-        if (!p->literal || !permit_place_of(p, &place))
+        struct address addr;
+        if (!p->literal || !permit_address_of(p, &addr))
             continue;
-        if (strpbrk(place.name, "*?"))
-            snprintf(place.name, sizeof(place.name), "localhost");
-        permit_listen(&s->hub, login, &place, &l);
+        if (strpbrk(addr.name, "*?"))
+            snprintf(addr.name, sizeof(addr.name), "localhost");
+        permit_listen(&s->hub, login, &addr, &l);
         if (l.verdict.allowed)
-            add_place(s, (struct permit_endpoint){login->account, login->fingerprint, l.name,
-                                                  l.published, l.invites, login->at});
+            add_target(s, (struct permit_endpoint){login->account, login->fingerprint, l.name,
+                                                   l.published, l.invites, login->at});
         else if (strcmp(p->name, "*") == 0 || !strpbrk(p->name, "*?"))
             sshconf_note(&s->notes, SSHCONF_WARNING, login->at,
                          "permitlisten=\"%s\" has no effect: %s", p->text, l.verdict.text);
     }
 }
 
-static void foresee_real(struct permit_survey *s, const struct sshconf_permits *list)
+static void predict_real(struct permit_survey *s, const struct sshconf_permits *list)
 {
     for (size_t i = 0; i < list->n; i++) {
-        struct ssh_place place;
-        if (!permit_place_of(&list->entries[i], &place))
+        struct address addr;
+        if (!permit_address_of(&list->entries[i], &addr))
             continue;
         if (!s->hub.strict)
-            ssh_place_normalize(&place);
-        permit_survey_place(s, NULL, &place);
+            address_normalize(&addr);
+        permit_survey_target(s, NULL, &addr);
     }
 }
 
-void permit_survey_foresee(struct permit_survey *s)
+void permit_survey_predict(struct permit_survey *s)
 {
     for (const struct permit_survey_key *k = s->keys; k; k = k->next)
         if (!k->refusal)
-            foresee_endpoints(s, &k->login);
+            predict_endpoints(s, &k->login);
     if (s->hub.strict) {
-        permit_survey_place(s, NULL, &(struct ssh_place){"*"});
-        permit_survey_place(s, NULL, &(struct ssh_place){"any", .is_path = true});
+        permit_survey_target(s, NULL, &(struct address){"*"});
+        permit_survey_target(s, NULL, &(struct address){"any", .is_path = true});
     } else {
         for (const struct permit_rule *r = s->hub.policy->rules[PERMIT_GRANTS]; r; r = r->next)
-            permit_survey_place(s, r->account, &r->place);
+            permit_survey_target(s, r->account, &r->addr);
     }
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
-        foresee_real(s, &k->login.options.open);
-        foresee_real(s, &k->login.rules.permit_open);
-        foresee_real(s, &k->login.rules.permit_stream_local_open);
+        predict_real(s, &k->login.options.open);
+        predict_real(s, &k->login.rules.permit_open);
+        predict_real(s, &k->login.rules.permit_stream_local_open);
     }
-    s->foresees = true;
+    s->predicts = true;
 }
 
 void permit_survey_fini(struct permit_survey *s)
@@ -187,8 +188,8 @@ void permit_survey_fini(struct permit_survey *s)
 
 /* ---- Questions ---- */
 
-const struct permit_survey_place *permit_survey_place(struct permit_survey *s, const char *account,
-                                                      const struct ssh_place *name)
+const struct permit_survey_target *
+permit_survey_target(struct permit_survey *s, const char *account, const struct address *name)
 {
     struct permit_endpoint e = {account, "", *name};
     for (const struct permit_survey_key *k = s->keys; account && k && !e.published; k = k->next) {
@@ -198,7 +199,7 @@ const struct permit_survey_place *permit_survey_place(struct permit_survey *s, c
         permit_listen(&s->hub, &k->login, name, &l);
         e.published = l.verdict.allowed && l.published;
     }
-    return add_place(s, e);
+    return add_target(s, e);
 }
 
 const struct permit_survey_key *permit_survey_owner(const struct permit_survey *s,
@@ -211,7 +212,7 @@ const struct permit_survey_key *permit_survey_owner(const struct permit_survey *
 }
 
 void permit_survey_open(const struct permit_survey *s, const struct permit_survey_key *key,
-                        const struct ssh_place *asked, struct permit_opening *out)
+                        const struct address *asked, struct permit_opening *out)
 {
     if (!key->refusal) {
         permit_open(&s->hub, &key->login, asked, out);
@@ -222,14 +223,14 @@ void permit_survey_open(const struct permit_survey *s, const struct permit_surve
 }
 
 bool permit_survey_reaches(const struct permit_survey *s, const struct permit_survey_key *key,
-                           const struct permit_survey_place *place, struct permit_verdict *out)
+                           const struct permit_survey_target *addr, struct permit_verdict *out)
 {
-    struct permit_survey_place only = {place->is, .held = true};
+    struct permit_survey_target only = {addr->is, .held = true};
     struct permit_survey alone;
     struct permit_opening o;
     permit_survey_init(&alone, s->hub.policy, s->hub.strict);
-    alone.places = &only;
-    permit_survey_open(place->is.account ? &alone : s, key, &place->is.name, &o);
+    alone.targets = &only;
+    permit_survey_open(addr->is.account ? &alone : s, key, &addr->is.name, &o);
     *out = o.verdict;
-    return place->is.account && !s->hub.strict ? o.endpoint != NULL : o.dials;
+    return addr->is.account && !s->hub.strict ? o.endpoint != NULL : o.dials;
 }

@@ -18,11 +18,11 @@ struct permit_survey_key {
     bool offered; /* it is the attempt's certificate, not a line of a file */
 };
 
-struct permit_survey_place {
+struct permit_survey_target {
     /* Without an account it is a real place. The owner is "" if it is not known. For a pattern, the
      * name is one that only patterns fit. */
     struct permit_endpoint is;
-    struct permit_survey_place *next;
+    struct permit_survey_target *next;
     const char *label; /* "tun/localhost:8001", "db:*" */
     bool held;         /* in the running hub */
 };
@@ -30,9 +30,9 @@ struct permit_survey_place {
 struct permit_survey { /* it must not be moved */
     struct permit_hub hub;
     struct permit_survey_key *keys;
-    struct permit_survey_place *places;
+    struct permit_survey_target *targets;
     struct sshconf_notes notes;
-    bool foresees;
+    bool predicts;
     bool hub_runs; /* so a place that is not held has no owner now */
     struct arena arena;
 };
@@ -43,22 +43,22 @@ void permit_survey_init(struct permit_survey *s, const struct permit_policy *pol
 void permit_survey_add_keys(struct permit_survey *s, const struct permit_keys *keys,
                             const char *account, const struct permit_attempt *attempt);
 void permit_survey_add_held(struct permit_survey *s, const struct permit_endpoint *e); /* copies */
-void permit_survey_foresee(struct permit_survey *s);
+void permit_survey_predict(struct permit_survey *s);
 void permit_survey_fini(struct permit_survey *s);
 
 /* The place of this normalized name, which is added if it is not there. account NULL: the real one.
  */
-const struct permit_survey_place *permit_survey_place(struct permit_survey *s, const char *account,
-                                                      const struct ssh_place *name);
+const struct permit_survey_target *
+permit_survey_target(struct permit_survey *s, const char *account, const struct address *name);
 const struct permit_survey_key *permit_survey_owner(const struct permit_survey *s,
                                                     const struct permit_endpoint *e); /* or NULL */
 
 /* permit_open, but for a key that cannot log in the verdict says that. */
 void permit_survey_open(const struct permit_survey *s, const struct permit_survey_key *key,
-                        const struct ssh_place *asked, struct permit_opening *out);
+                        const struct address *asked, struct permit_opening *out);
 /* Can the key get to this very place, if no other endpoint of that name is in the way? */
 bool permit_survey_reaches(const struct permit_survey *s, const struct permit_survey_key *key,
-                           const struct permit_survey_place *place, struct permit_verdict *out);
+                           const struct permit_survey_target *addr, struct permit_verdict *out);
 
 /* Add notes on what shows only when the files are read together. */
 void permit_survey_review(struct permit_survey *s);

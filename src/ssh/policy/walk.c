@@ -34,10 +34,10 @@ static const struct first_line *first_line_of(struct walk *w, const struct trial
     struct first_line *first = arena_zalloc(&w->arena, sizeof(*first));
     memcpy(first->fingerprint, t->login.fingerprint, sizeof(first->fingerprint));
     map_add(&w->first_lines, &first->node, hash);
-    if (permit_login_judge(t->keys, t->attempt, &login, NULL) == RC_OK &&
+    if (permit_login_authorize(t->keys, t->attempt, &login, NULL) == RC_OK &&
         (!login.options.from || t->attempt->address))
         first->at =
-            (struct sshconf_at){sshconf_keep(&w->arena, slice_str(login.at.file)), login.at.line};
+            (struct sshconf_at){sshconf_strdup(&w->arena, slice_str(login.at.file)), login.at.line};
     return first;
 }
 

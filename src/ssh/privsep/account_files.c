@@ -45,7 +45,7 @@ static bool stat_without_links(const char *path, struct stat *out)
 }
 
 /* paths: each with a zero behind it. */
-static void look_at_paths(struct look *l, struct slice paths)
+static void stat_paths(struct look *l, struct slice paths)
 {
     for (; paths.n > 0 && !l->is_incomplete;
          paths = slice_skip(paths, strlen((const char *)paths.p) + 1)) {
@@ -63,50 +63,50 @@ static void look_at_paths(struct look *l, struct slice paths)
     }
 }
 
-static void look_at_record(struct look *l, struct slice record)
+static void stat_record(struct look *l, struct slice record)
 {
     AUTO(buf_fini) struct buf paths = {0};
     sshconf_budget_resume(l->budget);
     sshconf_files_paths(record, l->budget, &paths);
     l->is_incomplete = !sshconf_budget_charge(l->budget);
-    look_at_paths(l, buf_slice(&paths));
+    stat_paths(l, buf_slice(&paths));
 }
 
-static struct slice own_record(const struct reading *r)
+static struct slice own_record(const struct account_files *r)
 {
     return slice_of(r->files.read.record.p, r->own_bytes);
 }
 
 /* Root must not follow a user's links, and cannot look into a home on NFS. False: incomplete. */
-static bool stamp_account(const struct reading *r, struct look own, uint64_t *stamp)
+static bool stamp_account(const struct account_files *r, struct look own, uint64_t *stamp)
 {
     if (privileges_borrow(&r->account, NULL) == RC_OK)
-        look_at_record(&own, own_record(r));
+        stat_record(&own, own_record(r));
     privileges_return();
     if (own.is_incomplete)
         return false;
     struct look roots = {own.stamp};
-    look_at_paths(&roots, SLICE_LIT("/etc/passwd\0/etc/group\0/etc/shadow\0"));
-    look_at_record(&roots, slice_skip(buf_slice(&r->files.read.record), r->own_bytes));
+    stat_paths(&roots, SLICE_LIT("/etc/passwd\0/etc/group\0/etc/shadow\0"));
+    stat_record(&roots, slice_skip(buf_slice(&r->files.read.record), r->own_bytes));
     *stamp = roots.stamp;
     return true;
 }
 
-static bool stamp_within_budget(struct reading *r, uint64_t *stamp)
+static bool stamp_within_budget(struct account_files *r, uint64_t *stamp)
 {
-    struct sshconf_budget budget = budget_of(READING_LOOK_MS);
+    struct sshconf_budget budget = budget_of(ACCOUNT_FILES_POLL_MS);
     bool is_complete = stamp_account(r, (struct look){.budget = &budget}, stamp);
     r->paths_ns += budget.used_ns;
     return is_complete;
 }
 
 /* The stamp is always older than the reading, so no change can fall between the two. */
-static bool is_due(struct reading_files *files, uint64_t stamp)
+static bool is_due(struct tracked_files *files, uint64_t stamp)
 {
     bool rests = stamp == files->stamp;
-    bool due = rests ? files->unrest > 0 : files->unrest + 1 >= UNREST_LOOKS;
+    bool due = rests ? files->changing_polls > 0 : files->changing_polls + 1 >= UNREST_LOOKS;
     files->stamp = stamp;
-    files->unrest = rests ? 0 : files->unrest + 1;
+    files->changing_polls = rests ? 0 : files->changing_polls + 1;
     return due;
 }
 
@@ -119,28 +119,28 @@ static bool replace(struct buf *kept, struct buf now)
     return differs;
 }
 
-void reading_fini(struct reading *r)
+void account_files_fini(struct account_files *r)
 {
     permit_account_fini(&r->account);
     buf_fini(&r->encoded);
     sshconf_files_fini(&r->files.read);
-    *r = (struct reading){0};
+    *r = (struct account_files){0};
 }
 
-bool reading_files_are_due(struct reading_files *files)
+bool tracked_files_are_due(struct tracked_files *files)
 {
     struct look l = {0};
-    look_at_record(&l, buf_slice(&files->read.record));
+    stat_record(&l, buf_slice(&files->read.record));
     return is_due(files, l.stamp);
 }
 
-bool reading_is_due(struct reading *r)
+bool account_files_is_due(struct account_files *r)
 {
     uint64_t stamp;
     return !stamp_within_budget(r, &stamp) || is_due(&r->files, stamp);
 }
 
-bool reading_try_look(struct reading *r, bool *due)
+bool account_files_try_poll(struct account_files *r, bool *due)
 {
     uint64_t stamp;
     if (sshconf_files_have_pattern(own_record(r)) ||
@@ -150,10 +150,10 @@ bool reading_try_look(struct reading *r, bool *due)
     return true;
 }
 
-bool reading_is_fresh(struct reading *r)
+bool account_files_is_fresh(struct account_files *r)
 {
     uint64_t stamp;
-    return r->files.read.record.n >= LARGE && r->files.unrest == 0 &&
+    return r->files.read.record.n >= LARGE && r->files.changing_polls == 0 &&
            stamp_within_budget(r, &stamp) && r->files.stamp == stamp;
 }
 
@@ -170,10 +170,10 @@ static enum rc find_account(const char *name, struct permit_account *out, struct
     return RC_OK;
 }
 
-static struct buf read_files(struct reading *r, const struct sshconf_server *server)
+static struct buf read_files(struct account_files *r, const struct sshconf_server *server)
 {
     const struct permit_account *account = &r->account;
-    struct sshconf_budget budget = budget_of(READING_PATHS_MS);
+    struct sshconf_budget budget = budget_of(ACCOUNT_FILES_PATHS_MS);
     AUTO(sshconf_files_fini) struct sshconf_files roots = {0};
     struct sshconf_files own = {.budget = &budget};
     if (privileges_borrow(account, NULL) == RC_OK)
@@ -186,14 +186,14 @@ static struct buf read_files(struct reading *r, const struct sshconf_server *ser
     return own.record;
 }
 
-bool reading_refresh(struct reading *r, const char *name, const struct sshconf_server *server,
-                     struct err *err)
+bool account_files_refresh(struct account_files *r, const char *name,
+                           const struct sshconf_server *server, struct err *err)
 {
     AUTO(permit_account_fini) struct permit_account found = {0};
     enum rc rc = find_account(name, &found, err);
     if (rc == RC_NOT_FOUND || (rc != RC_OK && !r->account.name)) {
         bool existed = r->account.name != NULL;
-        reading_fini(r);
+        account_files_fini(r);
         return existed;
     }
     if (rc == RC_OK) {
@@ -219,10 +219,10 @@ static bool forwards(const struct permit_login *login)
 }
 
 struct search {
-    struct reading *reading;
+    struct account_files *account_files;
     const atomic_bool *cancel;
     uint64_t looked_ns;
-    enum reading_search result;
+    enum forwarder_search result;
 };
 
 /* Nobody else looks at the account's files during a search, and a removed key must not wait. */
@@ -230,17 +230,19 @@ static bool is_canceled(void *arg)
 {
     struct search *s = arg;
     if (atomic_load(s->cancel)) {
-        s->result = READING_CANCELED;
-    } else if (io_clock_now_ns() - s->looked_ns >= (uint64_t)KEEPER_LOOK_MS * NS_PER_MS) {
-        s->result = reading_is_due(s->reading) ? READING_DUE : READING_NO_FORWARDER;
+        s->result = SEARCH_CANCELED;
+    } else if (io_clock_now_ns() - s->looked_ns >= (uint64_t)MONITOR_POLL_MS * NS_PER_MS) {
+        s->result =
+            account_files_is_due(s->account_files) ? SEARCH_FILES_CHANGED : SEARCH_NOT_FOUND;
         s->looked_ns = io_clock_now_ns();
     }
-    return s->result != READING_NO_FORWARDER;
+    return s->result != SEARCH_NOT_FOUND;
 }
 
-enum reading_search reading_find_forwarder(struct reading *r, const struct sshconf_server *server,
-                                           const struct sshconf_connection *from,
-                                           const atomic_bool *cancel)
+enum forwarder_search account_files_find_forwarder(struct account_files *r,
+                                                   const struct sshconf_server *server,
+                                                   const struct sshconf_connection *from,
+                                                   const atomic_bool *cancel)
 {
     struct search s = {r, cancel, io_clock_now_ns()};
     struct sshconf_files files = {.record = r->files.read.record, .replays = true};
@@ -252,5 +254,5 @@ enum reading_search reading_find_forwarder(struct reading *r, const struct sshco
     bool found =
         permit_keys_any(keys, &attempt, &(struct permit_search){forwards, is_canceled, &s});
     permit_keys_free(keys);
-    return found ? READING_FORWARDER : s.result;
+    return found ? SEARCH_FOUND : s.result;
 }

@@ -7,9 +7,9 @@
 
 #include "core/base/buf.h"
 
-struct keeper_call;
+struct monitor_call;
 
 /* No answer will come, and what it would have handed over is released. Takes NULL. */
-void keeper_cancel(struct keeper_call *call);
+void monitor_cancel(struct monitor_call *call);
 
 #endif

@@ -9,10 +9,10 @@
 #include <poll.h>
 #include <stdlib.h>
 
-#define REREAD_LOOKS 32u /* for what stat does not show: directory services, directories' modes */
+#define REREAD_POLLS 32u /* for what stat does not show: directory services, directories' modes */
 /* An account whose look took so long gets a thread for its next looks. */
-#define SLOW_LOOK_NS NS_PER_MS
-#define SLOW_LOOKS   400u
+#define SLOW_POLL_NS NS_PER_MS
+#define SLOW_POLLS   400u
 /* After slow paths, the next look waits so many times the CPU time that they took. */
 #define PAUSE_FACTOR 4u
 #define RESTARTS_MAX 4u   /* of a search in a row, because the files have changed */
@@ -21,7 +21,7 @@
 /* What is to be done for an account. Of LOOK, CHECK and READ each includes those before it. */
 enum need {
     NEED_NOTHING,
-    NEED_LOOK,  /* read it if its files have changed and come to rest */
+    NEED_POLL,  /* read it if its files have changed and come to rest */
     NEED_CHECK, /* read it unless its files are large and unchanged */
     NEED_READ,
     NEED_KEYS, /* find out whether a key may forward */
@@ -36,7 +36,7 @@ struct followed {
     struct permit_account account; /* as it was last sent */
     enum need need;
     bool busy;      /* its task runs, or its news are being sent */
-    bool untold;    /* the hub needs news, even if nothing has changed */
+    bool must_send; /* the hub needs news, even if nothing has changed */
     bool forgotten; /* it is dropped when it is no longer busy */
     bool forwards;  /* some key was found to be allowed to, and nothing has changed since */
     uint64_t read_at, slow_until, paused_until; /* in looks */
@@ -53,9 +53,9 @@ struct followed {
     enum need doing;
     struct sshconf_server *server;
     struct sshconf_connection from; /* of the first of `sockets` */
-    struct reading reading;
+    struct account_files account_files;
     bool has_read, has_changed;
-    enum reading_search search;
+    enum forwarder_search search;
     struct err err;
 };
 
@@ -94,7 +94,7 @@ static void drop(struct followed *a)
     list_remove(&a->link);
     list_remove(&a->in_queue);
     permit_account_fini(&a->account);
-    reading_fini(&a->reading);
+    account_files_fini(&a->account_files);
     free(a->name);
     free(a);
 }
@@ -104,15 +104,16 @@ static void drop(struct followed *a)
 static void run(struct task *t)
 {
     struct followed *a = CONTAINER_OF(t, struct followed, task);
-    struct reading *r = &a->reading;
+    struct account_files *r = &a->account_files;
     a->err = (struct err){0};
     r->paths_ns = 0;
-    a->search = a->doing == NEED_KEYS ? reading_find_forwarder(r, a->server, &a->from, &a->cancel)
-                                      : READING_CANCELED;
-    a->has_read = a->doing == NEED_READ || a->search == READING_DUE ||
-                  (a->doing == NEED_LOOK && reading_is_due(r)) ||
-                  (a->doing == NEED_CHECK && !reading_is_fresh(r));
-    a->has_changed = a->has_read && reading_refresh(r, a->name, a->server, &a->err);
+    a->search = a->doing == NEED_KEYS
+                    ? account_files_find_forwarder(r, a->server, &a->from, &a->cancel)
+                    : SEARCH_CANCELED;
+    a->has_read = a->doing == NEED_READ || a->search == SEARCH_FILES_CHANGED ||
+                  (a->doing == NEED_POLL && account_files_is_due(r)) ||
+                  (a->doing == NEED_CHECK && !account_files_is_fresh(r));
+    a->has_changed = a->has_read && account_files_refresh(r, a->name, a->server, &a->err);
 }
 
 static void begin(struct followed *a, enum need need)
@@ -126,13 +127,13 @@ static void begin(struct followed *a, enum need need)
 }
 
 /* Reading and sockets take turns, so that neither can keep the other waiting for ever. */
-static void go_on(struct followed *a)
+static void start_next_task(struct followed *a)
 {
     if (a->busy)
         return;
     if (a->forgotten || (!a->account.name && list_empty(&a->next_lookups))) {
         drop(a);
-    } else if (!list_empty(&a->sockets) && !a->untold && a->account.name &&
+    } else if (!list_empty(&a->sockets) && !a->must_send && a->account.name &&
                (a->doing != NEED_KEYS || a->need == NEED_NOTHING)) {
         a->from = request_of(a->sockets.next)->socket.from;
         begin(a, NEED_KEYS);
@@ -143,10 +144,10 @@ static void go_on(struct followed *a)
     }
 }
 
-static void want(struct followed *a, enum need need)
+static void request_task(struct followed *a, enum need need)
 {
     a->need = need > a->need ? need : a->need;
-    go_on(a);
+    start_next_task(a);
 }
 
 /* A result is of no use if the configuration has changed meanwhile, or the hub has forgotten the
@@ -160,14 +161,14 @@ static void finish(struct followed *a)
 {
     if (is_outdated(a)) {
         list_move_all(&a->next_lookups, &a->lookups);
-        a->untold = true;
+        a->must_send = true;
         a->need = NEED_READ;
     }
     make_all_ready(a, &a->lookups, &a->err);
     sshconf_server_free(a->server);
     a->server = NULL;
     a->busy = false;
-    go_on(a);
+    start_next_task(a);
 }
 
 static bool is_same_way(const struct sshconf_connection *x, const struct sshconf_connection *y)
@@ -179,11 +180,11 @@ static bool is_same_way(const struct sshconf_connection *x, const struct sshconf
 }
 
 /* A refusal holds for all requests from the address that was searched for. */
-static void settle_sockets(struct followed *a)
+static void answer_sockets(struct followed *a)
 {
     struct err err = {0};
     a->restarts = 0;
-    a->forwards = a->search == READING_FORWARDER;
+    a->forwards = a->search == SEARCH_FOUND;
     if (!a->forwards)
         err_set(&err, RC_PERMISSION, "no key of account %s is allowed to forward Unix sockets",
                 a->name);
@@ -207,22 +208,22 @@ static void done(struct task *t)
 {
     struct followed *a = CONTAINER_OF(t, struct followed, task);
     if (a->has_read)
-        a->read_at = a->follow->looks;
-    a->paused_until = a->follow->looks +
-                      PAUSE_FACTOR * a->reading.paths_ns / ((uint64_t)KEEPER_LOOK_MS * NS_PER_MS);
-    bool has_answer = a->search == READING_FORWARDER || a->search == READING_NO_FORWARDER;
-    if (has_answer && !a->untold && !is_outdated(a))
-        settle_sockets(a);
-    if (a->search == READING_DUE)
+        a->read_at = a->follow->polls;
+    a->paused_until = a->follow->polls + PAUSE_FACTOR * a->account_files.paths_ns /
+                                             ((uint64_t)MONITOR_POLL_MS * NS_PER_MS);
+    bool has_answer = a->search == SEARCH_FOUND || a->search == SEARCH_NOT_FOUND;
+    if (has_answer && !a->must_send && !is_outdated(a))
+        answer_sockets(a);
+    if (a->search == SEARCH_FILES_CHANGED)
         count_restart(a);
-    bool is_known = a->reading.account.name || a->account.name;
-    bool has_news = a->has_changed || (a->has_read && a->untold && is_known);
+    bool is_known = a->account_files.account.name || a->account.name;
+    bool has_news = a->has_changed || (a->has_read && a->must_send && is_known);
     if (!has_news) {
         finish(a);
         return;
     }
     a->forwards = false;
-    a->untold = false;
+    a->must_send = false;
     a->sent = 0;
     list_add_tail(&a->follow->to_send, &a->in_queue);
 }
@@ -231,8 +232,8 @@ static void done(struct task *t)
 static void send_piece(struct followed *a)
 {
     AUTO(buf_fini) struct buf body = {0};
-    struct slice encoded = buf_slice(&a->reading.encoded);
-    struct slice piece = slice_skip(buf_slice(&a->reading.files.read.record), a->sent);
+    struct slice encoded = buf_slice(&a->account_files.encoded);
+    struct slice piece = slice_skip(buf_slice(&a->account_files.files.read.record), a->sent);
     enum message_piece kind = is_outdated(a)                ? MESSAGE_PIECE_VOID
                               : piece.n > MESSAGE_PIECE_MAX ? MESSAGE_PIECE_MORE
                                                             : MESSAGE_PIECE_LAST;
@@ -257,27 +258,27 @@ static void send_piece(struct followed *a)
     finish(a);
 }
 
-static void look_at(struct followed *a)
+static void poll_account(struct followed *a)
 {
-    uint64_t looks = a->follow->looks;
+    uint64_t polls = a->follow->polls;
     uint64_t begun_ns = io_clock_now_ns();
     bool due;
-    if (looks < a->slow_until || !reading_try_look(&a->reading, &due)) {
-        want(a, NEED_LOOK);
+    if (polls < a->slow_until || !account_files_try_poll(&a->account_files, &due)) {
+        request_task(a, NEED_POLL);
         return;
     }
-    if (io_clock_now_ns() - begun_ns > SLOW_LOOK_NS)
-        a->slow_until = looks + SLOW_LOOKS;
+    if (io_clock_now_ns() - begun_ns > SLOW_POLL_NS)
+        a->slow_until = polls + SLOW_POLLS;
     if (due)
-        want(a, NEED_READ);
+        request_task(a, NEED_READ);
 }
 
 /* ---- The configuration ---- */
 
-enum rc follow_read_config(const struct keeper_options *opt, struct sshconf_files *files,
-                           struct keeper_config *out, struct err *err)
+enum rc follow_read_config(const struct monitor_options *opt, struct sshconf_files *files,
+                           struct monitor_config *out, struct err *err)
 {
-    struct keeper_config config = {0};
+    struct monitor_config config = {0};
     enum rc rc = sshconf_server_read(&opt->args, files, &config.server, err);
     if (rc == RC_OK && opt->policy)
         rc = permit_policy_read(files, opt->policy, &config.policy, err);
@@ -291,7 +292,7 @@ enum rc follow_read_config(const struct keeper_options *opt, struct sshconf_file
 static void read_config(struct follow *f, bool tell_anyway)
 {
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
-    struct keeper_config config = {0};
+    struct monitor_config config = {0};
     (void)!follow_read_config(f->opt, &files, &config, &(struct err){0});
     permit_policy_fini(&config.policy);
     if (!tell_anyway && slice_eq(buf_slice(&files.record), buf_slice(&f->files.read.record))) {
@@ -310,20 +311,20 @@ static void read_config(struct follow *f, bool tell_anyway)
     message_send(f->socket, MESSAGE_CONFIG, buf_slice(&f->files.read.record), -1);
     list_each (link, &f->accounts) {
         struct followed *a = CONTAINER_OF(link, struct followed, link);
-        a->untold = true;
+        a->must_send = true;
         a->forwards = false;
         atomic_store(&a->cancel, true);
-        want(a, NEED_READ);
+        request_task(a, NEED_READ);
     }
 }
 
 /* ---- From outside ---- */
 
-void follow_init(struct follow *f, const struct keeper_options *opt, int socket)
+void follow_init(struct follow *f, const struct monitor_options *opt, int socket)
 {
     *f = (struct follow){.opt = opt, .socket = socket};
     list_init(&f->accounts);
-    list_init(&f->to_look_at);
+    list_init(&f->to_poll);
     list_init(&f->to_send);
     list_init(&f->to_answer);
     tasks_init(&f->tasks);
@@ -342,7 +343,7 @@ void follow_fini(struct follow *f)
         struct followed *a = CONTAINER_OF(link, struct followed, link);
         a->forgotten = true;
         atomic_store(&a->cancel, true);
-        go_on(a);
+        start_next_task(a);
     }
     while (!list_empty(&f->accounts) || f->lockout.server) {
         struct follow_request *ready = follow_take_ready(f);
@@ -365,35 +366,35 @@ void follow_reload(struct follow *f)
     read_config(f, true);
 }
 
-void follow_look(struct follow *f)
+void follow_poll(struct follow *f)
 {
     struct followed *oldest = NULL;
-    f->looks++;
-    if (reading_files_are_due(&f->files))
+    f->polls++;
+    if (tracked_files_are_due(&f->files))
         read_config(f, false);
     list_each (link, &f->accounts) {
         struct followed *a = CONTAINER_OF(link, struct followed, link);
         /* Every other task looks itself, but searches could follow each other for ever. */
         if (a->busy && a->doing == NEED_KEYS && a->need == NEED_NOTHING)
-            a->need = NEED_LOOK;
-        if (a->busy || a->forgotten || !a->account.name || f->looks < a->paused_until)
+            a->need = NEED_POLL;
+        if (a->busy || a->forgotten || !a->account.name || f->polls < a->paused_until)
             continue;
         if (list_empty(&a->in_queue))
-            list_add_tail(&f->to_look_at, &a->in_queue);
-        if (a->reading.files.unrest == 0 && (!oldest || a->read_at < oldest->read_at))
+            list_add_tail(&f->to_poll, &a->in_queue);
+        if (a->account_files.files.changing_polls == 0 && (!oldest || a->read_at < oldest->read_at))
             oldest = a;
     }
-    if (oldest && f->looks - oldest->read_at >= REREAD_LOOKS)
-        want(oldest, NEED_READ);
+    if (oldest && f->polls - oldest->read_at >= REREAD_POLLS)
+        request_task(oldest, NEED_READ);
 }
 
 bool follow_step(struct follow *f)
 {
     if (!list_empty(&f->to_send))
         send_piece(CONTAINER_OF(list_pop(&f->to_send), struct followed, in_queue));
-    if (!list_empty(&f->to_look_at))
-        look_at(CONTAINER_OF(list_pop(&f->to_look_at), struct followed, in_queue));
-    return !list_empty(&f->to_send) || !list_empty(&f->to_look_at);
+    if (!list_empty(&f->to_poll))
+        poll_account(CONTAINER_OF(list_pop(&f->to_poll), struct followed, in_queue));
+    return !list_empty(&f->to_send) || !list_empty(&f->to_poll);
 }
 
 static unsigned *count_of(struct followed *a, const struct follow_request *request)
@@ -410,7 +411,7 @@ struct follow_request *follow_take_ready(struct follow *f)
     list_remove(&request->link);
     --*count_of(a, request);
     if (list_empty(&a->ready))
-        go_on(a);
+        start_next_task(a);
     else
         list_add_tail(&f->to_answer, &a->in_to_answer);
     return request;
@@ -429,7 +430,7 @@ static bool add_waiting(struct followed *a, struct list *requests, struct follow
     return true;
 }
 
-static struct followed *find(const struct follow *f, const char *name)
+static struct followed *find_followed(const struct follow *f, const char *name)
 {
     list_each (link, &f->accounts) {
         struct followed *a = CONTAINER_OF(link, struct followed, link);
@@ -441,7 +442,7 @@ static struct followed *find(const struct follow *f, const char *name)
 
 bool follow_look_up(struct follow *f, const char *name, struct follow_request *request)
 {
-    struct followed *a = find(f, name);
+    struct followed *a = find_followed(f, name);
     if (!a && f->n_accounts == FOLLOW_ACCOUNTS_MAX) {
         err_set(&request->err, RC_LIMIT,
                 "the privileged helper has reached its limit of %u accounts", FOLLOW_ACCOUNTS_MAX);
@@ -450,7 +451,7 @@ bool follow_look_up(struct follow *f, const char *name, struct follow_request *r
     if (!a) {
         a = mem_alloc(sizeof(*a));
         *a = (struct followed){
-            .follow = f, .name = mem_strdup(name), .untold = true, .task = {run, done}};
+            .follow = f, .name = mem_strdup(name), .must_send = true, .task = {run, done}};
         list_init(&a->in_queue);
         list_init(&a->next_lookups);
         list_init(&a->lookups);
@@ -463,29 +464,29 @@ bool follow_look_up(struct follow *f, const char *name, struct follow_request *r
     if (!add_waiting(a, &a->next_lookups, request))
         return false;
     a->forgotten = false;
-    bool is_old = a->untold || !a->account.name || f->looks - a->read_at >= REREAD_LOOKS;
-    want(a, is_old ? NEED_READ : NEED_CHECK);
+    bool is_old = a->must_send || !a->account.name || f->polls - a->read_at >= REREAD_POLLS;
+    request_task(a, is_old ? NEED_READ : NEED_CHECK);
     return true;
 }
 
 void follow_forget(struct follow *f, const char *name)
 {
-    struct followed *a = find(f, name);
+    struct followed *a = find_followed(f, name);
     if (!a)
         return;
-    a->forgotten = a->untold = true;
+    a->forgotten = a->must_send = true;
     a->forwards = false;
     atomic_store(&a->cancel, true);
-    go_on(a);
+    start_next_task(a);
 }
 
 /* Else a hub that was taken over would simply ask for root's sockets. */
 bool follow_defers(struct follow *f, struct follow_request *request)
 {
-    struct followed *a = find(f, request->socket.account);
+    struct followed *a = find_followed(f, request->socket.account);
     if (!a || a->forgotten || a->forwards || !add_waiting(a, &a->sockets, request))
         return false;
-    go_on(a);
+    start_next_task(a);
     return true;
 }
 
@@ -507,10 +508,10 @@ void follow_cancel(struct follow *f, uint64_t serial)
 }
 
 const struct permit_account *follow_account(const struct follow *f,
-                                            const struct keeper_socket *asked,
+                                            const struct monitor_socket *asked,
                                             enum sshconf_permit_use use, struct err *err)
 {
-    const struct followed *a = find(f, asked->account);
+    const struct followed *a = find_followed(f, asked->account);
     if (!a || a->forgotten || !a->account.name) {
         err_set(err, RC_PERMISSION, "no key of account %s is allowed to forward Unix sockets",
                 asked->account);

@@ -24,36 +24,36 @@
 struct follow_request {
     struct list link;
     struct message message;
-    uint64_t number;             /* of all requests, counted from 1 */
-    struct keeper_socket socket; /* of a bind or a connect; it points into the message */
-    uint64_t serial;             /* of a bind */
+    uint64_t number;              /* of all requests, counted from 1 */
+    struct monitor_socket socket; /* of a bind or a connect; it points into the message */
+    uint64_t serial;              /* of a bind */
     struct err err;
 };
 
 struct follow {
-    const struct keeper_options *opt;
+    const struct monitor_options *opt;
     int socket;                    /* to the hub, for news */
     struct sshconf_server *server; /* the last good one; NULL: there was none */
-    struct reading_files files;
-    struct list accounts, to_look_at, to_send;
+    struct tracked_files files;
+    struct list accounts, to_poll, to_send;
     struct list to_answer; /* accounts that have ready requests; they take turns */
     size_t n_accounts;
     struct tasks tasks;
     struct lockout lockout;
-    uint64_t looks;
+    uint64_t polls;
 };
 
 void follow_request_free(struct follow_request *request);
 
 /* What both processes do, one with the disk and the other with its record. */
-MUST_USE enum rc follow_read_config(const struct keeper_options *opt, struct sshconf_files *files,
-                                    struct keeper_config *out, struct err *err);
+MUST_USE enum rc follow_read_config(const struct monitor_options *opt, struct sshconf_files *files,
+                                    struct monitor_config *out, struct err *err);
 
-void follow_init(struct follow *f, const struct keeper_options *opt, int socket);
+void follow_init(struct follow *f, const struct monitor_options *opt, int socket);
 /* Requests that wait are freed. If a task hangs, nothing is: the process must end then. */
 void follow_fini(struct follow *f);
 void follow_reload(struct follow *f);
-void follow_look(struct follow *f); /* every KEEPER_LOOK_MS */
+void follow_poll(struct follow *f); /* every MONITOR_POLL_MS */
 /* Do a small part of what is due. True: there is more. */
 bool follow_step(struct follow *f);
 
@@ -72,7 +72,7 @@ void follow_cancel(struct follow *f, uint64_t serial); /* a bind that waits will
 /* After that: the account, if the settings allow the socket; valid until the next call. Else NULL.
  */
 const struct permit_account *follow_account(const struct follow *f,
-                                            const struct keeper_socket *asked,
+                                            const struct monitor_socket *asked,
                                             enum sshconf_permit_use use, struct err *err);
 
 #endif

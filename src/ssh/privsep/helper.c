@@ -64,13 +64,13 @@ enum rc helper_open(struct helper *h, const char *name, void (*serve)(int socket
     return rc;
 }
 
-static struct keeper_call *take_first(struct list *calls)
+static struct monitor_call *take_first(struct list *calls)
 {
     must(!list_empty(calls));
-    return CONTAINER_OF(list_pop(calls), struct keeper_call, link);
+    return CONTAINER_OF(list_pop(calls), struct monitor_call, link);
 }
 
-static void call_free(struct keeper_call *call)
+static void call_free(struct monitor_call *call)
 {
     buf_fini(&call->request);
     buf_fini(&call->undo);
@@ -78,7 +78,7 @@ static void call_free(struct keeper_call *call)
 }
 
 /* The first call of the queue whose turn it is; NULL: none waits. */
-static struct keeper_call *take_waiting(struct helper *h)
+static struct monitor_call *take_waiting(struct helper *h)
 {
     struct list *call = NULL;
     while (!call && !list_empty(&h->queues)) {
@@ -91,12 +91,12 @@ static struct keeper_call *take_waiting(struct helper *h)
             list_add_tail(&h->queues, &q->link);
         }
     }
-    return call ? CONTAINER_OF(call, struct keeper_call, link) : NULL;
+    return call ? CONTAINER_OF(call, struct monitor_call, link) : NULL;
 }
 
 static void send_calls(struct helper *h)
 {
-    for (struct keeper_call *call; h->sent_count < HELPER_WINDOW && (call = take_waiting(h));) {
+    for (struct monitor_call *call; h->sent_count < HELPER_WINDOW && (call = take_waiting(h));) {
         h->sent_count++;
         call->number = ++h->last_number;
         buf_append_slice(&h->out, buf_slice(&call->request));
@@ -112,12 +112,12 @@ static void send_calls(struct helper *h)
 }
 
 /* Also takes the call's number off the message. */
-static struct keeper_call *take_deferred(struct helper *h)
+static struct monitor_call *take_deferred(struct helper *h)
 {
     struct rd r = {.in = h->in.body};
     struct map_node *node = map_find(&h->by_number, rd_u64_big(&r));
     must(node);
-    struct keeper_call *call = CONTAINER_OF(node, struct keeper_call, node);
+    struct monitor_call *call = CONTAINER_OF(node, struct monitor_call, node);
     map_remove(&h->by_number, node);
     list_remove(&call->link);
     h->in.body = r.in;
@@ -128,13 +128,13 @@ static void deliver(struct helper *h)
 {
     if (h->in.kind == MESSAGE_CONFIG || h->in.kind == MESSAGE_ACCOUNT ||
         h->in.kind == MESSAGE_LOCKOUT) {
-        h->news(h, &h->in);
+        h->on_event(h, &h->in);
         return;
     }
-    bool is_late = h->in.kind == MESSAGE_LATE;
-    struct keeper_call *call = is_late ? take_deferred(h) : take_first(&h->sent);
+    bool is_late = h->in.kind == MESSAGE_DEFERRED_ANSWER;
+    struct monitor_call *call = is_late ? take_deferred(h) : take_first(&h->sent);
     h->sent_count -= !is_late;
-    if (h->in.kind == MESSAGE_LATER) {
+    if (h->in.kind == MESSAGE_DEFERRED) {
         list_add_tail(&h->deferred, &call->link);
         map_add(&h->by_number, &call->node, call->number);
         return;
@@ -197,11 +197,11 @@ void helper_close(struct helper *h)
         await_exit(h);
     if (h->socket >= 0)
         close(h->socket);
-    for (struct keeper_call *call; (call = take_waiting(h));)
+    for (struct monitor_call *call; (call = take_waiting(h));)
         call_free(call);
     list_move_all(&h->sent, &h->deferred);
     list_each (link, &h->sent)
-        call_free(CONTAINER_OF(link, struct keeper_call, link));
+        call_free(CONTAINER_OF(link, struct monitor_call, link));
     map_fini(&h->by_number);
     buf_fini(&h->out);
     message_fini(&h->in);
@@ -219,22 +219,22 @@ static struct queue *queue_named(struct helper *h, const char *name)
     return q;
 }
 
-static struct keeper_call *enqueue(struct helper *h, const char *queue, struct buf request)
+static struct monitor_call *enqueue(struct helper *h, const char *queue, struct buf request)
 {
-    struct keeper_call *call = mem_alloc(sizeof(*call));
-    *call = (struct keeper_call){.helper = h, .request = request};
+    struct monitor_call *call = mem_alloc(sizeof(*call));
+    *call = (struct monitor_call){.helper = h, .request = request};
     list_add_tail(&queue_named(h, queue)->calls, &call->link);
     send_calls(h);
     return call;
 }
 
-struct keeper_call *helper_call(struct helper *h, enum message_kind kind, struct slice body)
+struct monitor_call *helper_call(struct helper *h, enum message_kind kind, struct slice body)
 {
     return helper_call_in(h, "", kind, body);
 }
 
-struct keeper_call *helper_call_in(struct helper *h, const char *queue, enum message_kind kind,
-                                   struct slice body)
+struct monitor_call *helper_call_in(struct helper *h, const char *queue, enum message_kind kind,
+                                    struct slice body)
 {
     struct buf request = {0};
     /* One that is too long would end the helper. An empty one is refused. */
@@ -242,7 +242,7 @@ struct keeper_call *helper_call_in(struct helper *h, const char *queue, enum mes
     return enqueue(h, queue, request);
 }
 
-void keeper_cancel(struct keeper_call *call)
+void monitor_cancel(struct monitor_call *call)
 {
     if (!call)
         return;

@@ -27,19 +27,19 @@ struct helper {
     uint64_t last_number;
     struct buf out;
     struct message in;
-    void (*news)(struct helper *h, const struct message *m);
+    void (*on_event)(struct helper *h, const struct message *m);
     void (*lost)(void *arg);
     void *arg;
 };
 
-struct keeper_call {
+struct monitor_call {
     struct list link;
     struct map_node node;
     struct helper *helper;
     uint64_t number;    /* once it has been sent */
     struct buf request; /* empty: it has been sent */
     struct buf undo;    /* a request to send if it is canceled after that */
-    void (*answered)(struct keeper_call *call, struct message *m); /* NULL: nobody cares */
+    void (*answered)(struct monitor_call *call, struct message *m); /* NULL: nobody cares */
     union {
         void (*with_fd)(void *arg, int fd, const struct err *err);
         void (*with_bytes)(void *arg, struct slice bytes);
@@ -56,9 +56,9 @@ void helper_attach(struct helper *h, struct io_loop *loop, void (*lost)(void *ar
 void helper_close(struct helper *h);
 
 /* The caller fills in who gets the answer. */
-struct keeper_call *helper_call(struct helper *h, enum message_kind kind, struct slice body);
+struct monitor_call *helper_call(struct helper *h, enum message_kind kind, struct slice body);
 /* The same in a queue of this name. Calls keep their order only within a queue. */
-struct keeper_call *helper_call_in(struct helper *h, const char *queue, enum message_kind kind,
-                                   struct slice body);
+struct monitor_call *helper_call_in(struct helper *h, const char *queue, enum message_kind kind,
+                                    struct slice body);
 
 #endif

@@ -11,10 +11,10 @@
 
 /* Fields are as in SSH (ssh/proto/wire.h); a name is a string that ends in a zero. */
 enum message_kind {
-    MESSAGE_ANSWER,  /* one for each request, in their order */
-    MESSAGE_LATER,   /* in place of an answer, which will come as MESSAGE_LATE */
-    MESSAGE_LATE,    /* the request's number, counted from 1; then as an answer */
-    MESSAGE_CONFIG,  /* its record */
+    MESSAGE_ANSWER,          /* one for each request, in their order */
+    MESSAGE_DEFERRED,        /* in place of an answer, which will come as MESSAGE_LATE */
+    MESSAGE_DEFERRED_ANSWER, /* the request's number, counted from 1; then as an answer */
+    MESSAGE_CONFIG,          /* its record */
     MESSAGE_ACCOUNT, /* name, enum message_piece, a piece of its record, with the last the account
                       */
     MESSAGE_RELOAD,

@@ -13,10 +13,10 @@
 /* Look-ups have a queue of their own, and so have each account's connects. */
 #define ACCOUNTS_QUEUE ":accounts"
 
-struct keeper {
+struct monitor {
     struct helper helper;
-    struct keeper_options opt;
-    struct keeper_events events;
+    struct monitor_options opt;
+    struct monitor_events events;
     struct list arriving;
     uint64_t binds;
 };
@@ -28,7 +28,7 @@ struct arrival {
     struct sshconf_files files;
 };
 
-static enum rc take_config(const struct keeper *k, struct slice record, struct keeper_config *out,
+static enum rc take_config(const struct monitor *k, struct slice record, struct monitor_config *out,
                            struct err *err)
 {
     AUTO(sshconf_files_fini) struct sshconf_files files = {.replays = true};
@@ -36,7 +36,7 @@ static enum rc take_config(const struct keeper *k, struct slice record, struct k
     return follow_read_config(&k->opt, &files, out, err);
 }
 
-static struct arrival *arrival_for(struct keeper *k, const char *name)
+static struct arrival *arrival_for(struct monitor *k, const char *name)
 {
     list_each (link, &k->arriving)
         if (strcmp(CONTAINER_OF(link, struct arrival, link)->name, name) == 0)
@@ -55,7 +55,7 @@ static void arrival_free(struct arrival *a)
     free(a);
 }
 
-static void take_piece(struct keeper *k, struct rd r)
+static void take_piece(struct monitor *k, struct rd r)
 {
     AUTO(permit_account_fini) struct permit_account account = {0};
     struct arrival *a = arrival_for(k, message_rd_name(&r));
@@ -71,10 +71,10 @@ static void take_piece(struct keeper *k, struct rd r)
         arrival_free(a);
 }
 
-static void on_news(struct helper *h, const struct message *m)
+static void on_monitor_event(struct helper *h, const struct message *m)
 {
-    struct keeper *k = CONTAINER_OF(h, struct keeper, helper);
-    struct keeper_config config;
+    struct monitor *k = CONTAINER_OF(h, struct monitor, helper);
+    struct monitor_config config;
     struct err err = {0};
     if (m->kind == MESSAGE_ACCOUNT)
         take_piece(k, (struct rd){.in = m->body});
@@ -85,31 +85,31 @@ static void on_news(struct helper *h, const struct message *m)
                          &err);
 }
 
-enum rc keeper_open(const struct keeper_options *opt, struct keeper_config *config,
-                    struct keeper **out, struct err *err)
+enum rc monitor_open(const struct monitor_options *opt, struct monitor_config *config,
+                     struct monitor **out, struct err *err)
 {
-    struct keeper *k = mem_zalloc(sizeof(*k));
+    struct monitor *k = mem_zalloc(sizeof(*k));
     k->opt = *opt;
     list_init(&k->arriving);
-    enum rc rc = helper_open(&k->helper, "moat-keeper", keeper_serve, opt, err);
+    enum rc rc = helper_open(&k->helper, "moat-keeper", monitor_serve, opt, err);
     if (rc == RC_OK)
         rc = take_config(k, k->helper.in.body, config, err);
     if (rc == RC_OK)
         *out = k;
     else
-        keeper_close(k);
+        monitor_close(k);
     return rc;
 }
 
-void keeper_attach(struct keeper *k, struct io_loop *loop, const struct keeper_events *events,
-                   void *arg)
+void monitor_attach(struct monitor *k, struct io_loop *loop, const struct monitor_events *events,
+                    void *arg)
 {
     k->events = *events;
-    k->helper.news = on_news;
+    k->helper.on_event = on_monitor_event;
     helper_attach(&k->helper, loop, events->lost, arg);
 }
 
-void keeper_close(struct keeper *k)
+void monitor_close(struct monitor *k)
 {
     if (!k)
         return;
@@ -119,12 +119,12 @@ void keeper_close(struct keeper *k)
     free(k);
 }
 
-void keeper_reload(struct keeper *k)
+void monitor_reload(struct monitor *k)
 {
     helper_call_in(&k->helper, ACCOUNTS_QUEUE, MESSAGE_RELOAD, (struct slice){0});
 }
 
-static void on_answer(struct keeper_call *call, struct message *m)
+static void on_answer(struct monitor_call *call, struct message *m)
 {
     struct rd r = {.in = m->body};
     struct err err = {0};
@@ -136,41 +136,42 @@ static void on_answer(struct keeper_call *call, struct message *m)
         err_set(&err, rc, "%s", message_rd_name(&r));
     } else if (had_fd && fd < 0) {
         err_set(&err, RC_NO_FDS, "the hub has too many open files");
-        keeper_cancel(call);
+        monitor_cancel(call);
     }
     call->done.with_fd(call->arg, fd, &err);
 }
 
-static struct keeper_call *ask(struct keeper *k, enum message_kind kind, const struct buf *body,
-                               keeper_done *done, void *arg)
+static struct monitor_call *send_request(struct monitor *k, enum message_kind kind,
+                                         const struct buf *body, monitor_done *done, void *arg)
 {
     const char *queue = ""; /* binds and unbinds must keep their order */
     if (kind == MESSAGE_LOOK_UP || kind == MESSAGE_FORGET)
         queue = ACCOUNTS_QUEUE;
     else if (kind == MESSAGE_CONNECT)
         queue = message_rd_name(&(struct rd){.in = buf_slice(body)});
-    struct keeper_call *call = helper_call_in(&k->helper, queue, kind, buf_slice(body));
+    struct monitor_call *call = helper_call_in(&k->helper, queue, kind, buf_slice(body));
     call->answered = done ? on_answer : NULL;
     call->done.with_fd = done;
     call->arg = arg;
     return call;
 }
 
-struct keeper_call *keeper_look_up(struct keeper *k, const char *name, keeper_done *done, void *arg)
+struct monitor_call *monitor_look_up(struct monitor *k, const char *name, monitor_done *done,
+                                     void *arg)
 {
     AUTO(buf_fini) struct buf body = {0};
     message_wr_name(&body, name);
-    return ask(k, MESSAGE_LOOK_UP, &body, done, arg);
+    return send_request(k, MESSAGE_LOOK_UP, &body, done, arg);
 }
 
-void keeper_forget(struct keeper *k, const char *name)
+void monitor_forget(struct monitor *k, const char *name)
 {
     AUTO(buf_fini) struct buf body = {0};
     message_wr_name(&body, name);
-    ask(k, MESSAGE_FORGET, &body, NULL, NULL);
+    send_request(k, MESSAGE_FORGET, &body, NULL, NULL);
 }
 
-static struct buf opening(const struct keeper_socket *s)
+static struct buf opening(const struct monitor_socket *s)
 {
     struct buf body = {0};
     message_wr_name(&body, s->account);
@@ -189,28 +190,28 @@ static struct buf unbinding(const char *path, uint64_t serial)
     return body;
 }
 
-struct keeper_call *keeper_bind(struct keeper *k, const struct keeper_socket *s, keeper_done *done,
-                                void *arg)
+struct monitor_call *monitor_bind(struct monitor *k, const struct monitor_socket *s,
+                                  monitor_done *done, void *arg)
 {
     AUTO(buf_fini) struct buf undo = unbinding(s->path, ++k->binds);
     AUTO(buf_fini) struct buf body = opening(s);
     buf_append_u32_big(&body, s->mask);
     buf_append_u8(&body, s->unlink);
     buf_append_u64_big(&body, k->binds);
-    struct keeper_call *call = ask(k, MESSAGE_BIND, &body, done, arg);
+    struct monitor_call *call = send_request(k, MESSAGE_BIND, &body, done, arg);
     message_append(&call->undo, MESSAGE_UNBIND, buf_slice(&undo));
     return call;
 }
 
-void keeper_unbind(struct keeper *k, const char *path)
+void monitor_unbind(struct monitor *k, const char *path)
 {
     AUTO(buf_fini) struct buf body = unbinding(path, 0);
-    ask(k, MESSAGE_UNBIND, &body, NULL, NULL);
+    send_request(k, MESSAGE_UNBIND, &body, NULL, NULL);
 }
 
-struct keeper_call *keeper_connect(struct keeper *k, const struct keeper_socket *s,
-                                   keeper_done *done, void *arg)
+struct monitor_call *monitor_connect(struct monitor *k, const struct monitor_socket *s,
+                                     monitor_done *done, void *arg)
 {
     AUTO(buf_fini) struct buf body = opening(s);
-    return ask(k, MESSAGE_CONNECT, &body, done, arg);
+    return send_request(k, MESSAGE_CONNECT, &body, done, arg);
 }

@@ -35,7 +35,7 @@ static const char *rd_address(struct rd *r)
 
 static void read_socket(struct follow_request *q, struct rd *r)
 {
-    struct keeper_socket *asked = &q->socket;
+    struct monitor_socket *asked = &q->socket;
     asked->account = message_rd_name(r);
     asked->path = message_rd_name(r);
     asked->from.address = rd_address(r);
@@ -65,7 +65,7 @@ static void answer(struct server *s, struct follow_request *q, enum message_kind
 {
     AUTO(buf_fini) struct buf body = {0};
     int fd = q->socket.path && q->err.rc == RC_OK ? open_socket(s, q) : -1;
-    if (kind == MESSAGE_LATE)
+    if (kind == MESSAGE_DEFERRED_ANSWER)
         buf_append_u64_big(&body, q->number);
     buf_append_u8(&body, (uint8_t)q->err.rc);
     buf_append_u8(&body, fd >= 0);
@@ -124,7 +124,7 @@ static bool take_request(struct server *s)
     *q = (struct follow_request){.message = m, .number = ++s->requests};
     m = MESSAGE_INIT;
     if (begin(s, q))
-        message_send(s->socket, MESSAGE_LATER, (struct slice){0}, -1);
+        message_send(s->socket, MESSAGE_DEFERRED, (struct slice){0}, -1);
     else
         answer(s, q, MESSAGE_ANSWER);
     return true;
@@ -137,13 +137,13 @@ static void run(struct server *s)
     for (int64_t due_ms = 0;;) {
         struct pollfd fds[] = {{s->socket, POLLIN, 0}, {f->tasks.finished[0], POLLIN, 0}};
         if (due_ms <= now_ms()) {
-            follow_look(f);
-            due_ms = now_ms() + KEEPER_LOOK_MS;
+            follow_poll(f);
+            due_ms = now_ms() + MONITOR_POLL_MS;
         }
         bool more = follow_step(f);
         struct follow_request *ready = follow_take_ready(f);
         if (ready)
-            answer(s, ready, MESSAGE_LATE);
+            answer(s, ready, MESSAGE_DEFERRED_ANSWER);
         int64_t left_ms = more || ready ? 0 : due_ms - now_ms();
         if (poll(fds, ARRAY_LEN(fds), left_ms > 0 ? (int)left_ms : 0) <= 0)
             continue;
@@ -164,11 +164,11 @@ static void remove_pid_file(const char *path, pid_t hub)
         unlink(path);
 }
 
-void keeper_serve(int socket, const void *options)
+void monitor_serve(int socket, const void *options)
 {
     struct server s = {.socket = socket};
     pid_t hub = getppid();
-    sandbox_keeper();
+    sandbox_monitor();
     follow_init(&s.follow, options, socket);
     if (!s.follow.server)
         return;

@@ -226,7 +226,7 @@ struct sandbox sandbox_hub(int state_fd, struct log *log)
     return m;
 }
 
-struct sandbox sandbox_keeper(void)
+struct sandbox sandbox_monitor(void)
 {
     struct ruleset r = ruleset_open();
     grant(r, AT_FDCWD, "/", READ | LANDLOCK_ACCESS_FS_MAKE_SOCK | LANDLOCK_ACCESS_FS_REMOVE_FILE);

@@ -21,7 +21,7 @@ void sandbox_prepare(void);
 struct sandbox sandbox_hub(int state_fd, struct log *log);
 
 /* The keeper keeps files and Unix sockets, the signer nothing but its descriptors. */
-struct sandbox sandbox_keeper(void);
+struct sandbox sandbox_monitor(void);
 struct sandbox sandbox_signer(void);
 
 #endif

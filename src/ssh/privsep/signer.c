@@ -27,7 +27,7 @@ enum rc signer_open(const struct signer_options *opt, struct buf *warnings, stru
                     struct err *err)
 {
     struct signer *s = mem_zalloc(sizeof(*s));
-    enum rc rc = helper_open(&s->helper, "moat-signer", hostkeys_serve, opt, err);
+    enum rc rc = helper_open(&s->helper, "moat-signer", signer_serve, opt, err);
     if (rc == RC_OK)
         rc = take_keys(s, warnings, err);
     if (rc == RC_OK)
@@ -59,37 +59,37 @@ struct slice signer_key(const struct signer *s, size_t number)
     return ssh_rd_string(&r);
 }
 
-static void on_answer(struct keeper_call *call, struct message *m)
+static void on_answer(struct monitor_call *call, struct message *m)
 {
     call->done.with_bytes(call->arg, m->body);
 }
 
-static struct keeper_call *ask(struct signer *s, enum message_kind kind, const struct buf *body,
-                               signer_done *done, void *arg)
+static struct monitor_call *send_request(struct signer *s, enum message_kind kind,
+                                         const struct buf *body, signer_done *done, void *arg)
 {
-    struct keeper_call *call = helper_call(&s->helper, kind, buf_slice(body));
+    struct monitor_call *call = helper_call(&s->helper, kind, buf_slice(body));
     call->answered = on_answer;
     call->done.with_bytes = done;
     call->arg = arg;
     return call;
 }
 
-struct keeper_call *signer_sign(struct signer *s, size_t number, const char *algorithm,
-                                struct slice hash, signer_done *done, void *arg)
+struct monitor_call *signer_sign(struct signer *s, size_t number, const char *algorithm,
+                                 struct slice hash, signer_done *done, void *arg)
 {
     AUTO(buf_fini) struct buf body = {0};
     message_wr_name(&body, algorithm);
     ssh_wr_string(&body, hash);
     buf_append_u32_big(&body, (uint32_t)number);
-    return ask(s, MESSAGE_SIGN, &body, done, arg);
+    return send_request(s, MESSAGE_SIGN, &body, done, arg);
 }
 
-struct keeper_call *signer_prove(struct signer *s, struct slice session_id, const char *algorithm,
-                                 struct slice blobs, signer_done *done, void *arg)
+struct monitor_call *signer_prove(struct signer *s, struct slice session_id, const char *algorithm,
+                                  struct slice blobs, signer_done *done, void *arg)
 {
     AUTO(buf_fini) struct buf body = {0};
     message_wr_name(&body, algorithm);
     ssh_wr_string(&body, session_id);
     buf_append_slice(&body, blobs);
-    return ask(s, MESSAGE_PROVE, &body, done, arg);
+    return send_request(s, MESSAGE_PROVE, &body, done, arg);
 }

@@ -35,11 +35,11 @@ struct slice signer_key(const struct signer *s, size_t number);
 
 typedef void signer_done(void *arg, struct slice signature); /* empty: it refuses */
 /* As ssh_server_ops.sign. */
-struct keeper_call *signer_sign(struct signer *s, size_t number, const char *algorithm,
-                                struct slice hash, signer_done *done, void *arg);
+struct monitor_call *signer_sign(struct signer *s, size_t number, const char *algorithm,
+                                 struct slice hash, signer_done *done, void *arg);
 /* The whole answer to hostkeys-prove-00@openssh.com (OpenSSH's PROTOCOL 2.5), whose data are
  * `blobs`. algorithm: that of the session's exchange, which RSA keys follow if it is RSA's. */
-struct keeper_call *signer_prove(struct signer *s, struct slice session_id, const char *algorithm,
-                                 struct slice blobs, signer_done *done, void *arg);
+struct monitor_call *signer_prove(struct signer *s, struct slice session_id, const char *algorithm,
+                                  struct slice blobs, signer_done *done, void *arg);
 
 #endif

@@ -26,7 +26,7 @@ struct hostkeys { /* for the process's life */
 };
 
 /* The number of the one with this blob; h->count: there is none. */
-static size_t find(const struct hostkeys *h, struct slice blob)
+static size_t find_key(const struct hostkeys *h, struct slice blob)
 {
     size_t i = 0;
     while (i < h->count && !slice_eq(buf_slice(&h->all[i].blob), blob))
@@ -38,7 +38,7 @@ static void add(struct hostkeys *h, const struct pki_key *key, struct slice blob
 {
     if (h->count == SIGNER_KEYS_MAX) {
         buf_printf(&h->warnings, "Too many host keys and certificates, ignoring: %s\n", path);
-    } else if (find(h, blob) == h->count) {
+    } else if (find_key(h, blob) == h->count) {
         h->all[h->count].key = key;
         buf_append_slice(&h->all[h->count++].blob, blob);
     }
@@ -98,7 +98,7 @@ static void load_certificate(struct hostkeys *h, const char *path)
         return;
     }
     ssh_key_blob(&cert.key, &certified);
-    size_t i = find(h, buf_slice(&certified));
+    size_t i = find_key(h, buf_slice(&certified));
     if (i == h->count)
         buf_printf(&h->warnings, "No matching private key for certificate: %s\n", path);
     else
@@ -131,7 +131,7 @@ static bool prove(const struct hostkeys *h, const char *algorithm, struct slice 
     while (blobs->in.n > 0) {
         AUTO(buf_fini) struct buf data = {0};
         AUTO(buf_fini) struct buf signature = {0};
-        size_t i = find(h, ssh_rd_string(blobs));
+        size_t i = find_key(h, ssh_rd_string(blobs));
         if (i == h->count || proved[i])
             return false;
         proved[i] = true;
@@ -160,7 +160,7 @@ static bool sign(const struct hostkeys *h, const struct message *m, struct buf *
            ssh_sign_by(h->all[i].key, algorithm, hash, out);
 }
 
-void hostkeys_serve(int socket, const void *options)
+void signer_serve(int socket, const void *options)
 {
     const struct signer_options *opt = options;
     AUTO(buf_fini) struct buf body = {0};

@@ -4,6 +4,6 @@
 
 /* Read the keys; send a code, its sentence, the warnings and the blobs; and answer until the hub
  * has gone. options: struct signer_options. */
-void hostkeys_serve(int socket, const void *options);
+void signer_serve(int socket, const void *options);
 
 #endif

@@ -166,7 +166,7 @@ static void remove_bound(struct sockets *s, struct bound *b)
     free(b);
 }
 
-void sockets_init(struct sockets *s, const struct keeper_options *opt, pid_t hub)
+void sockets_init(struct sockets *s, const struct monitor_options *opt, pid_t hub)
 {
     *s = (struct sockets){.opt = opt, .hub = hub};
     list_init(&s->bound);
@@ -180,7 +180,7 @@ void sockets_fini(struct sockets *s)
         unlink(s->opt->control);
 }
 
-static int bind_path(const struct sockets *s, const struct keeper_socket *asked,
+static int bind_path(const struct sockets *s, const struct monitor_socket *asked,
                      struct inode control, struct inode *made)
 {
     const char *name = name_of(asked->path);
@@ -199,13 +199,13 @@ static int bind_path(const struct sockets *s, const struct keeper_socket *asked,
 }
 
 int sockets_bind(struct sockets *s, const struct permit_account *a,
-                 const struct keeper_socket *asked, uint64_t serial, struct err *err)
+                 const struct monitor_socket *asked, uint64_t serial, struct err *err)
 {
     struct inode control = socket_at(AT_FDCWD, s->opt->control);
     struct inode made = {0};
-    if (s->count >= KEEPER_SOCKETS_MAX) {
+    if (s->count >= MONITOR_SOCKETS_MAX) {
         err_set(err, RC_LIMIT, "the hub has reached its limit of %u published sockets",
-                KEEPER_SOCKETS_MAX);
+                MONITOR_SOCKETS_MAX);
         return -1;
     }
     if (check_path(asked->path, err) != RC_OK || privileges_borrow(a, err) != RC_OK)

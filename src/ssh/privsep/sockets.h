@@ -10,18 +10,18 @@
 #include "ssh/privsep/monitor.h"
 
 struct sockets {
-    const struct keeper_options *opt;
+    const struct monitor_options *opt;
     pid_t hub;
     struct list bound;
     size_t count;
 };
 
-void sockets_init(struct sockets *s, const struct keeper_options *opt, pid_t hub);
+void sockets_init(struct sockets *s, const struct monitor_options *opt, pid_t hub);
 void sockets_fini(struct sockets *s); /* removes their files, and a stale control socket */
 
 /* Both return the socket, or -1 and a sentence. */
 int sockets_bind(struct sockets *s, const struct permit_account *a,
-                 const struct keeper_socket *asked, uint64_t serial, struct err *err);
+                 const struct monitor_socket *asked, uint64_t serial, struct err *err);
 int sockets_connect(struct sockets *s, const struct permit_account *a, const char *path,
                     struct err *err);
 void sockets_unbind(struct sockets *s, const char *path, uint64_t serial); /* 0: whichever */

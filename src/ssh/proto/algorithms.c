@@ -50,7 +50,7 @@ static const struct algorithm {
     {TO(SSH_FOR_MAC), "hmac-sha2-512"},
 };
 
-static const struct algorithm *find(enum ssh_purpose purpose, struct slice name)
+static const struct algorithm *find_algorithm(enum ssh_purpose purpose, struct slice name)
 {
     for (size_t i = 0; i < ARRAY_LEN(algorithms); i++)
         if (algorithms[i].purposes & TO(purpose) && slice_eq(name, slice_str(algorithms[i].name)))
@@ -68,7 +68,7 @@ const char *ssh_algorithm(enum ssh_purpose purpose, size_t number)
 
 const char *ssh_algorithm_find(enum ssh_purpose purpose, struct slice name)
 {
-    const struct algorithm *a = find(purpose, name);
+    const struct algorithm *a = find_algorithm(purpose, name);
     return a ? a->name : NULL;
 }
 
@@ -116,14 +116,14 @@ const char *ssh_algorithms_agree(enum ssh_purpose purpose, struct slice client, 
 
 bool ssh_algorithm_fits(const char *algorithm, struct slice blob)
 {
-    const struct algorithm *a = find(SSH_FOR_USERS, slice_str(algorithm));
+    const struct algorithm *a = find_algorithm(SSH_FOR_USERS, slice_str(algorithm));
     struct slice type = ssh_rd_string(&(struct rd){.in = blob});
     return a && slice_eq(type, slice_str(a->blob ? a->blob : a->name));
 }
 
 const char *ssh_algorithm_plain(const char *algorithm)
 {
-    const struct algorithm *a = find(SSH_FOR_USERS, slice_str(algorithm));
+    const struct algorithm *a = find_algorithm(SSH_FOR_USERS, slice_str(algorithm));
     must(a);
     return a->plain ? a->plain : a->name;
 }

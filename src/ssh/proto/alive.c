@@ -122,7 +122,7 @@ struct ssh_mark ssh_session_mark(const struct ssh_session *s)
     return (struct ssh_mark){(int64_t)s->facts.bytes_out, delivered(s)};
 }
 
-bool ssh_session_nears(const struct ssh_session *s, struct ssh_mark *mark)
+bool ssh_session_mark_advanced(const struct ssh_session *s, struct ssh_mark *mark)
 {
     int64_t before = mark->delivered;
     int64_t now = delivered(s);
@@ -150,7 +150,7 @@ static bool may_block_on_names(const struct ssh_session *s)
 
 void alive_opening(struct ssh_channel *c, const struct ssh_open *open)
 {
-    if (open->kind != SSH_CHANNEL_DIRECT || !ssh_place_needs_lookup(&open->place) ||
+    if (open->kind != SSH_CHANNEL_DIRECT || !address_needs_lookup(&open->addr) ||
         !may_block_on_names(c->session))
         return;
     c->resolving_ns = env_now_ns(c->env);
@@ -196,20 +196,20 @@ static bool is_excused(const struct ssh_session *s, uint64_t silent_ns)
 
 /* Progress is dated at the previous look, so that a link that breaks is noticed no later than
  * a silent peer. */
-static void look_at_transport(struct ssh_session *s)
+static void poll_transport(struct ssh_session *s)
 {
     struct ssh_alive *a = &s->alive;
     uint64_t now_ns = env_now_ns(s->env);
     uint64_t below_ns = transit_of(s).moving_ns;
-    if (a->probes > 0 && ssh_session_nears(s, &a->mark)) {
+    if (a->probes > 0 && ssh_session_mark_advanced(s, &a->mark)) {
         a->moving_ns = now_ns;
-        a->heard_ns = a->looked_ns;
+        a->heard_ns = a->polled_ns;
         a->probes = 1;
     } else if (below_ns > a->heard_ns) {
         a->heard_ns = below_ns;
         a->probes = 0;
     }
-    a->looked_ns = now_ns;
+    a->polled_ns = now_ns;
 }
 
 static void on_probed(void *arg, enum rc rc, struct slice body)
@@ -220,13 +220,13 @@ static void on_probed(void *arg, enum rc rc, struct slice body)
     s->alive.probes_answered++;
 }
 
-void alive_watch(struct ssh_session *s)
+void alive_on_timer(struct ssh_session *s)
 {
     struct ssh_alive *a = &s->alive;
-    look_at_transport(s);
-    uint64_t silent_ns = a->looked_ns - a->heard_ns;
+    poll_transport(s);
+    uint64_t silent_ns = a->polled_ns - a->heard_ns;
     if (silent_ns < interval_ns(a)) {
-        env_after(s->env, &s->watch, interval_ns(a) - silent_ns);
+        env_after(s->env, &s->alive_timer, interval_ns(a) - silent_ns);
         return;
     }
     if (a->count_max > 0 && a->probes >= a->count_max && !is_excused(s, silent_ns)) {
@@ -238,7 +238,7 @@ void alive_watch(struct ssh_session *s)
         a->mark = ssh_session_mark(s);
     a->probes_sent++;
     ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_probed, s);
-    env_after(s->env, &s->watch, interval_ns(a));
+    env_after(s->env, &s->alive_timer, interval_ns(a));
 }
 
 void ssh_session_keep_alive(struct ssh_session *s, uint32_t interval_ms, uint32_t count_max)
@@ -249,15 +249,16 @@ void ssh_session_keep_alive(struct ssh_session *s, uint32_t interval_ms, uint32_
     if (s->phase != PHASE_READY)
         return;
     if (interval_ms > 0)
-        timer_start(s->env->timers, &s->watch, a->heard_ns + interval_ns(a) * (a->probes + 1));
+        timer_start(s->env->timers, &s->alive_timer,
+                    a->heard_ns + interval_ns(a) * (a->probes + 1));
     else
-        timer_stop(s->env->timers, &s->watch);
+        timer_stop(s->env->timers, &s->alive_timer);
 }
 
 /* ---- Heartbeats ---- */
 
 /* It is sealed at once, because it is also needed during an exchange (RFC 4253 7.1 allows it). */
-void ssh_session_nudge(struct ssh_session *s)
+void ssh_session_send_ignore(struct ssh_session *s)
 {
     if (s->phase <= PHASE_KEYS || ssh_is_over(s) || s->sealed.n > 0)
         return;
@@ -276,5 +277,5 @@ void alive_heard(struct ssh_session *s)
         return;
     a->moving_ns = a->heard_ns;
     if (a->heard_ns - a->spoke_ns >= HEARTBEAT_NS)
-        ssh_session_nudge(s);
+        ssh_session_send_ignore(s);
 }

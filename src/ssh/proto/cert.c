@@ -211,7 +211,7 @@ enum rc ssh_cert_check_form(const struct ssh_cert *cert, struct err *err)
                          SLICE_LIT(""), err);
 }
 
-enum rc ssh_cert_judge(const struct ssh_cert *cert, enum ssh_cert_kind kind, const char *principal,
+enum rc ssh_cert_check(const struct ssh_cert *cert, enum ssh_cert_kind kind, const char *principal,
                        uint64_t now_s, struct err *err)
 {
     struct rd r = {.in = cert->principals};

@@ -51,7 +51,7 @@ MUST_USE enum rc ssh_cert_check_form(const struct ssh_cert *cert, struct err *er
 /* Is it good for this account or host, now? As OpenSSH 10.3 has it, a certificate without
  * principals is for nobody, only those of hosts may have * and ? in them, and there is no critical
  * option for hosts. A user's are the caller's to enforce. */
-MUST_USE enum rc ssh_cert_judge(const struct ssh_cert *cert, enum ssh_cert_kind kind,
+MUST_USE enum rc ssh_cert_check(const struct ssh_cert *cert, enum ssh_cert_kind kind,
                                 const char *principal, uint64_t now_s, struct err *err);
 
 #endif

@@ -37,7 +37,7 @@ const char *ssh_refusal_text(enum ssh_refusal refusal)
 static void channel_move(struct ssh_channel *c, enum ssh_channel_state next)
 {
     static const unsigned moves[CHANNEL_STATE_COUNT] = {
-        [CHANNEL_OPENING] = TO(CHANNEL_SPARE) | TO(CHANNEL_OPEN),
+        [CHANNEL_OPENING] = TO(CHANNEL_OVER_LIMIT) | TO(CHANNEL_OPEN),
         [CHANNEL_OFFERED] = TO(CHANNEL_OPEN),
         [CHANNEL_OPEN] = TO(CHANNEL_CLOSING),
     };
@@ -53,7 +53,7 @@ static void leave_session(struct ssh_channel *c)
     list_remove(&c->in_sending);
     s->channels[c->number] = NULL;
     s->facts.channels--;
-    s->grown -= c->window - SSH_WINDOW_MIN;
+    s->grown -= c->local_window_max - SSH_WINDOW_MIN;
     c->session = NULL;
 }
 
@@ -65,7 +65,7 @@ static void channel_free(struct ssh_channel *c)
     free(c);
 }
 
-static void tell_refusal(struct ssh_channel *c, enum ssh_refusal refusal, const char *text)
+static void report_refusal(struct ssh_channel *c, enum ssh_refusal refusal, const char *text)
 {
     leave_session(c);
     if (c->opener)
@@ -87,23 +87,23 @@ static void close_layer(struct ssh_channel *c)
 
 /* Draw the consequences of what has happened; never within a call of the layer's. A close of the
  * peer's is answered when the layer has had all: until then the channel counts, and its memory. */
-static void settle(struct ssh_channel *c)
+static void advance_state(struct ssh_channel *c)
 {
-    if (c->state == CHANNEL_OPEN && flow_feed(c, false) && c->close_in)
+    if (c->state == CHANNEL_OPEN && flow_feed(c, false) && c->close_received)
         flow_close(c, RC_END);
-    if (c->state == CHANNEL_OPEN && c->close_out)
+    if (c->state == CHANNEL_OPEN && c->close_sent)
         close_layer(c);
-    if (c->state == CHANNEL_CLOSING && (c->close_in || !c->session))
+    if (c->state == CHANNEL_CLOSING && (c->close_received || !c->session))
         channel_free(c);
 }
 
 static void on_soon(struct timer *t)
 {
     struct ssh_channel *c = CONTAINER_OF(t, struct ssh_channel, soon);
-    if (c->state == CHANNEL_SPARE)
-        tell_refusal(c, SSH_REFUSAL_SHORTAGE, TOO_MANY);
+    if (c->state == CHANNEL_OVER_LIMIT)
+        report_refusal(c, SSH_REFUSAL_SHORTAGE, TOO_MANY);
     else
-        settle(c);
+        advance_state(c);
 }
 
 static struct ssh_channel *channel_new(struct ssh_session *s, enum ssh_channel_state state)
@@ -119,8 +119,8 @@ static struct ssh_channel *channel_new(struct ssh_session *s, enum ssh_channel_s
                               .state = state,
                               .soon.fire = on_soon,
                               .number = number,
-                              .window = SSH_WINDOW_MIN,
-                              .credit = SSH_WINDOW_MIN};
+                              .local_window_max = SSH_WINDOW_MIN,
+                              .local_window = SSH_WINDOW_MIN};
     list_init(&c->in_sending);
     s->channels[number] = c;
     s->facts.channels++;
@@ -133,14 +133,14 @@ void channels_end(struct ssh_session *s)
         struct ssh_channel *c = s->channels[i];
         if (!c)
             continue;
-        if (c->state == CHANNEL_OPENING || c->state == CHANNEL_SPARE) {
-            tell_refusal(c, SSH_REFUSAL_LOST, s->why);
+        if (c->state == CHANNEL_OPENING || c->state == CHANNEL_OVER_LIMIT) {
+            report_refusal(c, SSH_REFUSAL_LOST, s->why);
             continue;
         }
-        if (c->state == CHANNEL_OPEN && flow_feed(c, true) && !c->close_in)
-            ssh_channel_cut(c, LOST);
+        if (c->state == CHANNEL_OPEN && flow_feed(c, true) && !c->close_received)
+            ssh_channel_abort(c, LOST);
         leave_session(c);
-        settle(c);
+        advance_state(c);
     }
 }
 
@@ -153,41 +153,41 @@ struct ssh_channel *ssh_channel_open(struct ssh_session *s, const struct ssh_ope
     AUTO(buf_fini) struct buf where = {0};
     size_t i = 0;
     must(s->phase == PHASE_READY || s->phase == PHASE_ENDING);
-    while (types[i].kind != open->kind || types[i].is_path != open->place.is_path)
+    while (types[i].kind != open->kind || types[i].is_path != open->addr.is_path)
         must(++i < ARRAY_LEN(types));
     struct ssh_channel *c = channel_new(s, CHANNEL_OPENING);
     c->opener = opener;
     c->arg = arg;
     alive_opening(c, open);
     if (s->facts.channels > s->channels_max) {
-        channel_move(c, CHANNEL_SPARE);
+        channel_move(c, CHANNEL_OVER_LIMIT);
         env_after(c->env, &c->soon, 0);
         return c;
     }
     if (open->kind != SSH_CHANNEL_SESSION)
-        ssh_wr_place(&where, &open->place);
-    if (open->kind != SSH_CHANNEL_SESSION && !open->place.is_path) {
+        ssh_wr_address(&where, &open->addr);
+    if (open->kind != SSH_CHANNEL_SESSION && !open->addr.is_path) {
         /* Go's library refuses an origin that is no address with a port. */
-        static const struct ssh_place unknown = {"127.0.0.1", UINT16_MAX};
-        ssh_wr_place(&where, open->origin.port > 0 ? &open->origin : &unknown);
+        static const struct address unknown = {"127.0.0.1", UINT16_MAX};
+        ssh_wr_address(&where, open->origin.port > 0 ? &open->origin : &unknown);
     }
-    ssh_send(s, MSG_CHANNEL_OPEN, "tuuurr", types[i].name, c->number, c->credit, SSH_DATA_MAX,
+    ssh_send(s, MSG_CHANNEL_OPEN, "tuuurr", types[i].name, c->number, c->local_window, SSH_DATA_MAX,
              buf_slice(&where), slice_of(zeros, types[i].reserved));
     return c;
 }
 
 void ssh_channel_cancel(struct ssh_channel *c)
 {
-    must(c->state == CHANNEL_OPENING || c->state == CHANNEL_SPARE);
+    must(c->state == CHANNEL_OPENING || c->state == CHANNEL_OVER_LIMIT);
     c->opener = NULL;
 }
 
 static bool read_peer(struct ssh_channel *c, struct rd *r)
 {
     c->peer_number = rd_u32_big(r);
-    c->peer_credit = rd_u32_big(r);
-    c->peer_packet = rd_u32_big(r);
-    return c->peer_packet > 0;
+    c->remote_window = rd_u32_big(r);
+    c->remote_max_packet = rd_u32_big(r);
+    return c->remote_max_packet > 0;
 }
 
 static enum rc take_answer(struct ssh_channel *c, unsigned type, struct rd *r)
@@ -196,8 +196,8 @@ static enum rc take_answer(struct ssh_channel *c, unsigned type, struct rd *r)
         char shown[SSH_TEXT_MAX];
         uint32_t code = rd_u32_big(r);
         bool known = code >= SSH_REFUSAL_PROHIBITED && code <= SSH_REFUSAL_SHORTAGE;
-        tell_refusal(c, known ? code : SSH_REFUSAL_CONNECT_FAILED,
-                     ssh_shown(ssh_rd_string(r), shown));
+        report_refusal(c, known ? code : SSH_REFUSAL_CONNECT_FAILED,
+                       ssh_escape_text(ssh_rd_string(r), shown));
         return RC_OK;
     }
     if (type != MSG_CHANNEL_OPEN_CONFIRMATION)
@@ -210,7 +210,7 @@ static enum rc take_answer(struct ssh_channel *c, unsigned type, struct rd *r)
         flow_begin(c, layer);
     else
         flow_close(c, RC_CANCELED);
-    settle(c);
+    advance_state(c);
     return RC_OK;
 }
 
@@ -221,9 +221,9 @@ static bool read_open(struct slice name, struct rd *r, struct ssh_open *out)
             continue;
         *out = (struct ssh_open){.kind = types[i].kind};
         if (out->kind != SSH_CHANNEL_SESSION)
-            out->place = ssh_rd_place(r, types[i].is_path);
+            out->addr = ssh_rd_address(r, types[i].is_path);
         if (out->kind != SSH_CHANNEL_SESSION && !types[i].is_path)
-            out->origin = ssh_rd_place(r, false);
+            out->origin = ssh_rd_address(r, false);
         return true;
     }
     return false;
@@ -255,9 +255,9 @@ void ssh_channel_accept(struct ssh_channel *c, struct layer *layer)
     channel_move(c, CHANNEL_OPEN);
     if (c->session)
         ssh_send(c->session, MSG_CHANNEL_OPEN_CONFIRMATION, "uuuu", c->peer_number, c->number,
-                 c->credit, SSH_DATA_MAX);
+                 c->local_window, SSH_DATA_MAX);
     else
-        ssh_channel_cut(c, LOST);
+        ssh_channel_abort(c, LOST);
     flow_begin(c, layer);
 }
 
@@ -268,22 +268,22 @@ void ssh_channel_refuse(struct ssh_channel *c, enum ssh_refusal refusal, const c
         refusal = SSH_REFUSAL_CONNECT_FAILED;
     if (c->session)
         ssh_send(c->session, MSG_CHANNEL_OPEN_FAILURE, "uust", c->peer_number, (uint32_t)refusal,
-                 ssh_clipped(text), "");
+                 ssh_truncate_text(text), "");
     channel_free(c);
 }
 
 /* ---- While it is open ---- */
 
-void ssh_channel_cut(struct ssh_channel *c, const char *why)
+void ssh_channel_abort(struct ssh_channel *c, const char *why)
 {
-    if (c->close_out)
+    if (c->close_sent)
         return;
     c->below.why = why;
     flow_close(c, RC_CLOSED);
     c->why = RC_CLOSED; /* also if it was about to end well */
 }
 
-void ssh_channel_attend(struct ssh_channel *c, const struct ssh_program_ops *ops, void *arg)
+void ssh_channel_set_program(struct ssh_channel *c, const struct ssh_program_ops *ops, void *arg)
 {
     c->program = ops;
     c->arg = arg;
@@ -291,7 +291,7 @@ void ssh_channel_attend(struct ssh_channel *c, const struct ssh_program_ops *ops
 
 void ssh_channel_request(struct ssh_channel *c, const char *name, struct slice body, bool answer)
 {
-    if (!c->close_out)
+    if (!c->close_sent)
         ssh_send(c->session, MSG_CHANNEL_REQUEST, "utbr", c->peer_number, name, answer, body);
 }
 
@@ -303,20 +303,20 @@ static enum rc take_data(struct ssh_channel *c, bool is_error, struct rd *r)
         return RC_MALFORMED;
     if (c->eof_in && !is_error)
         return RC_PROTOCOL;
-    if (bytes.n > c->credit)
+    if (bytes.n > c->local_window)
         return ssh_fail(c->session, RC_LIMIT, SSH_REASON_PROTOCOL,
                         "channel %u received more data than its window allows", c->number);
-    c->credit -= (uint32_t)bytes.n;
+    c->local_window -= (uint32_t)bytes.n;
     if (!is_error)
-        flow_take(c, bytes);
+        flow_receive(c, bytes);
     else if (c->program && c->program->errors)
         c->program->errors(c->arg, bytes);
     return RC_OK;
 }
 
-static enum rc take_credit(struct ssh_channel *c, struct rd *r)
+static enum rc take_window_adjust(struct ssh_channel *c, struct rd *r)
 {
-    if (__builtin_add_overflow(c->peer_credit, rd_u32_big(r), &c->peer_credit))
+    if (__builtin_add_overflow(c->remote_window, rd_u32_big(r), &c->remote_window))
         return RC_MALFORMED;
     c->below.wake(&c->below);
     return rd_done(r);
@@ -329,7 +329,7 @@ static enum rc take_request(struct ssh_channel *c, struct rd *r)
     if (r->failed)
         return RC_MALFORMED;
     bool yes = c->program && c->program->request && c->program->request(c->arg, name, r->in);
-    if (answer && !c->close_out)
+    if (answer && !c->close_sent)
         ssh_send(c->session, yes ? MSG_CHANNEL_SUCCESS : MSG_CHANNEL_FAILURE, "u", c->peer_number);
     return RC_OK;
 }
@@ -341,7 +341,7 @@ static enum rc take_while_open(struct ssh_channel *c, unsigned type, struct rd *
     case MSG_CHANNEL_EXTENDED_DATA:
         return take_data(c, type == MSG_CHANNEL_EXTENDED_DATA, r);
     case MSG_CHANNEL_WINDOW_ADJUST:
-        return take_credit(c, r);
+        return take_window_adjust(c, r);
     case MSG_CHANNEL_EOF:
         c->eof_in = true;
         return rd_done(r);
@@ -360,7 +360,7 @@ static enum rc take_while_open(struct ssh_channel *c, unsigned type, struct rd *
     }
 }
 
-enum rc channels_take(struct ssh_session *s, unsigned type, struct rd *r)
+enum rc channels_handle(struct ssh_session *s, unsigned type, struct rd *r)
 {
     if (type == MSG_CHANNEL_OPEN)
         return take_open(s, r);
@@ -368,17 +368,17 @@ enum rc channels_take(struct ssh_session *s, unsigned type, struct rd *r)
     struct ssh_channel *c = !r->failed && number < s->channel_slots ? s->channels[number] : NULL;
     enum rc rc = RC_OK;
     /* Libraries with threads send credit behind their close, when the number may be another's. */
-    if (type == MSG_CHANNEL_WINDOW_ADJUST && (!c || c->close_in || c->state != CHANNEL_OPEN))
+    if (type == MSG_CHANNEL_WINDOW_ADJUST && (!c || c->close_received || c->state != CHANNEL_OPEN))
         return RC_OK;
-    if (!c || c->close_in)
+    if (!c || c->close_received)
         return RC_PROTOCOL;
     if (c->state == CHANNEL_OPENING)
         return take_answer(c, type, r);
-    if (c->state == CHANNEL_SPARE || c->state == CHANNEL_OFFERED)
+    if (c->state == CHANNEL_OVER_LIMIT || c->state == CHANNEL_OFFERED)
         return RC_PROTOCOL;
-    c->close_in = type == MSG_CHANNEL_CLOSE;
+    c->close_received = type == MSG_CHANNEL_CLOSE;
     if (c->state == CHANNEL_OPEN)
         rc = take_while_open(c, type, r);
-    settle(c);
+    advance_state(c);
     return rc;
 }

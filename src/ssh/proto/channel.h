@@ -31,8 +31,8 @@ enum ssh_channel_kind {
 
 struct ssh_open {
     enum ssh_channel_kind kind;
-    struct ssh_place place;
-    struct ssh_place origin; /* as the opener claims; nothing where place is a path */
+    struct address addr;
+    struct address origin; /* as the opener claims; nothing where place is a path */
 };
 
 /* RFC 4254 5.1 */
@@ -69,7 +69,7 @@ void ssh_channel_refuse(struct ssh_channel *c, enum ssh_refusal refusal, const c
 size_t ssh_channel_backlog(const struct ssh_channel *c); /* bytes that its layer has not taken */
 
 /* End it without waiting for the peer or the layer; what is under way is lost. why is static. */
-void ssh_channel_cut(struct ssh_channel *c, const char *why);
+void ssh_channel_abort(struct ssh_channel *c, const char *why);
 
 /* What channels of programs have beside their stream. Each may be NULL. Such a channel stays
  * until the peer closes it or its layer finishes: an exit status may follow the end of the stream.
@@ -79,7 +79,7 @@ struct ssh_program_ops {
     void (*answered)(void *arg, bool yes);                            /* to ours, in their order */
     void (*errors)(void *arg, struct slice bytes);                    /* its standard error */
 };
-void ssh_channel_attend(struct ssh_channel *c, const struct ssh_program_ops *ops, void *arg);
+void ssh_channel_set_program(struct ssh_channel *c, const struct ssh_program_ops *ops, void *arg);
 /* RFC 4254 5.4: "exec", "exit-status" … It goes out ahead of what the layer has not emitted yet. */
 void ssh_channel_request(struct ssh_channel *c, const char *name, struct slice body, bool answer);
 

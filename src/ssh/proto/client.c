@@ -23,14 +23,14 @@ struct ssh_client {
     struct ssh_denial denial;
 };
 
-static struct ssh_client *of(struct ssh_session *s)
+static struct ssh_client *client_of(struct ssh_session *s)
 {
     return CONTAINER_OF(s, struct ssh_client, session);
 }
 
 static void on_hashed(struct ssh_session *s, struct slice host_key, struct slice hash)
 {
-    struct ssh_client *c = of(s);
+    struct ssh_client *c = client_of(s);
     (void)hash;
     if (s->phase == PHASE_KEYS) {
         buf_append_slice(&c->host_key, host_key);
@@ -51,20 +51,21 @@ void ssh_client_trust(struct ssh_session *s)
 
 void ssh_client_sign_with(struct ssh_session *s, const char *algorithms, bool hostbound)
 {
-    of(s)->algorithms = algorithms;
-    of(s)->unbound = !hostbound;
+    client_of(s)->algorithms = algorithms;
+    client_of(s)->unbound = !hostbound;
 }
 
 struct ssh_binding ssh_client_binding(struct ssh_session *s)
 {
-    return (struct ssh_binding){buf_slice(&of(s)->host_key), s->facts.id, buf_slice(&s->proof)};
+    return (struct ssh_binding){buf_slice(&client_of(s)->host_key), s->facts.id,
+                                buf_slice(&s->proof)};
 }
 
 struct ssh_denial ssh_client_denial(struct ssh_session *s)
 {
-    struct ssh_denial denial = of(s)->denial;
-    struct slice announced = buf_slice(&of(s)->signatures);
-    denial.methods = of(s)->methods ? of(s)->methods : "";
+    struct ssh_denial denial = client_of(s)->denial;
+    struct slice announced = buf_slice(&client_of(s)->signatures);
+    denial.methods = client_of(s)->methods ? client_of(s)->methods : "";
     denial.no_rsa_sha2 =
         !ssh_names_have(announced, "rsa-sha2-512") && !ssh_names_have(announced, "rsa-sha2-256");
     return denial;
@@ -102,13 +103,13 @@ static bool offer_next(struct ssh_client *c)
     return c->offered != NULL;
 }
 
-static enum rc go_on(struct ssh_client *c, struct slice methods)
+static enum rc continue_login(struct ssh_client *c, struct slice methods)
 {
     char shown[SSH_TEXT_MAX];
     if (ssh_names_have(methods, "publickey") && offer_next(c))
         return RC_OK;
     return ssh_fail(&c->session, RC_PERMISSION, SSH_REASON_NO_MORE_KEYS,
-                    "Permission denied (%.200s)", ssh_shown(methods, shown));
+                    "Permission denied (%.200s)", ssh_escape_text(methods, shown));
 }
 
 static enum rc take_failure(struct ssh_client *c, struct rd *r)
@@ -117,7 +118,7 @@ static enum rc take_failure(struct ssh_client *c, struct rd *r)
     struct slice methods = ssh_rd_string(r);
     bool partial = rd_u8(r);
     free(c->methods);
-    c->methods = mem_printf("%.200s", ssh_shown(methods, shown));
+    c->methods = mem_printf("%.200s", ssh_escape_text(methods, shown));
     c->denial.wants_keys = ssh_names_have(methods, "publickey");
     if (c->proving && partial) {
         c->denial.partial = true;
@@ -125,7 +126,7 @@ static enum rc take_failure(struct ssh_client *c, struct rd *r)
     }
     c->denial.proof_refused |= c->proving && !partial;
     c->proving = false;
-    return go_on(c, methods);
+    return continue_login(c, methods);
 }
 
 static enum rc prove(struct ssh_client *c)
@@ -144,7 +145,7 @@ static enum rc prove(struct ssh_client *c)
         ssh_wr_string(&data, buf_slice(&c->host_key));
     if (!c->ops->sign(s->arg, c->tried - 1, ssh_algorithm_plain(algorithm), buf_slice(&data),
                       &signature))
-        return go_on(c, SLICE_LIT("publickey"));
+        return continue_login(c, SLICE_LIT("publickey"));
     c->proving = true;
     ssh_send(s, MSG_USERAUTH_REQUEST, "rs", slice_skip(buf_slice(&data), request),
              buf_slice(&signature));
@@ -169,26 +170,26 @@ static enum rc take_extensions(struct ssh_client *c, struct rd *r)
 static enum rc take_banner(struct ssh_session *s, struct rd *r)
 {
     char shown[SSH_TEXT_MAX];
-    for (struct slice text = ssh_rd_string(r); text.n > 0 && s->ops->said;) {
+    for (struct slice text = ssh_rd_string(r); text.n > 0 && s->ops->notice;) {
         const uint8_t *end = memchr(text.p, '\n', text.n);
         struct slice line = {text.p, end ? (size_t)(end - text.p) : text.n};
         text = slice_skip(text, line.n + (end != NULL));
         line.n -= line.n > 0 && line.p[line.n - 1] == '\r';
-        s->ops->said(s->arg, ssh_shown(line, shown), true);
+        s->ops->notice(s->arg, ssh_escape_text(line, shown), true);
     }
     return r->failed ? RC_MALFORMED : RC_OK;
 }
 
-static enum rc take(struct ssh_session *s, unsigned type, struct rd *r)
+static enum rc handle_message(struct ssh_session *s, unsigned type, struct rd *r)
 {
-    struct ssh_client *c = of(s);
+    struct ssh_client *c = client_of(s);
     if (type == MSG_EXT_INFO)
         return take_extensions(c, r);
     if ((type == MSG_SERVICE_ACCEPT) != (s->phase == PHASE_SERVICE))
         return RC_PROTOCOL;
     switch (type) {
     case MSG_SERVICE_ACCEPT:
-        ssh_move(s, PHASE_LOGIN);
+        ssh_set_phase(s, PHASE_LOGIN);
         if (!offer_next(c)) /* to hear what it would take */
             ssh_send(s, MSG_USERAUTH_REQUEST, "ttt", c->user, "ssh-connection", "none");
         return RC_OK;
@@ -199,7 +200,7 @@ static enum rc take(struct ssh_session *s, unsigned type, struct rd *r)
     case MSG_USERAUTH_FAILURE:
         return take_failure(c, r);
     case MSG_USERAUTH_SUCCESS:
-        ssh_move(s, PHASE_ADMITTED);
+        ssh_set_phase(s, PHASE_ADMITTED);
         return rd_done(r);
     default:
         return RC_PROTOCOL;
@@ -208,19 +209,20 @@ static enum rc take(struct ssh_session *s, unsigned type, struct rd *r)
 
 static void fini(struct ssh_session *s)
 {
-    free(of(s)->user);
-    free(of(s)->methods);
-    buf_fini(&of(s)->host_key);
-    buf_fini(&of(s)->signatures);
+    free(client_of(s)->user);
+    free(client_of(s)->methods);
+    buf_fini(&client_of(s)->host_key);
+    buf_fini(&client_of(s)->signatures);
 }
 
 static struct ssh_session *client_new(const struct ssh_session_options *opt,
                                       const struct ssh_client_ops *ops, const char *user)
 {
-    static const struct ssh_role role = {.hashed = on_hashed, .take = take, .fini = fini};
+    static const struct ssh_role role = {
+        .hashed = on_hashed, .handle_message = handle_message, .fini = fini};
     struct ssh_session *s = session_new(opt, &role, sizeof(struct ssh_client));
-    of(s)->ops = ops;
-    of(s)->user = mem_strdup(user);
+    client_of(s)->ops = ops;
+    client_of(s)->user = mem_strdup(user);
     return s;
 }
 

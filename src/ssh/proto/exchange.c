@@ -181,7 +181,7 @@ static enum rc mismatch(struct ssh_session *s, const char *what, struct slice th
     char shown[SSH_TEXT_MAX];
     return ssh_fail(s, RC_UNSUPPORTED, SSH_REASON_KEY_EXCHANGE,
                     "no matching %s found. Their offer: %.400s; moat's: %.*s", what,
-                    ssh_shown(theirs, shown), (int)ours.n, (const char *)ours.p);
+                    ssh_escape_text(theirs, shown), (int)ours.n, (const char *)ours.p);
 }
 
 static enum rc negotiate(struct ssh_session *s, const struct slice *ours,
@@ -376,7 +376,7 @@ static enum rc take_newkeys(struct ssh_session *s, const struct rd *r)
     if (is_first(s) && s->role->is_server)
         s->rtt_ns = env_now_ns(s->env) - s->exchange->sent_ns;
     if (is_first(s))
-        ssh_move(s, PHASE_SERVICE);
+        ssh_set_phase(s, PHASE_SERVICE);
     use_keys(s, false);
     forget(s);
     s->facts.exchanges++;
@@ -400,7 +400,7 @@ bool exchange_wants(const struct ssh_session *s, unsigned type)
     return x && (type == MSG_KEX_SHARE || type == MSG_KEX_REPLY);
 }
 
-enum rc exchange_take(struct ssh_session *s, struct slice payload)
+enum rc exchange_handle(struct ssh_session *s, struct slice payload)
 {
     struct rd r = {.in = payload};
     unsigned type = rd_u8(&r);

@@ -14,15 +14,15 @@ static size_t least(size_t a, size_t b)
 
 /* ---- What the layer asks for ---- */
 
-static struct ssh_channel *of(struct layer_below *b)
+static struct ssh_channel *channel_of(struct layer_below *b)
 {
     return CONTAINER_OF(b, struct ssh_channel, below);
 }
 
 static void below_wake(struct layer_below *b)
 {
-    struct ssh_channel *c = of(b);
-    if (c->close_out || !c->session || !list_empty(&c->in_sending))
+    struct ssh_channel *c = channel_of(b);
+    if (c->close_sent || !c->session || !list_empty(&c->in_sending))
         return;
     list_add_tail(&c->session->sending, &c->in_sending);
     ssh_wake(c->session);
@@ -30,7 +30,7 @@ static void below_wake(struct layer_below *b)
 
 static void below_pause(struct layer_below *b, bool paused)
 {
-    struct ssh_channel *c = of(b);
+    struct ssh_channel *c = channel_of(b);
     if (c->paused && !paused)
         env_after(c->env, &c->soon, 0);
     c->paused = paused;
@@ -38,9 +38,9 @@ static void below_pause(struct layer_below *b, bool paused)
 
 static void below_end(struct layer_below *b)
 {
-    if (!of(b)->ending) /* a layer may say it in each emit */
+    if (!channel_of(b)->ending) /* a layer may say it in each emit */
         below_wake(b);
-    of(b)->ending = true;
+    channel_of(b)->ending = true;
 }
 
 /* Only the first reason is kept. */
@@ -56,7 +56,7 @@ static void finish(struct ssh_channel *c, enum rc why)
 
 static void below_finish(struct layer_below *b)
 {
-    finish(of(b), RC_OK);
+    finish(channel_of(b), RC_OK);
 }
 
 void flow_begin(struct ssh_channel *c, struct layer *layer)
@@ -70,9 +70,9 @@ void flow_begin(struct ssh_channel *c, struct layer *layer)
 
 void flow_close(struct ssh_channel *c, enum rc why)
 {
-    if (c->close_out)
+    if (c->close_sent)
         return;
-    c->close_out = true;
+    c->close_sent = true;
     finish(c, why);
     list_remove(&c->in_sending);
     if (c->session)
@@ -88,12 +88,12 @@ static uint32_t grow(struct ssh_channel *c, uint32_t passed)
 {
     struct ssh_session *s = c->session;
     size_t for_way = least(s->rtt_ns / NS_PER_MS * SSH_WINDOW_PER_MS, SSH_WINDOW_MAX);
-    size_t share =
-        SSH_WINDOW_MIN + (SSH_WINDOWS_GROWN_MAX - s->grown + c->window - SSH_WINDOW_MIN) / 2;
+    size_t share = SSH_WINDOW_MIN +
+                   (SSH_WINDOWS_GROWN_MAX - s->grown + c->local_window_max - SSH_WINDOW_MIN) / 2;
     size_t wanted = least(for_way > SSH_WINDOW_NEAR ? for_way : SSH_WINDOW_NEAR, share);
-    uint32_t more =
-        (uint32_t)least(wanted > c->window ? wanted - c->window : 0, (size_t)3 * passed);
-    c->window += more;
+    uint32_t more = (uint32_t)least(wanted > c->local_window_max ? wanted - c->local_window_max : 0,
+                                    (size_t)3 * passed);
+    c->local_window_max += more;
     s->grown += more;
     must(s->grown <= SSH_WINDOWS_GROWN_MAX);
     return more;
@@ -104,16 +104,16 @@ size_t ssh_channel_backlog(const struct ssh_channel *c)
     return c->backlog.n - c->backlog_at;
 }
 
-static void give_credit(struct ssh_channel *c)
+static void adjust_window(struct ssh_channel *c)
 {
     size_t backlog = ssh_channel_backlog(c);
-    must(c->credit + backlog <= c->window);
-    uint32_t passed = c->window - c->credit - (uint32_t)backlog;
-    if (passed < c->window / 4 || c->close_out || c->close_in)
+    must(c->local_window + backlog <= c->local_window_max);
+    uint32_t passed = c->local_window_max - c->local_window - (uint32_t)backlog;
+    if (passed < c->local_window_max / 4 || c->close_sent || c->close_received)
         return;
     if (backlog == 0 && !c->paused && !c->finishing)
         passed += grow(c, passed);
-    c->credit += passed;
+    c->local_window += passed;
     ssh_send(c->session, MSG_CHANNEL_WINDOW_ADJUST, "uu", c->peer_number, passed);
 }
 
@@ -124,7 +124,7 @@ static void feed(struct ssh_channel *c, struct slice bytes)
         finish(c, rc);
 }
 
-void flow_take(struct ssh_channel *c, struct slice bytes)
+void flow_receive(struct ssh_channel *c, struct slice bytes)
 {
     if (c->finishing || bytes.n == 0)
         return;
@@ -139,7 +139,7 @@ void flow_take(struct ssh_channel *c, struct slice bytes)
     buf_append_slice(&c->backlog, bytes);
 }
 
-static void tell_eof(struct ssh_channel *c)
+static void deliver_eof(struct ssh_channel *c)
 {
     c->eof_told = true;
     if (c->layer->ops->ended)
@@ -149,7 +149,7 @@ static void tell_eof(struct ssh_channel *c)
 }
 
 /* A program's exit status may come behind both ends of its streams: there the peer closes. */
-static bool is_through(const struct ssh_channel *c)
+static bool is_finished(const struct ssh_channel *c)
 {
     return c->eof_out && (c->finishing || (c->eof_told && !c->program));
 }
@@ -167,10 +167,10 @@ bool flow_feed(struct ssh_channel *c, bool all)
         c->backlog_at = 0;
     }
     if (c->eof_in && !c->eof_told && !c->finishing && c->backlog.n == 0)
-        tell_eof(c);
-    if (is_through(c))
+        deliver_eof(c);
+    if (is_finished(c))
         flow_close(c, RC_END);
-    give_credit(c);
+    adjust_window(c);
     return c->backlog.n == 0;
 }
 
@@ -207,22 +207,22 @@ static void take_turn(struct ssh_channel *c, struct buf *out)
     struct ssh_session *s = c->session;
     size_t begun = ssh_packet_begin(out);
     ssh_pack(out, "buu", MSG_CHANNEL_DATA, c->peer_number, 0u);
-    size_t n = pull(c, out, least(least(c->peer_credit, c->peer_packet), alive_room(s)));
+    size_t n = pull(c, out, least(least(c->remote_window, c->remote_max_packet), alive_room(s)));
     if (n > 0) {
         store_u32_big(out->p + out->n - n - 4, (uint32_t)n);
         ssh_packet_seal(&s->out, out, begun);
-        c->peer_credit -= (uint32_t)n;
+        c->remote_window -= (uint32_t)n;
         alive_sent(s, n);
         if (c->unsent.n > 0 || c->ending || c->layer->ops->pending(c->layer))
             below_wake(&c->below);
         return;
     }
     out->n = begun;
-    if (c->ending && c->unsent.n == 0 && !c->close_out) {
+    if (c->ending && c->unsent.n == 0 && !c->close_sent) {
         c->eof_out = true;
         ssh_send(s, MSG_CHANNEL_EOF, "u", c->peer_number);
     }
-    if (is_through(c))
+    if (is_finished(c))
         flow_close(c, RC_END);
 }
 
@@ -244,7 +244,7 @@ void flows_emit(struct ssh_session *s, struct buf *out, size_t until)
         struct ssh_channel *c = CONTAINER_OF(s->sending.next, struct ssh_channel, in_sending);
         size_t before = out->n;
         list_remove(&c->in_sending);
-        if (!c->eof_out && c->close_in)
+        if (!c->eof_out && c->close_received)
             discard(c, out);
         else if (!c->eof_out)
             take_turn(c, out);

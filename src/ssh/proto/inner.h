@@ -78,7 +78,8 @@ struct ssh_role {
      * the signature of this key good: exchange_trust. */
     void (*hashed)(struct ssh_session *s, struct slice host_key, struct slice hash);
     struct slice (*host_key)(struct ssh_session *s, const char *algorithm); /* a server's */
-    enum rc (*take)(struct ssh_session *s, unsigned type, struct rd *r);    /* until the login */
+    enum rc (*handle_message)(struct ssh_session *s, unsigned type,
+                              struct rd *r); /* until the login */
     void (*fini)(struct ssh_session *s);
 };
 
@@ -89,7 +90,7 @@ struct ssh_alive {
     struct ssh_mark mark; /* of the first of these probes */
     uint64_t heard_ns;    /* the last sign of life */
     uint64_t spoke_ns;    /* when bytes were last emitted */
-    uint64_t looked_ns;   /* when the transport was last asked */
+    uint64_t polled_ns;   /* when the transport was last asked */
     uint64_t moving_ns;   /* when data was last seen to be slowly on its way */
 
     /* Probes of a silent peer since the login; checkpoints are not counted. */
@@ -146,7 +147,7 @@ struct ssh_session {
     struct timer rekey;
     uint64_t rtt_ns; /* as the first exchange has shown it */
 
-    struct timer watch; /* the end of the time to log in; then the next probe */
+    struct timer alive_timer; /* the end of the time to log in; then the next probe */
     struct ssh_alive alive;
     uint32_t unknown; /* messages of unknown types before the login */
 
@@ -163,13 +164,13 @@ struct ssh_session {
 
     enum rc rc; /* from PHASE_ENDING on */
     char *why;
-    enum ssh_reason goodbye; /* 0: none is left to say */
+    enum ssh_reason disconnect_reason; /* 0: none is left to say */
 };
 
 enum ssh_channel_state {
-    CHANNEL_OPENING, /* we have asked */
-    CHANNEL_SPARE,   /* we have not, for there are too many: its opener is yet to hear so */
-    CHANNEL_OFFERED, /* the peer has asked, and the owner has not answered */
+    CHANNEL_OPENING,    /* we have asked */
+    CHANNEL_OVER_LIMIT, /* we have not, for there are too many: its opener is yet to hear so */
+    CHANNEL_OFFERED,    /* the peer has asked, and the owner has not answered */
     CHANNEL_OPEN,
     CHANNEL_CLOSING, /* the layer is gone; the peer's close is awaited */
     CHANNEL_STATE_COUNT
@@ -190,24 +191,24 @@ struct ssh_channel {
     const struct ssh_program_ops *program;
     void *arg; /* of the one, then of the other */
 
-    uint32_t window;
-    uint32_t credit;    /* what the peer may still send */
-    struct buf backlog; /* has come while the layer paused; … */
-    size_t backlog_at;  /* … so much of it was fed since */
+    uint32_t local_window_max;
+    uint32_t local_window; /* what the peer may still send */
+    struct buf backlog;    /* has come while the layer paused; … */
+    size_t backlog_at;     /* … so much of it was fed since */
     bool paused;
     bool eof_in;
     bool eof_told;
-    bool close_in;
+    bool close_received;
 
     struct list in_sending;
-    uint32_t peer_credit;
-    uint32_t peer_packet;
+    uint32_t remote_window;
+    uint32_t remote_max_packet;
     struct buf unsent; /* emitted beyond what there was room for */
     bool ending;       /* EOF follows what there is to emit, … */
     bool finishing;    /* … and then the close; nothing is fed any more */
     bool emit_failed;
     bool eof_out;
-    bool close_out;
+    bool close_sent;
     enum rc why; /* for the layer's close */
 };
 
@@ -221,14 +222,14 @@ void ssh_pack(struct buf *out, const char *form, ...);
 void ssh_send(struct ssh_session *s, enum ssh_message type, const char *form, ...);
 void ssh_flush(struct ssh_session *s, struct buf *out); /* all that may go now */
 void ssh_wake(struct ssh_session *s);
-void ssh_move(struct ssh_session *s, enum ssh_phase next);
+void ssh_set_phase(struct ssh_session *s, enum ssh_phase next);
 void ssh_resume(struct ssh_session *s); /* the owner has answered */
 /* The first failure counts. reason 0: the peer is not told. Returns rc. */
 enum rc ssh_fail(struct ssh_session *s, enum rc rc, enum ssh_reason reason, const char *fmt, ...)
     PRINTF(4, 5);
 /* A text of the peer's, fit to be shown. Returns out. */
-const char *ssh_shown(struct slice text, char out[SSH_TEXT_MAX]);
-struct slice ssh_clipped(const char *text); /* one of ours, within SSH_TEXT_MAX */
+const char *ssh_escape_text(struct slice text, char out[SSH_TEXT_MAX]);
+struct slice ssh_truncate_text(const char *text); /* one of ours, within SSH_TEXT_MAX */
 
 static inline bool ssh_is_over(const struct ssh_session *s)
 {
@@ -239,31 +240,31 @@ static inline bool ssh_is_over(const struct ssh_session *s)
 void exchange_init(struct ssh_session *s, const struct ssh_offer *offer); /* and begin the first */
 void exchange_fini(struct ssh_session *s);
 void exchange_if_due(struct ssh_session *s);
-enum rc exchange_take(struct ssh_session *s, struct slice payload);
+enum rc exchange_handle(struct ssh_session *s, struct slice payload);
 void exchange_prove(struct ssh_session *s, struct slice signature);
 void exchange_trust(struct ssh_session *s);
 bool exchange_is_joined(const struct ssh_session *s); /* the peer has sent its KEXINIT */
 bool exchange_wants(const struct ssh_session *s, unsigned type);
 
 /* alive.c */
-void alive_watch(struct ssh_session *s); /* the timer `watch` has fired after the login */
-void alive_heard(struct ssh_session *s); /* bytes have come, and are about to be read */
+void alive_on_timer(struct ssh_session *s); /* the timer `watch` has fired after the login */
+void alive_heard(struct ssh_session *s);    /* bytes have come, and are about to be read */
 void alive_opening(struct ssh_channel *c, const struct ssh_open *open);
 size_t alive_room(const struct ssh_session *s);   /* bytes of data that the next packet may have */
 void alive_sent(struct ssh_session *s, size_t n); /* a packet with n of them */
 
 /* request.c */
-enum rc requests_take(struct ssh_session *s, unsigned type, struct rd *r);
+enum rc requests_handle(struct ssh_session *s, unsigned type, struct rd *r);
 void requests_serve(struct ssh_session *s);
 void requests_end(struct ssh_session *s);
 
 /* channel.c */
-enum rc channels_take(struct ssh_session *s, unsigned type, struct rd *r);
+enum rc channels_handle(struct ssh_session *s, unsigned type, struct rd *r);
 void channels_end(struct ssh_session *s);
 
 /* flow.c: of channels that are open */
 void flow_begin(struct ssh_channel *c, struct layer *layer);
-void flow_take(struct ssh_channel *c, struct slice bytes); /* they are within its credit */
+void flow_receive(struct ssh_channel *c, struct slice bytes); /* they are within its credit */
 bool flow_feed(struct ssh_channel *c, bool all); /* the backlog, then EOF; is there none left? */
 void flow_close(struct ssh_channel *c, enum rc why); /* send nothing more but the close */
 void flows_emit(struct ssh_session *s, struct buf *out, size_t until);

@@ -51,7 +51,7 @@ static void envelope_fini(struct envelope *e)
     secret_buf_fini(&e->bytes);
 }
 
-static const uint8_t *find(struct slice text, const char *part)
+static const uint8_t *find_text(struct slice text, const char *part)
 {
     return text.n > 0 ? memmem(text.p, text.n, part, strlen(part)) : NULL;
 }
@@ -73,8 +73,8 @@ static enum rc locked(const char *passphrase, struct err *err)
 static enum rc envelope_read(struct slice text, struct envelope *e, struct err *err)
 {
     AUTO(secret_buf_fini) struct buf letters = {0};
-    text = slice_skip(text, (size_t)(find(text, BEGIN) - text.p) + strlen(BEGIN));
-    const uint8_t *end = find(text, END);
+    text = slice_skip(text, (size_t)(find_text(text, BEGIN) - text.p) + strlen(BEGIN));
+    const uint8_t *end = find_text(text, END);
     buf_reserve(&letters, text.n);
     for (const uint8_t *c = text.p; end && c < end; c++)
         if (*c > ' ' && *c < 0x80)
@@ -166,7 +166,7 @@ static enum rc read_openssh(struct slice text, const char *passphrase, struct pk
 /* Each line without blanks at its ends, and with a line feed. */
 static void tidy(struct slice text, struct buf *out)
 {
-    uint8_t line_end = find(text, "\n") ? '\n' : '\r';
+    uint8_t line_end = find_text(text, "\n") ? '\n' : '\r';
     buf_reserve(out, text.n + 1);
     while (text.n > 0) {
         const uint8_t *end = memchr(text.p, line_end, text.n);
@@ -180,18 +180,18 @@ static void tidy(struct slice text, struct buf *out)
 static enum rc name_what_it_is(struct slice text, struct err *err)
 {
     AUTO(buf_fini) struct buf blob = {0};
-    if (find(text, "PuTTY-User-Key-File"))
+    if (find_text(text, "PuTTY-User-Key-File"))
         return err_set(err, RC_UNSUPPORTED,
                        "the key is in PuTTY format; convert it with `puttygen KEY.ppk -O "
                        "private-openssh -o KEY`");
-    if (find(text, "BEGIN SSH2 ENCRYPTED PRIVATE KEY"))
+    if (find_text(text, "BEGIN SSH2 ENCRYPTED PRIVATE KEY"))
         return err_set(err, RC_UNSUPPORTED,
                        "the key is in ssh.com format; convert it with `ssh-keygen -i`");
     const char *what = "the file contains no private key";
     if (slice_has_prefix(text, SLICE_LIT("\xff\xfe")) ||
         slice_has_prefix(text, SLICE_LIT("\xfe\xff")))
         what = "the file is encoded as UTF-16; save it as UTF-8";
-    else if (find(text, "PUBLIC KEY") || ssh_line_read(text, &blob, NULL) == RC_OK)
+    else if (find_text(text, "PUBLIC KEY") || ssh_line_read(text, &blob, NULL) == RC_OK)
         what = "the file is a public key; specify the private key file, whose name does not end in "
                ".pub";
     else if (text.n == 0)
@@ -219,7 +219,7 @@ enum rc ssh_private_read(struct slice text, const char *passphrase, struct pki_k
                          struct err *err)
 {
     struct pki_key *key = NULL;
-    enum rc rc = (find(text, BEGIN) ? read_openssh : read_pem)(text, passphrase, &key, err);
+    enum rc rc = (find_text(text, BEGIN) ? read_openssh : read_pem)(text, passphrase, &key, err);
     if (rc == RC_OK)
         *out = key;
     else
@@ -231,7 +231,8 @@ enum rc ssh_private_public(struct slice text, struct buf *blob, struct err *err)
 {
     AUTO(envelope_fini) struct envelope e = {0};
     struct pki_key *key = NULL;
-    enum rc rc = find(text, BEGIN) ? envelope_read(text, &e, err) : read_pem(text, NULL, &key, err);
+    enum rc rc =
+        find_text(text, BEGIN) ? envelope_read(text, &e, err) : read_pem(text, NULL, &key, err);
     if (rc == RC_OK && key)
         ssh_key_write(key, blob);
     else if (rc == RC_OK)

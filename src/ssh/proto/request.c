@@ -22,7 +22,7 @@ static const struct name {
     {"keepalive@openssh.com", SSH_REQUEST_PROBE},
 };
 
-static bool has_place(enum ssh_request_kind kind)
+static bool has_address(enum ssh_request_kind kind)
 {
     return kind == SSH_REQUEST_LISTEN || kind == SSH_REQUEST_CANCEL;
 }
@@ -41,10 +41,10 @@ void ssh_request_send(struct ssh_session *s, const struct ssh_request *request,
     AUTO(buf_fini) struct buf body = {0};
     size_t i = 0;
     must(s->phase == PHASE_READY || s->phase == PHASE_ENDING);
-    while (names[i].kind != request->kind || names[i].is_path != request->place.is_path)
+    while (names[i].kind != request->kind || names[i].is_path != request->addr.is_path)
         must(++i < ARRAY_LEN(names));
-    if (has_place(request->kind))
-        ssh_wr_place(&body, &request->place);
+    if (has_address(request->kind))
+        ssh_wr_address(&body, &request->addr);
     buf_append_slice(&body, request->keys);
     ssh_send(s, MSG_GLOBAL_REQUEST, "tbr", names[i].text, answered != NULL, buf_slice(&body));
     if (!answered)
@@ -63,7 +63,7 @@ void ssh_request_forget(struct ssh_session *s, const void *arg)
     }
 }
 
-static bool tell_first(struct ssh_session *s, enum rc rc, struct slice body)
+static bool answer_oldest(struct ssh_session *s, enum rc rc, struct slice body)
 {
     struct list *item = list_pop(&s->asked);
     if (!item)
@@ -78,7 +78,7 @@ static bool tell_first(struct ssh_session *s, enum rc rc, struct slice body)
 void requests_end(struct ssh_session *s)
 {
     while (!list_empty(&s->asked))
-        (void)tell_first(s, RC_CLOSED, (struct slice){0});
+        (void)answer_oldest(s, RC_CLOSED, (struct slice){0});
 }
 
 /* ---- The peer's ---- */
@@ -90,8 +90,8 @@ static bool parse(struct slice name, struct rd *r, struct ssh_request *out)
         if (!slice_eq(name, slice_str(names[i].text)))
             continue;
         *out = (struct ssh_request){.kind = names[i].kind};
-        if (has_place(out->kind))
-            out->place = ssh_rd_place(r, names[i].is_path);
+        if (has_address(out->kind))
+            out->addr = ssh_rd_address(r, names[i].is_path);
         else
             out->keys = rd_bytes(r, r->in.n);
         return out->kind != SSH_REQUEST_PROBE && rd_done(r) == RC_OK;
@@ -130,10 +130,10 @@ void ssh_request_answer(struct ssh_session *s, bool yes, struct slice body)
     env_after(s->env, &s->soon, 0);
 }
 
-enum rc requests_take(struct ssh_session *s, unsigned type, struct rd *r)
+enum rc requests_handle(struct ssh_session *s, unsigned type, struct rd *r)
 {
     if (type != MSG_GLOBAL_REQUEST) {
-        bool awaited = tell_first(s, type == MSG_REQUEST_SUCCESS ? RC_OK : RC_PERMISSION, r->in);
+        bool awaited = answer_oldest(s, type == MSG_REQUEST_SUCCESS ? RC_OK : RC_PERMISSION, r->in);
         return awaited ? RC_OK : RC_PROTOCOL;
     }
     if (s->requests.n + r->in.n > SSH_REQUESTS_BYTES_MAX)

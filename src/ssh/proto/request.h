@@ -19,8 +19,8 @@ enum ssh_request_kind {
 
 struct ssh_request {
     enum ssh_request_kind kind;
-    struct ssh_place place; /* LISTEN, CANCEL */
-    struct slice keys;      /* HOST_KEYS, PROVE: blobs as strings, one after the other */
+    struct address addr; /* LISTEN, CANCEL */
+    struct slice keys;   /* HOST_KEYS, PROVE: blobs as strings, one after the other */
 };
 
 /* RC_OK: yes, with what that brings: the port (u32) of a LISTEN on port 0, the signatures of a

@@ -79,7 +79,7 @@ void ssh_wake(struct ssh_session *s)
         s->layer.below->wake(s->layer.below);
 }
 
-void ssh_move(struct ssh_session *s, enum ssh_phase next)
+void ssh_set_phase(struct ssh_session *s, enum ssh_phase next)
 {
     static const unsigned moves[PHASE_COUNT] = {
         [PHASE_VERSION] = TO(PHASE_KEYS) | TO(PHASE_ADMITTED) | TO(PHASE_ENDING),
@@ -112,22 +112,22 @@ enum rc ssh_fail(struct ssh_session *s, enum rc rc, enum ssh_reason reason, cons
     va_start(args, fmt);
     vsnprintf(why, sizeof(why), fmt, args);
     va_end(args);
-    ssh_move(s, PHASE_ENDING);
+    ssh_set_phase(s, PHASE_ENDING);
     s->rc = rc;
     s->why = mem_strdup(why);
-    s->goodbye = reason;
+    s->disconnect_reason = reason;
     env_after(s->env, &s->soon, 0);
     ssh_wake(s);
     return rc;
 }
 
-const char *ssh_shown(struct slice text, char out[SSH_TEXT_MAX])
+const char *ssh_escape_text(struct slice text, char out[SSH_TEXT_MAX])
 {
     text_show(text, out, SSH_TEXT_MAX);
     return out;
 }
 
-struct slice ssh_clipped(const char *text)
+struct slice ssh_truncate_text(const char *text)
 {
     size_t n = strnlen(text, SSH_TEXT_MAX - 1);
     while (n > 0 && (text[n] & 0xc0) == 0x80) /* not within a character: peers insist on UTF-8 */

@@ -27,7 +27,7 @@ struct ssh_server {
     struct err failure;
 };
 
-static struct ssh_server *of(struct ssh_session *s)
+static struct ssh_server *server_of(struct ssh_session *s)
 {
     return CONTAINER_OF(s, struct ssh_server, session);
 }
@@ -38,7 +38,7 @@ static struct ssh_server *of(struct ssh_session *s)
 static size_t key_for(struct ssh_session *s, const char *algorithm)
 {
     for (size_t i = 0;; i++) {
-        struct slice blob = of(s)->ops->key(s->arg, i);
+        struct slice blob = server_of(s)->ops->key(s->arg, i);
         if (blob.n == 0 || ssh_algorithm_fits(algorithm, blob))
             return i;
     }
@@ -46,14 +46,14 @@ static size_t key_for(struct ssh_session *s, const char *algorithm)
 
 static struct slice host_key(struct ssh_session *s, const char *algorithm)
 {
-    return of(s)->ops->key(s->arg, key_for(s, algorithm));
+    return server_of(s)->ops->key(s->arg, key_for(s, algorithm));
 }
 
 static void on_hashed(struct ssh_session *s, struct slice key, struct slice hash)
 {
     (void)key;
-    of(s)->ops->sign(s->arg, key_for(s, s->facts.host_key), ssh_algorithm_plain(s->facts.host_key),
-                     hash);
+    server_of(s)->ops->sign(s->arg, key_for(s, s->facts.host_key),
+                            ssh_algorithm_plain(s->facts.host_key), hash);
 }
 
 void ssh_server_signed(struct ssh_session *s, struct slice signature)
@@ -68,9 +68,9 @@ static enum rc too_many(struct ssh_session *s)
     return ssh_fail(s, RC_PERMISSION, SSH_REASON_PROTOCOL, "Too many authentication failures");
 }
 
-static enum rc refuse(struct ssh_session *s, bool counts)
+static enum rc refuse_attempt(struct ssh_session *s, bool counts)
 {
-    if (counts && of(s)->tries_left-- <= 1)
+    if (counts && server_of(s)->tries_left-- <= 1)
         return too_many(s);
     ssh_send(s, MSG_USERAUTH_FAILURE, "tb", "publickey", false);
     return RC_OK;
@@ -78,37 +78,37 @@ static enum rc refuse(struct ssh_session *s, bool counts)
 
 void ssh_server_admit(struct ssh_session *s, bool yes)
 {
-    struct ssh_server *server = of(s);
+    struct ssh_server *server = server_of(s);
     must(!s->exchange);
     ssh_resume(s);
     if (!yes || server->tries_left == 0) {
-        (void)refuse(s, true);
+        (void)refuse_attempt(s, true);
     } else if (!server->proved) {
         server->awaits_proof = true;
         ssh_send(s, MSG_USERAUTH_PK_OK, "r", buf_slice(&server->offer));
     } else {
         ssh_send(s, MSG_USERAUTH_SUCCESS, "");
-        ssh_move(s, PHASE_ADMITTED);
+        ssh_set_phase(s, PHASE_ADMITTED);
     }
     buf_fini(&server->offer);
 }
 
 const char *ssh_server_failure(struct ssh_session *s)
 {
-    if (of(s)->awaits_proof)
+    if (server_of(s)->awaits_proof)
         return "the client offered an authorized key, but did not sign with it; check its private "
                "key, passphrase or agent";
-    return of(s)->failure.rc != RC_OK ? of(s)->failure.text : NULL;
+    return server_of(s)->failure.rc != RC_OK ? server_of(s)->failure.text : NULL;
 }
 
 /* A try that the owner is not asked about. name is the client's text, and may be empty. */
 static enum rc refuse_because(struct ssh_session *s, const char *why, struct slice name)
 {
     char quoted[TEXT_QUOTED_MAX];
-    of(s)->failure = (struct err){0};
-    (void)err_set(&of(s)->failure, RC_PERMISSION, "%s%s%s", why, name.n > 0 ? ": " : "",
+    server_of(s)->failure = (struct err){0};
+    (void)err_set(&server_of(s)->failure, RC_PERMISSION, "%s%s%s", why, name.n > 0 ? ": " : "",
                   name.n > 0 ? text_quote(name, quoted) : "");
-    return refuse(s, true);
+    return refuse_attempt(s, true);
 }
 
 /* request: all of it but the signature. */
@@ -137,7 +137,7 @@ static enum rc refuse_proof(struct ssh_session *s, const struct ssh_key *key,
 
 static enum rc take_key(struct ssh_session *s, struct slice request, bool bound, struct rd *r)
 {
-    struct ssh_server *server = of(s);
+    struct ssh_server *server = server_of(s);
     struct ssh_login login = {.user = server->user, .proved = rd_u8(r)};
     struct slice offer = r->in;
     struct ssh_key key;
@@ -175,7 +175,7 @@ static enum rc take_key(struct ssh_session *s, struct slice request, bool bound,
 
 static enum rc take_request(struct ssh_session *s, struct rd *r)
 {
-    struct ssh_server *server = of(s);
+    struct ssh_server *server = server_of(s);
     struct slice request = r->in;
     struct slice user = ssh_rd_string(r);
     struct slice service = ssh_rd_string(r);
@@ -202,55 +202,55 @@ static enum rc take_request(struct ssh_session *s, struct rd *r)
     if (bound || slice_eq(method, SLICE_LIT("publickey")))
         return take_key(s, request, bound, r);
     if (slice_eq(method, SLICE_LIT("none")))
-        return refuse(s, counts);
+        return refuse_attempt(s, counts);
     return refuse_because(s, "only public keys are accepted, and the client tried another method",
                           method);
 }
 
 static void allow_tries(struct ssh_session *s, unsigned tries_max)
 {
-    of(s)->tries_left = tries_max;
-    of(s)->messages_left = (tries_max + 1ull) * MESSAGES_PER_TRY;
+    server_of(s)->tries_left = tries_max;
+    server_of(s)->messages_left = (tries_max + 1ull) * MESSAGES_PER_TRY;
 }
 
-void ssh_server_greeted(struct ssh_session *s, unsigned tries_max)
+void ssh_server_continue(struct ssh_session *s, unsigned tries_max)
 {
-    struct rd r = {.in = buf_slice(&of(s)->first)};
+    struct rd r = {.in = buf_slice(&server_of(s)->first)};
     ssh_resume(s);
     allow_tries(s, tries_max);
     if (!ssh_is_over(s) && take_request(s, &r) != RC_OK)
         ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL,
                  "protocol error: malformed authentication request");
-    buf_fini(&of(s)->first);
+    buf_fini(&server_of(s)->first);
 }
 
-static enum rc take(struct ssh_session *s, unsigned type, struct rd *r)
+static enum rc handle_message(struct ssh_session *s, unsigned type, struct rd *r)
 {
-    if (of(s)->messages_left-- == 0)
+    if (server_of(s)->messages_left-- == 0)
         return too_many(s);
     if (type == MSG_USERAUTH_REQUEST && s->phase == PHASE_LOGIN)
         return take_request(s, r);
     if (type != MSG_SERVICE_REQUEST || !slice_eq(ssh_rd_string(r), SLICE_LIT("ssh-userauth")))
         return RC_PROTOCOL;
     if (s->phase == PHASE_SERVICE) /* paramiko asks again before each try */
-        ssh_move(s, PHASE_LOGIN);
+        ssh_set_phase(s, PHASE_LOGIN);
     ssh_send(s, MSG_SERVICE_ACCEPT, "t", "ssh-userauth");
     return rd_done(r);
 }
 
 static void fini(struct ssh_session *s)
 {
-    free(of(s)->user);
-    buf_fini(&of(s)->first);
-    buf_fini(&of(s)->offer);
+    free(server_of(s)->user);
+    buf_fini(&server_of(s)->first);
+    buf_fini(&server_of(s)->offer);
 }
 
 struct ssh_session *ssh_server_new(const struct ssh_session_options *opt,
                                    const struct ssh_server_ops *ops, unsigned tries_max)
 {
-    static const struct ssh_role role = {true, on_hashed, host_key, take, fini};
+    static const struct ssh_role role = {true, on_hashed, host_key, handle_message, fini};
     struct ssh_session *s = session_new(opt, &role, sizeof(struct ssh_server));
-    of(s)->ops = ops;
+    server_of(s)->ops = ops;
     allow_tries(s, tries_max);
     exchange_init(s, &opt->offer);
     return s;

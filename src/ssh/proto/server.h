@@ -26,7 +26,7 @@ struct ssh_server_ops {
     void (*sign)(void *arg, size_t number, const char *algorithm, struct slice hash);
     /* May this key log in? ssh_server_admit. */
     void (*login)(void *arg, const struct ssh_login *login);
-    /* The client has named its user, in a first try of whichever method: ssh_server_greeted. It is
+    /* The client has named its user, in a first try of whichever method: ssh_server_continue. It is
      * the time for a banner. May be NULL. */
     void (*user)(void *arg, const char *name);
 };
@@ -37,7 +37,7 @@ struct ssh_session *ssh_server_new(const struct ssh_session_options *opt,
 
 void ssh_server_signed(struct ssh_session *s, struct slice signature);
 /* With this user's own tries_max. The first try goes on within the call, and may ask `login`. */
-void ssh_server_greeted(struct ssh_session *s, unsigned tries_max);
+void ssh_server_continue(struct ssh_session *s, unsigned tries_max);
 /* Why the latest try came to nothing, of those that the owner did not refuse itself: an unsupported
  * method or algorithm, a bad signature, or no signature at all. NULL: there was no such try. */
 const char *ssh_server_failure(struct ssh_session *s);

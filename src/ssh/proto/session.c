@@ -11,16 +11,16 @@
 #define BULK_MIN     1024u       /* bytes of a message with data that is not charged to the share */
 #define PREAMBLE_MAX (64u << 10) /* bytes that a server may send before its version */
 
-static struct ssh_session *of(struct layer *l)
+static struct ssh_session *session_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct ssh_session, layer);
 }
 
-static void on_watch(struct timer *t)
+static void on_alive_timer(struct timer *t)
 {
-    struct ssh_session *s = CONTAINER_OF(t, struct ssh_session, watch);
+    struct ssh_session *s = CONTAINER_OF(t, struct ssh_session, alive_timer);
     if (s->phase == PHASE_READY)
-        alive_watch(s);
+        alive_on_timer(s);
     else
         ssh_fail(s, RC_TIMEOUT, SSH_REASON_LOST, "%s",
                  s->phase == PHASE_VERSION ? "Connection timed out during banner exchange"
@@ -63,13 +63,13 @@ static void take_line(struct ssh_session *s, struct slice *in)
     if (!too_long && is_our_version(s, line)) {
         buf_append_u8(&s->version, '\0');
         s->facts.version = (const char *)s->version.p;
-        ssh_move(s, s->role ? PHASE_KEYS : PHASE_ADMITTED);
+        ssh_set_phase(s, s->role ? PHASE_KEYS : PHASE_ADMITTED);
     } else if (too_long || from_client || slice_has_prefix(line, SLICE_LIT("SSH-"))) {
         ssh_fail(s, RC_PROTOCOL, 0, "invalid protocol identifier \"%.80s\"",
-                 ssh_shown(line, shown));
+                 ssh_escape_text(line, shown));
     } else {
-        if (s->ops->said)
-            s->ops->said(s->arg, ssh_shown(line, shown), false);
+        if (s->ops->notice)
+            s->ops->notice(s->arg, ssh_escape_text(line, shown), false);
         buf_clear(&s->version);
     }
 }
@@ -79,7 +79,7 @@ static enum rc take_disconnect(struct ssh_session *s, struct rd *r)
     char shown[SSH_TEXT_MAX];
     uint32_t reason = rd_u32_big(r);
     return ssh_fail(s, RC_END, 0, "Received disconnect: %u: %s", reason,
-                    ssh_shown(ssh_rd_string(r), shown));
+                    ssh_escape_text(ssh_rd_string(r), shown));
 }
 
 static enum rc take_debug(struct ssh_session *s, struct rd *r)
@@ -87,8 +87,9 @@ static enum rc take_debug(struct ssh_session *s, struct rd *r)
     char shown[SSH_TEXT_MAX];
     bool show = rd_u8(r);
     struct slice text = ssh_rd_string(r);
-    if (s->ops->said && s->phase > PHASE_KEYS) /* before that anybody on the way may have said it */
-        s->ops->said(s->arg, ssh_shown(text, shown), show);
+    if (s->ops->notice &&
+        s->phase > PHASE_KEYS) /* before that anybody on the way may have said it */
+        s->ops->notice(s->arg, ssh_escape_text(text, shown), show);
     return r->failed ? RC_MALFORMED : RC_OK;
 }
 
@@ -121,7 +122,7 @@ static enum rc dispatch(struct ssh_session *s, struct slice payload)
     if (type == MSG_DISCONNECT)
         return take_disconnect(s, &r);
     if (exchange_wants(s, type))
-        return s->role ? exchange_take(s, payload) : RC_PROTOCOL;
+        return s->role ? exchange_handle(s, payload) : RC_PROTOCOL;
     if (s->phase == PHASE_KEYS && (s->strict || s->in.sequence > UINT16_MAX))
         return RC_PROTOCOL;
     if (type == MSG_IGNORE || type == MSG_UNIMPLEMENTED)
@@ -133,11 +134,11 @@ static enum rc dispatch(struct ssh_session *s, struct slice payload)
     if (s->phase == PHASE_KEYS)
         return RC_PROTOCOL;
     if (s->phase != PHASE_READY)
-        return s->role->take(s, type, &r);
+        return s->role->handle_message(s, type, &r);
     if (type >= MSG_CHANNEL_OPEN && type <= MSG_CHANNEL_FAILURE)
-        return channels_take(s, type, &r);
+        return channels_handle(s, type, &r);
     if (type >= MSG_GLOBAL_REQUEST && type <= MSG_REQUEST_FAILURE)
-        return requests_take(s, type, &r);
+        return requests_handle(s, type, &r);
     if (type == MSG_USERAUTH_REQUEST) /* RFC 4252 5.1: tries that were under way */
         return RC_OK;
     return take_unknown(s);
@@ -162,12 +163,12 @@ static void take_packet(struct ssh_session *s, struct slice *in, uint8_t plain[S
                  payload.p[0], rc == RC_MALFORMED ? "is malformed" : "is unexpected");
 }
 
-static void take(struct ssh_session *s, struct slice in)
+static void handle_message(struct ssh_session *s, struct slice in)
 {
     uint8_t *plain = mem_alloc(SSH_PACKET_MAX);
     while (!ssh_is_over(s) && !s->asking && (in.n > 0 || s->phase == PHASE_ADMITTED)) {
         if (s->phase == PHASE_ADMITTED) {
-            ssh_move(s, PHASE_READY);
+            ssh_set_phase(s, PHASE_READY);
             ssh_session_keep_alive(s, s->alive.interval_ms, s->alive.count_max);
             s->ops->ready(s->arg);
         } else if (s->phase == PHASE_VERSION) {
@@ -186,19 +187,19 @@ static void take(struct ssh_session *s, struct slice in)
 
 /* ---- The end ---- */
 
-static void tell_end(struct ssh_session *s)
+static void report_closed(struct ssh_session *s)
 {
     while (s->facts.channels > 0 || !list_empty(&s->asked)) { /* who is told may ask for more */
         channels_end(s);
         requests_end(s);
     }
-    ssh_move(s, PHASE_CLOSED);
+    ssh_set_phase(s, PHASE_CLOSED);
     s->ops->closed(s->arg, s->rc, s->why);
 }
 
 void ssh_session_end(struct ssh_session *s, enum ssh_reason reason, const char *text)
 {
-    struct slice clipped = ssh_clipped(text);
+    struct slice clipped = ssh_truncate_text(text);
     ssh_fail(s, RC_CANCELED, reason, "%.*s", (int)clipped.n, text);
 }
 
@@ -209,27 +210,27 @@ static void on_soon(struct timer *t)
     AUTO(buf_fini) struct buf early = s->early;
     s->early = (struct buf){0};
     requests_serve(s);
-    take(s, buf_slice(&early));
+    handle_message(s, buf_slice(&early));
     if (below && s->early.n == 0)
         below->pause(below, false);
     if (s->phase != PHASE_ENDING)
         return;
     if (below)
         below->finish(below);
-    tell_end(s);
+    report_closed(s);
 }
 
 /* ---- The layer ---- */
 
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
-    struct ssh_session *s = of(l);
+    struct ssh_session *s = session_of(l);
     s->facts.bytes_in += in.n;
     alive_heard(s);
     if (s->early.n > 0)
         buf_append_slice(&s->early, in);
     else
-        take(s, in);
+        handle_message(s, in);
     if (s->early.n > 0)
         l->below->pause(l->below, true);
     return RC_OK;
@@ -237,15 +238,15 @@ static enum rc layer_feed(struct layer *l, struct slice in)
 
 static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct ssh_session *s = of(l);
+    struct ssh_session *s = session_of(l);
     size_t before = out->n;
     ssh_flush(s, out);
     flows_emit(s, out, before + max);
-    if (s->goodbye) {
+    if (s->disconnect_reason) {
         size_t begun = ssh_packet_begin(out);
-        ssh_pack(out, "butt", MSG_DISCONNECT, (uint32_t)s->goodbye, s->why, "");
+        ssh_pack(out, "butt", MSG_DISCONNECT, (uint32_t)s->disconnect_reason, s->why, "");
         ssh_packet_seal(&s->out, out, begun);
-        s->goodbye = 0;
+        s->disconnect_reason = 0;
     }
     if (ssh_is_over(s))
         l->below->finish(l->below);
@@ -260,12 +261,12 @@ static bool layer_pending(const struct layer *l)
 {
     const struct ssh_session *s = (const void *)l;
     bool streams = s->phase == PHASE_READY && !list_empty(&s->sending);
-    return s->sealed.n > 0 || s->goodbye || (!s->muted && (s->queued.n > 0 || streams));
+    return s->sealed.n > 0 || s->disconnect_reason || (!s->muted && (s->queued.n > 0 || streams));
 }
 
 static void layer_close(struct layer *l, enum rc why)
 {
-    struct ssh_session *s = of(l);
+    struct ssh_session *s = session_of(l);
     const char *known = l->below ? l->below->why : NULL;
     l->below = NULL;
     if (!known && (why == RC_END || why == RC_CLOSED))
@@ -273,11 +274,11 @@ static void layer_close(struct layer *l, enum rc why)
     else
         ssh_fail(s, RC_CLOSED, 0, "Connection lost: %s", known ? known : rc_text(why));
     if (s->phase == PHASE_ENDING)
-        tell_end(s);
+        report_closed(s);
     exchange_fini(s);
     ssh_session_share(s, NULL);
     timer_stop(s->env->timers, &s->soon);
-    timer_stop(s->env->timers, &s->watch);
+    timer_stop(s->env->timers, &s->alive_timer);
     if (s->role)
         s->role->fini(s);
     ssh_packets_fini(&s->in);
@@ -307,7 +308,7 @@ struct ssh_session *session_new(const struct ssh_session_options *opt, const str
         .arg = opt->arg,
         .facts = {"", "", "", ""},
         .soon.fire = on_soon,
-        .watch.fire = on_watch,
+        .alive_timer.fire = on_alive_timer,
         .channels_max = opt->channels_max ? opt->channels_max : SSH_CHANNELS_MAX,
     };
     list_init(&s->asked);
@@ -315,7 +316,7 @@ struct ssh_session *session_new(const struct ssh_session_options *opt, const str
     list_init(&s->sending);
     buf_printf(&s->sealed, "%s\r\n", role ? SSH_VERSION : BARE_VERSION);
     if (opt->login_ms > 0)
-        env_after(s->env, &s->watch, (uint64_t)opt->login_ms * NS_PER_MS);
+        env_after(s->env, &s->alive_timer, (uint64_t)opt->login_ms * NS_PER_MS);
     return s;
 }
 
@@ -334,9 +335,9 @@ const struct ssh_facts *ssh_session_facts(const struct ssh_session *s)
     return &s->facts;
 }
 
-void ssh_session_say(struct ssh_session *s, const char *text)
+void ssh_session_notify(struct ssh_session *s, const char *text)
 {
-    struct slice line = ssh_clipped(text);
+    struct slice line = ssh_truncate_text(text);
     if (s->phase == PHASE_LOGIN && s->role->is_server)
         ssh_send(s, MSG_USERAUTH_BANNER, "urrt", (uint32_t)line.n + 2, line, SLICE_LIT("\r\n"), "");
     else

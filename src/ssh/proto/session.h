@@ -59,7 +59,7 @@ struct ssh_session_ops {
      * next request comes only after that. NULL: all are refused. */
     void (*request)(void *arg, const struct ssh_request *request);
     /* A line of a banner, or a debug message. show: it is meant for the user. May be NULL. */
-    void (*said)(void *arg, const char *line, bool show);
+    void (*notice)(void *arg, const char *line, bool show);
     /* The state of the connection below. May be NULL. */
     struct transit (*transit)(void *arg);
 };
@@ -119,15 +119,15 @@ struct ssh_mark {
 struct ssh_mark ssh_session_mark(const struct ssh_session *s);
 /* True if data ahead of the mark was delivered since the last call: the message is only delayed,
  * and whoever waits for its answer should wait on. */
-bool ssh_session_nears(const struct ssh_session *s, struct ssh_mark *mark);
+bool ssh_session_mark_advanced(const struct ssh_session *s, struct ssh_mark *mark);
 /* The state of this session as the transport of another session. */
 struct transit ssh_session_transit(const struct ssh_session *s);
 /* Send a message that the peer ignores, so that the transport notices a broken link. */
-void ssh_session_nudge(struct ssh_session *s);
+void ssh_session_send_ignore(struct ssh_session *s);
 
 /* A sentence for the peer's user: a banner while it logs in to us, else a debug message, which
  * OpenSSH shows with -v. */
-void ssh_session_say(struct ssh_session *s, const char *text);
+void ssh_session_notify(struct ssh_session *s, const char *text);
 
 /* Tell the peer why, and end; `closed` follows in this turn of the loop or the next, whether or not
  * the peer reads. May be repeated. Before keys are exchanged OpenSSH shows the text, too. */

@@ -29,7 +29,7 @@ static const struct algorithm {
     {"sk-ecdsa-sha2-nistp256@openssh.com", PKI_ECDSA, 256, "SHA256", true},
 };
 
-static const struct algorithm *find(struct slice name)
+static const struct algorithm *find_algorithm(struct slice name)
 {
     for (size_t i = 0; i < ARRAY_LEN(algorithms); i++)
         if (slice_eq(name, slice_str(algorithms[i].name)))
@@ -80,7 +80,7 @@ bool ssh_sign_by(const struct pki_key *key, const char *algorithm, struct slice 
                  struct buf *out)
 {
     enum pki_key_type kind = pki_key_type(key);
-    const struct algorithm *by = find(slice_str(algorithm));
+    const struct algorithm *by = find_algorithm(slice_str(algorithm));
     uint8_t made[SIGNATURE_MAX];
     size_t n = sizeof(made);
     if (!by || by->on_token || by->kind != kind || (by->bits && by->bits != pki_key_bits(key)))
@@ -157,7 +157,7 @@ enum rc ssh_verify(const struct ssh_key *key, struct slice data, struct slice si
 {
     AUTO(buf_fini) struct buf wrapped = {0};
     struct rd r = {.in = signature};
-    const struct algorithm *by = find(ssh_rd_string(&r));
+    const struct algorithm *by = find_algorithm(ssh_rd_string(&r));
     struct slice made = ssh_rd_string(&r);
     struct slice state = rd_bytes(&r, by && by->on_token ? TOKEN_STATE : 0);
     struct pki_key *loaded = NULL;

@@ -19,20 +19,20 @@ static inline void ssh_wr_string(struct buf *out, struct slice s)
 }
 
 /* A path; or a host, and its port. One that can be none is a failure like any other. */
-static inline struct ssh_place ssh_rd_place(struct rd *r, bool is_path)
+static inline struct address ssh_rd_address(struct rd *r, bool is_path)
 {
-    struct ssh_place place = {0};
+    struct address addr = {0};
     struct slice name = ssh_rd_string(r);
-    if (!ssh_place_set(name, is_path ? 0 : rd_u32_big(r), is_path, &place))
+    if (!address_set(name, is_path ? 0 : rd_u32_big(r), is_path, &addr))
         r->failed = true;
-    return place;
+    return addr;
 }
 
-static inline void ssh_wr_place(struct buf *out, const struct ssh_place *place)
+static inline void ssh_wr_address(struct buf *out, const struct address *addr)
 {
-    ssh_wr_string(out, slice_str(place->name));
-    if (!place->is_path)
-        buf_append_u32_big(out, place->port);
+    ssh_wr_string(out, slice_str(addr->name));
+    if (!addr->is_path)
+        buf_append_u32_big(out, addr->port);
 }
 
 /* A positive number without zeros in front, the highest byte first. */

@@ -16,12 +16,12 @@ static void test_all_parts_are_decoded(void **state)
     assert_string_equal(url.scheme, "ssh");
     assert_string_equal(url.user, "a@b");
     assert_string_equal(url.password, "c/d");
-    assert_string_equal(url.place.name, "::1");
-    assert_int_equal(url.place.port, 22);
+    assert_string_equal(url.addr.name, "::1");
+    assert_int_equal(url.addr.port, 22);
     assert_string_equal(url.query, "k=+/");
     assert_int_equal(host_url_parse("::1", &arena, &url, NULL), RC_OK);
-    assert_string_equal(url.place.name, "::1");
-    assert_int_equal(url.place.port, 0);
+    assert_string_equal(url.addr.name, "::1");
+    assert_int_equal(url.addr.port, 0);
 }
 
 static void test_invalid_urls_are_rejected(void **state)

@@ -46,7 +46,7 @@ static struct layer *open_layer(bool https, struct lab *lab)
     if (https)
         return proxy_connect_new_https("a:1", SLICE_LIT("Basic dTpw"), callbacks);
     assert_int_equal(proxy_connect_parse("http://u:p@proxy", &proxy, NULL), RC_OK);
-    return proxy_connect_new(&proxy, &(struct ssh_place){"a", 1}, callbacks);
+    return proxy_connect_new(&proxy, &(struct address){"a", 1}, callbacks);
 }
 
 /* Feed the response one byte at a time. */

@@ -7,19 +7,19 @@
 
 #include <cmocka.h>
 
-static void check(struct slice said, enum rc outcome, const char *place, struct slice answer)
+static void check(struct slice said, enum rc outcome, const char *addr, struct slice answer)
 {
     for (size_t cut = 0; cut + 1 < said.n; cut++) {
         AUTO(buf_fini) struct buf out = {0};
-        char text[SSH_PLACE_TEXT_MAX];
-        struct ssh_place target = {0};
+        char text[ADDRESS_TEXT_MAX];
+        struct address target = {0};
         struct socks s = {0};
         struct slice rest = slice_skip(said, cut);
         assert_int_equal(socks_read(&s, &(struct slice){said.p, cut}, &out, &target), RC_AGAIN);
         assert_int_equal(socks_read(&s, &rest, &out, &target), outcome);
         assert_true(slice_eq(rest, SLICE_LIT("x")));
         assert_true(slice_eq(buf_slice(&out), answer));
-        assert_string_equal(ssh_place_text(&target, text), place);
+        assert_string_equal(address_format(&target, text), addr);
     }
 }
 

@@ -62,8 +62,8 @@ static void each_kind_of_key_is_signed_and_read_back(void **state)
         lab_ok(issue(&a, SSH_CERT_HOST, "db1", (char[]){"DB1.Example"}, buf_slice(&key), &err),
                &err);
         lab_ok(authority_ssh_read(&a, issued_find(&a.ssh, "db1"), &blob, &cert, &err), &err);
-        lab_ok(ssh_cert_judge(&cert, SSH_CERT_HOST, "db1.example", NOW + 3599, &err), &err);
-        assert_int_equal(ssh_cert_judge(&cert, SSH_CERT_HOST, "db1.example", NOW + 3600, NULL),
+        lab_ok(ssh_cert_check(&cert, SSH_CERT_HOST, "db1.example", NOW + 3599, &err), &err);
+        assert_int_equal(ssh_cert_check(&cert, SSH_CERT_HOST, "db1.example", NOW + 3600, NULL),
                          RC_INVALID);
         buf_fini(&blob);
         buf_fini(&key);

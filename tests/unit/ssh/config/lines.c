@@ -42,8 +42,8 @@ static void a_line_that_is_not_text_is_skipped_and_reported(void **state)
     assert_true(sshconf_lines_next(&l, &line) && slice_eq(line, SLICE_LIT("one")));
     assert_true(sshconf_lines_next(&l, &line) && slice_eq(line, SLICE_LIT("a key")));
     assert_true(sshconf_lines_next(&l, &line) && slice_eq(line, SLICE_LIT("last")));
-    assert_true(notes.first->weight == SSHCONF_DEAD && notes.first->at.line == 2);
-    assert_true(notes.first->next->weight == SSHCONF_WARNING && notes.first->next->at.line == 4);
+    assert_true(notes.first->severity == SSHCONF_DEAD && notes.first->at.line == 2);
+    assert_true(notes.first->next->severity == SSHCONF_WARNING && notes.first->next->at.line == 4);
     assert_null(notes.first->next->next);
 }
 

@@ -76,11 +76,11 @@ static void test_an_event_is_one_line_whatever_it_holds(void **state)
 static void test_strangers_are_rationed_and_crowd_out_nobody(void **state)
 {
     (void)state;
-    note(AUDIT_STRANGER, AUDIT_BURST + 70);
+    note(AUDIT_LOGIN_DENIED, AUDIT_BURST + 70);
     note(AUDIT_DENIED, 1);
     assert_chain(AUDIT_BURST + 1, "\"denied\",\"omitted\":70}");
-    now_ms += AUDIT_STRANGER_MS;
-    note(AUDIT_STRANGER, 5);
+    now_ms += AUDIT_LOGIN_DENIED_MS;
+    note(AUDIT_LOGIN_DENIED, 5);
     audit_close(audit);
     audit = NULL;
     assert_chain(AUDIT_BURST + 3, "\"stop\",\"omitted\":4}");

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 struct client {
-    struct lobby_seat seat;
+    struct preauth_slot slot;
     const char *evicted;
 };
 
@@ -17,7 +17,7 @@ struct bench {
     struct timers timers;
     struct rng rng;
     struct env env;
-    struct lobby lobby;
+    struct preauth preauth;
     struct client clients[2000];
     size_t n;
 };
@@ -27,31 +27,31 @@ static uint64_t now(struct clock *c)
     return CONTAINER_OF(c, struct bench, clock)->timers.now_ns;
 }
 
-static void on_evicted(struct lobby_seat *seat, const char *limit)
+static void on_evicted(struct preauth_slot *slot, const char *limit)
 {
-    CONTAINER_OF(seat, struct client, seat)->evicted = limit;
+    CONTAINER_OF(slot, struct client, slot)->evicted = limit;
 }
 
-static void bench_init(struct bench *t, struct lobby_limits limits)
+static void bench_init(struct bench *t, struct preauth_limits limits)
 {
     *t = (struct bench){.clock = {now}, .env = {&t->clock, &t->timers, &t->rng}};
     rng_seed(&t->rng, 1);
-    lobby_init(&t->lobby, &t->env, on_evicted);
-    t->lobby.limits = limits;
+    preauth_init(&t->preauth, &t->env, on_evicted);
+    t->preauth.limits = limits;
 }
 
 static void bench_fini(struct bench *t)
 {
     for (size_t i = 0; i < t->n; i++)
-        lobby_leave(&t->lobby, &t->clients[i].seat);
-    assert_int_equal(t->lobby.sources.n, 0);
-    lobby_fini(&t->lobby);
+        preauth_leave(&t->preauth, &t->clients[i].slot);
+    assert_int_equal(t->preauth.sources.n, 0);
+    preauth_fini(&t->preauth);
     timers_fini(&t->timers);
 }
 
 static struct client *enter(struct bench *t, const char *address)
 {
-    lobby_enter(&t->lobby, &t->clients[t->n].seat, address);
+    preauth_enter(&t->preauth, &t->clients[t->n].slot, address);
     return &t->clients[t->n++];
 }
 
@@ -65,20 +65,20 @@ static void a_flood_pushes_out_neither_a_neighbour_under_way_nor_a_stranger(void
 {
     (void)state;
     AUTO(bench_fini) struct bench t;
-    bench_init(&t, (struct lobby_limits){10, 0, LOBBY_CROWD_MAX, 32, 128});
+    bench_init(&t, (struct preauth_limits){10, 0, PREAUTH_HARD_MAX, 32, 128});
     const struct client *slow = enter(&t, "192.0.2.2");
     struct client *neighbour = enter(&t, "192.0.2.1");
     for (unsigned i = 0; i < 1500; i++) {
         if (i % 400 == 0)
-            lobby_step(&t.lobby, &neighbour->seat);
+            preauth_step(&t.preauth, &neighbour->slot);
         enter(&t, "192.0.2.1");
         pass(&t, 2);
     }
     assert_null(neighbour->evicted);
-    pass(&t, 2 * LOBBY_STEP_MS);
+    pass(&t, 2 * PREAUTH_STEP_MS);
     assert_null(slow->evicted);
     assert_string_equal(t.clients[2].evicted, "MaxStartups");
-    assert_int_equal(t.lobby.n, 10);
+    assert_int_equal(t.preauth.n, 10);
 }
 
 static void a_source_is_a_network(void **state)
@@ -87,26 +87,26 @@ static void a_source_is_a_network(void **state)
     static const char *const all[] = {"192.0.2.1",   "2001:db8::1", "192.0.2.127",
                                       "2001:db8::2", "192.0.2.128", "2001:db8:0:1::1"};
     AUTO(bench_fini) struct bench t;
-    bench_init(&t, (struct lobby_limits){10, 1, LOBBY_CROWD_MAX, 25, 64});
+    bench_init(&t, (struct preauth_limits){10, 1, PREAUTH_HARD_MAX, 25, 64});
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         enter(&t, all[i]);
-    pass(&t, LOBBY_STEP_MS);
+    pass(&t, PREAUTH_STEP_MS);
     assert_string_equal(t.clients[0].evicted, "PerSourceMaxStartups");
     assert_string_equal(t.clients[1].evicted, "PerSourceMaxStartups");
-    assert_int_equal(t.lobby.n, 4);
+    assert_int_equal(t.preauth.n, 4);
 }
 
 static void a_crowd_has_no_moment(void **state)
 {
     (void)state;
     AUTO(bench_fini) struct bench t;
-    bench_init(&t, (struct lobby_limits){10, 0, 100, 32, 128});
+    bench_init(&t, (struct preauth_limits){10, 0, 100, 32, 128});
     for (unsigned i = 0; i < 500; i++)
         enter(&t, "192.0.2.1");
-    assert_int_equal(t.lobby.n, 50);
+    assert_int_equal(t.preauth.n, 50);
     for (unsigned i = 0; i < 500; i++)
         assert_null(enter(&t, i % 2 ? "192.0.2.2" : "192.0.2.3")->evicted);
-    assert_int_equal(t.lobby.n, 100);
+    assert_int_equal(t.preauth.n, 100);
 }
 
 int main(void)

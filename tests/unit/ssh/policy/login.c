@@ -107,7 +107,7 @@ static enum rc judge(struct home *h, unsigned number)
     AUTO(buf_fini) struct buf blob = key_of(number);
     permit_login_fini(&h->login);
     h->attempt.key.blob = buf_slice(&blob);
-    return permit_login_judge(h->keys, &h->attempt, &h->login, &h->refusal);
+    return permit_login_authorize(h->keys, &h->attempt, &h->login, &h->refusal);
 }
 
 static void test_a_token_is_touched_and_verified_as_line_and_settings_say(void **state)

@@ -13,8 +13,8 @@
 #define OWNER "SHA256:ooooooooooooooooooooooooooooooooooooooooo/o"
 #define ASKER "SHA256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/+a"
 
-#define OPEN(place)          "permitopen=\"" place "\""
-#define LISTEN(place)        "permitlisten=\"" place "\""
+#define OPEN(addr)           "permitopen=\"" addr "\""
+#define LISTEN(addr)         "permitlisten=\"" addr "\""
 #define CONFINED             "restrict,port-forwarding,"
 #define GRANT(endpoint, to)  "grants: [{endpoint: '" endpoint "', to: '" to "'}]\n"
 #define OWNERS(endpoint, to) "owners: [{endpoint: '" endpoint "', to: '" to "'}]\n"
@@ -42,30 +42,30 @@ struct scene {
     struct permit_endpoint endpoints[2];
     size_t n;
     struct permit_login asker;
-    struct ssh_place asked;
+    struct address asked;
     struct sshconf_server *server;
     struct arena arena;
 };
 
 static const struct permit_allowed asker_allowed = {{ASKER}, 1};
 
-static const struct permit_endpoint *next(void *arg, const struct ssh_place *name,
+static const struct permit_endpoint *next(void *arg, const struct address *name,
                                           const struct permit_endpoint *after)
 {
     const struct scene *s = arg;
     for (const struct permit_endpoint *e = after ? after + 1 : s->endpoints;
          e < s->endpoints + s->n; e++)
-        if (ssh_place_eq(&e->name, name))
+        if (address_eq(&e->name, name))
             return e;
     return NULL;
 }
 
-static struct ssh_place place_of(const char *text)
+static struct address place_of(const char *text)
 {
-    struct ssh_place place = {.port = 8001};
+    struct address addr = {.port = 8001};
     if (*text)
-        assert_int_equal(ssh_place_parse(text, &place, NULL), RC_OK);
-    return place;
+        assert_int_equal(address_parse(text, &addr, NULL), RC_OK);
+    return addr;
 }
 
 static struct permit_login login_of(struct scene *s, const char *options, bool owner)
@@ -99,7 +99,7 @@ static void scene_init(struct scene *s, const struct row *r)
     if (!r->held)
         return;
     struct permit_login owner = login_of(s, r->owner, true);
-    struct ssh_place held = place_of(r->held);
+    struct address held = place_of(r->held);
     struct permit_listening l;
     permit_listen(&s->hub, &owner, &held, &l);
     if (!l.verdict.allowed)
@@ -132,7 +132,7 @@ static void opening(const struct scene *s, struct buf *out)
         assert_memory_equal(o.verdict.text, "open failed", 11);
     }
     buf_printf(out, "[%s%s", o.verdict.allowed ? ways[o.dials + 2 * !!o.endpoint] : "refused",
-               o.dials && o.shuns_published ? ", wary" : "");
+               o.dials && o.skips_published ? ", wary" : "");
     tell(&o.verdict, out);
 }
 
@@ -415,7 +415,7 @@ static void an_endpoint_out_of_reach_leaves_no_trace(void **state)
                                           "AllowTcpForwarding remote"};
     static const char *const policies[] = {NULL, GRANT("ann/*", "any"), GRANT("*/*", OWNER),
                                            OWNERS("*", "account:ann")};
-    static const char *const places[] = {PORT, "[::1]:8001", "0.0.0.0:8001", SOCKET};
+    static const char *const targets[] = {PORT, "[::1]:8001", "0.0.0.0:8001", SOCKET};
     size_t refusals = 0;
     (void)state;
     for (size_t i = 0;; i++) {
@@ -423,7 +423,7 @@ static void an_endpoint_out_of_reach_leaves_no_trace(void **state)
         struct row row = {.key = pick(&n, keys, ARRAY_LEN(keys))};
         row.config[0] = pick(&n, configs, ARRAY_LEN(configs));
         row.policy = pick(&n, policies, ARRAY_LEN(policies));
-        row.asks = pick(&n, places, ARRAY_LEN(places));
+        row.asks = pick(&n, targets, ARRAY_LEN(targets));
         if (n == 16)
             break;
         AUTO(scene_fini) struct scene s;
@@ -451,7 +451,7 @@ static void a_refusal_is_one_line_with_the_fix_whatever_the_names(void **state)
     struct permit_opening o;
     (void)state;
     scene_init(&s, &(struct row){0});
-    memset(s.asked.name, 'x', SSH_PLACE_NAME_MAX - 1);
+    memset(s.asked.name, 'x', ADDRESS_NAME_MAX - 1);
     s.asker.at.file = "two\nlines";
     permit_open(&s.hub, &s.asker, &s.asked, &o);
     assert_non_null(strstr(o.verdict.text, "xx:8001\" to its line"));

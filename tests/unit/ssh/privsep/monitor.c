@@ -34,7 +34,7 @@ static struct lab {
     char dir[32];
     struct permit_account me;
     struct io_loop *loop;
-    struct keeper *keeper;
+    struct monitor *monitor;
     bool happened;
     unsigned good_configs, bad_configs, accounts;
     size_t record_bytes;
@@ -43,7 +43,7 @@ static struct lab {
     struct buf signature;
 } lab;
 
-static const struct keeper_options options = {.args.file = "config", .control = "control"};
+static const struct monitor_options options = {.args.file = "config", .control = "control"};
 
 static void put(const char *name, struct slice text)
 {
@@ -53,7 +53,7 @@ static void put(const char *name, struct slice text)
     assert_int_equal(rename("new", name), 0);
 }
 
-static void on_config(void *arg, struct keeper_config *config, const struct err *err)
+static void on_config(void *arg, struct monitor_config *config, const struct err *err)
 {
     (void)arg;
     lab.bad_configs += err->rc != RC_OK;
@@ -110,28 +110,28 @@ static enum rc outcome(void)
 
 static enum rc look_up(const char *name)
 {
-    keeper_look_up(lab.keeper, name, on_done, NULL);
+    monitor_look_up(lab.monitor, name, on_done, NULL);
     return outcome();
 }
 
-static struct keeper_socket *at(const char *name, bool unlinks)
+static struct monitor_socket *at(const char *name, bool unlinks)
 {
     static char path[128];
-    static struct keeper_socket s;
+    static struct monitor_socket s;
     snprintf(path, sizeof(path), "%s/%s", lab.dir, name);
-    s = (struct keeper_socket){lab.me.name, path, 0177, unlinks};
+    s = (struct monitor_socket){lab.me.name, path, 0177, unlinks};
     return &s;
 }
 
 static enum rc publish(const char *name, bool unlinks)
 {
-    keeper_bind(lab.keeper, at(name, unlinks), on_done, NULL);
+    monitor_bind(lab.monitor, at(name, unlinks), on_done, NULL);
     return outcome();
 }
 
 static enum rc reach(const char *name)
 {
-    keeper_connect(lab.keeper, at(name, false), on_done, NULL);
+    monitor_connect(lab.monitor, at(name, false), on_done, NULL);
     return outcome();
 }
 
@@ -183,17 +183,17 @@ static void put_files(void)
 static int set_up(void **state)
 {
     (void)state;
-    struct keeper_config config;
+    struct monitor_config config;
     lab = (struct lab){.dir = "/tmp/moat-keeper-XXXXXX"};
     assert_true(mkdtemp(lab.dir) && chdir(lab.dir) == 0);
     put_files();
     assert_int_equal(permit_account_find(NULL, &lab.me, NULL), RC_OK);
-    assert_int_equal(keeper_open(&options, &config, &lab.keeper, NULL), RC_OK);
+    assert_int_equal(monitor_open(&options, &config, &lab.monitor, NULL), RC_OK);
     sshconf_server_free(config.server);
     assert_int_equal(io_loop_new(&(struct io_loop_options){.command = true}, &lab.loop, NULL),
                      RC_OK);
-    keeper_attach(lab.keeper, lab.loop, &(struct keeper_events){on_config, on_account, on_lost},
-                  NULL);
+    monitor_attach(lab.monitor, lab.loop, &(struct monitor_events){on_config, on_account, on_lost},
+                   NULL);
     return (int)look_up(lab.me.name);
 }
 
@@ -206,7 +206,7 @@ static int remove_one(const char *path, const struct stat *st, int kind, struct 
 static int tear_down(void **state)
 {
     (void)state;
-    keeper_close(lab.keeper);
+    monitor_close(lab.monitor);
     io_loop_free(lab.loop);
     permit_account_fini(&lab.me);
     buf_fini(&lab.signature);
@@ -225,7 +225,7 @@ static void test_each_change_is_told_once(void **state)
     put("keys", SLICE_LIT("# two\n"));
     await();
     assert_int_equal(lab.accounts, 3);
-    keeper_forget(lab.keeper, lab.me.name);
+    monitor_forget(lab.monitor, lab.me.name);
     put("more.conf", SLICE_LIT("Nonsense yes\n"));
     await();
     assert_int_equal(lab.bad_configs, 1);
@@ -253,7 +253,7 @@ static void test_an_account_has_a_limit_however_many_files_it_has(void **state)
 static void test_as_in_sshd_a_strict_hub_replaces_its_own_socket(void **state)
 {
     (void)state;
-    static const struct keeper_options strict = {.args.strict = true};
+    static const struct monitor_options strict = {.args.strict = true};
     AUTO(sockets_fini) struct sockets s;
     sockets_init(&s, &strict, getpid());
     assert_true(sockets_bind(&s, &lab.me, at("a", true), 1, NULL) >= 0);
@@ -275,8 +275,8 @@ static void test_only_stale_sockets_are_replaced_unasked(void **state)
     assert_int_equal(publish("control", true), RC_ADDR_IN_USE);
     assert_int_equal(publish("key", true), RC_ADDR_IN_USE);
     put("live", SLICE_LIT("no longer ours"));
-    keeper_close(lab.keeper);
-    lab.keeper = NULL;
+    monitor_close(lab.monitor);
+    lab.monitor = NULL;
     assert_true(access("stale", F_OK) != 0);
     assert_true(access("live", F_OK) == 0 && access("control", F_OK) == 0);
 }
@@ -285,9 +285,9 @@ static void test_a_canceled_bind_takes_back_its_own_socket_alone(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < 2 * HELPER_WINDOW; i++)
-        keeper_cancel(keeper_bind(lab.keeper, at("gone", false), on_done, NULL));
+        monitor_cancel(monitor_bind(lab.monitor, at("gone", false), on_done, NULL));
     assert_int_equal(publish("kept", false), RC_OK);
-    keeper_cancel(keeper_bind(lab.keeper, at("kept", false), on_done, NULL));
+    monitor_cancel(monitor_bind(lab.monitor, at("kept", false), on_done, NULL));
     assert_int_equal(look_up(lab.me.name), RC_OK);
     assert_true(access("gone", F_OK) != 0 && access("kept", F_OK) == 0);
 }
@@ -319,7 +319,7 @@ static void test_an_account_that_nobody_can_enter_has_no_sockets(void **state)
     (void)state;
     assert_int_equal(publish("a", false), RC_OK);
     put("more.conf", SLICE_LIT("DenyUsers *\n"));
-    keeper_reload(lab.keeper);
+    monitor_reload(lab.monitor);
     assert_int_equal(publish("b", false), RC_PERMISSION);
     assert_int_equal(reach("b"), RC_PERMISSION);
 }
@@ -343,7 +343,7 @@ static void test_the_keeper_enforces_the_settings_for_sockets_itself(void **stat
         unlink("service");
         int fd = service("service");
         put("more.conf", slice_str(rows[i].settings));
-        keeper_reload(lab.keeper);
+        monitor_reload(lab.monitor);
         assert_int_equal(publish((char[]){(char)('a' + i), 0}, false),
                          rows[i].binds ? RC_OK : RC_PERMISSION);
         assert_int_equal(reach("service"), rows[i].connects ? RC_OK : RC_PERMISSION);
@@ -365,7 +365,7 @@ static void test_requests_that_are_cut_are_refused(void **state)
     (void)state;
     AUTO(helper_close) struct helper h;
     AUTO(buf_fini) struct buf body = {0};
-    assert_int_equal(helper_open(&h, "keeper", keeper_serve, &options, NULL), RC_OK);
+    assert_int_equal(helper_open(&h, "keeper", monitor_serve, &options, NULL), RC_OK);
     message_wr_name(&body, "somebody");
     for (int kind = MESSAGE_LOOK_UP; kind <= MESSAGE_PROVE; kind++) {
         for (size_t n = 0; n < body.n; n++) {
@@ -387,7 +387,7 @@ static void on_signed(void *arg, struct slice signature)
     on_settled(arg);
 }
 
-static bool signs(const struct keeper_call *call)
+static bool signs(const struct monitor_call *call)
 {
     assert_non_null(call);
     await();
@@ -448,7 +448,7 @@ static bool hub_is_confined(pid_t parent)
 
 static bool keeper_is_confined(pid_t parent)
 {
-    struct sandbox in = sandbox_keeper();
+    struct sandbox in = sandbox_monitor();
     return opens("keys", O_WRONLY) != in.landlock &&
            (!in.seccomp || (is_alone(parent) && !has_sockets(AF_INET)));
 }

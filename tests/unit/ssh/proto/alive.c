@@ -108,24 +108,24 @@ static void log_in_to_openssh(struct lab *lab)
     lab->client.session->facts.version = "SSH-2.0-OpenSSH_9.2p1";
 }
 
-static void ask_for(struct lab *lab, struct ssh_place place)
+static void ask_for(struct lab *lab, struct address addr)
 {
     static const struct ssh_opener opener = {stream_opened, stream_refused};
-    (void)ssh_channel_open(lab->client.session, &(struct ssh_open){SSH_CHANNEL_DIRECT, place},
+    (void)ssh_channel_open(lab->client.session, &(struct ssh_open){SSH_CHANNEL_DIRECT, addr},
                            &opener, &lab->client.streams[0]);
 }
 
 static void only_a_name_excuses_silence_and_not_for_ever(void **state)
 {
-    static const struct ssh_place places[] = {
+    static const struct address targets[] = {
         {"db.example", 1}, {"localhost", 1}, {"10.0.0.1", 1}, {"late.example", 1}};
     (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(places); i++) {
+    for (size_t i = 0; i < ARRAY_LEN(targets); i++) {
         AUTO(lab_fini) struct lab lab;
         log_in_to_openssh(&lab);
         lab.server.deaf = true;
         lab_run(&lab, i == 3 ? 4000 : 2000);
-        ask_for(&lab, places[i]);
+        ask_for(&lab, targets[i]);
         LAB_UNTIL(&lab, lab.client.closed);
         assert_int_equal(lab.now_ns / NS_PER_S, i == 0 ? SSH_RESOLVING_S : 12);
     }
@@ -137,7 +137,7 @@ static void a_name_does_not_excuse_the_silence_of_a_hub(void **state)
     AUTO(lab_fini) struct lab lab;
     log_in(&lab);
     lab.server.deaf = true;
-    ask_for(&lab, (struct ssh_place){"db.example", 1});
+    ask_for(&lab, (struct address){"db.example", 1});
     LAB_UNTIL(&lab, lab.client.closed);
     assert_int_equal(lab.now_ns / NS_PER_S, 12);
 }
@@ -150,7 +150,7 @@ static void a_name_is_no_excuse_once_a_later_probe_is_answered(void **state)
         log_in_to_openssh(&lab);
         lab.server.holds = true;
         lab_run(&lab, 10000);
-        ask_for(&lab, (struct ssh_place){"db.example", 1});
+        ask_for(&lab, (struct address){"db.example", 1});
         lab_run(&lab, is_later ? 4000 : 1000);
         lab.server.deaf = true;
         lab_run(&lab, 12100);
@@ -170,7 +170,7 @@ static void an_impossible_length_ends_a_session_with_plain_hmac_at_once(void **s
     assert_true(lab_login(&lab));
     lab_run(&lab, 100);
     lab.server.flip_bit = 8 * lab.server.emitted + 6;
-    ssh_session_nudge(lab.server.session);
+    ssh_session_send_ignore(lab.server.session);
     lab_run(&lab, 100);
     assert_int_equal(lab.client.rc, RC_PROTOCOL);
     assert_string_equal(lab.client.why, "Bad packet length");

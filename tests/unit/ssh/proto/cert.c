@@ -79,7 +79,7 @@ static void one_is_good_for_whom_it_names(void **state)
         struct buf blob = {0};
         struct err err = {0};
         struct ssh_cert c = read_line(cases[i].line, &blob);
-        enum rc rc = ssh_cert_judge(&c, cases[i].kind, cases[i].who, cases[i].now_s, &err);
+        enum rc rc = ssh_cert_check(&c, cases[i].kind, cases[i].who, cases[i].now_s, &err);
         assert_int_equal(rc, cases[i].why ? RC_INVALID : RC_OK);
         assert_string_equal(err.text, cases[i].why ? cases[i].why : "");
         buf_fini(&blob);
@@ -93,7 +93,7 @@ static bool is_for(enum ssh_cert_kind kind, const char *principal, const char *w
         ssh_wr_string(&principals, slice_str(principal));
     const struct ssh_cert c = {
         .kind = kind, .principals = buf_slice(&principals), .until_s = SSH_CERT_FOREVER};
-    bool good = ssh_cert_judge(&c, kind, who, IN_2026, NULL) == RC_OK;
+    bool good = ssh_cert_check(&c, kind, who, IN_2026, NULL) == RC_OK;
     buf_fini(&principals);
     return good;
 }
@@ -105,7 +105,7 @@ static void an_option_that_a_host_cannot_have_is_critical(void **state)
     struct ssh_cert c = read_line(vector_host, &blob);
     (void)state;
     c.critical = SLICE_LIT("option");
-    assert_int_equal(ssh_cert_judge(&c, SSH_CERT_HOST, "db1.example", IN_2026, NULL),
+    assert_int_equal(ssh_cert_check(&c, SSH_CERT_HOST, "db1.example", IN_2026, NULL),
                      RC_UNSUPPORTED);
     buf_fini(&blob);
 }

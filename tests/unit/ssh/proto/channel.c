@@ -37,7 +37,7 @@ static void a_window_grows_to_fill_a_long_way_and_no_further(void **state)
         s->stays = true;
         lab_run(&lab, 400); /* which is 100 MiB a second */
         assert_int_equal(far(s)->got, 40 * MIB);
-        assert_int_equal(far(s)->channel->window,
+        assert_int_equal(far(s)->channel->local_window_max,
                          is_long ? 40 * SSH_WINDOW_PER_MS : SSH_WINDOW_NEAR);
     }
 }
@@ -228,7 +228,7 @@ static void disturb(struct lab *lab, bool broken[STREAMS])
         return;
     broken[number] = true;
     if (one_in(lab, 2))
-        ssh_channel_cut(s->channel, "by seed");
+        ssh_channel_abort(s->channel, "by seed");
     else
         s->layer.below->finish(s->layer.below);
 }

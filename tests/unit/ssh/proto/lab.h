@@ -76,11 +76,11 @@ struct end {
     bool greeting, yes;
     bool holds; /* the test answers for channels */
     unsigned logins, requests;
-    struct ssh_place place; /* of the last request */
+    struct address addr; /* of the last request */
     bool ready, closed;
     enum rc rc;
     char why[SSH_TEXT_MAX];
-    char said[SSH_TEXT_MAX];
+    char notice[SSH_TEXT_MAX];
     struct stream streams[STREAMS];
 };
 
@@ -266,7 +266,7 @@ static inline void on_closed(void *arg, enum rc rc, const char *why)
 static inline void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open)
 {
     struct end *e = arg;
-    struct stream *s = &e->streams[open->place.port % STREAMS];
+    struct stream *s = &e->streams[open->addr.port % STREAMS];
     if (s->channel || s->closed) {
         ssh_channel_refuse(c, SSH_REFUSAL_PROHIBITED, "taken");
         return;
@@ -280,13 +280,13 @@ static inline void on_request(void *arg, const struct ssh_request *request)
 {
     struct end *e = arg;
     e->requests++;
-    e->place = request->place;
+    e->addr = request->addr;
 }
 
-static inline void on_said(void *arg, const char *line, bool show)
+static inline void on_notice(void *arg, const char *line, bool show)
 {
     (void)show;
-    snprintf(((struct end *)arg)->said, SSH_TEXT_MAX, "%s", line);
+    snprintf(((struct end *)arg)->notice, SSH_TEXT_MAX, "%s", line);
 }
 
 static inline void answer(struct timer *t)
@@ -297,7 +297,7 @@ static inline void answer(struct timer *t)
     if (e == &e->lab->client)
         ssh_client_trust(e->session);
     else if (greeting)
-        ssh_server_greeted(e->session, LAB_TRIES);
+        ssh_server_continue(e->session, LAB_TRIES);
     else if (e->signature.n > 0)
         ssh_server_signed(e->session, buf_slice(&e->signature));
     else
@@ -507,7 +507,7 @@ static inline void lab_init(struct lab *lab, uint64_t seed)
 static inline void end_start(struct end *e, bool bare)
 {
     static const struct ssh_session_ops ops = {on_ready, on_closed, on_channel, on_request,
-                                               on_said};
+                                               on_notice};
     static const struct ssh_client_ops client = {on_host_key, on_key, on_sign};
     static const struct ssh_server_ops server = {on_key, on_prove, on_login, on_user};
     struct ssh_session_options opt = {&e->lab->env, &ops, e, e->offer, LAB_LOGIN_MS, STREAMS};

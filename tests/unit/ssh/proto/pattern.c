@@ -74,15 +74,14 @@ static void a_place_has_one_spelling(void **state)
         {"a\n:1"},
     };
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct ssh_place place = {0};
-        char text[SSH_PLACE_TEXT_MAX];
-        assert_int_equal(ssh_place_parse(rows[i][0], &place, NULL),
-                         rows[i][1] ? RC_OK : RC_INVALID);
-        ssh_place_normalize(&place);
+        struct address addr = {0};
+        char text[ADDRESS_TEXT_MAX];
+        assert_int_equal(address_parse(rows[i][0], &addr, NULL), rows[i][1] ? RC_OK : RC_INVALID);
+        address_normalize(&addr);
         if (rows[i][1])
-            assert_string_equal(ssh_place_text(&place, text), rows[i][1]);
+            assert_string_equal(address_format(&addr, text), rows[i][1]);
     }
-    assert_false(ssh_place_set(SLICE_LIT("localhost\0.example"), 1, false, &(struct ssh_place){0}));
+    assert_false(address_set(SLICE_LIT("localhost\0.example"), 1, false, &(struct address){0}));
 }
 
 static void a_setting_picks_among_our_algorithms_and_adds_none(void **state)

@@ -155,10 +155,10 @@ static void what_a_peer_says_cannot_steer_a_terminal(void **state)
     lab_init(&lab, 1);
     lab_start(&lab, false);
     LAB_UNTIL(&lab, lab.server.session->phase == PHASE_LOGIN);
-    ssh_session_say(lab.server.session, "hello\033[2J");
+    ssh_session_notify(lab.server.session, "hello\033[2J");
     ssh_session_end(lab.server.session, SSH_REASON_APPLICATION, "bye\r");
     assert_ends(&lab.client, RC_END, "11: bye\\r");
-    assert_string_equal(lab.client.said, "hello\\x1b[2J");
+    assert_string_equal(lab.client.notice, "hello\\x1b[2J");
 }
 
 /* ---- Phases ---- */
@@ -264,7 +264,7 @@ static void a_login_has_a_deadline_however_much_is_said(void **state)
     AUTO(lab_fini) struct lab lab;
     lab_init(&lab, 1);
     lab_start(&lab, false);
-    timer_stop(&lab.timers, &lab.client.session->watch);
+    timer_stop(&lab.timers, &lab.client.session->alive_timer);
     LAB_UNTIL(&lab, lab.client.session->phase == PHASE_LOGIN);
     lab.client.deaf = true;
     for (unsigned ms = 0; ms < LAB_LOGIN_MS; ms += 1000) {
@@ -397,7 +397,7 @@ static void a_probe_beside_a_listen_request_does_not_swallow_its_answer(void **s
     }
     assert_int_equal(heard.n, 0);
     for (size_t i = 0; i <= 2; i += 2) {
-        assert_true(ssh_place_eq(&lab.server.place, &requests[i].place));
+        assert_true(address_eq(&lab.server.addr, &requests[i].addr));
         ssh_request_answer(lab.server.session, true, slice_str(i ? "b" : "a"));
         lab_run(&lab, 100);
     }

@@ -1,23 +1,23 @@
 /* Each account gets two digests: one of its lines, and one of its endpoints and of all ways into
  * and out of it. The second is a sum, because twins list the same ways in different orders. */
-#include "ssh/policy/shared_uid.h"
+#include "ssh/policy/equivalents.h"
 
 #include "core/base/fnv.h"
 #include "core/base/mem.h"
 
 #include <stdlib.h>
 
-struct twin {
+struct equivalent {
     const char *name;
     uint64_t lines, ways;
 };
 
-struct permit_twins {
+struct permit_equivalents {
     size_t n;
-    struct twin accounts[];
+    struct equivalent accounts[];
 };
 
-static size_t index_of(const struct permit_twins *t, const char *name)
+static size_t index_of(const struct permit_equivalents *t, const char *name)
 {
     size_t i = name ? 0 : t->n;
     while (i < t->n && strcmp(t->accounts[i].name, name) != 0)
@@ -35,15 +35,16 @@ static uint64_t add_key(uint64_t h, const struct permit_survey_key *k)
     return fnv_add(add_text(add_text(h, k->login.fingerprint), k->login.at.file), k->login.at.line);
 }
 
-static uint64_t digest_place(const struct permit_survey_place *p)
+static uint64_t digest_target(const struct permit_survey_target *p)
 {
-    char name[SSH_PLACE_TEXT_MAX];
-    uint64_t h = add_text(add_text(FNV_SEED, ssh_place_text(&p->is.name, name)), p->is.owner);
+    char name[ADDRESS_TEXT_MAX];
+    uint64_t h = add_text(add_text(FNV_SEED, address_format(&p->is.name, name)), p->is.owner);
     return fnv_add(fnv_add(h, p->held), p->is.published);
 }
 
 /* The other end of a way, as account number `own` sees it. Possible twins are not told apart. */
-static uint64_t add_other(const struct permit_twins *t, uint64_t h, size_t own, const char *other)
+static uint64_t add_other(const struct permit_equivalents *t, uint64_t h, size_t own,
+                          const char *other)
 {
     size_t i = index_of(t, other);
     if (i < t->n && t->accounts[i].lines == t->accounts[own].lines)
@@ -51,18 +52,18 @@ static uint64_t add_other(const struct permit_twins *t, uint64_t h, size_t own, 
     return add_text(h, other);
 }
 
-static void add_ways(struct permit_twins *t, const struct permit_survey *s,
-                     const struct permit_survey_place *p)
+static void add_ways(struct permit_equivalents *t, const struct permit_survey *s,
+                     const struct permit_survey_target *p)
 {
-    uint64_t place = digest_place(p);
+    uint64_t addr = digest_target(p);
     size_t to = index_of(t, p->is.account);
     if (to < t->n)
-        t->accounts[to].ways += place;
+        t->accounts[to].ways += addr;
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         struct permit_verdict v;
         if (!permit_survey_reaches(s, k, p, &v))
             continue;
-        uint64_t way = add_text(add_key(place, k), v.rule);
+        uint64_t way = add_text(add_key(addr, k), v.rule);
         size_t from = index_of(t, k->login.account);
         t->accounts[from].ways += add_other(t, add_text(way, "out"), from, p->is.account);
         if (to < t->n)
@@ -70,50 +71,51 @@ static void add_ways(struct permit_twins *t, const struct permit_survey *s,
     }
 }
 
-struct permit_twins *permit_twins_find(const struct permit_survey *s)
+struct permit_equivalents *permit_equivalents_find(const struct permit_survey *s)
 {
     size_t keys = 0;
     for (const struct permit_survey_key *k = s->keys; k; k = k->next)
         keys++;
-    struct permit_twins *t = mem_zalloc(sizeof(*t) + keys * sizeof(t->accounts[0]));
+    struct permit_equivalents *t = mem_zalloc(sizeof(*t) + keys * sizeof(t->accounts[0]));
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         if (k->refusal)
             continue;
         size_t i = index_of(t, k->login.account);
         if (i == t->n)
-            t->accounts[t->n++] = (struct twin){k->login.account, FNV_SEED};
+            t->accounts[t->n++] = (struct equivalent){k->login.account, FNV_SEED};
         t->accounts[i].lines = add_key(t->accounts[i].lines, k);
     }
-    for (const struct permit_survey_place *p = s->places; p; p = p->next)
+    for (const struct permit_survey_target *p = s->targets; p; p = p->next)
         add_ways(t, s, p);
     return t;
 }
 
-void permit_twins_free(struct permit_twins *t)
+void permit_equivalents_free(struct permit_equivalents *t)
 {
     free(t);
 }
 
-static bool are_twins(const struct twin *a, const struct twin *b)
+static bool are_equivalent(const struct equivalent *a, const struct equivalent *b)
 {
     return a != b && a->lines == b->lines && a->ways == b->ways;
 }
 
-bool permit_twins_leads(const struct permit_twins *t, const char *account)
+bool permit_equivalents_is_first(const struct permit_equivalents *t, const char *account)
 {
     size_t own = index_of(t, account);
     for (size_t i = 0; own < t->n && i < own; i++)
-        if (are_twins(&t->accounts[i], &t->accounts[own]))
+        if (are_equivalent(&t->accounts[i], &t->accounts[own]))
             return false;
     return true;
 }
 
-size_t permit_twins_list(const struct permit_twins *t, const char *account, struct buf *out)
+size_t permit_equivalents_list(const struct permit_equivalents *t, const char *account,
+                               struct buf *out)
 {
     size_t own = index_of(t, account);
     size_t n = 0;
     for (size_t i = 0; own < t->n && i < t->n; i++)
-        if (are_twins(&t->accounts[i], &t->accounts[own]))
+        if (are_equivalent(&t->accounts[i], &t->accounts[own]))
             buf_printf(out, "%s%s", n++ ? ", " : "", t->accounts[i].name);
     return n;
 }
