@@ -122,7 +122,7 @@ int main(int argc, char **argv)
     struct load l = {{&clock, &timers},
                      argv[3],
                      .listen = {SSH_REQUEST_LISTEN, {"localhost", (uint16_t)atoi(argv[5])}}};
-    io_clock_init(&clock);
+    os_clock_init(&clock);
     if (atomic_file_read(argv[4], &text, &err) != RC_OK ||
         ssh_private_read(buf_slice(&text), NULL, &l.key, &err) != RC_OK)
         give_up(err.text);

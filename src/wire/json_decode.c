@@ -201,7 +201,7 @@ static bool is_json_name(const struct wire_field *f, struct slice name)
     return slice_eq(slice_str(own), name);
 }
 
-static const struct wire_field *find(const struct wire_message *m, struct slice name)
+static const struct wire_field *field_by_name(const struct wire_message *m, struct slice name)
 {
     for (size_t i = 0; i < m->fields_n; i++)
         if (slice_eq(slice_str(m->fields[i].name), name) || is_json_name(&m->fields[i], name))
@@ -225,7 +225,7 @@ _Static_assert(WIRE_FIELDS_MAX <= 64, "a set of fields is 64 bits");
 static void decode_member(struct decoder *d, const struct wire_message *m, size_t pos,
                           struct slice name, uint64_t seen_and_set[2])
 {
-    const struct wire_field *f = d->lex.failed == RC_OK ? find(m, name) : NULL;
+    const struct wire_field *f = d->lex.failed == RC_OK ? field_by_name(m, name) : NULL;
     int n = (int)(name.n < JSON_QUOTE_MAX ? name.n : JSON_QUOTE_MAX);
     if (!f) {
         json_skip(&d->lex, &d->scratch);

@@ -85,7 +85,7 @@ static enum rc append_delimited(const struct wire_field *f, struct slice v, unsi
 
 /* ---- Fields ---- */
 
-static const struct wire_field *find(const struct wire_message *m, uint32_t number)
+static const struct wire_field *field_by_number(const struct wire_message *m, uint32_t number)
 {
     for (size_t i = 0; i < m->fields_n; i++)
         if (m->fields[i].number == number)
@@ -126,7 +126,7 @@ static enum rc append_packed(struct json_encoder *e, const struct wire_field *f,
 static enum rc append_field(struct json_encoder *e, const struct scan_field *item, unsigned depth,
                             struct buf *out)
 {
-    const struct wire_field *f = find(e->m, item->tag >> 3);
+    const struct wire_field *f = field_by_number(e->m, item->tag >> 3);
     bool scalar = f && f->kind < WIRE_BYTES;
     /* Of a later version. */
     if (!f || (item->tag & 7) > SCAN_BYTES || (item->tag & 7) == SCAN_FIXED64)

@@ -12,10 +12,10 @@
 /* Who may call a method while authentication is on. The content of the request may be checked
  * further. */
 enum wire_guard {
-    WIRE_ROOT,  /* users with the role root */
-    WIRE_OPEN,  /* everybody: only the content is checked */
-    WIRE_LOGIN, /* every user that has logged in */
-    WIRE_LOOK   /* every user that has logged in may read, only the role root may change */
+    WIRE_ROOT,      /* users with the role root */
+    WIRE_OPEN,      /* everybody: only the content is checked */
+    WIRE_LOGIN,     /* every user that has logged in */
+    WIRE_LOGIN_READ /* every user that has logged in may read, only the role root may change */
 };
 
 struct wire_method {

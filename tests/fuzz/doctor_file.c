@@ -9,12 +9,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const enum file_role roles[] = {ROLE_CERT, ROLE_KEY, ROLE_CACERT, ROLE_CRL};
-    struct doctor_file files[ARRAY_LEN(roles)];
-    struct doctor_report r = {0};
+    struct pem_file files[ARRAY_LEN(roles)];
+    struct rule_report r = {0};
     struct buf out = {0};
     for (size_t i = 0; i < ARRAY_LEN(roles); i++) {
-        files[i] = (struct doctor_file){.path = "file", .role = roles[i]};
-        doctor_file_parse(&files[i], slice_of(data, size));
+        files[i] = (struct pem_file){.path = "file", .role = roles[i]};
+        pem_file_parse(&files[i], slice_of(data, size));
     }
     struct doctor_case c = {.cert = &files[0],
                             .key = &files[1],
@@ -29,8 +29,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     doctor_print(&r, &out);
     doctor_print_json(&r, &out);
     buf_fini(&out);
-    doctor_report_fini(&r);
+    rule_report_fini(&r);
     for (size_t i = 0; i < ARRAY_LEN(roles); i++)
-        doctor_file_fini(&files[i]);
+        pem_file_fini(&files[i]);
     return 0;
 }

@@ -92,7 +92,7 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
     must(*s);
     (void)http_stream_reset_name(*s);
     *s = NULL;
-    if (c->more == 0 || !http_client_takes_request(c->layer))
+    if (c->more == 0 || !http_client_accepts_request(c->layer))
         return;
     c->more--;
     *s = http_client_request(c->layer, &r, NULL, s);

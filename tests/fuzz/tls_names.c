@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void as_certificate(const uint8_t *data, size_t size)
 {
     struct tls_sans sans;
-    struct tls_shown shown;
+    struct tls_cert_info shown;
     X509 *x = d2i_X509(NULL, &data, (long)size);
     if (!x)
         return;
@@ -39,17 +39,17 @@ static void as_list(const uint8_t *data, size_t size)
 {
     char path[32];
     struct err err = {0};
-    struct loaded loaded = {0};
-    struct tls_end ends[TLS_ENDS_MAX];
-    const struct tls t = {.opt = {.cacert = "", .clients.crl = path}, .loaded = &loaded};
+    struct credentials credentials = {0};
+    struct tls_expiry ends[TLS_EXPIRIES_MAX];
+    const struct tls t = {.opt = {.cacert = "", .clients.crl = path}, .credentials = &credentials};
     int fd = memfd_create("list", 0);
     must(write(fd, data, size) == (ssize_t)size);
     snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-    if (files_load_crls(path, &loaded.revoked, &err) == RC_OK)
-        must(tls_ends(&t, ends) <= 1);
+    if (files_load_crls(path, &credentials.revoked, &err) == RC_OK)
+        must(tls_expiries(&t, ends) <= 1);
     else
         must(strstr(err.text, path));
-    X509_STORE_free(loaded.revoked);
+    X509_STORE_free(credentials.revoked);
     close(fd);
 }
 

@@ -39,13 +39,13 @@ static void try_behalf(struct slice text)
 {
     AUTO(buf_fini) struct buf value = {0};
     AUTO(buf_fini) struct buf user = {0};
-    struct http_header header = {SLICE_LIT(BEHALF_HEADER), text};
+    struct http_header header = {SLICE_LIT(ON_BEHALF_HEADER), text};
     const struct http_request request = {.headers = &header, .header_count = 1};
-    must(behalf_decode(&request, &user) && user.n <= text.n);
+    must(on_behalf_decode(&request, &user) && user.n <= text.n);
     buf_clear(&user);
-    behalf_encode(text, &value);
+    on_behalf_encode(text, &value);
     header.value = buf_slice(&value);
-    must(behalf_decode(&request, &user) && slice_eq(buf_slice(&user), text));
+    must(on_behalf_decode(&request, &user) && slice_eq(buf_slice(&user), text));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

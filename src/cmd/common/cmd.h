@@ -28,8 +28,8 @@ int cmd_run(const struct command *c, struct cli *cli);
 int etcdutl_offline(struct cli *cli);
 
 /* Print a doctor's findings as --write-out says; returns the exit status. */
-struct doctor_report;
-int moat_doctor_print(const struct cli *cli, const struct doctor_report *r);
+struct rule_report;
+int moat_doctor_print(const struct cli *cli, const struct rule_report *r);
 
 /* The commands. */
 int moat_cfssl(struct cli *cli);

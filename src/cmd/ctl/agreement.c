@@ -24,7 +24,7 @@ static const struct pb_member *find_member(const struct view *v, uint64_t id)
 static bool call(struct ctl *ctl, struct client *client, enum wire_method_id method,
                  const void *request, void *response)
 {
-    const struct client_request r = {method, request, client_deadline(ANSWER_MS)};
+    const struct client_request r = {method, request, blocking_deadline(ANSWER_MS)};
     return client_unary(client, &r, &ctl->arena, response, &ctl->status) == RC_OK;
 }
 

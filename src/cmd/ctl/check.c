@@ -67,7 +67,7 @@ static int compact(struct ctl *ctl, int64_t revision)
     printf("Compacting with revision %" PRId64 "\n", revision);
     if (client_unary(
             ctl->client,
-            &(struct client_request){METHOD_COMPACT, &request, client_deadline(CLEANUP_MS)},
+            &(struct client_request){METHOD_COMPACT, &request, blocking_deadline(CLEANUP_MS)},
             &ctl->arena, &r, &ctl->status) != RC_OK)
         return ctl_call_failed(ctl, EXIT_ERROR, NULL);
     printf("Compacted with revision %" PRId64 "\n", revision);
@@ -88,7 +88,7 @@ static int defragment(struct ctl *ctl)
         struct client *client = ctl_client(ctl, &endpoints[i], 1, &code);
         if (client && client_unary(client,
                                    &(struct client_request){METHOD_DEFRAGMENT, &request,
-                                                            client_deadline(CLEANUP_MS)},
+                                                            blocking_deadline(CLEANUP_MS)},
                                    &ctl->arena, &r, &ctl->status) != RC_OK)
             code = ctl_call_failed(ctl, EXIT_ERROR, NULL);
         if (code == EXIT_OK)
@@ -108,7 +108,7 @@ static int clean_up(struct ctl *ctl, struct slice prefix)
     int code = EXIT_OK;
     if (client_unary(
             ctl->client,
-            &(struct client_request){METHOD_DELETE_RANGE, &request, client_deadline(CLEANUP_MS)},
+            &(struct client_request){METHOD_DELETE_RANGE, &request, blocking_deadline(CLEANUP_MS)},
             &ctl->arena, &r, &ctl->status) != RC_OK) {
         struct buf why = {0};
         client_status_print(&ctl->status, &why);

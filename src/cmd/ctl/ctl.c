@@ -26,7 +26,7 @@ void ctl_explain(const struct ctl *ctl, const char *fmt, ...)
     if (cli_is_etcdctl(ctl->caller->name))
         return;
     va_start(args, fmt);
-    cli_say("moat: ", fmt, args);
+    cli_print_escaped("moat: ", fmt, args);
     va_end(args);
 }
 
@@ -339,7 +339,7 @@ enum rc ctl_number_arg(const char *text, enum value_unit unit, int64_t *out, str
 
 uint64_t ctl_deadline(const struct ctl *ctl)
 {
-    return client_deadline(ms(ctl, "command-timeout"));
+    return blocking_deadline(ms(ctl, "command-timeout"));
 }
 
 enum rc ctl_try(struct ctl *ctl, enum wire_method_id m, const void *request, void *response)
@@ -373,8 +373,8 @@ int ctl_call(struct ctl *ctl, enum wire_method_id m, const void *request, void *
 
 int ctl_call_patiently(struct ctl *ctl, enum wire_method_id m, const void *request, void *response)
 {
-    if (client_unary(ctl->client, &(struct client_request){m, request, CLIENT_FOREVER}, &ctl->arena,
-                     response, &ctl->status) == RC_OK)
+    if (client_unary(ctl->client, &(struct client_request){m, request, BLOCKING_FOREVER},
+                     &ctl->arena, response, &ctl->status) == RC_OK)
         return EXIT_OK;
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
@@ -390,14 +390,14 @@ int ctl_main(int argc, char **argv, const struct ctl_caller *caller)
     if (cli_open(&cli, argc, argv, &code)) {
         ctl.command = (const void *)cli.command; /* begins the row */
         ctl.args = cli.args;
-        code = client_loop_init(&ctl.loop, &err) == RC_OK ? ctl.command->run(&ctl)
-                                                          : cli_fail(EXIT_ERROR, "%s", err.text);
+        code = blocking_loop_init(&ctl.loop, &err) == RC_OK ? ctl.command->run(&ctl)
+                                                            : cli_fail(EXIT_ERROR, "%s", err.text);
     }
     code = cli_close(&cli, code);
     client_free(ctl.client);
     if (ctl.loop.stop_fd >= 0)
         close(ctl.loop.stop_fd);
-    client_loop_fini(&ctl.loop);
+    blocking_loop_fini(&ctl.loop);
     client_status_fini(&ctl.status);
     arena_fini(&ctl.arena);
     return code;

@@ -132,10 +132,10 @@ static void print_box(const struct ctl *ctl, struct box *b)
 {
     struct buf out = {0};
     if (ctl->format == FORMAT_TABLE)
-        box_draw_within(b, box_room(), &out);
+        table_draw_within(b, table_terminal_width(), &out);
     else
-        box_lines(b, &out);
-    box_fini(b);
+        table_lines(b, &out);
+    table_fini(b);
     print_buf(&out);
 }
 
@@ -189,27 +189,27 @@ static void status_cells(const struct answer *a, struct box *b)
 {
     const struct pb_status_response *r = &a->status;
     const struct pb_downgrade_info *d = r->downgrade_info;
-    buf_append_slice(box_cell(b), a->endpoint);
-    buf_printf(box_cell(b), "%" PRIx64, member_of(r));
-    buf_append_slice(box_cell(b), r->version);
-    buf_append_slice(box_cell(b), r->storage_version);
-    go_size((uint64_t)r->db_size, box_cell(b));
-    go_size((uint64_t)r->db_size_in_use, box_cell(b));
-    buf_printf(box_cell(b), "%" PRId64 "%%",
+    buf_append_slice(table_cell(b), a->endpoint);
+    buf_printf(table_cell(b), "%" PRIx64, member_of(r));
+    buf_append_slice(table_cell(b), r->version);
+    buf_append_slice(table_cell(b), r->storage_version);
+    go_size((uint64_t)r->db_size, table_cell(b));
+    go_size((uint64_t)r->db_size_in_use, table_cell(b));
+    buf_printf(table_cell(b), "%" PRId64 "%%",
                r->db_size > 0 ? 100 - r->db_size_in_use * 100 / r->db_size : 0);
-    go_size((uint64_t)r->db_size_quota, box_cell(b));
-    buf_append_str(box_cell(b), r->leader == member_of(r) ? "true" : "false");
-    buf_append_str(box_cell(b), r->is_learner ? "true" : "false");
-    buf_printf(box_cell(b), "%" PRIu64, r->raft_term);
-    buf_printf(box_cell(b), "%" PRIu64, r->raft_index);
-    buf_printf(box_cell(b), "%" PRIu64, r->raft_applied_index);
-    struct buf *errors = box_cell(b);
+    go_size((uint64_t)r->db_size_quota, table_cell(b));
+    buf_append_str(table_cell(b), r->leader == member_of(r) ? "true" : "false");
+    buf_append_str(table_cell(b), r->is_learner ? "true" : "false");
+    buf_printf(table_cell(b), "%" PRIu64, r->raft_term);
+    buf_printf(table_cell(b), "%" PRIu64, r->raft_index);
+    buf_printf(table_cell(b), "%" PRIu64, r->raft_applied_index);
+    struct buf *errors = table_cell(b);
     for (size_t i = 0; i < r->errors_n; i++) {
         buf_append_str(errors, i ? ", " : "");
         buf_append_slice(errors, r->errors[i]);
     }
-    buf_append_slice(box_cell(b), d ? d->target_version : SLICE_LIT(""));
-    buf_append_str(box_cell(b), d && d->enabled ? "true" : "false");
+    buf_append_slice(table_cell(b), d ? d->target_version : SLICE_LIT(""));
+    buf_append_str(table_cell(b), d && d->enabled ? "true" : "false");
 }
 
 static void status_box(const struct ctl *ctl, const struct answers *all)
@@ -233,7 +233,7 @@ static void status_box(const struct ctl *ctl, const struct answers *all)
         "downgrade enabled",
     };
     struct box b;
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < all->n; i++) {
         if (all->v[i].answered)
             status_cells(&all->v[i], &b);
@@ -316,13 +316,13 @@ static void hash_box(const struct ctl *ctl, const struct answers *all)
 {
     static const char *const head[] = {"endpoint", "hash", "hash_revision"};
     struct box b;
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < all->n; i++) {
         if (!all->v[i].answered)
             continue;
-        buf_append_slice(box_cell(&b), all->v[i].endpoint);
-        buf_printf(box_cell(&b), "%" PRIu32, all->v[i].hash.hash);
-        buf_printf(box_cell(&b), "%" PRId64, all->v[i].hash.hash_revision);
+        buf_append_slice(table_cell(&b), all->v[i].endpoint);
+        buf_printf(table_cell(&b), "%" PRIu32, all->v[i].hash.hash);
+        buf_printf(table_cell(&b), "%" PRId64, all->v[i].hash.hash_revision);
     }
     print_box(ctl, &b);
 }
@@ -381,9 +381,9 @@ static void ask_health(struct ctl *ctl, struct answer *a)
     struct pb_range_response response;
     struct pb_alarm_response alarms;
     struct buf took = {0};
-    uint64_t start = client_now_ns();
+    uint64_t start = blocking_now_ns();
     enum rc rc = ctl_try(ctl, METHOD_RANGE, &request, &response);
-    go_duration((int64_t)(client_now_ns() - start), &took);
+    go_duration((int64_t)(blocking_now_ns() - start), &took);
     a->took = keep(ctl, &took);
     a->healthy = rc == RC_OK || client_status_is(&ctl->status, ETCD_PERMISSION_DENIED);
     a->answered = a->healthy;
@@ -402,12 +402,12 @@ static void health_box(const struct ctl *ctl, const struct answers *all)
 {
     static const char *const head[] = {"endpoint", "health", "took", "error"};
     struct box b;
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < all->n; i++) {
-        buf_append_slice(box_cell(&b), all->v[i].endpoint);
-        buf_append_str(box_cell(&b), all->v[i].healthy ? "true" : "false");
-        buf_append_slice(box_cell(&b), all->v[i].took);
-        buf_append_slice(box_cell(&b), all->v[i].error);
+        buf_append_slice(table_cell(&b), all->v[i].endpoint);
+        buf_append_str(table_cell(&b), all->v[i].healthy ? "true" : "false");
+        buf_append_slice(table_cell(&b), all->v[i].took);
+        buf_append_slice(table_cell(&b), all->v[i].error);
     }
     print_box(ctl, &b);
 }

@@ -43,7 +43,7 @@ struct ctl {
     bool hex;
     bool value_only;    /* --print-value-only */
     uint64_t member_id; /* the member that a command changes */
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client *client;
     struct client_status status; /* of the last call that failed */
     struct input input;          /* standard input, when it is read by lines */

@@ -40,10 +40,10 @@ static void append_key(const struct ctl *ctl, struct slice key, struct buf *out)
 static void append_box(const struct ctl *ctl, struct box *b, struct buf *out)
 {
     if (ctl->format == FORMAT_TABLE)
-        box_draw_within(b, box_room(), out);
+        table_draw_within(b, table_terminal_width(), out);
     else
-        box_columns_within(b, box_room(), out);
-    box_fini(b);
+        table_columns_within(b, table_terminal_width(), out);
+    table_fini(b);
 }
 
 /* du */
@@ -81,12 +81,12 @@ static struct pb_weight rest_of(const struct pb_usage_response *r)
 static struct buf *du_row(struct box *b, struct pb_weight w, struct pb_weight total)
 {
     double share = total.bytes > 0 ? 100.0 * (double)w.bytes / (double)total.bytes : 0;
-    go_size((uint64_t)w.bytes, box_cell(b));
-    buf_printf(box_cell(b), "%.1f%%", share);
-    buf_printf(box_cell(b), "%" PRId64, w.keys);
-    buf_printf(box_cell(b), "%" PRId64, w.revisions);
-    buf_printf(box_cell(b), "%" PRId64, churn(w));
-    return box_cell(b);
+    go_size((uint64_t)w.bytes, table_cell(b));
+    buf_printf(table_cell(b), "%.1f%%", share);
+    buf_printf(table_cell(b), "%" PRId64, w.keys);
+    buf_printf(table_cell(b), "%" PRId64, w.revisions);
+    buf_printf(table_cell(b), "%" PRId64, churn(w));
+    return table_cell(b);
 }
 
 static void du_note(struct box *b, struct pb_weight w, struct pb_weight total, const char *note)
@@ -116,12 +116,12 @@ static int64_t history_bytes(struct ctl *ctl, const struct pb_usage_response *r)
 /* Beside the total, which is of live keys. */
 static void du_history(struct box *b, int64_t bytes, int64_t revisions)
 {
-    go_size((uint64_t)bytes, box_cell(b));
-    buf_append_str(box_cell(b), "-"); /* whoever cuts columns out of it counts them */
-    buf_append_str(box_cell(b), "-");
-    buf_printf(box_cell(b), "%" PRId64, revisions);
-    buf_printf(box_cell(b), "%" PRId64, revisions);
-    buf_append_str(box_cell(b), "(history: compaction frees it)");
+    go_size((uint64_t)bytes, table_cell(b));
+    buf_append_str(table_cell(b), "-"); /* whoever cuts columns out of it counts them */
+    buf_append_str(table_cell(b), "-");
+    buf_printf(table_cell(b), "%" PRId64, revisions);
+    buf_printf(table_cell(b), "%" PRId64, revisions);
+    buf_append_str(table_cell(b), "(history: compaction frees it)");
 }
 
 static void du_simple(const struct ctl *ctl, const void *reply)
@@ -132,7 +132,7 @@ static void du_simple(const struct ctl *ctl, const void *reply)
     const struct pb_weight total = weight_of(r->total);
     struct box b;
     struct buf out = {0};
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->groups_n; i++)
         append_key(ctl, r->groups[i].prefix, du_row(&b, weight_of(r->groups[i].weight), total));
     du_note(&b, rest_of(r), total, "(smaller prefixes)");
@@ -217,11 +217,11 @@ static void hottest(const struct ctl *ctl, const struct pb_top_response *r, stru
         return;
     }
     buf_printf(out, "changes within %.1f s\n", seconds);
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->prefixes_n; i++) {
-        buf_printf(box_cell(&b), "%" PRId64, r->prefixes[i].changes);
-        buf_printf(box_cell(&b), "%.1f", (double)r->prefixes[i].changes / seconds);
-        append_key(ctl, r->prefixes[i].prefix, box_cell(&b));
+        buf_printf(table_cell(&b), "%" PRId64, r->prefixes[i].changes);
+        buf_printf(table_cell(&b), "%.1f", (double)r->prefixes[i].changes / seconds);
+        append_key(ctl, r->prefixes[i].prefix, table_cell(&b));
     }
     append_box(ctl, &b, out);
 }
@@ -252,16 +252,16 @@ static void slowest(const struct ctl *ctl, const struct pb_top_response *r, stru
                                        "client", "watch_ID",    "keys"};
     struct box b;
     buf_printf(out, "\nslow watchers: %" PRId64 " of %" PRId64 "\n", r->watchers_slow, r->watchers);
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->slow_n; i++) {
         const struct pb_slow_watcher *w = &r->slow[i];
-        buf_printf(box_cell(&b), "%" PRId64, w->behind);
-        buf_printf(box_cell(&b), "%" PRId64, w->revision);
-        buf_append_str(box_cell(&b), w->stopped ? "does not read" : "catches up");
-        go_size((uint64_t)w->queued_bytes, box_cell(&b));
-        buf_append_slice(box_cell(&b), w->client);
-        buf_printf(box_cell(&b), "%" PRId64, w->watch_id);
-        append_range(ctl, w, box_cell(&b));
+        buf_printf(table_cell(&b), "%" PRId64, w->behind);
+        buf_printf(table_cell(&b), "%" PRId64, w->revision);
+        buf_append_str(table_cell(&b), w->stopped ? "does not read" : "catches up");
+        go_size((uint64_t)w->queued_bytes, table_cell(&b));
+        buf_append_slice(table_cell(&b), w->client);
+        buf_printf(table_cell(&b), "%" PRId64, w->watch_id);
+        append_range(ctl, w, table_cell(&b));
     }
     if (r->slow_n > 0)
         append_box(ctl, &b, out);
@@ -272,13 +272,13 @@ static void biggest(const struct ctl *ctl, const struct pb_top_response *r, stru
     static const char *const head[] = {"keys", "left", "granted", "lease"};
     struct box b;
     buf_printf(out, "\nleases: %" PRId64 ", with %" PRId64 " keys\n", r->leases, r->leased_keys);
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->biggest_n; i++) {
         const struct pb_big_lease *l = &r->biggest[i];
-        buf_printf(box_cell(&b), "%" PRId64, l->keys);
-        buf_printf(box_cell(&b), "%" PRId64 " s", l->ttl);
-        buf_printf(box_cell(&b), "%" PRId64 " s", l->granted_ttl);
-        buf_printf(box_cell(&b), "%016" PRIx64, (uint64_t)l->id);
+        buf_printf(table_cell(&b), "%" PRId64, l->keys);
+        buf_printf(table_cell(&b), "%" PRId64 " s", l->ttl);
+        buf_printf(table_cell(&b), "%" PRId64 " s", l->granted_ttl);
+        buf_printf(table_cell(&b), "%016" PRIx64, (uint64_t)l->id);
     }
     if (r->biggest_n > 0)
         append_box(ctl, &b, out);
@@ -301,7 +301,7 @@ struct earlier {
 static void top_head(const struct ctl *ctl, const struct pb_top_response *r, struct earlier *last,
                      struct buf *out)
 {
-    uint64_t now = client_now_ns();
+    uint64_t now = blocking_now_ns();
     const struct flag_value *endpoints = flag_strings(ctl->flags, "endpoints");
     if (!isatty(STDOUT_FILENO) || r->connections == 0) /* an older server does not tell */
         return;

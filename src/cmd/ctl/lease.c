@@ -245,7 +245,7 @@ static int keep_alive_once(struct ctl *ctl, int64_t id)
     const struct pb_lease_keep_alive_request request = {.id = id};
     struct pb_lease_keep_alive_response response;
     if (client_unary(ctl->client,
-                     &(struct client_request){METHOD_LEASE_KEEP_ALIVE, &request, CLIENT_FOREVER},
+                     &(struct client_request){METHOD_LEASE_KEEP_ALIVE, &request, BLOCKING_FOREVER},
                      &ctl->arena, &response, &ctl->status) != RC_OK)
         return ctl_call_failed(ctl, EXIT_BAD_CONNECTION, NULL);
     if (response.ttl <= 0)
@@ -283,7 +283,7 @@ int cmd_lease_keep_alive(struct ctl *ctl)
     struct client_session *s =
         client_session_new(ctl->client, id, CLIENT_SESSION_FIRST_S, seen, &k);
     while (client_session_alive(s) && k.code == EXIT_OK)
-        client_loop_wait(&ctl->loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&ctl->loop, BLOCKING_FOREVER, -1);
     client_session_free(s);
     if (k.code == EXIT_OK && ctl->format == FORMAT_SIMPLE)
         printf("lease %016" PRIx64 " expired or revoked.\n", (uint64_t)id);

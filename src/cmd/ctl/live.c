@@ -20,9 +20,9 @@ static int open_wake(struct ctl *ctl, const struct screen *screen)
 /* False: it is to stop. */
 static bool rest(struct ctl *ctl, struct screen *screen, uint64_t deadline_ns, int wake)
 {
-    while (client_now_ns() < deadline_ns)
-        if (client_loop_wait(&ctl->loop, deadline_ns, wake) &&
-            (ctl_take_stop(ctl) || screen_is_left(screen)))
+    while (blocking_now_ns() < deadline_ns)
+        if (blocking_loop_wait(&ctl->loop, deadline_ns, wake) &&
+            (ctl_take_stop(ctl) || screen_quit_requested(screen)))
             return false;
     return !ferror(stdout);
 }
@@ -40,7 +40,7 @@ enum rc live_show(struct ctl *ctl, uint64_t every_ms,
         if (rc == RC_OK)
             screen_show(&screen, buf_slice(&text));
         buf_fini(&text);
-    } while (rc == RC_OK && rest(ctl, &screen, client_deadline(every_ms), wake));
+    } while (rc == RC_OK && rest(ctl, &screen, blocking_deadline(every_ms), wake));
     screen_close(&screen);
     close(wake);
     return rc != RC_OK && ctl_take_stop(ctl) ? RC_OK : rc;

@@ -84,8 +84,8 @@ static void begin(struct load *l, struct worker *w)
         l->key[opt->prefix.n + i] = (uint8_t)rng_u64(&l->rng);
     const struct pb_put_request put = {.key = slice_of(l->key, opt->prefix.n + opt->key_len),
                                        .value = slice_of(l->value, opt->value_len)};
-    w->start_ns = client_now_ns();
-    w->call = client_start(w->client, &(struct client_request){METHOD_PUT, &put, CLIENT_FOREVER},
+    w->start_ns = blocking_now_ns();
+    w->call = client_start(w->client, &(struct client_request){METHOD_PUT, &put, BLOCKING_FOREVER},
                            &l->ctl->status);
     l->started++;
     if (w->call)
@@ -106,7 +106,7 @@ static void finish(struct load *l, struct worker *w)
         return;
     const struct client_status *status = client_call_status(w->call);
     if (status->code == GRPC_OK)
-        note_success(l, client_now_ns() - w->start_ns);
+        note_success(l, blocking_now_ns() - w->start_ns);
     else
         note_error(l, status);
     client_call_free(w->call);
@@ -142,7 +142,7 @@ static void drive(struct load *l, struct progress *bar)
 {
     must(l->opt->clients > 0);
     uint64_t now;
-    while (!is_over(l, now = client_now_ns())) {
+    while (!is_over(l, now = blocking_now_ns())) {
         size_t may = allowance(l, now);
         for (size_t i = 0; i < l->opt->clients; i++) {
             struct worker *w = &l->workers[(l->next + i) % l->opt->clients];
@@ -155,8 +155,8 @@ static void drive(struct load *l, struct progress *bar)
         progress_set(bar, l->opt->time_s ? (now - l->start_ns) / NS_PER_S : l->out->n);
         /* With a rate, the next put may be due although nothing arrives. */
         uint64_t until = l->opt->rate ? now + NS_PER_S / 1000 : now + NS_PER_S / 10;
-        struct client_loop *loop = &l->ctl->loop;
-        if (client_loop_wait(loop, until, loop->stop_fd))
+        struct blocking_loop *loop = &l->ctl->loop;
+        if (blocking_loop_wait(loop, until, loop->stop_fd))
             l->out->stopped |= ctl_take_stop(l->ctl);
     }
 }
@@ -180,12 +180,12 @@ int load_run(struct ctl *ctl, const struct load_options *opt, struct progress *b
     l.key = mem_zalloc(opt->prefix.n + opt->key_len);
     l.value = mem_zalloc(opt->value_len);
     memcpy(l.key, opt->prefix.p, opt->prefix.n);
-    rng_seed(&l.rng, client_now_ns());
+    rng_seed(&l.rng, blocking_now_ns());
     int code = connect_all(&l);
-    l.start_ns = client_now_ns();
+    l.start_ns = blocking_now_ns();
     if (code == EXIT_OK)
         drive(&l, bar);
-    out->seconds = (double)(client_now_ns() - l.start_ns) / (double)NS_PER_S;
+    out->seconds = (double)(blocking_now_ns() - l.start_ns) / (double)NS_PER_S;
     for (size_t i = 0; i < opt->clients; i++) {
         client_call_free(l.workers[i].call);
         client_free(l.workers[i].client);

@@ -9,7 +9,7 @@
 
 static enum rc try_long(struct ctl *ctl, enum wire_method_id m, const void *request, void *response)
 {
-    return client_unary(ctl->client, &(struct client_request){m, request, CLIENT_FOREVER},
+    return client_unary(ctl->client, &(struct client_request){m, request, BLOCKING_FOREVER},
                         &ctl->arena, response, &ctl->status);
 }
 
@@ -117,8 +117,8 @@ static enum lock_end wait_once(struct lock_waiter *c)
 {
     if (!client_session_alive(c->session))
         return LOCK_EXPIRED;
-    struct client_loop *loop = &c->ctl->loop;
-    return client_loop_wait(loop, CLIENT_FOREVER, loop->stop_fd) ? LOCK_STOPPED : LOCK_WON;
+    struct blocking_loop *loop = &c->ctl->loop;
+    return blocking_loop_wait(loop, BLOCKING_FOREVER, loop->stop_fd) ? LOCK_STOPPED : LOCK_WON;
 }
 
 static bool has_delete(const struct pb_watch_response *r)

@@ -85,9 +85,9 @@ static void defragment(struct ctl *ctl, struct slice endpoint, bool *failed)
     struct pb_defragment_response response;
     struct buf took = {0};
     struct buf why = {0};
-    uint64_t start = client_now_ns();
+    uint64_t start = blocking_now_ns();
     enum rc rc = ctl_try(ctl, METHOD_DEFRAGMENT, &request, &response);
-    go_duration((int64_t)(client_now_ns() - start), &took);
+    go_duration((int64_t)(blocking_now_ns() - start), &took);
     if (rc == RC_OK) {
         printf("Finished defragmenting etcd member[%.*s]. took %.*s\n", (int)endpoint.n,
                (const char *)endpoint.p, (int)took.n, (const char *)took.p);

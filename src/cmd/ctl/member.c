@@ -58,24 +58,24 @@ static void fill_box(const struct pb_member_list_response *r, struct box *b)
 {
     static const char *const head[] = {"ID",         "Status",       "Name",
                                        "Peer Addrs", "Client Addrs", "Is Learner"};
-    box_init(b, head, ARRAY_LEN(head));
+    table_init(b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->members_n; i++) {
         const struct pb_member *m = &r->members[i];
-        buf_printf(box_cell(b), "%" PRIx64, m->id);
+        buf_printf(table_cell(b), "%" PRIx64, m->id);
         /* A member without a name has not started, unless it has client URLs: names are hidden
          * before a login. */
-        buf_append_str(box_cell(b), m->name.n || m->client_urls_n ? "started" : "unstarted");
-        buf_append_slice(box_cell(b), m->name);
+        buf_append_str(table_cell(b), m->name.n || m->client_urls_n ? "started" : "unstarted");
+        buf_append_slice(table_cell(b), m->name);
         const struct slice *lists[] = {m->peer_urls, m->client_urls};
         const size_t counts[] = {m->peer_urls_n, m->client_urls_n};
         for (size_t l = 0; l < 2; l++) {
-            struct buf *cell = box_cell(b);
+            struct buf *cell = table_cell(b);
             for (size_t j = 0; j < counts[l]; j++) {
                 buf_append_str(cell, j ? "," : "");
                 buf_append_slice(cell, lists[l][j]);
             }
         }
-        buf_append_str(box_cell(b), m->is_learner ? "true" : "false");
+        buf_append_str(table_cell(b), m->is_learner ? "true" : "false");
     }
 }
 
@@ -85,8 +85,8 @@ static void list_simple(const struct ctl *ctl, const void *reply)
     struct buf out = {0};
     (void)ctl;
     fill_box(reply, &b);
-    box_lines(&b, &out);
-    box_fini(&b);
+    table_lines(&b, &out);
+    table_fini(&b);
     print_buf(&out);
 }
 
@@ -96,8 +96,8 @@ static void list_table(const struct ctl *ctl, const void *reply)
     struct buf out = {0};
     (void)ctl;
     fill_box(reply, &b);
-    box_draw_within(&b, box_room(), &out);
-    box_fini(&b);
+    table_draw_within(&b, table_terminal_width(), &out);
+    table_fini(&b);
     print_buf(&out);
 }
 

@@ -60,7 +60,7 @@ struct room {
 static enum rc call(struct ctl *ctl, struct client *client, struct arena *arena,
                     enum wire_method_id m, const void *request, void *response)
 {
-    return client_unary(client, &(struct client_request){m, request, client_deadline(ANSWER_MS)},
+    return client_unary(client, &(struct client_request){m, request, blocking_deadline(ANSWER_MS)},
                         arena, response, &ctl->status);
 }
 
@@ -78,7 +78,7 @@ static struct seat *seat_of(struct room *r, uint64_t id)
 
 static void rate_update(struct rate *r, double count)
 {
-    uint64_t now = client_now_ns();
+    uint64_t now = blocking_now_ns();
     bool known = r->at_ns > 0 && now > r->at_ns && count >= r->count; /* not after a restart */
     *r =
         (struct rate){count, now, known ? (count - r->count) * 1e9 / (double)(now - r->at_ns) : -1};
@@ -98,7 +98,7 @@ static enum rc read_metrics(struct ctl *ctl, struct room *r, struct seat *s, str
         rc = fetch_get(
             &ctl->loop, &at,
             &(struct fetch_get_options){.path = "/metrics", .tls = at.tls ? r->tls : NULL},
-            client_deadline(ANSWER_MS), &page, &err);
+            blocking_deadline(ANSWER_MS), &page, &err);
     fetch_endpoint_fini(&at);
     metric_histogram_find(buf_slice(&page), fsync_name, &now);
     s->fsync_s = metric_quantile(&now, &s->fsync, 0.99);
@@ -191,7 +191,7 @@ static enum rc look(struct ctl *ctl, struct room *r)
     if (rc == RC_TIMEOUT || rc == RC_CANCELED)
         return rc;
     bool leaderless = rc == RC_OK && given.header && given.leader == 0;
-    deadline = leaderless ? client_deadline(ANSWER_MS) : ctl_deadline(ctl);
+    deadline = leaderless ? blocking_deadline(ANSWER_MS) : ctl_deadline(ctl);
     rc = client_unary(ctl->client, &(struct client_request){METHOD_MEMBER_LIST, &list, deadline},
                       &r->arena, &members, &ctl->status);
     if (rc == RC_TIMEOUT && leaderless)
@@ -286,29 +286,29 @@ static void append_heading(const struct room *r, struct buf *out)
 
 static void append_row(const struct room *r, const struct seat *s, struct box *b)
 {
-    append_shown(s->member->name, box_cell(b));
-    buf_append_str(box_cell(b), role(s));
-    buf_printf(box_cell(b), "%" PRIx64, s->id);
-    struct buf *term = box_cell(b);
+    append_shown(s->member->name, table_cell(b));
+    buf_append_str(table_cell(b), role(s));
+    buf_printf(table_cell(b), "%" PRIx64, s->id);
+    struct buf *term = table_cell(b);
     if (s->answered)
         buf_printf(term, "%" PRIu64, s->status.raft_term);
-    struct buf *applied = box_cell(b);
+    struct buf *applied = table_cell(b);
     if (s->answered)
         buf_printf(applied, "%" PRIu64, s->status.raft_applied_index);
-    struct buf *behind = box_cell(b);
+    struct buf *behind = table_cell(b);
     if (s->answered)
         buf_printf(behind, "%" PRIu64, lag(r, s));
-    append_rate(&s->entries, box_cell(b));
-    append_rate(&s->reads, box_cell(b));
-    append_ms(s->fsync_s, box_cell(b));
-    append_ms(s->rtt_s, box_cell(b));
-    struct buf *size = box_cell(b);
+    append_rate(&s->entries, table_cell(b));
+    append_rate(&s->reads, table_cell(b));
+    append_ms(s->fsync_s, table_cell(b));
+    append_ms(s->rtt_s, table_cell(b));
+    struct buf *size = table_cell(b);
     if (s->answered)
         go_size((uint64_t)s->status.db_size, size);
-    append_alarms(r, s, box_cell(b));
+    append_alarms(r, s, table_cell(b));
     append_shown(s->member->client_urls_n ? s->member->client_urls[0]
                                           : slice_str(s->answered ? "" : "not started"),
-                 box_cell(b));
+                 table_cell(b));
 }
 
 static void append_table(const struct ctl *ctl, const struct room *r, struct buf *out)
@@ -318,15 +318,15 @@ static void append_table(const struct ctl *ctl, const struct room *r, struct buf
                                        "db_size", "alarms",   "endpoint"};
     struct box b;
     append_heading(r, out);
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->n; i++)
         if (r->seats[i].member)
             append_row(r, &r->seats[i], &b);
     if (ctl->format == FORMAT_TABLE)
-        box_draw_within(&b, box_room(), out);
+        table_draw_within(&b, table_terminal_width(), out);
     else
-        box_columns_within(&b, box_room(), out);
-    box_fini(&b);
+        table_columns_within(&b, table_terminal_width(), out);
+    table_fini(&b);
 }
 
 /* Numbers as they are; what is not known is left out. */
@@ -375,12 +375,12 @@ static enum rc draw(struct ctl *ctl, void *arg, struct buf *out)
 static enum rc draw_once(struct ctl *ctl, struct room *r, struct buf *out)
 {
     if (ctl->format != FORMAT_JSON) { /* rates need an earlier look */
-        uint64_t until = client_deadline(SAMPLE_MS);
+        uint64_t until = blocking_deadline(SAMPLE_MS);
         enum rc rc = look(ctl, r);
         if (rc != RC_OK)
             return rc;
-        while (client_now_ns() < until)
-            (void)client_loop_wait(&ctl->loop, until, -1);
+        while (blocking_now_ns() < until)
+            (void)blocking_loop_wait(&ctl->loop, until, -1);
     }
     return draw(ctl, r, out);
 }

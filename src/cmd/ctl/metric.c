@@ -87,7 +87,7 @@ double metric_quantile(const struct metric_histogram *h, const struct metric_his
     return here > 0 ? low + (h->upto[i] - low) * (rank - below) / here : h->upto[i];
 }
 
-enum rc metric_fetch(struct client_loop *loop, struct slice endpoint, const char *name,
+enum rc metric_fetch(struct blocking_loop *loop, struct slice endpoint, const char *name,
                      double *value, struct err *err)
 {
     struct fetch_endpoint at;
@@ -97,7 +97,7 @@ enum rc metric_fetch(struct client_loop *loop, struct slice endpoint, const char
                      ? err_set(err, RC_UNSUPPORTED,
                                "%s: cannot read metrics over TLS; use an http:// endpoint", at.text)
                      : fetch_get(loop, &at, &(struct fetch_get_options){"/metrics"},
-                                 client_deadline(TIMEOUT_MS), &page, err);
+                                 blocking_deadline(TIMEOUT_MS), &page, err);
     if (rc == RC_OK)
         rc = metric_find(buf_slice(&page), name, value);
     if (rc == RC_NOT_FOUND)

@@ -7,7 +7,7 @@
 #include "net/io/blocking.h"
 
 /* Fetch http://ENDPOINT/metrics and take the value of the series without labels. */
-MUST_USE enum rc metric_fetch(struct client_loop *loop, struct slice endpoint, const char *name,
+MUST_USE enum rc metric_fetch(struct blocking_loop *loop, struct slice endpoint, const char *name,
                               double *value, struct err *err);
 
 /* The value of a series without labels in a page. */

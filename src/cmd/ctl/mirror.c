@@ -18,7 +18,7 @@ struct mirror {
     size_t ops_max;
     int64_t total;
     struct timer report;
-    struct client_loop *loop;
+    struct blocking_loop *loop;
 };
 
 static void on_report(struct timer *t)
@@ -26,7 +26,7 @@ static void on_report(struct timer *t)
     struct mirror *m = CONTAINER_OF(t, struct mirror, report);
     printf("%" PRId64 "\n", m->total);
     fflush(stdout);
-    timer_start(m->loop->timers, t, client_deadline(REPORT_MS));
+    timer_start(m->loop->timers, t, blocking_deadline(REPORT_MS));
 }
 
 /* The first occurrence of the prefix, which is at the front, becomes the other one. */
@@ -45,8 +45,8 @@ static struct slice renamed(const struct mirror *m, struct arena *arena, struct 
 static int call(struct mirror *m, struct client *c, enum wire_method_id method, const void *request,
                 struct arena *arena, void *response)
 {
-    if (client_unary(c, &(struct client_request){method, request, CLIENT_FOREVER}, arena, response,
-                     &m->ctl->status) == RC_OK)
+    if (client_unary(c, &(struct client_request){method, request, BLOCKING_FOREVER}, arena,
+                     response, &m->ctl->status) == RC_OK)
         return EXIT_OK;
     return ctl_call_failed(m->ctl, EXIT_ERROR, NULL);
 }
@@ -225,7 +225,7 @@ int cmd_make_mirror(struct ctl *ctl)
     if (!no_prefix && m.dest_prefix.n == 0)
         m.dest_prefix = m.prefix;
     int64_t revision = flag_int(ctl->flags, "rev") - 1;
-    timer_start(ctl->loop.timers, &m.report, client_deadline(REPORT_MS));
+    timer_start(ctl->loop.timers, &m.report, blocking_deadline(REPORT_MS));
     if (code == EXIT_OK && revision <= 0)
         code = copy_all(&m, &revision);
     if (code == EXIT_OK)

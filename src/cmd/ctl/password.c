@@ -44,7 +44,7 @@ int ctl_ask_password(struct ctl *ctl, const char *prompt, struct slice *out)
         printf("%s\n", prompt);
         return read_piped(ctl, out);
     }
-    enum rc rc = cli_ask(prompt, text, sizeof(text), &n);
+    enum rc rc = prompt_secret(prompt, text, sizeof(text), &n);
     if (rc == RC_NOT_FOUND)
         return cli_fail(EXIT_ERROR, "cannot prompt for the password: there is no terminal");
     *out = arena_copy(&ctl->arena, text_trim_blanks(slice_of(text, n)));

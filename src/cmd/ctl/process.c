@@ -126,7 +126,8 @@ enum rc ctl_exec(struct ctl *ctl, char *const *argv, char *const *more, int *sta
     ctl->loop.stop_fd = -1; /* what is held for the program is held until it has ended */
     while (rc == RC_OK && waitpid(pid, &ended, WNOHANG) == 0) {
         struct signalfd_siginfo info;
-        if (client_loop_wait(&ctl->loop, CLIENT_FOREVER, fd) && read(fd, &info, sizeof(info)) < 0)
+        if (blocking_loop_wait(&ctl->loop, BLOCKING_FOREVER, fd) &&
+            read(fd, &info, sizeof(info)) < 0)
             break;
         if (ctl->tick)
             ctl->tick(ctl->tick_arg);

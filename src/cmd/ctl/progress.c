@@ -43,7 +43,7 @@ static void draw(const struct progress *p)
 void progress_set(struct progress *p, uint64_t done)
 {
     p->done = done;
-    uint64_t now = client_now_ns();
+    uint64_t now = blocking_now_ns();
     if (!p->active || now - p->shown_ns < DRAW_EVERY_NS)
         return;
     p->shown_ns = now;

@@ -64,7 +64,7 @@ static int receive(struct ctl *ctl, struct saving *s)
     int code = EXIT_OK;
     /* The stream has a deadline only if one was asked for. */
     bool limited = flag_changed(ctl->flags, "command-timeout");
-    uint64_t deadline = limited ? ctl_deadline(ctl) : CLIENT_FOREVER;
+    uint64_t deadline = limited ? ctl_deadline(ctl) : BLOCKING_FOREVER;
     struct client_call *call = client_start(
         ctl->client, &(struct client_request){METHOD_SNAPSHOT, &request, deadline}, &ctl->status);
     if (!call)

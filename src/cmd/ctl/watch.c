@@ -306,7 +306,7 @@ static int run_interactive(struct ctl *ctl)
             code = drain(ctl, &in.targets[i], &over);
         }
         if (code == EXIT_OK)
-            client_loop_wait(&ctl->loop, CLIENT_FOREVER, STDIN_FILENO);
+            blocking_loop_wait(&ctl->loop, BLOCKING_FOREVER, STDIN_FILENO);
     }
     for (size_t i = 0; i < in.n; i++) {
         client_watch_free(in.targets[i].watch);
@@ -344,7 +344,7 @@ int cmd_watch(struct ctl *ctl)
         return cli_fail(EXIT_BAD_ARGS, "%s", why);
     t.argv = ctl->args.has_dash ? ctl->args.v + ctl->args.dash : NULL;
     while ((code = drain(ctl, &t, &over)) == EXIT_OK && !over)
-        client_loop_wait(&ctl->loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&ctl->loop, BLOCKING_FOREVER, -1);
     client_watch_free(t.watch);
     return code != EXIT_OK ? code : cli_fail(EXIT_INTERRUPTED, "watch is canceled by the server");
 }

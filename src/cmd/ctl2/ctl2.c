@@ -115,7 +115,7 @@ int ctl2_ask_password(struct ctl2 *c, const char *prompt, struct slice *out)
     enum rc rc;
     buf_reserve(&line, CTL2_PASSWORD_MAX + 2);
     if (isatty(STDIN_FILENO)) {
-        rc = cli_ask(prompt, (char *)line.p, CTL2_PASSWORD_MAX + 2, &line.n);
+        rc = prompt_secret(prompt, (char *)line.p, CTL2_PASSWORD_MAX + 2, &line.n);
     } else {
         printf("%s\n", prompt);
         rc = input_line(&c->input, true, CTL2_PASSWORD_MAX + 2, &line, &err);
@@ -220,8 +220,8 @@ static int prepare_endpoints(struct ctl2 *c)
 
 struct client_v2_asking ctl2_asking(struct ctl2 *c)
 {
-    return (struct client_v2_asking){c->client, client_deadline(ms(c, "total-timeout")), &c->arena,
-                                     &c->failure};
+    return (struct client_v2_asking){c->client, blocking_deadline(ms(c, "total-timeout")),
+                                     &c->arena, &c->failure};
 }
 
 /* If a server answers, but not with its members, the command is tried all the same. */
@@ -320,7 +320,7 @@ static int run(struct ctl2 *c)
         ctl2_help(c->caller->name, about);
         return EXIT2_OK;
     }
-    if (client_loop_init(&c->loop, &err) != RC_OK)
+    if (blocking_loop_init(&c->loop, &err) != RC_OK)
         return ctl2_say(EXIT2_ERROR, "Error:  %s", err.text);
     apply_environment(c);
     return command->run(c);
@@ -335,7 +335,7 @@ int ctl2_main(int argc, char **argv, const struct ctl2_caller *caller)
     c.args_n = c.line.args.n;
     int code = run(&c);
     client_v2_free(c.client);
-    client_loop_fini(&c.loop);
+    blocking_loop_fini(&c.loop);
     tls_free(c.options.tls);
     client_v2_failure_fini(&c.failure);
     arena_wipe(&c.arena); /* passwords */

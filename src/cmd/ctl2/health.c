@@ -42,8 +42,8 @@ static enum rc ask(struct ctl2 *c, const char *url, bool *healthy, struct err *w
     fetch_endpoint_parse(slice_str(url), &at);
     struct fetch_request *x = fetch_request_new(c->loop.io, &at, &opt);
     enum rc rc = RC_OK;
-    while (rc == RC_OK && x->rc == RC_AGAIN && client_now_ns() < deadline_ns)
-        rc = client_loop_wait(&c->loop, deadline_ns, c->loop.stop_fd) ? RC_CANCELED : RC_OK;
+    while (rc == RC_OK && x->rc == RC_AGAIN && blocking_now_ns() < deadline_ns)
+        rc = blocking_loop_wait(&c->loop, deadline_ns, c->loop.stop_fd) ? RC_CANCELED : RC_OK;
     if (rc == RC_OK && x->rc == RC_OK)
         rc = read_health(buf_slice(&x->body), healthy, why);
     else if (rc == RC_OK)
@@ -102,11 +102,11 @@ static void check_forever(struct ctl2 *c, const struct client_v2_members *member
 {
     c->loop.stop_fd = ctl_signals_fd((const int[]){SIGINT}, 1);
     for (bool stop = false; !stop && check_all(c, members) != RC_CANCELED;) {
-        uint64_t next_ns = client_now_ns() + (uint64_t)PAUSE_S * NS_PER_S;
+        uint64_t next_ns = blocking_now_ns() + (uint64_t)PAUSE_S * NS_PER_S;
         printf("\nnext check after %u second...\n\n", PAUSE_S);
         stop = fflush(stdout) != 0;
-        while (!stop && client_now_ns() < next_ns)
-            stop = client_loop_wait(&c->loop, next_ns, c->loop.stop_fd);
+        while (!stop && blocking_now_ns() < next_ns)
+            stop = blocking_loop_wait(&c->loop, next_ns, c->loop.stop_fd);
     }
     close(c->loop.stop_fd);
 }

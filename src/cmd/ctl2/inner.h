@@ -49,7 +49,7 @@ struct ctl2 {
     struct flag_values *flags; /* the line's */
     char *const *args;
     size_t args_n;
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client_v2_options options;
     struct client_v2 *client;
     struct client_v2_failure failure; /* of the last call that failed */

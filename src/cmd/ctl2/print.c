@@ -10,7 +10,7 @@ int ctl2_say(int code, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    cli_say("", fmt, args);
+    cli_print_escaped("", fmt, args);
     va_end(args);
     return code;
 }

@@ -53,7 +53,7 @@ static int follow(struct watching *w, const char *key)
             code = w->handle(w, &e);
         else if (rc != RC_AGAIN)
             code = ctl2_error(c, EXIT2_SERVER_ERROR);
-        else if (client_loop_wait(&c->loop, CLIENT_FOREVER, fd))
+        else if (blocking_loop_wait(&c->loop, BLOCKING_FOREVER, fd))
             take_signals(w, fd);
     }
     client_v2_watch_free(watch);

@@ -32,7 +32,7 @@ static void note_name(void *arg, const char *name)
 
 static enum rc make_work(const struct copying *c)
 {
-    enum rc rc = io_disk_make_path(c->disk, c->to.home, c->err);
+    enum rc rc = os_disk_make_path(c->disk, c->to.home, c->err);
     if (rc == RC_OK && c->to.layout == LAYOUT_ETCD)
         rc = layout_complete(c->disk, c->work, !c->to.wal_apart, c->err);
     return rc;
@@ -67,7 +67,7 @@ static enum rc copy_log(const struct copying *c)
     AUTO(buf_fini) struct buf names = {0};
     enum rc rc = disk_list(c->disk, c->from.wal, note_name, &names, c->err);
     if (rc == RC_OK)
-        rc = io_disk_make_path(c->disk, c->to.wal, c->err);
+        rc = os_disk_make_path(c->disk, c->to.wal, c->err);
     for (size_t at = 0; rc == RC_OK && at < names.n; at += strlen((char *)names.p + at) + 1) {
         AUTO(mem_free_at) char *from = mem_printf("%s/%s", c->from.wal, (char *)names.p + at);
         AUTO(mem_free_at) char *to = mem_printf("%s/%s", c->to.wal, (char *)names.p + at);

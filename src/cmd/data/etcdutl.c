@@ -62,11 +62,11 @@ static void print_box(enum format format, struct box *b)
 {
     struct buf out = {0};
     if (format == FORMAT_TABLE)
-        box_draw(b, &out);
+        table_draw(b, &out);
     else
-        box_lines(b, &out);
+        table_lines(b, &out);
     print(&out);
-    box_fini(b);
+    table_fini(b);
 }
 
 /* ---- snapshot status ---- */
@@ -89,12 +89,12 @@ static void print_status(enum format format, const struct snapshot_status *s)
         return;
     }
     struct box b;
-    box_init(&b, head, ARRAY_LEN(head));
-    buf_printf(box_cell(&b), "%" PRIx32, s->hash);
-    buf_printf(box_cell(&b), "%" PRId64, s->revision);
-    buf_printf(box_cell(&b), "%" PRIu64, s->keys);
-    go_size(s->size, box_cell(&b));
-    buf_append_slice(box_cell(&b), s->version);
+    table_init(&b, head, ARRAY_LEN(head));
+    buf_printf(table_cell(&b), "%" PRIx32, s->hash);
+    buf_printf(table_cell(&b), "%" PRId64, s->revision);
+    buf_printf(table_cell(&b), "%" PRIu64, s->keys);
+    go_size(s->size, table_cell(&b));
+    buf_append_slice(table_cell(&b), s->version);
     print_box(format, &b);
 }
 
@@ -136,10 +136,10 @@ static void print_hash(enum format format, const struct kv_hash_value *h)
         return;
     }
     struct box b;
-    box_init(&b, head, ARRAY_LEN(head));
-    buf_printf(box_cell(&b), "%" PRIu32, h->hash);
-    buf_printf(box_cell(&b), "%" PRId64, h->revision);
-    buf_printf(box_cell(&b), "%" PRId64, h->compacted);
+    table_init(&b, head, ARRAY_LEN(head));
+    buf_printf(table_cell(&b), "%" PRIu32, h->hash);
+    buf_printf(table_cell(&b), "%" PRId64, h->revision);
+    buf_printf(table_cell(&b), "%" PRId64, h->compacted);
     print_box(format, &b);
 }
 
@@ -150,7 +150,7 @@ static int run_hashkv(struct cli *cli)
     struct err err = {0};
     enum rc rc = RC_OK;
     if (cli->args.n != 1)
-        return cli_refuse(cli, "accepts 1 arg(s), received %zu", cli->args.n);
+        return cli_usage_error(cli, "accepts 1 arg(s), received %zu", cli->args.n);
     if (!read_format(cli, &format))
         return EXIT_ERROR;
     enum etcd_error e = restore_hash_kv(cli->args.v[0], flag_int(&cli->flags, "rev"), &value, &err);

@@ -95,12 +95,12 @@ int moat_import(struct cli *cli)
     struct import_result r;
     struct err err = {0};
     if (!opt.path == !live.from)
-        return cli_refuse(cli, "either --snapshot FILE or --from URL is needed");
+        return cli_usage_error(cli, "either --snapshot FILE or --from URL is needed");
     bool v2 = flag_bool(flags, "v2");
     const char *stray = first_given(flags, v2 ? only_v3 : only_v2);
     if (stray)
-        return cli_refuse(cli, "--%s %s --v2", stray,
-                          v2 ? "cannot be used with" : "can only be used with");
+        return cli_usage_error(cli, "--%s %s --v2", stray,
+                               v2 ? "cannot be used with" : "can only be used with");
     if (v2)
         return import_v2(cli);
     enum rc rc = import_bump(flags, &opt, &err);

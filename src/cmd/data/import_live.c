@@ -58,12 +58,12 @@ static enum rc receive(struct live *v, int fd)
     const struct pb_snapshot_request ask = {0};
     struct buf message = {0};
     struct client_call *call = client_start(
-        v->remote.client, &(struct client_request){METHOD_SNAPSHOT, &ask, CLIENT_FOREVER},
+        v->remote.client, &(struct client_request){METHOD_SNAPSHOT, &ask, BLOCKING_FOREVER},
         &v->remote.status);
     if (!call)
         return remote_failed(&v->remote, v->err);
     enum rc rc = RC_OK;
-    while (rc == RC_OK && client_await(v->remote.client, call, CLIENT_FOREVER, &message) == RC_OK)
+    while (rc == RC_OK && client_await(v->remote.client, call, BLOCKING_FOREVER, &message) == RC_OK)
         rc = take_part(v, buf_slice(&message), fd);
     client_status_copy(&v->remote.status, client_call_status(call));
     if (rc == RC_OK && v->remote.status.code != GRPC_OK)
@@ -118,7 +118,7 @@ static void on_tick(struct timer *t)
     client_watch_request_progress(v->watch);
     if (v->talk || v->ticks++ % REPORT_TICKS == 0)
         report(v);
-    timer_start(v->remote.loop.timers, t, client_now_ns() + TICK_NS);
+    timer_start(v->remote.loop.timers, t, blocking_now_ns() + TICK_NS);
 }
 
 static enum rc take_events(struct live *v, const struct pb_watch_response *r)
@@ -220,7 +220,7 @@ static enum rc follow(struct live *v)
                                                .progress_notify = true};
     v->watch = client_watch_new(v->remote.client, &watch);
     v->tick.fire = on_tick;
-    timer_start(v->remote.loop.timers, &v->tick, client_now_ns() + TICK_NS);
+    timer_start(v->remote.loop.timers, &v->tick, blocking_now_ns() + TICK_NS);
     v->remote.loop.stop_fd = v->signals;
     enum rc rc = v->opt->until_level ? RC_OK : follow_until(v, 0);
     take_signal(v);

@@ -21,7 +21,7 @@
 /* A server, and the nodes that it has. */
 struct side {
     const char *urls;
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct tls *tls;
     struct client_v2 *client;
     struct client_v2_failure failure;
@@ -39,7 +39,7 @@ struct copying {
     struct conf conf;
     struct stand_in server;
     size_t expired;       /* keys whose time was over before they were written */
-    uint64_t progress_ns; /* when it is shown next; CLIENT_FOREVER: there is no terminal */
+    uint64_t progress_ns; /* when it is shown next; BLOCKING_FOREVER: there is no terminal */
     struct err *err;
 };
 
@@ -63,7 +63,7 @@ static enum rc open_side(struct copying *c, struct side *s, const char *name, co
     bool files = tls.cacert || tls.cert || tls.key;
     AUTO(buf_fini) struct buf all = {0};
     s->urls = urls;
-    if (client_loop_init(&s->loop, c->err) != RC_OK || !(s->tls = client_tls_new(&tls, c->err)))
+    if (blocking_loop_init(&s->loop, c->err) != RC_OK || !(s->tls = client_tls_new(&tls, c->err)))
         return c->err->rc;
     s->client = client_v2_new(
         &s->loop, &(struct client_v2_options){.user = slice_of(user, colon),
@@ -87,7 +87,7 @@ static enum rc open_side(struct copying *c, struct side *s, const char *name, co
 static void close_side(struct side *s)
 {
     client_v2_free(s->client);
-    client_loop_fini(&s->loop);
+    blocking_loop_fini(&s->loop);
     tls_free(s->tls);
     client_v2_failure_fini(&s->failure);
     arena_fini(&s->arena);
@@ -119,7 +119,7 @@ static enum rc get(struct side *s, const char *key, bool recursive, struct clien
                                     .key = slice_str(key),
                                     .recursive = recursive,
                                     .quorum = true,
-                                    .deadline_ns = client_deadline(IMPORT_V2_CALL_MS)};
+                                    .deadline_ns = blocking_deadline(IMPORT_V2_CALL_MS)};
     return client_v2_keys(s->client, &op, &s->arena, out, &s->failure);
 }
 
@@ -155,7 +155,7 @@ static enum rc read_side(struct copying *c, struct side *s)
         else
             rc = failed(c, s, rc, slice_str(key));
         if (rc == RC_OK && i == 0)
-            s->read_ns = client_now_ns();
+            s->read_ns = blocking_now_ns();
     }
     size_t n = all.n / sizeof(*s->nodes);
     s->nodes = (void *)all.p;
@@ -207,7 +207,7 @@ static enum rc check_destination(struct copying *c)
 /* Seconds that a node has left, rounded up; 0: its time is over. */
 static uint64_t ttl_left(const struct copying *c, const struct client_v2_node *node)
 {
-    uint64_t gone_s = (client_now_ns() - c->from.read_ns) / NS_PER_S;
+    uint64_t gone_s = (blocking_now_ns() - c->from.read_ns) / NS_PER_S;
     return node->ttl_s > gone_s ? node->ttl_s - gone_s : 0;
 }
 
@@ -229,7 +229,7 @@ static struct client_v2_call *write_leaf(struct copying *c, const struct client_
                                     .dir = node->dir,
                                     .ttl_s = node->dir ? 0 : ttl_left(c, node),
                                     .exists = CLIENT_V2_IF_MISSING,
-                                    .deadline_ns = client_deadline(IMPORT_V2_CALL_MS)};
+                                    .deadline_ns = blocking_deadline(IMPORT_V2_CALL_MS)};
     if (is_implied(node) || find(&c->to, node))
         return NULL;
     if (!node->dir && node->expiration.n > 0 && op.ttl_s == 0) {
@@ -248,7 +248,7 @@ static struct client_v2_call *write_time(struct copying *c, const struct client_
                                     .dir = true,
                                     .ttl_s = left_s ? left_s : 1,
                                     .exists = CLIENT_V2_IF_THERE,
-                                    .deadline_ns = client_deadline(IMPORT_V2_CALL_MS)};
+                                    .deadline_ns = blocking_deadline(IMPORT_V2_CALL_MS)};
     return node->dir && node->expiration.n > 0 ? client_v2_keys_begin(c->to.client, &op) : NULL;
 }
 
@@ -276,10 +276,10 @@ static enum rc settle(struct copying *c, struct slot *slot)
 
 static void show_progress(struct copying *c, size_t done)
 {
-    if (client_now_ns() < c->progress_ns)
+    if (blocking_now_ns() < c->progress_ns)
         return;
     fprintf(stderr, "\r%3zu %% of %zu keys and directories", 100 * done / c->from.n, c->from.n);
-    c->progress_ns = client_deadline(PROGRESS_MS);
+    c->progress_ns = blocking_deadline(PROGRESS_MS);
 }
 
 /* Many at once, so that they share the server's syncs. */
@@ -303,7 +303,7 @@ static enum rc write_all(struct copying *c,
         }
         if (busy && rc == RC_OK) {
             show_progress(c, next);
-            (void)client_loop_wait(&c->to.loop, CLIENT_FOREVER, -1);
+            (void)blocking_loop_wait(&c->to.loop, BLOCKING_FOREVER, -1);
         }
     }
     for (size_t i = 0; i < ARRAY_LEN(slots); i++)
@@ -332,7 +332,7 @@ static enum rc prepare_server(struct copying *c, const struct flag_args *args)
 /* To read its data may take any time; then it listens. */
 static enum rc await_server(struct copying *c)
 {
-    uint64_t deadline_ns = client_deadline(IMPORT_V2_START_MS);
+    uint64_t deadline_ns = blocking_deadline(IMPORT_V2_START_MS);
     struct client_v2_event e;
     stand_in_start(&c->server);
     while (get(&c->to, "/", false, &e) == RC_CLOSED) {
@@ -342,14 +342,14 @@ static enum rc await_server(struct copying *c)
                            "there, use --to URL",
                            c->conf.data_dir);
         if (c->to.failure.unreachable)
-            deadline_ns = client_deadline(IMPORT_V2_START_MS);
-        if (client_now_ns() >= deadline_ns)
+            deadline_ns = blocking_deadline(IMPORT_V2_START_MS);
+        if (blocking_now_ns() >= deadline_ns)
             return err_set(c->err, RC_TIMEOUT,
                            "%s belongs to one member of a multi-member cluster: start the cluster, "
                            "and use --to URL",
                            c->conf.data_dir);
-        for (uint64_t until = client_deadline(POLL_MS); client_now_ns() < until;)
-            (void)client_loop_wait(&c->to.loop, until, -1);
+        for (uint64_t until = blocking_deadline(POLL_MS); blocking_now_ns() < until;)
+            (void)blocking_loop_wait(&c->to.loop, until, -1);
     }
     return RC_OK;
 }
@@ -435,9 +435,9 @@ static enum rc write_copy(struct copying *c, const char *urls)
     if (rc != RC_OK)
         return rc;
     bool talk = isatty(STDERR_FILENO);
-    c->progress_ns = talk ? 0 : CLIENT_FOREVER;
+    c->progress_ns = talk ? 0 : BLOCKING_FOREVER;
     rc = write_all(c, write_leaf);
-    c->progress_ns = CLIENT_FOREVER;
+    c->progress_ns = BLOCKING_FOREVER;
     if (talk)
         fprintf(stderr, "\r%*s\r", 50, "");
     if (rc == RC_OK)
@@ -455,10 +455,10 @@ int import_v2(struct cli *cli)
     struct copying c = {.flags = &cli->flags, .err = &err};
     uint64_t index_now = 0;
     if (to && cli->args.n > 0)
-        return cli_refuse(cli,
-                          "%s applies to a data directory and cannot be used with --to, which "
-                          "imports into a running server",
-                          cli->args.v[0]);
+        return cli_usage_error(cli,
+                               "%s applies to a data directory and cannot be used with --to, which "
+                               "imports into a running server",
+                               cli->args.v[0]);
     enum rc rc = to ? RC_OK : prepare_server(&c, &cli->args);
     int failure = rc == RC_MALFORMED ? 2 : 1;
     if (rc == RC_OK)

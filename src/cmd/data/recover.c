@@ -34,7 +34,7 @@ static bool read_format(const struct cli *cli, bool *json, int *status)
     *json = strcmp(format, "json") == 0;
     if (*json || strcmp(format, "simple") == 0)
         return true;
-    *status = cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
+    *status = cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
     return false;
 }
 
@@ -111,16 +111,16 @@ static void describe(const struct pb_recover_report *r, struct buf *out)
                r->revision, r->applied_index);
     append_time(r->applied_at, out);
     buf_append_str(out, "\n\n");
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->members_n; i++) {
         const struct pb_member *m = &r->members[i];
-        buf_printf(box_cell(&b), "%" PRIx64, m->id);
-        append_shown(m->name, box_cell(&b));
-        buf_append_str(box_cell(&b), votes(r, m->id) ? "yes" : "no");
-        append_urls(m, box_cell(&b));
+        buf_printf(table_cell(&b), "%" PRIx64, m->id);
+        append_shown(m->name, table_cell(&b));
+        buf_append_str(table_cell(&b), votes(r, m->id) ? "yes" : "no");
+        append_urls(m, table_cell(&b));
     }
-    box_columns(&b, out);
-    box_fini(&b);
+    table_columns(&b, out);
+    table_fini(&b);
 }
 
 int moat_recover_report(struct cli *cli)
@@ -133,7 +133,7 @@ int moat_recover_report(struct cli *cli)
     bool json;
     int status;
     if (cli->args.n > 0)
-        return cli_refuse(cli, "accepts 0 arg(s), received %zu", cli->args.n);
+        return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (!read_format(cli, &json, &status))
         return status;
     enum rc rc = recover_report(&at, &arena, &r, &err);
@@ -211,19 +211,19 @@ static void append_table(const struct reports *r, struct buf *out)
     static const char *const head[] = {"member",   "name",        "last_term", "last_entry",
                                        "revision", "last_change", "lacks"};
     struct box b;
-    box_init(&b, head, ARRAY_LEN(head));
+    table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->n; i++) {
         const struct pb_recover_report *one = &r->v[i];
-        buf_printf(box_cell(&b), "%" PRIx64, one->member_id);
-        append_shown(one->name, box_cell(&b));
-        buf_printf(box_cell(&b), "%" PRIu64, one->last_term);
-        buf_printf(box_cell(&b), "%" PRIu64, one->last_index);
-        buf_printf(box_cell(&b), "%" PRId64, one->revision);
-        append_time(one->applied_at, box_cell(&b));
-        append_lack(r, one, box_cell(&b));
+        buf_printf(table_cell(&b), "%" PRIx64, one->member_id);
+        append_shown(one->name, table_cell(&b));
+        buf_printf(table_cell(&b), "%" PRIu64, one->last_term);
+        buf_printf(table_cell(&b), "%" PRIu64, one->last_index);
+        buf_printf(table_cell(&b), "%" PRId64, one->revision);
+        append_time(one->applied_at, table_cell(&b));
+        append_lack(r, one, table_cell(&b));
     }
-    box_columns(&b, out);
-    box_fini(&b);
+    table_columns(&b, out);
+    table_fini(&b);
 }
 
 static void append_verdict(const struct reports *r, struct buf *out)
@@ -267,8 +267,8 @@ int moat_recover_compare(struct cli *cli)
     int status;
     enum rc rc = RC_OK;
     if (cli->args.n == 0) {
-        status =
-            cli_refuse(cli, "specify the report files written by `moat recover report -w json`");
+        status = cli_usage_error(
+            cli, "specify the report files written by `moat recover report -w json`");
     } else if (read_format(cli, &json, &status)) {
         rc = compare(cli, r, &err);
         if (rc == RC_OK && json) {

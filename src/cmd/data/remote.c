@@ -48,7 +48,7 @@ enum rc remote_open(struct remote *r, const char *urls, const struct remote_who 
         .endpoints = endpoints, .dial_timeout_ms = REMOTE_CALL_MS, .trouble = on_trouble, .arg = r};
     const char *user = who->user;
     *r = (struct remote){.url = urls};
-    if (client_loop_init(&r->loop, err) != RC_OK ||
+    if (blocking_loop_init(&r->loop, err) != RC_OK ||
         bastion_open(r->loop.io, &who->ssh, err) != RC_OK)
         return err->rc;
     for (const char *at = urls; *at && opt.endpoints_n < ENDPOINTS_MAX;) {
@@ -75,15 +75,15 @@ void remote_close(struct remote *r)
 {
     client_free(r->client);
     client_status_fini(&r->status);
-    client_loop_fini(&r->loop);
+    blocking_loop_fini(&r->loop);
 }
 
 enum rc remote_call(struct remote *r, enum wire_method_id m, const void *request,
                     struct arena *arena, void *response, struct err *err)
 {
-    enum rc rc = client_unary(r->client,
-                              &(struct client_request){m, request, client_deadline(REMOTE_CALL_MS)},
-                              arena, response, &r->status);
+    enum rc rc = client_unary(
+        r->client, &(struct client_request){m, request, blocking_deadline(REMOTE_CALL_MS)}, arena,
+        response, &r->status);
     if (rc != RC_OK)
         return remote_failed(r, err);
     r->lost = (struct err){0};

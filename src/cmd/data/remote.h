@@ -10,7 +10,7 @@
 
 struct remote {
     const char *url; /* as it was given */
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client *client;
     struct client_status status;
     struct err lost; /* why no server answers; empty while one does */

@@ -184,10 +184,10 @@ int moat_verify(struct cli *cli)
                                       .ssh = bastion_options_of(flags)};
     struct verify v = {.revision = flag_int(flags, "rev")};
     if (cli->args.n > 0)
-        return cli_refuse(cli, "accepts 0 arg(s), received %zu", cli->args.n);
+        return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (v.revision < 0)
-        return cli_refuse(cli, "invalid --rev=%" PRId64 ": the revision must not be negative",
-                          v.revision);
+        return cli_usage_error(cli, "invalid --rev=%" PRId64 ": the revision must not be negative",
+                               v.revision);
     enum rc rc = remote_open(&v.ours.remote, flag_string(flags, "endpoint"), &ours, &v.err);
     if (rc == RC_OK)
         rc = remote_open(&v.theirs.remote, flag_string(flags, "against"), &theirs, &v.err);

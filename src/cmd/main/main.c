@@ -28,5 +28,5 @@ int main(int argc, char **argv)
     if (argc > 1 && strcmp(argv[1], "--version") != 0)
         return cmd_main(&moat_program, "moat", argc - 1, argv + 1);
     cli = (struct cli){.program = &moat_program, .name = "moat"};
-    return argc > 1 ? moat_version(&cli) : cli_refuse(&cli, "a command is missing");
+    return argc > 1 ? moat_version(&cli) : cli_usage_error(&cli, "a command is missing");
 }

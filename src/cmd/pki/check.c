@@ -46,7 +46,7 @@ int moat_pki_verify(struct cli *cli)
     int status = 0;
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
-    enum rc rc = pki_open(&p, RECORD_READ);
+    enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK) {
         authority_verify(&p.a, &faults);
         if (noted && !authority_had_hash(&p.a, noted)) {
@@ -75,19 +75,19 @@ static bool is_member_s(const struct pki_template *t)
 /* Judge a certificate by the rules of `moat doctor tls`, and by those of its issuer. The other
  * files may be NULL, or elsewhere. */
 static void lint(const struct pki *p, const char *cert_path, const char *const others[3],
-                 struct doctor_report *out)
+                 struct rule_report *out)
 {
     static const enum file_role roles[] = {ROLE_KEY, ROLE_CACERT, ROLE_CRL};
-    const struct doctor_file *known[ARRAY_LEN(roles)] = {0};
-    struct doctor_file files[ARRAY_LEN(roles)] = {0};
-    struct doctor_file cert = {0};
+    const struct pem_file *known[ARRAY_LEN(roles)] = {0};
+    struct pem_file files[ARRAY_LEN(roles)] = {0};
+    struct pem_file cert = {0};
     struct pki_template t = {0};
     struct pki_cert *read = NULL;
     AUTO(buf_fini) struct buf pem = {0};
-    doctor_file_read(&cert, cert_path, ROLE_CERT);
+    pem_file_read(&cert, cert_path, ROLE_CERT);
     for (size_t i = 0; i < ARRAY_LEN(roles); i++) {
         if (others[i])
-            doctor_file_read(&files[i], others[i], roles[i]);
+            pem_file_read(&files[i], others[i], roles[i]);
         known[i] = others[i] && files[i].error != ENOENT ? &files[i] : NULL;
     }
     if (atomic_file_read(cert_path, &pem, NULL) == RC_OK &&
@@ -102,16 +102,16 @@ static void lint(const struct pki *p, const char *cert_path, const char *const o
                                   .server = t.usages & TO(PKI_SERVER_AUTH),
                                   .now_s = p->now_s};
     doctor_examine_tls(&c, out);
-    doctor_file_fini(&cert);
+    pem_file_fini(&cert);
     for (size_t i = 0; i < ARRAY_LEN(roles); i++)
-        doctor_file_fini(&files[i]);
+        pem_file_fini(&files[i]);
     pki_template_fini(&t);
     pki_cert_free(read);
 }
 
 /* The doctor's rules do not know who issued a certificate. For one of this directory, replace
  * their general advice with the command that fixes the finding. */
-static void suggest_command(const struct pki *p, const struct issued *i, struct doctor_finding *f)
+static void suggest_command(const struct pki *p, const struct issued *i, struct rule_finding *f)
 {
     static const struct {
         const char *rule;
@@ -142,7 +142,7 @@ static void suggest_command(const struct pki *p, const struct issued *i, struct 
         buf_append_str(&fix, "moat pki crl");
     if (flag_changed(&p->cli->flags, "dir")) {
         buf_append_str(&fix, " --dir ");
-        doctor_append_word(&fix, p->dir);
+        rule_append_shell_word(&fix, p->dir);
     }
     buf_append_u8(&fix, '\0');
     free(f->fix);
@@ -169,7 +169,7 @@ static const struct issued *find_own(const struct pki *p, const char *path)
     return NULL;
 }
 
-static void lint_file(const struct pki *p, const char *path, struct doctor_report *out)
+static void lint_file(const struct pki *p, const char *path, struct rule_report *out)
 {
     static const char *const no_others[3];
     const struct issued *own = p->a.cas_n > 0 ? find_own(p, path) : NULL;
@@ -179,7 +179,7 @@ static void lint_file(const struct pki *p, const char *path, struct doctor_repor
 }
 
 /* What was taken to its machine is judged there. */
-static void lint_issued(const struct pki *p, const struct issued *i, struct doctor_report *out)
+static void lint_issued(const struct pki *p, const struct issued *i, struct rule_report *out)
 {
     AUTO(mem_free_at) char *cert = authority_path(&p->a, "issued/%s/cert.pem", i->name);
     AUTO(mem_free_at) char *key = authority_path(&p->a, "issued/%s/key.pem", i->name);
@@ -193,7 +193,7 @@ static void lint_issued(const struct pki *p, const struct issued *i, struct doct
         suggest_command(p, i, &out->v[k]);
 }
 
-static void print_findings(const struct pki *p, const struct doctor_report *report)
+static void print_findings(const struct pki *p, const struct rule_report *report)
 {
     struct buf out = {0};
     if (p->json)
@@ -208,12 +208,12 @@ static void print_findings(const struct pki *p, const struct doctor_report *repo
 int moat_pki_lint(struct cli *cli)
 {
     const char *what = cli->args.n > 0 ? cli->args.v[0] : NULL;
-    struct doctor_report report = {0};
+    struct rule_report report = {0};
     struct pki p;
     int status = 0;
     if (!pki_begin(&p, cli, 0, 1, &status))
         return status;
-    enum rc rc = pki_open(&p, RECORD_READ);
+    enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     bool named = rc == RC_OK && what && authority_find(&p.a, what);
     if (what && !named && access(what, R_OK) == 0) {
         lint_file(&p, what, &report);
@@ -230,6 +230,6 @@ int moat_pki_lint(struct cli *cli)
     if (rc == RC_OK)
         print_findings(&p, &report);
     status = report.n > 0;
-    doctor_report_fini(&report);
+    rule_report_fini(&report);
     return pki_end(&p, rc) || status;
 }

@@ -12,12 +12,12 @@
 /* A certificate and its key: a client's, or one of those that a server has. */
 struct own_pair {
     char *paths[2];
-    struct doctor_file files[2];
+    struct pem_file files[2];
     struct doctor_case as_case;
 };
 
 /* Talk to the server until it is clear what it does. */
-static void visit_all(struct client_loop *loop, const struct fetch_endpoint *to,
+static void visit_all(struct blocking_loop *loop, const struct fetch_endpoint *to,
                       const struct doctor_case *c, struct doctor_link *link)
 {
     enum probe_way way;
@@ -31,7 +31,7 @@ static void visit_all(struct client_loop *loop, const struct fetch_endpoint *to,
     }
 }
 
-int moat_doctor_print(const struct cli *cli, const struct doctor_report *r)
+int moat_doctor_print(const struct cli *cli, const struct rule_report *r)
 {
     struct buf out = {0};
     if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0)
@@ -66,7 +66,7 @@ static size_t read_pairs(const struct cli *cli, struct own_pair out[TLS_PAIRS_MA
         struct own_pair *p = &out[n];
         for (size_t i = 0; i < ARRAY_LEN(lists); i++)
             if ((p->paths[i] = next_path(&lists[i], server)))
-                doctor_file_read(&p->files[i], p->paths[i], roles[i]);
+                pem_file_read(&p->files[i], p->paths[i], roles[i]);
         if (n > 0 && !p->paths[0] && !p->paths[1])
             break;
         p->as_case.cert = p->paths[0] ? &p->files[0] : NULL;
@@ -81,29 +81,29 @@ static void free_pairs(struct own_pair *pairs, size_t n)
 {
     for (size_t i = 0; i < n; i++)
         for (size_t k = 0; k < ARRAY_LEN(pairs[i].paths); k++) {
-            doctor_file_fini(&pairs[i].files[k]);
+            pem_file_fini(&pairs[i].files[k]);
             free(pairs[i].paths[k]);
         }
     free(pairs);
 }
 
-static const struct doctor_file *read_file(const struct cli *cli, const char *flag,
-                                           enum file_role role, struct doctor_file *out)
+static const struct pem_file *read_file(const struct cli *cli, const char *flag,
+                                        enum file_role role, struct pem_file *out)
 {
     const char *path = flag_given(&cli->flags, flag);
     if (path)
-        doctor_file_read(out, path, role);
+        pem_file_read(out, path, role);
     return path ? out : NULL;
 }
 
 static int examine(const struct cli *cli, const struct fetch_endpoint *to)
 {
-    struct doctor_file cacert = {0};
-    struct doctor_file crl = {0};
-    struct doctor_report report = {0};
-    struct client_loop loop;
+    struct pem_file cacert = {0};
+    struct pem_file crl = {0};
+    struct rule_report report = {0};
+    struct blocking_loop loop;
     struct err err = {0};
-    if (client_loop_init(&loop, &err) != RC_OK)
+    if (blocking_loop_init(&loop, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
     struct own_pair *pairs = mem_calloc(TLS_PAIRS_MAX, sizeof(*pairs));
     size_t n = read_pairs(cli, pairs);
@@ -113,7 +113,7 @@ static int examine(const struct cli *cli, const struct fetch_endpoint *to)
     c.crl = read_file(cli, "crl", ROLE_CRL, &crl);
     c.server = flag_bool(&cli->flags, "server");
     c.host = to->host;
-    c.system = doctor_system_new();
+    c.system = pem_file_system_cas_new();
     c.now_s = (int64_t)(clock->wall_ns(clock) / NS_PER_S);
     /* As for etcd's client, files mean TLS also on unix:. */
     bool secure = to->tls || (to->bare && (!to->path || c.cert || c.key || c.cacert));
@@ -123,14 +123,14 @@ static int examine(const struct cli *cli, const struct fetch_endpoint *to)
         visit_all(&loop, to, &c, &link);
     }
     doctor_examine_tls(&c, &report);
-    client_loop_fini(&loop); /* what is left of the visits ends here */
+    blocking_loop_fini(&loop); /* what is left of the visits ends here */
     int status = moat_doctor_print(cli, &report);
-    doctor_report_fini(&report);
-    doctor_system_free(c.system);
+    rule_report_fini(&report);
+    pem_file_system_cas_free(c.system);
     for (size_t i = 0; i < ARRAY_LEN(link.tries); i++)
         probe_fini(&link.tries[i]);
-    doctor_file_fini(&cacert);
-    doctor_file_fini(&crl);
+    pem_file_fini(&cacert);
+    pem_file_fini(&crl);
     free_pairs(pairs, n);
     return status;
 }
@@ -142,21 +142,21 @@ int moat_doctor_tls(struct cli *cli)
     const char *url = flag_given(flags, "endpoint");
     struct fetch_endpoint to = {0};
     if (cli->args.n > 0)
-        return cli_refuse(cli, "accepts 0 arg(s), received %zu", cli->args.n);
+        return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
-        return cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
+        return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
     if (flag_bool(flags, "server") && !flag_given(flags, "cert"))
-        return cli_refuse(cli, "--server needs --cert, the server's certificate");
+        return cli_usage_error(cli, "--server needs --cert, the server's certificate");
     if (!url && !flag_given(flags, "cert") && !flag_given(flags, "key") &&
         !flag_given(flags, "cacert") && !flag_given(flags, "crl"))
-        return cli_refuse(cli,
-                          "nothing to check: give --endpoint, --cert, --key, --cacert or --crl");
+        return cli_usage_error(
+            cli, "nothing to check: give --endpoint, --cert, --key, --cacert or --crl");
     if (url)
         fetch_endpoint_parse(slice_str(url), &to);
-    int status =
-        url && !to.path && !*to.port && !flag_bool(flags, "server")
-            ? cli_refuse(cli, "--endpoint=%s has no port: use HOST:PORT, such as HOST:2379", url)
-            : examine(cli, &to);
+    int status = url && !to.path && !*to.port && !flag_bool(flags, "server")
+                     ? cli_usage_error(
+                           cli, "--endpoint=%s has no port: use HOST:PORT, such as HOST:2379", url)
+                     : examine(cli, &to);
     fetch_endpoint_fini(&to);
     return status;
 }

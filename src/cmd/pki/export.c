@@ -17,7 +17,7 @@ static enum rc check_key(const struct issued *i, struct slice pem, const char *p
     struct pki_cert *cert = NULL;
     enum rc rc = RC_OK;
     if (pki_key_read(pem, NULL, &key, NULL) == RC_OK &&
-        pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK && !pki_cert_is_of(cert, key))
+        pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK && !pki_cert_matches_key(cert, key))
         rc = err_set(err, RC_INVALID,
                      "%s: the key does not match the certificate; run: moat pki renew %s --new-key",
                      path, i->name);
@@ -83,8 +83,8 @@ int moat_pki_export(struct cli *cli)
     if (!pki_begin(&p, cli, 1, 1, &status))
         return status;
     if (!store && strcmp(format, "pem") != 0)
-        return cli_refuse(cli, "invalid --format=%s: expected pem or pkcs12", format);
-    enum rc rc = pki_open(&p, RECORD_READ);
+        return cli_usage_error(cli, "invalid --format=%s: expected pem or pkcs12", format);
+    enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK)
         rc = put_together(&p, cli->args.v[0], store, &out);
     if (rc == RC_OK && strcmp(to, "-") == 0)

@@ -39,12 +39,13 @@ static void print_issued(const struct pki *p, const char *name, bool made)
 static int refuse_without_profile(struct pki *p)
 {
     AUTO(buf_fini) struct buf names = {0};
-    enum rc rc = pki_open(p, RECORD_READ);
+    enum rc rc = pki_open(p, CHAIN_LOG_READ);
     rules_names(&p->a.rules, &names);
     if (pki_end(p, rc) != 0)
         return 1;
-    return cli_refuse(p->cli, "--profile is required; the profiles in %s/policy.yaml are: %.*s",
-                      p->dir, (int)names.n, (const char *)names.p);
+    return cli_usage_error(p->cli,
+                           "--profile is required; the profiles in %s/policy.yaml are: %.*s",
+                           p->dir, (int)names.n, (const char *)names.p);
 }
 
 int moat_pki_issue(struct cli *cli)
@@ -164,7 +165,7 @@ int moat_pki_renew(struct cli *cli)
     if (!pki_begin(&p, cli, 0, SIZE_MAX, &status))
         return status;
     if (all == (cli->args.n > 0))
-        return cli_refuse(cli, "specify either certificate names or --all");
+        return cli_usage_error(cli, "specify either certificate names or --all");
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK) {
         rc = all ? renew_all(&p, &out)

@@ -23,18 +23,19 @@
 static int refuse_arguments(const struct cli *cli, size_t args_max)
 {
     if (cli->args.n <= args_max)
-        return cli_refuse(cli, "an argument is missing");
-    return cli_refuse(cli,
-                      "too many arguments: \"%s\" is not expected; separate the values of a list "
-                      "with commas, without spaces",
-                      cli->args.v[args_max]);
+        return cli_usage_error(cli, "an argument is missing");
+    return cli_usage_error(
+        cli,
+        "too many arguments: \"%s\" is not expected; separate the values of a list "
+        "with commas, without spaces",
+        cli->args.v[args_max]);
 }
 
 bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max, int *status)
 {
     const char *format = flag_string(&cli->flags, "write-out");
     struct clock clock;
-    io_clock_init(&clock);
+    os_clock_init(&clock);
     *p = (struct pki){.cli = cli,
                       .dir = flag_string(&cli->flags, "dir"),
                       .now_s = (int64_t)(clock.wall_ns(&clock) / NS_PER_S),
@@ -43,9 +44,9 @@ bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max,
     if (cli->args.n < args_min || cli->args.n > args_max)
         *status = refuse_arguments(cli, args_max);
     else if (!*p->dir)
-        *status = cli_refuse(cli, "--dir is empty");
+        *status = cli_usage_error(cli, "--dir is empty");
     else if (!p->json && strcmp(format, "simple") != 0)
-        *status = cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
+        *status = cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
     else
         return true;
     return false;
@@ -67,7 +68,7 @@ int pki_end(struct pki *p, enum rc rc)
     return 1;
 }
 
-enum rc pki_open(struct pki *p, enum record_mode mode)
+enum rc pki_open(struct pki *p, enum chain_log_mode mode)
 {
     return authority_open(&p->a, p->dir, mode, p->now_s, &p->err);
 }
@@ -77,7 +78,7 @@ static enum rc unlock(struct pki *p)
     struct err why = {0};
     enum rc rc = RC_OK;
     if (!flag_changed(&p->cli->flags, "passphrase-file")) {
-        rc = pki_open(p, RECORD_WRITE);
+        rc = pki_open(p, CHAIN_LOG_WRITE);
         if (rc != RC_OK)
             return rc;
         rc = authority_unlock(&p->a, NULL, &why);
@@ -87,7 +88,7 @@ static enum rc unlock(struct pki *p)
     }
     rc = pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
     if (rc == RC_OK)
-        rc = pki_open(p, RECORD_WRITE);
+        rc = pki_open(p, CHAIN_LOG_WRITE);
     return rc == RC_OK ? authority_unlock(&p->a, (const char *)p->passphrase.p, &p->err) : rc;
 }
 
@@ -169,7 +170,7 @@ static enum rc ask(struct pki *p, const char *prompt, struct buf *out)
 {
     char text[PASSPHRASE_MAX + 1];
     size_t n = 0;
-    enum rc rc = cli_ask(prompt, text, sizeof(text), &n);
+    enum rc rc = prompt_secret(prompt, text, sizeof(text), &n);
     if (rc == RC_NOT_FOUND)
         return err_set(
             &p->err, rc,
@@ -278,15 +279,15 @@ int moat_pki_init(struct cli *cli)
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
     if (!opt.cert != !opt.cert_key)
-        return cli_refuse(cli, "--ca and --ca-key must be used together");
+        return cli_usage_error(cli, "--ca and --ca-key must be used together");
     if (opt.cert && (hosts->changed || flag_changed(flags, "key") || flag_changed(flags, "life") ||
                      flag_changed(flags, "name")))
-        return cli_refuse(cli, "--key, --life, --name and --permit apply only to a new CA and "
-                               "cannot be used with --ca");
+        return cli_usage_error(cli, "--key, --life, --name and --permit apply only to a new CA and "
+                                    "cannot be used with --ca");
     if (hosts->changed && hosts->list_n == 0)
-        return cli_refuse(cli, "--permit is empty: the CA would be trusted for all hosts");
+        return cli_usage_error(cli, "--permit is empty: the CA would be trusted for all hosts");
     if (!opt.cert && opt.life_s < LIFE_MIN_S)
-        return cli_refuse(
+        return cli_usage_error(
             cli, "--life must be at least one hour (m means minutes; use 30d for a month)");
     for (size_t i = 0; i < hosts->list_n; i++)
         names_permit(&permitted, hosts->list[i]);

@@ -28,7 +28,7 @@ int64_t pki_seconds(const struct cli *cli, const char *flag); /* of a duration *
 int pki_end(struct pki *p, enum rc rc);
 
 /* Open the directory, which is there. */
-MUST_USE enum rc pki_open(struct pki *p, enum record_mode mode);
+MUST_USE enum rc pki_open(struct pki *p, enum chain_log_mode mode);
 
 /* Open it for writing, with the CA's key, for which a passphrase may be asked. */
 MUST_USE enum rc pki_unlock(struct pki *p);

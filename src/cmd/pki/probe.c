@@ -17,7 +17,7 @@ static struct layer *on_connect(void *arg, struct io_conn *conn, struct slice pe
     struct visit *v = arg;
     (void)conn;
     (void)peer;
-    v->deadline_ns = client_deadline(ANSWER_MS);
+    v->deadline_ns = blocking_deadline(ANSWER_MS);
     return probe_layer_new(&v->opt);
 }
 
@@ -29,10 +29,10 @@ static void on_fail(void *arg, enum rc rc, const char *why)
     snprintf(v->opt.out->why, sizeof(v->opt.out->why), "%s", why);
 }
 
-void visit(struct client_loop *loop, const struct fetch_endpoint *to,
+void visit(struct blocking_loop *loop, const struct fetch_endpoint *to,
            const struct probe_options *opt)
 {
-    struct visit v = {CLIENT_FOREVER /* CONNECT_MS ends it before */, *opt};
+    struct visit v = {BLOCKING_FOREVER /* CONNECT_MS ends it before */, *opt};
     struct probe *out = opt->out;
     io_dial(loop->io, &(struct io_dial_options){.path = to->path,
                                                 .host = to->host,
@@ -41,7 +41,7 @@ void visit(struct client_loop *loop, const struct fetch_endpoint *to,
                                                 .arg = &v,
                                                 .on_connect = on_connect,
                                                 .on_fail = on_fail});
-    while (!out->over && !out->lost && client_now_ns() < v.deadline_ns)
-        client_loop_wait(loop, v.deadline_ns, -1);
+    while (!out->over && !out->lost && blocking_now_ns() < v.deadline_ns)
+        blocking_loop_wait(loop, v.deadline_ns, -1);
     out->silent = !out->over && !out->lost;
 }

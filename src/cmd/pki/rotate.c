@@ -80,13 +80,13 @@ static bool judge(const struct round *w, const struct probe *seen, bool apart,
 static enum rc look(const char *url, enum probe_way way, struct probe *seen, struct err *err)
 {
     struct fetch_endpoint to = {0};
-    struct client_loop loop;
-    enum rc rc = client_loop_init(&loop, err);
+    struct blocking_loop loop;
+    enum rc rc = blocking_loop_init(&loop, err);
     if (rc != RC_OK)
         return rc;
     fetch_endpoint_parse(slice_str(url), &to);
     visit(&loop, &to, &(struct probe_options){.way = way, .host = to.host, .out = seen});
-    client_loop_fini(&loop);
+    blocking_loop_fini(&loop);
     fetch_endpoint_fini(&to);
     return RC_OK;
 }
@@ -270,7 +270,7 @@ int moat_pki_rotate(struct cli *cli)
     int status = 0;
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
-    enum rc rc = look_only ? pki_open(&p, RECORD_READ) : pki_unlock(&p);
+    enum rc rc = look_only ? pki_open(&p, CHAIN_LOG_READ) : pki_unlock(&p);
     bool unlocked = rc == RC_OK;
     if (rc == RC_OK && !authority_signer(&p.a, w.role))
         return pki_end(&p,

@@ -77,10 +77,10 @@ static void add_row(struct box *b, int64_t until_s, const char *state, const cha
 {
     char day[EVENT_TIME_LEN + 1];
     event_time(until_s, day);
-    buf_printf(box_cell(b), "%.10s", until_s ? day : "-");
-    buf_append_str(box_cell(b), state);
-    buf_append_str(box_cell(b), profile);
-    buf_append_str(box_cell(b), name);
+    buf_printf(table_cell(b), "%.10s", until_s ? day : "-");
+    buf_append_str(table_cell(b), state);
+    buf_append_str(table_cell(b), profile);
+    buf_append_str(table_cell(b), name);
 }
 
 /* What lives for a day is renewed daily, and not called to mind. */
@@ -105,7 +105,7 @@ static void list_for_people(const struct pki *p, bool all)
     static const char *const head[] = {"until", "state", "profile", "name"};
     struct buf out = {0};
     struct box box;
-    box_init(&box, head, ARRAY_LEN(head));
+    table_init(&box, head, ARRAY_LEN(head));
     for (size_t i = 0; i < p->a.cas_n; i++)
         add_row(&box, p->a.cas[i].until_s, p->a.cas[i].until_s <= p->now_s ? "expired" : "good",
                 "ca", p->a.cas[i].id);
@@ -114,8 +114,8 @@ static void list_for_people(const struct pki *p, bool all)
             add_row(&box, 0, "good", "ca", authority_ssh_ids[k]);
     add_rows(p, &p->a.issued, all, &box);
     add_rows(p, &p->a.ssh, all, &box);
-    box_columns(&box, &out);
-    box_fini(&box);
+    table_columns(&box, &out);
+    table_fini(&box);
     pki_print(&out);
 }
 
@@ -159,7 +159,7 @@ int moat_pki_list(struct cli *cli)
     int status = 0;
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
-    enum rc rc = pki_open(&p, RECORD_READ);
+    enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK && p.json)
         list_for_scripts(&p, all);
     else if (rc == RC_OK)
@@ -281,7 +281,7 @@ int moat_pki_inspect(struct cli *cli)
     int status = 0;
     if (!pki_begin(&p, cli, 1, 1, &status))
         return status;
-    enum rc rc = pki_open(&p, RECORD_READ);
+    enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK)
         is = authority_find(&p.a, name);
     for (size_t i = 0; i < p.a.cas_n && !is; i++)

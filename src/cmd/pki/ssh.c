@@ -109,7 +109,7 @@ int moat_pki_ssh_init(struct cli *cli)
     bool made = false;
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
-    enum rc rc = pki_open(&p, RECORD_READ);
+    enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK && !(p.a.ssh_cas[SSH_CERT_USER] && p.a.ssh_cas[SSH_CERT_HOST])) {
         authority_close(&p.a);
         rc = pki_unlock(&p);
@@ -175,7 +175,7 @@ static enum rc deliver(struct pki *p, const struct issued *is, const char *to)
 static enum rc sign(struct pki *p, struct ssh_request *r)
 {
     r->passphrase = (const char *)p->passphrase.p;
-    enum rc rc = pki_open(p, RECORD_WRITE);
+    enum rc rc = pki_open(p, CHAIN_LOG_WRITE);
     return rc == RC_OK ? authority_ssh_issue(&p->a, r, &p->err) : rc;
 }
 
@@ -207,7 +207,7 @@ static int issue(struct cli *cli, struct ssh_request *r)
     r->name = cli->args.v[0];
     r->life_s = pki_seconds(cli, "valid");
     if (r->life_s < VALID_MIN_S)
-        return cli_refuse(cli, "--valid must be at least one minute");
+        return cli_usage_error(cli, "--valid must be at least one minute");
     enum rc rc = atomic_file_read(key, &text, &p.err);
     r->path = key;
     r->key = buf_slice(&text);
@@ -241,7 +241,7 @@ int moat_pki_ssh_user(struct cli *cli)
     const char *permit[ARRAY_LEN(all) + 1] = {0};
     size_t n = 0;
     if (sources->changed && sources->list_n == 0)
-        return cli_refuse(
+        return cli_usage_error(
             cli, "--source-address is empty: the certificate would be accepted from any address");
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         if (!flag_bool(&cli->flags, all[i][0]))
@@ -265,7 +265,7 @@ int moat_pki_ssh_revoke(struct cli *cli)
     size_t count = 0;
     if (!pki_begin(&p, cli, 1, 1, &status))
         return status;
-    enum rc rc = pki_open(&p, RECORD_WRITE);
+    enum rc rc = pki_open(&p, CHAIN_LOG_WRITE);
     if (rc == RC_OK)
         rc = authority_ssh_revoke(&p.a, cli->args.v[0], &count, &p.err);
     if (rc == RC_OK)

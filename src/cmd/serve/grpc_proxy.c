@@ -260,12 +260,12 @@ static enum rc discover(const struct flag_values *flags, struct arena *arena,
 {
     const struct client_domain domain = {flag_string(flags, "discovery-srv"),
                                          flag_string(flags, "discovery-srv-name")};
-    struct client_loop loop;
+    struct blocking_loop loop;
     size_t kept = 0;
-    enum rc rc = client_loop_init(&loop, err);
+    enum rc rc = blocking_loop_init(&loop, err);
     if (rc == RC_OK)
         rc = client_discover(&loop, &domain, arena, out, err);
-    client_loop_fini(&loop);
+    blocking_loop_fini(&loop);
     for (size_t i = 0; rc == RC_OK && i < out->n; i++)
         if (flag_bool(flags, "insecure-discovery") ||
             slice_has_prefix(out->v[i], SLICE_LIT("https://")))
@@ -350,7 +350,7 @@ int moat_grpc_proxy(struct cli *cli)
     struct grpc_proxy_setup setup = {.log_level = flag_bool(flags, "debug") ? LOG_DEBUG : LOG_INFO};
     struct err err = {0};
     if (cli->args.n > 0)
-        return cli_refuse(
+        return cli_usage_error(
             cli, "unexpected argument \"%s\"; separate multiple endpoints with commas, not spaces",
             cli->args.v[0]);
     enum rc rc = check_flags(flags, &err);

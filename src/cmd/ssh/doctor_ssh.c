@@ -36,7 +36,7 @@ struct examination {
     struct sshconf_server *server;
     struct sshconf_files files;
     struct sshconf_notes notes;
-    struct doctor_report report;
+    struct rule_report report;
     struct arena arena;
 };
 
@@ -46,7 +46,7 @@ static void examination_fini(struct examination *e)
     sshconf_server_free(e->server);
     sshconf_files_fini(&e->files);
     sshconf_notes_fini(&e->notes);
-    doctor_report_fini(&e->report);
+    rule_report_fini(&e->report);
     arena_fini(&e->arena);
 }
 
@@ -69,7 +69,7 @@ static const char *advice_of(const char *text)
     return text + strlen(text);
 }
 
-static bool quote_note(const void *subject, struct doctor_words *words)
+static bool quote_note(const void *subject, struct rule_values *words)
 {
     const struct sshconf_note *note = subject;
     const char *advice = advice_of(note->text);
@@ -81,7 +81,7 @@ static bool quote_note(const void *subject, struct doctor_words *words)
 
 static void report_notes(struct examination *e, const struct sshconf_notes *notes)
 {
-    static const struct doctor_rule rules[] = {
+    static const struct diag_rule rules[] = {
         {"ssh-unusable", quote_note, "{got}",
          "an invalid setting prevents startup, and an invalid key line is ignored", "{want}",
          TO(SSHCONF_DEAD)},
@@ -91,8 +91,8 @@ static void report_notes(struct examination *e, const struct sshconf_notes *note
     };
     char where[SSHCONF_WHERE_MAX];
     for (const struct sshconf_note *n = notes->first; n; n = n->next)
-        (void)doctor_apply(rules, ARRAY_LEN(rules), TO(n->severity), n, sshconf_where(n->at, where),
-                           &e->report);
+        (void)rule_apply(rules, ARRAY_LEN(rules), TO(n->severity), n, sshconf_where(n->at, where),
+                         &e->report);
 }
 
 /* ---- The files ---- */
@@ -169,7 +169,7 @@ static void try_logins(struct examination *e, struct sshconf_lines lines)
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     struct permit_keys *keys = permit_keys_new(e->server, &e->account, &files);
     struct clock clock;
-    io_clock_init(&clock);
+    os_clock_init(&clock);
     bool in_place = keys_are_in_place(e);
     const struct permit_attempt attempt = {
         .local_port = e->server->n_listens > 0 ? e->server->listens[0].port : 0,
@@ -320,16 +320,17 @@ int moat_doctor_ssh(struct cli *cli)
     const char *home = user ? NULL : getenv("HOME"); /* NOLINT(concurrency-mt-unsafe) */
     struct err err = {0};
     if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
-        return cli_refuse(cli, "invalid --write-out=%s: expected json or simple", format);
+        return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
     if (take_arguments(&e, cli, &err) != RC_OK)
-        return cli_refuse(cli, "%s", err.text);
+        return cli_usage_error(cli, "%s", err.text);
     find_account(&e, user);
     if (!has_files(&e))
         take_usual_files(&e, home ? home : e.account.home);
     if (e.command && !e.paths[CLIENT])
         e.paths[CLIENT] = "/dev/null";
     if (!has_files(&e))
-        return cli_refuse(cli, "no SSH configuration files found in the default locations: specify "
+        return cli_usage_error(cli,
+                               "no SSH configuration files found in the default locations: specify "
                                "the files to check");
     examine(&e);
     return moat_doctor_print(cli, &e.report);

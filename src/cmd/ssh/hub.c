@@ -116,17 +116,17 @@ static int parse(const struct cli *cli, struct line *l)
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is no thread yet */
     for (int letter; (letter = getopt_long(argc, argv, SWITCHES, words, NULL)) != -1;) {
         if (letter == ':' && optopt != 'h')
-            return cli_refuse(cli, "%s needs a value", argv[optind - 1]);
+            return cli_usage_error(cli, "%s needs a value", argv[optind - 1]);
         if (letter == '?' && optopt > 0 && optopt < POLICY)
-            return cli_refuse(cli, "unknown option -%c", optopt);
+            return cli_usage_error(cli, "unknown option -%c", optopt);
         if (letter == '?')
-            return cli_refuse(cli, "unknown flag: %s", argv[optind - 1]);
+            return cli_usage_error(cli, "unknown flag: %s", argv[optind - 1]);
         take(l, letter == ':' ? HELP : letter, optarg);
     }
     if (optind < argc)
         return cli_unknown_command(cli, argv[optind]);
     if (l->connection && !l->print)
-        return cli_refuse(cli, "-C can only be used with -T");
+        return cli_usage_error(cli, "-C can only be used with -T");
     args->options = all_of(&l->settings, &args->n_options);
     args->ports = all_of(&l->ports, &args->n_ports);
     args->host_keys = all_of(&l->host_keys, &args->n_host_keys);
@@ -177,7 +177,7 @@ int moat_hub_connect(struct cli *cli)
     AUTO(hub_options_fini) struct hub_options opt = hub_options_of(cli);
     struct err err = {0};
     if (cli->args.n != 1)
-        return cli_refuse(cli, "expected one endpoint, such as tun/localhost:8001");
+        return cli_usage_error(cli, "expected one endpoint, such as tun/localhost:8001");
     return hub_admin_connect(opt.control, cli->args.v[0], &err) == RC_OK
                ? 0
                : cli_fail(1, "%s", err.text);
@@ -196,12 +196,12 @@ static int ask(const struct cli *cli, const char *verb, const char *name)
 int moat_hub_release(struct cli *cli)
 {
     if (cli->args.n != 1)
-        return cli_refuse(cli, "expected one endpoint, such as tun/localhost:8001");
+        return cli_usage_error(cli, "expected one endpoint, such as tun/localhost:8001");
     return ask(cli, "release", cli->args.v[0]);
 }
 
 int moat_hub_status(struct cli *cli)
 {
     return cli->args.n == 0 ? ask(cli, "status", "")
-                            : cli_refuse(cli, "hub status accepts no arguments");
+                            : cli_usage_error(cli, "hub status accepts no arguments");
 }

@@ -55,7 +55,7 @@ static void add_accounts(struct inquiry *q, const char *address, struct slice ce
 {
     AUTO(buf_fini) struct buf names = {0};
     struct clock clock;
-    io_clock_init(&clock);
+    os_clock_init(&clock);
     struct permit_attempt attempt = {.key.blob = certificate,
                                      .address = address,
                                      .local_port =
@@ -218,8 +218,8 @@ int moat_hub_check(struct cli *cli)
     size_t counts[SSHCONF_SEVERITIES] = {0};
     size_t keys = 0;
     if (cli->args.n > 0)
-        return cli_refuse(cli,
-                          "hub check accepts no arguments: specify the files with -f and --policy");
+        return cli_usage_error(
+            cli, "hub check accepts no arguments: specify the files with -f and --policy");
     if (load(cli, (struct slice){0}, &q) != RC_OK || hub_check_host_keys(q.server, &q.err) != RC_OK)
         return fail_check(&q);
     struct sshconf_at at;
@@ -403,8 +403,8 @@ int moat_hub_explain(struct cli *cli)
     struct ssh_key key;
     char fingerprint[SSH_FINGERPRINT_MAX];
     if (cli->args.n != 2)
-        return cli_refuse(cli,
-                          "expected a key and an address, such as: id_ed25519.pub localhost:8001");
+        return cli_usage_error(
+            cli, "expected a key and an address, such as: id_ed25519.pub localhost:8001");
     const char *word = cli->args.v[0];
     word += strncmp(word, "key:", 4) == 0 ? 4 : 0;
     read_key(word, &blob);
@@ -469,7 +469,7 @@ int moat_hub_who_can(struct cli *cli)
     AUTO(buf_fini) struct buf out = {0};
     struct target target = {0};
     if (cli->args.n != 2 || strcmp(cli->args.v[0], "reach") != 0)
-        return cli_refuse(
+        return cli_usage_error(
             cli, "expected `reach` and an endpoint, such as: who-can reach tun/localhost:8001");
     if (load(cli, (struct slice){0}, &q) != RC_OK ||
         find_target(&q, cli->args.v[1], &target) != RC_OK)
@@ -490,8 +490,8 @@ int moat_hub_graph(struct cli *cli)
     AUTO(buf_fini) struct buf out = {0};
     const char *format = flag_bool(&cli->flags, "svg") ? "svg" : flag_string(&cli->flags, "format");
     if (cli->args.n > 0 || (strcmp(format, "svg") != 0 && strcmp(format, "text") != 0))
-        return cli_refuse(cli, "hub graph accepts no arguments and writes to standard output; "
-                               "--format must be text or svg");
+        return cli_usage_error(cli, "hub graph accepts no arguments and writes to standard output; "
+                                    "--format must be text or svg");
     if (load(cli, (struct slice){0}, &q) != RC_OK)
         return cli_fail(TROUBLE, "%s", q.err.text);
     if (strcmp(format, "svg") == 0)

@@ -43,10 +43,10 @@ int moat_relay(struct cli *cli)
     char *end;
     unsigned long mode = strtoul(flag_string(&cli->flags, "mode"), &end, 8);
     if (*end || mode == 0 || mode > 0777)
-        return cli_refuse(cli, "--mode must be octal permissions, such as 660");
+        return cli_usage_error(cli, "--mode must be octal permissions, such as 660");
     if (args->dash > (listen || connect ? 0 : 2))
-        return cli_refuse(cli, "unexpected argument \"%s\"; to run a command, put it after --",
-                          args->v[args->dash - 1]);
+        return cli_usage_error(cli, "unexpected argument \"%s\"; to run a command, put it after --",
+                               args->v[args->dash - 1]);
     AUTO(mem_free_at) char *pair = NULL; /* HOST PORT, as nc takes them */
     if (args->dash == 2)
         pair = mem_printf(strchr(args->v[0], ':') ? "[%s]:%s" : "%s:%s", args->v[0], args->v[1]);
@@ -54,7 +54,7 @@ int moat_relay(struct cli *cli)
         connect = pair ? pair : args->v[0];
     if ((listen && read_place(listen, &from, &err) != RC_OK) ||
         (connect && read_place(connect, &to, &err) != RC_OK))
-        return cli_refuse(cli, "%s", err.text);
+        return cli_usage_error(cli, "%s", err.text);
     const struct relay_options opt = {
         .listen = listen ? &from : NULL,
         .connect = connect ? &to : NULL,
@@ -64,7 +64,7 @@ int moat_relay(struct cli *cli)
         .verbose = flag_bool(&cli->flags, "verbose")};
     const char *why = misfit(&opt, each);
     if (why)
-        return cli_refuse(cli, "%s", why);
+        return cli_usage_error(cli, "%s", why);
     if (relay_run(&opt, &err) == RC_OK)
         return 0;
     fprintf(stderr, "moat relay: %s\n", err.text);

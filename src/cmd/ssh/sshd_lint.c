@@ -12,21 +12,21 @@ static bool limits(const struct sshconf_permits *list)
     return list->n > 0;
 }
 
-static bool finds(const struct leaks_case *c, bool found, struct doctor_words *words)
+static bool finds(const struct leaks_case *c, bool found, struct rule_values *words)
 {
     snprintf(words->who, sizeof(words->who), "%s",
              c->key.at.file ? "this key" : "a key without options");
     return found;
 }
 
-static bool has_shell(const void *subject, struct doctor_words *words)
+static bool has_shell(const void *subject, struct rule_values *words)
 {
     const struct leaks_case *c = subject;
     return finds(c, !c->key.options.command && !c->rules->force_command.value && !c->has_no_shell,
                  words);
 }
 
-static bool opens_anything(const void *subject, struct doctor_words *words)
+static bool opens_anything(const void *subject, struct rule_values *words)
 {
     const struct leaks_case *c = subject;
     if (c->rules->allow_stream_local_forwarding.value & SSHCONF_ALLOW_LOCAL)
@@ -43,13 +43,13 @@ static bool chooses_its_port(const struct leaks_case *c)
            !limits(&c->key.options.listen);
 }
 
-static bool takes_any_port(const void *subject, struct doctor_words *words)
+static bool takes_any_port(const void *subject, struct rule_values *words)
 {
     const struct leaks_case *c = subject;
     return finds(c, chooses_its_port(c) && !limits(&c->rules->permit_listen), words);
 }
 
-static bool shares_ports(const void *subject, struct doctor_words *words)
+static bool shares_ports(const void *subject, struct rule_values *words)
 {
     const struct leaks_case *c = subject;
     const struct sshconf_permits *list = &c->rules->permit_listen;
@@ -59,13 +59,13 @@ static bool shares_ports(const void *subject, struct doctor_words *words)
                  words);
 }
 
-static bool binds_any_socket(const void *subject, struct doctor_words *words)
+static bool binds_any_socket(const void *subject, struct rule_values *words)
 {
     const struct leaks_case *c = subject;
     return finds(c, c->rules->allow_stream_local_forwarding.value & SSHCONF_ALLOW_REMOTE, words);
 }
 
-static const struct doctor_rule rules[] = {
+static const struct diag_rule rules[] = {
     {"ssh-leak-shell", has_shell,
      "{who} still gets a shell, from which it can reach every port, including other keys' tunnels",
      "forwarding restrictions do not apply to commands",
@@ -112,8 +112,7 @@ static struct sshconf_at confined_at(const struct leaks_case *c)
     return c->has_no_shell ? c->key.at : (struct sshconf_at){0};
 }
 
-static bool is_known(const struct doctor_report *r, const struct doctor_rule *rule,
-                     const char *where)
+static bool is_known(const struct rule_report *r, const struct diag_rule *rule, const char *where)
 {
     for (size_t i = 0; i < r->n; i++)
         if (r->v[i].rule == rule && strcmp(r->v[i].where, where) == 0)
@@ -121,7 +120,7 @@ static bool is_known(const struct doctor_report *r, const struct doctor_rule *ru
     return false;
 }
 
-void leaks_find(const struct leaks_case *c, struct doctor_report *out)
+void leaks_find(const struct leaks_case *c, struct rule_report *out)
 {
     char where[SSHCONF_WHERE_MAX];
     struct sshconf_at at = confined_at(c);
@@ -130,5 +129,5 @@ void leaks_find(const struct leaks_case *c, struct doctor_report *out)
     sshconf_where(c->key.at.file ? c->key.at : at, where);
     for (size_t i = 0; i < ARRAY_LEN(rules); i++)
         if (c->key.at.file || !is_known(out, &rules[i], where)) /* Matches share global lines */
-            (void)doctor_apply(&rules[i], 1, 1, c, where, out);
+            (void)rule_apply(&rules[i], 1, 1, c, where, out);
 }

@@ -14,6 +14,6 @@ struct leaks_case {
 };
 
 /* A key that nothing confines is taken for an administrator's, and has no leaks. */
-void leaks_find(const struct leaks_case *c, struct doctor_report *out);
+void leaks_find(const struct leaks_case *c, struct rule_report *out);
 
 #endif

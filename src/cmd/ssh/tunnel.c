@@ -35,7 +35,7 @@ PRINTF(1, 2) static int say(const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    cli_say("", fmt, args);
+    cli_print_escaped("", fmt, args);
     va_end(args);
     return TUNNEL_FAILED;
 }
@@ -387,7 +387,7 @@ int moat_tunnel(struct cli *cli)
     bool is_status = !c.as_ssh && cli->args.n > 0 && strcmp(words[0], "status") == 0;
     if ((is_status ? parse_flags(&c, cli->args.n - 1, words + 1, &err) : parse(&c, words, &err)) !=
         RC_OK)
-        return is_status ? cli_refuse(cli, "%s", err.text) : refuse(&c, err.text);
+        return is_status ? cli_usage_error(cli, "%s", err.text) : refuse(&c, err.text);
     if (flag_bool(&c.flags, "help"))
         return show_help();
     if (is_status)

@@ -243,7 +243,7 @@ static enum rc duration(struct slice s, uint64_t *out)
 
 /* ---- What is asked for ---- */
 
-static enum rc refuse(enum rc rc, enum value_unit unit, struct err *err)
+static enum rc reject_value(enum rc rc, enum value_unit unit, struct err *err)
 {
     static const char *const wanted[] = {
         [VALUE_ONES] = "expected an integer, such as 1000",
@@ -295,7 +295,7 @@ enum rc value_uint(struct slice text, enum value_unit unit, uint64_t max, uint64
     if (rc == RC_LIMIT || (rc == RC_OK && v > max))
         return err_set(err, RC_LIMIT, "the value must be at most %llu", (unsigned long long)max);
     if (rc != RC_OK)
-        return refuse(rc, unit, err);
+        return reject_value(rc, unit, err);
     *out = v;
     return RC_OK;
 }
@@ -311,7 +311,7 @@ enum rc value_int(struct slice text, enum value_unit unit, int64_t *out, struct 
                        negative ? "less" : "more",
                        negative ? (long long)INT64_MIN : (long long)INT64_MAX);
     if (rc != RC_OK)
-        return refuse(rc, unit, err);
+        return reject_value(rc, unit, err);
     *out = negative ? (int64_t)(0 - v) : (int64_t)v;
     return RC_OK;
 }

@@ -38,7 +38,7 @@ static char *format(const char *fmt, va_list args)
     return text;
 }
 
-static void say(const char *before, const char *text)
+static void print_error_line(const char *before, const char *text)
 {
     struct buf line = {0};
     buf_append_str(&line, before);
@@ -48,29 +48,29 @@ static void say(const char *before, const char *text)
     print(&line, stderr);
 }
 
-void cli_say(const char *before, const char *fmt, va_list args)
+void cli_print_escaped(const char *before, const char *fmt, va_list args)
 {
     AUTO(mem_free_at) char *text = format(fmt, args);
-    say(before, text);
+    print_error_line(before, text);
 }
 
 int cli_fail(int status, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    cli_say("Error: ", fmt, args);
+    cli_print_escaped("Error: ", fmt, args);
     va_end(args);
     return status;
 }
 
 /* Say what is wrong, and what may help. */
-static int refuse(const struct cli *cli, const char *why, struct buf *help)
+static int report_usage_error(const struct cli *cli, const char *why, struct buf *help)
 {
     const char *before = cli->program->etcds ? "Error: " : "moat: ";
-    say(before, why);
+    print_error_line(before, why);
     print(help, stderr);
     if (cli->program->says_twice)
-        say(before, why);
+        print_error_line(before, why);
     return cli->program->etcds ? 1 : 2;
 }
 
@@ -80,7 +80,7 @@ static void point_to_help(const struct cli *cli, struct buf *out)
     buf_printf(out, "Run '%s%s%s --help' for usage.\n", cli->name, c ? " " : "", c ? c->path : "");
 }
 
-int cli_refuse(const struct cli *cli, const char *fmt, ...)
+int cli_usage_error(const struct cli *cli, const char *fmt, ...)
 {
     struct buf help = {0};
     va_list args;
@@ -93,7 +93,7 @@ int cli_refuse(const struct cli *cli, const char *fmt, ...)
     } else {
         point_to_help(cli, &help);
     }
-    return refuse(cli, why, &help);
+    return report_usage_error(cli, why, &help);
 }
 
 bool cli_is_etcdctl(const char *name)
@@ -114,7 +114,7 @@ int cli_unknown_command(const struct cli *cli, const char *word)
         help_nearest(cli->program, c, word, &why);
     buf_append_u8(&why, 0);
     point_to_help(cli, &help);
-    return refuse(cli, (const char *)why.p, &help);
+    return report_usage_error(cli, (const char *)why.p, &help);
 }
 
 static void show_help(const struct cli *cli, const struct command *about)
@@ -209,7 +209,7 @@ bool cli_open(struct cli *cli, int argc, char *const *argv, int *status)
     cli->flags.pass_on = cli->command && cli->command->reads == READS_KNOWN;
     enum rc rc = flag_values_parse(&cli->flags, argc, cli->words, &cli->args, &err);
     if (rc == RC_OK && incomplete && cli->args.n > 0) { /* an empty word, or one after -- */
-        *status = *cli->args.v[0] ? cli_refuse(cli, "the command must come before --")
+        *status = *cli->args.v[0] ? cli_usage_error(cli, "the command must come before --")
                                   : cli_unknown_command(cli, "");
         return false;
     }
@@ -220,7 +220,7 @@ bool cli_open(struct cli *cli, int argc, char *const *argv, int *status)
     }
     if (rc == RC_OK && check(cli, &err) == RC_OK)
         return true;
-    *status = cli_refuse(cli, "%s", err.text);
+    *status = cli_usage_error(cli, "%s", err.text);
     return false;
 }
 

@@ -27,7 +27,7 @@ bool cli_open(struct cli *cli, int argc, char *const *argv, int *status);
 int cli_close(struct cli *cli, int status);
 
 /* Report a mistake that the table cannot detect, with the usage. Returns the exit status. */
-int cli_refuse(const struct cli *cli, const char *fmt, ...) PRINTF(2, 3);
+int cli_usage_error(const struct cli *cli, const char *fmt, ...) PRINTF(2, 3);
 
 /* Report a word that is no subcommand of cli->command, with the nearest one. Returns the exit
  * status. */
@@ -44,6 +44,6 @@ int cli_fail(int status, const char *fmt, ...) PRINTF(2, 3);
 
 /* Write a line to standard error in one piece. Text of users or servers is escaped: it must not
  * control the terminal, nor hide the rest of the line. */
-void cli_say(const char *before, const char *fmt, va_list args) PRINTF(2, 0);
+void cli_print_escaped(const char *before, const char *fmt, va_list args) PRINTF(2, 0);
 
 #endif

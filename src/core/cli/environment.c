@@ -26,7 +26,7 @@ static bool is_named(struct slice variable, const char *option)
 }
 
 /* The option whose variable this is, or NULL. */
-static const struct flag *find(const struct program *p, struct slice key)
+static const struct flag *flag_of_variable(const struct program *p, struct slice key)
 {
     struct slice name = slice_skip(key, strlen(p->variables));
     for (size_t i = 0; i < p->flags_n; i++)
@@ -72,7 +72,7 @@ enum rc environment_apply(const struct program *p, struct flag_values *values, c
         if (!equals || strncmp(*envp, p->variables, strlen(p->variables)) != 0)
             continue;
         struct slice key = slice_of(*envp, (size_t)(equals - *envp));
-        const struct flag *flag = find(p, key);
+        const struct flag *flag = flag_of_variable(p, key);
         if (!flag && !is_read_elsewhere(p, key))
             buf_printf(warnings, "warning: unrecognized environment variable %.*s\n", (int)key.n,
                        (const char *)key.p);

@@ -124,7 +124,8 @@ void help_suggest(const struct program *p, const char *word, struct buf *out)
 }
 
 /* How unlikely it is that the word was meant to be c; above NEAR_MAX it was not. */
-static size_t remoteness(const struct command *c, const struct command *parent, const char *word)
+static size_t suggestion_distance(const struct command *c, const struct command *parent,
+                                  const char *word)
 {
     const char *name = command_name(c);
     size_t n = parent ? strlen(parent->path) : 0;
@@ -145,7 +146,7 @@ void help_nearest(const struct program *p, const struct command *parent, const c
 {
     size_t least = SIZE_MAX;
     for (const struct command *c = NULL; (c = command_next(p, c));) {
-        size_t r = remoteness(c, parent, word);
+        size_t r = suggestion_distance(c, parent, word);
         least = r < least ? r : least;
     }
     if (least > NEAR_MAX && !parent)
@@ -153,7 +154,8 @@ void help_nearest(const struct program *p, const struct command *parent, const c
     buf_append_str(out,
                    least > NEAR_MAX ? "\n\nAvailable commands:\n" : "\n\nDid you mean this?\n");
     for (const struct command *c = NULL; (c = command_next(p, c));) {
-        if (least > NEAR_MAX ? command_is_below(c, parent) : remoteness(c, parent, word) == least)
+        if (least > NEAR_MAX ? command_is_below(c, parent)
+                             : suggestion_distance(c, parent, word) == least)
             buf_printf(out, "\t%s\n", c->path + (parent ? strlen(parent->path) + 1 : 0));
     }
 }

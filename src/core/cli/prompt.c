@@ -37,7 +37,7 @@ static ssize_t read_answer(int fd, const struct termios *shown, const char *prom
     return got;
 }
 
-static enum rc ask(const char *prompt, bool secret, char *text, size_t max, size_t *n)
+static enum rc read_from_tty(const char *prompt, bool secret, char *text, size_t max, size_t *n)
 {
     struct termios shown;
     int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
@@ -54,12 +54,12 @@ static enum rc ask(const char *prompt, bool secret, char *text, size_t max, size
     return RC_OK;
 }
 
-enum rc cli_ask(const char *prompt, char *text, size_t max, size_t *n)
+enum rc prompt_secret(const char *prompt, char *text, size_t max, size_t *n)
 {
-    return ask(prompt, true, text, max, n);
+    return read_from_tty(prompt, true, text, max, n);
 }
 
-enum rc cli_ask_openly(const char *prompt, char *text, size_t max, size_t *n)
+enum rc prompt_visible(const char *prompt, char *text, size_t max, size_t *n)
 {
-    return ask(prompt, false, text, max, n);
+    return read_from_tty(prompt, false, text, max, n);
 }

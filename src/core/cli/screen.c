@@ -54,7 +54,7 @@ void screen_open(struct screen *s)
     write_out(SLICE_LIT(BEGIN));
 }
 
-bool screen_is_left(struct screen *s)
+bool screen_quit_requested(struct screen *s)
 {
     static const char leaves[] = {'q', 'Q', 4 /* Ctrl-D */};
     char key;

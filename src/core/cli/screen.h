@@ -22,7 +22,7 @@ void screen_open(struct screen *s);
 void screen_show(struct screen *s, struct slice text);
 void screen_close(struct screen *s); /* the terminal is as it was */
 /* Has the user typed q or ended the input? */
-bool screen_is_left(struct screen *s);
+bool screen_quit_requested(struct screen *s);
 
 /* Append the sequence that draws the text over the previous one, at most `rows` lines. */
 void screen_frame(struct slice text, unsigned rows, struct buf *out);

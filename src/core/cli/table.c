@@ -8,13 +8,13 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-void box_init(struct box *b, const char *const *head, size_t columns)
+void table_init(struct box *b, const char *const *head, size_t columns)
 {
-    must(columns > 0 && columns <= BOX_COLUMNS_MAX);
+    must(columns > 0 && columns <= TABLE_COLUMNS_MAX);
     *b = (struct box){.head = head, .columns = columns};
 }
 
-void box_fini(struct box *b)
+void table_fini(struct box *b)
 {
     for (size_t i = 0; i < b->cells_n; i++)
         buf_fini(&b->cells[i]);
@@ -22,7 +22,7 @@ void box_fini(struct box *b)
     *b = (struct box){0};
 }
 
-struct buf *box_cell(struct box *b)
+struct buf *table_cell(struct box *b)
 {
     b->cells = mem_realloc(b->cells, (b->cells_n + 1) * sizeof(*b->cells));
     b->cells[b->cells_n] = (struct buf){0};
@@ -73,7 +73,7 @@ static void head(const struct box *b, const size_t *widths, struct buf *out)
     buf_append_str(out, "│\n");
 }
 
-static void measure(const struct box *b, size_t widths[BOX_COLUMNS_MAX])
+static void measure(const struct box *b, size_t widths[TABLE_COLUMNS_MAX])
 {
     for (size_t c = 0; c < b->columns; c++) {
         widths[c] = strlen(b->head[c]);
@@ -84,12 +84,12 @@ static void measure(const struct box *b, size_t widths[BOX_COLUMNS_MAX])
     }
 }
 
-void box_draw(const struct box *b, struct buf *out)
+void table_draw(const struct box *b, struct buf *out)
 {
     static const char *const top[] = {"┌", "┬", "┐"};
     static const char *const middle[] = {"├", "┼", "┤"};
     static const char *const bottom[] = {"└", "┴", "┘"};
-    size_t widths[BOX_COLUMNS_MAX];
+    size_t widths[TABLE_COLUMNS_MAX];
     must(b->columns > 0);
     measure(b, widths);
     line(widths, b->columns, top, out);
@@ -147,20 +147,20 @@ static void draw_turned(const struct box *b, size_t first, const size_t *widths,
     line(widths, n + 1, bottom, out);
 }
 
-void box_draw_within(const struct box *b, size_t columns, struct buf *out)
+void table_draw_within(const struct box *b, size_t columns, struct buf *out)
 {
-    size_t widths[BOX_COLUMNS_MAX];
+    size_t widths[TABLE_COLUMNS_MAX];
     size_t rows = b->cells_n / b->columns;
     measure(b, widths);
     if (rows == 0 || total_width(widths, b->columns) <= columns) {
-        box_draw(b, out);
+        table_draw(b, out);
         return;
     }
     widths[0] = 0;
     for (size_t c = 0; c < b->columns; c++)
         widths[0] = strlen(b->head[c]) > widths[0] ? strlen(b->head[c]) : widths[0];
     for (size_t first = 0, n = 0; first < rows; first += n) {
-        for (n = 0; first + n < rows && n + 1 < BOX_COLUMNS_MAX; n++) {
+        for (n = 0; first + n < rows && n + 1 < TABLE_COLUMNS_MAX; n++) {
             widths[n + 1] = row_width(b, first + n);
             if (n > 0 && total_width(widths, n + 2) > columns)
                 break;
@@ -169,7 +169,7 @@ void box_draw_within(const struct box *b, size_t columns, struct buf *out)
     }
 }
 
-size_t box_room(void)
+size_t table_terminal_width(void)
 {
     struct winsize size = {0};
     bool known = isatty(STDOUT_FILENO) && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0;
@@ -195,9 +195,9 @@ static void draw_columns(const struct box *b, const size_t *widths, size_t from,
     }
 }
 
-void box_columns_within(const struct box *b, size_t columns, struct buf *out)
+void table_columns_within(const struct box *b, size_t columns, struct buf *out)
 {
-    size_t widths[BOX_COLUMNS_MAX];
+    size_t widths[TABLE_COLUMNS_MAX];
     size_t from = 1;
     must(b->columns > 0);
     measure(b, widths);
@@ -215,12 +215,12 @@ void box_columns_within(const struct box *b, size_t columns, struct buf *out)
     } while (from < b->columns);
 }
 
-void box_columns(const struct box *b, struct buf *out)
+void table_columns(const struct box *b, struct buf *out)
 {
-    box_columns_within(b, SIZE_MAX, out);
+    table_columns_within(b, SIZE_MAX, out);
 }
 
-void box_lines(const struct box *b, struct buf *out)
+void table_lines(const struct box *b, struct buf *out)
 {
     must(b->columns > 0);
     for (size_t i = 0; i < b->cells_n; i++) {

@@ -43,7 +43,7 @@ static void note(struct pem_text *t, enum pem_text_flaw flaw)
 /* ---- Lines ---- */
 
 /* The rest of s from the first occurrence of word; empty if there is none. */
-static struct slice find(struct slice s, struct slice word)
+static struct slice find_substring(struct slice s, struct slice word)
 {
     const uint8_t *at = s.n ? memmem(s.p, s.n, word.p, word.n) : NULL;
     return at ? slice_skip(s, (size_t)(at - s.p)) : (struct slice){0};
@@ -51,7 +51,7 @@ static struct slice find(struct slice s, struct slice word)
 
 static bool has(struct slice s, struct slice word)
 {
-    return find(s, word).n > 0;
+    return find_substring(s, word).n > 0;
 }
 
 static bool has_suffix(struct slice s, struct slice suffix)
@@ -102,7 +102,7 @@ static struct slice take_line(struct pem_text *t)
  * the closing dashes are missing. */
 static bool split_marker(struct slice s, struct slice *label, struct slice *after)
 {
-    struct slice dashes = find(s, DASHES);
+    struct slice dashes = find_substring(s, DASHES);
     *label = slice_of(s.p, s.n - dashes.n);
     *after = dashes.n ? skip_blanks(slice_skip(dashes, DASHES.n)) : dashes;
     return dashes.n > 0;
@@ -119,7 +119,7 @@ static bool is_comment(struct slice line)
  * dashes with en dashes and em dashes. */
 static bool resembles_marker(struct slice line, struct slice word)
 {
-    struct slice from = find(line, word);
+    struct slice from = find_substring(line, word);
     struct slice before = slice_of(line.p, line.n - from.n);
     if (has_suffix(before, SLICE_LIT(" ")))
         before.n--;
@@ -211,7 +211,7 @@ static bool read_body(struct pem_text *t, struct pem_text_block *b, struct buf *
     while (t->rest.n > 0) {
         struct slice before = t->rest;
         struct slice line = skip_blanks(take_line(t));
-        struct slice end = find(line, END);
+        struct slice end = find_substring(line, END);
         if (slice_has_prefix(line, BEGIN)) {
             t->rest = before;
             t->line--;

@@ -9,21 +9,21 @@
 
 #define DAY_S 86400
 
-void show_name(const X509_NAME *name, char *out, size_t max)
+void cert_text_name(const X509_NAME *name, char *out, size_t max)
 {
     x509_name(name, out, max);
     if (!*out)
         snprintf(out, max, "a certificate without a subject");
 }
 
-int64_t show_seconds_until(const ASN1_TIME *t, int64_t now_s)
+int64_t cert_text_seconds_until(const ASN1_TIME *t, int64_t now_s)
 {
     return x509_seconds(t) - now_s;
 }
 
-void show_date(const ASN1_TIME *t, int64_t now_s, char *out, size_t max)
+void cert_text_date(const ASN1_TIME *t, int64_t now_s, char *out, size_t max)
 {
-    int64_t seconds = show_seconds_until(t, now_s);
+    int64_t seconds = cert_text_seconds_until(t, now_s);
     int64_t days = llabs(seconds) / DAY_S;
     ASN1_GENERALIZEDTIME *full = ASN1_TIME_to_generalizedtime(t, NULL);
     const char *text = full ? (const char *)ASN1_STRING_get0_data(full) : "";

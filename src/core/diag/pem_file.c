@@ -14,19 +14,19 @@
 /* ---- what was found ---- */
 
 /* Each of these takes over the object. False: it is NULL. */
-static bool take_cert(struct doctor_file *f, X509 *x)
+static bool take_cert(struct pem_file *f, X509 *x)
 {
     must(!x || sk_X509_push(f->certs, x) > 0);
     return x;
 }
 
-static bool take_crl(struct doctor_file *f, X509_CRL *crl)
+static bool take_crl(struct pem_file *f, X509_CRL *crl)
 {
     must(!crl || sk_X509_CRL_push(f->crls, crl) > 0);
     return crl;
 }
 
-static bool take_key(struct doctor_file *f, EVP_PKEY *pkey)
+static bool take_key(struct pem_file *f, EVP_PKEY *pkey)
 {
     bool decoded = pkey;
     if (f->key)
@@ -59,7 +59,7 @@ static enum file_kind kind_of(const struct pem_text_block *b)
 }
 
 /* False: the block cannot be decoded. */
-static bool take_block(struct doctor_file *f, const struct pem_text_block *b)
+static bool take_block(struct pem_file *f, const struct pem_text_block *b)
 {
     enum file_kind kind = kind_of(b);
     f->count[kind]++;
@@ -72,7 +72,7 @@ static bool take_block(struct doctor_file *f, const struct pem_text_block *b)
     return true;
 }
 
-static void parse_pem(struct doctor_file *f, struct slice text)
+static void parse_pem(struct pem_file *f, struct slice text)
 {
     AUTO(pem_text_fini) struct pem_text t = {.rest = text};
     for (struct pem_text_block b; pem_text_next(&t, &b);)
@@ -104,7 +104,7 @@ static enum file_kind kind_of_der(struct slice text)
 }
 
 /* Decode the object at the start of text, and advance text. False: there is none. */
-static bool take_der(struct doctor_file *f, struct slice *text)
+static bool take_der(struct pem_file *f, struct slice *text)
 {
     const unsigned char *p[3] = {text->p, text->p, text->p};
     const unsigned char *end = text->p + text->n;
@@ -128,7 +128,7 @@ static bool take_der(struct doctor_file *f, struct slice *text)
 }
 
 /* False: the text is not DER. */
-static bool parse_der(struct doctor_file *f, struct slice text)
+static bool parse_der(struct pem_file *f, struct slice text)
 {
     size_t size = text.n;
     while (text.n > 0 && text.p[0] == 0x30 && take_der(f, &text)) /* X.690: a SEQUENCE */
@@ -141,7 +141,7 @@ static bool parse_der(struct doctor_file *f, struct slice text)
 
 /* ---- the file ---- */
 
-void doctor_file_parse(struct doctor_file *f, struct slice text)
+void pem_file_parse(struct pem_file *f, struct slice text)
 {
     f->size = text.n;
     f->certs = sk_X509_new_null();
@@ -165,16 +165,16 @@ static int read_all(int fd, struct buf *out)
             out->n += (size_t)n;
         else if (errno != EINTR)
             return errno;
-        if (out->n > DOCTOR_FILE_MAX)
+        if (out->n > PEM_FILE_BYTES_MAX)
             return EFBIG;
     }
 }
 
-void doctor_file_read(struct doctor_file *f, const char *path, enum file_role role)
+void pem_file_read(struct pem_file *f, const char *path, enum file_role role)
 {
     struct buf text = {0};
     struct stat st;
-    *f = (struct doctor_file){.path = path, .role = role};
+    *f = (struct pem_file){.path = path, .role = role};
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) != 0) {
         f->error = errno;
@@ -186,19 +186,19 @@ void doctor_file_read(struct doctor_file *f, const char *path, enum file_role ro
     if (fd >= 0)
         close(fd);
     if (f->error == 0)
-        doctor_file_parse(f, buf_slice(&text));
+        pem_file_parse(f, buf_slice(&text));
     secret_buf_fini(&text);
 }
 
-void doctor_file_fini(struct doctor_file *f)
+void pem_file_fini(struct pem_file *f)
 {
     sk_X509_pop_free(f->certs, X509_free);
     sk_X509_CRL_pop_free(f->crls, X509_CRL_free);
     EVP_PKEY_free(f->key);
-    *f = (struct doctor_file){0};
+    *f = (struct pem_file){0};
 }
 
-X509_STORE *doctor_system_new(void)
+X509_STORE *pem_file_system_cas_new(void)
 {
     X509_STORE *system = X509_STORE_new();
     must(system);
@@ -207,7 +207,7 @@ X509_STORE *doctor_system_new(void)
     return system;
 }
 
-void doctor_system_free(X509_STORE *system)
+void pem_file_system_cas_free(X509_STORE *system)
 {
     X509_STORE_free(system);
 }

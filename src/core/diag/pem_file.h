@@ -8,7 +8,7 @@
 
 #include "core/crypto/pem_text.h"
 
-#define DOCTOR_FILE_MAX (64u << 20) /* bytes; enough for a million revoked certificates */
+#define PEM_FILE_BYTES_MAX (64u << 20) /* bytes; enough for a million revoked certificates */
 
 enum file_kind {
     FILE_CERTIFICATE,
@@ -23,10 +23,10 @@ enum file_kind {
     FILE_KIND_COUNT,
 };
 
-/* What a file is given for: bits, for doctor_rule.about. */
+/* What a file is given for: bits, for diag_rule.about. */
 enum file_role { ROLE_CERT = 1, ROLE_KEY = 2, ROLE_CACERT = 4, ROLE_CRL = 8, ROLE_PUBLIC_KEY = 16 };
 
-struct doctor_file {
+struct pem_file {
     const char *path; /* its owner's */
     enum file_role role;
     int error; /* errno of reading it; 0: it was read */
@@ -40,13 +40,13 @@ struct doctor_file {
     EVP_PKEY *key; /* the first one */
 };
 
-void doctor_file_read(struct doctor_file *f, const char *path, enum file_role role);
+void pem_file_read(struct pem_file *f, const char *path, enum file_role role);
 /* The same from memory. */
-void doctor_file_parse(struct doctor_file *f, struct slice text);
-void doctor_file_fini(struct doctor_file *f);
+void pem_file_parse(struct pem_file *f, struct slice text);
+void pem_file_fini(struct pem_file *f);
 
 /* The CAs that the system trusts: those of SSL_CERT_FILE and SSL_CERT_DIR, or OpenSSL's. */
-X509_STORE *doctor_system_new(void);
-void doctor_system_free(X509_STORE *system);
+X509_STORE *pem_file_system_cas_new(void);
+void pem_file_system_cas_free(X509_STORE *system);
 
 #endif

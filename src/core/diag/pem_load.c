@@ -5,42 +5,41 @@
 #include <errno.h>
 
 /* Turn the report's only finding into a message, and free the report. */
-static enum rc refuse(struct doctor_report *r, const char *note, struct err *err)
+static enum rc report_finding(struct rule_report *r, const char *note, struct err *err)
 {
-    const struct doctor_finding *found = &r->v[0];
+    const struct rule_finding *found = &r->v[0];
     enum rc rc = err_set(err, RC_INVALID, "cannot use %s: %s%s. Fix: %s", found->where,
                          found->cause, note, found->fix);
-    doctor_report_fini(r);
+    rule_report_fini(r);
     return rc;
 }
 
-static enum rc require(const struct doctor_file *f, const struct doctor_file *other,
-                       struct err *err)
+static enum rc require(const struct pem_file *f, const struct pem_file *other, struct err *err)
 {
-    struct doctor_report r = {0};
+    struct rule_report r = {0};
     char why[128];
     if (f->error) /* Go's words, as etcd prints them */
         return err_set(err, RC_NOT_FOUND, "open %s: %s", f->path,
                        f->error == ENOENT ? "no such file or directory"
                                           : strerror_r(f->error, why, sizeof(why)));
-    if (doctor_judge_form(&(struct file_subject){.file = f, .other = other}, &r))
+    if (pem_rules_check_format(&(struct file_subject){.file = f, .other = other}, &r))
         return RC_OK;
-    return refuse(&r, "", err);
+    return report_finding(&r, "", err);
 }
 
-enum rc doctor_require_file(const struct doctor_file *f, struct err *err)
+enum rc pem_load_check_file(const struct pem_file *f, struct err *err)
 {
     return require(f, NULL, err);
 }
 
-enum rc doctor_require_pair(const struct doctor_file *cert, const struct doctor_file *key,
+enum rc pem_load_check_pair(const struct pem_file *cert, const struct pem_file *key,
                             struct err *err)
 {
-    struct doctor_report r = {0};
+    struct rule_report r = {0};
     enum rc rc = require(cert, key, err);
     if (rc == RC_OK)
         rc = require(key, NULL, err);
-    if (rc != RC_OK || doctor_judge_pair(&(struct file_subject){.file = cert, .other = key}, &r))
+    if (rc != RC_OK || pem_rules_check_pair(&(struct file_subject){.file = cert, .other = key}, &r))
         return rc;
-    return refuse(&r, " (tls: private key does not match public key)", err);
+    return report_finding(&r, " (tls: private key does not match public key)", err);
 }

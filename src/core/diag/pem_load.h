@@ -9,9 +9,9 @@
 
 /* Was the whole file read, and does it contain what its role requires? Expiry and trust are not
  * checked. RC_NOT_FOUND: the file cannot be opened or read. RC_INVALID: any other cause. */
-MUST_USE enum rc doctor_require_file(const struct doctor_file *f, struct err *err);
+MUST_USE enum rc pem_load_check_file(const struct pem_file *f, struct err *err);
 /* The same for both files; also, the key must belong to the first certificate. */
-MUST_USE enum rc doctor_require_pair(const struct doctor_file *cert, const struct doctor_file *key,
+MUST_USE enum rc pem_load_check_pair(const struct pem_file *cert, const struct pem_file *key,
                                      struct err *err);
 
 #endif

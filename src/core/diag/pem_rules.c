@@ -17,7 +17,7 @@ static const char *const kind_names[FILE_KIND_COUNT] = {
     [FILE_OTHER] = "another kind of PEM block",
 };
 
-static enum file_kind wanted(const struct doctor_file *f)
+static enum file_kind wanted(const struct pem_file *f)
 {
     if (f->role == ROLE_KEY)
         return FILE_KEY;
@@ -27,7 +27,7 @@ static enum file_kind wanted(const struct doctor_file *f)
 }
 
 /* What it has; FILE_KIND_COUNT: nothing. */
-static enum file_kind first_kind(const struct doctor_file *f)
+static enum file_kind first_kind(const struct pem_file *f)
 {
     enum file_kind kind = 0;
     while (kind < FILE_KIND_COUNT && f->count[kind] == 0)
@@ -42,14 +42,14 @@ static const char *reason(int error, char *out, size_t max)
 
 /* ---- can it be read at all ---- */
 
-static bool is_missing(const void *subject, struct doctor_words *w)
+static bool is_missing(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     (void)w;
     return s->file->error == ENOENT;
 }
 
-static bool is_unreadable(const void *subject, struct doctor_words *w)
+static bool is_unreadable(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     char text[128];
@@ -61,7 +61,7 @@ static bool is_unreadable(const void *subject, struct doctor_words *w)
     return s->file->error != 0;
 }
 
-static bool is_empty(const void *subject, struct doctor_words *w)
+static bool is_empty(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     (void)w;
@@ -71,75 +71,75 @@ static bool is_empty(const void *subject, struct doctor_words *w)
 /* ---- its form ---- */
 
 /* {who} is the number of the line. */
-static bool has_flaw(const struct file_subject *s, enum pem_text_flaw flaw, struct doctor_words *w)
+static bool has_flaw(const struct file_subject *s, enum pem_text_flaw flaw, struct rule_values *w)
 {
     WORD(w->who, "%u", pem_text_line_of(&s->file->flaws, flaw));
     return s->file->flaws.bits & flaw;
 }
 
-static bool is_utf16(const void *subject, struct doctor_words *w)
+static bool is_utf16(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_UTF16, w);
 }
 
-static bool has_bom(const void *subject, struct doctor_words *w)
+static bool has_bom(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_BOM, w);
 }
 
-static bool is_base64(const void *subject, struct doctor_words *w)
+static bool is_base64(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_BASE64, w);
 }
 
-static bool is_joined(const void *subject, struct doctor_words *w)
+static bool is_joined(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_JOINED, w);
 }
 
-static bool is_one_line(const void *subject, struct doctor_words *w)
+static bool is_one_line(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_ONE_LINE, w);
 }
 
-static bool lacks_begin(const void *subject, struct doctor_words *w)
+static bool lacks_begin(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_NO_BEGIN, w);
 }
 
-static bool is_cut(const void *subject, struct doctor_words *w)
+static bool is_cut(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_CUT, w);
 }
 
-static bool is_damaged(const void *subject, struct doctor_words *w)
+static bool is_damaged(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_DAMAGED, w);
 }
 
-static bool is_indented(const void *subject, struct doctor_words *w)
+static bool is_indented(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_INDENTED, w);
 }
 
-static bool has_crlf(const void *subject, struct doctor_words *w)
+static bool has_crlf(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_CRLF, w);
 }
 
-static bool has_trailing(const void *subject, struct doctor_words *w)
+static bool has_trailing(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_TRAILING, w);
 }
 
-static bool is_encrypted(const void *subject, struct doctor_words *w)
+static bool is_encrypted(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     return !s->file->key && has_flaw(s, FLAW_ENCRYPTED, w);
 }
 
 /* Go, and so etcd, reads a revocation list in DER, too. */
-static bool is_der(const void *subject, struct doctor_words *w)
+static bool is_der(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     enum file_role role = s->file->role;
@@ -150,28 +150,28 @@ static bool is_der(const void *subject, struct doctor_words *w)
     return role != ROLE_CRL && has_flaw(s, FLAW_DER, w);
 }
 
-static bool mixes_der(const void *subject, struct doctor_words *w)
+static bool mixes_der(const void *subject, struct rule_values *w)
 {
     return has_flaw(subject, FLAW_DER, w) && strcmp(w->who, "1") != 0;
 }
 
 /* ---- what it holds ---- */
 
-static bool is_pkcs12(const void *subject, struct doctor_words *w)
+static bool is_pkcs12(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     (void)w;
     return s->file->count[FILE_PKCS12] > 0;
 }
 
-static bool has_pkcs7(const void *subject, struct doctor_words *w)
+static bool has_pkcs7(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     (void)w;
     return s->file->count[FILE_PKCS7] > 0;
 }
 
-static bool has_nothing(const void *subject, struct doctor_words *w)
+static bool has_nothing(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     WORD(w->want, "%s", kind_names[wanted(s->file)]);
@@ -179,19 +179,19 @@ static bool has_nothing(const void *subject, struct doctor_words *w)
 }
 
 /* Each holds what belongs into the other one. */
-static bool are_swapped(const struct doctor_file *f, const struct doctor_file *o)
+static bool are_swapped(const struct pem_file *f, const struct pem_file *o)
 {
     return o && f->count[wanted(f)] == 0 && f->count[wanted(o)] > 0 && o->count[wanted(f)] > 0;
 }
 
-static bool is_swapped(const void *subject, struct doctor_words *w)
+static bool is_swapped(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     WORD(w->want, "%s", s->other ? s->other->path : "");
     return are_swapped(s->file, s->other);
 }
 
-static bool is_of_other_kind(const void *subject, struct doctor_words *w)
+static bool is_of_other_kind(const void *subject, struct rule_values *w)
 {
     static const char *const cures[FILE_KIND_COUNT] = {
         [FILE_REQUEST] = "have a CA sign the request, and use the resulting certificate",
@@ -211,10 +211,10 @@ static bool is_of_other_kind(const void *subject, struct doctor_words *w)
 }
 
 /* As PostgreSQL has it: root's key may be read by a group, such as Debian's ssl-cert. */
-static bool is_exposed(const void *subject, struct doctor_words *w)
+static bool is_exposed(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
-    const struct doctor_file *f = s->file;
+    const struct pem_file *f = s->file;
     WORD(w->got, "%04o", f->mode);
     WORD(w->want, "%s", f->owner == 0 && f->mode & 040 && !(f->mode & 07) ? "0640" : "0600");
     return f->count[FILE_KEY] > 0 && f->mode & (f->owner == 0 ? 027 : 077);
@@ -226,21 +226,21 @@ static bool vouches(X509 *x)
     return X509_check_ca(x) || X509_self_signed(x, 1) == 1;
 }
 
-static bool has_leaf(const void *subject, struct doctor_words *w)
+static bool has_leaf(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     for (int i = 0; i < sk_X509_num(s->file->certs); i++) {
         X509 *x = sk_X509_value(s->file->certs, i);
         if (vouches(x))
             continue;
-        show_name(X509_get_subject_name(x), w->who, sizeof(w->who));
-        show_name(X509_get_issuer_name(x), w->want, sizeof(w->want));
+        cert_text_name(X509_get_subject_name(x), w->who, sizeof(w->who));
+        cert_text_name(X509_get_issuer_name(x), w->want, sizeof(w->want));
         return true;
     }
     return false;
 }
 
-static bool has_only_leaves(const void *subject, struct doctor_words *w)
+static bool has_only_leaves(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     for (int i = 0; i < sk_X509_num(s->file->certs); i++)
@@ -250,36 +250,36 @@ static bool has_only_leaves(const void *subject, struct doctor_words *w)
 }
 
 /* One CA that still counts is enough: old ones stay in the file while they are replaced. */
-static bool has_expired(const void *subject, struct doctor_words *w)
+static bool has_expired(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     for (int i = 0; i < sk_X509_num(s->file->certs); i++) {
         const X509 *x = sk_X509_value(s->file->certs, i);
-        if (show_seconds_until(X509_get0_notAfter(x), s->now_s) >= 0)
+        if (cert_text_seconds_until(X509_get0_notAfter(x), s->now_s) >= 0)
             return false;
-        show_name(X509_get_subject_name(x), w->who, sizeof(w->who));
-        show_date(X509_get0_notAfter(x), s->now_s, w->got, sizeof(w->got));
+        cert_text_name(X509_get_subject_name(x), w->who, sizeof(w->who));
+        cert_text_date(X509_get0_notAfter(x), s->now_s, w->got, sizeof(w->got));
     }
     return true;
 }
 
-static bool is_outdated(const void *subject, struct doctor_words *w)
+static bool is_outdated(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     for (int i = 0; i < sk_X509_CRL_num(s->file->crls); i++) {
         const X509_CRL *crl = sk_X509_CRL_value(s->file->crls, i);
         const ASN1_TIME *next = X509_CRL_get0_nextUpdate(crl);
-        if (!next || show_seconds_until(next, s->now_s) > 0)
+        if (!next || cert_text_seconds_until(next, s->now_s) > 0)
             continue;
-        show_name(X509_CRL_get_issuer(crl), w->who, sizeof(w->who));
-        show_date(next, s->now_s, w->got, sizeof(w->got));
+        cert_text_name(X509_CRL_get_issuer(crl), w->who, sizeof(w->who));
+        cert_text_date(next, s->now_s, w->got, sizeof(w->got));
         return true;
     }
     return false;
 }
 
 /* Each of these is an error and ends the search. Whoever loads a file applies them (usable.h). */
-static const struct doctor_rule form_rules[] = {
+static const struct diag_rule form_rules[] = {
     {"file-missing", is_missing, "the file does not exist",
      "each file must exist, as seen from the user and working directory of the program that reads "
      "it",
@@ -350,7 +350,7 @@ static const struct doctor_rule form_rules[] = {
      "copy the file again from its source", ROLE_ANY, .last = true},
 };
 
-static const struct doctor_rule content_rules[] = {
+static const struct diag_rule content_rules[] = {
     {"file-bom", has_bom, "line {who} begins with a byte-order mark",
      "moat ignores the mark, but etcd and other Go programs skip the block after it",
      "sed -i 's/^\\xEF\\xBB\\xBF//' {path}", ROLE_ANY, .warning = true},
@@ -384,15 +384,15 @@ static const struct doctor_rule content_rules[] = {
      "get a new revocation list from the CA and replace {file} with it", ROLE_CRL, .warning = true},
 };
 
-bool doctor_judge_form(const struct file_subject *s, struct doctor_report *out)
+bool pem_rules_check_format(const struct file_subject *s, struct rule_report *out)
 {
-    return doctor_apply(form_rules, ARRAY_LEN(form_rules), s->file->role, s, s->file->path, out);
+    return rule_apply(form_rules, ARRAY_LEN(form_rules), s->file->role, s, s->file->path, out);
 }
 
-bool doctor_judge_file(const struct file_subject *s, struct doctor_report *out)
+bool pem_rules_check_file(const struct file_subject *s, struct rule_report *out)
 {
-    return doctor_judge_form(s, out) && doctor_apply(content_rules, ARRAY_LEN(content_rules),
-                                                     s->file->role, s, s->file->path, out);
+    return pem_rules_check_format(s, out) && rule_apply(content_rules, ARRAY_LEN(content_rules),
+                                                        s->file->role, s, s->file->path, out);
 }
 
 /* ---- the pair ---- */
@@ -406,26 +406,27 @@ static int place_of_key(const struct file_subject *s)
     return -1;
 }
 
-static bool is_of_later(const void *subject, struct doctor_words *w)
+static bool is_of_later(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
     int at = place_of_key(s);
     if (at <= 0)
         return false;
-    show_name(X509_get_subject_name(sk_X509_value(s->file->certs, at)), w->who, sizeof(w->who));
-    show_name(X509_get_subject_name(sk_X509_value(s->file->certs, 0)), w->got, sizeof(w->got));
+    cert_text_name(X509_get_subject_name(sk_X509_value(s->file->certs, at)), w->who,
+                   sizeof(w->who));
+    cert_text_name(X509_get_subject_name(sk_X509_value(s->file->certs, 0)), w->got, sizeof(w->got));
     return true;
 }
 
-static bool is_of_none(const void *subject, struct doctor_words *w)
+static bool is_of_none(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
-    show_name(X509_get_subject_name(sk_X509_value(s->file->certs, 0)), w->who, sizeof(w->who));
+    cert_text_name(X509_get_subject_name(sk_X509_value(s->file->certs, 0)), w->who, sizeof(w->who));
     WORD(w->want, "%s", s->other->path);
     return place_of_key(s) < 0;
 }
 
-static const struct doctor_rule pair_rules[] = {
+static const struct diag_rule pair_rules[] = {
     {"pair-order", is_of_later,
      "the chain is in the wrong order: the key belongs to {who}, but {got} comes first",
      "the leaf certificate must come first in the file, followed by its issuers (RFC 8446 4.4.2)",
@@ -437,7 +438,7 @@ static const struct doctor_rule pair_rules[] = {
      1, .last = true},
 };
 
-bool doctor_judge_pair(const struct file_subject *s, struct doctor_report *out)
+bool pem_rules_check_pair(const struct file_subject *s, struct rule_report *out)
 {
-    return doctor_apply(pair_rules, ARRAY_LEN(pair_rules), 1, s, s->file->path, out);
+    return rule_apply(pair_rules, ARRAY_LEN(pair_rules), 1, s, s->file->path, out);
 }

@@ -6,16 +6,16 @@
 #include "core/diag/rule.h"
 
 struct file_subject {
-    const struct doctor_file *file;
-    const struct doctor_file *other; /* of the pair; NULL: not given */
+    const struct pem_file *file;
+    const struct pem_file *other; /* of the pair; NULL: not given */
     int64_t now_s;
 };
 
 /* False: the file cannot be read whole, or lacks what its role requires; out has one finding. */
-bool doctor_judge_form(const struct file_subject *s, struct doctor_report *out);
+bool pem_rules_check_format(const struct file_subject *s, struct rule_report *out);
 /* The same, followed by the rules about its content. False: it cannot be used in its role. */
-bool doctor_judge_file(const struct file_subject *s, struct doctor_report *out);
+bool pem_rules_check_file(const struct file_subject *s, struct rule_report *out);
 /* The file is a certificate's, the other one its key's, and both can be used. */
-bool doctor_judge_pair(const struct file_subject *s, struct doctor_report *out);
+bool pem_rules_check_pair(const struct file_subject *s, struct rule_report *out);
 
 #endif

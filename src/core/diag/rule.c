@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-void doctor_append_word(struct buf *out, const char *word)
+void rule_append_shell_word(struct buf *out, const char *word)
 {
     static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
                                 "_./:@%+,-";
@@ -23,7 +23,7 @@ void doctor_append_word(struct buf *out, const char *word)
 }
 
 /* Put in what the placeholders stand for. What is put in is not looked at again. */
-static char *fill(const char *text, const struct doctor_words *words, const char *where)
+static char *fill(const char *text, const struct rule_values *words, const char *where)
 {
     const struct {
         const char *mark;
@@ -39,7 +39,7 @@ static char *fill(const char *text, const struct doctor_words *words, const char
             buf_append_str(&out, known[i].value);
             text += strlen(known[i].mark);
         } else if (strncmp(text, "{path}", 6) == 0) {
-            doctor_append_word(&out, where);
+            rule_append_shell_word(&out, where);
             text += 6;
         } else {
             buf_append_u8(&out, (uint8_t)*text++);
@@ -49,17 +49,17 @@ static char *fill(const char *text, const struct doctor_words *words, const char
     return (char *)out.p;
 }
 
-bool doctor_apply(const struct doctor_rule *rules, size_t n, unsigned about, const void *subject,
-                  const char *where, struct doctor_report *out)
+bool rule_apply(const struct diag_rule *rules, size_t n, unsigned about, const void *subject,
+                const char *where, struct rule_report *out)
 {
     bool good = true;
     for (size_t i = 0; i < n; i++) {
-        const struct doctor_rule *r = &rules[i];
-        struct doctor_words words = {0};
+        const struct diag_rule *r = &rules[i];
+        struct rule_values words = {0};
         if (!(r->about & about) || !r->broken(subject, &words))
             continue;
         out->v = mem_realloc(out->v, (out->n + 1) * sizeof(*out->v));
-        out->v[out->n++] = (struct doctor_finding){
+        out->v[out->n++] = (struct rule_finding){
             .rule = r,
             .where = mem_strdup(where),
             .cause = fill(r->cause, &words, where),
@@ -72,7 +72,7 @@ bool doctor_apply(const struct doctor_rule *rules, size_t n, unsigned about, con
     return good;
 }
 
-void doctor_report_fini(struct doctor_report *r)
+void rule_report_fini(struct rule_report *r)
 {
     for (size_t i = 0; i < r->n; i++) {
         free(r->v[i].where);
@@ -80,5 +80,5 @@ void doctor_report_fini(struct doctor_report *r)
         free(r->v[i].fix);
     }
     free(r->v);
-    *r = (struct doctor_report){0};
+    *r = (struct rule_report){0};
 }

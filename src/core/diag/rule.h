@@ -15,16 +15,16 @@
 #include <stddef.h>
 
 /* What a rule has seen, for its sentences. */
-struct doctor_words {
+struct rule_values {
     char who[256];
     char got[512];
     char want[512];
 };
 
-struct doctor_rule {
+struct diag_rule {
     const char *id; /* for scripts: never changes */
     /* Fills the words that its sentences need. */
-    bool (*broken)(const void *subject, struct doctor_words *words);
+    bool (*broken)(const void *subject, struct rule_values *words);
     /* In plain words. {who}, {got} and {want} are what `broken` has seen, {file} is where the
      * subject was found, {path} the same as a word of a command line. */
     const char *cause;
@@ -35,24 +35,24 @@ struct doctor_rule {
     bool last;      /* if broken, no later rule can judge this subject */
 };
 
-struct doctor_finding {
-    const struct doctor_rule *rule;
+struct rule_finding {
+    const struct diag_rule *rule;
     char *where;
     char *cause;
     char *fix;
 };
 
-struct doctor_report {
-    struct doctor_finding *v;
+struct rule_report {
+    struct rule_finding *v;
     size_t n;
 };
 
 /* Judge a subject by the rules that are about it. False: one is broken, warnings not counted. */
-bool doctor_apply(const struct doctor_rule *rules, size_t n, unsigned about, const void *subject,
-                  const char *where, struct doctor_report *out);
-void doctor_report_fini(struct doctor_report *r);
+bool rule_apply(const struct diag_rule *rules, size_t n, unsigned about, const void *subject,
+                const char *where, struct rule_report *out);
+void rule_report_fini(struct rule_report *r);
 
 /* Append a word of a command line in a fix, quoted for the shell if it needs that. */
-void doctor_append_word(struct buf *out, const char *word);
+void rule_append_shell_word(struct buf *out, const char *word);
 
 #endif

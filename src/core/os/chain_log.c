@@ -24,7 +24,7 @@ static enum rc failed(const struct record *r, const char *what, struct err *err)
 }
 
 /* The hash of a line, behind one with the hash that out has. */
-static void chain(char out[RECORD_HASH_LEN + 1], struct slice json)
+static void chain(char out[CHAIN_LOG_HASH_LEN + 1], struct slice json)
 {
     uint8_t hash[DIGEST_SHA256_LEN];
     struct digest *d = digest_begin();
@@ -41,11 +41,11 @@ static enum rc lock(const struct record *r, struct err *err)
     for (int waited_ms = 0; flock(r->fd, LOCK_EX | LOCK_NB) != 0; waited_ms += TRY_AGAIN_MS) {
         if (errno != EWOULDBLOCK && errno != EINTR)
             return failed(r, "lock", err);
-        if (waited_ms >= RECORD_WAIT_MS)
+        if (waited_ms >= CHAIN_LOG_WAIT_MS)
             return err_set(err, RC_LOCKED,
                            "%s: another process has held the lock for %d seconds: stop that "
                            "process, or try again later",
-                           r->path, RECORD_WAIT_MS / 1000);
+                           r->path, CHAIN_LOG_WAIT_MS / 1000);
         poll(NULL, 0, TRY_AGAIN_MS);
     }
     return RC_OK;
@@ -58,10 +58,10 @@ static enum rc read_all(const struct record *r, int fd, struct buf *out, struct 
         return failed(r, "read", err);
     if (!S_ISREG(st.st_mode))
         return err_set(err, RC_INVALID, "read %s: not a regular file", r->path);
-    if (st.st_size > RECORD_BYTES_MAX)
+    if (st.st_size > CHAIN_LOG_BYTES_MAX)
         return err_set(err, RC_LIMIT,
                        "read %s: the file is larger than %u MiB: restore it from a backup", r->path,
-                       RECORD_BYTES_MAX >> 20);
+                       CHAIN_LOG_BYTES_MAX >> 20);
     buf_reserve(out, (size_t)st.st_size);
     while (out->n < (size_t)st.st_size) {
         ssize_t n = pread(fd, out->p + out->n, (size_t)st.st_size - out->n, (off_t)out->n);
@@ -74,13 +74,13 @@ static enum rc read_all(const struct record *r, int fd, struct buf *out, struct 
     return RC_OK;
 }
 
-static enum rc take_line(struct record *r, struct slice line, record_line *pass, void *arg,
+static enum rc take_line(struct record *r, struct slice line, chain_log_line_fn *pass, void *arg,
                          struct err *err)
 {
     struct slice json;
     r->lines++;
     r->bytes += (off_t)line.n + 1;
-    if (!record_follows(r->hash, line, &json))
+    if (!chain_log_verify_line(r->hash, line, &json))
         return err_set(err, RC_CORRUPT,
                        "%s:%zu: this line or an earlier one was modified or is corrupt: restore "
                        "the file from a backup",
@@ -90,7 +90,7 @@ static enum rc take_line(struct record *r, struct slice line, record_line *pass,
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s:%zu: %s", r->path, r->lines, why.text);
 }
 
-static enum rc take_lines(struct record *r, struct slice text, record_line *pass, void *arg,
+static enum rc take_lines(struct record *r, struct slice text, chain_log_line_fn *pass, void *arg,
                           struct err *err)
 {
     enum rc rc = RC_OK;
@@ -107,8 +107,8 @@ static enum rc trim(const struct record *r, struct err *err)
     return ftruncate(r->fd, r->bytes) == 0 ? RC_OK : failed(r, "repair", err);
 }
 
-enum rc record_open(struct record *r, const char *path, enum record_mode mode, record_line *line,
-                    void *arg, struct err *err)
+enum rc chain_log_open(struct record *r, const char *path, enum chain_log_mode mode,
+                       chain_log_line_fn *line, void *arg, struct err *err)
 {
     static const int flags[] = {O_RDONLY, O_RDWR | O_APPEND, O_RDWR | O_APPEND | O_CREAT};
     AUTO(buf_fini) struct buf text = {0};
@@ -117,7 +117,7 @@ enum rc record_open(struct record *r, const char *path, enum record_mode mode, r
     if (fd < 0)
         return failed(r, "open", err);
     enum rc rc = RC_OK;
-    if (mode != RECORD_READ) {
+    if (mode != CHAIN_LOG_READ) {
         r->fd = fd;
         rc = lock(r, err);
     }
@@ -125,17 +125,17 @@ enum rc record_open(struct record *r, const char *path, enum record_mode mode, r
         rc = read_all(r, fd, &text, err);
     if (rc == RC_OK)
         rc = take_lines(r, buf_slice(&text), line, arg, err);
-    if (mode == RECORD_READ)
+    if (mode == CHAIN_LOG_READ)
         close(fd);
     return rc;
 }
 
-enum rc record_append(struct record *r, struct slice json, struct err *err)
+enum rc chain_log_append(struct record *r, struct slice json, struct err *err)
 {
-    char hash[RECORD_HASH_LEN + 1];
+    char hash[CHAIN_LOG_HASH_LEN + 1];
     AUTO(buf_fini) struct buf line = {0};
     memcpy(hash, r->hash, sizeof(hash));
-    record_chain(hash, json, &line);
+    chain_log_format_line(hash, json, &line);
     enum rc rc = trim(r, err);
     if (rc != RC_OK)
         return rc;
@@ -150,7 +150,7 @@ enum rc record_append(struct record *r, struct slice json, struct err *err)
     return RC_OK;
 }
 
-void record_close(struct record *r)
+void chain_log_close(struct record *r)
 {
     if (r->path && r->fd >= 0)
         close(r->fd); /* and so unlock it */
@@ -158,7 +158,7 @@ void record_close(struct record *r)
     *r = (struct record){.fd = -1};
 }
 
-void record_chain(char hash[RECORD_HASH_LEN + 1], struct slice json, struct buf *out)
+void chain_log_format_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice json, struct buf *out)
 {
     chain(hash, json);
     buf_printf(out, "%s ", hash);
@@ -166,10 +166,10 @@ void record_chain(char hash[RECORD_HASH_LEN + 1], struct slice json, struct buf 
     buf_append_u8(out, '\n');
 }
 
-bool record_follows(char hash[RECORD_HASH_LEN + 1], struct slice line, struct slice *json)
+bool chain_log_verify_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice line, struct slice *json)
 {
-    *json = slice_skip(line, line.n > RECORD_HASH_LEN ? RECORD_HASH_LEN + 1 : line.n);
+    *json = slice_skip(line, line.n > CHAIN_LOG_HASH_LEN ? CHAIN_LOG_HASH_LEN + 1 : line.n);
     chain(hash, *json);
-    return json->n > 0 && line.p[RECORD_HASH_LEN] == ' ' &&
-           memcmp(line.p, hash, RECORD_HASH_LEN) == 0;
+    return json->n > 0 && line.p[CHAIN_LOG_HASH_LEN] == ' ' &&
+           memcmp(line.p, hash, CHAIN_LOG_HASH_LEN) == 0;
 }

@@ -14,34 +14,35 @@
 
 #include <sys/types.h>
 
-#define RECORD_HASH_LEN  64
-#define RECORD_BYTES_MAX (512u << 20) /* of the file, which is read at once */
-#define RECORD_WAIT_MS   30000        /* for another process that writes */
+#define CHAIN_LOG_HASH_LEN  64
+#define CHAIN_LOG_BYTES_MAX (512u << 20) /* of the file, which is read at once */
+#define CHAIN_LOG_WAIT_MS   30000        /* for another process that writes */
 
-enum record_mode { RECORD_READ, RECORD_WRITE, RECORD_CREATE };
+enum chain_log_mode { CHAIN_LOG_READ, CHAIN_LOG_WRITE, CHAIN_LOG_CREATE };
 
 struct record {
     char *path;
     int fd; /* -1: for reading only */
     size_t lines;
-    off_t bytes;                    /* of these lines */
-    char hash[RECORD_HASH_LEN + 1]; /* of the last line */
+    off_t bytes;                       /* of these lines */
+    char hash[CHAIN_LOG_HASH_LEN + 1]; /* of the last line */
 };
 
 /* Takes the JSON of a line, which it may not keep; a failure ends the reading. */
-typedef enum rc record_line(void *arg, struct slice json, struct err *err);
+typedef enum rc chain_log_line_fn(void *arg, struct slice json, struct err *err);
 
 /* Pass each line on. For writing it belongs to this process alone, until it is closed. RC_CORRUPT:
  * a line is not what was written; RC_LOCKED: another process would not let go of it. */
-MUST_USE enum rc record_open(struct record *r, const char *path, enum record_mode mode,
-                             record_line *line, void *arg, struct err *err);
+MUST_USE enum rc chain_log_open(struct record *r, const char *path, enum chain_log_mode mode,
+                                chain_log_line_fn *line, void *arg, struct err *err);
 /* A failure leaves the record as it was. */
-MUST_USE enum rc record_append(struct record *r, struct slice json, struct err *err);
-void record_close(struct record *r); /* {0} is fine */
+MUST_USE enum rc chain_log_append(struct record *r, struct slice json, struct err *err);
+void chain_log_close(struct record *r); /* {0} is fine */
 
 /* The chain alone, for other files of this form. hash is that of the line before ("": none), and
  * becomes this line's. The first appends the line; the second checks one, given without its end. */
-void record_chain(char hash[RECORD_HASH_LEN + 1], struct slice json, struct buf *out);
-bool record_follows(char hash[RECORD_HASH_LEN + 1], struct slice line, struct slice *json);
+void chain_log_format_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice json, struct buf *out);
+bool chain_log_verify_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice line,
+                           struct slice *json);
 
 #endif

@@ -11,7 +11,7 @@ static uint64_t read_ns(clockid_t id)
     return (uint64_t)ts.tv_sec * NS_PER_S + (uint64_t)ts.tv_nsec;
 }
 
-uint64_t io_clock_now_ns(void)
+uint64_t os_clock_now_ns(void)
 {
     return read_ns(CLOCK_MONOTONIC);
 }
@@ -19,7 +19,7 @@ uint64_t io_clock_now_ns(void)
 static uint64_t mono_ns(struct clock *c)
 {
     (void)c;
-    return io_clock_now_ns();
+    return os_clock_now_ns();
 }
 
 static uint64_t wall_ns(struct clock *c)
@@ -28,7 +28,7 @@ static uint64_t wall_ns(struct clock *c)
     return read_ns(CLOCK_REALTIME);
 }
 
-void io_clock_init(struct clock *c)
+void os_clock_init(struct clock *c)
 {
     *c = (struct clock){.mono_ns = mono_ns, .wall_ns = wall_ns};
 }

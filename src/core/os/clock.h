@@ -4,7 +4,7 @@
 
 #include "core/env/env.h"
 
-void io_clock_init(struct clock *c);
-uint64_t io_clock_now_ns(void); /* its mono_ns, for who has no struct clock at hand */
+void os_clock_init(struct clock *c);
+uint64_t os_clock_now_ns(void); /* its mono_ns, for who has no struct clock at hand */
 
 #endif

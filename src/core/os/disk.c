@@ -266,7 +266,7 @@ static enum rc posix_list(struct disk *d, const char *path, void (*fn)(void *arg
     return errnum ? fail(err, errnum, "read directory", path) : RC_OK;
 }
 
-void io_disk_init(struct disk *d)
+void os_disk_init(struct disk *d)
 {
     static const struct disk_ops ops = {
         .open = posix_open,
@@ -279,7 +279,7 @@ void io_disk_init(struct disk *d)
     *d = (struct disk){.ops = &ops};
 }
 
-char *io_disk_parent(const char *path)
+char *os_disk_parent(const char *path)
 {
     char *copy = mem_strdup(path);
     size_t n = strlen(copy);
@@ -294,13 +294,13 @@ char *io_disk_parent(const char *path)
     return copy;
 }
 
-enum rc io_disk_make_path(struct disk *disk, const char *path, struct err *err)
+enum rc os_disk_make_path(struct disk *disk, const char *path, struct err *err)
 {
     struct stat st;
     if (stat(path, &st) == 0)
         return RC_OK;
-    char *parent = io_disk_parent(path);
-    enum rc rc = strcmp(parent, path) == 0 ? RC_OK : io_disk_make_path(disk, parent, err);
+    char *parent = os_disk_parent(path);
+    enum rc rc = strcmp(parent, path) == 0 ? RC_OK : os_disk_make_path(disk, parent, err);
     if (rc == RC_OK) {
         rc = disk_mkdir(disk, path, err);
         if (rc == RC_EXISTS)

@@ -7,11 +7,11 @@
 
 #include "core/env/disk.h"
 
-void io_disk_init(struct disk *d);
+void os_disk_init(struct disk *d);
 
 /* Returns the directory part of path, like dirname(1). The caller frees the result. */
-MUST_USE char *io_disk_parent(const char *path);
+MUST_USE char *os_disk_parent(const char *path);
 /* Create a directory and its missing parents, like mkdir -p, and sync each new entry to disk. */
-MUST_USE enum rc io_disk_make_path(struct disk *disk, const char *path, struct err *err);
+MUST_USE enum rc os_disk_make_path(struct disk *disk, const char *path, struct err *err);
 
 #endif

@@ -8,7 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum rc io_notify(const char *state)
+enum rc notify_send(const char *state)
 {
     const char *path = getenv("NOTIFY_SOCKET"); /* NOLINT(concurrency-mt-unsafe): never set */
     struct sockaddr_un address = {.sun_family = AF_UNIX};

@@ -6,10 +6,10 @@
 #include "core/base/cc.h"
 #include "core/base/rc.h"
 
-#define IO_NOTIFY_READY    "READY=1"
-#define IO_NOTIFY_STOPPING "STOPPING=1"
+#define NOTIFY_READY    "READY=1"
+#define NOTIFY_STOPPING "STOPPING=1"
 
 /* Send the state to $NOTIFY_SOCKET (sd_notify(3)). RC_OK if that is not set. */
-MUST_USE enum rc io_notify(const char *state);
+MUST_USE enum rc notify_send(const char *state);
 
 #endif

@@ -12,7 +12,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-enum rc io_lock_memory(struct err *err)
+enum rc process_lock_memory(struct err *err)
 {
     /* Lock pages when they are first used: the data's map reserves far more address space than
      * there is memory. */
@@ -24,7 +24,7 @@ enum rc io_lock_memory(struct err *err)
         "-l unlimited, or LimitMEMLOCK=infinity in the systemd unit), or grant CAP_IPC_LOCK");
 }
 
-bool io_has_terminal(void)
+bool process_has_terminal(void)
 {
     int fd = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (fd >= 0)
@@ -32,7 +32,7 @@ bool io_has_terminal(void)
     return fd >= 0;
 }
 
-uint64_t io_raise_fd_limit(void)
+uint64_t process_raise_fd_limit(void)
 {
     struct rlimit rl;
     must(getrlimit(RLIMIT_NOFILE, &rl) == 0);
@@ -64,7 +64,7 @@ static void read_memory(uint64_t out[3])
         out[field] = known ? strtoul(at, &at, 10) * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
 }
 
-uint64_t io_resident_file_bytes(void)
+uint64_t process_resident_file_bytes(void)
 {
     uint64_t bytes[3];
     read_memory(bytes);
@@ -116,7 +116,7 @@ static void write_gauge(struct buf *out, const char *name, const char *help, dou
     metric_sample_real(out, name, "", value);
 }
 
-void io_process_metrics(struct buf *out)
+void process_write_metrics(struct buf *out)
 {
     uint64_t memory[3];
     struct rusage usage;

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <sys/random.h>
 
-void io_random(void *p, size_t n)
+void os_random(void *p, size_t n)
 {
     unsigned char *at = p;
     while (n > 0) {

@@ -5,6 +5,6 @@
 #include <stddef.h>
 
 /* Fill p. Waits, at boot, until the kernel has entropy. Cannot fail: without randomness we stop. */
-void io_random(void *p, size_t n);
+void os_random(void *p, size_t n);
 
 #endif

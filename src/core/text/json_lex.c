@@ -8,7 +8,7 @@
 
 /* ---- Failing ---- */
 
-void json_place(struct slice all, size_t pos, size_t *line, size_t *column)
+void json_position(struct slice all, size_t pos, size_t *line, size_t *column)
 {
     *line = 1;
     *column = 1;
@@ -28,7 +28,7 @@ static void fail_at(struct json_lex *l, size_t pos, const char *head, const char
     size_t line;
     size_t column;
     l->failed_at = pos;
-    json_place(l->all, pos, &line, &column);
+    json_position(l->all, pos, &line, &column);
     int n = snprintf(l->why, sizeof(l->why), "proto: %s(line %zu:%zu): ", head, line, column);
     vsnprintf(l->why + n, sizeof(l->why) - (size_t)n, fmt, args);
 }

@@ -23,7 +23,7 @@ struct json_lex {
 };
 
 /* Where pos is; lines and columns count from 1, columns count characters. */
-void json_place(struct slice all, size_t pos, size_t *line, size_t *column);
+void json_position(struct slice all, size_t pos, size_t *line, size_t *column);
 
 /* Fail, unless it has: RC_MALFORMED or RC_LIMIT, with the place pos in front of the sentence. */
 void json_fail(struct json_lex *l, enum rc rc, size_t pos, const char *fmt, ...) PRINTF(4, 5);

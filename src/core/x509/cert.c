@@ -84,7 +84,7 @@ static enum rc check_issuer(const struct pki_issuer *issuer, const struct pki_ke
                    ? RC_OK
                    : err_set(err, RC_INVALID,
                              "a self-signed certificate must be signed by its own key");
-    if (!pki_cert_is_of(issuer->cert, issuer->key))
+    if (!pki_cert_matches_key(issuer->cert, issuer->key))
         return err_set(err, RC_INVALID, "the CA's key does not match the CA's certificate");
     if (X509_check_ca(pki_x509(issuer->cert)) == 0)
         return err_set(err, RC_INVALID,
@@ -223,7 +223,7 @@ enum rc pki_cert_renew(const struct pki_cert *old, const struct pki_life *life,
     X509 *x = X509_dup(pki_x509(old));
     must(x);
     int at = X509_get_ext_by_NID(x, NID_subject_key_identifier, -1);
-    if (at >= 0 && !pki_cert_is_of(old, key))
+    if (at >= 0 && !pki_cert_matches_key(old, key))
         X509_EXTENSION_free(X509_delete_ext(x, at));
     set_key(x, key);
     set_serial(x, NULL, 0);
@@ -299,7 +299,7 @@ const char *pki_cert_algorithm(const struct pki_cert *cert)
     return OBJ_nid2ln(X509_get_signature_nid(pki_x509(cert)));
 }
 
-int64_t pki_cert_end_s(const struct pki_cert *cert)
+int64_t pki_cert_not_after_s(const struct pki_cert *cert)
 {
     return x509_seconds(X509_get0_notAfter(pki_x509(cert)));
 }
@@ -318,7 +318,7 @@ struct slice pki_cert_key_id(const struct pki_cert *cert, bool issuer)
               : (struct slice){0};
 }
 
-bool pki_cert_is_of(const struct pki_cert *cert, const struct pki_key *key)
+bool pki_cert_matches_key(const struct pki_cert *cert, const struct pki_key *key)
 {
     EVP_PKEY *its = X509_get0_pubkey(pki_x509(cert));
     bool same = its && EVP_PKEY_eq(its, pki_evp(key)) == 1;

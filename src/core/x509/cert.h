@@ -45,10 +45,10 @@ MUST_USE enum rc pki_cert_template(const struct pki_cert *cert, struct pki_templ
                                    struct err *err);
 void pki_cert_issuer(const struct pki_cert *cert, struct pki_list *out); /* enum pki_attribute */
 const char *pki_cert_algorithm(const struct pki_cert *cert); /* "ecdsa-with-SHA256"; static */
-int64_t pki_cert_end_s(const struct pki_cert *cert);         /* its last second, since 1970 */
+int64_t pki_cert_not_after_s(const struct pki_cert *cert);   /* its last second, since 1970 */
 struct slice pki_cert_serial(const struct pki_cert *cert);
 struct slice pki_cert_key_id(const struct pki_cert *cert, bool issuer); /* empty: not said */
-bool pki_cert_is_of(const struct pki_cert *cert, const struct pki_key *key);
+bool pki_cert_matches_key(const struct pki_cert *cert, const struct pki_key *key);
 
 /* The key that it is for: the public half alone. The caller's to free; NULL: it cannot be read. */
 struct pki_key *pki_cert_key(const struct pki_cert *cert);

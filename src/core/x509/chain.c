@@ -46,7 +46,7 @@ static bool is_root(const struct pki_cert *cert)
     return root;
 }
 
-void pki_chain_write_between(const struct pki_chain *chain, struct buf *out)
+void pki_chain_write_intermediates(const struct pki_chain *chain, struct buf *out)
 {
     for (size_t i = 0; i < chain->n; i++)
         if (!is_root(chain->v[i]))
@@ -67,8 +67,8 @@ static int verify(X509_STORE *trusted, STACK_OF(X509) *between, X509 *x, int pur
     return result;
 }
 
-enum rc pki_chain_judge(const struct pki_chain *chain, const struct pki_cert *cert, uint32_t usages,
-                        int64_t at_s, struct err *err)
+enum rc pki_chain_verify(const struct pki_chain *chain, const struct pki_cert *cert,
+                         uint32_t usages, int64_t at_s, struct err *err)
 {
     X509_STORE *trusted = X509_STORE_new();
     STACK_OF(X509) *between = sk_X509_new_null();

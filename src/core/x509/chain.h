@@ -14,13 +14,13 @@ MUST_USE enum rc pki_chain_read(struct slice pem, struct pki_chain *out, struct 
 void pki_chain_fini(struct pki_chain *chain);
 
 /* Append those that have not signed themselves, as PEM: peers know the others. */
-void pki_chain_write_between(const struct pki_chain *chain, struct buf *out);
+void pki_chain_write_intermediates(const struct pki_chain *chain, struct buf *out);
 
 /* Ask OpenSSL's verifier, as a peer would, who trusts those of the chain that have signed
  * themselves: is the certificate good at that time, as a TLS server's and a client's where usages
  * has these? RC_PERMISSION: a CA's name constraints forbid a name in it; RC_INVALID: err has
  * another reason. */
-MUST_USE enum rc pki_chain_judge(const struct pki_chain *chain, const struct pki_cert *cert,
-                                 uint32_t usages, int64_t at_s, struct err *err);
+MUST_USE enum rc pki_chain_verify(const struct pki_chain *chain, const struct pki_cert *cert,
+                                  uint32_t usages, int64_t at_s, struct err *err);
 
 #endif

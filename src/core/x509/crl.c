@@ -50,7 +50,7 @@ enum rc pki_crl_write(const struct pki_crl *crl, const struct pki_issuer *issuer
                       struct buf *out, struct err *err)
 {
     X509 *above = pki_x509(issuer->cert);
-    if (!pki_cert_is_of(issuer->cert, issuer->key))
+    if (!pki_cert_matches_key(issuer->cert, issuer->key))
         return err_set(err, RC_INVALID, "the CA's key does not match the CA's certificate");
     X509_CRL *list = X509_CRL_new();
     ASN1_TIME *from = ASN1_TIME_set(NULL, crl->life.from_s);

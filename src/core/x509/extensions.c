@@ -399,7 +399,8 @@ enum rc pki_encode_extensions(const struct pki_template *t, bool request,
 /* ---- Reading them ---- */
 
 /* NULL: there is none, or *rc is a failure. */
-static void *find(const STACK_OF(X509_EXTENSION) *extensions, int nid, enum rc *rc, struct err *err)
+static void *find_extension(const STACK_OF(X509_EXTENSION) *extensions, int nid, enum rc *rc,
+                            struct err *err)
 {
     int critical = -1;
     void *value = *rc == RC_OK ? X509V3_get_d2i(extensions, nid, &critical, NULL) : NULL;
@@ -468,13 +469,13 @@ enum rc pki_decode_extensions(const STACK_OF(X509_EXTENSION) *extensions, struct
                               struct err *err)
 {
     enum rc rc = RC_OK;
-    BASIC_CONSTRAINTS *ca = find(extensions, NID_basic_constraints, &rc, err);
-    ASN1_BIT_STRING *bits = find(extensions, NID_key_usage, &rc, err);
-    EXTENDED_KEY_USAGE *extended = find(extensions, NID_ext_key_usage, &rc, err);
-    GENERAL_NAMES *names = find(extensions, NID_subject_alt_name, &rc, err);
-    NAME_CONSTRAINTS *both = find(extensions, NID_name_constraints, &rc, err);
-    AUTHORITY_INFO_ACCESS *access = find(extensions, NID_info_access, &rc, err);
-    CRL_DIST_POINTS *points = find(extensions, NID_crl_distribution_points, &rc, err);
+    BASIC_CONSTRAINTS *ca = find_extension(extensions, NID_basic_constraints, &rc, err);
+    ASN1_BIT_STRING *bits = find_extension(extensions, NID_key_usage, &rc, err);
+    EXTENDED_KEY_USAGE *extended = find_extension(extensions, NID_ext_key_usage, &rc, err);
+    GENERAL_NAMES *names = find_extension(extensions, NID_subject_alt_name, &rc, err);
+    NAME_CONSTRAINTS *both = find_extension(extensions, NID_name_constraints, &rc, err);
+    AUTHORITY_INFO_ACCESS *access = find_extension(extensions, NID_info_access, &rc, err);
+    CRL_DIST_POINTS *points = find_extension(extensions, NID_crl_distribution_points, &rc, err);
     if (ca) {
         long len = ca->pathlen ? ASN1_INTEGER_get(ca->pathlen) : -1;
         out->ca = ca->ca != 0;

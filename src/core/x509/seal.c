@@ -13,7 +13,7 @@
 #define SCRYPT_R 8
 #define SCRYPT_P 5
 
-void pki_key_seal(const struct pki_key *key, const char *passphrase, struct buf *out)
+void pki_key_write_encrypted(const struct pki_key *key, const char *passphrase, struct buf *out)
 {
     PKCS8_PRIV_KEY_INFO *plain = EVP_PKEY2PKCS8(pki_evp(key));
     X509_ALGOR *how = PKCS5_pbe2_set_scrypt(EVP_aes_256_cbc(), NULL, SALT_BYTES, NULL, SCRYPT_N,

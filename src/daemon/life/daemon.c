@@ -17,7 +17,7 @@ static void mask_hangup(int how)
 
 static void notify(struct daemon *d, const char *state)
 {
-    enum rc rc = d->opt->unmanaged ? RC_OK : io_notify(state);
+    enum rc rc = d->opt->unmanaged ? RC_OK : notify_send(state);
     if (rc != RC_OK && d->opt->on_notify_failed)
         d->opt->on_notify_failed(d->opt->arg, state);
     else if (rc != RC_OK)
@@ -31,12 +31,12 @@ static enum rc serve(struct daemon *d, struct err *err)
     logger_workers(&d->logger, d->env->workers);
     enum rc rc = opt->start(opt->arg, err);
     if (rc == RC_OK && !d->stopping) {
-        notify(d, IO_NOTIFY_READY);
+        notify(d, NOTIFY_READY);
         if (opt->run)
             rc = opt->run(opt->arg, err);
         else
             io_loop_run(d->loop);
-        notify(d, IO_NOTIFY_STOPPING);
+        notify(d, NOTIFY_STOPPING);
     }
     logger_workers(&d->logger, NULL);
     return opt->stop(opt->arg, rc == RC_CANCELED ? RC_OK : rc);
@@ -52,13 +52,13 @@ enum rc daemon_run(struct daemon *d, const struct daemon_options *opt, struct er
     if (opt->log)
         loop.log = &d->logger.log;
     /* Block SIGHUP before there are threads, so that they inherit the mask. */
-    d->has_terminal = !opt->on_signal && io_has_terminal();
+    d->has_terminal = !opt->on_signal && process_has_terminal();
     if (!opt->on_signal && !d->has_terminal)
         mask_hangup(SIG_BLOCK);
     if (!opt->unmanaged)
-        d->fd_limit = io_raise_fd_limit();
+        d->fd_limit = process_raise_fd_limit();
     if (opt->lock_memory)
-        rc = io_lock_memory(err);
+        rc = process_lock_memory(err);
     if (rc == RC_OK && opt->prepare)
         rc = opt->prepare(opt->arg, err);
     if (rc == RC_OK)

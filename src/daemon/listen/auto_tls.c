@@ -39,7 +39,7 @@ static enum rc read_signer(const char *dir, struct signer *by, struct err *err)
     if (rc != RC_OK)
         return err_set(err, rc, "%s: %s", cert, why.text);
     rc = pki_key_read(buf_slice(&secret), NULL, &by->key, &why);
-    if (rc == RC_OK && !pki_cert_is_of(by->cert, by->key))
+    if (rc == RC_OK && !pki_cert_matches_key(by->cert, by->key))
         rc = err_set(&why, RC_INVALID,
                      "the key does not match the certificate in the same directory");
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", key, why.text);
@@ -78,8 +78,8 @@ static bool read_pair(const struct auto_tls *s, struct buf *pem, struct pki_temp
     bool good = atomic_file_read(s->cert, pem, NULL) == RC_OK &&
                 atomic_file_read(s->key, &key, NULL) == RC_OK &&
                 pki_cert_read(buf_slice(pem), &c, NULL) == RC_OK &&
-                pki_key_read(buf_slice(&key), NULL, &k, NULL) == RC_OK && pki_cert_is_of(c, k) &&
-                pki_cert_template(c, t, NULL) == RC_OK;
+                pki_key_read(buf_slice(&key), NULL, &k, NULL) == RC_OK &&
+                pki_cert_matches_key(c, k) && pki_cert_template(c, t, NULL) == RC_OK;
     pki_cert_free(c);
     pki_key_free(k);
     return good;
@@ -118,7 +118,7 @@ static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_t
         return NULL;
     struct slice above = slice_skip(old_chain, (size_t)(at - old_chain.p) + strlen(end));
     bool kept = pki_cert_read(above, &old_issuer, NULL) == RC_OK &&
-                pki_cert_is_of(old_issuer, by->key) &&
+                pki_cert_matches_key(old_issuer, by->key) &&
                 atomic_file_read(s->key, &secret, NULL) == RC_OK &&
                 pki_key_read(buf_slice(&secret), NULL, &key, NULL) == RC_OK;
     pki_cert_free(old_issuer);
@@ -187,7 +187,7 @@ enum rc auto_tls_renew(struct auto_tls *s, struct env *env, const struct auto_tl
     s->usable = there && now_s < t.life.to_s && t.ca == !opt->issuer;
     if (rc == RC_OK &&
         !(there && ends_with(buf_slice(&pem), buf_slice(&by.pem)) && lasts(&t, &by, now_s))) {
-        rc = io_disk_make_path(env->disk, place, err);
+        rc = os_disk_make_path(env->disk, place, err);
         if (rc == RC_OK)
             rc = make(s, opt, &by, buf_slice(&pem), now_s, err);
         s->made = rc == RC_OK;

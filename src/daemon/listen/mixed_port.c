@@ -58,7 +58,7 @@ static bool is_pending(const struct layer *l)
 
 static void on_deadline(struct timer *t)
 {
-    io_conn_cut(CONTAINER_OF(t, struct undecided, deadline)->conn);
+    io_conn_abort(CONTAINER_OF(t, struct undecided, deadline)->conn);
 }
 
 struct layer *mixed_port_accept(struct tls_config *config, struct io_conn *c,

@@ -142,14 +142,14 @@ static struct layer *ask_names(const struct peer_san_options *opt, struct tls_sa
     buf_append_slice(&d->name, opt->who.name);
     d->opt.who.name = buf_slice(&d->name);
     d->opt.peer = NULL;
-    d->lookup =
-        named_ask(opt->loop, &(struct named_options){.address = host,
-                                                     .names = (const char *const *)sans->dns,
-                                                     .name_count = sans->dns_n,
-                                                     .resolve = getaddrinfo,
-                                                     .names_of = named_names_of,
-                                                     .found = on_found,
-                                                     .arg = d});
+    d->lookup = verify_host_start(
+        opt->loop, &(struct verify_host_options){.address = host,
+                                                 .names = (const char *const *)sans->dns,
+                                                 .name_count = sans->dns_n,
+                                                 .resolve = getaddrinfo,
+                                                 .names_of = verify_host_reverse_lookup,
+                                                 .found = on_found,
+                                                 .arg = d});
     return &d->layer;
 }
 

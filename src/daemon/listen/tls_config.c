@@ -86,21 +86,21 @@ static void warn_if_expiring(const struct tls_config *s, struct tls_config_file 
 }
 
 /* Of a member's own certificate that of its issuer counts: all that somebody must renew. */
-static struct tls_end issuer_end(const struct tls_config *s)
+static struct tls_expiry issuer_end(const struct tls_config *s)
 {
     const struct pki_life *life = &s->own.issuer_life;
-    return (struct tls_end){life->to_s, life->to_s - life->from_s, s->issuer, true};
+    return (struct tls_expiry){life->to_s, life->to_s - life->from_s, s->issuer, true};
 }
 
 static void record_expiry(struct tls_config *s)
 {
-    struct tls_end ends[TLS_ENDS_MAX];
+    struct tls_expiry ends[TLS_EXPIRIES_MAX];
     size_t before = s->file_count;
-    s->file_count = tls_ends(s->tls, ends);
+    s->file_count = tls_expiries(s->tls, ends);
     for (size_t i = 0; i < s->file_count; i++) {
         struct tls_config_file *f = &s->files[i];
         bool issued = ends[i].own && s->issuer && s->own.issuer_life.to_s && !s->renewal_failed;
-        struct tls_end end = issued ? issuer_end(s) : ends[i];
+        struct tls_expiry end = issued ? issuer_end(s) : ends[i];
         bool told = i < before && f->end.at_s == end.at_s; /* for this end */
         *f = (struct tls_config_file){end, told ? f->days : UINT_MAX};
     }
@@ -126,7 +126,7 @@ static bool adopt(struct tls_config *s, struct tls_reading *r)
 
 static void end_untrusted(struct tls_config *s, struct tls *tls)
 {
-    size_t ended = tls_end_untrusted(tls);
+    size_t ended = tls_close_untrusted(tls);
     if (ended > 0)
         log_warn(s->env->log, "tls.connections_ended", "endpoint", STR(s->errors.endpoint),
                  "direction", STR(tls == s->tls ? "incoming" : "outgoing"), "count", U64(ended),
@@ -141,7 +141,7 @@ static void adopt_served(struct tls_config *s, struct tls_reading *r)
         s->renew_ns = env_now_ns(s->env) + TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
     if (!adopt(s, r))
         return;
-    size_t ended = tls_end_untrusted(s->tls);
+    size_t ended = tls_close_untrusted(s->tls);
     log_info(s->env->log, "tls.reloaded", "endpoint", STR(s->errors.endpoint), "certificate",
              STR(s->cert), "revoked-connections", U64(ended));
     record_expiry(s);

@@ -64,9 +64,9 @@ struct tls_config {
     bool renewal_failed; /* the generated certificate could not be renewed */
     char *issuer;        /* path of the issuer's certificate with --pki; otherwise NULL */
     struct tls_config_file {
-        struct tls_end end;
+        struct tls_expiry end;
         unsigned days; /* the threshold, in days, of the last expiry warning for this file */
-    } files[TLS_ENDS_MAX];
+    } files[TLS_EXPIRIES_MAX];
     size_t file_count;
     struct tls_errors errors;
 };

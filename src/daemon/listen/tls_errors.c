@@ -128,8 +128,8 @@ static void name_flag(const struct tls_errors *r, enum tls_fault fault, char out
 
 static void log_refusal(struct tls_errors *r, struct slice address, const struct tls_failure *f)
 {
-    static const struct tls_shown nobody;
-    const struct tls_shown *x = f->shown ? f->shown : &nobody;
+    static const struct tls_cert_info nobody;
+    const struct tls_cert_info *x = f->shown ? f->shown : &nobody;
     char event[64];
     char flag[64] = "";
     struct log_pair pairs[12] = {{"remote-addr", BYTES(address)},

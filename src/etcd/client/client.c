@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 struct client {
-    struct client_loop *loop;
+    struct blocking_loop *loop;
     struct client_options opt;
     struct connector connector;
     struct buf user;
@@ -27,7 +27,7 @@ struct tls *client_tls_new(const struct tls_options *opt, struct err *err)
     return tls_new(&with, err);
 }
 
-struct client *client_new(struct client_loop *loop, const struct client_options *opt)
+struct client *client_new(struct blocking_loop *loop, const struct client_options *opt)
 {
     struct client *c = mem_zalloc(sizeof(*c));
     must(opt->endpoints_n > 0);
@@ -66,7 +66,7 @@ void client_changed(struct client *c)
         c->opt.changed(c->opt.arg);
 }
 
-struct client_loop *client_loop_of(struct client *c)
+struct blocking_loop *client_loop_of(struct client *c)
 {
     return c->loop;
 }
@@ -80,7 +80,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 static uint64_t dial_deadline(const struct client *c)
 {
-    return c->opt.dial_timeout_ms ? client_deadline(c->opt.dial_timeout_ms) : CLIENT_FOREVER;
+    return c->opt.dial_timeout_ms ? blocking_deadline(c->opt.dial_timeout_ms) : BLOCKING_FOREVER;
 }
 
 static enum rc stopped(struct client_status *status)
@@ -100,7 +100,7 @@ static enum rc ready_until(struct client *c, enum wire_method_id m, uint64_t dea
                            struct client_status *status)
 {
     enum rc rc = client_ready(c, m);
-    if (rc == RC_OK || client_now_ns() < deadline_ns)
+    if (rc == RC_OK || blocking_now_ns() < deadline_ns)
         return rc;
     connector_expire(&c->connector);
     return too_late(status);
@@ -126,8 +126,8 @@ static struct client_call *begin(struct client *c, enum wire_method_id m, uint64
         headers[n++] = (struct client_header){"token", buf_slice(&c->token)};
     if (require_leader)
         headers[n++] = (struct client_header){"hasleader", SLICE_LIT("true")};
-    if (deadline_ns != CLIENT_FOREVER) {
-        uint64_t now = client_now_ns();
+    if (deadline_ns != BLOCKING_FOREVER) {
+        uint64_t now = blocking_now_ns();
         uint64_t left = deadline_ns > now ? (deadline_ns - now) / NS_PER_MS : 0;
         /* PROTOCOL-HTTP2: at most eight digits. */
         snprintf(timeout, sizeof(timeout), "%um", (unsigned)(left < 99999999u ? left : 99999999u));
@@ -148,7 +148,7 @@ struct client_call *client_open(struct client *c, enum wire_method_id m, uint64_
 {
     enum rc rc;
     while ((rc = ready_until(c, m, deadline_ns, status)) == RC_AGAIN)
-        if (client_loop_wait(c->loop, deadline_ns, c->loop->stop_fd)) {
+        if (blocking_loop_wait(c->loop, deadline_ns, c->loop->stop_fd)) {
             (void)stopped(status);
             return NULL;
         }
@@ -185,7 +185,7 @@ uint64_t client_call_lost(struct client *c, const struct client_call *call)
     struct backoff b = {.last_ms = CLIENT_RETRY_MS};
     for (size_t n = k->failures / k->count; n > 1 && b.last_ms < CLIENT_RETRY_MS_MAX; n--)
         backoff_next(&b, CLIENT_RETRY_MS, CLIENT_RETRY_MS_MAX);
-    return client_now_ns() + b.last_ms * NS_PER_MS;
+    return blocking_now_ns() + b.last_ms * NS_PER_MS;
 }
 
 enum rc client_await(struct client *c, struct client_call *call, uint64_t deadline_ns,
@@ -195,9 +195,9 @@ enum rc client_await(struct client *c, struct client_call *call, uint64_t deadli
         enum rc rc = client_call_next(call, out);
         if (rc != RC_AGAIN)
             return rc;
-        if (client_now_ns() >= deadline_ns)
+        if (blocking_now_ns() >= deadline_ns)
             return RC_TIMEOUT;
-        if (client_loop_wait(c->loop, deadline_ns, c->loop->stop_fd))
+        if (blocking_loop_wait(c->loop, deadline_ns, c->loop->stop_fd))
             return RC_CANCELED;
     }
 }
@@ -223,8 +223,8 @@ struct client_unary {
 static void start_timer(struct client_unary *u, uint64_t delay_ms)
 {
     uint64_t until =
-        u->resting ? earlier(client_deadline(delay_ms), u->deadline_ns) : u->deadline_ns;
-    if (until != CLIENT_FOREVER)
+        u->resting ? earlier(blocking_deadline(delay_ms), u->deadline_ns) : u->deadline_ns;
+    if (until != BLOCKING_FOREVER)
         timer_start(u->client->loop->timers, &u->timer, until);
 }
 
@@ -283,7 +283,7 @@ static enum rc attempt(struct client_unary *u, struct client_status *status)
         u->answered = true; /* the status stands behind the message */
     buf_fini(&more);
     if (rc == RC_AGAIN)
-        return client_now_ns() < u->deadline_ns ? rc : too_late(status);
+        return blocking_now_ns() < u->deadline_ns ? rc : too_late(status);
     client_status_copy(status, client_call_status(u->call));
     if (status->code == GRPC_OK && !u->answered)
         client_status_set(status, GRPC_INTERNAL,
@@ -309,7 +309,7 @@ static bool may_repeat(struct client_unary *u, const struct client_status *statu
 {
     struct client *c = u->client;
     bool unseen = u->call && client_call_is_unseen(u->call);
-    if (client_now_ns() >= u->deadline_ns || ++u->attempts == CLIENT_ATTEMPTS_MAX)
+    if (blocking_now_ns() >= u->deadline_ns || ++u->attempts == CLIENT_ATTEMPTS_MAX)
         return false;
     if (status->code == GRPC_UNAVAILABLE && (wire_methods[u->method].repeatable || unseen)) {
         connector_lose(&c->connector, client_call_turn(u->call), false, status);
@@ -329,7 +329,7 @@ static bool may_repeat(struct client_unary *u, const struct client_status *statu
 static void settle_status(struct client_status *status, uint64_t deadline_ns)
 {
     if ((status->code == GRPC_DEADLINE_EXCEEDED || status->code == GRPC_CANCELED) &&
-        client_now_ns() >= deadline_ns) {
+        blocking_now_ns() >= deadline_ns) {
         buf_clear(&status->text); /* the server's explanation stays */
         buf_append_str(&status->text, "context deadline exceeded");
     }
@@ -340,7 +340,7 @@ static enum rc renew(struct client_unary *u, struct client_status *status)
 {
     enum rc rc = client_renew_next(u->client, u->logins, status);
     u->renewing = rc == RC_AGAIN;
-    return rc == RC_AGAIN && client_now_ns() >= u->deadline_ns ? too_late(status) : rc;
+    return rc == RC_AGAIN && blocking_now_ns() >= u->deadline_ns ? too_late(status) : rc;
 }
 
 enum rc client_unary_next(struct client_unary *u, struct arena *arena, void *response,
@@ -374,7 +374,7 @@ enum rc client_unary_next(struct client_unary *u, struct arena *arena, void *res
 /* Run the loop for a turn, and ask again. */
 static enum rc turn(struct client *c, struct client_status *status)
 {
-    bool stop = client_loop_wait(c->loop, CLIENT_FOREVER, c->loop->stop_fd);
+    bool stop = blocking_loop_wait(c->loop, BLOCKING_FOREVER, c->loop->stop_fd);
     return stop ? stopped(status) : RC_AGAIN;
 }
 

@@ -53,9 +53,9 @@ struct client;
 struct tls *client_tls_new(const struct tls_options *opt, struct err *err);
 
 /* Nothing is connected yet. Copies what it needs. */
-struct client *client_new(struct client_loop *loop, const struct client_options *opt);
+struct client *client_new(struct blocking_loop *loop, const struct client_options *opt);
 void client_free(struct client *c); /* its calls must be freed before; NULL is fine */
-struct client_loop *client_loop_of(struct client *c);
+struct blocking_loop *client_loop_of(struct client *c);
 void client_changed(struct client *c); /* calls opt.changed, after a timer of its user has fired */
 
 /* Log in, if there is a user. Disabled authentication is not an error. */

@@ -251,7 +251,7 @@ static void call_free(struct client_call *call)
 static void on_close(struct http_handler *h, void *ctx, enum rc why)
 {
     struct client_call *call = ctx;
-    call->unseen = http_stream_is_unseen(call->stream);
+    call->unseen = http_stream_is_unprocessed(call->stream);
     /* With its connection. */
     if (call->conn && why == RC_CLOSED)
         call_over(call);
@@ -433,7 +433,7 @@ const char *client_conn_missing(const struct client_conn *c)
 
 enum rc client_conn_state(const struct client_conn *c, struct err *err)
 {
-    if (c->http && !http_client_takes_request(c->http))
+    if (c->http && !http_client_accepts_request(c->http))
         return err_set(err, RC_CLOSED, "%s: the server is closing the connection", c->authority);
     if (c->state != RC_OK && c->state != RC_AGAIN)
         err_set(err, c->state, "%s", c->why.text);

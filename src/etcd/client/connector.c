@@ -25,7 +25,7 @@ void connector_init(struct connector *k, struct io_loop *loop, const struct clie
 
 static void start_timer(struct connector *k, uint64_t ms)
 {
-    timer_start(io_loop_env(k->loop)->timers, &k->timer, client_deadline(ms));
+    timer_start(io_loop_env(k->loop)->timers, &k->timer, blocking_deadline(ms));
 }
 
 static void stop_timer(struct connector *k)

@@ -33,7 +33,7 @@ static void begin(struct kind *k, struct io_loop *loop, const struct client_doma
 {
     char *name =
         mem_printf("_%s%s%s._tcp.%s", k->service, *of->service ? "-" : "", of->service, of->name);
-    k->lookup = lookup_srv(loop, of->ask ? of->ask : srv_ask, name, on_found, k);
+    k->lookup = lookup_srv(loop, of->ask ? of->ask : srv_query, name, on_found, k);
     free(name);
 }
 
@@ -54,14 +54,14 @@ static enum rc gather(const struct kind kinds[2], struct arena *arena, struct cl
     return RC_OK;
 }
 
-enum rc client_discover(struct client_loop *loop, const struct client_domain *of,
+enum rc client_discover(struct blocking_loop *loop, const struct client_domain *of,
                         struct arena *arena, struct client_endpoints *out, struct err *err)
 {
     struct kind kinds[] = {{"etcd-client-ssl", "https", arena}, {"etcd-client", "http", arena}};
     begin(&kinds[0], loop->io, of);
     begin(&kinds[1], loop->io, of);
     while (kinds[0].lookup || kinds[1].lookup)
-        (void)client_loop_wait(loop, CLIENT_FOREVER, -1);
+        (void)blocking_loop_wait(loop, BLOCKING_FOREVER, -1);
     return gather(kinds, arena, out, err);
 }
 

@@ -13,7 +13,7 @@
 struct client_domain {
     const char *name;
     const char *service; /* "": none */
-    srv_ask_fn *ask;     /* NULL: srv_ask */
+    srv_query_fn *ask;   /* NULL: srv_query */
 };
 
 struct client_endpoints {
@@ -23,7 +23,7 @@ struct client_endpoints {
 };
 
 /* Blocks. On failure err says what was looked up, and where. */
-MUST_USE enum rc client_discover(struct client_loop *loop, const struct client_domain *of,
+MUST_USE enum rc client_discover(struct blocking_loop *loop, const struct client_domain *of,
                                  struct arena *arena, struct client_endpoints *out,
                                  struct err *err);
 

@@ -39,7 +39,7 @@ static void set_ttl(struct client_session *s, int64_t ttl_s)
 {
     uint64_t ms = (uint64_t)(ttl_s > 0 ? ttl_s : 1) * MS_PER_S;
     s->interval_ms = ms / 3;
-    s->expires_ns = client_deadline(ms);
+    s->expires_ns = blocking_deadline(ms);
     timer_start(client_loop_of(s->client)->timers, &s->expiry, s->expires_ns);
 }
 
@@ -87,14 +87,14 @@ static void request(struct client_session *s)
         return;
     const struct pb_lease_keep_alive_request keep = {.id = s->lease};
     client_send(s->call, METHOD_LEASE_KEEP_ALIVE, &keep);
-    schedule(s, client_deadline(s->interval_ms));
+    schedule(s, blocking_deadline(s->interval_ms));
 }
 
 /* The stream has ended: open another one, with a new token if the old one was the reason. */
 static void stream_over(struct client_session *s)
 {
     struct slice why = buf_slice(&client_call_status(s->call)->text);
-    uint64_t again = client_now_ns();
+    uint64_t again = blocking_now_ns();
     if (!s->renewed && client_status_is_stale(why))
         s->renewing = s->renewed = true;
     else
@@ -120,7 +120,7 @@ static void receive(struct client_session *s)
             if (!s->over) {
                 s->renewed = false;
                 set_ttl(s, r.ttl);
-                schedule(s, client_deadline(s->interval_ms));
+                schedule(s, blocking_deadline(s->interval_ms));
                 if (s->seen)
                     s->seen(s->arg, &r);
             }
@@ -134,6 +134,6 @@ bool client_session_alive(struct client_session *s)
     receive(s);
     if (!s->over && !timer_active(&s->due))
         request(s);
-    s->over |= client_now_ns() >= s->expires_ns;
+    s->over |= blocking_now_ns() >= s->expires_ns;
     return !s->over;
 }

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 
 struct client_v2 {
-    struct client_loop *loop;
+    struct blocking_loop *loop;
     struct client_v2_options opt;
     char *server_name;
     struct buf authorization;
@@ -86,7 +86,7 @@ static void append_login(struct slice user, struct slice password, struct buf *o
     secret_buf_fini(&pair);
 }
 
-struct client_v2 *client_v2_new(struct client_loop *loop, const struct client_v2_options *opt)
+struct client_v2 *client_v2_new(struct blocking_loop *loop, const struct client_v2_options *opt)
 {
     struct client_v2 *c = mem_zalloc(sizeof(*c));
     c->loop = loop;
@@ -115,7 +115,7 @@ void client_v2_free(struct client_v2 *c)
     free(c);
 }
 
-struct client_loop *client_v2_loop(struct client_v2 *c)
+struct blocking_loop *client_v2_loop(struct client_v2 *c)
 {
     return c->loop;
 }
@@ -237,7 +237,7 @@ static void send_to(struct client_v2_call *call, struct slice target)
     fetch_request_free(call->exchange);
     call->exchange = fetch_request_new(c->loop->io, &call->place, &opt);
     call->head_deadline_ns =
-        c->opt.head_timeout_ms ? client_deadline(c->opt.head_timeout_ms) : CLIENT_FOREVER;
+        c->opt.head_timeout_ms ? blocking_deadline(c->opt.head_timeout_ms) : BLOCKING_FOREVER;
 }
 
 static void try_endpoint(struct client_v2_call *call)
@@ -312,14 +312,14 @@ static enum rc judge(struct client_v2_call *call, struct err *why)
     if (x->status == 407)
         return err_set(why, RC_CLOSED,
                        "the proxy rejected the request: 407 Proxy Authentication Required");
-    if (x->status >= 500 && awaits_head(call) && client_now_ns() < call->head_deadline_ns)
+    if (x->status >= 500 && awaits_head(call) && blocking_now_ns() < call->head_deadline_ns)
         return RC_AGAIN;
     if (x->status == 500 || x->status == 503)
         return err_set(why, RC_CLOSED, "client: etcd member %s has no leader", url);
     if (x->status >= 500)
         return err_set(why, RC_CLOSED, "client: etcd member %s returns server error [%s]", url,
                        http_reason(x->status));
-    if (x->rc == RC_AGAIN && awaits_head(call) && client_now_ns() >= call->head_deadline_ns)
+    if (x->rc == RC_AGAIN && awaits_head(call) && blocking_now_ns() >= call->head_deadline_ns)
         return err_set(why, RC_CLOSED, "client: endpoint %s exceeded header timeout", url);
     *why = x->why;
     return x->rc;
@@ -334,9 +334,9 @@ struct client_v2_call *client_v2_begin(struct client_v2 *c, const struct client_
         .client = c, .request = *request, .timer.fire = on_timer, .at = c->at};
     call->request.target = arena_copy(&call->arena, request->target);
     call->request.body = arena_copy(&call->arena, request->body);
-    if (c->count > 0 && client_now_ns() < request->deadline_ns)
+    if (c->count > 0 && blocking_now_ns() < request->deadline_ns)
         try_endpoint(call);
-    timer_start(c->loop->timers, &call->timer, client_now_ns()); /* the first `changed` */
+    timer_start(c->loop->timers, &call->timer, blocking_now_ns()); /* the first `changed` */
     return call;
 }
 
@@ -427,7 +427,7 @@ enum rc client_v2_next(struct client_v2_call *call, struct client_v2_answer *out
     enum rc rc = call->exchange ? step(call, out, f) : RC_AGAIN;
     if (rc != RC_AGAIN)
         return rc;
-    if (!call->exchange || client_now_ns() >= due_ns) {
+    if (!call->exchange || blocking_now_ns() >= due_ns) {
         client_v2_fail(f, RC_TIMEOUT, "context deadline exceeded");
         f->unreachable = true;
         f->unsure = may_have_changed(call);
@@ -435,7 +435,7 @@ enum rc client_v2_next(struct client_v2_call *call, struct client_v2_answer *out
     }
     if (awaits_head(call) && call->head_deadline_ns < due_ns)
         due_ns = call->head_deadline_ns;
-    if (due_ns != CLIENT_FOREVER)
+    if (due_ns != BLOCKING_FOREVER)
         timer_start(call->client->loop->timers, &call->timer, due_ns);
     return RC_AGAIN;
 }
@@ -443,10 +443,10 @@ enum rc client_v2_next(struct client_v2_call *call, struct client_v2_answer *out
 enum rc client_v2_await(struct client_v2_call *call, struct client_v2_answer *out,
                         struct client_v2_failure *f)
 {
-    struct client_loop *loop = call->client->loop;
+    struct blocking_loop *loop = call->client->loop;
     enum rc rc;
     while ((rc = client_v2_next(call, out, f)) == RC_AGAIN) {
-        if (client_loop_wait(loop, CLIENT_FOREVER, loop->stop_fd)) {
+        if (blocking_loop_wait(loop, BLOCKING_FOREVER, loop->stop_fd)) {
             client_v2_fail(f, RC_CANCELED, "context canceled");
             f->unsure = may_have_changed(call);
             return RC_CANCELED;

@@ -30,7 +30,7 @@ struct client_v2_request {
     /* The answer may take any time, and comes in lines. The call ends with RC_END, and without a
      * try elsewhere, if a server that took the request has no more lines. */
     bool waits;
-    uint64_t deadline_ns; /* for all of it; may be CLIENT_FOREVER */
+    uint64_t deadline_ns; /* for all of it; may be BLOCKING_FOREVER */
 };
 
 struct client_v2_options {
@@ -80,9 +80,9 @@ enum rc client_v2_fail(struct client_v2_failure *f, enum rc rc, const char *fmt,
 struct client_v2;
 
 /* It has no endpoints yet. Copies what it needs. */
-struct client_v2 *client_v2_new(struct client_loop *loop, const struct client_v2_options *opt);
+struct client_v2 *client_v2_new(struct blocking_loop *loop, const struct client_v2_options *opt);
 void client_v2_free(struct client_v2 *c); /* its calls must be freed before; NULL is fine */
-struct client_loop *client_v2_loop(struct client_v2 *c);
+struct blocking_loop *client_v2_loop(struct client_v2 *c);
 void client_v2_changed(struct client_v2 *c); /* calls opt.changed, after a timer of its user */
 void client_v2_set_tls(struct client_v2 *c, struct tls *tls); /* opt.tls, once it is needed */
 

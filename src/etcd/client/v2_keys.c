@@ -260,7 +260,7 @@ static void ask(struct client_v2_watch *w)
         client_v2_begin(w->client, &(struct client_v2_request){.method = "GET",
                                                                .target = buf_slice(&w->target),
                                                                .waits = true,
-                                                               .deadline_ns = CLIENT_FOREVER});
+                                                               .deadline_ns = BLOCKING_FOREVER});
     w->target.n = fixed;
 }
 
@@ -303,6 +303,6 @@ enum rc client_v2_watch_next(struct client_v2_watch *w, struct arena *arena,
     w->stream &= w->wait_index == 0;
     if (rc != RC_END)
         return rc;
-    timer_start(client_v2_loop(w->client)->timers, &w->rest, client_deadline(CLIENT_V2_REST_MS));
+    timer_start(client_v2_loop(w->client)->timers, &w->rest, blocking_deadline(CLIENT_V2_REST_MS));
     return RC_AGAIN;
 }

@@ -31,7 +31,7 @@ struct client_v2_op { /* what is empty or 0 is not asked for */
     bool recursive;
     bool sorted;
     bool quorum;
-    uint64_t deadline_ns; /* may be CLIENT_FOREVER */
+    uint64_t deadline_ns; /* may be BLOCKING_FOREVER */
 };
 
 struct client_v2_node { /* each text has a zero behind it */

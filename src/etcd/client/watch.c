@@ -55,7 +55,7 @@ static void open_stream(struct client_watch *w)
 {
     if (client_ready(w->client, METHOD_WATCH) != RC_OK)
         return;
-    w->call = client_open(w->client, METHOD_WATCH, CLIENT_FOREVER, true, &w->status);
+    w->call = client_open(w->client, METHOD_WATCH, BLOCKING_FOREVER, true, &w->status);
     if (!w->call)
         return;
     w->logins = client_logins(w->client);
@@ -98,7 +98,7 @@ static bool renew(struct client_watch *w, struct slice reason)
     if (w->renewed || !client_status_is_stale(reason))
         return false;
     w->renewing = w->renewed = true;
-    open_again(w, client_now_ns());
+    open_again(w, blocking_now_ns());
     return true;
 }
 
@@ -196,7 +196,7 @@ enum rc client_watch_await(struct client_watch *w, int fd, struct arena *arena,
         enum rc rc = client_watch_next(w, arena, out);
         if (rc != RC_AGAIN)
             return rc;
-        if (client_loop_wait(client_loop_of(w->client), CLIENT_FOREVER, fd))
+        if (blocking_loop_wait(client_loop_of(w->client), BLOCKING_FOREVER, fd))
             return RC_CANCELED;
     }
 }

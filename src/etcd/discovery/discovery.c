@@ -18,7 +18,7 @@ static enum rc ask_registry(struct search *s, struct buf *out, struct err *err)
 /* Append the members as --initial-cluster has them, and a zero. */
 static enum rc search(struct search *s, struct buf *out, struct err *err)
 {
-    static const struct records_source dns = {srv_ask, getaddrinfo};
+    static const struct records_source dns = {srv_query, getaddrinfo};
     enum rc rc = search_open(s, err);
     if (rc == RC_OK)
         rc = *s->conf->discovery.domain ? records_find(s, &dns, out, err)

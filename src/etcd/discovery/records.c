@@ -80,7 +80,7 @@ static void on_records(void *arg, const struct srv *all, size_t n, const struct 
         add_record(k, &all[i]);
 }
 
-static void ask(struct records *r, struct kind *k, bool secure, srv_ask_fn *fn)
+static void ask(struct records *r, struct kind *k, bool secure, srv_query_fn *fn)
 {
     const struct conf_discovery *d = &r->search->conf->discovery;
     *k = (struct kind){.scheme = secure ? "https" : "http",
@@ -120,9 +120,9 @@ static bool is_asking(const struct records *r)
 
 static enum rc await_answers(const struct records *r)
 {
-    struct client_loop *loop = &r->search->loop;
+    struct blocking_loop *loop = &r->search->loop;
     while (is_asking(r))
-        if (client_loop_wait(loop, CLIENT_FOREVER, loop->stop_fd))
+        if (blocking_loop_wait(loop, BLOCKING_FOREVER, loop->stop_fd))
             return RC_CANCELED;
     return RC_OK;
 }

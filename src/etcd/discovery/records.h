@@ -14,8 +14,8 @@
 #include "etcd/discovery/search.h"
 #include "net/dns/srv.h"
 
-struct records_source { /* a test's own, or srv_ask and getaddrinfo */
-    srv_ask_fn *ask;
+struct records_source { /* a test's own, or srv_query and getaddrinfo */
+    srv_query_fn *ask;
     resolve_fn *resolve;
 };
 

@@ -49,7 +49,7 @@ static enum rc await_others(struct meeting *m, uint64_t index, const struct rost
         log_info(m->log, "found peers from discovery server; waiting for more", "found-peers",
                  U64(view->found), "needed-peers", U64(view->size - view->found));
     m->waiting = true;
-    enum rc rc = r->ops->wait(r, index, client_deadline(REGISTRY_WAIT_MS), err);
+    enum rc rc = r->ops->wait(r, index, blocking_deadline(REGISTRY_WAIT_MS), err);
     if (rc == RC_OK)
         backoff_reset(&m->backoff);
     return rc == RC_OK ? search_rest(r->search, REGISTRY_REST_MS) : rc;

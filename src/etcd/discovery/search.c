@@ -20,7 +20,7 @@ static void on_signal(void *arg, int signum)
 
 enum rc search_open(struct search *s, struct err *err)
 {
-    enum rc rc = client_loop_init(&s->loop, err);
+    enum rc rc = blocking_loop_init(&s->loop, err);
     if (rc != RC_OK)
         return rc;
     s->loop.stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -32,18 +32,18 @@ enum rc search_open(struct search *s, struct err *err)
 
 void search_close(struct search *s)
 {
-    client_loop_fini(&s->loop);
+    blocking_loop_fini(&s->loop);
     if (s->loop.stop_fd >= 0)
         close(s->loop.stop_fd);
 }
 
 enum rc search_rest(struct search *s, uint64_t ms)
 {
-    uint64_t until_ns = client_deadline(ms);
+    uint64_t until_ns = blocking_deadline(ms);
     do {
-        if (client_loop_wait(&s->loop, until_ns, s->loop.stop_fd))
+        if (blocking_loop_wait(&s->loop, until_ns, s->loop.stop_fd))
             return RC_CANCELED;
-    } while (client_now_ns() < until_ns);
+    } while (blocking_now_ns() < until_ns);
     return RC_OK;
 }
 
@@ -55,7 +55,7 @@ uint64_t search_ms(int64_t ns)
 uint64_t search_deadline(const struct search *s)
 {
     uint64_t ms = search_ms(s->conf->discovery.request_ns);
-    return ms ? client_deadline(ms) : CLIENT_FOREVER;
+    return ms ? blocking_deadline(ms) : BLOCKING_FOREVER;
 }
 
 void search_login(const struct search *s, struct slice *user, struct slice *password)

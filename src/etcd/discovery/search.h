@@ -10,9 +10,9 @@
 struct search {
     const struct conf *conf;
     struct log *log;
-    struct client_loop loop; /* its stop_fd has input after a signal */
-    bool joins;              /* a member's; else a proxy's, which only looks */
-    uint64_t self;           /* the member's ID */
+    struct blocking_loop loop; /* its stop_fd has input after a signal */
+    bool joins;                /* a member's; else a proxy's, which only looks */
+    uint64_t self;             /* the member's ID */
 };
 
 /* conf, log and the rest are set. s must not move. After a failure call search_close, too. */

@@ -101,7 +101,7 @@ static enum rc await_change(struct registry *r, uint64_t index, uint64_t deadlin
                             struct err *err)
 {
     struct v2 *v = v2_of(r);
-    struct client_loop *loop = &r->search->loop;
+    struct blocking_loop *loop = &r->search->loop;
     AUTO(arena_fini) struct arena arena = {0};
     struct client_v2_event event;
     struct client_v2_watch *watch = client_v2_watch_new(
@@ -109,9 +109,9 @@ static enum rc await_change(struct registry *r, uint64_t index, uint64_t deadlin
                                                      .recursive = true,
                                                      .after_index = index});
     enum rc rc = RC_AGAIN;
-    while (rc == RC_AGAIN && client_now_ns() < deadline_ns) {
+    while (rc == RC_AGAIN && blocking_now_ns() < deadline_ns) {
         rc = client_v2_watch_next(watch, &arena, &event, &v->failure);
-        if (rc == RC_AGAIN && client_loop_wait(loop, deadline_ns, loop->stop_fd))
+        if (rc == RC_AGAIN && blocking_loop_wait(loop, deadline_ns, loop->stop_fd))
             rc = RC_CANCELED;
     }
     client_v2_watch_free(watch);

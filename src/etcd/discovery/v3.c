@@ -119,7 +119,7 @@ static enum rc await_change(struct registry *r, uint64_t index, uint64_t deadlin
                             struct err *err)
 {
     struct v3 *v = v3_of(r);
-    struct client_loop *loop = &r->search->loop;
+    struct blocking_loop *loop = &r->search->loop;
     AUTO(arena_fini) struct arena arena = {0};
     AUTO(buf_fini) struct buf reason = {0};
     struct pb_watch_response news = {0};
@@ -128,9 +128,9 @@ static enum rc await_change(struct registry *r, uint64_t index, uint64_t deadlin
                                                   .range_end = buf_slice(&v->end),
                                                   .revision = (int64_t)(index % INT64_MAX) + 1});
     enum rc rc = RC_AGAIN;
-    while (rc == RC_AGAIN && client_now_ns() < deadline_ns && !*v->trouble.text) {
+    while (rc == RC_AGAIN && blocking_now_ns() < deadline_ns && !*v->trouble.text) {
         rc = client_watch_next(watch, &arena, &news);
-        if (rc == RC_AGAIN && client_loop_wait(loop, deadline_ns, loop->stop_fd))
+        if (rc == RC_AGAIN && blocking_loop_wait(loop, deadline_ns, loop->stop_fd))
             rc = RC_CANCELED;
     }
     if (rc == RC_OK && news.canceled)

@@ -97,6 +97,6 @@ bool access_trusts(const struct rpc_access *a, const struct http_peer *peer)
 struct slice access_user(const struct rpc_access *a, const struct http_peer *peer,
                          const struct http_request *request, struct buf *scratch)
 {
-    return access_trusts(a, peer) && behalf_decode(request, scratch) ? buf_slice(scratch)
-                                                                     : peer->name;
+    return access_trusts(a, peer) && on_behalf_decode(request, scratch) ? buf_slice(scratch)
+                                                                        : peer->name;
 }

@@ -346,7 +346,7 @@ struct exchange *gateway_begin(struct rpc_server *s, struct http_stream *stream,
     struct slice path = path_behind_version(s, without_query(request->path));
     const struct rpc_method *method = method_at(s, path);
     uint64_t timeout_ns = NO_TIMEOUT;
-    bool socket = http_websocket_asked(request);
+    bool socket = http_websocket_requested(request);
     if (!method && !socket) {
         gateway_refuse_request(s, stream, request, GRPC_NOT_FOUND, "Not Found");
         return NULL;

@@ -37,7 +37,7 @@ static const char *why_none(struct dns_answer *a, int h_error, int errnum)
     return errnum == ETIMEDOUT ? "i/o timeout" : "connection refused, or no route";
 }
 
-void dns_ask(const char *name, int type, bool search, struct dns_answer *out)
+void dns_query(const char *name, int type, bool search, struct dns_answer *out)
 {
     struct __res_state state = {0};
     if (res_ninit(&state) != 0) {

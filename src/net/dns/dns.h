@@ -24,6 +24,6 @@ struct dns_answer {
 };
 
 /* out is zeroed. search: also try the name in the domains of the search list. */
-void dns_ask(const char *name, int type, bool search, struct dns_answer *out);
+void dns_query(const char *name, int type, bool search, struct dns_answer *out);
 
 #endif

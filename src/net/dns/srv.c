@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-void srv_ask(const char *name, struct dns_answer *out)
+void srv_query(const char *name, struct dns_answer *out)
 {
-    dns_ask(name, ns_t_srv, true, out);
+    dns_query(name, ns_t_srv, true, out);
 }
 
 /* ---- the answer ---- */
@@ -93,7 +93,7 @@ void srv_order(struct srv *all, size_t n, struct rng *rng)
 
 struct srv_lookup {
     struct lookup is;
-    srv_ask_fn *ask;
+    srv_query_fn *ask;
     char *name;
     void (*found)(void *arg, const struct srv *all, size_t n, const struct err *why);
     void *arg;
@@ -137,7 +137,7 @@ static void on_free(struct lookup *l)
     free(s);
 }
 
-struct lookup *lookup_srv(struct io_loop *loop, srv_ask_fn *ask, const char *name,
+struct lookup *lookup_srv(struct io_loop *loop, srv_query_fn *ask, const char *name,
                           void (*found)(void *arg, const struct srv *all, size_t n,
                                         const struct err *why),
                           void *arg)

@@ -23,16 +23,16 @@ struct srv {
     bool validated;          /* by DNSSEC, as in struct dns_answer */
 };
 
-/* Get the SRV records of name; out is zeroed. srv_ask, or a test's own. */
-typedef void srv_ask_fn(const char *name, struct dns_answer *out);
-srv_ask_fn srv_ask;
+/* Get the SRV records of name; out is zeroed. srv_query, or a test's own. */
+typedef void srv_query_fn(const char *name, struct dns_answer *out);
+srv_query_fn srv_query;
 
 /* Take an answer apart. NULL, or why there is nothing in it; *all is to be freed either way. */
 const char *srv_read(const struct dns_answer *a, struct srv **all, size_t *n);
 
 /* found has the records, in the order in which to try them; or none, and the sentence why:
  * RC_NOT_FOUND if there are none, RC_IO if that is not known. Copies name. */
-struct lookup *lookup_srv(struct io_loop *loop, srv_ask_fn *ask, const char *name,
+struct lookup *lookup_srv(struct io_loop *loop, srv_query_fn *ask, const char *name,
                           void (*found)(void *arg, const struct srv *all, size_t n,
                                         const struct err *why),
                           void *arg);

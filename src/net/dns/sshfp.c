@@ -45,25 +45,25 @@ struct sshfp_lookup {
     struct dns_answer answer;
 };
 
-static struct sshfp_lookup *of(struct lookup *l)
+static struct sshfp_lookup *sshfp_lookup_of(struct lookup *l)
 {
     return CONTAINER_OF(l, struct sshfp_lookup, is);
 }
 
 static void on_ask(struct lookup *l)
 {
-    dns_ask(of(l)->host, ns_t_sshfp, false, &of(l)->answer);
+    dns_query(sshfp_lookup_of(l)->host, ns_t_sshfp, false, &sshfp_lookup_of(l)->answer);
 }
 
 static void on_found(struct lookup *l)
 {
-    of(l)->found(of(l)->arg, &of(l)->answer);
+    sshfp_lookup_of(l)->found(sshfp_lookup_of(l)->arg, &sshfp_lookup_of(l)->answer);
 }
 
 static void on_free(struct lookup *l)
 {
-    free(of(l)->host);
-    free(of(l));
+    free(sshfp_lookup_of(l)->host);
+    free(sshfp_lookup_of(l));
 }
 
 struct lookup *lookup_sshfp(struct io_loop *loop, const char *host,

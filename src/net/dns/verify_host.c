@@ -13,14 +13,14 @@
 
 struct named {
     struct lookup is;
-    struct named_options opt;
+    struct verify_host_options opt;
     char *address;
     char **names;
     bool yes;
     char why[512];
 };
 
-static struct named *of(struct lookup *l)
+static struct named *host_check_of(struct lookup *l)
 {
     return CONTAINER_OF(l, struct named, is);
 }
@@ -73,7 +73,7 @@ static void append_from_dns(struct slice ip, struct buf *out)
             buf_printf(&question, "%x.%x.", ip.p[i] & 15u, (unsigned)ip.p[i] >> 4);
     append_name(&question, ip.n == NS_INADDRSZ ? "in-addr.arpa" : "ip6.arpa");
     struct dns_answer *answer = mem_zalloc(sizeof(*answer));
-    dns_ask((const char *)question.p, ns_t_ptr, false, answer);
+    dns_query((const char *)question.p, ns_t_ptr, false, answer);
     bool usable = !answer->why && answer->n <= sizeof(answer->bytes) &&
                   ns_initparse(answer->bytes, (int)answer->n, &message) == 0;
     for (int i = 0; usable && ns_parserr(&message, ns_s_an, i, &record) == 0; i++)
@@ -96,7 +96,7 @@ static int first_name_of(const char *address, char *out, size_t cap)
     return error;
 }
 
-int named_names_of(const char *address, struct buf *out)
+int verify_host_reverse_lookup(const char *address, struct buf *out)
 {
     uint8_t bytes[16];
     char first[NI_MAXHOST];
@@ -172,7 +172,7 @@ static bool leads_here(struct named *n, const char *name)
 
 static void ask(struct lookup *l)
 {
-    struct named *n = of(l);
+    struct named *n = host_check_of(l);
     n->yes = has_name(n);
     for (size_t i = 0; i < n->opt.name_count && !n->yes; i++)
         n->yes = !is_wildcard(n->names[i]) && leads_here(n, n->names[i]);
@@ -180,13 +180,13 @@ static void ask(struct lookup *l)
 
 static void found(struct lookup *l)
 {
-    struct named *n = of(l);
+    struct named *n = host_check_of(l);
     n->opt.found(n->opt.arg, n->yes, n->why);
 }
 
 static void free_named(struct lookup *l)
 {
-    struct named *n = of(l);
+    struct named *n = host_check_of(l);
     for (size_t i = 0; i < n->opt.name_count; i++)
         free(n->names[i]);
     free(n->names);
@@ -194,7 +194,7 @@ static void free_named(struct lookup *l)
     free(n);
 }
 
-struct lookup *named_ask(struct io_loop *loop, const struct named_options *opt)
+struct lookup *verify_host_start(struct io_loop *loop, const struct verify_host_options *opt)
 {
     static const struct lookup_kind kind = {ask, found, free_named};
     struct named *n = mem_zalloc(sizeof(*n));

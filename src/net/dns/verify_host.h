@@ -7,22 +7,23 @@
 #include "core/base/buf.h"
 #include "net/io/resolve.h"
 
-struct named_options {
+struct verify_host_options {
     const char *address;      /* "10.138.0.2" */
     const char *const *names; /* "b.com", "*.example.org" */
     size_t name_count;
     resolve_fn *resolve; /* getaddrinfo, or a test's own */
-    /* named_names_of, or a test's own. */
+    /* verify_host_reverse_lookup, or a test's own. */
     int (*names_of)(const char *address, struct buf *out);
     /* why: the last lookup that failed, for people; "": none did. */
     void (*found)(void *arg, bool named, const char *why);
     void *arg;
 };
 
-struct lookup *named_ask(struct io_loop *loop, const struct named_options *opt); /* copied */
+struct lookup *verify_host_start(struct io_loop *loop,
+                                 const struct verify_host_options *opt); /* copied */
 
 /* Append every name of an address, each with a terminating zero: those in /etc/hosts, or else those
  * that the system's resolver and DNS have. It blocks. Returns 0, or an error of getnameinfo. */
-int named_names_of(const char *address, struct buf *out);
+int verify_host_reverse_lookup(const char *address, struct buf *out);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "net/fetch/request.h"
 
-enum rc fetch_get(struct client_loop *loop, const struct fetch_endpoint *at,
+enum rc fetch_get(struct blocking_loop *loop, const struct fetch_endpoint *at,
                   const struct fetch_get_options *options, uint64_t deadline_ns, struct buf *out,
                   struct err *err)
 {
@@ -14,8 +14,8 @@ enum rc fetch_get(struct client_loop *loop, const struct fetch_endpoint *at,
                                               .response_max = FETCH_GET_MAX,
                                               .tls = options->tls};
     struct fetch_request *x = fetch_request_new(loop->io, at, &opt);
-    while (x->rc == RC_AGAIN && client_now_ns() < deadline_ns)
-        (void)client_loop_wait(loop, deadline_ns, -1);
+    while (x->rc == RC_AGAIN && blocking_now_ns() < deadline_ns)
+        (void)blocking_loop_wait(loop, deadline_ns, -1);
     enum rc rc = x->rc == RC_AGAIN ? RC_TIMEOUT : x->rc;
     if (rc == RC_OK)
         buf_append_slice(out, buf_slice(&x->body));

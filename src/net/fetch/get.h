@@ -17,7 +17,7 @@ struct fetch_get_options {
 /* Send the request and append the response body to out, whatever the HTTP status is. Returns
  * RC_TIMEOUT at the deadline, without setting err. Other failures (RC_LIMIT, RC_PROTOCOL,
  * RC_CLOSED, or RC_INVALID if TLS is not configured) set err. */
-MUST_USE enum rc fetch_get(struct client_loop *loop, const struct fetch_endpoint *at,
+MUST_USE enum rc fetch_get(struct blocking_loop *loop, const struct fetch_endpoint *at,
                            const struct fetch_get_options *options, uint64_t deadline_ns,
                            struct buf *out, struct err *err);
 

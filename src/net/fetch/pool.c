@@ -104,7 +104,7 @@ static void conn_close(struct fetch_pool_conn *conn)
         http_stream_reset(conn->stream, HTTP_RESET_CANCEL);
     if (conn->stream && conn->socket &&
         forwards(conn->pool)) /* the server may have stopped reading */
-        io_conn_cut(conn->socket);
+        io_conn_abort(conn->socket);
     else if (conn->http)
         http_conn_shutdown(conn->http);
     else
@@ -128,7 +128,7 @@ static void on_timer(struct timer *t)
     struct fetch_pool_conn *conn = CONTAINER_OF(t, struct fetch_pool_conn, timer);
     const char *why =
         conn->http ? "no data received within --proxy-read-timeout" : "TLS handshake timeout";
-    conn->sent = conn->stream && !http_stream_is_unseen(conn->stream);
+    conn->sent = conn->stream && !http_stream_is_unprocessed(conn->stream);
     conn_close(conn);
     report_failure(conn, (struct fetch_pool_result){
                              .server_failed = !conn->answered, .rc = RC_TIMEOUT, .why = why});
@@ -156,12 +156,12 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
     struct fetch_pool_conn *conn = conn_of(h);
     struct fetch_pool *pool = conn->pool;
     (void)ctx;
-    conn->sent = !http_stream_is_unseen(conn->stream);
+    conn->sent = !http_stream_is_unprocessed(conn->stream);
     conn->stream = NULL;
     if (why != RC_OK || !conn->call)
         return; /* on_lost follows */
     struct fetch_pool_call *call = take_call(conn);
-    if (http_client_takes_request(conn->http) && !pool->released &&
+    if (http_client_accepts_request(conn->http) && !pool->released &&
         pool->idle_count < FETCH_POOL_IDLE_MAX) {
         list_add_tail(&pool->idle, &conn->in_idle);
         pool->idle_count++;
@@ -393,7 +393,7 @@ bool fetch_pool_is_tls(const struct fetch_pool *pool)
 bool fetch_pool_has_idle(const struct fetch_pool *pool)
 {
     return !list_empty(&pool->idle) &&
-           http_client_takes_request(
+           http_client_accepts_request(
                CONTAINER_OF(pool->idle.prev, struct fetch_pool_conn, in_idle)->http);
 }
 

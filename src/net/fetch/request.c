@@ -50,7 +50,7 @@ static void on_notify(struct timer *t)
 static void notify_owner(struct request *x)
 {
     if (!timer_active(&x->notify))
-        timer_start(io_loop_env(x->loop)->timers, &x->notify, client_now_ns());
+        timer_start(io_loop_env(x->loop)->timers, &x->notify, blocking_now_ns());
 }
 
 static void set_failure(struct request *x, enum rc rc, const char *before, const char *why)

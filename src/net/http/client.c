@@ -8,7 +8,7 @@ struct layer *http_client_new(const struct http_options *opt, unsigned version, 
     must(opt->handler->ops->client);
     struct http_conn *c = http_conn_alloc(opt);
     c->limits.keepalive_ms = opt->limits.keepalive_ms; /* 0: no pings */
-    c->asks = true;
+    c->is_client = true;
     c->https = https;
     if (version == 2)
         h2_client_attach(c);
@@ -17,7 +17,7 @@ struct layer *http_client_new(const struct http_options *opt, unsigned version, 
     return &c->layer;
 }
 
-bool http_client_takes_request(const struct layer *l)
+bool http_client_accepts_request(const struct layer *l)
 {
     const struct http_conn *c = (const void *)((const char *)l - offsetof(struct http_conn, layer));
     return !c->finished && !c->lost && c->proto->takes_request(c);

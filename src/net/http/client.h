@@ -36,7 +36,7 @@ struct layer *http_client_new(const struct http_options *opt, unsigned version, 
 
 /* Does the server accept another request? Not after its GOAWAY; with HTTP/1 not before the last
  * answer is complete. */
-bool http_client_takes_request(const struct layer *l);
+bool http_client_accepts_request(const struct layer *l);
 /* HTTP/2: how many it takes at once, as it has said last. Further ones wait unsent. */
 uint32_t http_client_streams_max(const struct layer *l);
 /* Send a request. r is copied, except its version. body (NULL: none) is taken over; a
@@ -49,6 +49,6 @@ struct http_stream *http_client_request(struct layer *l, const struct http_reque
 const char *http_stream_reset_name(const struct http_stream *s);
 /* … and whether the server surely has not processed the request, so that it may be repeated
  * (8.7). In HTTP/1 that is so until its first byte leaves; there it may be asked at any time. */
-bool http_stream_is_unseen(const struct http_stream *s);
+bool http_stream_is_unprocessed(const struct http_stream *s);
 
 #endif

@@ -94,7 +94,7 @@ static bool conn_pending(const struct layer *l)
 static void end_streams(struct http_conn *c)
 {
     while (!list_empty(&c->streams))
-        http_stream_over(CONTAINER_OF(c->streams.next, struct http_stream, link), RC_CLOSED);
+        http_stream_close(CONTAINER_OF(c->streams.next, struct http_stream, link), RC_CLOSED);
 }
 
 void http_conn_lose(struct http_conn *c, enum rc why, const char *text)
@@ -117,7 +117,7 @@ static void conn_close(struct layer *l, enum rc why)
     list_remove(&c->in_conns);
     if (why == RC_END && c->proto->ended)
         c->proto->ended(c);
-    if (c->asks)
+    if (c->is_client)
         http_conn_lose(c, why, l->below->why ? l->below->why : "connection lost");
     end_streams(c);
     c->proto->fini(c);
@@ -179,9 +179,9 @@ struct http_conn *http_conn_alloc(const struct http_options *opt)
 void http_conn_shutdown(struct layer *l)
 {
     struct http_conn *c = conn_of(l);
-    if (c->finished || c->shutting)
+    if (c->finished || c->shutdown_pending)
         return;
-    c->shutting = true;
+    c->shutdown_pending = true;
     c->proto->shutdown(c);
 }
 

@@ -103,11 +103,11 @@ struct http_conn {
     struct list streams;
     size_t stream_count;
     bool finished;
-    bool closed;   /* the layer below is gone */
-    bool shutting; /* asked to shut down before the protocol was known */
-    bool asks;     /* we are the client */
-    bool lost;     /* … and the connection is lost, which the handler hears last */
-    bool https;    /* … and the requests' scheme is https */
+    bool closed;           /* the layer below is gone */
+    bool shutdown_pending; /* asked to shut down before the protocol was known */
+    bool is_client;        /* we are the client */
+    bool lost;             /* … and the connection is lost, which the handler hears last */
+    bool https;            /* … and the requests' scheme is https */
     uint8_t sniffed_count;
     uint8_t sniffed[16];
     struct http_peer peer;
@@ -138,7 +138,7 @@ void http_stream_open(struct http_stream *s); /* tell the handler */
 void http_stream_data(struct http_stream *s, struct slice piece);
 void http_stream_end(struct http_stream *s);
 /* The stream is over: tells the handler, frees s. */
-void http_stream_over(struct http_stream *s, enum rc why);
+void http_stream_close(struct http_stream *s, enum rc why);
 /* Mark as reset: the handler's later calls on it are ignored. */
 void http_stream_kill(struct http_stream *s);
 /* Append the next piece of the response's body to out, at most max bytes. */

@@ -40,11 +40,11 @@ static void h1_pause(struct h1 *h, bool paused)
 
 /* Refuse a malformed request and close, because it is unknown where the next one begins. If a
  * response is being sent already, no error can be sent. */
-static void refuse(struct h1 *h, struct h1_refusal no)
+static void reject_message(struct h1 *h, struct h1_refusal no)
 {
     struct http_stream *s = h->stream;
-    if (h->conn->asks) {
-        h1_client_refuse(h, no.why);
+    if (h->conn->is_client) {
+        h1_client_fail(h, no.why);
         return;
     }
     log_debug(h->conn->env->log, "http.refused", "peer", BYTES(h->conn->peer.address), "status",
@@ -54,7 +54,7 @@ static void refuse(struct h1 *h, struct h1_refusal no)
     h->stream = NULL;
     h1_die(h);
     if (s)
-        http_stream_over(s, RC_CLOSED);
+        http_stream_close(s, RC_CLOSED);
 }
 
 static struct slice waiting(const struct h1 *h)
@@ -79,7 +79,7 @@ static void begin_request(struct h1 *h, size_t n)
         no = (struct h1_refusal){503, "too many requests are in flight; try again"};
     }
     if (no.status) {
-        refuse(h, no);
+        reject_message(h, no);
         return;
     }
     h->body_left = h->head.length;
@@ -101,8 +101,8 @@ static void begin_request(struct h1 *h, size_t n)
 static bool run_head(struct h1 *h)
 {
     struct slice in = waiting(h);
-    if (h->conn->asks && !h->stream && in.n > 0) {
-        refuse(h, (struct h1_refusal){400, "the server sent data without a request"});
+    if (h->conn->is_client && !h->stream && in.n > 0) {
+        reject_message(h, (struct h1_refusal){400, "the server sent data without a request"});
         return false;
     }
     if (h->scan.at == 0) {
@@ -114,28 +114,28 @@ static bool run_head(struct h1 *h)
         if (in.n == 0 || (in.n == 1 && in.p[0] == '\r'))
             return false;
         if (!h1_may_begin(in.p[0])) {
-            refuse(h, (struct h1_refusal){400, h->conn->asks ? "not an HTTP response"
-                                                             : "not an HTTP request"});
+            reject_message(h, (struct h1_refusal){400, h->conn->is_client ? "not an HTTP response"
+                                                                          : "not an HTTP request"});
             return false;
         }
     }
     size_t seen = in.n < HTTP_H1_HEAD_MAX ? in.n : HTTP_H1_HEAD_MAX;
     switch (h1_scan_head(&h->scan, slice_of(in.p, seen))) {
     case H1_FOUND_HEAD:
-        if (h->conn->asks)
-            h1_begin_answer(h, h->scan.at);
+        if (h->conn->is_client)
+            h1_client_begin_response(h, h->scan.at);
         else
             begin_request(h, h->scan.at);
         return true;
     case H1_FOUND_BAD:
-        refuse(h, (struct h1_refusal){400, "line does not end in CRLF"});
+        reject_message(h, (struct h1_refusal){400, "line does not end in CRLF"});
         return false;
     case H1_FOUND_NOTHING:
         break;
     }
     if (seen == HTTP_H1_HEAD_MAX) {
         http_conn_limited(h->conn, "HTTP_H1_HEAD_MAX");
-        refuse(h, (struct h1_refusal){431, "request header too large"});
+        reject_message(h, (struct h1_refusal){431, "request header too large"});
     }
     return false;
 }
@@ -174,8 +174,8 @@ static void drop_piece(struct h1 *h, size_t n)
 
 static void body_end(struct h1 *h)
 {
-    if (h->conn->asks) {
-        h1_answer_over(h);
+    if (h->conn->is_client) {
+        h1_client_response_done(h);
         return;
     }
     if (h->state == H1_DRAIN) {
@@ -212,7 +212,7 @@ static bool run_body(struct h1 *h)
         body_end(h);
         return true;
     case H1_STEP_BAD:
-        refuse(h, (struct h1_refusal){400, "malformed chunked body"});
+        reject_message(h, (struct h1_refusal){400, "malformed chunked body"});
         return false;
     case H1_STEP_MORE:
         break;
@@ -239,7 +239,7 @@ static bool run_once(struct h1 *h)
 }
 
 /* Drop parsed bytes; an idle connection keeps no buffer. */
-static void settle_waiting(struct h1 *h)
+static void update_input_buffer(struct h1 *h)
 {
     if (h->in_at == h->in.n) {
         secret_buf_fini(&h->in); /* a password may have come in it */
@@ -273,7 +273,7 @@ void h1_run(struct h1 *h)
     }
     if (h->state == H1_DEAD)
         h->in_at = h->in.n;
-    settle_waiting(h);
+    update_input_buffer(h);
     if (h->state == H1_DEAD)
         return;
     /* Pause while the waiting bytes cannot be parsed for another reason than being incomplete. */
@@ -296,7 +296,7 @@ enum rc h1_feed(struct http_conn *c, struct slice in)
     return RC_OK;
 }
 
-void h1_response_over(struct h1 *h)
+void h1_response_done(struct h1 *h)
 {
     struct http_stream *s = h->stream;
     struct http_conn *c = h->conn;
@@ -314,7 +314,7 @@ void h1_response_over(struct h1 *h)
         h1_die(h);
     h->drained = 0;
     h->again = true;
-    http_stream_over(s, RC_OK);
+    http_stream_close(s, RC_OK);
 }
 
 static void h1_timeout(struct http_conn *c)
@@ -322,7 +322,7 @@ static void h1_timeout(struct http_conn *c)
     struct h1 *h = c->h1;
     if (h->state == H1_HEAD && h->in.n > h->in_at) {
         http_conn_limited(c, "HTTP_PREFACE_MS_MAX");
-        refuse(h, (struct h1_refusal){408, "timed out reading the request header"});
+        reject_message(h, (struct h1_refusal){408, "timed out reading the request header"});
     } else {
         h1_die(h);
     }

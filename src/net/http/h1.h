@@ -51,7 +51,7 @@ struct h1 {
 /* h1.c */
 void h1_move(struct h1 *h, enum h1_state next);
 void h1_run(struct h1 *h);           /* parse waiting bytes as far as possible */
-void h1_response_over(struct h1 *h); /* the response is out */
+void h1_response_done(struct h1 *h); /* the response is out */
 void h1_die(struct h1 *h);           /* close once everything queued is sent */
 struct h1 *h1_new(struct http_conn *c, const struct http_proto *proto);
 enum rc h1_feed(struct http_conn *c, struct slice in);
@@ -63,9 +63,9 @@ void h1_set_class(struct http_stream *s, enum http_class class);
 void h1_fini(struct http_conn *c);
 
 /* h1_client.c */
-void h1_begin_answer(struct h1 *h, size_t n); /* its head is the first n bytes that wait */
-void h1_answer_over(struct h1 *h);
-void h1_client_refuse(struct h1 *h, const char *why);
+void h1_client_begin_response(struct h1 *h, size_t n); /* its head is the first n bytes that wait */
+void h1_client_response_done(struct h1 *h);
+void h1_client_fail(struct h1 *h, const char *why);
 void h1_append_request(struct h1 *h, struct buf *out);
 
 /* h1_send.c */

@@ -4,21 +4,21 @@
 #include "core/base/must.h"
 #include "core/base/value.h"
 
-void h1_client_refuse(struct h1 *h, const char *why)
+void h1_client_fail(struct h1 *h, const char *why)
 {
     h->stream = NULL;
     h1_move(h, H1_DEAD);
     http_conn_lose(h->conn, RC_PROTOCOL, why);
 }
 
-void h1_begin_answer(struct h1 *h, size_t n)
+void h1_client_begin_response(struct h1 *h, size_t n)
 {
     struct http_stream *s = h->stream;
-    struct h1_refusal no = h1_parse_answer(slice_of(h->in.p + h->in_at, n), s, &h->head);
+    struct h1_refusal no = h1_parse_response(slice_of(h->in.p + h->in_at, n), s, &h->head);
     h->in_at += n;
     h->scan = (struct h1_scan){0};
     if (no.status) {
-        h1_client_refuse(h, no.why);
+        h1_client_fail(h, no.why);
         return;
     }
     http_stream_respond(s);
@@ -28,14 +28,14 @@ void h1_begin_answer(struct h1 *h, size_t n)
     h->body_left = h->head.framing == H1_TO_END ? UINT64_MAX : h->head.length;
     h->chunks = (struct h1_chunks){0};
     if (h->head.framing == H1_NO_BODY)
-        h1_answer_over(h);
+        h1_client_response_done(h);
     else
         h1_move(h, H1_BODY);
 }
 
 /* A request that is not sent completely can only be cancelled by closing the connection. And what
  * stands behind the answer must not be taken for that to a next request. */
-void h1_answer_over(struct h1 *h)
+void h1_client_response_done(struct h1 *h)
 {
     struct http_stream *s = h->stream;
     h->close_after |= !s->ended || h->in_at < h->in.n;
@@ -45,7 +45,7 @@ void h1_answer_over(struct h1 *h)
     else if (h->state == H1_BODY)
         h1_move(h, H1_HEAD);
     http_stream_end(s);
-    http_stream_over(s, RC_OK);
+    http_stream_close(s, RC_OK);
 }
 
 void h1_append_request(struct h1 *h, struct buf *out)
@@ -97,7 +97,7 @@ static void client_ended(struct http_conn *c)
 {
     struct h1 *h = c->h1;
     if (h->stream && h->state == H1_BODY && h->head.framing == H1_TO_END)
-        h1_answer_over(h);
+        h1_client_response_done(h);
 }
 
 static void client_timeout(struct http_conn *c)

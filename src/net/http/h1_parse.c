@@ -184,7 +184,7 @@ static struct h1_refusal parse_field(struct slice line, struct http_stream *s)
         return bad("folded header line");
     if (!cut(&line, ":", &name) || name.n == 0 || !all_in(name, IN_TOKEN))
         return bad("malformed header name"); /* also white space before the colon: 5.1 */
-    if (!http_value_is_fine(line))
+    if (!http_value_is_valid(line))
         return bad("control character in header value");
     uint8_t usual[H1_NAME_USUAL];
     uint8_t *lower = name.n <= sizeof(usual) ? usual : arena_alloc(&s->arena, name.n);
@@ -250,7 +250,7 @@ static struct h1_refusal collect(const struct http_request *r, struct fields *f)
     return accepted;
 }
 
-static struct h1_refusal judge_host(const struct fields *f, struct http_stream *s,
+static struct h1_refusal check_host(const struct fields *f, struct http_stream *s,
                                     const struct h1_head *out)
 {
     if (!f->host.p)
@@ -262,7 +262,7 @@ static struct h1_refusal judge_host(const struct fields *f, struct http_stream *
     return accepted;
 }
 
-static struct h1_refusal judge_length(struct slice v, struct h1_head *out)
+static struct h1_refusal check_length(struct slice v, struct h1_head *out)
 {
     if (v.n > H1_LENGTH_DIGITS || value_digits(v, 10, INT64_MAX, &out->length) != RC_OK)
         return bad("malformed Content-Length");
@@ -272,13 +272,13 @@ static struct h1_refusal judge_length(struct slice v, struct h1_head *out)
 
 /* RFC 9112 6.3. Refuse both fields at once, and the chunked coding in HTTP/1.0: both are used for
  * request smuggling. */
-static struct h1_refusal judge_framing(const struct fields *f, struct h1_head *out)
+static struct h1_refusal check_framing(const struct fields *f, struct h1_head *out)
 {
     out->framing = H1_NO_BODY;
     if (f->coding.p && f->length.p)
         return bad("both Content-Length and Transfer-Encoding");
     if (f->length.p)
-        return judge_length(f->length, out);
+        return check_length(f->length, out);
     if (!f->coding.p)
         return accepted;
     if (out->minor == 0)
@@ -289,14 +289,14 @@ static struct h1_refusal judge_framing(const struct fields *f, struct h1_head *o
     return accepted;
 }
 
-static struct h1_refusal judge(struct http_stream *s, struct h1_head *out)
+static struct h1_refusal check_request_head(struct http_stream *s, struct h1_head *out)
 {
     struct fields f = {0};
     struct h1_refusal no = collect(&s->request, &f);
     if (!no.status)
-        no = judge_host(&f, s, out);
+        no = check_host(&f, s, out);
     if (!no.status)
-        no = judge_framing(&f, out);
+        no = check_framing(&f, out);
     if (no.status)
         return no;
     if (f.expect.p && out->minor == 1) {
@@ -338,7 +338,7 @@ struct h1_refusal h1_parse_head(struct slice in, struct http_stream *s, struct h
     if (!no.status && slice_eq(s->request.method, SLICE_LIT("CONNECT")))
         no = (struct h1_refusal){405, "the CONNECT method is not supported"};
     if (!no.status)
-        no = judge(s, &head);
+        no = check_request_head(s, &head);
     head.bare = end[0] == '\n';
     if (!no.status && head.bare && head.framing != H1_NO_BODY)
         no = bad("line does not end in CRLF");
@@ -364,7 +364,7 @@ static struct h1_refusal parse_status_line(struct slice line, struct http_stream
     return s->status < 100 ? bad("malformed status line") : parse_version(version, out);
 }
 
-struct h1_refusal h1_parse_answer(struct slice in, struct http_stream *s, struct h1_head *out)
+struct h1_refusal h1_parse_response(struct slice in, struct http_stream *s, struct h1_head *out)
 {
     struct h1_head head = {0};
     struct fields f = {0};
@@ -378,7 +378,7 @@ struct h1_refusal h1_parse_answer(struct slice in, struct http_stream *s, struct
     if (!no.status)
         no = collect(&s->request, &f);
     if (!no.status)
-        no = judge_framing(&f, &head);
+        no = check_framing(&f, &head);
     if (no.status)
         return no;
     /* RFC 9112 6.3 */

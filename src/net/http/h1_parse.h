@@ -53,8 +53,8 @@ MUST_USE struct h1_refusal h1_parse_head(struct slice in, struct http_stream *s,
 
 /* Likewise the head of an answer to s: fills s->status. A body that neither says how long it is nor
  * comes in chunks has H1_TO_END. */
-MUST_USE struct h1_refusal h1_parse_answer(struct slice in, struct http_stream *s,
-                                           struct h1_head *out);
+MUST_USE struct h1_refusal h1_parse_response(struct slice in, struct http_stream *s,
+                                             struct h1_head *out);
 
 /* Has a header of that name this token in its list, in whatever case (RFC 9110 5.6.1)? */
 bool h1_has_token(const struct http_request *r, const char *name, const char *token);

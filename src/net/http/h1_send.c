@@ -116,7 +116,7 @@ static void append_last_chunk(struct http_stream *s, struct buf *out)
 }
 
 /* Continue a chunk whose size was sent; the source has promised that many bytes. */
-static enum http_pull go_on_with_chunk(struct h1 *h, struct buf *out)
+static enum http_pull continue_chunk(struct h1 *h, struct buf *out)
 {
     size_t before = out->n;
     size_t max = h->out_left < HTTP_DATA_TURN ? (size_t)h->out_left : HTTP_DATA_TURN;
@@ -160,7 +160,7 @@ static enum http_pull append_chunk(struct h1 *h, struct buf *out)
         buf_printf(out, "%zx\r\n", whole);
         h->out_left = whole;
     }
-    more = h->out_left > 0 ? go_on_with_chunk(h, out) : small_chunk(s, out);
+    more = h->out_left > 0 ? continue_chunk(h, out) : small_chunk(s, out);
     if (more == HTTP_PULL_END)
         append_last_chunk(s, out);
     return more;
@@ -199,11 +199,11 @@ static bool send_body(struct h1 *h, struct buf *out)
         s->waiting = true;
         return false;
     case HTTP_PULL_END:
-        if (h->conn->asks)
+        if (h->conn->is_client)
             s->ended = true;
         else
-            h1_response_over(h);
-        return !h->conn->asks;
+            h1_response_done(h);
+        return !h->conn->is_client;
     case HTTP_PULL_FAIL:
         http_stream_kill(s);
         h1_die(h);
@@ -217,7 +217,7 @@ static bool can_send(const struct h1 *h)
     const struct http_stream *s = h->stream;
     if (!s || s->dead || s->waiting || h->state == H1_DEAD)
         return false;
-    return h->conn->asks ? !s->ended : s->status != 0;
+    return h->conn->is_client ? !s->ended : s->status != 0;
 }
 
 bool h1_pending(const struct http_conn *c)
@@ -239,7 +239,7 @@ enum rc h1_emit(struct http_conn *c, struct buf *out, size_t max)
             buf_fini(&h->out);
         }
         more = can_send(h);
-        if (more && !h->stream->submitted && h->conn->asks)
+        if (more && !h->stream->submitted && h->conn->is_client)
             h1_append_request(h, out);
         else if (more && !h->stream->submitted)
             append_head(h, out);

@@ -22,7 +22,7 @@ struct h1_socket {
 
 /* ---- The handshake ---- */
 
-bool http_websocket_asked(const struct http_request *r)
+bool http_websocket_requested(const struct http_request *r)
 {
     return r->version == 1 && h1_has_token(r, "connection", "upgrade") &&
            h1_has_token(r, "upgrade", "websocket");
@@ -52,7 +52,7 @@ unsigned http_stream_websocket(struct http_stream *s, struct slice protocol, uin
 {
     struct h1 *h = s->conn->h1;
     struct slice key = http_request_header(&s->request, "sec-websocket-key");
-    must(h && h->stream == s && s->status == 0 && http_websocket_asked(&s->request));
+    must(h && h->stream == s && s->status == 0 && http_websocket_requested(&s->request));
     if (!slice_eq(s->request.method, SLICE_LIT("GET")))
         return 405;
     if (h->state != H1_READY || h->head.minor == 0 || h->head.bare || !key_is_fine(key) ||
@@ -86,7 +86,7 @@ static void close_with(struct h1 *h, enum ws_code code)
     h->stream = NULL;
     h1_die(h);
     if (s)
-        http_stream_over(s, RC_CLOSED);
+        http_stream_close(s, RC_CLOSED);
 }
 
 /* First send what is waiting, which may end with a Close of its own. */
@@ -197,7 +197,7 @@ bool h1_socket_send(struct h1 *h, struct buf *out)
     case HTTP_PULL_END:
         h->close_after = true;
         ws_append_close(out, WS_NORMAL);
-        h1_response_over(h);
+        h1_response_done(h);
         return true;
     case HTTP_PULL_FAIL:
         http_stream_kill(s);

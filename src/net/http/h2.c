@@ -58,7 +58,7 @@ void h2_fail(struct h2 *h)
     nghttp2_session_terminate_session(h->session, h->error);
 }
 
-void h2_check_over(struct h2 *h)
+void h2_check_finished(struct h2 *h)
 {
     if (!nghttp2_session_want_read(h->session) && !nghttp2_session_want_write(h->session) &&
         list_empty(&h->ready))
@@ -160,7 +160,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 
 /* RFC 9113 8.3.1: :authority and Host must agree; Host alone replaces it. In gRPC a Host beside
  * :authority is metadata that a client has forwarded, and is ignored (gRFC A41). */
-static bool settle_authority(struct http_stream *s)
+static bool resolve_authority(struct http_stream *s)
 {
     struct http_request *r = &s->request;
     struct slice host = http_request_header(r, "host");
@@ -178,11 +178,11 @@ static void request_complete(struct http_stream *s, bool ended)
     struct http_request *r = &s->request;
     s->request_ended = ended;
     if (s->over_limit) {
-        h2_answer_status(s, 431);
+        h2_respond_status(s, 431);
     } else if (r->path.n == 0) {
-        h2_answer_status(s, 405); /* CONNECT, which has no path: nothing here tunnels */
-    } else if (!settle_authority(s)) {
-        h2_answer_status(s, 400);
+        h2_respond_status(s, 405); /* CONNECT, which has no path: nothing here tunnels */
+    } else if (!resolve_authority(s)) {
+        h2_respond_status(s, 400);
     } else {
         http_stream_open(s);
         if (!ended && s->status == 0 && !s->dead &&
@@ -248,7 +248,7 @@ static int on_rst_recv(struct h2 *h, const nghttp2_frame *frame)
     return s->answering || !young || h2_waste(h, s) ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
-static void say_last_goaway(struct h2 *h)
+static void send_last_goaway(struct h2 *h)
 {
     h->closed_to_requests = true;
     http_conn_timer(h->conn, 0);
@@ -269,15 +269,15 @@ static int on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, v
     case NGHTTP2_RST_STREAM:
         return on_rst_recv(h, frame);
     case NGHTTP2_SETTINGS:
-        if (!h->settled) {
-            h->settled = true;
+        if (!h->got_settings) {
+            h->got_settings = true;
             http_conn_timer(h->conn, h->going_away ? H2_SHUTDOWN_MS : h->conn->limits.idle_ms);
         }
         return 0;
     case NGHTTP2_PING:
         if ((frame->hd.flags & NGHTTP2_FLAG_ACK) && h->going_away &&
             memcmp(frame->ping.opaque_data, shutdown_ping, sizeof(shutdown_ping)) == 0)
-            say_last_goaway(h);
+            send_last_goaway(h);
         if (!(frame->hd.flags & NGHTTP2_FLAG_ACK))
             h2_alive_pinged(&h->alive);
         return 0;
@@ -326,7 +326,7 @@ static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t error,
     h->recent = NULL;
     if (h->head == s)
         h->head = NULL;
-    http_stream_over(s, s->ended ? RC_OK : s->peer_reset ? RC_CANCELED : RC_CLOSED);
+    http_stream_close(s, s->ended ? RC_OK : s->peer_reset ? RC_CANCELED : RC_CLOSED);
     if (h->conn->stream_count == 0 && h->conn->limits.idle_ms)
         h->idle_since_ns = env_now_ns(h->conn->env);
     return 0;
@@ -399,7 +399,7 @@ static enum rc h2_feed(struct http_conn *c, struct slice in)
     if (h2_pending(c))
         http_conn_wake(c);
     else
-        h2_check_over(h);
+        h2_check_finished(h);
     return RC_OK;
 }
 
@@ -408,19 +408,19 @@ static enum rc h2_feed(struct http_conn *c, struct slice in)
 static void h2_timeout(struct http_conn *c)
 {
     struct h2 *h = c->h2;
-    if (!h->settled) {
+    if (!h->got_settings) {
         h->error = NGHTTP2_PROTOCOL_ERROR;
         h->limit = "HTTP_PREFACE_MS_MAX";
         h2_fail(h);
         http_conn_wake(c);
         http_conn_finish(c);
     } else if (h->going_away) {
-        say_last_goaway(h);
+        send_last_goaway(h);
     } else {
         uint64_t idle_ns = (uint64_t)c->limits.idle_ms * NS_PER_MS;
         uint64_t now = env_now_ns(c->env);
         if (c->stream_count == 0 && now - h->idle_since_ns >= idle_ns) {
-            say_last_goaway(h);
+            send_last_goaway(h);
             http_conn_finish(c);
         } else {
             uint64_t from = c->stream_count ? now : h->idle_since_ns;
@@ -437,7 +437,7 @@ static void h2_shutdown(struct http_conn *c)
     h->going_away = true;
     nghttp2_submit_shutdown_notice(h->session);
     nghttp2_submit_ping(h->session, 0, shutdown_ping);
-    if (h->settled)
+    if (h->got_settings)
         http_conn_timer(c, H2_SHUTDOWN_MS);
     http_conn_wake(c);
 }

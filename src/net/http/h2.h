@@ -28,7 +28,7 @@ struct h2 {
     uint64_t idle_since_ns;  /* no streams since */
     uint32_t error;          /* code for GOAWAY; 0: no error */
     const char *limit;       /* the limit that caused the error, if any */
-    bool settled;            /* the peer's first SETTINGS arrived: its preface is complete */
+    bool got_settings;       /* the peer's first SETTINGS arrived: its preface is complete */
     bool failed;             /* the last GOAWAY is queued */
     bool going_away;         /* asked to shut down */
     bool closed_to_requests; /* a GOAWAY that names the last request is queued */
@@ -44,7 +44,7 @@ bool h2_waste(struct h2 *h, struct http_stream *s);
 void h2_exceed(struct h2 *h, const char *limit);       /* ends the connection because of a limit */
 struct http_stream *h2_find(struct h2 *h, int32_t id); /* NULL: gone, or never taken */
 void h2_fail(struct h2 *h);                            /* queue the last GOAWAY, with h->error */
-void h2_check_over(struct h2 *h); /* finish the connection when its session is through */
+void h2_check_finished(struct h2 *h); /* finish the connection when its session is through */
 void h2_fini(struct http_conn *c);
 
 /* h2_send.c */
@@ -55,8 +55,8 @@ void h2_consumed(struct http_stream *s, size_t n);
 void h2_expect(struct http_stream *s);
 void h2_reset(struct http_stream *s, enum http_reset why);
 void h2_set_class(struct http_stream *s, enum http_class class);
-void h2_answer_status(struct http_stream *s, unsigned status); /* our own, without a body */
-void h2_continue(struct http_stream *s);                       /* 100 Continue */
+void h2_respond_status(struct http_stream *s, unsigned status); /* our own, without a body */
+void h2_continue(struct http_stream *s);                        /* 100 Continue */
 void h2_submit_request(struct h2 *h, struct http_stream *s, const struct http_request *r);
 int h2_on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, void *user);
 int h2_on_send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,

@@ -8,14 +8,14 @@
 
 static const uint8_t alive_ping[8] = {'a', 'l', 'i', 'v', 'e', '?', 0, 0};
 
-static void look(struct timer *t)
+static void on_keepalive_timer(struct timer *t)
 {
     struct h2_alive *a = CONTAINER_OF(t, struct h2_alive, timer);
     struct http_conn *c = a->h2->conn;
     uint64_t now = env_now_ns(c->env);
     uint64_t due = a->heard_ns + (uint64_t)c->limits.keepalive_ms * NS_PER_MS;
     /* No request is in progress: the next one starts the timer again. */
-    if (c->asks && c->stream_count == 0)
+    if (c->is_client && c->stream_count == 0)
         return;
     if (a->asked_ns > a->heard_ns) { /* nothing came since */
         a->silent(a->h2);
@@ -31,7 +31,7 @@ static void look(struct timer *t)
 
 void h2_alive_init(struct h2_alive *a, struct h2 *h, void (*silent)(struct h2 *h))
 {
-    *a = (struct h2_alive){.h2 = h, .silent = silent, .timer = {.fire = look}};
+    *a = (struct h2_alive){.h2 = h, .silent = silent, .timer = {.fire = on_keepalive_timer}};
 }
 
 void h2_alive_watch(struct h2_alive *a)

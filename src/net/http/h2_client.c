@@ -10,7 +10,7 @@
 #define LINE_SHOWN 80 /* bytes of another protocol's first line */
 
 /* Check the first bytes of a connection: is it HTTP/2, or what else has answered? */
-static enum rc judge_greeting(struct slice first, struct err *err)
+static enum rc check_greeting(struct slice first, struct err *err)
 {
     if (slice_has_prefix(first, SLICE_LIT("\x15\x03"))) /* an alert: RFC 8446 5.1 */
         return err_set(err, RC_PROTOCOL, "the server uses TLS: use https:// in the endpoint");
@@ -57,8 +57,8 @@ static int on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, v
     (void)session;
     struct h2 *h = user;
     struct http_handler *handler = h->conn->handler;
-    if (frame->hd.type == NGHTTP2_SETTINGS && !h->settled) {
-        h->settled = true;
+    if (frame->hd.type == NGHTTP2_SETTINGS && !h->got_settings) {
+        h->got_settings = true;
         if (handler->ops->client->on_greeting)
             handler->ops->client->on_greeting(handler);
     }
@@ -95,7 +95,7 @@ static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t error,
         return 0;
     h->recent = NULL;
     s->error = error;
-    http_stream_over(s, s->request_ended ? RC_OK : s->dead ? RC_CLOSED : RC_CANCELED);
+    http_stream_close(s, s->request_ended ? RC_OK : s->dead ? RC_CLOSED : RC_CANCELED);
     return 0;
 }
 
@@ -104,7 +104,7 @@ const char *http_stream_reset_name(const struct http_stream *s)
     return s->error ? nghttp2_http2_strerror(s->error) : NULL;
 }
 
-bool http_stream_is_unseen(const struct http_stream *s)
+bool http_stream_is_unprocessed(const struct http_stream *s)
 {
     return s->conn->h1 ? !s->submitted : s->error == NGHTTP2_REFUSED_STREAM && !s->heard;
 }
@@ -121,7 +121,7 @@ static enum rc client_feed(struct http_conn *c, struct slice in)
     if (c->lost)
         return RC_CLOSED;
     h2_alive_heard(&h->alive);
-    if (!h->settled && judge_greeting(in, &other) != RC_OK) {
+    if (!h->got_settings && check_greeting(in, &other) != RC_OK) {
         http_conn_lose(c, RC_PROTOCOL, other.text);
         return RC_PROTOCOL;
     }

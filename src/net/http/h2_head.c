@@ -57,14 +57,14 @@ static bool any_control(const uint8_t *p)
 }
 
 /* Most values have no control byte, not even a tab: check eight bytes at a time. */
-bool http_value_is_fine(struct slice s)
+bool http_value_is_valid(struct slice s)
 {
-    bool look = s.n < 8;
-    for (size_t i = 0; i + 8 <= s.n && !look; i += 8)
-        look = any_control(s.p + i);
-    if (!look)
-        look = any_control(s.p + s.n - 8);
-    return !look || each_is_fine(s);
+    bool suspect = s.n < 8;
+    for (size_t i = 0; i + 8 <= s.n && !suspect; i += 8)
+        suspect = any_control(s.p + i);
+    if (!suspect)
+        suspect = any_control(s.p + s.n - 8);
+    return !suspect || each_is_fine(s);
 }
 
 static bool is_space(uint8_t c)
@@ -126,7 +126,7 @@ static bool pseudo_is_fine(enum h2_field field, struct slice value)
     return false;
 }
 
-static const char *judge_pseudo(struct h2_head *head, enum h2_field field, struct slice value)
+static const char *check_pseudo(struct h2_head *head, enum h2_field field, struct slice value)
 {
     if (head->regular)
         return "pseudo header after a regular header";
@@ -154,14 +154,14 @@ static bool speaks_of_connection(struct slice name, struct slice value)
 }
 
 /* Check a field of the head or the trailers. No valid name contains a pseudo header's colon. */
-static const char *judge_regular(struct slice name, struct slice value)
+static const char *check_regular(struct slice name, struct slice value)
 {
     if (!all_in(name, IN_NAME))
         return "malformed field name";
     return speaks_of_connection(name, value) ? "connection-specific field" : NULL;
 }
 
-static const char *judge_framing(struct h2_head *head, struct slice name, struct slice value)
+static const char *check_framing(struct h2_head *head, struct slice name, struct slice value)
 {
     if (slice_eq(name, SLICE_LIT("content-length")))
         return set_length(head, value) ? NULL : "malformed content-length";
@@ -175,22 +175,22 @@ static const char *judge_framing(struct h2_head *head, struct slice name, struct
 
 enum h2_field h2_head_field(struct h2_head *head, struct slice name, struct slice *value)
 {
-    if (!http_value_is_fine(*value)) {
+    if (!http_value_is_valid(*value)) {
         head->why = "control character in a header value";
         return H2_BAD;
     }
     if (name.n > 0 && name.p[0] == ':') {
         enum h2_field field = pseudo_named(name);
-        head->why = judge_pseudo(head, field, *value);
+        head->why = check_pseudo(head, field, *value);
         return head->why ? H2_BAD : field;
     }
     head->regular = true;
     /* RFC 9113 8.2.1 forbids spaces around a value. But gRPC's metadata may have them, and Go's
      * servers accept that; so they are removed, as RFC 9110 5.5 does. */
     *value = trim(*value);
-    head->why = judge_regular(name, *value);
+    head->why = check_regular(name, *value);
     if (!head->why)
-        head->why = judge_framing(head, name, *value);
+        head->why = check_framing(head, name, *value);
     return head->why ? H2_BAD : H2_REGULAR;
 }
 
@@ -228,8 +228,8 @@ bool h2_head_body_complete(struct h2_head *head)
 
 bool h2_head_trailer(struct h2_head *head, struct slice name, struct slice value)
 {
-    head->why = http_value_is_fine(value) ? judge_regular(name, trim(value))
-                                          : "control character in a trailer";
+    head->why = http_value_is_valid(value) ? check_regular(name, trim(value))
+                                           : "control character in a trailer";
     return !head->why;
 }
 

@@ -43,6 +43,6 @@ MUST_USE bool h2_head_trailer(struct h2_head *head, struct slice name, struct sl
 MUST_USE bool h2_head_trailers_complete(struct h2_head *head, bool ended);
 
 /* RFC 9110 5.5, in either version of HTTP: it has no control byte but the tab. */
-bool http_value_is_fine(struct slice s);
+bool http_value_is_valid(struct slice s);
 
 #endif

@@ -235,10 +235,10 @@ void h2_submit_request(struct h2 *h, struct http_stream *s, const struct http_re
     s->submitted = true;
     s->id = nghttp2_submit_request(h->session, NULL, nv, 4 + r->header_count,
                                    s->source ? &body : NULL, s);
-    must(s->id > 0); /* http_client_takes_request has said so */
+    must(s->id > 0); /* http_client_accepts_request has said so */
 }
 
-void h2_answer_status(struct http_stream *s, unsigned status)
+void h2_respond_status(struct http_stream *s, unsigned status)
 {
     s->status = (uint16_t)status;
     s->length = 0;
@@ -333,6 +333,6 @@ enum rc h2_emit(struct http_conn *c, struct buf *out, size_t max)
     if (n < 0)
         return RC_PROTOCOL;
     if (!h2_pending(c))
-        h2_check_over(h);
+        h2_check_finished(h);
     return RC_OK;
 }

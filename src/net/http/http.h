@@ -137,7 +137,7 @@ void http_stream_reset(struct http_stream *s, enum http_reset why);
 /* ---- WebSocket (RFC 6455), over HTTP/1.1 ---- */
 
 /* Does the request ask for a WebSocket? */
-bool http_websocket_asked(const struct http_request *r);
+bool http_websocket_requested(const struct http_request *r);
 /* Turn the connection into a WebSocket; call it from on_request. The response then has no headers,
  * only a source or a body. The peer's messages become the request's body, each followed by a line
  * feed. Each line of the response's body becomes a message, and the body's end closes the

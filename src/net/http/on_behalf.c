@@ -9,7 +9,7 @@ static bool is_unreserved(uint8_t c)
            c == '_' || c == '~';
 }
 
-void behalf_encode(struct slice user, struct buf *out)
+void on_behalf_encode(struct slice user, struct buf *out)
 {
     for (size_t i = 0; i < user.n; i++) {
         if (is_unreserved(user.p[i]))
@@ -19,13 +19,13 @@ void behalf_encode(struct slice user, struct buf *out)
     }
 }
 
-bool behalf_decode(const struct http_request *request, struct buf *out)
+bool on_behalf_decode(const struct http_request *request, struct buf *out)
 {
     struct slice value = {0};
     size_t found = 0;
     size_t before = out->n;
     for (size_t i = 0; i < request->header_count; i++) {
-        if (slice_eq(request->headers[i].name, SLICE_LIT(BEHALF_HEADER))) {
+        if (slice_eq(request->headers[i].name, SLICE_LIT(ON_BEHALF_HEADER))) {
             value = request->headers[i].value;
             found++;
         }
@@ -35,8 +35,8 @@ bool behalf_decode(const struct http_request *request, struct buf *out)
     return found > 0;
 }
 
-bool behalf_is_believed(struct slice version)
+bool on_behalf_is_trusted(struct slice version)
 {
-    struct slice member = SLICE_LIT(BEHALF_BELIEVED);
+    struct slice member = SLICE_LIT(ON_BEHALF_TRUSTED);
     return version.n > 0 && memmem(version.p, version.n, member.p, member.n);
 }

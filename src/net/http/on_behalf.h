@@ -10,18 +10,18 @@
 
 #include "net/http/http.h"
 
-#define BEHALF_HEADER "moat-client"
+#define ON_BEHALF_HEADER "moat-client"
 /* A member of the answer to /version, if the server believes the one who asks. */
-#define BEHALF_BELIEVED "\"moat_trusts_proxy\":true"
+#define ON_BEHALF_TRUSTED "\"moat_trusts_proxy\":true"
 
 /* Append the header's value for this user; nothing for nobody. */
-void behalf_encode(struct slice user, struct buf *out);
+void on_behalf_encode(struct slice user, struct buf *out);
 
 /* Append the user that the request names. False: it has no such header. A value that is malformed,
  * or given twice, names nobody. */
-MUST_USE bool behalf_decode(const struct http_request *request, struct buf *out);
+MUST_USE bool on_behalf_decode(const struct http_request *request, struct buf *out);
 
 /* Does this body of an answer to /version say that the header is believed? */
-bool behalf_is_believed(struct slice version);
+bool on_behalf_is_trusted(struct slice version);
 
 #endif

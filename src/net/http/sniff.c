@@ -9,10 +9,11 @@ _Static_assert(sizeof(h2_first_line) - 1 == sizeof(((struct http_conn *)0)->snif
                "sniffed holds the first line of the preface");
 
 /* Feed the bytes held back, then the rest. */
-static enum rc decide(struct http_conn *c, void (*attach)(struct http_conn *), struct slice rest)
+static enum rc choose_protocol(struct http_conn *c, void (*attach)(struct http_conn *),
+                               struct slice rest)
 {
     attach(c);
-    if (c->shutting)
+    if (c->shutdown_pending)
         c->proto->shutdown(c);
     if (c->sniffed_count) {
         enum rc rc = c->proto->feed(c, slice_of(c->sniffed, c->sniffed_count));
@@ -28,9 +29,9 @@ static enum rc sniff_feed(struct http_conn *c, struct slice in)
         http_conn_timer(c, c->limits.preface_ms);
     while (in.n) {
         if (c->sniffed_count == sizeof(c->sniffed))
-            return decide(c, h2_attach, in);
+            return choose_protocol(c, h2_attach, in);
         if (in.p[0] != (uint8_t)h2_first_line[c->sniffed_count])
-            return decide(c, h1_attach, in);
+            return choose_protocol(c, h1_attach, in);
         c->sniffed[c->sniffed_count++] = in.p[0];
         in = slice_skip(in, 1);
     }

@@ -93,15 +93,15 @@ void http_stream_respond(struct http_stream *s)
 }
 
 /* Is the handler still to hear of the other end? A server's is through with its answer. */
-static bool is_heard(const struct http_stream *s)
+static bool handler_wants_input(const struct http_stream *s)
 {
-    return s->opened && !s->dead && (!s->ended || s->conn->asks);
+    return s->opened && !s->dead && (!s->ended || s->conn->is_client);
 }
 
 void http_stream_data(struct http_stream *s, struct slice piece)
 {
     s->unconsumed += piece.n;
-    if (is_heard(s))
+    if (handler_wants_input(s))
         s->conn->handler->ops->on_data(s->conn->handler, s->ctx, piece);
     else
         http_stream_consumed(s, piece.n);
@@ -110,11 +110,11 @@ void http_stream_data(struct http_stream *s, struct slice piece)
 void http_stream_end(struct http_stream *s)
 {
     s->request_ended = true;
-    if (is_heard(s))
+    if (handler_wants_input(s))
         s->conn->handler->ops->on_end(s->conn->handler, s->ctx);
 }
 
-void http_stream_over(struct http_stream *s, enum rc why)
+void http_stream_close(struct http_stream *s, enum rc why)
 {
     struct http_conn *c = s->conn;
     s->dead = true;
@@ -174,7 +174,7 @@ struct slice http_request_header(const struct http_request *r, const char *name)
  * would let an attacker add headers (response splitting); RFC 9110 5.5 allows spaces instead. */
 static void clean_value(uint8_t *p, size_t n)
 {
-    if (http_value_is_fine(slice_of(p, n)))
+    if (http_value_is_valid(slice_of(p, n)))
         return;
     for (size_t i = 0; i < n; i++)
         if ((p[i] < ' ' && p[i] != '\t') || p[i] == 0x7f)

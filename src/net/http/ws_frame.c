@@ -101,7 +101,7 @@ static bool code_is_fine(unsigned code)
            (code >= 3000 && code <= 4999);
 }
 
-static enum ws_step judge_close(const struct ws_reader *r, enum ws_code *code)
+static enum ws_step check_close(const struct ws_reader *r, enum ws_code *code)
 {
     unsigned said = r->control_n < 2 ? 0 : (unsigned)(r->control[0] << 8 | r->control[1]);
     if (r->control_n == 0) {
@@ -119,7 +119,7 @@ static enum ws_step end_frame(struct ws_reader *r, struct ws_found *found)
     r->head_n = 0;
     switch (opcode_of(r)) {
     case WS_CLOSE:
-        return judge_close(r, &found->code);
+        return check_close(r, &found->code);
     case WS_PING:
         found->piece = slice_of(r->control, r->control_n);
         return WS_STEP_PING;

@@ -21,14 +21,14 @@ struct child {
     struct conn_owner owner;
     struct list item;
     struct io_loop *loop;
-    struct timer look;
+    struct timer poll_timer;
     uint32_t waited_ms;
     pid_t pid;
 };
 
 static void forget(struct child *c)
 {
-    timer_stop(&c->loop->timers, &c->look);
+    timer_stop(&c->loop->timers, &c->poll_timer);
     list_remove(&c->item);
     free(c);
 }
@@ -38,9 +38,9 @@ static bool runs(const struct child *c)
     return waitpid(c->pid, NULL, WNOHANG) == 0;
 }
 
-static void on_look(struct timer *t)
+static void on_child_poll(struct timer *t)
 {
-    struct child *c = CONTAINER_OF(t, struct child, look);
+    struct child *c = CONTAINER_OF(t, struct child, poll_timer);
     if (!runs(c)) {
         forget(c);
         return;
@@ -54,13 +54,14 @@ static void on_look(struct timer *t)
 static void on_gone(struct conn_owner *owner, struct io_conn *conn)
 {
     (void)conn;
-    on_look(&CONTAINER_OF(owner, struct child, owner)->look);
+    on_child_poll(&CONTAINER_OF(owner, struct child, owner)->poll_timer);
 }
 
 static struct child *child_new(struct io_loop *loop, pid_t pid)
 {
     struct child *c = mem_alloc(sizeof(*c));
-    *c = (struct child){.owner.gone = on_gone, .loop = loop, .look.fire = on_look, .pid = pid};
+    *c = (struct child){
+        .owner.gone = on_gone, .loop = loop, .poll_timer.fire = on_child_poll, .pid = pid};
     list_add_tail(&loop->children, &c->item);
     return c;
 }
@@ -115,7 +116,7 @@ enum rc io_child_start(struct io_loop *loop, const char *const *argv,
     struct io_conn *conn = conn_new(loop, pair[0], &(struct io_sockaddr){0}, &c->owner);
     if (!conn) {
         close(pair[0]);
-        on_look(&c->look);
+        on_child_poll(&c->poll_timer);
         return cannot_run(argv[0], EMFILE, err);
     }
     struct layer *layer = started(arg, conn);
@@ -134,10 +135,10 @@ struct io_capture {
     char *program;
     pid_t pid; /* 0: it has been waited for */
     int fd;
-    struct io_watch *watch; /* NULL: the output has ended */
+    struct fd_watch *watch; /* NULL: the output has ended */
     struct buf output;
     struct timer limit;
-    struct timer look;
+    struct timer poll_timer;
     uint32_t look_ms;
 };
 
@@ -147,11 +148,11 @@ void io_capture_cancel(struct io_capture *c)
         struct child *child = child_new(c->loop, c->pid);
         (void)kill(c->pid, SIGTERM);
         child->waited_ms = IO_CHILD_GRACE_MS;
-        on_look(&child->look);
+        on_child_poll(&child->poll_timer);
     }
     timer_stop(&c->loop->timers, &c->limit);
-    timer_stop(&c->loop->timers, &c->look);
-    io_watch_free(c->watch);
+    timer_stop(&c->loop->timers, &c->poll_timer);
+    fd_watch_free(c->watch);
     close(c->fd);
     buf_fini(&c->output);
     free(c->program);
@@ -173,9 +174,9 @@ static void on_limit(struct timer *t)
 }
 
 /* The exit usually follows the end of the output at once, so the first looks are close together. */
-static void on_exit_look(struct timer *t)
+static void on_exit_poll(struct timer *t)
 {
-    struct io_capture *c = CONTAINER_OF(t, struct io_capture, look);
+    struct io_capture *c = CONTAINER_OF(t, struct io_capture, poll_timer);
     struct err err = {0};
     int how = 0;
     pid_t pid = waitpid(c->pid, &how, WNOHANG);
@@ -200,9 +201,9 @@ static void on_output(void *arg, unsigned events)
     buf_reserve(&c->output, PIECE);
     ssize_t n = read(c->fd, c->output.p + c->output.n, PIECE);
     if (n == 0) {
-        io_watch_free(c->watch);
+        fd_watch_free(c->watch);
         c->watch = NULL;
-        on_exit_look(&c->look);
+        on_exit_poll(&c->poll_timer);
         return;
     }
     if (n > 0)
@@ -231,9 +232,9 @@ struct io_capture *io_capture_start(struct io_loop *loop, const struct io_captur
                              .loop = loop,
                              .program = mem_strdup(opt->argv[0]),
                              .fd = ends[0],
-                             .watch = io_watch_new(loop, ends[0], on_output, c),
+                             .watch = fd_watch_new(loop, ends[0], on_output, c),
                              .limit.fire = on_limit,
-                             .look.fire = on_exit_look};
+                             .poll_timer.fire = on_exit_poll};
     pid_t pid = 0;
     int errnum = c->watch ? spawn(opt->argv, ends[1], false, &pid) : EMFILE;
     close(ends[1]);

@@ -232,7 +232,7 @@ static void send_out(struct io_conn *c, struct gather *out)
         return;
     }
     if (is_patient(c)) /* a download is not idle, though its reader says nothing */
-        admit_heard(&c->silent);
+        conn_limit_mark_active(&c->silent);
     if (sent < gather_len(out)) {
         gather_rest(out, sent, &c->unsent);
         wait_to_send(c);
@@ -300,7 +300,7 @@ static ssize_t receive(struct io_conn *c)
         return n;
     c->last_read = (size_t)n;
     c->loop->stats.recv_bytes += (uint64_t)n;
-    admit_heard(&c->silent);
+    conn_limit_mark_active(&c->silent);
     return n;
 }
 
@@ -326,7 +326,7 @@ static void on_readable(struct io_conn *c)
             update_interest(c);
             return;
         }
-        if (conn_pour(c))
+        if (conn_splice(c))
             return;
         ssize_t n = receive(c);
         if (n < 0) {
@@ -500,7 +500,7 @@ void conn_close(struct io_conn *c, enum rc why)
     list_remove(&c->in_conns);
     if (c->twin)
         c->twin->twin = NULL;
-    admit_heard(&c->silent);
+    conn_limit_mark_active(&c->silent);
     buf_fini(&c->unsent);
     uv_close((uv_handle_t *)&c->poll, on_closed);
     close(c->fd);
@@ -521,7 +521,7 @@ void conn_abandon(struct io_conn *c)
     }
     list_remove(&c->event.link);
     stop_polling(c);
-    io_conn_cut(c);
+    io_conn_abort(c);
 }
 
 void conn_unpace(int fd, const struct io_sockaddr *peer)
@@ -548,7 +548,7 @@ struct io_conn *io_conn_adopt(struct io_loop *loop, int fd, struct layer *layer)
     return c;
 }
 
-void io_conn_cut(struct io_conn *c)
+void io_conn_abort(struct io_conn *c)
 {
     if (c->state > CONN_FINISHING)
         return;

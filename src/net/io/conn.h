@@ -49,7 +49,7 @@ void io_conn_replace_layer(struct io_conn *c, struct layer *next);
 /* End it with its next flush, whether or not the peer reads; what is under way is lost. That is in
  * this turn, unless it has a share (net/io/share.h). The layer's close says RC_CANCELED. Safe
  * within any of the layer's calls. */
-void io_conn_cut(struct io_conn *c);
+void io_conn_abort(struct io_conn *c);
 
 /* Its two ends, for io_sockaddr_host and io_sockaddr_port; AF_UNSPEC if it has broken already. */
 struct io_sockaddr io_conn_local(const struct io_conn *c);

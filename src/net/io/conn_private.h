@@ -34,9 +34,9 @@ struct io_conn {
     struct layer_below below;
     struct layer *layer; /* NULL from LINGERING on */
     struct io_loop *loop;
-    struct conn_owner *owner;    /* NULL: nobody is to be told */
-    struct admit_source *source; /* the owner's, … */
-    struct admit_silent silent;  /* … and this, until the peer speaks */
+    struct conn_owner *owner;         /* NULL: nobody is to be told */
+    struct conn_limit_source *source; /* the owner's, … */
+    struct conn_limit_silent silent;  /* … and this, until the peer speaks */
     struct list in_conns;
     struct list in_dirty;     /* in the loop's list, or in the share's */
     struct io_share *share;   /* NULL: its work never waits */
@@ -82,7 +82,7 @@ void conn_abandon(struct io_conn *c);
 /* Send what the layer has; by the loop, at the end of a turn. */
 void conn_flush(struct io_conn *c);
 /* In the place of a read (net/io/splice_kernel.h). False: nothing was done. */
-bool conn_pour(struct io_conn *c);
+bool conn_splice(struct io_conn *c);
 /* No pacing on the way to a peer on this host. */
 void conn_unpace(int fd, const struct io_sockaddr *peer);
 

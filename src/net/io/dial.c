@@ -126,7 +126,7 @@ static void unmap(struct io_sockaddr *at)
 }
 
 /* Why an address is not to be tried, as an errno; 0: it is. */
-static int objection(const struct io_dial *d, const struct io_sockaddr *at)
+static int check_target(const struct io_dial *d, const struct io_sockaddr *at)
 {
     if (d->opt.family && at->any.sa_family != AF_UNIX && at->any.sa_family != d->opt.family)
         return EAFNOSUPPORT;
@@ -137,7 +137,7 @@ static int objection(const struct io_dial *d, const struct io_sockaddr *at)
 static bool begin(struct io_dial *d, struct target *t)
 {
     unmap(&t->at);
-    int errnum = objection(d, &t->at);
+    int errnum = check_target(d, &t->at);
     if (errnum) {
         if (!d->errnum || d->errnum == EAFNOSUPPORT) /* a real attempt says more */
             d->errnum = errnum;
@@ -263,7 +263,7 @@ static void on_found(void *arg, int error, struct addrinfo *all)
 }
 
 /* An address needs no thread. */
-static void find(struct io_dial *d)
+static void resolve_targets(struct io_dial *d)
 {
     const struct addrinfo hints = {
         .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
@@ -336,7 +336,7 @@ static void take_route(struct io_dial *d)
     d->routed = d->loop->route->dial(d->loop->route, &opt);
 }
 
-void io_dial_by(struct io_loop *loop, struct io_route *route)
+void io_dial_set_route(struct io_loop *loop, struct io_route *route)
 {
     must(!loop->route);
     loop->route = route;
@@ -360,6 +360,6 @@ struct io_dial *io_dial(struct io_loop *loop, const struct io_dial_options *opt)
     else if (opt->from && !take_from(d))
         try_next(d);
     else
-        find(d);
+        resolve_targets(d);
     return d;
 }

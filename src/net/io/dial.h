@@ -59,7 +59,7 @@ struct io_route {
     void (*free)(struct io_route *r);
 };
 /* From now on the loop's dials go this way. Once for a loop. */
-void io_dial_by(struct io_loop *loop, struct io_route *route);
+void io_dial_set_route(struct io_loop *loop, struct io_route *route);
 
 void dials_close(struct io_loop *loop); /* by the loop, at its end */
 

@@ -9,7 +9,7 @@
 
 _Static_assert(IO_READABLE == UV_READABLE && IO_WRITABLE == UV_WRITABLE, "they are passed on");
 
-struct io_watch {
+struct fd_watch {
     uv_poll_t poll;
     unsigned events;
     void (*ready)(void *arg, unsigned events);
@@ -18,29 +18,29 @@ struct io_watch {
 
 static void on_event(uv_poll_t *h, int status, int events)
 {
-    struct io_watch *w = h->data;
+    struct fd_watch *w = h->data;
     if (status < 0) /* libuv has stopped the handle */
         must(uv_poll_start(h, (int)w->events, on_event) == 0);
     w->ready(w->arg, status < 0 ? w->events : (unsigned)events);
 }
 
-struct io_watch *io_watch_new(struct io_loop *loop, int fd,
+struct fd_watch *fd_watch_new(struct io_loop *loop, int fd,
                               void (*ready)(void *arg, unsigned events), void *arg)
 {
-    struct io_watch *w = mem_alloc(sizeof(*w));
+    struct fd_watch *w = mem_alloc(sizeof(*w));
     int flags = fcntl(fd, F_GETFL);
-    *w = (struct io_watch){.ready = ready, .arg = arg};
+    *w = (struct fd_watch){.ready = ready, .arg = arg};
     if (flags < 0 || uv_poll_init(&loop->uv, &w->poll, fd) < 0) {
         free(w);
         return NULL;
     }
     (void)fcntl(fd, F_SETFL, flags); /* libuv has made it non-blocking */
     w->poll.data = w;
-    io_watch_for(w, IO_READABLE);
+    fd_watch_set_events(w, IO_READABLE);
     return w;
 }
 
-void io_watch_for(struct io_watch *w, unsigned events)
+void fd_watch_set_events(struct fd_watch *w, unsigned events)
 {
     if (events != w->events)
         must(uv_poll_start(&w->poll, (int)events, on_event) == 0);
@@ -52,7 +52,7 @@ static void on_closed(uv_handle_t *h)
     free(h->data);
 }
 
-void io_watch_free(struct io_watch *w)
+void fd_watch_free(struct fd_watch *w)
 {
     if (w)
         uv_close((uv_handle_t *)&w->poll, on_closed);

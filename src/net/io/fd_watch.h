@@ -8,14 +8,14 @@
 #define IO_READABLE 1u
 #define IO_WRITABLE 2u
 
-struct io_watch;
+struct fd_watch;
 
 /* It begins with IO_READABLE. fd stays the caller's, with the flags that it has. An error or a
  * hang-up counts as all that is waited for. NULL: fd cannot be watched, as a file cannot. */
-struct io_watch *io_watch_new(struct io_loop *loop, int fd,
+struct fd_watch *fd_watch_new(struct io_loop *loop, int fd,
                               void (*ready)(void *arg, unsigned events), void *arg);
-void io_watch_for(struct io_watch *w, unsigned events); /* 0: nothing */
+void fd_watch_set_events(struct fd_watch *w, unsigned events); /* 0: nothing */
 /* Before fd is closed, and before the loop ends. Safe within `ready`. */
-void io_watch_free(struct io_watch *w);
+void fd_watch_free(struct fd_watch *w);
 
 #endif

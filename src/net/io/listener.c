@@ -17,7 +17,7 @@
 
 #define BACKLOG          4096 /* the kernel cuts it to net.core.somaxconn */
 #define ACCEPTS_PER_TURN 64   /* of one socket per turn */
-#define REST_MS          100u /* pause when there is not even a descriptor to refuse a connection */
+#define BACKOFF_MS       100u /* pause when there is not even a descriptor to refuse a connection */
 #define KEEPALIVE_S      30   /* idle, then between probes: as etcd's listeners */
 #define TEXT_MAX         (IO_HOST_MAX + 16)
 
@@ -33,15 +33,15 @@ struct io_listener {
     struct io_listener_options opt;
     char text[TEXT_MAX];
     struct conn_owner owner;
-    struct admit admit;
+    struct conn_limit conn_limit;
     struct listen_socket sockets[IO_SOCKADDRS_MAX];
     size_t count;
     size_t refs; /* one for being open, one for each handle and each connection */
     uint16_t port;
     bool closed;
-    int reserve;              /* a descriptor to give up when there is none left; -1: gone */
-    struct share_event event; /* queued in opt.share; no socket is polled meanwhile */
-    struct timer rest;        /* active: not accepting for a moment */
+    int reserve;                  /* a descriptor to give up when there is none left; -1: gone */
+    struct share_event event;     /* queued in opt.share; no socket is polled meanwhile */
+    struct timer pause_accepting; /* active: not accepting for a moment */
     struct log_window over_limit;
     struct log_window no_fds;
     struct log_window made_room;
@@ -228,14 +228,14 @@ static enum rc open_tcp(struct io_listener *l, struct io_sockaddr *addrs, size_t
 
 /* ---- accepting ---- */
 
-static void complain(struct io_listener *l, struct log_window *c, const char *event,
-                     const char *reason)
+static void log_rejection(struct io_listener *l, struct log_window *c, const char *event,
+                          const char *reason)
 {
     l->loop->stats.refused++;
     uint64_t closed = log_window_due(c, env_now_ns(&l->loop->env));
     if (closed > 0)
         log_warn(l->loop->env.log, event, "address", STR(l->text), "reason", STR(reason), "closed",
-                 U64(closed), "open", U64(l->admit.total));
+                 U64(closed), "open", U64(l->conn_limit.total));
 }
 
 static void on_incoming(uv_poll_t *h, int status, int events);
@@ -257,28 +257,29 @@ static int open_reserve(void)
 
 static void on_rested(struct timer *t)
 {
-    struct io_listener *l = CONTAINER_OF(t, struct io_listener, rest);
+    struct io_listener *l = CONTAINER_OF(t, struct io_listener, pause_accepting);
     if (l->reserve < 0)
         l->reserve = open_reserve();
     poll_sockets(l, true);
 }
 
 /* The kernel would report the waiting connection again and again: pause for a moment. */
-static void rest(struct io_listener *l)
+static void pause_accepting(struct io_listener *l)
 {
     poll_sockets(l, false);
-    env_after(&l->loop->env, &l->rest, (uint64_t)REST_MS * NS_PER_MS);
+    env_after(&l->loop->env, &l->pause_accepting, (uint64_t)BACKOFF_MS * NS_PER_MS);
 }
 
 /* Make room: close the connection that has been silent for longest. s NULL: of any source. */
-static bool make_room(struct io_listener *l, struct admit_source *s)
+static bool make_room(struct io_listener *l, struct conn_limit_source *s)
 {
-    struct admit_silent *idlest = admit_idlest(&l->admit, s, env_now_ns(&l->loop->env));
+    struct conn_limit_silent *idlest =
+        conn_limit_oldest_silent(&l->conn_limit, s, env_now_ns(&l->loop->env));
     if (!idlest)
         return false;
     conn_close(CONTAINER_OF(idlest, struct io_conn, silent), RC_TIMEOUT);
-    complain(l, &l->made_room, "io.made_room",
-             "closed a connection that had sent no data, to make room for a new one");
+    log_rejection(l, &l->made_room, "io.made_room",
+                  "closed a connection that had sent no data, to make room for a new one");
     return true;
 }
 
@@ -292,8 +293,8 @@ static bool shed(struct io_listener *l, int listening)
     int fd = accept4(listening, NULL, NULL, SOCK_CLOEXEC);
     if (fd >= 0) {
         close(fd);
-        complain(l, &l->no_fds, "io.no_descriptors",
-                 "too many open files; raise the limit (ulimit -n, LimitNOFILE=)");
+        log_rejection(l, &l->no_fds, "io.no_descriptors",
+                      "too many open files; raise the limit (ulimit -n, LimitNOFILE=)");
     }
     l->reserve = open_reserve();
     return l->reserve >= 0;
@@ -304,36 +305,36 @@ static void on_gone(struct conn_owner *owner, struct io_conn *c)
     struct io_listener *l = CONTAINER_OF(owner, struct io_listener, owner);
     env_count(&l->loop->env, connections, (uint64_t)-1);
     if (c->source)
-        admit_leave(&l->admit, c->source);
+        conn_limit_leave(&l->conn_limit, c->source);
     unref(l);
 }
 
-static void take(struct io_listener *l, int fd, const struct io_sockaddr *peer)
+static void accept_connection(struct io_listener *l, int fd, const struct io_sockaddr *peer)
 {
-    struct admit_source *source = NULL;
-    enum admit_verdict verdict = admit_enter(&l->admit, peer, &source);
-    if (verdict != ADMIT_OK && make_room(l, source))
-        verdict = admit_enter(&l->admit, peer, &source);
-    if (verdict != ADMIT_OK) {
+    struct conn_limit_source *source = NULL;
+    enum conn_limit_result verdict = conn_limit_enter(&l->conn_limit, peer, &source);
+    if (verdict != CONN_LIMIT_OK && make_room(l, source))
+        verdict = conn_limit_enter(&l->conn_limit, peer, &source);
+    if (verdict != CONN_LIMIT_OK) {
         close(fd);
-        complain(l, &l->over_limit, "io.connection_limit",
-                 verdict == ADMIT_TOTAL ? "too many connections on this listener"
-                                        : "too many connections from one address");
+        log_rejection(l, &l->over_limit, "io.connection_limit",
+                      verdict == CONN_LIMIT_TOTAL ? "too many connections on this listener"
+                                                  : "too many connections from one address");
         return;
     }
     struct io_conn *c = conn_new(l->loop, fd, peer, &l->owner);
     if (!c) {
         close(fd);
-        admit_leave(&l->admit, source);
-        complain(l, &l->no_fds, "io.no_descriptors",
-                 "the kernel cannot poll more file descriptors");
+        conn_limit_leave(&l->conn_limit, source);
+        log_rejection(l, &l->no_fds, "io.no_descriptors",
+                      "the kernel cannot poll more file descriptors");
         return;
     }
     l->refs++;
     env_count(&l->loop->env, connections, 1);
     c->source = source;
     io_conn_share(c, l->opt.share);
-    admit_listen(&l->admit, source, &c->silent, env_now_ns(&l->loop->env));
+    conn_limit_mark_silent(&l->conn_limit, source, &c->silent, env_now_ns(&l->loop->env));
     struct layer *layer = l->opt.on_accept(l->opt.arg, c, io_conn_peer(c));
     if (!layer) {
         l->loop->stats.refused++;
@@ -352,13 +353,13 @@ static void accept_some(const struct listen_socket *s, int max)
         int fd = accept4(s->fd, &peer.any, &peer.len, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
             conn_unpace(fd, &peer);
-            take(l, fd, &peer);
+            accept_connection(l, fd, &peer);
         } else if (errno == EAGAIN) {
             return;
         } else if (errno == ENOMEM || errno == ENOBUFS ||
                    ((errno == EMFILE || errno == ENFILE) && !make_room(l, NULL) &&
                     !shed(l, s->fd))) {
-            rest(l);
+            pause_accepting(l);
             return;
         }
         /* Any other error concerns only that connection (accept(2)): continue with the next. */
@@ -370,7 +371,7 @@ static void on_share(struct share_event *e)
     struct io_listener *l = CONTAINER_OF(e, struct io_listener, event);
     if (!uv_is_active((uv_handle_t *)&l->sockets[0].poll))
         poll_sockets(l, true);
-    for (size_t i = 0; i < l->count && !timer_active(&l->rest); i++)
+    for (size_t i = 0; i < l->count && !timer_active(&l->pause_accepting); i++)
         accept_some(&l->sockets[i], IO_SHARE_ACCEPTS);
 }
 
@@ -429,14 +430,14 @@ static struct io_listener *listener_new(struct io_loop *loop, const struct io_li
     l->owner.gone = on_gone;
     l->refs = 1;
     l->reserve = -1;
-    l->rest.fire = on_rested;
+    l->pause_accepting.fire = on_rested;
     l->event.serve = on_share;
     list_init(&l->event.link);
     share_hold(opt->share);
     for (size_t i = 0; i < IO_SOCKADDRS_MAX; i++)
         l->sockets[i].bare = true;
     io_address_text(&opt->address, l->text, sizeof(l->text));
-    admit_init(&l->admit, opt->limits.connections, opt->limits.per_address, &loop->rng);
+    conn_limit_init(&l->conn_limit, opt->limits.connections, opt->limits.per_address, &loop->rng);
     loop->listen_count++;
     return l;
 }
@@ -496,7 +497,7 @@ void io_listener_close(struct io_listener *l)
     list_remove(&l->event.link);
     io_share_drop(l->opt.share);
     l->loop->listen_count--;
-    timer_stop(&l->loop->timers, &l->rest);
+    timer_stop(&l->loop->timers, &l->pause_accepting);
     if (l->reserve >= 0)
         close(l->reserve);
     struct stat st;

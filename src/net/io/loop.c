@@ -121,10 +121,10 @@ static void turn_end(struct io_loop *loop)
 static void init_env(struct io_loop *loop, struct log *log)
 {
     uint64_t seed;
-    io_random(&seed, sizeof(seed));
+    os_random(&seed, sizeof(seed));
     rng_seed(&loop->rng, seed);
-    io_clock_init(&loop->clock);
-    io_disk_init(&loop->disk);
+    os_clock_init(&loop->clock);
+    os_disk_init(&loop->disk);
     loop->env = (struct env){
         .clock = &loop->clock,
         .timers = &loop->timers,

@@ -15,7 +15,7 @@
 
 #define IO_POOL_THREADS_DEFAULT 2u
 #define IO_POOL_THREADS_MAX     64u
-#define IO_GOODBYE_MS           1000u /* for io_loop_drain, when a server stops */
+#define IO_DRAIN_MS             1000u /* for io_loop_drain, when a server stops */
 
 struct io_loop;
 

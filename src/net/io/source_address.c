@@ -66,5 +66,5 @@ void io_dial_from(struct io_loop *loop, const char *address)
     *o = (struct origin){
         .route = {dial, cancel, drain, release}, .loop = loop, .address.exact = true};
     snprintf(o->address.host, sizeof(o->address.host), "%s", address);
-    io_dial_by(loop, &o->route);
+    io_dial_set_route(loop, &o->route);
 }

@@ -12,7 +12,7 @@ void io_pipe_open(struct io_pipe *p)
     if (pipe2(p->fds, O_CLOEXEC | O_NONBLOCK) != 0)
         p->fds[0] = p->fds[1] = -1;
     else /* a kernel that refuses is merely slower */
-        (void)fcntl(p->fds[0], F_SETPIPE_SZ, 2 * IO_POUR_MAX);
+        (void)fcntl(p->fds[0], F_SETPIPE_SZ, 2 * IO_SPLICE_MAX);
 }
 
 void io_pipe_close(struct io_pipe *p)
@@ -21,7 +21,7 @@ void io_pipe_close(struct io_pipe *p)
         close(p->fds[i]);
 }
 
-void io_pour_between(struct io_conn *a, struct io_conn *b, const struct io_pipe *p)
+void io_splice_between(struct io_conn *a, struct io_conn *b, const struct io_pipe *p)
 {
     if (p->fds[0] < 0)
         return;
@@ -48,11 +48,11 @@ static void feed_rest(struct io_conn *c, size_t left)
     }
 }
 
-bool conn_pour(struct io_conn *c)
+bool conn_splice(struct io_conn *c)
 {
-    if (!c->twin || c->last_read < IO_POUR_MIN || !takes_bytes(c->twin))
+    if (!c->twin || c->last_read < IO_SPLICE_MIN || !takes_bytes(c->twin))
         return false;
-    ssize_t n = splice(c->fd, NULL, c->pipe->fds[1], NULL, IO_POUR_MAX, SPLICE_F_NONBLOCK);
+    ssize_t n = splice(c->fd, NULL, c->pipe->fds[1], NULL, IO_SPLICE_MAX, SPLICE_F_NONBLOCK);
     if (n < 0 && (errno == ECONNRESET || errno == ETIMEDOUT)) { /* which is told only once */
         conn_close(c, rc_of_errno(errno));
         return true;
@@ -60,8 +60,8 @@ bool conn_pour(struct io_conn *c)
     c->last_read = n > 0 ? (size_t)n : 0;
     if (n <= 0)
         return false;
-    admit_heard(&c->silent);
-    admit_heard(&c->twin->silent);
+    conn_limit_mark_active(&c->silent);
+    conn_limit_mark_active(&c->twin->silent);
     /* If the other socket has failed, sending the rest finds that out again. */
     ssize_t sent = splice(c->pipe->fds[0], NULL, c->twin->fd, NULL, (size_t)n, SPLICE_F_NONBLOCK);
     feed_rest(c, (size_t)(sent > 0 ? n - sent : n));

@@ -9,8 +9,8 @@
 
 #include "net/io/conn.h"
 
-#define IO_POUR_MIN (32u << 10)  /* bytes of a read that begins it */
-#define IO_POUR_MAX (512u << 10) /* bytes at once; so much may be fed beyond a pause */
+#define IO_SPLICE_MIN (32u << 10)  /* bytes of a read that begins it */
+#define IO_SPLICE_MAX (512u << 10) /* bytes at once; so much may be fed beyond a pause */
 
 /* Empty between two uses, so all connections of a loop share one. */
 struct io_pipe {
@@ -21,6 +21,6 @@ void io_pipe_open(struct io_pipe *p);
 void io_pipe_close(struct io_pipe *p);
 
 /* In both directions, until either is closed. The pipe outlives them. */
-void io_pour_between(struct io_conn *a, struct io_conn *b, const struct io_pipe *p);
+void io_splice_between(struct io_conn *a, struct io_conn *b, const struct io_pipe *p);
 
 #endif

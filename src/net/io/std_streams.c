@@ -18,8 +18,8 @@ struct io_stdio {
     struct layer_below below;
     struct layer *layer;
     struct io_loop *loop;
-    struct io_watch *in; /* NULL: it is always ready, as a file is */
-    struct io_watch *out;
+    struct fd_watch *in; /* NULL: it is always ready, as a file is */
+    struct fd_watch *out;
     struct timer soon;
     struct buf unsent;
     enum rc why; /* once it is finishing */
@@ -34,22 +34,22 @@ struct io_stdio {
 
 /* ---- the layer's side ---- */
 
-static struct io_stdio *of(struct layer_below *b)
+static struct io_stdio *stdio_of(struct layer_below *b)
 {
     return CONTAINER_OF(b, struct io_stdio, below);
 }
 
 static void below_wake(struct layer_below *b)
 {
-    if (!timer_active(&of(b)->soon))
-        env_after(&of(b)->loop->env, &of(b)->soon, 0);
+    if (!timer_active(&stdio_of(b)->soon))
+        env_after(&stdio_of(b)->loop->env, &stdio_of(b)->soon, 0);
 }
 
 static void below_pause(struct layer_below *b, bool paused)
 {
-    if (paused != of(b)->paused)
+    if (paused != stdio_of(b)->paused)
         below_wake(b);
-    of(b)->paused = paused;
+    stdio_of(b)->paused = paused;
 }
 
 static void finish(struct io_stdio *s, enum rc why)
@@ -63,12 +63,12 @@ static void finish(struct io_stdio *s, enum rc why)
 
 static void below_finish(struct layer_below *b)
 {
-    finish(of(b), RC_OK);
+    finish(stdio_of(b), RC_OK);
 }
 
 static void below_end(struct layer_below *b)
 {
-    of(b)->ending = true;
+    stdio_of(b)->ending = true;
     below_wake(b);
 }
 
@@ -114,7 +114,7 @@ static void end_output(struct io_stdio *s)
     if (s->out_ended)
         return;
     s->out_ended = true;
-    io_watch_free(s->out);
+    fd_watch_free(s->out);
     s->out = NULL;
     (void)shutdown(STDOUT_FILENO, SHUT_WR); /* a socket may be the input, too */
     int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -152,17 +152,17 @@ static void let_go(struct io_stdio *s, enum rc why)
 {
     s->loop->stdio = NULL;
     end_output(s);
-    io_watch_free(s->in);
+    fd_watch_free(s->in);
     s->layer->ops->close(s->layer, why);
     timer_stop(&s->loop->timers, &s->soon);
     buf_fini(&s->unsent);
     free(s);
 }
 
-static void wait_for(struct io_stdio *s, struct io_watch *w, unsigned events)
+static void wait_for(struct io_stdio *s, struct fd_watch *w, unsigned events)
 {
     if (w)
-        io_watch_for(w, events);
+        fd_watch_set_events(w, events);
     else if (events)
         below_wake(&s->below);
 }
@@ -197,8 +197,8 @@ void io_stdio_start(struct io_loop *loop, struct layer *layer, bool input)
                            .loop = loop,
                            .soon.fire = on_soon,
                            .input = input};
-    s->in = input ? io_watch_new(loop, STDIN_FILENO, step, s) : NULL;
-    s->out = io_watch_new(loop, STDOUT_FILENO, step, s);
+    s->in = input ? fd_watch_new(loop, STDIN_FILENO, step, s) : NULL;
+    s->out = fd_watch_new(loop, STDOUT_FILENO, step, s);
     wait_for(s, s->out, 0);
     layer->below = &s->below;
     below_wake(&s->below);

@@ -16,7 +16,7 @@ static void give_back(struct trim *t)
     (void)malloc_trim(0);
 #endif
     uint64_t ended_ns = env_now_ns(t->env);
-    t->next_ns = ended_ns + (ended_ns - begun_ns) * TRIM_REST;
+    t->next_ns = ended_ns + (ended_ns - begun_ns) * TRIM_PAUSE_FACTOR;
 }
 
 static void nobody_left(struct timer *timer)
@@ -24,27 +24,28 @@ static void nobody_left(struct timer *timer)
     give_back(CONTAINER_OF(timer, struct trim, timer));
 }
 
-static void look(struct timer *timer)
+static void poll_quiet(struct timer *timer)
 {
-    struct trim *t = CONTAINER_OF(timer, struct trim, look);
+    struct trim *t = CONTAINER_OF(timer, struct trim, poll_quiet);
     bool quiet = *t->reads - t->reads_seen < TRIM_READS;
     if (quiet && t->busy)
         give_back(t);
     t->busy = !quiet;
     t->reads_seen = *t->reads;
-    env_after(t->env, timer, (uint64_t)TRIM_LOOK_MS * NS_PER_MS);
+    env_after(t->env, timer, (uint64_t)TRIM_POLL_MS * NS_PER_MS);
 }
 
 void trim_init(struct trim *t, struct env *env, const uint64_t *reads)
 {
-    *t = (struct trim){.env = env, .timer.fire = nobody_left, .look.fire = look, .reads = reads};
-    env_after(env, &t->look, (uint64_t)TRIM_LOOK_MS * NS_PER_MS);
+    *t = (struct trim){
+        .env = env, .timer.fire = nobody_left, .poll_quiet.fire = poll_quiet, .reads = reads};
+    env_after(env, &t->poll_quiet, (uint64_t)TRIM_POLL_MS * NS_PER_MS);
 }
 
 void trim_fini(struct trim *t)
 {
     timer_stop(t->env->timers, &t->timer);
-    timer_stop(t->env->timers, &t->look);
+    timer_stop(t->env->timers, &t->poll_quiet);
 }
 
 void trim_count(struct trim *t, uint64_t connections)

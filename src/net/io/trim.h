@@ -9,19 +9,19 @@
 
 #include "core/env/env.h"
 
-#define TRIM_AT_ONCE 2000u  /* closed connections after which memory is returned at once */
-#define TRIM_MIN     100u   /* … or, with at least this many closed, when no more … */
-#define TRIM_MS      1000u  /* … have closed for this long */
-#define TRIM_LOOK_MS 10000u /* quiet means that within this time … */
-#define TRIM_READS   100u   /* … there were fewer reads than this */
-#define TRIM_REST    1000u  /* pause after each run, in multiples of its duration */
+#define TRIM_AT_ONCE      2000u  /* closed connections after which memory is returned at once */
+#define TRIM_MIN          100u   /* … or, with at least this many closed, when no more … */
+#define TRIM_MS           1000u  /* … have closed for this long */
+#define TRIM_POLL_MS      10000u /* quiet means that within this time … */
+#define TRIM_READS        100u   /* … there were fewer reads than this */
+#define TRIM_PAUSE_FACTOR 1000u  /* pause after each run, in multiples of its duration */
 
 struct trim {
     struct env *env;
     struct timer timer;
     uint64_t now;  /* connections */
     uint64_t most; /* the most since the last run */
-    struct timer look;
+    struct timer poll_quiet;
     const uint64_t *reads; /* counted by its owner */
     uint64_t reads_seen;
     bool busy;        /* since it was quiet last */

@@ -4,26 +4,26 @@
 
 #define NEVER INT64_MAX
 
-static struct tls_end end_of(const ASN1_TIME *from, const ASN1_TIME *to)
+static struct tls_expiry end_of(const ASN1_TIME *from, const ASN1_TIME *to)
 {
     if (!to) /* a revocation list need not say */
-        return (struct tls_end){.at_s = NEVER, .life_s = NEVER};
+        return (struct tls_expiry){.at_s = NEVER, .life_s = NEVER};
     int64_t at_s = x509_seconds(to);
-    return (struct tls_end){.at_s = at_s, .life_s = at_s - x509_seconds(from)};
+    return (struct tls_expiry){.at_s = at_s, .life_s = at_s - x509_seconds(from)};
 }
 
 /* Of several the last: old and new ones stand side by side while they are changed. */
-static struct tls_end last_of(X509_STORE *store)
+static struct tls_expiry last_of(X509_STORE *store)
 {
     if (store)
         X509_STORE_lock(store); /* a handshake on a worker may be looking for a CA */
     const STACK_OF(X509_OBJECT) *all = store ? X509_STORE_get0_objects(store) : NULL;
-    struct tls_end last = {.at_s = all && sk_X509_OBJECT_num(all) > 0 ? 0 : NEVER};
+    struct tls_expiry last = {.at_s = all && sk_X509_OBJECT_num(all) > 0 ? 0 : NEVER};
     for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
         const X509_OBJECT *o = sk_X509_OBJECT_value(all, i);
         const X509 *x = X509_OBJECT_get0_X509(o);
         const X509_CRL *crl = X509_OBJECT_get0_X509_CRL(o);
-        struct tls_end end =
+        struct tls_expiry end =
             x ? end_of(X509_get0_notBefore(x), X509_get0_notAfter(x))
               : end_of(X509_CRL_get0_lastUpdate(crl), X509_CRL_get0_nextUpdate(crl));
         if (end.at_s > last.at_s)
@@ -35,7 +35,7 @@ static struct tls_end last_of(X509_STORE *store)
 }
 
 /* Of what is in one file, that which ends first counts. */
-static void add(struct tls_end *out, size_t *n, struct tls_end end, const char *file)
+static void add(struct tls_expiry *out, size_t *n, struct tls_expiry end, const char *file)
 {
     size_t i = 0;
     if (end.at_s == NEVER)
@@ -49,13 +49,13 @@ static void add(struct tls_end *out, size_t *n, struct tls_end end, const char *
     out[i].file = file;
 }
 
-size_t tls_ends(const struct tls *t, struct tls_end out[TLS_ENDS_MAX])
+size_t tls_expiries(const struct tls *t, struct tls_expiry out[TLS_EXPIRIES_MAX])
 {
     size_t n = 0;
-    const struct loaded *l = t->loaded;
+    const struct credentials *l = t->credentials;
     for (size_t i = 0; i < l->pairs.n; i++) {
         const X509 *x = l->pairs.v[i].cert;
-        struct tls_end end = end_of(X509_get0_notBefore(x), X509_get0_notAfter(x));
+        struct tls_expiry end = end_of(X509_get0_notBefore(x), X509_get0_notAfter(x));
         end.own = true;
         add(out, &n, end, l->pairs.v[i].file);
     }

@@ -56,13 +56,13 @@ static size_t read_numbers(const unsigned char *p, size_t n, uint16_t out[HELLO_
 /* NOLINTNEXTLINE(readability-non-const-parameter): the type is OpenSSL's */
 static int on_hello(SSL *ssl, int *alert, void *arg)
 {
-    struct shake *s = SSL_get_app_data(ssl);
+    struct handshake *s = SSL_get_app_data(ssl);
     struct hello *h = &s->hello;
     const unsigned char *p;
     size_t n;
     (void)alert;
     (void)arg;
-    pairs_on_hello(&s->loaded->pairs, ssl);
+    pairs_on_hello(&s->credentials->pairs, ssl);
     /* RFC 8446 4.2.9: no ticket for who does not say how he would use it, such as most of Go's
      * clients. It costs as much as a small request. */
     if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_psk_kex_modes, &p, &n) != 1)
@@ -158,7 +158,8 @@ static enum tls_fault certificate_fault(const struct verdict *v, struct buf *tex
 }
 
 /* A client's words for its server's certificate. */
-static void explain_server(const struct shake *s, const struct tls_shown *shown, struct buf *text)
+static void explain_server(const struct handshake *s, const struct tls_cert_info *shown,
+                           struct buf *text)
 {
     const struct verdict *v = &s->verdict;
     buf_append_str(text, "the server's certificate is not ");
@@ -203,14 +204,14 @@ static enum tls_cause cause_by_dates(const X509 *x)
 }
 
 /* Go's clients send "bad certificate" whatever is wrong, so look at what they were shown. */
-static enum tls_cause cause_of_alert(const struct shake *s, const SSL *ssl)
+static enum tls_cause cause_of_alert(const struct handshake *s, const SSL *ssl)
 {
     int alert = ERR_GET_REASON(ERR_peek_error()) - SSL_AD_REASON_OFFSET;
     const char *host = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
-    const struct pair *own = &s->loaded->pairs.v[0];
-    for (size_t i = 1; i < s->loaded->pairs.n; i++)
-        if (s->loaded->pairs.v[i].cert == SSL_get_certificate(ssl))
-            own = &s->loaded->pairs.v[i];
+    const struct pair *own = &s->credentials->pairs.v[0];
+    for (size_t i = 1; i < s->credentials->pairs.n; i++)
+        if (s->credentials->pairs.v[i].cert == SSL_get_certificate(ssl))
+            own = &s->credentials->pairs.v[i];
     if (alert == TLS1_AD_UNKNOWN_CA)
         return TLS_CAUSE_UNKNOWN_CA;
     if (alert == SSL3_AD_CERTIFICATE_REVOKED)
@@ -274,8 +275,8 @@ static enum tls_fault protocol_fault(const struct hello *h, struct buf *text)
     return TLS_FAULT_OTHER;
 }
 
-struct tls_failure failure_of(const struct shake *s, const SSL *ssl, struct buf *text,
-                              struct tls_shown *shown)
+struct tls_failure failure_of(const struct handshake *s, const SSL *ssl, struct buf *text,
+                              struct tls_cert_info *shown)
 {
     const struct verdict *v = &s->verdict;
     const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
@@ -331,7 +332,7 @@ static void show_time(const ASN1_TIME *time, char *out, size_t cap)
     buf_fini(&text);
 }
 
-void failure_show(const X509 *x, struct tls_shown *out)
+void failure_show(const X509 *x, struct tls_cert_info *out)
 {
     x509_name(X509_get_subject_name(x), out->subject, sizeof(out->subject));
     x509_name(X509_get_issuer_name(x), out->issuer, sizeof(out->issuer));

@@ -46,7 +46,7 @@ enum tls_cause {
 };
 
 /* The certificate that was shown, as text. */
-struct tls_shown {
+struct tls_cert_info {
     char subject[256]; /* "O=etcd,CN=ann", as Go has it */
     char issuer[256];
     char hosts[512]; /* "localhost 127.0.0.1": what it is valid for */
@@ -57,8 +57,8 @@ struct tls_shown {
 struct tls_failure {
     const char *why; /* of a server: as etcd logs it */
     enum tls_fault fault;
-    const char *server_name;       /* that a client asked for; "": none */
-    const struct tls_shown *shown; /* NULL: no certificate was judged */
+    const char *server_name;           /* that a client asked for; "": none */
+    const struct tls_cert_info *shown; /* NULL: no certificate was judged */
     enum tls_cause cause; /* with TLS_FAULT_DISTRUST it concerns the server's own certificate */
     bool of_ca;           /* shown is that of a CA above the client's certificate */
 };

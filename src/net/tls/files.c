@@ -78,9 +78,9 @@ static void announce_ca(SSL_CTX *ctx, X509 *ca)
 
 enum rc files_load_cas(const char *path, bool server, SSL_CTX *ctx, struct err *err)
 {
-    AUTO(doctor_file_fini) struct doctor_file f = {0};
-    doctor_file_read(&f, path, ROLE_CACERT);
-    enum rc rc = doctor_require_file(&f, err);
+    AUTO(pem_file_fini) struct pem_file f = {0};
+    pem_file_read(&f, path, ROLE_CACERT);
+    enum rc rc = pem_load_check_file(&f, err);
     for (int i = 0; rc == RC_OK && i < sk_X509_num(f.certs); i++) {
         X509 *ca = sk_X509_value(f.certs, i);
         if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), ca) != 1)
@@ -93,9 +93,9 @@ enum rc files_load_cas(const char *path, bool server, SSL_CTX *ctx, struct err *
 
 enum rc files_load_crls(const char *path, X509_STORE **out, struct err *err)
 {
-    AUTO(doctor_file_fini) struct doctor_file f = {0};
-    doctor_file_read(&f, path, ROLE_CRL);
-    enum rc rc = doctor_require_file(&f, err);
+    AUTO(pem_file_fini) struct pem_file f = {0};
+    pem_file_read(&f, path, ROLE_CRL);
+    enum rc rc = pem_load_check_file(&f, err);
     if (rc != RC_OK)
         return rc;
     *out = X509_STORE_new();

@@ -52,7 +52,7 @@ struct issuers {
 };
 
 /* What the files said when they were read. */
-struct loaded {
+struct credentials {
     SSL_CTX *ctx;
     struct pairs pairs;
     X509_STORE *revoked; /* the revocation lists; NULL: none */
@@ -63,9 +63,9 @@ struct loaded {
 
 /* A handshake that is under way. OpenSSL's callbacks find it by its SSL. They may run on a worker,
  * and use nothing else: the options do not change, and others read what was loaded, too. */
-struct shake {
+struct handshake {
     const struct tls_options *opt;
-    struct loaded *loaded; /* when it began */
+    struct credentials *credentials; /* when it began */
     struct hello hello;
     char *host; /* a client's: the certificate must be for it; NULL: any */
     struct verdict verdict;
@@ -79,7 +79,7 @@ struct tls {
     uint64_t stamp;              /* of the files as last read */
     unsigned char protocols[64]; /* as ALPN has them */
     unsigned protocols_n;
-    struct loaded *loaded;
+    struct credentials *credentials;
     bool reading; /* a worker reads the files, and uses stamp and loaded, which must not change */
     BIO_METHOD *method; /* a layer's */
     struct buf plain;   /* what a layer is about to encrypt; passwords may be in it */
@@ -88,7 +88,7 @@ struct tls {
 };
 
 void tls_unref(struct tls *t);
-void loaded_unref(struct loaded *l);
+void credentials_unref(struct credentials *l);
 
 /* layer.c: how a layer's bytes come and go. */
 BIO_METHOD *tls_bio_method(void);
@@ -101,13 +101,13 @@ void ciphers_order(SSL_CTX *ctx);
 /* verify.c */
 void verify_install(SSL_CTX *ctx, const struct tls_options *opt);
 /* May a session with this path be resumed? If so, the handshake has its verdict. */
-bool verify_resumed(struct shake *s, STACK_OF(X509) *path);
+bool verify_resumed(struct handshake *s, STACK_OF(X509) *path);
 /* Update a verdict for the present time and the files as last read. True: it is still accepted. */
 bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v);
 void verdict_fini(struct verdict *v);
 
 /* sessions.c: a server's tickets. */
-void sessions_install(struct loaded *l);
+void sessions_install(struct credentials *l);
 void sessions_fini(struct issuers *known);
 
 /* files.c */
@@ -119,7 +119,7 @@ MUST_USE enum rc files_load_cas(const char *path, bool server, SSL_CTX *ctx, str
 MUST_USE enum rc files_load_crls(const char *path, X509_STORE **out, struct err *err);
 
 /* pairs.c: to has a context, and no pairs yet. */
-MUST_USE enum rc pairs_load(const struct tls *t, struct loaded *to, struct err *err);
+MUST_USE enum rc pairs_load(const struct tls *t, struct credentials *to, struct err *err);
 void pairs_fini(struct pairs *p);
 /* RFC 6066 3: a session is not resumed under another host's name. */
 void pairs_on_hello(const struct pairs *p, SSL *ssl);
@@ -131,10 +131,10 @@ void names_user(const X509 *x, enum tls_user user, struct buf *out);
 const char *tls_reason(void);
 void hello_listen(SSL_CTX *ctx);
 /* Why did a handshake fail? The result borrows from text and shown. */
-struct tls_failure failure_of(const struct shake *s, const SSL *ssl, struct buf *text,
-                              struct tls_shown *shown);
+struct tls_failure failure_of(const struct handshake *s, const SSL *ssl, struct buf *text,
+                              struct tls_cert_info *shown);
 /* Why an open connection is ended; static. */
 const char *failure_of_open(enum tls_cause cause, bool server);
-void failure_show(const X509 *x, struct tls_shown *out);
+void failure_show(const X509 *x, struct tls_cert_info *out);
 
 #endif

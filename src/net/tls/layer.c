@@ -17,30 +17,30 @@ struct tls_layer {
     struct layer_below below; /* of the layer above */
     struct layer *above;      /* NULL: the handshake is not complete, or has failed */
     struct tls_layer_options opt;
-    SSL *ssl;               /* NULL: a server's, whose client has not yet spoken */
-    struct shake *shake;    /* NULL: not begun, or over */
-    struct verdict verdict; /* on the other end's certificate, once the handshake is over */
-    struct slice in;        /* while it is fed */
-    struct buf out;         /* encrypted, to be emitted */
-    struct list in_tls;     /* tls->layers */
-    struct timer deadline;  /* of a server's handshake */
-    struct job step;        /* of the handshake, … */
-    bool away;              /* … which a worker takes: all from ssl to out is the worker's */
-    atomic_bool gone;       /* the connection ended meanwhile: the step need not be taken */
-    struct buf held;        /* the bytes that the worker is given … */
-    struct buf early;       /* … and those that come meanwhile */
-    uint64_t left_ns;       /* of the deadline: what a worker takes is not the client's time */
-    enum rc failed;         /* what the layer below could not be told within feed */
-    unsigned key_updates;   /* of the peer, since its last data */
-    bool told;              /* one of opt's functions was called */
-    bool in_over;           /* nothing is fed any more */
-    bool ending;            /* our close_notify follows what there is to emit … */
-    bool out_over;          /* … and was sent, or cannot be */
-    bool heard_end;         /* the peer's last word */
-    bool cut;               /* the connection ended without it */
+    SSL *ssl;                    /* NULL: a server's, whose client has not yet spoken */
+    struct handshake *handshake; /* NULL: not begun, or over */
+    struct verdict verdict;      /* on the other end's certificate, once the handshake is over */
+    struct slice in;             /* while it is fed */
+    struct buf out;              /* encrypted, to be emitted */
+    struct list in_tls;          /* tls->layers */
+    struct timer deadline;       /* of a server's handshake */
+    struct job step;             /* of the handshake, … */
+    bool on_worker;              /* … which a worker takes: all from ssl to out is the worker's */
+    atomic_bool gone;            /* the connection ended meanwhile: the step need not be taken */
+    struct buf held;             /* the bytes that the worker is given … */
+    struct buf early;            /* … and those that come meanwhile */
+    uint64_t left_ns;            /* of the deadline: what a worker takes is not the client's time */
+    enum rc failed;              /* what the layer below could not be told within feed */
+    unsigned key_updates;        /* of the peer, since its last data */
+    bool reported;               /* one of opt's functions was called */
+    bool in_over;                /* nothing is fed any more */
+    bool ending;                 /* our close_notify follows what there is to emit … */
+    bool out_over;               /* … and was sent, or cannot be */
+    bool heard_end;              /* the peer's last word */
+    bool cut;                    /* the connection ended without it */
 };
 
-static struct tls_layer *of(struct layer *l)
+static struct tls_layer *tls_layer_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct tls_layer, layer);
 }
@@ -89,9 +89,9 @@ BIO_METHOD *tls_bio_method(void)
 /* ---- the handshake ---- */
 
 /* One of opt's functions is about to be called. */
-static void tell(struct tls_layer *t)
+static void mark_reported(struct tls_layer *t)
 {
-    t->told = true;
+    t->reported = true;
     if (t->opt.env)
         timer_stop(t->opt.env->timers, &t->deadline);
 }
@@ -99,9 +99,9 @@ static void tell(struct tls_layer *t)
 static void fail(struct tls_layer *t, const struct tls_failure *failure)
 {
     t->in_over = t->out_over = true;
-    if (t->told)
+    if (t->reported)
         return;
-    tell(t);
+    mark_reported(t);
     t->opt.on_fail(t->opt.arg, failure);
 }
 
@@ -128,8 +128,8 @@ static void answer_plaintext(struct tls_layer *t)
 static enum rc handshake_failed(struct tls_layer *t)
 {
     AUTO(buf_fini) struct buf why = {0};
-    struct tls_shown shown;
-    struct tls_failure failure = failure_of(t->shake, t->ssl, &why, &shown);
+    struct tls_cert_info shown;
+    struct tls_failure failure = failure_of(t->handshake, t->ssl, &why, &shown);
     if (t->opt.tls->opt.server)
         answer_plaintext(t);
     fail(t, &failure);
@@ -159,16 +159,16 @@ static enum rc ready(struct tls_layer *t)
     SSL_get0_alpn_selected(t->ssl, &protocol, &protocol_n);
     const struct tls_peer peer = {
         .protocol = slice_of(protocol, protocol_n), .name = buf_slice(&name), .certificate = x};
-    t->verdict = t->shake->verdict;
-    t->shake->verdict = (struct verdict){0};
-    tell(t);
+    t->verdict = t->handshake->verdict;
+    t->handshake->verdict = (struct verdict){0};
+    mark_reported(t);
     t->above = t->opt.on_ready(t->opt.arg, &peer);
     if (!t->above)
         return RC_CANCELED;
     t->above->below = &t->below;
     SSL_set_info_callback(t->ssl, on_state);
     list_add_tail(&t->opt.tls->layers, &t->in_tls);
-    if (t->opt.tls->opt.server && t->shake->loaded->pairs.n > 1)
+    if (t->opt.tls->opt.server && t->handshake->credentials->pairs.n > 1)
         SSL_certs_clear(t->ssl); /* its key would else stay for as long as the connection */
     if (t->above->ops->pending(t->above))
         t->layer.below->wake(t->layer.below);
@@ -181,23 +181,23 @@ static void expect_host(struct tls_layer *t, const char *host)
     n -= n > 1 && host[n - 1] == '.'; /* which is not part of a certificate's name */
     if (strchr(host, ':'))
         n = strcspn(host, "%"); /* nor is the zone of an IPv6 address */
-    t->shake->host = n ? mem_printf("%.*s", (int)n, host) : mem_strdup("localhost");
-    if (!ip_is_address(t->shake->host))
-        SSL_set_tlsext_host_name(t->ssl, t->shake->host);
+    t->handshake->host = n ? mem_printf("%.*s", (int)n, host) : mem_strdup("localhost");
+    if (!ip_is_address(t->handshake->host))
+        SSL_set_tlsext_host_name(t->ssl, t->handshake->host);
 }
 
 /* With the settings as they are now. */
-static void begin(struct tls_layer *t)
+static void begin_handshake(struct tls_layer *t)
 {
     struct tls *tls = t->opt.tls;
     BIO *bio = BIO_new(tls->method);
-    t->shake = mem_zalloc(sizeof(*t->shake));
-    t->shake->opt = &tls->opt;
-    t->shake->loaded = tls->loaded;
-    tls->loaded->refs++;
-    t->ssl = SSL_new(tls->loaded->ctx); /* which keeps it */
-    must(bio && t->ssl);                /* only memory can be missing */
-    SSL_set_app_data(t->ssl, t->shake);
+    t->handshake = mem_zalloc(sizeof(*t->handshake));
+    t->handshake->opt = &tls->opt;
+    t->handshake->credentials = tls->credentials;
+    tls->credentials->refs++;
+    t->ssl = SSL_new(tls->credentials->ctx); /* which keeps it */
+    must(bio && t->ssl);                     /* only memory can be missing */
+    SSL_set_app_data(t->ssl, t->handshake);
     BIO_set_data(bio, t);
     BIO_set_init(bio, 1);
     SSL_set_bio(t->ssl, bio, bio); /* which owns it now */
@@ -209,23 +209,23 @@ static void begin(struct tls_layer *t)
         expect_host(t, t->opt.host);
 }
 
-static void end_shake(struct tls_layer *t)
+static void end_handshake(struct tls_layer *t)
 {
-    struct shake *s = t->shake;
+    struct handshake *s = t->handshake;
     if (!s)
         return;
-    t->shake = NULL;
+    t->handshake = NULL;
     SSL_set_app_data(t->ssl, NULL);
     verdict_fini(&s->verdict);
     free(s->host);
-    loaded_unref(s->loaded);
+    credentials_unref(s->credentials);
     free(s);
 }
 
 /* On whatever thread. */
 static void take_step(struct tls_layer *t)
 {
-    struct shake *s = t->shake;
+    struct handshake *s = t->handshake;
     must(s);
     ERR_clear_error(); /* others of this thread may have left some */
     int rv = SSL_do_handshake(t->ssl);
@@ -234,29 +234,29 @@ static void take_step(struct tls_layer *t)
 }
 
 /* What has the step come to? RC_AGAIN: it needs more from the peer. */
-static enum rc judge_step(struct tls_layer *t)
+static enum rc check_handshake_step(struct tls_layer *t)
 {
-    struct shake *s = t->shake;
+    struct handshake *s = t->handshake;
     enum rc rc = RC_AGAIN;
     if (s->result == SSL_ERROR_WANT_READ)
         return rc;
     /* The files may have been read again since the handshake began. */
     bool accepted = s->result == SSL_ERROR_NONE && verify_again(t->opt.tls, t->ssl, &s->verdict);
     rc = accepted ? ready(t) : handshake_failed(t);
-    end_shake(t);
+    end_handshake(t);
     return rc;
 }
 
-static enum rc shake_hands(struct tls_layer *t)
+static enum rc run_handshake(struct tls_layer *t)
 {
     take_step(t);
-    return judge_step(t);
+    return check_handshake_step(t);
 }
 
 /* A client, which speaks first and has not yet. */
 static bool is_to_begin(const struct tls_layer *t)
 {
-    return !t->told && !t->opt.tls->opt.server && SSL_in_before(t->ssl);
+    return !t->reported && !t->opt.tls->opt.server && SSL_in_before(t->ssl);
 }
 
 /* ---- the layer above ---- */
@@ -328,7 +328,7 @@ static enum rc read_on(struct tls_layer *t, enum rc rc)
 {
     while (rc == RC_OK && !t->in_over) {
         ERR_clear_error(); /* others of this thread may have left some */
-        rc = t->above ? read_record(t) : shake_hands(t);
+        rc = t->above ? read_record(t) : run_handshake(t);
     }
     t->in = (struct slice){0};
     /* TLS sends answers by itself, for example to a request for another handshake. Emit sends them,
@@ -346,7 +346,7 @@ static enum rc read_on(struct tls_layer *t, enum rc rc)
 
 static void layer_free(struct tls_layer *t)
 {
-    end_shake(t);
+    end_handshake(t);
     verdict_fini(&t->verdict);
     list_remove(&t->in_tls);
     SSL_free(t->ssl);
@@ -387,22 +387,22 @@ static void hand_over(struct tls_layer *t, struct slice in)
     t->in = buf_slice(&t->held);
     t->left_ns = t->deadline.due_ns > now_ns ? t->deadline.due_ns - now_ns : 0;
     timer_stop(env->timers, &t->deadline);
-    t->away = true;
+    t->on_worker = true;
     worker_submit(env->workers, QUEUE_KEYS, &t->step);
 }
 
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
-    struct tls_layer *t = of(l);
-    if (t->away) { /* it is not paused, so that we notice when the client gives up */
+    struct tls_layer *t = tls_layer_of(l);
+    if (t->on_worker) { /* it is not paused, so that we notice when the client gives up */
         buf_append_slice(&t->early, in);
         if (t->early.n > TLS_EARLY_MAX)
             t->layer.below->pause(t->layer.below, true);
         return RC_OK;
     }
     if (!t->ssl)
-        begin(t);
-    if (t->shake && t->opt.env && t->opt.env->workers && takes_key(t->ssl, in)) {
+        begin_handshake(t);
+    if (t->handshake && t->opt.env && t->opt.env->workers && takes_key(t->ssl, in)) {
         hand_over(t, in);
         return RC_OK;
     }
@@ -413,7 +413,7 @@ static enum rc layer_feed(struct layer *l, struct slice in)
 static void on_back(struct job *job)
 {
     struct tls_layer *t = CONTAINER_OF(job, struct tls_layer, step);
-    t->away = false;
+    t->on_worker = false;
     if (t->gone) {
         layer_free(t);
         return;
@@ -422,9 +422,9 @@ static void on_back(struct job *job)
     t->layer.below->pause(t->layer.below, false);
     /* OpenSSL keeps errors by thread: this one goes on with the worker's. */
     ERR_clear_error();
-    if (t->shake->error)
-        ERR_raise(ERR_GET_LIB(t->shake->error), ERR_GET_REASON(t->shake->error));
-    enum rc rc = read_on(t, judge_step(t));
+    if (t->handshake->error)
+        ERR_raise(ERR_GET_LIB(t->handshake->error), ERR_GET_REASON(t->handshake->error));
+    enum rc rc = read_on(t, check_handshake_step(t));
     buf_fini(&t->held);
     AUTO(buf_fini) struct buf early = t->early;
     t->early = (struct buf){0};
@@ -445,7 +445,7 @@ static enum rc seal(struct tls_layer *t, struct slice plain)
 }
 
 /* Send close_notify, without waiting for the peer's. */
-static void say_goodbye(struct tls_layer *t)
+static void send_close_notify(struct tls_layer *t)
 {
     t->out_over = true;
     ERR_clear_error();
@@ -454,21 +454,21 @@ static void say_goodbye(struct tls_layer *t)
 
 static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct tls_layer *t = of(l);
+    struct tls_layer *t = tls_layer_of(l);
     struct buf *plain = &t->opt.tls->plain;
     enum rc rc = RC_OK;
-    if (t->away)
+    if (t->on_worker)
         return rc;
     if (is_to_begin(t)) {
         ERR_clear_error();
-        rc = shake_hands(t) == RC_AGAIN ? RC_OK : RC_CLOSED;
+        rc = run_handshake(t) == RC_AGAIN ? RC_OK : RC_CLOSED;
     }
     if (t->above && t->out.n < max) {
         secret_buf_reserve(plain, 2 * max); /* it may be more than max, by a frame */
         if (!t->verdict.cause)              /* else a busy watch would keep the connection open */
             rc = t->above->ops->emit(t->above, plain, max - t->out.n);
         if (plain->n == 0 && t->ending && !t->out_over)
-            say_goodbye(t);
+            send_close_notify(t);
     }
     if (seal(t, buf_slice(plain)) != RC_OK)
         rc = RC_CLOSED;
@@ -482,14 +482,14 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 static bool layer_pending(const struct layer *l)
 {
     const struct tls_layer *t = (const void *)((const char *)l - offsetof(struct tls_layer, layer));
-    return !t->away && (t->out.n > 0 || is_to_begin(t) ||
-                        (t->above && !t->out_over && t->above->ops->pending(t->above)));
+    return !t->on_worker && (t->out.n > 0 || is_to_begin(t) ||
+                             (t->above && !t->out_over && t->above->ops->pending(t->above)));
 }
 
 /* The socket's end, which is expected after the peer's close_notify. */
 static void layer_ended(struct layer *l)
 {
-    struct tls_layer *t = of(l);
+    struct tls_layer *t = tls_layer_of(l);
     if (t->heard_end)
         return;
     t->cut = t->in_over = t->ending = true;
@@ -498,7 +498,7 @@ static void layer_ended(struct layer *l)
 
 static void layer_close(struct layer *l, enum rc why)
 {
-    struct tls_layer *t = of(l);
+    struct tls_layer *t = tls_layer_of(l);
     if (why == RC_OK)
         why = t->failed;
     /* Without close_notify the rest may have been cut off on the way. */
@@ -514,11 +514,11 @@ static void layer_close(struct layer *l, enum rc why)
                     .fault = TLS_FAULT_GONE,
                     .server_name = ""});
     t->gone = true;
-    if (!t->away)
+    if (!t->on_worker)
         layer_free(t);
 }
 
-size_t tls_end_untrusted(struct tls *tls)
+size_t tls_close_untrusted(struct tls *tls)
 {
     size_t n = 0;
     list_each (item, &tls->layers) {
@@ -547,7 +547,7 @@ struct layer *tls_layer_new(const struct tls_layer_options *opt)
     t->deadline.fire = on_deadline;
     t->step = (struct job){on_worker, on_back};
     if (!opt->tls->opt.server)
-        begin(t);
+        begin_handshake(t);
     else if (opt->env)
         env_after(opt->env, &t->deadline, (uint64_t)TLS_HANDSHAKE_MS * NS_PER_MS);
     return &t->layer;

@@ -19,9 +19,9 @@ static bool has_hosts(const X509 *x)
 
 bool tls_own_get(const struct tls *t, size_t i, struct tls_own *out)
 {
-    if (i >= t->loaded->pairs.n)
+    if (i >= t->credentials->pairs.n)
         return false;
-    const struct pair *p = &t->loaded->pairs.v[i];
+    const struct pair *p = &t->credentials->pairs.v[i];
     *out = (struct tls_own){.file = p->file,
                             .from_s = x509_seconds(X509_get0_notBefore(p->cert)),
                             .to_s = x509_seconds(X509_get0_notAfter(p->cert)),
@@ -31,8 +31,8 @@ bool tls_own_get(const struct tls *t, size_t i, struct tls_own *out)
 
 bool tls_own_covers(const struct tls *t, const char *host)
 {
-    for (size_t i = 0; i < t->loaded->pairs.n; i++)
-        if (x509_is_for(t->loaded->pairs.v[i].cert, host))
+    for (size_t i = 0; i < t->credentials->pairs.n; i++)
+        if (x509_is_for(t->credentials->pairs.v[i].cert, host))
             return true;
     return false;
 }

@@ -46,8 +46,8 @@ static unsigned fitness(X509 *x, const char *host)
 /* OpenSSL asks before it chooses among our certificates; not for a session that is resumed. */
 static int choose(SSL *ssl, void *arg)
 {
-    const struct shake *s = SSL_get_app_data(ssl);
-    const struct pairs *p = &s->loaded->pairs;
+    const struct handshake *s = SSL_get_app_data(ssl);
+    const struct pairs *p = &s->credentials->pairs;
     const char *host = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
     const struct pair *best = NULL;
     unsigned most = 0;
@@ -92,7 +92,7 @@ void pairs_fini(struct pairs *p)
 
 /* A key that we had before stays the one in memory: connections hold on to it, and there is little
  * room for keys. */
-static EVP_PKEY *find_key(const struct loaded *before, EVP_PKEY *key)
+static EVP_PKEY *find_key(const struct credentials *before, EVP_PKEY *key)
 {
     for (size_t i = 0; before && i < before->pairs.n; i++)
         if (EVP_PKEY_eq(before->pairs.v[i].key, key) == 1)
@@ -100,14 +100,14 @@ static EVP_PKEY *find_key(const struct loaded *before, EVP_PKEY *key)
     return key;
 }
 
-static enum rc load_pair(const struct loaded *before, const char *cert, const char *key,
+static enum rc load_pair(const struct credentials *before, const char *cert, const char *key,
                          struct pair *out, struct err *err)
 {
-    AUTO(doctor_file_fini) struct doctor_file certs = {0};
-    AUTO(doctor_file_fini) struct doctor_file keys = {0};
-    doctor_file_read(&certs, cert, ROLE_CERT);
-    doctor_file_read(&keys, key, ROLE_KEY);
-    enum rc rc = doctor_require_pair(&certs, &keys, err);
+    AUTO(pem_file_fini) struct pem_file certs = {0};
+    AUTO(pem_file_fini) struct pem_file keys = {0};
+    pem_file_read(&certs, cert, ROLE_CERT);
+    pem_file_read(&keys, key, ROLE_KEY);
+    enum rc rc = pem_load_check_pair(&certs, &keys, err);
     if (rc != RC_OK)
         return rc;
     *out = (struct pair){.file = mem_strdup(cert),
@@ -120,8 +120,8 @@ static enum rc load_pair(const struct loaded *before, const char *cert, const ch
     return RC_OK;
 }
 
-static enum rc load_next(const struct tls *t, struct loaded *l, const char *cert, const char *key,
-                         struct err *err)
+static enum rc load_next(const struct tls *t, struct credentials *l, const char *cert,
+                         const char *key, struct err *err)
 {
     struct pairs *to = &l->pairs;
     if ((cert && !*cert) || (key && !*key))
@@ -134,12 +134,12 @@ static enum rc load_next(const struct tls *t, struct loaded *l, const char *cert
     if (to->n == TLS_PAIRS_MAX)
         return err_set(err, RC_LIMIT, "cannot add %s: at most %u certificates are allowed", cert,
                        TLS_PAIRS_MAX);
-    enum rc rc = load_pair(t->loaded, cert, key, &to->v[to->n], err);
+    enum rc rc = load_pair(t->credentials, cert, key, &to->v[to->n], err);
     to->n += rc == RC_OK;
     return rc;
 }
 
-enum rc pairs_load(const struct tls *t, struct loaded *to, struct err *err)
+enum rc pairs_load(const struct tls *t, struct credentials *to, struct err *err)
 {
     const struct pairs *all = &to->pairs;
     const char *certs = t->opt.cert;

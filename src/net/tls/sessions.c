@@ -58,7 +58,7 @@ static STACK_OF(X509) *recall(struct issuers *known, SSL_SESSION *session)
 
 static int on_new_ticket(SSL *ssl, void *arg)
 {
-    struct shake *s = SSL_get_app_data(ssl);
+    struct handshake *s = SSL_get_app_data(ssl);
     SSL_SESSION *session = SSL_get_session(ssl);
     (void)arg;
     if (!s || !s->verdict.path)
@@ -66,7 +66,7 @@ static int on_new_ticket(SSL *ssl, void *arg)
     int64_t left_s = s->verdict.expires_s - time(NULL);
     if (left_s < SSL_SESSION_get_timeout(session))
         SSL_SESSION_set_timeout(session, left_s > 0 ? (long)left_s : 0);
-    uint32_t i = remember(&s->loaded->issuers, s->verdict.path);
+    uint32_t i = remember(&s->credentials->issuers, s->verdict.path);
     return SSL_SESSION_set1_ticket_appdata(session, &i, sizeof(i));
 }
 
@@ -74,14 +74,14 @@ static int on_new_ticket(SSL *ssl, void *arg)
 static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *key_name,
                                    size_t key_name_n, SSL_TICKET_STATUS status, void *arg)
 {
-    struct shake *s = SSL_get_app_data(ssl);
+    struct handshake *s = SSL_get_app_data(ssl);
     (void)key_name;
     (void)key_name_n;
     (void)arg;
     if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW)
         return SSL_TICKET_RETURN_IGNORE_RENEW;
     if (SSL_SESSION_get0_peer(session)) {
-        STACK_OF(X509) *path = recall(&s->loaded->issuers, session);
+        STACK_OF(X509) *path = recall(&s->credentials->issuers, session);
         bool valid = path && verify_resumed(s, path);
         sk_X509_free(path);
         if (!valid)
@@ -90,7 +90,7 @@ static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *session, const unsigne
     return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
 
-void sessions_install(struct loaded *l)
+void sessions_install(struct credentials *l)
 {
     l->issuers.lock = CRYPTO_THREAD_lock_new();
     must(l->issuers.lock); /* only memory can be missing */

@@ -92,7 +92,7 @@ static enum rc set_versions(SSL_CTX *ctx, const struct tls_options *opt, struct 
     return rc;
 }
 
-static void set_server(struct tls *t, struct loaded *to)
+static void set_server(struct tls *t, struct credentials *to)
 {
     SSL_CTX *ctx = to->ctx;
     hello_listen(ctx);
@@ -108,7 +108,7 @@ bool tls_is_stale(const struct tls *t)
     return !t->reading && files_stamp(t) != t->stamp;
 }
 
-void loaded_unref(struct loaded *l)
+void credentials_unref(struct credentials *l)
 {
     must(l->refs > 0);
     if (--l->refs > 0)
@@ -120,7 +120,7 @@ void loaded_unref(struct loaded *l)
     free(l);
 }
 
-static enum rc load(struct tls *t, struct loaded *to, struct err *err)
+static enum rc load(struct tls *t, struct credentials *to, struct err *err)
 {
     SSL_CTX *ctx = to->ctx;
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION); /* RFC 9113, 9.2.1 */
@@ -164,26 +164,26 @@ void tls_reading_run(struct tls_reading *r)
                         tls_reason());
         return;
     }
-    r->loaded = mem_zalloc(sizeof(*r->loaded));
-    r->loaded->ctx = ctx;
-    r->loaded->refs = 1;
-    r->loaded->generation = t->loaded ? t->loaded->generation + 1 : 1;
-    r->rc = load(t, r->loaded, &r->err);
+    r->credentials = mem_zalloc(sizeof(*r->credentials));
+    r->credentials->ctx = ctx;
+    r->credentials->refs = 1;
+    r->credentials->generation = t->credentials ? t->credentials->generation + 1 : 1;
+    r->rc = load(t, r->credentials, &r->err);
 }
 
 void tls_reading_end(struct tls_reading *r)
 {
     struct tls *t = r->tls;
-    struct loaded *left = r->loaded;
+    struct credentials *left = r->credentials;
     t->reading = false;
     t->stamp = r->stamp;
     if (r->tried && r->rc == RC_OK) {
-        left = t->loaded;
-        t->loaded = r->loaded;
+        left = t->credentials;
+        t->credentials = r->credentials;
     }
     if (left)
-        loaded_unref(left);
-    r->loaded = NULL;
+        credentials_unref(left);
+    r->credentials = NULL;
 }
 
 enum rc tls_reload(struct tls *t, struct err *err)
@@ -228,8 +228,8 @@ void tls_unref(struct tls *t)
     must(t->refs > 0);
     if (--t->refs > 0)
         return;
-    if (t->loaded)
-        loaded_unref(t->loaded);
+    if (t->credentials)
+        credentials_unref(t->credentials);
     BIO_meth_free(t->method);
     secret_buf_fini(&t->plain);
     for (size_t i = 0; i < ARRAY_LEN(t->words); i++)

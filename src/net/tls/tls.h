@@ -78,7 +78,7 @@ struct tls_reading {
     enum rc rc;
     struct err err;
     uint64_t stamp;
-    struct loaded *loaded;
+    struct credentials *credentials;
 };
 struct tls_reading tls_reading_begin(struct tls *t, bool forced);
 void tls_reading_run(struct tls_reading *r);
@@ -90,18 +90,18 @@ char *tls_next_file(const char **list);
 bool tls_is_stale(const struct tls *t);
 /* End the connections whose certificate would be refused now, because it or a CA above it is
  * revoked, has expired, or is not trusted any more. Returns how many. */
-size_t tls_end_untrusted(struct tls *t);
+size_t tls_close_untrusted(struct tls *t);
 
 /* When a file that a server has read ends. */
-#define TLS_ENDS_MAX (TLS_PAIRS_MAX + 2)
-struct tls_end {
+#define TLS_EXPIRIES_MAX (TLS_PAIRS_MAX + 2)
+struct tls_expiry {
     int64_t at_s;     /* since 1970; of a list: when a newer one is due */
     int64_t life_s;   /* from its beginning */
     const char *file; /* good until the files are read again */
     bool own;         /* a certificate that it shows */
 };
 /* Returns how many there are. What never ends is left out. */
-size_t tls_ends(const struct tls *t, struct tls_end out[TLS_ENDS_MAX]);
+size_t tls_expiries(const struct tls *t, struct tls_expiry out[TLS_EXPIRIES_MAX]);
 void tls_free(struct tls *t); /* its connections go on; NULL is fine */
 
 #endif

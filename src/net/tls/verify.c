@@ -21,7 +21,7 @@
 /* One path, and the settings that it is checked against. */
 struct candidate {
     const struct tls_options *opt;
-    const struct loaded *loaded;
+    const struct credentials *credentials;
     const char *host; /* that was dialed; NULL: any */
     STACK_OF(X509) *path;
 };
@@ -64,7 +64,7 @@ static enum tls_cause cause_of(int error)
 static struct finding check_signatures_and_constraints(const struct candidate *c)
 {
     int depth;
-    int error = paths_validate(c->path, SSL_CTX_get_security_level(c->loaded->ctx), &depth);
+    int error = paths_validate(c->path, SSL_CTX_get_security_level(c->credentials->ctx), &depth);
     if (error == X509_V_OK)
         return passed;
     if (!paths_is_signed(c->path))
@@ -77,7 +77,7 @@ static struct finding check_signatures_and_constraints(const struct candidate *c
 static struct finding check_ca_not_rejected(const struct candidate *c)
 {
     int use = c->opt->server ? X509_TRUST_SSL_CLIENT : X509_TRUST_SSL_SERVER;
-    int at = paths_find_rejected(SSL_CTX_get_cert_store(c->loaded->ctx), c->path, use);
+    int at = paths_find_rejected(SSL_CTX_get_cert_store(c->credentials->ctx), c->path, use);
     return at < 0 ? passed : (struct finding){TLS_CAUSE_USAGE, X509_V_ERR_CERT_REJECTED, at};
 }
 
@@ -106,7 +106,7 @@ static struct finding check_extended_key_usage(const struct candidate *c)
     return passed;
 }
 
-static bool is_revoked(const struct loaded *l, X509 *x)
+static bool is_revoked(const struct credentials *l, X509 *x)
 {
     STACK_OF(X509_OBJECT) *all = l->revoked ? X509_STORE_get0_objects(l->revoked) : NULL;
     for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
@@ -122,7 +122,7 @@ static bool is_revoked(const struct loaded *l, X509 *x)
 static struct finding check_not_revoked(const struct candidate *c)
 {
     for (int i = sk_X509_num(c->path) - 1; i >= 0; i--)
-        if (is_revoked(c->loaded, sk_X509_value(c->path, i)))
+        if (is_revoked(c->credentials, sk_X509_value(c->path, i)))
             return (struct finding){TLS_CAUSE_REVOKED, X509_V_ERR_CERT_REVOKED, i};
     return passed;
 }
@@ -185,7 +185,7 @@ static void record(struct verdict *v, const struct candidate *c, struct finding 
     must(kept); /* only memory can be missing */
     verdict_fini(v);
     *v = (struct verdict){kept,        found.cause, found.error,
-                          found.depth, INT64_MAX,   c->loaded->generation};
+                          found.depth, INT64_MAX,   c->credentials->generation};
     for (int i = 0; i < sk_X509_num(kept); i++) {
         int64_t end_s = x509_seconds(X509_get0_notAfter(sk_X509_value(kept, i)));
         v->expires_s = end_s < v->expires_s ? end_s : v->expires_s;
@@ -231,8 +231,8 @@ static void verify(struct candidate c, X509 *leaf, const STACK_OF(X509) *offered
                    struct verdict *out)
 {
     struct attempt a = {.candidate = c, .verdict = out};
-    const struct paths_search search = {SSL_CTX_get_cert_store(c.loaded->ctx), offered, try_path,
-                                        &a};
+    const struct paths_search search = {SSL_CTX_get_cert_store(c.credentials->ctx), offered,
+                                        try_path, &a};
     ERR_set_mark(); /* the errors of a path that fails are not those of the handshake */
     if (!c.opt->skip_verify)
         (void)paths_search(&search, leaf);
@@ -252,9 +252,9 @@ static void verify(struct candidate c, X509 *leaf, const STACK_OF(X509) *offered
 static int on_certificate(X509_STORE_CTX *ctx, void *arg)
 {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(ctx, SSL_get_ex_data_X509_STORE_CTX_idx());
-    struct shake *s = SSL_get_app_data(ssl);
+    struct handshake *s = SSL_get_app_data(ssl);
     (void)arg;
-    verify((struct candidate){s->opt, s->loaded, s->host, NULL}, X509_STORE_CTX_get0_cert(ctx),
+    verify((struct candidate){s->opt, s->credentials, s->host, NULL}, X509_STORE_CTX_get0_cert(ctx),
            X509_STORE_CTX_get0_untrusted(ctx), &s->verdict);
     X509_STORE_CTX_set_error(ctx, s->verdict.error);
     return s->verdict.cause == TLS_CAUSE_NONE;
@@ -271,9 +271,9 @@ void verify_install(SSL_CTX *ctx, const struct tls_options *opt)
 }
 
 /* A ticket is accepted only with the settings that issued it, so only time can have changed. */
-bool verify_resumed(struct shake *s, STACK_OF(X509) *path)
+bool verify_resumed(struct handshake *s, STACK_OF(X509) *path)
 {
-    const struct candidate c = {s->opt, s->loaded, NULL, path};
+    const struct candidate c = {s->opt, s->credentials, NULL, path};
     if (check_dates(&c).cause)
         return false;
     record(&s->verdict, &c, passed);
@@ -286,21 +286,22 @@ static bool is_still_valid(const struct candidate *c, const struct verdict *v)
     X509 *top = sk_X509_value(c->path, sk_X509_num(c->path) - 1);
     if (!c->opt->skip_verify && time(NULL) >= v->expires_s)
         return false;
-    if (v->generation == c->loaded->generation)
+    if (v->generation == c->credentials->generation)
         return true;
     if (check_not_revoked(c).cause)
         return false;
-    return c->opt->skip_verify || (paths_is_trusted(SSL_CTX_get_cert_store(c->loaded->ctx), top) &&
-                                   !check_ca_not_rejected(c).cause);
+    return c->opt->skip_verify ||
+           (paths_is_trusted(SSL_CTX_get_cert_store(c->credentials->ctx), top) &&
+            !check_ca_not_rejected(c).cause);
 }
 
 bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v)
 {
-    const struct candidate c = {&t->opt, t->loaded, NULL, v->path};
+    const struct candidate c = {&t->opt, t->credentials, NULL, v->path};
     if (!v->path || v->cause)
         return !v->cause;
     if (is_still_valid(&c, v)) {
-        v->generation = t->loaded->generation;
+        v->generation = t->credentials->generation;
         return true;
     }
     /* There may be another path, for example to a CA that was renewed with the same key. */

@@ -54,7 +54,7 @@ static enum rc add_ca(struct authority *a, const struct event *e, struct err *er
     enum rc rc = pki_chain_read(slice_str(e->cert ? e->cert : ""), &ca.chain, err);
     if (rc != RC_OK)
         return rc;
-    pki_chain_write_between(&ca.chain, &ca.between);
+    pki_chain_write_intermediates(&ca.chain, &ca.between);
     a->cas = mem_realloc(a->cas, (a->cas_n + 1) * sizeof(*a->cas));
     a->cas[a->cas_n++] = ca;
     return RC_OK;
@@ -164,7 +164,7 @@ enum rc authority_log(struct authority *a, struct event *e, struct err *err)
     AUTO(buf_fini) struct buf json = {0};
     e->at_s = a->now_s;
     event_write(e, &json);
-    enum rc rc = record_append(&a->record, buf_slice(&json), err);
+    enum rc rc = chain_log_append(&a->record, buf_slice(&json), err);
     if (rc == RC_OK)
         rc = take_line(a, buf_slice(&json), err);
     sort(&a->issued);
@@ -221,24 +221,24 @@ static enum rc read_policy(struct authority *a, bool make, struct err *err)
     return rc == RC_OK ? rules_parse(path, buf_slice(&text), &a->rules, err) : rc;
 }
 
-enum rc authority_open(struct authority *a, const char *dir, enum record_mode mode, int64_t now_s,
-                       struct err *err)
+enum rc authority_open(struct authority *a, const char *dir, enum chain_log_mode mode,
+                       int64_t now_s, struct err *err)
 {
     *a = (struct authority){.dir = dir, .now_s = now_s, .record.fd = -1};
     AUTO(mem_free_at) char *path = authority_path(a, "record");
-    if (mode != RECORD_CREATE && access(path, F_OK) != 0 && errno == ENOENT)
+    if (mode != CHAIN_LOG_CREATE && access(path, F_OK) != 0 && errno == ENOENT)
         return err_set(err, RC_NOT_FOUND,
                        "there is no CA in %s: specify the CA's directory with --dir, or create a "
                        "CA with `moat pki init`",
                        dir);
-    enum rc rc = record_open(&a->record, path, mode, take_line, a, err);
+    enum rc rc = chain_log_open(&a->record, path, mode, take_line, a, err);
     sort(&a->issued);
     sort(&a->ssh);
     if (rc == RC_OK)
-        rc = read_policy(a, mode == RECORD_CREATE, err);
-    if (rc == RC_OK && a->cas_n == 0 && mode != RECORD_CREATE)
+        rc = read_policy(a, mode == CHAIN_LOG_CREATE, err);
+    if (rc == RC_OK && a->cas_n == 0 && mode != CHAIN_LOG_CREATE)
         return err_set(err, RC_NOT_FOUND, "%s has no CA yet: run `moat pki init` again", dir);
-    if (rc == RC_OK && mode != RECORD_READ)
+    if (rc == RC_OK && mode != CHAIN_LOG_READ)
         (void)!authority_settle(a, NULL);
     return rc;
 }
@@ -253,7 +253,7 @@ void authority_close(struct authority *a)
     free(a->cas);
     free(a->issued.v);
     free(a->ssh.v);
-    record_close(&a->record);
+    chain_log_close(&a->record);
     rules_fini(&a->rules);
     arena_fini(&a->arena);
     *a = (struct authority){.record.fd = -1};
@@ -278,7 +278,7 @@ static enum rc unlock(const struct authority *a, struct authority_ca *ca, const 
 {
     struct pki_key *key = NULL;
     enum rc rc = authority_read_key(a, ca->id, passphrase, &key, err);
-    if (rc == RC_OK && !pki_cert_is_of(ca->chain.v[0], key))
+    if (rc == RC_OK && !pki_cert_matches_key(ca->chain.v[0], key))
         rc = err_set(err, RC_INVALID,
                      "%s/ca/%s/key.pem: the key does not match the CA's certificate", a->dir,
                      ca->id);

@@ -89,7 +89,7 @@ struct authority {
 /* Open the directory, which a is to be closed for in any case. RC_NOT_FOUND: it is none. For
  * writing, what was cut off is completed; a file for which that fails is authority_finish's to
  * report (pki/ca/revoke.h). now_s: seconds since 1970. */
-MUST_USE enum rc authority_open(struct authority *a, const char *dir, enum record_mode mode,
+MUST_USE enum rc authority_open(struct authority *a, const char *dir, enum chain_log_mode mode,
                                 int64_t now_s, struct err *err);
 void authority_close(struct authority *a);
 

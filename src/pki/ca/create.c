@@ -109,9 +109,9 @@ static enum rc check_ca(const struct pki_chain *chain, const struct pki_key *key
         rc = err_set(err, RC_INVALID,
                      "the certificate is not a CA certificate, so certificates that it signs would "
                      "not be trusted");
-    else if (rc == RC_OK && !pki_cert_is_of(chain->v[0], key))
+    else if (rc == RC_OK && !pki_cert_matches_key(chain->v[0], key))
         rc = err_set(err, RC_INVALID, "the key does not match this certificate");
-    else if (rc == RC_OK && pki_chain_judge(chain, chain->v[0], 0, now_s, &why) != RC_OK)
+    else if (rc == RC_OK && pki_chain_verify(chain, chain->v[0], 0, now_s, &why) != RC_OK)
         rc = err_set(err, RC_INVALID,
                      "the CA certificate would not be trusted: %s (for an intermediate CA, the "
                      "file must also contain all its issuers up to the root)",
@@ -175,7 +175,7 @@ static enum rc found(struct authority *a, const struct new_ca *new, const struct
     AUTO(secret_buf_fini) struct buf key = {0};
     AUTO(buf_fini) struct buf pem = {0};
     if (new->passphrase)
-        pki_key_seal(f->key, new->passphrase, &key);
+        pki_key_write_encrypted(f->key, new->passphrase, &key);
     else
         pki_key_write(f->key, &key);
     buf_append_slice(&pem, buf_slice(&f->pem));
@@ -331,7 +331,7 @@ enum rc authority_create(struct authority *a, const char *dir, int64_t now_s,
     if (rc == RC_OK)
         rc = not_sealed(atomic_file_make_dir(dir, err));
     if (rc == RC_OK)
-        rc = not_sealed(authority_open(a, dir, RECORD_CREATE, now_s, err));
+        rc = not_sealed(authority_open(a, dir, CHAIN_LOG_CREATE, now_s, err));
     if (rc == RC_OK && a->cas_n > 0) {
         rc = compare(a, opt, &f, err);
     } else if (rc == RC_OK) {

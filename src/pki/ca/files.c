@@ -66,7 +66,7 @@ static enum rc take_next_key(const struct authority *a, const struct issued *i, 
         return RC_OK;
     enum rc rc = atomic_file_read(next, &pem, err);
     if (rc == RC_OK && pki_key_read(buf_slice(&pem), NULL, &key, NULL) == RC_OK &&
-        pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK && pki_cert_is_of(cert, key))
+        pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK && pki_cert_matches_key(cert, key))
         rc = atomic_file_write(path, buf_slice(&pem), ATOMIC_FILE_SECRET, err);
     pki_key_free(key);
     pki_cert_free(cert);

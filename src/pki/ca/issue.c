@@ -122,7 +122,7 @@ static enum rc judge(const struct authority_ca *by, const struct pki_cert *cert,
                      const struct pki_template *t, int64_t now_s, struct err *err)
 {
     struct err why = {0};
-    enum rc rc = pki_chain_judge(&by->chain, cert, t->ca ? 0 : t->usages, now_s, &why);
+    enum rc rc = pki_chain_verify(&by->chain, cert, t->ca ? 0 : t->usages, now_s, &why);
     return rc == RC_OK ? RC_OK
                        : err_set(err, rc, "the new certificate would not be trusted: %s", why.text);
 }

@@ -5,7 +5,7 @@
 
 #define DAY_S 86400
 
-static void say_who(const struct pki_template *t, struct doctor_words *w)
+static void say_who(const struct pki_template *t, struct rule_values *w)
 {
     const char *name = pki_list_find(&t->subject, PKI_COMMON_NAME);
     snprintf(w->who, sizeof(w->who), "%s",
@@ -14,7 +14,7 @@ static void say_who(const struct pki_template *t, struct doctor_words *w)
                           : "nobody");
 }
 
-static bool has_no_host(const void *subject, struct doctor_words *w)
+static bool has_no_host(const void *subject, struct rule_values *w)
 {
     const struct pki_template *t = subject;
     say_who(t, w);
@@ -22,21 +22,21 @@ static bool has_no_host(const void *subject, struct doctor_words *w)
            !pki_list_find(&t->names, PKI_IP);
 }
 
-static bool is_ca(const void *subject, struct doctor_words *w)
+static bool is_ca(const void *subject, struct rule_values *w)
 {
     const struct pki_template *t = subject;
     say_who(t, w);
     return t->ca;
 }
 
-static bool is_for_all(const void *subject, struct doctor_words *w)
+static bool is_for_all(const void *subject, struct rule_values *w)
 {
     const struct pki_template *t = subject;
     say_who(t, w);
     return t->usages & TO(PKI_ANY_USAGE) || t->usages < TO(PKI_ANY_USAGE);
 }
 
-static bool lives_long(const void *subject, struct doctor_words *w)
+static bool lives_long(const void *subject, struct rule_values *w)
 {
     const struct pki_template *t = subject;
     int64_t days = (t->life.to_s - t->life.from_s) / DAY_S;
@@ -45,7 +45,7 @@ static bool lives_long(const void *subject, struct doctor_words *w)
     return days > LINT_DAYS_MAX;
 }
 
-static const struct doctor_rule rules[] = {
+static const struct diag_rule rules[] = {
     {"lint-host", has_no_host, "the server certificate of {who} lists no host in subjectAltName",
      "clients look for the host only in subjectAltName, not in the common name (RFC 6125 6.4.4)",
      "reissue the certificate with the hosts that clients connect to (--host)", 1},
@@ -64,7 +64,7 @@ static const struct doctor_rule rules[] = {
      .warning = true},
 };
 
-void lint_certificate(const struct pki_template *t, const char *where, struct doctor_report *out)
+void lint_certificate(const struct pki_template *t, const char *where, struct rule_report *out)
 {
-    (void)doctor_apply(rules, ARRAY_LEN(rules), 1, t, where, out);
+    (void)rule_apply(rules, ARRAY_LEN(rules), 1, t, where, out);
 }

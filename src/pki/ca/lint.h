@@ -9,6 +9,6 @@
 #define LINT_DAYS_MAX 825 /* Apple's programs trust no server's certificate that lives longer */
 
 /* Judge a certificate of a machine or a person, found at `where`. */
-void lint_certificate(const struct pki_template *t, const char *where, struct doctor_report *out);
+void lint_certificate(const struct pki_template *t, const char *where, struct rule_report *out);
 
 #endif

@@ -44,8 +44,8 @@ static enum rc compare_hash(void *arg, struct slice json, struct err *err)
 bool authority_had_hash(const struct authority *a, const char *hash)
 {
     struct search s = {.hash = hash};
-    enum rc rc = record_open(&s.record, a->record.path, RECORD_READ, compare_hash, &s, NULL);
-    record_close(&s.record);
+    enum rc rc = chain_log_open(&s.record, a->record.path, CHAIN_LOG_READ, compare_hash, &s, NULL);
+    chain_log_close(&s.record);
     return rc == RC_OK && s.found;
 }
 
@@ -67,7 +67,7 @@ static void check_issued(const struct authority *a, const struct issued *i, stru
         rc = err_set(&why, RC_CORRUPT,
                      "the serial number or expiry time differs from the record entry");
     if (rc == RC_OK)
-        rc = pki_chain_judge(&authority_ca_of(a, i)->chain, cert, 0, i->at_s, &why);
+        rc = pki_chain_verify(&authority_ca_of(a, i)->chain, cert, 0, i->at_s, &why);
     if (rc != RC_OK)
         fault(faults, "%s: the certificate %s of %s: %s", a->record.path, i->serial, i->name,
               why.text);

@@ -197,7 +197,7 @@ static enum rc check_key(struct cfssl *c, const struct pki_cert *leaf, const str
     pki_key_free(its);
     if (!known)
         return cfssl_fail(c, CFSSL_KEY_TYPE, "Private key algorithm is not RSA or ECC or Ed25519");
-    if (key && !pki_cert_is_of(leaf, key))
+    if (key && !pki_cert_matches_key(leaf, key))
         return cfssl_fail(c, CFSSL_KEY_MISMATCH, "Private key does not match public key");
     return RC_OK;
 }

@@ -137,7 +137,7 @@ static void find_expiring(const struct pki_path *path, int64_t now_s, struct pki
     AUTO(buf_fini) struct buf places = {0};
     AUTO(buf_fini) struct buf text = {0};
     for (size_t i = 0; i < path->n; i++) {
-        if (pki_cert_end_s(path->v[i]) - now_s >= SOON_S)
+        if (pki_cert_not_after_s(path->v[i]) - now_s >= SOON_S)
             continue;
         struct slice id = pki_cert_key_id(path->v[i], false);
         buf_reserve(&text, 1);
@@ -206,7 +206,7 @@ void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out)
     add_name(out, "issuer", &issuer);
     AUTO(buf_fini) struct buf rest = {0};
     buf_append_u8(&rest, '{');
-    add_time(&rest, "leaf_expires", pki_cert_end_s(leaf));
+    add_time(&rest, "leaf_expires", pki_cert_not_after_s(leaf));
     add_list(&rest, "ocsp", &b->leaf->urls, PKI_URL_OCSP, "null");
     add_bool(&rest, "ocsp_support", ocsp);
     add_certs(&rest, "root", &b->path.v[b->path.n - 1], b->rooted);

@@ -115,7 +115,7 @@ static enum rc bad_text(struct cfssl *c, enum cfssl_code code, const char *befor
     const char *why = strstr(l->why, "): ");
     size_t line;
     size_t column;
-    json_place(l->all, l->failed_at, &line, &column);
+    json_position(l->all, l->failed_at, &line, &column);
     bool empty = l->failed_at == l->all.n;
     bool comma = !empty && l->all.p[l->failed_at] == '"';
     (void)cfssl_fail(c, code, "%s%s", before,
@@ -171,7 +171,7 @@ static char *placed(const struct doc *t, const struct node *n, const char *fmt, 
     size_t line;
     size_t column;
     char *text = NULL;
-    json_place(buf_slice(&t->bytes), n->at, &line, &column);
+    json_position(buf_slice(&t->bytes), n->at, &line, &column);
     if (vasprintf(&text, fmt, args) < 0)
         text = NULL;
     char *all = mem_printf("%s:%zu:%zu: %s", shown(t), line, column, text ? text : "");

@@ -110,7 +110,7 @@ static int64_t compare_lives(const struct pki_path *a, const struct pki_path *b)
         const struct pki_cert *y = b->v[b->n - i];
         order = has_allowed_life(x) - has_allowed_life(y);
         if (order == 0)
-            order = pki_cert_end_s(x) - pki_cert_end_s(y);
+            order = pki_cert_not_after_s(x) - pki_cert_not_after_s(y);
     }
     return order;
 }
@@ -135,7 +135,7 @@ int rank_paths(const struct pki_path *a, const struct pki_path *b, bool ubiquito
 
 int64_t rank_expiry_s(const struct pki_path *path)
 {
-    return lowest(path, pki_cert_end_s);
+    return lowest(path, pki_cert_not_after_s);
 }
 
 bool rank_has_old_digests(const struct pki_path *path)

@@ -16,12 +16,12 @@
 static enum rc ask_at(struct cfssl *c, const struct fetch_endpoint *at,
                       const struct fetch_get_options *page, struct buf *out)
 {
-    struct client_loop loop = {.stop_fd = -1};
+    struct blocking_loop loop = {.stop_fd = -1};
     struct err err = {0};
-    enum rc rc = client_loop_init(&loop, &err);
+    enum rc rc = blocking_loop_init(&loop, &err);
     if (rc == RC_OK)
-        rc = fetch_get(&loop, at, page, client_deadline(REMOTE_MS), out, &err);
-    client_loop_fini(&loop);
+        rc = fetch_get(&loop, at, page, blocking_deadline(REMOTE_MS), out, &err);
+    blocking_loop_fini(&loop);
     return rc == RC_OK ? RC_OK
                        : cfssl_fail(c, CFSSL_HTTP, "failed POST to %s: %s", at->text,
                                     err.text[0] ? err.text : rc_text(rc));

@@ -157,7 +157,7 @@ static void reload_if_changed(struct serve *s)
     if (tls_reload(s->tls, &err) != RC_OK)
         cfssl_log(s->c, CFSSL_WARNING, "%s; the previously loaded TLS files remain in use",
                   err.text);
-    (void)tls_end_untrusted(s->tls);
+    (void)tls_close_untrusted(s->tls);
 }
 
 /* Files change and certificates expire also while nobody connects. */
@@ -165,7 +165,7 @@ static void on_look(struct timer *t)
 {
     struct serve *s = CONTAINER_OF(t, struct serve, look);
     reload_if_changed(s);
-    (void)tls_end_untrusted(s->tls);
+    (void)tls_close_untrusted(s->tls);
     env_after(s->daemon.env, t, LOOK_MS * (uint64_t)NS_PER_MS);
 }
 
@@ -253,7 +253,7 @@ static enum rc stop(void *arg, enum rc rc)
     if (s->listener)
         io_listener_close(s->listener);
     http_conns_shutdown(&s->conns);
-    io_loop_drain(s->daemon.loop, IO_GOODBYE_MS);
+    io_loop_drain(s->daemon.loop, IO_DRAIN_MS);
     io_loop_close_conns(s->daemon.loop);
     return rc;
 }

@@ -217,7 +217,7 @@ static enum rc check_names(struct cfssl *c, const struct profile *p, const struc
 static void warn_of_use(const struct cfssl *c, const struct pki_cert *ca, const struct pki_key *key,
                         int64_t to_s)
 {
-    if (pki_cert_end_s(ca) < to_s)
+    if (pki_cert_not_after_s(ca) < to_s)
         cfssl_log(c, CFSSL_WARNING,
                   "the CA's certificate expires before this certificate, which will not be trusted "
                   "after that: renew the CA in time (gencert -renewca)");
@@ -366,7 +366,7 @@ enum rc sign_again(struct cfssl *c, struct buf *out)
         rc = cfssl_fail(c, CFSSL_CERT_PARSE, "%s", err.text);
     if (rc == RC_OK && !t.ca)
         rc = cfssl_fail(c, CFSSL_PLAIN, "input certificate is not a CA cert");
-    if (rc == RC_OK && !pki_cert_is_of(old, key))
+    if (rc == RC_OK && !pki_cert_matches_key(old, key))
         rc = cfssl_fail(c, CFSSL_KEY_MISMATCH, "Private key does not match public key");
     struct pki_life life = {.from_s = minute_of(c->now_s) - POLICY_BACKDATE_S};
     life.to_s = life.from_s + t.life.to_s - t.life.from_s;

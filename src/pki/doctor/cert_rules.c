@@ -14,7 +14,7 @@
 
 #define WORD(to, ...) snprintf((to), sizeof(to), __VA_ARGS__)
 
-/* For doctor_rule.about. */
+/* For diag_rule.about. */
 enum cert_part { PART_SERVER = 1, PART_CLIENT = 2, PART_ISSUER = 4, PART_NAMED = 8, PART_CA = 16 };
 #define PART_LEAF (PART_SERVER | PART_CLIENT)
 #define PART_OWN  (PART_LEAF | PART_CA) /* the first one, to which the others lead */
@@ -57,8 +57,8 @@ static bool has_current_issuers(const STACK_OF(X509) *path, int64_t now_s)
 {
     for (int i = 1; i < sk_X509_num(path); i++) {
         const X509 *x = sk_X509_value(path, i);
-        if (show_seconds_until(X509_get0_notAfter(x), now_s) < 0 ||
-            show_seconds_until(X509_get0_notBefore(x), now_s) > 0)
+        if (cert_text_seconds_until(X509_get0_notAfter(x), now_s) < 0 ||
+            cert_text_seconds_until(X509_get0_notBefore(x), now_s) > 0)
             return false;
     }
     return true;
@@ -109,9 +109,9 @@ static void find_path(const struct doctor_shown *s, X509_STORE *to, bool server,
     ERR_clear_error();
 }
 
-static void say_who(const struct cert_subject *s, struct doctor_words *w)
+static void say_who(const struct cert_subject *s, struct rule_values *w)
 {
-    show_name(X509_get_subject_name(s->x), w->who, sizeof(w->who));
+    cert_text_name(X509_get_subject_name(s->x), w->who, sizeof(w->who));
 }
 
 /* ---- its order ---- */
@@ -122,7 +122,7 @@ static bool issued(X509 *issuer, X509 *x)
 }
 
 /* An issuer stands before what it has issued. */
-static bool is_out_of_order(const void *subject, struct doctor_words *w)
+static bool is_out_of_order(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     const STACK_OF(X509) *chain = s->shown->chain;
@@ -131,8 +131,8 @@ static bool is_out_of_order(const void *subject, struct doctor_words *w)
         X509 *before = sk_X509_value(chain, i - 1);
         if (!issued(before, x) || X509_self_signed(x, 1) == 1)
             continue;
-        show_name(X509_get_subject_name(before), w->got, sizeof(w->got));
-        show_name(X509_get_subject_name(x), w->want, sizeof(w->want));
+        cert_text_name(X509_get_subject_name(before), w->got, sizeof(w->got));
+        cert_text_name(X509_get_subject_name(x), w->want, sizeof(w->want));
         return true;
     }
     return false;
@@ -140,39 +140,39 @@ static bool is_out_of_order(const void *subject, struct doctor_words *w)
 
 /* ---- dates ---- */
 
-static bool is_expired(const void *subject, struct doctor_words *w)
+static bool is_expired(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     const ASN1_TIME *end = X509_get0_notAfter(s->x);
     say_who(s, w);
-    show_date(end, s->shown->now_s, w->got, sizeof(w->got));
-    return show_seconds_until(end, s->shown->now_s) < 0;
+    cert_text_date(end, s->shown->now_s, w->got, sizeof(w->got));
+    return cert_text_seconds_until(end, s->shown->now_s) < 0;
 }
 
-static bool is_of_future(const void *subject, struct doctor_words *w)
+static bool is_of_future(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     const ASN1_TIME *begin = X509_get0_notBefore(s->x);
     say_who(s, w);
-    show_date(begin, s->shown->now_s, w->got, sizeof(w->got));
-    return show_seconds_until(begin, s->shown->now_s) > 0;
+    cert_text_date(begin, s->shown->now_s, w->got, sizeof(w->got));
+    return cert_text_seconds_until(begin, s->shown->now_s) > 0;
 }
 
 /* Certificates that live for weeks are renewed in their last third: that is no reason to worry. */
-static bool ends_soon(const void *subject, struct doctor_words *w)
+static bool ends_soon(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     const ASN1_TIME *end = X509_get0_notAfter(s->x);
-    int64_t left = show_seconds_until(end, s->shown->now_s);
-    int64_t life = left - show_seconds_until(X509_get0_notBefore(s->x), s->shown->now_s);
+    int64_t left = cert_text_seconds_until(end, s->shown->now_s);
+    int64_t life = left - cert_text_seconds_until(X509_get0_notBefore(s->x), s->shown->now_s);
     say_who(s, w);
-    show_date(end, s->shown->now_s, w->got, sizeof(w->got));
+    cert_text_date(end, s->shown->now_s, w->got, sizeof(w->got));
     return left >= 0 && left < (int64_t)CERT_SOON_DAYS * DAY_S && left < life / 4;
 }
 
 /* ---- strength ---- */
 
-static bool has_weak_key(const void *subject, struct doctor_words *w)
+static bool has_weak_key(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     const EVP_PKEY *pkey = X509_get0_pubkey(s->x);
@@ -183,7 +183,7 @@ static bool has_weak_key(const void *subject, struct doctor_words *w)
 }
 
 /* What a root says of itself proves nothing, so its digest does not matter. */
-static bool has_weak_digest(const void *subject, struct doctor_words *w)
+static bool has_weak_digest(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     int digest = NID_undef;
@@ -198,7 +198,7 @@ static bool has_weak_digest(const void *subject, struct doctor_words *w)
 
 /* ---- names ---- */
 
-static bool has_verdict(const void *subject, enum name_verdict verdict, struct doctor_words *w)
+static bool has_verdict(const void *subject, enum name_verdict verdict, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     const char *host = s->shown->host;
@@ -208,35 +208,35 @@ static bool has_verdict(const void *subject, enum name_verdict verdict, struct d
     return name_check(s->x, host) == verdict;
 }
 
-static bool has_no_name(const void *subject, struct doctor_words *w)
+static bool has_no_name(const void *subject, struct rule_values *w)
 {
     return has_verdict(subject, NAME_ABSENT, w);
 }
 
-static bool has_address_as_text(const void *subject, struct doctor_words *w)
+static bool has_address_as_text(const void *subject, struct rule_values *w)
 {
     return has_verdict(subject, NAME_AS_TEXT, w);
 }
 
-static bool has_short_wildcard(const void *subject, struct doctor_words *w)
+static bool has_short_wildcard(const void *subject, struct rule_values *w)
 {
     return has_verdict(subject, NAME_WILDCARD, w);
 }
 
-static bool has_other_names(const void *subject, struct doctor_words *w)
+static bool has_other_names(const void *subject, struct rule_values *w)
 {
     return has_verdict(subject, NAME_OTHER, w);
 }
 
 /* ---- usages: a certificate without any is for all ---- */
 
-static bool lacks_usage(const struct cert_subject *s, uint32_t usage, struct doctor_words *w)
+static bool lacks_usage(const struct cert_subject *s, uint32_t usage, struct rule_values *w)
 {
     say_who(s, w);
     return !(X509_get_extended_key_usage(s->x) & (usage | XKU_ANYEKU));
 }
 
-static bool is_not_for_servers(const void *subject, struct doctor_words *w)
+static bool is_not_for_servers(const void *subject, struct rule_values *w)
 {
     return lacks_usage(subject, XKU_SSL_SERVER, w);
 }
@@ -250,20 +250,20 @@ static bool is_public(const struct doctor_shown *s)
     return path.error == X509_V_OK;
 }
 
-static bool is_public_for_servers(const void *subject, struct doctor_words *w)
+static bool is_public_for_servers(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
-    show_name(X509_get_issuer_name(s->x), w->got, sizeof(w->got));
+    cert_text_name(X509_get_issuer_name(s->x), w->got, sizeof(w->got));
     return lacks_usage(subject, XKU_SSL_CLIENT, w) && is_public(s->shown);
 }
 
-static bool is_not_for_clients(const void *subject, struct doctor_words *w)
+static bool is_not_for_clients(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     return lacks_usage(subject, XKU_SSL_CLIENT, w) && !is_public(s->shown);
 }
 
-static bool may_not_sign(const void *subject, struct doctor_words *w)
+static bool may_not_sign(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     say_who(s, w);
@@ -287,10 +287,10 @@ static const X509 *namesake(X509 *x, const STACK_OF(X509) *among)
     return found;
 }
 
-static bool has_namesake(const void *subject, struct doctor_words *w)
+static bool has_namesake(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
-    const struct doctor_file *cacert = s->shown->cacert;
+    const struct pem_file *cacert = s->shown->cacert;
     if (s->path->error == X509_V_OK || !cacert)
         return false;
     for (int i = 0; i < sk_X509_num(s->shown->chain); i++) {
@@ -298,39 +298,39 @@ static bool has_namesake(const void *subject, struct doctor_words *w)
         const X509 *ca = namesake(x, cacert->certs);
         if (!ca)
             continue;
-        show_name(X509_get_subject_name(x), w->who, sizeof(w->who));
-        show_name(X509_get_subject_name(ca), w->got, sizeof(w->got));
+        cert_text_name(X509_get_subject_name(x), w->who, sizeof(w->who));
+        cert_text_name(X509_get_subject_name(ca), w->got, sizeof(w->got));
         WORD(w->want, "%s", cacert->path);
         return true;
     }
     return false;
 }
 
-static void say_trusted(const struct cert_subject *s, struct doctor_words *w)
+static void say_trusted(const struct cert_subject *s, struct rule_values *w)
 {
     say_who(s, w);
     WORD(w->want, "%s", s->shown->cacert ? s->shown->cacert->path : "the system trust store");
 }
 
-static bool is_alone(const void *subject, struct doctor_words *w)
+static bool is_alone(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     say_trusted(s, w);
     return s->path->error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
 }
 
-static bool has_other_root(const void *subject, struct doctor_words *w)
+static bool has_other_root(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     say_trusted(s, w);
     if (s->path->error != X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN)
         return false;
     const X509 *root = sk_X509_value(s->path->certs, sk_X509_num(s->path->certs) - 1);
-    show_name(X509_get_subject_name(root), w->got, sizeof(w->got));
+    cert_text_name(X509_get_subject_name(root), w->got, sizeof(w->got));
     return true;
 }
 
-static bool has_gap(const void *subject, struct doctor_words *w)
+static bool has_gap(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     int error = s->path->error;
@@ -340,11 +340,11 @@ static bool has_gap(const void *subject, struct doctor_words *w)
         error != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT)
         return false;
     const X509 *last = sk_X509_value(s->path->certs, sk_X509_num(s->path->certs) - 1);
-    show_name(X509_get_issuer_name(last), w->got, sizeof(w->got));
+    cert_text_name(X509_get_issuer_name(last), w->got, sizeof(w->got));
     return true;
 }
 
-static bool is_refused(const void *subject, struct doctor_words *w)
+static bool is_refused(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     say_who(s, w);
@@ -366,17 +366,18 @@ bool crl_covers(X509_CRL *crl, X509 *x, const STACK_OF(X509) *known)
     return true;
 }
 
-static bool is_revoked(const void *subject, struct doctor_words *w)
+static bool is_revoked(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
-    const struct doctor_file *list = s->shown->crl;
+    const struct pem_file *list = s->shown->crl;
     for (int i = 0; list && i < sk_X509_CRL_num(list->crls); i++) {
         X509_CRL *crl = sk_X509_CRL_value(list->crls, i);
         X509_REVOKED *entry = NULL;
         if (!crl_covers(crl, s->x, s->path->certs) || X509_CRL_get0_by_cert(crl, &entry, s->x) != 1)
             continue;
         say_who(s, w);
-        show_date(X509_REVOKED_get0_revocationDate(entry), s->shown->now_s, w->got, sizeof(w->got));
+        cert_text_date(X509_REVOKED_get0_revocationDate(entry), s->shown->now_s, w->got,
+                       sizeof(w->got));
         WORD(w->want, "%s", list->path);
         return true;
     }
@@ -385,7 +386,7 @@ static bool is_revoked(const void *subject, struct doctor_words *w)
 
 /* ---- the table ---- */
 
-static const struct doctor_rule cert_rules[] = {
+static const struct diag_rule cert_rules[] = {
     {"chain-order", is_out_of_order,
      "the chain is in the wrong order: the issuer {got} comes before {want}",
      "the leaf certificate must come first, followed by each issuer in order (RFC 8446 4.4.2)",
@@ -474,7 +475,7 @@ static const struct doctor_rule cert_rules[] = {
      PART_ANY},
 };
 
-static bool judge(const struct cert_subject *s, unsigned part, struct doctor_report *out)
+static bool judge(const struct cert_subject *s, unsigned part, struct rule_report *out)
 {
     const struct doctor_shown *shown = s->shown;
     const char *where = shown->where;
@@ -483,10 +484,10 @@ static bool judge(const struct cert_subject *s, unsigned part, struct doctor_rep
         known = known || X509_cmp(sk_X509_value(shown->chain, i), s->x) == 0;
     if (!known)
         where = shown->cacert ? shown->cacert->path : "the system trust store";
-    return doctor_apply(cert_rules, ARRAY_LEN(cert_rules), part, s, where, out);
+    return rule_apply(cert_rules, ARRAY_LEN(cert_rules), part, s, where, out);
 }
 
-bool doctor_judge_shown(const struct doctor_shown *s, struct doctor_report *out)
+bool doctor_judge_shown(const struct doctor_shown *s, struct rule_report *out)
 {
     struct path path = {0};
     struct cert_subject subject = {s, &path, sk_X509_value(s->chain, 0)};

@@ -18,14 +18,14 @@ struct doctor_shown {
     const char *host;      /* the server's, as in name_check */
     bool nameless;         /* a server on a Unix socket, for which names do not matter */
     int64_t now_s;
-    X509_STORE *trusted;              /* the issuers to check it against; NULL: not known */
-    const struct doctor_file *cacert; /* the file of these; NULL: they are the system's */
-    X509_STORE *system;               /* whom the system trusts; NULL: not known */
-    const struct doctor_file *crl;    /* NULL: none */
+    X509_STORE *trusted;           /* the issuers to check it against; NULL: not known */
+    const struct pem_file *cacert; /* the file of these; NULL: they are the system's */
+    X509_STORE *system;            /* whom the system trusts; NULL: not known */
+    const struct pem_file *crl;    /* NULL: none */
 };
 
 /* False: the other side has a reason to refuse it. */
-bool doctor_judge_shown(const struct doctor_shown *s, struct doctor_report *out);
+bool doctor_judge_shown(const struct doctor_shown *s, struct rule_report *out);
 
 /* Is the list the issuer's of x? Of several CAs of one name it is the one that signed it, if that
  * is among known. */

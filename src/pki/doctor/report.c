@@ -15,15 +15,15 @@ static void append_shown(struct buf *out, const char *text)
     free(shown);
 }
 
-static const char *severity(const struct doctor_finding *f)
+static const char *severity(const struct rule_finding *f)
 {
     return f->rule->warning ? "warning" : "error";
 }
 
-void doctor_print(const struct doctor_report *r, struct buf *out)
+void doctor_print(const struct rule_report *r, struct buf *out)
 {
     for (size_t i = 0; i < r->n; i++) {
-        const struct doctor_finding *f = &r->v[i];
+        const struct rule_finding *f = &r->v[i];
         buf_printf(out, "%s: ", severity(f));
         append_shown(out, f->where);
         buf_append_str(out, ": ");
@@ -34,11 +34,11 @@ void doctor_print(const struct doctor_report *r, struct buf *out)
     }
 }
 
-void doctor_print_json(const struct doctor_report *r, struct buf *out)
+void doctor_print_json(const struct rule_report *r, struct buf *out)
 {
     buf_append_str(out, "{\"findings\":[");
     for (size_t i = 0; i < r->n; i++) {
-        const struct doctor_finding *f = &r->v[i];
+        const struct rule_finding *f = &r->v[i];
         const char *const members[][2] = {{"id", f->rule->id},     {"severity", severity(f)},
                                           {"where", f->where},     {"cause", f->cause},
                                           {"rule", f->rule->rule}, {"fix", f->fix}};

@@ -7,10 +7,10 @@
 
 /* Three lines for each finding: where and what, the rule, the fix. Characters that a terminal would
  * obey are escaped. */
-void doctor_print(const struct doctor_report *r, struct buf *out);
+void doctor_print(const struct rule_report *r, struct buf *out);
 
 /* {"findings":[{"id","severity","where","cause","rule","fix"}, …]}; severity is "error" or
  * "warning". */
-void doctor_print_json(const struct doctor_report *r, struct buf *out);
+void doctor_print_json(const struct rule_report *r, struct buf *out);
 
 #endif

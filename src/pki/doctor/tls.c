@@ -64,7 +64,7 @@ static bool is_secure(const void *subject)
     return s->c->link->secure;
 }
 
-static bool is_unreachable(const void *subject, struct doctor_words *w)
+static bool is_unreachable(const void *subject, struct rule_values *w)
 {
     const struct probe *first = is_secure(subject) ? tls_of(subject) : plain_of(subject);
     WORD(w->got, "%s", first->why);
@@ -72,47 +72,47 @@ static bool is_unreachable(const void *subject, struct doctor_words *w)
 }
 
 /* got is the scheme for plaintext, want that for TLS. */
-static void say_schemes(const void *subject, struct doctor_words *w)
+static void say_schemes(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
     WORD(w->got, "%s", s->c->host ? "http://" : "unix://, without certificate files");
     WORD(w->want, "%s", s->c->host ? "https://" : "unixs://");
 }
 
-static bool is_plaintext(const void *subject, struct doctor_words *w)
+static bool is_plaintext(const void *subject, struct rule_values *w)
 {
     say_schemes(subject, w);
     return is_secure(subject) && (tls_of(subject)->foreign || is_http(plain_of(subject)));
 }
 
-static bool is_encrypted(const void *subject, struct doctor_words *w)
+static bool is_encrypted(const void *subject, struct rule_values *w)
 {
     const struct probe *tls = tls_of(subject);
     say_schemes(subject, w);
     return !is_secure(subject) && tls->answered && !tls->foreign;
 }
 
-static bool is_foreign(const void *subject, struct doctor_words *w)
+static bool is_foreign(const void *subject, struct rule_values *w)
 {
     (void)w;
     return !is_secure(subject) && plain_of(subject)->foreign;
 }
 
-static bool is_silent(const void *subject, struct doctor_words *w)
+static bool is_silent(const void *subject, struct rule_values *w)
 {
     const struct probe *tls = tls_of(subject);
     (void)w;
     return tls->tried && !tls->answered && !plain_of(subject)->answered;
 }
 
-static bool speaks_old_version(const void *subject, struct doctor_words *w)
+static bool speaks_old_version(const void *subject, struct rule_values *w)
 {
     const struct probe *loose = loose_of(subject);
     WORD(w->got, "%s", loose->agreed ? loose->protocol : "");
     return strcmp(w->got, "TLSv1") == 0 || strcmp(w->got, "TLSv1.1") == 0;
 }
 
-static bool has_weak_cipher(const void *subject, struct doctor_words *w)
+static bool has_weak_cipher(const void *subject, struct rule_values *w)
 {
     const struct probe *loose = loose_of(subject);
     WORD(w->got, "%s", loose->agreed ? loose->cipher : "");
@@ -131,12 +131,12 @@ static void list_authorities(const struct probe *tls, char *out, size_t max)
     snprintf(out, max, "a CA that the server trusts");
     for (int i = 0; i < sk_X509_NAME_num(tls->authorities) && n < max; i++) {
         char name[256];
-        show_name(sk_X509_NAME_value(tls->authorities, i), name, sizeof(name));
+        cert_text_name(sk_X509_NAME_value(tls->authorities, i), name, sizeof(name));
         n += (size_t)snprintf(out + n, max - n, "%s%s", i ? ", or " : "", name);
     }
 }
 
-static bool wants_certificate(const void *subject, struct doctor_words *w)
+static bool wants_certificate(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
     list_authorities(tls_of(subject), w->want, sizeof(w->want));
@@ -144,7 +144,7 @@ static bool wants_certificate(const void *subject, struct doctor_words *w)
 }
 
 /* Our certificate's issuers are none of those that the server names. */
-static bool wants_other_issuer(const void *subject, struct doctor_words *w)
+static bool wants_other_issuer(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
     const struct probe *tls = tls_of(subject);
@@ -156,12 +156,12 @@ static bool wants_other_issuer(const void *subject, struct doctor_words *w)
             if (X509_NAME_cmp(X509_get_issuer_name(sk_X509_value(chain, i)),
                               sk_X509_NAME_value(tls->authorities, k)) == 0)
                 return false;
-    show_name(X509_get_issuer_name(sk_X509_value(chain, 0)), w->got, sizeof(w->got));
+    cert_text_name(X509_get_issuer_name(sk_X509_value(chain, 0)), w->got, sizeof(w->got));
     list_authorities(tls, w->want, sizeof(w->want));
     return true;
 }
 
-static bool refuses_certificate(const void *subject, struct doctor_words *w)
+static bool refuses_certificate(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
     const struct probe *tls = tls_of(subject);
@@ -170,7 +170,7 @@ static bool refuses_certificate(const void *subject, struct doctor_words *w)
     return s->own_good && s->c->cert && has_refused(tls);
 }
 
-static bool is_broken(const void *subject, struct doctor_words *w)
+static bool is_broken(const void *subject, struct rule_values *w)
 {
     const struct probe *tls = tls_of(subject);
     WORD(w->got, "%s",
@@ -180,21 +180,21 @@ static bool is_broken(const void *subject, struct doctor_words *w)
     return tls->tried && !tls->agreed && !tls->asked;
 }
 
-static bool lacks_http2(const void *subject, struct doctor_words *w)
+static bool lacks_http2(const void *subject, struct rule_values *w)
 {
     const struct probe *tls = tls_of(subject);
     WORD(w->got, "%s", tls->alpn[0] ? tls->alpn : "no protocol");
     return tls->agreed && strcmp(tls->alpn, "h2") != 0;
 }
 
-static bool wastes_files(const void *subject, struct doctor_words *w)
+static bool wastes_files(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
     (void)w;
     return !is_secure(subject) && (s->c->cert || s->c->key || s->c->cacert);
 }
 
-static const struct doctor_rule link_rules[] = {
+static const struct diag_rule link_rules[] = {
     {"link-unreachable", is_unreachable, "cannot connect: {got}",
      "a server must be listening at the URL's address",
      "start the server, or correct the URL to match the server's --listen-client-urls", 1,
@@ -250,7 +250,7 @@ static const struct doctor_rule link_rules[] = {
 
 /* ---- what concerns several files ---- */
 
-static bool is_half(const void *subject, struct doctor_words *w)
+static bool is_half(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
     const struct doctor_case *c = s->c;
@@ -270,7 +270,7 @@ static bool is_covered(const struct doctor_case *c, const STACK_OF(X509) *chain)
     return false;
 }
 
-static bool is_foreign_list(const void *subject, struct doctor_words *w)
+static bool is_foreign_list(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
     const struct doctor_case *c = s->c;
@@ -284,17 +284,17 @@ static bool is_foreign_list(const void *subject, struct doctor_words *w)
     if (!c->crl || sk_X509_CRL_num(c->crl->crls) < 1 || sk_X509_num(any) < 1 ||
         (sk_X509_num(own) > 0 && is_covered(c, own)) || is_covered(c, any))
         return false;
-    show_name(X509_CRL_get_issuer(sk_X509_CRL_value(c->crl->crls, 0)), w->got, sizeof(w->got));
-    show_name(X509_get_issuer_name(sk_X509_value(any, 0)), w->want, sizeof(w->want));
+    cert_text_name(X509_CRL_get_issuer(sk_X509_CRL_value(c->crl->crls, 0)), w->got, sizeof(w->got));
+    cert_text_name(X509_get_issuer_name(sk_X509_value(any, 0)), w->want, sizeof(w->want));
     return true;
 }
 
-static const struct doctor_rule half_rules[] = {
+static const struct diag_rule half_rules[] = {
     {"pair-half", is_half, "{got} was given without {want}",
      "a certificate can be used only together with its private key", "also pass {want}", 1},
 };
 
-static const struct doctor_rule list_rules[] = {
+static const struct diag_rule list_rules[] = {
     {"crl-foreign", is_foreign_list,
      "the revocation list was issued by {got} and does not cover certificates from other CAs",
      "a certificate is checked against the revocation list of its own issuer (RFC 5280 6.3)",
@@ -303,13 +303,13 @@ static const struct doctor_rule list_rules[] = {
 
 /* ---- all together ---- */
 
-static bool judge_file(int64_t now_s, const struct doctor_file *f, const struct doctor_file *other,
-                       struct doctor_report *out)
+static bool judge_file(int64_t now_s, const struct pem_file *f, const struct pem_file *other,
+                       struct rule_report *out)
 {
-    return f && doctor_judge_file(&(struct file_subject){f, other, now_s}, out);
+    return f && pem_rules_check_file(&(struct file_subject){f, other, now_s}, out);
 }
 
-static X509_STORE *store_of(const struct doctor_file *cacert)
+static X509_STORE *store_of(const struct pem_file *cacert)
 {
     X509_STORE *store = X509_STORE_new();
     must(store);
@@ -330,14 +330,14 @@ static bool has_host(const struct doctor_case *c)
 
 /* Our certificate and its key. False: something is wrong with them. */
 static bool judge_own(const struct doctor_case *pair, struct doctor_shown *shown,
-                      struct doctor_report *out)
+                      struct rule_report *out)
 {
-    const struct doctor_file *cert = pair->cert;
+    const struct pem_file *cert = pair->cert;
     bool readable = judge_file(shown->now_s, cert, pair->key, out);
     bool key = judge_file(shown->now_s, pair->key, cert, out);
     bool good = readable || !cert;
     if (readable && key)
-        good = doctor_judge_pair(&(struct file_subject){cert, pair->key, shown->now_s}, out);
+        good = pem_rules_check_pair(&(struct file_subject){cert, pair->key, shown->now_s}, out);
     if (readable && good) {
         shown->where = cert->path;
         shown->chain = cert->certs;
@@ -347,14 +347,14 @@ static bool judge_own(const struct doctor_case *pair, struct doctor_shown *shown
 }
 
 /* Of several a server wants each with its key. */
-static void judge_half(const struct doctor_case *pair, struct doctor_report *out)
+static void judge_half(const struct doctor_case *pair, struct rule_report *out)
 {
-    const struct doctor_file *any = pair->cert ? pair->cert : pair->key;
-    (void)doctor_apply(half_rules, ARRAY_LEN(half_rules), 1, &(struct link_subject){.c = pair},
-                       any->path, out);
+    const struct pem_file *any = pair->cert ? pair->cert : pair->key;
+    (void)rule_apply(half_rules, ARRAY_LEN(half_rules), 1, &(struct link_subject){.c = pair},
+                     any->path, out);
 }
 
-void doctor_examine_tls(const struct doctor_case *c, struct doctor_report *out)
+void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out)
 {
     bool cacert = judge_file(c->now_s, c->cacert, NULL, out);
     (void)judge_file(c->now_s, c->crl, NULL, out);
@@ -376,8 +376,8 @@ void doctor_examine_tls(const struct doctor_case *c, struct doctor_report *out)
     }
     if (c->link) {
         subject.own_good &=
-            doctor_apply(half_rules, ARRAY_LEN(half_rules), 1, &subject, c->link->url, out);
-        (void)doctor_apply(link_rules, ARRAY_LEN(link_rules), 1, &subject, c->link->url, out);
+            rule_apply(half_rules, ARRAY_LEN(half_rules), 1, &subject, c->link->url, out);
+        (void)rule_apply(link_rules, ARRAY_LEN(link_rules), 1, &subject, c->link->url, out);
     }
     if (c->link && c->link->secure && sk_X509_num(c->link->tries[PROBE_TLS].chain) > 0) {
         shown.where = "the server's certificate";
@@ -389,6 +389,6 @@ void doctor_examine_tls(const struct doctor_case *c, struct doctor_report *out)
         (void)doctor_judge_shown(&shown, out);
     }
     if (c->crl)
-        (void)doctor_apply(list_rules, ARRAY_LEN(list_rules), 1, &subject, c->crl->path, out);
+        (void)rule_apply(list_rules, ARRAY_LEN(list_rules), 1, &subject, c->crl->path, out);
     X509_STORE_free(trusted);
 }

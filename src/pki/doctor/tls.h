@@ -17,12 +17,12 @@ struct doctor_link {
 };
 
 struct doctor_case {
-    const struct doctor_file *cert; /* NULL: not given; so the others */
-    const struct doctor_file *key;
+    const struct pem_file *cert; /* NULL: not given; so the others */
+    const struct pem_file *key;
     const struct doctor_case *next; /* of which cert and key are another pair of the server's, which
                                        shows each client one */
-    const struct doctor_file *cacert; /* whom to trust; without a link, who has issued cert */
-    const struct doctor_file *crl;
+    const struct pem_file *cacert;  /* whom to trust; without a link, who has issued cert */
+    const struct pem_file *crl;
     const struct doctor_link *link; /* NULL: no server was talked to */
     bool ca;                        /* cert is a CA's, such as a member's issuer */
     bool server;                    /* cert is a server's */
@@ -31,7 +31,7 @@ struct doctor_case {
     int64_t now_s;
 };
 
-void doctor_examine_tls(const struct doctor_case *c, struct doctor_report *out);
+void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out);
 
 /* Which way to probe the link next, after what is known; PROBE_WAY_COUNT: no more. */
 enum probe_way doctor_next_probe(const struct doctor_link *link);

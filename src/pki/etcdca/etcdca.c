@@ -123,7 +123,7 @@ static enum rc make_key(struct etcdca *e, struct pki_key **key, struct buf *pem)
     if (rc == RC_OK)
         rc = pki_key_new(PKI_RSA, bits > UINT32_MAX ? UINT32_MAX : (unsigned)bits, key, &e->err);
     if (rc == RC_OK && passphrase.n > 1)
-        pki_key_seal(*key, (const char *)passphrase.p, pem);
+        pki_key_write_encrypted(*key, (const char *)passphrase.p, pem);
     else if (rc == RC_OK)
         pki_key_write(*key, pem);
     return rc;

@@ -38,7 +38,7 @@ enum rc passphrase_ask(const char *prompt, struct buf *out, struct err *err)
     size_t n = 0;
     enum rc rc;
     if (isatty(STDIN_FILENO)) {
-        rc = cli_ask(prompt, text, sizeof(text), &n);
+        rc = prompt_secret(prompt, text, sizeof(text), &n);
     } else {
         fputs(prompt, stderr);
         rc = read_line(text, sizeof(text), &n);

@@ -63,7 +63,7 @@ static void write_metrics(void *arg, struct buf *out)
 {
     const struct grpc_proxy_daemon *d = arg;
     tls_config_metrics(&d->clients, &(struct tls_config){0}, out);
-    io_process_metrics(out);
+    process_write_metrics(out);
 }
 
 /* ---- Start ---- */
@@ -189,7 +189,7 @@ static enum rc stop(void *arg, enum rc rc)
         grpcproxy_leave(d->proxy);
         http_conns_shutdown(&d->conns);
         if (!is_idle(d))
-            io_loop_run_until(d->daemon.loop, IO_GOODBYE_MS, is_idle, d);
+            io_loop_run_until(d->daemon.loop, IO_DRAIN_MS, is_idle, d);
     }
     io_loop_on_turn(d->daemon.loop, NULL, NULL);
     io_loop_close_conns(d->daemon.loop);

@@ -95,7 +95,7 @@ static enum rc greeting_judge(struct greeting *g, const struct uplink *up,
         return RC_OK;
     if (client_conn_state(conn, err) != RC_OK)
         return RC_CLOSED;
-    g->believed = behalf_is_believed(client_call_unread(g->version));
+    g->believed = on_behalf_is_trusted(client_call_unread(g->version));
     return g->believed || !*up->opt.name ? RC_OK
                                          : refuse_name(up, client_call_unread(g->version), err);
 }
@@ -469,10 +469,10 @@ static void send_leg(struct leg *l, struct side *side)
         headers[n++] = (struct client_header){"token", l->who.token};
     if (l->who.needs_leader)
         headers[n++] = (struct client_header){"hasleader", SLICE_LIT("true")};
-    behalf_encode(l->who.name, &name);
+    on_behalf_encode(l->who.name, &name);
     if (!l->who.own && (side ? side->greeting : up->greeting).believed)
         headers[n++] =
-            (struct client_header){BEHALF_HEADER, name.n ? buf_slice(&name) : SLICE_LIT("")};
+            (struct client_header){ON_BEHALF_HEADER, name.n ? buf_slice(&name) : SLICE_LIT("")};
     else if (!l->who.own && *up->opt.cert)
         /* With this header etcd and moat take no user from our certificate, whichever of its names
          * they look at, and whatever it has become by a renewal. */
@@ -554,7 +554,7 @@ void uplink_init(struct uplink *up, const struct uplink_options *opt)
                           .side_limit.fire = on_side_limit,
                           .side_retry.fire = on_side_retry,
                           .patience.fire = on_patience};
-    io_random(&id, sizeof(id));
+    os_random(&id, sizeof(id));
     snprintf(up->id, sizeof(up->id), ",%016" PRIx64, id);
     list_init(&up->sides);
     list_init(&up->waiting);

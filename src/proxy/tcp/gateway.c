@@ -211,7 +211,7 @@ static void on_timer(struct timer *t)
 {
     struct remote *r = CONTAINER_OF(t, struct remote, timer);
     if (r->conn) {
-        io_conn_cut(r->conn);
+        io_conn_abort(r->conn);
         return;
     }
     r->asked = true;
@@ -292,7 +292,7 @@ static void on_unprobed(void *arg, enum rc rc, const char *why)
 static void make_probe(struct remote *r)
 {
     uint64_t number = 0;
-    io_random(&number, sizeof(number));
+    os_random(&number, sizeof(number));
     snprintf(r->probe, sizeof(r->probe),
              "GET /version?moat-gateway=%016" PRIx64 " HTTP/1.0\r\n\r\n", number);
     r->gateway->probed |= r->bit;
@@ -352,7 +352,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
     count_connection(p->remote);
     keep_alive(c);
     if (splice_end(p->splice, CLIENT)->below)
-        io_pour_between(p->client, c, &p->gateway->pipe);
+        io_splice_between(p->client, c, &p->gateway->pipe);
     return tap(p, SERVER, c, on_answer);
 }
 

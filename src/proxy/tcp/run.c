@@ -149,7 +149,7 @@ static void ask_records(struct gateway_daemon *s, bool secure)
                             *f->service ? "-" : "", f->service, f->domain);
     s->secure = secure;
     s->answered = false;
-    struct lookup *lookup = lookup_srv(s->daemon.loop, srv_ask, name, on_records, s);
+    struct lookup *lookup = lookup_srv(s->daemon.loop, srv_query, name, on_records, s);
     while (!s->answered && !s->daemon.stopping)
         io_loop_run_until(s->daemon.loop, GATEWAY_DIAL_MS, has_answer, s);
     if (!s->answered)

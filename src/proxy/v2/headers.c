@@ -77,8 +77,8 @@ struct http_request headers_of_request(const struct http_request *in,
                                        const struct headers_origin *origin, struct arena *arena)
 {
     static const struct slice ours[] = {SLICE_INIT("expect"), SLICE_INIT("host"),
-                                        SLICE_INIT(BEHALF_HEADER),
-                                        SLICE_INIT("grpc-metadata-" BEHALF_HEADER)};
+                                        SLICE_INIT(ON_BEHALF_HEADER),
+                                        SLICE_INIT("grpc-metadata-" ON_BEHALF_HEADER)};
     const struct slice forwarded = SLICE_LIT("x-forwarded-for");
     const struct slice connection = connection_of(in->headers, in->header_count);
     struct http_header *v = arena_alloc(arena, (in->header_count + ADDED) * sizeof(*v));
@@ -98,8 +98,8 @@ struct http_request headers_of_request(const struct http_request *in,
         v[n++] = (struct http_header){forwarded, arena_copy(arena, buf_slice(&text))};
     v[n++] = (struct http_header){SLICE_LIT("via"), origin->via};
     buf_clear(&text);
-    behalf_encode(origin->client->name, &text);
-    v[n++] = (struct http_header){SLICE_LIT(BEHALF_HEADER), arena_copy(arena, buf_slice(&text))};
+    on_behalf_encode(origin->client->name, &text);
+    v[n++] = (struct http_header){SLICE_LIT(ON_BEHALF_HEADER), arena_copy(arena, buf_slice(&text))};
     if (origin->body_bytes > 0 || !slice_eq(in->method, SLICE_LIT("GET"))) {
         buf_clear(&text);
         buf_printf(&text, "%zu", origin->body_bytes);

@@ -126,7 +126,7 @@ static void on_version(struct scout *s, const char *why)
 {
     struct director_endpoint *e = director_find(s->opt.director, s->asked);
     if (e && !why && s->status == 200 && s->answer.n > 0) {
-        bool trusted = behalf_is_believed(buf_slice(&s->answer));
+        bool trusted = on_behalf_is_trusted(buf_slice(&s->answer));
         if (trusted && e->trust != DIRECTOR_TRUSTED)
             log_info(s->env->log, "proxy.trusted", "endpoint", STR(fetch_pool_url(e->up)));
         if (!trusted && e->trust != DIRECTOR_NOT_TRUSTED)

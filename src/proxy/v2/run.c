@@ -271,7 +271,7 @@ static void write_metrics(void *arg, struct buf *out)
 {
     const struct proxy_daemon *d = arg;
     tls_config_metrics(&d->clients, &d->peers, out);
-    io_process_metrics(out);
+    process_write_metrics(out);
 }
 
 /* ---- Start and stop ---- */
@@ -390,7 +390,7 @@ static enum rc stop(void *arg, enum rc rc)
     listeners_close(&d->listeners);
     http_conns_shutdown(&d->conns);
     if (!has_no_clients(d))
-        io_loop_run_until(d->daemon.loop, IO_GOODBYE_MS, has_no_clients, d);
+        io_loop_run_until(d->daemon.loop, IO_DRAIN_MS, has_no_clients, d);
     proxy_stop(d->proxy);
     io_loop_close_conns(d->daemon.loop);
     proxy_free(d->proxy);

@@ -164,7 +164,7 @@ enum rc convert_run(const struct conf *conf, const struct restore_options *opt,
     AUTO(mem_free_at) char *work = mem_printf("%s/" CONVERT_BACKUP, conf->data_dir);
     struct disk disk;
     struct file *db = NULL;
-    io_disk_init(&disk);
+    os_disk_init(&disk);
     enum rc rc = disk_open(&disk, opt->path, DISK_READ, &db, err);
     if (rc == RC_OK && file_lock(db) == RC_LOCKED) /* the lock also keeps etcd from starting */
         rc = err_set(err, RC_LOCKED, "etcd is running on %s: stop it first", conf->data_dir);

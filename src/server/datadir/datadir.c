@@ -108,13 +108,13 @@ enum rc datadir_check_log(const struct datadir *d, struct disk *disk, uint64_t i
 
 enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err)
 {
-    AUTO(mem_free_at) char *parent = io_disk_parent(d->wal);
+    AUTO(mem_free_at) char *parent = os_disk_parent(d->wal);
     enum rc rc = d->fresh && !datadir_has_log(d, disk) ? volume_check(d->root, d->wal, err) : RC_OK;
     if (rc == RC_OK)
-        rc = io_disk_make_path(disk, d->home, err);
+        rc = os_disk_make_path(disk, d->home, err);
     if (rc == RC_OK && d->layout == LAYOUT_ETCD)
         rc = layout_complete(disk, d->data, !d->wal_apart, err);
-    return rc == RC_OK ? io_disk_make_path(disk, parent, err) : rc;
+    return rc == RC_OK ? os_disk_make_path(disk, parent, err) : rc;
 }
 
 static void note_oldest(void *arg, const char *name)

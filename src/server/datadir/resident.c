@@ -17,7 +17,7 @@ static void given_back(struct job *job)
 static void look(struct timer *t)
 {
     struct resident *r = CONTAINER_OF(t, struct resident, timer);
-    if (!r->busy && io_resident_file_bytes() > r->max_bytes) {
+    if (!r->busy && process_resident_file_bytes() > r->max_bytes) {
         r->busy = true;
         r->job = (struct job){.run = give_back, .done = given_back};
         worker_submit(r->env->workers, QUEUE_POOL, &r->job);

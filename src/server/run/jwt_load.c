@@ -32,13 +32,13 @@ static enum rc read_key(const char *path, struct buf *out, struct err *err)
 static enum rc check_pem(const char *path, enum file_role role, const struct buf *text,
                          struct err *err)
 {
-    struct doctor_file f = {.path = path, .role = role};
+    struct pem_file f = {.path = path, .role = role};
     struct err why = {0};
     if (text->n == 0)
         return RC_OK;
-    doctor_file_parse(&f, buf_slice(text));
-    enum rc rc = doctor_require_file(&f, &why);
-    doctor_file_fini(&f);
+    pem_file_parse(&f, buf_slice(text));
+    enum rc rc = pem_load_check_file(&f, &why);
+    pem_file_fini(&f);
     return rc == RC_OK ? RC_OK : err_set(err, rc, "--auth-token: %s", why.text);
 }
 

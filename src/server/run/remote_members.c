@@ -94,7 +94,7 @@ bool roster_parse(struct slice page, struct roster *out)
 /* ---- Asking ---- */
 
 struct asking {
-    struct client_loop loop;
+    struct blocking_loop loop;
     const struct roster_query *query;
     uint64_t deadline_ns;
 };
@@ -124,7 +124,7 @@ static enum rc ask_one(struct asking *a, const char *url, struct roster *out, st
 {
     AUTO(buf_fini) struct buf version = {0};
     AUTO(buf_fini) struct buf page = {0};
-    a->deadline_ns = client_deadline(a->query->timeout_ms);
+    a->deadline_ns = blocking_deadline(a->query->timeout_ms);
     enum rc rc = get(a, url, (struct fetch_get_options){"/version"}, &version, err);
     if (rc != RC_OK)
         return rc;
@@ -200,12 +200,12 @@ static enum rc ask_all(struct asking *a, struct roster *out, struct err *why)
 enum rc roster_fetch(const struct roster_query *query, struct roster *out, struct err *why)
 {
     struct asking a = {.query = query};
-    enum rc rc = client_loop_init(&a.loop, why);
+    enum rc rc = blocking_loop_init(&a.loop, why);
     if (rc == RC_OK)
         rc = peer_route_set(a.loop.io, query->conf, why);
     if (rc == RC_OK)
         rc = ask_all(&a, out, why);
-    client_loop_fini(&a.loop);
+    blocking_loop_fini(&a.loop);
     return rc;
 }
 

@@ -307,7 +307,7 @@ static void write_metrics(void *arg, struct buf *out)
     tls_config_metrics(&s->clients, &s->peers, out);
     if (s->others.peers)
         peers_metrics(s->others.peers, out);
-    io_process_metrics(out);
+    process_write_metrics(out);
 }
 
 /* For /health: a member that gets the leader's state serves old data meanwhile. */
@@ -342,7 +342,7 @@ static void make_api(struct server *s)
                               .trouble = tell_trouble,
                               .around = s,
                               .jwt = s->jwt,
-                              .random = io_random};
+                              .random = os_random};
     services_configure(c, &opt);
     s->api = api_new(&opt);
 }
@@ -537,7 +537,7 @@ static void say_goodbye(struct server *s)
     listeners_close(&s->listeners);
     api_end_streams(s->api);
     http_conns_shutdown(&s->conns);
-    io_loop_run_until(s->loop, IO_GOODBYE_MS, has_no_clients, s);
+    io_loop_run_until(s->loop, IO_DRAIN_MS, has_no_clients, s);
 }
 
 /* Finish what is in flight, so that the next start has nothing to replay. */

@@ -201,7 +201,7 @@ static enum auth_need need_of(struct rpc_call *call, struct slice message)
         return AUTH_NOTHING;
     case WIRE_LOGIN:
         return AUTH_LOGIN;
-    case WIRE_LOOK:
+    case WIRE_LOGIN_READ:
         return wire_decode(&wire_alarm_request, message, &call->arena, &alarm) == RC_OK &&
                        alarm.action == PB_ALARM_ACTION_GET
                    ? AUTH_LOGIN

@@ -23,7 +23,7 @@ static void serve_version(void *arg, struct rpc_http_request *req)
                "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%s\",\"storage\":\"%s\",\"moat\":\"%s\","
                "\"moat_cluster\":\"%" PRIx64 "\"%s}",
                v, cluster, cluster, MOAT_VERSION, a->opt.cluster_id,
-               rpc_http_trusts(req) ? "," BEHALF_BELIEVED : "");
+               rpc_http_trusts(req) ? "," ON_BEHALF_TRUSTED : "");
     rpc_http_answer(req, &out);
 }
 

@@ -333,7 +333,7 @@ enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt, st
                           .env = io_loop_env(loop),
                           .soon.fire = on_soon};
     list_init(&b->waiting);
-    io_dial_by(loop, &b->route);
+    io_dial_set_route(loop, &b->route);
     if (opt->command && *opt->command)
         return prepare_command(b, err);
     enum rc rc = prepare_client(b, err);

@@ -93,7 +93,7 @@ static inline void tunnel_log(const struct tunnel *t, enum sshconf_log level, co
     va_list args;
     va_start(args, fmt);
     if (level <= t->opt.hosts[0]->log_level)
-        cli_say(level == SSHCONF_LOG_DEBUG ? "debug1: " : "", fmt, args);
+        cli_print_escaped(level == SSHCONF_LOG_DEBUG ? "debug1: " : "", fmt, args);
     va_end(args);
 }
 

@@ -447,7 +447,7 @@ static bool explain_offered(const struct keyring_offer *o, const struct identity
     struct ssh_cert cert;
     struct clock clock;
     struct err err = {0};
-    io_clock_init(&clock);
+    os_clock_init(&clock);
     buf_printf(out, "  %s: %s", accepted ? "accepted" : "refused", described);
     if (!accepted && ssh_cert_read(id->blob, &cert, NULL) == RC_OK &&
         ssh_cert_check(&cert, SSH_CERT_USER, o->host->user, clock.wall_ns(&clock) / 1000000000u,

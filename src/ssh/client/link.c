@@ -158,7 +158,7 @@ static void on_timer(struct timer *t)
     } else if (l->session) {
         link_close(l);
     } else if (l->conn) {
-        io_conn_cut(l->conn);
+        io_conn_abort(l->conn);
     } else if (l->jump && !l->jump->ready) {
         link_close(l->jump);
     } else {
@@ -319,7 +319,7 @@ static void on_closed(void *arg, enum rc rc, const char *why)
 {
     struct link *l = arg;
     if (l->conn && (rc == RC_TIMEOUT || l->rc == RC_TIMEOUT)) /* nobody would take the rest */
-        io_conn_cut(l->conn);
+        io_conn_abort(l->conn);
     if (l->offer && is_denial(rc, why))
         finish(l, RC_PERMISSION, with_keys(l, rc, in_words(l, rc, why)));
     else

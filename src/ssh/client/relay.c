@@ -37,7 +37,7 @@ PRINTF(1, 2) static void say(const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    cli_say("moat relay: ", fmt, args);
+    cli_print_escaped("moat relay: ", fmt, args);
     va_end(args);
 }
 
@@ -307,7 +307,7 @@ enum rc relay_run(const struct relay_options *opt, struct err *err)
 {
     struct relay r = {.opt = *opt};
     (void)signal(SIGPIPE, SIG_IGN);
-    io_raise_fd_limit();
+    process_raise_fd_limit();
     if (io_loop_new(&(struct io_loop_options){.command = true}, &r.loop, &r.err) == RC_OK &&
         io_loop_on_signal(r.loop, on_signal, &r, &r.err) == RC_OK && start(&r) == RC_OK)
         io_loop_run(r.loop);

@@ -14,7 +14,7 @@
 
 static void notify(const struct tunnel *t, const char *state)
 {
-    enum rc rc = t->is_service ? io_notify(state) : RC_OK;
+    enum rc rc = t->is_service ? notify_send(state) : RC_OK;
     if (rc != RC_OK)
         tunnel_log(t, SSHCONF_LOG_DEBUG, "cannot send %s to $NOTIFY_SOCKET: %s", state,
                    rc_text(rc));
@@ -112,7 +112,7 @@ static void begin(struct uplink *u)
     tunnel_log(t, SSHCONF_LOG_DEBUG, "Entering interactive session.");
     if (!t->is_ready) {
         t->is_ready = true;
-        notify(t, IO_NOTIFY_READY);
+        notify(t, NOTIFY_READY);
         if (t->opt.ready)
             t->opt.ready(t->opt.arg);
     }
@@ -212,7 +212,7 @@ static bool has_hung_up(void *arg)
 
 static void stop(struct tunnel *t)
 {
-    notify(t, IO_NOTIFY_STOPPING);
+    notify(t, NOTIFY_STOPPING);
     forwards_close(t);
     if (t->control)
         io_listener_close(t->control);
@@ -221,7 +221,7 @@ static void stop(struct tunnel *t)
             link_close(t->uplinks[i].link);
     forward_conns_resume(t);
     if (!has_hung_up(t))
-        io_loop_run_until(t->loop, IO_GOODBYE_MS, has_hung_up, t);
+        io_loop_run_until(t->loop, IO_DRAIN_MS, has_hung_up, t);
     io_loop_free(t->loop);
     list_each (item, &t->forwards)
         free(CONTAINER_OF(item, struct forward, item));
@@ -244,7 +244,7 @@ int tunnel_run(const struct tunnel_options *opt)
         return cli_fail(TUNNEL_FAILED, "%s", err.text);
     }
     (void)signal(SIGPIPE, SIG_IGN);
-    (void)io_raise_fd_limit();
+    (void)process_raise_fd_limit();
     t.env = io_loop_env(t.loop);
     t.keyring = keyring_new();
     list_init(&t.forwards);

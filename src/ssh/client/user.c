@@ -70,7 +70,7 @@ bool user_ask(const struct user *u, const char *question, bool secret, char answ
     if (u->absent)
         return false;
     if (!preferred)
-        rc = (secret ? cli_ask : cli_ask_openly)(question, answer, USER_ANSWER_MAX - 1, &n);
+        rc = (secret ? prompt_secret : prompt_visible)(question, answer, USER_ANSWER_MAX - 1, &n);
     if (rc == RC_NOT_FOUND && allowed)
         rc = ask_program(question, answer, &n);
     answer[n] = '\0';

@@ -38,7 +38,7 @@ struct audit {
     struct env *env;
     char *path;
     int fd;
-    char hash[RECORD_HASH_LEN + 1];               /* of the last line */
+    char hash[CHAIN_LOG_HASH_LEN + 1];            /* of the last line */
     struct buf rest;                              /* of that line: the disk has not taken it yet */
     struct log_bucket buckets[AUDIT_BUCKETS + 1]; /* the last one is for denied logins */
     uint64_t omitted, lost, torn_bytes;           /* since that line */
@@ -77,7 +77,7 @@ static enum rc resume(struct audit *a, struct err *err)
     off_t size = lseek(a->fd, 0, SEEK_END);
     off_t whole = line_start(a->fd, size);
     if (whole < 0 || (whole < size && ftruncate(a->fd, whole) != 0) ||
-        (whole > 0 && pread(a->fd, a->hash, RECORD_HASH_LEN, line_start(a->fd, whole - 1)) < 0))
+        (whole > 0 && pread(a->fd, a->hash, CHAIN_LOG_HASH_LEN, line_start(a->fd, whole - 1)) < 0))
         return unusable(a, err);
     a->torn_bytes = (uint64_t)(size - whole);
     if (a->torn_bytes > 0)
@@ -205,7 +205,7 @@ static void append(struct audit *a, const struct kind *kind, const struct audit_
         a->hash[0] = '\0';
     }
     buf_append_u8(&json, '}');
-    record_chain(a->hash, buf_slice(&json), &a->rest);
+    chain_log_format_line(a->hash, buf_slice(&json), &a->rest);
     if (flush(a) || lseek(a->fd, 0, SEEK_END) > 0) /* else this line will be given up, above */
         a->omitted = a->lost = a->torn_bytes = 0;
 }

@@ -58,7 +58,7 @@ struct audit_reading {
     FILE *shown;      /* gets each event as a line for people; may be NULL */
     FILE *complaints; /* gets a sentence for each damaged line */
     size_t lines, damaged;
-    char hash[RECORD_HASH_LEN + 1]; /* of the last line */
+    char hash[CHAIN_LOG_HASH_LEN + 1]; /* of the last line */
 };
 
 /* Check a log's chain, one line at a time. False: it cannot be read, and errno says why. */

@@ -42,7 +42,7 @@ static void take_line(struct audit_reading *r, struct slice line)
 {
     struct slice json;
     r->lines++;
-    if (!record_follows(r->hash, line, &json)) {
+    if (!chain_log_verify_line(r->hash, line, &json)) {
         r->damaged++;
         if (r->shown)
             fflush(r->shown);
@@ -50,8 +50,8 @@ static void take_line(struct audit_reading *r, struct slice line)
                 "%s:%zu: the hash chain is broken at line %zu: the line was changed or added, or "
                 "earlier lines were removed\n",
                 r->path, r->lines, r->lines);
-        if (line.n >= RECORD_HASH_LEN) /* so that what follows is judged by itself */
-            memcpy(r->hash, line.p, RECORD_HASH_LEN);
+        if (line.n >= CHAIN_LOG_HASH_LEN) /* so that what follows is judged by itself */
+            memcpy(r->hash, line.p, CHAIN_LOG_HASH_LEN);
     }
     if (r->shown)
         print_event(r->shown, json);
@@ -60,7 +60,8 @@ static void take_line(struct audit_reading *r, struct slice line)
 /* No torn write leaves a whole line with another byte in the place of its end. */
 static bool has_wrong_end(struct audit_reading r, struct slice line)
 {
-    return line.n > 0 && record_follows(r.hash, slice_of(line.p, line.n - 1), &(struct slice){0});
+    return line.n > 0 &&
+           chain_log_verify_line(r.hash, slice_of(line.p, line.n - 1), &(struct slice){0});
 }
 
 bool audit_read(struct audit_reading *r, FILE *file)

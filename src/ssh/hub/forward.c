@@ -176,7 +176,7 @@ static void cut(struct forward *f, const char *why)
     /* A socket whose reader has stalled would keep its descriptor and its unsent bytes for ever. */
     for (unsigned i = NEAR; i <= FAR; i++)
         if (!f->sides[i].client_conn && splice_end(f->splice, i)->below)
-            io_conn_cut(io_conn_of(splice_end(f->splice, i)->below));
+            io_conn_abort(io_conn_of(splice_end(f->splice, i)->below));
 }
 
 /* Windows bound each stream, but a key may have thousands. */

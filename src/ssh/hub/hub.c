@@ -381,7 +381,7 @@ static void close_all(struct process *p)
     list_each (item, &hub->clients)
         client_conn_disconnect(CONTAINER_OF(item, struct client_conn, link), SSH_REASON_APPLICATION,
                                "the hub is shutting down");
-    io_loop_drain(hub->loop, IO_GOODBYE_MS);
+    io_loop_drain(hub->loop, IO_DRAIN_MS);
     io_loop_close_conns(hub->loop);
     while (!work_is_done(hub)) /* a thread may still use an account */
         io_loop_run_until(hub->loop, RESTORE_MS, work_is_done, hub);
@@ -491,7 +491,7 @@ static enum rc run(void *arg, struct err *err)
 static void on_notify_failed(void *arg, const char *state)
 {
     struct process *p = arg;
-    if (strcmp(state, IO_NOTIFY_READY) == 0)
+    if (strcmp(state, NOTIFY_READY) == 0)
         HUB_ERROR(&p->hub.log, "Cannot send the readiness notification to $NOTIFY_SOCKET.");
 }
 

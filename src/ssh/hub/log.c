@@ -98,7 +98,7 @@ void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes)
 
 bool hub_log_allow(struct hub_log *l, struct log_window *ratelimit)
 {
-    uint64_t count = log_window_add(ratelimit, io_clock_now_ns());
+    uint64_t count = log_window_add(ratelimit, os_clock_now_ns());
     if (count == HUB_LOG_LINES_PER_S + 1)
         HUB_INFO(l, "Suppressing similar log messages for the rest of this second.");
     return count <= HUB_LOG_LINES_PER_S;

@@ -52,7 +52,7 @@ static void write_metrics(const struct hub *hub, struct buf *out)
         metric_family(out, rows[i].name, counts ? METRIC_COUNTER : METRIC_GAUGE, rows[i].help);
         metric_sample(out, rows[i].name, "", rows[i].value);
     }
-    io_process_metrics(out);
+    process_write_metrics(out);
 }
 
 static unsigned write_page(void *hub, struct slice path, struct buf *body)

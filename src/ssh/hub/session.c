@@ -164,7 +164,7 @@ static void on_closed(void *arg, enum rc rc, const char *why)
 
 static void on_lingered(struct timer *t)
 {
-    io_conn_cut(CONTAINER_OF(t, struct client_conn, linger)->conn);
+    io_conn_abort(CONTAINER_OF(t, struct client_conn, linger)->conn);
 }
 
 static struct layer *session_layer_of(const struct layer *l)
@@ -261,7 +261,7 @@ void session_evicted(struct preauth_slot *slot, const char *limit)
                            "Exceeded %s: too many unauthenticated connections", limit);
     if (preauth->n >=
         preauth->limits.hard_max / 2) /* a goodbye keeps the descriptor for a second */
-        io_conn_cut(cc->conn);
+        io_conn_abort(cc->conn);
 }
 
 void session_tick(struct client_conn *cc)

@@ -231,10 +231,10 @@ static bool is_canceled(void *arg)
     struct search *s = arg;
     if (atomic_load(s->cancel)) {
         s->result = SEARCH_CANCELED;
-    } else if (io_clock_now_ns() - s->looked_ns >= (uint64_t)MONITOR_POLL_MS * NS_PER_MS) {
+    } else if (os_clock_now_ns() - s->looked_ns >= (uint64_t)MONITOR_POLL_MS * NS_PER_MS) {
         s->result =
             account_files_is_due(s->account_files) ? SEARCH_FILES_CHANGED : SEARCH_NOT_FOUND;
-        s->looked_ns = io_clock_now_ns();
+        s->looked_ns = os_clock_now_ns();
     }
     return s->result != SEARCH_NOT_FOUND;
 }
@@ -244,7 +244,7 @@ enum forwarder_search account_files_find_forwarder(struct account_files *r,
                                                    const struct sshconf_connection *from,
                                                    const atomic_bool *cancel)
 {
-    struct search s = {r, cancel, io_clock_now_ns()};
+    struct search s = {r, cancel, os_clock_now_ns()};
     struct sshconf_files files = {.record = r->files.read.record, .replays = true};
     struct permit_keys *keys = permit_keys_new(server, &r->account, &files);
     struct permit_attempt attempt = {.address = from->address,

@@ -261,13 +261,13 @@ static void send_piece(struct followed *a)
 static void poll_account(struct followed *a)
 {
     uint64_t polls = a->follow->polls;
-    uint64_t begun_ns = io_clock_now_ns();
+    uint64_t begun_ns = os_clock_now_ns();
     bool due;
     if (polls < a->slow_until || !account_files_try_poll(&a->account_files, &due)) {
         request_task(a, NEED_POLL);
         return;
     }
-    if (io_clock_now_ns() - begun_ns > SLOW_POLL_NS)
+    if (os_clock_now_ns() - begun_ns > SLOW_POLL_NS)
         a->slow_until = polls + SLOW_POLLS;
     if (due)
         request_task(a, NEED_READ);

@@ -108,7 +108,7 @@ static void send_calls(struct helper *h)
     ssize_t n = send(h->socket, h->out.p, h->out.n, MSG_NOSIGNAL);
     if (n > 0)
         buf_consume(&h->out, (size_t)n);
-    io_watch_for(h->watch, h->out.n > 0 ? IO_READABLE | IO_WRITABLE : IO_READABLE);
+    fd_watch_set_events(h->watch, h->out.n > 0 ? IO_READABLE | IO_WRITABLE : IO_READABLE);
 }
 
 /* Also takes the call's number off the message. */
@@ -152,7 +152,7 @@ static void on_ready(void *arg, unsigned events)
         if (rc == RC_AGAIN)
             break;
         if (rc != RC_OK) {
-            io_watch_free(h->watch);
+            fd_watch_free(h->watch);
             h->watch = NULL;
             h->lost(h->arg);
             return;
@@ -172,7 +172,7 @@ void helper_attach(struct helper *h, struct io_loop *loop, void (*lost)(void *ar
     h->lost = lost;
     h->arg = arg;
     must(fcntl(h->socket, F_SETFL, O_NONBLOCK) == 0);
-    h->watch = io_watch_new(loop, h->socket, on_ready, h);
+    h->watch = fd_watch_new(loop, h->socket, on_ready, h);
     must(h->watch);
 }
 
@@ -192,7 +192,7 @@ static void await_exit(const struct helper *h)
 void helper_close(struct helper *h)
 {
     if (h->watch)
-        io_watch_free(h->watch);
+        fd_watch_free(h->watch);
     if (h->pid > 0)
         await_exit(h);
     if (h->socket >= 0)

@@ -19,7 +19,7 @@
 struct helper {
     pid_t pid;
     int socket;
-    struct io_watch *watch;
+    struct fd_watch *watch;
     struct list queues;         /* that have calls waiting; they take turns */
     struct list sent, deferred; /* calls */
     struct map by_number;       /* the deferred calls; the number serves as the hash */

@@ -63,12 +63,12 @@ static void nobody_there_is_a_sentence(void **state)
     (void)state;
     double v = 0;
     struct err err = {0};
-    struct client_loop loop;
-    assert_int_equal(client_loop_init(&loop, &err), RC_OK);
+    struct blocking_loop loop;
+    assert_int_equal(blocking_loop_init(&loop, &err), RC_OK);
     assert_int_not_equal(
         metric_fetch(&loop, SLICE_LIT("unix:///proc/nonexistent/socket"), "last", &v, &err), RC_OK);
     assert_non_null(strstr(err.text, "/proc/nonexistent/socket"));
-    client_loop_fini(&loop);
+    blocking_loop_fini(&loop);
 }
 
 int main(void)

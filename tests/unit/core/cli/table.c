@@ -10,9 +10,9 @@ static const char *const names[] = {"id", "is_it"};
 
 static void fill(struct box *b, const char *const *cells, size_t n)
 {
-    box_init(b, names, ARRAY_LEN(names));
+    table_init(b, names, ARRAY_LEN(names));
     for (size_t i = 0; i < n; i++)
-        buf_append_str(box_cell(b), cells[i]);
+        buf_append_str(table_cell(b), cells[i]);
 }
 
 static void draws(const char *const *cells, size_t n, const char *wanted)
@@ -20,10 +20,10 @@ static void draws(const char *const *cells, size_t n, const char *wanted)
     struct box b;
     AUTO(buf_fini) struct buf out = {0};
     fill(&b, cells, n);
-    box_draw(&b, &out);
+    table_draw(&b, &out);
     buf_append_u8(&out, 0);
     assert_string_equal((const char *)out.p, wanted);
-    box_fini(&b);
+    table_fini(&b);
 }
 
 static void cells_are_as_wide_as_the_widest(void **state)
@@ -55,13 +55,13 @@ static void columns_have_no_lines_and_the_last_begins_together(void **state)
     struct box b;
     AUTO(buf_fini) struct buf out = {0};
     fill(&b, cells, ARRAY_LEN(cells));
-    box_columns(&b, &out);
+    table_columns(&b, &out);
     buf_append_u8(&out, 0);
     assert_string_equal((const char *)out.p, "     ID  IS IT\n"
                                              "1234567  x\n"
                                              "      é  \n"
                                              "      1  long name\n");
-    box_fini(&b);
+    table_fini(&b);
 }
 
 static void lines_are_rows_by_commas(void **state)
@@ -71,9 +71,9 @@ static void lines_are_rows_by_commas(void **state)
     struct box b;
     AUTO(buf_fini) struct buf out = {0};
     fill(&b, cells, ARRAY_LEN(cells));
-    box_lines(&b, &out);
+    table_lines(&b, &out);
     assert_true(slice_eq(buf_slice(&out), SLICE_LIT("1, true\n2, \n")));
-    box_fini(&b);
+    table_fini(&b);
 }
 
 /* The widest that fits, then as many rows side by side as do. */
@@ -103,10 +103,10 @@ static void what_is_too_wide_is_turned(void **state)
         struct box b;
         AUTO(buf_fini) struct buf out = {0};
         fill(&b, cells, ARRAY_LEN(cells));
-        box_draw_within(&b, cases[i].columns, &out);
+        table_draw_within(&b, cases[i].columns, &out);
         buf_append_u8(&out, 0);
         assert_string_equal((const char *)out.p, cases[i].wanted);
-        box_fini(&b);
+        table_fini(&b);
     }
 }
 

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static unsigned parse(struct slice text, struct doctor_file *f)
+static unsigned parse(struct slice text, struct pem_file *f)
 {
-    *f = (struct doctor_file){.path = "file"};
-    doctor_file_parse(f, text);
+    *f = (struct pem_file){.path = "file"};
+    pem_file_parse(f, text);
     return f->flaws.bits;
 }
 
@@ -46,7 +46,7 @@ static unsigned count_blocks(const char *pem, size_t n, bool *more)
 static void a_cut_is_noticed_at_each_byte(void **state)
 {
     (void)state;
-    struct doctor_file f;
+    struct pem_file f;
     char *pem = make();
     size_t begun = strlen("-----BEGIN ");
     for (size_t n = 0; n <= strlen(pem); n++) {
@@ -56,7 +56,7 @@ static void a_cut_is_noticed_at_each_byte(void **state)
         assert_int_equal((unsigned)sk_X509_num(f.certs) + (f.key != NULL), wanted);
         if (n >= begun)
             assert_int_equal(flaws != 0, more);
-        doctor_file_fini(&f);
+        pem_file_fini(&f);
     }
     free(pem);
 }
@@ -87,13 +87,13 @@ static void other_forms_are_recognised(void **state)
         {"-----BEGIN ", FLAW_CUT, FILE_OTHER},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct doctor_file f;
+        struct pem_file f;
         unsigned flaws = parse(slice_str(cases[i].text), &f);
         for (enum file_kind kind = 0; kind < FILE_KIND_COUNT; kind++)
             if (f.count[kind] != (kind == cases[i].kind) || flaws != cases[i].flaws)
                 fail_msg("%s: flaws %u, %u of kind %d", cases[i].text, flaws, f.count[kind],
                          (int)kind);
-        doctor_file_fini(&f);
+        pem_file_fini(&f);
     }
 }
 
@@ -102,25 +102,25 @@ static void files_are_read(void **state)
     (void)state;
     char path[] = "/tmp/moat-doctor-XXXXXX";
     char *pem = make();
-    struct doctor_file f;
+    struct pem_file f;
     int fd = mkstemp(path);
     assert_int_equal(write(fd, pem, strlen(pem)), strlen(pem));
-    doctor_file_read(&f, path, ROLE_KEY);
+    pem_file_read(&f, path, ROLE_KEY);
     assert_int_equal(f.error, 0);
     assert_int_equal(f.mode, 0600);
     assert_int_equal(f.owner, geteuid());
     assert_int_equal(f.size, strlen(pem));
     assert_non_null(f.key);
-    doctor_file_fini(&f);
-    assert_int_equal(ftruncate(fd, DOCTOR_FILE_MAX + 1), 0);
-    doctor_file_read(&f, path, ROLE_KEY);
+    pem_file_fini(&f);
+    assert_int_equal(ftruncate(fd, PEM_FILE_BYTES_MAX + 1), 0);
+    pem_file_read(&f, path, ROLE_KEY);
     assert_int_equal(f.error, EFBIG);
-    doctor_file_fini(&f);
+    pem_file_fini(&f);
     close(fd);
     unlink(path);
-    doctor_file_read(&f, path, ROLE_KEY);
+    pem_file_read(&f, path, ROLE_KEY);
     assert_int_equal(f.error, ENOENT);
-    doctor_file_fini(&f);
+    pem_file_fini(&f);
     free(pem);
 }
 
@@ -131,16 +131,16 @@ static void many_beginnings_take_no_longer(void **state)
     static const struct slice begin = SLICE_INIT("-----BEGIN X-----\n");
     static const struct slice end = SLICE_INIT("-----END X-----\n");
     struct buf text = {0};
-    struct doctor_file f;
+    struct pem_file f;
     while (text.n < (256u << 10))
         buf_append_slice(&text, begin);
     assert_int_equal(parse(buf_slice(&text), &f), FLAW_CUT);
     assert_int_equal(f.count[FILE_OTHER], text.n / begin.n);
-    doctor_file_fini(&f);
+    pem_file_fini(&f);
     buf_append_slice(&text, end);
     assert_int_equal(parse(buf_slice(&text), &f), FLAW_CUT);
     assert_int_equal(f.count[FILE_OTHER], text.n / begin.n);
-    doctor_file_fini(&f);
+    pem_file_fini(&f);
     buf_fini(&text);
 }
 

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-static bool is_odd(const void *subject, struct doctor_words *w)
+static bool is_odd(const void *subject, struct rule_values *w)
 {
     const int *number = subject;
     snprintf(w->got, sizeof(w->got), "%d", *number);
@@ -18,7 +18,7 @@ static bool is_odd(const void *subject, struct doctor_words *w)
     return *number % 2 != 0;
 }
 
-static const struct doctor_rule rules[] = {
+static const struct diag_rule rules[] = {
     {"soft", is_odd, "{got} is odd, says {who}", "numbers are even", "halve {path}", 1,
      .warning = true},
     {"other", is_odd, "not about it", "", "", 2},
@@ -29,26 +29,26 @@ static const struct doctor_rule rules[] = {
 static void what_is_broken_is_told_in_words(void **state)
 {
     (void)state;
-    struct doctor_report r = {0};
-    assert_false(doctor_apply(rules, 4, 1, &(int){3}, "it's a file", &r));
+    struct rule_report r = {0};
+    assert_false(rule_apply(rules, 4, 1, &(int){3}, "it's a file", &r));
     assert_int_equal(r.n, 2);
     assert_string_equal(r.v[0].cause, "3 is odd, says {got}");
     assert_string_equal(r.v[0].fix, "halve 'it'\\''s a file'");
     assert_string_equal(r.v[1].cause, "it's a file has 3{");
     assert_string_equal(r.v[1].where, "it's a file");
     assert_string_equal(r.v[1].fix, "");
-    doctor_report_fini(&r);
+    rule_report_fini(&r);
 }
 
 static void a_warning_is_no_fault(void **state)
 {
     (void)state;
-    struct doctor_report r = {0};
-    assert_true(doctor_apply(rules, 1, 1, &(int){3}, "/a/file-1.pem", &r));
+    struct rule_report r = {0};
+    assert_true(rule_apply(rules, 1, 1, &(int){3}, "/a/file-1.pem", &r));
     assert_string_equal(r.v[0].fix, "halve /a/file-1.pem");
-    assert_true(doctor_apply(rules, 4, 3, &(int){4}, "x", &r));
+    assert_true(rule_apply(rules, 4, 3, &(int){4}, "x", &r));
     assert_int_equal(r.n, 1);
-    doctor_report_fini(&r);
+    rule_report_fini(&r);
 }
 
 int main(void)

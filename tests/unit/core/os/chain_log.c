@@ -44,9 +44,9 @@ static void append(const char *json)
 {
     struct record r;
     struct buf seen = {0};
-    assert_int_equal(record_open(&r, "r", RECORD_CREATE, collect, &seen, NULL), RC_OK);
-    assert_int_equal(record_append(&r, slice_str(json), NULL), RC_OK);
-    record_close(&r);
+    assert_int_equal(chain_log_open(&r, "r", CHAIN_LOG_CREATE, collect, &seen, NULL), RC_OK);
+    assert_int_equal(chain_log_append(&r, slice_str(json), NULL), RC_OK);
+    chain_log_close(&r);
     buf_fini(&seen);
 }
 
@@ -54,10 +54,10 @@ static enum rc look(const char *want, struct err *err)
 {
     struct record r;
     struct buf seen = {0};
-    enum rc rc = record_open(&r, "r", RECORD_READ, collect, &seen, err);
+    enum rc rc = chain_log_open(&r, "r", CHAIN_LOG_READ, collect, &seen, err);
     if (want)
         assert_true(slice_eq(buf_slice(&seen), slice_str(want)));
-    record_close(&r);
+    chain_log_close(&r);
     buf_fini(&seen);
     return rc;
 }
@@ -66,13 +66,13 @@ static void lines_come_back_and_openssl_can_check_them(void **state)
 {
     struct record r;
     struct buf seen = {0};
-    char first[RECORD_HASH_LEN + 1];
+    char first[CHAIN_LOG_HASH_LEN + 1];
     (void)state;
     unlink("r");
     append("{1}");
     append("{2}");
     assert_int_equal(look("{1};{2};", NULL), RC_OK);
-    assert_int_equal(record_open(&r, "r", RECORD_READ, collect, &seen, NULL), RC_OK);
+    assert_int_equal(chain_log_open(&r, "r", CHAIN_LOG_READ, collect, &seen, NULL), RC_OK);
     assert_int_equal(r.lines, 2);
     /* The rule of the header, carried out by others. */
     FILE *f = popen("printf %s '{1}' | sha256sum | cut -c-64; "
@@ -84,8 +84,8 @@ static void lines_come_back_and_openssl_can_check_them(void **state)
     assert_non_null(fgets(theirs, sizeof(theirs), f)); /* the first one's line end */
     assert_non_null(fgets(theirs, sizeof(theirs), f));
     pclose(f);
-    assert_memory_equal(theirs, r.hash, RECORD_HASH_LEN);
-    record_close(&r);
+    assert_memory_equal(theirs, r.hash, CHAIN_LOG_HASH_LEN);
+    chain_log_close(&r);
     buf_fini(&seen);
 }
 
@@ -141,17 +141,17 @@ static void an_append_that_fails_spoils_no_later_one(void **state)
     unlink("r");
     append("{1}");
     assert_int_equal(stat("r", &st), 0);
-    assert_int_equal(record_open(&r, "r", RECORD_WRITE, collect, &seen, NULL), RC_OK);
+    assert_int_equal(chain_log_open(&r, "r", CHAIN_LOG_WRITE, collect, &seen, NULL), RC_OK);
     /* As on a disk that gets full in the middle of the line, and has room again. */
     signal(SIGXFSZ, SIG_IGN);
     assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
     const struct rlimit full = {(rlim_t)st.st_size + 10, before.rlim_max};
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &full), 0);
-    enum rc rc = record_append(&r, SLICE_LIT("{2}"), NULL);
+    enum rc rc = chain_log_append(&r, SLICE_LIT("{2}"), NULL);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
     assert_int_not_equal(rc, RC_OK);
-    assert_int_equal(record_append(&r, SLICE_LIT("{3}"), NULL), RC_OK);
-    record_close(&r);
+    assert_int_equal(chain_log_append(&r, SLICE_LIT("{3}"), NULL), RC_OK);
+    chain_log_close(&r);
     buf_fini(&seen);
     assert_int_equal(look("{1};{3};", NULL), RC_OK);
 }
@@ -172,9 +172,9 @@ static void two_who_write_at_once_lose_nothing(void **state)
     int status = 0;
     while (wait(&status) > 0)
         assert_int_equal(status, 0);
-    assert_int_equal(record_open(&r, "r", RECORD_READ, collect, &seen, NULL), RC_OK);
+    assert_int_equal(chain_log_open(&r, "r", CHAIN_LOG_READ, collect, &seen, NULL), RC_OK);
     assert_int_equal(r.lines, 100);
-    record_close(&r);
+    chain_log_close(&r);
     buf_fini(&seen);
 }
 

@@ -9,7 +9,7 @@ static void goes_on(void **state)
 {
     (void)state;
     struct clock c;
-    io_clock_init(&c);
+    os_clock_init(&c);
     uint64_t first = c.mono_ns(&c);
     uint64_t last = first;
     while (last - first < NS_PER_MS) {
@@ -23,7 +23,7 @@ static void tells_the_time_of_day(void **state)
 {
     (void)state;
     struct clock c;
-    io_clock_init(&c);
+    os_clock_init(&c);
     uint64_t before = (uint64_t)time(NULL);
     uint64_t s = c.wall_ns(&c) / NS_PER_S;
     assert_true(s + 1 >= before && s <= (uint64_t)time(NULL) + 1);

@@ -33,7 +33,7 @@ static int setup(void **state)
     assert_non_null(mkdtemp(p.dir));
     snprintf(p.a, sizeof(p.a), "%s/a", p.dir);
     snprintf(p.b, sizeof(p.b), "%s/b", p.dir);
-    io_disk_init(&p.disk);
+    os_disk_init(&p.disk);
     *state = &p;
     return 0;
 }

@@ -34,7 +34,7 @@ static void hears(const char *path)
     char text[64];
     int fd = listener(path);
     setenv("NOTIFY_SOCKET", path, 1);
-    assert_int_equal(io_notify(IO_NOTIFY_READY), RC_OK);
+    assert_int_equal(notify_send(NOTIFY_READY), RC_OK);
     ssize_t n = recv(fd, text, sizeof(text), 0);
     assert_true(n > 0 && slice_eq(slice_of(text, (size_t)n), SLICE_LIT("READY=1")));
     close(fd);
@@ -55,9 +55,9 @@ static void test_nobody_waits(void **state)
 {
     (void)state;
     unsetenv("NOTIFY_SOCKET");
-    assert_int_equal(io_notify(IO_NOTIFY_READY), RC_OK);
+    assert_int_equal(notify_send(NOTIFY_READY), RC_OK);
     setenv("NOTIFY_SOCKET", "", 1);
-    assert_int_equal(io_notify(IO_NOTIFY_READY), RC_OK);
+    assert_int_equal(notify_send(NOTIFY_READY), RC_OK);
 }
 
 static void test_places_that_are_none(void **state)
@@ -65,13 +65,13 @@ static void test_places_that_are_none(void **state)
     char path[200];
     (void)state;
     setenv("NOTIFY_SOCKET", "vsock:2:1", 1);
-    assert_int_equal(io_notify(IO_NOTIFY_READY), RC_INVALID);
+    assert_int_equal(notify_send(NOTIFY_READY), RC_INVALID);
     memset(path, '/', sizeof(path));
     path[sizeof(path) - 1] = '\0';
     setenv("NOTIFY_SOCKET", path, 1);
-    assert_int_equal(io_notify(IO_NOTIFY_READY), RC_INVALID);
+    assert_int_equal(notify_send(NOTIFY_READY), RC_INVALID);
     setenv("NOTIFY_SOCKET", "/nonexistent/socket", 1);
-    assert_int_not_equal(io_notify(IO_NOTIFY_READY), RC_OK);
+    assert_int_not_equal(notify_send(NOTIFY_READY), RC_OK);
 }
 
 int main(void)

@@ -15,11 +15,11 @@ static void raises_soft_to_hard(void **state)
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &rl), 0);
     struct rlimit low = {.rlim_cur = 64, .rlim_max = rl.rlim_max};
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &low), 0);
-    assert_int_equal(io_raise_fd_limit(), rl.rlim_max);
+    assert_int_equal(process_raise_fd_limit(), rl.rlim_max);
     struct rlimit now;
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &now), 0);
     assert_int_equal(now.rlim_cur, rl.rlim_max);
-    assert_int_equal(io_raise_fd_limit(), rl.rlim_max); /* again: no change */
+    assert_int_equal(process_raise_fd_limit(), rl.rlim_max); /* again: no change */
 }
 
 static double sample(const struct buf *text, const char *name)
@@ -34,7 +34,7 @@ static void says_what_the_process_uses(void **state)
     (void)state;
     struct buf text = {0};
     int fd = dup(0);
-    io_process_metrics(&text);
+    process_write_metrics(&text);
     buf_append_u8(&text, 0);
     double fds = sample(&text, "\nprocess_open_fds ");
     assert_true(fds >= 4 && sample(&text, "\nos_fd_used ") == fds);
@@ -47,7 +47,7 @@ static void says_what_the_process_uses(void **state)
     assert_true(sample(&text, "\nprocess_cpu_seconds_total ") > 0);
     close(fd);
     buf_clear(&text);
-    io_process_metrics(&text);
+    process_write_metrics(&text);
     buf_append_u8(&text, 0);
     assert_true(sample(&text, "\nprocess_open_fds ") == fds - 1);
     buf_fini(&text);

@@ -10,7 +10,7 @@ static void fills_every_byte(void **state)
     uint8_t seen[1021] = {0};
     for (int i = 0; i < 256; i++) {
         uint8_t draw[sizeof(seen) + 1] = {0};
-        io_random(draw, sizeof(seen));
+        os_random(draw, sizeof(seen));
         assert_int_equal(draw[sizeof(seen)], 0);
         for (size_t k = 0; k < sizeof(seen); k++)
             seen[k] |= draw[k];
@@ -24,8 +24,8 @@ static void differs(void **state)
     (void)state;
     uint8_t a[32];
     uint8_t b[32];
-    io_random(a, sizeof(a));
-    io_random(b, sizeof(b));
+    os_random(a, sizeof(a));
+    os_random(b, sizeof(b));
     assert_memory_not_equal(a, b, sizeof(a));
 }
 

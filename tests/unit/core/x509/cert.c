@@ -103,8 +103,8 @@ static void each_kind_of_key_signs_for_each(void **state)
         struct pki_key *key = new_key(ARRAY_LEN(kinds) - 1 - i);
         struct pki_cert *leaf = issue(&t, key, &ca);
         assert_int_equal(X509_get_signature_nid(pki_x509(leaf)), kinds[i].signature);
-        assert_true(pki_cert_is_of(leaf, key));
-        assert_false(pki_cert_is_of(leaf, ca.key));
+        assert_true(pki_cert_matches_key(leaf, key));
+        assert_false(pki_cert_matches_key(leaf, ca.key));
         assert_int_equal(judge(ca.cert, leaf, "one.example", NOW + DAY - 1), X509_V_OK);
         assert_int_equal(judge(ca.cert, leaf, "two.example", NOW), X509_V_ERR_HOSTNAME_MISMATCH);
         assert_int_equal(judge(ca.cert, leaf, "one.example", NOW + DAY + 1),
@@ -192,7 +192,7 @@ static void a_renewed_leaf_may_have_another_key_and_issuer(void **state)
                      RC_OK);
     assert_int_equal(judge(other.cert, renewed, "one.example", NOW + 2 * DAY - 1), X509_V_OK);
     assert_int_not_equal(judge(ca.cert, renewed, "one.example", NOW), X509_V_OK);
-    assert_true(pki_cert_is_of(renewed, key));
+    assert_true(pki_cert_matches_key(renewed, key));
     pki_cert_free(renewed);
     pki_cert_free(leaf);
     pki_key_free(key);

@@ -64,9 +64,9 @@ static void each_certificate_is_read(void **state)
     pki_cert_write(root.cert, &pem);
     assert_int_equal(pki_chain_read(buf_slice(&pem), &chain, NULL), RC_OK);
     assert_int_equal(chain.n, 2);
-    assert_true(pki_cert_is_of(chain.v[0], middle.key));
-    assert_true(pki_cert_is_of(chain.v[1], root.key));
-    pki_chain_write_between(&chain, &between);
+    assert_true(pki_cert_matches_key(chain.v[0], middle.key));
+    assert_true(pki_cert_matches_key(chain.v[1], root.key));
+    pki_chain_write_intermediates(&chain, &between);
     assert_true(slice_eq(buf_slice(&between), buf_slice(&alone)));
     pki_chain_fini(&chain);
     /* Half of the second one is no reason to take the first alone. */
@@ -91,13 +91,13 @@ static void a_certificate_is_judged_as_by_a_peer(void **state)
     struct pki_chain foreign = {.v = &other.cert, .n = 1};
     struct err err = {0};
     (void)state;
-    assert_int_equal(pki_chain_judge(&chain, good.cert, TO(PKI_SERVER_AUTH), NOW, NULL), RC_OK);
-    assert_int_equal(pki_chain_judge(&chain, good.cert, TO(PKI_CLIENT_AUTH), NOW, NULL),
+    assert_int_equal(pki_chain_verify(&chain, good.cert, TO(PKI_SERVER_AUTH), NOW, NULL), RC_OK);
+    assert_int_equal(pki_chain_verify(&chain, good.cert, TO(PKI_CLIENT_AUTH), NOW, NULL),
                      RC_INVALID);
-    assert_int_equal(pki_chain_judge(&chain, good.cert, 0, NOW + 2 * DAY, &err), RC_INVALID);
+    assert_int_equal(pki_chain_verify(&chain, good.cert, 0, NOW + 2 * DAY, &err), RC_INVALID);
     assert_non_null(strstr(err.text, "expired"));
-    assert_int_equal(pki_chain_judge(&foreign, good.cert, 0, NOW, NULL), RC_INVALID);
-    assert_int_equal(pki_chain_judge(&chain, bad.cert, 0, NOW, NULL), RC_PERMISSION);
+    assert_int_equal(pki_chain_verify(&foreign, good.cert, 0, NOW, NULL), RC_INVALID);
+    assert_int_equal(pki_chain_verify(&chain, bad.cert, 0, NOW, NULL), RC_PERMISSION);
     end(&good);
     end(&bad);
     end(&other);

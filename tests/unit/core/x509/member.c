@@ -81,7 +81,7 @@ static void it_is_trusted_for_its_hosts(void **state)
     struct pki_cert *cert = NULL;
     struct err err = {0};
     assert_int_equal(pki_member_issue(&lab->by, lab->root_key, later_s, &cert, &err), RC_OK);
-    assert_int_equal(pki_chain_judge(&lab->chain, cert, both, later_s, &err), RC_OK);
+    assert_int_equal(pki_chain_verify(&lab->chain, cert, both, later_s, &err), RC_OK);
     assert_int_equal(pki_cert_template(cert, &t, NULL), RC_OK);
     assert_string_equal(pki_list_find(&t.subject, PKI_COMMON_NAME), "etcd-1");
     assert_int_equal(t.names.n, 3);
@@ -96,7 +96,7 @@ static void it_is_trusted_for_its_hosts(void **state)
     pki_list_add(&t.names, PKI_DNS, SLICE_LIT("two.example"));
     pki_cert_free(cert);
     cert = issue(&t, lab->root_key, &lab->by);
-    assert_int_equal(pki_chain_judge(&lab->chain, cert, both, later_s, &err), RC_PERMISSION);
+    assert_int_equal(pki_chain_verify(&lab->chain, cert, both, later_s, &err), RC_PERMISSION);
     pki_cert_free(cert);
 }
 
@@ -107,7 +107,7 @@ static void a_clock_that_is_late_does_no_harm(void **state)
     struct pki_cert *cert = NULL;
     struct err err = {0};
     assert_int_equal(pki_member_issue(&lab->by, lab->root_key, 0, &cert, &err), RC_OK);
-    assert_int_equal(pki_chain_judge(&lab->chain, cert, TO(PKI_SERVER_AUTH), NOW, &err), RC_OK);
+    assert_int_equal(pki_chain_verify(&lab->chain, cert, TO(PKI_SERVER_AUTH), NOW, &err), RC_OK);
     pki_cert_free(cert);
 }
 

@@ -52,7 +52,7 @@ static void assert_pem_has_the_same_key(const struct pki_template *t, const stru
                      1);
     assert_true(slice_eq(pki_cert_key_id(cert, false), pki_cert_key_id(wanted, false)));
     assert_true(slice_eq(pki_cert_serial(cert), slice_of(serial.p, serial.n)));
-    assert_int_equal(pki_cert_end_s(cert), t->life.to_s);
+    assert_int_equal(pki_cert_not_after_s(cert), t->life.to_s);
     assert_int_equal(X509_verify(pki_x509(cert), pki_evp(signer)), 1);
     pki_cert_free(cert);
     buf_fini(&pem);
@@ -80,7 +80,7 @@ static void each_kind_of_key_can_ask(void **state)
         assert_int_equal(pki_key_bits(read), pki_key_bits(key));
         assert_int_equal(pki_cert_issue(&t, read, &(struct pki_issuer){.key = key}, &cert, NULL),
                          RC_OK);
-        assert_true(pki_cert_is_of(cert, key));
+        assert_true(pki_cert_matches_key(cert, key));
         assert_int_equal(X509_verify(pki_x509(cert), own), 1);
         assert_pem_has_the_same_key(&t, read, key, cert);
         pki_cert_free(cert);

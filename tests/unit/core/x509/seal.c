@@ -20,7 +20,7 @@ static void a_sealed_key_opens_by_its_passphrase_alone(void **state)
         struct buf pem = {0};
         assert_int_equal(pki_key_new(types[i], types[i] == PKI_RSA ? 2048 : 256, &key, NULL),
                          RC_OK);
-        pki_key_seal(key, "open sesame", &pem);
+        pki_key_write_encrypted(key, "open sesame", &pem);
         assert_int_equal(pki_key_read(buf_slice(&pem), NULL, &again, NULL), RC_PERMISSION);
         assert_int_equal(pki_key_read(buf_slice(&pem), "open", &again, NULL), RC_PERMISSION);
         assert_int_equal(pki_key_read(buf_slice(&pem), "open sesame", &again, NULL), RC_OK);
@@ -38,7 +38,7 @@ static void guessing_is_made_slow_by_scrypt(void **state)
     const X509_ALGOR *how = NULL;
     (void)state;
     assert_int_equal(pki_key_new(PKI_ECDSA, 256, &key, NULL), RC_OK);
-    pki_key_seal(key, "x", &pem);
+    pki_key_write_encrypted(key, "x", &pem);
     BIO *bio = BIO_new_mem_buf(pem.p, (int)pem.n);
     X509_SIG *sealed = PEM_read_bio_PKCS8(bio, NULL, NULL, NULL);
     assert_non_null(sealed);

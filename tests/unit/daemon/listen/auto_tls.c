@@ -51,7 +51,7 @@ static int setup(void **state)
 {
     struct bench *b = mem_zalloc(sizeof(*b));
     *state = b;
-    io_disk_init(&b->disk);
+    os_disk_init(&b->disk);
     b->clock.wall_ns = wall_ns;
     b->log = (struct log){LOG_DEBUG, on_log};
     b->env = (struct env){.clock = &b->clock, .disk = &b->disk, .log = &b->log};

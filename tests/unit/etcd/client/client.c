@@ -16,7 +16,7 @@
 #include <cmocka.h>
 
 struct lab {
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client *client;
     struct arena arena;
     struct client_status status;
@@ -34,7 +34,7 @@ static void open_lab(struct lab *l, const char *const *endpoints, size_t n, cons
 {
     struct slice list[4];
     *l = (struct lab){0};
-    assert_int_equal(client_loop_init(&l->loop, NULL), RC_OK);
+    assert_int_equal(blocking_loop_init(&l->loop, NULL), RC_OK);
     for (size_t i = 0; i < n; i++)
         list[i] = slice_str(endpoints[i]);
     const struct client_options opt = {.endpoints = list,
@@ -51,7 +51,7 @@ static void open_lab(struct lab *l, const char *const *endpoints, size_t n, cons
 static void close_lab(struct lab *l)
 {
     client_free(l->client);
-    client_loop_fini(&l->loop);
+    blocking_loop_fini(&l->loop);
     client_status_fini(&l->status);
     arena_fini(&l->arena);
 }
@@ -60,7 +60,7 @@ static enum rc get(struct lab *l, uint64_t ms, struct pb_range_response *r)
 {
     const struct pb_range_request request = {.key = SLICE_INIT("k")};
     return client_unary(l->client,
-                        &(struct client_request){METHOD_RANGE, &request, client_deadline(ms)},
+                        &(struct client_request){METHOD_RANGE, &request, blocking_deadline(ms)},
                         &l->arena, r, &l->status);
 }
 
@@ -71,7 +71,7 @@ static enum rc put(struct lab *l, size_t value_n)
     const struct pb_put_request request = {.key = SLICE_INIT("k"),
                                            .value = slice_of(value, value_n)};
     return client_unary(l->client,
-                        &(struct client_request){METHOD_PUT, &request, client_deadline(20000)},
+                        &(struct client_request){METHOD_PUT, &request, blocking_deadline(20000)},
                         &l->arena, &r, &l->status);
 }
 
@@ -230,7 +230,7 @@ static void one_login_renews_the_token_of_all_calls(void **state)
     assert_int_equal(client_login(l.client, &l.status), RC_OK); /* t1 */
     for (size_t i = 0; i < ARRAY_LEN(calls); i++)
         calls[i] = client_unary_begin(
-            l.client, &(struct client_request){METHOD_RANGE, &request, client_deadline(20000)});
+            l.client, &(struct client_request){METHOD_RANGE, &request, blocking_deadline(20000)});
     for (size_t over = 0; over < ARRAY_LEN(calls);) {
         for (size_t i = 0; i < ARRAY_LEN(calls); i++) {
             enum rc rc = calls[i] ? client_unary_next(calls[i], &l.arena, &r, &l.status) : RC_AGAIN;
@@ -242,7 +242,7 @@ static void one_login_renews_the_token_of_all_calls(void **state)
             over++;
         }
         if (over < ARRAY_LEN(calls))
-            client_loop_wait(&l.loop, CLIENT_FOREVER, -1);
+            blocking_loop_wait(&l.loop, BLOCKING_FOREVER, -1);
     }
     close_lab(&l);
     peer_stop(&peer);
@@ -267,9 +267,9 @@ static void a_new_token_is_not_awaited_beyond_the_deadline(void **state)
     const char *endpoints[] = {peer.endpoint};
     open_lab(&l, endpoints, 1, "u");
     assert_int_equal(client_login(l.client, &l.status), RC_OK); /* t1 */
-    uint64_t begun = client_now_ns();
+    uint64_t begun = blocking_now_ns();
     assert_int_equal(get(&l, 200, &r), RC_TIMEOUT);
-    assert_true(client_now_ns() - begun < (uint64_t)10 * NS_PER_S); /* a login may take 20 s */
+    assert_true(blocking_now_ns() - begun < (uint64_t)10 * NS_PER_S); /* a login may take 20 s */
     close_lab(&l);
     peer_stop(&peer);
 }
@@ -331,7 +331,7 @@ static void a_login_leaves_no_secret_in_memory(void **state)
 {
     (void)state;
     struct peer peer;
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client_status status = {0};
     char password[sizeof(hidden_password)];
     peer_start(&peer, serve_hidden_token);
@@ -342,14 +342,14 @@ static void a_login_leaves_no_secret_in_memory(void **state)
                                        .user = SLICE_INIT("u"),
                                        .password = slice_str(password),
                                        .dial_timeout_ms = 20000};
-    assert_int_equal(client_loop_init(&loop, NULL), RC_OK);
+    assert_int_equal(blocking_loop_init(&loop, NULL), RC_OK);
     struct client *client = client_new(&loop, &opt);
     assert_int_equal(client_login(client, &status), RC_OK);
     assert_true(count_in_memory(hidden_password) > 0);
     assert_true(count_in_memory(hidden_token) > 0);
     secret_wipe(password, sizeof(password));
     client_free(client);
-    client_loop_fini(&loop);
+    blocking_loop_fini(&loop);
     assert_int_equal(count_in_memory(hidden_password), 0);
     assert_int_equal(count_in_memory(hidden_token), 0);
     client_status_fini(&status);
@@ -404,7 +404,7 @@ static void who_goes_away_is_asked_no_more(void **state)
     peer_start(&peer, serve_going_away);
     const char *endpoints[] = {peer.endpoint};
     open_lab(&l, endpoints, 1, "");
-    uint64_t deadline = client_deadline(20000);
+    uint64_t deadline = blocking_deadline(20000);
     struct client_call *stream =
         client_open(l.client, METHOD_LEASE_KEEP_ALIVE, deadline, false, &l.status);
     client_send(stream, METHOD_LEASE_KEEP_ALIVE, &keep);
@@ -463,7 +463,7 @@ static void an_answer_that_is_none_is_an_error(void **state)
 
 /* Where nobody waits, such as in a server: its loop calls, also for another token. */
 struct asker {
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client *client;
     struct client_unary *call;
     struct arena arena;
@@ -478,7 +478,7 @@ static void on_changed(void *arg)
     const struct pb_range_request request = {.key = SLICE_INIT("k")};
     if (!a->call && client_login_next(a->client, &a->status) == RC_OK)
         a->call = client_unary_begin(
-            a->client, &(struct client_request){METHOD_RANGE, &request, client_deadline(20000)});
+            a->client, &(struct client_request){METHOD_RANGE, &request, blocking_deadline(20000)});
     if (a->call)
         a->rc = client_unary_next(a->call, &a->arena, &a->answer, &a->status);
     if (a->rc != RC_AGAIN)
@@ -500,14 +500,14 @@ static void a_servers_loop_can_ask(void **state)
                                        .password = SLICE_INIT("pw"),
                                        .changed = on_changed,
                                        .arg = &a};
-    assert_int_equal(client_loop_init(&a.loop, NULL), RC_OK);
+    assert_int_equal(blocking_loop_init(&a.loop, NULL), RC_OK);
     a.client = client_new(&a.loop, &opt);
     on_changed(&a);
     io_loop_run(a.loop.io);
     assert_int_equal(a.rc, RC_OK);
     client_unary_free(a.call);
     client_free(a.client);
-    client_loop_fini(&a.loop);
+    blocking_loop_fini(&a.loop);
     client_status_fini(&a.status);
     arena_fini(&a.arena);
     peer_stop(&peer);

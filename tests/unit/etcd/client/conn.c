@@ -17,7 +17,7 @@
 
 struct lab {
     struct peer peer;
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client_conn *conn;
 };
 
@@ -28,19 +28,19 @@ static void open_lab(struct lab *l, peer_serve *serve, size_t recv_max, uint64_t
     const struct client_conn_options opt = {
         .keepalive_ms = keepalive_ms, .keepalive_timeout_ms = keepalive_ms, .recv_max = recv_max};
     peer_start(&l->peer, serve);
-    assert_int_equal(client_loop_init(&l->loop, &err), RC_OK);
+    assert_int_equal(blocking_loop_init(&l->loop, &err), RC_OK);
     fetch_endpoint_parse(slice_str(l->peer.endpoint), &e);
     l->conn = client_conn_new(l->loop.io, &e, &opt);
     fetch_endpoint_fini(&e);
     while (client_conn_state(l->conn, &err) == RC_AGAIN)
-        client_loop_wait(&l->loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l->loop, BLOCKING_FOREVER, -1);
     assert_int_equal(client_conn_state(l->conn, &err), RC_OK);
 }
 
 static void close_lab(struct lab *l)
 {
     client_conn_free(l->conn);
-    client_loop_fini(&l->loop);
+    blocking_loop_fini(&l->loop);
     peer_stop(&l->peer);
 }
 
@@ -55,7 +55,7 @@ static enum rc next(struct lab *l, struct client_call *c, struct buf *out)
 {
     enum rc rc;
     while ((rc = client_call_next(c, out)) == RC_AGAIN)
-        client_loop_wait(&l->loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l->loop, BLOCKING_FOREVER, -1);
     return rc;
 }
 
@@ -277,7 +277,7 @@ static uint64_t ahead_ns;
 static uint64_t early_ns(struct clock *c)
 {
     (void)c;
-    return client_now_ns() + ahead_ns;
+    return blocking_now_ns() + ahead_ns;
 }
 
 /* Else a connection that nobody needs any more would stay, with all that was to be sent. */
@@ -297,7 +297,7 @@ static void who_takes_nothing_is_given_up(void **state)
     io_loop_env(l.loop.io)->clock->mono_ns = early_ns;
     for (ahead_ns = 0; !client_call_is_over(calls[0]); ahead_ns += NS_PER_S) {
         assert_true(ahead_ns < (uint64_t)3600 * NS_PER_S);
-        client_loop_wait(&l.loop, early_ns(NULL) + NS_PER_MS, -1);
+        blocking_loop_wait(&l.loop, early_ns(NULL) + NS_PER_MS, -1);
     }
     for (size_t i = 0; i < CALLS; i++)
         client_call_free(calls[i]);

@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 struct lab {
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client_options opt;
     struct slice endpoints[2];
     struct connector connector;
@@ -32,7 +32,7 @@ static void on_trouble(void *arg, const char *sentence)
 static void open_lab(struct lab *l, const char *first, const char *second)
 {
     *l = (struct lab){.endpoints = {slice_str(first), slice_str(second ? second : "")}};
-    assert_int_equal(client_loop_init(&l->loop, NULL), RC_OK);
+    assert_int_equal(blocking_loop_init(&l->loop, NULL), RC_OK);
     l->opt = (struct client_options){.endpoints = l->endpoints,
                                      .endpoints_n = second ? 2 : 1,
                                      .dial_timeout_ms = 20000,
@@ -45,13 +45,13 @@ static void open_lab(struct lab *l, const char *first, const char *second)
 static void close_lab(struct lab *l)
 {
     connector_fini(&l->connector);
-    client_loop_fini(&l->loop);
+    blocking_loop_fini(&l->loop);
 }
 
 static void await(struct lab *l, bool proven)
 {
     while (connector_ready(&l->connector, proven) == RC_AGAIN)
-        client_loop_wait(&l->loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l->loop, BLOCKING_FOREVER, -1);
 }
 
 static void serve_fine(struct peer_call *call, const struct peer_request *request)
@@ -130,12 +130,12 @@ static void a_lost_connection_is_made_again(void **state)
     unsigned turn = l.connector.turn;
     peer_stop(&peer);
     while (connector_ready(&l.connector, false) == RC_OK)
-        client_loop_wait(&l.loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l.loop, BLOCKING_FOREVER, -1);
     assert_int_equal(l.connector.turn, turn + 1);
     assert_int_equal(l.troubles, 0);
     while (l.troubles == 0) { /* until nobody is there */
         assert_int_equal(connector_ready(&l.connector, false), RC_AGAIN);
-        client_loop_wait(&l.loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l.loop, BLOCKING_FOREVER, -1);
     }
     assert_non_null(strstr(l.trouble, "Connection refused"));
     close_lab(&l);
@@ -178,7 +178,7 @@ static enum rc next(struct lab *l, struct client_call *call)
     enum rc rc;
     AUTO(buf_fini) struct buf out = {0};
     while ((rc = client_call_next(call, &out)) == RC_AGAIN)
-        client_loop_wait(&l->loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l->loop, BLOCKING_FOREVER, -1);
     return rc;
 }
 
@@ -204,7 +204,7 @@ static void what_one_call_has_lost_others_keep(void **state)
     assert_int_equal(next(&l, other), RC_END);
     assert_int_equal(client_call_status(other)->code, GRPC_OK);
     while (io_loop_stats(l.loop.io)->connections > 1) /* it has served */
-        client_loop_wait(&l.loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l.loop, BLOCKING_FOREVER, -1);
     client_call_free(other);
     close_lab(&l);
     peer_stop(&peers[0]);

@@ -48,8 +48,8 @@ static void endpoints_are_those_of_the_records(void **state)
          "dns lookup errors: lookup _etcd-client-ssl-blue._tcp.none.org on 10.0.0.1:53: no such "
          "host and lookup _etcd-client-blue._tcp.none.org on 10.0.0.1:53: i/o timeout"},
     };
-    struct client_loop loop;
-    assert_int_equal(client_loop_init(&loop, NULL), RC_OK);
+    struct blocking_loop loop;
+    assert_int_equal(blocking_loop_init(&loop, NULL), RC_OK);
     for (size_t i = 0; i < ARRAY_LEN(all); i++) {
         const struct client_domain domain = {all[i].domain, all[i].service, ask};
         struct arena arena = {0};
@@ -66,7 +66,7 @@ static void endpoints_are_those_of_the_records(void **state)
         buf_fini(&said);
         arena_fini(&arena);
     }
-    client_loop_fini(&loop);
+    blocking_loop_fini(&loop);
 }
 
 int main(void)

@@ -13,7 +13,7 @@
 
 /* Answers each call with the name of who asks. */
 struct server {
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct http_handler handler;
     struct tls *tls;
     struct io_listener *listener;
@@ -86,7 +86,7 @@ static void open_server(struct server *s, const struct lab *l)
         .cacert = l->cert, .cert = l->cert, .key = l->key, .server = true, .protocols = "h2"};
     char text[64];
     *s = (struct server){.handler.ops = &ops, .tls = tls_new(&tls, NULL)};
-    assert_int_equal(client_loop_init(&s->loop, NULL), RC_OK);
+    assert_int_equal(blocking_loop_init(&s->loop, NULL), RC_OK);
     assert_int_equal(io_listener_bind(s->loop.io, &opt, &s->listener, NULL), RC_OK);
     assert_int_equal(io_listener_begin(s->listener, NULL), RC_OK);
     snprintf(text, sizeof(text), "https://127.0.0.1:%u", io_listener_port(s->listener));
@@ -107,18 +107,18 @@ static void each_end_knows_the_other(void **state)
     struct client_conn_options opt = {.recv_max = 1000, .tls = tls_new(&own, &err)};
     struct client_conn *c = client_conn_new(s.loop.io, &s.at, &opt);
     while (client_conn_state(c, &err) == RC_AGAIN)
-        client_loop_wait(&s.loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&s.loop, BLOCKING_FOREVER, -1);
     assert_string_equal(err.text, "");
     struct client_call *call = client_call_new(c, "/a/B", NULL, 0);
     client_call_finish(call);
     while (client_call_next(call, &answer) == RC_AGAIN)
-        client_loop_wait(&s.loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&s.loop, BLOCKING_FOREVER, -1);
     assert_true(slice_eq(buf_slice(&answer), SLICE_LIT("common.example")));
     client_call_free(call);
     client_conn_free(c);
     tls_free(opt.tls);
     io_listener_close(s.listener);
-    client_loop_fini(&s.loop);
+    blocking_loop_fini(&s.loop);
     tls_free(s.tls);
     fetch_endpoint_fini(&s.at);
     lab_close(&l);

@@ -10,7 +10,7 @@
 
 struct lab {
     struct peer peer;
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client *client;
     struct client_session *session;
     unsigned seen;
@@ -27,7 +27,7 @@ static void open_lab(struct lab *l, peer_serve *serve)
 {
     *l = (struct lab){0};
     peer_start(&l->peer, serve);
-    assert_int_equal(client_loop_init(&l->loop, NULL), RC_OK);
+    assert_int_equal(blocking_loop_init(&l->loop, NULL), RC_OK);
     struct slice endpoint = slice_str(l->peer.endpoint);
     const struct client_options opt = {
         .endpoints = &endpoint,
@@ -44,7 +44,7 @@ static void close_lab(struct lab *l)
 {
     client_session_free(l->session);
     client_free(l->client);
-    client_loop_fini(&l->loop);
+    blocking_loop_fini(&l->loop);
     peer_stop(&l->peer);
 }
 
@@ -67,7 +67,7 @@ static void a_lost_stream_is_opened_again(void **state)
     struct lab l;
     open_lab(&l, serve_broken);
     while (client_session_alive(l.session) && l.seen < 3)
-        client_loop_wait(&l.loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l.loop, BLOCKING_FOREVER, -1);
     assert_int_equal(l.seen, 3);
     close_lab(&l);
 }
@@ -84,7 +84,7 @@ static void a_lease_without_time_is_gone(void **state)
     struct lab l;
     open_lab(&l, serve_gone);
     while (client_session_alive(l.session))
-        client_loop_wait(&l.loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l.loop, BLOCKING_FOREVER, -1);
     assert_int_equal(l.seen, 0);
     assert_false(client_session_alive(l.session));
     close_lab(&l);
@@ -110,7 +110,7 @@ static void a_stale_token_is_renewed(void **state)
     struct lab l;
     open_lab(&l, serve_with_token);
     while (client_session_alive(l.session) && l.seen < 1)
-        client_loop_wait(&l.loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l.loop, BLOCKING_FOREVER, -1);
     assert_int_equal(l.seen, 1);
     close_lab(&l);
 }
@@ -129,7 +129,7 @@ static void without_answers_it_is_gone_after_its_time(void **state)
     struct lab l;
     open_lab(&l, serve_twice);
     while (client_session_alive(l.session))
-        client_loop_wait(&l.loop, CLIENT_FOREVER, -1);
+        blocking_loop_wait(&l.loop, BLOCKING_FOREVER, -1);
     assert_int_equal(l.seen, 2);
     close_lab(&l);
 }

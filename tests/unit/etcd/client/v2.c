@@ -36,7 +36,7 @@ struct site {
 };
 
 struct lab {
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct site sites[2];
     struct client_v2 *client;
     struct arena arena;
@@ -100,7 +100,7 @@ static void open_lab(struct lab *l, const struct reply *first, const struct repl
     static const struct http_handler_ops ops = {on_request, on_data, on_end, on_close};
     struct slice urls[2];
     *l = (struct lab){.sites = {{.replies = first}, {.replies = second}}};
-    assert_int_equal(client_loop_init(&l->loop, NULL), RC_OK);
+    assert_int_equal(blocking_loop_init(&l->loop, NULL), RC_OK);
     for (size_t i = 0; i < 2; i++) {
         struct site *site = &l->sites[i];
         const struct io_listener_options listen = {.address = {.host = "127.0.0.1"},
@@ -129,7 +129,7 @@ static void close_lab(struct lab *l, const char *first, const char *second)
     for (size_t i = 0; i < 2; i++)
         if (l->sites[i].replies)
             io_listener_close(l->sites[i].listener);
-    client_loop_fini(&l->loop);
+    blocking_loop_fini(&l->loop);
     for (size_t i = 0; i < 2; i++) {
         buf_append_u8(&l->sites[i].seen, 0);
         if (i ? second : first)
@@ -145,7 +145,7 @@ static enum rc run(struct lab *l, enum client_v2_verb verb, const char *key)
     const struct client_v2_op op = {.verb = verb,
                                     .key = slice_str(key),
                                     .value = SLICE_LIT("a b&"),
-                                    .deadline_ns = CLIENT_FOREVER};
+                                    .deadline_ns = BLOCKING_FOREVER};
     return client_v2_keys(l->client, &op, &l->arena, &l->event, &l->failure);
 }
 
@@ -272,7 +272,7 @@ static uint64_t next_index(struct lab *l, struct client_v2_watch *w)
 {
     enum rc rc;
     while ((rc = client_v2_watch_next(w, &l->arena, &l->event, &l->failure)) == RC_AGAIN)
-        (void)client_loop_wait(&l->loop, CLIENT_FOREVER, -1);
+        (void)blocking_loop_wait(&l->loop, BLOCKING_FOREVER, -1);
     assert_int_equal(rc, RC_OK);
     return l->event.node->modified_index;
 }
@@ -313,7 +313,7 @@ static void members_become_endpoints_and_the_one_in_use_stays(void **state)
     open_lab(&l, replies, NULL, NULL);
     snprintf(list, sizeof(list), "{\"members\":[{\"clientURLs\":[\"%s/x\",\"%s\"]}]}",
              l.sites[1].url, l.sites[0].url);
-    const struct client_v2_asking asking = {l.client, CLIENT_FOREVER, &l.arena, &l.failure};
+    const struct client_v2_asking asking = {l.client, BLOCKING_FOREVER, &l.arena, &l.failure};
     assert_int_equal(client_v2_members_sync(&asking), RC_NOT_FOUND);
     assert_int_equal(client_v2_members_sync(&asking), RC_OK);
     assert_string_equal(client_v2_endpoint(l.client, 0), l.sites[0].url);

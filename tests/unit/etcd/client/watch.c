@@ -12,7 +12,7 @@
 
 struct lab {
     struct peer peer;
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct client *client;
     struct client_watch *watch;
     void (*changed)(void *arg);
@@ -30,7 +30,7 @@ static void open_lab(struct lab *l, peer_serve *serve, int64_t revision)
 {
     *l = (struct lab){0};
     peer_start(&l->peer, serve);
-    assert_int_equal(client_loop_init(&l->loop, NULL), RC_OK);
+    assert_int_equal(blocking_loop_init(&l->loop, NULL), RC_OK);
     struct slice endpoint = slice_str(l->peer.endpoint);
     const struct client_options opt = {
         .endpoints = &endpoint,
@@ -50,7 +50,7 @@ static void close_lab(struct lab *l)
 {
     client_watch_free(l->watch);
     client_free(l->client);
-    client_loop_fini(&l->loop);
+    blocking_loop_fini(&l->loop);
     peer_stop(&l->peer);
 }
 
@@ -270,7 +270,7 @@ static void one_login_renews_the_token_of_all_watches(void **state)
         assert_int_equal(client_watch_next(first, &arena, &r), RC_AGAIN);
         assert_int_equal(client_watch_next(second, &arena, &r), RC_AGAIN);
         if (client_logins(l.client) == 1)
-            client_loop_wait(&l.loop, CLIENT_FOREVER, -1);
+            blocking_loop_wait(&l.loop, BLOCKING_FOREVER, -1);
     }
     assert_int_equal(next_event(&l), 7);
     l.watch = second;

@@ -47,13 +47,13 @@ static bool has_come(void *arg)
 static struct verdict judge(struct rig *r, const char *address, const char *const names[2])
 {
     struct verdict v = {0};
-    named_ask(r->loop, &(struct named_options){.address = address,
-                                               .names = names,
-                                               .name_count = names[1] ? 2 : 1,
-                                               .resolve = resolve,
-                                               .names_of = names_of,
-                                               .found = on_found,
-                                               .arg = &v});
+    verify_host_start(r->loop, &(struct verify_host_options){.address = address,
+                                                             .names = names,
+                                                             .name_count = names[1] ? 2 : 1,
+                                                             .resolve = resolve,
+                                                             .names_of = names_of,
+                                                             .found = on_found,
+                                                             .arg = &v});
     rig_until(r, has_come, &v);
     return v;
 }

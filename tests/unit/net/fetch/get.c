@@ -13,7 +13,7 @@
 
 /* A web server in the same loop: what it is asked, it says back; "/silent" it does not answer. */
 struct lab {
-    struct client_loop loop;
+    struct blocking_loop loop;
     struct io_listener *listener;
     struct http_handler handler;
     struct fetch_endpoint at;
@@ -70,7 +70,7 @@ static void open_lab(struct lab *l)
                                             .on_accept = on_accept};
     char text[32];
     l->handler.ops = &ops;
-    assert_int_equal(client_loop_init(&l->loop, NULL), RC_OK);
+    assert_int_equal(blocking_loop_init(&l->loop, NULL), RC_OK);
     assert_int_equal(io_listener_bind(l->loop.io, &opt, &l->listener, NULL), RC_OK);
     assert_int_equal(io_listener_begin(l->listener, NULL), RC_OK);
     snprintf(text, sizeof(text), "127.0.0.1:%u", io_listener_port(l->listener));
@@ -84,28 +84,28 @@ static void a_page_comes_or_its_time_is_over(void **state)
     struct err err = {0};
     AUTO(buf_fini) struct buf page = {0};
     open_lab(&l);
-    assert_int_equal(fetch_get(&l.loop, &l.at, &(struct fetch_get_options){"/some"}, CLIENT_FOREVER,
-                               &page, &err),
+    assert_int_equal(fetch_get(&l.loop, &l.at, &(struct fetch_get_options){"/some"},
+                               BLOCKING_FOREVER, &page, &err),
                      RC_OK);
     assert_true(slice_eq(buf_slice(&page), SLICE_LIT("/some")));
     assert_int_equal(fetch_get(&l.loop, &l.at, &(struct fetch_get_options){"/silent"},
-                               client_deadline(20), &page, &err),
+                               blocking_deadline(20), &page, &err),
                      RC_TIMEOUT);
     assert_string_equal(err.text, "");
     buf_clear(&page);
     assert_int_equal(fetch_get(&l.loop, &l.at,
                                &(struct fetch_get_options){"/some", SLICE_LIT("{\"a\":1}")},
-                               CLIENT_FOREVER, &page, &err),
+                               BLOCKING_FOREVER, &page, &err),
                      RC_OK);
     assert_true(slice_eq(buf_slice(&page), SLICE_LIT("{\"a\":1}")));
     io_listener_close(l.listener);
-    assert_int_equal(fetch_get(&l.loop, &l.at, &(struct fetch_get_options){"/some"}, CLIENT_FOREVER,
-                               &page, &err),
+    assert_int_equal(fetch_get(&l.loop, &l.at, &(struct fetch_get_options){"/some"},
+                               BLOCKING_FOREVER, &page, &err),
                      RC_CLOSED);
     assert_non_null(strstr(err.text, l.at.text));
     assert_non_null(strstr(err.text, ": connect: connection refused"));
     fetch_endpoint_fini(&l.at);
-    client_loop_fini(&l.loop);
+    blocking_loop_fini(&l.loop);
 }
 
 int main(void)

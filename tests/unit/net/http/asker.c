@@ -80,9 +80,9 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
     const char *name = q && q->stream ? http_stream_reset_name(q->stream) : NULL;
     buf_printf(journal, "close %s", rc_text(why));
     if (name)
-        buf_printf(journal, " %s%s", name, http_stream_is_unseen(q->stream) ? " unseen" : "");
+        buf_printf(journal, " %s%s", name, http_stream_is_unprocessed(q->stream) ? " unseen" : "");
     buf_append_u8(journal, '\n');
-    of(h)->open = http_client_takes_request(of(h)->layer);
+    of(h)->open = http_client_accepts_request(of(h)->layer);
     if (q)
         q->stream = NULL;
 }
@@ -154,7 +154,7 @@ void asker_ask(struct asker *a, const char *method, const char *path, struct que
                                    .authority = SLICE_LIT("a"),
                                    .headers = &x,
                                    .header_count = 1};
-    assert_true(http_client_takes_request(a->layer));
+    assert_true(http_client_accepts_request(a->layer));
     if (q)
         question_open(q, a);
     struct http_stream *s = http_client_request(a->layer, &r, q ? &q->source : NULL, q);

@@ -40,11 +40,11 @@ static void questions_are_answered_one_after_the_other(void **state)
     asker_ask(&asker, "HEAD", "/list?2", NULL);
     assert_string_equal(asker_journal(&asker), "200 text/plain\nend\nclose ok\n");
     asker_ask(&asker, "GET", "/wait", NULL);
-    assert_false(http_client_takes_request(asker.layer));
+    assert_false(http_client_accepts_request(asker.layer));
     lab_say(&lab, 1, true);
     asker_pump(&asker);
     assert_string_equal(asker_journal(&asker), "200 text/plain\ndata a\nend\nclose ok\n");
-    assert_true(http_client_takes_request(asker.layer));
+    assert_true(http_client_accepts_request(asker.layer));
 }
 
 /* A body goes out in chunks unless somebody knows how long it is. */

@@ -113,7 +113,7 @@ static void a_server_that_leaves_takes_nothing_more(void **state)
     asker_ask(&asker, "POST", "/hold", &q);
     http_conn_shutdown(lab.layer);
     asker_pump(&asker);
-    assert_false(http_client_takes_request(asker.layer));
+    assert_false(http_client_accepts_request(asker.layer));
     assert_string_equal(asker_journal(&asker), "");
     lab_cancel(&lab, HTTP_RESET_INTERNAL);
     asker_pump(&asker);

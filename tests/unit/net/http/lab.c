@@ -208,7 +208,7 @@ static void *on_request(struct http_handler *handler, struct http_stream *stream
         http_stream_reset(stream, HTTP_RESET_CALM);
     } else if (is(s, "/wait")) {
         answer_source(s, false);
-    } else if (is(s, "/socket") && http_websocket_asked(r)) {
+    } else if (is(s, "/socket") && http_websocket_requested(r)) {
         open_socket(s, r);
     }
     return s;

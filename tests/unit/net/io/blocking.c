@@ -10,20 +10,20 @@
 static void a_deadline_ends_it(void **state)
 {
     (void)state;
-    struct client_loop loop;
-    assert_int_equal(client_loop_init(&loop, NULL), RC_OK);
-    uint64_t until = client_deadline(1);
-    while (client_now_ns() < until)
-        assert_false(client_loop_wait(&loop, until, loop.stop_fd));
-    client_loop_fini(&loop);
+    struct blocking_loop loop;
+    assert_int_equal(blocking_loop_init(&loop, NULL), RC_OK);
+    uint64_t until = blocking_deadline(1);
+    while (blocking_now_ns() < until)
+        assert_false(blocking_loop_wait(&loop, until, loop.stop_fd));
+    blocking_loop_fini(&loop);
 }
 
 static void a_deadline_far_away_is_for_ever(void **state)
 {
     (void)state;
-    assert_true(client_deadline(UINT64_MAX) == CLIENT_FOREVER);
-    uint64_t now = client_now_ns();
-    assert_true(client_deadline(1000) >= now + 1000000000);
+    assert_true(blocking_deadline(UINT64_MAX) == BLOCKING_FOREVER);
+    uint64_t now = blocking_now_ns();
+    assert_true(blocking_deadline(1000) >= now + 1000000000);
 }
 
 int main(void)

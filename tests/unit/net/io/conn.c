@@ -269,7 +269,7 @@ static void a_cut_waits_for_no_reader(void **state)
     s->endless = UINT64_MAX;
     s->layer.below->wake(s->layer.below);
     rig_until(r, is_stuck, s);
-    io_conn_cut(s->conn);
+    io_conn_abort(s->conn);
     assert_int_equal(r->closed, 0);
     rig_until(r, is_closed, r);
     assert_int_equal(r->closed_why, RC_CANCELED);

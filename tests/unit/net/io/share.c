@@ -177,7 +177,7 @@ static void the_loop_works_off_the_queue_and_then_sleeps(void **state)
         uv_run(&loop->uv, UV_RUN_ONCE);
     assert_in_range(io_loop_stats(loop)->turns - before, 1, MANY);
     for (size_t i = 0; i < MANY; i++)
-        io_conn_cut(c.stacks[i]->conn);
+        io_conn_abort(c.stacks[i]->conn);
     leave(&c);
 }
 
@@ -234,7 +234,7 @@ static void connects_are_spread_and_cancelled_ones_are_closed(void **state)
     io_share_drop(opt.share);
     assert_in_range(c.starts.most, 1, IO_SHARE_MIN);
     for (size_t i = 0; i < MANY; i++)
-        io_conn_cut(c.stacks[i]->conn);
+        io_conn_abort(c.stacks[i]->conn);
     rig_until(c.rig, has_no_connections, c.rig->loop);
 }
 

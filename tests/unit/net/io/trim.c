@@ -96,13 +96,13 @@ static void it_is_quiet_after_a_busy_time(void **state)
     set_up(&r, 10);
     r.trim.most = 11; /* given back: 10 */
     r.reads = TRIM_READS - 1;
-    pass_ms(&r, TRIM_LOOK_MS);
+    pass_ms(&r, TRIM_POLL_MS);
     assert_false(was_given_back(&r)); /* there was nothing to give */
     r.reads += TRIM_READS;
-    pass_ms(&r, TRIM_LOOK_MS);
+    pass_ms(&r, TRIM_POLL_MS);
     assert_false(was_given_back(&r));
     r.reads += TRIM_READS - 1;
-    pass_ms(&r, TRIM_LOOK_MS);
+    pass_ms(&r, TRIM_POLL_MS);
     assert_true(was_given_back(&r));
     tear_down(&r);
 }
@@ -117,7 +117,7 @@ static void what_takes_long_is_done_seldom(void **state)
     assert_true(was_given_back(&r));
     r.look_ns = 0;
     trim_count(&r.trim, 10000 - 2 * TRIM_AT_ONCE);
-    pass_ms(&r, 50 * TRIM_REST - 1);
+    pass_ms(&r, 50 * TRIM_PAUSE_FACTOR - 1);
     assert_false(was_given_back(&r));
     pass_ms(&r, 1);
     assert_true(was_given_back(&r));

@@ -65,13 +65,13 @@ static void who_is_revoked_meanwhile_is_put_out(void **state)
     struct tls *server;
     connect_to(&(struct tls_clients){.crl = lab_revoke(&lab, 2, false)});
     server = lab.tls[LAB_SERVER];
-    assert_int_equal(tls_end_untrusted(server), 0);
+    assert_int_equal(tls_close_untrusted(server), 0);
     assert_false(tls_is_stale(server));
     lab_revoke(&lab, 1, true);
     assert_true(tls_is_stale(server));
     assert_int_equal(tls_reload(server, &err), RC_OK);
-    assert_int_equal(tls_end_untrusted(server), 1);
-    assert_int_equal(tls_end_untrusted(server), 0);
+    assert_int_equal(tls_close_untrusted(server), 1);
+    assert_int_equal(tls_close_untrusted(server), 0);
     assert_true(lab.ends[LAB_SERVER].finished);
     lab_talk(&lab);
     assert_null(lab.ends[LAB_SERVER].layer);
@@ -94,7 +94,7 @@ static void a_client_leaves_a_revoked_server(void **state)
     assert_true(client->ready);
     lab_revoke(&lab, 1, false);
     assert_int_equal(tls_reload(lab.tls[LAB_CLIENT], &err), RC_OK);
-    assert_int_equal(tls_end_untrusted(lab.tls[LAB_CLIENT]), 1);
+    assert_int_equal(tls_close_untrusted(lab.tls[LAB_CLIENT]), 1);
     assert_true(client->finished);
     lab_talk(&lab);
     assert_string_equal(client->lost_why, "the server's certificate is revoked");
@@ -124,7 +124,7 @@ static void who_is_revoked_in_a_handshake_is_refused(void **state)
     assert_false(server->ready);
     lab_revoke(&lab, 1, false);
     assert_int_equal(tls_reload(lab.tls[LAB_SERVER], &err), RC_OK);
-    assert_int_equal(tls_end_untrusted(lab.tls[LAB_SERVER]), 0);
+    assert_int_equal(tls_close_untrusted(lab.tls[LAB_SERVER]), 0);
     lab_talk(&lab);
     is_refused(TLS_FAULT_REVOKED, "transport: certificate serial 01 revoked");
 }
@@ -195,7 +195,8 @@ static void clients_hear_whose_certificates_are_taken(void **state)
 {
     (void)state;
     connect_to(&(struct tls_clients){.ask = true});
-    const STACK_OF(X509_NAME) *names = SSL_CTX_get_client_CA_list(lab.tls[LAB_SERVER]->loaded->ctx);
+    const STACK_OF(X509_NAME) *names =
+        SSL_CTX_get_client_CA_list(lab.tls[LAB_SERVER]->credentials->ctx);
     assert_int_equal(sk_X509_NAME_num(names), 1);
     assert_true(lab.ends[LAB_SERVER].ready);
 }

@@ -8,12 +8,12 @@ static void ends_are_read(void **state)
     (void)state;
     struct lab lab;
     struct err err = {0};
-    struct tls_end ends[TLS_ENDS_MAX];
+    struct tls_expiry ends[TLS_EXPIRIES_MAX];
     lab_open(&lab);
     int64_t hour = (int64_t)time(NULL) + 3600; /* as the lab's certificate has it */
     struct tls_options opt = {.cert = lab.cert, .key = lab.key, .server = true};
     struct tls *tls = tls_new(&opt, &err);
-    assert_int_equal(tls_ends(tls, ends), 1);
+    assert_int_equal(tls_expiries(tls, ends), 1);
     assert_in_range(ends[0].at_s, hour - 60, hour + 60);
     assert_int_equal(ends[0].life_s, 7200);
     assert_string_equal(ends[0].file, lab.cert);
@@ -23,7 +23,7 @@ static void ends_are_read(void **state)
     opt.cacert = lab.cert; /* one file is told of once */
     opt.clients.crl = list;
     tls = tls_new(&opt, &err);
-    assert_int_equal(tls_ends(tls, ends), 2);
+    assert_int_equal(tls_expiries(tls, ends), 2);
     assert_string_equal(ends[0].file, lab.cert);
     assert_string_equal(ends[1].file, list);
     assert_false(ends[1].own);

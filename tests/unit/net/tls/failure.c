@@ -78,7 +78,7 @@ static void meet(const struct tls_options *server, int min, int max, const char 
     lab_begin(&lab, LAB_CLIENT, &(struct tls_options){.cacert = lab.cert}, "127.0.0.1");
     lab_end(&lab.ends[LAB_CLIENT], RC_CLOSED);
     lab.ends[LAB_CLIENT] = (struct end){0};
-    SSL_CTX *ctx = lab.tls[LAB_CLIENT]->loaded->ctx;
+    SSL_CTX *ctx = lab.tls[LAB_CLIENT]->credentials->ctx;
     SSL_CTX_set_security_level(ctx, 0);
     SSL_CTX_set_min_proto_version(ctx, min);
     SSL_CTX_set_max_proto_version(ctx, max);
@@ -114,7 +114,7 @@ static void versions_and_ciphers_are_named(void **state)
 static void odd_certificates_are_shown(void **state)
 {
     (void)state;
-    struct tls_shown shown;
+    struct tls_cert_info shown;
     X509 *x = X509_new();
     GENERAL_NAMES *names = GENERAL_NAMES_new();
     GENERAL_NAME *name = GENERAL_NAME_new();

@@ -133,7 +133,7 @@ static void who_cannot_begin_says_why(void **state)
     lab_end(e, RC_CLOSED);
     e->failed[0] = 0;
     assert_int_equal(
-        SSL_CTX_set_max_proto_version(lab.tls[LAB_CLIENT]->loaded->ctx, TLS1_1_VERSION), 1);
+        SSL_CTX_set_max_proto_version(lab.tls[LAB_CLIENT]->credentials->ctx, TLS1_1_VERSION), 1);
     lab_join(&lab, LAB_CLIENT, "127.0.0.1");
     assert_true(e->layer->ops->pending(e->layer));
     assert_int_equal(e->layer->ops->emit(e->layer, &out, 1000), RC_CLOSED);
@@ -462,7 +462,7 @@ static void files_may_change_while_a_worker_is_busy(void **state)
 {
     struct world w;
     struct err err = {0};
-    struct tls_end ends[TLS_ENDS_MAX];
+    struct tls_expiry ends[TLS_EXPIRIES_MAX];
     (void)state;
     for (long revoked = 1; revoked <= 2; revoked++) { /* ours is the first */
         const char *crl = lab_revoke(&lab, 3, false);
@@ -470,7 +470,7 @@ static void files_may_change_while_a_worker_is_busy(void **state)
         struct tls *tls = lab.tls[LAB_SERVER];
         lab_revoke(&lab, revoked, false);
         assert_int_equal(tls_reload(tls, &err), RC_OK);
-        assert_int_equal(tls_ends(tls, ends), 2);
+        assert_int_equal(tls_expiries(tls, ends), 2);
         lab_talk(&lab);
         assert_int_equal(lab.ends[LAB_SERVER].ready, revoked == 2);
         assert_int_equal(lab.ends[LAB_SERVER].fault, revoked == 1 ? TLS_FAULT_REVOKED : 0);

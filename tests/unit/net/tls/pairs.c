@@ -120,8 +120,8 @@ struct offer {
 static void meet(const struct set *s, struct offer *o, char name[64])
 {
     SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
-    SSL *ends[] = {SSL_new(ctx), SSL_new(s->tls->loaded->ctx)};
-    struct shake shake = {.loaded = s->tls->loaded};
+    SSL *ends[] = {SSL_new(ctx), SSL_new(s->tls->credentials->ctx)};
+    struct handshake handshake = {.credentials = s->tls->credentials};
     BIO *wires[2];
     char none;
     assert_int_equal(BIO_new_bio_pair(&wires[0], 0, &wires[1], 0), 1);
@@ -129,7 +129,7 @@ static void meet(const struct set *s, struct offer *o, char name[64])
         SSL_set_bio(ends[i], wires[i], wires[i]);
     SSL_set_connect_state(ends[0]);
     SSL_set_accept_state(ends[1]);
-    SSL_set_app_data(ends[1], &shake);
+    SSL_set_app_data(ends[1], &handshake);
     SSL_set_max_proto_version(ends[0], o->version);
     assert_true(!*o->host || SSL_set_tlsext_host_name(ends[0], o->host));
     assert_true(!*o->signatures || SSL_set1_sigalgs_list(ends[0], o->signatures));
@@ -228,8 +228,8 @@ static void a_session_is_its_hosts(void **state)
 static void the_end_of_each_is_known(void **state)
 {
     const struct set *s = *state;
-    struct tls_end ends[TLS_ENDS_MAX];
-    assert_int_equal(tls_ends(s->tls, ends), ARRAY_LEN(all));
+    struct tls_expiry ends[TLS_EXPIRIES_MAX];
+    assert_int_equal(tls_expiries(s->tls, ends), ARRAY_LEN(all));
     for (size_t i = 0; i < ARRAY_LEN(all); i++) {
         assert_int_equal(ends[i].life_s, all[i].life_s < 0 ? -all[i].life_s : all[i].life_s);
         assert_non_null(strstr(ends[i].file, all[i].name));
@@ -243,7 +243,7 @@ static void keys_that_are_read_again_are_held_once(void **state)
 {
     const struct set *s = *state;
     struct err err = {0};
-    SSL *before = SSL_new(s->tls->loaded->ctx);
+    SSL *before = SSL_new(s->tls->credentials->ctx);
     size_t used = CRYPTO_secure_used();
     assert_true(used > 1000);
     assert_int_equal(tls_reload(s->tls, &err), RC_OK);

@@ -75,12 +75,12 @@ static void a_ticket_is_for_who_can_use_it(void **state)
     lab_connect(&l, NULL, &(struct tls_options){.skip_verify = true, .protocols = "h2"}, NULL);
     for (size_t n = 0; n < 2; n++) {
         uint8_t hello[4096];
-        struct shake shake = {.loaded = l.tls[LAB_SERVER]->loaded};
-        SSL *client = SSL_new(l.tls[LAB_CLIENT]->loaded->ctx);
-        SSL *server = SSL_new(shake.loaded->ctx);
+        struct handshake handshake = {.credentials = l.tls[LAB_SERVER]->credentials};
+        SSL *client = SSL_new(l.tls[LAB_CLIENT]->credentials->ctx);
+        SSL *server = SSL_new(handshake.credentials->ctx);
         SSL_set_bio(client, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
         SSL_set_bio(server, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
-        SSL_set_app_data(server, &shake);
+        SSL_set_app_data(server, &handshake);
         assert_int_equal(SSL_connect(client), -1);
         int length = BIO_read(SSL_get_wbio(client), hello, sizeof(hello));
         uint8_t *found = memmem(hello, (size_t)length, modes, sizeof(modes));

@@ -305,7 +305,7 @@ static size_t trust_only(unsigned checker, const struct cert *const *trusted)
     struct err err = {0};
     write_certs(ca_file, trusted);
     assert_int_equal(tls_reload(lab.tls[checker], &err), RC_OK);
-    return tls_end_untrusted(lab.tls[checker]);
+    return tls_close_untrusted(lab.tls[checker]);
 }
 
 static void removing_a_ca_ends_its_connections_and_renewing_it_does_not(void **state)

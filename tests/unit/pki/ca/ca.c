@@ -15,9 +15,9 @@ static enum rc ignore(void *arg, struct slice json, struct err *err)
 static void append(const char *json)
 {
     struct record r;
-    assert_int_equal(record_open(&r, "pki/record", RECORD_WRITE, ignore, NULL, NULL), RC_OK);
-    assert_int_equal(record_append(&r, slice_str(json), NULL), RC_OK);
-    record_close(&r);
+    assert_int_equal(chain_log_open(&r, "pki/record", CHAIN_LOG_WRITE, ignore, NULL, NULL), RC_OK);
+    assert_int_equal(chain_log_append(&r, slice_str(json), NULL), RC_OK);
+    chain_log_close(&r);
 }
 
 static void what_was_issued_elsewhere_has_no_name(void **state)
@@ -29,7 +29,7 @@ static void what_was_issued_elsewhere_has_no_name(void **state)
     authority_close(&a);
     append("{\"did\":\"revoke\",\"at\":\"2025-12-23T00:00:00Z\",\"ca\":\"tls-1\",\"serial\":\"07\","
            "\"name\":\"eve\"}");
-    lab_ok(authority_open(&a, "pki", RECORD_READ, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
     assert_int_equal(a.issued.n, 1);
     assert_int_equal(a.issued.v[0].revoked_s, NOW);
     assert_null(authority_find(&a, "eve"));
@@ -53,7 +53,7 @@ static void a_line_that_lacks_something_is_refused(void **state)
     for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
         struct err err = {0};
         append(lines[i]);
-        assert_int_not_equal(authority_open(&a, "pki", RECORD_READ, NOW, &err), RC_OK);
+        assert_int_not_equal(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), RC_OK);
         lab_has(&err, "pki/record:5: "); /* behind two CAs and their lists */
         authority_close(&a);
         assert_int_equal(truncate("pki/record", (off_t)whole.n), 0);

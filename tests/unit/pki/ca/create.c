@@ -34,7 +34,7 @@ static void a_new_directory_has_a_ca_and_keeps_its_secret(void **state)
     authority_close(&a);
     for (size_t i = 0; i < ARRAY_LEN(files); i++)
         assert_int_equal(lab_mode(files[i].path), files[i].mode);
-    lab_ok(authority_open(&a, "pki", RECORD_READ, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
     lab_ok(authority_unlock(&a, NULL, &err), &err);
     assert_string_equal(authority_signer(&a, AUTHORITY_TLS)->id, "tls-1");
     assert_int_equal(authority_signer(&a, AUTHORITY_TLS)->until_s, NOW + 3650L * DAY);
@@ -124,17 +124,17 @@ static void what_was_cut_off_is_completed(void **state)
     assert_int_equal(access("pki/crl.pem", F_OK), 0);
     buf_fini(&record);
     unlink("pki/policy.yaml");
-    assert_int_equal(authority_open(&a, "pki", RECORD_READ, NOW, &err), RC_NOT_FOUND);
+    assert_int_equal(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), RC_NOT_FOUND);
     lab_has(&err, "pki/policy.yaml does not exist");
     authority_close(&a);
     lab_ok(create(&opt, &made, &err), &err);
     assert_int_equal(truncate("pki/record", 50), 0);
-    assert_int_equal(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), RC_NOT_FOUND);
+    assert_int_equal(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), RC_NOT_FOUND);
     lab_has(&err, "run `moat pki init` again");
     authority_close(&a);
     lab_ok(create(&opt, &made, &err), &err);
     assert_true(made);
-    lab_ok(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     lab_ok(authority_unlock(&a, NULL, &err), &err);
     authority_close(&a);
 }
@@ -160,7 +160,7 @@ static void a_ca_for_members_is_added_with_the_limits_of_the_first(void **state)
     assert_int_equal(truncate("pki/record", end + 1 - record.p), 0);
     buf_fini(&record);
     /* Until then all else works. */
-    lab_ok(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     lab_ok(authority_unlock(&a, "secret", &err), &err);
     lab_ok(authority_finish(&a, &err), &err);
     authority_close(&a);
@@ -169,7 +169,7 @@ static void a_ca_for_members_is_added_with_the_limits_of_the_first(void **state)
     opt.passphrase = "secret";
     lab_ok(create(&opt, &made, &err), &err);
     assert_false(made);
-    lab_ok(authority_open(&a, "pki", RECORD_READ, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
     assert_int_equal(authority_unlock(&a, NULL, NULL), RC_PERMISSION);
     lab_ok(authority_unlock(&a, "secret", &err), &err);
     const struct authority_ca *members = authority_signer(&a, AUTHORITY_MEMBERS);
@@ -220,7 +220,7 @@ static void a_ca_of_others_is_adopted_if_it_can_sign(void **state)
     assert_true(slice_eq(buf_slice(&before), buf_slice(&after)));
     buf_fini(&before);
     buf_fini(&after);
-    lab_ok(authority_open(&a, "pki", RECORD_READ, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
     assert_int_equal(authority_unlock(&a, NULL, NULL), RC_PERMISSION);
     lab_ok(authority_unlock(&a, "secret", &err), &err);
     authority_close(&a);

@@ -37,7 +37,7 @@ static void check_pair(const struct authority *a, const char *name)
     struct pki_key *k = NULL;
     assert_int_equal(pki_cert_read(buf_slice(&cert), &c, NULL), RC_OK);
     assert_int_equal(pki_key_read(buf_slice(&secret), NULL, &k, NULL), RC_OK);
-    assert_true(pki_cert_is_of(c, k));
+    assert_true(pki_cert_matches_key(c, k));
     assert_true(slice_eq(buf_slice(&cert), slice_str(authority_find(a, name)->cert)));
     assert_int_equal(lab_mode(key_path), 0600);
     pki_cert_free(c);
@@ -50,7 +50,7 @@ static void open_again(struct authority *a, int64_t now_s)
 {
     struct err err = {0};
     authority_close(a);
-    lab_ok(authority_open(a, "pki", RECORD_WRITE, now_s, &err), &err);
+    lab_ok(authority_open(a, "pki", CHAIN_LOG_WRITE, now_s, &err), &err);
     lab_ok(authority_unlock(a, NULL, &err), &err);
 }
 
@@ -397,7 +397,7 @@ static void a_directory_that_was_given_away_holds_up_no_other(void **state)
         assert_int_equal(system("chown -R 65534 ."), 0);
         assert_int_equal(seteuid(65534), 0);
     }
-    lab_ok(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     lab_ok(authority_unlock(&a, NULL, &err), &err);
     issue_well(&a, "bob", "client", NULL);
     assert_int_not_equal(authority_renew(&a, "ann", false, &err), RC_OK);

@@ -30,7 +30,7 @@ static void each_rule_finds_what_breaks_it(void **state)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct pki_template t = {
             .usages = cases[i].usages, .ca = cases[i].ca, .life.to_s = cases[i].days * DAY};
-        struct doctor_report r = {0};
+        struct rule_report r = {0};
         pki_list_add(&t.subject, PKI_COMMON_NAME, SLICE_LIT("ann"));
         if (cases[i].host)
             pki_list_add_host(&t.names, SLICE_LIT("10.0.0.1"));
@@ -42,7 +42,7 @@ static void each_rule_finds_what_breaks_it(void **state)
             if (!strstr(r.v[0].cause, cases[i].cause))
                 fail_msg("%s", r.v[0].cause);
         }
-        doctor_report_fini(&r);
+        rule_report_fini(&r);
         pki_template_fini(&t);
     }
 }

@@ -8,7 +8,7 @@ static void open_again(struct authority *a, int64_t now_s)
 {
     struct err err = {0};
     authority_close(a);
-    lab_ok(authority_open(a, "pki", RECORD_WRITE, now_s, &err), &err);
+    lab_ok(authority_open(a, "pki", CHAIN_LOG_WRITE, now_s, &err), &err);
     lab_ok(authority_unlock(a, NULL, &err), &err);
 }
 

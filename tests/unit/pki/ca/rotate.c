@@ -10,7 +10,7 @@ static struct rotation look(struct authority *a)
     struct rotation r;
     struct err err = {0};
     authority_close(a); /* as if the next step were another day's */
-    lab_ok(authority_open(a, "pki", RECORD_WRITE, NOW, &err), &err);
+    lab_ok(authority_open(a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     lab_ok(authority_unlock(a, NULL, &err), &err);
     rotation_look(a, AUTHORITY_TLS, &r);
     return r;

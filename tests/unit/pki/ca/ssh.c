@@ -71,7 +71,7 @@ static void each_kind_of_key_is_signed_and_read_back(void **state)
     assert_int_equal(a.ssh.n, 3);
     assert_true(a.ssh.v[0].replaced && !a.ssh.v[2].replaced);
     authority_close(&a);
-    lab_ok(authority_open(&a, "pki", RECORD_READ, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
     assert_int_equal(a.ssh.n, 3);
     assert_int_equal(a.issued.n, 0);
     authority_close(&a);
@@ -93,7 +93,7 @@ static void a_name_is_revoked_without_a_key_and_whole(void **state)
     err = (struct err){0};
     authority_close(&a);
     assert_int_equal(system("rm pki/ca/*/key.pem"), 0);
-    lab_ok(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     struct buf before = lab_file("pki/ssh/revoked_keys");
     lab_ok(authority_ssh_revoke(&a, "ann", &count, &err), &err);
     assert_int_equal(count, 2);

@@ -24,7 +24,7 @@ static void expect(const char *part)
     struct authority a;
     struct pki_list faults = {0};
     struct err err = {0};
-    lab_ok(authority_open(&a, "pki", RECORD_READ, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
     authority_verify(&a, &faults);
     if (!part && faults.n > 0)
         fail_msg("%s", faults.v[0].text);
@@ -87,12 +87,12 @@ static void a_list_that_lacks_somebody_is_a_fault(void **state)
     size_t count = 0;
     (void)state;
     make(&a);
-    lab_ok(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     lab_ok(authority_revoke(&a, "ann", &count, &err), &err);
     authority_close(&a);
     expect("pki/ca/tls-1/crl.pem: the revocation list lacks the latest revocations: moat pki crl");
     copy("pki/crl.pem", "old.pem");
-    lab_ok(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     lab_ok(authority_unlock(&a, NULL, &err), &err);
     lab_ok(authority_finish(&a, &err), &err);
     authority_close(&a);
@@ -123,7 +123,7 @@ static void a_certificate_that_the_ca_never_signed_is_found(void **state)
     assert_int_equal(pki_cert_issue(&t, key, &(struct pki_issuer){.key = key}, &cert, NULL), RC_OK);
     pki_cert_write(cert, &pem);
     buf_append_u8(&pem, 0);
-    lab_ok(authority_open(&a, "pki", RECORD_WRITE, NOW, &err), &err);
+    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     struct event e = {.kind = EVENT_ISSUE,
                       .name = "eve",
                       .profile = "client",
@@ -143,7 +143,7 @@ static void a_hash_that_was_noted_is_found_again(void **state)
 {
     struct authority a;
     struct err err = {0};
-    char noted[RECORD_HASH_LEN + 1];
+    char noted[CHAIN_LOG_HASH_LEN + 1];
     (void)state;
     lab_create(&a);
     memcpy(noted, a.record.hash, sizeof(noted));

@@ -16,13 +16,13 @@ static void assert_text(struct buf *b, const char *wanted)
 static void findings_are_printed(void **state)
 {
     (void)state;
-    const struct doctor_rule error = {.id = "a-b", .rule = "be good"};
-    const struct doctor_rule warning = {.id = "c-d", .rule = "be better", .warning = true};
+    const struct diag_rule error = {.id = "a-b", .rule = "be good"};
+    const struct diag_rule warning = {.id = "c-d", .rule = "be better", .warning = true};
     char where[] = "a\033[2Jfile";
     char cause[] = "it is \"bad\"";
     char fix[] = "mend it";
-    struct doctor_finding found[] = {{&error, where, cause, fix}, {&warning, fix, fix, fix}};
-    const struct doctor_report r = {found, 2};
+    struct rule_finding found[] = {{&error, where, cause, fix}, {&warning, fix, fix, fix}};
+    const struct rule_report r = {found, 2};
     struct buf out = {0};
     doctor_print(&r, &out);
     assert_text(&out, "error: a\\x1b[2Jfile: it is \"bad\"\n"
@@ -43,9 +43,9 @@ static void nothing_found_is_an_empty_list(void **state)
 {
     (void)state;
     struct buf out = {0};
-    doctor_print(&(struct doctor_report){0}, &out);
+    doctor_print(&(struct rule_report){0}, &out);
     assert_int_equal(out.n, 0);
-    doctor_print_json(&(struct doctor_report){0}, &out);
+    doctor_print_json(&(struct rule_report){0}, &out);
     assert_text(&out, "{\"findings\":[]}\n");
 }
 

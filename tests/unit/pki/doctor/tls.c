@@ -42,7 +42,7 @@ static void each_probe_has_a_reason(void **state)
 static void nothing_is_wrong_with_nothing(void **state)
 {
     (void)state;
-    struct doctor_report r = {0};
+    struct rule_report r = {0};
     doctor_examine_tls(&(struct doctor_case){0}, &r);
     assert_int_equal(r.n, 0);
 }

@@ -37,7 +37,7 @@ static int setup(void **state)
 {
     struct bench *b = mem_zalloc(sizeof(*b));
     const char *tmp = getenv("TMPDIR");
-    io_disk_init(&b->disk);
+    os_disk_init(&b->disk);
     snprintf(b->root, sizeof(b->root), "%s/moat-datadir-XXXXXX", tmp ? tmp : "/tmp");
     *state = b;
     return mkdtemp(b->root) ? 0 : 1;

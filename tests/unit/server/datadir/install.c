@@ -73,7 +73,7 @@ static void open_bench(struct bench *b)
     struct err err = {0};
     *b = (struct bench){.root = "/tmp/moat-received-XXXXXX"};
     assert_non_null(mkdtemp(b->root));
-    io_disk_init(&b->disk);
+    os_disk_init(&b->disk);
     assert_int_equal(datadir_find(b->root, "", &b->dir, &err), RC_OK);
     assert_int_equal(datadir_make(&b->dir, &b->disk, &err), RC_OK);
     snprintf(b->came, sizeof(b->came), "%s/came", b->root);

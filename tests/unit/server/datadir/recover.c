@@ -145,7 +145,7 @@ static int set_up(void **state)
     assert_non_null(mkdtemp(b->root));
     snprintf(b->away, sizeof(b->away), "%s/away", b->root);
     b->at = (struct recover_place){b->root, ""};
-    io_disk_init(&b->disk);
+    os_disk_init(&b->disk);
     assert_int_equal(datadir_find(b->root, "", &b->dir, &b->err), RC_OK);
     assert_int_equal(datadir_make(&b->dir, &b->disk, &b->err), RC_OK);
     *state = b;

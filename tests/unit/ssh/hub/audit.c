@@ -57,8 +57,8 @@ static enum rc keep(void *arg, struct slice json, struct err *err)
 
 static void assert_chain(size_t lines, const char *in_last)
 {
-    AUTO(record_close) struct record r = {0};
-    assert_int_equal(record_open(&r, path, RECORD_READ, keep, last, NULL), RC_OK);
+    AUTO(chain_log_close) struct record r = {0};
+    assert_int_equal(chain_log_open(&r, path, CHAIN_LOG_READ, keep, last, NULL), RC_OK);
     assert_int_equal(r.lines, lines);
     if (!strstr(last, in_last))
         fail_msg("%s", last);
@@ -102,7 +102,7 @@ static void test_the_next_hub_goes_on_before_a_torn_line(void **state)
     assert_int_equal(audit_open(&env, path, &audit, NULL), RC_LOCKED);
     audit_close(audit);
     assert_chain(3, "login");
-    assert_int_equal(truncate(path, (off_t)(2 * (RECORD_HASH_LEN + 2 + strlen(last)) + 9)), 0);
+    assert_int_equal(truncate(path, (off_t)(2 * (CHAIN_LOG_HASH_LEN + 2 + strlen(last)) + 9)), 0);
     assert_int_equal(audit_open(&env, path, &audit, NULL), RC_OK);
     note(AUDIT_LOGIN, 1);
     assert_chain(3, "\"torn_bytes\":9}");
@@ -124,7 +124,7 @@ static void test_what_a_full_disk_loses_is_counted(void **state)
     note_with_room(0, 3);
     note(AUDIT_LOGIN, 1);
     assert_chain(1, "\"lost\":3");
-    note_with_room(RECORD_HASH_LEN + strlen(last) + 20, 5);
+    note_with_room(CHAIN_LOG_HASH_LEN + strlen(last) + 20, 5);
     note(AUDIT_LOGIN, 1);
     assert_chain(3, "\"lost\":4}");
 }
@@ -132,9 +132,9 @@ static void test_what_a_full_disk_loses_is_counted(void **state)
 static void test_a_file_that_was_emptied_names_what_it_follows(void **state)
 {
     (void)state;
-    AUTO(record_close) struct record before = {0};
+    AUTO(chain_log_close) struct record before = {0};
     note(AUDIT_LOGIN, 2);
-    assert_int_equal(record_open(&before, path, RECORD_READ, keep, last, NULL), RC_OK);
+    assert_int_equal(chain_log_open(&before, path, CHAIN_LOG_READ, keep, last, NULL), RC_OK);
     assert_int_equal(truncate(path, 0), 0);
     note(AUDIT_LOGIN, 1);
     assert_chain(1, before.hash);
