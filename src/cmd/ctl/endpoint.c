@@ -128,7 +128,7 @@ static bool is_one_cluster(struct ctl *ctl, const struct answers *all)
     return agreement_check(ctl, endpoints, n);
 }
 
-static void print_box(const struct ctl *ctl, struct box *b)
+static void print_box(const struct ctl *ctl, struct text_table *b)
 {
     struct buf out = {0};
     if (ctl->format == FORMAT_TABLE)
@@ -185,7 +185,7 @@ static uint64_t member_of(const struct pb_status_response *r)
     return r->header ? r->header->member_id : 0;
 }
 
-static void status_cells(const struct answer *a, struct box *b)
+static void status_cells(const struct answer *a, struct text_table *b)
 {
     const struct pb_status_response *r = &a->status;
     const struct pb_downgrade_info *d = r->downgrade_info;
@@ -232,7 +232,7 @@ static void status_box(const struct ctl *ctl, const struct answers *all)
         "downgrade target version",
         "downgrade enabled",
     };
-    struct box b;
+    struct text_table b;
     table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < all->n; i++) {
         if (all->v[i].answered)
@@ -315,7 +315,7 @@ static void ask_hash(struct ctl *ctl, struct answer *a)
 static void hash_box(const struct ctl *ctl, const struct answers *all)
 {
     static const char *const head[] = {"endpoint", "hash", "hash_revision"};
-    struct box b;
+    struct text_table b;
     table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < all->n; i++) {
         if (!all->v[i].answered)
@@ -401,7 +401,7 @@ static void ask_health(struct ctl *ctl, struct answer *a)
 static void health_box(const struct ctl *ctl, const struct answers *all)
 {
     static const char *const head[] = {"endpoint", "health", "took", "error"};
-    struct box b;
+    struct text_table b;
     table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < all->n; i++) {
         buf_append_slice(table_cell(&b), all->v[i].endpoint);

@@ -37,7 +37,7 @@ static void append_key(const struct ctl *ctl, struct slice key, struct buf *out)
     buf_fini(&quoted);
 }
 
-static void append_box(const struct ctl *ctl, struct box *b, struct buf *out)
+static void append_box(const struct ctl *ctl, struct text_table *b, struct buf *out)
 {
     if (ctl->format == FORMAT_TABLE)
         table_draw_within(b, table_terminal_width(), out);
@@ -78,7 +78,7 @@ static struct pb_weight rest_of(const struct pb_usage_response *r)
 }
 
 /* A row but its last cell, which is returned. */
-static struct buf *du_row(struct box *b, struct pb_weight w, struct pb_weight total)
+static struct buf *du_row(struct text_table *b, struct pb_weight w, struct pb_weight total)
 {
     double share = total.bytes > 0 ? 100.0 * (double)w.bytes / (double)total.bytes : 0;
     go_size((uint64_t)w.bytes, table_cell(b));
@@ -89,7 +89,8 @@ static struct buf *du_row(struct box *b, struct pb_weight w, struct pb_weight to
     return table_cell(b);
 }
 
-static void du_note(struct box *b, struct pb_weight w, struct pb_weight total, const char *note)
+static void du_note(struct text_table *b, struct pb_weight w, struct pb_weight total,
+                    const char *note)
 {
     if (w.revisions > 0)
         buf_append_str(du_row(b, w, total), note);
@@ -114,7 +115,7 @@ static int64_t history_bytes(struct ctl *ctl, const struct pb_usage_response *r)
 }
 
 /* Beside the total, which is of live keys. */
-static void du_history(struct box *b, int64_t bytes, int64_t revisions)
+static void du_history(struct text_table *b, int64_t bytes, int64_t revisions)
 {
     go_size((uint64_t)bytes, table_cell(b));
     buf_append_str(table_cell(b), "-"); /* whoever cuts columns out of it counts them */
@@ -130,7 +131,7 @@ static void du_simple(const struct ctl *ctl, const void *reply)
     const struct du *du = reply;
     const struct pb_usage_response *r = &du->usage;
     const struct pb_weight total = weight_of(r->total);
-    struct box b;
+    struct text_table b;
     struct buf out = {0};
     table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->groups_n; i++)
@@ -211,7 +212,7 @@ static void hottest(const struct ctl *ctl, const struct pb_top_response *r, stru
 {
     static const char *const head[] = {"changes", "a_second", "prefix"};
     double seconds = r->window_ms > 0 ? (double)r->window_ms / 1000 : 1;
-    struct box b;
+    struct text_table b;
     if (r->prefixes_n == 0) {
         buf_append_str(out, "changes: none lately\n");
         return;
@@ -250,7 +251,7 @@ static void slowest(const struct ctl *ctl, const struct pb_top_response *r, stru
 {
     static const char *const head[] = {"behind", "at_revision", "state", "queued",
                                        "client", "watch_ID",    "keys"};
-    struct box b;
+    struct text_table b;
     buf_printf(out, "\nslow watchers: %" PRId64 " of %" PRId64 "\n", r->watchers_slow, r->watchers);
     table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->slow_n; i++) {
@@ -270,7 +271,7 @@ static void slowest(const struct ctl *ctl, const struct pb_top_response *r, stru
 static void biggest(const struct ctl *ctl, const struct pb_top_response *r, struct buf *out)
 {
     static const char *const head[] = {"keys", "left", "granted", "lease"};
-    struct box b;
+    struct text_table b;
     buf_printf(out, "\nleases: %" PRId64 ", with %" PRId64 " keys\n", r->leases, r->leased_keys);
     table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->biggest_n; i++) {

@@ -54,7 +54,7 @@ static void changed(const struct ctl *ctl, const char *what, const struct pb_res
 
 /* list */
 
-static void fill_box(const struct pb_member_list_response *r, struct box *b)
+static void fill_box(const struct pb_member_list_response *r, struct text_table *b)
 {
     static const char *const head[] = {"ID",         "Status",       "Name",
                                        "Peer Addrs", "Client Addrs", "Is Learner"};
@@ -81,7 +81,7 @@ static void fill_box(const struct pb_member_list_response *r, struct box *b)
 
 static void list_simple(const struct ctl *ctl, const void *reply)
 {
-    struct box b;
+    struct text_table b;
     struct buf out = {0};
     (void)ctl;
     fill_box(reply, &b);
@@ -92,7 +92,7 @@ static void list_simple(const struct ctl *ctl, const void *reply)
 
 static void list_table(const struct ctl *ctl, const void *reply)
 {
-    struct box b;
+    struct text_table b;
     struct buf out = {0};
     (void)ctl;
     fill_box(reply, &b);

@@ -284,7 +284,7 @@ static void append_heading(const struct room *r, struct buf *out)
     buf_append_str(out, "\n\n");
 }
 
-static void append_row(const struct room *r, const struct seat *s, struct box *b)
+static void append_row(const struct room *r, const struct seat *s, struct text_table *b)
 {
     append_shown(s->member->name, table_cell(b));
     buf_append_str(table_cell(b), role(s));
@@ -316,7 +316,7 @@ static void append_table(const struct ctl *ctl, const struct room *r, struct buf
     static const char *const head[] = {"name",    "role",     "ID",      "term",      "applied",
                                        "lag",     "writes/s", "reads/s", "fsync_p99", "RTT_p99",
                                        "db_size", "alarms",   "endpoint"};
-    struct box b;
+    struct text_table b;
     append_heading(r, out);
     table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->n; i++)

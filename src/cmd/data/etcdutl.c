@@ -58,7 +58,7 @@ static bool read_format(const struct cli *cli, enum format *out)
     return false;
 }
 
-static void print_box(enum format format, struct box *b)
+static void print_box(enum format format, struct text_table *b)
 {
     struct buf out = {0};
     if (format == FORMAT_TABLE)
@@ -88,7 +88,7 @@ static void print_status(enum format format, const struct snapshot_status *s)
                s->hash, s->revision, s->keys, s->size, version_n, version);
         return;
     }
-    struct box b;
+    struct text_table b;
     table_init(&b, head, ARRAY_LEN(head));
     buf_printf(table_cell(&b), "%" PRIx32, s->hash);
     buf_printf(table_cell(&b), "%" PRId64, s->revision);
@@ -135,7 +135,7 @@ static void print_hash(enum format format, const struct kv_hash_value *h)
                h->hash, h->revision, h->compacted);
         return;
     }
-    struct box b;
+    struct text_table b;
     table_init(&b, head, ARRAY_LEN(head));
     buf_printf(table_cell(&b), "%" PRIu32, h->hash);
     buf_printf(table_cell(&b), "%" PRId64, h->revision);

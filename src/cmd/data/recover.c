@@ -102,7 +102,7 @@ static bool votes(const struct pb_recover_report *r, uint64_t id)
 static void describe(const struct pb_recover_report *r, struct buf *out)
 {
     static const char *const head[] = {"member", "name", "votes", "peer_URLs"};
-    struct box b;
+    struct text_table b;
     buf_append_str(out, "member:       ");
     append_member(r, r->member_id, out);
     buf_printf(out, "\ncluster:      %" PRIx64 "\nlast entry:   %" PRIu64 " of term %" PRIu64,
@@ -210,7 +210,7 @@ static void append_table(const struct reports *r, struct buf *out)
 {
     static const char *const head[] = {"member",   "name",        "last_term", "last_entry",
                                        "revision", "last_change", "lacks"};
-    struct box b;
+    struct text_table b;
     table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->n; i++) {
         const struct pb_recover_report *one = &r->v[i];

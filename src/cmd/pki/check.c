@@ -16,7 +16,7 @@
 
 static void print_faults(const struct pki *p, const struct pki_list *faults)
 {
-    const struct record *r = &p->a.record;
+    const struct chain_log *r = &p->a.record;
     struct buf out = {0};
     if (p->json) {
         buf_printf(&out, "{\"lines\":%zu,", r->lines);

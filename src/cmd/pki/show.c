@@ -72,7 +72,7 @@ void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *ou
 
 /* ---- list ---- */
 
-static void add_row(struct box *b, int64_t until_s, const char *state, const char *profile,
+static void add_row(struct text_table *b, int64_t until_s, const char *state, const char *profile,
                     const char *name)
 {
     char day[EVENT_TIME_LEN + 1];
@@ -84,7 +84,8 @@ static void add_row(struct box *b, int64_t until_s, const char *state, const cha
 }
 
 /* What lives for a day is renewed daily, and not called to mind. */
-static void add_rows(const struct pki *p, const struct issued_list *list, bool all, struct box *box)
+static void add_rows(const struct pki *p, const struct issued_list *list, bool all,
+                     struct text_table *box)
 {
     for (size_t i = 0; i < list->n; i++) {
         const struct issued *is = &list->v[i];
@@ -104,7 +105,7 @@ static void list_for_people(const struct pki *p, bool all)
 {
     static const char *const head[] = {"until", "state", "profile", "name"};
     struct buf out = {0};
-    struct box box;
+    struct text_table box;
     table_init(&box, head, ARRAY_LEN(head));
     for (size_t i = 0; i < p->a.cas_n; i++)
         add_row(&box, p->a.cas[i].until_s, p->a.cas[i].until_s <= p->now_s ? "expired" : "good",

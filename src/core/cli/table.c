@@ -8,21 +8,21 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-void table_init(struct box *b, const char *const *head, size_t columns)
+void table_init(struct text_table *b, const char *const *head, size_t columns)
 {
     must(columns > 0 && columns <= TABLE_COLUMNS_MAX);
-    *b = (struct box){.head = head, .columns = columns};
+    *b = (struct text_table){.head = head, .columns = columns};
 }
 
-void table_fini(struct box *b)
+void table_fini(struct text_table *b)
 {
     for (size_t i = 0; i < b->cells_n; i++)
         buf_fini(&b->cells[i]);
     free(b->cells);
-    *b = (struct box){0};
+    *b = (struct text_table){0};
 }
 
-struct buf *table_cell(struct box *b)
+struct buf *table_cell(struct text_table *b)
 {
     b->cells = mem_realloc(b->cells, (b->cells_n + 1) * sizeof(*b->cells));
     b->cells[b->cells_n] = (struct buf){0};
@@ -61,7 +61,7 @@ static void capitals(const char *name, struct buf *out)
         buf_append_u8(out, (uint8_t)(*name == '_' ? ' ' : toupper(*name)));
 }
 
-static void head(const struct box *b, const size_t *widths, struct buf *out)
+static void head(const struct text_table *b, const size_t *widths, struct buf *out)
 {
     for (size_t c = 0; c < b->columns; c++) {
         size_t room = widths[c] - strlen(b->head[c]);
@@ -73,7 +73,7 @@ static void head(const struct box *b, const size_t *widths, struct buf *out)
     buf_append_str(out, "│\n");
 }
 
-static void measure(const struct box *b, size_t widths[TABLE_COLUMNS_MAX])
+static void measure(const struct text_table *b, size_t widths[TABLE_COLUMNS_MAX])
 {
     for (size_t c = 0; c < b->columns; c++) {
         widths[c] = strlen(b->head[c]);
@@ -84,7 +84,7 @@ static void measure(const struct box *b, size_t widths[TABLE_COLUMNS_MAX])
     }
 }
 
-void table_draw(const struct box *b, struct buf *out)
+void table_draw(const struct text_table *b, struct buf *out)
 {
     static const char *const top[] = {"┌", "┬", "┐"};
     static const char *const middle[] = {"├", "┼", "┤"};
@@ -115,7 +115,7 @@ static size_t total_width(const size_t *widths, size_t n)
     return total;
 }
 
-static size_t row_width(const struct box *b, size_t row)
+static size_t row_width(const struct text_table *b, size_t row)
 {
     size_t widest = 0;
     for (size_t c = 0; c < b->columns; c++) {
@@ -126,7 +126,7 @@ static size_t row_width(const struct box *b, size_t row)
 }
 
 /* n rows side by side, behind their names; widths[0] is of those. */
-static void draw_turned(const struct box *b, size_t first, const size_t *widths, size_t n,
+static void draw_turned(const struct text_table *b, size_t first, const size_t *widths, size_t n,
                         struct buf *out)
 {
     static const char *const top[] = {"┌", "┬", "┐"};
@@ -147,7 +147,7 @@ static void draw_turned(const struct box *b, size_t first, const size_t *widths,
     line(widths, n + 1, bottom, out);
 }
 
-void table_draw_within(const struct box *b, size_t columns, struct buf *out)
+void table_draw_within(const struct text_table *b, size_t columns, struct buf *out)
 {
     size_t widths[TABLE_COLUMNS_MAX];
     size_t rows = b->cells_n / b->columns;
@@ -177,7 +177,7 @@ size_t table_terminal_width(void)
 }
 
 /* The first column, and those from `from` up to `to`. */
-static void draw_columns(const struct box *b, const size_t *widths, size_t from, size_t to,
+static void draw_columns(const struct text_table *b, const size_t *widths, size_t from, size_t to,
                          struct buf *out)
 {
     for (size_t row = 0; row <= b->cells_n / b->columns; row++) { /* row 0 is the head */
@@ -195,7 +195,7 @@ static void draw_columns(const struct box *b, const size_t *widths, size_t from,
     }
 }
 
-void table_columns_within(const struct box *b, size_t columns, struct buf *out)
+void table_columns_within(const struct text_table *b, size_t columns, struct buf *out)
 {
     size_t widths[TABLE_COLUMNS_MAX];
     size_t from = 1;
@@ -215,12 +215,12 @@ void table_columns_within(const struct box *b, size_t columns, struct buf *out)
     } while (from < b->columns);
 }
 
-void table_columns(const struct box *b, struct buf *out)
+void table_columns(const struct text_table *b, struct buf *out)
 {
     table_columns_within(b, SIZE_MAX, out);
 }
 
-void table_lines(const struct box *b, struct buf *out)
+void table_lines(const struct text_table *b, struct buf *out)
 {
     must(b->columns > 0);
     for (size_t i = 0; i < b->cells_n; i++) {

@@ -15,7 +15,7 @@
 
 #define TRY_AGAIN_MS 20
 
-static enum rc failed(const struct record *r, const char *what, struct err *err)
+static enum rc failed(const struct chain_log *r, const char *what, struct err *err)
 {
     int error = errno;
     char why[128];
@@ -36,7 +36,7 @@ static void chain(char out[CHAIN_LOG_HASH_LEN + 1], struct slice json)
 }
 
 /* Several processes may have work; each has it done within moments. */
-static enum rc lock(const struct record *r, struct err *err)
+static enum rc lock(const struct chain_log *r, struct err *err)
 {
     for (int waited_ms = 0; flock(r->fd, LOCK_EX | LOCK_NB) != 0; waited_ms += TRY_AGAIN_MS) {
         if (errno != EWOULDBLOCK && errno != EINTR)
@@ -51,7 +51,7 @@ static enum rc lock(const struct record *r, struct err *err)
     return RC_OK;
 }
 
-static enum rc read_all(const struct record *r, int fd, struct buf *out, struct err *err)
+static enum rc read_all(const struct chain_log *r, int fd, struct buf *out, struct err *err)
 {
     struct stat st;
     if (fstat(fd, &st) != 0)
@@ -74,7 +74,7 @@ static enum rc read_all(const struct record *r, int fd, struct buf *out, struct 
     return RC_OK;
 }
 
-static enum rc take_line(struct record *r, struct slice line, chain_log_line_fn *pass, void *arg,
+static enum rc take_line(struct chain_log *r, struct slice line, chain_log_line_fn *pass, void *arg,
                          struct err *err)
 {
     struct slice json;
@@ -90,8 +90,8 @@ static enum rc take_line(struct record *r, struct slice line, chain_log_line_fn 
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s:%zu: %s", r->path, r->lines, why.text);
 }
 
-static enum rc take_lines(struct record *r, struct slice text, chain_log_line_fn *pass, void *arg,
-                          struct err *err)
+static enum rc take_lines(struct chain_log *r, struct slice text, chain_log_line_fn *pass,
+                          void *arg, struct err *err)
 {
     enum rc rc = RC_OK;
     for (const uint8_t *end; rc == RC_OK && text.n > 0 && (end = memchr(text.p, '\n', text.n));) {
@@ -102,18 +102,18 @@ static enum rc take_lines(struct record *r, struct slice text, chain_log_line_fn
 }
 
 /* Take away what an append that failed, or was cut off, has left: it would spoil the next line. */
-static enum rc trim(const struct record *r, struct err *err)
+static enum rc trim(const struct chain_log *r, struct err *err)
 {
     return ftruncate(r->fd, r->bytes) == 0 ? RC_OK : failed(r, "repair", err);
 }
 
-enum rc chain_log_open(struct record *r, const char *path, enum chain_log_mode mode,
+enum rc chain_log_open(struct chain_log *r, const char *path, enum chain_log_mode mode,
                        chain_log_line_fn *line, void *arg, struct err *err)
 {
     static const int flags[] = {O_RDONLY, O_RDWR | O_APPEND, O_RDWR | O_APPEND | O_CREAT};
     AUTO(buf_fini) struct buf text = {0};
     int fd = open(path, flags[mode] | O_CLOEXEC, 0600);
-    *r = (struct record){.path = mem_strdup(path), .fd = -1};
+    *r = (struct chain_log){.path = mem_strdup(path), .fd = -1};
     if (fd < 0)
         return failed(r, "open", err);
     enum rc rc = RC_OK;
@@ -130,7 +130,7 @@ enum rc chain_log_open(struct record *r, const char *path, enum chain_log_mode m
     return rc;
 }
 
-enum rc chain_log_append(struct record *r, struct slice json, struct err *err)
+enum rc chain_log_append(struct chain_log *r, struct slice json, struct err *err)
 {
     char hash[CHAIN_LOG_HASH_LEN + 1];
     AUTO(buf_fini) struct buf line = {0};
@@ -150,12 +150,12 @@ enum rc chain_log_append(struct record *r, struct slice json, struct err *err)
     return RC_OK;
 }
 
-void chain_log_close(struct record *r)
+void chain_log_close(struct chain_log *r)
 {
     if (r->path && r->fd >= 0)
         close(r->fd); /* and so unlock it */
     free(r->path);
-    *r = (struct record){.fd = -1};
+    *r = (struct chain_log){.fd = -1};
 }
 
 void chain_log_format_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice json, struct buf *out)

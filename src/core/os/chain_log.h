@@ -20,7 +20,7 @@
 
 enum chain_log_mode { CHAIN_LOG_READ, CHAIN_LOG_WRITE, CHAIN_LOG_CREATE };
 
-struct record {
+struct chain_log {
     char *path;
     int fd; /* -1: for reading only */
     size_t lines;
@@ -33,11 +33,11 @@ typedef enum rc chain_log_line_fn(void *arg, struct slice json, struct err *err)
 
 /* Pass each line on. For writing it belongs to this process alone, until it is closed. RC_CORRUPT:
  * a line is not what was written; RC_LOCKED: another process would not let go of it. */
-MUST_USE enum rc chain_log_open(struct record *r, const char *path, enum chain_log_mode mode,
+MUST_USE enum rc chain_log_open(struct chain_log *r, const char *path, enum chain_log_mode mode,
                                 chain_log_line_fn *line, void *arg, struct err *err);
 /* A failure leaves the record as it was. */
-MUST_USE enum rc chain_log_append(struct record *r, struct slice json, struct err *err);
-void chain_log_close(struct record *r); /* {0} is fine */
+MUST_USE enum rc chain_log_append(struct chain_log *r, struct slice json, struct err *err);
+void chain_log_close(struct chain_log *r); /* {0} is fine */
 
 /* The chain alone, for other files of this form. hash is that of the line before ("": none), and
  * becomes this line's. The first appends the line; the second checks one, given without its end. */

@@ -20,15 +20,15 @@ void http_conn_wake(struct http_conn *c)
 {
     /* There may be no layer below: a client's connection is not complete yet, or a handler uses a
      * stream while others are being closed. */
-    if (c->layer.below && !c->closed)
+    if (c->layer.below && c->state != HTTP_CONN_CLOSED)
         c->layer.below->wake(c->layer.below);
 }
 
 void http_conn_finish(struct http_conn *c)
 {
-    if (c->finished)
+    if (c->state != HTTP_CONN_OPEN)
         return;
-    c->finished = true;
+    c->state = HTTP_CONN_FINISHING;
     http_conn_timer(c, 0);
     c->layer.below->finish(c->layer.below);
 }
@@ -76,7 +76,7 @@ static void conn_timeout(struct timer *t)
 static enum rc conn_feed(struct layer *l, struct slice in)
 {
     struct http_conn *c = conn_of(l);
-    return c->finished ? RC_CLOSED : c->proto->feed(c, in);
+    return c->state != HTTP_CONN_OPEN ? RC_CLOSED : c->proto->feed(c, in);
 }
 
 static enum rc conn_emit(struct layer *l, struct buf *out, size_t max)
@@ -111,8 +111,7 @@ static void conn_close(struct layer *l, enum rc why)
 {
     struct http_conn *c = conn_of(l);
     /* A peer that ends its side is gone to us: gRPC and v2 clients never half-close. */
-    c->finished = true;
-    c->closed = true;
+    c->state = HTTP_CONN_CLOSED;
     timer_stop(c->env->timers, &c->timer);
     list_remove(&c->in_conns);
     if (why == RC_END && c->proto->ended)
@@ -179,7 +178,7 @@ struct http_conn *http_conn_alloc(const struct http_options *opt)
 void http_conn_shutdown(struct layer *l)
 {
     struct http_conn *c = conn_of(l);
-    if (c->finished || c->shutdown_pending)
+    if (c->state != HTTP_CONN_OPEN || c->shutdown_pending)
         return;
     c->shutdown_pending = true;
     c->proto->shutdown(c);

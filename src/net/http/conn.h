@@ -21,6 +21,28 @@
 #define HTTP_HEADER_OVERHEAD    32u /* RFC 9113 6.5.2: added to each header's name and value */
 #define HTTP_RESPONSE_HEADERS   32u /* headers, or trailers, of one response */
 
+/* Progress of a stream's outgoing message: a server's response or a client's request. */
+enum http_send_state {
+    HTTP_SEND_NOT_STARTED,
+    HTTP_SEND_ACTIVE,  /* the headers have been written, or passed to nghttp2 */
+    HTTP_SEND_BLOCKED, /* HTTP/1: the source has no data until http_stream_resume */
+    HTTP_SEND_DONE,
+};
+
+/* The contents of http_stream.body. */
+enum http_body_state {
+    HTTP_BODY_PENDING,  /* the handler has not set a body, or the body comes from a source */
+    HTTP_BODY_COMPLETE, /* the whole outgoing body, which may be empty */
+    HTTP_BODY_GRPC,     /* the whole body, to be sent with gRPC's fixed headers and trailers */
+};
+
+/* How much of the server's response a client has received. */
+enum http_reply_state {
+    HTTP_REPLY_NONE,
+    HTTP_REPLY_STARTED, /* a header block, which may be an interim (1xx) response */
+    HTTP_REPLY_FINAL,   /* the final response headers; any further header block holds trailers */
+};
+
 struct http_stream {
     struct list link;    /* in the connection's streams */
     struct list ready;   /* HTTP/2: has a response to submit */
@@ -47,24 +69,20 @@ struct http_stream {
     int32_t id;          /* HTTP/2 */
     uint32_t empty_frames;
     uint16_t status; /* of the response; 0: none yet */
-    bool opened;     /* the handler has it */
-    bool expected;   /* http_stream_expect */
-    bool request_ended;
-    bool body_set;  /* body is complete */
-    bool bodiless;  /* HEAD, 204, 304: headers are all */
-    bool submitted; /* HTTP/2: nghttp2 has the headers */
-    bool grpc;      /* trailers are those of http_stream_grpc_reply */
-    bool over_limit;
-    bool waiting;   /* HTTP/1: the source has nothing at the moment */
-    bool answering; /* HTTP/2: more than the headers was sent */
-    bool classed;   /* HTTP/2: its priority was given to nghttp2 */
-    bool wasted;    /* HTTP/2: counted by h2_waste */
-    bool dead;      /* reset by us: calls of the handler are ignored */
-    bool peer_reset;
-    bool ended;     /* the response is sent */
-    bool heard;     /* a client's: a part of the answer came */
-    bool answered;  /* … its final head */
-    uint32_t error; /* HTTP/2, a client's: why it was reset */
+    enum http_send_state send;
+    enum http_body_state body_state;
+    enum http_reply_state reply; /* used only by a client */
+    uint32_t error;              /* HTTP/2 client: the error code with which the stream was reset */
+    bool opened;                 /* the handler knows the stream */
+    bool dead;          /* the stream is reset or closing; calls from the handler are ignored */
+    bool peer_reset;    /* the peer has sent RST_STREAM */
+    bool request_ended; /* the incoming message is complete */
+    bool expected;      /* http_stream_expect has enlarged the receive window */
+    bool bodiless;      /* the response has no body (HEAD, 204, 304) */
+    bool over_limit;    /* HTTP/2: the incoming headers exceed the size limit */
+    bool answering;     /* HTTP/2: sending of the body has begun */
+    bool classed;       /* HTTP/2: nghttp2 has been given the stream's priority */
+    bool wasted;        /* HTTP/2: h2_waste has counted this stream */
     alignas(max_align_t) uint8_t first[];
 };
 
@@ -88,6 +106,12 @@ struct http_proto {
     void (*ended)(struct http_conn *c); /* the server's end has come; or NULL */
 };
 
+enum http_conn_state {
+    HTTP_CONN_OPEN,
+    HTTP_CONN_FINISHING, /* input is rejected; the connection closes when all output is sent */
+    HTTP_CONN_CLOSED,    /* the layer below has closed */
+};
+
 struct http_conn {
     struct layer layer;
     const struct http_proto *proto;
@@ -102,8 +126,7 @@ struct http_conn {
     struct timer timer;
     struct list streams;
     size_t stream_count;
-    bool finished;
-    bool closed;           /* the layer below is gone */
+    enum http_conn_state state;
     bool shutdown_pending; /* asked to shut down before the protocol was known */
     bool is_client;        /* we are the client */
     bool lost;             /* … and the connection is lost, which the handler hears last */
@@ -141,6 +164,8 @@ void http_stream_end(struct http_stream *s);
 void http_stream_close(struct http_stream *s, enum rc why);
 /* Mark as reset: the handler's later calls on it are ignored. */
 void http_stream_kill(struct http_stream *s);
+/* Record that the handler has set the whole outgoing body. */
+void http_stream_body_complete(struct http_stream *s);
 /* Append the next piece of the response's body to out, at most max bytes. */
 enum http_pull http_stream_pull(struct http_stream *s, struct buf *out, size_t max);
 /* Does the response consist of headers only? */

@@ -49,7 +49,7 @@ static void reject_message(struct h1 *h, struct h1_refusal no)
     }
     log_debug(h->conn->env->log, "http.refused", "peer", BYTES(h->conn->peer.address), "status",
               U64(no.status), "why", STR(no.why));
-    if (!s || !s->submitted)
+    if (!s || s->send == HTTP_SEND_NOT_STARTED)
         h1_queue_refusal(h, no);
     h->stream = NULL;
     h1_die(h);
@@ -301,7 +301,7 @@ void h1_response_done(struct h1 *h)
     struct http_stream *s = h->stream;
     struct http_conn *c = h->conn;
     h->stream = NULL;
-    s->ended = true;
+    s->send = HTTP_SEND_DONE;
     if (h->state == H1_READY)
         h1_move(h, H1_HEAD);
     else if (!h->head.expect_continue && !h->close_after && h->body_left <= H1_DRAIN_MAX)
@@ -357,7 +357,8 @@ void h1_expect(struct http_stream *s)
 
 void h1_respond(struct http_stream *s)
 {
-    s->waiting = false;
+    if (s->send == HTTP_SEND_BLOCKED)
+        s->send = HTTP_SEND_ACTIVE;
     http_conn_wake(s->conn);
 }
 

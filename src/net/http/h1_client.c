@@ -38,7 +38,7 @@ void h1_client_begin_response(struct h1 *h, size_t n)
 void h1_client_response_done(struct h1 *h)
 {
     struct http_stream *s = h->stream;
-    h->close_after |= !s->ended || h->in_at < h->in.n;
+    h->close_after |= s->send != HTTP_SEND_DONE || h->in_at < h->in.n;
     h->stream = NULL;
     if (h->close_after)
         h1_die(h);
@@ -55,8 +55,7 @@ void h1_append_request(struct h1 *h, struct buf *out)
     buf_fini(&s->body);
     h->out_chunked = s->length < 0;
     h->out_left = s->length < 0 ? 0 : (uint64_t)s->length;
-    s->submitted = true;
-    s->ended = !s->source;
+    s->send = s->source ? HTTP_SEND_ACTIVE : HTTP_SEND_DONE;
 }
 
 /* The content-length that the caller has given, or -1. */

@@ -95,20 +95,20 @@ static void append_head(struct h1 *h, struct buf *out)
 {
     struct http_stream *s = h->stream;
     append_status(out, h->head.minor, s->status);
-    if (s->grpc)
+    if (s->body_state == HTTP_BODY_GRPC)
         buf_append_str(out, "Content-Type: application/grpc\r\n");
     for (size_t i = 0; i < s->response_count; i++)
         h1_append_header(out, &s->response[i]);
     append_date(out, h->conn->env);
     append_framing(h, out);
     buf_append_str(out, "\r\n");
-    s->submitted = true;
+    s->send = HTTP_SEND_ACTIVE;
 }
 
 static void append_last_chunk(struct http_stream *s, struct buf *out)
 {
     buf_append_str(out, "0\r\n");
-    if (s->grpc)
+    if (s->body_state == HTTP_BODY_GRPC)
         buf_append_str(out, "Grpc-Status: 0\r\nGrpc-Message: \r\n");
     for (size_t i = 0; i < s->trailer_count; i++)
         h1_append_header(out, &s->trailers[i]);
@@ -196,11 +196,11 @@ static bool send_body(struct h1 *h, struct buf *out)
     case HTTP_PULL_MORE:
         return true;
     case HTTP_PULL_WAIT:
-        s->waiting = true;
+        s->send = HTTP_SEND_BLOCKED;
         return false;
     case HTTP_PULL_END:
         if (h->conn->is_client)
-            s->ended = true;
+            s->send = HTTP_SEND_DONE;
         else
             h1_response_done(h);
         return !h->conn->is_client;
@@ -215,9 +215,9 @@ static bool send_body(struct h1 *h, struct buf *out)
 static bool can_send(const struct h1 *h)
 {
     const struct http_stream *s = h->stream;
-    if (!s || s->dead || s->waiting || h->state == H1_DEAD)
+    if (!s || s->dead || s->send == HTTP_SEND_BLOCKED || h->state == H1_DEAD)
         return false;
-    return h->conn->is_client ? !s->ended : s->status != 0;
+    return h->conn->is_client ? s->send != HTTP_SEND_DONE : s->status != 0;
 }
 
 bool h1_pending(const struct http_conn *c)
@@ -239,9 +239,9 @@ enum rc h1_emit(struct http_conn *c, struct buf *out, size_t max)
             buf_fini(&h->out);
         }
         more = can_send(h);
-        if (more && !h->stream->submitted && h->conn->is_client)
+        if (more && h->stream->send == HTTP_SEND_NOT_STARTED && h->conn->is_client)
             h1_append_request(h, out);
-        else if (more && !h->stream->submitted)
+        else if (more && h->stream->send == HTTP_SEND_NOT_STARTED)
             append_head(h, out);
         else if (more)
             more = send_body(h, out) || h->again;

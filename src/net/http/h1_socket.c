@@ -72,7 +72,7 @@ unsigned http_stream_websocket(struct http_stream *s, struct slice protocol, uin
     h->socket->pong_at = h->out.n;
     s->expected = true;
     s->status = 101;
-    s->submitted = true;
+    s->send = HTTP_SEND_ACTIVE;
     return 0;
 }
 
@@ -92,7 +92,7 @@ static void close_with(struct h1 *h, enum ws_code code)
 /* First send what is waiting, which may end with a Close of its own. */
 void h1_socket_shutdown(struct h1 *h)
 {
-    if (h->stream && !h->stream->waiting)
+    if (h->stream && h->stream->send != HTTP_SEND_BLOCKED)
         http_conn_wake(h->conn);
     else
         close_with(h, WS_GOING_AWAY);
@@ -190,7 +190,7 @@ bool h1_socket_send(struct h1 *h, struct buf *out)
     case HTTP_PULL_MORE:
         return true;
     case HTTP_PULL_WAIT:
-        s->waiting = true;
+        s->send = HTTP_SEND_BLOCKED;
         if (h->close_after)
             close_with(h, WS_GOING_AWAY);
         return h->close_after;

@@ -326,7 +326,9 @@ static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t error,
     h->recent = NULL;
     if (h->head == s)
         h->head = NULL;
-    http_stream_close(s, s->ended ? RC_OK : s->peer_reset ? RC_CANCELED : RC_CLOSED);
+    http_stream_close(s, s->send == HTTP_SEND_DONE ? RC_OK
+                         : s->peer_reset           ? RC_CANCELED
+                                                   : RC_CLOSED);
     if (h->conn->stream_count == 0 && h->conn->limits.idle_ms)
         h->idle_since_ns = env_now_ns(h->conn->env);
     return 0;

@@ -106,7 +106,8 @@ const char *http_stream_reset_name(const struct http_stream *s)
 
 bool http_stream_is_unprocessed(const struct http_stream *s)
 {
-    return s->conn->h1 ? !s->submitted : s->error == NGHTTP2_REFUSED_STREAM && !s->heard;
+    return s->conn->h1 ? s->send == HTTP_SEND_NOT_STARTED
+                       : s->error == NGHTTP2_REFUSED_STREAM && s->reply == HTTP_REPLY_NONE;
 }
 
 static void on_silence(struct h2 *h)

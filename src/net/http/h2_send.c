@@ -93,9 +93,9 @@ static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *p, size_
         return NGHTTP2_ERR_DEFERRED;
     }
     *flags |= NGHTTP2_DATA_FLAG_EOF;
-    if (s->grpc || s->trailer_count) {
+    if (s->body_state == HTTP_BODY_GRPC || s->trailer_count) {
         *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
-        if (s->grpc)
+        if (s->body_state == HTTP_BODY_GRPC)
             nghttp2_submit_trailer(h->session, s->id, grpc_trailers, ARRAY_LEN(grpc_trailers));
         else
             submit_trailers(h, s);
@@ -143,7 +143,7 @@ static void on_linger(struct timer *t)
  * know the reset. */
 static void end_early(struct h2 *h, struct http_stream *s)
 {
-    if (s->grpc || !wants_date(s)) {
+    if (s->body_state == HTTP_BODY_GRPC || !wants_date(s)) {
         nghttp2_submit_rst_stream(h->session, 0, s->id, NGHTTP2_NO_ERROR);
         return;
     }
@@ -166,10 +166,10 @@ int h2_on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, void 
         return 0;
     /* CVE-2025-8671: a peer that makes us reset its streams has them as cheaply as one that
      * resets them itself. What we reset for our own reasons is not its doing. */
-    if (rst && !s->dead && !s->ended)
+    if (rst && !s->dead && s->send != HTTP_SEND_DONE)
         (void)!h2_waste(h, s); /* emit looks at h->error: no failing in this callback */
     if (end) {
-        s->ended = true;
+        s->send = HTTP_SEND_DONE;
         if (!s->request_ended)
             end_early(h, s);
     }
@@ -185,7 +185,7 @@ static void set_priority(struct h2 *h, struct http_stream *s, uint32_t urgency)
 static void submit_grpc(struct h2 *h, struct http_stream *s)
 {
     const nghttp2_data_provider body = {.source = {.ptr = s}, .read_callback = read_body};
-    s->submitted = true;
+    s->send = HTTP_SEND_ACTIVE;
     if (s->body.n > HTTP_DATA_TURN && !s->classed)
         set_priority(h, s, H2_URGENCY_NORMAL);
     nghttp2_submit_response(h->session, s->id, grpc_headers, ARRAY_LEN(grpc_headers), &body);
@@ -210,7 +210,7 @@ static void submit_response(struct h2 *h, struct http_stream *s)
             nv[n++] = nv_of(SLICE_LIT("content-length"), slice_str(length));
         }
     }
-    s->submitted = true;
+    s->send = HTTP_SEND_ACTIVE;
     const nghttp2_data_provider body = {.source = {.ptr = s}, .read_callback = read_body};
     if (http_stream_headers_only(s)) {
         nghttp2_submit_response(h->session, s->id, nv, n, NULL);
@@ -232,7 +232,7 @@ void h2_submit_request(struct h2 *h, struct http_stream *s, const struct http_re
     for (size_t i = 0; i < r->header_count; i++)
         nv[4 + i] = nv_of(r->headers[i].name, r->headers[i].value);
     const nghttp2_data_provider body = {.source = {.ptr = s}, .read_callback = read_body};
-    s->submitted = true;
+    s->send = HTTP_SEND_ACTIVE;
     s->id = nghttp2_submit_request(h->session, NULL, nv, 4 + r->header_count,
                                    s->source ? &body : NULL, s);
     must(s->id > 0); /* http_client_accepts_request has said so */
@@ -242,7 +242,7 @@ void h2_respond_status(struct http_stream *s, unsigned status)
 {
     s->status = (uint16_t)status;
     s->length = 0;
-    s->body_set = true;
+    http_stream_body_complete(s);
     submit_response(s->conn->h2, s);
 }
 
@@ -256,9 +256,9 @@ void h2_continue(struct http_stream *s)
 void h2_respond(struct http_stream *s)
 {
     struct h2 *h = s->conn->h2;
-    if (s->submitted)
+    if (s->send != HTTP_SEND_NOT_STARTED)
         nghttp2_session_resume_data(h->session, s->id);
-    else if (s->grpc)
+    else if (s->body_state == HTTP_BODY_GRPC)
         submit_grpc(h, s);
     else if (s->status != 0 && list_empty(&s->ready))
         list_add_tail(&h->ready, &s->ready);

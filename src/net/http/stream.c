@@ -79,12 +79,15 @@ void http_stream_respond(struct http_stream *s)
     struct http_handler *h = s->conn->handler;
     const struct http_client_ops *ops = h->ops->client;
     const struct http_response r = {s->status, s->headers, s->request.header_count};
-    s->heard = true;
-    if (!s->dead && s->answered && ops->on_trailers)
+    bool trailers = s->reply == HTTP_REPLY_FINAL;
+    if (!trailers)
+        s->reply = HTTP_REPLY_STARTED;
+    if (!s->dead && trailers && ops->on_trailers)
         ops->on_trailers(h, s->ctx, r.headers, r.header_count);
-    else if (!s->dead && !s->answered && s->status >= 200 && ops->on_response)
+    else if (!s->dead && !trailers && s->status >= 200 && ops->on_response)
         ops->on_response(h, s->ctx, &r);
-    s->answered |= s->status >= 200;
+    if (s->status >= 200)
+        s->reply = HTTP_REPLY_FINAL;
     /* Reset for the next head: interim answers may come without a limit. */
     arena_fini(&s->arena);
     arena_init(&s->arena, s->first, first_bytes(s->conn));
@@ -95,7 +98,7 @@ void http_stream_respond(struct http_stream *s)
 /* Is the handler still to hear of the other end? A server's is through with its answer. */
 static bool handler_wants_input(const struct http_stream *s)
 {
-    return s->opened && !s->dead && (!s->ended || s->conn->is_client);
+    return s->opened && !s->dead && (s->send != HTTP_SEND_DONE || s->conn->is_client);
 }
 
 void http_stream_data(struct http_stream *s, struct slice piece)
@@ -138,6 +141,12 @@ void http_stream_kill(struct http_stream *s)
     list_remove(&s->ready);
 }
 
+void http_stream_body_complete(struct http_stream *s)
+{
+    if (s->body_state == HTTP_BODY_PENDING)
+        s->body_state = HTTP_BODY_COMPLETE;
+}
+
 enum http_pull http_stream_pull(struct http_stream *s, struct buf *out, size_t max)
 {
     if (s->source) {
@@ -147,7 +156,7 @@ enum http_pull http_stream_pull(struct http_stream *s, struct buf *out, size_t m
         must(more != HTTP_PULL_MORE || out->n > before);
         return more;
     }
-    if (!s->body_set)
+    if (s->body_state == HTTP_BODY_PENDING)
         return HTTP_PULL_WAIT;
     size_t left = s->body.n - s->body_at;
     size_t n = left < max ? left : max;
@@ -159,7 +168,8 @@ enum http_pull http_stream_pull(struct http_stream *s, struct buf *out, size_t m
 
 bool http_stream_headers_only(const struct http_stream *s)
 {
-    return s->bodiless || (s->body_set && s->body.n == 0 && s->trailer_count == 0 && !s->grpc);
+    return s->bodiless ||
+           (s->body_state == HTTP_BODY_COMPLETE && s->body.n == 0 && s->trailer_count == 0);
 }
 
 struct slice http_request_header(const struct http_request *r, const char *name)
@@ -225,17 +235,17 @@ void http_stream_headers(struct http_stream *s, unsigned status, const struct ht
     if (status == 204 || status == 304)
         s->bodiless = true;
     if (length == 0)
-        s->body_set = true;
+        http_stream_body_complete(s);
     s->conn->proto->respond(s);
 }
 
 void http_stream_source(struct http_stream *s, struct http_source *src)
 {
-    if (s->dead || s->bodiless || (s->body_set && s->length == 0)) {
+    if (s->dead || s->bodiless || (s->body_state != HTTP_BODY_PENDING && s->length == 0)) {
         src->ops->release(src);
         return;
     }
-    must(s->status != 0 && !s->source && !s->body_set);
+    must(s->status != 0 && !s->source && s->body_state == HTTP_BODY_PENDING);
     s->source = src;
     src->stream = s;
     s->conn->proto->respond(s);
@@ -248,10 +258,10 @@ static bool takes_body(struct http_stream *s, size_t n)
         return false;
     must(s->status != 0 && !s->source);
     /* Known after all; also what HEAD announces. */
-    if (s->length < 0 && !s->submitted)
+    if (s->length < 0 && s->send == HTTP_SEND_NOT_STARTED)
         s->length = (int64_t)n;
     must(s->length < 0 || s->bodiless || (size_t)s->length == n);
-    must(!s->body_set || n == 0);
+    must(s->body_state == HTTP_BODY_PENDING || n == 0);
     return !s->bodiless;
 }
 
@@ -272,7 +282,7 @@ void http_stream_give(struct http_stream *s, struct buf *body)
     s->body = *body;
     *body = (struct buf){0};
     stream_charge(s, s->body.cap);
-    s->body_set = true;
+    http_stream_body_complete(s);
     s->conn->proto->respond(s);
 }
 
@@ -284,17 +294,16 @@ void http_stream_grpc_reply(struct http_stream *s, struct buf *body)
     }
     must(s->status == 0);
     s->status = 200;
-    s->grpc = true;
+    s->body_state = HTTP_BODY_GRPC;
     s->body = *body;
     *body = (struct buf){0};
-    s->body_set = true;
     stream_charge(s, s->body.cap);
     s->conn->proto->respond(s);
 }
 
 void http_stream_trailers(struct http_stream *s, const struct http_header *h, size_t n)
 {
-    if (s->dead || s->ended)
+    if (s->dead || s->send == HTTP_SEND_DONE)
         return;
     s->trailers = copy_headers(s, h, n);
     s->trailer_count = n;

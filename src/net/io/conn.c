@@ -97,7 +97,8 @@ static void below_finish(struct layer_below *b)
 static void below_end(struct layer_below *b)
 {
     struct io_conn *c = conn_of(b);
-    c->ending = true;
+    if (c->output == CONN_OUTPUT_OPEN)
+        c->output = CONN_OUTPUT_DRAINING;
     below_wake(b);
 }
 
@@ -178,7 +179,7 @@ static void conn_end(struct io_conn *c)
 /* Our half is closed. The peer may go on sending for as long as it likes. */
 static void send_end(struct io_conn *c)
 {
-    c->out_ended = true;
+    c->output = CONN_OUTPUT_CLOSED;
     if (shutdown(c->fd, SHUT_WR) < 0)
         conn_break(c, RC_CLOSED);
     else if (c->in_ended)
@@ -239,7 +240,8 @@ static void send_out(struct io_conn *c, struct gather *out)
         return;
     }
     c->emit_max = c->emit_max < IO_EMIT_MAX ? c->emit_max * 2 : IO_EMIT_MAX;
-    if (c->state == CONN_FINISHING || c->ending || c->layer->ops->pending(c->layer))
+    if (c->state == CONN_FINISHING || c->output != CONN_OUTPUT_OPEN ||
+        c->layer->ops->pending(c->layer))
         mark_dirty(c);
 }
 
@@ -266,7 +268,7 @@ void conn_flush(struct io_conn *c)
         send_out(c, out);
     else if (c->state == CONN_FINISHING)
         conn_end(c);
-    else if (c->ending && !c->out_ended && !c->layer->ops->pending(c->layer))
+    else if (c->output == CONN_OUTPUT_DRAINING && !c->layer->ops->pending(c->layer))
         send_end(c);
     gather_clear(out);
 }
@@ -310,7 +312,7 @@ static void read_end(struct io_conn *c)
         conn_close(c, c->broken);
         return;
     }
-    if (!c->layer->ops->ended || c->out_ended) {
+    if (!c->layer->ops->ended || c->output == CONN_OUTPUT_CLOSED) {
         conn_finish(c, RC_END);
     } else {
         c->in_ended = true;

@@ -22,6 +22,14 @@ enum conn_state {
     CONN_STATE_COUNT
 };
 
+/* The state of the sending half of a connection. */
+enum conn_output {
+    CONN_OUTPUT_OPEN,
+    CONN_OUTPUT_DRAINING, /* the layer has asked for a half-close, which follows its remaining data
+                           */
+    CONN_OUTPUT_CLOSED,   /* the half-close has been sent */
+};
+
 struct conn_owner {
     /* Told once, when the connection has become CLOSED. */
     void (*gone)(struct conn_owner *owner, struct io_conn *c);
@@ -62,9 +70,8 @@ struct io_conn {
     bool paused;
     bool peer_ended; /* seen while paused: the kernel would tell again and again */
     bool emit_failed;
-    bool in_ended;  /* the peer's end was read, and our layer goes on */
-    bool ending;    /* ours is to be sent behind what there is to emit … */
-    bool out_ended; /* … and was */
+    bool in_ended; /* the peer's end was read, and our layer goes on */
+    enum conn_output output;
     char peer[IO_PEER_TEXT_MAX];
 };
 

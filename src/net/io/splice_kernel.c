@@ -32,8 +32,8 @@ void io_splice_between(struct io_conn *a, struct io_conn *b, const struct io_pip
 
 static bool takes_bytes(const struct io_conn *c)
 {
-    return c->state == CONN_OPEN && c->layer && c->broken == RC_OK && !c->ending &&
-           c->unsent.n == 0 && !c->layer->ops->pending(c->layer);
+    return c->state == CONN_OPEN && c->layer && c->broken == RC_OK &&
+           c->output == CONN_OUTPUT_OPEN && c->unsent.n == 0 && !c->layer->ops->pending(c->layer);
 }
 
 static void feed_rest(struct io_conn *c, size_t left)

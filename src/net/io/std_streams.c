@@ -28,8 +28,7 @@ struct io_stdio {
     bool finishing;
     bool emit_failed;
     bool in_ended;
-    bool ending;
-    bool out_ended;
+    enum { OUTPUT_OPEN, OUTPUT_DRAINING, OUTPUT_CLOSED } output;
 };
 
 /* ---- the layer's side ---- */
@@ -37,6 +36,13 @@ struct io_stdio {
 static struct io_stdio *stdio_of(struct layer_below *b)
 {
     return CONTAINER_OF(b, struct io_stdio, below);
+}
+
+/* Close the output after the remaining data has been written. */
+static void drain_output(struct io_stdio *s)
+{
+    if (s->output == OUTPUT_OPEN)
+        s->output = OUTPUT_DRAINING;
 }
 
 static void below_wake(struct layer_below *b)
@@ -56,7 +62,8 @@ static void finish(struct io_stdio *s, enum rc why)
 {
     if (s->finishing)
         return;
-    s->finishing = s->ending = true;
+    s->finishing = true;
+    drain_output(s);
     s->why = why;
     below_wake(&s->below);
 }
@@ -68,7 +75,7 @@ static void below_finish(struct layer_below *b)
 
 static void below_end(struct layer_below *b)
 {
-    stdio_of(b)->ending = true;
+    drain_output(stdio_of(b));
     below_wake(b);
 }
 
@@ -111,9 +118,9 @@ static void read_some(struct io_stdio *s)
 /* The descriptor stays taken, or the next file that is opened would become the output. */
 static void end_output(struct io_stdio *s)
 {
-    if (s->out_ended)
+    if (s->output == OUTPUT_CLOSED)
         return;
-    s->out_ended = true;
+    s->output = OUTPUT_CLOSED;
     fd_watch_free(s->out);
     s->out = NULL;
     (void)shutdown(STDOUT_FILENO, SHUT_WR); /* a socket may be the input, too */
@@ -133,7 +140,7 @@ static enum rc write_some(struct io_stdio *s)
             finish(s, rc);
     }
     if (s->unsent.n == 0) {
-        if (s->ending)
+        if (s->output == OUTPUT_DRAINING)
             end_output(s);
         return RC_OK;
     }
@@ -141,7 +148,7 @@ static enum rc write_some(struct io_stdio *s)
     if (n < 0)
         return n == -EAGAIN ? RC_OK : rc_of_errno((int)-n);
     buf_consume(&s->unsent, (size_t)n);
-    if (s->unsent.n == 0 && (s->ending || s->layer->ops->pending(s->layer)))
+    if (s->unsent.n == 0 && (s->output == OUTPUT_DRAINING || s->layer->ops->pending(s->layer)))
         below_wake(&s->below);
     return RC_OK;
 }
@@ -172,10 +179,10 @@ static void step(void *arg, unsigned events)
     struct io_stdio *s = arg;
     if (is_reading(s) && (!s->in || (events & IO_READABLE)))
         read_some(s);
-    enum rc rc = s->out_ended ? RC_OK : write_some(s);
+    enum rc rc = s->output == OUTPUT_CLOSED ? RC_OK : write_some(s);
     if (rc != RC_OK) {
         let_go(s, rc);
-    } else if (s->out_ended && (s->finishing || s->in_ended)) {
+    } else if (s->output == OUTPUT_CLOSED && (s->finishing || s->in_ended)) {
         let_go(s, s->finishing ? s->why : RC_END);
     } else {
         wait_for(s, s->in, is_reading(s) ? IO_READABLE : 0);

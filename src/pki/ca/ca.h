@@ -78,7 +78,7 @@ struct authority {
     int64_t now_s;
     struct arena arena;
     struct rules rules;
-    struct record record;
+    struct chain_log record;
     struct authority_ca *cas; /* of a role, the last one that signs */
     size_t cas_n;
     struct issued_list issued;

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 struct search {
-    struct record record;
+    struct chain_log record;
     const char *hash;
     bool found;
 };

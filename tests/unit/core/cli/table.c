@@ -8,7 +8,7 @@
 
 static const char *const names[] = {"id", "is_it"};
 
-static void fill(struct box *b, const char *const *cells, size_t n)
+static void fill(struct text_table *b, const char *const *cells, size_t n)
 {
     table_init(b, names, ARRAY_LEN(names));
     for (size_t i = 0; i < n; i++)
@@ -17,7 +17,7 @@ static void fill(struct box *b, const char *const *cells, size_t n)
 
 static void draws(const char *const *cells, size_t n, const char *wanted)
 {
-    struct box b;
+    struct text_table b;
     AUTO(buf_fini) struct buf out = {0};
     fill(&b, cells, n);
     table_draw(&b, &out);
@@ -52,7 +52,7 @@ static void columns_have_no_lines_and_the_last_begins_together(void **state)
 {
     (void)state;
     static const char *const cells[] = {"1234567", "x", "é", "", "1", "long name"};
-    struct box b;
+    struct text_table b;
     AUTO(buf_fini) struct buf out = {0};
     fill(&b, cells, ARRAY_LEN(cells));
     table_columns(&b, &out);
@@ -68,7 +68,7 @@ static void lines_are_rows_by_commas(void **state)
 {
     (void)state;
     static const char *const cells[] = {"1", "true", "2", ""};
-    struct box b;
+    struct text_table b;
     AUTO(buf_fini) struct buf out = {0};
     fill(&b, cells, ARRAY_LEN(cells));
     table_lines(&b, &out);
@@ -100,7 +100,7 @@ static void what_is_too_wide_is_turned(void **state)
                       "│ IS IT │ é │   │\n"
                       "└───────┴───┴───┘\n"}};
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct box b;
+        struct text_table b;
         AUTO(buf_fini) struct buf out = {0};
         fill(&b, cells, ARRAY_LEN(cells));
         table_draw_within(&b, cases[i].columns, &out);

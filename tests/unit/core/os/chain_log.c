@@ -42,7 +42,7 @@ static enum rc collect(void *arg, struct slice json, struct err *err)
 
 static void append(const char *json)
 {
-    struct record r;
+    struct chain_log r;
     struct buf seen = {0};
     assert_int_equal(chain_log_open(&r, "r", CHAIN_LOG_CREATE, collect, &seen, NULL), RC_OK);
     assert_int_equal(chain_log_append(&r, slice_str(json), NULL), RC_OK);
@@ -52,7 +52,7 @@ static void append(const char *json)
 
 static enum rc look(const char *want, struct err *err)
 {
-    struct record r;
+    struct chain_log r;
     struct buf seen = {0};
     enum rc rc = chain_log_open(&r, "r", CHAIN_LOG_READ, collect, &seen, err);
     if (want)
@@ -64,7 +64,7 @@ static enum rc look(const char *want, struct err *err)
 
 static void lines_come_back_and_openssl_can_check_them(void **state)
 {
-    struct record r;
+    struct chain_log r;
     struct buf seen = {0};
     char first[CHAIN_LOG_HASH_LEN + 1];
     (void)state;
@@ -133,7 +133,7 @@ static void an_append_cut_off_anywhere_leaves_what_was_before(void **state)
 
 static void an_append_that_fails_spoils_no_later_one(void **state)
 {
-    struct record r;
+    struct chain_log r;
     struct buf seen = {0};
     struct rlimit before;
     struct stat st;
@@ -158,7 +158,7 @@ static void an_append_that_fails_spoils_no_later_one(void **state)
 
 static void two_who_write_at_once_lose_nothing(void **state)
 {
-    struct record r;
+    struct chain_log r;
     struct buf seen = {0};
     (void)state;
     unlink("r");

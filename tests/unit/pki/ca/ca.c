@@ -14,7 +14,7 @@ static enum rc ignore(void *arg, struct slice json, struct err *err)
 /* As another program would write it. */
 static void append(const char *json)
 {
-    struct record r;
+    struct chain_log r;
     assert_int_equal(chain_log_open(&r, "pki/record", CHAIN_LOG_WRITE, ignore, NULL, NULL), RC_OK);
     assert_int_equal(chain_log_append(&r, slice_str(json), NULL), RC_OK);
     chain_log_close(&r);

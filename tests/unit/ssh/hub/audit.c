@@ -57,7 +57,7 @@ static enum rc keep(void *arg, struct slice json, struct err *err)
 
 static void assert_chain(size_t lines, const char *in_last)
 {
-    AUTO(chain_log_close) struct record r = {0};
+    AUTO(chain_log_close) struct chain_log r = {0};
     assert_int_equal(chain_log_open(&r, path, CHAIN_LOG_READ, keep, last, NULL), RC_OK);
     assert_int_equal(r.lines, lines);
     if (!strstr(last, in_last))
@@ -132,7 +132,7 @@ static void test_what_a_full_disk_loses_is_counted(void **state)
 static void test_a_file_that_was_emptied_names_what_it_follows(void **state)
 {
     (void)state;
-    AUTO(chain_log_close) struct record before = {0};
+    AUTO(chain_log_close) struct chain_log before = {0};
     note(AUDIT_LOGIN, 2);
     assert_int_equal(chain_log_open(&before, path, CHAIN_LOG_READ, keep, last, NULL), RC_OK);
     assert_int_equal(truncate(path, 0), 0);
