@@ -11,7 +11,7 @@
 
 #define YEAR_S (365 * 86400LL)
 
-/* Who signs: the member's issuer. {0}: what is made signs itself. */
+/* The member's issuer; {0} if the certificate is self-signed. */
 struct signer {
     struct buf pem; /* its certificate, and those above it, for peers to see */
     struct pki_cert *cert;
@@ -52,8 +52,9 @@ static void signer_fini(struct signer *by)
     pki_key_free(by->key);
 }
 
-/* A member's is renewed long before its end, unless the issuer ends then, too. Before the issuer's
- * beginning it is our clock that is wrong, and nobody knows. */
+/* Returns true if the certificate needs no renewal. A member's certificate is renewed long before
+ * it expires, unless its issuer expires at the same time. If the issuer is not valid yet, the local
+ * clock is probably wrong, so the certificate is kept. */
 static bool lasts(const struct pki_template *t, const struct signer *by, int64_t now_s)
 {
     if (!by->cert)
@@ -85,7 +86,7 @@ static bool read_pair(const struct auto_tls *s, struct buf *pem, struct pki_temp
     return good;
 }
 
-/* As etcd has it: its own CA, for servers. */
+/* Like etcd's, a self-signed certificate is a CA certificate that is also valid for servers. */
 static enum rc sign_itself(const struct auto_tls_options *opt, const struct pki_key *key,
                            int64_t now_s, struct pki_cert **out, struct err *err)
 {

@@ -6,15 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A URL, before it is listened on. */
+/* A listen URL that has not been bound yet. */
 struct listen_spec {
     enum listeners_role role;
     const char *flag;
     const struct conf_url *url;
     struct io_address address;
-    bool tls; /* what its connections speak: one of these, or both */
+    bool tls; /* at least one of tls and plaintext is set */
     bool plaintext;
-    bool served; /* another one's sockets take its connections */
+    bool served; /* another URL's socket accepts this URL's connections */
 };
 
 static enum rc make_spec(enum listeners_role role, const char *flag, const struct conf_url *url,

@@ -21,8 +21,8 @@ struct arrival {
 
 /* ---- Connections ---- */
 
-/* Certificates name users only where all must have one, as in etcd. A proxy passes every verified
- * name on: the members decide what it counts. */
+/* As in etcd, a certificate identifies a user only if client certificates are required. A proxy
+ * forwards every verified name, and the members decide whether to trust it. */
 static struct layer *on_ready(void *arg, const struct tls_peer *peer)
 {
     struct arrival a = *(struct arrival *)arg;
@@ -66,8 +66,8 @@ struct layer *tls_config_accept(struct tls_config *s, const struct http_peer *pe
 
 /* ---- Files ---- */
 
-/* Say once each that a file ends within 30 days, 7, and one; and that it has ended. What lives
- * shortly is not told of before its last quarter. */
+/* Warn once at 30 days, 7 days and 1 day before a file expires, and once when it has expired. A
+ * threshold longer than a quarter of the file's validity period is skipped. */
 static void warn_if_expiring(const struct tls_config *s, struct tls_config_file *f)
 {
     static const unsigned steps[] = {0, 1, 7, 30};
@@ -85,7 +85,7 @@ static void warn_if_expiring(const struct tls_config *s, struct tls_config_file 
     }
 }
 
-/* Of a member's own certificate that of its issuer counts: all that somebody must renew. */
+/* A generated certificate is renewed automatically, so the expiry to report is its issuer's. */
 static struct tls_expiry issuer_end(const struct tls_config *s)
 {
     const struct pki_life *life = &s->own.issuer_life;
@@ -101,20 +101,20 @@ static void record_expiry(struct tls_config *s)
         struct tls_config_file *f = &s->files[i];
         bool issued = ends[i].own && s->issuer && s->own.issuer_life.to_s && !s->renewal_failed;
         struct tls_expiry end = issued ? issuer_end(s) : ends[i];
-        bool told = i < before && f->end.at_s == end.at_s; /* for this end */
-        *f = (struct tls_config_file){end, told ? f->days : UINT_MAX};
+        bool known = i < before && f->end.at_s == end.at_s; /* this expiry time is already known */
+        *f = (struct tls_config_file){end, known ? f->days : UINT_MAX};
     }
 }
 
+/* A self-signed certificate is skipped, because it is renewed automatically. */
 static void check_expiry(struct tls_config *s)
 {
     for (size_t i = 0; i < s->file_count; i++)
         if (!(s->files[i].end.own && s->own.cert && !s->issuer))
-            warn_if_expiring(
-                s, &s->files[i]); /* what signs itself is renewed without anybody's help */
+            warn_if_expiring(s, &s->files[i]);
 }
 
-/* True: new settings are in force. */
+/* Returns true if new settings were loaded. */
 static bool adopt(struct tls_config *s, struct tls_reading *r)
 {
     tls_reading_end(r);
@@ -163,7 +163,7 @@ static void warn_not_renewed(struct tls_config *s, const struct err *why)
              STR(why->text), "effect", STR("the old certificate remains in use until it expires"));
 }
 
-/* What goes wrong is told at once, and then when keys are due. */
+/* A failed renewal is logged immediately, and again at each rotation of the ticket keys. */
 static void adopt_own(struct tls_config *s, struct tls_config_scan *scan)
 {
     bool failed = scan->own_rc != RC_OK;
@@ -174,7 +174,7 @@ static void adopt_own(struct tls_config *s, struct tls_config_scan *scan)
         warn_not_renewed(s, &scan->own_err);
     if (failed != s->renewal_failed) {
         s->renewal_failed = failed;
-        record_expiry(s); /* of which somebody must know now */
+        record_expiry(s); /* the expiry that matters has changed */
     }
 }
 
@@ -290,7 +290,7 @@ static enum rc check_mode(const struct tls_config *s, const char *left, struct e
     for (char *key; rc == RC_OK && (key = tls_next_file(&left)); free(key)) {
         struct stat st;
         if (stat(key, &st) != 0 || !(st.st_mode & S_IROTH))
-            continue; /* a missing one is told by who reads it */
+            continue; /* a missing key is reported when it is loaded */
         if (s->opt.strict)
             rc = err_set(err, RC_PERMISSION,
                          "every user of this machine can read the private key %s: run `chmod o-rwx "

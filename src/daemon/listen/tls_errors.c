@@ -4,9 +4,9 @@
 
 #include <stdio.h>
 
-/* What the rule behind a refusal comes from, and what helps. */
+/* For each kind of failure: the flag that sets the violated rule, and the default advice. */
 static const struct {
-    const char *flag; /* without its beginning; NULL: none */
+    const char *flag; /* without the prefix "--" or "--peer-"; NULL: no flag applies */
     const char *help;
 } rules[TLS_FAULT_COUNT] = {
     [TLS_FAULT_SLOW] = {NULL, "the client did not complete the TLS handshake; a health check that "
@@ -107,7 +107,7 @@ static const char *help_for(const struct tls_failure *f)
     return help ? help : rules[f->fault].help;
 }
 
-/* Of a client's list or hostnames the flag has "client-" in its name, too. */
+/* For clients, the flags for revocation lists and allowed names also start with "client-". */
 static void name_flag(const struct tls_errors *r, enum tls_fault fault, char out[64])
 {
     bool of_peers = r->flags[2] != '\0';
