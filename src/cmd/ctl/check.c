@@ -48,7 +48,7 @@ static int check_empty(struct ctl *ctl, struct slice prefix, const char *quote)
     const struct pb_range_request request = {
         .key = prefix, .range_end = ctl_prefix_end(&ctl->arena, prefix), .limit = 1};
     struct pb_range_response r;
-    int code = ctl_call_patiently(ctl, METHOD_RANGE, &request, &r);
+    int code = ctl_call_no_deadline(ctl, METHOD_RANGE, &request, &r);
     if (code != EXIT_OK || r.kvs_n == 0)
         return code;
     struct buf quoted = {0};

@@ -120,7 +120,7 @@ void ctl_drop_insecure(struct client_endpoints *all)
     all->n = kept;
 }
 
-void ctl_tell_verdict(const char *domain, const struct client_endpoints *all)
+void ctl_print_dnssec_status(const char *domain, const struct client_endpoints *all)
 {
     fprintf(stderr, "moat: the SRV records of %s are %svalidated by DNSSEC\n", domain,
             all->validated ? "" : "not ");
@@ -138,7 +138,7 @@ static int settle_endpoints(struct ctl *ctl)
         if (client_discover(&ctl->loop, &domain, &ctl->arena, &ctl->endpoints, &err) != RC_OK)
             return cli_fail(EXIT_ERROR, "%s", err.text);
         if (flag_bool(ctl->flags, "debug"))
-            ctl_tell_verdict(domain.name, &ctl->endpoints);
+            ctl_print_dnssec_status(domain.name, &ctl->endpoints);
         if (!flag_bool(ctl->flags, "insecure-discovery"))
             ctl_drop_insecure(&ctl->endpoints);
     }
@@ -371,7 +371,8 @@ int ctl_call(struct ctl *ctl, enum wire_method_id m, const void *request, void *
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
 
-int ctl_call_patiently(struct ctl *ctl, enum wire_method_id m, const void *request, void *response)
+int ctl_call_no_deadline(struct ctl *ctl, enum wire_method_id m, const void *request,
+                         void *response)
 {
     if (client_unary(ctl->client, &(struct client_request){m, request, BLOCKING_FOREVER},
                      &ctl->arena, response, &ctl->status) == RC_OK)

@@ -26,6 +26,6 @@ int ctl_main(int argc, char **argv, const struct ctl_caller *caller);
 struct client_endpoints;
 void ctl_drop_insecure(struct client_endpoints *all);
 /* For --debug: say on standard error whether DNSSEC vouches for what was discovered. */
-void ctl_tell_verdict(const char *domain, const struct client_endpoints *all);
+void ctl_print_dnssec_status(const char *domain, const struct client_endpoints *all);
 
 #endif

@@ -21,7 +21,7 @@ static int lead(struct lock_waiter *c)
 {
     const struct pb_range_request request = {.key = c->key};
     struct pb_range_response r;
-    int code = ctl_call_patiently(c->ctl, METHOD_RANGE, &request, &r);
+    int code = ctl_call_no_deadline(c->ctl, METHOD_RANGE, &request, &r);
     if (code == EXIT_OK)
         code = print_reply(c->ctl, &print_range, &r);
     fflush(stdout);
@@ -142,7 +142,7 @@ static int observe(struct ctl *ctl)
             .sort_target = PB_SORT_TARGET_CREATE,
         };
         struct pb_range_response r;
-        code = ctl_call_patiently(ctl, METHOD_RANGE, &first, &r);
+        code = ctl_call_no_deadline(ctl, METHOD_RANGE, &first, &r);
         int64_t revision = code == EXIT_OK && r.header ? r.header->revision : 0;
         if (code == EXIT_OK && r.kvs_n == 0) {
             end = await_leader(&o, revision);

@@ -94,7 +94,8 @@ MUST_USE enum rc ctl_try(struct ctl *ctl, enum wire_method_id m, const void *req
 /* … which also prints the failure: EXIT_OK or EXIT_ERROR. */
 int ctl_call(struct ctl *ctl, enum wire_method_id m, const void *request, void *response);
 /* … without a deadline, as etcdctl makes some calls. */
-int ctl_call_patiently(struct ctl *ctl, enum wire_method_id m, const void *request, void *response);
+int ctl_call_no_deadline(struct ctl *ctl, enum wire_method_id m, const void *request,
+                         void *response);
 /* Print ctl->status inside a text with one %s, or alone. */
 int ctl_call_failed(struct ctl *ctl, int code, const char *around);
 

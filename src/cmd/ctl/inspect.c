@@ -1,6 +1,6 @@
 /* inspect - what fills a moat server (du) and what keeps it busy (top); etcd cannot say. */
 #include "cmd/ctl/agreement.h"
-#include "cmd/ctl/live.h"
+#include "cmd/ctl/live_view.h"
 #include "cmd/ctl/print.h"
 #include "core/cli/table.h"
 #include "core/text/gotext.h"
@@ -388,7 +388,7 @@ static enum rc draw_top(struct ctl *ctl, void *last, struct buf *out)
 static int top_again(struct ctl *ctl, uint64_t every_ms)
 {
     struct earlier last = {0};
-    return live_show(ctl, every_ms, draw_top, &last) == RC_OK ? EXIT_OK : no_answer(ctl);
+    return live_view_run(ctl, every_ms, draw_top, &last) == RC_OK ? EXIT_OK : no_answer(ctl);
 }
 
 static int top_arguments(const struct ctl *ctl, int64_t *seconds)

@@ -160,7 +160,7 @@ int cmd_lease_timetolive(struct ctl *ctl)
     if (code == EXIT_OK)
         code = ctl_lease_arg(ctl->args.v[0], &request.id);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_LEASE_TIME_TO_LIVE, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_LEASE_TIME_TO_LIVE, &request, &response);
     if (code != EXIT_OK)
         return code == EXIT_ERROR ? EXIT_BAD_CONNECTION : code;
     return print_reply(ctl, &form_ttl, &response);
@@ -205,7 +205,7 @@ int cmd_lease_list(struct ctl *ctl)
     struct pb_lease_leases_response response;
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_LEASE_LEASES, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_LEASE_LEASES, &request, &response);
     if (code != EXIT_OK)
         return code == EXIT_ERROR ? EXIT_BAD_CONNECTION : code;
     return print_reply(ctl, &form_list, &response);

@@ -31,7 +31,7 @@ static int hold(struct lock_waiter *c)
 {
     const struct pb_range_request request = {.key = c->key};
     struct pb_range_response r;
-    int code = ctl_call_patiently(c->ctl, METHOD_RANGE, &request, &r);
+    int code = ctl_call_no_deadline(c->ctl, METHOD_RANGE, &request, &r);
     if (code == EXIT_OK && r.kvs_n == 0)
         code = cli_fail(EXIT_ERROR, "lock lost on init");
     if (code == EXIT_OK)

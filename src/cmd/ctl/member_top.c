@@ -1,7 +1,7 @@
 /* member top - how all members are: who leads, who lags behind, whose disk or network is slow. All
  * of it from what etcd tells, too: Status, Alarm and the page of metrics. */
 #include "cmd/ctl/agreement.h"
-#include "cmd/ctl/live.h"
+#include "cmd/ctl/live_view.h"
 #include "cmd/ctl/metric.h"
 #include "cmd/ctl/print.h"
 #include "core/base/mem.h"
@@ -31,7 +31,7 @@ struct rate {
 };
 
 /* A member. It keeps its client from one look to the next: a login takes the server long. */
-struct seat {
+struct member_view {
     uint64_t id;
     struct client *client;
     struct metric_histogram fsync;
@@ -46,9 +46,9 @@ struct seat {
     struct rate reads;
 };
 
-struct room {
+struct cluster_view {
     struct tls *tls; /* for pages; NULL: no endpoint has TLS yet */
-    struct seat *seats;
+    struct member_view *views;
     size_t n;
     struct arena arena; /* of one look */
     struct pb_alarm_response alarms;
@@ -66,14 +66,14 @@ static enum rc call(struct ctl *ctl, struct client *client, struct arena *arena,
 
 /* ---- Asking ---- */
 
-static struct seat *seat_of(struct room *r, uint64_t id)
+static struct member_view *member_view_of(struct cluster_view *r, uint64_t id)
 {
     for (size_t i = 0; i < r->n; i++)
-        if (r->seats[i].id == id)
-            return &r->seats[i];
-    r->seats = mem_realloc(r->seats, (r->n + 1) * sizeof(*r->seats));
-    r->seats[r->n] = (struct seat){.id = id};
-    return &r->seats[r->n++];
+        if (r->views[i].id == id)
+            return &r->views[i];
+    r->views = mem_realloc(r->views, (r->n + 1) * sizeof(*r->views));
+    r->views[r->n] = (struct member_view){.id = id};
+    return &r->views[r->n++];
 }
 
 static void rate_update(struct rate *r, double count)
@@ -84,7 +84,8 @@ static void rate_update(struct rate *r, double count)
         (struct rate){count, now, known ? (count - r->count) * 1e9 / (double)(now - r->at_ns) : -1};
 }
 
-static enum rc read_metrics(struct ctl *ctl, struct room *r, struct seat *s, struct slice url)
+static enum rc read_metrics(struct ctl *ctl, struct cluster_view *r, struct member_view *s,
+                            struct slice url)
 {
     AUTO(buf_fini) struct buf page = {0};
     struct fetch_endpoint at;
@@ -113,10 +114,10 @@ static enum rc read_metrics(struct ctl *ctl, struct room *r, struct seat *s, str
 }
 
 /* Who does not even give its metrics is not asked: a client would go on trying. */
-static void look_at(struct ctl *ctl, struct room *r, const struct pb_member *m)
+static void look_at(struct ctl *ctl, struct cluster_view *r, const struct pb_member *m)
 {
     const struct pb_status_request ask = {0};
-    struct seat *s = seat_of(r, m->id);
+    struct member_view *s = member_view_of(r, m->id);
     int code;
     s->member = m;
     s->answered = false;
@@ -133,11 +134,11 @@ static void look_at(struct ctl *ctl, struct room *r, const struct pb_member *m)
 
 /* The leader of the latest term that has one. The given endpoint counts, too: it may be the only
  * way to the cluster, as through a proxy or a tunnel. */
-static uint64_t find_leader(const struct room *r, const struct pb_status_response *given)
+static uint64_t find_leader(const struct cluster_view *r, const struct pb_status_response *given)
 {
     const struct pb_status_response *best = given;
     for (size_t i = 0; i < r->n; i++) {
-        const struct seat *s = &r->seats[i];
+        const struct member_view *s = &r->views[i];
         if (s->member && s->answered && s->status.leader != 0 &&
             (best->leader == 0 || s->status.raft_term >= best->raft_term))
             best = &s->status;
@@ -146,9 +147,10 @@ static uint64_t find_leader(const struct room *r, const struct pb_status_respons
 }
 
 /* A member that has had no leader since its start reports its status, but not the members. */
-static void note_unlisted(struct ctl *ctl, struct room *r, const struct pb_status_response *given)
+static void note_unlisted(struct ctl *ctl, struct cluster_view *r,
+                          const struct pb_status_response *given)
 {
-    struct seat *s = seat_of(r, given->header->member_id);
+    struct member_view *s = member_view_of(r, given->header->member_id);
     struct pb_member *m = arena_alloc(&r->arena, sizeof(*m));
     *m = (struct pb_member){.id = s->id, .client_urls = ctl->endpoints.v};
     m->client_urls_n = ctl->endpoints.n == 1;
@@ -162,17 +164,17 @@ static void note_unlisted(struct ctl *ctl, struct room *r, const struct pb_statu
 
 /* The list of alarms is an entry in the log, so it is only asked for when Status tells of trouble.
  */
-static bool is_troubled(const struct room *r)
+static bool is_troubled(const struct cluster_view *r)
 {
     bool troubled = false;
     for (size_t i = 0; i < r->n; i++) {
-        const struct seat *s = &r->seats[i];
+        const struct member_view *s = &r->views[i];
         troubled |= s->member && s->answered && s->status.leader != 0 && s->status.errors_n > 0;
     }
     return troubled;
 }
 
-static enum rc look(struct ctl *ctl, struct room *r)
+static enum rc look(struct ctl *ctl, struct cluster_view *r)
 {
     const struct pb_member_list_request list = {0}; /* also without a leader */
     const struct pb_alarm_request alarms = {.action = PB_ALARM_ACTION_GET};
@@ -182,7 +184,7 @@ static enum rc look(struct ctl *ctl, struct room *r)
     arena_fini(&r->arena);
     r->unlisted = (struct slice){0};
     for (size_t i = 0; i < r->n; i++)
-        r->seats[i].member = NULL;
+        r->views[i].member = NULL;
     /* With the time that it takes to pass over a silent endpoint. */
     uint64_t deadline = ctl_deadline(ctl);
     enum rc rc =
@@ -211,7 +213,7 @@ static enum rc look(struct ctl *ctl, struct room *r)
 
 /* ---- Showing ---- */
 
-static const char *role(const struct seat *s)
+static const char *role(const struct member_view *s)
 {
     if (!s->answered)
         return "no answer";
@@ -221,16 +223,17 @@ static const char *role(const struct seat *s)
 }
 
 /* Entries that the member has not applied, of those that any of them has. */
-static uint64_t lag(const struct room *r, const struct seat *s)
+static uint64_t lag(const struct cluster_view *r, const struct member_view *s)
 {
     uint64_t last = 0;
     for (size_t i = 0; i < r->n; i++)
-        if (r->seats[i].member && r->seats[i].answered && r->seats[i].status.raft_index > last)
-            last = r->seats[i].status.raft_index;
+        if (r->views[i].member && r->views[i].answered && r->views[i].status.raft_index > last)
+            last = r->views[i].status.raft_index;
     return last > s->status.raft_applied_index ? last - s->status.raft_applied_index : 0;
 }
 
-static void append_alarms(const struct room *r, const struct seat *s, struct buf *out)
+static void append_alarms(const struct cluster_view *r, const struct member_view *s,
+                          struct buf *out)
 {
     for (size_t i = 0; i < r->alarms.alarms_n; i++)
         if (r->alarms.alarms[i].member_id == s->id)
@@ -259,13 +262,13 @@ static void append_shown(struct slice text, struct buf *out)
     buf_append_str(out, shown);
 }
 
-static void append_heading(const struct room *r, struct buf *out)
+static void append_heading(const struct cluster_view *r, struct buf *out)
 {
     size_t voters = 0;
     size_t answering = 0;
     struct slice leader = {0};
     for (size_t i = 0; i < r->n; i++) {
-        const struct seat *s = &r->seats[i];
+        const struct member_view *s = &r->views[i];
         bool votes = s->member && !s->member->is_learner;
         voters += votes;
         answering += votes && s->answered;
@@ -284,7 +287,8 @@ static void append_heading(const struct room *r, struct buf *out)
     buf_append_str(out, "\n\n");
 }
 
-static void append_row(const struct room *r, const struct seat *s, struct text_table *b)
+static void append_row(const struct cluster_view *r, const struct member_view *s,
+                       struct text_table *b)
 {
     append_shown(s->member->name, table_cell(b));
     buf_append_str(table_cell(b), role(s));
@@ -311,7 +315,7 @@ static void append_row(const struct room *r, const struct seat *s, struct text_t
                  table_cell(b));
 }
 
-static void append_table(const struct ctl *ctl, const struct room *r, struct buf *out)
+static void append_table(const struct ctl *ctl, const struct cluster_view *r, struct buf *out)
 {
     static const char *const head[] = {"name",    "role",     "ID",      "term",      "applied",
                                        "lag",     "writes/s", "reads/s", "fsync_p99", "RTT_p99",
@@ -320,8 +324,8 @@ static void append_table(const struct ctl *ctl, const struct room *r, struct buf
     append_heading(r, out);
     table_init(&b, head, ARRAY_LEN(head));
     for (size_t i = 0; i < r->n; i++)
-        if (r->seats[i].member)
-            append_row(r, &r->seats[i], &b);
+        if (r->views[i].member)
+            append_row(r, &r->views[i], &b);
     if (ctl->format == FORMAT_TABLE)
         table_draw_within(&b, table_terminal_width(), out);
     else
@@ -330,11 +334,11 @@ static void append_table(const struct ctl *ctl, const struct room *r, struct buf
 }
 
 /* Numbers as they are; what is not known is left out. */
-static void append_json(const struct room *r, struct buf *out)
+static void append_json(const struct cluster_view *r, struct buf *out)
 {
     const char *before = "[";
     for (size_t i = 0; i < r->n; i++) {
-        const struct seat *s = &r->seats[i];
+        const struct member_view *s = &r->views[i];
         struct buf alarms = {0};
         if (!s->member)
             continue;
@@ -363,7 +367,7 @@ static void append_json(const struct room *r, struct buf *out)
 
 static enum rc draw(struct ctl *ctl, void *arg, struct buf *out)
 {
-    struct room *r = arg;
+    struct cluster_view *r = arg;
     enum rc rc = look(ctl, r);
     if (rc == RC_OK && ctl->format == FORMAT_JSON)
         append_json(r, out);
@@ -372,7 +376,7 @@ static enum rc draw(struct ctl *ctl, void *arg, struct buf *out)
     return rc;
 }
 
-static enum rc draw_once(struct ctl *ctl, struct room *r, struct buf *out)
+static enum rc draw_once(struct ctl *ctl, struct cluster_view *r, struct buf *out)
 {
     if (ctl->format != FORMAT_JSON) { /* rates need an earlier look */
         uint64_t until = blocking_deadline(SAMPLE_MS);
@@ -385,18 +389,18 @@ static enum rc draw_once(struct ctl *ctl, struct room *r, struct buf *out)
     return draw(ctl, r, out);
 }
 
-static void leave(struct room *r)
+static void leave(struct cluster_view *r)
 {
     for (size_t i = 0; i < r->n; i++)
-        client_free(r->seats[i].client);
-    free(r->seats);
+        client_free(r->views[i].client);
+    free(r->views);
     arena_fini(&r->arena);
     tls_free(r->tls);
 }
 
 int cmd_member_top(struct ctl *ctl)
 {
-    struct room r = {0};
+    struct cluster_view r = {0};
     struct buf out = {0};
     enum rc rc;
     if (ctl->args.n > 0)
@@ -411,7 +415,7 @@ int cmd_member_top(struct ctl *ctl)
     if (once || ctl->format == FORMAT_JSON || !isatty(STDOUT_FILENO))
         rc = draw_once(ctl, &r, &out);
     else
-        rc = live_show(ctl, EVERY_MS, draw, &r);
+        rc = live_view_run(ctl, EVERY_MS, draw, &r);
     print_buf(&out);
     leave(&r);
     if (rc != RC_OK)

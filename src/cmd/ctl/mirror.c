@@ -85,7 +85,7 @@ static int copy_all(struct mirror *m, int64_t *revision)
     struct pb_range_response newest;
     struct buf next = {0};
     bool more = true;
-    int code = ctl_call_patiently(m->ctl, METHOD_RANGE, &request, &newest);
+    int code = ctl_call_no_deadline(m->ctl, METHOD_RANGE, &request, &newest);
     if (code != EXIT_OK)
         return code;
     *revision = newest.header ? newest.header->revision : 0;

@@ -32,7 +32,7 @@ int cmd_role_add(struct ctl *ctl)
     request.name = ctl_arg(ctl, 0);
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_ROLE_ADD, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_ROLE_ADD, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_add, &response) : code;
 }
 
@@ -62,7 +62,7 @@ int cmd_role_delete(struct ctl *ctl)
     request.role = ctl_arg(ctl, 0);
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_ROLE_DELETE, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_ROLE_DELETE, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_delete, &response) : code;
 }
 
@@ -155,7 +155,7 @@ int cmd_role_get(struct ctl *ctl)
     request.role = ctl_arg(ctl, 0);
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_ROLE_GET, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_ROLE_GET, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_get, &response) : code;
 }
 
@@ -196,7 +196,7 @@ int cmd_role_list(struct ctl *ctl)
         return cli_fail(EXIT_BAD_ARGS, "role list command requires no arguments");
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_ROLE_LIST, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_ROLE_LIST, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_list, &response) : code;
 }
 
@@ -276,7 +276,7 @@ int cmd_role_grant_permission(struct ctl *ctl)
     if (code == EXIT_OK)
         code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_ROLE_GRANT_PERMISSION, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_ROLE_GRANT_PERMISSION, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_grant, &response) : code;
 }
 
@@ -314,7 +314,7 @@ int cmd_role_revoke_permission(struct ctl *ctl)
     if (code == EXIT_OK)
         code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_ROLE_REVOKE_PERMISSION, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_ROLE_REVOKE_PERMISSION, &request, &response);
     if (code != EXIT_OK)
         return code;
     if (ctl->format != FORMAT_SIMPLE)

@@ -196,7 +196,7 @@ int cmd_txn(struct ctl *ctl)
     if (code == EXIT_OK) {
         const struct pb_txn_request txn = {compares.compares, compares.n,  success.ops,
                                            success.n,         failure.ops, failure.n};
-        code = ctl_call_patiently(ctl, METHOD_TXN, &txn, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_TXN, &txn, &response);
     }
     if (code == EXIT_OK)
         code = print_reply(ctl, &form_txn, &response);

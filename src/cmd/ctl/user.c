@@ -91,7 +91,7 @@ int cmd_user_add(struct ctl *ctl)
     if (code == EXIT_OK)
         code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_USER_ADD, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_USER_ADD, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_add, &response) : code;
 }
 
@@ -121,7 +121,7 @@ int cmd_user_delete(struct ctl *ctl)
     request.name = ctl_arg(ctl, 0);
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_USER_DELETE, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_USER_DELETE, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_delete, &response) : code;
 }
 
@@ -148,7 +148,7 @@ static int get_detail(struct ctl *ctl, const struct pb_auth_user_get_response *r
         const struct pb_auth_role_get_request request = {.role = r->roles[i]};
         struct pb_auth_role_get_response role;
         printf("\n");
-        int code = ctl_call_patiently(ctl, METHOD_ROLE_GET, &request, &role);
+        int code = ctl_call_no_deadline(ctl, METHOD_ROLE_GET, &request, &role);
         if (code == EXIT_OK)
             code = ctl_print_role(ctl, r->roles[i], &role);
         if (code != EXIT_OK)
@@ -166,7 +166,7 @@ int cmd_user_get(struct ctl *ctl)
     request.name = ctl_arg(ctl, 0);
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_USER_GET, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_USER_GET, &request, &response);
     if (code != EXIT_OK)
         return code;
     if (flag_bool(ctl->flags, "detail"))
@@ -196,7 +196,7 @@ int cmd_user_list(struct ctl *ctl)
         return cli_fail(EXIT_BAD_ARGS, "user list command requires no arguments");
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_USER_LIST, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_USER_LIST, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_list, &response) : code;
 }
 
@@ -229,7 +229,7 @@ int cmd_user_passwd(struct ctl *ctl)
     if (code == EXIT_OK)
         code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_USER_CHANGE_PASSWORD, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_USER_CHANGE_PASSWORD, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_passwd, &response) : code;
 }
 
@@ -261,7 +261,7 @@ int cmd_user_grant_role(struct ctl *ctl)
     request.role = ctl_arg(ctl, 1);
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_USER_GRANT_ROLE, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_USER_GRANT_ROLE, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_grant, &response) : code;
 }
 
@@ -291,6 +291,6 @@ int cmd_user_revoke_role(struct ctl *ctl)
     request.role = ctl_arg(ctl, 1);
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = ctl_call_patiently(ctl, METHOD_USER_REVOKE_ROLE, &request, &response);
+        code = ctl_call_no_deadline(ctl, METHOD_USER_REVOKE_ROLE, &request, &response);
     return code == EXIT_OK ? print_reply(ctl, &form_revoke, &response) : code;
 }

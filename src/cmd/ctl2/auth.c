@@ -30,7 +30,7 @@ static int begin(struct ctl2 *c, const struct kind *kind)
 {
     size_t takes = c->line.command->takes;
     if (c->args_n != takes || (takes > 0 && !*c->args[0]))
-        return ctl2_say(EXIT2_ERROR, "%s", takes ? kind->usage : "No arguments accepted");
+        return ctl2_print_error(EXIT2_ERROR, "%s", takes ? kind->usage : "No arguments accepted");
     int code = ctl2_connect(c, true);
     if (code == EXIT2_OK)
         ctl2_show_endpoints(c); /* etcdctl says it twice */
@@ -230,7 +230,7 @@ static int change_roles(struct ctl2 *c, const char *verb)
 {
     const struct flag_value *given = flag_strings(c->flags, "roles");
     if (given->list_n == 0)
-        return ctl2_say(EXIT2_ERROR, "No roles specified; please use `--roles`");
+        return ctl2_print_error(EXIT2_ERROR, "No roles specified; please use `--roles`");
     int code = begin(c, &users);
     if (code != EXIT2_OK)
         return code;
@@ -302,7 +302,7 @@ int ctl2_role_add(struct ctl2 *c)
     if (code != EXIT2_OK)
         return code;
     if (get_role(c, &rights) == RC_OK)
-        return ctl2_say(EXIT2_ERROR, "Role %s already exists", c->args[0]);
+        return ctl2_print_error(EXIT2_ERROR, "Role %s already exists", c->args[0]);
     struct ask ask = put(&roles, slice_str(c->args[0]));
     buf_append_str(&ask.body, "," NO_RIGHTS "}");
     return conclude(c, &ask, "created");
@@ -347,14 +347,14 @@ static int check_right(const struct ctl2 *c, bool *read, bool *write)
     *read = both || flag_bool(c->flags, "read");
     *write = both || flag_bool(c->flags, "write");
     if (path.n == 0)
-        return ctl2_say(EXIT2_ERROR, "No path specified; please use `--path`");
+        return ctl2_print_error(EXIT2_ERROR, "No path specified; please use `--path`");
     client_v2_clean_path(path, &clean);
     if (!slice_eq(buf_slice(&clean), path))
-        return ctl2_say(EXIT2_ERROR, "Not canonical path; please use `--path=%.*s`", (int)clean.n,
-                        (const char *)clean.p);
+        return ctl2_print_error(EXIT2_ERROR, "Not canonical path; please use `--path=%.*s`",
+                                (int)clean.n, (const char *)clean.p);
     if (flag_bool(c->flags, "read") + flag_bool(c->flags, "write") + both != 1)
-        return ctl2_say(EXIT2_ERROR,
-                        "Please specify exactly one of --read, --write or --readwrite");
+        return ctl2_print_error(EXIT2_ERROR,
+                                "Please specify exactly one of --read, --write or --readwrite");
     return EXIT2_OK;
 }
 

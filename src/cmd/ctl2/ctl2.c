@@ -72,8 +72,8 @@ static int add_endpoint(struct ctl2 *c, struct slice text, struct client_endpoin
     for (size_t i = 0; i < ARRAY_LEN(schemes); i++)
         known |= slice_has_prefix(text, slice_str(schemes[i]));
     if (!known)
-        return ctl2_say(EXIT2_ERROR, "unsupported protocol scheme \"%.*s\"", (int)(colon - text.p),
-                        (const char *)text.p);
+        return ctl2_print_error(EXIT2_ERROR, "unsupported protocol scheme \"%.*s\"",
+                                (int)(colon - text.p), (const char *)text.p);
     if (!colon)
         buf_append_str(&url, schemes[has_tls_files(c)]);
     buf_append_slice(&url, text);
@@ -89,9 +89,9 @@ static int find_endpoints(struct ctl2 *c, struct client_endpoints *all)
     struct err err = {0};
     int code = EXIT2_OK;
     if (*domain.name && client_discover(&c->loop, &domain, &c->arena, all, &err) != RC_OK)
-        return ctl2_say(EXIT2_ERROR, "%s", err.text);
+        return ctl2_print_error(EXIT2_ERROR, "%s", err.text);
     if (*domain.name && flag_bool(c->flags, "debug") && !ctl2_is_etcdctl(c))
-        ctl_tell_verdict(domain.name, all);
+        ctl_print_dnssec_status(domain.name, all);
     if (*domain.name && !flag_bool(c->flags, "insecure-discovery")) {
         ctl_drop_insecure(all);
         c->options.server_name = domain.name; /* whoever forges the records has no such name */
@@ -125,11 +125,11 @@ int ctl2_ask_password(struct ctl2 *c, const char *prompt, struct slice *out)
     *out = arena_copy(&c->arena, buf_slice(&line));
     secret_buf_fini(&line);
     if (rc == RC_LIMIT || out->n > CTL2_PASSWORD_MAX)
-        return ctl2_say(EXIT2_ERROR, "Error reading password: it is longer than %u bytes",
-                        CTL2_PASSWORD_MAX);
+        return ctl2_print_error(EXIT2_ERROR, "Error reading password: it is longer than %u bytes",
+                                CTL2_PASSWORD_MAX);
     if (rc != RC_OK || out->n == 0)
-        return ctl2_say(EXIT2_ERROR, "Error reading password: %s",
-                        err.text[0] ? err.text : "no password was entered");
+        return ctl2_print_error(EXIT2_ERROR, "Error reading password: %s",
+                                err.text[0] ? err.text : "no password was entered");
     return EXIT2_OK;
 }
 
@@ -149,7 +149,8 @@ static int settle_route(struct ctl2 *c)
     enum rc rc = bastion_open(c->loop.io, &opt, &err);
     if (rc == RC_OK)
         return EXIT2_OK;
-    return ctl2_say(rc == RC_INVALID ? EXIT2_ERROR : EXIT2_BAD_CONNECTION, "Error:  %s", err.text);
+    return ctl2_print_error(rc == RC_INVALID ? EXIT2_ERROR : EXIT2_BAD_CONNECTION, "Error:  %s",
+                            err.text);
 }
 
 static uint64_t ms(const struct ctl2 *c, const char *name)
@@ -169,7 +170,7 @@ static void print_curl(void *arg, const struct client_v2_request *request, const
         buf_append_str(&line, " -d ");
         go_quote(request->body, &line);
     }
-    ctl2_say(0, "%.*s", (int)line.n, (const char *)line.p);
+    ctl2_print_error(0, "%.*s", (int)line.n, (const char *)line.p);
 }
 
 static void say_endpoints(const struct ctl2 *c, const char *before, const char *between,
@@ -180,7 +181,7 @@ static void say_endpoints(const struct ctl2 *c, const char *before, const char *
     for (size_t i = 0; (url = client_v2_endpoint(c->client, i)); i++)
         buf_printf(&list, "%s%s", i ? between : "", url);
     buf_append_u8(&list, 0);
-    ctl2_say(0, "%s%s%s", before, (const char *)list.p, after);
+    ctl2_print_error(0, "%s%s%s", before, (const char *)list.p, after);
 }
 
 void ctl2_show_endpoints(const struct ctl2 *c)
@@ -202,9 +203,9 @@ int ctl2_prepare_tls(struct ctl2 *c, const char *url)
                                           flag_bool(c->flags, "discovery-srv-require-domain"));
     c->options.tls = client_tls_new(&files, &err);
     if (!c->options.tls && c->line.command->run == ctl2_cluster_health)
-        return ctl2_say(EXIT2_SERVER_ERROR, "Error:  %s", err.text);
+        return ctl2_print_error(EXIT2_SERVER_ERROR, "Error:  %s", err.text);
     if (!c->options.tls)
-        return ctl2_say(EXIT2_ERROR, "%s", err.text);
+        return ctl2_print_error(EXIT2_ERROR, "%s", err.text);
     client_v2_set_tls(c->client, c->options.tls);
     return EXIT2_OK;
 }
@@ -282,11 +283,11 @@ int ctl2_backup(struct ctl2 *c)
                                      .tls = tls_files(c)};
     struct err err = {0};
     if (!*what.data_dir || !*what.backup_dir)
-        return ctl2_say(EXIT2_ERROR, "Error:  backup needs --data-dir and --backup-dir");
+        return ctl2_print_error(EXIT2_ERROR, "Error:  backup needs --data-dir and --backup-dir");
     enum rc rc = c->caller->backup(&what, &err);
     if (rc == RC_OK)
         return EXIT2_OK;
-    return ctl2_say(EXIT2_ERROR, "Error:  %s", err.text[0] ? err.text : rc_text(rc));
+    return ctl2_print_error(EXIT2_ERROR, "Error:  %s", err.text[0] ? err.text : rc_text(rc));
 }
 
 static int refuse_unknown(const struct ctl2 *c, const struct command *parent)
@@ -295,8 +296,8 @@ static int refuse_unknown(const struct ctl2 *c, const struct command *parent)
     if (!ctl2_is_etcdctl(c))
         help_nearest(&ctl2_program, parent, c->line.unknown, &nearest);
     buf_append_u8(&nearest, 0);
-    return ctl2_say(EXIT2_NO_TOPIC, "No help topic for '%s'%s", c->line.unknown,
-                    (const char *)nearest.p);
+    return ctl2_print_error(EXIT2_NO_TOPIC, "No help topic for '%s'%s", c->line.unknown,
+                            (const char *)nearest.p);
 }
 
 static int run(struct ctl2 *c)
@@ -308,7 +309,7 @@ static int run(struct ctl2 *c)
     if (c->line.wrong.rc != RC_OK) {
         printf("Incorrect Usage%c %s\n\n", whole ? ':' : '.', c->line.wrong.text);
         ctl2_help(c->caller->name, about);
-        return ctl2_say(EXIT2_ERROR, "%s", c->line.wrong.text);
+        return ctl2_print_error(EXIT2_ERROR, "%s", c->line.wrong.text);
     }
     if (flag_bool(c->flags, "version") && !command) {
         printf("etcdctl version: " CTL2_VERSION "\nAPI version: 2\n");
@@ -321,7 +322,7 @@ static int run(struct ctl2 *c)
         return EXIT2_OK;
     }
     if (blocking_loop_init(&c->loop, &err) != RC_OK)
-        return ctl2_say(EXIT2_ERROR, "Error:  %s", err.text);
+        return ctl2_print_error(EXIT2_ERROR, "Error:  %s", err.text);
     apply_environment(c);
     return command->run(c);
 }

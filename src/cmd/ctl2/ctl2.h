@@ -12,7 +12,7 @@ extern const struct program ctl2_program;
 
 /* Is the command line behind the program's name for API 2? ETCDCTL_API decides. Without it, a line
  * is if API 2 understands all of it, and it has a command or an option that API 3 has not. */
-bool ctl2_is_meant(int argc, char **argv);
+bool ctl2_is_selected(int argc, char **argv);
 
 /* What `backup` is to do. A directory of a log may be "". */
 struct ctl2_backup {

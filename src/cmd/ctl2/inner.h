@@ -71,7 +71,7 @@ struct client_v2_asking ctl2_asking(struct ctl2 *c);
 int ctl2_ask_password(struct ctl2 *c, const char *prompt, struct slice *out);
 
 /* Print a line to standard error, and return code. */
-int ctl2_say(int code, const char *fmt, ...) PRINTF(2, 3);
+int ctl2_print_error(int code, const char *fmt, ...) PRINTF(2, 3);
 /* Under that name moat adds no lines of its own. */
 bool ctl2_is_etcdctl(const struct ctl2 *c);
 /* Print c->failure as commands about keys do, and return code. */

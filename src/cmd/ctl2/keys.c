@@ -17,10 +17,11 @@ static int read_value(struct ctl2 *c, struct slice *out)
         value.n += got > 0 ? (size_t)got : 0;
     } while ((got > 0 && value.n <= CTL2_VALUE_MAX) || (got < 0 && errno == EINTR));
     if (value.n > CTL2_VALUE_MAX)
-        return ctl2_say(EXIT2_ERROR, "Error:  the value on standard input is larger than %u bytes",
-                        CTL2_VALUE_MAX);
+        return ctl2_print_error(EXIT2_ERROR,
+                                "Error:  the value on standard input is larger than %u bytes",
+                                CTL2_VALUE_MAX);
     if (got < 0 || value.n == 0)
-        return ctl2_say(EXIT2_ERROR, "Error:  value required");
+        return ctl2_print_error(EXIT2_ERROR, "Error:  value required");
     *out = arena_copy(&c->arena, buf_slice(&value));
     return EXIT2_OK;
 }
@@ -35,7 +36,7 @@ static int perform(struct ctl2 *c, struct client_v2_op *op, struct client_v2_eve
     if (c->args_n > 0)
         op->key = slice_str(c->args[0]);
     else if (!op->key.p)
-        return ctl2_say(EXIT2_ERROR, "Error:  key required");
+        return ctl2_print_error(EXIT2_ERROR, "Error:  key required");
     if (sets && flag_int(c->flags, "ttl") > 0)
         op->ttl_s = (uint64_t)flag_int(c->flags, "ttl");
     if (sets && !op->dir && c->args_n > 1)
@@ -137,7 +138,7 @@ int ctl2_get(struct ctl2 *c)
     if (!e.node)
         return code;
     if (e.node->dir)
-        return ctl2_say(EXIT2_ERROR, "%s: is a directory", (const char *)e.node->key.p);
+        return ctl2_print_error(EXIT2_ERROR, "%s: is a directory", (const char *)e.node->key.p);
     ctl2_print_event(c, &e);
     return EXIT2_OK;
 }

@@ -155,7 +155,7 @@ static bool is_only_of_api2(const struct ctl2_line *line)
     return false;
 }
 
-bool ctl2_is_meant(int argc, char **argv)
+bool ctl2_is_selected(int argc, char **argv)
 {
     const char *api = environment_get("ETCDCTL_API");
     struct ctl2_line line;

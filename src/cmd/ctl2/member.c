@@ -14,7 +14,7 @@ static const char *text(struct slice s)
 static int begin(struct ctl2 *c, const char *usage, struct client_v2_asking *out)
 {
     int code = c->args_n == c->line.command->takes ? ctl2_connect(c, true)
-                                                   : ctl2_say(EXIT2_ERROR, "%s", usage);
+                                                   : ctl2_print_error(EXIT2_ERROR, "%s", usage);
     *out = ctl2_asking(c);
     return code;
 }
@@ -24,7 +24,7 @@ static int read_urls(struct ctl2 *c, const char *list, struct client_v2_texts *o
     AUTO(conf_urls_fini) struct conf_urls urls = {0};
     struct err err = {0};
     if (conf_urls_parse(slice_str(list), &urls, &err) != RC_OK)
-        return ctl2_say(EXIT2_ERROR, "%s", err.text);
+        return ctl2_print_error(EXIT2_ERROR, "%s", err.text);
     out->v = arena_alloc(&c->arena, urls.n * sizeof(*out->v));
     for (out->n = 0; out->n < urls.n; out->n++)
         out->v[out->n] = arena_copy(&c->arena, slice_str(urls.v[out->n].text));
@@ -131,14 +131,14 @@ int ctl2_member_remove(struct ctl2 *c)
     for (size_t i = 0; i < members.n; i++) {
         found |= slice_eq(members.v[i].id, id);
         if (slice_eq(members.v[i].name, id))
-            ctl2_say(0,
-                     "Found a member named %s; if this is correct, please use its ID, eg:\n"
-                     "\tetcdctl member remove %s\n",
-                     text(id), text(members.v[i].id));
+            ctl2_print_error(0,
+                             "Found a member named %s; if this is correct, please use its ID, eg:\n"
+                             "\tetcdctl member remove %s\n",
+                             text(id), text(members.v[i].id));
     }
     if (!found)
-        return ctl2_say(EXIT2_ERROR, "Couldn't find a member in the cluster with an ID of %s.",
-                        text(id));
+        return ctl2_print_error(
+            EXIT2_ERROR, "Couldn't find a member in the cluster with an ID of %s.", text(id));
     if (client_v2_members_remove(&asking, id) != RC_OK) {
         fprintf(stderr, "Received an error trying to remove member %s: ", text(id));
         return ctl2_failed(c, "");

@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'auth.c',
+  'command_table.c',
   'ctl2.c',
   'health.c',
   'help.c',
@@ -7,6 +8,5 @@ lib = static_library(folder.underscorify(), files(
   'line.c',
   'member.c',
   'print.c',
-  'table.c',
   'watch.c',
 ), kwargs: folder_options)

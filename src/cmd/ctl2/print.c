@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-int ctl2_say(int code, const char *fmt, ...)
+int ctl2_print_error(int code, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
@@ -26,31 +26,33 @@ static void explain(const struct ctl2 *c)
     if (ctl2_is_etcdctl(c))
         return;
     if (f->unsure)
-        ctl2_say(0, "moat: the request was not retried because a server may have applied it: check "
-                    "the result before you repeat the command");
+        ctl2_print_error(
+            0, "moat: the request was not retried because a server may have applied it: check "
+               "the result before you repeat the command");
     else if (*client_v2_explanation(c->client))
-        ctl2_say(0, "moat: %s", client_v2_explanation(c->client));
+        ctl2_print_error(0, "moat: %s", client_v2_explanation(c->client));
     else if (f->tried == 0 && f->last.text[0])
-        ctl2_say(0, "moat: server response: %s", f->last.text);
+        ctl2_print_error(0, "moat: server response: %s", f->last.text);
     else if (strstr((const char *)f->text.p, "invalid json") ||
              strstr((const char *)f->text.p, "status code 404"))
-        ctl2_say(0, "moat: this command used the v2 API, which requires --enable-v2 on the server "
-                    "(etcd 3.6 and later lack it); set ETCDCTL_API=3 to use the v3 API");
+        ctl2_print_error(
+            0, "moat: this command used the v2 API, which requires --enable-v2 on the server "
+               "(etcd 3.6 and later lack it); set ETCDCTL_API=3 to use the v3 API");
 }
 
 int ctl2_error(const struct ctl2 *c, int code)
 {
     const struct client_v2_failure *f = &c->failure;
-    ctl2_say(code, "Error:  %s", (const char *)f->text.p);
+    ctl2_print_error(code, "Error:  %s", (const char *)f->text.p);
     if (f->detail.n > 0)
-        ctl2_say(code, "%.*s", (int)f->detail.n, (const char *)f->detail.p);
+        ctl2_print_error(code, "%.*s", (int)f->detail.n, (const char *)f->detail.p);
     explain(c);
     return code;
 }
 
 int ctl2_failed(const struct ctl2 *c, const char *before)
 {
-    ctl2_say(0, "%s%s", before, (const char *)c->failure.text.p);
+    ctl2_print_error(0, "%s%s", before, (const char *)c->failure.text.p);
     explain(c);
     return EXIT2_ERROR;
 }
@@ -142,7 +144,7 @@ void ctl2_print_event(const struct ctl2 *c, const struct client_v2_event *e)
     else if (strcmp(format, "extended") == 0)
         print_extended(e, deleted);
     else if (!ctl2_is_simple(c))
-        ctl2_say(0, "Unsupported output format: %s", format);
+        ctl2_print_error(0, "Unsupported output format: %s", format);
     else if (deleted)
         print_field("PrevNode.Value", e->prev_node ? e->prev_node->value : SLICE_LIT(""));
     else

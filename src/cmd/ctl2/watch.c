@@ -80,7 +80,7 @@ int ctl2_watch(struct ctl2 *c)
     if (code != EXIT2_OK)
         return code;
     if (c->args_n == 0)
-        return ctl2_say(EXIT2_ERROR, "Error:  key required");
+        return ctl2_print_error(EXIT2_ERROR, "Error:  key required");
     return follow(&(struct watching){c, print_change}, c->args[0]);
 }
 
@@ -89,7 +89,7 @@ static int run_program(struct watching *w, const struct client_v2_event *e)
 {
     struct err err = {0};
     if (e->node->dir)
-        return ctl2_say(EXIT2_OK, "Ignored dir %s change", (const char *)e->node->key.p);
+        return ctl2_print_error(EXIT2_OK, "Ignored dir %s change", (const char *)e->node->key.p);
     char *more[] = {mem_printf("ETCD_WATCH_ACTION=%s", (const char *)e->action.p),
                     mem_printf("ETCD_WATCH_MODIFIED_INDEX=%" PRIu64, e->node->modified_index),
                     mem_printf("ETCD_WATCH_KEY=%s", (const char *)e->node->key.p),
@@ -98,7 +98,7 @@ static int run_program(struct watching *w, const struct client_v2_event *e)
     for (size_t i = 0; more[i]; i++)
         free(more[i]);
     if (rc != RC_OK)
-        return ctl2_say(EXIT2_ERROR, "%s", err.text);
+        return ctl2_print_error(EXIT2_ERROR, "%s", err.text);
     w->running_n++;
     return EXIT2_OK;
 }
@@ -111,7 +111,7 @@ int ctl2_exec_watch(struct ctl2 *c)
     if (code != EXIT2_OK)
         return code;
     if (args->n < 2)
-        return ctl2_say(EXIT2_ERROR, "Error:  key and command to exec required");
+        return ctl2_print_error(EXIT2_ERROR, "Error:  key and command to exec required");
     bool key_first = args->has_dash && args->dash > 0;
     const char *key = args->v[key_first ? 0 : args->n - 1];
     if (!key_first)

@@ -97,7 +97,7 @@ static enum rc copy_stopped(const struct copying *c)
 
 /* There are no default endpoints here: all servers with default flags have one cluster ID, so
  * another one could pass for this. */
-static enum rc check_server(const struct copying *c, const struct live_options *live)
+static enum rc check_server(const struct copying *c, const struct import_live_options *live)
 {
     AUTO(arena_fini) struct arena arena = {0};
     struct pb_status_response status = {0};
@@ -126,9 +126,9 @@ static enum rc check_server(const struct copying *c, const struct live_options *
 
 static enum rc copy_running(const struct copying *c)
 {
-    const struct live_options live = {.from = c->what->endpoints,
-                                      .who = {.user = c->what->user, .tls = c->what->tls},
-                                      .until_level = true};
+    const struct import_live_options live = {.from = c->what->endpoints,
+                                             .who = {.user = c->what->user, .tls = c->what->tls},
+                                             .until_caught_up = true};
     AUTO(mem_free_at) char *data = mem_printf("--data-dir=%s", c->work);
     AUTO(mem_free_at)
     char *token = /* of which the new cluster's ID is made */
@@ -142,7 +142,7 @@ static enum rc copy_running(const struct copying *c)
     char **variables = environ;
     environ = none;
     if (rc == RC_OK)
-        rc = live_import(2, (char *[]){data, token}, &live, &result, c->err);
+        rc = import_live(2, (char *[]){data, token}, &live, &result, c->err);
     environ = variables;
     return rc;
 }

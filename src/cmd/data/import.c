@@ -34,7 +34,7 @@ enum rc import_bump(const struct flag_values *flags, struct restore_options *opt
     return RC_OK;
 }
 
-void import_say_place(const struct conf *conf)
+void import_print_data_dir(const struct conf *conf)
 {
     AUTO(mem_free_at) char *path = realpath(conf->data_dir, NULL);
     fprintf(stderr, "data directory: %s\n", path ? path : conf->data_dir);
@@ -58,7 +58,7 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
     if (talk && rc == RC_OK)
         fprintf(stderr, "\r%*s\r", 40, "");
     if (rc == RC_OK)
-        import_say_place(&conf);
+        import_print_data_dir(&conf);
     if (rc == RC_OK && converts)
         fprintf(stderr, "etcd's files are kept in %s/" CONVERT_BACKUP "\n", conf.data_dir);
     conf_fini(&conf);
@@ -83,14 +83,14 @@ int moat_import(struct cli *cli)
     struct restore_options opt = {.path = flag_given(flags, "snapshot"),
                                   .may_convert = true,
                                   .skip_hash_check = flag_bool(flags, "skip-hash-check")};
-    const struct live_options live = {
+    const struct import_live_options live = {
         .from = flag_given(flags, "from"),
         .who = {.user = flag_given(flags, "from-user"),
                 .tls = {.cacert = flag_given(flags, "from-cacert"),
                         .cert = flag_given(flags, "from-cert"),
                         .key = flag_given(flags, "from-key")},
                 .ssh = bastion_options_of(flags)},
-        .until_level = flag_bool(flags, "until-level"),
+        .until_caught_up = flag_bool(flags, "until-level"),
     };
     struct import_result r;
     struct err err = {0};
@@ -106,7 +106,7 @@ int moat_import(struct cli *cli)
     enum rc rc = import_bump(flags, &opt, &err);
     if (rc == RC_OK)
         rc = opt.path ? import_with_flags((int)cli->args.n, cli->args.v, &opt, &r, &err)
-                      : live_import((int)cli->args.n, cli->args.v, &live, &r, &err);
+                      : import_live((int)cli->args.n, cli->args.v, &live, &r, &err);
     if (rc != RC_OK) {
         fprintf(stderr, "moat: %s\n", err.text[0] ? err.text : rc_text(rc));
         return rc == RC_MALFORMED ? 2 : 1;

@@ -11,7 +11,7 @@ MUST_USE enum rc import_with_flags(int argc, char *const *argv, struct restore_o
                                    struct import_result *out, struct err *err);
 
 /* Print where the data are now, as an absolute path. */
-void import_say_place(const struct conf *conf);
+void import_print_data_dir(const struct conf *conf);
 
 /* --bump-revision and --mark-compacted, as etcdutl has them: both or neither. */
 MUST_USE enum rc import_bump(const struct flag_values *flags, struct restore_options *opt,

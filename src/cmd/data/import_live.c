@@ -23,7 +23,7 @@
 #define LEASES_MAX   1000000u
 
 struct live {
-    const struct live_options *opt;
+    const struct import_live_options *opt;
     struct conf conf;
     struct remote remote;
     struct follow *follow;
@@ -222,7 +222,7 @@ static enum rc follow(struct live *v)
     v->tick.fire = on_tick;
     timer_start(v->remote.loop.timers, &v->tick, blocking_now_ns() + TICK_NS);
     v->remote.loop.stop_fd = v->signals;
-    enum rc rc = v->opt->until_level ? RC_OK : follow_until(v, 0);
+    enum rc rc = v->opt->until_caught_up ? RC_OK : follow_until(v, 0);
     take_signal(v);
     /* Told to switch: first copy everything that the other server has by now. */
     int64_t last = 0;
@@ -275,7 +275,7 @@ static int catch_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-enum rc live_import(int argc, char *const *argv, const struct live_options *opt,
+enum rc import_live(int argc, char *const *argv, const struct import_live_options *opt,
                     struct import_result *out, struct err *err)
 {
     struct live v = {.opt = opt, .talk = isatty(STDERR_FILENO), .signals = -1, .err = err};
@@ -296,7 +296,7 @@ enum rc live_import(int argc, char *const *argv, const struct live_options *opt,
                  : err_set(err, RC_NO_FDS, "cannot set up signal handling: signalfd failed");
     }
     if (rc == RC_OK)
-        import_say_place(&v.conf);
+        import_print_data_dir(&v.conf);
     if (v.signals >= 0)
         close(v.signals);
     remote_close(&v.remote);

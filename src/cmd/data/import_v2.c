@@ -37,7 +37,7 @@ struct copying {
     struct side from;
     struct side to;
     struct conf conf;
-    struct stand_in server;
+    struct temp_server server;
     size_t expired;       /* keys whose time was over before they were written */
     uint64_t progress_ns; /* when it is shown next; BLOCKING_FOREVER: there is no terminal */
     struct err *err;
@@ -326,7 +326,7 @@ static enum rc prepare_server(struct copying *c, const struct flag_args *args)
         return err_set(c->err, RC_INVALID,
                        "cannot import v2 keys into the data directory of one member of a "
                        "multi-member cluster: start the cluster, and use --to URL");
-    return rc == RC_OK ? stand_in_open(&c->server, &c->conf, c->err) : rc;
+    return rc == RC_OK ? temp_server_open(&c->server, &c->conf, c->err) : rc;
 }
 
 /* To read its data may take any time; then it listens. */
@@ -334,9 +334,9 @@ static enum rc await_server(struct copying *c)
 {
     uint64_t deadline_ns = blocking_deadline(IMPORT_V2_START_MS);
     struct client_v2_event e;
-    stand_in_start(&c->server);
+    temp_server_start(&c->server);
     while (get(&c->to, "/", false, &e) == RC_CLOSED) {
-        if (!stand_in_is_alive(&c->server))
+        if (!temp_server_is_alive(&c->server))
             return err_set(c->err, RC_IO,
                            "cannot start a temporary server on %s; if a server is already running "
                            "there, use --to URL",
@@ -467,12 +467,12 @@ int import_v2(struct cli *cli)
         rc = write_copy(&c, to ? to : c.server.url);
     if (rc == RC_OK)
         rc = read_index(&c, &c.from, &index_now);
-    enum rc stopped = stand_in_close(&c.server, &err);
+    enum rc stopped = temp_server_close(&c.server, &err);
     rc = rc == RC_OK ? stopped : rc;
     if (rc == RC_OK)
         report(&c, index_now);
     if (rc == RC_OK && !to)
-        import_say_place(&c.conf);
+        import_print_data_dir(&c.conf);
     if (rc != RC_OK)
         fprintf(stderr, "moat: %s\n", err.text[0] ? err.text : rc_text(rc));
     close_side(&c.from);

@@ -40,7 +40,7 @@ static enum rc greet(struct remote *r, struct err *err)
     return rc;
 }
 
-enum rc remote_open(struct remote *r, const char *urls, const struct remote_who *who,
+enum rc remote_open(struct remote *r, const char *urls, const struct remote_options *who,
                     struct err *err)
 {
     struct slice endpoints[ENDPOINTS_MAX];

@@ -17,7 +17,7 @@ struct remote {
 };
 
 /* The user, the files for a server with TLS, and the way there. */
-struct remote_who {
+struct remote_options {
     const char *user; /* NAME:PASSWORD, or NULL */
     struct tls_options tls;
     struct bastion_options ssh;
@@ -25,7 +25,7 @@ struct remote_who {
 
 /* Connect to one or several URLs, separated by commas, of which one must answer. Call remote_close
  * after a failure, too. */
-MUST_USE enum rc remote_open(struct remote *r, const char *urls, const struct remote_who *who,
+MUST_USE enum rc remote_open(struct remote *r, const char *urls, const struct remote_options *who,
                              struct err *err);
 void remote_close(struct remote *r);
 

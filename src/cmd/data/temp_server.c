@@ -14,7 +14,7 @@
 
 static const char *const sockets[] = {"clients", "peers"};
 
-static void remove_sockets(const struct stand_in *s)
+static void remove_sockets(const struct temp_server *s)
 {
     for (size_t i = 0; i < ARRAY_LEN(sockets); i++) {
         AUTO(mem_free_at) char *path = mem_printf("%s/%s", s->dir, sockets[i]);
@@ -23,7 +23,7 @@ static void remove_sockets(const struct stand_in *s)
     (void)rmdir(s->dir);
 }
 
-static enum rc hide(const struct stand_in *s, struct conf *conf, struct err *err)
+static enum rc hide(const struct temp_server *s, struct conf *conf, struct err *err)
 {
     struct conf_urls *const urls[] = {&conf->listen_client_urls, &conf->listen_peer_urls};
     enum rc rc = RC_OK;
@@ -40,7 +40,7 @@ static enum rc hide(const struct stand_in *s, struct conf *conf, struct err *err
 }
 
 /* The child. If the pipe ends without a byte, it is not needed. */
-static NORETURN void serve(const struct stand_in *s, struct conf *conf, int go)
+static NORETURN void serve(const struct temp_server *s, struct conf *conf, int go)
 {
     struct err err = {0};
     enum rc rc = RC_OK;
@@ -55,10 +55,10 @@ static NORETURN void serve(const struct stand_in *s, struct conf *conf, int go)
     _exit(rc != RC_OK);
 }
 
-enum rc stand_in_open(struct stand_in *s, struct conf *conf, struct err *err)
+enum rc temp_server_open(struct temp_server *s, struct conf *conf, struct err *err)
 {
     int ends[2];
-    *s = (struct stand_in){.dir = mem_strdup("/tmp/moat-XXXXXX"), .go = -1};
+    *s = (struct temp_server){.dir = mem_strdup("/tmp/moat-XXXXXX"), .go = -1};
     if (!mkdtemp(s->dir))
         return err_set(err, rc_of_errno(errno), "cannot create a directory in /tmp: %s",
                        rc_text(rc_of_errno(errno)));
@@ -78,20 +78,20 @@ enum rc stand_in_open(struct stand_in *s, struct conf *conf, struct err *err)
                    : err_set(err, RC_LIMIT, "cannot start a process for the temporary server");
 }
 
-void stand_in_start(struct stand_in *s)
+void temp_server_start(struct temp_server *s)
 {
     (void)!write(s->go, "", 1);
     close(s->go);
     s->go = -1;
 }
 
-bool stand_in_is_alive(const struct stand_in *s)
+bool temp_server_is_alive(const struct temp_server *s)
 {
     siginfo_t info = {0};
     return waitid(P_PID, (id_t)s->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == 0;
 }
 
-enum rc stand_in_close(struct stand_in *s, struct err *err)
+enum rc temp_server_close(struct temp_server *s, struct err *err)
 {
     int status = 0;
     if (!s->dir)
@@ -106,7 +106,7 @@ enum rc stand_in_close(struct stand_in *s, struct err *err)
         remove_sockets(s);
     free(s->dir);
     free(s->url);
-    *s = (struct stand_in){0};
+    *s = (struct temp_server){0};
     return status == 0 ? RC_OK
                        : err_set(err, RC_IO,
                                  "the temporary server on the data directory did not exit cleanly");

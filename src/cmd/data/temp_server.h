@@ -11,19 +11,20 @@
 
 #include <sys/types.h>
 
-struct stand_in { /* {0}: none */
+struct temp_server { /* {0}: none */
     pid_t pid;
     int go;    /* a pipe to it */
     char *dir; /* of its sockets */
     char *url; /* for clients */
 };
 
-/* Make the process, before there are threads or loops. It touches nothing until stand_in_start. */
-MUST_USE enum rc stand_in_open(struct stand_in *s, struct conf *conf, struct err *err);
-void stand_in_start(struct stand_in *s);
+/* Make the process, before there are threads or loops. It touches nothing until temp_server_start.
+ */
+MUST_USE enum rc temp_server_open(struct temp_server *s, struct conf *conf, struct err *err);
+void temp_server_start(struct temp_server *s);
 /* If not, it has said why on standard error. */
-bool stand_in_is_alive(const struct stand_in *s);
+bool temp_server_is_alive(const struct temp_server *s);
 /* Stop it, and wait. RC_IO: it did not end well. */
-MUST_USE enum rc stand_in_close(struct stand_in *s, struct err *err);
+MUST_USE enum rc temp_server_close(struct temp_server *s, struct err *err);
 
 #endif

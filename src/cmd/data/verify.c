@@ -173,15 +173,15 @@ static void close_side(struct side *s)
 int moat_verify(struct cli *cli)
 {
     const struct flag_values *flags = &cli->flags;
-    const struct remote_who ours = {.user = flag_given(flags, "user"),
-                                    .tls = {.cacert = flag_given(flags, "cacert"),
-                                            .cert = flag_given(flags, "cert"),
-                                            .key = flag_given(flags, "key")}};
-    const struct remote_who theirs = {.user = flag_given(flags, "against-user"),
-                                      .tls = {.cacert = flag_given(flags, "against-cacert"),
-                                              .cert = flag_given(flags, "against-cert"),
-                                              .key = flag_given(flags, "against-key")},
-                                      .ssh = bastion_options_of(flags)};
+    const struct remote_options ours = {.user = flag_given(flags, "user"),
+                                        .tls = {.cacert = flag_given(flags, "cacert"),
+                                                .cert = flag_given(flags, "cert"),
+                                                .key = flag_given(flags, "key")}};
+    const struct remote_options theirs = {.user = flag_given(flags, "against-user"),
+                                          .tls = {.cacert = flag_given(flags, "against-cacert"),
+                                                  .cert = flag_given(flags, "against-cert"),
+                                                  .key = flag_given(flags, "against-key")},
+                                          .ssh = bastion_options_of(flags)};
     struct verify v = {.revision = flag_int(flags, "rev")};
     if (cli->args.n > 0)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);

@@ -12,7 +12,7 @@
 int moat_ctl(struct cli *cli)
 {
     const char *name = cli->program ? "moat ctl" : cli->name;
-    if (ctl2_is_meant((int)cli->args.n, cli->args.v))
+    if (ctl2_is_selected((int)cli->args.n, cli->args.v))
         return ctl2_main((int)cli->args.n, cli->args.v, &(struct ctl2_caller){name, backup_make});
     return ctl_main((int)cli->args.n, cli->args.v,
                     &(struct ctl_caller){name, etcdutl_offline, complete_script});

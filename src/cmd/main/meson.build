@@ -1,4 +1,4 @@
 lib = static_library(folder.underscorify(), files(
+  'command_table.c',
   'commands.c',
-  'table.c',
 ), kwargs: folder_options)

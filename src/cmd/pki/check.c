@@ -48,8 +48,8 @@ int moat_pki_verify(struct cli *cli)
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK) {
-        authority_verify(&p.a, &faults);
-        if (noted && !authority_had_hash(&p.a, noted)) {
+        ca_verify(&p.a, &faults);
+        if (noted && !ca_had_hash(&p.a, noted)) {
             AUTO(mem_free_at)
             char *text = mem_printf("%s does not contain the hash %s, so it is a different record "
                                     "or an older copy: restore the correct record",
@@ -130,7 +130,7 @@ static void suggest_command(const struct pki *p, const struct issued *i, struct 
         k++;
     if (k == ARRAY_LEN(fixes))
         return;
-    const struct authority_ca *ca = authority_signer(&p->a, authority_ca_of(&p->a, i)->role);
+    const struct ca *ca = ca_signer(&p->a, ca_issuer_of(&p->a, i)->role);
     bool expiry = fixes[k].flags && !*fixes[k].flags && !*fixes[k].first;
     struct buf fix = {0};
     if (expiry && ca && ca->until_s <= i->until_s)
@@ -181,11 +181,11 @@ static void lint_file(const struct pki *p, const char *path, struct rule_report 
 /* What was taken to its machine is judged there. */
 static void lint_issued(const struct pki *p, const struct issued *i, struct rule_report *out)
 {
-    AUTO(mem_free_at) char *cert = authority_path(&p->a, "issued/%s/cert.pem", i->name);
-    AUTO(mem_free_at) char *key = authority_path(&p->a, "issued/%s/key.pem", i->name);
-    const struct authority_names *names = &authority_names[authority_ca_of(&p->a, i)->role];
-    AUTO(mem_free_at) char *ca = authority_path(&p->a, "issued/%s/%s", i->name, names->trusted);
-    AUTO(mem_free_at) char *crl = authority_path(&p->a, "%s", names->revoked);
+    AUTO(mem_free_at) char *cert = ca_path(&p->a, "issued/%s/cert.pem", i->name);
+    AUTO(mem_free_at) char *key = ca_path(&p->a, "issued/%s/key.pem", i->name);
+    const struct ca_names *names = &ca_names[ca_issuer_of(&p->a, i)->role];
+    AUTO(mem_free_at) char *ca = ca_path(&p->a, "issued/%s/%s", i->name, names->trusted);
+    AUTO(mem_free_at) char *crl = ca_path(&p->a, "%s", names->revoked);
     size_t first = out->n;
     if (access(cert, F_OK) == 0)
         lint(p, cert, (const char *const[]){key, ca, crl}, out);
@@ -214,7 +214,7 @@ int moat_pki_lint(struct cli *cli)
     if (!pki_begin(&p, cli, 0, 1, &status))
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
-    bool named = rc == RC_OK && what && authority_find(&p.a, what);
+    bool named = rc == RC_OK && what && ca_find(&p.a, what);
     if (what && !named && access(what, R_OK) == 0) {
         lint_file(&p, what, &report);
         rc = RC_OK;

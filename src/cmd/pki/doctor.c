@@ -20,14 +20,14 @@ struct own_pair {
 static void visit_all(struct blocking_loop *loop, const struct fetch_endpoint *to,
                       const struct doctor_case *c, struct doctor_link *link)
 {
-    enum probe_way way;
-    while ((way = doctor_next_probe(link)) != PROBE_WAY_COUNT) {
-        visit(loop, to,
-              &(struct probe_options){.way = way,
-                                      .host = to->host,
-                                      .chain = c->cert ? c->cert->certs : NULL,
-                                      .key = c->key ? c->key->key : NULL,
-                                      .out = &link->tries[way]});
+    enum probe_mode mode;
+    while ((mode = doctor_next_probe(link)) != PROBE_MODE_COUNT) {
+        probe_server(loop, to,
+                     &(struct probe_options){.mode = mode,
+                                             .host = to->host,
+                                             .chain = c->cert ? c->cert->certs : NULL,
+                                             .key = c->key ? c->key->key : NULL,
+                                             .out = &link->tries[mode]});
     }
 }
 

@@ -34,7 +34,7 @@ static enum rc write_store(struct pki *p, const struct issued *i, struct slice p
     struct pki_key *key = NULL;
     struct pki_chain chain = {0};
     buf_append_str(&certs, i->cert);
-    buf_append_str(&certs, authority_ca_of(&p->a, i)->pem);
+    buf_append_str(&certs, ca_issuer_of(&p->a, i)->pem);
     enum rc rc = pki_key_read(pem, NULL, &key, &p->err);
     if (rc == RC_OK)
         rc = pki_chain_read(buf_slice(&certs), &chain, &p->err);
@@ -49,14 +49,14 @@ static enum rc write_store(struct pki *p, const struct issued *i, struct slice p
 
 static enum rc put_together(struct pki *p, const char *name, bool store, struct buf *out)
 {
-    const struct issued *i = authority_find(&p->a, name);
+    const struct issued *i = ca_find(&p->a, name);
     AUTO(secret_buf_fini) struct buf pem = {0};
     struct err why = {0};
     if (!i || i->revoked_s)
         return err_set(&p->err, RC_NOT_FOUND, "%s for %s: run `moat pki list` to see all names",
                        i ? "there is only a revoked certificate" : "no certificate was issued",
                        name);
-    AUTO(mem_free_at) char *path = authority_path(&p->a, "issued/%s/key.pem", name);
+    AUTO(mem_free_at) char *path = ca_path(&p->a, "issued/%s/key.pem", name);
     enum rc rc = atomic_file_read(path, &pem, &why);
     if (rc != RC_OK)
         return err_set(&p->err, rc, "cannot export without the private key: %s", why.text);
@@ -66,7 +66,7 @@ static enum rc put_together(struct pki *p, const char *name, bool store, struct 
     if (store)
         return write_store(p, i, buf_slice(&pem), out);
     buf_append_str(out, i->cert);
-    buf_append_slice(out, buf_slice(&authority_ca_of(&p->a, i)->between));
+    buf_append_slice(out, buf_slice(&ca_issuer_of(&p->a, i)->intermediates));
     secret_buf_reserve(out, pem.n);
     buf_append_slice(out, buf_slice(&pem));
     return RC_OK;

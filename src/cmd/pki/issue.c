@@ -12,7 +12,7 @@
 
 static void print_issued(const struct pki *p, const char *name, bool made)
 {
-    const struct issued *is = authority_find(&p->a, name);
+    const struct issued *is = ca_find(&p->a, name);
     struct buf out = {0};
     char day[EVENT_TIME_LEN + 1];
     must(is);
@@ -21,7 +21,7 @@ static void print_issued(const struct pki *p, const char *name, bool made)
         pki_issued_json(p, is, &out);
         buf_append_u8(&out, '\n');
     } else {
-        bool member = authority_ca_of(&p->a, is)->role == AUTHORITY_MEMBERS;
+        bool member = ca_issuer_of(&p->a, is)->role == CA_ROLE_MEMBERS;
         buf_printf(&out,
                    "%s: %s %s/issued/%s, valid until %.10s.\n"
                    "%s\n",
@@ -60,15 +60,15 @@ int moat_pki_issue(struct cli *cli)
         return refuse_without_profile(&p);
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK)
-        rc = authority_issue(&p.a,
-                             &(struct issue_request){.name = cli->args.v[0],
-                                                     .profile = flag_string(&cli->flags, "profile"),
-                                                     .hosts = hosts->list,
-                                                     .host_count = hosts->list_n,
-                                                     .replace = flag_bool(&cli->flags, "replace")},
-                             &made, &p.err);
+        rc = ca_issue(&p.a,
+                      &(struct issue_request){.name = cli->args.v[0],
+                                              .profile = flag_string(&cli->flags, "profile"),
+                                              .hosts = hosts->list,
+                                              .host_count = hosts->list_n,
+                                              .replace = flag_bool(&cli->flags, "replace")},
+                      &made, &p.err);
     if (rc == RC_OK)
-        rc = authority_finish(&p.a, &p.err);
+        rc = ca_finish(&p.a, &p.err);
     if (rc == RC_OK)
         print_issued(&p, cli->args.v[0], made);
     return pki_end(&p, rc);
@@ -81,11 +81,11 @@ static bool renew(struct pki *p, const char *name, struct buf *out)
 {
     struct err err = {0};
     char day[EVENT_TIME_LEN + 1];
-    if (authority_renew(&p->a, name, flag_bool(&p->cli->flags, "new-key"), &err) != RC_OK) {
+    if (ca_renew(&p->a, name, flag_bool(&p->cli->flags, "new-key"), &err) != RC_OK) {
         fprintf(stderr, "moat: %s: %s\n", name, err.text);
         return false;
     }
-    const struct issued *is = authority_find(&p->a, name);
+    const struct issued *is = ca_find(&p->a, name);
     must(is);
     event_time(is->until_s, day);
     if (!p->json) {
@@ -119,11 +119,11 @@ static enum rc renew_these(struct pki *p, const char *const *names, size_t n, st
 {
     size_t failed = 0;
     for (size_t i = 0; i < n; i++) {
-        const struct issued *is = authority_find(&p->a, names[i]);
+        const struct issued *is = ca_find(&p->a, names[i]);
         if (!is || is_due(p, is))
             failed += !renew(p, names[i], out);
     }
-    enum rc rc = authority_finish(&p->a, &p->err);
+    enum rc rc = ca_finish(&p->a, &p->err);
     if (rc == RC_OK && failed > 0)
         rc =
             err_set(&p->err, RC_INVALID, "%zu of %zu certificates could not be renewed", failed, n);
@@ -142,11 +142,11 @@ static enum rc renew_all(struct pki *p, struct buf *out)
 static void print_renewed(const struct pki *p, struct buf *out)
 {
     bool any = false;
-    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
         bool list = pki_list_is_new(p, r);
         if (list && !p->json)
-            buf_printf(out, "%s/%s was updated: copy it to all %s\n", p->dir,
-                       authority_names[r].revoked, r == AUTHORITY_MEMBERS ? "members" : "servers");
+            buf_printf(out, "%s/%s was updated: copy it to all %s\n", p->dir, ca_names[r].revoked,
+                       r == CA_ROLE_MEMBERS ? "members" : "servers");
         any = any || list;
     }
     if (p->json)

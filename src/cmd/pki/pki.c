@@ -59,7 +59,7 @@ int64_t pki_seconds(const struct cli *cli, const char *flag)
 
 int pki_end(struct pki *p, enum rc rc)
 {
-    authority_close(&p->a);
+    ca_close(&p->a);
     secret_buf_fini(&p->passphrase);
     if (rc == RC_OK)
         return 0;
@@ -70,7 +70,7 @@ int pki_end(struct pki *p, enum rc rc)
 
 enum rc pki_open(struct pki *p, enum chain_log_mode mode)
 {
-    return authority_open(&p->a, p->dir, mode, p->now_s, &p->err);
+    return ca_open(&p->a, p->dir, mode, p->now_s, &p->err);
 }
 
 static enum rc unlock(struct pki *p)
@@ -81,19 +81,19 @@ static enum rc unlock(struct pki *p)
         rc = pki_open(p, CHAIN_LOG_WRITE);
         if (rc != RC_OK)
             return rc;
-        rc = authority_unlock(&p->a, NULL, &why);
+        rc = ca_unlock(&p->a, NULL, &why);
         if (rc != RC_PERMISSION)
             return rc == RC_OK ? RC_OK : err_set(&p->err, rc, "%s", why.text);
-        authority_close(&p->a); /* others need not wait while somebody is asked */
+        ca_close(&p->a); /* others need not wait while somebody is asked */
     }
     rc = pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
     if (rc == RC_OK)
         rc = pki_open(p, CHAIN_LOG_WRITE);
-    return rc == RC_OK ? authority_unlock(&p->a, (const char *)p->passphrase.p, &p->err) : rc;
+    return rc == RC_OK ? ca_unlock(&p->a, (const char *)p->passphrase.p, &p->err) : rc;
 }
 
 /* All that the CAs of a role have made. */
-static uint64_t count_lists(const struct pki *p, enum authority_role role)
+static uint64_t count_lists(const struct pki *p, enum ca_role role)
 {
     uint64_t n = 0;
     for (size_t i = 0; i < p->a.cas_n; i++)
@@ -106,8 +106,8 @@ enum rc pki_unlock(struct pki *p)
     enum rc rc = unlock(p);
     if (rc != RC_OK)
         return rc;
-    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
-        const struct authority_ca *ca = authority_signer(&p->a, r);
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
+        const struct ca *ca = ca_signer(&p->a, r);
         char day[EVENT_TIME_LEN + 1];
         p->lists[r] = count_lists(p, r);
         if (!ca || ca->until_s - p->now_s >= CA_SOON_S)
@@ -117,13 +117,13 @@ enum rc pki_unlock(struct pki *p)
                 "moat: the CA %s in %s expires on %.10s, and so do all certificates that it "
                 "issued: %s\n",
                 ca->id, p->dir, day,
-                r == AUTHORITY_TLS ? "replace it before then with `moat pki rotate-ca`"
-                                   : "replace it before then with `moat pki rotate-ca --members`");
+                r == CA_ROLE_TLS ? "replace it before then with `moat pki rotate-ca`"
+                                 : "replace it before then with `moat pki rotate-ca --members`");
     }
     return RC_OK;
 }
 
-bool pki_list_is_new(const struct pki *p, enum authority_role role)
+bool pki_list_is_new(const struct pki *p, enum ca_role role)
 {
     return count_lists(p, role) > p->lists[role];
 }
@@ -211,7 +211,7 @@ static void hint(const struct pki *p, struct buf *out, const char *file, const c
 
 static void print_created(const struct pki *p, bool made)
 {
-    const struct authority_ca *ca = authority_signer(&p->a, AUTHORITY_TLS);
+    const struct ca *ca = ca_signer(&p->a, CA_ROLE_TLS);
     struct buf out = {0};
     char until[EVENT_TIME_LEN + 1];
     if (p->json) {
@@ -248,14 +248,14 @@ static enum rc create(struct pki *p, struct create_options *opt)
     }
     struct err why = {0};
     if (rc == RC_OK)
-        rc = authority_create(&p->a, p->dir, p->now_s, opt, &made, &why);
+        rc = ca_create(&p->a, p->dir, p->now_s, opt, &made, &why);
     if (rc == RC_PERMISSION && (opt->cert || p->a.cas_n > 0) && !opt->passphrase) {
-        authority_close(&p->a);
+        ca_close(&p->a);
         rc = pki_passphrase(p, PKI_CA_KEY, false, &passphrase);
         opt->passphrase = (const char *)passphrase.p;
         why = (struct err){0};
         if (rc == RC_OK)
-            rc = authority_create(&p->a, p->dir, p->now_s, opt, &made, &why);
+            rc = ca_create(&p->a, p->dir, p->now_s, opt, &made, &why);
     }
     if (rc != RC_OK)
         return err_set(&p->err, rc, "%s", why.text);

@@ -12,8 +12,8 @@ struct pki {
     const char *dir;
     int64_t now_s;
     bool json;
-    struct authority a;              /* once it was opened */
-    uint64_t lists[AUTHORITY_ROLES]; /* how many there were when pki_unlock was through */
+    struct ca_dir a;               /* once it was opened */
+    uint64_t lists[CA_ROLE_COUNT]; /* how many there were when pki_unlock was through */
     struct buf passphrase; /* of the CAs' keys, with a zero behind it; empty: they have none */
     struct err err;
 };
@@ -38,7 +38,7 @@ MUST_USE enum rc pki_unlock(struct pki *p);
 MUST_USE enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *out);
 
 /* Has a new list of what is revoked been made since? */
-bool pki_list_is_new(const struct pki *p, enum authority_role role);
+bool pki_list_is_new(const struct pki *p, enum ca_role role);
 
 /* ---- Output ---- */
 

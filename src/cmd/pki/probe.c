@@ -7,14 +7,14 @@
 #define CONNECT_MS 5000u /* time for a connection … */
 #define ANSWER_MS  5000u /* … and after it for the server to show what it makes of us */
 
-struct visit {
+struct probe_server {
     uint64_t deadline_ns;
     struct probe_options opt;
 };
 
 static struct layer *on_connect(void *arg, struct io_conn *conn, struct slice peer)
 {
-    struct visit *v = arg;
+    struct probe_server *v = arg;
     (void)conn;
     (void)peer;
     v->deadline_ns = blocking_deadline(ANSWER_MS);
@@ -23,16 +23,16 @@ static struct layer *on_connect(void *arg, struct io_conn *conn, struct slice pe
 
 static void on_fail(void *arg, enum rc rc, const char *why)
 {
-    const struct visit *v = arg;
+    const struct probe_server *v = arg;
     (void)rc;
     *v->opt.out = (struct probe){.tried = true, .lost = true};
     snprintf(v->opt.out->why, sizeof(v->opt.out->why), "%s", why);
 }
 
-void visit(struct blocking_loop *loop, const struct fetch_endpoint *to,
-           const struct probe_options *opt)
+void probe_server(struct blocking_loop *loop, const struct fetch_endpoint *to,
+                  const struct probe_options *opt)
 {
-    struct visit v = {BLOCKING_FOREVER /* CONNECT_MS ends it before */, *opt};
+    struct probe_server v = {BLOCKING_FOREVER /* CONNECT_MS ends it before */, *opt};
     struct probe *out = opt->out;
     io_dial(loop->io, &(struct io_dial_options){.path = to->path,
                                                 .host = to->host,

@@ -7,7 +7,7 @@
 #include "pki/doctor/probe.h"
 
 /* Fill opt->out, which outlives the loop. */
-void visit(struct blocking_loop *loop, const struct fetch_endpoint *to,
-           const struct probe_options *opt);
+void probe_server(struct blocking_loop *loop, const struct fetch_endpoint *to,
+                  const struct probe_options *opt);
 
 #endif

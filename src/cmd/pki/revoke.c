@@ -16,9 +16,9 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
     else if (what)
         buf_printf(&out, count ? "%s: %zu revoked\n" : "%s: no certificates left to revoke\n", what,
                    count);
-    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
-        const struct authority_ca *ca = authority_signer(&p->a, r);
-        AUTO(mem_free_at) char *path = authority_path(&p->a, "%s", authority_names[r].revoked);
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
+        const struct ca *ca = ca_signer(&p->a, r);
+        AUTO(mem_free_at) char *path = ca_path(&p->a, "%s", ca_names[r].revoked);
         char until[EVENT_TIME_LEN + 1];
         if (!pki_list_is_new(p, r))
             continue;
@@ -32,7 +32,7 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
             comma = ",";
         } else {
             buf_printf(&out, "%s is valid until %.10s: copy it to all %s\n", path, until,
-                       r == AUTHORITY_MEMBERS
+                       r == CA_ROLE_MEMBERS
                            ? "members (--pki)"
                            : "servers (--client-crl-file, --peer-crl-file, --pki)");
         }
@@ -52,13 +52,13 @@ int moat_pki_revoke(struct cli *cli)
         return status;
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK)
-        rc = serial ? authority_revoke_serial(&p.a, serial, &count, &p.err)
-                    : authority_revoke(&p.a, what, &count, &p.err);
+        rc = serial ? ca_revoke_serial(&p.a, serial, &count, &p.err)
+                    : ca_revoke(&p.a, what, &count, &p.err);
     if (rc == RC_OK) {
-        rc = authority_finish(&p.a, &p.err);
+        rc = ca_finish(&p.a, &p.err);
         bool listed = true;
         for (size_t i = 0; i < p.a.cas_n; i++)
-            listed = listed && !p.a.cas[i].unlisted;
+            listed = listed && !p.a.cas[i].crl_outdated;
         if (listed) /* whatever else went wrong */
             print_lists(&p, count, what);
     }
@@ -73,7 +73,7 @@ int moat_pki_crl(struct cli *cli)
         return status;
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK)
-        rc = authority_list_revoked(&p.a, &p.err);
+        rc = ca_renew_crls(&p.a, &p.err);
     if (rc == RC_OK)
         print_lists(&p, 0, NULL);
     return pki_end(&p, rc);

@@ -13,8 +13,8 @@
 #define YOUNG_DAYS 30 /* so old a CA is not replaced by mistake */
 
 /* What is to be rotated, and what servers have said of it. */
-struct round {
-    enum authority_role role;
+struct rotation_check {
+    enum ca_role role;
     struct rotation r;
     struct pki_list ready; /* names of members that have shown that they are */
     size_t plain;          /* URLs that are served without TLS, where nobody is trusted by it */
@@ -33,8 +33,9 @@ struct server_state {
 static const struct server_state trust_states[] = {
     [TRUST_YES] = {"trusts it", "trusts the new CA"},
     [TRUST_NO] = {"does not trust it yet", "does not trust the new CA yet"},
-    [TRUST_UNTOLD] = {"does not say whom it trusts", "does not report which CAs it trusts"},
-    [TRUST_NOBODY] = {"asks nobody for a certificate", "does not request client certificates"},
+    [TRUST_UNKNOWN] = {"does not say whom it trusts", "does not report which CAs it trusts"},
+    [TRUST_NO_CLIENT_AUTH] = {"asks nobody for a certificate",
+                              "does not request client certificates"},
     [TRUST_NO_TLS] = {"gives no answer over TLS", "does not respond over TLS"},
 };
 static const struct server_state for_clients = {
@@ -50,34 +51,34 @@ static const struct server_state unconfirmed = {
 
 /* Does this URL ask for certificates of the other role? Then it cannot tell whom its server trusts
  * in this one, only what it shows. */
-static bool is_apart(const struct pki *p, const struct round *w, const struct probe *seen)
+static bool is_apart(const struct pki *p, const struct rotation_check *w, const struct probe *seen)
 {
     const struct rotation *r = &w->r;
-    const struct authority_ca *before = r->next ? r->signer : r->old;
+    const struct ca *before = r->next ? r->signer : r->old;
     if (trust_in(seen, slice_str(r->next ? r->next->pem : r->signer->pem)) != TRUST_NO ||
         (before && trust_in(seen, slice_str(before->pem)) == TRUST_YES))
         return false;
     for (size_t i = 0; i < p->a.cas_n; i++)
-        if (p->a.cas[i].role == AUTHORITY_MEMBERS &&
+        if (p->a.cas[i].role == CA_ROLE_MEMBERS &&
             trust_in(seen, slice_str(p->a.cas[i].pem)) == TRUST_YES)
             return true;
-    return w->role == AUTHORITY_MEMBERS; /* clients' CAs may be anybody's */
+    return w->role == CA_ROLE_MEMBERS; /* clients' CAs may be anybody's */
 }
 
 /* Is this server ready for the next step? */
-static bool judge(const struct round *w, const struct probe *seen, bool apart,
+static bool judge(const struct rotation_check *w, const struct probe *seen, bool apart,
                   const struct server_state **state)
 {
     const struct rotation *r = &w->r;
-    const struct server_state *others = w->role == AUTHORITY_MEMBERS ? &for_clients : &for_members;
+    const struct server_state *others = w->role == CA_ROLE_MEMBERS ? &for_clients : &for_members;
     enum trust trust = trust_in(seen, slice_str(r->next ? r->next->pem : r->signer->pem));
     bool old = r->old && trust_is_issuer(seen, slice_str(r->old->pem));
     *state = old ? &old_certificate : apart ? others : &trust_states[trust];
-    return !old && (apart || trust == TRUST_YES || trust == TRUST_NOBODY);
+    return !old && (apart || trust == TRUST_YES || trust == TRUST_NO_CLIENT_AUTH);
 }
 
 /* With a loop of its own, at whose end nothing is written to `seen` any more. */
-static enum rc look(const char *url, enum probe_way way, struct probe *seen, struct err *err)
+static enum rc look(const char *url, enum probe_mode mode, struct probe *seen, struct err *err)
 {
     struct fetch_endpoint to = {0};
     struct blocking_loop loop;
@@ -85,19 +86,19 @@ static enum rc look(const char *url, enum probe_way way, struct probe *seen, str
     if (rc != RC_OK)
         return rc;
     fetch_endpoint_parse(slice_str(url), &to);
-    visit(&loop, &to, &(struct probe_options){.way = way, .host = to.host, .out = seen});
+    probe_server(&loop, &to, &(struct probe_options){.mode = mode, .host = to.host, .out = seen});
     blocking_loop_fini(&loop);
     fetch_endpoint_fini(&to);
     return RC_OK;
 }
 
-static enum rc ask(const struct pki *p, struct round *w, const char *url, bool *ready,
+static enum rc ask(const struct pki *p, struct rotation_check *w, const char *url, bool *ready,
                    const struct server_state **state, struct err *err)
 {
     struct probe seen = {0};
     struct probe plain = {0};
     enum rc rc = look(url, PROBE_TLS, &seen, err);
-    if (rc == RC_OK && !seen.agreed)
+    if (rc == RC_OK && !seen.handshake_done)
         rc = look(url, PROBE_PLAIN, &plain, err);
     *ready = judge(w, &seen, is_apart(p, w, &seen), state);
     if (plain.answered && !plain.foreign && !plain.complains) {
@@ -114,8 +115,8 @@ static enum rc ask(const struct pki *p, struct round *w, const char *url, bool *
     return rc;
 }
 
-static void print_state(const struct pki *p, struct round *w, const char *kind, const char *who,
-                        const struct server_state *state, bool ready)
+static void print_state(const struct pki *p, struct rotation_check *w, const char *kind,
+                        const char *who, const struct server_state *state, bool ready)
 {
     w->behind += !ready;
     if (!p->json) {
@@ -138,28 +139,28 @@ static bool has(const struct pki_list *list, const char *text)
 
 /* The directory knows all members: name those that have not been heard. Until the next CA signs,
  * those that speak without TLS where it is to be trusted cannot be. */
-static void miss(const struct pki *p, struct round *w, size_t urls)
+static void miss(const struct pki *p, struct rotation_check *w, size_t urls)
 {
     struct pki_list missing = {0};
     size_t members = 0;
     for (size_t i = 0; i < p->a.issued.n; i++) {
         const struct issued *is = &p->a.issued.v[i];
         if (!is->name || is->replaced || is->revoked_s || is->until_s <= p->now_s ||
-            authority_ca_of(&p->a, is)->role != AUTHORITY_MEMBERS)
+            ca_issuer_of(&p->a, is)->role != CA_ROLE_MEMBERS)
             continue;
         members++;
         if (!has(&w->ready, is->name))
             pki_list_add(&missing, 0, slice_str(is->name));
     }
     /* Peer URLs often are plain. They excuse nobody until two URLs are named for each member. */
-    bool all_named = w->role == AUTHORITY_MEMBERS || urls >= 2 * members;
+    bool all_named = w->role == CA_ROLE_MEMBERS || urls >= 2 * members;
     bool excused = w->r.next && all_named && missing.n <= w->plain;
     for (size_t i = 0; i < missing.n && !excused; i++)
         print_state(p, w, "member", missing.v[i].text, &unconfirmed, false);
     pki_list_fini(&missing);
 }
 
-static enum rc ask_all(struct pki *p, struct round *w)
+static enum rc ask_all(struct pki *p, struct rotation_check *w)
 {
     const struct flag_value *urls = flag_strings(&p->cli->flags, "endpoints");
     enum rc rc = RC_OK;
@@ -169,14 +170,14 @@ static enum rc ask_all(struct pki *p, struct round *w)
         rc = ask(p, w, urls->list[i], &ready, &state, &p->err);
         print_state(p, w, "endpoint", urls->list[i], state, ready);
     }
-    if ((w->role == AUTHORITY_MEMBERS || w->r.next) && urls->list_n > 0)
+    if ((w->role == CA_ROLE_MEMBERS || w->r.next) && urls->list_n > 0)
         miss(p, w, urls->list_n);
     return rc;
 }
 
 /* ---- Steps ---- */
 
-static bool is_young(const struct pki *p, const struct round *w)
+static bool is_young(const struct pki *p, const struct rotation_check *w)
 {
     struct pki_template t = {0};
     bool another = false;
@@ -189,7 +190,7 @@ static bool is_young(const struct pki *p, const struct round *w)
 }
 
 /* Do the next step, if everybody is ready for it. */
-static enum rc step(struct pki *p, const struct round *w)
+static enum rc step(struct pki *p, const struct rotation_check *w)
 {
     bool asked = flag_strings(&p->cli->flags, "endpoints")->list_n > 0;
     if (!w->r.next && !w->r.old)
@@ -212,11 +213,11 @@ static enum rc step(struct pki *p, const struct round *w)
 }
 
 /* What is to be done now, by whom. */
-static void print_next(const struct pki *p, const struct round *w, struct buf *out)
+static void print_next(const struct pki *p, const struct rotation_check *w, struct buf *out)
 {
     const struct rotation *r = &w->r;
-    const struct authority_names *names = &authority_names[w->role];
-    const char *servers = w->role == AUTHORITY_MEMBERS ? "members" : "servers";
+    const struct ca_names *names = &ca_names[w->role];
+    const char *servers = w->role == CA_ROLE_MEMBERS ? "members" : "servers";
     if (r->next)
         buf_printf(
             out,
@@ -241,10 +242,10 @@ static void print_next(const struct pki *p, const struct round *w, struct buf *o
                    r->signer->id, servers, p->dir, names->trusted, names->revoked);
 }
 
-static void print(const struct pki *p, struct round *w)
+static void print(const struct pki *p, struct rotation_check *w)
 {
     struct buf out = {0};
-    rotation_look(&p->a, w->role, &w->r);
+    rotation_status(&p->a, w->role, &w->r);
     if (p->json) {
         buf_append_u8(&out, '{');
         pki_member(&out, "signs", w->r.signer->id);
@@ -264,20 +265,20 @@ static void print(const struct pki *p, struct round *w)
 int moat_pki_rotate(struct cli *cli)
 {
     bool look_only = flag_bool(&cli->flags, "status");
-    struct round w = {.role =
-                          flag_bool(&cli->flags, "members") ? AUTHORITY_MEMBERS : AUTHORITY_TLS};
+    struct rotation_check w = {.role = flag_bool(&cli->flags, "members") ? CA_ROLE_MEMBERS
+                                                                         : CA_ROLE_TLS};
     struct pki p;
     int status = 0;
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
     enum rc rc = look_only ? pki_open(&p, CHAIN_LOG_READ) : pki_unlock(&p);
     bool unlocked = rc == RC_OK;
-    if (rc == RC_OK && !authority_signer(&p.a, w.role))
+    if (rc == RC_OK && !ca_signer(&p.a, w.role))
         return pki_end(&p,
                        err_set(&p.err, RC_NOT_FOUND,
                                "%s has no member CA yet: run `moat pki init` to add one", p.dir));
     if (rc == RC_OK) {
-        rotation_look(&p.a, w.role, &w.r);
+        rotation_status(&p.a, w.role, &w.r);
         if (look_only || w.r.next || w.r.old) /* the first step concerns none of them */
             rc = ask_all(&p, &w);
     }
@@ -287,10 +288,10 @@ int moat_pki_rotate(struct cli *cli)
         rc = err_set(&p.err, RC_INVALID, "%zu servers are not ready", w.behind);
     /* Also after a step that was refused: the one before may have been cut off. */
     if (!look_only && unlocked) {
-        enum rc finished = authority_finish(&p.a, rc == RC_OK ? &p.err : NULL);
+        enum rc finished = ca_finish(&p.a, rc == RC_OK ? &p.err : NULL);
         rc = rc == RC_OK ? finished : rc;
     }
-    if (authority_signer(&p.a, w.role))
+    if (ca_signer(&p.a, w.role))
         print(&p, &w);
     pki_list_fini(&w.ready);
     buf_fini(&w.out);

@@ -112,7 +112,7 @@ static void list_for_people(const struct pki *p, bool all)
                 "ca", p->a.cas[i].id);
     for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS; k++)
         if (p->a.ssh_cas[k])
-            add_row(&box, 0, "good", "ca", authority_ssh_ids[k]);
+            add_row(&box, 0, "good", "ca", ca_ssh_ids[k]);
     add_rows(p, &p->a.issued, all, &box);
     add_rows(p, &p->a.ssh, all, &box);
     table_columns(&box, &out);
@@ -198,7 +198,7 @@ static void print_all_of(const struct pki *p, const struct issued *i)
     pki_template_fini(&t);
 }
 
-static void print_ca(const struct pki *p, const struct authority_ca *ca)
+static void print_ca(const struct pki *p, const struct ca *ca)
 {
     struct pki_template t = read_template(ca->pem);
     const char *name = pki_list_find(&t.subject, PKI_COMMON_NAME);
@@ -238,7 +238,7 @@ static void print_issued(const struct pki *p, const struct issued *i)
 
 static void print_ssh_ca(const struct pki *p, enum ssh_cert_kind kind)
 {
-    const char *id = authority_ssh_ids[kind];
+    const char *id = ca_ssh_ids[kind];
     const char *key = p->a.ssh_cas[kind];
     AUTO(mem_free_at) char *line = mem_printf("%.*s", (int)strcspn(key, "\n"), key);
     struct buf out = {0};
@@ -260,7 +260,7 @@ static bool print_ssh(const struct pki *p, const char *name)
     const struct issued *is = issued_find(&p->a.ssh, name);
     struct buf out = {0};
     for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS && !is; k++) {
-        if (p->a.ssh_cas[k] && strcmp(authority_ssh_ids[k], name) == 0) {
+        if (p->a.ssh_cas[k] && strcmp(ca_ssh_ids[k], name) == 0) {
             print_ssh_ca(p, k);
             return true;
         }
@@ -277,14 +277,14 @@ int moat_pki_inspect(struct cli *cli)
 {
     const char *name = cli->args.n > 0 ? cli->args.v[0] : "";
     const struct issued *is = NULL;
-    const struct authority_ca *ca = NULL;
+    const struct ca *ca = NULL;
     struct pki p;
     int status = 0;
     if (!pki_begin(&p, cli, 1, 1, &status))
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK)
-        is = authority_find(&p.a, name);
+        is = ca_find(&p.a, name);
     for (size_t i = 0; i < p.a.cas_n && !is; i++)
         if (strcmp(p.a.cas[i].id, name) == 0)
             ca = &p.a.cas[i];

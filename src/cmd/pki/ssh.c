@@ -43,7 +43,7 @@ void pki_ssh_append(const struct pki *p, const struct issued *i, struct buf *out
     AUTO(buf_fini) struct buf blob = {0};
     struct ssh_cert cert = {0};
     char until[EVENT_TIME_LEN + 1];
-    (void)!authority_ssh_read(&p->a, i, &blob, &cert, NULL);
+    (void)!ca_ssh_read(&p->a, i, &blob, &cert, NULL);
     event_time(i->until_s, until);
     if (p->json) {
         buf_append_u8(out, '{');
@@ -111,12 +111,12 @@ int moat_pki_ssh_init(struct cli *cli)
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK && !(p.a.ssh_cas[SSH_CERT_USER] && p.a.ssh_cas[SSH_CERT_HOST])) {
-        authority_close(&p.a);
+        ca_close(&p.a);
         rc = pki_unlock(&p);
         if (rc == RC_OK)
-            rc = authority_ssh_create(&p.a, (const char *)p.passphrase.p, &made, &p.err);
+            rc = ca_ssh_create(&p.a, (const char *)p.passphrase.p, &made, &p.err);
         if (rc == RC_OK)
-            rc = authority_finish(&p.a, &p.err);
+            rc = ca_finish(&p.a, &p.err);
     }
     if (rc == RC_OK)
         print_lines(&p, made);
@@ -176,7 +176,7 @@ static enum rc sign(struct pki *p, struct ssh_request *r)
 {
     r->passphrase = (const char *)p->passphrase.p;
     enum rc rc = pki_open(p, CHAIN_LOG_WRITE);
-    return rc == RC_OK ? authority_ssh_issue(&p->a, r, &p->err) : rc;
+    return rc == RC_OK ? ca_ssh_issue(&p->a, r, &p->err) : rc;
 }
 
 /* With this CA's key alone: the others may be elsewhere. */
@@ -189,7 +189,7 @@ static enum rc unlock_and_sign(struct pki *p, struct ssh_request *r)
         rc = sign(p, r);
     if (rc != RC_PERMISSION || p->a.record.fd < 0 || p->passphrase.n > 0)
         return rc;
-    authority_close(&p->a); /* others need not wait while somebody is asked */
+    ca_close(&p->a); /* others need not wait while somebody is asked */
     p->err = (struct err){0};
     rc = pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
     return rc == RC_OK ? sign(p, r) : rc;
@@ -214,7 +214,7 @@ static int issue(struct cli *cli, struct ssh_request *r)
     if (rc == RC_OK)
         rc = unlock_and_sign(&p, r);
     if (rc == RC_OK)
-        rc = authority_settle(&p.a, &p.err);
+        rc = ca_update_files(&p.a, &p.err);
     if (rc == RC_OK)
         rc = deliver(&p, issued_find(&p.a.ssh, r->name), to);
     return pki_end(&p, rc);
@@ -267,9 +267,9 @@ int moat_pki_ssh_revoke(struct cli *cli)
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_WRITE);
     if (rc == RC_OK)
-        rc = authority_ssh_revoke(&p.a, cli->args.v[0], &count, &p.err);
+        rc = ca_ssh_revoke(&p.a, cli->args.v[0], &count, &p.err);
     if (rc == RC_OK)
-        rc = authority_settle(&p.a, &p.err);
+        rc = ca_update_files(&p.a, &p.err);
     if (rc == RC_OK && p.json)
         buf_printf(&out, "{\"revoked\":%zu}\n", count);
     else if (rc == RC_OK && count == 0)

@@ -118,7 +118,7 @@ static bool read_lines(struct examination *e, enum kind kind, const struct sshco
 static void find_leaks_of_rules(void *arg, const struct sshconf_rules *rules)
 {
     struct examination *e = arg;
-    leaks_find(&(struct leaks_case){rules}, &e->report);
+    sshd_lint_check(&(struct sshd_lint_case){rules}, &e->report);
 }
 
 static void examine_server(struct examination *e)
@@ -203,7 +203,7 @@ static void examine_keys(struct examination *e)
                              &e->arena, &rules);
     if (e->server && e->for_hub)
         try_logins(e, lines);
-    struct leaks_case c = {
+    struct sshd_lint_case c = {
         &rules, .has_no_shell = strstr(a->shell, "/nologin") || strstr(a->shell, "/false"),
         .has_neighbours = has_several(lines)};
     for (struct slice line; sshconf_lines_next(&lines, &line);) {
@@ -215,7 +215,7 @@ static void examine_keys(struct examination *e)
         }
         sshconf_authorized_review(&c.key, &e->notes);
         if (e->server && !e->for_hub)
-            leaks_find(&c, &e->report);
+            sshd_lint_check(&c, &e->report);
     }
 }
 

@@ -12,7 +12,7 @@ static bool limits(const struct sshconf_permits *list)
     return list->n > 0;
 }
 
-static bool finds(const struct leaks_case *c, bool found, struct rule_values *words)
+static bool finds(const struct sshd_lint_case *c, bool found, struct rule_values *words)
 {
     snprintf(words->who, sizeof(words->who), "%s",
              c->key.at.file ? "this key" : "a key without options");
@@ -21,14 +21,14 @@ static bool finds(const struct leaks_case *c, bool found, struct rule_values *wo
 
 static bool has_shell(const void *subject, struct rule_values *words)
 {
-    const struct leaks_case *c = subject;
+    const struct sshd_lint_case *c = subject;
     return finds(c, !c->key.options.command && !c->rules->force_command.value && !c->has_no_shell,
                  words);
 }
 
 static bool opens_anything(const void *subject, struct rule_values *words)
 {
-    const struct leaks_case *c = subject;
+    const struct sshd_lint_case *c = subject;
     if (c->rules->allow_stream_local_forwarding.value & SSHCONF_ALLOW_LOCAL)
         snprintf(words->got, sizeof(words->got), ", and any Unix socket that its account may use");
     return finds(c,
@@ -37,7 +37,7 @@ static bool opens_anything(const void *subject, struct rule_values *words)
                  words);
 }
 
-static bool chooses_its_port(const struct leaks_case *c)
+static bool chooses_its_port(const struct sshd_lint_case *c)
 {
     return c->rules->allow_tcp_forwarding.value & SSHCONF_ALLOW_REMOTE &&
            !limits(&c->key.options.listen);
@@ -45,13 +45,13 @@ static bool chooses_its_port(const struct leaks_case *c)
 
 static bool takes_any_port(const void *subject, struct rule_values *words)
 {
-    const struct leaks_case *c = subject;
+    const struct sshd_lint_case *c = subject;
     return finds(c, chooses_its_port(c) && !limits(&c->rules->permit_listen), words);
 }
 
 static bool shares_ports(const void *subject, struct rule_values *words)
 {
-    const struct leaks_case *c = subject;
+    const struct sshd_lint_case *c = subject;
     const struct sshconf_permits *list = &c->rules->permit_listen;
     return finds(c,
                  c->has_neighbours && chooses_its_port(c) && limits(list) &&
@@ -61,7 +61,7 @@ static bool shares_ports(const void *subject, struct rule_values *words)
 
 static bool binds_any_socket(const void *subject, struct rule_values *words)
 {
-    const struct leaks_case *c = subject;
+    const struct sshd_lint_case *c = subject;
     return finds(c, c->rules->allow_stream_local_forwarding.value & SSHCONF_ALLOW_REMOTE, words);
 }
 
@@ -95,7 +95,7 @@ static const struct diag_rule rules[] = {
 };
 
 /* The line that shows the wish to confine; without a file: there is none. */
-static struct sshconf_at confined_at(const struct leaks_case *c)
+static struct sshconf_at confined_at(const struct sshd_lint_case *c)
 {
     const struct sshconf_key_options *o = &c->key.options;
     const struct sshconf_rules *r = c->rules;
@@ -120,7 +120,7 @@ static bool is_known(const struct rule_report *r, const struct diag_rule *rule, 
     return false;
 }
 
-void leaks_find(const struct leaks_case *c, struct rule_report *out)
+void sshd_lint_check(const struct sshd_lint_case *c, struct rule_report *out)
 {
     char where[SSHCONF_WHERE_MAX];
     struct sshconf_at at = confined_at(c);

@@ -6,7 +6,7 @@
 #include "ssh/config/authorized_keys.h"
 #include "ssh/config/server.h"
 
-struct leaks_case {
+struct sshd_lint_case {
     const struct sshconf_rules *rules;
     struct sshconf_authorized key; /* {0}: any key without options */
     bool has_no_shell;             /* the account's is nologin */
@@ -14,6 +14,6 @@ struct leaks_case {
 };
 
 /* A key that nothing confines is taken for an administrator's, and has no leaks. */
-void leaks_find(const struct leaks_case *c, struct rule_report *out);
+void sshd_lint_check(const struct sshd_lint_case *c, struct rule_report *out);
 
 #endif

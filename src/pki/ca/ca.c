@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-char *authority_path(const struct authority *a, const char *fmt, ...)
+char *ca_path(const struct ca_dir *a, const char *fmt, ...)
 {
     AUTO(mem_free_at) char *rest = NULL;
     va_list args;
@@ -23,20 +23,20 @@ char *authority_path(const struct authority *a, const char *fmt, ...)
 
 /* ---- From events to what is ---- */
 
-const struct authority_names authority_names[AUTHORITY_ROLES] = {
-    [AUTHORITY_TLS] = {"tls", "ca.pem", "crl.pem", "crl.der"},
-    [AUTHORITY_MEMBERS] = {"members", "members.pem", "members-crl.pem", NULL}};
+const struct ca_names ca_names[CA_ROLE_COUNT] = {
+    [CA_ROLE_TLS] = {"tls", "ca.pem", "crl.pem", "crl.der"},
+    [CA_ROLE_MEMBERS] = {"members", "members.pem", "members-crl.pem", NULL}};
 
-const char *const authority_ssh_ids[SSH_CERT_KINDS] = {
+const char *const ca_ssh_ids[SSH_CERT_KINDS] = {
     "", [SSH_CERT_USER] = "ssh-user-1", [SSH_CERT_HOST] = "ssh-host-1"};
 
 /* An ID has the role and a number. */
-static enum authority_role role_of(const char *id)
+static enum ca_role role_of(const char *id)
 {
-    return strncmp(id, "members-", 8) == 0 ? AUTHORITY_MEMBERS : AUTHORITY_TLS;
+    return strncmp(id, "members-", 8) == 0 ? CA_ROLE_MEMBERS : CA_ROLE_TLS;
 }
 
-static struct authority_ca *find_ca(const struct authority *a, const char *id)
+static struct ca *find_ca(const struct ca_dir *a, const char *id)
 {
     for (size_t i = 0; i < a->cas_n; i++)
         if (strcmp(a->cas[i].id, id) == 0)
@@ -44,17 +44,17 @@ static struct authority_ca *find_ca(const struct authority *a, const char *id)
     return NULL;
 }
 
-static enum rc add_ca(struct authority *a, const struct event *e, struct err *err)
+static enum rc add_ca(struct ca_dir *a, const struct event *e, struct err *err)
 {
-    struct authority_ca ca = {.id = e->ca,
-                              .role = role_of(e->ca),
-                              .pem = e->cert,
-                              .until_s = e->until_s,
-                              .signs = e->kind == EVENT_CA};
+    struct ca ca = {.id = e->ca,
+                    .role = role_of(e->ca),
+                    .pem = e->cert,
+                    .until_s = e->until_s,
+                    .signs = e->kind == EVENT_CA};
     enum rc rc = pki_chain_read(slice_str(e->cert ? e->cert : ""), &ca.chain, err);
     if (rc != RC_OK)
         return rc;
-    pki_chain_write_intermediates(&ca.chain, &ca.between);
+    pki_chain_write_intermediates(&ca.chain, &ca.intermediates);
     a->cas = mem_realloc(a->cas, (a->cas_n + 1) * sizeof(*a->cas));
     a->cas[a->cas_n++] = ca;
     return RC_OK;
@@ -93,7 +93,7 @@ static enum rc take_issued(struct issued_list *list, const struct event *e, stru
     return RC_OK;
 }
 
-static enum rc apply_ssh(struct authority *a, enum ssh_cert_kind kind, const struct event *e,
+static enum rc apply_ssh(struct ca_dir *a, enum ssh_cert_kind kind, const struct event *e,
                          struct err *err)
 {
     if (e->kind == EVENT_CA && e->cert && !a->ssh_cas[kind]) {
@@ -105,12 +105,12 @@ static enum rc apply_ssh(struct authority *a, enum ssh_cert_kind kind, const str
                : err_set(err, RC_CORRUPT, "the entry is not valid for the CA %s", e->ca);
 }
 
-static enum rc apply(struct authority *a, const struct event *e, struct err *err)
+static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
 {
     for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS; k++)
-        if (strcmp(e->ca, authority_ssh_ids[k]) == 0)
+        if (strcmp(e->ca, ca_ssh_ids[k]) == 0)
             return apply_ssh(a, k, e, err);
-    struct authority_ca *ca = find_ca(a, e->ca);
+    struct ca *ca = find_ca(a, e->ca);
     if (!ca && (e->kind == EVENT_CA || e->kind == EVENT_TRUST))
         return add_ca(a, e, err);
     if (!ca)
@@ -118,25 +118,25 @@ static enum rc apply(struct authority *a, const struct event *e, struct err *err
     if (e->kind == EVENT_CA || e->kind == EVENT_TRUST || e->kind == EVENT_RETIRE) {
         ca->signs = ca->signs || e->kind == EVENT_CA;
         ca->retired = e->kind == EVENT_RETIRE;
-        ca->unlisted = e->kind == EVENT_CA; /* its list has to have what others revoked, too */
+        ca->crl_outdated = e->kind == EVENT_CA; /* its list has to have what others revoked, too */
         return RC_OK;
     }
     if (e->kind == EVENT_CRL) {
-        ca->unlisted = false;
+        ca->crl_outdated = false;
         ca->crl_number = e->number;
         ca->crl_until_s = e->until_s;
         return RC_OK;
     }
     enum rc rc = take_issued(&a->issued, e, err);
-    struct authority_ca *signer = authority_signer(a, ca->role);
+    struct ca *signer = ca_signer(a, ca->role);
     if (rc == RC_OK && e->kind == EVENT_REVOKE && signer && !ca->retired)
-        ca->unlisted = signer->unlisted = true;
+        ca->crl_outdated = signer->crl_outdated = true;
     return rc;
 }
 
 static enum rc take_line(void *arg, struct slice json, struct err *err)
 {
-    struct authority *a = arg;
+    struct ca_dir *a = arg;
     struct event e;
     enum rc rc = event_read(json, &a->arena, &e, err);
     return rc == RC_OK ? apply(a, &e, err) : rc;
@@ -159,7 +159,7 @@ static void sort(struct issued_list *list)
             i + 1 < list->n && list->v[i].name && strcmp(list->v[i].name, list->v[i + 1].name) == 0;
 }
 
-enum rc authority_log(struct authority *a, struct event *e, struct err *err)
+enum rc ca_log_event(struct ca_dir *a, struct event *e, struct err *err)
 {
     AUTO(buf_fini) struct buf json = {0};
     e->at_s = a->now_s;
@@ -183,19 +183,19 @@ const struct issued *issued_find(const struct issued_list *list, const char *nam
     return found;
 }
 
-const struct issued *authority_find(const struct authority *a, const char *name)
+const struct issued *ca_find(const struct ca_dir *a, const char *name)
 {
     return issued_find(&a->issued, name);
 }
 
-const struct authority_ca *authority_ca_of(const struct authority *a, const struct issued *i)
+const struct ca *ca_issuer_of(const struct ca_dir *a, const struct issued *i)
 {
     return find_ca(a, i->ca);
 }
 
-struct authority_ca *authority_signer(const struct authority *a, enum authority_role role)
+struct ca *ca_signer(const struct ca_dir *a, enum ca_role role)
 {
-    struct authority_ca *found = NULL;
+    struct ca *found = NULL;
     for (size_t i = 0; i < a->cas_n; i++)
         if (a->cas[i].role == role && a->cas[i].signs && !a->cas[i].retired)
             found = &a->cas[i];
@@ -204,9 +204,9 @@ struct authority_ca *authority_signer(const struct authority *a, enum authority_
 
 /* ---- Opening and closing ---- */
 
-static enum rc read_policy(struct authority *a, bool make, struct err *err)
+static enum rc read_policy(struct ca_dir *a, bool make, struct err *err)
 {
-    AUTO(mem_free_at) char *path = authority_path(a, "policy.yaml");
+    AUTO(mem_free_at) char *path = ca_path(a, "policy.yaml");
     AUTO(buf_fini) struct buf text = {0};
     enum rc rc = RC_OK;
     if (make && access(path, F_OK) != 0)
@@ -221,11 +221,11 @@ static enum rc read_policy(struct authority *a, bool make, struct err *err)
     return rc == RC_OK ? rules_parse(path, buf_slice(&text), &a->rules, err) : rc;
 }
 
-enum rc authority_open(struct authority *a, const char *dir, enum chain_log_mode mode,
-                       int64_t now_s, struct err *err)
+enum rc ca_open(struct ca_dir *a, const char *dir, enum chain_log_mode mode, int64_t now_s,
+                struct err *err)
 {
-    *a = (struct authority){.dir = dir, .now_s = now_s, .record.fd = -1};
-    AUTO(mem_free_at) char *path = authority_path(a, "record");
+    *a = (struct ca_dir){.dir = dir, .now_s = now_s, .record.fd = -1};
+    AUTO(mem_free_at) char *path = ca_path(a, "record");
     if (mode != CHAIN_LOG_CREATE && access(path, F_OK) != 0 && errno == ENOENT)
         return err_set(err, RC_NOT_FOUND,
                        "there is no CA in %s: specify the CA's directory with --dir, or create a "
@@ -239,15 +239,15 @@ enum rc authority_open(struct authority *a, const char *dir, enum chain_log_mode
     if (rc == RC_OK && a->cas_n == 0 && mode != CHAIN_LOG_CREATE)
         return err_set(err, RC_NOT_FOUND, "%s has no CA yet: run `moat pki init` again", dir);
     if (rc == RC_OK && mode != CHAIN_LOG_READ)
-        (void)!authority_settle(a, NULL);
+        (void)!ca_update_files(a, NULL);
     return rc;
 }
 
-void authority_close(struct authority *a)
+void ca_close(struct ca_dir *a)
 {
     for (size_t i = 0; i < a->cas_n; i++) {
         pki_chain_fini(&a->cas[i].chain);
-        buf_fini(&a->cas[i].between);
+        buf_fini(&a->cas[i].intermediates);
         pki_key_free(a->cas[i].key);
     }
     free(a->cas);
@@ -256,13 +256,13 @@ void authority_close(struct authority *a)
     chain_log_close(&a->record);
     rules_fini(&a->rules);
     arena_fini(&a->arena);
-    *a = (struct authority){.record.fd = -1};
+    *a = (struct ca_dir){.record.fd = -1};
 }
 
-enum rc authority_read_key(const struct authority *a, const char *ca, const char *passphrase,
-                           struct pki_key **out, struct err *err)
+enum rc ca_read_key(const struct ca_dir *a, const char *ca, const char *passphrase,
+                    struct pki_key **out, struct err *err)
 {
-    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", ca);
+    AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/key.pem", ca);
     AUTO(secret_buf_fini) struct buf pem = {0};
     struct err why = {0};
     enum rc rc = atomic_file_read(path, &pem, &why);
@@ -273,11 +273,11 @@ enum rc authority_read_key(const struct authority *a, const char *ca, const char
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", path, why.text);
 }
 
-static enum rc unlock(const struct authority *a, struct authority_ca *ca, const char *passphrase,
+static enum rc unlock(const struct ca_dir *a, struct ca *ca, const char *passphrase,
                       struct err *err)
 {
     struct pki_key *key = NULL;
-    enum rc rc = authority_read_key(a, ca->id, passphrase, &key, err);
+    enum rc rc = ca_read_key(a, ca->id, passphrase, &key, err);
     if (rc == RC_OK && !pki_cert_matches_key(ca->chain.v[0], key))
         rc = err_set(err, RC_INVALID,
                      "%s/ca/%s/key.pem: the key does not match the CA's certificate", a->dir,
@@ -291,16 +291,16 @@ static enum rc unlock(const struct authority *a, struct authority_ca *ca, const 
     return RC_OK;
 }
 
-enum rc authority_unlock(struct authority *a, const char *passphrase, struct err *err)
+enum rc ca_unlock(struct ca_dir *a, const char *passphrase, struct err *err)
 {
     enum rc rc = RC_OK;
     for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
-        struct authority_ca *ca = &a->cas[i];
+        struct ca *ca = &a->cas[i];
         struct err why = {0};
         if (ca->retired)
             continue;
         rc = unlock(a, ca, passphrase, &why);
-        if (rc == RC_NOT_FOUND && ca != authority_signer(a, ca->role))
+        if (rc == RC_NOT_FOUND && ca != ca_signer(a, ca->role))
             rc = RC_OK; /* somebody has put it away */
         if (rc != RC_OK)
             (void)err_set(err, rc, "%s", why.text);

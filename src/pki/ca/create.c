@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 /* A CA to be, not yet on disk. */
-struct founding {
+struct pending_ca {
     struct pki_key *key;
     struct buf pem; /* its certificate, and those above it; for SSH its public key */
     int64_t until_s;
@@ -35,7 +35,7 @@ static enum rc check_permitted(const struct pki_list *permitted, struct err *err
 }
 
 /* Make a key, and a certificate that it signs itself. */
-static enum rc make(struct pki_template *t, const struct rules_key *kind, struct founding *out,
+static enum rc make(struct pki_template *t, const struct rules_key *kind, struct pending_ca *out,
                     struct err *err)
 {
     struct pki_cert *cert = NULL;
@@ -54,10 +54,10 @@ static enum rc make(struct pki_template *t, const struct rules_key *kind, struct
 
 static const struct rules_key usual = {PKI_ECDSA, 256};
 
-static enum rc make_first(const struct create_options *opt, int64_t now_s, struct founding *out,
+static enum rc make_first(const struct create_options *opt, int64_t now_s, struct pending_ca *out,
                           struct err *err)
 {
-    struct pki_template t = {.life = {now_s - AUTHORITY_BACKDATE_S, now_s + opt->life_s}};
+    struct pki_template t = {.life = {now_s - CA_BACKDATE_S, now_s + opt->life_s}};
     pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(opt->name ? opt->name : "moat CA"));
     names_constrain(&t, opt->permitted);
     enum rc rc = make(&t, opt->key ? opt->key : &usual, out, err);
@@ -65,8 +65,8 @@ static enum rc make_first(const struct create_options *opt, int64_t now_s, struc
     return rc;
 }
 
-static enum rc make_like(const struct authority_ca *like, const struct new_ca *new, int64_t now_s,
-                         struct founding *out, struct err *err)
+static enum rc make_like(const struct ca *like, const struct new_ca *new, int64_t now_s,
+                         struct pending_ca *out, struct err *err)
 {
     struct pki_template t = {0};
     enum rc rc = pki_cert_template(like->chain.v[0], &t, err);
@@ -82,9 +82,9 @@ static enum rc make_like(const struct authority_ca *like, const struct new_ca *n
     pki_list_fini(&t.excluded);
     names_limits(&like->chain, &t.permitted, &t.excluded);
     pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(new->name));
-    t.path_len = new->role == AUTHORITY_MEMBERS; /* how many CAs may be below it, in a row */
+    t.path_len = new->role == CA_ROLE_MEMBERS; /* how many CAs may be below it, in a row */
     t.serial_n = 0;
-    t.life.from_s = now_s - AUTHORITY_BACKDATE_S;
+    t.life.from_s = now_s - CA_BACKDATE_S;
     t.life.to_s = t.life.from_s + life_s;
     rc = make(&t, &kind, out, NULL);
     if (rc != RC_OK) { /* one that was adopted may have a kind that we do not make */
@@ -121,7 +121,7 @@ static enum rc check_ca(const struct pki_chain *chain, const struct pki_key *key
     return rc;
 }
 
-static enum rc adopt(const struct create_options *opt, int64_t now_s, struct founding *out,
+static enum rc adopt(const struct create_options *opt, int64_t now_s, struct pending_ca *out,
                      struct err *err)
 {
     AUTO(buf_fini) struct buf text = {0};
@@ -166,12 +166,12 @@ static enum rc check_place(const char *dir, struct err *err)
     return err_set(err, RC_EXISTS, "%s is not empty: specify a new directory with --dir", dir);
 }
 
-static enum rc found(struct authority *a, const struct new_ca *new, const struct founding *f,
+static enum rc found(struct ca_dir *a, const struct new_ca *new, const struct pending_ca *f,
                      struct err *err)
 {
-    AUTO(mem_free_at) char *dir = authority_path(a, "ca/%s", new->id);
-    AUTO(mem_free_at) char *issued = authority_path(a, "issued");
-    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", new->id);
+    AUTO(mem_free_at) char *dir = ca_path(a, "ca/%s", new->id);
+    AUTO(mem_free_at) char *issued = ca_path(a, "issued");
+    AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/key.pem", new->id);
     AUTO(secret_buf_fini) struct buf key = {0};
     AUTO(buf_fini) struct buf pem = {0};
     if (new->passphrase)
@@ -187,7 +187,7 @@ static enum rc found(struct authority *a, const struct new_ca *new, const struct
         rc = atomic_file_write(path, buf_slice(&key), ATOMIC_FILE_SECRET, err);
     struct event e = {
         .kind = new->event, .ca = new->id, .until_s = f->until_s, .cert = (const char *)pem.p};
-    return rc == RC_OK ? authority_log(a, &e, err) : rc;
+    return rc == RC_OK ? ca_log_event(a, &e, err) : rc;
 }
 
 /* A file that may not be written is no matter of passphrases. */
@@ -197,9 +197,9 @@ static enum rc not_sealed(enum rc rc)
 }
 
 /* Does its key need no passphrase? */
-static bool is_open(const struct authority *a, const struct authority_ca *ca)
+static bool is_open(const struct ca_dir *a, const struct ca *ca)
 {
-    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", ca->id);
+    AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/key.pem", ca->id);
     AUTO(secret_buf_fini) struct buf pem = {0};
     struct pki_key *key = NULL;
     bool open = atomic_file_read(path, &pem, NULL) == RC_OK &&
@@ -208,29 +208,28 @@ static bool is_open(const struct authority *a, const struct authority_ca *ca)
     return open;
 }
 
-enum rc authority_add_ca(struct authority *a, const struct new_ca *new, struct err *err)
+enum rc ca_add(struct ca_dir *a, const struct new_ca *new, struct err *err)
 {
-    const struct authority_ca *like = authority_signer(a, new->role);
-    like = like ? like : authority_signer(a, AUTHORITY_TLS);
+    const struct ca *like = ca_signer(a, new->role);
+    like = like ? like : ca_signer(a, CA_ROLE_TLS);
     struct new_ca one = *new;
-    struct founding f = {0};
+    struct pending_ca f = {0};
     if (is_open(a, like))
         one.passphrase = NULL; /* whoever works with one works with both */
     enum rc rc = make_like(like, &one, a->now_s, &f, err);
     if (rc == RC_OK)
         rc = found(a, &one, &f, err);
     if (rc == RC_OK)
-        rc = authority_unlock(a, new->passphrase, err);
+        rc = ca_unlock(a, new->passphrase, err);
     pki_key_free(f.key);
     buf_fini(&f.pem);
     return not_sealed(rc);
 }
 
-enum rc authority_add_ssh_ca(struct authority *a, const char *id, const char *passphrase,
-                             struct err *err)
+enum rc ca_add_ssh(struct ca_dir *a, const char *id, const char *passphrase, struct err *err)
 {
-    bool open = is_open(a, authority_signer(a, AUTHORITY_TLS));
-    struct founding f = {0};
+    bool open = is_open(a, ca_signer(a, CA_ROLE_TLS));
+    struct pending_ca f = {0};
     AUTO(buf_fini) struct buf blob = {0};
     enum rc rc = pki_key_new(PKI_ED25519, 0, &f.key, err);
     if (rc == RC_OK) {
@@ -248,7 +247,7 @@ enum rc authority_add_ssh_ca(struct authority *a, const char *id, const char *pa
 }
 
 /* Who gives a passphrase relies on it. */
-static enum rc check_sealed(struct authority *a, const char *passphrase, struct err *err)
+static enum rc check_sealed(struct ca_dir *a, const char *passphrase, struct err *err)
 {
     for (size_t i = 0; i < a->cas_n; i++)
         if (!a->cas[i].retired && is_open(a, &a->cas[i]))
@@ -257,14 +256,14 @@ static enum rc check_sealed(struct authority *a, const char *passphrase, struct 
                            "key with `openssl pkcs8 -topk8 -scrypt -in %s/ca/%s/key.pem -out "
                            "sealed.pem`, then replace key.pem with sealed.pem",
                            a->cas[i].id, a->dir, a->cas[i].id);
-    return authority_unlock(a, passphrase, err);
+    return ca_unlock(a, passphrase, err);
 }
 
 /* Is what is asked for what is there? */
-static enum rc compare(struct authority *a, const struct create_options *opt,
-                       const struct founding *f, struct err *err)
+static enum rc compare(struct ca_dir *a, const struct create_options *opt,
+                       const struct pending_ca *f, struct err *err)
 {
-    const struct authority_ca *ca = &a->cas[0]; /* whatever has followed it */
+    const struct ca *ca = &a->cas[0]; /* whatever has followed it */
     struct pki_key *key = pki_cert_key(ca->chain.v[0]);
     struct pki_template t = {0};
     enum rc rc = pki_cert_template(ca->chain.v[0], &t, err);
@@ -292,38 +291,39 @@ static enum rc compare(struct authority *a, const struct create_options *opt,
 }
 
 /* Its key gets the passphrase of the one that is there. */
-static enum rc add_members(struct authority *a, const char *passphrase, struct err *err)
+static enum rc add_members(struct ca_dir *a, const char *passphrase, struct err *err)
 {
-    if (authority_signer(a, AUTHORITY_MEMBERS))
+    if (ca_signer(a, CA_ROLE_MEMBERS))
         return RC_OK;
-    enum rc rc = authority_unlock(a, passphrase, err);
-    return rc == RC_OK ? authority_add_ca(a,
-                                          &(struct new_ca){.id = "members-1",
-                                                           .name = "moat members",
-                                                           .role = AUTHORITY_MEMBERS,
-                                                           .event = EVENT_CA,
-                                                           .passphrase = passphrase},
-                                          err)
+    enum rc rc = ca_unlock(a, passphrase, err);
+    return rc == RC_OK ? ca_add(a,
+                                &(struct new_ca){.id = "members-1",
+                                                 .name = "moat members",
+                                                 .role = CA_ROLE_MEMBERS,
+                                                 .event = EVENT_CA,
+                                                 .passphrase = passphrase},
+                                err)
                        : rc;
 }
 
 /* The first lists need the keys; if these are sealed, the next command that has them makes the
  * lists. */
-static enum rc complete(struct authority *a, const char *passphrase, struct err *err)
+static enum rc complete(struct ca_dir *a, const char *passphrase, struct err *err)
 {
     bool listed = true;
     for (size_t i = 0; i < a->cas_n; i++)
-        listed = listed && (a->cas[i].retired || (a->cas[i].crl_number > 0 && !a->cas[i].unlisted));
-    if (!listed && authority_unlock(a, passphrase, NULL) == RC_OK)
-        return authority_finish(a, err);
-    return authority_settle(a, err);
+        listed =
+            listed && (a->cas[i].retired || (a->cas[i].crl_number > 0 && !a->cas[i].crl_outdated));
+    if (!listed && ca_unlock(a, passphrase, NULL) == RC_OK)
+        return ca_finish(a, err);
+    return ca_update_files(a, err);
 }
 
-enum rc authority_create(struct authority *a, const char *dir, int64_t now_s,
-                         const struct create_options *opt, bool *made, struct err *err)
+enum rc ca_create(struct ca_dir *a, const char *dir, int64_t now_s,
+                  const struct create_options *opt, bool *made, struct err *err)
 {
-    struct founding f = {0};
-    *a = (struct authority){.record.fd = -1};
+    struct pending_ca f = {0};
+    *a = (struct ca_dir){.record.fd = -1};
     *made = false;
     enum rc rc = check_place(dir, err);
     if (rc == RC_OK)
@@ -331,7 +331,7 @@ enum rc authority_create(struct authority *a, const char *dir, int64_t now_s,
     if (rc == RC_OK)
         rc = not_sealed(atomic_file_make_dir(dir, err));
     if (rc == RC_OK)
-        rc = not_sealed(authority_open(a, dir, CHAIN_LOG_CREATE, now_s, err));
+        rc = not_sealed(ca_open(a, dir, CHAIN_LOG_CREATE, now_s, err));
     if (rc == RC_OK && a->cas_n > 0) {
         rc = compare(a, opt, &f, err);
     } else if (rc == RC_OK) {

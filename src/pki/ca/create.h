@@ -19,22 +19,22 @@ struct create_options {
  * is false: a is open then, and nothing was changed. RC_EXISTS: it has another CA, or something
  * else. a is to be closed in any case. RC_PERMISSION: a key that is there has a passphrase, and it
  * is another one. */
-MUST_USE enum rc authority_create(struct authority *a, const char *dir, int64_t now_s,
-                                  const struct create_options *opt, bool *made, struct err *err);
+MUST_USE enum rc ca_create(struct ca_dir *a, const char *dir, int64_t now_s,
+                           const struct create_options *opt, bool *made, struct err *err);
 
 /* Another CA beside those that are there, like the one of its role that signs, or else the one for
  * clients and servers: for the same hosts, as long, and with the same kind of key. */
 struct new_ca {
     const char *id;
     const char *name; /* its common name */
-    enum authority_role role;
+    enum ca_role role;
     enum event_kind event;  /* EVENT_CA: it signs at once; EVENT_TRUST: not yet */
     const char *passphrase; /* of the other's key, if that has one: seals this, too */
 };
-MUST_USE enum rc authority_add_ca(struct authority *a, const struct new_ca *new, struct err *err);
+MUST_USE enum rc ca_add(struct ca_dir *a, const struct new_ca *new, struct err *err);
 
 /* The same for SSH (pki/ca/ssh.h): an Ed25519 key, and no certificate. */
-MUST_USE enum rc authority_add_ssh_ca(struct authority *a, const char *id, const char *passphrase,
-                                      struct err *err);
+MUST_USE enum rc ca_add_ssh(struct ca_dir *a, const char *id, const char *passphrase,
+                            struct err *err);
 
 #endif

@@ -39,9 +39,9 @@ static void sweep(const char *dir)
 }
 
 /* The same below a directory of ours, also where the record knows of nobody yet, or any more. */
-static void sweep_below(const struct authority *a, const char *name)
+static void sweep_below(const struct ca_dir *a, const char *name)
 {
-    AUTO(mem_free_at) char *path = authority_path(a, "%s", name);
+    AUTO(mem_free_at) char *path = ca_path(a, "%s", name);
     DIR *d = opendir(path);
     const struct dirent *e;
     while (d && (e = readdir(d))) { /* NOLINT(concurrency-mt-unsafe): the stream is our own */
@@ -55,10 +55,10 @@ static void sweep_below(const struct authority *a, const char *name)
 
 /* A key that was written down before its certificate was: if that is this one, it takes its place.
  * Else the command was cut off before the certificate was in the record, and nobody has it. */
-static enum rc take_next_key(const struct authority *a, const struct issued *i, struct err *err)
+static enum rc take_next_key(const struct ca_dir *a, const struct issued *i, struct err *err)
 {
-    AUTO(mem_free_at) char *next = authority_path(a, AUTHORITY_NEXT_KEY, i->name);
-    AUTO(mem_free_at) char *path = authority_path(a, "issued/%s/key.pem", i->name);
+    AUTO(mem_free_at) char *next = ca_path(a, CA_NEXT_KEY_PATH, i->name);
+    AUTO(mem_free_at) char *path = ca_path(a, "issued/%s/key.pem", i->name);
     AUTO(secret_buf_fini) struct buf pem = {0};
     struct pki_key *key = NULL;
     struct pki_cert *cert = NULL;
@@ -74,31 +74,29 @@ static enum rc take_next_key(const struct authority *a, const struct issued *i, 
 }
 
 /* Who signs comes first: some programs read no further. */
-static const struct authority_ca *in_turn(const struct authority *a, enum authority_role role,
-                                          size_t turn)
+static const struct ca *in_turn(const struct ca_dir *a, enum ca_role role, size_t turn)
 {
-    const struct authority_ca *signer = authority_signer(a, role);
+    const struct ca *signer = ca_signer(a, role);
     if (turn == 0)
         return signer;
-    const struct authority_ca *ca = &a->cas[turn - 1];
+    const struct ca *ca = &a->cas[turn - 1];
     return ca->role == role && !ca->retired && ca != signer ? ca : NULL;
 }
 
-void authority_trusted(const struct authority *a, enum authority_role role, struct buf *out)
+void ca_append_trusted(const struct ca_dir *a, enum ca_role role, struct buf *out)
 {
     for (size_t i = 0; i <= a->cas_n; i++) {
-        const struct authority_ca *ca = in_turn(a, role, i);
+        const struct ca *ca = in_turn(a, role, i);
         buf_append_str(out, ca ? ca->pem : "");
     }
 }
 
-enum rc authority_revoked(const struct authority *a, enum authority_role role, struct buf *out,
-                          struct err *err)
+enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struct buf *out, struct err *err)
 {
     enum rc rc = RC_OK;
     for (size_t i = 0; i <= a->cas_n && rc == RC_OK; i++) {
-        const struct authority_ca *ca = in_turn(a, role, i);
-        AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.pem", ca ? ca->id : "");
+        const struct ca *ca = in_turn(a, role, i);
+        AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/crl.pem", ca ? ca->id : "");
         if (ca && ca->crl_number > 0)
             rc = atomic_file_read(path, out, err);
     }
@@ -108,20 +106,20 @@ enum rc authority_revoked(const struct authority *a, enum authority_role role, s
 /* Whom to trust: as a client of ours, as a server, as another member. A member's issuer could sign
  * for any user, so that the first is never the second. */
 struct trusted {
-    struct buf of[AUTHORITY_ROLES];
-    struct buf revoked[AUTHORITY_ROLES];
+    struct buf of[CA_ROLE_COUNT];
+    struct buf revoked[CA_ROLE_COUNT];
     struct buf servers;
 };
 
 /* A member reads all that it needs where its issuer is. */
-static enum rc deliver_to_member(const struct authority *a, const struct issued *i,
+static enum rc deliver_to_member(const struct ca_dir *a, const struct issued *i,
                                  const struct trusted *trusted, struct err *err)
 {
-    AUTO(mem_free_at) char *members = authority_path(a, "issued/%s/members.pem", i->name);
-    enum rc rc = follow(members, buf_slice(&trusted->of[AUTHORITY_MEMBERS]), err);
-    for (enum authority_role r = 0; r < AUTHORITY_ROLES && rc == RC_OK; r++) {
+    AUTO(mem_free_at) char *members = ca_path(a, "issued/%s/members.pem", i->name);
+    enum rc rc = follow(members, buf_slice(&trusted->of[CA_ROLE_MEMBERS]), err);
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK; r++) {
         AUTO(mem_free_at)
-        char *to = authority_path(a, "issued/%s/%s", i->name, authority_names[r].revoked);
+        char *to = ca_path(a, "issued/%s/%s", i->name, ca_names[r].revoked);
         if (trusted->revoked[r].n > 0)
             rc = follow(to, buf_slice(&trusted->revoked[r]), err);
     }
@@ -129,49 +127,49 @@ static enum rc deliver_to_member(const struct authority *a, const struct issued 
 }
 
 /* The key first: who loads the files between sees that they do not match, and keeps what he has. */
-static enum rc deliver(const struct authority *a, const struct issued *i,
+static enum rc deliver(const struct ca_dir *a, const struct issued *i,
                        const struct trusted *trusted, struct err *err)
 {
-    AUTO(mem_free_at) char *next = authority_path(a, AUTHORITY_NEXT_KEY, i->name);
-    AUTO(mem_free_at) char *cert = authority_path(a, "issued/%s/cert.pem", i->name);
-    AUTO(mem_free_at) char *ca = authority_path(a, "issued/%s/ca.pem", i->name);
-    AUTO(mem_free_at) char *servers = authority_path(a, "issued/%s/servers.pem", i->name);
+    AUTO(mem_free_at) char *next = ca_path(a, CA_NEXT_KEY_PATH, i->name);
+    AUTO(mem_free_at) char *cert = ca_path(a, "issued/%s/cert.pem", i->name);
+    AUTO(mem_free_at) char *ca = ca_path(a, "issued/%s/ca.pem", i->name);
+    AUTO(mem_free_at) char *servers = ca_path(a, "issued/%s/servers.pem", i->name);
     AUTO(buf_fini) struct buf chain = {0};
     buf_append_str(&chain, i->cert);
-    buf_append_slice(&chain, buf_slice(&authority_ca_of(a, i)->between));
+    buf_append_slice(&chain, buf_slice(&ca_issuer_of(a, i)->intermediates));
     enum rc rc = take_next_key(a, i, err);
     if (rc == RC_OK)
         rc = follow(cert, buf_slice(&chain), err);
     if (rc == RC_OK)
-        rc = follow(ca, buf_slice(&trusted->of[AUTHORITY_TLS]), err);
+        rc = follow(ca, buf_slice(&trusted->of[CA_ROLE_TLS]), err);
     if (rc == RC_OK)
         rc = follow(servers, buf_slice(&trusted->servers), err);
-    if (rc == RC_OK && authority_ca_of(a, i)->role == AUTHORITY_MEMBERS)
+    if (rc == RC_OK && ca_issuer_of(a, i)->role == CA_ROLE_MEMBERS)
         rc = deliver_to_member(a, i, trusted, err);
     if (rc == RC_OK)
         unlink(next);
     return rc;
 }
 
-bool authority_may_fill(const char *dir)
+bool ca_is_writable_dir(const char *dir)
 {
     return euidaccess(dir, W_OK | X_OK) == 0;
 }
 
 /* What everybody gets of the CAs of a role. */
-static enum rc publish(const struct authority *a, enum authority_role role, struct trusted *out,
+static enum rc publish(const struct ca_dir *a, enum ca_role role, struct trusted *out,
                        struct err *err)
 {
-    const struct authority_names *names = &authority_names[role];
-    const struct authority_ca *signer = authority_signer(a, role);
-    AUTO(mem_free_at) char *certs = authority_path(a, "%s", names->trusted);
-    AUTO(mem_free_at) char *lists = authority_path(a, "%s", names->revoked);
+    const struct ca_names *names = &ca_names[role];
+    const struct ca *signer = ca_signer(a, role);
+    AUTO(mem_free_at) char *certs = ca_path(a, "%s", names->trusted);
+    AUTO(mem_free_at) char *lists = ca_path(a, "%s", names->revoked);
     if (!signer)
         return RC_OK;
-    authority_trusted(a, role, &out->of[role]);
+    ca_append_trusted(a, role, &out->of[role]);
     /* While a list is missing, or lacks somebody, what was published stays. */
-    enum rc listed = authority_revoked(a, role, &out->revoked[role], err);
-    bool complete = listed == RC_OK && !signer->unlisted;
+    enum rc listed = ca_append_crls(a, role, &out->revoked[role], err);
+    bool complete = listed == RC_OK && !signer->crl_outdated;
     if (!complete)
         buf_clear(&out->revoked[role]);
     buf_append_slice(&out->servers, buf_slice(&out->of[role]));
@@ -179,8 +177,8 @@ static enum rc publish(const struct authority *a, enum authority_role role, stru
     if (out->revoked[role].n > 0)
         rc = first(rc, follow(lists, buf_slice(&out->revoked[role]), err));
     if (names->revoked_der && complete) {
-        AUTO(mem_free_at) char *from = authority_path(a, "ca/%s/crl.der", signer->id);
-        AUTO(mem_free_at) char *to = authority_path(a, "%s", names->revoked_der);
+        AUTO(mem_free_at) char *from = ca_path(a, "ca/%s/crl.der", signer->id);
+        AUTO(mem_free_at) char *to = ca_path(a, "%s", names->revoked_der);
         AUTO(buf_fini) struct buf der = {0};
         if (atomic_file_read(from, &der, NULL) == RC_OK)
             rc = first(rc, follow(to, buf_slice(&der), err));
@@ -188,14 +186,14 @@ static enum rc publish(const struct authority *a, enum authority_role role, stru
     return rc;
 }
 
-static enum rc publish_ssh(const struct authority *a, struct err *err)
+static enum rc publish_ssh(const struct ca_dir *a, struct err *err)
 {
-    AUTO(mem_free_at) char *dir = authority_path(a, "ssh");
+    AUTO(mem_free_at) char *dir = ca_path(a, "ssh");
     if (!a->ssh_cas[SSH_CERT_USER] || !a->ssh_cas[SSH_CERT_HOST])
         return RC_OK;
     enum rc rc = atomic_file_make_dir(dir, err);
     for (size_t i = 0; i < SSH_FILES && rc == RC_OK; i++) {
-        AUTO(mem_free_at) char *path = authority_path(a, "%s", ssh_files[i].path);
+        AUTO(mem_free_at) char *path = ca_path(a, "%s", ssh_files[i].path);
         AUTO(buf_fini) struct buf text = {0};
         ssh_files[i].write(a, &text);
         rc = follow(path, buf_slice(&text), err);
@@ -205,10 +203,10 @@ static enum rc publish_ssh(const struct authority *a, struct err *err)
 
 /* Directories that somebody took away stay away, and those given to others are theirs. A file that
  * cannot be written holds up no other. */
-enum rc authority_settle(const struct authority *a, struct err *err)
+enum rc ca_update_files(const struct ca_dir *a, struct err *err)
 {
-    AUTO(mem_free_at) char *servers = authority_path(a, "servers.pem");
-    AUTO(mem_free_at) char *ssh = authority_path(a, "ssh");
+    AUTO(mem_free_at) char *servers = ca_path(a, "servers.pem");
+    AUTO(mem_free_at) char *ssh = ca_path(a, "ssh");
     struct trusted trusted = {0};
     enum rc rc = RC_OK;
     sweep(a->dir);
@@ -216,21 +214,21 @@ enum rc authority_settle(const struct authority *a, struct err *err)
     sweep_below(a, "ca");
     sweep_below(a, "issued");
     for (size_t i = 0; i < a->cas_n; i++) {
-        AUTO(mem_free_at) char *cert = authority_path(a, "ca/%s/cert.pem", a->cas[i].id);
+        AUTO(mem_free_at) char *cert = ca_path(a, "ca/%s/cert.pem", a->cas[i].id);
         rc = first(rc, follow(cert, slice_str(a->cas[i].pem), err));
     }
-    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++)
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++)
         rc = first(rc, publish(a, r, &trusted, err));
     if (trusted.servers.n > 0)
         rc = first(rc, follow(servers, buf_slice(&trusted.servers), err));
     rc = first(rc, publish_ssh(a, err));
     for (size_t i = 0; i < a->issued.n; i++) {
         const struct issued *one = &a->issued.v[i];
-        AUTO(mem_free_at) char *dir = authority_path(a, "issued/%s", one->name ? one->name : "");
-        if (one->name && one->revoked_s == 0 && !one->replaced && authority_may_fill(dir))
+        AUTO(mem_free_at) char *dir = ca_path(a, "issued/%s", one->name ? one->name : "");
+        if (one->name && one->revoked_s == 0 && !one->replaced && ca_is_writable_dir(dir))
             rc = first(rc, deliver(a, one, &trusted, err));
     }
-    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
         buf_fini(&trusted.of[r]);
         buf_fini(&trusted.revoked[r]);
     }

@@ -88,17 +88,16 @@ static enum rc read_hosts(const struct issue_request *r, struct pki_list *out, s
     return rc;
 }
 
-static const struct authority_ca *signer(const struct authority *a,
-                                         const struct rules_profile *profile)
+static const struct ca *signer(const struct ca_dir *a, const struct rules_profile *profile)
 {
-    return authority_signer(a, profile->issuer ? AUTHORITY_MEMBERS : AUTHORITY_TLS);
+    return ca_signer(a, profile->issuer ? CA_ROLE_MEMBERS : CA_ROLE_TLS);
 }
 
 /* Nobody believes a certificate for longer than its CA's. */
-static enum rc set_life(const struct authority *a, const struct rules_profile *profile,
+static enum rc set_life(const struct ca_dir *a, const struct rules_profile *profile,
                         struct pki_life *out, struct err *err)
 {
-    const struct authority_ca *by = signer(a, profile);
+    const struct ca *by = signer(a, profile);
     if (!by)
         return err_set(err, RC_NOT_FOUND,
                        "%s has no CA for members yet: run `moat pki init --dir %s` to add one",
@@ -111,15 +110,15 @@ static enum rc set_life(const struct authority *a, const struct rules_profile *p
             err, RC_INVALID,
             "the CA expired on %.10s, so certificates that it issues would not be trusted", day);
     int64_t until_s = a->now_s + profile->life_s;
-    *out = (struct pki_life){a->now_s - AUTHORITY_BACKDATE_S, until_s < end_s ? until_s : end_s};
+    *out = (struct pki_life){a->now_s - CA_BACKDATE_S, until_s < end_s ? until_s : end_s};
     return RC_OK;
 }
 
 /* ---- Signing ---- */
 
 /* Is it good in the eyes of others? */
-static enum rc judge(const struct authority_ca *by, const struct pki_cert *cert,
-                     const struct pki_template *t, int64_t now_s, struct err *err)
+static enum rc judge(const struct ca *by, const struct pki_cert *cert, const struct pki_template *t,
+                     int64_t now_s, struct err *err)
 {
     struct err why = {0};
     enum rc rc = pki_chain_verify(&by->chain, cert, t->ca ? 0 : t->usages, now_s, &why);
@@ -127,9 +126,8 @@ static enum rc judge(const struct authority_ca *by, const struct pki_cert *cert,
                        : err_set(err, rc, "the new certificate would not be trusted: %s", why.text);
 }
 
-static enum rc sign(const struct authority *a, const struct authority_ca *by,
-                    const struct pki_template *t, const struct pki_key *key, struct pki_cert **out,
-                    struct err *err)
+static enum rc sign(const struct ca_dir *a, const struct ca *by, const struct pki_template *t,
+                    const struct pki_key *key, struct pki_cert **out, struct err *err)
 {
     struct pki_cert *cert = NULL;
     enum rc rc = pki_cert_issue(t, key, &(struct pki_issuer){by->chain.v[0], by->key}, &cert, err);
@@ -144,8 +142,8 @@ static enum rc sign(const struct authority *a, const struct authority_ca *by,
 
 /* The CA's own certificate forbids a name in this one: say which, by trying each alone. If none is
  * to blame, it is the common name, which counts as a host where there is no other domain. */
-static enum rc explain(const struct authority *a, const struct authority_ca *by,
-                       const struct pki_template *t, const struct pki_key *key, struct err *err)
+static enum rc explain(const struct ca_dir *a, const struct ca *by, const struct pki_template *t,
+                       const struct pki_key *key, struct err *err)
 {
     const char *culprit = pki_list_find(&t->subject, PKI_COMMON_NAME);
     struct pki_list limits[2] = {{0}};
@@ -172,7 +170,7 @@ static enum rc explain(const struct authority *a, const struct authority_ca *by,
         (int)permitted.n, (const char *)permitted.p);
 }
 
-static enum rc sign_or_explain(const struct authority *a, const struct authority_ca *by,
+static enum rc sign_or_explain(const struct ca_dir *a, const struct ca *by,
                                const struct pki_template *t, const struct pki_key *key,
                                struct pki_cert **out, struct err *err)
 {
@@ -184,7 +182,7 @@ static enum rc sign_or_explain(const struct authority *a, const struct authority
 }
 
 /* Would the CA be trusted for what this issuer is to issue? */
-static enum rc try_issuer(const struct authority *a, const char *name,
+static enum rc try_issuer(const struct ca_dir *a, const char *name,
                           const struct rules_profile *profile, const struct pki_list *hosts,
                           const struct pki_key *key, struct err *err)
 {
@@ -202,7 +200,7 @@ static enum rc try_issuer(const struct authority *a, const char *name,
     return rc;
 }
 
-enum rc issue_check_room(const struct authority *a, struct err *err)
+enum rc issue_check_room(const struct ca_dir *a, struct err *err)
 {
     return a->record.bytes <= ISSUE_BYTES_MAX
                ? RC_OK
@@ -213,11 +211,11 @@ enum rc issue_check_room(const struct authority *a, struct err *err)
 }
 
 /* Write the new key down, if there is one, and record the certificate. */
-static enum rc enroll(struct authority *a, const char *name, const struct rules_profile *profile,
+static enum rc enroll(struct ca_dir *a, const char *name, const struct rules_profile *profile,
                       const struct pki_cert *cert, const struct pki_key *key, struct err *err)
 {
-    AUTO(mem_free_at) char *dir = authority_path(a, "issued/%s", name);
-    AUTO(mem_free_at) char *next = authority_path(a, AUTHORITY_NEXT_KEY, name);
+    AUTO(mem_free_at) char *dir = ca_path(a, "issued/%s", name);
+    AUTO(mem_free_at) char *next = ca_path(a, CA_NEXT_KEY_PATH, name);
     AUTO(secret_buf_fini) struct buf secret = {0};
     AUTO(buf_fini) struct buf pem = {0};
     char serial[EVENT_SERIAL_LEN + 1];
@@ -230,7 +228,7 @@ static enum rc enroll(struct authority *a, const char *name, const struct rules_
         rc = atomic_file_make_dir(dir, err);
     if (rc == RC_OK)
         rc = issue_check_room(a, err);
-    if (rc == RC_OK && !authority_may_fill(dir))
+    if (rc == RC_OK && !ca_is_writable_dir(dir))
         rc = err_set(
             err, RC_IO,
             "cannot write to %s: if the directory now belongs to another user, move it elsewhere",
@@ -247,7 +245,7 @@ static enum rc enroll(struct authority *a, const char *name, const struct rules_
                       .until_s = t.life.to_s,
                       .cert = (const char *)pem.p};
     if (rc == RC_OK)
-        rc = authority_log(a, &e, err);
+        rc = ca_log_event(a, &e, err);
     pki_template_fini(&t);
     return rc;
 }
@@ -255,11 +253,11 @@ static enum rc enroll(struct authority *a, const char *name, const struct rules_
 /* ---- New ones ---- */
 
 /* RC_OK: the name is free; *same: it has what is asked for. */
-static enum rc look(const struct authority *a, const struct issue_request *r,
+static enum rc look(const struct ca_dir *a, const struct issue_request *r,
                     const struct pki_template *t, bool *same, struct err *err)
 {
-    const struct issued *is = authority_find(a, r->name);
-    AUTO(mem_free_at) char *key = authority_path(a, "issued/%s/key.pem", r->name);
+    const struct issued *is = ca_find(a, r->name);
+    AUTO(mem_free_at) char *key = ca_path(a, "issued/%s/key.pem", r->name);
     struct pki_cert *cert = NULL;
     struct pki_template old = {0};
     char day[EVENT_TIME_LEN + 1];
@@ -280,8 +278,7 @@ static enum rc look(const struct authority *a, const struct issue_request *r,
                            r->name, is->profile, day);
 }
 
-enum rc authority_issue(struct authority *a, const struct issue_request *r, bool *made,
-                        struct err *err)
+enum rc ca_issue(struct ca_dir *a, const struct issue_request *r, bool *made, struct err *err)
 {
     const struct rules_profile *profile = NULL;
     struct pki_list hosts = {0};
@@ -336,9 +333,9 @@ static enum rc read_old(const struct issued *is, struct pki_cert **cert, struct 
     return rc;
 }
 
-enum rc authority_renew(struct authority *a, const char *name, bool new_key, struct err *err)
+enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *err)
 {
-    const struct issued *is = authority_find(a, name);
+    const struct issued *is = ca_find(a, name);
     const struct rules_profile *profile = NULL;
     struct pki_cert *old = NULL;
     struct pki_cert *cert = NULL;

@@ -8,7 +8,7 @@
 
 /* ---- Revoking ---- */
 
-static enum rc revoke_one(struct authority *a, const struct issued *i, struct err *err)
+static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *err)
 {
     struct event e = {.kind = EVENT_REVOKE,
                       .name = i->name,
@@ -16,11 +16,11 @@ static enum rc revoke_one(struct authority *a, const struct issued *i, struct er
                       .ca = i->ca,
                       .serial = i->serial,
                       .until_s = i->until_s};
-    return authority_log(a, &e, err);
+    return ca_log_event(a, &e, err);
 }
 
 /* The next one of a name that is still good; NULL: none. */
-static const struct issued *find_good(const struct authority *a, const char *name)
+static const struct issued *find_good(const struct ca_dir *a, const char *name)
 {
     for (size_t i = 0; i < a->issued.n; i++)
         if (a->issued.v[i].name && strcmp(a->issued.v[i].name, name) == 0 &&
@@ -29,15 +29,15 @@ static const struct issued *find_good(const struct authority *a, const char *nam
     return NULL;
 }
 
-enum rc authority_revoke(struct authority *a, const char *name, size_t *count, struct err *err)
+enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err)
 {
     const struct issued *i;
     enum rc rc = RC_OK;
     *count = 0;
-    if (!authority_find(a, name) && issued_find(&a->ssh, name))
+    if (!ca_find(a, name) && issued_find(&a->ssh, name))
         return err_set(err, RC_NOT_FOUND,
                        "%s has only SSH certificates: run `moat pki ssh revoke %s`", name, name);
-    if (!authority_find(a, name))
+    if (!ca_find(a, name))
         return err_set(err, RC_NOT_FOUND,
                        "no certificate was issued for %s: `moat pki list` shows all names", name);
     while (rc == RC_OK && (i = find_good(a, name))) {
@@ -62,8 +62,7 @@ static enum rc read_serial(const char *text, char out[EVENT_SERIAL_LEN + 1], str
     return RC_OK;
 }
 
-enum rc authority_revoke_serial(struct authority *a, const char *serial, size_t *count,
-                                struct err *err)
+enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, size_t *count, struct err *err)
 {
     char text[EVENT_SERIAL_LEN + 1];
     enum rc rc = read_serial(serial, text, err);
@@ -80,8 +79,8 @@ enum rc authority_revoke_serial(struct authority *a, const char *serial, size_t 
     }
     /* Issued elsewhere, by whichever. */
     for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
-        const struct authority_ca *ca = &a->cas[i];
-        if (ca->role == AUTHORITY_TLS && ca->signs && !ca->retired)
+        const struct ca *ca = &a->cas[i];
+        if (ca->role == CA_ROLE_TLS && ca->signs && !ca->retired)
             rc = revoke_one(a, &(struct issued){.ca = ca->id, .serial = text}, err);
     }
     *count += rc == RC_OK;
@@ -92,15 +91,14 @@ enum rc authority_revoke_serial(struct authority *a, const char *serial, size_t 
 
 /* What has ended is not trusted anyway. Who signs lists what the others of its role have revoked,
  * too: etcd reads one list, and looks at serial numbers alone. */
-static size_t collect(const struct authority *a, const struct authority_ca *ca,
-                      struct pki_revoked *out)
+static size_t collect(const struct ca_dir *a, const struct ca *ca, struct pki_revoked *out)
 {
     size_t n = 0;
     for (size_t i = 0; i < a->issued.n; i++) {
         const struct issued *is = &a->issued.v[i];
-        const struct authority_ca *by = authority_ca_of(a, is);
-        bool listed = by == ca ||
-                      (ca == authority_signer(a, ca->role) && by->role == ca->role && !by->retired);
+        const struct ca *by = ca_issuer_of(a, is);
+        bool listed =
+            by == ca || (ca == ca_signer(a, ca->role) && by->role == ca->role && !by->retired);
         AUTO(mem_free_at) char *hex = mem_printf("0x%s", is->serial);
         if (is->revoked_s && listed && (is->until_s == 0 || is->until_s > a->now_s) &&
             pki_serial_read(slice_str(hex), &out[n].serial) == RC_OK)
@@ -109,10 +107,9 @@ static size_t collect(const struct authority *a, const struct authority_ca *ca,
     return n;
 }
 
-enum rc authority_check_list(const struct authority *a, const struct authority_ca *ca,
-                             struct err *err)
+enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struct err *err)
 {
-    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.pem", ca->id);
+    AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/crl.pem", ca->id);
     AUTO(buf_fini) struct buf list = {0};
     uint64_t number = 0;
     enum rc rc = atomic_file_read(path, &list, err);
@@ -126,22 +123,22 @@ enum rc authority_check_list(const struct authority *a, const struct authority_c
 }
 
 /* etcd 3.4 and moat read both forms, etcd 3.7 the plain one alone. */
-static enum rc write_list(const struct authority *a, const struct authority_ca *ca,
-                          const struct pki_crl *crl, bool pem, struct err *err)
+static enum rc write_list(const struct ca_dir *a, const struct ca *ca, const struct pki_crl *crl,
+                          bool pem, struct err *err)
 {
-    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.%s", ca->id, pem ? "pem" : "der");
+    AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/crl.%s", ca->id, pem ? "pem" : "der");
     AUTO(buf_fini) struct buf text = {0};
     enum rc rc = pki_crl_write(crl, &(struct pki_issuer){ca->chain.v[0], ca->key}, pem, &text, err);
     return rc == RC_OK ? atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_PUBLIC, err) : rc;
 }
 
 /* The files first: a list that is not in the record is none the worse, and is made again. */
-static enum rc list_revoked(struct authority *a, const struct authority_ca *ca, struct err *err)
+static enum rc list_revoked(struct ca_dir *a, const struct ca *ca, struct err *err)
 {
     struct pki_revoked *v = mem_calloc(a->issued.n + 1, sizeof(*v));
     struct pki_crl crl = {.v = v,
                           .n = collect(a, ca, v),
-                          .life = {a->now_s - AUTHORITY_BACKDATE_S, a->now_s + a->rules.crl_life_s},
+                          .life = {a->now_s - CA_BACKDATE_S, a->now_s + a->rules.crl_life_s},
                           .number = ca->crl_number + 1};
     struct event e = {
         .kind = EVENT_CRL, .ca = ca->id, .until_s = crl.life.to_s, .number = crl.number};
@@ -149,55 +146,55 @@ static enum rc list_revoked(struct authority *a, const struct authority_ca *ca, 
     if (rc == RC_OK)
         rc = write_list(a, ca, &crl, true, err);
     if (rc == RC_OK)
-        rc = authority_log(a, &e, err);
+        rc = ca_log_event(a, &e, err);
     free(v);
     return rc;
 }
 
-bool authority_owes_list(const struct authority *a, const struct authority_ca *ca)
+bool ca_crl_is_outdated(const struct ca_dir *a, const struct ca *ca)
 {
-    for (size_t i = 0; i < a->issued.n && ca->unlisted; i++)
+    for (size_t i = 0; i < a->issued.n && ca->crl_outdated; i++)
         if (a->issued.v[i].revoked_s && strcmp(a->issued.v[i].ca, ca->id) == 0 &&
             (a->issued.v[i].until_s == 0 || a->issued.v[i].until_s > a->now_s))
             return true;
     return false;
 }
 
-static bool is_due(const struct authority *a, const struct authority_ca *ca)
+static bool is_due(const struct ca_dir *a, const struct ca *ca)
 {
-    return ca->unlisted || ca->crl_until_s - a->now_s < a->rules.crl_life_s / 2 ||
-           authority_check_list(a, ca, NULL) != RC_OK;
+    return ca->crl_outdated || ca->crl_until_s - a->now_s < a->rules.crl_life_s / 2 ||
+           ca_check_crl(a, ca, NULL) != RC_OK;
 }
 
 /* One whose key was put away has revoked all that it will, until that is back. It holds up no
  * other. */
-static enum rc list_all(struct authority *a, bool only_due, struct err *err)
+static enum rc list_all(struct ca_dir *a, bool only_due, struct err *err)
 {
     enum rc rc = RC_OK;
     for (size_t i = 0; i < a->cas_n; i++) {
-        const struct authority_ca *ca = &a->cas[i];
+        const struct ca *ca = &a->cas[i];
         enum rc one = RC_OK;
         if (ca->retired || (only_due && !is_due(a, ca)))
             continue;
         if (ca->key)
             one = list_revoked(a, ca, err);
-        else if (ca->unlisted)
+        else if (ca->crl_outdated)
             one = err_set(err, RC_NOT_FOUND,
                           "the key of the CA %s is needed to sign its revocation list: restore the "
                           "key to %s/ca/%s",
                           ca->id, a->dir, ca->id);
         rc = rc == RC_OK ? one : rc;
     }
-    enum rc settled = authority_settle(a, err);
+    enum rc settled = ca_update_files(a, err);
     return rc == RC_OK ? settled : rc;
 }
 
-enum rc authority_list_revoked(struct authority *a, struct err *err)
+enum rc ca_renew_crls(struct ca_dir *a, struct err *err)
 {
     return list_all(a, false, err);
 }
 
-enum rc authority_finish(struct authority *a, struct err *err)
+enum rc ca_finish(struct ca_dir *a, struct err *err)
 {
     return list_all(a, true, err);
 }

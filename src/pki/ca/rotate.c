@@ -8,17 +8,17 @@
 
 #define NAME_BYTES 56 /* of a common name's 64, the rest for a number */
 
-static bool needs(const struct authority *a, const struct issued *i, const struct authority_ca *ca)
+static bool needs(const struct ca_dir *a, const struct issued *i, const struct ca *ca)
 {
     return i->name && !i->revoked_s && i->until_s > a->now_s && !i->replaced &&
            strcmp(i->ca, ca->id) == 0;
 }
 
-void rotation_look(const struct authority *a, enum authority_role role, struct rotation *out)
+void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation *out)
 {
-    *out = (struct rotation){.signer = authority_signer(a, role)};
+    *out = (struct rotation){.signer = ca_signer(a, role)};
     for (size_t i = 0; i < a->cas_n; i++) {
-        const struct authority_ca *ca = &a->cas[i];
+        const struct ca *ca = &a->cas[i];
         if (ca->role != role || ca->retired || ca == out->signer)
             continue;
         *(ca->signs ? &out->old : &out->next) = ca;
@@ -27,7 +27,7 @@ void rotation_look(const struct authority *a, enum authority_role role, struct r
         out->left += needs(a, &a->issued.v[i], out->old);
 }
 
-static bool is_taken(const struct authority *a, const char *name)
+static bool is_taken(const struct ca_dir *a, const char *name)
 {
     bool taken = false;
     for (size_t i = 0; i < a->cas_n; i++) {
@@ -43,7 +43,7 @@ static bool is_taken(const struct authority *a, const char *name)
 
 /* "moat CA" is followed by "moat CA 2", and that by "moat CA 3": servers tell CAs by their names.
  */
-static char *next_name(const struct authority *a, const struct authority_ca *ca)
+static char *next_name(const struct ca_dir *a, const struct ca *ca)
 {
     struct pki_template t = {0};
     const char *name = NULL;
@@ -65,40 +65,39 @@ static char *next_name(const struct authority *a, const struct authority_ca *ca)
     return next;
 }
 
-enum rc rotation_begin(struct authority *a, enum authority_role role, const char *passphrase,
-                       struct err *err)
+enum rc rotation_begin(struct ca_dir *a, enum ca_role role, const char *passphrase, struct err *err)
 {
     struct rotation r;
     unsigned number = 1;
-    rotation_look(a, role, &r);
+    rotation_status(a, role, &r);
     must(!r.next && !r.old);
     for (size_t i = 0; i < a->cas_n; i++)
         number += a->cas[i].role == role;
-    AUTO(mem_free_at) char *id = mem_printf("%s-%u", authority_names[role].id, number);
+    AUTO(mem_free_at) char *id = mem_printf("%s-%u", ca_names[role].id, number);
     AUTO(mem_free_at) char *name = next_name(a, r.signer);
-    return authority_add_ca(
+    return ca_add(
         a,
         &(struct new_ca){
             .id = id, .name = name, .role = role, .event = EVENT_TRUST, .passphrase = passphrase},
         err);
 }
 
-enum rc rotation_switch(struct authority *a, enum authority_role role, struct err *err)
+enum rc rotation_switch(struct ca_dir *a, enum ca_role role, struct err *err)
 {
     struct rotation r;
-    rotation_look(a, role, &r);
+    rotation_status(a, role, &r);
     must(r.next);
     if (!r.next->key)
         return err_set(err, RC_NOT_FOUND, "the key of the CA %s is missing: restore it to %s/ca/%s",
                        r.next->id, a->dir, r.next->id);
     struct event e = {.kind = EVENT_CA, .ca = r.next->id, .until_s = r.next->until_s};
-    return authority_log(a, &e, err);
+    return ca_log_event(a, &e, err);
 }
 
-enum rc rotation_end(struct authority *a, enum authority_role role, struct err *err)
+enum rc rotation_end(struct ca_dir *a, enum ca_role role, struct err *err)
 {
     struct rotation r;
-    rotation_look(a, role, &r);
+    rotation_status(a, role, &r);
     must(r.old);
     if (r.left > 0)
         return err_set(err, RC_EXISTS,
@@ -106,5 +105,5 @@ enum rc rotation_end(struct authority *a, enum authority_role role, struct err *
                        "--all` to reissue them",
                        r.left, r.old->id);
     struct event e = {.kind = EVENT_RETIRE, .ca = r.old->id};
-    return authority_log(a, &e, err);
+    return ca_log_event(a, &e, err);
 }

@@ -6,26 +6,26 @@
  *     end      once nobody needs a certificate of the old one: that is not trusted any more
  *
  * Between the steps, however long that takes, all certificates are good everywhere. For a directory
- * that is open for writing, and unlocked; authority_finish (pki/ca/revoke.h) comes last. */
+ * that is open for writing, and unlocked; ca_finish (pki/ca/revoke.h) comes last. */
 #ifndef MOAT_PKI_CA_ROTATE_H
 #define MOAT_PKI_CA_ROTATE_H
 
 #include "pki/ca/ca.h"
 
 struct rotation {
-    const struct authority_ca *signer;
-    const struct authority_ca *next; /* begun, and not switched to; NULL: none */
-    const struct authority_ca *old;  /* switched from, and still trusted; NULL: none */
-    size_t left;                     /* names whose certificate is the old one's */
+    const struct ca *signer;
+    const struct ca *next; /* begun, and not switched to; NULL: none */
+    const struct ca *old;  /* switched from, and still trusted; NULL: none */
+    size_t left;           /* names whose certificate is the old one's */
 };
 
-void rotation_look(const struct authority *a, enum authority_role role, struct rotation *out);
+void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation *out);
 
 /* The next CA is like the one that signs. passphrase seals its key; NULL: it is not sealed. */
-MUST_USE enum rc rotation_begin(struct authority *a, enum authority_role role,
-                                const char *passphrase, struct err *err);
-MUST_USE enum rc rotation_switch(struct authority *a, enum authority_role role, struct err *err);
+MUST_USE enum rc rotation_begin(struct ca_dir *a, enum ca_role role, const char *passphrase,
+                                struct err *err);
+MUST_USE enum rc rotation_switch(struct ca_dir *a, enum ca_role role, struct err *err);
 /* RC_EXISTS: some names still need the old one. */
-MUST_USE enum rc rotation_end(struct authority *a, enum authority_role role, struct err *err);
+MUST_USE enum rc rotation_end(struct ca_dir *a, enum ca_role role, struct err *err);
 
 #endif

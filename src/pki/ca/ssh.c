@@ -14,37 +14,36 @@
 
 /* ---- The CAs ---- */
 
-enum rc authority_ssh_create(struct authority *a, const char *passphrase, bool *made,
-                             struct err *err)
+enum rc ca_ssh_create(struct ca_dir *a, const char *passphrase, bool *made, struct err *err)
 {
     enum rc rc = RC_OK;
     *made = false;
     for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS && rc == RC_OK; k++) {
         if (a->ssh_cas[k])
             continue;
-        rc = authority_add_ssh_ca(a, authority_ssh_ids[k], passphrase, err);
+        rc = ca_add_ssh(a, ca_ssh_ids[k], passphrase, err);
         *made = rc == RC_OK;
     }
     return rc;
 }
 
 /* Its key as others see it. */
-static void write_ca(const struct authority *a, enum ssh_cert_kind kind, struct buf *blob)
+static void write_ca(const struct ca_dir *a, enum ssh_cert_kind kind, struct buf *blob)
 {
     if (a->ssh_cas[kind])
         (void)!ssh_line_read(slice_str(a->ssh_cas[kind]), blob, NULL);
 }
 
-static enum rc unlock(const struct authority *a, const struct ssh_request *r, struct pki_key **out,
+static enum rc unlock(const struct ca_dir *a, const struct ssh_request *r, struct pki_key **out,
                       struct err *err)
 {
-    const char *ca = authority_ssh_ids[r->kind];
+    const char *ca = ca_ssh_ids[r->kind];
     AUTO(buf_fini) struct buf is = {0};
     AUTO(buf_fini) struct buf want = {0};
     if (!a->ssh_cas[r->kind])
         return err_set(err, RC_NOT_FOUND,
                        "%s has no SSH CAs yet: run `moat pki ssh init` to create them", a->dir);
-    enum rc rc = authority_read_key(a, ca, r->passphrase, out, err);
+    enum rc rc = ca_read_key(a, ca, r->passphrase, out, err);
     if (rc != RC_OK)
         return rc;
     ssh_key_write(*out, &is);
@@ -133,11 +132,11 @@ static enum rc add_options(const struct ssh_request *r, struct buf *critical,
 }
 
 /* A name is a host's or a user's, so that revoking it is one thing. */
-static enum rc check_name(const struct authority *a, const struct ssh_request *r, struct err *err)
+static enum rc check_name(const struct ca_dir *a, const struct ssh_request *r, struct err *err)
 {
     const struct issued *is = issued_find(&a->ssh, r->name);
     enum rc rc = names_check(r->name, err);
-    if (rc == RC_OK && is && strcmp(is->ca, authority_ssh_ids[r->kind]) != 0)
+    if (rc == RC_OK && is && strcmp(is->ca, ca_ssh_ids[r->kind]) != 0)
         rc = err_set(err, RC_EXISTS, "%s already has an SSH %s certificate: choose another name",
                      r->name, r->kind == SSH_CERT_HOST ? "user" : "host");
     return rc;
@@ -165,8 +164,8 @@ static enum rc read_key(const struct ssh_request *r, struct buf *blob, struct ss
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", r->path, why.text);
 }
 
-static enum rc put_together(const struct authority *a, const struct ssh_request *r,
-                            struct parts *of, struct ssh_cert *out, struct err *err)
+static enum rc put_together(const struct ca_dir *a, const struct ssh_request *r, struct parts *of,
+                            struct ssh_cert *out, struct err *err)
 {
     enum rc rc = check_name(a, r, err);
     if (rc == RC_OK && r->principal_count == 0)
@@ -183,14 +182,14 @@ static enum rc put_together(const struct authority *a, const struct ssh_request 
     out->principals = buf_slice(&of->principals);
     out->critical = buf_slice(&of->critical);
     out->extensions = buf_slice(&of->extensions);
-    out->from_s = (uint64_t)(a->now_s - AUTHORITY_BACKDATE_S);
+    out->from_s = (uint64_t)(a->now_s - CA_BACKDATE_S);
     out->until_s = (uint64_t)(a->now_s + r->life_s);
     return rc;
 }
 
 /* ---- Issuing and revoking ---- */
 
-static enum rc enroll(struct authority *a, const struct ssh_request *r, struct slice blob,
+static enum rc enroll(struct ca_dir *a, const struct ssh_request *r, struct slice blob,
                       struct err *err)
 {
     AUTO(buf_fini) struct buf line = {0};
@@ -204,15 +203,15 @@ static enum rc enroll(struct authority *a, const struct ssh_request *r, struct s
     struct event e = {.kind = EVENT_ISSUE,
                       .name = r->name,
                       .profile = r->kind == SSH_CERT_HOST ? "ssh-host" : "ssh-user",
-                      .ca = authority_ssh_ids[r->kind],
+                      .ca = ca_ssh_ids[r->kind],
                       .serial = serial,
                       .until_s = (int64_t)cert.until_s,
                       .cert = (const char *)line.p};
     rc = issue_check_room(a, err);
-    return rc == RC_OK ? authority_log(a, &e, err) : rc;
+    return rc == RC_OK ? ca_log_event(a, &e, err) : rc;
 }
 
-enum rc authority_ssh_issue(struct authority *a, const struct ssh_request *r, struct err *err)
+enum rc ca_ssh_issue(struct ca_dir *a, const struct ssh_request *r, struct err *err)
 {
     struct pki_key *ca = NULL;
     struct parts parts = {0};
@@ -233,7 +232,7 @@ enum rc authority_ssh_issue(struct authority *a, const struct ssh_request *r, st
     return rc;
 }
 
-enum rc authority_ssh_revoke(struct authority *a, const char *name, size_t *count, struct err *err)
+enum rc ca_ssh_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err)
 {
     enum rc rc = RC_OK;
     *count = 0;
@@ -250,7 +249,7 @@ enum rc authority_ssh_revoke(struct authority *a, const char *name, size_t *coun
                           .ca = is->ca,
                           .serial = is->serial,
                           .until_s = is->until_s};
-        rc = authority_log(a, &e, err);
+        rc = ca_log_event(a, &e, err);
         *count += rc == RC_OK;
     }
     return rc;
@@ -258,18 +257,18 @@ enum rc authority_ssh_revoke(struct authority *a, const char *name, size_t *coun
 
 /* ---- For others ---- */
 
-static void write_known_hosts(const struct authority *a, struct buf *out)
+static void write_known_hosts(const struct ca_dir *a, struct buf *out)
 {
     buf_printf(out, "@cert-authority * %s", a->ssh_cas[SSH_CERT_HOST]);
 }
 
-static void write_user_ca(const struct authority *a, struct buf *out)
+static void write_user_ca(const struct ca_dir *a, struct buf *out)
 {
     buf_append_str(out, a->ssh_cas[SSH_CERT_USER]);
 }
 
 /* All that was ever revoked: so the list depends on the record alone. */
-static void write_revoked(const struct authority *a, struct buf *out)
+static void write_revoked(const struct ca_dir *a, struct buf *out)
 {
     uint64_t *serials = mem_calloc(a->ssh.n + 1, sizeof(*serials));
     uint64_t number = 0;
@@ -283,7 +282,7 @@ static void write_revoked(const struct authority *a, struct buf *out)
         AUTO(buf_fini) struct buf ca = {0};
         size_t n = 0;
         for (size_t i = 0; i < a->ssh.n; i++)
-            if (a->ssh.v[i].revoked_s && strcmp(a->ssh.v[i].ca, authority_ssh_ids[k]) == 0)
+            if (a->ssh.v[i].revoked_s && strcmp(a->ssh.v[i].ca, ca_ssh_ids[k]) == 0)
                 serials[n++] = strtoull(a->ssh.v[i].serial, NULL, 10);
         write_ca(a, k, &ca);
         if (n > 0)
@@ -296,8 +295,8 @@ const struct ssh_file ssh_files[SSH_FILES] = {{"ssh/known_hosts", write_known_ho
                                               {"ssh/user_ca.pub", write_user_ca},
                                               {"ssh/revoked_keys", write_revoked}};
 
-enum rc authority_ssh_read(const struct authority *a, const struct issued *i, struct buf *blob,
-                           struct ssh_cert *out, struct err *err)
+enum rc ca_ssh_read(const struct ca_dir *a, const struct issued *i, struct buf *blob,
+                    struct ssh_cert *out, struct err *err)
 {
     AUTO(buf_fini) struct buf ca = {0};
     enum rc rc = ssh_line_read(slice_str(i->cert), blob, err);
@@ -306,7 +305,7 @@ enum rc authority_ssh_read(const struct authority *a, const struct issued *i, st
     if (rc != RC_OK)
         return err_set(err, RC_CORRUPT, "the certificate is corrupt");
     write_ca(a, out->kind, &ca);
-    if (!slice_eq(out->signer, buf_slice(&ca)) || strcmp(i->ca, authority_ssh_ids[out->kind]) != 0)
+    if (!slice_eq(out->signer, buf_slice(&ca)) || strcmp(i->ca, ca_ssh_ids[out->kind]) != 0)
         return err_set(err, RC_CORRUPT, "the certificate was signed by a different CA");
     if (out->serial != strtoull(i->serial, NULL, 10) || (int64_t)out->until_s != i->until_s)
         return err_set(err, RC_CORRUPT,

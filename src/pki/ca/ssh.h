@@ -5,7 +5,7 @@
  *     ssh/user_ca.pub    for sshd (TrustedUserCAKeys): whom to trust for a user
  *     ssh/revoked_keys   for both (RevokedKeys, RevokedHostKeys)
  *
- * For a directory that is open for writing. authority_settle comes last. */
+ * For a directory that is open for writing. ca_update_files comes last. */
 #ifndef MOAT_PKI_CA_SSH_H
 #define MOAT_PKI_CA_SSH_H
 
@@ -13,8 +13,8 @@
 
 /* Make the CAs; *made is false where they are there already. passphrase seals their keys, if it
  * seals the other CAs'; these are unlocked. */
-MUST_USE enum rc authority_ssh_create(struct authority *a, const char *passphrase, bool *made,
-                                      struct err *err);
+MUST_USE enum rc ca_ssh_create(struct ca_dir *a, const char *passphrase, bool *made,
+                               struct err *err);
 
 struct ssh_request {
     enum ssh_cert_kind kind;
@@ -33,24 +33,22 @@ struct ssh_request {
 
 /* Issue a certificate, which issued_find(&a->ssh, name) has then. RC_EXISTS: the name is a host's,
  * or a user's; RC_PERMISSION: the key takes a passphrase, or another one. */
-MUST_USE enum rc authority_ssh_issue(struct authority *a, const struct ssh_request *r,
-                                     struct err *err);
+MUST_USE enum rc ca_ssh_issue(struct ca_dir *a, const struct ssh_request *r, struct err *err);
 
 /* Revoke all that a name has had, and that is still good. It takes no key. */
-MUST_USE enum rc authority_ssh_revoke(struct authority *a, const char *name, size_t *count,
-                                      struct err *err);
+MUST_USE enum rc ca_ssh_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err);
 
 /* The files above, and what is to be in them. */
 struct ssh_file {
     const char *path;
-    void (*write)(const struct authority *a, struct buf *out); /* appends */
+    void (*write)(const struct ca_dir *a, struct buf *out); /* appends */
 };
 #define SSH_FILES 3
 extern const struct ssh_file ssh_files[SSH_FILES];
 
 /* Read a certificate of the record. RC_CORRUPT: it is not what its line says, or not the CA's. blob
  * holds it, and is the caller's to free in any case. */
-MUST_USE enum rc authority_ssh_read(const struct authority *a, const struct issued *i,
-                                    struct buf *blob, struct ssh_cert *out, struct err *err);
+MUST_USE enum rc ca_ssh_read(const struct ca_dir *a, const struct issued *i, struct buf *blob,
+                             struct ssh_cert *out, struct err *err);
 
 #endif

@@ -41,7 +41,7 @@ static enum rc compare_hash(void *arg, struct slice json, struct err *err)
     return RC_OK;
 }
 
-bool authority_had_hash(const struct authority *a, const char *hash)
+bool ca_had_hash(const struct ca_dir *a, const char *hash)
 {
     struct search s = {.hash = hash};
     enum rc rc = chain_log_open(&s.record, a->record.path, CHAIN_LOG_READ, compare_hash, &s, NULL);
@@ -50,7 +50,7 @@ bool authority_had_hash(const struct authority *a, const char *hash)
 }
 
 /* A line says in words what its certificate says, and the CA did issue that. */
-static void check_issued(const struct authority *a, const struct issued *i, struct pki_list *faults)
+static void check_issued(const struct ca_dir *a, const struct issued *i, struct pki_list *faults)
 {
     char serial[EVENT_SERIAL_LEN + 1] = "";
     struct pki_cert *cert = NULL;
@@ -67,7 +67,7 @@ static void check_issued(const struct authority *a, const struct issued *i, stru
         rc = err_set(&why, RC_CORRUPT,
                      "the serial number or expiry time differs from the record entry");
     if (rc == RC_OK)
-        rc = pki_chain_verify(&authority_ca_of(a, i)->chain, cert, 0, i->at_s, &why);
+        rc = pki_chain_verify(&ca_issuer_of(a, i)->chain, cert, 0, i->at_s, &why);
     if (rc != RC_OK)
         fault(faults, "%s: the certificate %s of %s: %s", a->record.path, i->serial, i->name,
               why.text);
@@ -114,26 +114,26 @@ static void check_text(const char *path, struct slice want, bool whole, struct p
 }
 
 /* Whom to trust, by the name of the file. */
-static void check_trusted(const struct authority *a, const char *dir, struct pki_list *faults)
+static void check_trusted(const struct ca_dir *a, const char *dir, struct pki_list *faults)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/servers.pem", dir);
     AUTO(buf_fini) struct buf all = {0};
-    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++) {
-        AUTO(mem_free_at) char *one = mem_printf("%s/%s", dir, authority_names[r].trusted);
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
+        AUTO(mem_free_at) char *one = mem_printf("%s/%s", dir, ca_names[r].trusted);
         AUTO(buf_fini) struct buf of = {0};
-        authority_trusted(a, r, &of);
+        ca_append_trusted(a, r, &of);
         buf_append_slice(&all, buf_slice(&of));
-        if (of.n > 0 && (r == AUTHORITY_TLS || access(one, F_OK) == 0))
+        if (of.n > 0 && (r == CA_ROLE_TLS || access(one, F_OK) == 0))
             check_text(one, buf_slice(&of), true, faults);
     }
     check_text(path, buf_slice(&all), true, faults);
 }
 
-static void check_files(const struct authority *a, const struct issued *i, struct pki_list *faults)
+static void check_files(const struct ca_dir *a, const struct issued *i, struct pki_list *faults)
 {
-    AUTO(mem_free_at) char *dir = authority_path(a, "issued/%s", i->name);
-    AUTO(mem_free_at) char *cert = authority_path(a, "issued/%s/cert.pem", i->name);
-    AUTO(mem_free_at) char *key = authority_path(a, "issued/%s/key.pem", i->name);
+    AUTO(mem_free_at) char *dir = ca_path(a, "issued/%s", i->name);
+    AUTO(mem_free_at) char *cert = ca_path(a, "issued/%s/cert.pem", i->name);
+    AUTO(mem_free_at) char *key = ca_path(a, "issued/%s/key.pem", i->name);
     AUTO(mem_free_at) char *remedy = mem_printf("moat pki renew %s --new-key", i->name);
     struct pki_cert *read = NULL;
     if (euidaccess(dir, X_OK) != 0)
@@ -148,41 +148,39 @@ static void check_files(const struct authority *a, const struct issued *i, struc
     pki_cert_free(read);
 }
 
-static void check_lists(const struct authority *a, enum authority_role role,
-                        struct pki_list *faults)
+static void check_lists(const struct ca_dir *a, enum ca_role role, struct pki_list *faults)
 {
     AUTO(buf_fini) struct buf lists = {0};
-    AUTO(mem_free_at) char *path = authority_path(a, "%s", authority_names[role].revoked);
+    AUTO(mem_free_at) char *path = ca_path(a, "%s", ca_names[role].revoked);
     /* One that is missing is told by check_list. */
-    if (authority_signer(a, role) && authority_revoked(a, role, &lists, NULL) == RC_OK)
+    if (ca_signer(a, role) && ca_append_crls(a, role, &lists, NULL) == RC_OK)
         check_text(path, buf_slice(&lists), true, faults);
 }
 
-static void check_list(const struct authority *a, const struct authority_ca *ca,
-                       struct pki_list *faults)
+static void check_list(const struct ca_dir *a, const struct ca *ca, struct pki_list *faults)
 {
-    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/crl.pem", ca->id);
-    AUTO(mem_free_at) char *key = authority_path(a, "ca/%s/key.pem", ca->id);
+    AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/crl.pem", ca->id);
+    AUTO(mem_free_at) char *key = ca_path(a, "ca/%s/key.pem", ca->id);
     const char *remedy = access(key, F_OK) == 0 ? "" : "restore the CA's key, then run: ";
     struct err why = {0};
-    if (authority_check_list(a, ca, &why) != RC_OK)
+    if (ca_check_crl(a, ca, &why) != RC_OK)
         fault(faults, "%s: %smoat pki crl", why.text, remedy);
-    if (authority_owes_list(a, ca) || ca->crl_until_s <= a->now_s)
+    if (ca_crl_is_outdated(a, ca) || ca->crl_until_s <= a->now_s)
         fault(faults, "%s: %s: %smoat pki crl", path,
-              ca->unlisted ? "the revocation list lacks the latest revocations"
-                           : "the revocation list is out of date",
+              ca->crl_outdated ? "the revocation list lacks the latest revocations"
+                               : "the revocation list is out of date",
               remedy);
 }
 
-static void check_ca_key(const struct authority *a, const char *id, struct pki_key *public,
+static void check_ca_key(const struct ca_dir *a, const char *id, struct pki_key *public,
                          struct pki_list *faults)
 {
-    AUTO(mem_free_at) char *path = authority_path(a, "ca/%s/key.pem", id);
+    AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/key.pem", id);
     check_key(path, public, false, "restore the CA's key from a backup", faults);
     pki_key_free(public);
 }
 
-static void check_ssh(const struct authority *a, struct pki_list *faults)
+static void check_ssh(const struct ca_dir *a, struct pki_list *faults)
 {
     for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS; k++) {
         AUTO(buf_fini) struct buf blob = {0};
@@ -191,19 +189,19 @@ static void check_ssh(const struct authority *a, struct pki_list *faults)
         if (a->ssh_cas[k] && ssh_line_read(slice_str(a->ssh_cas[k]), &blob, NULL) == RC_OK &&
             ssh_key_parse(buf_slice(&blob), &key, NULL) == RC_OK &&
             ssh_key_load(&key, &public, NULL) == RC_OK)
-            check_ca_key(a, authority_ssh_ids[k], public, faults);
+            check_ca_key(a, ca_ssh_ids[k], public, faults);
     }
     for (size_t i = 0; i < a->ssh.n; i++) {
         const struct issued *is = &a->ssh.v[i];
         AUTO(buf_fini) struct buf blob = {0};
         struct ssh_cert cert;
         struct err why = {0};
-        if (is->cert && authority_ssh_read(a, is, &blob, &cert, &why) != RC_OK)
+        if (is->cert && ca_ssh_read(a, is, &blob, &cert, &why) != RC_OK)
             fault(faults, "%s: the certificate %s of %s: %s", a->record.path, is->serial, is->name,
                   why.text);
     }
     for (size_t i = 0; i < SSH_FILES; i++) {
-        AUTO(mem_free_at) char *path = authority_path(a, "%s", ssh_files[i].path);
+        AUTO(mem_free_at) char *path = ca_path(a, "%s", ssh_files[i].path);
         AUTO(buf_fini) struct buf text = {0};
         if (!a->ssh_cas[SSH_CERT_USER] || !a->ssh_cas[SSH_CERT_HOST])
             continue;
@@ -212,7 +210,7 @@ static void check_ssh(const struct authority *a, struct pki_list *faults)
     }
 }
 
-void authority_verify(const struct authority *a, struct pki_list *faults)
+void ca_verify(const struct ca_dir *a, struct pki_list *faults)
 {
     struct stat st;
     if (stat(a->dir, &st) == 0 && st.st_mode & S_IWOTH)
@@ -220,7 +218,7 @@ void authority_verify(const struct authority *a, struct pki_list *faults)
               "%s: any user can write to this directory and replace its files: chmod 700 %s",
               a->dir, a->dir);
     for (size_t i = 0; i < a->cas_n; i++) {
-        AUTO(mem_free_at) char *cert = authority_path(a, "ca/%s/cert.pem", a->cas[i].id);
+        AUTO(mem_free_at) char *cert = ca_path(a, "ca/%s/cert.pem", a->cas[i].id);
         check_text(cert, slice_str(a->cas[i].pem), true, faults);
         check_ca_key(a, a->cas[i].id, pki_cert_key(a->cas[i].chain.v[0]), faults);
         if (!a->cas[i].retired)
@@ -231,7 +229,7 @@ void authority_verify(const struct authority *a, struct pki_list *faults)
         if (a->issued.v[i].name && !a->issued.v[i].revoked_s && !a->issued.v[i].replaced)
             check_files(a, &a->issued.v[i], faults);
     }
-    for (enum authority_role r = 0; r < AUTHORITY_ROLES; r++)
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++)
         check_lists(a, r, faults);
     check_trusted(a, a->dir, faults);
     check_ssh(a, faults);

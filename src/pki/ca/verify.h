@@ -6,10 +6,10 @@
 
 /* Look at everything, and change nothing; a is open. faults gets a sentence for each thing that is
  * wrong, with its file and what to do; their kinds are 0. */
-void authority_verify(const struct authority *a, struct pki_list *faults);
+void ca_verify(const struct ca_dir *a, struct pki_list *faults);
 
 /* Did the record have this hash at its end, once? Then it still has all that it had at that time.
  */
-bool authority_had_hash(const struct authority *a, const char *hash);
+bool ca_had_hash(const struct ca_dir *a, const char *hash);
 
 #endif

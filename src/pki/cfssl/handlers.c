@@ -18,7 +18,7 @@ struct kept {
     struct buf cert;
 };
 
-struct desk {
+struct handlers {
     const struct cfssl *c;
     const struct signer *signer;
     struct secret (*keys)[2]; /* each profile's, and the one before it; empty: nobody may ask */
@@ -35,18 +35,18 @@ struct answer {
     bool wants_bundle;
 };
 
-enum rc desk_new(struct cfssl *c, const struct signer *s, struct desk **out)
+enum rc handlers_new(struct cfssl *c, const struct signer *s, struct handlers **out)
 {
-    struct desk *d = mem_zalloc(sizeof(*d));
+    struct handlers *d = mem_zalloc(sizeof(*d));
     enum rc rc = RC_OK;
     bool any = false;
-    *d = (struct desk){.c = c, .signer = s};
+    *d = (struct handlers){.c = c, .signer = s};
     d->keys = mem_calloc(s->policy.n, sizeof(*d->keys));
     for (size_t i = 0; i < s->policy.n && rc == RC_OK; i++) {
-        const struct node *said = s->policy.v[i].said;
-        rc = policy_auth_key(c, &s->policy, said, "auth_key", &d->keys[i][0]);
+        const struct node *json = s->policy.v[i].json;
+        rc = policy_auth_key(c, &s->policy, json, "auth_key", &d->keys[i][0]);
         if (rc == RC_OK)
-            rc = policy_auth_key(c, &s->policy, said, "prev_auth_key", &d->keys[i][1]);
+            rc = policy_auth_key(c, &s->policy, json, "prev_auth_key", &d->keys[i][1]);
         any = any || d->keys[i][0].n > 0;
     }
     if (rc == RC_OK && !any) {
@@ -61,11 +61,11 @@ enum rc desk_new(struct cfssl *c, const struct signer *s, struct desk **out)
     if (rc == RC_OK)
         *out = d;
     else
-        desk_free(d);
+        handlers_free(d);
     return rc;
 }
 
-void desk_free(struct desk *d)
+void handlers_free(struct handlers *d)
 {
     if (!d)
         return;
@@ -83,7 +83,7 @@ void desk_free(struct desk *d)
 
 /* ---- What was signed before ---- */
 
-static struct kept *find_kept(const struct desk *d, const uint8_t *request)
+static struct kept *find_kept(const struct handlers *d, const uint8_t *request)
 {
     for (size_t i = 0; i < d->kept_n; i++)
         if (memcmp(d->kept[i].request, request, DIGEST_SHA256_LEN) == 0)
@@ -92,16 +92,16 @@ static struct kept *find_kept(const struct desk *d, const uint8_t *request)
 }
 
 /* k: what was kept for this request before, or NULL. */
-static void keep(struct desk *d, struct kept *k, const uint8_t *request, struct slice cert,
+static void keep(struct handlers *d, struct kept *k, const uint8_t *request, struct slice cert,
                  int64_t renew_s)
 {
-    if (!k && d->kept_n < DESK_KEPT_MAX) {
+    if (!k && d->kept_n < HANDLERS_CACHE_MAX) {
         d->kept = mem_realloc(d->kept, (d->kept_n + 1) * sizeof(*d->kept));
         k = &d->kept[d->kept_n++];
         *k = (struct kept){0};
     } else if (!k) {
         k = &d->kept[d->oldest];
-        d->oldest = (d->oldest + 1) % DESK_KEPT_MAX;
+        d->oldest = (d->oldest + 1) % HANDLERS_CACHE_MAX;
     }
     memcpy(k->request, request, DIGEST_SHA256_LEN);
     buf_clear(&k->cert);
@@ -112,8 +112,8 @@ static void keep(struct desk *d, struct kept *k, const uint8_t *request, struct 
 /* ---- authsign ---- */
 
 /* Sign for what the JSON object asks. */
-static enum rc sign_asked(struct desk *d, struct cfssl *c, const struct doc *t, const char *profile,
-                          struct buf *cert)
+static enum rc sign_asked(struct handlers *d, struct cfssl *c, const struct doc *t,
+                          const char *profile, struct buf *cert)
 {
     const struct node *subject = doc_member(t->root, "subject");
     const char *csr = "";
@@ -156,7 +156,7 @@ static bool is_proved(const struct secret keys[2], struct slice token, struct sl
 }
 
 /* The request's bytes are proved by the token, and only then looked at any further. */
-static enum rc sign_proved(struct desk *d, struct cfssl *c, struct slice token,
+static enum rc sign_proved(struct handlers *d, struct cfssl *c, struct slice token,
                            struct slice request, struct buf *cert, bool *wants_bundle)
 {
     const struct policy *policy = &d->signer->policy;
@@ -189,7 +189,7 @@ static enum rc sign_proved(struct desk *d, struct cfssl *c, struct slice token,
     return rc;
 }
 
-static enum rc auth_sign(struct desk *d, struct cfssl *c, const struct doc *t, struct answer *a)
+static enum rc auth_sign(struct handlers *d, struct cfssl *c, const struct doc *t, struct answer *a)
 {
     const char *texts[2] = {"", ""};
     struct buf token = {0};
@@ -222,7 +222,7 @@ static enum rc auth_sign(struct desk *d, struct cfssl *c, const struct doc *t, s
 
 /* ---- info ---- */
 
-static enum rc info(struct desk *d, struct cfssl *c, const struct doc *t, struct answer *a)
+static enum rc info(struct handlers *d, struct cfssl *c, const struct doc *t, struct answer *a)
 {
     const char *name = "";
     enum rc rc = doc_string(c, t, t->root, "profile", &name);
@@ -233,7 +233,7 @@ static enum rc info(struct desk *d, struct cfssl *c, const struct doc *t, struct
 
 /* ---- health ---- */
 
-static enum rc health(struct desk *d, struct cfssl *c, const struct doc *t, struct answer *a)
+static enum rc health(struct handlers *d, struct cfssl *c, const struct doc *t, struct answer *a)
 {
     (void)d;
     (void)c;
@@ -256,7 +256,7 @@ static void refuse(const struct cfssl *c, unsigned status, struct buf *out)
 static const struct service {
     const char *path;
     const char *method;
-    enum rc (*run)(struct desk *d, struct cfssl *c, const struct doc *t, struct answer *a);
+    enum rc (*run)(struct handlers *d, struct cfssl *c, const struct doc *t, struct answer *a);
 } services[] = {{PREFIX "authsign", "POST", auth_sign},
                 {PREFIX "health", "GET", health},
                 {PREFIX "info", "POST", info}};
@@ -272,7 +272,7 @@ static bool is_disabled(const struct cfssl *c, const struct service *s)
     return false;
 }
 
-static enum rc run(struct desk *d, struct cfssl *c, const struct service *s, struct slice body,
+static enum rc run(struct handlers *d, struct cfssl *c, const struct service *s, struct slice body,
                    struct buf *out)
 {
     struct doc t = {.path = "the request"};
@@ -298,8 +298,8 @@ static enum rc run(struct desk *d, struct cfssl *c, const struct service *s, str
     return rc;
 }
 
-unsigned desk_answer(struct desk *d, struct slice method, struct slice path, struct slice body,
-                     int64_t now_s, struct buf *out)
+unsigned handlers_respond(struct handlers *d, struct slice method, struct slice path,
+                          struct slice body, int64_t now_s, struct buf *out)
 {
     struct cfssl c = *d->c;
     size_t i = 0;

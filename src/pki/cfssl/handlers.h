@@ -8,18 +8,18 @@
 
 #include "pki/cfssl/sign.h"
 
-#define DESK_KEPT_MAX 4096        /* certificates that are remembered, the latest ones */
-#define DESK_BODY_MAX (64u << 10) /* bytes of a request */
-#define DESK_HELD_MAX (64u << 20) /* of all requests half read, together */
+#define HANDLERS_CACHE_MAX    4096        /* certificates that are remembered, the latest ones */
+#define HANDLERS_BODY_MAX     (64u << 10) /* bytes of a request */
+#define HANDLERS_BUFFERED_MAX (64u << 20) /* of all requests half read, together */
 
-struct desk;
+struct handlers;
 
 /* Both are borrowed. Fails if no profile lets anybody ask. */
-MUST_USE enum rc desk_new(struct cfssl *c, const struct signer *s, struct desk **out);
-void desk_free(struct desk *d); /* NULL is fine */
+MUST_USE enum rc handlers_new(struct cfssl *c, const struct signer *s, struct handlers **out);
+void handlers_free(struct handlers *d); /* NULL is fine */
 
 /* Append the answer, JSON, and return the HTTP status. */
-unsigned desk_answer(struct desk *d, struct slice method, struct slice path, struct slice body,
-                     int64_t now_s, struct buf *out);
+unsigned handlers_respond(struct handlers *d, struct slice method, struct slice path,
+                          struct slice body, int64_t now_s, struct buf *out);
 
 #endif

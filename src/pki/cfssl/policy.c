@@ -245,7 +245,7 @@ static enum rc read_profile(struct cfssl *c, const struct doc *t, const struct n
                             struct profile *out)
 {
     enum rc rc = doc_expect(c, t, object, "profile", NODE_OBJECT);
-    out->said = object;
+    out->json = object;
     out->remote = asks(doc_member(object, "remote")) || asks(doc_member(object, "auth_remote"));
     if (rc == RC_OK)
         rc = check_refused(c, t, object);
@@ -448,8 +448,8 @@ enum rc policy_remote(struct cfssl *c, const struct policy *p, struct remote *ou
 {
     const struct doc *t = &p->file;
     const struct profile *profile = find_profile(p, flag_string(c->flags, "profile"));
-    const struct node *proved = doc_member(profile->said, "auth_remote");
-    const struct node *object = proved ? proved : profile->said;
+    const struct node *proved = doc_member(profile->json, "auth_remote");
+    const struct node *object = proved ? proved : profile->json;
     const char *name = "";
     out->url = cfssl_flag(c, "remote");
     if (!out->url && !profile->remote)

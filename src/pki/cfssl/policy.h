@@ -25,7 +25,7 @@ struct profile {
     bool ocsp_no_check;
     struct whitelist *names; /* NULL: all are allowed */
     bool remote;             /* it is for another server to sign by */
-    const struct node *said; /* its object in the file; NULL: it is built in */
+    const struct node *json; /* its object in the file; NULL: it is built in */
 };
 
 struct policy {

@@ -17,7 +17,7 @@
 struct serve {
     struct http_handler handler;
     struct cfssl *c;
-    struct desk *desk;
+    struct handlers *handlers;
     struct daemon daemon;
     struct io_listener *listener;
     struct tls *tls;           /* NULL: plaintext */
@@ -28,7 +28,7 @@ struct serve {
 };
 
 /* A connection whose handshake is under way. */
-struct guest {
+struct client_conn {
     struct serve *serve;
     struct slice address;
 };
@@ -69,7 +69,7 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
     if (!call->refused) {
         buf_append_slice(&call->body, piece);
         count(s, call);
-        call->refused = call->body.n > DESK_BODY_MAX     ? 413
+        call->refused = call->body.n > HANDLERS_BODY_MAX ? 413
                         : s->budget.used > s->budget.max ? 503
                                                          : 0;
     }
@@ -92,8 +92,8 @@ static void on_end(struct http_handler *h, void *ctx)
     unsigned status = call->refused;
     s->c->now_s = (int64_t)(clock->wall_ns(clock) / NS_PER_S);
     if (!status)
-        status = desk_answer(s->desk, buf_slice(&call->method), buf_slice(&call->path),
-                             buf_slice(&call->body), s->c->now_s, &out);
+        status = handlers_respond(s->handlers, buf_slice(&call->method), buf_slice(&call->path),
+                                  buf_slice(&call->body), s->c->now_s, &out);
     cfssl_log(s->c, CFSSL_INFO, "%.*s - \"%.*s %.*s\" %u", (int)peer.n, (const char *)peer.p,
               (int)call->method.n, (const char *)call->method.p, (int)call->path.n,
               (const char *)call->path.p, status);
@@ -126,7 +126,7 @@ static struct layer *talk(struct serve *s, struct slice address)
 
 static struct layer *on_ready(void *arg, const struct tls_peer *peer)
 {
-    struct guest g = *(struct guest *)arg;
+    struct client_conn g = *(struct client_conn *)arg;
     free(arg);
     AUTO(mem_free_at)
     char *name =
@@ -143,7 +143,7 @@ static struct layer *on_ready(void *arg, const struct tls_peer *peer)
 
 static void on_fail(void *arg, const struct tls_failure *f)
 {
-    struct guest *g = arg;
+    struct client_conn *g = arg;
     cfssl_log(g->serve->c, CFSSL_WARNING, "%.*s - %s", (int)g->address.n,
               (const char *)g->address.p, f->why);
     free(g);
@@ -161,7 +161,7 @@ static void reload_if_changed(struct serve *s)
 }
 
 /* Files change and certificates expire also while nobody connects. */
-static void on_look(struct timer *t)
+static void on_reload_timer(struct timer *t)
 {
     struct serve *s = CONTAINER_OF(t, struct serve, look);
     reload_if_changed(s);
@@ -176,8 +176,8 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice add
     if (!s->tls)
         return talk(s, address);
     reload_if_changed(s);
-    struct guest *g = mem_alloc(sizeof(*g));
-    *g = (struct guest){s, address};
+    struct client_conn *g = mem_alloc(sizeof(*g));
+    *g = (struct client_conn){s, address};
     return tls_layer_new(&(struct tls_layer_options){
         .tls = s->tls, .arg = g, .on_ready = on_ready, .on_fail = on_fail, .env = s->daemon.env});
 }
@@ -242,7 +242,7 @@ static enum rc start(void *arg, struct err *err)
     cfssl_log(s->c, CFSSL_INFO, "Now listening on %s%s:%u", s->tls ? "https://" : "", host,
               io_listener_port(s->listener));
     if (s->tls)
-        on_look(&s->look);
+        on_reload_timer(&s->look);
     return RC_OK;
 }
 
@@ -262,8 +262,10 @@ enum rc cfssl_serve(struct cfssl *c)
 {
     static const struct http_handler_ops ops = {
         .on_request = on_request, .on_data = on_data, .on_end = on_end, .on_close = on_close};
-    struct serve s = {
-        .handler = {&ops}, .c = c, .look.fire = on_look, .budget = {.max = DESK_HELD_MAX}};
+    struct serve s = {.handler = {&ops},
+                      .c = c,
+                      .look.fire = on_reload_timer,
+                      .budget = {.max = HANDLERS_BUFFERED_MAX}};
     const struct daemon_options opt = {
         .unmanaged = true, .arg = &s, .start = start, .stop = stop, .on_signal = on_signal};
     struct signer signer = {0};
@@ -274,14 +276,14 @@ enum rc cfssl_serve(struct cfssl *c)
         rc = cfssl_fail(c, CFSSL_PLAIN,
                         "serve signs with its own CA and cannot use -remote: remove the flag");
     if (rc == RC_OK)
-        rc = desk_new(c, &signer, &s.desk);
+        rc = handlers_new(c, &signer, &s.handlers);
     if (rc == RC_OK)
         rc = open_tls(&s);
     if (rc == RC_OK && daemon_run(&s.daemon, &opt, &err) != RC_OK)
         rc = cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
     tls_free(s.tls);
     whitelist_free(s.clients);
-    desk_free(s.desk);
+    handlers_free(s.handlers);
     cfssl_signer_close(&signer);
     return rc;
 }

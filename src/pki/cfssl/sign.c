@@ -309,8 +309,8 @@ void signer_info(const struct cfssl *c, const struct signer *s, const char *prof
                  struct buf *out)
 {
     const struct profile *p = policy_profile(c, &s->policy, profile);
-    const struct node *usages = doc_member(p->said, "usages");
-    const struct node *life = doc_member(p->said, "expiry");
+    const struct node *usages = doc_member(p->json, "usages");
+    const struct node *life = doc_member(p->json, "expiry");
     struct buf pem = {0};
     pki_cert_write(s->cert, &pem);
     pem.n--; /* its last line end */
@@ -322,10 +322,10 @@ void signer_info(const struct cfssl *c, const struct signer *s, const char *prof
         if (n->next)
             buf_append_u8(out, ',');
     }
-    if (!p->said)
+    if (!p->json)
         buf_append_str(out, "\"signing\",\"key encipherment\",\"server auth\",\"client auth\"");
     buf_append_str(out, "],\"expiry\":");
-    go_json_string(slice_str(life ? life->text : p->said ? "" : "8760h"), out);
+    go_json_string(slice_str(life ? life->text : p->json ? "" : "8760h"), out);
     buf_append_u8(out, '}');
     buf_fini(&pem);
 }

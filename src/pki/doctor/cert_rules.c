@@ -27,7 +27,7 @@ struct path {
 };
 
 struct cert_subject {
-    const struct doctor_shown *shown;
+    const struct doctor_chain *shown;
     const struct path *path;
     X509 *x; /* the one that is judged */
 };
@@ -81,7 +81,7 @@ static bool try_path(void *arg, STACK_OF(X509) *path)
 }
 
 /* No path leads to a trusted CA. OpenSSL says how far the chain goes. */
-static void find_gap(const struct doctor_shown *s, X509_STORE *to, struct path *out)
+static void find_gap(const struct doctor_chain *s, X509_STORE *to, struct path *out)
 {
     X509 *leaf = sk_X509_value(s->chain, 0);
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
@@ -99,7 +99,7 @@ static void find_gap(const struct doctor_shown *s, X509_STORE *to, struct path *
 }
 
 /* server: the issuers must be allowed to issue for servers, otherwise for clients. */
-static void find_path(const struct doctor_shown *s, X509_STORE *to, bool server, struct path *out)
+static void find_path(const struct doctor_chain *s, X509_STORE *to, bool server, struct path *out)
 {
     struct finder f = {to, server, s->now_s, out};
     (void)paths_search(&(struct paths_search){to, s->chain, try_path, &f},
@@ -241,7 +241,7 @@ static bool is_not_for_servers(const void *subject, struct rule_values *w)
     return lacks_usage(subject, XKU_SSL_SERVER, w);
 }
 
-static bool is_public(const struct doctor_shown *s)
+static bool is_public(const struct doctor_chain *s)
 {
     struct path path = {.error = X509_V_ERR_UNSPECIFIED};
     if (s->system)
@@ -477,7 +477,7 @@ static const struct diag_rule cert_rules[] = {
 
 static bool judge(const struct cert_subject *s, unsigned part, struct rule_report *out)
 {
-    const struct doctor_shown *shown = s->shown;
+    const struct doctor_chain *shown = s->shown;
     const char *where = shown->where;
     bool known = false;
     for (int i = 0; i < sk_X509_num(shown->chain); i++)
@@ -487,7 +487,7 @@ static bool judge(const struct cert_subject *s, unsigned part, struct rule_repor
     return rule_apply(cert_rules, ARRAY_LEN(cert_rules), part, s, where, out);
 }
 
-bool doctor_judge_shown(const struct doctor_shown *s, struct rule_report *out)
+bool doctor_check_chain(const struct doctor_chain *s, struct rule_report *out)
 {
     struct path path = {0};
     struct cert_subject subject = {s, &path, sk_X509_value(s->chain, 0)};

@@ -10,7 +10,7 @@
     30 /* a warning so long before the end, or in the last quarter of its life                     \
         */
 
-struct doctor_shown {
+struct doctor_chain {
     const char *where;     /* its file, or "the server's certificate" */
     STACK_OF(X509) *chain; /* the own one, then what comes with it; at least one */
     bool ca;               /* it issues others, and nobody shows it alone */
@@ -25,7 +25,7 @@ struct doctor_shown {
 };
 
 /* False: the other side has a reason to refuse it. */
-bool doctor_judge_shown(const struct doctor_shown *s, struct rule_report *out);
+bool doctor_check_chain(const struct doctor_chain *s, struct rule_report *out);
 
 /* Is the list the issuer's of x? Of several CAs of one name it is the one that signed it, if that
  * is among known. */

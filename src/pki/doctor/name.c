@@ -45,7 +45,7 @@ enum name_verdict name_check(X509 *x, const char *host)
         if (!*host)
             snprintf(text, sizeof(text), "localhost");
         if (x509_is_for(x, text))
-            return NAME_FITS;
+            return NAME_MATCHES;
         host = text;
     }
     GENERAL_NAMES *names = X509_get_ext_d2i(x, NID_subject_alt_name, NULL, NULL);
@@ -56,7 +56,7 @@ enum name_verdict name_check(X509 *x, const char *host)
             verdict = v;
     }
     GENERAL_NAMES_free(names);
-    return !host && verdict == NAME_OTHER ? NAME_FITS : verdict;
+    return !host && verdict == NAME_OTHER ? NAME_MATCHES : verdict;
 }
 
 void name_list(X509 *x, char *out, size_t max)

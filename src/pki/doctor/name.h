@@ -8,7 +8,7 @@
 #include <openssl/x509.h>
 
 enum name_verdict {
-    NAME_FITS,
+    NAME_MATCHES,
     NAME_ABSENT,   /* it has neither DNS names nor addresses */
     NAME_AS_TEXT,  /* the address stands there as a DNS name, which is never compared with one */
     NAME_WILDCARD, /* a wildcard was meant to reach the host */

@@ -46,7 +46,7 @@ static int show_ours(SSL *ssl, void *arg)
 {
     struct probe_layer *p = arg;
     const STACK_OF(X509_NAME) *names = SSL_get0_peer_CA_list(ssl);
-    p->out->asked = true;
+    p->out->cert_requested = true;
     if (sk_X509_NAME_num(names) > 0)
         p->out->authorities = SSL_dup_CA_list(names);
     if (!p->opt.chain || !p->opt.key)
@@ -72,7 +72,7 @@ static int note_ticket(SSL *ssl, SSL_SESSION *session)
 {
     struct probe_layer *p = SSL_get_app_data(ssl);
     (void)session;
-    p->out->settled = true;
+    p->out->accepted = true;
     return 0;
 }
 
@@ -93,15 +93,15 @@ static void agree(struct probe_layer *p)
     const unsigned char *alpn;
     unsigned n;
     struct probe *out = p->out;
-    out->agreed = true;
+    out->handshake_done = true;
     out->protocol = SSL_get_version(p->ssl);
     out->cipher = SSL_get_cipher_name(p->ssl);
     SSL_get0_alpn_selected(p->ssl, &alpn, &n);
     snprintf(out->alpn, sizeof(out->alpn), "%.*s", (int)n, n ? (const char *)alpn : "");
     /* Before, the server has checked us before its last word. */
-    out->settled = !out->asked || SSL_version(p->ssl) != TLS1_3_VERSION;
+    out->accepted = !out->cert_requested || SSL_version(p->ssl) != TLS1_3_VERSION;
     struct slice ask = strcmp(out->alpn, "h2") == 0 ? http2 : http;
-    if (!out->settled)
+    if (!out->accepted)
         SSL_write(p->ssl, ask.p, (int)ask.n);
 }
 
@@ -110,7 +110,7 @@ static void listen_on(struct probe_layer *p)
     char plain[1024];
     int n = SSL_read(p->ssl, plain, sizeof(plain));
     if (n > 0)
-        p->out->settled = true;
+        p->out->accepted = true;
     else if (SSL_get_error(p->ssl, n) != SSL_ERROR_WANT_READ)
         note_failure(p);
 }
@@ -118,16 +118,16 @@ static void listen_on(struct probe_layer *p)
 static void go_on(struct probe_layer *p)
 {
     ERR_clear_error();
-    if (!p->out->agreed) {
+    if (!p->out->handshake_done) {
         int rv = SSL_do_handshake(p->ssl);
         if (rv == 1)
             agree(p);
         else if (SSL_get_error(p->ssl, rv) != SSL_ERROR_WANT_READ)
             note_failure(p);
     }
-    if (p->out->agreed && !p->out->settled)
+    if (p->out->handshake_done && !p->out->accepted)
         listen_on(p);
-    if (p->out->settled)
+    if (p->out->accepted)
         finish(p);
     ERR_clear_error();
 }
@@ -140,8 +140,8 @@ static void hear_plain(struct probe_layer *p, struct slice in)
     struct slice heard = buf_slice(&p->heard);
     p->out->foreign = !slice_has_prefix(heard, SLICE_LIT("HTTP/1."));
     p->out->complains = heard.n >= HTTP_STATUS && memcmp(heard.p + 8, " 400", 4) == 0;
-    p->out->settled = heard.n >= HTTP_STATUS;
-    if (p->out->settled)
+    p->out->accepted = heard.n >= HTTP_STATUS;
+    if (p->out->accepted)
         finish(p);
 }
 
@@ -204,7 +204,7 @@ static void set_up(struct probe_layer *p)
 {
     static const unsigned char protocols[] = "\2h2\10http/1.1";
     char host[256]; /* the longest name has 253 bytes */
-    bool loose = p->opt.way == PROBE_LOOSE;
+    bool loose = p->opt.mode == PROBE_LOOSE;
     snprintf(host, sizeof(host), "%s", p->opt.host ? p->opt.host : "");
     p->ctx = SSL_CTX_new(TLS_client_method());
     must(p->ctx);
@@ -240,7 +240,7 @@ struct layer *probe_layer_new(const struct probe_options *opt)
     p->opt = *opt;
     p->out = opt->out;
     *p->out = (struct probe){.tried = true};
-    if (opt->way != PROBE_PLAIN)
+    if (opt->mode != PROBE_PLAIN)
         set_up(p);
     return &p->layer;
 }

@@ -10,15 +10,15 @@
 #include <openssl/ssl.h>
 #include <stdbool.h>
 
-enum probe_way {
+enum probe_mode {
     PROBE_TLS,   /* as moat's client and etcd's: TLS 1.2 or later, no weak cipher */
     PROBE_LOOSE, /* whatever OpenSSL still can */
     PROBE_PLAIN, /* HTTP without TLS */
-    PROBE_WAY_COUNT,
+    PROBE_MODE_COUNT,
 };
 
 struct probe_options {
-    enum probe_way way;
+    enum probe_mode mode;
     const char *host;      /* of the server; NULL: a Unix socket */
     STACK_OF(X509) *chain; /* to show if it is asked for; NULL: none */
     EVP_PKEY *key;
@@ -33,9 +33,9 @@ struct probe {
     bool answered;        /* a byte has come */
     bool foreign;         /* … which was not TLS's; for PROBE_PLAIN: not HTTP's */
     bool complains;       /* PROBE_PLAIN: a bad request, as a server with TLS calls plaintext */
-    bool agreed;          /* the handshake is through, as we see it */
-    bool asked;           /* it wants a certificate of ours */
-    bool settled;         /* it goes on with us after that: it has taken what we have shown */
+    bool handshake_done;  /* the handshake is through, as we see it */
+    bool cert_requested;  /* it wants a certificate of ours */
+    bool accepted;        /* it goes on with us after that: it has taken what we have shown */
     int alert;            /* its reason to refuse us, as TLS numbers them; 0: none came */
     char why[128];        /* OpenSSL's words for what went wrong; "" */
     const char *protocol; /* static, as "TLSv1.3"; NULL: none was agreed on */

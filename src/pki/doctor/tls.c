@@ -22,19 +22,19 @@ static bool is_http(const struct probe *plain)
     return plain->answered && !plain->foreign && !plain->complains;
 }
 
-enum probe_way doctor_next_probe(const struct doctor_link *link)
+enum probe_mode doctor_next_probe(const struct doctor_link *link)
 {
     const struct probe *tls = &link->tries[PROBE_TLS];
     const struct probe *loose = &link->tries[PROBE_LOOSE];
     const struct probe *plain = &link->tries[PROBE_PLAIN];
-    if (tls->lost || plain->lost || loose->lost || tls->agreed || tls->asked)
-        return PROBE_WAY_COUNT;
+    if (tls->lost || plain->lost || loose->lost || tls->handshake_done || tls->cert_requested)
+        return PROBE_MODE_COUNT;
     if (!link->secure && !plain->tried)
         return PROBE_PLAIN;
     if (!tls->tried)
-        return link->secure || !is_http(plain) ? PROBE_TLS : PROBE_WAY_COUNT;
+        return link->secure || !is_http(plain) ? PROBE_TLS : PROBE_MODE_COUNT;
     if (!link->secure || loose->tried || plain->tried || tls->foreign)
-        return PROBE_WAY_COUNT;
+        return PROBE_MODE_COUNT;
     return tls->answered ? PROBE_LOOSE : PROBE_PLAIN;
 }
 
@@ -108,21 +108,21 @@ static bool is_silent(const void *subject, struct rule_values *w)
 static bool speaks_old_version(const void *subject, struct rule_values *w)
 {
     const struct probe *loose = loose_of(subject);
-    WORD(w->got, "%s", loose->agreed ? loose->protocol : "");
+    WORD(w->got, "%s", loose->handshake_done ? loose->protocol : "");
     return strcmp(w->got, "TLSv1") == 0 || strcmp(w->got, "TLSv1.1") == 0;
 }
 
 static bool has_weak_cipher(const void *subject, struct rule_values *w)
 {
     const struct probe *loose = loose_of(subject);
-    WORD(w->got, "%s", loose->agreed ? loose->cipher : "");
-    return loose->agreed;
+    WORD(w->got, "%s", loose->handshake_done ? loose->cipher : "");
+    return loose->handshake_done;
 }
 
 /* It asked for a certificate and did not go on with us afterwards. */
 static bool has_refused(const struct probe *tls)
 {
-    return tls->asked && !tls->settled && !tls->silent;
+    return tls->cert_requested && !tls->accepted && !tls->silent;
 }
 
 static void list_authorities(const struct probe *tls, char *out, size_t max)
@@ -177,14 +177,14 @@ static bool is_broken(const void *subject, struct rule_values *w)
          tls->alert    ? SSL_alert_desc_string_long(tls->alert)
          : tls->why[0] ? tls->why
                        : "the server closed the connection");
-    return tls->tried && !tls->agreed && !tls->asked;
+    return tls->tried && !tls->handshake_done && !tls->cert_requested;
 }
 
 static bool lacks_http2(const void *subject, struct rule_values *w)
 {
     const struct probe *tls = tls_of(subject);
     WORD(w->got, "%s", tls->alpn[0] ? tls->alpn : "no protocol");
-    return tls->agreed && strcmp(tls->alpn, "h2") != 0;
+    return tls->handshake_done && strcmp(tls->alpn, "h2") != 0;
 }
 
 static bool wastes_files(const void *subject, struct rule_values *w)
@@ -323,13 +323,13 @@ static bool has_host(const struct doctor_case *c)
 {
     for (const struct doctor_case *pair = c; pair; pair = pair->next)
         if (pair->cert && sk_X509_num(pair->cert->certs) > 0 &&
-            name_check(sk_X509_value(pair->cert->certs, 0), c->host) == NAME_FITS)
+            name_check(sk_X509_value(pair->cert->certs, 0), c->host) == NAME_MATCHES)
             return true;
     return false;
 }
 
 /* Our certificate and its key. False: something is wrong with them. */
-static bool judge_own(const struct doctor_case *pair, struct doctor_shown *shown,
+static bool judge_own(const struct doctor_case *pair, struct doctor_chain *shown,
                       struct rule_report *out)
 {
     const struct pem_file *cert = pair->cert;
@@ -341,7 +341,7 @@ static bool judge_own(const struct doctor_case *pair, struct doctor_shown *shown
     if (readable && good) {
         shown->where = cert->path;
         shown->chain = cert->certs;
-        good = doctor_judge_shown(shown, out);
+        good = doctor_check_chain(shown, out);
     }
     return good && (key || !pair->key);
 }
@@ -361,7 +361,7 @@ void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out)
     X509_STORE *trusted = cacert ? store_of(c->cacert) : NULL;
     struct link_subject subject = {.c = c, .own_good = true};
     /* The server may trust others than we do. */
-    struct doctor_shown shown = {.now_s = c->now_s,
+    struct doctor_chain shown = {.now_s = c->now_s,
                                  .server = c->server,
                                  .ca = c->ca,
                                  .host = c->server && !(c->next && has_host(c)) ? c->host : NULL,
@@ -386,7 +386,7 @@ void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out)
         shown.host = c->host;
         shown.nameless = !c->host;
         shown.trusted = c->cacert ? trusted : c->system;
-        (void)doctor_judge_shown(&shown, out);
+        (void)doctor_check_chain(&shown, out);
     }
     if (c->crl)
         (void)rule_apply(list_rules, ARRAY_LEN(list_rules), 1, &subject, c->crl->path, out);

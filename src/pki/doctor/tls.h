@@ -13,7 +13,7 @@
 struct doctor_link {
     const char *url;
     bool secure; /* the client would speak TLS */
-    struct probe tries[PROBE_WAY_COUNT];
+    struct probe tries[PROBE_MODE_COUNT];
 };
 
 struct doctor_case {
@@ -33,7 +33,7 @@ struct doctor_case {
 
 void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out);
 
-/* Which way to probe the link next, after what is known; PROBE_WAY_COUNT: no more. */
-enum probe_way doctor_next_probe(const struct doctor_link *link);
+/* Which way to probe the link next, after what is known; PROBE_MODE_COUNT: no more. */
+enum probe_mode doctor_next_probe(const struct doctor_link *link);
 
 #endif

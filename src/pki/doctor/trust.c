@@ -13,12 +13,12 @@ static X509 *read_cert(struct slice pem)
 
 enum trust trust_in(const struct probe *p, struct slice ca)
 {
-    if (!p->agreed)
+    if (!p->handshake_done)
         return TRUST_NO_TLS;
-    if (!p->asked)
-        return TRUST_NOBODY;
+    if (!p->cert_requested)
+        return TRUST_NO_CLIENT_AUTH;
     if (!p->authorities)
-        return TRUST_UNTOLD;
+        return TRUST_UNKNOWN;
     X509 *x = read_cert(ca);
     enum trust found = TRUST_NO;
     for (int i = 0; x && i < sk_X509_NAME_num(p->authorities); i++)

@@ -9,9 +9,9 @@
 enum trust {
     TRUST_YES,
     TRUST_NO,
-    TRUST_UNTOLD, /* it asks for certificates, and does not say whose */
-    TRUST_NOBODY, /* it asks for none */
-    TRUST_NO_TLS, /* it was not reached, or speaks no TLS */
+    TRUST_UNKNOWN,        /* it asks for certificates, and does not say whose */
+    TRUST_NO_CLIENT_AUTH, /* it asks for none */
+    TRUST_NO_TLS,         /* it was not reached, or speaks no TLS */
 };
 
 /* ca: its certificate, as PEM. */

@@ -29,7 +29,7 @@ char *depot_path(const char *dir, const char *host, enum depot_file file)
     return is_old ? old : path;
 }
 
-enum rc depot_lacks(const char *dir, const char *host, enum depot_file file, struct err *err)
+enum rc depot_check_absent(const char *dir, const char *host, enum depot_file file, struct err *err)
 {
     struct stat st;
     AUTO(mem_free_at) char *path = depot_path(dir, host, file);
@@ -43,7 +43,7 @@ static enum rc add(struct atomic_file_set *files, const char *dir, const char *h
 {
     bool secret = part->file == DEPOT_KEY;
     AUTO(mem_free_at) char *path = depot_path(dir, host, part->file);
-    enum rc rc = depot_lacks(dir, host, part->file, err);
+    enum rc rc = depot_check_absent(dir, host, part->file, err);
     if (rc == RC_OK)
         rc = atomic_file_set_add(files, path, part->bytes,
                                  secret ? ATOMIC_FILE_SECRET : ATOMIC_FILE_PUBLIC, err);

@@ -15,8 +15,8 @@ enum depot_file { DEPOT_CERT, DEPOT_REQUEST, DEPOT_KEY };
 char *depot_path(const char *dir, const char *host, enum depot_file file);
 
 /* RC_EXISTS: the file is there; err has its path. */
-MUST_USE enum rc depot_lacks(const char *dir, const char *host, enum depot_file file,
-                             struct err *err);
+MUST_USE enum rc depot_check_absent(const char *dir, const char *host, enum depot_file file,
+                                    struct err *err);
 
 struct depot_part {
     enum depot_file file;

@@ -105,7 +105,7 @@ static enum rc read_key(struct etcdca *e, const char *host, struct pki_key **out
 static enum rc refuse_second(struct etcdca *e, enum depot_file file, const char *what)
 {
     struct err why = {0};
-    if (depot_lacks(e->dir, e->host, file, &why) == RC_OK)
+    if (depot_check_absent(e->dir, e->host, file, &why) == RC_OK)
         return RC_OK;
     return err_set(&e->err, RC_EXISTS, "%s has existed! %s%s", what, why.text,
                    file == DEPOT_KEY ? " If it has no certificate or request next to it, an "
@@ -118,7 +118,7 @@ static enum rc make_key(struct etcdca *e, struct pki_key **key, struct buf *pem)
     AUTO(secret_buf_fini) struct buf passphrase = {0};
     const char *given = flag_given(e->flags, "passphrase");
     uint64_t bits = flag_uint(e->flags, "key-bits");
-    enum rc rc = given ? passphrase_take(slice_str(given), &passphrase, &e->err)
+    enum rc rc = given ? passphrase_from_text(slice_str(given), &passphrase, &e->err)
                        : passphrase_new(&passphrase, &e->err);
     if (rc == RC_OK)
         rc = pki_key_new(PKI_RSA, bits > UINT32_MAX ? UINT32_MAX : (unsigned)bits, key, &e->err);
@@ -341,7 +341,7 @@ static enum rc print_status(struct etcdca *e, const char *host)
     struct pki_cert *cert = NULL;
     struct pki_template t = {0};
     struct err why = {0};
-    if (host && depot_lacks(e->dir, host, DEPOT_CERT, NULL) == RC_OK) {
+    if (host && depot_check_absent(e->dir, host, DEPOT_CERT, NULL) == RC_OK) {
         printf("%s: Unsigned\n", host);
         return RC_OK;
     }

@@ -8,7 +8,7 @@
 
 #define PASSPHRASE_MAX 1024 /* bytes, the zero included */
 
-enum rc passphrase_take(struct slice text, struct buf *out, struct err *err)
+enum rc passphrase_from_text(struct slice text, struct buf *out, struct err *err)
 {
     if (text.n >= PASSPHRASE_MAX || (text.n > 0 && memchr(text.p, 0, text.n)))
         return err_set(err, RC_INVALID,
@@ -50,7 +50,7 @@ enum rc passphrase_ask(const char *prompt, struct buf *out, struct err *err)
             "No passphrase was given. Pass one with --passphrase, or --passphrase \"\" for none.");
     while (n > 0 && (text[n - 1] == '\n' || text[n - 1] == '\r'))
         n--;
-    rc = passphrase_take(slice_of(text, n), out, err);
+    rc = passphrase_from_text(slice_of(text, n), out, err);
     secret_wipe(text, sizeof(text));
     return rc;
 }

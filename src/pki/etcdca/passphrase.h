@@ -9,7 +9,7 @@
 #include "core/base/err.h"
 
 /* RC_INVALID: it is longer than what OpenSSL would read again. */
-MUST_USE enum rc passphrase_take(struct slice text, struct buf *out, struct err *err);
+MUST_USE enum rc passphrase_from_text(struct slice text, struct buf *out, struct err *err);
 
 MUST_USE enum rc passphrase_ask(const char *prompt, struct buf *out, struct err *err);
 

@@ -1,5 +1,6 @@
 foreach name : [
   'auth',
+  'command_table',
   'ctl',
   'elect',
   'endpoint',
@@ -15,7 +16,6 @@ foreach name : [
   'progress',
   'role',
   'snapshot',
-  'table',
   'txn',
   'user',
   'watch',

@@ -4,7 +4,7 @@ foreach command : ['doctor', 'gateway', 'grpc-proxy', 'import', 'pki', 'recover'
 endforeach
 
 foreach name : [
-  'table',
+  'command_table',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',

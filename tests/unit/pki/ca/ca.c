@@ -22,18 +22,18 @@ static void append(const char *json)
 
 static void what_was_issued_elsewhere_has_no_name(void **state)
 {
-    struct authority a;
+    struct ca_dir a;
     struct err err = {0};
     (void)state;
     lab_create(&a);
-    authority_close(&a);
+    ca_close(&a);
     append("{\"did\":\"revoke\",\"at\":\"2025-12-23T00:00:00Z\",\"ca\":\"tls-1\",\"serial\":\"07\","
            "\"name\":\"eve\"}");
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
     assert_int_equal(a.issued.n, 1);
     assert_int_equal(a.issued.v[0].revoked_s, NOW);
-    assert_null(authority_find(&a, "eve"));
-    authority_close(&a);
+    assert_null(ca_find(&a, "eve"));
+    ca_close(&a);
 }
 
 static void a_line_that_lacks_something_is_refused(void **state)
@@ -45,17 +45,17 @@ static void a_line_that_lacks_something_is_refused(void **state)
         "{\"did\":\"issue\",\"at\":\"2025-12-23T00:00:00Z\",\"ca\":\"tls-1\",\"serial\":\"07\"}",
         "{\"did\":\"ca\",\"at\":\"2025-12-23T00:00:00Z\",\"ca\":\"tls-2\"}",
     };
-    struct authority a;
+    struct ca_dir a;
     (void)state;
     lab_create(&a);
-    authority_close(&a);
+    ca_close(&a);
     struct buf whole = lab_file("pki/record");
     for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
         struct err err = {0};
         append(lines[i]);
-        assert_int_not_equal(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), RC_OK);
+        assert_int_not_equal(ca_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), RC_OK);
         lab_has(&err, "pki/record:5: "); /* behind two CAs and their lists */
-        authority_close(&a);
+        ca_close(&a);
         assert_int_equal(truncate("pki/record", (off_t)whole.n), 0);
     }
     buf_fini(&whole);

@@ -6,10 +6,10 @@
 
 static enum rc create(const struct create_options *opt, bool *made, struct err *err)
 {
-    struct authority a;
+    struct ca_dir a;
     *err = (struct err){0};
-    enum rc rc = authority_create(&a, "pki", NOW, opt, made, err);
-    authority_close(&a);
+    enum rc rc = ca_create(&a, "pki", NOW, opt, made, err);
+    ca_close(&a);
     return rc;
 }
 
@@ -26,19 +26,19 @@ static void a_new_directory_has_a_ca_and_keeps_its_secret(void **state)
                  {"pki/issued", 0700},
                  {"pki/policy.yaml", 0644},
                  {"pki/record", 0600}};
-    struct authority a;
+    struct ca_dir a;
     struct err err = {0};
     (void)state;
     umask(022);
     lab_create(&a);
-    authority_close(&a);
+    ca_close(&a);
     for (size_t i = 0; i < ARRAY_LEN(files); i++)
         assert_int_equal(lab_mode(files[i].path), files[i].mode);
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
-    lab_ok(authority_unlock(&a, NULL, &err), &err);
-    assert_string_equal(authority_signer(&a, AUTHORITY_TLS)->id, "tls-1");
-    assert_int_equal(authority_signer(&a, AUTHORITY_TLS)->until_s, NOW + 3650L * DAY);
-    authority_close(&a);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
+    lab_ok(ca_unlock(&a, NULL, &err), &err);
+    assert_string_equal(ca_signer(&a, CA_ROLE_TLS)->id, "tls-1");
+    assert_int_equal(ca_signer(&a, CA_ROLE_TLS)->until_s, NOW + 3650L * DAY);
+    ca_close(&a);
 }
 
 static void doing_it_again_changes_nothing(void **state)
@@ -103,7 +103,7 @@ static void what_was_cut_off_is_completed(void **state)
 {
     const struct create_options opt = lab_options();
     struct err err;
-    struct authority a;
+    struct ca_dir a;
     bool made = false;
     (void)state;
     /* Each file, taken away, is as if the command had ended before it. */
@@ -124,19 +124,19 @@ static void what_was_cut_off_is_completed(void **state)
     assert_int_equal(access("pki/crl.pem", F_OK), 0);
     buf_fini(&record);
     unlink("pki/policy.yaml");
-    assert_int_equal(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), RC_NOT_FOUND);
+    assert_int_equal(ca_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), RC_NOT_FOUND);
     lab_has(&err, "pki/policy.yaml does not exist");
-    authority_close(&a);
+    ca_close(&a);
     lab_ok(create(&opt, &made, &err), &err);
     assert_int_equal(truncate("pki/record", 50), 0);
-    assert_int_equal(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), RC_NOT_FOUND);
+    assert_int_equal(ca_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), RC_NOT_FOUND);
     lab_has(&err, "run `moat pki init` again");
-    authority_close(&a);
+    ca_close(&a);
     lab_ok(create(&opt, &made, &err), &err);
     assert_true(made);
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
-    lab_ok(authority_unlock(&a, NULL, &err), &err);
-    authority_close(&a);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
+    lab_ok(ca_unlock(&a, NULL, &err), &err);
+    ca_close(&a);
 }
 
 /* So it is with a directory that was made before there were members. */
@@ -145,7 +145,7 @@ static void a_ca_for_members_is_added_with_the_limits_of_the_first(void **state)
     struct create_options opt = lab_options();
     struct pki_list permitted = {0};
     struct pki_template t = {0};
-    struct authority a;
+    struct ca_dir a;
     struct err err;
     bool made = false;
     (void)state;
@@ -160,26 +160,26 @@ static void a_ca_for_members_is_added_with_the_limits_of_the_first(void **state)
     assert_int_equal(truncate("pki/record", end + 1 - record.p), 0);
     buf_fini(&record);
     /* Until then all else works. */
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
-    lab_ok(authority_unlock(&a, "secret", &err), &err);
-    lab_ok(authority_finish(&a, &err), &err);
-    authority_close(&a);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
+    lab_ok(ca_unlock(&a, "secret", &err), &err);
+    lab_ok(ca_finish(&a, &err), &err);
+    ca_close(&a);
     opt = lab_options();
     assert_int_equal(create(&opt, &made, &err), RC_PERMISSION);
     opt.passphrase = "secret";
     lab_ok(create(&opt, &made, &err), &err);
     assert_false(made);
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
-    assert_int_equal(authority_unlock(&a, NULL, NULL), RC_PERMISSION);
-    lab_ok(authority_unlock(&a, "secret", &err), &err);
-    const struct authority_ca *members = authority_signer(&a, AUTHORITY_MEMBERS);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
+    assert_int_equal(ca_unlock(&a, NULL, NULL), RC_PERMISSION);
+    lab_ok(ca_unlock(&a, "secret", &err), &err);
+    const struct ca *members = ca_signer(&a, CA_ROLE_MEMBERS);
     assert_int_equal(members->until_s, NOW + 400 * DAY);
     assert_int_equal(pki_key_bits(members->key), 384);
     lab_ok(pki_cert_template(members->chain.v[0], &t, &err), &err);
     assert_string_equal(pki_list_find(&t.permitted, PKI_DNS), "one.example");
     assert_string_equal(pki_list_find(&t.excluded, PKI_IP), "0.0.0.0/0");
     pki_template_fini(&t);
-    authority_close(&a);
+    ca_close(&a);
     struct buf key = lab_file("pki/ca/members-1/key.pem");
     assert_true(slice_has_prefix(buf_slice(&key), SLICE_LIT("-----BEGIN ENCRYPTED")));
     buf_fini(&key);
@@ -202,11 +202,11 @@ static void a_ca_of_others_is_adopted_if_it_can_sign(void **state)
 {
     struct create_options opt = lab_options();
     struct err err;
-    struct authority a;
+    struct ca_dir a;
     bool made = false;
     (void)state;
     lab_create(&a);
-    authority_close(&a);
+    ca_close(&a);
     assert_int_equal(rename("pki", "old"), 0);
     opt.cert = "old/ca.pem";
     opt.cert_key = "old/ca/tls-1/key.pem";
@@ -220,10 +220,10 @@ static void a_ca_of_others_is_adopted_if_it_can_sign(void **state)
     assert_true(slice_eq(buf_slice(&before), buf_slice(&after)));
     buf_fini(&before);
     buf_fini(&after);
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
-    assert_int_equal(authority_unlock(&a, NULL, NULL), RC_PERMISSION);
-    lab_ok(authority_unlock(&a, "secret", &err), &err);
-    authority_close(&a);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
+    assert_int_equal(ca_unlock(&a, NULL, NULL), RC_PERMISSION);
+    lab_ok(ca_unlock(&a, "secret", &err), &err);
+    ca_close(&a);
     /* The sealed key is no obstacle for who knows the passphrase. */
     assert_int_equal(rename("pki", "sealed"), 0);
     opt.cert_key = "sealed/ca/tls-1/key.pem";
@@ -239,12 +239,12 @@ static void a_key_of_another_ca_is_refused(void **state)
 {
     struct create_options opt = lab_options();
     struct err err;
-    struct authority a;
+    struct ca_dir a;
     bool made = false;
     (void)state;
     for (int i = 0; i < 2; i++) {
         lab_create(&a);
-        authority_close(&a);
+        ca_close(&a);
         assert_int_equal(rename("pki", i ? "b" : "a"), 0);
     }
     opt.cert = "a/ca.pem";
@@ -259,19 +259,19 @@ static void a_ca_for_some_hosts_is_for_no_others(void **state)
     struct create_options opt = lab_options();
     struct pki_list permitted = {0};
     struct pki_template t = {0};
-    struct authority a;
+    struct ca_dir a;
     struct err err = {0};
     bool made = false;
     (void)state;
     pki_list_add(&permitted, PKI_DNS, SLICE_LIT("one.example"));
     opt.permitted = &permitted;
-    lab_ok(authority_create(&a, "pki", NOW, &opt, &made, &err), &err);
-    lab_ok(pki_cert_template(authority_signer(&a, AUTHORITY_TLS)->chain.v[0], &t, &err), &err);
+    lab_ok(ca_create(&a, "pki", NOW, &opt, &made, &err), &err);
+    lab_ok(pki_cert_template(ca_signer(&a, CA_ROLE_TLS)->chain.v[0], &t, &err), &err);
     assert_string_equal(pki_list_find(&t.permitted, PKI_DNS), "one.example");
     assert_string_equal(pki_list_find(&t.excluded, PKI_IP), "0.0.0.0/0");
     assert_int_equal(t.excluded.n, 2);
     pki_template_fini(&t);
-    authority_close(&a);
+    ca_close(&a);
     lab_ok(create(&opt, &made, &err), &err);
     assert_false(made);
     pki_list_fini(&permitted);

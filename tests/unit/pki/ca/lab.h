@@ -58,12 +58,12 @@ static inline struct create_options lab_options(void)
 }
 
 /* A new CA in ./ca, open for writing. */
-static inline void lab_create(struct authority *a)
+static inline void lab_create(struct ca_dir *a)
 {
     const struct create_options opt = lab_options();
     bool made = false;
     struct err err = {0};
-    lab_ok(authority_create(a, "pki", NOW, &opt, &made, &err), &err);
+    lab_ok(ca_create(a, "pki", NOW, &opt, &made, &err), &err);
     assert_true(made);
 }
 

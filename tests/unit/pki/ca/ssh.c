@@ -17,23 +17,23 @@ static struct buf new_key(enum pki_key_type type, unsigned bits)
     return line;
 }
 
-static void create(struct authority *a, const char *passphrase)
+static void create(struct ca_dir *a, const char *passphrase)
 {
     struct create_options opt = lab_options();
     struct err err = {0};
     bool made = false;
     opt.passphrase = passphrase;
-    lab_ok(authority_create(a, "pki", NOW, &opt, &made, &err), &err);
-    lab_ok(authority_unlock(a, passphrase, &err), &err);
-    lab_ok(authority_ssh_create(a, passphrase, &made, &err), &err);
+    lab_ok(ca_create(a, "pki", NOW, &opt, &made, &err), &err);
+    lab_ok(ca_unlock(a, passphrase, &err), &err);
+    lab_ok(ca_ssh_create(a, passphrase, &made, &err), &err);
     assert_true(made);
-    lab_ok(authority_ssh_create(a, passphrase, &made, &err), &err);
+    lab_ok(ca_ssh_create(a, passphrase, &made, &err), &err);
     assert_false(made);
-    lab_ok(authority_settle(a, &err), &err);
+    lab_ok(ca_update_files(a, &err), &err);
 }
 
-static enum rc issue(struct authority *a, enum ssh_cert_kind kind, const char *name,
-                     char *principal, struct slice key, struct err *err)
+static enum rc issue(struct ca_dir *a, enum ssh_cert_kind kind, const char *name, char *principal,
+                     struct slice key, struct err *err)
 {
     const struct ssh_request r = {.kind = kind,
                                   .name = name,
@@ -42,7 +42,7 @@ static enum rc issue(struct authority *a, enum ssh_cert_kind kind, const char *n
                                   .principals = (char *const[]){principal},
                                   .principal_count = 1,
                                   .life_s = 3600};
-    return authority_ssh_issue(a, &r, err);
+    return ca_ssh_issue(a, &r, err);
 }
 
 static void each_kind_of_key_is_signed_and_read_back(void **state)
@@ -51,7 +51,7 @@ static void each_kind_of_key_is_signed_and_read_back(void **state)
         enum pki_key_type type;
         unsigned bits;
     } kinds[] = {{PKI_ED25519, 0}, {PKI_ECDSA, 384}, {PKI_RSA, 2048}};
-    struct authority a;
+    struct ca_dir a;
     struct err err = {0};
     (void)state;
     create(&a, NULL);
@@ -61,7 +61,7 @@ static void each_kind_of_key_is_signed_and_read_back(void **state)
         struct ssh_cert cert;
         lab_ok(issue(&a, SSH_CERT_HOST, "db1", (char[]){"DB1.Example"}, buf_slice(&key), &err),
                &err);
-        lab_ok(authority_ssh_read(&a, issued_find(&a.ssh, "db1"), &blob, &cert, &err), &err);
+        lab_ok(ca_ssh_read(&a, issued_find(&a.ssh, "db1"), &blob, &cert, &err), &err);
         lab_ok(ssh_cert_check(&cert, SSH_CERT_HOST, "db1.example", NOW + 3599, &err), &err);
         assert_int_equal(ssh_cert_check(&cert, SSH_CERT_HOST, "db1.example", NOW + 3600, NULL),
                          RC_INVALID);
@@ -70,16 +70,16 @@ static void each_kind_of_key_is_signed_and_read_back(void **state)
     }
     assert_int_equal(a.ssh.n, 3);
     assert_true(a.ssh.v[0].replaced && !a.ssh.v[2].replaced);
-    authority_close(&a);
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
+    ca_close(&a);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
     assert_int_equal(a.ssh.n, 3);
     assert_int_equal(a.issued.n, 0);
-    authority_close(&a);
+    ca_close(&a);
 }
 
 static void a_name_is_revoked_without_a_key_and_whole(void **state)
 {
-    struct authority a;
+    struct ca_dir a;
     struct err err = {0};
     size_t count = 0;
     struct buf key = new_key(PKI_ED25519, 0);
@@ -91,28 +91,28 @@ static void a_name_is_revoked_without_a_key_and_whole(void **state)
     assert_int_equal(issue(&a, SSH_CERT_HOST, "ann", (char[]){"a"}, buf_slice(&key), &err),
                      RC_EXISTS);
     err = (struct err){0};
-    authority_close(&a);
+    ca_close(&a);
     assert_int_equal(system("rm pki/ca/*/key.pem"), 0);
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     struct buf before = lab_file("pki/ssh/revoked_keys");
-    lab_ok(authority_ssh_revoke(&a, "ann", &count, &err), &err);
+    lab_ok(ca_ssh_revoke(&a, "ann", &count, &err), &err);
     assert_int_equal(count, 2);
     assert_int_equal(issued_find(&a.ssh, "bob")->revoked_s, 0);
-    lab_ok(authority_settle(&a, &err), &err);
+    lab_ok(ca_update_files(&a, &err), &err);
     struct buf after = lab_file("pki/ssh/revoked_keys");
     assert_true(after.n > before.n + 2 * sizeof(uint64_t));
-    lab_ok(authority_ssh_revoke(&a, "ann", &count, &err), &err);
+    lab_ok(ca_ssh_revoke(&a, "ann", &count, &err), &err);
     assert_int_equal(count, 0);
-    assert_int_equal(authority_ssh_revoke(&a, "eve", &count, &err), RC_NOT_FOUND);
+    assert_int_equal(ca_ssh_revoke(&a, "eve", &count, &err), RC_NOT_FOUND);
     buf_fini(&before);
     buf_fini(&after);
     buf_fini(&key);
-    authority_close(&a);
+    ca_close(&a);
 }
 
 static void its_keys_are_sealed_with_the_others(void **state)
 {
-    struct authority a;
+    struct ca_dir a;
     struct err err = {0};
     struct buf key = new_key(PKI_ED25519, 0);
     (void)state;
@@ -122,7 +122,7 @@ static void its_keys_are_sealed_with_the_others(void **state)
                      RC_PERMISSION);
     lab_has(&err, "pki/ca/ssh-user-1/key.pem: the private key is encrypted");
     buf_fini(&key);
-    authority_close(&a);
+    ca_close(&a);
 }
 
 static void what_nobody_could_use_is_refused(void **state)
@@ -146,7 +146,7 @@ static void what_nobody_could_use_is_refused(void **state)
         {SSH_CERT_USER, "root", "0.0.0.0/0", NULL},
         {SSH_CERT_HOST, "fd00::1", NULL, NULL},
     };
-    struct authority a;
+    struct ca_dir a;
     struct buf key = new_key(PKI_ED25519, 0);
     (void)state;
     create(&a, NULL);
@@ -163,14 +163,14 @@ static void what_nobody_could_use_is_refused(void **state)
                                       .sources = &source,
                                       .source_count = cases[i].source != NULL,
                                       .life_s = 60};
-        enum rc rc = authority_ssh_issue(&a, &r, &err);
+        enum rc rc = ca_ssh_issue(&a, &r, &err);
         if (!cases[i].said)
             lab_ok(rc, &err);
         else if (rc != RC_INVALID || !strstr(err.text, cases[i].said))
             fail_msg("%s: %s", cases[i].said, err.text);
     }
     buf_fini(&key);
-    authority_close(&a);
+    ca_close(&a);
 }
 
 int main(void)

@@ -5,34 +5,34 @@
 #include "pki/ca/issue.h"
 #include "pki/ca/revoke.h"
 
-static void make(struct authority *a)
+static void make(struct ca_dir *a)
 {
     struct err err = {0};
     bool made = false;
     lab_create(a);
     for (int i = 0; i < 2; i++) {
         const struct issue_request r = {i ? "bob" : "ann", "client", NULL, 0, false};
-        lab_ok(authority_issue(a, &r, &made, &err), &err);
+        lab_ok(ca_issue(a, &r, &made, &err), &err);
     }
-    lab_ok(authority_finish(a, &err), &err);
-    authority_close(a);
+    lab_ok(ca_finish(a, &err), &err);
+    ca_close(a);
 }
 
 /* What is wrong now: one sentence, or none. */
 static void expect(const char *part)
 {
-    struct authority a;
+    struct ca_dir a;
     struct pki_list faults = {0};
     struct err err = {0};
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
-    authority_verify(&a, &faults);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_READ, NOW, &err), &err);
+    ca_verify(&a, &faults);
     if (!part && faults.n > 0)
         fail_msg("%s", faults.v[0].text);
     if (part && (faults.n != 1 || !strstr(faults.v[0].text, part)))
         fail_msg("%zu faults, wanted: %s; found: %s", faults.n, part,
                  faults.n ? faults.v[0].text : "none");
     pki_list_fini(&faults);
-    authority_close(&a);
+    ca_close(&a);
 }
 
 static void copy(const char *from, const char *to)
@@ -59,7 +59,7 @@ static void what_was_changed_is_found(void **state)
         {"pki/issued/bob/cert.pem", "pki/ca/tls-1/cert.pem", "tls-1/cert.pem: the file differs"},
         {"pki/issued/bob/key.pem", "pki/ca/tls-1/key.pem", "restore the CA's key from a backup"},
     };
-    struct authority a;
+    struct ca_dir a;
     (void)state;
     make(&a);
     expect(NULL);
@@ -82,20 +82,20 @@ static void what_was_changed_is_found(void **state)
 
 static void a_list_that_lacks_somebody_is_a_fault(void **state)
 {
-    struct authority a;
+    struct ca_dir a;
     struct err err = {0};
     size_t count = 0;
     (void)state;
     make(&a);
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
-    lab_ok(authority_revoke(&a, "ann", &count, &err), &err);
-    authority_close(&a);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
+    lab_ok(ca_revoke(&a, "ann", &count, &err), &err);
+    ca_close(&a);
     expect("pki/ca/tls-1/crl.pem: the revocation list lacks the latest revocations: moat pki crl");
     copy("pki/crl.pem", "old.pem");
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
-    lab_ok(authority_unlock(&a, NULL, &err), &err);
-    lab_ok(authority_finish(&a, &err), &err);
-    authority_close(&a);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
+    lab_ok(ca_unlock(&a, NULL, &err), &err);
+    lab_ok(ca_finish(&a, &err), &err);
+    ca_close(&a);
     expect(NULL);
     copy("old.pem", "pki/crl.pem");
     expect("pki/crl.pem: the file differs from the CA's record: any command that issues a "
@@ -111,7 +111,7 @@ static void a_list_that_lacks_somebody_is_a_fault(void **state)
 /* Who can write to the record can renew all its hashes; but not sign. */
 static void a_certificate_that_the_ca_never_signed_is_found(void **state)
 {
-    struct authority a;
+    struct ca_dir a;
     struct err err = {0};
     struct pki_key *key = NULL;
     struct pki_cert *cert = NULL;
@@ -123,7 +123,7 @@ static void a_certificate_that_the_ca_never_signed_is_found(void **state)
     assert_int_equal(pki_cert_issue(&t, key, &(struct pki_issuer){.key = key}, &cert, NULL), RC_OK);
     pki_cert_write(cert, &pem);
     buf_append_u8(&pem, 0);
-    lab_ok(authority_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
+    lab_ok(ca_open(&a, "pki", CHAIN_LOG_WRITE, NOW, &err), &err);
     struct event e = {.kind = EVENT_ISSUE,
                       .name = "eve",
                       .profile = "client",
@@ -131,8 +131,8 @@ static void a_certificate_that_the_ca_never_signed_is_found(void **state)
                       .serial = "07",
                       .until_s = NOW + DAY,
                       .cert = (const char *)pem.p};
-    lab_ok(authority_log(&a, &e, &err), &err);
-    authority_close(&a);
+    lab_ok(ca_log_event(&a, &e, &err), &err);
+    ca_close(&a);
     expect("pki/record: the certificate 07 of eve: ");
     pki_cert_free(cert);
     pki_key_free(key);
@@ -141,7 +141,7 @@ static void a_certificate_that_the_ca_never_signed_is_found(void **state)
 
 static void a_hash_that_was_noted_is_found_again(void **state)
 {
-    struct authority a;
+    struct ca_dir a;
     struct err err = {0};
     char noted[CHAIN_LOG_HASH_LEN + 1];
     (void)state;
@@ -149,12 +149,12 @@ static void a_hash_that_was_noted_is_found_again(void **state)
     memcpy(noted, a.record.hash, sizeof(noted));
     const struct issue_request r = {"ann", "client", NULL, 0, false};
     bool made = false;
-    lab_ok(authority_issue(&a, &r, &made, &err), &err);
-    assert_true(authority_had_hash(&a, noted));
-    assert_true(authority_had_hash(&a, a.record.hash));
+    lab_ok(ca_issue(&a, &r, &made, &err), &err);
+    assert_true(ca_had_hash(&a, noted));
+    assert_true(ca_had_hash(&a, a.record.hash));
     noted[0] ^= 1;
-    assert_false(authority_had_hash(&a, noted));
-    authority_close(&a);
+    assert_false(ca_had_hash(&a, noted));
+    ca_close(&a);
 }
 
 int main(void)

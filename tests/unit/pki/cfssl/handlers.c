@@ -18,7 +18,7 @@
 struct office {
     struct lab lab;
     struct signer signer;
-    struct desk *desk;
+    struct handlers *handlers;
     struct buf csr;
 };
 
@@ -38,12 +38,12 @@ static enum rc open_office(struct office *o, const char *key)
     pki_template_fini(&t);
     assert_int_equal(policy_read(&o->lab.c, lab_file(&o->lab, config), &o->signer.policy), RC_OK);
     unlink(o->lab.path);
-    return desk_new(&o->lab.c, &o->signer, &o->desk);
+    return handlers_new(&o->lab.c, &o->signer, &o->handlers);
 }
 
 static void close_office(struct office *o)
 {
-    desk_free(o->desk);
+    handlers_free(o->handlers);
     cfssl_signer_close(&o->signer);
     buf_fini(&o->csr);
     lab_close(&o->lab);
@@ -54,7 +54,8 @@ static struct buf ask(struct office *o, const char *path, struct slice body, int
                       unsigned status)
 {
     struct buf out = {0};
-    unsigned found = desk_answer(o->desk, SLICE_LIT("POST"), slice_str(path), body, now_s, &out);
+    unsigned found =
+        handlers_respond(o->handlers, SLICE_LIT("POST"), slice_str(path), body, now_s, &out);
     buf_append_u8(&out, 0);
     if (found != status)
         fail_msg("%u: %s", found, (const char *)out.p);

@@ -22,11 +22,11 @@ static void names_are_compared(void **state)
         const char *host;
         enum name_verdict verdict;
     } cases[] = {
-        {"DNS:a.example", "A.example.", NAME_FITS},
-        {"DNS:a.example,IP:10.0.0.1", "10.0.0.1", NAME_FITS},
-        {"IP:fd00::1", "fd00:0::1", NAME_FITS},
-        {"DNS:localhost", "", NAME_FITS},
-        {"DNS:*.a.example", "b.a.example", NAME_FITS},
+        {"DNS:a.example", "A.example.", NAME_MATCHES},
+        {"DNS:a.example,IP:10.0.0.1", "10.0.0.1", NAME_MATCHES},
+        {"IP:fd00::1", "fd00:0::1", NAME_MATCHES},
+        {"DNS:localhost", "", NAME_MATCHES},
+        {"DNS:*.a.example", "b.a.example", NAME_MATCHES},
         {"DNS:*.a.example", "c.b.a.example", NAME_WILDCARD},
         {"DNS:*.a.example", "a.example", NAME_WILDCARD},
         {"DNS:b,DNS:*.local", "a.local", NAME_WILDCARD},
@@ -38,7 +38,7 @@ static void names_are_compared(void **state)
         {NULL, "common.example", NAME_ABSENT},
         {"URI:spiffe://a", "common.example", NAME_ABSENT},
         {"URI:spiffe://a,DNS:b", "a", NAME_OTHER},
-        {"DNS:a.example", NULL, NAME_FITS},
+        {"DNS:a.example", NULL, NAME_MATCHES},
         {"DNS:a.example,DNS:10.0.0.1", NULL, NAME_AS_TEXT},
         {NULL, NULL, NAME_ABSENT},
     };

@@ -20,9 +20,10 @@ static void on_finish(struct layer_below *b)
     CONTAINER_OF(b, struct end, below)->finished = true;
 }
 
-static struct layer *begin(struct end *e, enum probe_way way, struct probe *out)
+static struct layer *begin(struct end *e, enum probe_mode mode, struct probe *out)
 {
-    struct layer *l = probe_layer_new(&(struct probe_options){.way = way, .host = "a", .out = out});
+    struct layer *l =
+        probe_layer_new(&(struct probe_options){.mode = mode, .host = "a", .out = out});
     *e = (struct end){.below = {.wake = on_wake, .finish = on_finish}};
     l->below = &e->below;
     return l;
@@ -67,7 +68,7 @@ static void what_is_not_tls_is_foreign(void **state)
     assert_int_equal(l->ops->emit(l, &out, 1000), RC_OK);
     assert_int_equal(out.p[0], 22); /* a handshake record: ClientHello */
     hear(l, "HTTP/1.1 400 Bad Request\r\n");
-    assert_true(e.finished && p.foreign && !p.agreed);
+    assert_true(e.finished && p.foreign && !p.handshake_done);
     assert_true(p.why[0]);
     l->ops->close(l, RC_CLOSED);
     buf_fini(&out);
@@ -111,11 +112,11 @@ static void a_handshake_is_noted(void **state)
         SSL_set_accept_state(server);
         struct layer *l = begin(&e, PROBE_TLS, &p);
         carry(l, server);
-        assert_true(e.finished && p.agreed);
+        assert_true(e.finished && p.handshake_done);
         assert_string_equal(p.protocol, "TLSv1.3");
         assert_int_equal(X509_cmp(sk_X509_value(p.chain, 0), x), 0);
-        assert_int_equal(p.asked, strict);
-        assert_int_equal(p.settled, !strict);
+        assert_int_equal(p.cert_requested, strict);
+        assert_int_equal(p.accepted, !strict);
         assert_int_equal(p.alert, strict ? SSL_AD_CERTIFICATE_REQUIRED : 0);
         l->ops->close(l, RC_OK);
         probe_fini(&p);

@@ -15,10 +15,10 @@ static void what_a_server_says_is_understood(void **state)
     struct slice text = slice_str(pem);
     struct probe p = {0};
     assert_int_equal(trust_in(&p, text), TRUST_NO_TLS);
-    p.agreed = true;
-    assert_int_equal(trust_in(&p, text), TRUST_NOBODY);
-    p.asked = true;
-    assert_int_equal(trust_in(&p, text), TRUST_UNTOLD);
+    p.handshake_done = true;
+    assert_int_equal(trust_in(&p, text), TRUST_NO_CLIENT_AUTH);
+    p.cert_requested = true;
+    assert_int_equal(trust_in(&p, text), TRUST_UNKNOWN);
     p.authorities = sk_X509_NAME_new_null();
     sk_X509_NAME_push(p.authorities, X509_NAME_dup(X509_get_subject_name(other)));
     assert_int_equal(trust_in(&p, text), TRUST_NO);

@@ -70,7 +70,7 @@ static void nothing_is_overwritten(void **state)
     assert_int_equal(depot_write(dir, "ann", both, ARRAY_LEN(both), &err), RC_EXISTS);
     assert_non_null(strstr(err.text, "/ann.host.csr already exists"));
     assert_file("ann.host.csr", "old", 0444);
-    assert_int_equal(depot_lacks(dir, "ann", DEPOT_KEY, NULL), RC_OK);
+    assert_int_equal(depot_check_absent(dir, "ann", DEPOT_KEY, NULL), RC_OK);
 }
 
 static void an_early_versions_key_is_found_and_kept(void **state)

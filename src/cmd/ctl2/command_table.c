@@ -1,4 +1,5 @@
-/* table - every command of etcdctl 3.4 for API 2, with its options, in the order of its help. */
+/* command_table - every command of etcdctl 3.4 for API 2, with its options, in the order of its
+ * help. */
 #include "cmd/ctl2/inner.h"
 #include "ssh/client/bastion.h"
 

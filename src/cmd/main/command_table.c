@@ -1,4 +1,4 @@
-/* table - moat's own commands, with their options. */
+/* command_table - moat's own commands, with their options. */
 #include "cmd/common/cmd.h"
 #include "cmd/serve/grpc_proxy.h"
 #include "cmd/ssh/hub.h"

@@ -1,4 +1,4 @@
-/* table - every command of etcdctl 3.4 to 3.7, with its options. */
+/* command_table - every command of etcdctl 3.4 to 3.7, with its options. */
 #include "cmd/ctl/inner.h"
 #include "core/cli/completion.h"
 #include "ssh/client/bastion.h"

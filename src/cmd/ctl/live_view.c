@@ -1,4 +1,4 @@
-#include "cmd/ctl/live.h"
+#include "cmd/ctl/live_view.h"
 
 #include "core/cli/screen.h"
 
@@ -27,8 +27,8 @@ static bool rest(struct ctl *ctl, struct screen *screen, uint64_t deadline_ns, i
     return !ferror(stdout);
 }
 
-enum rc live_show(struct ctl *ctl, uint64_t every_ms,
-                  enum rc (*draw)(struct ctl *ctl, void *arg, struct buf *out), void *arg)
+enum rc live_view_run(struct ctl *ctl, uint64_t every_ms,
+                      enum rc (*draw)(struct ctl *ctl, void *arg, struct buf *out), void *arg)
 {
     enum rc rc;
     struct screen screen;
