@@ -1,10 +1,11 @@
-/* simple_token - the users behind etcd's "simple" tokens: random letters without content.
+/* simple_token - maps etcd's "simple" auth tokens, which are opaque random strings, to users.
  *
- * A token is 16 random letters, a dot, and the index of the log entry that made it. The table needs
- * only the SHA-256 of the letters, so its records can be stored and replicated without giving
- * anybody a token. The letters have 90 bits, so the digest needs no salt and no stretching.
+ * A token consists of 16 random letters, a dot, and the index of the log entry that created it. The
+ * table stores only the SHA-256 of the letters, so its records can be stored and replicated without
+ * revealing a token. The letters have 90 bits of entropy, so the digest needs no salt or
+ * stretching.
  *
- * A token is valid for ttl_ns after its last use. Its record is kept for as long again, because a
+ * A token is valid for ttl_ns after its last use. Its record is kept for another ttl_ns, because a
  * renewal from another member may still arrive. */
 #ifndef MOAT_DB_AUTHZ_SIMPLE_TOKEN_H
 #define MOAT_DB_AUTHZ_SIMPLE_TOKEN_H
@@ -14,8 +15,10 @@
 
 #define SIMPLE_TOKEN_LETTERS    16
 #define SIMPLE_TOKEN_DIGEST_LEN 32
-#define SIMPLE_TOKENS_MAX       100000u /* beyond it, the least recently used one is forgotten */
-#define SIMPLE_TOKEN_REPORTS    10u     /* uses of a token that are reported per TTL, at most */
+/* When the table is full, the least recently used token is evicted. */
+#define SIMPLE_TOKENS_MAX 100000u
+/* Maximum number of times per TTL that a token's use is reported. */
+#define SIMPLE_TOKEN_REPORTS 10u
 
 struct simple_tokens;
 
@@ -25,15 +28,16 @@ struct simple_token {
     struct slice user; /* borrowed for the call */
 };
 
-/* Callbacks must not call the table. */
+/* Callbacks for changes to the token table. They must not call the table's functions. */
 struct simple_token_observer {
-    /* The token was added or renewed now. used: a client has used it on this member. */
+    /* Called when a token is added or renewed. `used` is true if a client used it on this
+     * member. */
     void (*renewed)(void *arg, const struct simple_token *token, bool used);
     void (*forgotten)(void *arg, uint64_t index);
     void *arg;
 };
 
-/* observer may be NULL. Freeing the table reports nothing. */
+/* Create a token table. observer may be NULL; it is not called when the table is freed. */
 struct simple_tokens *simple_tokens_new(struct env *env, uint64_t ttl_ns,
                                         const struct simple_token_observer *observer);
 void simple_tokens_free(struct simple_tokens *t);
@@ -43,27 +47,28 @@ void simple_token_letters(const uint8_t random[SIMPLE_TOKEN_LETTERS],
                           char out[SIMPLE_TOKEN_LETTERS + 1]);
 /* Append the token "LETTERS.INDEX". */
 void simple_token_text(struct slice letters, uint64_t index, struct buf *out);
-/* The index in a token; 0: the text does not have the form of a token. */
+/* Return the log index in a token, or 0 if the text is not a well-formed token. */
 uint64_t simple_token_index(struct slice text);
 
-/* Append "sha256:HEX", which a login entry can carry instead of the letters. */
+/* Append "sha256:HEX", the digest that a login entry can carry instead of the token's letters. */
 void simple_token_conceal(struct slice letters, struct buf *out);
-/* Compute the digest from what a login entry carries. Returns whether that is the letters. */
+/* Compute a token's digest from a login entry, which carries either the letters or "sha256:HEX".
+ * Returns true if it carries the letters. */
 bool simple_token_digest(struct slice carried, uint8_t out[SIMPLE_TOKEN_DIGEST_LEN]);
 
-/* Add a token that is used for the first time now. It replaces one with the same index. */
+/* Add a new token, whose TTL starts now. It replaces any token with the same index. */
 void simple_tokens_add(struct simple_tokens *t, const struct simple_token *token);
-/* Add a stored token, without reporting it. Call this before anything else, and for the token that
- * has been idle longest first. */
+/* Add a token from the database without notifying the observer. Load all stored tokens before any
+ * other call, starting with the one that has been idle longest. */
 void simple_tokens_load(struct simple_tokens *t, const struct simple_token *token,
                         uint64_t idle_ns);
-/* Find the token's user, and renew the token. The name borrows until the next change. */
+/* Look up the token's user and renew the token. The name is valid until the table changes. */
 bool simple_tokens_find(struct simple_tokens *t, struct slice text, struct slice *user);
-/* Another member has seen the token in use. This never brings back a forgotten token. */
+/* Renew a token that was used on another member. A token that was removed is not restored. */
 void simple_tokens_renew(struct simple_tokens *t, uint64_t index);
 void simple_tokens_forget_user(struct simple_tokens *t, struct slice user);
 void simple_tokens_forget_all(struct simple_tokens *t);
-/* The tokens that are valid now. This walks over them. */
+/* Return the number of currently valid tokens. This iterates over the tokens. */
 size_t simple_tokens_count(const struct simple_tokens *t);
 
 #endif

@@ -1,5 +1,5 @@
-/* address - a member's peer URLs as one string, the form that consensus has: sorted, with commas
- * between. */
+/* address - converts a member's peer URLs to and from its Raft address: one string with the URLs
+ * sorted and comma-separated. */
 #ifndef MOAT_DB_MEMBER_ADDRESS_H
 #define MOAT_DB_MEMBER_ADDRESS_H
 

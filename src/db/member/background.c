@@ -1,6 +1,5 @@
-/* Proposes entries that no client asks for: ends of leases, automatic compactions, renewals of
- * tokens, the alarm when the quota is exceeded, the removal of all other members at a forced start.
- */
+/* Proposes entries that no client requested: lease expiry, automatic compaction, token renewal, the
+ * NOSPACE alarm, and the removal of all other members for --force-new-cluster. */
 #include "core/base/mem.h"
 #include "db/member/address.h"
 #include "db/member/inner.h"

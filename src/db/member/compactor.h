@@ -1,12 +1,11 @@
-/* compactor - compacts automatically, by time or by number of revisions (--auto-compaction-mode,
- * -retention).
+/* compactor - automatic compaction, by time or by number of revisions (--auto-compaction-mode and
+ * --auto-compaction-retention).
  *
- * The rules are etcd's (server/etcdserver/api/v3compactor). By time: the current revision is
- * recorded every tenth of the period, but at least every 6 minutes; once a period has passed, the
- * revision of a period ago is compacted, then again every period, but at least every hour. By
- * revision: every five minutes all but the last `retention` revisions are compacted. A compaction
- * that failed is tried again at the next step. Only the leader compacts; the others skip their
- * steps. */
+ * The rules are etcd's (server/etcdserver/api/v3compactor). In periodic mode, the current revision
+ * is recorded every tenth of the period, but at least every 6 minutes. After one period, the store
+ * is compacted to the revision of one period ago; this repeats every period, but at least every
+ * hour. In revision mode, all but the last `retention` revisions are compacted every five minutes.
+ * A failed compaction is retried at the next step. Only the leader compacts. */
 #ifndef MOAT_DB_MEMBER_COMPACTOR_H
 #define MOAT_DB_MEMBER_COMPACTOR_H
 
@@ -21,12 +20,13 @@
 struct compactor_options {
     struct env *env;
     bool by_revision;
-    int64_t retention; /* revisions, or ns; 0: the compactor does nothing */
+    int64_t retention; /* in revisions or nanoseconds; 0 disables the compactor */
     void *arg;
-    int64_t (*revision)(void *arg);  /* the current one */
-    int64_t (*compacted)(void *arg); /* the last compaction's revision; -1: none yet */
+    int64_t (*revision)(void *arg); /* returns the current revision */
+    /* Return the revision of the last compaction, or -1 if there was none. */
+    int64_t (*compacted)(void *arg);
     bool (*leads)(void *arg);
-    void (*compact)(void *arg, int64_t revision); /* propose a compaction */
+    void (*compact)(void *arg, int64_t revision); /* proposes a compaction */
 };
 
 struct compactor;

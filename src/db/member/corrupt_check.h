@@ -1,14 +1,16 @@
-/* corrupt_check - finds members whose data differ, although all have applied the same entries.
+/* corrupt_check - detects members whose data differs although they have applied the same entries.
+ * Private to this folder.
  *
- * The leader asks all others for etcd's hash of the key space: at its own revision
- * (--corrupt-check-time), and at the last compaction, which all have computed anyway
- * (--compact-hash-check-enabled). Who differs from most is named by the alarm CORRUPT, on which
- * every member refuses writes, as in etcd. If no majority agrees, the alarm names member 0.
+ * The leader asks all other members for etcd's hash of the key space, at the leader's revision
+ * (--corrupt-check-time) and at the last compaction, whose hash every member has already computed
+ * (--compact-hash-check-enabled). A CORRUPT alarm is raised for each member that differs from the
+ * majority, and all members then reject writes, as in etcd. If no majority agrees, the alarm names
+ * member 0.
  *
- * Each question also asks for the digest of the v2 store at the asker's index.
+ * Each request also asks for the digest of the v2 store at the requester's index.
  *
- * With --initial-corrupt-check every member asks so about its own data, soon after its start.
- * Private to this folder. */
+ * With --initial-corrupt-check, every member checks its own data in the same way soon after it
+ * starts. */
 #ifndef MOAT_DB_MEMBER_CORRUPT_CHECK_H
 #define MOAT_DB_MEMBER_CORRUPT_CHECK_H
 
@@ -16,10 +18,10 @@
 
 struct corrupt_check;
 
-/* on_differs: this member's own data do. */
+/* Create the checker. on_differs is called if this member's own data differs from the others'. */
 struct corrupt_check *corrupt_check_new(struct member *m,
                                         void (*on_differs)(void *member, const char *sentence));
-void corrupt_check_free(struct corrupt_check *c); /* NULL is fine */
+void corrupt_check_free(struct corrupt_check *c); /* accepts NULL */
 MUST_USE enum rc corrupt_check_receive(struct corrupt_check *c, uint64_t from, unsigned kind,
                                        struct slice body);
 

@@ -1,18 +1,17 @@
-/* Writes of a member that does not lead. It sends each to the leader. When the entry is applied
- * here, like everywhere, it is found by its request's ID; so the leader need not answer, unless it
- * refuses.
+/* Forwards a follower's writes to the leader. When the follower applies the resulting entry, it
+ * finds the waiting proposal by request ID, so the leader responds only if it rejects the write.
  *
- * No write is carried out twice, and none is lost with a leader: a write is sent for one term, and
- * is in the log in that term or not at all. The terms of the log only rise. So once an entry of a
- * later term is applied, a write that was not applied before it never will be, and may be sent
- * again. The same holds for what a leader had in its own log, when another has replaced it there.
+ * No write is applied twice, and none is lost when the leader changes. A write is sent for one term
+ * and enters the log in that term or not at all. Terms in the log never decrease. Once an entry of
+ * a later term is applied, a write that has not been applied never will be, so it can be sent
+ * again. The same holds for entries that a former leader had in its own log and a new leader
+ * overwrote.
  *
- * A connection can also break while the leader stays. The member then asks the leader to finish all
- * forwarded writes that have arrived, and to report its applied index (MEMBER_FORWARDS_DONE). The
- * question travels on the new connection, so no earlier write can arrive after it. A write that is
- * not applied by that index was lost, and is sent again. moat 0.2 answers that it has no such
- * index; the write is then not sent again in this term.
- */
+ * A connection can also break while the leader stays the same. The follower then asks the leader to
+ * finish all forwarded writes that have arrived and to report its applied index
+ * (MEMBER_FORWARDS_DONE). The request travels on the new connection, so no earlier write can arrive
+ * after it. A write that is not applied by that index was lost and is sent again. moat 0.2 responds
+ * that it has no such index; the write is then not sent again in this term. */
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"

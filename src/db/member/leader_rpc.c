@@ -1,5 +1,6 @@
-/* Questions that only the leader can answer: it knows when leases end, and how far each member is.
- * They change nothing if they are repeated, so one that may have been lost is put again. */
+/* Requests that only the leader can answer, because only it knows lease deadlines and each member's
+ * replication progress. The requests are idempotent, so one that may have been lost is sent
+ * again. */
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"

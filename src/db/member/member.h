@@ -1,11 +1,10 @@
-/* member - one member of the cluster: state machine, log and consensus on a storage, wired in one
- * place.
+/* member - one cluster member: connects the state machine, the WAL, consensus and the database.
  *
- * The server, the simulation and the tests of api all run this, each with its own env. A proposal
- * waits for room, goes into the log, is committed and applied; then its proposer is told once. A
- * reader is told when it may read. The member itself takes care of quota, time limits, lack of disk
- * space, trimming the log, who votes, expiry of leases and automatic compaction. It does not know
- * who the caller is, nor how an answer is worded. */
+ * The server, the simulator and the API tests all run this module, each with its own env. A
+ * proposal waits for capacity, enters the log, and is committed and applied; the proposer is then
+ * notified once. A reader is notified when it may read. The member handles the quota, timeouts, a
+ * full disk, log trimming, Raft membership, lease expiry and automatic compaction. It knows nothing
+ * about client connections or the wording of responses. */
 #ifndef MOAT_DB_MEMBER_MEMBER_H
 #define MOAT_DB_MEMBER_MEMBER_H
 
@@ -15,7 +14,8 @@
 #include "db/state/lessor.h"
 #include "db/state/state.h"
 
-#define MEMBER_WAIT_MS_MAX 7000u /* for an answer, as in etcd: 5 s and two election timeouts */
+/* Request timeout, as in etcd: 5 s plus two election timeouts. */
+#define MEMBER_WAIT_MS_MAX 7000u
 
 struct member;
 struct member_observer;
@@ -28,247 +28,266 @@ struct member_identity {
 
 struct member_options {
     struct env *env;
-    const char *address; /* used unless the stored data have another */
+    const char *address; /* peer URLs, used unless the stored data has others */
     const char *log_dir;
-    size_t segment_bytes;   /* of the log; 0: WAL_SEGMENT_BYTES */
-    uint64_t trim_step;     /* the log is trimmed each time storage has this many entries more */
-    uint64_t trailing;      /* entries that trimming leaves */
-    size_t entry_bytes_max; /* --max-request-bytes */
-    const struct waiting_limits *waiting; /* NULL: waiting_defaults */
-    int64_t quota_bytes;                  /* <= 0: none */
-    bool verify;                          /* judge every stored value when loading */
-    uint64_t token_ttl_ns;                /* as state_options has it, … */
-    size_t keys_at_once;                  /* … and this; 0: STATE_KEYS_AT_ONCE */
-    uint32_t election_ms;                 /* 0: CONSENSUS_ELECTION_MS */
-    uint32_t heartbeat_ms;                /* 0: CONSENSUS_HEARTBEAT_MS */
-    bool alone;                           /* drop all other members (--force-new-cluster) */
+    size_t segment_bytes; /* WAL segment size; 0 means WAL_SEGMENT_BYTES */
+    uint64_t trim_step; /* Trim the log each time the database has advanced by this many entries. */
+    uint64_t trailing;  /* number of entries that trimming keeps */
+    size_t entry_bytes_max;               /* --max-request-bytes */
+    const struct waiting_limits *waiting; /* NULL means waiting_defaults */
+    int64_t quota_bytes;                  /* 0 or less means no quota */
+    bool verify;                          /* verify every stored value at startup */
+    uint64_t token_ttl_ns;                /* see state_options */
+    size_t keys_at_once;                  /* see state_options; 0 means STATE_KEYS_AT_ONCE */
+    uint32_t election_ms;                 /* 0 means CONSENSUS_ELECTION_MS */
+    uint32_t heartbeat_ms;                /* 0 means CONSENSUS_HEARTBEAT_MS */
+    bool alone;                           /* remove all other members (--force-new-cluster) */
     bool compact_by_revision;
-    int64_t compact_retention;       /* revisions, or ns; 0: never by itself */
-    uint64_t lease_checkpoint_ns;    /* 0: LESSOR_CHECKPOINT_S */
-    uint64_t compare_ns;             /* between looks whether members differ; 0: none */
-    uint64_t compare_compactions_ns; /* the same, at their last compaction */
+    int64_t compact_retention; /* In revisions or nanoseconds; 0 disables automatic compaction. */
+    uint64_t lease_checkpoint_ns;    /* 0 means LESSOR_CHECKPOINT_S */
+    uint64_t compare_ns;             /* interval of the corruption check; 0 disables it */
+    uint64_t compare_compactions_ns; /* Interval of the compaction hash check; 0 disables it. */
     bool no_pre_vote;                /* --pre-vote=false */
     bool patient;                    /* --initial-election-tick-advance=false */
-    unsigned level_max;      /* the highest cluster level that it supports; 0: LEVEL_NEWEST */
-    bool raises_new_cluster; /* to the lowest level of its founders, if this member is one */
-    struct member_observer *observer; /* observes from the first entry on; may be NULL */
+    /* The highest feature level that this member supports; 0 means LEVEL_NEWEST. */
+    unsigned level_max;
+    /* As a founding member, raise a new cluster to the highest feature level that all founding
+     * members support. */
+    bool raises_new_cluster;
+    struct member_observer *observer; /* sees all entries from startup on; may be NULL */
 
-    const char *storage_name; /* what error texts call the storage */
+    const char *storage_name; /* the database's name in error messages */
     void *arg;
-    /* Open the storage, and fill in the IDs that it belongs to. The caller keeps the storage and
-     * closes it after member_free. */
+    /* Open the database and fill in the cluster and member IDs that it belongs to. The caller keeps
+     * ownership of the database and closes it after member_free. */
     enum rc (*open_storage)(void *arg, struct member_identity *id, struct storage **out,
                             struct err *err);
-    /* The state was read up to the entry `index`, or failed to load (rc). Called before the log is
-     * opened; may refuse to go on, or explain the failure. May be NULL. */
+    /* Called before the WAL is opened, after the database was loaded up to entry `index` or failed
+     * to load with rc. The callback may abort the startup or explain the failure. May be NULL. */
     enum rc (*loaded)(void *arg, enum rc rc, uint64_t index, struct err *err);
-    /* There is something to send to that member (member_emit). NULL: nobody else is ever
+    /* Called when there is output for member `to` (see member_emit). May be NULL if no peer is ever
      * connected. */
     void (*wake)(void *arg, uint64_t to);
-    /* This member was removed from the cluster, as it has learned itself, and its vote is no longer
-     * needed (member_has_left). May be NULL. */
+    /* Called when this member has applied its own removal from the cluster and its vote is no
+     * longer needed (member_has_left). May be NULL. */
     void (*on_removed)(void *arg);
-    /* The leader has a snapshot up to this entry, or a later one, and no longer what this member
-     * lacks. Repeated until that is here. May be NULL. */
+    /* Called when this member needs a snapshot because the leader has trimmed the entries that it
+     * lacks. The leader's snapshot reaches at least to index. The call is repeated until this
+     * member has caught up. May be NULL. */
     void (*on_snapshot)(void *arg, uint64_t leader, uint64_t index);
-    /* What this member tells the others of itself; they outlive it. */
+    /* The name and client URLs that this member publishes. The strings must outlive the member. */
     const char *name;
     const char *const *client_urls;
     size_t client_url_count;
-    const struct consensus_bootstrap *beginning; /* quorum.h; NULL: of this member alone */
-    bool joins;                                  /* the same */
-    /* Nothing can be written safely any more. What was acknowledged is on disk. */
+    /* See consensus_options. NULL creates a single-member cluster. */
+    const struct consensus_bootstrap *beginning;
+    bool joins; /* see consensus_options */
+    /* Called when the member can no longer write safely. All acknowledged writes are on disk. */
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
 };
 
-/* Open storage and log, and apply every entry that is known to be committed. On failure err says
- * what to do, and the member can only be freed. */
+/* Open the database and the WAL, and apply every entry that is known to be committed. On failure,
+ * err says what to do, and the member can only be freed. */
 MUST_USE enum rc member_open(const struct member_options *opt, struct member **out,
                              struct err *err);
-/* Call at the end of each turn of the loop: writes out what was proposed. True: call it again
- * soon. */
+/* Write out the pending proposals. Call this at the end of each event loop iteration. Returns true
+ * if it should be called again soon. */
 bool member_turn(struct member *m);
-/* Refuse every write, read and question that waits, so that who has asked can go first. */
+/* Fail every pending write, read and leader RPC, so that their callers can be freed before the
+ * member. */
 void member_refuse_all(struct member *m);
-/* Stop cleanly: finish what is in flight, so that the next start replays nothing, and refuse what
- * waits. */
+/* Shut down cleanly: finish the writes in flight, so that the next start replays no entries, and
+ * fail the waiting requests. */
 void member_stop(struct member *m);
-/* Free the member; takes NULL. Without member_stop this is like a crash: nothing is finished, and
- * whatever waits is refused. */
+/* Free the member; accepts NULL. Without a preceding member_stop this behaves like a crash: writes
+ * in flight are not finished, and waiting requests fail. */
 void member_free(struct member *m);
 
 /* ---- Propose ---- */
 
-/* A write that somebody asks for. */
+/* A write request. */
 struct member_request {
-    uint32_t field;             /* RAFT_REQUEST_… */
-    struct slice body;          /* the encoded request message; borrowed for the call */
-    const struct auth_who *who; /* the user who asks; NULL: nobody, and no permission is needed */
-    bool authorized;            /* another member has checked the permission already */
-    size_t
-        new_bytes; /* bytes that it adds (db/state/check.h); 0: accepted even when space is short */
-    uint64_t deletes; /* keys, about: a delete takes room, too, and is refused if that is short */
-    uint64_t origin;  /* requests of one origin share a turn in the queue */
+    uint32_t field;    /* a RAFT_REQUEST_* value */
+    struct slice body; /* the encoded request message; borrowed for the call */
+    /* The requesting user. NULL means that there is no user and no permission is needed. */
+    const struct auth_who *who;
+    bool authorized;  /* another member has already checked the permission */
+    size_t new_bytes; /* bytes added (db/state/check.h); if 0, accepted even without space */
+    /* Estimated number of deleted keys. A delete also needs space and is rejected if there is too
+     * little. */
+    uint64_t deletes;
+    uint64_t origin; /* Requests with the same origin share one slot of the fair queue. */
 };
 
-/* Embed it with ops set. The memory is the proposer's and must stay valid until done has run. */
+/* A pending write. The proposer embeds this struct, sets ops, and keeps the memory valid until done
+ * has been called. */
 struct member_proposal {
     const struct member_proposal_ops *ops;
-    /* member's own */
+    /* The fields below are private to db/member. */
     struct waiter waiter;
     struct list link;
-    struct map_node by_id; /* while another member has it */
-    uint64_t id;           /* of the request */
+    struct map_node by_id; /* in member.forwarded */
+    uint64_t id;           /* the request ID */
     uint64_t origin;
     uint64_t due_ns;
     size_t new_bytes;
     uint64_t deletes;
     struct member *member;
-    uint32_t field; /* RAFT_REQUEST_… */
-    bool remote;    /* another member has sent it here */
-    bool forwarded; /* others may have put it into the log */
-    bool stays;     /* it is only for this member to propose, while it leads, … */
-    uint64_t term;  /* … or only in this term; of one that is away: in which it may be */
-    bool late;      /* its time limit has passed */
-    struct state_reply reply; /* kept while its compaction is being swept */
+    uint32_t field; /* a RAFT_REQUEST_* value */
+    bool remote;    /* another member forwarded the proposal to this one */
+    bool forwarded; /* the proposal may be in another member's log */
+    bool stays;     /* Only this member may propose it, as the leader; it is never forwarded. */
+    /* If `stays` is set, the only term in which it may be proposed. If `forwarded` is set, the term
+     * in which it may be in a log. */
+    uint64_t term;
+    bool late;                /* the proposal has timed out */
+    struct state_reply reply; /* held while the reply waits for the database */
 };
 
-/* Why a proposal was refused, where the error alone does not say it. Members tell each other the
- * numbers: new ones go to the end. */
+/* The reason for rejecting a proposal, in addition to its etcd error. The values are sent to peers,
+ * so add new ones at the end. */
 enum member_why {
     MEMBER_WHY_ERROR,
     MEMBER_WHY_TOO_LARGE, /* exceeds --max-request-bytes */
-    MEMBER_WHY_STOPPED,   /* nothing can be written any more; member_stopped says why */
+    MEMBER_WHY_STOPPED,   /* the member can no longer write; see member_stopped */
     MEMBER_WHY_DISK_FULL,
-    MEMBER_WHY_DELETES, /* its deletes would take the room that a compaction needs */
+    MEMBER_WHY_DELETES, /* its deletes would use the space that a compaction needs */
     MEMBER_WHY_QUOTA,
     MEMBER_WHY_SLOW_DISK, /* the disk does not keep up with the writes */
-    MEMBER_WHY_MANY_KEYS, /* a request that deletes very many keys is not done yet */
-    MEMBER_WHY_VOTERS     /* too few of them answer */
+    MEMBER_WHY_MANY_KEYS, /* a request that deletes very many keys is still running */
+    MEMBER_WHY_VOTERS     /* too few voters respond */
 };
 
 struct member_proposal_ops {
-    /* The outcome. Called once, as the last callback, perhaps within member_propose. The callee
-     * owns the reply's body. */
+    /* Called once with the outcome, as the last callback, possibly from within member_propose. The
+     * callee owns the reply's body. */
     void (*done)(struct member_proposal *p, struct state_reply *reply, enum member_why why);
-    /* MEMBER_WAIT_MS_MAX have passed. The proposal is in the log and may still take effect. May be
-     * NULL. */
+    /* Called when MEMBER_WAIT_MS_MAX has passed. The proposal is in the log and may still take
+     * effect. May be NULL. */
     void (*late)(struct member_proposal *p, enum member_why why);
-    /* The entry is applied next: prepare the reply (room, skip_body, body). Called once per turn if
-     * applying takes several. May be NULL. */
+    /* Called just before the entry is applied, to set the reply's room, skip_body and body. If
+     * applying takes several event loop iterations, it is called in each. May be NULL. */
     void (*begin)(struct member_proposal *p, struct state_reply *reply);
-    /* Does nobody wait for it any more? Then it is not proposed. May be NULL. */
+    /* Return true if no client waits for the proposal any more; it is then not proposed. May be
+     * NULL. */
     bool (*gone)(struct member_proposal *p);
 };
 
-/* True: done is called later. False: done has run. */
+/* Propose a write. Returns true if done will be called later, and false if done has already been
+ * called. */
 bool member_propose(struct member *m, struct member_proposal *p, const struct member_request *r);
 
 /* ---- Read ---- */
 
-/* Embed it, with done set. */
+/* A pending linearizable read. The caller embeds this struct and sets done. */
 struct member_read {
-    /* RC_OK: every write acknowledged before member_read is applied. RC_TIMEOUT: too few voters
-     * answer. RC_CLOSED: the member stops. */
+    /* Called with RC_OK when every write acknowledged before member_read has been applied, with
+     * RC_TIMEOUT if too few voters respond, or with RC_CLOSED if the member stops. */
     void (*done)(struct member_read *r, enum rc rc);
-    /* member's own */
+    /* The fields below are private to db/member. */
     struct read_waiter waiter;
     struct list link;
     struct member *member;
     uint64_t due_ns;
 };
 
-/* Wait for a linearizable read. done runs once, perhaps within the call, unless it is cancelled. */
+/* Start a linearizable read. Unless the read is cancelled, done is called once, possibly from
+ * within this call. */
 void member_read(struct member *m, struct member_read *r);
-/* Cancel; harmless when the read does not wait. */
+/* Cancel a read. Does nothing if the read is not pending. */
 void member_read_cancel(struct member_read *r);
 
-/* ---- Questions for the leader ---- */
+/* ---- Requests to the leader ---- */
 
 enum leader_rpc_kind {
-    MEMBER_RENEW,     /* the lease: value is its time to live */
-    MEMBER_TIME_LEFT, /* of the lease, in nanoseconds */
-    MEMBER_PROGRESS   /* how much of the log a member has, in thousandths of the leader's */
+    MEMBER_RENEW,     /* renew a lease; the result is its TTL */
+    MEMBER_TIME_LEFT, /* get a lease's remaining time, in nanoseconds */
+    MEMBER_PROGRESS   /* Get how much of the leader's log a member has, in thousandths. */
 };
 
-/* Embed it, with done set. */
+/* A pending request to the leader. The caller embeds this struct and sets done. */
 struct leader_rpc {
-    /* RC_OK: value is the answer. RC_NOT_FOUND: there is no such lease, or member. RC_AGAIN: the
-     * log takes nothing now. RC_TIMEOUT: nobody leads, or answers. RC_CLOSED: the member stops. */
+    /* Called with RC_OK and the result in value, or with an error: RC_NOT_FOUND if the lease or
+     * member does not exist, RC_AGAIN if the log cannot accept an entry now, RC_TIMEOUT if no
+     * leader responds, RC_CLOSED if the member stops. */
     void (*done)(struct leader_rpc *a, enum rc rc, int64_t value);
-    /* member's own */
+    /* The fields below are private to db/member. */
     struct list link;
     struct member *member;
     struct lessor_renewal renewal;
     enum leader_rpc_kind question;
-    int64_t id; /* of the lease, or the member */
+    int64_t id; /* the lease ID or member ID */
     uint64_t number;
-    uint64_t asked; /* which member; 0: none yet */
+    uint64_t asked; /* the member that the request was sent to; 0 if unsent */
     uint64_t due_ns;
 };
 
-/* done runs once, perhaps within the call, unless it is cancelled. */
+/* Send a request to the leader. Unless it is cancelled, done is called once, possibly from within
+ * this call. */
 void leader_rpc(struct member *m, enum leader_rpc_kind question, int64_t id, struct leader_rpc *a);
-void leader_rpc_cancel(struct leader_rpc *a); /* harmless when it does not wait */
+void leader_rpc_cancel(struct leader_rpc *a); /* does nothing if the request is not pending */
 
 /* ---- Other members ---- */
 
-/* An ordered stream of bytes to that member begins, or is lost. */
+/* Report that the outgoing stream to member `to` was opened (up) or lost. */
 void member_connected(struct member *m, uint64_t to, bool up);
-/* One from that member begins. */
+/* Report a new incoming stream from a member. */
 void member_accepted(struct member *m, uint64_t from);
-bool member_reaches(const struct member *m, uint64_t id); /* is it connected, or this one? */
-/* As consensus_emit, and consensus_has_output. */
+/* Return true if id is a connected member or this member. */
+bool member_reaches(const struct member *m, uint64_t id);
+/* See consensus_emit and consensus_has_output. */
 void member_emit(struct member *m, uint64_t to, struct buf *out, size_t max);
 bool member_has_output(const struct member *m, uint64_t to);
-/* Handle a message of that member's stream (core/base/frames.h), each once and in order. A failure
- * means that the two cannot work together; err says why. */
+/* Handle a message from a member's stream (core/base/frames.h). Deliver each message once, in
+ * order. A failure means that the two members cannot work together; err gives the reason. */
 MUST_USE enum rc member_receive(struct member *m, uint64_t from, struct slice message,
                                 struct err *err);
 
-/* Send it a message of one's own, which begins with a byte that no other has (0); lost if it is not
- * connected. */
+/* Send a caller-defined message to a member. Its first byte must be a kind that this module does
+ * not use, such as 0. The message is dropped if the member is not connected. */
 void member_send(struct member *m, uint64_t to, struct slice message);
-/* Somebody gets a copy of the state, and needs what comes after it: trim nothing from the log for
- * so long, unless the disk is full. */
+/* Suspend log trimming for ns nanoseconds, unless the disk is full. A member that is receiving a
+ * snapshot needs the entries that follow it. */
 void member_keep_log(struct member *m, uint64_t ns);
-/* Changes with the members and the configuration: then look again who they are. */
+/* Return a number that changes whenever the member list or the Raft configuration changes. */
 uint64_t member_peers_version(const struct member *m);
-/* Was that member removed, so that it must be told so, and stay out? Not as long as consensus still
- * knows it: that follows the state, and may need its vote to do so. */
+/* Return true if the member was removed, so that its connections must be rejected with that reason.
+ * Returns false while the member is still in the Raft configuration, because changing the
+ * configuration may need its vote. */
 bool member_has_left(const struct member *m, uint64_t id);
-/* As consensus_transfer. */
+/* Transfer leadership; see consensus_transfer. */
 MUST_USE enum rc member_transfer(struct member *m, uint64_t to);
 
 /* ---- Observe ---- */
 
 struct member_observer {
-    /* An entry was applied, with this outcome for its proposer; p is NULL if it was not proposed
-     * here. */
+    /* Called after an entry is applied, with the reply for its proposer. p is NULL if this member
+     * did not propose the entry. */
     void (*applied)(struct member_observer *o, struct state *s, const struct wal_entry *e,
                     struct member_proposal *p, const struct state_reply *reply, uint64_t took_ns);
-    /* There is a new leader; 0: none. May be NULL. */
+    /* Called when the leader changes; leader is 0 if there is none. May be NULL. */
     void (*led)(struct member_observer *o, uint64_t leader);
-    bool answers; /* build replies for applied even if no client waits for them */
+    bool answers; /* build replies for `applied` even if no client waits for them */
     struct list link;
 };
 
-/* Add an observer; its led runs at once. */
+/* Add an observer. Its `led` callback is called immediately. */
 void member_observe(struct member *m, struct member_observer *o);
 
 /* ---- Status ---- */
 
 struct member_identity member_identity(const struct member *m);
 struct state *member_state(struct member *m);
-/* For queries; only member changes it. */
+/* Return the member's consensus instance, for queries only. */
 const struct consensus *member_consensus(const struct member *m);
-/* Is there disk space for entries that add data? */
+/* Return true if there is disk space for entries that add data. */
 bool member_has_room(const struct member *m);
-/* With `verify`: are its data yet to be compared with those of the other members? */
+/* Return true if the `verify` option is set and this member's data has not yet been compared with
+ * the other members'. */
 bool member_is_unproven(const struct member *m);
-/* Proposals in the log that are not applied yet. */
+/* Return the number of proposals in the log that are not yet applied. */
 size_t member_pending(const struct member *m);
-/* Why nothing can be written any more; "" while it can. */
+/* Return the reason why the member can no longer write, or "" if it still can. */
 const char *member_stopped(const struct member *m);
 
 #endif

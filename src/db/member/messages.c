@@ -1,4 +1,5 @@
-/* What this member says to others and hears from them, for whoever has the connections. */
+/* The member's interface to the peer transport: emits outgoing messages and dispatches incoming
+ * ones. */
 #include "core/base/rd.h"
 #include "db/member/conflict.h"
 #include "db/member/corrupt_check.h"

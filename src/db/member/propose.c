@@ -1,5 +1,5 @@
-/* The way of a write: it is checked, waits if necessary, is proposed and applied, and its outcome
- * is reported. */
+/* The write path: checks a write, queues it if necessary, proposes and applies it, and reports the
+ * outcome. */
 #include "core/base/must.h"
 #include "core/env/metrics.h"
 #include "db/member/conflict.h"

@@ -1,5 +1,5 @@
-/* A member tells the others its name and client URLs, with an entry, whenever the state has others
- * of it. One that is alone, and always was, is in no list yet, and writes nothing. */
+/* Proposes an entry with this member's name and client URLs whenever the member list has different
+ * ones. A member that has always been alone is not in the member list yet and proposes nothing. */
 #include "core/base/must.h"
 #include "db/member/inner.h"
 #include "db/state/members.h"

@@ -1,6 +1,6 @@
-/* Linearizable reads wait until consensus allows them, up to a time limit. It cannot allow them
- * without a leader, or while a leader cannot write its first entry, and so does not know what is
- * committed. */
+/* Linearizable reads, which wait until consensus confirms them or they time out. Consensus cannot
+ * confirm a read without a leader, or while a new leader cannot write its first entry and therefore
+ * does not know the commit index. */
 #include "core/env/metrics.h"
 #include "db/member/conflict.h"
 #include "db/member/inner.h"

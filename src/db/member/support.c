@@ -1,4 +1,4 @@
-/* What each member has announced that it supports (level.h). */
+/* Records the protocol version and feature level that each member has announced (level.h). */
 #include "db/member/inner.h"
 #include "db/member/level.h"
 

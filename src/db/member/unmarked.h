@@ -1,26 +1,28 @@
-/* unmarked - the applied entries of which the log shows that none has a mark.
+/* unmarked - tracks the range of applied log entries that contain no term mark.
  *
- * moat 0.2 neither writes nor records marks (db/state/history.h), so an upgraded member may have no
- * mark to compare with those of another member. But if that member has applied a mark at an index
- * where this log has none, the two have different histories. */
+ * moat 0.2 neither writes nor records term marks (db/state/history.h), so an upgraded member may
+ * have no mark to compare with another member's. However, if the other member has applied a mark at
+ * an index where this log has none, the two histories differ. */
 #ifndef MOAT_DB_MEMBER_UNMARKED_H
 #define MOAT_DB_MEMBER_UNMARKED_H
 
 #include "db/member/lineage.h"
 #include "db/raft/consensus.h"
 
-struct unmarked {     /* {0}: no entries are known */
-    uint64_t applied; /* index and term of the stored state */
+struct unmarked {     /* {0} means that no entries are known */
+    uint64_t applied; /* index and term of the database */
     uint64_t applied_term;
-    uint64_t first; /* the entries from here to applied have no mark */
-    bool proved;    /* the log has the entry that was applied last, and so all before it */
+    uint64_t first; /* the entries from this index to `applied` have no mark */
+    /* The log contains the last applied entry, so its earlier entries are the ones that were
+     * applied. */
+    bool proved;
 };
 
-/* Has a release without marks applied the newest entries? */
+/* Return true if the newest entries may have been applied by a release without term marks. */
 bool unmarked_is_possible(const struct history *h, uint64_t applied_term);
-/* Pass the entries of the log up to u->applied, in order. */
+/* Record one log entry. Call this for the entries up to u->applied, in order. */
 void unmarked_load(struct unmarked *u, const struct wal_entry *e);
-/* Has the other member applied a mark among those entries? */
+/* Return true if the other member has applied a term mark within this member's unmarked range. */
 bool unmarked_contradicts(const struct unmarked *u, const struct lineage *other);
 
 #endif

@@ -1,4 +1,4 @@
-/* Writes of the v2 store: those of clients, and the leader's that let nodes expire. */
+/* Proposes writes to the v2 store: client requests, and the leader's entries that expire nodes. */
 #include "db/member/v2.h"
 
 #include "core/base/must.h"

@@ -1,4 +1,4 @@
-/* Tells consensus who belongs to the cluster, according to the state. */
+/* Passes the state machine's member list to consensus. */
 #include "db/member/inner.h"
 #include "db/state/members.h"
 

@@ -1,10 +1,10 @@
-/* waiting - writes that wait until log and storage have room for them.
+/* waiting - the queue of writes that wait for capacity in the log and the database.
  *
- * The bytes in flight are bounded. So batches of the log and of storage stay short, and a client
- * that writes little is not delayed by one that writes much. What exceeds the bound waits here, in
- * a fair queue. Only when this queue is full, too, is a write refused: the newest of the connection
- * with the most bytes. Small writes have a queue of their own, which is served first and may use
- * room that large ones must leave free. */
+ * The number of bytes in flight is limited. This keeps WAL and database batches short, so that a
+ * client that writes little is not delayed by one that writes a lot. Writes over the limit wait
+ * here, in a fair queue. A write is rejected only when this queue is also full: the newest write of
+ * the connection with the most queued bytes. Small writes have their own queue, which is served
+ * first and may use capacity that large writes must leave free. */
 #ifndef MOAT_DB_MEMBER_WAITING_H
 #define MOAT_DB_MEMBER_WAITING_H
 
@@ -12,17 +12,19 @@
 #include "core/base/fair.h"
 #include "db/state/state.h"
 
-#define WAITING_BYTES_MAX (128u << 20) /* that wait */
-#define WAITING_SMALL     (64u << 10)  /* an entry up to this size is small */
-/* Bytes in flight through the log up to which a large entry may follow … */
-#define WAITING_LOG_LARGE   (8u << 20)
-#define WAITING_LOG_SMALL   (16u << 20) /* … and up to which a small one may */
-#define WAITING_STORE_LARGE (48u << 20) /* the same for bytes that wait for storage */
+#define WAITING_BYTES_MAX (128u << 20) /* maximum total size of the queued writes */
+#define WAITING_SMALL     (64u << 10)  /* an entry up to this size counts as small */
+/* A large entry may be proposed while at most this many bytes are in flight in the log. */
+#define WAITING_LOG_LARGE (8u << 20)
+#define WAITING_LOG_SMALL (16u << 20) /* the log limit for a small entry */
+/* The corresponding limits for applied bytes that are not yet in the database. */
+#define WAITING_STORE_LARGE (48u << 20)
 #define WAITING_STORE_SMALL STATE_UNFLUSHED_MAX
-/* Subtracted from these two while storage lives on its reserve. */
+/* Subtracted from both WAITING_STORE_* limits while the database is using its reserved space. */
 #define WAITING_WITHHELD (44u << 20)
 
-/* The limits above. The simulation has few writes and so uses smaller ones. */
+/* The limits of the write queue. The simulator makes few writes, so it uses smaller limits than the
+ * defaults. */
 struct waiting_limits {
     size_t bytes_max;
     size_t small;
@@ -32,13 +34,13 @@ struct waiting_limits {
 };
 extern const struct waiting_limits waiting_defaults;
 
-/* What is in flight. */
+/* The number of bytes in flight. */
 struct waiting_load {
-    size_t log;   /* bytes proposed and not applied yet */
-    size_t store; /* bytes applied and not in storage yet */
+    size_t log;   /* bytes proposed but not yet applied */
+    size_t store; /* bytes applied but not yet in the database */
 };
 
-struct waiter { /* embedded in what waits */
+struct waiter { /* embedded in a queued write */
     struct fair_item fair;
     struct list by_age;
     struct buf entry;
@@ -48,26 +50,30 @@ struct waiting {
     const struct waiting_limits *limits;
     struct fair small;
     struct fair large;
-    struct list by_age; /* of both, oldest first */
-    struct list *again; /* the last one there that waits again; before it are only such */
+    struct list by_age; /* the writes of both queues, oldest first */
+    /* The last requeued write in by_age. All requeued writes are at the front of that list. */
+    struct list *again;
 };
 
 void waiting_init(struct waiting *w, const struct waiting_limits *limits);
-/* May an entry of this size go at once, without waiting? */
+/* Return true if an entry of this size may be proposed without waiting. */
 bool waiting_may_pass(const struct waiting *w, size_t bytes, struct waiting_load load);
-/* waiter->entry is set. */
+/* Queue a write. waiter->entry must be set. */
 void waiting_add(struct waiting *w, struct waiter *waiter, uint64_t origin);
-/* The same for one that has been on its way before: it is older than those that have not. */
+/* Queue a write that was proposed before. It counts as older than the writes that were never
+ * proposed. */
 void waiting_add_again(struct waiting *w, struct waiter *waiter, uint64_t origin);
-/* Each of these removes and returns a waiter, or NULL: the next that may go now; … */
+/* Remove and return the next write that may be proposed now, or NULL. */
 struct waiter *waiting_next(struct waiting *w, struct waiting_load load);
-/* … one to refuse while more than bytes_max wait: the newest of the connection with the most; … */
+/* If more than bytes_max is queued, remove and return the write to reject: the newest one of the
+ * connection with the most queued bytes. Otherwise return NULL. */
 struct waiter *waiting_excess(struct waiting *w);
-/* … the oldest for which is() is true; … */
+/* Remove and return the oldest write for which is() returns true, or NULL. */
 struct waiter *waiting_pick(struct waiting *w, bool (*is)(struct waiter *waiter));
-/* … any, for a stop; … */
+/* Remove and return any queued write, or NULL. Used at shutdown. */
 struct waiter *waiting_any(struct waiting *w);
-/* … the oldest, if old() says that it has waited too long. */
+/* Remove and return the oldest write if old() says that it has waited too long; otherwise return
+ * NULL. */
 struct waiter *waiting_old(struct waiting *w, bool (*old)(void *arg, struct waiter *waiter),
                            void *arg);
 void waiting_check(const struct waiting *w);

@@ -1,8 +1,9 @@
-/* configuration - the set of voters in libraft's encoding, checked before libraft decodes it.
+/* configuration - encodes the Raft configuration (the servers and their roles) in libraft's format,
+ * and validates it before libraft decodes it.
  *
- * libraft's decoder trusts its input, but ours comes from logs and peers. Layout: u8 1, u64 count,
- * then for each server u64 id, zero-terminated address, u8 role (little-endian), padded to 8
- * bytes. */
+ * libraft's decoder trusts its input, but configurations come from the WAL and from peers. Layout:
+ * u8 1, u64 count, then for each server u64 id, zero-terminated address, u8 role. Integers are
+ * little-endian, and the whole is padded to a multiple of 8 bytes. */
 #ifndef MOAT_DB_RAFT_CONFIGURATION_H
 #define MOAT_DB_RAFT_CONFIGURATION_H
 
@@ -11,16 +12,18 @@
 
 #include <raft.h>
 
-/* 64 members, and the last voter, which stays until its successor votes (membership.c). */
+/* The limit of 64 members, plus one: a removed last voter stays in the configuration until its
+ * successor is a voter (membership.c). */
 #define CONFIGURATION_SERVERS_MAX 65u
 
-/* RC_OK: close *out with raft_configuration_close. RC_MALFORMED. */
+/* Decode a configuration. Returns RC_MALFORMED if it is invalid. On success, the caller must close
+ * *out with raft_configuration_close. */
 MUST_USE enum rc configuration_decode(struct slice in, struct raft_configuration *out);
 
-/* Append the encoding. */
+/* Append the encoded configuration to out. */
 void configuration_encode(const struct raft_configuration *c, struct buf *out);
 
-/* Is id the only voter? */
+/* Return true if id is the only voter in the configuration. */
 bool configuration_sole_voter(const struct raft_configuration *c, raft_id id);
 
 #endif

@@ -1,7 +1,8 @@
-/* driver - what the files of this folder share; not for others.
+/* driver - the definitions that the files of db/raft share. Private to this folder.
  *
- * struct quorum owns the core (struct raft), the tail of the log that is not applied yet, and the
- * proposals the core has not seen yet. The core itself stores only (index, term) pairs. */
+ * struct consensus owns libraft's core (struct raft), the log entries that are not yet applied, and
+ * the proposals that have not yet been passed to the core. The core itself stores only (index,
+ * term) pairs. */
 #ifndef MOAT_DB_RAFT_DRIVER_H
 #define MOAT_DB_RAFT_DRIVER_H
 
@@ -12,7 +13,7 @@
 
 #include <raft.h>
 
-/* Later versions change who owns an entry's memory; earlier ones lose data. */
+/* Later versions of libraft change the ownership of entry memory; earlier versions lose data. */
 _Static_assert(RAFT_VERSION_NUMBER == 2201, "the driver fits libraft 0.22.1 only");
 
 struct progress;
@@ -20,13 +21,14 @@ struct progress;
 struct proposal {
     struct buf body;
     void *ctx;
-    uint64_t term; /* when it was proposed */
+    uint64_t term; /* the term in which it was proposed */
 };
 
-/* What becomes of the core's answer to an append. */
+/* How the driver treats libraft's response to an AppendEntries message: send it, send the response
+ * for a stale leader instead, or send nothing. */
 enum answer {
     ANSWER_GIVEN,
-    ANSWER_STALE, /* R7 */
+    ANSWER_STALE, /* the sender's term is out of date (rule R7) */
     ANSWER_NONE
 };
 
@@ -36,75 +38,80 @@ struct consensus {
     struct wal *wal;
     struct raft raft;
     bool started;
-    bool ready;                     /* consensus_start has returned */
-    bool applying;                  /* in driver_apply */
-    bool unfinished;                /* on_apply wants another turn for the entry after `applied` */
-    bool failed;                    /* R11: on_fatal was called, nothing runs any more */
-    bool lacks_barrier;             /* a new leader: its first entry is still to be made */
-    enum answer answer;             /* while a message is received */
-    struct raft_message invitation; /* to lead, once the log is on disk; server_id 0: none */
-    struct entry_cache entry_cache; /* entries up to the last, with their contexts */
-    size_t waiting_bytes;           /* of those not applied yet */
+    bool ready;      /* consensus_start has returned */
+    bool applying;   /* driver_apply is running */
+    bool unfinished; /* on_apply has not finished the entry after `applied` */
+    bool failed;     /* on_fatal was called, and consensus has stopped (rule R11) */
+    /* This member is a new leader and has not yet appended the first entry of its term. */
+    bool lacks_barrier;
+    enum answer answer; /* applies to the message being received */
+    /* A TimeoutNow message that is deferred until the log is durable. server_id is 0 if there is
+     * none. */
+    struct raft_message invitation;
+    struct entry_cache entry_cache; /* the newest entries, with their proposal contexts */
+    size_t waiting_bytes;           /* size of the cached entries that are not yet applied */
     uint64_t applied;
     uint64_t applied_term;
-    uint64_t led_term;      /* in which a leader was last heard of */
-    uint64_t transfer_term; /* the latest whose election was asked for by a leader */
-    uint64_t leader_since;  /* last index when we became leader: reads wait until it is committed */
-    struct proposal *proposals; /* not yet submitted */
+    uint64_t led_term;      /* the latest term known to have had a leader */
+    uint64_t transfer_term; /* the latest term started by a leadership transfer */
+    /* The last index when this member became leader. Reads wait until it is committed. */
+    uint64_t leader_since;
+    struct proposal *proposals; /* proposals not yet passed to libraft */
     size_t proposal_n;
     size_t proposal_cap;
     size_t proposal_bytes;
-    struct raft_entry *scratch; /* for one step's entries */
+    struct raft_entry *scratch; /* buffer for the entries of one step */
     size_t scratch_cap;
     struct read_index reads;
-    struct timer ask_again; /* runs while they wait for an answer */
+    struct timer ask_again; /* repeats unanswered ReadIndex requests */
     struct consensus_member
-        wanted[CONFIGURATION_SERVERS_MAX]; /* the members according to the state */
-    size_t wanted_n;                       /* 0: not known yet */
-    struct progress **peers;               /* in no order */
+        wanted[CONFIGURATION_SERVERS_MAX]; /* The members according to the state machine. */
+    size_t wanted_n;                       /* 0 until the members are known */
+    struct progress **peers;               /* one for each peer, unordered */
     size_t peer_n;
     size_t peer_cap;
     struct timer timeout;
     struct traffic traffic;
 };
 
-/* Feed one event to the core and carry out the update, in the order of R1. */
+/* Pass one event to libraft and carry out the resulting update, in the order that rule R1
+ * requires. */
 void driver_step(struct consensus *q, struct raft_event *event);
 
-/* Check whether this member can apply an entry that another member, or an earlier run, has written:
- * once in the log, one that cannot be applied would stop every member that has it. err completes
- * "entry 12 ". */
+/* Check that this member can apply an entry that came from a peer or from the WAL at startup. An
+ * entry that cannot be applied would stop every member that has it in its log. The text in err
+ * continues the prefix "entry 12 ". */
 MUST_USE enum rc driver_check(const struct consensus *q, enum wal_entry_kind kind,
                               struct slice body, struct err *err);
 
-/* Take over an entry, behind the last one, into the tail and into the log. */
+/* Append an entry to the entry cache and to the WAL. Takes ownership of *body. */
 void driver_append(struct consensus *q, enum wal_entry_kind kind, uint64_t term, struct buf *body,
                    void *ctx);
 
-/* Append an entry as leader; takes *body over. */
+/* Append a new entry as the leader. Takes ownership of *body. */
 void driver_submit(struct consensus *q, enum wal_entry_kind kind, struct buf *body);
 
-/* The configuration that this entry of the tail brings is committed: the core goes back to no older
- * one. */
+/* Record that the configuration in the cached entry at index is committed, so that libraft never
+ * rolls back to an older one. */
 void driver_commit_change(struct consensus *q, uint64_t index);
 
-/* The log is on disk: take the lead if the leader has asked for it. */
+/* Start the election that the leader requested with TimeoutNow, if the whole log is now durable. */
 void driver_take_lead(struct consensus *q);
 
-/* A connection has come or gone: reads that wait for an answer ask again. */
+/* Repeat the requests of pending reads after a peer connection was opened or lost. */
 void driver_connection_changed(struct consensus *q);
 
-/* Apply the entries that are committed and durable here (R3), then answer reads that waited for
- * them. */
+/* Apply the entries that are committed and locally durable (rule R3), then complete the reads that
+ * waited for them. */
 void driver_apply(struct consensus *q);
 
-/* The process must end: report why, once. */
+/* Report a fatal error through on_fatal. Only the first call has an effect. */
 void driver_fail(struct consensus *q, const char *what, int raft_code);
 
-/* The core's voters, for read rounds. */
+/* Store the IDs of the current voters in ids and return their number. */
 size_t driver_voters(const struct consensus *q, uint64_t ids[READ_INDEX_VOTERS_MAX]);
 
-/* R8: are we the only voter of the latest configuration? */
+/* Return true if this member is the only voter in the latest configuration (rule R8). */
 bool driver_sole_voter(const struct consensus *q);
 
 #endif

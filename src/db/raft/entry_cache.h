@@ -1,9 +1,9 @@
-/* entry_cache - the newest log entries, in memory, by index.
+/* entry_cache - keeps the newest log entries in memory, addressed by index.
  *
- * Those that are not applied yet, and before them some that followers may still ask for. A ring
- * buffer: entries are pushed at the end, dropped from the beginning once nobody needs them, and
- * truncated from the end when a leader replaces them. It owns the bodies. Invariant: entry i has
- * index first + i. */
+ * The cache holds the entries that are not yet applied, and some older ones that followers may
+ * still need. It is a ring buffer: entries are appended at the end, dropped from the front when
+ * they are no longer needed, and truncated from the end when a leader overwrites them. The cache
+ * owns the bodies. Invariant: entry i has index first + i. */
 #ifndef MOAT_DB_RAFT_ENTRY_CACHE_H
 #define MOAT_DB_RAFT_ENTRY_CACHE_H
 
@@ -14,7 +14,7 @@ struct cached_entry {
     uint64_t term;
     enum wal_entry_kind kind;
     struct buf body;
-    void *ctx; /* of the proposal, or NULL */
+    void *ctx; /* the proposal's context, or NULL */
 };
 
 struct entry_cache {
@@ -22,21 +22,23 @@ struct entry_cache {
     size_t cap; /* a power of two */
     size_t head;
     size_t n;
-    uint64_t first; /* index of the oldest entry, or of the next when empty */
-    size_t bytes;   /* of bodies */
+    uint64_t first; /* index of the oldest entry, or of the next entry if empty */
+    size_t bytes;   /* total size of the bodies */
 };
 
 void entry_cache_init(struct entry_cache *t, uint64_t first);
 void entry_cache_fini(struct entry_cache *t);
 
-/* Append an entry with the next index; takes *body over and empties it. */
+/* Append an entry with the next index. Takes ownership of *body and empties it. */
 struct cached_entry *entry_cache_push(struct entry_cache *t, uint64_t term,
                                       enum wal_entry_kind kind, struct buf *body, void *ctx);
 
-/* The entry of that index, or NULL. Valid until the next push. */
+/* Return the entry at index, or NULL if it is not cached. The pointer is valid until the next
+ * push. */
 struct cached_entry *entry_cache_at(const struct entry_cache *t, uint64_t index);
 
-/* Drop the oldest entry, or the newest; there is one. The newest's body is returned. */
+/* Remove the oldest entry (pop_first) or the newest entry (pop_last). The cache must not be empty.
+ * pop_last returns the entry's body. */
 void entry_cache_pop_first(struct entry_cache *t);
 MUST_USE struct buf entry_cache_pop_last(struct entry_cache *t);
 

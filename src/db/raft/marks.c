@@ -1,4 +1,4 @@
-/* What others need to compare this log with theirs: the marks of terms, and committed terms. */
+/* Queries that let members compare their logs: term marks and the terms of committed entries. */
 #include "core/base/rd.h"
 #include "db/raft/driver.h"
 

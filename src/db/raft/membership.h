@@ -1,32 +1,31 @@
-/* membership - keeps the raft configuration, which says who votes, in line with the members in the
- * state.
+/* membership - keeps the Raft configuration in line with the member list in the state machine.
+ * Private to this folder.
  *
- * The state machine's members are authoritative, and an ordinary entry changes them. Once it is
- * applied, a configuration that follows from them is appended, one server at a time (R9). The core
- * uses a configuration as soon as it is appended (raft thesis 4.1), so from then on an entry needs
- * the new majority to commit. A crash between the two steps leaves an old configuration; the next
- * leader notices that at its start and continues (consensus_set_members). Learners are in it as
- * standbys. Private to this folder. */
+ * The state machine's member list is authoritative, and ordinary entries change it. After such an
+ * entry is applied, the leader appends matching configurations, changing one server at a time (rule
+ * R9). libraft uses a configuration as soon as it is appended (Raft thesis, 4.1), so later entries
+ * need the new quorum to commit. A crash between the two steps leaves an old configuration; the
+ * next leader detects this and continues (consensus_set_members). Learners are libraft standbys. */
 #ifndef MOAT_DB_RAFT_MEMBERSHIP_H
 #define MOAT_DB_RAFT_MEMBERSHIP_H
 
 #include "db/raft/driver.h"
 
-/* What the log says, read before the core exists. */
+/* Membership information that is read from the log before libraft is started. */
 struct membership {
-    bool alone; /* the latest configuration has this member only */
-    /* The last entry known to be committed, and the configuration at that point: from storage, or
-     * from a later entry. Borrows from the tail and from storage. */
+    bool alone; /* the latest configuration contains only this member */
+    /* The last entry known to be committed, and the configuration at that entry, taken from the
+     * database or from a later log entry. Borrows from the entry cache and the database. */
     struct consensus_snapshot committed;
 };
 void membership_read(const struct consensus *q, const struct consensus_snapshot *snap,
                      struct membership *out);
 
-/* --force-new-cluster: append a configuration with this member alone, in a new term, and sync
- * it. */
+/* Append and sync a configuration that contains only this member, in a new term
+ * (--force-new-cluster). */
 MUST_USE enum rc membership_force(struct consensus *q, struct wal_hard_state *hard);
 
-/* Append the next configuration if one is needed and allowed now. */
+/* Append the next configuration change, if one is needed and currently allowed. */
 void membership_follow(struct consensus *q);
 
 #endif

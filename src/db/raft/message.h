@@ -1,8 +1,8 @@
-/* message - what members tell each other for consensus, as bytes: docs/internals/formats/peer.md.
+/* message - encodes and decodes Raft messages (docs/internals/formats/peer.md).
  *
- * A message is its kind, then its fields, little-endian. Those of the core are libraft's; the
- * others belong to linearizable reads (read_index.h) and to commits. Kinds from MESSAGE_OTHERS on
- * are not quorum's. */
+ * A message consists of its kind and its little-endian fields. Some kinds are libraft's; the others
+ * serve linearizable reads (read_index.h) and commit notifications. Kinds from MESSAGE_OTHERS on
+ * belong to other modules. */
 #ifndef MOAT_DB_RAFT_MESSAGE_H
 #define MOAT_DB_RAFT_MESSAGE_H
 
@@ -18,31 +18,36 @@ enum message_kind {
     MESSAGE_VOTE,
     MESSAGE_VOTED,
     MESSAGE_TIMEOUT_NOW,
-    MESSAGE_SNAPSHOT,       /* the receiver needs one; the leader's is at least as new as it says */
-    MESSAGE_COMMITTED,      /* as MESSAGE_APPEND without entries, and not answered */
-    MESSAGE_READ_HEARTBEAT, /* is this term still yours? */
-    MESSAGE_READ_HEARTBEAT_RESP, /* yes */
-    MESSAGE_READ_INDEX,          /* to the leader: from which index on may I answer reads? */
-    MESSAGE_READ_INDEX_RESP,     /* from this one */
+    /* The receiver needs a snapshot. The leader's snapshot is at least as new as the given
+     * index. */
+    MESSAGE_SNAPSHOT,
+    /* A new commit index: like MESSAGE_APPEND without entries, but it gets no response. */
+    MESSAGE_COMMITTED,
+    /* The leader asks a voter to confirm the current term, for a linearizable read. */
+    MESSAGE_READ_HEARTBEAT,
+    MESSAGE_READ_HEARTBEAT_RESP, /* the voter's response */
+    MESSAGE_READ_INDEX,          /* A follower asks the leader for a read index. */
+    MESSAGE_READ_INDEX_RESP,     /* the leader's response, with the index */
     MESSAGE_OTHERS = 64
 };
 
-/* Of all but the core's. */
+/* The two fields of the messages that serve linearizable reads. */
 struct message_pair {
     uint64_t number;
-    uint64_t value; /* a term, or an index */
+    uint64_t value; /* a term or an index */
 };
 
-/* Append a message of the core's, except one with entries: … */
+/* Append an encoded libraft message to out. For a message with entries, this appends only the
+ * header; add each entry with message_put_entry. */
 void message_encode(const struct raft_message *m, struct buf *out);
-/* … begin that with the head, whose n_entries says how many follow, and put each. */
+/* Append one entry after a message header. The header's n_entries gives the number of entries. */
 void message_put_entry(struct buf *out, const struct wal_entry *e);
-#define MESSAGE_ENTRY_BYTES 13u /* of an entry, beside its body */
+#define MESSAGE_ENTRY_BYTES 13u /* encoded size of an entry, excluding its body */
 
 void message_encode_pair(enum message_kind kind, struct message_pair pair, struct buf *out);
 
-/* Decode a message of the core's. Entries borrow from in; their array is the caller's to free. Only
- * an index and a term come with a snapshot. RC_MALFORMED. */
+/* Decode a libraft message. The entries borrow from `in`; the caller must free their array. A
+ * snapshot message carries only an index and a term. Returns RC_MALFORMED for invalid input. */
 MUST_USE enum rc message_decode(struct slice in, struct raft_message *out);
 MUST_USE enum rc message_decode_pair(struct slice in, struct message_pair *out);
 

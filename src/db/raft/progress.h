@@ -1,12 +1,12 @@
-/* progress - what goes to one other member, in order.
+/* progress - the send queue and replication progress for one peer. Private to this folder.
  *
- * The core's messages with entries are kept as ranges of the log, and written out only when the
- * connection can take them: so a follower that is slow costs no memory. What it has not confirmed
- * yet is bounded, too. Entries that are no longer in memory are read from the log by a worker.
- * Meanwhile all but entries goes on.
+ * AppendEntries messages are queued as ranges of the log and are encoded only when the connection
+ * can accept them, so a slow follower uses no extra memory. The amount of unacknowledged data is
+ * also limited. A worker thread reads entries that are no longer cached from the WAL; other
+ * messages are still sent in the meantime.
  *
- * R4: a link is one ordered stream. When its connection is lost, everything in it is dropped.
- * Private to this folder. */
+ * Rule R4: each queue is one ordered stream. When the connection is lost, the whole queue is
+ * dropped. */
 #ifndef MOAT_DB_RAFT_PROGRESS_H
 #define MOAT_DB_RAFT_PROGRESS_H
 
@@ -14,20 +14,22 @@
 #include "db/raft/message.h"
 
 #define PROGRESS_APPEND_BYTES                                                                      \
-    (1u << 20) /* of entries in one message, but at least one entry (R10) */
-#define PROGRESS_WINDOW_BYTES (16u << 20) /* sent to a follower, and not confirmed */
+    (1u << 20) /* Maximum entry bytes in one message (rule R10). A message always holds at least   \
+                  one entry. */
+/* Maximum bytes sent to a follower and not yet acknowledged. */
+#define PROGRESS_WINDOW_BYTES (16u << 20)
 
-/* A message with entries. */
+/* A queued AppendEntries message: the n entries after index prev. */
 struct append {
-    uint64_t term; /* in which we lead */
+    uint64_t term; /* the leader's term */
     uint64_t prev;
     uint64_t prev_term;
     uint64_t n;
-    size_t after; /* bytes of `plain` that go before it, behind the last append */
+    size_t after; /* Bytes of `plain` to send between the previous append and this one. */
 };
 
 struct inflight {
-    uint64_t last; /* entry */
+    uint64_t last; /* index of the last entry */
     size_t bytes;
 };
 
@@ -44,33 +46,33 @@ struct progress {
     struct consensus *consensus;
     uint64_t id;
     bool up;
-    struct buf plain; /* other messages, framed */
-    size_t plain_at;  /* so much of them is out */
+    struct buf plain; /* framed messages other than appends */
+    size_t plain_at;  /* bytes of `plain` already emitted */
     struct append *appends;
     size_t append_n;
     size_t append_cap;
-    struct inflight older, newer; /* sent, and not confirmed */
-    uint64_t term;                /* in which we sent the following */
-    uint64_t sent;                /* the last entry that it has got, or should have */
+    struct inflight older, newer; /* bytes sent but not yet acknowledged */
+    uint64_t term;                /* the term that the fields below refer to */
+    uint64_t sent;                /* the last entry that the peer has or should have */
     uint64_t sent_term;
-    uint64_t sent_index;  /* entries up to this one are on their way, or there */
-    uint64_t sent_commit; /* the commit index that it knows */
-    bool heartbeat_due;   /* say that we are alive, although entries must wait */
+    uint64_t sent_index;  /* entries up to this index are in flight or delivered */
+    uint64_t sent_commit; /* the commit index last sent to the peer */
+    bool heartbeat_due;   /* send a heartbeat even though entries must wait */
     struct log_read log_read;
 };
 
-/* Queue a message of the core's, for the server that it names. */
+/* Queue a libraft message for the server that it is addressed to. */
 void progress_queue(struct consensus *q, const struct raft_message *m);
-/* Queue a message of ours. It is lost if there is no connection. */
+/* Queue an encoded message for a peer. The message is dropped if the peer is not connected. */
 void progress_send(struct consensus *q, uint64_t to, struct slice message);
 void progress_send_pair(struct consensus *q, uint64_t to, enum message_kind kind,
                         struct message_pair pair);
 
-/* A follower has answered. */
+/* Update the send window with a follower's AppendEntries response. */
 void progress_confirmed(struct consensus *q, uint64_t from,
                         const struct raft_append_entries_result *r);
 
-/* There is something new to emit for all, such as a commit. */
+/* Signal that all peers may have new output, for example a new commit index. */
 void progress_wake_all(struct consensus *q);
 bool progress_is_connected(const struct consensus *q, uint64_t id);
 void progress_free_all(struct consensus *q);

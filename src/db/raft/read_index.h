@@ -1,14 +1,14 @@
-/* read_index - linearizable reads without a log entry (raft thesis 6.4).
+/* read_index - linearizable reads without a log entry (ReadIndex; Raft thesis, 6.4).
  *
- * A round records the commit index and asks every voter whether our term is still its own. When a
- * majority has confirmed that, and everything up to the recorded index is applied, the reads of
- * this round see every write that was acknowledged before they arrived. Rounds are numbered, and a
- * number is never used again, not even after a change of leader or a pause: an answer to an old
- * question must not count for a new one (etcd#20418). A round starts only after the previous one
- * was answered, so all reads that arrive in between share one.
+ * The leader serves reads in rounds. A round records the commit index and asks every voter to
+ * confirm the leader's term. When a quorum has confirmed it and the recorded index is applied, the
+ * round's reads see every write that was acknowledged before they arrived. Round numbers are never
+ * reused, even after a leader change or a pause, because a response to an old round must not count
+ * for a new one (etcd#20418). A round starts only after the previous one has finished, so all reads
+ * that arrive in between share one round.
  *
- * A member that does not lead asks the leader: a round is one question then, and the leader answers
- * with the index that its own round has confirmed. */
+ * On a follower, a round is one request to the leader, which responds with the index that its own
+ * round has confirmed. */
 #ifndef MOAT_DB_RAFT_READ_INDEX_H
 #define MOAT_DB_RAFT_READ_INDEX_H
 
@@ -22,26 +22,27 @@
 struct read_waiter {
     struct list link;
     void (*ready)(struct read_waiter *w, enum rc rc);
-    bool elsewhere; /* read on another member: ready as soon as the index is confirmed */
-    uint64_t index; /* once it is: up to it everything must be applied */
+    /* The read is for another member, so it completes as soon as the index is confirmed. */
+    bool elsewhere;
+    uint64_t index; /* the confirmed index, which must be applied before the read */
 };
 
 struct read_index {
     uint64_t self;
-    uint64_t number; /* of the round in progress, or of the last one */
+    uint64_t number; /* number of the current or last round */
     uint64_t term;
     uint64_t index;  /* the commit index when the round began */
     bool out;        /* a round is in progress */
-    uint64_t leader; /* whom it asks; 0: we lead, and ask the voters */
+    uint64_t leader; /* the leader being asked; 0 if this member is the leader */
     uint64_t acked[READ_INDEX_VOTERS_MAX];
     size_t acked_n;
-    struct list asking;   /* reads of the round in progress */
+    struct list asking;   /* reads in the current round */
     struct list queued;   /* reads for the next round */
-    struct list applying; /* confirmed: wait until their index is applied */
+    struct list applying; /* confirmed reads whose index is not yet applied */
     void *arg;
-    /* Send the question to every other voter. */
+    /* Ask every other voter to confirm the term for round `number`. */
     void (*ask)(void *arg, uint64_t number, uint64_t term);
-    /* Ask the leader. */
+    /* Request a read index from the leader for round `number`. */
     void (*ask_leader)(void *arg, uint64_t leader, uint64_t number);
 };
 
@@ -56,30 +57,32 @@ void read_index_init(struct read_index *ri, uint64_t self, void *arg,
 /* Queue a read; read_index_step starts it. */
 void read_index_add(struct read_index *ri, struct read_waiter *w);
 
-/* Go on as leader of `term`, with these indexes: start a round if reads wait and none is in
- * progress, count answers, complete reads. */
+/* Make progress as the leader of `term`: start a round if reads are queued and no round is in
+ * progress, count the responses, and complete reads. */
 void read_index_step(struct read_index *ri, uint64_t term, uint64_t committed, uint64_t applied,
                      struct read_voters voters);
 
-/* A voter answers question `number`: its term is `term`. */
+/* Record a voter's response to round `number`. `term` is the voter's current term. */
 void read_index_answer(struct read_index *ri, uint64_t from, uint64_t number, uint64_t term);
 
-/* Go on as a follower of this leader: ask it if reads wait, and complete them. */
+/* Make progress as a follower: request a read index from the leader if reads are queued, and
+ * complete reads. */
 void read_index_follow(struct read_index *ri, uint64_t leader, uint64_t applied);
 
-/* The leader answers: up to this index everything must be applied. */
+/* Record the leader's response to round `number`. The round's reads complete when index is
+ * applied. */
 void read_index_leader_answer(struct read_index *ri, uint64_t from, uint64_t number,
                               uint64_t index);
 
-/* Nobody leads, or an answer may have been lost: waiting reads are asked again, or
- * cancelled before. */
+/* Queue all pending reads for a new round. Call this when there is no leader or a response may have
+ * been lost. */
 void read_index_restart(struct read_index *ri);
 
-/* Send the question of the round in progress again: it, or an answer, may have met a connection
- * that the other end did not have yet. Who has answered is not counted twice. */
+/* Resend the request of the current round. The request or a response may have been lost because the
+ * other member had not yet opened its connection. Duplicate responses are counted only once. */
 void read_index_repeat(struct read_index *ri);
 
-/* At the end: every waiting read fails with RC_NOT_LEADER. */
+/* Fail every pending read with RC_NOT_LEADER. Call this at shutdown. */
 void read_index_fail(struct read_index *ri);
 
 #endif

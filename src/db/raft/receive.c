@@ -1,5 +1,5 @@
-/* Messages from other members, on their way to the core. It trusts them more than they deserve, so
- * R5, R6, R7, R12 to R14, and R16 are kept here. */
+/* Validates messages from other members and passes them to libraft. libraft trusts its input, so
+ * this file enforces the rules R5, R6, R7, R12 to R14, and R16. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/raft/progress.h"

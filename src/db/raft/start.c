@@ -1,5 +1,5 @@
-/* A start: log and data must fit together, and the core learns what it needs of both. A new log is
- * given its beginning. */
+/* Starts consensus: checks that the WAL and the database match, passes their positions to libraft,
+ * and writes the first entries of a new log. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/raft/membership.h"

@@ -1,18 +1,19 @@
-/* traffic - counts the messages that carry entries, for statistics. Nothing is decided by it. */
+/* traffic - counts the messages that carry log entries. The counts are used only for statistics. */
 #ifndef MOAT_DB_RAFT_TRAFFIC_H
 #define MOAT_DB_RAFT_TRAFFIC_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-#define TRAFFIC_FOLLOWERS_MAX 64u /* beyond it the one that was sent nothing for longest goes */
+/* When the table is full, the follower least recently sent to is evicted. */
+#define TRAFFIC_FOLLOWERS_MAX 64u
 
 struct consensus;
 
-/* Messages in one direction. {0} is none. */
+/* Message counts for one direction. Initialize with {0}. */
 struct traffic_flow {
-    uint64_t messages; /* since the start */
-    uint64_t second;   /* of the clock, in which the last one went */
+    uint64_t messages; /* total since startup */
+    uint64_t second;   /* the clock second of the last message */
     struct traffic_rate {
         uint64_t messages;
         uint64_t bytes;
@@ -22,15 +23,16 @@ struct traffic_flow {
 struct traffic_follower {
     uint64_t id;
     uint64_t sent;
-    uint64_t lost; /* for lack of a connection; heartbeats, too */
+    /* Messages, including heartbeats, that were dropped because there was no connection. */
+    uint64_t lost;
     uint64_t sent_ns;
-    /* The time until entries are confirmed is taken for one message after another. */
-    uint64_t timed_index; /* its last entry; 0: none is timed */
+    /* Acknowledgement latency is measured for one message at a time. */
+    uint64_t timed_index; /* last entry of the timed message; 0 if there is none */
     uint64_t timed_ns;
     uint64_t samples;
     uint64_t last_ns, least_ns, most_ns;
     double mean_ns;
-    double squares; /* the sum of the squares of the distances from the mean (Welford, 1962) */
+    double squares; /* sum of squared deviations from the mean (Welford, 1962) */
 };
 
 struct traffic {
@@ -41,16 +43,18 @@ struct traffic {
 
 const struct traffic *consensus_traffic(const struct consensus *q);
 
-/* Entries up to index were sent; they could not be; the follower has confirmed them. */
+/* Record that a message with entries was sent, dropped, acknowledged or received. index is the
+ * message's last entry. */
 void traffic_sent(struct traffic *t, uint64_t to, uint64_t index, size_t bytes, uint64_t now_ns);
 void traffic_lost(struct traffic *t, uint64_t to, uint64_t now_ns);
 void traffic_confirmed(struct traffic *t, uint64_t from, uint64_t index, uint64_t now_ns);
 void traffic_received(struct traffic *t, size_t bytes, uint64_t now_ns);
 
-/* What went in the last whole second. */
+/* Return the messages and bytes of the last complete second. */
 struct traffic_rate traffic_rate(const struct traffic_flow *f, uint64_t now_ns);
-/* All zeros for a member that nothing was meant for. */
+/* Return the statistics of a follower; all zeros if nothing was ever addressed to it. */
 struct traffic_follower traffic_follower(const struct traffic *t, uint64_t id);
-double traffic_deviation_ns(const struct traffic_follower *f); /* the standard one */
+/* Return the standard deviation of the follower's acknowledgement latency. */
+double traffic_deviation_ns(const struct traffic_follower *f);
 
 #endif

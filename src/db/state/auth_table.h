@@ -1,9 +1,10 @@
-/* auth_table - users, or roles, by name: in memory, with their changes for storage.
+/* auth_table - an in-memory table of users or of roles, indexed by name. It also queues its changes
+ * for the database.
  *
- * A record is its encoded message (authpb.User, authpb.Role) together with the decoded one. So what
- * is stored, exported and compared between members is etcd's own. A change replaces the whole
- * record. Its key in storage is a number of this member's, as names may be longer than a key:
- * docs/internals/formats/store.md. */
+ * A record holds both the encoded message (authpb.User or authpb.Role) and the decoded one, so the
+ * bytes that are stored, exported and compared between members are in etcd's format. A change
+ * replaces the whole record. The database key is a number local to this member, because a name may
+ * be longer than a key (docs/internals/formats/store.md). */
 #ifndef MOAT_DB_STATE_AUTH_TABLE_H
 #define MOAT_DB_STATE_AUTH_TABLE_H
 
@@ -13,14 +14,15 @@
 
 struct auth_record {
     uint64_t id;
-    struct slice name; /* in bytes */
-    struct buf bytes;  /* the message, encoded */
+    struct slice name; /* points into `bytes` */
+    struct buf bytes;  /* the encoded message */
     struct arena arena;
     union {
         struct pb_user user;
         struct pb_role role;
     };
-    /* A user's merged permissions, as of this change of users and roles (0: not computed). */
+    /* A user's merged permissions. known_at is the value of auth.changes when they were computed,
+     * or 0 if they were not. */
     struct range_set read;
     struct range_set write;
     uint64_t known_at;
@@ -32,18 +34,19 @@ struct auth_table {
     struct auth_record **v; /* sorted by name */
     size_t n;
     size_t cap;
-    size_t bytes; /* of memory, about */
+    size_t bytes; /* approximate memory use */
     uint64_t last_id;
 };
 
 void auth_table_fini(struct auth_table *t);
-/* Load the table. RC_CORRUPT: the stored rows are damaged. */
+/* Load the table from the database. Returns RC_CORRUPT if the stored rows are damaged. */
 MUST_USE enum rc auth_table_load(struct auth_table *t, struct storage *storage);
 
-/* Find a record; NULL: there is none. It does not move until it is put or deleted. */
+/* Return the record with this name, or NULL. The pointer is valid until that record is replaced or
+ * deleted. */
 struct auth_record *auth_table_find(const struct auth_table *t, struct slice name);
-/* Add the record of a struct pb_user or pb_role, or replace the one of its name, which the message
- * may borrow from. */
+/* Add a struct pb_user or struct pb_role, or replace the record with the same name. The message may
+ * borrow from the record that it replaces. */
 void auth_table_put(struct auth_table *t, const void *message);
 void auth_table_delete(struct auth_table *t, struct slice name); /* the record must exist */
 

@@ -1,5 +1,5 @@
-/* check - checks requests before they are proposed, as etcd 3.7 does, in the same order
- * (server/etcdserver/api/v3rpc/key.go). Pure functions. */
+/* check - validates requests before they are proposed, with the checks of etcd 3.7 in the same
+ * order (server/etcdserver/api/v3rpc/key.go). The functions are pure. */
 #ifndef MOAT_DB_STATE_CHECK_H
 #define MOAT_DB_STATE_CHECK_H
 
@@ -11,16 +11,18 @@
 MUST_USE enum etcd_error check_range(const struct pb_range_request *r);
 MUST_USE enum etcd_error check_put(const struct pb_put_request *r);
 MUST_USE enum etcd_error check_delete(const struct pb_delete_range_request *r);
-/* Check the number of operations, each operation, and that no key is put twice, or both put and
- * deleted. Costs O(n log n) for n operations, and O(n) for each level of nesting. */
+/* Validate a transaction: the number of operations, each operation, and that no key is put twice or
+ * both put and deleted. Takes O(n log n) time for n operations, plus O(n) for each level of
+ * nesting. */
 MUST_USE enum etcd_error check_txn(const struct pb_txn_request *r, unsigned ops_max);
 
-/* Do both branches have only range operations? (Nested transactions count as writes, as in
- * etcd.) */
+/* Return true if both branches contain only range operations. Nested transactions count as writes,
+ * as in etcd. */
 bool txn_is_read_only(const struct pb_txn_request *r);
-/* Is it read-only, with only serializable ranges? */
+/* Return true if the transaction is read-only and all its ranges are serializable. */
 bool txn_is_serializable(const struct pb_txn_request *r);
-/* The bytes that the puts of either branch may add, as etcd's quota counts them. */
+/* Return the number of bytes that the puts of either branch may add, as etcd counts them for the
+ * quota. */
 size_t txn_cost(const struct pb_txn_request *r);
 size_t put_cost(const struct pb_put_request *r);
 

@@ -1,22 +1,24 @@
-/* entry - checks that this version can apply a log entry.
+/* entry - checks that this version of the program can apply a log entry.
  *
- * It is called for every entry that a peer or an earlier run has written, before state_apply, which
- * is too late to refuse anything. An entry that one member cannot apply must not be in the log at
- * all. So a new kind of entry is proposed only from its cluster level on (db/state/level.h). */
+ * Every entry that comes from a peer or from the WAL at startup is checked before state_apply,
+ * which cannot reject an entry. An entry that any member cannot apply must never enter the log. A
+ * new kind of entry is therefore proposed only when the cluster has reached its feature level
+ * (db/state/level.h). */
 #ifndef MOAT_DB_STATE_ENTRY_H
 #define MOAT_DB_STATE_ENTRY_H
 
 #include "core/base/err.h"
 #include "db/state/level.h"
 
-/* Check the body of a command for a member that supports levels up to `level`. err completes
- * "entry 12 ". */
+/* Check a command's body for a member that supports feature levels up to `level`. The text in err
+ * continues the prefix "entry 12 ". */
 MUST_USE enum rc entry_check(struct slice body, unsigned level, struct err *err);
 
-/* The cluster level that a kind of entry (RAFT_REQUEST_…) needs. */
+/* Return the feature level that a kind of entry (RAFT_REQUEST_*) requires. */
 unsigned entry_level(uint32_t field);
 
-/* The level that a command raises the cluster to; 0: the command is not a raise. */
+/* Return the feature level to which a command raises the cluster, or 0 if the command is not a
+ * raise. */
 unsigned entry_raises_to(struct slice body);
 
 #endif

@@ -1,4 +1,4 @@
-/* Writes applied changes to storage, in batches, one at a time. */
+/* Writes applied changes to the database in batches, one batch at a time. */
 #include "core/base/must.h"
 #include "core/env/metrics.h"
 #include "db/mvcc/hash.h"

@@ -1,13 +1,14 @@
-/* history - what identifies the history that a state belongs to.
+/* history - identifies the Raft history that a database belongs to.
  *
- * Cluster and member IDs are derived from flags, as in etcd, so they cannot tell two foundings
- * apart. Raft identifies an entry by index and term, which is sound only while no member forgets a
- * vote. So each leader puts a random number into the barrier that begins its term: the term's mark.
- * Two logs with different marks for one term are different histories.
+ * Cluster and member IDs are derived from flags, as in etcd, so they cannot distinguish two
+ * clusters that were bootstrapped with the same flags. Raft identifies an entry by index and term,
+ * which is sound only if no member forgets a vote. Each leader therefore puts a random number, the
+ * "term mark", in the barrier entry that starts its term. Two logs with different marks for the
+ * same term have different histories.
  *
- * The state keeps its first mark, which identifies the founding, and the newest ones. They are
- * stored with the applied index and travel with the state to other members
- * (docs/internals/formats/store.md). A program that ignores marks leaves gaps, but never a wrong
+ * The state keeps its first mark, which identifies the bootstrap, and the newest marks. They are
+ * stored with the applied index and are included in snapshots sent to other members
+ * (docs/internals/formats/store.md). A release that ignores marks leaves gaps, but never a wrong
  * mark. */
 #ifndef MOAT_DB_STATE_HISTORY_H
 #define MOAT_DB_STATE_HISTORY_H
@@ -20,7 +21,8 @@
 
 #define HISTORY_MARKS_MAX 32u
 
-/* Any other origin is the digest of the snapshot from which the cluster was restored. */
+/* Special values of history.origin. Any other value is the digest of the snapshot from which the
+ * cluster was restored. */
 #define HISTORY_UNKNOWN 0u
 #define HISTORY_FOUNDED 1u
 
@@ -30,24 +32,26 @@ struct history_mark {
     uint64_t index;
     uint64_t term;
     uint64_t nonce;
-    uint64_t previous_term; /* of the entry before it; 0 until the mark is applied */
+    uint64_t previous_term; /* term of the preceding entry; 0 until the mark is applied */
 };
 
 struct history {
     uint64_t origin;
     size_t n;
-    struct history_mark marks[HISTORY_MARKS_MAX]; /* by ascending index */
+    struct history_mark marks[HISTORY_MARKS_MAX]; /* sorted by index */
 };
 
 /* Add the newest mark. When the list is full, the second oldest mark is dropped. */
 void history_add(struct history *h, struct history_mark mark);
 
 void history_encode(const struct history *h, struct buf *out);
-void history_decode(struct rd *r, struct history *out); /* sets r->failed if it is malformed */
+/* Decode a history. Sets r->failed if the input is malformed. */
+void history_decode(struct rd *r, struct history *out);
 
-/* Read the stored history. Without one, the origin is unknown and there are no marks. */
+/* Read the history from the database. If none is stored, the origin is unknown and there are no
+ * marks. */
 void history_load(struct storage *storage, struct history *out);
-/* Store it with the next batch. */
+/* Write the history to the database with the next batch. */
 void history_store(struct state *s, const struct history *h);
 
 #endif

@@ -1,7 +1,7 @@
-/* Applies entries that concern leases: grant, revoke, expiry, checkpoint; and stores the leases.
+/* Applies lease entries (grant, revoke, expiry and checkpoint) and stores the leases.
  *
- * A lease is stored under its ID (8 bytes, big-endian) as etcd's leasepb.Lease; its keys are those
- * whose stored pair names it. */
+ * A lease is stored as etcd's leasepb.Lease under its ID (8 bytes, big-endian). Its keys are not
+ * listed there; each stored key-value pair names its lease. */
 #include "core/base/must.h"
 #include "core/base/wr.h"
 #include "core/env/metrics.h"

@@ -1,9 +1,9 @@
-/* leases - the table of leases and of the keys bound to them.
+/* leases - the table of leases and of the keys attached to them.
  *
- * Replicated are a lease's ID, its TTL, the seconds left at the last checkpoint, and its keys, each
- * bound to at most one lease. In addition each lease has a term (db/state/lessor.h) that says when
- * it ends; only the leader knows it. Invariant: a key's lease is in the table; key_n counts keys.
- */
+ * A lease's ID, its TTL, the seconds remaining at the last checkpoint, and its keys are replicated.
+ * A key is attached to at most one lease. Each lease also has a deadline (db/state/lessor.h), which
+ * only the leader knows. Invariants: every attached key's lease is in the table, and key_n is the
+ * number of a lease's keys. */
 #ifndef MOAT_DB_STATE_LEASES_H
 #define MOAT_DB_STATE_LEASES_H
 
@@ -12,43 +12,46 @@
 #include "core/base/map.h"
 #include "core/base/timers.h"
 
-#define LEASE_TTL_MAX   9000000000 /* seconds, etcd's limit: in nanoseconds it is below 2^63 */
-#define LEASE_SIZES     65u        /* classes by number of keys: 0, 1, 2 to 3, 4 to 7, … */
-#define LEASE_SCAN_MAX  10000u     /* leases of one class that are looked at to find the biggest */
-#define LEASES_TIDY_MAX 1000u      /* keys freed at once */
-#define LEASE_COST      64u        /* bytes that etcd's quota counts for a lease */
+/* etcd's limit, in seconds. In nanoseconds it is less than 2^63. */
+#define LEASE_TTL_MAX 9000000000
+#define LEASE_SIZES   65u /* Size classes by number of keys: 0, 1, 2 to 3, 4 to 7, and so on. */
+/* Maximum leases of one size class that leases_biggest examines. */
+#define LEASE_SCAN_MAX  10000u
+#define LEASES_TIDY_MAX 1000u /* maximum keys freed by one leases_tidy */
+#define LEASE_COST      64u   /* bytes that etcd's quota counts for a lease */
 
-/* The lessor's data of a lease. */
+/* The lessor's data for one lease. */
 struct lease_deadline {
-    struct timer timer; /* due at the deadline, or at a checkpoint before it */
+    struct timer timer; /* fires at the deadline, or at an earlier checkpoint */
     uint64_t deadline_ns;
-    struct list renewals; /* struct lessor_renewal that wait for an entry */
-    bool expiring;        /* an entry that revokes it was proposed */
-    bool checkpointing;   /* … or one that records what is left of its time */
-    bool clearing;        /* … or one that records that its whole time is left again */
-    bool over;            /* it is being revoked and cannot be renewed any more */
+    struct list renewals; /* struct lessor_renewal items that wait for an entry */
+    bool expiring;        /* an entry that revokes the lease was proposed */
+    bool checkpointing;   /* an entry that records the remaining TTL was proposed */
+    bool clearing;        /* an entry that clears the checkpoint was proposed */
+    bool over;            /* the lease is being revoked and can no longer be renewed */
 };
 
-/* The last user that the auth store has allowed to use all keys of the lease. Without it each put
- * with the lease would check every key: with a lease of a million keys a client could block all
+/* A cache of the last user who was authorized for all keys of the lease. Without it, each put with
+ * the lease would check every key, and one client with a lease of a million keys could block all
  * others. */
 struct lease_authorized {
-    uint64_t user;    /* record ID; 0: nobody yet */
-    uint64_t changes; /* auth.changes at that time */
-    uint64_t bound;   /* lease.bound at that time */
+    uint64_t user;    /* ID of the user's auth record; 0 if the cache is empty */
+    uint64_t changes; /* auth.changes at the time of the check */
+    uint64_t bound;   /* lease.bound at the time of the check */
     int need;         /* enum auth_need */
 };
 
 struct lease {
     struct map_node node;
     int64_t id;
-    int64_t ttl;       /* seconds, as granted */
-    int64_t remaining; /* seconds, as of the last checkpoint; 0: all of them */
-    uint64_t granted;  /* index of the entry that granted it, as an ID may be granted again */
-    struct list keys;  /* in the order in which they were bound */
+    int64_t ttl;       /* the granted TTL, in seconds */
+    int64_t remaining; /* seconds left at the last checkpoint; 0 means the full TTL */
+    /* Index of the entry that granted the lease. It is needed because IDs can be reused. */
+    uint64_t granted;
+    struct list keys; /* in the order in which they were attached */
     size_t key_n;
-    struct list sized; /* in its list of leases.sizes */
-    uint64_t bound;    /* keys ever bound to it */
+    struct list sized; /* link in one of the lists of leases.sizes */
+    uint64_t bound;    /* total number of keys ever attached */
     struct lease_authorized authorized;
     struct lease_deadline term;
 };
@@ -56,55 +59,59 @@ struct lease {
 struct leases {
     struct map ids;
     struct map keys;
-    struct list sizes[LEASE_SIZES]; /* leases by number of keys, to find the biggest without a walk
-                                       over all */
-    struct list taken;              /* unbound keys that are freed bit by bit */
+    struct list sizes[LEASE_SIZES]; /* leases by size class, for leases_biggest */
+    struct list taken;              /* detached keys that leases_tidy frees gradually */
     uint64_t last_granted;          /* index of the last entry that granted a lease */
 };
 
 void leases_init(struct leases *ls, struct rng *rng);
 void leases_fini(struct leases *ls);
 
-struct lease *leases_find(const struct leases *ls, int64_t id); /* NULL: not there */
+/* Return the lease with this ID, or NULL. */
+struct lease *leases_find(const struct leases *ls, int64_t id);
 struct lease *leases_add(struct leases *ls, int64_t id, int64_t ttl, uint64_t granted);
-/* Remove a lease. Its keys are unbound from now on. */
+/* Remove a lease and detach its keys. */
 void leases_remove(struct leases *ls, struct lease *l);
 
-/* Bind the key to the lease with this ID, and to no other; to none if there is no such lease (0
- * never is one). */
+/* Attach a key to the lease with this ID, and detach it from any other lease. If no such lease
+ * exists (as for ID 0), the key is only detached. */
 void leases_bind(struct leases *ls, struct slice key, int64_t id);
-const struct lease *leases_of_key(const struct leases *ls, struct slice key); /* NULL: none */
+/* Return the lease that a key is attached to, or NULL. */
+const struct lease *leases_of_key(const struct leases *ls, struct slice key);
 
-/* What binds a key to its lease; NULL: nothing does. Until it is bound otherwise. */
+/* The attachment of a key to a lease. leases_find_key returns NULL if the key has no lease. The
+ * pointer is valid until the key's lease changes. */
 struct leased_key;
 struct leased_key *leases_find_key(const struct leases *ls, struct slice key);
-/* These n keys are bound to none any more. Very many may be, so they are freed by leases_tidy. */
+/* Detach n keys from their leases. n may be very large, so leases_tidy frees them later. */
 void leases_take(struct leases *ls, struct leased_key *const *keys, size_t n);
 
-/* The lease's keys, key_n of them, in bytewise order. The array is in the arena; the bytes borrow
- * until the key is bound again. */
+/* Return the lease's key_n keys, sorted bytewise. The array is allocated in the arena; a key's
+ * bytes are valid until its lease changes. */
 struct slice *lease_keys(const struct lease *l, struct arena *a);
-/* The same, and unbind all of them. The bytes stay valid until leases_tidy. */
+/* Like lease_keys, but also detach all the keys. Their bytes stay valid until leases_tidy. */
 struct slice *leases_take_keys(struct leases *ls, struct lease *l, struct arena *a);
-/* Free some of the unbound keys: freeing a million at once would block everybody. Returns whether
- * there are more. */
+/* Free some of the detached keys; freeing a million at once would block the event loop. Returns
+ * true if more remain. */
 bool leases_tidy(struct leases *ls);
 
-/* The key that was bound to the lease before k (NULL: the last one); NULL: there is none. */
+/* Return the key that was attached to the lease just before k, or the newest key if k is NULL.
+ * Returns NULL if there is none. */
 const struct leased_key *lease_key_before(const struct lease *l, const struct leased_key *k);
 struct slice leased_key_bytes(const struct leased_key *k);
 
 size_t leases_count(const struct leases *ls);
-/* The one after l (NULL: the first), in no order; NULL at the end. The table must not change. */
+/* Iterate over the leases in unspecified order: return the lease after l, or the first if l is
+ * NULL. Returns NULL at the end. The table must not change during the iteration. */
 struct lease *leases_after(const struct leases *ls, const struct lease *l);
 
 size_t leases_key_count(const struct leases *ls);
-/* The leases with the most keys, biggest first, at most max; leases without keys are left out.
- * Returns how many. If more than LEASE_SCAN_MAX leases have a similar size, a missed one may have
- * up to twice as many keys. */
+/* Store up to max leases with the most keys in out, largest first, and return their number. Leases
+ * without keys are omitted. If more than LEASE_SCAN_MAX leases have a similar size, an omitted
+ * lease may have up to twice as many keys as a listed one. */
 size_t leases_biggest(const struct leases *ls, const struct lease **out, size_t max);
 
-/* A digest of what is replicated. */
+/* Return a digest of the replicated lease data. */
 uint64_t leases_hash(const struct leases *ls);
 void leases_check(const struct leases *ls);
 

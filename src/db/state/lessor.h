@@ -1,14 +1,15 @@
-/* lessor - ends leases in time: keeps their deadlines, on the leader.
+/* lessor - tracks lease deadlines on the leader and expires leases.
  *
- * Time alone never changes replicated state. When a lease expires, the lessor proposes an entry
- * that revokes it (up to LESSOR_EXPIRE_MAX leases in one), and only applying that entry does so. A
- * deadline counts from the moment when the grant was applied here, or from the last renewal. After
- * a start it counts from the start, with the time that was left at the last checkpoint. So an
- * outage can make a lease last longer than promised, never shorter.
+ * The passage of time alone never changes replicated state. When a lease expires, the lessor
+ * proposes an entry that revokes it (up to LESSOR_EXPIRE_MAX leases per entry), and the lease ends
+ * when that entry is applied. A deadline is counted from when the grant was applied on this member,
+ * or from the last renewal. After a restart it is counted from the restart, with the time that
+ * remained at the last checkpoint. An outage can therefore make a lease last longer than its TTL,
+ * but never shorter.
  *
- * A renewal needs no entry, unless a checkpoint says, or is about to say, that less than the whole
- * time is left. Then an entry that clears the checkpoint comes first, so that a crash cannot undo
- * the renewal. Deadlines use the monotonic clock; the wall clock does not matter. */
+ * A renewal needs no entry unless a committed or pending checkpoint records less than the full TTL.
+ * In that case an entry that clears the checkpoint is committed first, so that a crash cannot undo
+ * the renewal. Deadlines use the monotonic clock, never the wall clock. */
 #ifndef MOAT_DB_STATE_LESSOR_H
 #define MOAT_DB_STATE_LESSOR_H
 
@@ -16,30 +17,34 @@
 #include "core/env/env.h"
 #include "db/state/leases.h"
 
-#define LESSOR_EXPIRE_MAX 1000u /* leases revoked by one entry … */
-/* … and the keys that go with them, except for one lease's */
+#define LESSOR_EXPIRE_MAX 1000u /* maximum leases revoked by one entry */
+/* Maximum keys deleted by one expiry entry, not counting the keys of one lease. */
 #define LESSOR_EXPIRE_KEYS_MAX 1000u
-#define LESSOR_CHECKPOINT_MAX  1000u /* leases in one checkpoint */
+#define LESSOR_CHECKPOINT_MAX  1000u /* maximum leases in one checkpoint entry */
 #define LESSOR_CHECKPOINT_S    300u  /* seconds between two checkpoints of a lease */
-#define LESSOR_RETRY_MS        500u /* until an entry that was refused or dropped is proposed again */
-/* A timer this late means that the process stood still: keep-alives are waiting unread … */
-#define LESSOR_LATE_MS  500u
-#define LESSOR_GRACE_MS 100u /* … and get this long to be read before any lease ends */
+#define LESSOR_RETRY_MS        500u /* Delay before a rejected or dropped entry is proposed again. */
+/* A timer that fires this late shows that the process was stalled, so keep-alives may be waiting
+ * unread. */
+#define LESSOR_LATE_MS 500u
+/* After a stall, the time allowed for reading keep-alives before any lease expires. */
+#define LESSOR_GRACE_MS 100u
 
 struct lessor;
 
-/* A proposed entry. The lessor owns it; whoever proposes it calls done once, later. */
+/* An entry proposed by the lessor, which owns this struct. The code that submits the entry calls
+ * done once, later. */
 struct lessor_proposal {
     void (*done)(struct lessor_proposal *p, bool applied);
 };
 
 struct lessor_ops {
-    /* Propose a request (enum raft_request_field). True: p->done is called later, not within this
-     * call. False: refused, and done is not called. */
+    /* Propose a request; field is its enum raft_request_field. Return true if p->done will be
+     * called later (never from within this call). Return false, without calling done, if the
+     * request is rejected. */
     bool (*propose)(void *arg, struct lessor_proposal *p, uint32_t field, struct slice request);
     void *arg;
-    uint64_t checkpoint_ns; /* 0: LESSOR_CHECKPOINT_S */
-    uint64_t extension_ns;  /* lessor_lead adds this to every lease */
+    uint64_t checkpoint_ns; /* checkpoint interval; 0 means LESSOR_CHECKPOINT_S */
+    uint64_t extension_ns;  /* lessor_lead extends every lease by this time */
 };
 
 struct lessor {
@@ -48,52 +53,56 @@ struct lessor {
     struct lessor_ops ops;
     bool leading;
     struct timers terms;
-    struct timer wake; /* in env's timers: due when the first of `terms` is */
-    bool excused;      /* the timer may be late once */
+    struct timer wake; /* in env's timers; fires with the earliest timer in `terms` */
+    bool excused;      /* the grace period after a late timer is running */
     struct lessor_batch {
         struct lessor_proposal proposal;
         bool out;
-        bool expires; /* it revokes leases; else it is a checkpoint */
+        bool expires; /* true for an expiry entry, false for a checkpoint */
         struct buf ids;
-        uint64_t as_of; /* leases granted by a later entry are not meant */
-    } batch;            /* one at a time: leases that are due meanwhile wait for the next */
-    struct list clears; /* struct clear */
+        uint64_t as_of; /* leases granted after this index are not affected */
+    } batch;            /* one at a time; leases that become due wait for the next batch */
+    struct list clears; /* pending proposals that clear a checkpoint (struct clear) */
     struct {
-        uint64_t renewed; /* since the start */
+        uint64_t renewed; /* since startup */
         uint64_t expired;
     } counts;
 };
 
-/* A renewal in progress. Embed it; zeroed memory. */
+/* A lease renewal in progress. The caller embeds this struct in zeroed memory. */
 struct lessor_renewal {
-    struct list link; /* in its lease's term; unlinked once done or cancelled */
-    /* RC_OK: the lease has ttl seconds from now. RC_NOT_FOUND: it is gone. RC_NOT_LEADER: ask
-     * again. RC_AGAIN: the entry it needs cannot be proposed now. */
+    struct list link; /* in lease_deadline.renewals until done or cancelled */
+    /* Called with RC_OK when the lease is valid for ttl seconds from now, or with an error:
+     * RC_NOT_FOUND if the lease no longer exists, RC_NOT_LEADER if the caller must retry with the
+     * new leader, RC_AGAIN if the required entry cannot be proposed now. */
     void (*done)(struct lessor_renewal *r, enum rc rc, int64_t ttl);
 };
 
 void lessor_init(struct lessor *l, struct env *env, struct leases *leases);
-/* As lessor_follow, and forget proposals in progress. The leases must still exist. */
+/* Stop as lessor_follow does, and abandon the proposals in progress. The leases must still
+ * exist. */
 void lessor_fini(struct lessor *l);
 
-/* This member leads from now on. Every lease has its whole time, or what its checkpoint left of
- * it, plus ops->extension_ns, because clients need time to find the new leader. */
+/* Start tracking deadlines because this member has become the leader. Every lease gets its full
+ * TTL, or the time remaining at its checkpoint, plus ops->extension_ns, because clients need time
+ * to find the new leader. */
 void lessor_lead(struct lessor *l, const struct lessor_ops *ops);
 
-/* This member no longer leads: deadlines are off, and waiting renewals get RC_NOT_LEADER. */
+/* Stop tracking deadlines because this member is no longer the leader. Pending renewals fail with
+ * RC_NOT_LEADER. */
 void lessor_follow(struct lessor *l);
 
-/* An entry has granted, or revoked, a lease. A revoked lease is still complete, and freed
- * afterwards. */
+/* Notify the lessor that an entry has granted or revoked a lease. A revoked lease must still be
+ * intact; the caller frees it afterwards. */
 void lessor_granted(struct lessor *l, struct lease *lease);
 void lessor_revoked(struct lessor *l, struct lease *lease);
 
-/* Renew a lease. r->done runs once, perhaps within this call, unless cancelled. A lease whose time
- * is up can still be renewed until its end was proposed. */
+/* Renew a lease. Unless the renewal is cancelled, r->done is called once, possibly from within this
+ * call. A lease past its deadline can still be renewed until its revocation has been proposed. */
 void lessor_renew(struct lessor *l, int64_t id, struct lessor_renewal *r);
 void lessor_cancel(struct lessor_renewal *r);
 
-/* Time until the deadline; 0 when it has passed. */
+/* Return the time until the lease's deadline, or 0 if the deadline has passed. */
 uint64_t lessor_left_ns(const struct lessor *l, const struct lease *lease);
 
 #endif

@@ -1,16 +1,17 @@
-/* level - the cluster level: one replicated number that says which features all members support.
+/* level - the feature level: a replicated number that says which features all members support.
  *
- * A new kind of entry, a new field or new behavior of an old entry, and the first write to a new
- * table all wait for their level. An upgrade does not change the level, so the previous release can
- * still run the cluster. Only a raise entry changes it, and nothing lowers it. */
+ * A new kind of entry, a new field or behavior of an existing entry, and the first write to a new
+ * table are used only when the cluster has reached their level. An upgrade does not change the
+ * level, so the previous release can still run the cluster. Only a raise entry changes the level,
+ * and nothing lowers it. */
 #ifndef MOAT_DB_STATE_LEVEL_H
 #define MOAT_DB_STATE_LEVEL_H
 
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define LEVEL_BASE   3u /* moat 0.2: the level of a cluster that has never been raised */
-#define LEVEL_4      4u /* moat 0.3: digests and renewals of tokens; the history mark */
+#define LEVEL_BASE   3u /* moat 0.2; the level of a cluster that was never raised */
+#define LEVEL_4      4u /* moat 0.3; adds token digests, token renewals and the history mark */
 #define LEVEL_NEWEST LEVEL_4
 
 struct state;
@@ -18,29 +19,32 @@ struct state;
 /* The body of a RAFT_REQUEST_LEVEL_RAISE entry. */
 struct level_raise {
     unsigned level;
-    uint64_t mark; /* random and not 0, chosen by the proposer */
+    uint64_t mark; /* a nonzero random number chosen by the proposer */
 };
 
 void level_raise_encode(const struct level_raise *r, struct buf *out);
 MUST_USE enum rc level_raise_decode(struct slice body, struct level_raise *out);
 
-/* The first release that supports a level, such as "0.2". NULL: this program does not know it. */
+/* Return the first release that supports a feature level, such as "0.2", or NULL if the level is
+ * unknown. */
 const char *level_release(unsigned level);
 
-/* The level as of the last applied entry. */
+/* Return the feature level as of the last applied entry. */
 unsigned state_level(const struct state *s);
 
-/* The mark and the index of the entry that first raised the level. Both are 0 before that. */
+/* The random mark and the index of the entry that first raised the feature level. Both are 0 if it
+ * was never raised. */
 struct level_mark {
     uint64_t mark;
     uint64_t index;
 };
 struct level_mark state_level_mark(const struct state *s);
 
-/* The highest level that this member supported when it founded the cluster. 0: it joined later, or
- * it founded the cluster with moat 0.2 or older. This is stored, but not replicated. */
+/* Return the highest feature level that this member supported when it bootstrapped the cluster.
+ * Returns 0 if the member joined later, or bootstrapped the cluster with moat 0.2 or older. The
+ * value is stored but not replicated. */
 unsigned state_founding_level(const struct state *s);
-/* Set the founding level. It is stored with the next batch. */
+/* Set the value of state_founding_level. It is stored with the next batch. */
 void state_set_founding_level(struct state *s, unsigned level);
 
 #endif

@@ -1,42 +1,44 @@
-/* members - the members of the cluster, replicated: IDs, names, URLs, and which are learners.
+/* members - the replicated member list: IDs, names, URLs and learner flags.
  *
- * Only entries change them, with etcd's checks (server/etcdserver/api/membership): an ID never
- * changes, a learner has no vote. A cluster of several begins with an entry that has them all. One
- * member alone writes none at its start; so the first change also carries the member that proposes
- * it. Each member tells its own name and client URLs. The members decide who votes
- * (consensus_set_members). Stored in TABLE_MEMBER: docs/internals/formats/store.md. */
+ * Only log entries change the list, with etcd's checks (server/etcdserver/api/membership). An ID
+ * never changes, and a learner does not vote. A multi-member cluster starts with an entry that
+ * lists all members. A single member writes no such entry, so the first membership change also
+ * carries the member that proposes it. Each member publishes its own name and client URLs. The list
+ * determines the Raft voters (consensus_set_members). It is stored in TABLE_MEMBER
+ * (docs/internals/formats/store.md). */
 #ifndef MOAT_DB_STATE_MEMBERS_H
 #define MOAT_DB_STATE_MEMBERS_H
 
 #include "db/state/state.h"
 
-/* Voters and learners; beyond it the error is that there are too many learners. */
+/* Maximum number of voters and learners together. Adding more fails with etcd's error for too many
+ * learners. */
 #define MEMBERS_MAX          64u
-#define MEMBER_URLS_MAX      64u         /* peer URLs of one member, … */
-#define MEMBER_URL_BYTES_MAX (16u << 10) /* … all together */
+#define MEMBER_URLS_MAX      64u         /* maximum peer URLs of one member */
+#define MEMBER_URL_BYTES_MAX (16u << 10) /* maximum total size of one member's peer URLs */
 
 struct member_row {
-    struct pb_member m; /* borrows from the two below */
-    struct buf encoded; /* as it is stored */
+    struct pb_member m; /* borrows from `encoded` and `arena` */
+    struct buf encoded; /* the bytes stored in the database */
     struct arena arena;
 };
 
 struct members {
-    struct member_row *v[MEMBERS_MAX]; /* by ID */
-    size_t n;                          /* 0: there was no change yet */
-    uint64_t changes;                  /* entries since the start that may have changed them */
+    struct member_row *v[MEMBERS_MAX]; /* sorted by ID */
+    size_t n;                          /* 0 until the first membership entry */
+    uint64_t changes;                  /* entries since startup that may have changed the list */
     uint64_t *removed;                 /* IDs of former members */
     size_t removed_n;
 };
 
 const struct members *state_members(const struct state *s);
-/* Find a member; NULL: not recorded. */
+/* Return the member with this ID, or NULL if it is not in the list. */
 const struct pb_member *members_find(const struct members *ms, uint64_t id);
 
 bool members_was_removed(const struct members *ms, uint64_t id);
 
-/* The voters' IDs; returns how many. 0: nothing was recorded yet, so the log's first voters still
- * vote. */
+/* Store the IDs of the voting members in ids and return their number. Returns 0 if the list is
+ * still empty; the log's initial voters then apply. */
 size_t members_voters(const struct members *ms, uint64_t ids[MEMBERS_MAX]);
 
 uint64_t members_hash(const struct members *ms, uint64_t h);

@@ -1,5 +1,6 @@
-/* path - records which branch each transaction of a request takes, in the order in which they are
- * met. It is filled once, and then read by the checks, by planning and by applying. */
+/* path - records which branch a transaction and each of its nested transactions take, in execution
+ * order. The record is filled once and then read when the transaction is validated, planned and
+ * applied. */
 #ifndef MOAT_DB_STATE_PATH_H
 #define MOAT_DB_STATE_PATH_H
 

@@ -1,9 +1,9 @@
-/* pending - changes to the small tables (leases, users, roles, alarms …) that wait for the next
- * batch.
+/* pending - changes to the small tables (such as leases, users, roles and alarms) that wait for the
+ * next database batch.
  *
- * They are gathered while entries are applied. The next batch takes all of them, so that storage
- * gets them in the same transaction as the applied index. Of several changes of one key only the
- * last is kept. One batch is in progress at a time; later changes wait for the next. */
+ * Changes are collected while entries are applied. The next batch takes all of them, so they are
+ * written in the same transaction as the applied index. If a key changes several times, only the
+ * last change is kept. One batch is written at a time; later changes wait for the next one. */
 #ifndef MOAT_DB_STATE_PENDING_H
 #define MOAT_DB_STATE_PENDING_H
 
@@ -12,7 +12,7 @@
 
 struct pending {
     struct pending_half {
-        struct buf bytes; /* keys and values, one behind the other */
+        struct buf bytes; /* the keys and values, concatenated */
         struct buf changes;
     } gathering, out;
 };
@@ -21,11 +21,11 @@ void pending_fini(struct pending *p);
 void pending_put(struct pending *p, enum table table, struct slice key, struct slice value);
 void pending_delete(struct pending *p, enum table table, struct slice key);
 
-/* Append the gathered changes to the batch, which borrows them until pending_done. */
+/* Append the collected changes to the batch, which borrows them until pending_done. */
 void pending_take(struct pending *p, struct kv_flush *batch);
 void pending_done(struct pending *p);
 
-size_t pending_bytes(const struct pending *p); /* gathered and out */
-size_t pending_count(const struct pending *p); /* gathered alone */
+size_t pending_bytes(const struct pending *p); /* includes the batch being written */
+size_t pending_count(const struct pending *p); /* excludes the batch being written */
 
 #endif

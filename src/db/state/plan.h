@@ -1,29 +1,33 @@
-/* plan - prepares deletes of very many keys before their entry takes effect.
+/* plan - prepares the deletion of very many keys before its entry takes effect.
  *
- * The preparation takes several turns. Meanwhile others are served, and see the state before the
- * entry. Then the entry is applied again, and everything is ready (kv_plan_delete). */
+ * The preparation takes several event loop iterations. Other requests are served in the meantime
+ * and see the state before the entry. When everything is ready (kv_plan_delete), the entry is
+ * applied again and takes effect. */
 #ifndef MOAT_DB_STATE_PLAN_H
 #define MOAT_DB_STATE_PLAN_H
 
 #include "db/state/path.h"
 #include "db/state/state.h"
 
-/* The pairs that a planned delete must return (prev_kv), read a few in each turn. */
+/* The key-value pairs that a planned delete must return (prev_kv). A few are read in each event
+ * loop iteration. */
 struct previous {
     bool wanted;
-    bool reading;     /* there are more, … */
-    struct buf from;  /* … from this key … */
-    struct buf end;   /* … up to the request's range_end */
-    size_t left;      /* to be read in this turn */
-    struct buf pairs; /* encoded as in the response; incomplete if they exceed any limit */
+    bool reading;     /* more pairs remain to be read */
+    struct buf from;  /* the key at which reading continues */
+    struct buf end;   /* the request's range_end */
+    size_t left;      /* pairs still to read in this iteration */
+    struct buf pairs; /* encoded as in the response; incomplete if over the size limit */
     enum rc rc;
 };
 
-/* True: the request's deletes were planned just now, and the entry must wait for them. */
+/* Start planning the request's deletes if they are large. Returns true if planning has started and
+ * the entry must wait for it. */
 bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body);
 bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r);
-/* Work on the plan for one turn. True: all is ready, or nothing is planned. */
+/* Work on the plan for one event loop iteration. Returns true if the plan is ready or nothing is
+ * planned. */
 bool plan_resume(struct state *s);
-void plan_fini(struct state *s); /* the plan was carried out, or never will be */
+void plan_fini(struct state *s); /* Free the plan after it was carried out or abandoned. */
 
 #endif

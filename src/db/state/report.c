@@ -1,4 +1,4 @@
-/* Queries about the state, for the files that apply entries and for the folders above. */
+/* Read-only queries on the state machine, used in this folder and by higher layers. */
 #include "db/state/inner.h"
 #include "db/v2store/rows.h"
 

@@ -1,13 +1,13 @@
 /* state - the replicated state machine.
  *
- * Only committed entries (etcd's InternalRaftRequest, wire/raft_request.h) change keys, leases,
- * the v2 store, users, roles, alarms and members, and they do so deterministically. Changes go to
- * storage in batches. One transaction has the changes, the applied index with its term, the
- * configuration and the revision, always as of the end of an entry (docs/internals/architecture.md,
- * Storage).
+ * Only committed entries (etcd's InternalRaftRequest, wire/raft_request.h) change keys, leases, the
+ * v2 store, users, roles, alarms and members, and they do so deterministically. Changes are written
+ * to the database in batches. One database transaction contains the changes, the applied index and
+ * term, the Raft configuration and the revision, always as of the end of an entry
+ * (docs/internals/architecture.md, Storage).
  *
- * Before an entry is proposed, its request and the quota are checked (db/state/check.h). Conditions
- * that earlier entries may have changed are checked again in state_apply. */
+ * A request and the quota are checked before an entry is proposed (db/state/check.h). state_apply
+ * checks again the conditions that earlier entries may have changed. */
 #ifndef MOAT_DB_STATE_STATE_H
 #define MOAT_DB_STATE_STATE_H
 
@@ -16,24 +16,31 @@
 #include "db/state/auth.h"
 #include "db/v2store/error.h"
 
-#define STATE_FLUSH_MS      100u        /* the longest time that a change waits for its batch */
-#define STATE_FLUSH_OPS     20000u      /* … or until this many wait (ITS#9155), … */
-#define STATE_FLUSH_BYTES   (16u << 20) /* … or this many bytes */
-#define STATE_UNFLUSHED_MAX (64u << 20) /* bytes; above: nothing is proposed */
-#define STATE_RETRY_MS      1000u       /* after storage had no room */
-#define STATE_SHRINK_MS     10u         /* of giving free pages back, before others may write */
-/* Free pages are kept up to this size, plus half of what is in use. */
+#define STATE_FLUSH_MS 100u /* maximum time that a change waits for its batch */
+/* A batch starts early when this many operations are pending (OpenLDAP ITS#9155). */
+#define STATE_FLUSH_OPS 20000u
+/* A batch starts early when this many bytes are pending. */
+#define STATE_FLUSH_BYTES (16u << 20)
+/* Nothing is proposed while more than this many bytes are unflushed. */
+#define STATE_UNFLUSHED_MAX (64u << 20)
+#define STATE_RETRY_MS      1000u /* retry delay after the database ran out of space */
+#define STATE_SHRINK_MS     10u   /* maximum time per batch spent releasing free pages */
+/* The database keeps free pages up to this size plus half of the size in use. */
 #define STATE_FREE_BYTES (64u << 20)
-/* Size of a nested answer, beyond which it counts once for each level. */
-#define STATE_COPY_FREE        (64u << 10)
-#define STATE_REPLY_BYTES_MAX  (128u << 20) /* of pairs in the answer to a transaction or delete */
-#define STATE_KEYS_AT_ONCE     2000u        /* deleted in a turn: one or two milliseconds */
-#define STATE_DELETES_FREE     50000u       /* keys that a request may always delete */
-#define STATE_TOMBSTONE_BYTES  96u          /* as a key of 60 bytes leaves it */
-#define STATE_COMPACTION_BYTES (4u << 20)   /* what storage needs to sweep */
+/* A nested transaction's response above this size counts against the response limit once for each
+ * nesting level. */
+#define STATE_COPY_FREE (64u << 10)
+/* Maximum size of the key-value pairs in the response to a transaction or delete. */
+#define STATE_REPLY_BYTES_MAX (128u << 20)
+/* Keys deleted per event loop iteration, which takes one or two milliseconds. */
+#define STATE_KEYS_AT_ONCE 2000u
+/* A request may always delete this many keys, even if space is short. */
+#define STATE_DELETES_FREE     50000u
+#define STATE_TOMBSTONE_BYTES  96u        /* space taken by the tombstone of a 60-byte key */
+#define STATE_COMPACTION_BYTES (4u << 20) /* free space that a compaction needs */
 /* Bytes that etcd counts for each pair in addition to key and value. */
 #define STATE_QUOTA_OVERHEAD 256u
-/* Of the v2 history while the alarm NOSPACE stands, so that deletes give room back. */
+/* Size limit of the v2 event history during a NOSPACE alarm, so that deletes free space. */
 #define STATE_V2_HISTORY_TIGHT (64u << 10)
 
 struct leases;
@@ -43,117 +50,126 @@ struct v2_store;
 
 struct state_options {
     struct env *env;
-    struct storage *storage; /* stays the caller's */
+    struct storage *storage; /* owned by the caller */
     uint64_t cluster_id;
     uint64_t member_id;
-    int64_t quota_bytes;   /* <= 0: none */
-    bool verify;           /* judge every stored value when loading */
-    uint64_t token_ttl_ns; /* of simple tokens; 0: there are none */
-    size_t keys_at_once;   /* keys deleted in one go, without serving others in between; 0: all */
+    int64_t quota_bytes;   /* 0 or less means no quota */
+    bool verify;           /* verify every stored value at startup */
+    uint64_t token_ttl_ns; /* TTL of simple tokens; 0 if they are not used */
+    /* Maximum keys deleted without serving other requests in between; 0 means no limit. */
+    size_t keys_at_once;
     void *arg;
-    /* Returns the committed configuration, which is stored with the next batch
+    /* Return the committed Raft configuration, which is stored with the next batch
      * (consensus_configuration). */
     void (*configuration)(void *arg, uint64_t *index, struct buf *out);
-    /* A batch is in storage, or had no room. Entries up to safe_index are safe even from a power
-     * loss: the log may be trimmed. */
+    /* Called after a batch was committed or failed for lack of space. Entries up to safe_index
+     * survive even a power loss, so the log may be trimmed up to there. */
     void (*on_flushed)(void *arg, uint64_t safe_index);
-    /* Storage had no room (RC_NO_SPACE: retried until there is), has room again (RC_OK), or failed
-     * for good (anything else). */
+    /* Called with RC_NO_SPACE when the database is out of space (the batch is retried until it
+     * fits), with RC_OK when it has space again, and with any other code when it has failed
+     * permanently. */
     void (*on_storage)(void *arg, enum rc rc);
 };
 
-/* What storage had. */
+/* The position of the database, as loaded by state_restore. */
 struct state_restored {
-    uint64_t index; /* the last entry applied; 0: none */
+    uint64_t index; /* the last applied entry; 0 if there is none */
     uint64_t term;
     uint64_t conf_index;
     struct buf conf;
-    bool restored;  /* there is state although index is 0: it comes from a snapshot */
-    bool installed; /* it has come from the leader: the log may be behind it */
+    /* The database has data although index is 0, because it was restored from a snapshot. */
+    bool restored;
+    bool installed; /* The database was received from the leader, so the log may be behind it. */
 };
 
 struct state *state_new(const struct state_options *opt);
 void state_free(struct state *s);
 
-/* Load everything from storage. Call it once, first. The caller frees out->conf. */
+/* Load the state from the database. Call this once, before any other function. The caller frees
+ * out->conf. */
 MUST_USE enum rc state_restore(struct state *s, struct state_restored *out, struct err *err);
 
 /* The outcome of a request. The caller sets the first four fields. */
 struct state_reply {
     uint64_t raft_term; /* for the response's header */
-    size_t room;        /* bytes of pairs that the answer may hold; 0: STATE_REPLY_BYTES_MAX */
-    bool skip_body;     /* nobody needs the body: skip reads that only serve the answer */
-    bool disk_full;     /* this member's disk is full: a list of alarms shows it */
-    bool too_large; /* the request was carried out, but its answer is incomplete for lack of room */
+    /* Maximum size of the key-value pairs in the response; 0 means STATE_REPLY_BYTES_MAX. */
+    size_t room;
+    bool skip_body; /* The response body is not needed, so reads that only fill it are skipped. */
+    bool disk_full; /* this member's disk is full; shown in the list of alarms */
+    /* The request was executed, but its response exceeds `room` and is incomplete. */
+    bool too_large;
     enum etcd_error error;
-    struct auth_denial denial; /* to ETCD_PERMISSION_DENIED; borrows from the entry or request */
-    struct buf body;           /* the encoded response message, when error is ETCD_OK */
-    int64_t sweep;        /* not 0: answer only when this revision is swept (state_swept, physical
-                             compaction) */
-    struct v2_outcome v2; /* of a write of the v2 store, whose body is JSON */
+    /* Explains ETCD_PERMISSION_DENIED. Borrows from the entry or request. */
+    struct auth_denial denial;
+    struct buf body;      /* the encoded response message, when error is ETCD_OK */
+    int64_t sweep;        /* if not 0, respond only once state_swept is true for this revision */
+    struct v2_outcome v2; /* outcome of a v2 write, whose body is JSON */
 };
 
-/* Apply the entry of that index; body is empty for entries without a request (barriers,
- * configurations). reply may be NULL. False: the entry is not complete, since it deletes more than
- * keys_at_once keys, or is one of v2 after as much work as that. Then call it again with the same
- * arguments once per turn until it is; meanwhile state and reply are as before the entry. */
+/* Apply the entry at index. body is empty for entries without a request (barriers and
+ * configurations). reply may be NULL. Returns false if the entry is not finished, because it
+ * deletes more than keys_at_once keys or is a v2 entry that follows a similar amount of work. In
+ * that case, call again with the same arguments once per event loop iteration. Until the entry is
+ * finished, the state and reply are unchanged. */
 bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice body,
                  struct state_reply *reply);
-/* Is an entry being applied that is not complete yet? */
+/* Return true if an entry has been started but is not finished. */
 bool state_is_applying(const struct state *s);
 
-/* A read-only transaction, evaluated now. */
+/* Evaluate a read-only transaction on the current state. */
 void state_read_txn(struct state *s, const struct pb_txn_request *r, struct state_reply *reply);
 
-/* Answer a request of the Auth service that changes nothing. Permission was checked before. */
+/* Answer a read-only request of the Auth service. The caller must have checked the permission. */
 void state_read_auth(struct state *s, uint32_t field, struct slice request,
                      struct state_reply *reply);
 
-/* Would a request that adds this many bytes exceed the quota? Flushed, unflushed and new bytes
- * count. */
+/* Return true if adding new_bytes would exceed the quota. Both flushed and unflushed data count. */
 bool state_over_quota(const struct state *s, size_t new_bytes);
-/* Is there room to delete this many keys? A delete takes room, too, and only a compaction gives
- * back what the keys took: so enough is kept for that. Up to STATE_DELETES_FREE may always be
- * deleted. */
+/* Return true if there is space to delete this many keys. A delete also uses space, and only a
+ * compaction frees the deleted keys, so enough space is kept for a compaction. Up to
+ * STATE_DELETES_FREE keys may always be deleted. */
 bool state_can_delete(const struct state *s, uint64_t keys);
-/* Bytes that were applied and are not in storage yet. */
+/* Return the number of bytes that were applied but are not yet in the database. */
 size_t state_unflushed_bytes(const struct state *s);
-/* Does so much wait for storage that nothing should be proposed now? */
+/* Return true if so much data is unflushed that nothing should be proposed now. */
 bool state_congested(const struct state *s);
 bool state_swept(const struct state *s, int64_t revision);
-/* Does storage durably say that there are v2 data, if there are any? Until then a program that does
- * not know them would open it, and skip their entries in the log; so none may be acknowledged. */
+/* Return true if there is no v2 data or the database durably records that there is. Until then no
+ * v2 write may be acknowledged, because a release without v2 support would open the database and
+ * skip the v2 entries in the log. */
 bool state_v2_is_declared(const struct state *s);
 
-/* Call once per turn of the loop: sweeps a slice, and starts a flush when one is due. True: call it
- * again soon. */
+/* Do a slice of background work, such as deleting compacted revisions, and start a batch if one is
+ * due. Call this once per event loop iteration. Returns true if it should be called again soon. */
 bool state_turn(struct state *s);
 
-/* The log needs space: make on_flushed name the last applied entry soon, so that everything up to
- * it can be trimmed. */
+/* Flush and fully sync soon, so that on_flushed reports the last applied entry. Call this when the
+ * WAL needs space and must be trimmed. */
 void state_request_sync(struct state *s);
-/* Give unused pages back to the disk, in steps. When it is done, on_flushed is called and
- * state_is_shrinking is false. */
+/* Release the database's free pages to the file system, in steps. When this has finished,
+ * on_flushed is called and state_is_shrinking returns false. */
 void state_shrink(struct state *s);
 bool state_is_shrinking(const struct state *s);
-/* Is storage short of space? The log may share its disk, and should free what it can. */
+/* Return true if the database is short of space. The WAL may share its disk and should then free
+ * what it can. */
 bool state_is_tight(const struct state *s);
 
-/* Flush the rest, and make it safe from power loss. Blocks; call it before state_free at a clean
- * stop. */
+/* Flush all remaining changes and sync them, so that they survive a power loss. Blocks. Call this
+ * before state_free at a clean shutdown. */
 MUST_USE enum rc state_sync(struct state *s);
 
 struct kv *state_kv(struct state *s);
 struct leases *state_leases(struct state *s);
 struct lessor *state_lessor(struct state *s);
 struct v2_store *
-state_v2(struct state *s); /* to read, and to wait: db/v2store/store.h, db/v2store/wait.h */
+state_v2(struct state *s); /* for reads and waits; see db/v2store/store.h and wait.h */
 uint64_t state_applied(const struct state *s);
-uint64_t state_flushed(const struct state *s); /* the last entry that storage has */
-/* The header of a response made now. */
+/* Return the index of the last entry in the database. */
+uint64_t state_flushed(const struct state *s);
+/* Return the response header for the current state. */
 struct pb_response_header state_header(const struct state *s, uint64_t raft_term);
 
-/* A digest of everything replicated, to compare members (simulation, tests). */
+/* Return a digest of all replicated state. The simulator and tests use it to compare members. */
 uint64_t state_hash(struct state *s);
 
 #endif

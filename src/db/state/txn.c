@@ -1,10 +1,10 @@
-/* Applies writes: put, delete, transaction, compaction; and evaluates read-only transactions.
+/* Applies puts, deletes, transactions and compactions, and evaluates read-only transactions.
  *
- * A transaction has three steps. All comparisons, nested ones too, are evaluated on the state
- * before it. Then every operation of the chosen branches is checked. Then all are carried out,
- * which cannot fail any more. So either everything happens or nothing (etcd's
- * server/etcdserver/txn/txn.go). Reads that only serve the answer are skipped when nobody waits for
- * it, or when it has no room for them. */
+ * A transaction has three steps. First, all comparisons, including nested ones, are evaluated on
+ * the state before the transaction. Second, every operation of the chosen branches is validated.
+ * Third, all operations are executed, which can no longer fail. A transaction is therefore atomic
+ * (see etcd's server/etcdserver/txn/txn.go). Reads that only fill the response are skipped if no
+ * client waits for the response or it has reached its size limit. */
 #include "core/base/must.h"
 #include "core/base/wr.h"
 #include "core/env/metrics.h"

@@ -1,4 +1,5 @@
-/* The v2 store in the state machine: applies its entries, and keeps its rows in TABLE_V2. */
+/* Connects the v2 store to the state machine: applies its entries and stores its rows in
+ * TABLE_V2. */
 #include "db/state/v2.h"
 
 #include "db/state/auth.h"

@@ -1,16 +1,17 @@
-/* v2 - ties a write of the v2 store to the rights by which it was judged.
+/* v2 - ties a v2 write to the permissions under which it was authorized.
  *
- * The member that judges may lag. So its entry takes effect only if the users and roles, of v2 and
- * of v3, are still those that it saw; else it ends with V2_TEST_FAILED, on all members alike. */
+ * The member that authorizes a write may lag behind the leader. The entry therefore takes effect
+ * only if the v2 and v3 users and roles are still the ones that the member saw. Otherwise it fails
+ * with V2_TEST_FAILED on all members. */
 #ifndef MOAT_DB_STATE_V2_H
 #define MOAT_DB_STATE_V2_H
 
 #include "db/state/state.h"
 #include "db/v2store/request.h"
 
-/* Note in r the rights of this moment. */
+/* Record the current version of the users and roles in r. */
 void state_v2_note_rights(struct state *s, struct v2_request *r);
-/* Are those that it has noted no longer in force? */
+/* Return true if the users or roles have changed since state_v2_note_rights recorded them in r. */
 bool state_v2_is_outdated(struct state *s, const struct v2_request *r);
 
 #endif

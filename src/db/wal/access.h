@@ -1,4 +1,4 @@
-/* access - the file calls that write, each with its fault point. */
+/* access - wrappers for the WAL's file operations, each with a fault injection point. */
 #ifndef MOAT_DB_WAL_ACCESS_H
 #define MOAT_DB_WAL_ACCESS_H
 
@@ -9,7 +9,7 @@ static inline enum rc wal_file_pwrite(struct env *env, struct file *f, struct sl
     return fault_hit(env->faults, "wal.pwrite") ? RC_IO : file_pwrite(f, s.p, s.n, at);
 }
 
-/* Any failure is RC_IO, as a failed sync is never repeated, whatever its cause. */
+/* Sync the file. Every failure is reported as RC_IO, because a failed sync is never retried. */
 static inline enum rc wal_file_sync(struct env *env, struct file *f)
 {
     return fault_hit(env->faults, "wal.sync") || file_sync(f) != RC_OK ? RC_IO : RC_OK;

@@ -1,6 +1,6 @@
-/* cursor - reads a segment: its records one after another, and the items in them.
+/* cursor - reads the records of a WAL segment in order, and the items in them.
  *
- * A record is returned only if its checksums are right and it follows the one before it. */
+ * A record is returned only if its checksums are correct and it continues the previous record. */
 #ifndef MOAT_DB_WAL_CURSOR_H
 #define MOAT_DB_WAL_CURSOR_H
 
@@ -12,36 +12,38 @@ struct cursor {
     struct env *env;
     struct file *file;
     const struct wal_header *header;
-    uint64_t at;  /* of the next record */
-    uint64_t end; /* of the records */
+    uint64_t at;  /* offset of the next record */
+    uint64_t end; /* offset at which the records end */
 
     bool begun;           /* batch and part are known */
-    uint64_t batch;       /* of the next record */
-    uint32_t part;        /* of the next record */
-    uint64_t record_at;   /* the record that was read last */
-    uint32_t record_len;  /* of its body */
-    struct slice left;    /* the part of its body that was not returned as items yet */
-    struct buf window;    /* bytes of the file */
-    uint64_t window_from; /* offset of the first */
+    uint64_t batch;       /* expected batch number of the next record */
+    uint32_t part;        /* expected part number of the next record */
+    uint64_t record_at;   /* offset of the last record read */
+    uint32_t record_len;  /* body length of the last record read */
+    struct slice left;    /* the unread part of the last record's body */
+    struct buf window;    /* buffered bytes of the file */
+    uint64_t window_from; /* file offset of `window` */
     struct buf data;      /* data of an item that spans records */
 };
 
-/* Read records in [at, end). From a segment's first on, the batch number is checked too. */
+/* Initialize a cursor that reads the records in [at, end). If reading starts at the segment's first
+ * record, that record's batch number is also checked. */
 void cursor_init(struct cursor *c, struct env *env, struct file *f, const struct wal_header *h);
 void cursor_fini(struct cursor *c);
 
-/* Borrow n bytes from an offset; fewer at the end of the file. Valid until the next call. */
+/* Return n bytes from offset `at`, or fewer at the end of the file. The bytes are valid until the
+ * next call. */
 MUST_USE enum rc cursor_fetch(struct cursor *c, uint64_t at, size_t n, struct slice *out);
 
-/* Read the next record into left. RC_END at end. RC_CORRUPT when there is no record, or not the one
- * that follows; `at` then does not move. */
+/* Read the next record's body into c->left. Returns RC_END at c->end. Returns RC_CORRUPT, without
+ * advancing c->at, if there is no valid record or it does not continue the previous one. */
 MUST_USE enum rc cursor_record(struct cursor *c, struct wal_head *head);
 
-/* Read the next item. Its data is valid until the next call. *where (may be NULL) gets its
- * position. RC_END, RC_CORRUPT. */
+/* Read the next item, whose data is valid until the next call. If `where` is not NULL, it receives
+ * the item's position. Returns RC_END or RC_CORRUPT as cursor_record does. */
 MUST_USE enum rc cursor_item(struct cursor *c, struct wal_item *out, struct wal_position *where);
 
-/* Start at the item that the mark points to. */
+/* Move the cursor to the item at the given position. */
 MUST_USE enum rc cursor_seek(struct cursor *c, const struct wal_position *m);
 
 #endif

@@ -1,20 +1,20 @@
-/* offset_index - a sparse index of the log: where in the segments the entries lie.
+/* offset_index - a sparse index from log index to position in the WAL segments.
  *
- * A mark gives the position of one entry. The entries after it, up to the next mark's, follow one
- * after another in the stream of items from there. There is a mark where a segment's entries begin,
- * where the log was truncated and continued, and after every OFFSET_INDEX_EVERY bytes; so a reader
- * never meets replaced entries. Invariant: indexes ascend. */
+ * Each position locates one entry. The following entries, up to the next position, are consecutive
+ * in the item stream from there. A position is recorded for the first entry of a segment, where the
+ * log continues after a truncation, and every OFFSET_INDEX_EVERY bytes. A reader therefore never
+ * encounters overwritten entries. Invariant: positions are sorted by log index. */
 #ifndef MOAT_DB_WAL_OFFSET_INDEX_H
 #define MOAT_DB_WAL_OFFSET_INDEX_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-#define OFFSET_INDEX_EVERY (64u << 10) /* bytes of a segment */
+#define OFFSET_INDEX_EVERY (64u << 10) /* bytes between two positions in a segment */
 
 struct wal_position {
-    uint64_t index; /* of the entry whose item begins here */
-    uint64_t seq;   /* segment */
+    uint64_t index; /* log index of the entry */
+    uint64_t seq;   /* sequence number of the segment */
     uint64_t at;    /* offset of the record in which the item begins */
     uint32_t skip;  /* offset of the item in that record's body */
 };
@@ -23,19 +23,20 @@ struct offset_index {
     struct wal_position *v;
     size_t n;
     size_t cap;
-    uint64_t next_index; /* behind the last entry that was added; 0: none yet */
+    uint64_t next_index; /* index after the last entry added; 0 if empty */
 };
 
 void offset_index_fini(struct offset_index *m);
 
-/* Note the position of an entry: drop the marks of entries that it replaces, and add one if it is
- * due. */
+/* Report the position of an entry. Removes the positions of the entries that it overwrites, and
+ * records the new position if one is due. */
 void offset_index_add(struct offset_index *m, const struct wal_position *at);
 
-/* Drop the marks in segments before seq. */
+/* Remove the positions in segments before seq. */
 void offset_index_trim(struct offset_index *m, uint64_t seq);
 
-/* The last mark <= index, or NULL; *end is the index up to which its entries go. */
+/* Return the last position at or before index, or NULL. *end receives the index at which the run of
+ * entries from that position ends. */
 const struct wal_position *offset_index_find(const struct offset_index *m, uint64_t index,
                                              uint64_t *end);
 

@@ -1,5 +1,5 @@
-/* Finds out whose log it is, for a member whose other data are lost. The newest segment says so:
- * older ones may be of before the log was handed over (wal_hand_over). */
+/* Reads the cluster and member IDs from the WAL, for a member whose other data is lost. The IDs
+ * come from the newest segment, because older segments may predate wal_hand_over. */
 #include "db/wal/wal.h"
 
 #include "core/base/mem.h"

@@ -1,4 +1,4 @@
-/* recover - reads the log at a start: docs/internals/formats/wal.md, Recovery. */
+/* recover - reads and repairs the WAL at startup (docs/internals/formats/wal.md, Recovery). */
 #ifndef MOAT_DB_WAL_RECOVER_H
 #define MOAT_DB_WAL_RECOVER_H
 
@@ -7,13 +7,13 @@
 
 struct recovered {
     struct wal_hard_state hard;
-    struct terms terms; /* terms_fini is the caller's, also on failure */
+    struct terms terms; /* the caller must call terms_fini, even on failure */
     uint64_t next_index;
     bool created;
     bool torn;
 };
 
-/* Fill in the segments from their directory, which is created if absent. */
+/* Load the segments from their directory. The directory is created if it does not exist. */
 MUST_USE enum rc segments_recover(struct segments *s, struct recovered *out, struct err *err);
 
 #endif

@@ -1,8 +1,9 @@
-/* segment - the log's files: segments in use, segments to be removed, and spares for reuse.
+/* segment - manages the WAL's files: live segments, obsolete segments that await removal, and spare
+ * files for reuse.
  *
- * Only QUEUE_WAL changes them (and wal_open, before there are workers). Readers in other threads
- * find and pin them under the lock. docs/internals/formats/wal.md gives the order of writes, and
- * why. */
+ * Only the QUEUE_WAL worker changes the files (and wal_open, before the workers start). Readers in
+ * other threads look up and pin segments under the lock. docs/internals/formats/wal.md explains the
+ * order of writes. */
 #ifndef MOAT_DB_WAL_SEGMENT_H
 #define MOAT_DB_WAL_SEGMENT_H
 
@@ -13,19 +14,20 @@
 
 #include <threads.h>
 
-#define SPARES_MAX 2 /* kept; more are deleted */
+#define SPARES_MAX 2 /* spare files that are kept; further ones are deleted */
 
 struct segment {
     struct wal_header header;
     struct file *file;
-    uint64_t end;     /* of its records: where the next batch goes */
-    unsigned readers; /* while there are any, the segment is not removed; under the lock */
+    uint64_t end; /* end offset of the records, where the next batch is written */
+    /* Number of readers that pin the segment and prevent its removal. Protected by the lock. */
+    unsigned readers;
 };
 
 void segment_free(struct segment *seg);
 
 struct spare {
-    struct file *file; /* NULL: none in this slot */
+    struct file *file; /* NULL if the slot is empty */
     uint64_t size;
 };
 
@@ -36,23 +38,24 @@ struct segments {
     uint64_t cluster_id;
     uint64_t member_id;
     struct file *lock_file;
-    bool read_only; /* read only: change nothing on disk */
-    struct rng rng; /* for salts; used by QUEUE_WAL only */
+    bool read_only; /* never change anything on disk */
+    struct rng rng; /* generates salts; used only by QUEUE_WAL */
 
     uint64_t next_batch;
-    struct wal_hard_state hard; /* as of the last batch */
-    enum rc failed;             /* the first failure that is final */
-    uint64_t sync_begun_ns;     /* of the last batch */
+    struct wal_hard_state hard; /* hard state as of the last batch */
+    enum rc failed;             /* the first permanent failure */
+    uint64_t sync_begun_ns;     /* when the sync of the last batch began */
     struct spare spares[SPARES_MAX];
 
     mtx_t *lock;        /* protects the fields below */
-    struct segment **v; /* ascending by sequence */
+    struct segment **v; /* sorted by sequence number */
     size_t n;
     size_t cap;
-    size_t live; /* segments before this one are void; they are removed once no reader pins them */
+    /* Index in v of the first live segment. Earlier ones are removed when no reader pins them. */
+    size_t live;
     struct offset_index offset_index;
     uint64_t readable;   /* entries below this index are durable */
-    uint64_t disk_bytes; /* of all files */
+    uint64_t disk_bytes; /* total size of all files */
     bool lean;           /* set by segments_set_lean */
 };
 
@@ -60,50 +63,53 @@ void segments_init(struct segments *s, struct env *env, const char *dir, uint64_
 void segments_fini(struct segments *s);
 
 const char *segments_spare_name(size_t slot);
-char *segments_path(const struct segments *s, const char *name); /* free() it */
+/* Return the path of a file in the WAL directory. The caller frees it. */
+char *segments_path(const struct segments *s, const char *name);
 char *segments_path_seq(const struct segments *s, uint64_t seq);
 
-/* The newest segment; NULL before the first. */
+/* Return the newest segment, or NULL if there is none yet. */
 struct segment *segments_last(const struct segments *s);
 
-/* Take over an open file as the newest segment. */
+/* Add an open segment as the newest one, and take ownership of it. */
 void segments_push(struct segments *s, struct segment *seg);
 
-/* Use an open file as a spare; false when there are enough. */
+/* Keep an open file as a spare. Returns false if there are enough spares. */
 bool segments_adopt_spare(struct segments *s, size_t slot, struct file *f, uint64_t size);
 
-/* Disk space is short: use no more than two full segments in turn. Any thread. */
+/* Set whether disk space is short. While it is, the WAL alternates between at most two full-size
+ * segments. May be called from any thread. */
 void segments_set_lean(struct segments *s, bool lean);
 
 bool segments_has_spare(const struct segments *s);
 
-/* Make sure that there is a spare. RC_NO_SPACE leaves everything as it was. While the newest
- * segment is a small one, keep two spares if the disk has room, so that there are always two
- * segments to alternate. */
+/* Ensure that a spare file exists. On RC_NO_SPACE, nothing has changed. While the newest segment is
+ * a small one, two spares are kept if the disk has room, so that there are always two segments to
+ * alternate between. */
 MUST_USE enum rc segments_prepare(struct segments *s, struct err *err);
 
-/* Write and sync a batch, in a new segment if need be. RC_NO_SPACE: the batch was not written, and
- * the call may be repeated. Any other failure is final. */
+/* Write and sync a batch, starting a new segment if necessary. On RC_NO_SPACE the batch was not
+ * written, and the call may be repeated. Any other failure is permanent. */
 MUST_USE enum rc segments_write(struct segments *s, struct batch *b, struct err *err);
 
-/* Create the first segment of a log, or of a log that begins anew: empty after (first_index - 1,
- * prev_term). */
+/* Create the first segment of a new or reset log. The log is empty and continues after the entry
+ * (first_index - 1, prev_term). */
 MUST_USE enum rc segments_begin(struct segments *s, uint64_t first_index, uint64_t prev_term,
                                 uint32_t flags, struct err *err);
 
-/* Mark segments that hold only entries <= index as void; true when there are some to remove. */
+/* Mark the segments that hold only entries up to index as obsolete. Returns true if there are
+ * segments to remove. */
 bool segments_void(struct segments *s, uint64_t index);
 
-/* Remove void segments, oldest first, up to one that a reader pins. */
+/* Remove obsolete segments, oldest first. Stops at a segment that a reader has pinned. */
 MUST_USE enum rc segments_remove(struct segments *s, struct err *err);
 
-/* For readers: find and pin the segment that holds the entry, with the mark to read from and the
- * index up to which it leads. RC_NOT_FOUND: trimmed. RC_END: not there yet. */
+/* The result of segments_find, which finds and pins the segment that holds an entry. segments_find
+ * returns RC_NOT_FOUND if the entry was trimmed, and RC_END if it is not durable yet. */
 struct segments_found {
     struct segment *segment;
     struct wal_position wal_position;
-    uint64_t stop; /* first index that it does not lead to */
-    uint64_t end;  /* of the segment's records */
+    uint64_t stop; /* first index that cannot be read from this position */
+    uint64_t end;  /* end offset of the segment's records */
 };
 MUST_USE enum rc segments_find(struct segments *s, uint64_t index, struct segments_found *out);
 void segments_unpin(struct segments *s, struct segment *seg);

@@ -1,9 +1,10 @@
-/* hello - how two members begin to talk: docs/internals/formats/peer.md.
+/* hello - the handshake of a peer connection (docs/internals/formats/peer.md).
  *
- * Who connects sends PEER_PREFACE, which tells a member from a client that speaks HTTP on the same
- * port, and then says who it is, whom it wants, and which versions of the protocol it speaks. The
- * other end answers with the version to use, or with a sentence why not. Both are messages as
- * core/base/frames.h has them; what a later version adds at their end is ignored. */
+ * The connecting member sends PEER_PREFACE, which distinguishes it from an HTTP client on the same
+ * port. It then sends a hello with its own ID, the ID of the member that it expects, and the
+ * protocol versions that it supports. The other member answers with the version to use or with the
+ * reason for rejecting the connection. Both messages are framed as in core/base/frames.h. Fields
+ * that a later version adds at the end are ignored. */
 #ifndef MOAT_SERVER_PEER_HELLO_H
 #define MOAT_SERVER_PEER_HELLO_H
 
@@ -13,45 +14,47 @@
 
 #define PEER_PREFACE       "MOAT"
 #define PEER_PREFACE_BYTES 4u
-/* For that, and then for the hello: who connects and says nothing is hung up on. */
+/* Timeout for the preface, and then for the hello. A connection that stays silent is closed. */
 #define PEER_SILENT_MS 10000u
 
-/* Versions of the protocol that this moat speaks. */
+/* The range of peer protocol versions that this program supports. */
 #define PEER_VERSION_OLDEST 1u
 #define PEER_VERSION_NEWEST 2u
 
 struct peer_hello {
-    unsigned oldest, newest; /* versions */
+    unsigned oldest, newest; /* range of supported protocol versions */
     uint64_t cluster;
     uint64_t from;
     uint64_t to;
-    struct slice urls; /* the sender's peer URLs, with commas between, for who does not know it */
-    bool for_state;    /* the connection is for a whole state (transfer.h), and for nothing else */
-    unsigned level;    /* the highest cluster level that the sender supports */
-    unsigned founding_level; /* the sender's (db/state/level.h) */
+    /* The sender's peer URLs, comma-separated, for a receiver that does not know the sender. */
+    struct slice urls;
+    bool for_state;          /* the connection carries only a snapshot (transfer.h) */
+    unsigned level;          /* the highest feature level that the sender supports */
+    unsigned founding_level; /* the sender's state_founding_level */
 };
 
 enum peer_refusal {
     PEER_ACCEPTED,
     PEER_REFUSED,
-    PEER_REMOVED, /* the sender is no member any more */
+    PEER_REMOVED, /* the sender was removed from the cluster */
 };
 
 struct peer_answer {
     enum peer_refusal refusal;
-    unsigned version;               /* to use */
-    struct slice why;               /* a sentence, when it is refused */
-    unsigned level, founding_level; /* of the member that answers, as in the hello */
-    uint64_t marks[3];              /* with PEER_REMOVED: member_prove_history */
+    unsigned version;               /* the protocol version to use */
+    struct slice why;               /* the error message if the connection is rejected */
+    unsigned level, founding_level; /* the responder's levels; see struct peer_hello */
+    uint64_t marks[3];              /* with PEER_REMOVED, the output of member_prove_history */
 };
 
-/* Append the whole message. Slices borrow when decoded. */
+/* Encode or decode a hello or an answer. Encoding appends the whole message; decoded slices borrow
+ * from the input. */
 void peer_hello_encode(const struct peer_hello *h, struct buf *out);
 MUST_USE enum rc peer_hello_decode(struct slice in, struct peer_hello *out);
 void peer_answer_encode(const struct peer_answer *a, struct buf *out);
 MUST_USE enum rc peer_answer_decode(struct slice in, struct peer_answer *out);
 
-/* The newest version that both speak; 0: there is none. */
+/* Return the newest protocol version that both members support, or 0 if there is none. */
 unsigned peer_version(const struct peer_hello *h);
 
 #endif

@@ -1,50 +1,56 @@
-/* identity - checks that the other end of a peer connection is the member that it claims to be. The
- * checks apply to incoming and outgoing connections. Private to this folder.
+/* identity - verifies that the other end of an incoming or outgoing peer connection is the member
+ * that it claims to be. Private to this folder.
  *
- * The CA says that a certificate may be a member's, but not which member's: with a stolen key one
- * member could speak for another (etcd-io/etcd#22026). With --peer-identity the certificate must be
- * valid for a host of the member's peer URLs, or its key must be the first one seen (pins.h).
+ * The CA's signature shows that a certificate may belong to a member, but not to which member. With
+ * a stolen key, one member could impersonate another (etcd-io/etcd#22026). With --peer-identity,
+ * the certificate must be valid for a host in the member's peer URLs, or its key must be the first
+ * one seen for the member (pins.h).
  *
- * A stranger is an ID that this member has not heard of. It may be a leader that was added while
- * this member was away, so it cannot always be refused. Where peers show certificates, a stranger
- * is accepted only while no known member leads, and only after a server at its peer URL has
- * answered to that ID. The owner of a client certificate cannot run such a server.
+ * A "stranger" is a member ID that this member does not know. It may be a leader that was added
+ * while this member was down, so it cannot always be rejected. If peers present certificates, a
+ * stranger is accepted only while no known member is the leader, and only after a server at the
+ * stranger's peer URL has answered with that ID. The owner of a mere client certificate cannot run
+ * such a server.
  *
- * A server that is alone also accepts such a stranger, but only to compare histories: it may be the
- * first member of a cluster that has grown, and have lost its data. */
+ * A single-member cluster also accepts such a stranger, but only to compare histories: this member
+ * may be the first member of a cluster that has since grown, and may have lost its data. */
 #ifndef MOAT_SERVER_PEER_IDENTITY_H
 #define MOAT_SERVER_PEER_IDENTITY_H
 
 #include "net/tls/certificate.h"
 #include "server/peer/peers.h"
 
-/* A leader that has sent no entries or heartbeats for this long no longer counts as one. */
+/* A leader that has sent no entries or heartbeats for this long is no longer considered the
+ * leader. */
 #define IDENTITY_LEADER_SILENT_MS 5000u
 
-/* Who the other end of one connection claims to be. */
+/* The identity that the other end of a connection claims. */
 struct identity_claim {
     uint64_t member;
-    struct x509_st *certificate; /* borrowed; NULL: none was verified, and nothing is checked */
-    bool dialled;                /* the connection is an outgoing one */
+    /* Borrowed. NULL if no certificate was verified, in which case nothing is checked. */
+    struct x509_st *certificate;
+    bool dialled; /* the connection is outgoing */
 
-    /* Progress of the checks; zero at first. */
-    bool bound;       /* it has passed them for a member that the state has */
-    bool called_back; /* the stranger's URLs are being dialled */
-    uint64_t reading; /* of the key files, which it waits for */
+    /* The fields below hold the progress of the checks. Initialize them to zero. */
+    bool bound;       /* the checks have passed for a member in the member list */
+    bool called_back; /* a connection to the stranger's URLs was started */
+    uint64_t reading; /* number of the key file read that the check waits for */
 };
 
-/* Neither the state nor consensus has this ID. */
+/* Return true if the ID is in neither the member list nor the Raft configuration. */
 bool identity_is_stranger(const struct peers *p, uint64_t member);
-/* This member leads a cluster that has no other members. */
+/* Return true if this member is the leader of a cluster without other members. */
 bool identity_is_alone(const struct peers *p);
-/* This member leads, or a known member does and is still heard from. */
+/* Return true if this member is the leader, or the leader is a known member that was heard from
+ * recently. */
 bool identity_has_known_leader(const struct peers *p);
 
-/* Unless the result is RC_OK, why has a sentence. RC_AGAIN: ask again after peers_review; why is
- * for a caller that gives up. */
+/* Verify a claimed identity. Unless the result is RC_OK, `why` contains a message. RC_AGAIN means
+ * that the check is pending: call again after peers_review, or use `why` when giving up. */
 MUST_USE enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct err *why);
-/* May an accepted connection stay, by what is known now? A bound one outlasts a change of its
- * member's URLs, because `member update` comes before the move. */
+/* Return true if an accepted connection may stay open, given what is now known. A verified
+ * connection survives a change of its member's URLs, because `member update` is run before the
+ * member moves. */
 bool identity_holds(struct peers *p, struct identity_claim *claim);
 
 #endif

@@ -1,4 +1,5 @@
-/* inner - struct peers, for the files of this folder only. */
+/* inner - struct peers and the definitions that the files of server/peer share. Private to this
+ * folder. */
 #ifndef MOAT_SERVER_PEER_INNER_H
 #define MOAT_SERVER_PEER_INNER_H
 
@@ -14,12 +15,12 @@
 #include "server/peer/transfer.h"
 
 #define PEERS_MAX            64u
-#define PEER_PING            0u    /* the kind of a message that is answered with the same bytes */
-#define PEER_HELLO_BYTES_MAX 4096u /* bytes of a hello, or of an answer */
-/* The beginning of the refusal of a member of another cluster; etcd's text. */
+#define PEER_PING            0u    /* kind of the ping message, which the receiver echoes */
+#define PEER_HELLO_BYTES_MAX 4096u /* maximum size of a hello or its answer */
+/* etcd's text that starts the error message for a member of another cluster. */
 #define PEER_OTHER_CLUSTER "cluster ID mismatch"
 
-/* A member that has connected, and where it says that it is. */
+/* A member that has connected to this one, and the peer URLs that it announced. */
 struct announced_peer {
     uint64_t id;
     char *urls;
@@ -33,24 +34,27 @@ struct peers {
     struct list receivers;
     struct announced_peer announced[PEERS_MAX];
     size_t announced_n;
-    uint64_t seen; /* of member_peers_version */
+    uint64_t seen; /* the last value of member_peers_version */
     struct list snapshot_sends;
-    enum rc snapshot_send_rc;            /* of what one of them did last: a failure is said once */
-    struct snapshot_recv *snapshot_recv; /* NULL: none */
-    uint64_t backoff_until_ns;           /* none begins until then */
+    /* The last result of sending a snapshot, kept so that a failure is logged only once. */
+    enum rc snapshot_send_rc;
+    struct snapshot_recv *snapshot_recv; /* NULL if no snapshot is being received */
+    uint64_t backoff_until_ns;           /* no snapshot is requested before this time */
     struct backoff backoff;              /* delay after a snapshot could not be stored */
     struct peer_stats_table peer_stats_table;
     struct pins *pins; /* NULL until a key is checked */
     struct removal removal;
-    uint64_t led_ns;            /* when the leader's last entries or heartbeat arrived */
-    char refusal[ERR_TEXT_MAX]; /* of who connected last and was refused: said once */
+    uint64_t led_ns; /* when entries or a heartbeat last came from the leader */
+    /* The reason for the last rejected connection, kept so that it is logged only once. */
+    char refusal[ERR_TEXT_MAX];
 };
 
-/* Remember where a member says that it is. */
+/* Record the peer URLs that a member announced. */
 void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
-/* Has that member accepted our connection? */
+/* Return true if the member has accepted this member's outgoing connection. */
 bool peers_is_connected(const struct peers *p, uint64_t id);
-/* Check all connections again at the end of this turn: what some wait for has happened. */
+/* Check all connections again at the end of this event loop iteration. Call this after an event
+ * that a connection may be waiting for. */
 static inline void peers_review(struct peers *p)
 {
     p->seen = UINT64_MAX;

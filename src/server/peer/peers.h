@@ -1,9 +1,9 @@
-/* peers - the connections to the other members, and from them.
+/* peers - the peer transport: manages the connections to and from the other members.
  *
- * To each other member there is one outgoing connection, on which only this member speaks
- * (outlet.h); so each pair has two. Who is there, and where, is what the state says, or, before it
- * says anything, the configuration, or whoever has connected. A connection that is lost is made
- * again, for ever. */
+ * This member has one outgoing connection to each other member and sends its messages only there
+ * (sender.h), so each pair of members has two connections. The peers and their URLs come from the
+ * member list. Until that list exists, they come from the Raft configuration or from the members
+ * that have connected. A lost connection is retried indefinitely. */
 #ifndef MOAT_SERVER_PEER_PEERS_H
 #define MOAT_SERVER_PEER_PEERS_H
 
@@ -16,10 +16,11 @@ struct image;
 struct layer;
 struct x509_st;
 
-/* What binds a certificate to its member (identity.h): nothing, its hosts, or its first key. */
+/* How a certificate is bound to a member (identity.h): not at all, by the first key seen, or by
+ * host name. */
 enum peers_identity { PEERS_IDENTITY_OFF, PEERS_IDENTITY_FIRST_KEY, PEERS_IDENTITY_HOSTS };
 
-/* A storage as the bytes of a file, which do not change: as in db/lmdb/image.h. */
+/* Functions that read an unchanging image of the database file; see db/lmdb/image.h. */
 struct peers_images {
     enum rc (*open)(struct storage *storage, struct image **out, uint64_t *size);
     enum rc (*read)(struct image *image, uint64_t at, size_t n, uint8_t *out);
@@ -31,57 +32,67 @@ struct peers_options {
     struct member *member;
     uint64_t cluster;
     uint64_t self;
-    const char *urls; /* our own peer URLs, with commas between, until the state has them */
-    struct tls *tls;  /* for https; NULL: there is none */
-    bool tls_only;    /* never dial a URL without TLS */
+    /* This member's peer URLs, comma-separated. Used until the member list has them. */
+    const char *urls;
+    struct tls *tls; /* for https URLs; NULL if TLS is not configured */
+    bool tls_only;   /* never connect to a URL without TLS */
     enum peers_identity identity;
-    const char *keys; /* file for the first keys */
-    /* The state on its way to a member that lacks too much of the log. */
-    const char *spool; /* prefix for temporary files, on the data's file system */
-    uint64_t rate;     /* bytes a second; 0: any */
+    const char *keys; /* path of the file of pinned keys (pins.h) */
+    /* Options for sending a snapshot to a member that is too far behind to catch up from the
+     * log. */
+    const char
+        *spool;    /* Path prefix for temporary files, on the same file system as the database. */
+    uint64_t rate; /* in bytes per second; 0 means no limit */
     struct storage *storage;
     const struct peers_images *images;
     void *arg;
-    /* The leader's is in this file: make it this member's, and tell its last entry. In a worker. */
+    /* Convert the leader's snapshot at path into a database for this member, and store its last
+     * applied index in *index. Runs in a worker thread. */
     enum rc (*adopt)(void *arg, const char *path, uint64_t *index, struct err *err);
-    /* That is done. The file is the callee's, and no other is fetched, unless peers_decline. */
+    /* Called after adopt has succeeded. The callee owns the file. No other snapshot is fetched
+     * unless the callee calls peers_decline. */
     void (*on_state)(void *arg, const char *path, uint64_t index);
-    /* Other members have confirmed that this one was removed from the cluster (removal.h). */
+    /* Called when other members have confirmed that this member was removed from the cluster
+     * (removal.h). */
     void (*on_removed)(void *arg);
-    /* The member must stop with an error. */
+    /* Called when the member must stop with an error. */
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
-    /* A member of another cluster has looked for its member `to` here, and was refused. urls are
-     * its own peer URLs, as it reports them. May be NULL. */
+    /* Called after rejecting a member of another cluster that expected its peer `to` at this
+     * address. urls are the peer URLs that the rejected member announced. May be NULL. */
     void (*on_foreign)(void *arg, uint64_t cluster, uint64_t to, struct slice urls);
 };
 
 struct peers *peers_new(const struct peers_options *opt);
-/* Closes all connections. Before the member is freed. NULL is fine. */
+/* Close all connections and free p. Call this before freeing the member. Accepts NULL. */
 void peers_free(struct peers *p);
 
-/* Call at the end of each turn of the loop: the members may have changed. */
+/* Update the connections after membership changes. Call this at the end of each event loop
+ * iteration. */
 void peers_turn(struct peers *p);
-/* The leader has more of the log than this member can catch up with (member_options.on_snapshot):
- * get its state. */
+/* Fetch a snapshot from the leader, because this member cannot catch up from the log
+ * (member_options.on_snapshot). */
 void peers_fetch(struct peers *p, uint64_t leader, uint64_t index);
 
-/* The state that on_state has told of is not wanted: remove its file. */
+/* Discard the snapshot that was passed to on_state, and remove its file. */
 void peers_decline(struct peers *p);
 
-bool peers_is_fetching(const struct peers *p); /* is it on its way? */
+/* Return true if a snapshot is being received. */
+bool peers_is_fetching(const struct peers *p);
 
-/* There is something to send to that member (member_options.wake). */
+/* Signal that there is output for member `to` (member_options.wake). */
 void peers_wake(struct peers *p, uint64_t to);
 
-/* The top layer for a connection from another member, behind its preface. address is its own, for
- * the log; that and the certificate (NULL: none was shown) live as long as the layer. */
+/* Return the top layer for an incoming peer connection whose preface has been read. address is the
+ * remote address, for log messages. The address and the certificate (NULL if none was presented)
+ * must live as long as the layer. */
 struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st *certificate);
 
 void peers_metrics(const struct peers *p, struct buf *out);
 
-/* The time that a message and its answer take, as last measured; 0: not connected. */
+/* Return the last measured round-trip time to a member, or 0 if it is not connected. */
 uint64_t peers_rtt_ns(const struct peers *p, uint64_t id);
-/* Why that member is not connected; "": it is, or was not tried yet. */
+/* Return the reason why a member is not connected, or "" if it is connected or no attempt was made
+ * yet. */
 const char *peers_last_error(const struct peers *p, uint64_t id);
 
 #endif

@@ -1,11 +1,12 @@
-/* pins - the first key seen for each member, for --peer-identity=tofu. Private to this folder.
+/* pins - stores the first key seen for each member, for --peer-identity=tofu. Private to this
+ * folder.
  *
  * A member can have one certificate for connecting and another for serving
- * (--peer-client-cert-file), so there are two files: PATH and PATH-server. Each line is
- * "MEMBER KEY" in hexadecimal. The operator removes a line to allow a new key.
+ * (--peer-client-cert-file), so there are two files: PATH and PATH-server. Each line is "MEMBER
+ * KEY" in hexadecimal. The operator removes a line to allow a new key.
  *
- * A key that matches the copy in memory is accepted at once. For any other key a worker reads the
- * files again, and writes a new line durably, so that the event loop never waits for the disk. */
+ * A key that matches the copy in memory is accepted immediately. For any other key, a worker reads
+ * the files again and durably writes a new line, so the event loop never waits for the disk. */
 #ifndef MOAT_SERVER_PEER_PINS_H
 #define MOAT_SERVER_PEER_PINS_H
 
@@ -13,8 +14,9 @@
 
 struct pins;
 
-/* As identity_verify, for the key alone. */
+/* Check the claim's key against the pinned key. The results are those of identity_verify. */
 MUST_USE enum rc pins_check(struct peers *p, struct identity_claim *claim, struct err *why);
-void pins_free(struct pins *pins); /* after the worker pool was drained; NULL is fine */
+/* Free the pins, after the worker pool was drained. Accepts NULL. */
+void pins_free(struct pins *pins);
 
 #endif

@@ -1,9 +1,10 @@
-/* sender - the connection to one other member, on which we speak and it only confirms.
+/* sender - the outgoing connection to one other member. This member sends messages on it, and the
+ * other member sends only acknowledgements. Private to this folder.
  *
- * Each of its addresses is tried in turn, with growing pauses. When the member has taken our hello,
- * consensus may send (member_emit). A ping a second tells how long an answer takes, and that the
- * other end is there; without answers for SENDER_SILENT_MS the connection is given up. Private to
- * this folder. */
+ * The member's addresses are tried in turn, with increasing backoff. After the member has accepted
+ * the hello, consensus may send (member_emit). One ping per second measures the round-trip time and
+ * shows that the member is alive. The connection is closed after SENDER_SILENT_MS without a
+ * reply. */
 #ifndef MOAT_SERVER_PEER_SENDER_H
 #define MOAT_SERVER_PEER_SENDER_H
 
@@ -12,9 +13,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SENDER_PING_MS        1000u
-#define SENDER_SILENT_MS      5000u
-#define SENDER_DIAL_MS        5000u /* for a connection, TLS, and the answer to our hello */
+#define SENDER_PING_MS   1000u
+#define SENDER_SILENT_MS 5000u
+/* Timeout for connecting, the TLS handshake and the answer to the hello. */
+#define SENDER_DIAL_MS        5000u
 #define SENDER_BACKOFF_MS_MIN 50u
 #define SENDER_BACKOFF_MS_MAX 1000u
 
@@ -23,19 +25,21 @@ struct peers;
 struct snapshot_send;
 
 struct sender *sender_new(struct peers *p, uint64_t id, const char *urls);
-/* A second one to that member, for a source instead of consensus. Close it before that goes. */
+/* Open a second connection to a member, which carries the snapshot s instead of Raft messages.
+ * Close the sender before s is freed. */
 struct sender *sender_new_for_snapshot(struct peers *p, uint64_t id, const char *urls,
                                        struct snapshot_send *s);
-/* Close it; it frees itself when its connection has ended. */
+/* Close the sender. It frees itself when its connection has ended. */
 void sender_close(struct sender *o);
 
-/* Set the member's URLs, and check the present connection again. */
+/* Set the member's URLs and check the current connection again. */
 void sender_set_urls(struct sender *o, const char *urls);
 void sender_wake(struct sender *o);
-void sender_send(struct sender *o, struct slice message); /* without a connection it is lost */
+/* Send a message. It is dropped if there is no connection. */
+void sender_send(struct sender *o, struct slice message);
 
 uint64_t sender_id(const struct sender *o);
-bool sender_is_up(const struct sender *o); /* the member has accepted our hello */
+bool sender_is_up(const struct sender *o); /* the member has accepted the hello */
 uint64_t sender_rtt_ns(const struct sender *o);
 const char *sender_last_error(const struct sender *o);
 

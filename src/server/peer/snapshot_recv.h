@@ -1,21 +1,25 @@
-/* snapshot_recv - the leader's state on its way into a file of this member's (transfer.h).
+/* snapshot_recv - receives a snapshot from the leader and writes it to a file (transfer.h). Private
+ * to this folder.
  *
- * One worker checks and writes a portion of what has come while another one syncs the portion
- * before it: so the disk is busy all the time, and never for long. The loop never touches the file.
- * Private to this folder. */
+ * One worker verifies and writes a portion of the received data while another syncs the previous
+ * portion. The disk is therefore always busy, but never blocked for long. The event loop never
+ * accesses the file. */
 #ifndef MOAT_SERVER_PEER_SNAPSHOT_RECV_H
 #define MOAT_SERVER_PEER_SNAPSHOT_RECV_H
 
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define SNAPSHOT_RECV_POLL_MS 3000u /* then it is asked for again, if it is still needed */
+/* Interval at which the snapshot is requested again while it is still needed. */
+#define SNAPSHOT_RECV_POLL_MS 3000u
 #define SNAPSHOT_RECV_BACKOFF_MS                                                                   \
-    60000u /* at most, after one that was of no use here, as on a full disk */
+    60000u /* Maximum backoff after a snapshot could not be used, for example because the disk was \
+              full. */
 
-/* Whoever else syncs on that disk waits for a portion, so it is small. But where a sync takes long
- * by itself, small ones would never end: the first syncs are timed, and later portions have so many
- * bytes for each millisecond that the quickest took. */
+/* Initial size of a portion. It is small because other syncs on the same disk wait for it. On a
+ * disk with slow syncs, small portions would take too long overall, so the first
+ * SNAPSHOT_RECV_SYNCS_TIMED syncs are timed. Later portions have this many bytes for each
+ * millisecond that the fastest sync took. */
 #define SNAPSHOT_RECV_PORTION_BYTES (256u << 10)
 #define SNAPSHOT_RECV_SYNCS_TIMED   8u
 
@@ -23,18 +27,21 @@ struct snapshot_recv;
 struct receiver;
 struct peers;
 
-/* Get the state of that member, which leads, up to this entry at least: p->fetch is there until
- * that is over. If one is there already, it goes on; or ends, if it is from another member. */
+/* Request a snapshot that reaches at least to index from the leader `from`. p->snapshot_recv is set
+ * until the transfer ends. A transfer that is already running continues if it is from the same
+ * member, and is ended otherwise. */
 void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index);
-/* It is gone once QUEUE_POOL is drained. NULL is fine. */
+/* End the transfer. f is freed once QUEUE_POOL is drained. Accepts NULL. */
 void snapshot_recv_close(struct snapshot_recv *f);
-void snapshot_recv_decline(
-    struct snapshot_recv *f); /* the same, with the file that on_state has got */
+void snapshot_recv_decline(struct snapshot_recv *f); /* Like snapshot_recv_close, but also remove
+                                                        the file that was passed to on_state. */
 
-/* A link to that member has begun: what was asked before is lost. NULL is fine, … */
+/* Repeat the snapshot request after a new connection to the member was opened, because the earlier
+ * request may be lost. f may be NULL. */
 void snapshot_recv_reconnected(struct snapshot_recv *f, uint64_t member);
 
-/* … and here: from a connection for a state. RC_CLOSED: none is wanted from there. */
+/* Handle a message from a snapshot connection. f may be NULL. Returns RC_CLOSED if no snapshot is
+ * expected from that member. */
 MUST_USE enum rc snapshot_recv_message(struct snapshot_recv *f, struct receiver *receiver,
                                        uint64_t from, struct slice message);
 void snapshot_recv_disconnected(struct snapshot_recv *f, const struct receiver *receiver);

@@ -1,7 +1,8 @@
-/* sniff - on a port where members and HTTP clients connect, the first bytes tell which it is.
+/* sniff - distinguishes members from HTTP clients on a shared port by the first bytes of the
+ * connection.
  *
- * A member sends PEER_PREFACE, which is no beginning of HTTP. The layer steps aside once it
- * knows. */
+ * A member sends PEER_PREFACE, which is not the start of any HTTP request. The layer removes itself
+ * once it has decided. */
 #ifndef MOAT_SERVER_PEER_SNIFF_H
 #define MOAT_SERVER_PEER_SNIFF_H
 
@@ -10,10 +11,11 @@
 
 struct peer_sniff_options {
     void *arg;
-    /* The layer for a member, or for others. NULL ends the connection. */
+    /* Return the layer that handles a member (if `member` is true) or an HTTP client. Return NULL
+     * to close the connection. */
     struct layer *(*next)(void *arg, bool member);
-    void (*free_arg)(void *arg); /* when the connection has ended */
-    struct env *env;             /* for PEER_SILENT_MS */
+    void (*free_arg)(void *arg); /* called when the connection has ended */
+    struct env *env;             /* provides the timer for PEER_SILENT_MS */
 };
 
 struct layer *peer_sniff_new(const struct peer_sniff_options *opt);

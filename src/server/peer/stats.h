@@ -1,5 +1,4 @@
-/* stats - what is counted of each other member, for metrics under etcd's names. Private to this
- * folder. */
+/* stats - per-peer counters, exported as metrics with etcd's names. Private to this folder. */
 #ifndef MOAT_SERVER_PEER_STATS_H
 #define MOAT_SERVER_PEER_STATS_H
 
@@ -11,7 +10,7 @@ struct peer_stats {
     uint64_t id;
     uint64_t sent, received; /* bytes */
     uint64_t send_failures, receive_failures;
-    uint64_t lost; /* connections */
+    uint64_t lost; /* number of lost connections */
     bool connected;
     struct metric_histogram rtt;
 };
@@ -19,7 +18,7 @@ struct peer_stats {
 struct peer_stats_table {
     struct peer_stats v[PEER_STATS_MAX];
     size_t n;
-    struct peer_stats rest; /* of members beyond that */
+    struct peer_stats rest; /* shared by the members that do not fit in v */
 };
 
 struct peer_stats *peer_stats_of(struct peer_stats_table *t, uint64_t id);

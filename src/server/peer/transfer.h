@@ -1,20 +1,23 @@
-/* transfer - what both ends know of a whole state on its way to a member for which the log is too
- * short: docs/internals/formats/peer.md.
+/* transfer - the protocol for sending a snapshot to a member that cannot catch up from the log
+ * (docs/internals/formats/peer.md). Private to this folder.
  *
- * That member (fetch.h) asks for it. The leader (source.h) sends an image of its database, part
- * after part, on a connection for this alone, so that consensus never waits behind it. It is the
- * leader that connects: so it proves who it is as it does for entries. Private to this folder. */
+ * The lagging member (snapshot_recv.h) requests the snapshot. The leader (snapshot_send.h) sends an
+ * image of its database in parts, on a dedicated connection, so that Raft messages never wait
+ * behind it. The leader opens that connection, so it proves its identity in the same way as when it
+ * sends entries. */
 #ifndef MOAT_SERVER_PEER_TRANSFER_H
 #define MOAT_SERVER_PEER_TRANSFER_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-#define TRANSFER_PART_BYTES   (32u << 10)
-#define TRANSFER_WINDOW_BYTES (8u << 20) /* sent, and not known to be on the other's disk */
+#define TRANSFER_PART_BYTES (32u << 10)
+/* Maximum bytes sent but not yet known to be on the receiver's disk. */
+#define TRANSFER_WINDOW_BYTES (8u << 20)
 #define TRANSFER_BYTES_MAX    (1ull << 40)
 
-#define TRANSFER_CHECKED_AT 5u /* in a part: what follows its kind and its checksum */
+/* Offset in a part of the data that follows its kind and checksum. */
+#define TRANSFER_CHECKED_AT 5u
 
 enum transfer_kind {
     TRANSFER_ASK = 96,
@@ -24,10 +27,10 @@ enum transfer_kind {
     TRANSFER_ENOUGH
 };
 
-/* How far it has come. */
+/* The progress of a snapshot transfer. */
 struct transfer_position {
     uint64_t at;
-    uint32_t crc; /* of all parts before */
+    uint32_t crc; /* checksum of all parts before `at` */
 };
 
 static inline size_t transfer_part_bytes(uint64_t size, uint64_t at)
