@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: server/v3 */
 /* Any bytes as a peer URL: what is taken prints, names one of four schemes, and is taken again as
  * it came out. */
 #include "server/v3/peer_url.h"

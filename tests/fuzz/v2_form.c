@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: server/v2 */
 /* Any bytes as a PUT to /v2/keys: a line with the content type, one with the query, and the body.
  * It is refused with a cause, or asks for nothing that contradicts itself. */
 #include "server/v2/form.h"

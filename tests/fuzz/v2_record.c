@@ -1,4 +1,4 @@
-/* fuzz: all_folders */
+/* fuzz: server/v2 */
 /* Any bytes as a user and as a role of v2: what is taken can be stored and read again, also after
  * it was merged with itself. And as the name of a proxy's client, which comes through unchanged. */
 #include "server/v2/record.h"

@@ -75,11 +75,11 @@ needs = [folders['server/peer'], sim_disk, cmocka]
 lib = static_library('fixture_server_peer', 'server/peer/lab.c', dependencies: needs)
 fixtures += {'server/peer': declare_dependency(link_with: lib, dependencies: needs)}
 
-needs = [all_folders, zlib, cmocka]
+needs = [folders['server/run'], zlib, cmocka]
 lib = static_library('fixture_server_run', 'server/run/place.c', dependencies: needs)
 fixtures += {'server/run': declare_dependency(link_with: lib, dependencies: needs)}
 
-needs = [fixtures['etcd/rpc/caller'], all_folders, nghttp2, sim_disk, cmocka]
+needs = [fixtures['etcd/rpc/caller'], folders['server/run'], nghttp2, sim_disk, cmocka]
 lib = static_library('fixture_server_v3', 'server/v3/lab.c', dependencies: needs)
 fixtures += {'server/v3': declare_dependency(link_with: lib, dependencies: needs)}
 

@@ -97,7 +97,7 @@ static void tell_taken(struct credit *c, size_t bytes)
     struct plain *p = CONTAINER_OF(c, struct plain, credit);
     (void)bytes;
     if (!p->answered && rpc_http_queued(&p->request) <= RPC_QUEUED_LOW)
-        p->route->drained(p->server->opt.arg, &p->request);
+        p->route->drained(p->server->opt.route_arg, &p->request);
 }
 
 void rpc_http_begin(struct rpc_http_request *req, struct rpc_http_reply *reply)
@@ -187,7 +187,7 @@ static void serve(struct plain *p)
         form_parse(&req->form, req->query, &p->arena);
     }
     p->served = true;
-    p->route->serve(p->server->opt.arg, req);
+    p->route->serve(p->server->opt.route_arg, req);
 }
 
 static void on_data(struct exchange *x, struct slice piece)
@@ -219,7 +219,7 @@ static void on_close(struct exchange *x)
 {
     struct plain *p = CONTAINER_OF(x, struct plain, exchange);
     if (p->served && !p->answered && p->route->closed)
-        p->route->closed(p->server->opt.arg, &p->request);
+        p->route->closed(p->server->opt.route_arg, &p->request);
     credit_drop(&p->server->credits, &p->credit);
     secret_buf_fini(&p->body); /* a password may have come in it */
     buf_fini(&p->waiting);

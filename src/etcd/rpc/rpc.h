@@ -265,7 +265,8 @@ struct rpc_options {
     bool json;    /* POST /v3/kv/range with a JSON body is a call, too; also below /v3beta/ … */
     bool v3alpha; /* … and below /v3alpha/, as in etcd 3.2 */
     struct rpc_access access;
-    void *arg; /* for methods and routes */
+    void *arg;       /* first argument of the methods, and of the callbacks below */
+    void *route_arg; /* first argument of the routes' callbacks; NULL means arg */
     /* Do callers need a user? Then JSON calls are refused whose certificate names one, as nobody
      * would listen to it. NULL: they do not. */
     bool (*has_users)(void *arg);

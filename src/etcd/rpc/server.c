@@ -150,6 +150,8 @@ struct rpc_server *rpc_server_new(const struct rpc_options *opt)
     for (size_t i = 0; i < RPC_PROTOCOLS_COUNT; i++)
         s->handlers[i] = (struct protocols_handler){{&handler_ops}, s};
     s->opt = *opt;
+    if (!opt->route_arg)
+        s->opt.route_arg = opt->arg;
     list_init(&s->streams);
     list_init(&s->deferred);
     admission_init(&s->admission, opt->env);

@@ -3,12 +3,14 @@
 #include "etcd/conf/durations.h"
 #include "etcd/conf/peers.h"
 
-_Static_assert((int)CONF_V2_LOCAL == API_V2_LOCAL && (int)CONF_V2_TLS == API_V2_TLS &&
-                   (int)CONF_V2_PLAIN == API_V2_PLAIN,
+_Static_assert((int)CONF_V2_LOCAL == V2_ON_LOCAL && (int)CONF_V2_TLS == V2_ON_TLS &&
+                   (int)CONF_V2_PLAIN == V2_ON_PLAIN,
                "a set of the one is a set of the other");
 
-void services_configure(const struct conf *c, struct api_options *opt)
+void api_options_from_conf(const struct conf *c, struct services_options *out)
 {
+    struct api_options *opt = &out->api;
+    out->v2_listeners = c->v2;
     opt->request_bytes_max = c->max_request_bytes;
     opt->txn_ops_max = (unsigned)c->max_txn_ops;
     opt->quota_bytes = c->quota_backend_bytes;
@@ -17,7 +19,6 @@ void services_configure(const struct conf *c, struct api_options *opt)
     opt->watch_progress_ns = (uint64_t)c->watch_progress_ns;
     opt->json = c->enable_grpc_gateway;
     opt->v3alpha = c->enable_v3alpha;
-    opt->v2 = c->v2;
     opt->access = (struct rpc_access){.cors = true,
                                       .origins = (const char *const *)c->cors.v,
                                       .origin_count = c->cors.n,

@@ -3,9 +3,9 @@
 #define MOAT_SERVER_RUN_API_OPTIONS_H
 
 #include "etcd/conf/conf.h"
-#include "server/v3/api.h"
+#include "server/run/services.h"
 
 /* Set the options that flags decide; they borrow from c. */
-void services_configure(const struct conf *c, struct api_options *opt);
+void api_options_from_conf(const struct conf *c, struct services_options *out);
 
 #endif

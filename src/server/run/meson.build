@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'pki_dir.c',
   'remote_members.c',
   'server.c',
+  'services.c',
   'shared_ca.c',
   'standalone.c',
 ), kwargs: folder_options)

@@ -31,7 +31,6 @@
 #include "server/run/installing.h"
 #include "server/run/jwt_load.h"
 #include "server/run/peer_transport.h"
-#include "server/v3/api.h"
 
 #include <stdlib.h>
 
@@ -51,9 +50,9 @@ struct server {
     struct member *member;
     struct others others;
     struct cluster_log cluster_log;
-    struct api *api;        /* NULL between two states: … */
-    struct interim interim; /* … then this answers */
-    struct jwt *jwt;        /* NULL: tokens are simple ones */
+    struct services services; /* closed while a snapshot is installed */
+    struct interim interim;   /* answers clients while the services are closed */
+    struct jwt *jwt;          /* NULL: tokens are simple ones */
     struct http_budget budget;
     struct http_conns conns;
     struct metrics metrics;
@@ -110,7 +109,7 @@ static void announce_progress(struct server *s)
 static void on_turn(void *arg)
 {
     struct server *s = arg;
-    api_turn(s->api);
+    api_turn(s->services.api);
     if (member_turn(s->member))
         io_loop_again(s->loop);
     peers_turn(s->others.peers);
@@ -133,25 +132,27 @@ static struct layer *serve(struct server *s, struct http_handler *handler,
 static struct layer *on_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, s->api ? api_handler(s->api, RPC_PROTOCOLS_ALL) : NULL, peer);
+    return serve(s, s->services.api ? api_handler(s->services.api, RPC_PROTOCOLS_ALL) : NULL, peer);
 }
 
 static struct layer *on_grpc_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, s->api ? api_handler(s->api, RPC_PROTOCOLS_GRPC) : NULL, peer);
+    return serve(s, s->services.api ? api_handler(s->services.api, RPC_PROTOCOLS_GRPC) : NULL,
+                 peer);
 }
 
 static struct layer *on_http_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, s->api ? api_handler(s->api, RPC_PROTOCOLS_HTTP) : NULL, peer);
+    return serve(s, s->services.api ? api_handler(s->services.api, RPC_PROTOCOLS_HTTP) : NULL,
+                 peer);
 }
 
 static struct layer *on_metrics(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, s->api ? api_metrics_handler(s->api) : NULL, peer);
+    return serve(s, s->services.api ? web_metrics_handler(&s->services.web) : NULL, peer);
 }
 
 /* ---- Other members ---- */
@@ -159,7 +160,7 @@ static struct layer *on_metrics(void *arg, const struct http_peer *peer)
 static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, s->api ? api_peer_handler(s->api) : NULL, peer);
+    return serve(s, s->services.api ? web_peer_handler(&s->services.web) : NULL, peer);
 }
 
 static struct layer *on_peer(void *arg, const struct http_peer *peer)
@@ -311,7 +312,7 @@ static void write_metrics(void *arg, struct buf *out)
 }
 
 /* For /health: a member that gets the leader's state serves old data meanwhile. */
-static const char *tell_trouble(void *arg)
+static const char *unhealthy_reason(void *arg)
 {
     const struct server *s = arg;
     if (conflict_is_split(&s->first, s->member))
@@ -326,25 +327,24 @@ static void make_api(struct server *s)
     s->http_limits.keepalive_ms = durations_ms(c->grpc_keepalive_interval_ns);
     s->http_limits.keepalive_timeout_ms = durations_ms(c->grpc_keepalive_timeout_ns);
     s->http_limits.ping_min_ms = durations_ms(c->grpc_keepalive_min_time_ns);
-    struct api_options opt = {.env = s->env,
-                              .member = s->member,
-                              .cluster_id = s->id.cluster_id,
-                              .storage = s->storage,
-                              .self = {.id = s->id.member_id,
-                                       .name = c->name,
-                                       .peer_urls = (const char *const *)s->id.peer_urls,
-                                       .peer_url_count = s->id.peer_url_count,
-                                       .client_urls = s->client_urls,
-                                       .client_url_count = c->advertise_client_urls.n},
-                              .budget = &s->budget,
-                              .spool_path = s->dir.spool,
-                              .more_metrics = write_metrics,
-                              .trouble = tell_trouble,
-                              .around = s,
-                              .jwt = s->jwt,
-                              .random = os_random};
-    services_configure(c, &opt);
-    s->api = api_new(&opt);
+    struct services_options opt = {
+        .api = {.env = s->env,
+                .member = s->member,
+                .cluster_id = s->id.cluster_id,
+                .storage = s->storage,
+                .self = {.id = s->id.member_id,
+                         .name = c->name,
+                         .peer_urls = (const char *const *)s->id.peer_urls,
+                         .peer_url_count = s->id.peer_url_count,
+                         .client_urls = s->client_urls,
+                         .client_url_count = c->advertise_client_urls.n},
+                .budget = &s->budget,
+                .spool_path = s->dir.spool,
+                .jwt = s->jwt,
+                .random = os_random},
+        .web = {.more_metrics = write_metrics, .unhealthy_reason = unhealthy_reason, .arg = s}};
+    api_options_from_conf(c, &opt);
+    services_open(&s->services, &opt);
 }
 
 static enum rc take_addresses(struct server *s, struct err *err)
@@ -476,8 +476,7 @@ static enum rc install(struct server *s, struct err *err)
     disconnect(s);
     io_loop_on_turn(s->loop, NULL, NULL);
     member_refuse_all(s->member); /* calls outlive their connections */
-    api_free(s->api);
-    s->api = NULL;
+    services_close(&s->services);
     member_free(s->member);
     s->member = NULL;
     interim_init(&s->interim, s->loop);
@@ -535,7 +534,7 @@ static void say_goodbye(struct server *s)
     if (member_transfer(s->member, 0) == RC_OK)
         io_loop_run_until(s->loop, (uint32_t)s->conf->election_timeout_ms, follows, s);
     listeners_close(&s->listeners);
-    api_end_streams(s->api);
+    api_end_streams(s->services.api);
     http_conns_shutdown(&s->conns);
     io_loop_run_until(s->loop, IO_DRAIN_MS, has_no_clients, s);
 }
@@ -544,14 +543,14 @@ static void say_goodbye(struct server *s)
 static enum rc stop(void *arg, enum rc rc)
 {
     struct server *s = arg;
-    if (s->api && s->fatal == RC_OK)
+    if (s->services.api && s->fatal == RC_OK)
         say_goodbye(s);
     listeners_close(&s->listeners);
     disconnect(s);
     free(s->others.received);
     if (s->member)
         member_stop(s->member);
-    api_free(s->api);
+    services_close(&s->services);
     jwt_free(s->jwt);
     tls_config_close(&s->clients);
     tls_config_close(&s->peers);

@@ -14,11 +14,12 @@ struct numbers {
     size_t n;
 };
 
-struct v2_call *v2_call_new(struct api *a, struct rpc_http_request *http)
+struct v2_call *v2_call_new(struct v2_api *v2, struct rpc_http_request *http)
 {
     struct v2_call *call = mem_alloc(sizeof(*call));
     memset(call, 0, offsetof(struct v2_call, arena_first));
-    call->api = a;
+    call->v2 = v2;
+    call->api = v2->api;
     call->http = http;
     call->origin = http->origin;
     arena_init(&call->arena, call->arena_first, sizeof(call->arena_first));

@@ -6,6 +6,7 @@
 #ifndef MOAT_SERVER_V2_CALL_H
 #define MOAT_SERVER_V2_CALL_H
 
+#include "server/v2/api.h"
 #include "server/v2/login.h"
 #include "server/v3/inner.h"
 
@@ -15,7 +16,8 @@
 enum v2_call_method { V2_CALL_HEAD, V2_CALL_GET, V2_CALL_PUT, V2_CALL_POST, V2_CALL_DELETE };
 
 struct v2_call {
-    struct api *api;
+    struct v2_api *v2;
+    struct api *api; /* the same as v2->api */
     /* Headers, body and peer. NULL: the client has gone, and all that was borrowed from here. */
     struct rpc_http_request *http;
     const struct v2_route *route; /* the gate's own */
@@ -42,7 +44,7 @@ struct v2_reply {
     struct buf body; /* taken over; an empty one has no type unless that is given */
 };
 
-struct v2_call *v2_call_new(struct api *a, struct rpc_http_request *http);
+struct v2_call *v2_call_new(struct v2_api *v2, struct rpc_http_request *http);
 
 /* Send the answer now, but keep the call, as if its client had gone. For a request that is late,
  * but cannot be taken back. */

@@ -50,20 +50,20 @@ static struct v2_change *of(struct member_proposal *p)
     return CONTAINER_OF(p, struct v2_change, proposal);
 }
 
-static struct v2_change *take_next(struct api *a)
+static struct v2_change *take_next(struct v2_api *v2)
 {
-    struct list *at = list_pop(&a->v2_changes.waiting);
-    a->v2_changes.n -= at != NULL;
+    struct list *at = list_pop(&v2->changes.waiting);
+    v2->changes.n -= at != NULL;
     return at ? CONTAINER_OF(at, struct v2_change, link) : NULL;
 }
 
-static void fail_waiting(struct api *a, enum etcd_error e, const char *explain)
+static void fail_waiting(struct v2_api *v2, enum etcd_error e, const char *explain)
 {
-    for (struct v2_change *c; (c = take_next(a));)
+    for (struct v2_change *c; (c = take_next(v2));)
         v2_change_fail(c->call, e, explain);
 }
 
-static void go_on(struct api *a);
+static void go_on(struct v2_api *v2);
 
 static void answer(struct v2_change *c)
 {
@@ -75,30 +75,30 @@ static void answer(struct v2_change *c)
 static void written(struct member_proposal *p, struct state_reply *reply, enum member_why why)
 {
     struct v2_change *c = of(p);
-    struct api *a = c->call->api;
+    struct v2_api *v2 = c->call->v2;
     enum etcd_error e = reply->error;
     buf_fini(&reply->body);
-    a->v2_changes.busy = false;
+    v2->changes.proposed = false;
     if (e != ETCD_OK) {
-        v2_change_fail(c->call, e, api_explain_refusal(a, NULL, why));
+        v2_change_fail(c->call, e, api_explain_refusal(v2->api, NULL, why));
     } else if (reply->v2.code == V2_TEST_FAILED || (reply->v2.code == V2_OK && c->status == 0)) {
-        list_add_tail(a->v2_changes.waiting.next, &c->link); /* it keeps its turn */
-        a->v2_changes.n++;
+        list_add_tail(v2->changes.waiting.next, &c->link); /* it keeps its turn */
+        v2->changes.n++;
     } else if (reply->v2.code == V2_OK) {
         answer(c);
     } else {
         v2_change_fail(c->call, ETCD_ERROR_COUNT, "the v2 store rejected the change");
     }
     if (e == ETCD_STOPPED)
-        fail_waiting(a, e, NULL);
-    go_on(a);
+        fail_waiting(v2, e, NULL);
+    go_on(v2);
 }
 
 static void late(struct member_proposal *p, enum member_why why)
 {
-    struct api *a = of(p)->call->api;
+    struct v2_api *v2 = of(p)->call->v2;
     v2_change_late(of(p)->call, why);
-    fail_waiting(a, ETCD_TIMEOUT,
+    fail_waiting(v2, ETCD_TIMEOUT,
                  "nothing was changed: an earlier change to users or roles has not finished yet");
 }
 
@@ -107,10 +107,11 @@ static bool is_gone(struct member_proposal *p)
     return !of(p)->call->http;
 }
 
-static void take_turn(struct api *a, struct v2_change *c)
+static void take_turn(struct v2_api *v2, struct v2_change *c)
 {
     static const struct member_proposal_ops ops = {.done = written, .late = late, .gone = is_gone};
     AUTO(arena_fini) struct arena scratch = {0};
+    struct api *a = v2->api;
     struct v2_request write = {.root = V2_ADMIN};
     if (!c->call->http || env_now_ns(a->opt.env) > c->due_ns) {
         v2_change_fail(c->call, ETCD_TIMEOUT,
@@ -123,37 +124,37 @@ static void take_turn(struct api *a, struct v2_change *c)
         (!v2_rights_lapsed(a, &write) && !c->plan(c, &scratch, &write)))
         return;
     state_v2_note_rights(a->state, &write);
-    a->v2_changes.busy = true;
+    v2->changes.proposed = true;
     c->proposal.ops = &ops;
     (void)member_propose_v2(a->member, &c->proposal, &write, c->call->origin);
 }
 
 /* A proposal may end at once, and come back here. */
-static void go_on(struct api *a)
+static void go_on(struct v2_api *v2)
 {
-    if (a->v2_changes.going)
+    if (v2->changes.running)
         return;
-    a->v2_changes.going = true;
-    for (struct v2_change *c; !a->v2_changes.busy && (c = take_next(a));)
-        take_turn(a, c);
-    a->v2_changes.going = false;
+    v2->changes.running = true;
+    for (struct v2_change *c; !v2->changes.proposed && (c = take_next(v2));)
+        take_turn(v2, c);
+    v2->changes.running = false;
 }
 
 /* A refusal writes nothing, so only this read makes it one of the present. */
 static void read_done(struct member_read *read, enum rc rc)
 {
     struct v2_change *c = CONTAINER_OF(read, struct v2_change, read);
-    struct api *a = c->call->api;
+    struct v2_api *v2 = c->call->v2;
     if (!v2_change_may_go_on(c->call, rc))
         return;
-    if (a->v2_changes.n >= V2_CHANGES_MAX) {
+    if (v2->changes.n >= V2_CHANGES_MAX) {
         v2_change_fail(c->call, ETCD_REQUEST_TOO_MANY_REQUESTS,
                        "too many changes to users and roles are queued on this member; try again");
         return;
     }
-    list_add_tail(&a->v2_changes.waiting, &c->link);
-    a->v2_changes.n++;
-    go_on(a);
+    list_add_tail(&v2->changes.waiting, &c->link);
+    v2->changes.n++;
+    go_on(v2);
 }
 
 void v2_change_begin(struct v2_change *c)

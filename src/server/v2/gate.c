@@ -63,9 +63,9 @@ static bool find_method(const struct v2_route *route, struct slice name, enum v2
     return false;
 }
 
-static bool is_on(const struct api *a, const struct http_peer *peer)
+static bool is_on(const struct v2_api *v2, const struct http_peer *peer)
 {
-    return a->opt.v2 & (peer->local ? API_V2_LOCAL : peer->tls ? API_V2_TLS : API_V2_PLAIN);
+    return v2->listeners & (peer->local ? V2_ON_LOCAL : peer->tls ? V2_ON_TLS : V2_ON_PLAIN);
 }
 
 /* The status and the first line are those of an etcd without v2: clients fall back to v3 on them.
@@ -73,12 +73,13 @@ static bool is_on(const struct api *a, const struct http_peer *peer)
 static void refuse_off(struct v2_call *call)
 {
     v2_call_refuse_text(call, 404,
-                        call->api->opt.v2 ? "404 page not found\n"
-                                            "the v2 API is disabled on this non-loopback address: "
-                                            "start the server with --enable-v2"
-                                          : "404 page not found\n"
-                                            "the v2 API is disabled: start the server with "
-                                            "--enable-v2 instead of --enable-v2=false",
+                        call->v2->listeners
+                            ? "404 page not found\n"
+                              "the v2 API is disabled on this non-loopback address: "
+                              "start the server with --enable-v2"
+                            : "404 page not found\n"
+                              "the v2 API is disabled: start the server with "
+                              "--enable-v2 instead of --enable-v2=false",
                         NULL);
 }
 
@@ -150,11 +151,11 @@ static void admit_when_ready(struct v2_call *call, const struct v2_route *route)
 
 /* ---- The way in ---- */
 
-void v2_gate_serve(void *arg, struct rpc_http_request *req)
+void v2_gate_serve(struct v2_api *v2, struct rpc_http_request *req)
 {
-    struct v2_call *call = v2_call_new(arg, req);
+    struct v2_call *call = v2_call_new(v2, req);
     const struct v2_route *route = find_route(req->path);
-    if (!is_on(call->api, req->peer)) {
+    if (!is_on(v2, req->peer)) {
         refuse_off(call);
     } else if (!route) {
         v2_call_refuse_text(call, 404, "404 page not found", NULL);
@@ -201,7 +202,7 @@ static void caught_up(struct member_read *read, enum rc rc)
     call->closed = NULL;
     call->user = c->user;
     if (rc == RC_OK) {
-        call->api->v2_keys->caught_up = true;
+        call->v2->caught_up = true;
         admit(call, call->route);
     } else if (rc == RC_TIMEOUT) {
         c->fail(call, ETCD_TIMEOUT, api_explain_voters(call->api));

@@ -9,13 +9,13 @@
 
 #include "server/v2/call.h"
 
-/* rpc_route's serve, closed and drained. */
-void v2_gate_serve(void *arg, struct rpc_http_request *req);
+/* Serve a request. The route must use v2_gate_closed and v2_gate_drained as its callbacks. */
+void v2_gate_serve(struct v2_api *v2, struct rpc_http_request *req);
 void v2_gate_closed(void *arg, struct rpc_http_request *req);
 void v2_gate_drained(void *arg, struct rpc_http_request *req);
 
 /* Rights are judged by what this member has applied. One that is new, or was cut off, may not know
- * yet that authentication is on, or who the users are. So while v2_keys.caught_up is false, call
+ * yet that authentication is on, or who the users are. So while v2_api.caught_up is false, call
  * this first: once the member has caught up, the call passes the gate anew. Else `fail` must end
  * it. */
 void v2_gate_catch_up(struct v2_call *call,

@@ -1,7 +1,5 @@
 #include "server/v2/keys.h"
 
-#include "core/base/mem.h"
-#include "core/base/must.h"
 #include "db/member/v2.h"
 #include "db/state/v2.h"
 #include "db/v2store/store.h"
@@ -10,8 +8,6 @@
 #include "server/v2/list.h"
 #include "server/v2/rights.h"
 #include "server/v2/stream.h"
-
-#include <stdlib.h>
 
 struct asked { /* in its call's arena */
     struct v2_call *call;
@@ -23,18 +19,6 @@ struct asked { /* in its call's arena */
         struct member_read read;
     };
 };
-
-void v2_keys_open(struct api *a)
-{
-    a->v2_keys = mem_zalloc(sizeof(*a->v2_keys));
-    list_init(&a->v2_keys->streams);
-}
-
-void v2_keys_close(struct api *a)
-{
-    must(list_empty(&a->v2_keys->streams));
-    free(a->v2_keys);
-}
 
 /* ---- Answers ---- */
 
@@ -69,9 +53,10 @@ static bool is_allowed(const struct asked *q)
     return false;
 }
 
-static void count_end(struct api *a, const struct asked *q, unsigned status)
+static void count_end(const struct asked *q, unsigned status)
 {
-    v2_counts_end(&a->v2_keys->counts, q->kind, status, env_now_ns(a->opt.env) - q->begun_ns);
+    v2_counts_end(&q->call->v2->counts, q->kind, status,
+                  env_now_ns(q->call->api->opt.env) - q->begun_ns);
 }
 
 static void answer(struct asked *q, const struct v2_outcome *outcome, struct buf *body)
@@ -83,7 +68,7 @@ static void answer(struct asked *q, const struct v2_outcome *outcome, struct buf
                              .index = outcome->index,
                              .body = *body};
     *body = (struct buf){0};
-    count_end(q->call->api, q, reply.status);
+    count_end(q, reply.status);
     v2_call_answer(q->call, &reply);
 }
 
@@ -100,7 +85,7 @@ static struct v2_refusal of_member(enum etcd_error e, const char *explain)
 static void fail(struct asked *q, enum etcd_error e, const char *explain)
 {
     struct v2_reply reply = refusal(of_member(e, explain));
-    count_end(q->call->api, q, reply.status);
+    count_end(q, reply.status);
     v2_call_answer(q->call, &reply);
 }
 
@@ -128,7 +113,7 @@ static bool answers_long_head(struct asked *q, const struct v2_query *query)
         node.value.n <= API_WHOLE_BYTES_MAX)
         return false;
     v2_get(store, query, &outcome, NULL);
-    count_end(call->api, q, v2_status(&outcome));
+    count_end(q, v2_status(&outcome));
     call->closed = NULL;
     v2_call_begin(call, &(struct v2_reply){.status = v2_status(&outcome),
                                            .cluster = true,
@@ -151,14 +136,14 @@ static void get(struct asked *q)
              "the memory for responses is full because clients are not reading them; try again");
         return;
     }
-    a->v2_keys->counts.reads[query.recursive]++;
+    q->call->v2->counts.reads[query.recursive]++;
     if (answers_long_head(q, &query))
         return;
     if (v2_get_value(state_v2(a->state), &query, &outcome, &body)) {
         answer(q, &outcome, &body);
         return;
     }
-    count_end(a, q, 200);
+    count_end(q, 200);
     v2_list_answer(q->call, v2_listing_new(state_v2(a->state), &query));
 }
 
@@ -204,7 +189,7 @@ static void write_done(struct member_proposal *p, struct state_reply *reply, enu
     if (reply->too_large ||
         (reply->body.n > API_WHOLE_BYTES_MAX && is_short_of_memory(q->call->api))) {
         buf_fini(&reply->body);
-        count_end(q->call->api, q, v2_status(&reply->v2));
+        count_end(q, v2_status(&reply->v2));
         v2_call_end(q->call, false); /* an error would deny what has happened */
         return;
     }
@@ -262,14 +247,14 @@ static void count_begin(struct api *a, struct asked *q)
         return;
     q->kind = kind_of(q);
     q->begun_ns = env_now_ns(a->opt.env);
-    v2_counts_begin(&a->v2_keys->counts, q->kind);
+    v2_counts_begin(&q->call->v2->counts, q->kind);
 }
 
 /* A member that has just joined would also tell a reader that there are no keys. */
 static bool must_catch_up(const struct v2_call *call)
 {
     bool reads = call->method == V2_CALL_GET || call->method == V2_CALL_HEAD;
-    return !call->api->v2_keys->caught_up &&
+    return !call->v2->caught_up &&
            (!reads || v2_index(state_v2(call->api->state)) == V2_FIRST_INDEX);
 }
 

@@ -6,17 +6,7 @@
 #ifndef MOAT_SERVER_V2_KEYS_H
 #define MOAT_SERVER_V2_KEYS_H
 
-#include "server/v2/counts.h"
 #include "server/v2/form.h"
-
-struct v2_keys {
-    struct list streams; /* of server/v2/stream.h */
-    struct v2_counts counts;
-    bool caught_up; /* a linearizable read has ended since the leader last changed */
-};
-
-void v2_keys_open(struct api *a);
-void v2_keys_close(struct api *a); /* no call may be open */
 
 void v2_keys_serve(struct v2_call *call);
 

@@ -31,6 +31,7 @@ struct login {
 
 struct check {
     struct password_job job;
+    struct v2_logins *all;
     struct login *login;
     struct question question;
     struct buf user;
@@ -54,16 +55,16 @@ struct v2_logins {
 
 /* ---- What is remembered ---- */
 
-static struct v2_logins *logins_of(struct api *a)
+static struct v2_logins *logins_of(struct v2_api *v2)
 {
-    if (!a->v2_logins) {
-        a->v2_logins = mem_zalloc(sizeof(*a->v2_logins));
-        a->opt.random(a->v2_logins->secret, sizeof(a->v2_logins->secret));
-        map_init(&a->v2_logins->all, a->opt.env->rng);
-        list_init(&a->v2_logins->known);
-        a->v2_logins->known_max = V2_LOGINS_MAX;
+    if (!v2->logins) {
+        v2->logins = mem_zalloc(sizeof(*v2->logins));
+        v2->api->opt.random(v2->logins->secret, sizeof(v2->logins->secret));
+        map_init(&v2->logins->all, v2->api->opt.env->rng);
+        list_init(&v2->logins->known);
+        v2->logins->known_max = V2_LOGINS_MAX;
     }
-    return a->v2_logins;
+    return v2->logins;
 }
 
 static struct slice digest_of(const uint8_t *digest)
@@ -94,19 +95,19 @@ static void keep_no_more_than(struct v2_logins *all, size_t n)
         forget(all, CONTAINER_OF(list_pop(&all->known), struct login, link));
 }
 
-void v2_logins_limit(struct api *a, size_t n)
+void v2_logins_limit(struct v2_api *v2, size_t n)
 {
-    logins_of(a)->known_max = n;
+    logins_of(v2)->known_max = n;
 }
 
-void v2_logins_free(struct api *a)
+void v2_logins_free(struct v2_api *v2)
 {
-    if (!a->v2_logins)
+    if (!v2->logins)
         return;
-    keep_no_more_than(a->v2_logins, 0);
-    map_fini(&a->v2_logins->all);
-    secret_wipe(a->v2_logins, sizeof(*a->v2_logins));
-    free(a->v2_logins);
+    keep_no_more_than(v2->logins, 0);
+    map_fini(&v2->logins->all);
+    secret_wipe(v2->logins, sizeof(*v2->logins));
+    free(v2->logins);
 }
 
 /* ---- A comparison ---- */
@@ -163,7 +164,7 @@ static void log_failure(struct api *a, struct slice user)
 static void compared(struct password_job *j)
 {
     struct check *c = of(j);
-    struct v2_logins *all = j->api->v2_logins;
+    struct v2_logins *all = c->all;
     if (c->matches[OF_V2] || c->matches[OF_V3]) {
         memcpy(c->login->matches, c->matches, sizeof(c->matches));
         c->login->check = NULL;
@@ -184,7 +185,7 @@ static void compared(struct password_job *j)
 static void refused(struct password_job *j, enum etcd_error e, const char *explain)
 {
     struct check *c = of(j);
-    forget(j->api->v2_logins, c->login);
+    forget(c->all, c->login);
     for (struct waiter_for_check *w; (w = next_waiter(c));)
         v2_call_refuse(w->call, 503, etcd_error_text(e), explain, true);
     check_free(c);
@@ -215,8 +216,9 @@ static void begin_check(struct v2_call *call, const struct question *q, const ui
                         void (*then)(struct v2_call *call))
 {
     static const struct password_job_ops ops = {.gone = is_gone, .refuse = refused};
-    struct v2_logins *all = call->api->v2_logins;
+    struct v2_logins *all = call->v2->logins;
     struct check *c = mem_zalloc(sizeof(*c));
+    c->all = all;
     c->login = mem_zalloc(sizeof(*c->login));
     c->login->check = c;
     memcpy(c->login->digest, digest, DIGEST_SHA256_LEN);
@@ -271,7 +273,7 @@ static bool read_basic(struct v2_call *call, struct slice encoded, struct questi
 
 static void log_in(struct v2_call *call, struct question *q, void (*then)(struct v2_call *call))
 {
-    struct v2_logins *all = logins_of(call->api);
+    struct v2_logins *all = logins_of(call->v2);
     uint8_t digest[DIGEST_SHA256_LEN];
     memcpy(q->secret, all->secret, sizeof(q->secret));
     digest_sha256(slice_of(q, sizeof(*q)), digest);

@@ -11,7 +11,7 @@
 
 #define V2_LOGINS_MAX 4096u /* that are remembered; the one that was not used for longest goes */
 
-struct api;
+struct v2_api;
 struct v2_call;
 
 /* What a caller has proved. Whether that still counts is for server/v2/rights.h to say. */
@@ -29,7 +29,7 @@ struct v2_who {
  */
 void v2_login(struct v2_call *call, bool verify, void (*then)(struct v2_call *call));
 
-void v2_logins_limit(struct api *a, size_t n); /* for tests: instead of V2_LOGINS_MAX */
-void v2_logins_free(struct api *a);            /* after api_stop_passwords */
+void v2_logins_limit(struct v2_api *v2, size_t n); /* for tests: instead of V2_LOGINS_MAX */
+void v2_logins_free(struct v2_api *v2);            /* after api_stop_passwords */
 
 #endif

@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'accounts.c',
+  'api.c',
   'auth.c',
   'call.c',
   'change.c',

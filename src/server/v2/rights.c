@@ -179,13 +179,13 @@ bool v2_rights_need_cluster_root(struct v2_call *call)
                    "members: send that user's name and password"));
 }
 
-bool v2_rights_changed(struct api *a)
+bool v2_rights_changed(struct v2_api *v2)
 {
-    const struct auth *auth = state_auth(a->state);
-    uint64_t v2 = v2_admin_index(state_v2(a->state));
-    uint64_t v3 = auth_is_enabled(auth) ? auth_revision(auth) + 1 : 0;
-    bool changed = v2 != a->v2_judged.v2 || v3 != a->v2_judged.v3;
-    a->v2_judged.v2 = v2;
-    a->v2_judged.v3 = v3;
+    const struct auth *auth = state_auth(v2->api->state);
+    uint64_t of_v2 = v2_admin_index(state_v2(v2->api->state));
+    uint64_t of_v3 = auth_is_enabled(auth) ? auth_revision(auth) + 1 : 0;
+    bool changed = of_v2 != v2->rights_seen.v2 || of_v3 != v2->rights_seen.v3;
+    v2->rights_seen.v2 = of_v2;
+    v2->rights_seen.v3 = of_v3;
     return changed;
 }

@@ -43,6 +43,6 @@ MUST_USE bool v2_rights_need_cluster_root(struct v2_call *call);
 void v2_rights_log_key(const struct v2_call *call);
 
 /* Has anything changed that rights depend on, since this last said so? */
-bool v2_rights_changed(struct api *a);
+bool v2_rights_changed(struct v2_api *v2);
 
 #endif

@@ -1,7 +1,6 @@
 #include "server/v2/stream.h"
 
 #include "db/v2store/wait.h"
-#include "server/v2/keys.h"
 #include "server/v2/rights.h"
 
 struct stream { /* in its call's arena */
@@ -14,7 +13,7 @@ static void end(struct stream *s, bool complete)
 {
     v2_wait_cancel(&s->waiter);
     list_remove(&s->link);
-    s->call->api->v2_keys->counts.waiting--;
+    s->call->v2->counts.waiting--;
     v2_call_end(s->call, complete);
 }
 
@@ -54,7 +53,7 @@ static void go_on(struct v2_call *call)
 
 void v2_stream_begin(struct v2_call *call, const struct v2_form *form)
 {
-    struct v2_keys *keys = call->api->v2_keys;
+    struct v2_api *v2 = call->v2;
     struct stream *s = arena_alloc(&call->arena, sizeof(*s));
     struct v2_reply reply = {.cluster = true, .indexed = true};
     struct v2_outcome outcome;
@@ -63,18 +62,18 @@ void v2_stream_begin(struct v2_call *call, const struct v2_form *form)
                                     .stream = form->stream,
                                     .since = form->wait_index},
                          .call = call};
-    keys->counts.waits++;
+    v2->counts.waits++;
     v2_wait(state_v2(call->api->state), &s->waiter, call->path, &outcome, &reply.body);
     reply.status = v2_status(&outcome);
     reply.index = outcome.index;
     reply.raft = outcome.code == V2_OK;
     if (outcome.code != V2_OK) {
-        v2_counts_end(&keys->counts, V2_COUNTED_GET, reply.status, 0);
+        v2_counts_end(&v2->counts, V2_COUNTED_GET, reply.status, 0);
         v2_call_answer(call, &reply);
         return;
     }
-    list_add_tail(&keys->streams, &s->link);
-    keys->counts.waiting++;
+    list_add_tail(&v2->streams, &s->link);
+    v2->counts.waiting++;
     call->user = s;
     call->closed = on_closed;
     call->drained = go_on;
@@ -82,15 +81,15 @@ void v2_stream_begin(struct v2_call *call, const struct v2_form *form)
     go_on(call);
 }
 
-void v2_streams_end(struct api *a)
+void v2_streams_end(struct v2_api *v2)
 {
-    list_each (item, &a->v2_keys->streams)
+    list_each (item, &v2->streams)
         end(CONTAINER_OF(item, struct stream, link), true);
 }
 
-void v2_streams_judge(struct api *a)
+void v2_streams_reauthorize(struct v2_api *v2)
 {
-    list_each (item, &a->v2_keys->streams) {
+    list_each (item, &v2->streams) {
         struct stream *s = CONTAINER_OF(item, struct stream, link);
         if (!v2_rights_key(s->call, s->waiter.recursive))
             end(s, true);

@@ -11,8 +11,8 @@
 /* The client must be there. Takes over the call's user, closed and drained. */
 void v2_stream_begin(struct v2_call *call, const struct v2_form *form);
 /* End all that wait, without an event: clients then ask again. */
-void v2_streams_end(struct api *a);
+void v2_streams_end(struct v2_api *v2);
 /* The same for those whose caller may no longer read what it waits for. */
-void v2_streams_judge(struct api *a);
+void v2_streams_reauthorize(struct v2_api *v2);
 
 #endif

@@ -204,7 +204,7 @@ static void not_caught_up(struct v2_call *call, enum etcd_error e, const char *e
 void v2_token_serve(struct v2_call *call)
 {
     static const struct member_proposal_ops ops = {.done = on_directory, .late = on_directory_late};
-    if (!call->api->v2_keys->caught_up) {
+    if (!call->v2->caught_up) {
         v2_gate_catch_up(call, not_caught_up);
         return;
     }

@@ -1,11 +1,10 @@
 #include "server/v3/api.h"
 
 #include "core/base/mem.h"
-#include "server/v2/keys.h"
-#include "server/v2/rights.h"
-#include "server/v2/stream.h"
+#include "core/base/must.h"
 #include "server/v3/access.h"
 #include "server/v3/inner.h"
+#include "server/v3/latency.h"
 #include "server/v3/token_cache.h"
 
 #include <stdlib.h>
@@ -16,9 +15,9 @@ static void applied(struct member_observer *o, struct state *s, const struct wal
     struct api *a = CONTAINER_OF(o, struct api, observer);
     (void)s;
     if (api_is_write(p))
-        metrics_applied(a, e->body, took_ns, reply->error == ETCD_OK);
-    if (v2_rights_changed(a)) /* before the next entry tells a waiter anything */
-        v2_streams_judge(a);
+        latency_apply(a, e->body, took_ns, reply->error == ETCD_OK);
+    if (a->hooks)
+        a->hooks->applied(a->hooks);
 }
 
 static struct api_moment now(const struct api *a)
@@ -31,7 +30,8 @@ static void led(struct member_observer *o, uint64_t leader)
 {
     struct api *a = CONTAINER_OF(o, struct api, observer);
     a->led = now(a);
-    a->v2_keys->caught_up = false;
+    if (a->hooks)
+        a->hooks->leader_changed(a->hooks);
     api_led(o, leader);
 }
 
@@ -72,8 +72,9 @@ struct api *api_new(const struct api_options *opt)
         .env = opt->env,
         .methods = api_methods,
         .method_count = METHOD_COUNT,
-        .routes = api_routes,
-        .route_count = api_route_count,
+        .routes = opt->routes,
+        .route_count = opt->route_count,
+        .route_arg = opt->route_arg,
         .json = opt->json,
         .v3alpha = opt->v3alpha,
         .access = opt->access,
@@ -84,17 +85,20 @@ struct api *api_new(const struct api_options *opt)
         .stalled = explain_stall,
         .message_max = opt->request_bytes_max + RPC_MESSAGE_OVERHEAD,
         .budget = opt->budget,
-        .slow = metrics_slow_request,
+        .slow = latency_slow_request,
         .slow_ns = opt->request_warn_ns,
         .method_seconds = opt->method_seconds,
     });
-    routes_open(a);
-    v2_keys_open(a);
-    list_init(&a->v2_changes.waiting);
     a->started = now(a);
     a->observer = (struct member_observer){.applied = applied, .led = led};
     member_observe(a->member, &a->observer);
     return a;
+}
+
+void api_set_hooks(struct api *a, struct api_hooks *hooks)
+{
+    must(!a->hooks);
+    a->hooks = hooks;
 }
 
 struct http_handler *api_handler(struct api *a, enum rpc_protocols protocols)
@@ -121,7 +125,8 @@ void api_end_streams(struct api *a)
     readiness_stop(a);
     probes_stop(a);
     rpc_end_streams(a->rpc, ETCD_STOPPED);
-    v2_streams_end(a);
+    if (a->hooks)
+        a->hooks->stopping(a->hooks);
 }
 
 void api_free(struct api *a)
@@ -141,13 +146,17 @@ void api_free(struct api *a)
     api_stop_range_streams(a);
     range_cursors_fini(&a->cursors);
     rpc_server_free(a->rpc);
-    routes_close(a);
-    v2_keys_close(a);
-    v2_logins_free(a);
     buf_fini(&a->space.text);
     buf_fini(&a->missing);
     token_cache_free(a);
     log_limit_fini(&a->denials);
     log_limit_fini(&a->failed_logins);
     free(a);
+}
+
+const char *api_raft_state(const struct api *a)
+{
+    return consensus_is_leader(a->consensus) ? "StateLeader"
+           : consensus_leader(a->consensus)  ? "StateFollower"
+                                       : "StateCandidate";
 }

@@ -34,19 +34,13 @@
 
 struct api;
 struct jwt;
+struct v2_request;
 
 /* What MemberList tells a caller without a login while authentication is on. */
 enum api_member_list {
     API_MEMBERS_FULL,
     API_MEMBERS_CLIENT_URLS, /* IDs and client URLs: what a client needs to log in elsewhere */
     API_MEMBERS_NONE
-};
-
-/* Where the v2 API is served: a set of these. */
-enum api_v2_where {
-    API_V2_LOCAL = 1, /* on listeners on loopback, and on Unix sockets */
-    API_V2_TLS = 2,   /* on the others that speak TLS, … */
-    API_V2_PLAIN = 4  /* … and that do not */
 };
 
 /* This member as it was started. Strings borrow for the life of the api. */
@@ -77,17 +71,13 @@ struct api_options {
     struct http_budget *budget;
     /* Prefix of files that hold answers for slow readers; NULL: memory only */
     const char *spool_path;
-    bool json;                /* serve the gateway, … */
-    bool v3alpha;             /* … also below /v3alpha/ */
-    struct rpc_access access; /* on the client port */
-    unsigned v2;              /* enum api_v2_where */
-    bool method_seconds;      /* --metrics=extensive */
-    /* Appends metrics of what is around the services; may be NULL. */
-    void (*more_metrics)(void *arg, struct buf *out);
-    /* Why this member is not healthy, for /health, where etcd has no such reason; NULL: it is. May
-     * be NULL. */
-    const char *(*trouble)(void *arg);
-    void *around;          /* both functions' arg */
+    bool json;                      /* serve the gateway, … */
+    bool v3alpha;                   /* … also below /v3alpha/ */
+    struct rpc_access access;       /* on the client port */
+    const struct rpc_route *routes; /* plain HTTP routes of the client listeners */
+    size_t route_count;
+    void *route_arg;       /* first argument of the routes' callbacks */
+    bool method_seconds;   /* --metrics=extensive */
     const struct jwt *jwt; /* NULL: tokens are simple ones (state_options.token_ttl_ns) */
     unsigned bcrypt_cost;
     enum api_member_list member_list;
@@ -98,7 +88,21 @@ struct api_options {
     void (*random)(void *p, size_t n); /* fit for secrets */
 };
 
+/* Callbacks for an API that is built on top of this one; the v2 API uses them. All must be set. */
+struct api_hooks {
+    /* A log entry was applied, so permissions may have changed. Runs before the next entry. */
+    void (*applied)(struct api_hooks *h);
+    void (*leader_changed)(struct api_hooks *h);
+    /* The server is about to stop: end the requests that would otherwise wait indefinitely. */
+    void (*stopping)(struct api_hooks *h);
+    /* Return true and fill *write if that v2 write must be applied before AuthEnable is proposed.
+     */
+    bool (*before_auth_enable)(struct api_hooks *h, struct v2_request *write);
+};
+
 struct api *api_new(const struct api_options *opt);
+/* Register the hooks, at most once. They must stay valid until api_free has returned. */
+void api_set_hooks(struct api *a, struct api_hooks *hooks);
 /* The server is about to stop: end streams, and calls that wait for others, with "server
  * stopped". */
 void api_end_streams(struct api *a);
@@ -112,12 +116,6 @@ const char *api_explain_voters(struct api *a);
 bool api_is_learner(const struct api *a); /* this member */
 
 struct http_handler *api_handler(struct api *a, enum rpc_protocols protocols);
-/* Serves what etcd answers plain HTTP on peer URLs: the members and the version. */
-struct http_handler *api_peer_handler(struct api *a);
-
-/* /metrics and the health checks alone, for --listen-metrics-urls. */
-struct http_handler *api_metrics_handler(struct api *a);
-
 /* Call once per turn of the loop, before answers are sent. */
 void api_turn(struct api *a);
 

@@ -12,7 +12,6 @@
 #include "db/authz/simple_token.h"
 #include "db/member/v2.h"
 #include "db/state/level.h"
-#include "server/v2/rights.h"
 #include "server/v3/access.h"
 #include "server/v3/passwords.h"
 #include "wire/raft_request.h"
@@ -97,7 +96,7 @@ static void enable_now(struct api *a, struct rpc_call *call, void *request)
     e->proposal.ops = &ops;
     if (rpc_gone(call))
         rpc_fail_etcd(call, ETCD_CANCELED, NULL);
-    else if (v2_rights_lapsed(a, &closing))
+    else if (a->hooks && a->hooks->before_auth_enable(a->hooks, &closing))
         (void)member_propose_v2(a->member, &e->proposal, &closing, rpc_call_origin(call));
     else
         api_propose(a, call, RAFT_REQUEST_AUTH_ENABLE, e->request, 0);

@@ -14,9 +14,6 @@
 
 #include <stdatomic.h>
 
-enum health_type { HEALTH_LIVEZ, HEALTH_READYZ, HEALTH_TYPES };
-#define HEALTH_CHECKS 4
-
 /* Kinds of entries with a metric of their own: RAFT_REQUEST_PUT to RAFT_REQUEST_ALARM. */
 #define APPLY_KINDS 7
 
@@ -24,14 +21,13 @@ struct api {
     struct api_options opt;
     struct member *member;
     struct member_observer observer;
-    struct state *state;               /* the member's */
+    struct api_hooks *hooks;     /* may be NULL */
+    struct state *state;         /* the member's */
     const struct consensus *consensus; /* the member's, for queries */
     struct rpc_server *rpc;
-    struct rpc_server *peer_rpc;
-    struct rpc_server *metrics_rpc; /* --listen-metrics-urls */
-    struct list defrags;            /* Defragment calls in progress */
-    struct list hashing;            /* HashKV calls in progress */
-    struct list moving;             /* … and MoveLeader's */
+    struct list defrags; /* Defragment calls in progress */
+    struct list hashing; /* HashKV calls in progress */
+    struct list moving;  /* … and MoveLeader's */
     size_t hashing_n;
     struct list views; /* Snapshot and Hash calls */
     size_t views_n;
@@ -53,28 +49,12 @@ struct api {
     struct buf missing; /* for api_explain_voters, zero-terminated */
     struct api_moment {
         uint64_t mono_ns, wall_ns;
-    } started, led;              /* … and when the leader last changed */
-    struct v2_logins *v2_logins; /* NULL until the first password comes */
-    struct {
-        struct list waiting;
-        size_t n;
-        bool busy;  /* one is proposed */
-        bool going; /* further up the stack they are given their turns */
-    } v2_changes;
-    struct {
-        uint64_t v2, v3;
-    } v2_judged; /* for v2_rights_changed */
+    } started, led; /* … and when the leader last changed */
     struct timer leaderless;
     struct readiness readiness;
     struct probes probes;
-    bool met_etcd; /* one that wants to be a member, too */
-    struct health_count {
-        uint64_t success, error;
-        bool passed; /* the last time */
-    } health[HEALTH_TYPES][HEALTH_CHECKS];
     /* Durations of failed and of successful entries. */
     struct metric_histogram applies[APPLY_KINDS][2];
-    struct v2_keys *v2_keys;
     bool damaged; /* a read has found damaged data in storage */
 };
 
@@ -138,8 +118,6 @@ bool api_is_write(const struct member_proposal *p);
 /* Refuse as the Lock and Election services do. */
 void lock_refuse(struct rpc_call *call, const char *text, const char *explain);
 
-/* Are writes that need space refused, because the disk is full or by the alarm? */
-bool api_lacks_space(const struct api *a);
 /* Explain why the quota is exhausted, and by which prefixes if the caller may read everything.
  * Valid until the next call. */
 const char *api_explain_space(struct api *a, struct rpc_call *call);
@@ -222,26 +200,5 @@ void serve_health_watch(void *arg, struct rpc_call *call, struct slice message);
 extern const struct rpc_stream_ops health_watch_ops;
 
 extern const struct rpc_method api_methods[METHOD_COUNT];
-
-/* routes (rpc_route.serve) */
-void serve_health(void *arg, struct rpc_http_request *req);
-void serve_checks(void *arg, struct rpc_http_request *req); /* /livez, /readyz, and below them */
-void serve_metrics(void *arg, struct rpc_http_request *req);
-
-void routes_open(struct api *a); /* the servers of the peer and metrics URLs */
-void routes_close(struct api *a);
-
-/* Count an applied entry of a client's. */
-void metrics_applied(struct api *a, struct slice entry, uint64_t took_ns, bool success);
-/* rpc_options.slow */
-void metrics_slow_request(void *arg, const struct rpc_call *call, uint64_t took_ns);
-/* How often each check was run, and with what result, as text for Prometheus. */
-void health_metrics(const struct api *a, struct buf *out);
-
-extern const struct rpc_route api_routes[];
-extern const size_t api_route_count;
-extern const size_t api_metrics_route_count; /* the first of them */
-extern const struct rpc_route api_peer_routes[];
-extern const size_t api_peer_route_count;
 
 #endif

@@ -96,3 +96,50 @@ void latency_metrics(const struct metrics *m, struct buf *out)
     for (size_t i = 0; i < ARRAY_LEN(types); i++)
         write_pair(out, requests, types[i].name, m->requests[i]);
 }
+
+/* ---- Applying ---- */
+
+_Static_assert(RAFT_REQUEST_ALARM - RAFT_REQUEST_PUT + 1 == APPLY_KINDS, "a row for each");
+
+void latency_apply(struct api *a, struct slice entry, uint64_t took_ns, bool success)
+{
+    struct raft_request r;
+    if (took_ns > a->opt.apply_warn_ns) {
+        env_count(a->opt.env, slow_applies, 1);
+        log_warn(a->opt.env->log, "apply request took too long", "took", NS(took_ns),
+                 "expected-duration", NS(a->opt.apply_warn_ns));
+    }
+    if (raft_request_parse(entry, &r) != RC_OK || r.field < RAFT_REQUEST_PUT ||
+        r.field > RAFT_REQUEST_ALARM)
+        return;
+    struct metric_histogram *h = &a->applies[r.field - RAFT_REQUEST_PUT][success];
+    h->buckets = &metric_buckets_apply;
+    metric_observe_ns(h, took_ns);
+}
+
+void latency_slow_request(void *arg, const struct rpc_call *call, uint64_t took_ns)
+{
+    struct api *a = arg;
+    log_warn(a->opt.env->log, "request stats", "method", STR(call->method->spec->path),
+             "time spent", NS(took_ns), "expected-duration", NS(a->opt.request_warn_ns));
+}
+
+void latency_apply_metrics(const struct api *a, struct buf *out)
+{
+    static const char *const ops[APPLY_KINDS] = {
+        "Put", "DeleteRange", "Txn", "Compaction", "LeaseGrant", "LeaseRevoke", "Alarm",
+    };
+    const char *name = "etcd_server_apply_duration_seconds";
+    metric_family(out, name, METRIC_HISTOGRAM,
+                  "The latency distributions of v2 apply called by backend.");
+    for (size_t i = 0; i < APPLY_KINDS; i++) {
+        for (int success = 0; success < 2; success++) {
+            const struct metric_histogram *h = &a->applies[i][success];
+            char labels[96];
+            snprintf(labels, sizeof(labels), "op=\"%s\",success=\"%s\",version=\"v3\"", ops[i],
+                     success ? "true" : "false");
+            if (h->buckets) /* as in etcd: only what has happened */
+                metric_sample_histogram(out, name, labels, h);
+        }
+    }
+}

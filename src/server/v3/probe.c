@@ -10,6 +10,7 @@ struct probe {
     struct list link;
     struct rpc_http_request *req;
     probe_answer_fn *answer;
+    void *arg;
     uint64_t due_ns;
 };
 
@@ -24,7 +25,7 @@ static void finish_oldest(struct api *a, enum etcd_error read)
     struct list *first = list_pop(&a->probes.waiting);
     must(first);
     struct probe *p = CONTAINER_OF(first, struct probe, link);
-    p->answer(a, p->req, read);
+    p->answer(p->arg, p->req, read);
     free(p);
 }
 
@@ -77,11 +78,12 @@ void probes_stop(struct api *a)
     finish_all(a, ETCD_STOPPED);
 }
 
-void probe_begin(struct api *a, struct rpc_http_request *req, probe_answer_fn *answer)
+void probe_begin(struct api *a, struct rpc_http_request *req, probe_answer_fn *answer, void *arg)
 {
     const uint64_t wait_ns = (uint64_t)PROBE_WAIT_MS_MAX * NS_PER_MS;
     struct probe *p = mem_zalloc(sizeof(*p));
-    *p = (struct probe){.req = req, .answer = answer, .due_ns = env_now_ns(a->opt.env) + wait_ns};
+    *p = (struct probe){
+        .req = req, .answer = answer, .arg = arg, .due_ns = env_now_ns(a->opt.env) + wait_ns};
     req->user = p;
     list_add_tail(&a->probes.waiting, &p->link);
     if (!timer_active(&a->probes.limit))

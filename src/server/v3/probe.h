@@ -18,14 +18,14 @@ struct probes {
 };
 
 /* Answers the request. `read` is the outcome of the read: ETCD_OK, ETCD_TIMEOUT or ETCD_STOPPED. */
-typedef void probe_answer_fn(struct api *a, struct rpc_http_request *req, enum etcd_error read);
+typedef void probe_answer_fn(void *arg, struct rpc_http_request *req, enum etcd_error read);
 
 void probes_init(struct api *a);
 void probes_turn(struct api *a);
 void probes_stop(struct api *a); /* answer all that wait */
 
 /* answer runs once, perhaps within the call, unless the client goes first. Sets req->user. */
-void probe_begin(struct api *a, struct rpc_http_request *req, probe_answer_fn *answer);
+void probe_begin(struct api *a, struct rpc_http_request *req, probe_answer_fn *answer, void *arg);
 /* rpc_route.closed */
 void probe_closed(void *arg, struct rpc_http_request *req);
 

@@ -1,7 +1,7 @@
 /* /health, /livez, /readyz: etcd 3.7's, byte for byte where tools parse them. */
 #include "core/env/metrics.h"
 #include "db/member/conflict.h"
-#include "server/v3/inner.h"
+#include "server/web/inner.h"
 #include "wire/json_encode.h"
 
 #include <stdio.h>
@@ -11,7 +11,7 @@ static bool has_leader(const struct api *a)
     return consensus_leader(a->consensus) != 0;
 }
 
-bool api_lacks_space(const struct api *a)
+bool health_lacks_space(const struct api *a)
 {
     return !member_has_room(a->member) || state_has_alarm(a->state, PB_ALARM_TYPE_NOSPACE);
 }
@@ -22,11 +22,11 @@ static bool is_corrupt(const struct api *a)
 }
 
 /* NULL: none. */
-static const char *trouble(const struct api *a)
+static const char *trouble(const struct web *w)
 {
-    if (member_is_unproven(a->member))
+    if (member_is_unproven(w->api->member))
         return "INITIAL CORRUPT CHECK PENDING";
-    return a->opt.trouble ? a->opt.trouble(a->opt.around) : NULL;
+    return w->opt.unhealthy_reason ? w->opt.unhealthy_reason(w->opt.arg) : NULL;
 }
 
 /* ---- /health ---- */
@@ -37,9 +37,10 @@ static bool is_serializable(const struct rpc_http_request *req)
 }
 
 /* Why /health fails, whatever a read would say. NULL: there is no such reason. */
-static const char *known_reason(const struct api *a, const struct rpc_http_request *req)
+static const char *known_reason(const struct web *w, const struct rpc_http_request *req)
 {
-    if (api_lacks_space(a) && !form_has(&req->form, "exclude", SLICE_LIT("NOSPACE")))
+    const struct api *a = w->api;
+    if (health_lacks_space(a) && !form_has(&req->form, "exclude", SLICE_LIT("NOSPACE")))
         return "ALARM NOSPACE";
     if (is_corrupt(a) && !form_has(&req->form, "exclude", SLICE_LIT("CORRUPT")))
         return "ALARM CORRUPT";
@@ -47,14 +48,16 @@ static const char *known_reason(const struct api *a, const struct rpc_http_reque
         return NULL;
     if (*member_conflict(a->member))
         return "DATA CONFLICT";
-    return has_leader(a) ? trouble(a) : "RAFT NO LEADER";
+    return has_leader(a) ? trouble(w) : "RAFT NO LEADER";
 }
 
-static void answer_health(struct api *a, struct rpc_http_request *req, enum etcd_error read)
+static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_error read)
 {
+    struct web *w = arg;
     struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8"};
+    struct api *a = w->api;
     AUTO(buf_fini) struct buf reason = {0};
-    const char *known = known_reason(a, req);
+    const char *known = known_reason(w, req);
     if (known)
         buf_append_str(&reason, known);
     else if (read != ETCD_OK)
@@ -76,10 +79,11 @@ static void answer_health(struct api *a, struct rpc_http_request *req, enum etcd
 /* serializable=true is for liveness probes, so it passes while the member catches up. */
 void serve_health(void *arg, struct rpc_http_request *req)
 {
-    if (is_serializable(req) || known_reason(arg, req))
-        answer_health(arg, req, ETCD_OK);
+    struct web *w = arg;
+    if (is_serializable(req) || known_reason(w, req))
+        answer_health(w, req, ETCD_OK);
     else
-        probe_begin(arg, req, answer_health);
+        probe_begin(w->api, req, answer_health, w);
 }
 
 /* ---- /livez and /readyz ---- */
@@ -96,27 +100,29 @@ struct asked {
 /* Run a named check: NULL when it passes, else the reason. */
 struct check {
     const char *name;
-    const char *(*run)(const struct api *a, const struct asked *asked);
+    const char *(*run)(const struct web *w, const struct asked *asked);
 };
 
 #define NOT_CAUGHT_UP "the member has not caught up with the cluster yet"
 
-static const char *check_corruption(const struct api *a, const struct asked *asked)
+static const char *check_corruption(const struct web *w, const struct asked *asked)
 {
     (void)asked;
-    return is_corrupt(a) ? "alarm activated: CORRUPT" : NULL;
+    return is_corrupt(w->api) ? "alarm activated: CORRUPT" : NULL;
 }
 
-static const char *check_linearizable(const struct api *a, const struct asked *asked)
+static const char *check_linearizable(const struct web *w, const struct asked *asked)
 {
+    const struct api *a = w->api;
     if (*member_conflict(a->member))
         return member_conflict(a->member);
-    const char *known = has_leader(a) ? trouble(a) : etcd_error_text(ETCD_NO_LEADER);
+    const char *known = has_leader(a) ? trouble(w) : etcd_error_text(ETCD_NO_LEADER);
     return known || asked->read == ETCD_OK ? known : etcd_error_text(asked->read);
 }
 
-static const char *check_learner(const struct api *a, const struct asked *asked)
+static const char *check_learner(const struct web *w, const struct asked *asked)
 {
+    const struct api *a = w->api;
     (void)asked;
     if (api_is_learner(a))
         return "not supported for learner";
@@ -124,9 +130,9 @@ static const char *check_learner(const struct api *a, const struct asked *asked)
 }
 
 /* /livez passes while the member catches up: a restart would only make that take longer. */
-static const char *check_serializable(const struct api *a, const struct asked *asked)
+static const char *check_serializable(const struct web *w, const struct asked *asked)
 {
-    return asked->type == HEALTH_LIVEZ || readiness_allows(a, true) ? NULL : NOT_CAUGHT_UP;
+    return asked->type == HEALTH_LIVEZ || readiness_allows(w->api, true) ? NULL : NOT_CAUGHT_UP;
 }
 
 static const struct check checks[] = {
@@ -135,7 +141,7 @@ static const struct check checks[] = {
     {"non_learner", check_learner},
     {"serializable_read", check_serializable},
 };
-_Static_assert(ARRAY_LEN(checks) == HEALTH_CHECKS, "struct api counts each");
+_Static_assert(ARRAY_LEN(checks) == HEALTH_CHECKS, "struct web counts each");
 
 #define LINEARIZABLE_CHECK 1u
 #define LIVEZ_FIRST        3u /* /livez has those from here on */
@@ -160,8 +166,9 @@ static bool includes(const struct asked *asked, const struct rpc_http_request *r
            !(asked->all && form_has(&req->form, "exclude", slice_str(checks[i].name)));
 }
 
-static void answer_checks(struct api *a, struct rpc_http_request *req, enum etcd_error read)
+static void answer_checks(void *arg, struct rpc_http_request *req, enum etcd_error read)
 {
+    struct web *w = arg;
     struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8", .nosniff = true};
     struct asked asked = asked_by(req->path);
     struct buf report = {0};
@@ -170,8 +177,8 @@ static void answer_checks(struct api *a, struct rpc_http_request *req, enum etcd
     for (size_t i = 0; i < HEALTH_CHECKS; i++) {
         if (!includes(&asked, req, i))
             continue;
-        const char *why = checks[i].run(a, &asked);
-        struct health_count *count = &a->health[asked.type][i];
+        const char *why = checks[i].run(w, &asked);
+        struct health_count *count = &w->health[asked.type][i];
         ok = ok && !why;
         count->passed = !why;
         if (why) {
@@ -192,11 +199,12 @@ static void answer_checks(struct api *a, struct rpc_http_request *req, enum etcd
 
 void serve_checks(void *arg, struct rpc_http_request *req)
 {
+    struct web *w = arg;
     const struct asked asked = asked_by(req->path);
-    if (includes(&asked, req, LINEARIZABLE_CHECK) && !check_linearizable(arg, &asked))
-        probe_begin(arg, req, answer_checks);
+    if (includes(&asked, req, LINEARIZABLE_CHECK) && !check_linearizable(w, &asked))
+        probe_begin(w->api, req, answer_checks, w);
     else
-        answer_checks(arg, req, ETCD_OK);
+        answer_checks(w, req, ETCD_OK);
 }
 
 /* ---- Counted ---- */
@@ -213,7 +221,7 @@ static bool was_run(const struct health_count *c)
     return c->success + c->error > 0;
 }
 
-void health_metrics(const struct api *a, struct buf *out)
+void health_metrics(const struct web *w, struct buf *out)
 {
     char labels[128];
     metric_family(out, "etcd_server_healthcheck", METRIC_GAUGE,
@@ -221,15 +229,15 @@ void health_metrics(const struct api *a, struct buf *out)
     for (unsigned type = 0; type < HEALTH_TYPES; type++) {
         for (size_t i = 0; i < HEALTH_CHECKS; i++) {
             labels_of(labels, sizeof(labels), type, i, NULL);
-            if (was_run(&a->health[type][i]))
-                metric_sample(out, "etcd_server_healthcheck", labels, a->health[type][i].passed);
+            if (was_run(&w->health[type][i]))
+                metric_sample(out, "etcd_server_healthcheck", labels, w->health[type][i].passed);
         }
     }
     metric_family(out, "etcd_server_healthchecks_total", METRIC_COUNTER,
                   "The total number of each kind of healthcheck.");
     for (unsigned type = 0; type < HEALTH_TYPES; type++) {
         for (size_t i = 0; i < HEALTH_CHECKS; i++) {
-            const struct health_count *c = &a->health[type][i];
+            const struct health_count *c = &w->health[type][i];
             labels_of(labels, sizeof(labels), type, i, "success");
             if (c->success)
                 metric_sample(out, "etcd_server_healthchecks_total", labels, c->success);

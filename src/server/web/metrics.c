@@ -5,10 +5,8 @@
 #include "db/state/auth.h"
 #include "db/state/lessor.h"
 #include "db/state/members.h"
-#include "server/v2/keys.h"
-#include "server/v3/inner.h"
 #include "server/v3/latency.h"
-#include "wire/raft_request.h"
+#include "server/web/inner.h"
 
 #include <stdio.h>
 
@@ -33,7 +31,7 @@ static void set_storage(const struct api *a, struct metrics *m)
     m->unflushed_bytes = state_unflushed_bytes(a->state);
     m->auth_revision = auth_revision(state_auth(a->state));
     m->disk_defrag_inflight = !list_empty(&a->defrags);
-    m->no_space = api_lacks_space(a);
+    m->no_space = health_lacks_space(a);
     m->quota_bytes = (uint64_t)a->opt.quota_bytes; /* negative: there is none */
 }
 
@@ -72,53 +70,6 @@ static void set_edge(const struct api *a, struct metrics *m)
         m->connection_bytes_max = a->opt.budget->max;
     }
     m->open_calls = rpc_server_calls(a->rpc);
-}
-
-/* ---- Applying ---- */
-
-_Static_assert(RAFT_REQUEST_ALARM - RAFT_REQUEST_PUT + 1 == APPLY_KINDS, "a row for each");
-
-void metrics_applied(struct api *a, struct slice entry, uint64_t took_ns, bool success)
-{
-    struct raft_request r;
-    if (took_ns > a->opt.apply_warn_ns) {
-        env_count(a->opt.env, slow_applies, 1);
-        log_warn(a->opt.env->log, "apply request took too long", "took", NS(took_ns),
-                 "expected-duration", NS(a->opt.apply_warn_ns));
-    }
-    if (raft_request_parse(entry, &r) != RC_OK || r.field < RAFT_REQUEST_PUT ||
-        r.field > RAFT_REQUEST_ALARM)
-        return;
-    struct metric_histogram *h = &a->applies[r.field - RAFT_REQUEST_PUT][success];
-    h->buckets = &metric_buckets_apply;
-    metric_observe_ns(h, took_ns);
-}
-
-void metrics_slow_request(void *arg, const struct rpc_call *call, uint64_t took_ns)
-{
-    struct api *a = arg;
-    log_warn(a->opt.env->log, "request stats", "method", STR(call->method->spec->path),
-             "time spent", NS(took_ns), "expected-duration", NS(a->opt.request_warn_ns));
-}
-
-static void write_applies(const struct api *a, struct buf *out)
-{
-    static const char *const ops[APPLY_KINDS] = {
-        "Put", "DeleteRange", "Txn", "Compaction", "LeaseGrant", "LeaseRevoke", "Alarm",
-    };
-    const char *name = "etcd_server_apply_duration_seconds";
-    metric_family(out, name, METRIC_HISTOGRAM,
-                  "The latency distributions of v2 apply called by backend.");
-    for (size_t i = 0; i < APPLY_KINDS; i++) {
-        for (int success = 0; success < 2; success++) {
-            const struct metric_histogram *h = &a->applies[i][success];
-            char labels[96];
-            snprintf(labels, sizeof(labels), "op=\"%s\",success=\"%s\",version=\"v3\"", ops[i],
-                     success ? "true" : "false");
-            if (h->buckets) /* as in etcd: only what has happened */
-                metric_sample_histogram(out, name, labels, h);
-        }
-    }
 }
 
 /* ---- Text ---- */
@@ -185,7 +136,8 @@ static void write_promotion_failures(const struct metrics *m, struct buf *out)
 
 void serve_metrics(void *arg, struct rpc_http_request *req)
 {
-    struct api *a = arg;
+    const struct web *w = arg;
+    struct api *a = w->api;
     struct metrics *m = a->opt.env->metrics;
     struct rpc_http_reply out = {.content_type = METRIC_CONTENT_TYPE};
     if (m) {
@@ -200,11 +152,11 @@ void serve_metrics(void *arg, struct rpc_http_request *req)
     }
     write_words(a, &out.body);
     write_known_peers(a, &out.body);
-    write_applies(a, &out.body);
-    health_metrics(a, &out.body);
-    v2_counts_write(&a->v2_keys->counts, state_v2(a->state), &out.body);
+    latency_apply_metrics(a, &out.body);
+    health_metrics(w, &out.body);
+    v2_counts_write(&w->v2->counts, state_v2(a->state), &out.body);
     rpc_server_metrics(a->rpc, &out.body);
-    if (a->opt.more_metrics)
-        a->opt.more_metrics(a->opt.around, &out.body);
+    if (w->opt.more_metrics)
+        w->opt.more_metrics(w->opt.arg, &out.body);
     rpc_http_answer(req, &out);
 }

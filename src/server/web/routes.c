@@ -5,15 +5,20 @@
 #include "net/http/on_behalf.h"
 #include "server/v2/gate.h"
 #include "server/v2/token.h"
-#include "server/v3/inner.h"
+#include "server/web/inner.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+static const struct api *api_of(const struct web *w)
+{
+    return w->api;
+}
+
 static void serve_version(void *arg, struct rpc_http_request *req)
 {
-    const struct api *a = arg;
+    const struct api *a = api_of(arg);
     const char *v = a->opt.etcd_version;
     const char *cluster = api_cluster_version(a);
     struct rpc_http_reply out = {.content_type = "application/json"};
@@ -40,7 +45,7 @@ static bool knows_members(const struct api *a, struct slice query)
 
 static void serve_members(void *arg, struct rpc_http_request *req)
 {
-    const struct api *a = arg;
+    const struct api *a = api_of(arg);
     if (!knows_members(a, req->query)) {
         struct rpc_http_reply no = {.status = 503, .content_type = "text/plain; charset=utf-8"};
         buf_append_str(&no.body, "this member is still joining the cluster; ask another member\n");
@@ -62,17 +67,10 @@ static void serve_members(void *arg, struct rpc_http_request *req)
     rpc_http_answer(req, &out);
 }
 
-const char *api_raft_state(const struct api *a)
-{
-    return consensus_is_leader(a->consensus) ? "StateLeader"
-           : consensus_leader(a->consensus)  ? "StateFollower"
-                                             : "StateCandidate";
-}
-
 /* Of what Go's expvar shows there, the part that etcd's users look for: the state of raft. */
 static void serve_vars(void *arg, struct rpc_http_request *req)
 {
-    const struct api *a = arg;
+    const struct api *a = api_of(arg);
     struct rpc_http_reply out = {.content_type = "application/json; charset=utf-8"};
     buf_printf(&out.body,
                "{\n\"raft.status\": {\"id\":\"%" PRIx64 "\",\"term\":%" PRIu64
@@ -87,29 +85,35 @@ static void serve_vars(void *arg, struct rpc_http_request *req)
  * for ever. */
 static void serve_etcd(void *arg, struct rpc_http_request *req)
 {
-    struct api *a = arg;
+    struct web *w = arg;
+    struct api *a = w->api;
     struct rpc_http_reply out = {.status = 412, .content_type = "text/plain; charset=utf-8"};
     buf_append_str(&out.body, "incompatible version\n");
-    if (!a->met_etcd)
+    if (!w->etcd_peer_logged)
         log_warn(a->opt.env->log, "peer.etcd", "remote-peer-id",
                  BYTES(http_request_header(req->head, "x-server-from")), "why",
                  STR("an etcd server tried to connect as a peer, but etcd and moat cannot form one "
                      "cluster: stop it and remove it from the member list; use `moat import "
                      "--from` to copy a running etcd cluster"));
-    a->met_etcd = true;
+    w->etcd_peer_logged = true;
     rpc_http_answer(req, &out);
 }
 
-const struct rpc_route api_peer_routes[] = {
+static void serve_v2(void *arg, struct rpc_http_request *req)
+{
+    struct web *w = arg;
+    v2_gate_serve(w->v2, req);
+}
+
+static const struct rpc_route peer_routes[] = {
     {"/members", serve_members, "GET"},
     {"/raft", serve_etcd},
     {"/raft/", serve_etcd},
     {"/version", serve_version, "GET"},
 };
-const size_t api_peer_route_count = ARRAY_LEN(api_peer_routes);
 
 /* --listen-metrics-urls serves all but the last four, as in etcd. */
-const struct rpc_route api_routes[] = {
+const struct rpc_route web_routes[] = {
     {"/health", serve_health, "GET", .closed = probe_closed},
     {"/livez", serve_checks, "GET"},
     {"/livez/serializable_read", serve_checks, "GET"},
@@ -120,40 +124,39 @@ const struct rpc_route api_routes[] = {
     {"/readyz/non_learner", serve_checks, "GET"},
     {"/readyz/serializable_read", serve_checks, "GET"},
     {"/debug/vars", serve_vars},
-    {"/new", v2_gate_serve, .body_max = V2_TOKEN_BODY_MAX, .closed = v2_gate_closed,
-     .classic = true},
-    {"/v2/", v2_gate_serve, .body_max = V2_CALL_BODY_MAX, .closed = v2_gate_closed,
+    {"/new", serve_v2, .body_max = V2_TOKEN_BODY_MAX, .closed = v2_gate_closed, .classic = true},
+    {"/v2/", serve_v2, .body_max = V2_CALL_BODY_MAX, .closed = v2_gate_closed,
      .drained = v2_gate_drained, .classic = true},
     {"/version", serve_version, "GET"},
 };
-const size_t api_route_count = ARRAY_LEN(api_routes);
-const size_t api_metrics_route_count = ARRAY_LEN(api_routes) - 4;
+const size_t web_route_count = ARRAY_LEN(web_routes);
 
 /* ---- Ports that have routes and nothing else ---- */
 
-void routes_open(struct api *a)
+void web_init(struct web *w, struct api *api, struct v2_api *v2, const struct web_options *opt)
 {
-    struct rpc_options opt = {.env = a->opt.env, .arg = a, .budget = a->opt.budget};
-    opt.routes = api_routes;
-    opt.route_count = api_metrics_route_count;
-    a->metrics_rpc = rpc_server_new(&opt);
-    opt.routes = api_peer_routes;
-    opt.route_count = api_peer_route_count;
-    a->peer_rpc = rpc_server_new(&opt);
+    struct rpc_options rpc = {.env = api->opt.env, .arg = w, .budget = api->opt.budget};
+    *w = (struct web){.opt = *opt, .api = api, .v2 = v2};
+    rpc.routes = web_routes;
+    rpc.route_count = ARRAY_LEN(web_routes) - 4;
+    w->metrics_rpc = rpc_server_new(&rpc);
+    rpc.routes = peer_routes;
+    rpc.route_count = ARRAY_LEN(peer_routes);
+    w->peer_rpc = rpc_server_new(&rpc);
 }
 
-void routes_close(struct api *a)
+void web_fini(struct web *w)
 {
-    rpc_server_free(a->peer_rpc);
-    rpc_server_free(a->metrics_rpc);
+    rpc_server_free(w->peer_rpc);
+    rpc_server_free(w->metrics_rpc);
 }
 
-struct http_handler *api_peer_handler(struct api *a)
+struct http_handler *web_peer_handler(struct web *w)
 {
-    return rpc_server_handler(a->peer_rpc, RPC_PROTOCOLS_ALL);
+    return rpc_server_handler(w->peer_rpc, RPC_PROTOCOLS_ALL);
 }
 
-struct http_handler *api_metrics_handler(struct api *a)
+struct http_handler *web_metrics_handler(struct web *w)
 {
-    return rpc_server_handler(a->metrics_rpc, RPC_PROTOCOLS_ALL);
+    return rpc_server_handler(w->metrics_rpc, RPC_PROTOCOLS_ALL);
 }

@@ -5,6 +5,6 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [all_folders, threads, cmocka]),
+      dependencies: [folders['server/run'], threads, cmocka]),
     kwargs: tap)
 endforeach

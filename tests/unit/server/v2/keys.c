@@ -44,7 +44,7 @@ static void v3s_authentication_stops_the_writes_behind_it(void **state)
     struct asker a;
     (void)state;
     lab_open(&l, NULL);
-    l.api->opt.v2 = API_V2_LOCAL | API_V2_PLAIN;
+    l.services.v2.listeners = V2_ON_LOCAL | V2_ON_PLAIN;
     users_ok(&l, "UserAdd", user_add, .name = SLICE_LIT("root"), .password = SLICE_LIT("pw"));
     users_ok(&l, "UserGrantRole", user_grant_role, .user = SLICE_LIT("root"),
              .role = SLICE_LIT("root"));
@@ -111,7 +111,7 @@ static void put(struct lab *l, const char *path, size_t bytes)
 static void open_with_large(struct lab *l)
 {
     lab_open(l, &(struct lab_options){.request_bytes = 2 * LARGE_BYTES});
-    l->api->opt.v2 = API_V2_LOCAL | API_V2_PLAIN;
+    l->services.v2.listeners = V2_ON_LOCAL | V2_ON_PLAIN;
     put(l, "/d/large", LARGE_BYTES);
     put(l, "/d/small", 1);
 }

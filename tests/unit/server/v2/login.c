@@ -100,7 +100,7 @@ static void the_password_not_used_for_longest_is_forgotten(void **state)
     struct lab l;
     (void)state;
     open_with_root(&l);
-    v2_logins_limit(l.api, 2);
+    v2_logins_limit(&l.services.v2, 2);
     assert_int_equal(
         status_of(&l, "PUT /v2/auth/users/a", "root:pw", "{\"user\":\"a\",\"password\":\"p\"}"),
         201);

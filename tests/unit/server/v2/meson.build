@@ -5,7 +5,7 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [fixtures['etcd/rpc/caller'], fixtures['server/v3'], all_folders, nghttp2, sim_disk,
-                     cmocka]),
+      dependencies: [fixtures['etcd/rpc/caller'], fixtures['server/v3'], folders['server/run'], nghttp2,
+                     sim_disk, cmocka]),
     kwargs: tap)
 endforeach

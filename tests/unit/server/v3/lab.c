@@ -92,33 +92,35 @@ static void start_api(struct lab *l, const struct lab_options *opt)
 {
     static const char *const clients[] = {"http://10.0.0.1:2379", "http://[::1]:2379"};
     l->budget.max = 1u << 30;
-    l->api = api_new(&(struct api_options){
-        .env = &l->env,
-        .member = l->member,
-        .cluster_id = LAB_CLUSTER,
-        .storage = l->storage,
-        .self = {.id = LAB_MEMBER,
-                 .name = "infra0",
-                 .peer_urls = peers,
-                 .peer_url_count = 1,
-                 .client_urls = clients,
-                 .client_url_count = 2},
-        .apply_warn_ns = 100 * NS_PER_MS,
-        .request_warn_ns = 300 * NS_PER_MS,
-        .request_bytes_max = opt->request_bytes ? opt->request_bytes : LAB_REQUEST_BYTES,
-        .txn_ops_max = 128,
-        .quota_bytes = opt->quota,
-        .etcd_version = "3.7.0",
-        .watch_progress_ns = LAB_PROGRESS_NS,
-        .budget = &l->budget,
-        .spool_path = "/aside",
-        .json = true,
-        .jwt = opt->jwt,
-        .bcrypt_cost = 4,
-        .member_list = opt->member_list,
-        .max_learners = opt->max_learners ? opt->max_learners : 1,
-        .strict_reconfig = !opt->lax,
-        .random = no_random});
+    const struct api_options api = {.env = &l->env,
+                                    .member = l->member,
+                                    .cluster_id = LAB_CLUSTER,
+                                    .storage = l->storage,
+                                    .self = {.id = LAB_MEMBER,
+                                             .name = "infra0",
+                                             .peer_urls = peers,
+                                             .peer_url_count = 1,
+                                             .client_urls = clients,
+                                             .client_url_count = 2},
+                                    .apply_warn_ns = 100 * NS_PER_MS,
+                                    .request_warn_ns = 300 * NS_PER_MS,
+                                    .request_bytes_max =
+                                        opt->request_bytes ? opt->request_bytes : LAB_REQUEST_BYTES,
+                                    .txn_ops_max = 128,
+                                    .quota_bytes = opt->quota,
+                                    .etcd_version = "3.7.0",
+                                    .watch_progress_ns = LAB_PROGRESS_NS,
+                                    .budget = &l->budget,
+                                    .spool_path = "/aside",
+                                    .json = true,
+                                    .jwt = opt->jwt,
+                                    .bcrypt_cost = 4,
+                                    .member_list = opt->member_list,
+                                    .max_learners = opt->max_learners ? opt->max_learners : 1,
+                                    .strict_reconfig = !opt->lax,
+                                    .random = no_random};
+    services_open(&l->services, &(struct services_options){.api = api});
+    l->api = l->services.api;
 }
 
 static void on_durable(void *arg, uint64_t index)
@@ -184,7 +186,7 @@ void lab_close(struct lab *l)
     if (l->halted) /* what is in the log's queue is lost */
         l->member->stopped[0] = 'x';
     member_stop(l->member);
-    api_free(l->api);
+    services_close(&l->services);
     member_free(l->member);
     storage_close(l->storage);
     sim_disk_free(l->disk);

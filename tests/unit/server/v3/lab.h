@@ -6,7 +6,7 @@
 #include "../../etcd/rpc/caller.h"
 #include "core/env/metrics.h"
 #include "db/member/inner.h"
-#include "server/v3/api.h"
+#include "server/run/services.h"
 #include "sim/lib/disk.h"
 #include "sim/lib/workers.h"
 #include "wire/etcd.h"
@@ -32,7 +32,8 @@ struct lab {
     struct wal *wal; /* the member's, as the next two */
     struct consensus *consensus;
     struct state *state;
-    struct api *api;
+    struct services services;
+    struct api *api; /* the same as services.api */
     struct http_budget budget;
     struct caller caller;
     struct arena arena;

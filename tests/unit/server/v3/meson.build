@@ -31,7 +31,7 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [fixtures['server/v3'], fixtures['etcd/rpc/caller'], all_folders, nghttp2, sim_disk,
-                     cmocka]),
+      dependencies: [fixtures['server/v3'], fixtures['etcd/rpc/caller'], folders['server/run'], nghttp2,
+                     sim_disk, cmocka]),
     kwargs: tap)
 endforeach

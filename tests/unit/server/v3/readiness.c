@@ -113,7 +113,7 @@ static void a_client_may_leave_while_it_waits(void **state)
     (void)state;
     struct lab l;
     open_starting(&l);
-    l.api->opt.v2 = API_V2_LOCAL | API_V2_PLAIN;
+    l.services.v2.listeners = V2_ON_LOCAL | V2_ON_PLAIN;
     caller_cancel(&l.caller, lab_range(&l, &local));
     caller_cancel(&l.caller, watch_twice(&l));
     caller_cancel(&l.caller, get(&l, "/v2/members"));
@@ -127,7 +127,7 @@ static void v2_waits_too(void **state)
     (void)state;
     struct lab l;
     open_starting(&l);
-    l.api->opt.v2 = API_V2_LOCAL | API_V2_PLAIN;
+    l.services.v2.listeners = V2_ON_LOCAL | V2_ON_PLAIN;
     struct caller_reply *keys = get(&l, "/v2/keys/k");
     struct caller_reply *early = get(&l, "/v2/members");
     lab_pass_ms(&l, MEMBER_WAIT_MS_MAX - 1);

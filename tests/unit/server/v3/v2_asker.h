@@ -1,6 +1,6 @@
 /* v2_asker - clients of the v2 API, each with one request, who read nothing until they leave. */
-#ifndef MOAT_TESTS_API_V2_ASKER_H
-#define MOAT_TESTS_API_V2_ASKER_H
+#ifndef MOAT_TESTS_V2_ON_ASKER_H
+#define MOAT_TESTS_V2_ON_ASKER_H
 
 #include "core/base/base64.h"
 #include "server/v3/inner.h"
@@ -74,7 +74,7 @@ static inline unsigned long status_of(struct lab *l, const char *line, const cha
 static inline void open_with_root(struct lab *l)
 {
     lab_open(l, NULL);
-    l->api->opt.v2 = API_V2_LOCAL | API_V2_PLAIN;
+    l->services.v2.listeners = V2_ON_LOCAL | V2_ON_PLAIN;
     assert_int_equal(status_of(l, PUT_ROOT, "", "{\"user\":\"root\",\"password\":\"pw\"}"), 201);
     assert_int_equal(status_of(l, "PUT /v2/auth/enable", "", ""), 200);
 }

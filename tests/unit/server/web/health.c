@@ -87,7 +87,7 @@ static void without_the_leaders_state(void **state)
     (void)state;
     struct lab l;
     lab_open(&l, NULL);
-    l.api->opt.trouble = lags;
+    l.services.web.opt.unhealthy_reason = lags;
     expect(&l, "/health", 503, "{\"health\":\"false\",\"reason\":\"MEMBER LAGS BEHIND\"}\n");
     expect(&l, "/health?serializable=true", 200, "{\"health\":\"true\",\"reason\":\"\"}");
     expect(&l, "/livez", 200, "ok\n");

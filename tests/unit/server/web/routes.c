@@ -64,7 +64,7 @@ static void the_port_for_metrics_has_no_more(void **state)
     struct lab l;
     lab_open(&l, NULL);
     caller_close(&l.caller);
-    caller_open(&l.caller, &l.env, api_metrics_handler(l.api), &l.budget, 0);
+    caller_open(&l.caller, &l.env, web_metrics_handler(&l.services.web), &l.budget, 0);
     expect(&l, "/health", 200, "{\"health\":\"true\",\"reason\":\"\"}");
     expect(&l, "/livez", 200, "ok\n");
     expect(&l, "/readyz/non_learner", 200, "ok\n");

@@ -1,0 +1,22 @@
+#include "server/run/services.h"
+
+void services_open(struct services *s, const struct services_options *opt)
+{
+    struct api_options api = opt->api;
+    api.routes = web_routes;
+    api.route_count = web_route_count;
+    api.route_arg = &s->web;
+    s->api = api_new(&api);
+    v2_api_init(&s->v2, s->api, opt->v2_listeners);
+    web_init(&s->web, s->api, &s->v2, &opt->web);
+}
+
+void services_close(struct services *s)
+{
+    if (!s->api)
+        return;
+    api_free(s->api); /* first: the requests that it fails still use v2 and web */
+    s->api = NULL;
+    web_fini(&s->web);
+    v2_api_fini(&s->v2);
+}
