@@ -112,7 +112,7 @@ static void settle(struct rpc_call *call)
     buf_fini(&in->names);
     arena_fini(&call->arena);
     charge(call, 0);
-    if (in->closed)
+    if (in->client == RPC_CLIENT_CLOSED)
         give_back(call);
 }
 
@@ -136,9 +136,10 @@ static void leave(struct rpc_call *call)
 
 static void mark_answered(struct rpc_call *call, enum grpc_code code)
 {
-    if (!call->in.answered)
-        counts_handle(call, code);
-    call->in.answered = true;
+    if (rpc_gone(call))
+        return;
+    counts_handle(call, code);
+    call->in.client = RPC_CLIENT_ANSWERED;
 }
 
 /* ---- Answers ---- */
@@ -147,7 +148,7 @@ static void mark_answered(struct rpc_call *call, enum grpc_code code)
 static void refuse(struct rpc_call *call, enum grpc_code code, const char *text,
                    const char *explain)
 {
-    if (call->in.answered)
+    if (rpc_gone(call))
         return;
     mark_answered(call, code);
     call->in.ops->end(call->in.transport, code, text, explain);
@@ -193,7 +194,7 @@ struct slice rpc_call_peer(const struct rpc_call *call)
 
 bool rpc_gone(const struct rpc_call *call)
 {
-    return call->in.answered;
+    return call->in.client != RPC_CLIENT_WAITING;
 }
 
 void rpc_body_begin(struct buf *body)
@@ -206,7 +207,7 @@ void rpc_reply(struct rpc_call *call, struct buf *body)
     must(!call->in.finished && body->n >= RPC_FRAME_LEN);
     enter(call);
     call->in.finished = true;
-    if (call->in.answered) {
+    if (rpc_gone(call)) {
         buf_fini(body);
     } else {
         mark_answered(call, GRPC_OK);
@@ -276,7 +277,7 @@ void rpc_reply_source(struct rpc_call *call, struct rpc_source *src, uint64_t le
     struct call_inner *in = &call->in;
     must(!in->finished);
     src->call = call;
-    if (in->answered || len > UINT32_MAX) {
+    if (rpc_gone(call) || len > UINT32_MAX) {
         src->ops->release(src);
         rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: response is too large",
                  "a gRPC message cannot exceed 4 GiB: set a limit on the range request");
@@ -328,7 +329,7 @@ void rpc_send(struct rpc_call *call, struct buf *body)
 {
     must_be_open(call);
     must(body->n >= RPC_FRAME_LEN);
-    if (call->in.answered) {
+    if (rpc_gone(call)) {
         buf_fini(body);
         return;
     }
@@ -339,7 +340,7 @@ void rpc_send(struct rpc_call *call, struct buf *body)
 void rpc_send_shared(struct rpc_call *call, struct slice head, struct blob *tail)
 {
     must_be_open(call);
-    if (call->in.answered)
+    if (rpc_gone(call))
         return;
     count_out(call, RPC_FRAME_LEN + head.n + tail->n);
     if (call->in.ops->shared) {
@@ -356,7 +357,7 @@ void rpc_send_shared(struct rpc_call *call, struct slice head, struct blob *tail
 
 size_t rpc_queued(const struct rpc_call *call)
 {
-    return call->in.answered ? 0 : call->in.queued;
+    return rpc_gone(call) ? 0 : call->in.queued;
 }
 
 void rpc_end(struct rpc_call *call)
@@ -371,7 +372,7 @@ void rpc_end(struct rpc_call *call)
 static bool ignores_input(const struct rpc_call *call)
 {
     const struct call_inner *in = &call->in;
-    return in->answered || in->finished || ((in->served || in->deferred) && call_takes_one(call));
+    return rpc_gone(call) || in->finished || ((in->served || in->deferred) && call_takes_one(call));
 }
 
 /* Messages wait while the method holds them, while an earlier one is deferred, or while the client
@@ -451,9 +452,9 @@ static bool go_on(struct rpc_call *call)
         deliver_or_defer(call, &message);
         return true;
     }
-    if (!in->ended || in->half_closed)
+    if (in->input != RPC_INPUT_ENDED)
         return false;
-    in->half_closed = true;
+    in->input = RPC_INPUT_END_REPORTED;
     if (stream->half_close)
         stream->half_close(arg, call);
     return true;
@@ -464,7 +465,7 @@ static void catch_up(struct rpc_call *call)
     struct call_inner *in = &call->in;
     while (in->source && in->queued <= ahead(call) / 2 && send_part(call))
         ;
-    while (call->method->stream && !in->answered && !in->finished && go_on(call))
+    while (call->method->stream && !rpc_gone(call) && !in->finished && go_on(call))
         ;
 }
 
@@ -490,7 +491,8 @@ static void call_end(void *arg)
 {
     struct rpc_call *call = arg;
     enter(call);
-    call->in.ended = true;
+    if (call->in.input == RPC_INPUT_OPEN)
+        call->in.input = RPC_INPUT_ENDED;
     leave(call);
 }
 
@@ -536,10 +538,10 @@ static void lose_client(struct rpc_call *call)
 static void call_close(void *arg, enum grpc_code code)
 {
     struct rpc_call *call = arg;
-    must(!call->in.closed);
+    must(call->in.client != RPC_CLIENT_CLOSED);
     enter(call);
-    call->in.closed = true;
     mark_answered(call, code);
+    call->in.client = RPC_CLIENT_CLOSED;
     end_source(call);
     lose_client(call);
     leave(call);

@@ -43,11 +43,10 @@ struct gateway {
     struct list pieces;
     struct json_encoder encoder; /* for a message that comes in parts */
     struct credit credit;
-    bool answering; /* the headers are sent */
-    bool answered;  /* the service has ended the call */
-    bool ended;     /* nothing follows the waiting pieces, … */
-    bool torn;      /* … and the body is cut off behind them */
-    bool cut;       /* half of a message is out: its last part has not come */
+    enum response_state response;
+    bool answered; /* the service has ended the call */
+    bool ended;    /* nothing follows the waiting pieces, … */
+    bool torn;     /* … and the body is cut off behind them */
 };
 
 /* ---- gateway.c ---- */

@@ -235,11 +235,11 @@ void gateway_out_drop(struct gateway *g)
 /* Send the headers if that was not done, and wake the stream. */
 static void begin(struct gateway *g, enum grpc_code code, const char *text, int64_t length)
 {
-    if (g->answering) {
+    if (g->response != RESPONSE_NOT_STARTED) {
         http_stream_resume(g->exchange.stream);
         return;
     }
-    g->answering = true;
+    g->response = RESPONSE_STARTED;
     if (!g->socket)
         send_headers(g->server, g->exchange.stream, g->request, code, text, length);
     http_stream_source(g->exchange.stream, &g->source);
@@ -264,7 +264,7 @@ static void refuse(struct gateway *g, bool stream, enum grpc_code code, const ch
 
 void gateway_refuse(struct gateway *g, enum grpc_code code, const char *text)
 {
-    refuse(g, g->answering, code, text, NULL);
+    refuse(g, g->response != RESPONSE_NOT_STARTED, code, text, NULL);
 }
 
 /* The service has ended the call. If it is still being opened, the opener closes it. */
@@ -358,10 +358,10 @@ static void send_begin(void *transport, uint64_t len)
     struct buf text = {0};
     (void)len;
     gateway_request_over(g);
-    g->cut = true;
     json_encoder_init(&g->encoder, g->method->spec->response, &text);
     add(g, &text, RPC_FRAME_LEN);
     begin(g, GRPC_OK, "", -1);
+    g->response = RESPONSE_MID_MESSAGE;
 }
 
 /* If a part cannot be converted, the answer is cut short. */
@@ -378,7 +378,7 @@ static void send_part(void *transport, struct buf *part, bool last)
         add(g, &text, bytes);
     else if (g->call) /* it has no complete pair yet */
         credit_add(&g->server->credits, &g->credit, bytes);
-    g->cut = !last || !good;
+    g->response = last && good ? RESPONSE_STARTED : RESPONSE_MID_MESSAGE;
     g->ended = last && good;
     http_stream_resume(g->exchange.stream);
     if (!good)
@@ -392,7 +392,7 @@ static void send_part(void *transport, struct buf *part, bool last)
 static bool is_torn(const struct gateway *g)
 {
     const struct rpc_stream_ops *stream = g->method->stream;
-    return g->answering && !g->socket && stream && stream->parts;
+    return g->response != RESPONSE_NOT_STARTED && !g->socket && stream && stream->parts;
 }
 
 static void send_end(void *transport, enum grpc_code code, const char *text, const char *explain)
@@ -400,7 +400,8 @@ static void send_end(void *transport, enum grpc_code code, const char *text, con
     struct gateway *g = transport;
     g->torn = code != GRPC_OK && is_torn(g);
     finish(g);
-    if (g->cut) { /* half of a message is out: only a reset tells the client */
+    if (g->response ==
+        RESPONSE_MID_MESSAGE) { /* half of a message is out: only a reset tells the client */
         g->ended = true;
         http_stream_reset(g->exchange.stream, HTTP_RESET_INTERNAL);
     } else if (code != GRPC_OK) {

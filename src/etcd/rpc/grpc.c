@@ -71,9 +71,9 @@ static void taken(struct outbox *o, size_t n)
 static void begin(struct grpc *g)
 {
     struct http_stream *stream = g->exchange.stream;
-    if (g->begun)
+    if (g->response != RESPONSE_NOT_STARTED)
         return;
-    g->begun = true;
+    g->response = RESPONSE_STARTED;
     outbox_init(&g->box, taken, g->server->opt.budget);
     http_stream_headers(stream, 200, response_headers, ARRAY_LEN(response_headers), -1);
     outbox_attach(&g->box, stream);
@@ -108,7 +108,7 @@ static void send_message(void *transport, struct buf *body, bool last)
 {
     struct grpc *g = transport;
     store_u32_big(body->p + 1, (uint32_t)(body->n - RPC_FRAME_LEN));
-    if (last && !g->begun) {
+    if (last && g->response == RESPONSE_NOT_STARTED) {
         http_stream_grpc_reply(g->exchange.stream, body);
         finish(g, GRPC_OK);
         return;
@@ -134,14 +134,14 @@ static void send_begin(void *transport, uint64_t len)
     grpc_request_over(g);
     begin(g);
     add_frame(&g->box, len);
-    g->cut = true;
+    g->response = RESPONSE_MID_MESSAGE;
 }
 
 static void send_part(void *transport, struct buf *part, bool last)
 {
     struct grpc *g = transport;
     outbox_take(&g->box, part);
-    g->cut = !last;
+    g->response = last ? RESPONSE_STARTED : RESPONSE_MID_MESSAGE;
     if (last)
         end_with(g, GRPC_OK, "", NULL);
 }
@@ -150,10 +150,10 @@ static void send_part(void *transport, struct buf *part, bool last)
 static void send_end(void *transport, enum grpc_code code, const char *text, const char *explain)
 {
     struct grpc *g = transport;
-    if (g->cut) {
+    if (g->response == RESPONSE_MID_MESSAGE) {
         http_stream_reset(g->exchange.stream, HTTP_RESET_INTERNAL);
         finish(g, code);
-    } else if (g->begun) {
+    } else if (g->response == RESPONSE_STARTED) {
         end_with(g, code, text, explain);
     } else {
         grpc_refuse(g->exchange.stream, 200, code, text, explain);

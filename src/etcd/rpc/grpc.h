@@ -31,13 +31,11 @@ struct grpc {
     bool gzip;   /* messages may be compressed */
     bool handed; /* the (first) message was handed to the service */
     bool taking; /* take() is running further up the stack */
-    bool ended;  /* nothing more comes, … */
-    bool told;   /* … and the method was told */
+    enum rpc_input input;
     /* the answer */
     struct outbox box;
     struct credit credit;
-    bool cut;      /* half of a message is out: its last part has not come */
-    bool begun;    /* the headers are sent; the rest goes through the outbox */
+    enum response_state response;
     bool answered; /* the answer is complete */
 };
 

@@ -13,6 +13,13 @@
 
 struct grpc;
 
+/* How much of a response a transport has sent. */
+enum response_state {
+    RESPONSE_NOT_STARTED, /* the headers have not been sent */
+    RESPONSE_STARTED,     /* the headers have been sent, and no message is incomplete */
+    RESPONSE_MID_MESSAGE  /* a message has been sent in part; an error now resets the stream */
+};
+
 /* One request on an HTTP stream, as its owner sees it: gRPC, gateway or a plain route. */
 struct exchange {
     const struct exchange_ops *ops;

@@ -190,7 +190,7 @@ static void on_close(struct exchange *x)
 {
     struct grpc *g = CONTAINER_OF(x, struct grpc, exchange);
     grpc_hang_up(g, GRPC_CANCELED);
-    if (g->begun)
+    if (g->response != RESPONSE_NOT_STARTED)
         outbox_fini(&g->box);
     if (g->server->opt.budget)
         g->server->opt.budget->used -= g->charged;
@@ -472,9 +472,9 @@ static void reject_end(struct grpc *g)
 /* Tell the method about the end, once every byte was consumed. */
 static void take_end(struct grpc *g)
 {
-    if (!g->ended || g->told || g->waiting.n > 0 || ignores_input(g))
+    if (g->input != RPC_INPUT_ENDED || g->waiting.n > 0 || ignores_input(g))
         return;
-    g->told = true;
+    g->input = RPC_INPUT_END_REPORTED;
     if (g->method->serve)
         reject_end(g);
     else if (g->head_n > 0)
@@ -499,7 +499,8 @@ static void on_data(struct exchange *x, struct slice piece)
 static void on_end(struct exchange *x)
 {
     struct grpc *g = CONTAINER_OF(x, struct grpc, exchange);
-    g->ended = true;
+    if (g->input == RPC_INPUT_OPEN)
+        g->input = RPC_INPUT_ENDED;
     take_end(g);
 }
 

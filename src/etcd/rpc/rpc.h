@@ -39,6 +39,20 @@ struct rpc_server;
 struct rpc_transport_ops;
 struct rpc_dispatch_ops;
 
+/* How much of a request stream has arrived. */
+enum rpc_input {
+    RPC_INPUT_OPEN,        /* the client may send more */
+    RPC_INPUT_ENDED,       /* the client has finished sending; the method has not been notified */
+    RPC_INPUT_END_REPORTED /* the end of the input has been passed on towards the method */
+};
+
+/* The state of a call as its client sees it. */
+enum rpc_client_state {
+    RPC_CLIENT_WAITING,  /* the client has no final response yet */
+    RPC_CLIENT_ANSWERED, /* the final response or error has been started */
+    RPC_CLIENT_CLOSED    /* the transport has closed the call, with or without a response */
+};
+
 struct rpc_call {
     struct rpc_server *server;
     const struct rpc_method *method;
@@ -69,16 +83,14 @@ struct rpc_call {
         size_t charged;            /* bytes counted in the budget */
         uint64_t begun_ns;         /* with method_seconds */
         unsigned busy;             /* functions further up the stack that use the call */
-        bool leader;               /* the stream ends after a long time without a leader */
-        bool served;               /* handed to its method */
-        bool answered;             /* the client has its answer, or is gone */
-        bool finished;             /* the method is done with it */
-        bool closed;               /* the client's side is, too */
-        bool held;                 /* rpc_hold */
-        bool deferred;             /* the first message of the inbox waits (rpc_options.defers) */
-        bool high;                 /* call drained once few bytes wait */
-        bool ended;                /* the client sends no more, … */
-        bool half_closed;          /* … and the method knows */
+        enum rpc_input input;
+        enum rpc_client_state client;
+        bool leader;   /* the stream ends after a long time without a leader */
+        bool served;   /* handed to its method */
+        bool finished; /* the method is done with it */
+        bool held;     /* rpc_hold */
+        bool deferred; /* the first message of the inbox waits (rpc_options.defers) */
+        bool high;     /* call drained once few bytes wait */
     } in;
     uint8_t arena_first[RPC_CALL_ARENA];
 };

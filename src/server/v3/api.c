@@ -158,5 +158,5 @@ const char *api_raft_state(const struct api *a)
 {
     return consensus_is_leader(a->consensus) ? "StateLeader"
            : consensus_leader(a->consensus)  ? "StateFollower"
-                                       : "StateCandidate";
+                                             : "StateCandidate";
 }

@@ -21,8 +21,8 @@ struct api {
     struct api_options opt;
     struct member *member;
     struct member_observer observer;
-    struct api_hooks *hooks;     /* may be NULL */
-    struct state *state;         /* the member's */
+    struct api_hooks *hooks;           /* may be NULL */
+    struct state *state;               /* the member's */
     const struct consensus *consensus; /* the member's, for queries */
     struct rpc_server *rpc;
     struct list defrags; /* Defragment calls in progress */
