@@ -30,7 +30,7 @@ struct corrupt_check {
     struct timer first;       /* our own data, after the start */
     struct timer round;
     void (*on_differs)(void *member, const char *sentence);
-    bool unproven;      /* our own data are yet to be judged */
+    bool unproven;      /* our own data has not been checked yet */
     int64_t compared;   /* the last compaction */
     bool at_compaction; /* the present comparison is at that revision */
     uint64_t number;    /* of the question; 0: none is out */

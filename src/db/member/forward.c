@@ -100,7 +100,7 @@ struct member_proposal *forward_find(struct member *m, const struct wal_entry *e
     return find_forwarded(m, r.id);
 }
 
-static enum rc refused(struct member *m, struct rd *r)
+static enum rc receive_refusal(struct member *m, struct rd *r)
 {
     struct member_proposal *p = find_forwarded(m, rd_u64(r));
     uint64_t term = rd_u64(r);
@@ -171,7 +171,7 @@ void forward_check_lost(struct member *m)
 /* A proposal that another member waits for. */
 struct remote_proposal {
     struct member_proposal proposal;
-    struct list link; /* in member.forwarded */
+    struct list link; /* in member.remote */
     uint64_t number;  /* from member.next_id, as that of a question */
     uint64_t from;
     bool applied;
@@ -210,7 +210,7 @@ static void remote_done(struct member_proposal *p, struct state_reply *reply, en
     free(f);
 }
 
-static enum rc remote(struct member *m, uint64_t from, struct rd *r, struct err *err)
+static enum rc receive_proposal(struct member *m, uint64_t from, struct rd *r, struct err *err)
 {
     static const struct member_proposal_ops ops = {.done = remote_done, .begin = remote_begin};
     struct raft_request request;
@@ -247,5 +247,6 @@ enum rc forward_receive(struct member *m, uint64_t from, unsigned kind, struct s
                         struct err *err)
 {
     struct rd r = {.in = body};
-    return kind == MEMBER_MESSAGE_FORWARD ? remote(m, from, &r, err) : refused(m, &r);
+    return kind == MEMBER_MESSAGE_FORWARD ? receive_proposal(m, from, &r, err)
+                                          : receive_refusal(m, &r);
 }

@@ -59,8 +59,9 @@ struct member {
 
     /* The leader last reported to observers; UINT64_MAX before the first report. */
     uint64_t leader;
-    bool expires_leases;                /* this member's clock decides when leases expire */
-    struct member_proposal publication; /* Publishes this member's name and client URLs. */
+    bool expires_leases; /* this member's clock decides when leases expire */
+    /* Publishes this member's name and client URLs. */
+    struct member_proposal publication;
     bool publishing;
     uint64_t publish_ns;   /* earliest time of the next attempt to publish */
     uint64_t members_seen; /* members.changes at the last consensus_set_members */
@@ -140,8 +141,9 @@ MUST_USE bool propose_now(struct member *m, struct member_proposal *p, uint32_t 
 /* background.c: entries that no client requested */
 void background_lead(struct member *m, bool leads);
 void background_raise_no_space(struct member *m);
+/* Propose a request without reporting its outcome to anyone. */
 void background_propose(struct member *m, uint32_t field, const struct wire_message *type,
-                        const void *request); /* the outcome is not reported */
+                        const void *request);
 void background_compactor(struct member *m);
 /* Propose the removal of all other members, if there are any, and log each removal. */
 void background_forget_others(struct member *m);
@@ -193,9 +195,9 @@ enum member_message {
 };
 
 /* level.c */
-void level_note_entry(struct member *m,
-                      struct slice entry); /* Record a feature level raise. Call this before an
-                                              entry is added to the log. */
+
+/* Record a feature level raise. Call this before an entry is added to the log. */
+void level_note_entry(struct member *m, struct slice entry);
 /* Return true if the current feature level allows the proposal. */
 bool level_allows(const struct member *m, const struct member_proposal *p);
 /* On the leader of a new cluster, propose the automatic feature level raise. */
@@ -223,6 +225,7 @@ void expiry_step(struct member *m);
 void voters_follow(struct member *m);
 /* Return true if the command may remove a member. */
 bool voters_removed_by(struct slice command);
-void voters_leave(struct member *m); /* Call on_removed, once, if this member was removed. */
+/* Call on_removed, once, if this member was removed. */
+void voters_leave(struct member *m);
 
 #endif

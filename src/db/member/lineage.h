@@ -27,9 +27,10 @@ struct lineage {
     /* The log contains only the initial entries that every founding member writes. Such a member
      * has acknowledged nothing and is compatible with any history. */
     bool unused;
-    bool lost;                  /* the sender knows that it has lost data */
-    bool has_leader;            /* the sender knows a leader, so its history has a quorum */
-    enum divergence divergence; /* How the sender has found the receiver's history to differ. */
+    bool lost;       /* the sender knows that it has lost data */
+    bool has_leader; /* the sender knows a leader, so its history has a quorum */
+    /* How the sender has found the receiver's history to differ. */
+    enum divergence divergence;
     uint64_t applied;
     uint64_t applied_term;
     uint64_t raise;         /* state_level_mark, which all members of an upgraded cluster keep */

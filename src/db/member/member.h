@@ -31,8 +31,9 @@ struct member_options {
     const char *address; /* peer URLs, used unless the stored data has others */
     const char *log_dir;
     size_t segment_bytes; /* WAL segment size; 0 means WAL_SEGMENT_BYTES */
-    uint64_t trim_step; /* Trim the log each time the database has advanced by this many entries. */
-    uint64_t trailing;  /* number of entries that trimming keeps */
+    /* Trim the log each time the database has advanced by this many entries. */
+    uint64_t trim_step;
+    uint64_t trailing;                    /* number of entries that trimming keeps */
     size_t entry_bytes_max;               /* --max-request-bytes */
     const struct waiting_limits *waiting; /* NULL means waiting_defaults */
     int64_t quota_bytes;                  /* 0 or less means no quota */
@@ -43,12 +44,14 @@ struct member_options {
     uint32_t heartbeat_ms;                /* 0 means CONSENSUS_HEARTBEAT_MS */
     bool alone;                           /* remove all other members (--force-new-cluster) */
     bool compact_by_revision;
-    int64_t compact_retention; /* In revisions or nanoseconds; 0 disables automatic compaction. */
-    uint64_t lease_checkpoint_ns;    /* 0 means LESSOR_CHECKPOINT_S */
-    uint64_t compare_ns;             /* interval of the corruption check; 0 disables it */
-    uint64_t compare_compactions_ns; /* Interval of the compaction hash check; 0 disables it. */
-    bool no_pre_vote;                /* --pre-vote=false */
-    bool patient;                    /* --initial-election-tick-advance=false */
+    /* In revisions or nanoseconds; 0 disables automatic compaction. */
+    int64_t compact_retention;
+    uint64_t lease_checkpoint_ns; /* 0 means LESSOR_CHECKPOINT_S */
+    uint64_t compare_ns;          /* interval of the corruption check; 0 disables it */
+    /* Interval of the compaction hash check; 0 disables it. */
+    uint64_t compare_compactions_ns;
+    bool no_pre_vote; /* --pre-vote=false */
+    bool patient;     /* --initial-election-tick-advance=false */
     /* The highest feature level that this member supports; 0 means LEVEL_NEWEST. */
     unsigned level_max;
     /* As a founding member, raise a new cluster to the highest feature level that all founding
@@ -116,7 +119,8 @@ struct member_request {
     /* Estimated number of deleted keys. A delete also needs space and is rejected if there is too
      * little. */
     uint64_t deletes;
-    uint64_t origin; /* Requests with the same origin share one slot of the fair queue. */
+    /* Requests with the same origin share one slot of the fair queue. */
+    uint64_t origin;
 };
 
 /* A pending write. The proposer embeds this struct, sets ops, and keeps the memory valid until done
@@ -136,7 +140,8 @@ struct member_proposal {
     uint32_t field; /* a RAFT_REQUEST_* value */
     bool remote;    /* another member forwarded the proposal to this one */
     bool forwarded; /* the proposal may be in another member's log */
-    bool stays;     /* Only this member may propose it, as the leader; it is never forwarded. */
+    /* Only this member may propose it, as the leader; it is never forwarded. */
+    bool stays;
     /* If `stays` is set, the only term in which it may be proposed. If `forwarded` is set, the term
      * in which it may be in a log. */
     uint64_t term;

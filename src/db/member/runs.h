@@ -41,7 +41,8 @@ struct sighting {
 
 struct runs_record {
     uint64_t member;
-    uint64_t witness; /* The member that proved that this member lost data, or 0. */
+    /* The member that proved that this member lost data, or 0. */
+    uint64_t witness;
     struct run_list own;
     size_t seen_n;
     struct sighting seen[RUNS_SEEN_MAX];

@@ -14,7 +14,7 @@
 
 #define WAITING_BYTES_MAX (128u << 20) /* maximum total size of the queued writes */
 #define WAITING_SMALL     (64u << 10)  /* an entry up to this size counts as small */
-/* A large entry may be proposed while at most this many bytes are in flight in the log. */
+/* A large entry may be proposed while fewer than this many bytes are in flight in the log. */
 #define WAITING_LOG_LARGE (8u << 20)
 #define WAITING_LOG_SMALL (16u << 20) /* the log limit for a small entry */
 /* The corresponding limits for applied bytes that are not yet in the database. */

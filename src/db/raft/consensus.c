@@ -63,7 +63,7 @@ void consensus_free(struct consensus *q)
     timer_stop(q->env->timers, &q->ask_again);
     read_index_fail(&q->reads);
     progress_free_all(q);
-    if (!q->started)
+    if (q->phase == CONSENSUS_LOADING)
         raft_configuration_close(&q->raft.configuration);
     raft_close(&q->raft, NULL);
     entry_cache_fini(&q->entry_cache);
@@ -99,7 +99,7 @@ static void drop_proposals(struct consensus *q, size_t from, size_t to)
 }
 
 /* Submit up to CONSENSUS_SUBMIT_MAX proposals in one step. The update returns our entries, where
- * keep_entries moves their bodies into the tail; it finds them by position. */
+ * keep_entries moves their bodies into the entry cache; it finds them by position. */
 static void submit(struct consensus *q, size_t from, size_t n)
 {
     if (n > q->scratch_cap) {
@@ -123,7 +123,7 @@ static void submit(struct consensus *q, size_t from, size_t n)
 
 void consensus_flush(struct consensus *q)
 {
-    if (!q->started)
+    if (q->phase == CONSENSUS_LOADING)
         return;
     size_t n = q->proposal_n;
     for (size_t from = 0; from < n; from += CONSENSUS_SUBMIT_MAX) {
@@ -164,7 +164,7 @@ void consensus_durable(struct consensus *q, uint64_t index)
     /* R2: report only entries that are in the log now, and that the core does not know as durable
      * yet. wal reports indexes after any truncation; entries that the core has not appended yet do
      * not concern it. */
-    if (!q->started || q->failed)
+    if (q->phase == CONSENSUS_LOADING || q->failed)
         return;
     progress_wake_all(q); /* hard state may have held them back */
     if (index <= q->raft.last_stored)
@@ -212,7 +212,7 @@ static void step_reads(struct consensus *q)
 void driver_connection_changed(struct consensus *q)
 {
     read_index_restart(&q->reads);
-    if (q->started && !q->failed)
+    if (q->phase != CONSENSUS_LOADING && !q->failed)
         step_reads(q);
 }
 
@@ -298,7 +298,7 @@ static void apply_entries(struct consensus *q)
         q->unfinished = true;
         bool finished = q->opt.on_apply(q->opt.arg, &entry, e->ctx);
         /* First others are served; at a start there are none. */
-        if (!finished && q->ready)
+        if (!finished && q->phase == CONSENSUS_RUNNING)
             break;
         if (!finished)
             continue;
@@ -467,7 +467,7 @@ void consensus_send(struct consensus *q, uint64_t to, struct slice message)
 uint64_t consensus_match(const struct consensus *q, uint64_t id)
 {
     raft_index index = 0;
-    if (!q->started || raft_match_index(&q->raft, id, &index) != 0)
+    if (q->phase == CONSENSUS_LOADING || raft_match_index(&q->raft, id, &index) != 0)
         return 0;
     return index;
 }
@@ -517,7 +517,7 @@ struct consensus_quorum consensus_quorum(const struct consensus *q)
 
 bool consensus_is_leader(const struct consensus *q)
 {
-    return q->started && !q->failed && q->raft.state == RAFT_LEADER;
+    return q->phase != CONSENSUS_LOADING && !q->failed && q->raft.state == RAFT_LEADER;
 }
 
 bool consensus_is_caught_up_leader(const struct consensus *q)
@@ -560,7 +560,7 @@ size_t consensus_pending_bytes(const struct consensus *q)
 
 void consensus_check(const struct consensus *q)
 {
-    if (!q->started)
+    if (q->phase == CONSENSUS_LOADING)
         return;
     must(q->applied <= q->raft.commit_index);
     must(q->applied <= q->raft.last_stored);

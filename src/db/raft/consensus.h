@@ -59,7 +59,8 @@ struct consensus_options {
     const struct consensus_bootstrap *beginning;
     /* This member joins an existing cluster: a new log stays empty until the leader fills it. */
     bool joins;
-    bool no_pre_vote; /* Start elections without Raft's pre-vote phase. */
+    /* Start elections without Raft's pre-vote phase. */
+    bool no_pre_vote;
     /* Wait a full election timeout before the first election, instead of half of it. */
     bool patient;
     void *arg;
@@ -208,6 +209,7 @@ size_t consensus_voters_of(struct slice conf, struct arena *arena, struct consen
 uint64_t consensus_configuration_index(const struct consensus *q);
 /* Return true if the current configuration is not yet committed. */
 bool consensus_is_changing(const struct consensus *q);
+/* Store up to max servers of the current configuration in out, and return their number. */
 size_t consensus_servers(const struct consensus *q, struct consensus_server *out, size_t max);
 
 /* Return a member's address as recorded in the configuration at its first start, or NULL if the

@@ -63,8 +63,8 @@ static void put_mark(struct consensus *q, struct buf *barrier)
     buf_append_u64(barrier, rng_u64(q->env->rng) | 1);
 }
 
-/*~ 5. Take over new entries, into the tail and into the log. For an entry that was proposed here,
- * batch points at its proposal, whose body moves without a copy; other entries are copied. */
+/*~ 5. Take over new entries, into the entry cache and into the log. For an entry that was proposed
+ * here, batch points at its proposal, whose body moves without a copy; other entries are copied. */
 static void keep_entries(struct consensus *q, const struct raft_update *u, bool submission)
 {
     bool marked = false;
@@ -198,7 +198,7 @@ void driver_submit(struct consensus *q, enum wal_entry_kind kind, struct buf *bo
     event.submit.entries = &entry;
     event.submit.n = 1;
     driver_step(q, &event);
-    q->proposal_bytes -= p.body.n; /* refused: else it is in the tail, and p is empty */
+    q->proposal_bytes -= p.body.n; /* refused: else it is in the cache, and p is empty */
     buf_fini(&p.body);
 }
 

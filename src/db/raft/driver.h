@@ -32,13 +32,18 @@ enum answer {
     ANSWER_NONE
 };
 
+enum consensus_phase {
+    CONSENSUS_LOADING,  /* entries are being loaded; libraft is not started */
+    CONSENSUS_STARTING, /* libraft is started, and consensus_start is still running */
+    CONSENSUS_RUNNING   /* consensus_start has returned */
+};
+
 struct consensus {
     struct consensus_options opt;
     struct env *env;
     struct wal *wal;
     struct raft raft;
-    bool started;
-    bool ready;      /* consensus_start has returned */
+    enum consensus_phase phase;
     bool applying;   /* driver_apply is running */
     bool unfinished; /* on_apply has not finished the entry after `applied` */
     bool failed;     /* on_fatal was called, and consensus has stopped (rule R11) */
@@ -64,10 +69,10 @@ struct consensus {
     size_t scratch_cap;
     struct read_index reads;
     struct timer ask_again; /* repeats unanswered ReadIndex requests */
-    struct consensus_member
-        wanted[CONFIGURATION_SERVERS_MAX]; /* The members according to the state machine. */
-    size_t wanted_n;                       /* 0 until the members are known */
-    struct progress **peers;               /* one for each peer, unordered */
+    /* The members according to the state machine. */
+    struct consensus_member wanted[CONFIGURATION_SERVERS_MAX];
+    size_t wanted_n;         /* 0 until the members are known */
+    struct progress **peers; /* one for each peer, unordered */
     size_t peer_n;
     size_t peer_cap;
     struct timer timeout;

@@ -181,7 +181,7 @@ void membership_follow(struct consensus *q)
 void consensus_set_members(struct consensus *q, const struct consensus_member *v, size_t n)
 {
     must(n <= CONFIGURATION_SERVERS_MAX);
-    if (!q->ready)
+    if (q->phase != CONSENSUS_RUNNING)
         return;
     memcpy(q->wanted, v, n * sizeof(*v));
     q->wanted_n = n;

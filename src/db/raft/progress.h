@@ -25,7 +25,8 @@ struct append {
     uint64_t prev;
     uint64_t prev_term;
     uint64_t n;
-    size_t after; /* Bytes of `plain` to send between the previous append and this one. */
+    /* Bytes of `plain` to send between the previous append and this one. */
+    size_t after;
 };
 
 struct inflight {

@@ -357,7 +357,7 @@ enum rc consensus_receive(struct consensus *q, uint64_t from, struct slice messa
     struct raft_message m;
     struct message_pair pair;
     enum rc rc;
-    if (!q->started || q->failed)
+    if (q->phase == CONSENSUS_LOADING || q->failed)
         return RC_OK;
     if (kind >= MESSAGE_READ_HEARTBEAT) {
         rc = message_decode_pair(message, &pair);

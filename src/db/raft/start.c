@@ -11,7 +11,7 @@
 
 void consensus_load(struct consensus *q, const struct wal_entry *e)
 {
-    must(!q->started);
+    must(q->phase == CONSENSUS_LOADING);
     if (q->entry_cache.first == 0)
         entry_cache_init(&q->entry_cache, e->index);
     must(e->index == entry_cache_next(&q->entry_cache));
@@ -124,7 +124,7 @@ static void start_core(struct consensus *q, struct wal_hard_state hard,
     event.start.start_index = first;
     event.start.entries = n > 0 ? entries : NULL;
     event.start.n_entries = (unsigned)n;
-    q->started = true;
+    q->phase = CONSENSUS_STARTING;
     driver_step(q, &event);
     free(entries);
     if (!q->opt.patient && q->raft.state == RAFT_FOLLOWER) { /* nobody has been heard of anyway */
@@ -166,7 +166,7 @@ static enum rc check_log(const struct wal_recovered *found, const struct consens
     return RC_OK;
 }
 
-/* Restored state gets a log of its own, which it records before anybody is served (quorum.h). If
+/* Restored state gets a log of its own, which it records before anybody is served (consensus.h). If
  * there is another log with requests, it belongs to the data before the restore. Applying it would
  * undo the restore. */
 static enum rc check_restored(const struct consensus *q, const struct wal_recovered *found,
@@ -240,7 +240,7 @@ enum rc consensus_start(struct consensus *q, struct wal *wal, const struct wal_r
 {
     struct wal_recovered log = *recovered;
     const struct wal_recovered *found = &log;
-    must(!q->started);
+    must(q->phase == CONSENSUS_LOADING);
     q->wal = wal;
     enum rc rc = take_installed(q, &log, snap, err);
     if (rc == RC_OK)
@@ -283,7 +283,7 @@ enum rc consensus_start(struct consensus *q, struct wal *wal, const struct wal_r
         return err_set(err, rc, "cannot write to the WAL: %s", rc_text(rc));
     commit_bootstrap_entries(q, &m.committed);
     start_core(q, hard, &m.committed);
-    q->ready = true;
+    q->phase = CONSENSUS_RUNNING;
     return q->failed ? err_set(err, RC_CORRUPT, "the Raft library rejected the contents of the WAL")
                      : RC_OK;
 }

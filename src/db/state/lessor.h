@@ -18,11 +18,11 @@
 #include "db/state/leases.h"
 
 #define LESSOR_EXPIRE_MAX 1000u /* maximum leases revoked by one entry */
-/* Maximum keys deleted by one expiry entry, not counting the keys of one lease. */
+/* Maximum keys deleted by one expiry entry. An entry with a single lease may exceed this. */
 #define LESSOR_EXPIRE_KEYS_MAX 1000u
 #define LESSOR_CHECKPOINT_MAX  1000u /* maximum leases in one checkpoint entry */
 #define LESSOR_CHECKPOINT_S    300u  /* seconds between two checkpoints of a lease */
-#define LESSOR_RETRY_MS        500u /* Delay before a rejected or dropped entry is proposed again. */
+#define LESSOR_RETRY_MS        500u  /* delay before a failed proposal is repeated */
 /* A timer that fires this late shows that the process was stalled, so keep-alives may be waiting
  * unread. */
 #define LESSOR_LATE_MS 500u

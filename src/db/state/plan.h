@@ -28,6 +28,7 @@ bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r
 /* Work on the plan for one event loop iteration. Returns true if the plan is ready or nothing is
  * planned. */
 bool plan_resume(struct state *s);
-void plan_fini(struct state *s); /* Free the plan after it was carried out or abandoned. */
+/* Free the plan after it was carried out or abandoned. */
+void plan_fini(struct state *s);
 
 #endif

@@ -79,7 +79,8 @@ struct state_restored {
     struct buf conf;
     /* The database has data although index is 0, because it was restored from a snapshot. */
     bool restored;
-    bool installed; /* The database was received from the leader, so the log may be behind it. */
+    /* The database was received from the leader, so the log may be behind it. */
+    bool installed;
 };
 
 struct state *state_new(const struct state_options *opt);
@@ -94,7 +95,8 @@ struct state_reply {
     uint64_t raft_term; /* for the response's header */
     /* Maximum size of the key-value pairs in the response; 0 means STATE_REPLY_BYTES_MAX. */
     size_t room;
-    bool skip_body; /* The response body is not needed, so reads that only fill it are skipped. */
+    /* The response body is not needed, so reads that only fill it are skipped. */
+    bool skip_body;
     bool disk_full; /* this member's disk is full; shown in the list of alarms */
     /* The request was executed, but its response exceeds `room` and is incomplete. */
     bool too_large;
@@ -161,8 +163,8 @@ MUST_USE enum rc state_sync(struct state *s);
 struct kv *state_kv(struct state *s);
 struct leases *state_leases(struct state *s);
 struct lessor *state_lessor(struct state *s);
-struct v2_store *
-state_v2(struct state *s); /* for reads and waits; see db/v2store/store.h and wait.h */
+/* For reads and waits; see db/v2store/store.h and wait.h. */
+struct v2_store *state_v2(struct state *s);
 uint64_t state_applied(const struct state *s);
 /* Return the index of the last entry in the database. */
 uint64_t state_flushed(const struct state *s);

@@ -108,7 +108,7 @@ static enum rc decide(struct state *s, const struct pb_txn_request *r, struct pa
     return rc;
 }
 
-/* ---- Judging ---- */
+/* ---- Validation ---- */
 
 /* Which keys exist after the operations checked so far, for a later ignore_value. No transaction
  * puts a key that it also deletes (db/state/check.h), except when the delete covers everything from

@@ -12,7 +12,7 @@ struct visitor {
     bool enough;
 };
 
-/* Read from one mark up to the next. */
+/* Read from one indexed position up to the next. */
 static enum rc visit_stretch(struct cursor *c, const struct segments_found *at, struct visitor *v)
 {
     enum rc rc = cursor_seek(c, &at->wal_position);

@@ -52,8 +52,9 @@ struct wal_hard_state {
 
 struct wal_options {
     struct env *env;
-    const char *dir;     /* created, and its parent synced, if it does not exist */
-    uint64_t cluster_id; /* A WAL of another cluster or member is rejected with RC_FOREIGN. */
+    const char *dir; /* created, and its parent synced, if it does not exist */
+    /* A WAL of another cluster or member is rejected with RC_FOREIGN. */
+    uint64_t cluster_id;
     uint64_t member_id;
     uint64_t segment_bytes; /* 0 means WAL_SEGMENT_BYTES. The simulator uses small segments. */
     void *arg;

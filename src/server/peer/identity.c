@@ -42,7 +42,7 @@ static enum rc verify_hosts(const struct peers *p, uint64_t member, struct x509_
                             struct err *why)
 {
     const struct pb_member *m = members_find(state_members(member_state(p->opt.member)), member);
-    if (!m) /* it is judged again when its URLs are known */
+    if (!m) /* it is verified again when its URLs are known */
         return RC_OK;
     for (size_t i = 0; i < m->peer_urls_n; i++) {
         struct conf_url url;

@@ -38,10 +38,10 @@ struct peers_options {
     bool tls_only;   /* never connect to a URL without TLS */
     enum peers_identity identity;
     const char *keys; /* path of the file of pinned keys (pins.h) */
-    /* Options for sending a snapshot to a member that is too far behind to catch up from the
-     * log. */
-    const char
-        *spool;    /* Path prefix for temporary files, on the same file system as the database. */
+    /* ---- Snapshots, for a member that is too far behind to catch up from the log ---- */
+
+    /* Path prefix for temporary files, on the same file system as the database. */
+    const char *spool;
     uint64_t rate; /* in bytes per second; 0 means no limit */
     struct storage *storage;
     const struct peers_images *images;

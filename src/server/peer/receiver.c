@@ -11,7 +11,7 @@
 
 struct receiver {
     struct layer layer;
-    struct list link; /* in peers.inlets */
+    struct list link; /* in peers.receivers */
     struct peers *peers;
     struct slice address;
     struct identity_claim claim;

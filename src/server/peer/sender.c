@@ -32,7 +32,7 @@ struct sender {
     uint64_t id;
     struct snapshot_send
         *snapshot_send; /* that speaks here until it is gone; NULL: consensus does */
-    struct buf out;     /* what is said beside that source's parts */
+    struct buf out;     /* messages other than the snapshot's parts */
     struct conf_urls urls;
     size_t next; /* URL to try */
     enum sender_state state;

@@ -33,8 +33,8 @@ struct peers;
 void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index);
 /* End the transfer. f is freed once QUEUE_POOL is drained. Accepts NULL. */
 void snapshot_recv_close(struct snapshot_recv *f);
-void snapshot_recv_decline(struct snapshot_recv *f); /* Like snapshot_recv_close, but also remove
-                                                        the file that was passed to on_state. */
+/* Like snapshot_recv_close, but also remove the file that was passed to on_state. */
+void snapshot_recv_decline(struct snapshot_recv *f);
 
 /* Repeat the snapshot request after a new connection to the member was opened, because the earlier
  * request may be lost. f may be NULL. */

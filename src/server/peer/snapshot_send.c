@@ -20,7 +20,7 @@ enum send_state {
 };
 
 struct snapshot_send {
-    struct list link; /* in peers.sources */
+    struct list link; /* in peers.snapshot_sends */
     struct peers *peers;
     uint64_t to;
     uint64_t number; /* of the image; never used again */

@@ -30,7 +30,7 @@ static const struct family {
     const char *name;
     const char *label;
     const char *help;
-    size_t value; /* offset in struct tally */
+    size_t value; /* offset in struct peer_stats */
 } families[] = {
     {"etcd_network_peer_sent_bytes_total", "To", "The total number of bytes sent to peers.",
      offsetof(struct peer_stats, sent)},
