@@ -1,4 +1,4 @@
-/* checksum - of a meta page: FNV-1a, 64 bits. */
+/* checksum - the checksum of a bbolt meta page: 64-bit FNV-1a. */
 #ifndef MOAT_DB_BBOLT_CHECKSUM_H
 #define MOAT_DB_BBOLT_CHECKSUM_H
 

@@ -1,4 +1,4 @@
-/* Writes the file without its free pages, in its place. */
+/* Defragments the database: writes a copy without free pages and replaces the file with it. */
 #include "core/base/mem.h"
 #include "db/lmdb/impl.h"
 #include "db/lmdb/store.h"

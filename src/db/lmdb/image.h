@@ -1,10 +1,11 @@
-/* image - the file of an open store as one commit has left it, for another member.
+/* image - reads the database file as of one commit, in order to send it to another member.
  *
- * Nothing is copied: LMDB does not touch the pages of a commit while somebody reads it. So an image
- * is there at once, and gives the same bytes for as long as it is open. The price is that later
- * commits cannot use again the pages that they free, and the file grows by those.
+ * Nothing is copied, because LMDB does not modify a commit's pages while it has a reader. An image
+ * therefore opens at once, and returns the same bytes for as long as it is open. Meanwhile, later
+ * commits cannot reuse the pages that they free, so the file grows.
  *
- * Free pages read as zeros. Calls may come from any thread, one at a time; open and read block. */
+ * Free pages read as zeros. Any thread may call these functions, one call at a time. image_open and
+ * image_read block. */
 #ifndef MOAT_DB_LMDB_IMAGE_H
 #define MOAT_DB_LMDB_IMAGE_H
 
@@ -12,12 +13,13 @@
 
 struct image;
 
-/* Of the last commit, in a storage that store_open made. Close it before that storage. */
+/* Open an image of the last commit of a storage from store_open. Close the image before the
+ * storage. */
 MUST_USE enum rc image_open(struct storage *storage, struct image **out, uint64_t *size);
-void image_close(struct image *image); /* NULL is fine */
+void image_close(struct image *image); /* accepts NULL */
 
-/* n bytes within its size. RC_NO_SPACE, also from open: the disk is nearly full, and the store
- * needs its pages back. */
+/* Read n bytes at offset `at`, which must lie within the image. This function and image_open return
+ * RC_NO_SPACE if the disk is nearly full and the store needs to reuse the image's pages. */
 MUST_USE enum rc image_read(struct image *image, uint64_t at, size_t n, uint8_t *out);
 
 #endif

@@ -1,4 +1,4 @@
-/* impl - the insides of a store, for this folder's files only. */
+/* impl - the definition of struct store. Private to this folder. */
 #ifndef MOAT_DB_LMDB_IMPL_H
 #define MOAT_DB_LMDB_IMPL_H
 
@@ -14,62 +14,67 @@
 #include <threads.h>
 
 #define STORE_FORMAT 2u
-/* With its first row in TABLE_V2 a file gets this one, so that programs which would ignore that
- * table refuse it. */
+/* The format that a file gets with its first row in TABLE_V2, so that older versions, which would
+ * ignore that table, reject the file. */
 #define STORE_FORMAT_V2 3u
-/* From 4 on, the format is the cluster level: the first u32 of this row of TABLE_META. */
+/* The key of the TABLE_META row whose first u32 is the cluster's feature level. From format 4 on,
+ * the file format equals that level. */
 #define STORE_KEY_LEVEL     "level"
 #define STORE_FORMAT_NEWEST 4u
 
 struct log;
 
-/* Three threads use this struct. The loop owns view and cache; the thread that commits owns tally,
- * room and pages; the other fields are set by open, or atomic. */
+/* An open database, shared between threads. The event loop owns `view` and `cache`. The thread that
+ * commits owns `count_txn`, `reserve` and `pages`. The other fields are atomic or are set when the
+ * store is opened. */
 struct store {
-    struct storage storage; /* the contract's handle, first */
+    struct storage storage; /* the generic interface; must be the first field */
     struct log *log;
     struct faults *faults;
     char *path;
-    int fd; /* our own descriptor, beside LMDB's: holds the lock; used for room and size */
+    /* A descriptor separate from LMDB's, used to lock the file, reserve space and read the size. */
+    int fd;
     MDB_env *env;
-    int guard; /* from readers_open; closed with env */
+    int guard; /* descriptor from readers_open, closed together with env */
     MDB_dbi tables[TABLE_COUNT];
     MDB_dbi identity;
-    uint64_t cluster_id; /* whose file it is */
+    uint64_t cluster_id; /* the cluster that owns the file */
     uint64_t member_id;
     uint32_t page_bytes;
     struct map map;
 
     MDB_txn *view;
-    enum rc view_rc; /* RC_OK: view can be read */
+    enum rc view_rc; /* RC_OK if `view` is usable */
     struct value_cache cache;
-    uint64_t view_txn; /* the commit that view shows */
+    uint64_t view_txn; /* ID of the commit that `view` shows */
     void (*on_row)(void *arg);
     void *on_row_arg;
 
-    MDB_txn *tally; /* reads the page counts after a commit; reset otherwise */
+    MDB_txn *tally; /* Reads the page counts after a commit, and is reset at other times. */
     struct room room;
-    uint64_t end;                /* the file's size as LMDB counts it: up to its last page */
-    uint64_t free_bytes;         /* in free pages before `end` that still have disk blocks */
-    uint64_t pages[TABLE_COUNT]; /* of the tables' trees, without overflow pages */
+    uint64_t end;                /* file size according to LMDB: the end of its last page */
+    uint64_t free_bytes;         /* size of the free pages that still occupy disk blocks */
+    uint64_t pages[TABLE_COUNT]; /* pages in each table's tree, excluding overflow pages */
     struct holes {
-        uint8_t *marks; /* a bit for each free page … */
-        uint64_t txn;   /* … as of this commit */
+        uint8_t *marks; /* bitmap of free pages */
+        uint64_t txn;   /* the commit that the bitmap describes */
         uint64_t at;    /* the page to continue at */
     } holes;
 
-    _Atomic(bool) dead; /* a write failed: nothing more may be written */
-    /* Env cannot commit any more, but a reopened one can: store_refresh reopens it. */
+    _Atomic(bool) dead; /* a write has failed, so no further writes are allowed */
+    /* The LMDB environment cannot commit until it is reopened, which store_refresh does. */
     _Atomic(bool) ended;
-    mtx_t lock;     /* taken when another thread than the loop uses env or map, and when the loop
-                       changes them */
-    unsigned views; /* open in workers; under the lock */
+    /* Protects env and map. Worker threads hold it to use them, and the event loop holds it to
+     * change them. */
+    mtx_t lock;
+    unsigned views; /* number of views open in workers; protected by `lock` */
     _Atomic(bool) room_tight;
     _Atomic(bool) room_low;
     _Atomic(uint64_t) room_bytes;
-    _Atomic(uint64_t) rewrite_txn; /* the last commit that did more to table `key` than append */
-    _Atomic(uint64_t) size;        /* size of the file */
-    _Atomic(uint64_t) file_bytes;  /* disk blocks that it takes */
+    _Atomic(uint64_t)
+        rewrite_txn;        /* The last commit that changed table `key` other than by appending. */
+    _Atomic(uint64_t) size; /* size of the file */
+    _Atomic(uint64_t) file_bytes; /* disk space that the file occupies */
     _Atomic(uint64_t) used_bytes;
 };
 
@@ -78,7 +83,7 @@ struct storage_view {
     MDB_txn *txn;
 };
 
-/* The one place where LMDB's codes (and the errno values it passes on) become ours. */
+/* Convert an LMDB result code, or an errno value that LMDB passes on, to an enum rc. */
 enum rc store_rc(int code);
 
 static inline struct slice slice_of_val(const MDB_val *v)
@@ -86,7 +91,8 @@ static inline struct slice slice_of_val(const MDB_val *v)
     return slice_of(v->mv_data, v->mv_size);
 }
 
-/* LMDB takes what it only reads as void *. */
+/* Convert a slice to an MDB_val. This drops const, because LMDB uses void * even for data that it
+ * only reads. */
 static inline MDB_val val_of(struct slice s)
 {
     union {
@@ -96,43 +102,46 @@ static inline MDB_val val_of(struct slice s)
     return (MDB_val){s.n, p.theirs};
 }
 
-/* tables.c: the tables' names. */
+/* The names of the tables in LMDB (tables.c). */
 extern const char *const store_tables[TABLE_COUNT];
 
-/* batch.c: apply ops in an open transaction, and estimate by how many bytes the file may grow. */
+/* Apply ops in an open transaction (batch.c). batch_need estimates how many bytes that may add to
+ * the file. */
 enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops, size_t n);
-bool batch_rewrites(const struct storage_op *ops, size_t n); /* more than appends to table key? */
+/* Return true if ops change table `key` other than by appending. */
+bool batch_rewrites(const struct storage_op *ops, size_t n);
 uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t n);
 
-/* open.c: give the file this format, unless it has a newer one. */
+/* Raise the file's format to `needed`, unless it is already higher (open.c). */
 enum rc store_raise_format(struct store *s, MDB_txn *txn, uint32_t needed);
 
-/* open.c: close env and everything that was opened with it. */
+/* Close the LMDB environment and everything that was opened with it (open.c). */
 void store_close_env(struct store *s);
 
-/* open.c: reopen env and everything that depends on it. On the loop, while nothing is committed and
- * no worker reads. */
+/* Reopen the LMDB environment and everything that depends on it (open.c). Call this on the event
+ * loop, while no commit is running and no worker is reading. */
 MUST_USE enum rc store_reopen(struct store *s, struct err *err);
 
-/* holes.c: give disk blocks of some free pages back to the file system; true while there are
- * more. */
+/* Return the disk blocks of some free pages to the file system (punch_holes.c). Returns true if
+ * more remain. */
 bool holes_make(struct store *s);
 void holes_fini(struct holes *h);
 
-/* holes.c: set a bit for each page that is free in txn, and was freed by a commit before `kept`. */
+/* Set a bit in marks for each page that is free in txn and was freed by a commit before `kept`
+ * (punch_holes.c). */
 enum rc holes_mark(MDB_txn *txn, uint64_t kept, uint64_t pages, uint8_t *marks);
 bool holes_is_marked(const uint8_t *marks, uint64_t page);
 
-/* store.c: count pages after a commit. */
+/* Update the page counts after a commit (store.c). */
 enum rc store_count(struct store *s);
 
-/* store.c: publish how much space there is, for storage_stats. */
+/* Publish the available disk space for storage_stats (store.c). */
 void store_note_room(struct store *s);
 
-/* store.c: note that the view has moved. */
+/* Update the state that depends on the view, after the view has advanced (store.c). */
 enum rc store_note_view(struct store *s);
 
-/* store.c: the contract's table of calls. */
+/* The LMDB implementation of the storage interface (store.c). */
 extern const struct storage_ops store_ops;
 
 #endif

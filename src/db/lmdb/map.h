@@ -1,25 +1,27 @@
-/* map - the mapped file: which pages are in memory, which to give back, and an error message for
- * SIGBUS. */
+/* map - helpers for the memory-mapped database file: test whether pages are resident, release them,
+ * and report SIGBUS with a clear message. */
 #ifndef MOAT_DB_LMDB_MAP_H
 #define MOAT_DB_LMDB_MAP_H
 
 #include "core/base/slice.h"
 
 struct map {
-    uint8_t *base; /* where byte 0 of the file is; mapped for reading only */
-    uint64_t n;    /* address space */
+    uint8_t *base; /* address of the file's first byte; the mapping is read-only */
+    uint64_t n;    /* size of the mapping in bytes */
 };
 
-/* Find where the map begins, from any address in one of its tree pages: a page begins with its
- * number. The file's pages may be larger than the machine's. NULL: not found. */
+/* Find the start of the mapping from any address in one of its tree pages, using the page number at
+ * the start of each page. The file's pages may be larger than the machine's. Returns NULL on
+ * failure. */
 uint8_t *map_base(void *within, uint32_t page_bytes);
 
 struct slice map_page(const struct map *m, const void *within, uint32_t page_bytes);
 
-/* Process-wide: on SIGBUS, name the file whose page cannot be read, and exit. */
+/* Install a process-wide SIGBUS handler that prints the name of the unreadable file and exits. */
 void map_catch_sigbus(void);
 
 bool map_resident(const struct map *m, struct slice s);
-void map_trim(const struct map *m, uint64_t n); /* the first n bytes */
+/* Remove the first n bytes of the mapping from the process's resident set. */
+void map_trim(const struct map *m, uint64_t n);
 
 #endif

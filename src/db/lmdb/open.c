@@ -1,5 +1,5 @@
-/* Opens a store: checks the file, reserves the map, opens or creates the tables, and checks whose
- * data they are. */
+/* Opens a store: validates the file, reserves address space for it, opens or creates the tables,
+ * and checks which member owns the data. */
 #include "core/base/log.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"

@@ -1,4 +1,4 @@
-/* Gives disk blocks of free pages back to the file system, while others read. */
+/* Returns the disk blocks of free pages to the file system while the database stays readable. */
 #include "core/base/log.h"
 #include "core/base/mem.h"
 #include "core/base/wr.h"

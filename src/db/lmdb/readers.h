@@ -1,16 +1,17 @@
-/* readers - keeps LMDB's table of readers in memory instead of in a file beside the store.
+/* readers - keeps LMDB's reader table in memory instead of in a lock file next to the database.
  *
- * As a mapped file it can end the process (SIGBUS) when the disk has no block for a page that is
- * touched, which copy-on-write file systems may need at any time. And entries that a killed program
- * left in it would prevent the reuse of free pages. */
+ * A mapped lock file can kill the process with SIGBUS when the disk is full, because a
+ * copy-on-write file system may need a new block for any write. Also, stale entries left in the
+ * file by a killed process would prevent the reuse of free pages. */
 #ifndef MOAT_DB_LMDB_READERS_H
 #define MOAT_DB_LMDB_READERS_H
 
 #include <lmdb.h>
 
-/* mdb_env_open for the store at path, which this process has locked. EBUSY: another program reads
- * it through LMDB. While *guard is open, no other program can start to: it finds "<path>-lock"
- * unusable. *guard may be set after a failure, too; close it after env. */
+/* Call mdb_env_open for the database at path, which this process must have locked. Returns EBUSY if
+ * another program is reading it through LMDB. While the descriptor *guard is open, "<path>-lock" is
+ * unusable, so no other program can start reading. *guard may be set even on failure; close it
+ * after env. */
 int readers_open(MDB_env *env, const char *path, unsigned flags, int *guard);
 
 #endif

@@ -1,10 +1,11 @@
-/* reserve - a reserve of disk space: blocks allocated beyond the end of the file.
+/* reserve - reserves disk space by allocating blocks beyond the end of the database file.
  *
- * With the reserve, a full disk is noticed while there is still room for what frees space: deletes
- * and compaction. On a copy-on-write file system, or in a file with holes, a commit may find no
- * block for a page that is not new. Then room_release gives the reserve back to the file system,
- * and the commit is repeated. Invariant: all bytes between the end of the file and `end` have
- * blocks. */
+ * With the reserve, a full disk is detected while there is still space for the deletes and
+ * compaction that free space. On a copy-on-write file system, or in a file with holes, even
+ * overwriting a page may need a new block. If a commit fails for that reason, room_release returns
+ * the reserve to the file system and the commit is retried.
+ *
+ * Invariant: all bytes between the end of the file and `end` have disk blocks. */
 #ifndef MOAT_DB_LMDB_RESERVE_H
 #define MOAT_DB_LMDB_RESERVE_H
 
@@ -16,25 +17,26 @@
 
 struct room {
     int fd;
-    bool off;       /* the file system cannot allocate ahead: there is no reserve */
-    bool tight;     /* the reserve is smaller than it should be, and the disk is full … */
-    bool low;       /* … and free pages do not make up for it */
-    uint64_t end;   /* blocks exist up to here */
-    uint64_t max;   /* the file never grows beyond */
-    uint64_t ahead; /* size of the reserve, beyond what the next commit needs */
+    bool off;       /* the file system cannot preallocate, so there is no reserve */
+    bool tight;     /* the disk is full and the reserve is smaller than it should be */
+    bool low;       /* `tight` is set, and the free pages do not make up the shortfall */
+    uint64_t end;   /* disk blocks are allocated up to this offset */
+    uint64_t max;   /* maximum size of the file */
+    uint64_t ahead; /* bytes to reserve in addition to what the next commit needs */
     struct faults *faults;
 };
 
-/* Make sure that a file can take `need` more bytes, and keep `ahead` bytes in reserve. The file
- * ends at `used`, and has `free` bytes of reusable blocks before that. If there is not enough space
- * this sets tight, perhaps low, and keeps what there is. */
+/* Allocate space for `need` more bytes plus the reserve. `used` is the file size, and `free` is the
+ * size of the reusable blocks within the file. If the disk has too little space, keep what could be
+ * allocated and set r->tight, and possibly r->low. */
 MUST_USE enum rc room_reserve(struct room *r, uint64_t used, uint64_t free, uint64_t need);
 
-/* How many bytes the file can take beyond `used`: the reserve, and what the disk has, unless it has
- * just refused some. */
+/* Return how many bytes the file can grow beyond `used`. This is the reserve plus the free disk
+ * space, or only the reserve if the last allocation failed. */
 uint64_t room_left(const struct room *r, uint64_t used);
 
-/* Release the reserve, for a commit that needs blocks elsewhere. False: there was none. */
+/* Release the reserve, so that a commit can allocate blocks elsewhere in the file. Returns false if
+ * there was no reserve. */
 bool room_release(struct room *r);
 
 #endif

@@ -1,15 +1,15 @@
-/* store - the stored state on disk: implements db/mvcc/storage.h on LMDB, in one file.
+/* store - the database on disk. Implements db/mvcc/storage.h on LMDB, in one file
+ * (docs/internals/formats/store.md).
  *
- * Commits are whole batches, durable except for the last one (MDB_NOMETASYNC). Reads return slices
- * of the memory map, without a copy. Format: docs/internals/formats/store.md. The file
- * "<path>-lock" keeps LMDB's tools out while the store is open.
+ * Each commit writes a whole batch, and all commits but the last are durable (MDB_NOMETASYNC).
+ * Reads return slices of the memory map without copying. The file "<path>-lock" keeps LMDB's tools
+ * out while the store is open.
  *
- * In addition to the contract: any failure of commit or sync except RC_NO_SPACE is final. From then
- * on every commit and sync gives RC_IO at once, since after a failed write or fdatasync nobody
- * knows what the disk holds (docs/internals/architecture.md, Storage). Reading still works.
- * view_open gives NULL when STORE_VIEWS_MAX views are open. After a failed refresh, get and scan
- * return its error until a refresh succeeds. close syncs the last commit, unless the store has
- * failed. */
+ * Any failure of commit or sync other than RC_NO_SPACE is permanent, because the contents of the
+ * disk are unknown after a failed write or fdatasync (docs/internals/architecture.md, Storage).
+ * Later commits and syncs return RC_IO at once, but reads still work. view_open returns NULL if
+ * STORE_VIEWS_MAX views are open. After a failed refresh, get and scan return its error until a
+ * refresh succeeds. close syncs the last commit, unless the store has failed. */
 #ifndef MOAT_DB_LMDB_STORE_H
 #define MOAT_DB_LMDB_STORE_H
 
@@ -19,68 +19,80 @@
 
 struct log;
 
-#define STORE_MAP_BYTES (256ull << 30) /* address space to ask for */
-#define STORE_MAP_FLOOR (4ull << 30)   /* and the least to run with when no quota is given */
+#define STORE_MAP_BYTES (256ull << 30) /* default size of the memory map */
+/* Smallest acceptable size of the memory map if no quota is given. */
+#define STORE_MAP_FLOOR (4ull << 30)
 
-/* Disk space reserved beyond the end of the file. So when the disk is full there is still room for
- * what is committed already, for the alarm, and for the compaction that helps. */
+/* Disk space reserved beyond the end of the file. When the disk is full, this leaves space for the
+ * entries that are already committed, for the NOSPACE alarm and for a compaction. */
 #define STORE_ROOM_BYTES (64u << 20)
 
-/* One commit should not hold more. Larger ones work, but LMDB 0.9.24 leaks memory when a
+/* Recommended maximum size of one commit. Larger commits work, but LMDB 0.9.24 leaks memory when a
  * transaction dirties more than 128k pages (ITS#9155). */
 #define STORE_BATCH_OPS_MAX   20000
 #define STORE_BATCH_BYTES_MAX (64u << 20)
 
-/* Views open at once, the loop's among them. */
+/* Maximum number of open views, including that of the event loop. */
 #define STORE_VIEWS_MAX 510
 
 struct store_options {
-    const char *path; /* the file; created, with its directory synced, if absent */
-    /* Address space to map; 0: STORE_MAP_BYTES. At least twice the quota is asked for; if the
-     * system refuses that much, it is halved, down to twice the quota. storage_stats reports the
-     * result. */
+    /* The database file. If it is missing, it is created and its directory is synced. */
+    const char *path;
+    /* Size of the memory map; 0 means STORE_MAP_BYTES. At least twice the quota is requested. If
+     * the system refuses, the size is halved repeatedly, down to twice the quota. storage_stats
+     * reports the result. */
     uint64_t map_bytes;
-    uint64_t quota_bytes;  /* 0: not known, STORE_MAP_FLOOR is then the least map */
-    uint64_t room_bytes;   /* 0: STORE_ROOM_BYTES */
-    uint64_t cluster_id;   /* the owner of a new file, or of a restored one that nobody has served
-                              yet; … */
-    uint64_t member_id;    /* … 0 (used by tools): no owner. Any other file keeps its owner */
-    bool adopts;           /* the file was another member's, and becomes this one's */
+    uint64_t quota_bytes; /* 0 if unknown; the map is then at least STORE_MAP_FLOOR */
+    uint64_t room_bytes;  /* disk space to reserve; 0 means STORE_ROOM_BYTES */
+    /* The owner to record in a new file, or in a restored file that no server has used yet. Other
+     * files keep their owner. */
+    uint64_t cluster_id;
+    /* The member to record as the owner, like cluster_id. Tools pass 0 to record no owner. */
+    uint64_t member_id;
+    bool adopts;           /* take ownership of a file that belonged to another member */
     struct log *log;       /* may be NULL */
     struct faults *faults; /* may be NULL */
 };
 
-/* Open or create. Blocking. With a sentence in err: RC_LOCKED (another process has it), RC_FOREIGN
- * (not ours: etcd's bbolt file, some other file), RC_VERSION (a newer format), RC_CORRUPT (cut
- * short, or header pages damaged), RC_UNSUPPORTED (its file system has no locks), RC_LIMIT (no
- * address space), RC_NO_SPACE, RC_PERMISSION, RC_IO … */
+/* Open or create the database. Blocks. On failure, err has a message. The main errors are:
+ * - RC_LOCKED: another process has the file open;
+ * - RC_FOREIGN: not a moat database, for example etcd's bbolt file;
+ * - RC_VERSION: the format is too new;
+ * - RC_CORRUPT: the file is truncated, or its meta pages are damaged;
+ * - RC_UNSUPPORTED: the file system does not support locks;
+ * - RC_LIMIT: not enough address space;
+ * - RC_NO_SPACE, RC_PERMISSION, RC_IO. */
 MUST_USE enum rc store_open(const struct store_options *opt, struct storage **out, struct err *err);
 
-/* Whose file it is; 0: nobody has served it yet. */
+/* Get the IDs of the cluster and member that own the file. They are 0 if no server has used it
+ * yet. */
 void store_owner(const struct storage *storage, uint64_t *cluster_id, uint64_t *member_id);
 
-/* The next two take a storage that store_open made. */
+/* store_resident and store_trim_resident require a storage from store_open. */
 
-/* Are all pages of the value (from get or scan) in memory? If not, reading it waits for the disk.
- * One system call for each 16 MiB of value, 1 to 2 µs. */
+/* Return true if all pages of a value from get or scan are in memory, so that reading it does not
+ * wait for the disk. Costs one system call (1 to 2 µs) per 16 MiB of value. */
 bool store_resident(const struct storage *storage, struct slice value);
 
-/* Remove the file's pages from this process's VmRSS. They stay in the page cache: the next access
- * maps 16 of them again, without the disk. Any thread, any time; 7 to 25 µs for each MiB resident.
- * Every page that was read counts, most of all after the scan at start. So call it after such a
- * scan, and every few seconds. */
+/* Remove the file's pages from this process's resident set (VmRSS). They stay in the page cache, so
+ * the next access maps 16 of them again without disk I/O. Every page that was read counts towards
+ * VmRSS, so call this after the scan at startup and then every few seconds. It may be called from
+ * any thread at any time, and takes 7 to 25 µs per resident MiB. */
 void store_trim_resident(struct storage *storage);
 
-/* Rewrite the file without its free pages, in place; nobody may have it open (RC_LOCKED). If the
- * disk has no room for a copy, free pages are given back as storage_shrink does. Blocks. */
+/* Defragment the file by rewriting it without its free pages. Returns RC_LOCKED if the file is
+ * open. If the disk has no space for a copy, free pages are returned to the file system as in
+ * storage_shrink. Blocks. */
 MUST_USE enum rc store_compact(const char *path, struct err *err);
 
-/* Let storage_scan call fn before each row, so that its thread can see to other things during a
- * long one. fn must not use the storage, nor may other threads meanwhile. NULL: no more. */
+/* Make storage_scan call fn before each row, so that the thread can do other work during a long
+ * scan. Neither fn nor other threads may use the storage meanwhile. Pass NULL to remove the
+ * callback. */
 void store_on_row(struct storage *storage, void (*fn)(void *arg), void *arg);
 
-/* Process-wide, once, at start. A page that the disk cannot provide (truncated file, bad sector, no
- * free block) raises SIGBUS: exit with status 1 and one sentence that names the file. */
+/* Install a process-wide SIGBUS handler; call this once at startup. SIGBUS is raised if a page
+ * cannot be read (truncated file, bad sector, no free block). The handler prints a message that
+ * names the file and exits with status 1. */
 void store_catch_sigbus(void);
 
 #endif

@@ -1,11 +1,11 @@
-/* value_cache - remembers where recently read values lie in the map, so that reading them again
- * needs no search.
+/* value_cache - remembers the addresses of recently read values in the memory map, so that reading
+ * them again needs no search.
  *
- * LMDB copies on write: a committed page is never written again, and is freed only when a later
- * commit changes something on it. Appending changes no leaf but the last one. So an address stays
- * valid from view to view as long as every commit has only appended to the table, unless it is on
- * the last leaf. After any other commit everything is forgotten. Only table `key` is cached: its
- * keys are revisions, whose values never change. */
+ * LMDB is copy-on-write: a committed page is never modified, and is freed only when a later commit
+ * changes something on it. An append changes only the last leaf. So as long as commits only append
+ * to the table, the address of a value that is not on the last leaf stays valid. Any other commit
+ * invalidates the whole cache. Only table `key` is cached, because the value of a revision never
+ * changes. */
 #ifndef MOAT_DB_LMDB_VALUE_CACHE_H
 #define MOAT_DB_LMDB_VALUE_CACHE_H
 
@@ -14,19 +14,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define VALUE_CACHE_KEY_LEN 17 /* bytes of a revision's key; tombstones are not cached */
+#define VALUE_CACHE_KEY_LEN 17 /* length of a revision key; tombstones are not cached */
 
 struct cached_value {
-    uint64_t main; /* the revision's two numbers, as stored in the key */
+    uint64_t main; /* the main revision, as stored in the key */
     uint32_t sub;
     uint32_t len;
-    const uint8_t *value; /* NULL: an empty slot */
-    uint64_t epoch; /* value_cache.epoch when it was cached; if that has changed, it is forgotten */
+    const uint8_t *value; /* NULL if the slot is empty */
+    uint64_t epoch;       /* the slot is valid only while this equals value_cache.epoch */
 };
 
-/* {0} is empty; memory is allocated with the first value. */
+/* A zeroed struct is an empty cache. Memory is allocated when the first value is added. */
 struct value_cache {
-    struct cached_value *of; /* sets of two slots, the latest value first */
+    struct cached_value *of; /* two-way sets, with the newer value first in each */
     uint64_t epoch;
     struct slice last_leaf; /* the page that the next append may replace */
 };
@@ -36,9 +36,9 @@ void value_cache_fini(struct value_cache *p);
 bool value_cache_find(const struct value_cache *p, struct slice key, struct slice *value);
 void value_cache_keep(struct value_cache *p, struct slice key, struct slice value);
 
-/* The view has moved. rewritten: some commit since the previous view did more to the table than
- * append. last_leaf: the page of the table's last key in the new view, {0} when the table is
- * empty. */
+/* Update the cache after the view has advanced. `rewritten` is true if a commit since the previous
+ * view changed the table other than by appending. last_leaf is the page that holds the table's last
+ * key in the new view, or {0} if the table is empty. */
 void value_cache_renew(struct value_cache *p, bool rewritten, struct slice last_leaf);
 
 #endif

@@ -1,6 +1,7 @@
-/* Compaction: logical at once, physical in slices, in order of revisions (in order of keys it would
- * cost twenty times as much). One pass over storage deletes revisions and also removes them from
- * the index. A second compaction that comes meanwhile waits for the end of the pass. */
+/* Compaction of the key space. A compaction takes effect for readers at once. The sweep then
+ * deletes the compacted revisions in short time slices, in revision order (key order would cost
+ * twenty times as much). One pass over storage deletes the revisions and removes them from the
+ * index. A second compaction that arrives meanwhile waits until the pass ends. */
 #include "core/base/must.h"
 #include "core/env/metrics.h"
 #include "db/mvcc/inner.h"

@@ -1,6 +1,7 @@
-/* Deletes keys and ranges. First each key of a range gets a tombstone in the index and in the ring,
- * which nobody sees yet. Then all tombstones take effect at once, which takes almost no time. So
- * the first step can be done before the transaction begins, piece by piece (kv_plan_delete). */
+/* Deletes keys and ranges in two steps. First, each key of the range gets a tombstone in the index
+ * and in the write buffer, which readers cannot see yet. Then all tombstones take effect at once,
+ * which takes almost no time. The first step can therefore be done incrementally before the
+ * transaction begins (kv_plan_delete). */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/mvcc/inner.h"

@@ -1,10 +1,13 @@
-/* hash - etcd's HashKV: a CRC32C over all revisions up to a given one, equal on members with the
- * same history (etcd's server/storage/mvcc/hash.go defines what counts).
+/* hash - etcd's HashKV: a CRC32C over all revisions up to a given one. Members with the same
+ * history get the same hash. etcd's server/storage/mvcc/hash.go defines which revisions are
+ * included.
  *
- * It is computed on the loop, in slices of KV_SWEEP_SLICE_NS, from storage; so it waits until the
- * revisions are flushed. Until it ends, no sweep deletes revisions beyond the compaction that was
- * current when it began. A sweep also computes the hashes of what it keeps and what it removes. The
- * last KV_HASHES_MAX of these answer later requests for their compaction's revision. */
+ * The hash is computed from storage, so it waits until the revisions are flushed. It runs on the
+ * event loop, in time slices of KV_SWEEP_SLICE_NS. Until it is finished, no revisions are deleted
+ * beyond the compaction that was current when it began.
+ *
+ * Each compaction sweep also computes a hash. The last KV_HASHES_MAX of these are kept, and answer
+ * later requests for the revision of that compaction. */
 #ifndef MOAT_DB_MVCC_HASH_H
 #define MOAT_DB_MVCC_HASH_H
 
@@ -12,19 +15,21 @@
 #include "db/mvcc/write_buffer.h"
 #include "wire/status.h"
 
-#define KV_HASHES_MAX 10u /* etcd's: of past compactions */
+#define KV_HASHES_MAX 10u /* number of compaction hashes kept, as in etcd */
 
 struct kv;
 
 struct kv_hash_value {
     uint32_t hash;
-    int64_t compacted; /* of the revisions up to it only those count that a read at it still sees */
+    /* The compaction revision. Older revisions are hashed only if a read at this revision still
+     * sees them. */
+    int64_t compacted;
     int64_t revision;
 };
 
-/* A running hash over the rows of table `key`, in order. etcd counts a row at or below `compacted`
- * only if a read at `revision` still sees it; but if that leaves no row at all, it counts every
- * row. */
+/* A running hash over the rows of table `key`, in order. etcd includes a row at or below
+ * `compacted` only if a read at `revision` still sees it. If no row meets that condition, etcd
+ * includes every row. */
 struct row_hash {
     int64_t compacted;
     int64_t revision;
@@ -34,7 +39,7 @@ struct row_hash {
 };
 
 void row_hash_init(struct row_hash *h, int64_t compacted, int64_t revision);
-/* Must the caller find out `kept` for the next row? */
+/* Return true if row_hash_add needs its `kept` argument for a row of revision `main`. */
 static inline bool row_hash_asks(const struct row_hash *h, int64_t main)
 {
     return main <= h->compacted || !h->any_kept;
@@ -42,24 +47,26 @@ static inline bool row_hash_asks(const struct row_hash *h, int64_t main)
 void row_hash_add(struct row_hash *h, struct slice key, struct slice encoded, bool kept);
 struct kv_hash_value row_hash_end(const struct row_hash *h);
 
-/* A request for a hash. The memory must stay valid until done has begun, or until
- * kv_hash_cancel. */
+/* A request for a hash. The struct must stay valid until `done` is called or the request is
+ * canceled with kv_hash_cancel. */
 struct kv_hash {
-    void (*done)(struct kv_hash *h, enum rc rc); /* RC_OK: value is set */
+    void (*done)(struct kv_hash *h, enum rc rc); /* `value` is set if rc is RC_OK */
     struct kv_hash_value value;
-    struct list link; /* in the key space's queue */
+    struct list link; /* node in the queue of hash requests */
     struct row_hash rows;
     uint8_t cursor[REVISION_TOMBSTONE_LEN];
     enum rc rc;
     bool ended;
 };
 
-/* Queue a hash of everything up to rev (0: the current revision; below 0: nothing, as in etcd). If
- * the hash of a past compaction answers it, *known is set, h has the value and done is not called.
- * Else done runs later, never within the call. */
+/* Queue a request to hash all revisions up to rev. 0 means the current revision, and a negative rev
+ * hashes nothing, as in etcd. If the hash is already known from a past compaction, *known and
+ * h->value are set and h->done is not called. Otherwise h->done is called after this function has
+ * returned. */
 MUST_USE enum etcd_error kv_hash_begin(struct kv *kv, int64_t rev, struct kv_hash *h, bool *known);
 void kv_hash_cancel(struct kv_hash *h);
-/* Work on the oldest request for one slice. True: call again soon. */
+/* Work on the oldest hash request for one time slice. Returns true if it should be called again
+ * soon. */
 bool kv_hash_turn(struct kv *kv);
 
 #endif

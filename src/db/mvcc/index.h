@@ -1,14 +1,13 @@
-/* index - every key and its revisions, in a counted B+tree in memory.
+/* index - an in-memory B+tree of all keys and their revisions.
  *
- * Each node keeps, for every subtree, how many keys are alive now, how many bytes their encoded
- * KeyValues take, and how many revisions there are; so `count`, `limit … more` and "what fills the
- * quota" at the current revision are O(log n) (docs/internals/architecture.md, Storage). Values are
- * not in the index; storage has them, by revision.
+ * For every subtree, the tree stores the number of live (not deleted) keys, the size of their
+ * encoded KeyValues, and the number of revisions. Key counts and sizes of a range at the current
+ * revision therefore take O(log n) (docs/internals/architecture.md, Storage). Values are not in the
+ * index: they are in storage, keyed by revision.
  *
- * A key's history is etcd's keyIndex: generations, each from a creation to a tombstone. Of the
- * generation that compaction has eaten into, the creation revision and the number of dropped
- * revisions are kept, so create_revision and version stay exact. Memory: about 60 bytes beside the
- * key for a key with one revision, 120 once it was rewritten and compacted. */
+ * A key's history (db/mvcc/history.h) corresponds to etcd's keyIndex, and keeps create_revision and
+ * version exact after compaction. In addition to the key itself, an entry takes about 60 bytes with
+ * one revision, and about 120 bytes once it has been rewritten and compacted. */
 #ifndef MOAT_DB_MVCC_INDEX_H
 #define MOAT_DB_MVCC_INDEX_H
 
@@ -17,12 +16,13 @@
 #include "core/base/rc.h"
 #include "core/base/slice.h"
 
-#define INDEX_NOW      INT64_MAX        /* as a revision to look at: the current one */
-#define INDEX_SIZE_MAX ((1u << 30) - 1) /* bytes of one encoded KeyValue */
+#define INDEX_NOW      INT64_MAX /* Pass this as a revision to read at the current revision. */
+#define INDEX_SIZE_MAX ((1u << 30) - 1) /* maximum size of one encoded KeyValue */
 
 struct index;
 
-/* etcd's revision: the transaction's number and the operation's within it. */
+/* A revision, as in etcd: `main` numbers the transaction, and `sub` numbers the changes within
+ * it. */
 struct revision {
     int64_t main;
     int64_t sub;
@@ -34,19 +34,21 @@ static inline int revision_cmp(struct revision a, struct revision b)
                             : (a.sub > b.sub) - (a.sub < b.sub);
 }
 
-#define REVISION_LAST ((struct revision){INDEX_NOW, INT64_MAX}) /* none is behind it */
+/* The greatest possible revision. */
+#define REVISION_LAST ((struct revision){INDEX_NOW, INT64_MAX})
 
-/* A key that is alive at the revision asked for. key is valid until the index changes. */
+/* The result of a lookup: a key that exists at the requested revision. `key` is valid until the
+ * index changes. */
 struct index_hit {
     struct slice key;
     struct revision mod;
-    struct revision create; /* sub is 0 once that revision is compacted */
+    struct revision create; /* `sub` is 0 if this revision has been compacted */
     int64_t version;
     uint32_t size; /* bytes of the encoded KeyValue, as given to index_put */
 };
 
-/* Keys from `from` up to but without `to`; to.n == 0 with open_end: all from `from` on. A single
- * key is [key, key + "\0"). */
+/* The key range [from, to). If open_end is set, `to` is empty and the range has no upper bound. A
+ * single key is the range [key, key + "\0"). */
 struct index_range {
     struct slice from;
     struct slice to;
@@ -56,101 +58,109 @@ struct index_range {
 struct index *index_new(void);
 void index_free(struct index *x);
 
-/* Record a put at rev, greater than every revision recorded for the key. */
+/* Record a put at rev, which must be greater than every revision recorded for the key. */
 void index_put(struct index *x, struct slice key, struct revision rev, uint32_t size);
-/* End the key's generation at rev. RC_NOT_FOUND if the key is not alive. */
+/* Record the deletion of the key at rev. Returns RC_NOT_FOUND if the key does not exist. */
 MUST_USE enum rc index_tombstone(struct index *x, struct slice key, struct revision rev);
 
-/* For restoring: the revisions of a key come in order, with their stored creation revision and
- * version. The first ones of the oldest generation may have been compacted, and a tombstone's
- * generation may be gone. RC_CORRUPT, and no change, if a revision contradicts those before it. */
+/* Record a revision that was read from storage while the index is rebuilt. The revisions of a key
+ * must come in order. Compaction may have removed the first puts of the oldest generation, or all
+ * puts before a tombstone. Returns RC_CORRUPT and changes nothing if the revision contradicts the
+ * earlier ones. */
 MUST_USE enum rc index_restore_put(struct index *x, struct slice key, struct revision rev,
                                    int64_t create_main, int64_t version, uint32_t size);
 MUST_USE enum rc index_restore_tombstone(struct index *x, struct slice key, struct revision rev);
 
-/* The key as of revision `at` (INDEX_NOW or a main revision): RC_NOT_FOUND when not alive then. */
+/* Look up the key as of revision `at` (a main revision or INDEX_NOW). Returns RC_NOT_FOUND if the
+ * key did not exist then. */
 MUST_USE enum rc index_get(const struct index *x, struct slice key, int64_t at,
                            struct index_hit *hit);
 
-/* Keys alive in the range, and the bytes of their encoded KeyValues (NULL: not wanted).
- * O(log n) for INDEX_NOW, else a walk. */
+/* Return the number of keys that exist in the range at revision `at`. If bytes is not NULL, store
+ * the total size of their encoded KeyValues there. This takes O(log n) for INDEX_NOW, and iterates
+ * over the range otherwise. */
 uint64_t index_count(const struct index *x, const struct index_range *r, int64_t at,
                      uint64_t *bytes);
 
-/* The content of a range, found in O(log n). */
+/* Totals for a key range, which index_weigh computes in O(log n). */
 struct index_weight {
-    uint64_t keys;      /* alive now, … */
-    uint64_t bytes;     /* … of their encoded KeyValues */
-    uint64_t revisions; /* of all its keys, deleted ones included, that compaction has left */
+    uint64_t keys;      /* keys that exist now */
+    uint64_t bytes;     /* total size of the existing keys' encoded KeyValues */
+    uint64_t revisions; /* revisions not yet compacted, including those of deleted keys */
 };
 void index_weigh(const struct index *x, const struct index_range *r, struct index_weight *out);
-/* The first key at or behind from that has any revision, alive or not; valid until the index
- * changes. */
+/* Find the first key >= from that has any revision, even if the key is deleted. *key is valid until
+ * the index changes. */
 bool index_seek(const struct index *x, struct slice from, struct slice *key);
 
-/* Walk the keys alive at `at` in key order. The index may change between calls of next, also
- * drop the key last returned: the walk goes on behind it. `r` is copied by reference: its slices
- * must outlive the iterator. */
+/* An iterator over the keys that exist at revision `at`, in key order. The index may change between
+ * steps, and may even drop the key that was returned last; the iterator continues after that key.
+ * The slices in `r` are not copied and must outlive the iterator. */
 struct index_iter {
     const struct index *x;
     struct index_range r;
     int64_t at;
-    uint64_t changes; /* of the index, when leaf and slot were found */
+    uint64_t changes; /* the index's change count when leaf and slot were found */
     const void *leaf;
     unsigned slot;
-    unsigned end;    /* of the leaf's slots, those before it are in the range */
-    struct buf last; /* the key last returned, to find the way again */
+    unsigned end; /* the leaf's slots before this one are in the range */
+    /* The key returned last, used to find the position again after the index changes. */
+    struct buf last;
     bool started;
-    bool over; /* index_end has come to the end */
+    bool over; /* index_end has reached the end of the range */
 };
 
 void index_iter_init(struct index_iter *it, const struct index *x, const struct index_range *r,
                      int64_t at);
 bool index_iter_next(struct index_iter *it, struct index_hit *hit);
-/* The next `max` at once, which is cheaper; fewer only at the end. Their keys are valid until the
- * index changes. */
+/* Store the next max keys in hits and return their number, which is less than max only at the end
+ * of the range. This is faster than index_iter_next. The keys are valid until the index changes. */
 unsigned index_iter_take(struct index_iter *it, struct index_hit *hits, unsigned max);
 void index_iter_fini(struct index_iter *it);
 
 /* ---- Deleting many keys ----
  *
- * The keys of a range get their tombstones piece by piece, ahead of the revision that index_show
- * sets as the present: until index_settle, reads of the present and all counts still see them as
- * alive. Meanwhile no key may be added or removed. */
+ * The keys of a range get their tombstones incrementally, at a revision later than the visible one
+ * (index_show). Until index_settle is called, counts and reads at the current revision still
+ * include these keys. No key may be added or removed meanwhile. */
 
-/* Set the revision that INDEX_NOW means: the newest or the one before it. REVISION_LAST: the
- * newest. */
+/* Set the revision that INDEX_NOW stands for, which must be the newest revision or the one before
+ * it. REVISION_LAST selects the newest. */
 void index_show(struct index *x, struct revision upto);
-/* Look at the next max keys of the walk, and write tombstones for those alive: the first at rev,
- * each other one sub-revision later. Returns how many, and their keys; it->over: the walk is
- * complete. */
+/* Advance the iterator by max keys, and write a tombstone for each of them that exists. The first
+ * tombstone has revision rev, and each further one has the next sub-revision. Stores the deleted
+ * keys in `keys` and returns their number. Sets it->over at the end of the range. */
 unsigned index_end(struct index_iter *it, struct index *x, struct revision rev, struct slice *keys,
                    unsigned max);
-/* All keys of the range have their tombstones: count them as deleted from now on. */
+/* Count the keys of the range as deleted from now on. All of them must already have tombstones. */
 void index_settle(struct index *x, const struct index_range *r);
 
-/* May a compaction at revision c drop this revision of the key? Yes for every revision at or below
- * c, except the newest one of its generation, which a read at c needs. If that one is a tombstone,
- * it is dropped when below c; etcd 3.6 keeps a tombstone at exactly c (etcd#19179). Also yes for a
- * revision that the index does not have, since no read finds it. */
+/* Return true if a compaction at revision c may drop revision rev of the key. Every revision at or
+ * below c may be dropped, except the newest such revision of its generation, which a read at c
+ * needs. If that revision is a tombstone, it may be dropped if it is below c; etcd 3.6 keeps a
+ * tombstone at exactly c (etcd#19179). A revision that is not in the index may also be dropped,
+ * because no read can find it. */
 bool index_may_drop(const struct index *x, struct slice key, struct revision rev, int64_t c);
-/* Forget one revision: the oldest that its generation still has, as a sweep goes in order of
- * revisions. The key goes with its last revision. An unknown revision is ignored. */
+/* Remove one revision, which must be the oldest remaining one of its generation (a compaction sweep
+ * works in revision order). The key is removed with its last revision. An unknown revision is
+ * ignored. */
 void index_drop(struct index *x, struct slice key, struct revision rev);
 
-/* The i-th alive key of the range at the current revision, O(log n); RC_NOT_FOUND past the end. */
+/* Find the i-th existing key of the range at the current revision, in O(log n). Returns
+ * RC_NOT_FOUND if the range has too few keys. */
 MUST_USE enum rc index_nth(const struct index *x, const struct index_range *r, uint64_t i,
                            struct index_hit *hit);
 
 struct index_stats {
-    uint64_t keys; /* with any revision, alive or not */
+    uint64_t keys; /* keys with any revision, including deleted keys */
     uint64_t alive;
     uint64_t revisions;
-    uint64_t heap_bytes; /* estimate */
+    uint64_t heap_bytes; /* estimated heap usage */
 };
 void index_stats(const struct index *x, struct index_stats *out);
 
-/* Invariants: order, counts, bytes, fill of the nodes. For CHECKED(); walks everything. */
+/* Verify the key order, the counts, the sizes and the node occupancy of the whole tree. Intended
+ * for CHECKED(). */
 void index_check(const struct index *x);
 
 #endif

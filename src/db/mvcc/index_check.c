@@ -1,4 +1,4 @@
-/* Invariants of the index's tree, walked from the root. */
+/* Verifies the invariants of the index's B+tree, starting at the root. */
 #include "core/base/must.h"
 #include "db/mvcc/index_tree.h"
 

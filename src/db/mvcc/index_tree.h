@@ -1,22 +1,25 @@
-/* index_tree - the nodes of the index: a counted B+tree of keys with their histories.
+/* index_tree - the B+tree behind the index, which maps each key to its history.
  *
- * Leaves hold the entries; inner nodes hold, beside each child, the weight of what is below it.
+ * Leaves hold the entries. For each child, an inner node holds the child's weight: the totals of
+ * keys, bytes and revisions in that subtree.
  *
- * Fill: a node has at least NODE_MIN items, but for the root and the right edge. A node that is
- * full is halved, at the right edge left full instead: so keys that come in order leave full nodes
- * behind. A node below NODE_MIN joins with a neighbour of the same parent: into one node if that
- * is at most NODE_JOIN_MAX, so that it does not split again at once, else half and half. */
+ * Every node has at least NODE_MIN items, except the root and the nodes on the right edge. A full
+ * node is split in half. On the right edge it is left full instead, so that keys inserted in order
+ * produce full nodes. A node that falls below NODE_MIN is merged with a sibling if the result has
+ * at most NODE_JOIN_MAX items, so that it does not split again at once. Otherwise the two nodes
+ * share their items equally. */
 #ifndef MOAT_DB_MVCC_INDEX_TREE_H
 #define MOAT_DB_MVCC_INDEX_TREE_H
 
 #include "db/mvcc/keys.h"
 
-#define NODE_MIN       16
-#define NODE_JOIN_MAX  48
-#define TREE_DEPTH_MAX 12 /* inner nodes on a way down: more than 2^48 keys need */
+#define NODE_MIN      16
+#define NODE_JOIN_MAX 48
+/* Maximum number of inner nodes above a leaf, enough for more than 2^48 keys. */
+#define TREE_DEPTH_MAX 12
 
-/* What is alive: keys, and the bytes of their encoded KeyValues; and the revisions of all keys,
- * alive or not. */
+/* The totals of a subtree: the number of existing keys, the size of their encoded KeyValues, and
+ * the number of revisions of all keys, including deleted ones. */
 struct weight {
     uint64_t keys;
     uint64_t bytes;
@@ -34,7 +37,8 @@ union child {
     struct leaf *leaf;
 };
 
-/* Keys below child i are >= bounds.of[i - 1] and < bounds.of[i]: bounds.n is n - 1. */
+/* An inner node with n children and n - 1 bounds. The keys below child i are >= bounds.of[i - 1]
+ * and < bounds.of[i]. */
 struct inner {
     struct keys bounds;
     unsigned n;
@@ -44,17 +48,20 @@ struct inner {
 
 struct tree {
     union child root;
-    unsigned depth; /* inner nodes above each leaf */
+    unsigned depth; /* number of inner nodes above each leaf */
     struct leaf *last;
     struct weight total;
     uint64_t keys;
     uint64_t heap_bytes;
-    uint64_t changes; /* counts added and removed entries: places found before a change are stale */
-    /* The revision that queries and weights take as the present. Tombstones may exist beyond it. */
+    /* Number of insertions and removals so far. Each one invalidates the positions found before
+     * it. */
+    uint64_t changes;
+    /* The revision that queries and weights treat as current. Later tombstones may exist. */
     struct revision shown;
 };
 
-/* The path from the root to an entry, or to where it would be inserted: at <= leaf->keys.n. */
+/* The path from the root to an entry, or to the position where the entry would be inserted (at <=
+ * leaf->keys.n). */
 struct place {
     struct inner *inner[TREE_DEPTH_MAX];
     unsigned slot[TREE_DEPTH_MAX];
@@ -65,42 +72,45 @@ struct place {
 void tree_init(struct tree *t);
 void tree_fini(struct tree *t);
 
-/* Find the place of key. True if it exists, else the place is where it belongs. */
+/* Find the path to key. Returns true if the key is in the tree; otherwise *p is where it would be
+ * inserted. */
 bool tree_find(const struct tree *t, struct slice key, struct place *p);
-/* A new entry with the given history, which the tree takes over, at a place just found. */
+/* Insert an entry at p, which tree_find has just returned. The tree takes ownership of the
+ * history. */
 void tree_insert(struct tree *t, const struct place *p, struct slice key, struct history history);
 void tree_remove(struct tree *t, const struct place *p);
-/* The entry's history has changed. `before` is its previous weight, heap_before its previous heap
- * size. */
+/* Update the tree's totals after the history of the entry at p has changed. `before` and
+ * heap_before are the entry's previous weight and heap size. */
 void tree_update(struct tree *t, const struct place *p, struct weight before, size_t heap_before);
 
-/* The weight of all entries before key. */
+/* Return the total weight of all entries before key. */
 struct weight tree_rank(const struct tree *t, struct slice key);
-/* The first entry at or behind key; NULL: none. */
+/* Return the first entry whose key is >= key, or NULL. */
 const struct entry *tree_seek(const struct tree *t, struct slice key);
-/* The alive entry with `rank` alive ones before it; NULL past the end. */
+/* Return the existing key that has `rank` existing keys before it, or NULL if there are too few. */
 const struct entry *tree_select(const struct tree *t, uint64_t rank);
 
-/* All keys in [from, to) that were alive have tombstones now, and these are shown: update the
- * weights. NULL: no bound. The cost grows with the number of leaves, not of keys. */
+/* Update the weights after all keys in [from, to) have been deleted and their tombstones are
+ * visible. A NULL bound means unbounded. The cost grows with the number of leaves, not of keys. */
 void tree_settle(struct tree *t, const struct slice *from, const struct slice *to);
 
 void tree_check(const struct tree *t);
 
-/* Is the entry's tombstone later than what is shown? Then it counts as alive. */
+/* Return true if the entry has a tombstone later than the visible revision. Such a key still counts
+ * as existing. */
 static inline bool tree_hides_end(const struct tree *t, const struct entry *e)
 {
     return t->shown.main != INDEX_NOW && revision_cmp(history_newest(&e->history), t->shown) > 0;
 }
 
-/* The weight of an entry, whatever revision is shown. */
+/* Return the weight of an entry, including a tombstone that is not visible yet. */
 static inline struct weight entry_weight(const struct entry *e)
 {
     return (struct weight){history_alive(&e->history), history_size(&e->history),
                            history_revisions(&e->history)};
 }
 
-/* The weight of an entry at the shown revision. */
+/* Return the weight of an entry at the visible revision. */
 struct weight tree_weigh(const struct tree *t, const struct entry *e);
 
 static inline struct entry *place_entry(const struct place *p)
@@ -108,7 +118,7 @@ static inline struct entry *place_entry(const struct place *p)
     return p->leaf->keys.of[p->at];
 }
 
-/* A difference may be negative: unsigned arithmetic wraps, and the sum is right again. */
+/* Add d to w. d may be a negative difference, because unsigned arithmetic wraps around. */
 static inline void weight_add(struct weight *w, struct weight d)
 {
     w->keys += d.keys;

@@ -1,4 +1,4 @@
-/* inner - struct kv, for the files of this folder only. */
+/* inner - the definition of struct kv. Private to this folder. */
 #ifndef MOAT_DB_MVCC_INNER_H
 #define MOAT_DB_MVCC_INNER_H
 
@@ -7,41 +7,42 @@
 #include "db/mvcc/interval_tree.h"
 #include "db/mvcc/kv.h"
 
-/* Listeners and watchers (watch.h). */
+/* All listeners and watchers of a key space (db/mvcc/watch.h). */
 struct watches {
-    struct interval_tree listeners; /* with struct listener as members */
-    struct list due;                /* listeners to be called for the change at hand */
+    struct interval_tree listeners; /* each interval lists struct listener */
+    struct list due;                /* listeners still to be called for the current change */
 
-    struct interval_tree watchers; /* with struct watcher as members */
+    struct interval_tree watchers; /* each interval lists struct watcher */
     size_t watcher_n;
     size_t slow_n;
     uint64_t given;
-    struct touched *touched; /* intervals with changes of the transaction at hand */
+    struct touched *touched; /* intervals that the current transaction has changed */
     size_t touched_n;
     size_t touched_cap;
 
-    struct list turns;   /* struct watcher that are behind, the next one first */
-    struct list stopped; /* struct watcher */
+    struct list turns;   /* unsynced watchers, in the order in which they are served */
+    struct list stopped; /* paused watchers */
     struct timer timer;
-    struct { /* events read for the first of `turns` and not given to it yet */
+    struct { /* events read for the first unsynced watcher, but not delivered yet */
         struct watcher *of;
-        struct revision from; /* where it began */
+        struct revision from; /* the revision at which the batch began */
         struct buf events;
         unsigned revisions;
-        int64_t last; /* of them */
+        int64_t last; /* the last revision in the batch */
     } batch;
 };
 
 /* A range that is being deleted (delete.c). */
 struct deletion {
     struct index_range range;
-    struct index_iter walk; /* over the keys that still lack their tombstones */
-    struct revision first;  /* of these tombstones */
+    struct index_iter walk; /* iterates over the keys that have no tombstone yet */
+    struct revision first;  /* revision of the first tombstone */
     int64_t n;
-    size_t bytes;      /* that these tombstones take in the ring */
-    struct buf leased; /* pointers: what binds keys to leases */
-    size_t puts;       /* if it was planned: those between the deletion before and this one … */
-    struct buf bounds; /* … and what range borrows */
+    size_t bytes;      /* size of the tombstones in the write buffer */
+    struct buf leased; /* array of pointers to the lease bindings of the deleted keys */
+    /* For a planned deletion, the number of puts between the previous deletion and this one. */
+    size_t puts;
+    struct buf bounds; /* For a planned deletion, the bytes that `range` points to. */
 };
 
 struct kv {
@@ -53,8 +54,10 @@ struct kv {
     bool open;   /* a transaction is in progress */
     int64_t sub; /* the next change's sub-revision */
 
-    size_t stored; /* how many of the ring's oldest entries are in storage and can be dropped, … */
-    size_t flushing; /* … and how many behind them are in the flush in progress */
+    /* Number of the oldest write buffer entries that are in storage and can be dropped. */
+    size_t stored;
+    /* Number of write buffer entries, after the stored ones, that are being flushed. */
+    size_t flushing;
     int64_t flushing_revision;
     int64_t flushed; /* storage's view has every revision up to this one */
     bool flush_out;
@@ -63,59 +66,62 @@ struct kv {
         struct deletion *v;
         size_t n;
         size_t cap;
-        size_t ready; /* deletions whose tombstones are all written */
-        size_t done;  /* deletions that the transaction has reached */
+        size_t ready; /* number of deletions whose tombstones are all written */
+        size_t done;  /* number of deletions that the transaction has executed */
     } plan;           /* the planned deletions of the next transaction, if any */
 
     const struct kv_lease_ops *lease_ops;
     void *lease_arg;
 
-    int64_t compacted; /* reads below are refused; -1: never compacted */
-    int64_t swept;     /* sweep finished and flushed up to here */
-    struct list pins;  /* pinned ranges */
-    struct list holds; /* struct kv_hold */
+    int64_t compacted; /* Reads below this revision are rejected. -1 means never compacted. */
+    int64_t swept;     /* Compacted revisions up to this one have been deleted from storage. */
+    struct list pins;  /* open ranges that have pinned their revision */
+    struct list holds; /* list of struct kv_hold */
     struct {
-        int64_t target; /* the compaction being swept; 0: none */
+        int64_t target; /* revision of the compaction being swept, or 0 */
         uint64_t begun_ns;
-        uint8_t cursor[REVISION_TOMBSTONE_LEN]; /* scan from here */
+        uint8_t cursor[REVISION_TOMBSTONE_LEN]; /* the scan continues at this key */
         bool scanned;       /* the scan is complete; deletes may still wait for a flush */
-        bool damaged;       /* storage returned damaged data: no sweep goes on */
-        struct buf deletes; /* keys found: each a length byte, then the key */
+        bool damaged;       /* the sweep has found damaged data and stopped permanently */
+        struct buf deletes; /* storage keys to delete, each preceded by a length byte */
         size_t delete_n;
-        struct buf out;       /* the deletes in the flush in progress */
-        bool last;            /* the sweep ends with that flush */
-        struct row_hash hash; /* the hash of what the sweep keeps and removes */
-        bool hashed; /* … valid: hashed from the beginning, and the previous compaction was swept
-                        completely */
+        struct buf out;       /* the deletes that are being flushed */
+        bool last;            /* the flush in progress is the last one of this sweep */
+        struct row_hash hash; /* running hash over the rows that the sweep scans */
+        /* True if `hash` is valid: the scan began at the first row, and the previous compaction was
+         * swept completely. */
+        bool hashed;
     } sweep;
 
     struct watches watches;
     struct heat heat;
-    struct list hashing;                        /* struct kv_hash, oldest first */
-    struct kv_hash_value hashes[KV_HASHES_MAX]; /* of past compactions, oldest first */
+    struct list hashing;                        /* queued hash requests, oldest first */
+    struct kv_hash_value hashes[KV_HASHES_MAX]; /* Hashes of past compactions, oldest first. */
     size_t hash_n;
 };
 
-/* Must the sweep wait for a hold or a pinned range? */
+/* Return true if the compaction sweep must wait for a hold or a pinned range. */
 bool kv_sweep_is_pinned(const struct kv *kv);
 
-/* Keep the hash of a compaction (db/mvcc/hash.h). */
+/* Keep the hash of a compaction for later HashKV requests (db/mvcc/hash.h). */
 void kv_hash_remember(struct kv *kv, struct kv_hash_value value);
 
-/* The revision a change or a read inside a transaction belongs to. */
+/* Return the revision that reads see. Once the open transaction has changed something, this is the
+ * transaction's revision. */
 static inline int64_t kv_open_revision(const struct kv *kv)
 {
     return kv->open && kv->sub > 0 ? kv->revision + 1 : kv->revision;
 }
 
-/* While there is a plan: make the index show only what has taken effect. */
+/* While deletions are planned, set the index's visible revision so that tombstones that have not
+ * taken effect stay hidden. */
 void kv_show(struct kv *kv);
 void kv_drop_plan(struct kv *kv);
-/* The planned deletion that this change of the transaction belongs to, or NULL. Changes of a
- * deletion are in the order of their keys. */
+/* Return the planned deletion that contains sub-revision `sub` of the transaction, or NULL. The
+ * changes of a deletion are in key order. */
 const struct deletion *kv_deletion_of(const struct kv *kv, int64_t sub);
 
-/* The index's range of a key and a range_end that is not empty. */
+/* Convert a key and a non-empty range_end to a range of the index. */
 static inline struct index_range kv_index_range(struct slice key, struct slice range_end)
 {
     bool open_end = kv_range_is_open(range_end);
@@ -123,8 +129,8 @@ static inline struct index_range kv_index_range(struct slice key, struct slice r
         .from = key, .to = open_end ? (struct slice){0} : range_end, .open_end = open_end};
 }
 
-/* Find a revision's stored value with its CRC, without checking it. It stays valid as that of
- * kv_get. */
+/* Find the stored value of a revision, including its CRC, without verifying the CRC. The slice is
+ * valid until the next change or flush. */
 MUST_USE enum rc kv_find_stored(struct kv *kv, struct revision rev, struct slice *stored);
 
 #endif

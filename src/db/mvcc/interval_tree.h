@@ -1,8 +1,8 @@
-/* interval_tree - finds, among many ranges of keys, those that contain a given key.
+/* interval_tree - finds the key ranges that contain a given key.
  *
- * A treap ordered by the ranges' beginnings. Each node knows the greatest end below it, so finding
- * all ranges around a key costs O(log n) plus the results, even if all of them are single keys.
- * Equal ranges of one kind share one interval with several users. */
+ * The tree is a treap ordered by the start of each range. Each node records the greatest range end
+ * in its subtree, so a search costs O(log n) plus the number of results, even if all ranges are
+ * single keys. Equal ranges of the same kind share one reference-counted interval. */
 #ifndef MOAT_DB_MVCC_INTERVAL_TREE_H
 #define MOAT_DB_MVCC_INTERVAL_TREE_H
 
@@ -12,46 +12,47 @@
 #include "core/base/slice.h"
 
 struct interval {
-    struct list members; /* the users' */
+    struct list members; /* a list for the caller's use */
     struct slice from;
-    struct slice to; /* not included; empty with open_end and of a single key */
+    struct slice to; /* exclusive end; empty for an open-ended range or a single key */
     bool open_end;
-    uint8_t kind;        /* the users'; intervals of different kinds are different */
-    uint32_t users;      /* how many interval_tree_take minus interval_tree_drop */
-    uint32_t slot;       /* the users' */
-    int64_t mark;        /* the users'; 0 at first */
-    struct {             /* interval_tree.c's own */
-        uint64_t weight; /* not above the parent's */
+    uint8_t kind;        /* set by the caller; equal ranges of different kinds are not shared */
+    uint32_t users;      /* reference count */
+    uint32_t slot;       /* for the caller's use */
+    int64_t mark;        /* for the caller's use; initially 0 */
+    struct {             /* private to interval_tree.c */
+        uint64_t weight; /* treap priority, never greater than the parent's */
         struct interval *left;
         struct interval *right;
         struct interval *last; /* the interval of this subtree with the greatest end */
     } in;
-    uint8_t bytes[]; /* from, to */
+    uint8_t bytes[]; /* the bytes of `from`, followed by those of `to` */
 };
 
 struct interval_tree {
     struct interval *root;
     size_t n;
-    struct rng rng; /* for weights, so that no client can make the tree deep */
+    struct rng rng; /* Source of random priorities, so that no client can unbalance the tree. */
 };
 
 void interval_tree_init(struct interval_tree *s, uint64_t seed);
-void interval_tree_fini(struct interval_tree *s); /* no interval may be left */
+void interval_tree_fini(struct interval_tree *s); /* The tree must be empty. */
 
-/* The interval of [key, range_end) as etcd reads the pair (kv.h), for one more user. */
+/* Find or create the interval for key and range_end, which have etcd's meaning (db/mvcc/kv.h), and
+ * take a reference to it. */
 MUST_USE struct interval *interval_tree_take(struct interval_tree *s, struct slice key,
                                              struct slice range_end, uint8_t kind);
-/* One user less; freed with the last. */
+/* Release a reference. The interval is freed with its last reference. */
 void interval_tree_drop(struct interval_tree *s, struct interval *interval);
 
-/* Call fn for each interval that has key, in order of where they begin. fn must not take or drop.
- */
+/* Call fn for each interval that contains key, ordered by start. fn must not take or drop
+ * intervals. */
 void interval_tree_find(const struct interval_tree *s, struct slice key,
                         void (*fn)(void *arg, struct interval *interval), void *arg);
-/* Call fn for each interval, in order of where they begin. */
+/* Call fn for each interval, ordered by start. */
 void interval_tree_each(const struct interval_tree *s,
                         void (*fn)(void *arg, struct interval *interval), void *arg);
-/* The first interval that begins behind key, or NULL. */
+/* Return the first interval that starts after key, or NULL. */
 const struct interval *interval_tree_behind(const struct interval_tree *s, struct slice key);
 bool interval_has(const struct interval *interval, struct slice key);
 
@@ -60,7 +61,7 @@ static inline bool interval_is_point(const struct interval *interval)
     return interval->to.n == 0 && !interval->open_end;
 }
 
-/* Order, ends and weights. For CHECKED(). */
+/* Verify the order, the recorded ends and the priorities of the tree. Intended for CHECKED(). */
 void interval_tree_check(const struct interval_tree *s);
 
 #endif

@@ -1,9 +1,9 @@
-/* keys - the sorted keys of one node of the index, arranged for few cache misses.
+/* keys - the sorted keys of one index node, laid out to cause few cache misses.
  *
- * An entry is one allocation: a key with its history. A bound in an inner node is an entry whose
- * history stays empty. Beside each pointer are four bytes of its key, taken from the position where
- * the keys of the node may begin to differ. A search compares those first and then usually reads a
- * single entry. */
+ * An entry is one allocation that holds a key and its history. A bound in an inner node is an entry
+ * with an empty history. Next to each entry pointer, the node stores four bytes of the key, taken
+ * from after the prefix that all its keys share. A search compares those bytes first, and then
+ * usually reads only one entry. */
 #ifndef MOAT_DB_MVCC_KEYS_H
 #define MOAT_DB_MVCC_KEYS_H
 
@@ -19,8 +19,9 @@ struct entry {
 
 struct keys {
     unsigned n;
-    uint32_t skip; /* bytes that all the keys have in common, at least */
-    /* The four bytes after skip of each key, big-endian, padded with zeros. */
+    uint32_t skip; /* all keys share a prefix of at least this many bytes */
+    /* For each key, the four bytes that follow the first `skip` bytes, big-endian and padded with
+     * zeros. */
     uint32_t head[NODE_CAP];
     struct entry *of[NODE_CAP];
 };
@@ -36,18 +37,18 @@ static inline size_t entry_heap(const struct entry *e)
 }
 
 MUST_USE struct entry *entry_new(struct slice key, struct history history);
-/* The shortest key that is above a and not above b, for a < b. */
+/* Return a new entry with the shortest key k such that a < k <= b. Requires a < b. */
 MUST_USE struct entry *entry_between(struct slice a, struct slice b);
 void entry_free(struct entry *e);
 
-/* The first slot whose key is >= key. */
+/* Return the first slot whose key is >= key. */
 unsigned keys_find(const struct keys *k, struct slice key, bool *found);
 void keys_put(struct keys *k, unsigned at, struct entry *e);
 struct entry *keys_take(struct keys *k, unsigned at);
 
-/* Redistribute the keys of left, *between and right so that left has `want` keys. With between, the
- * next key becomes *between (NULL if there is none) and right gets the rest. between and *between
- * may be NULL. */
+/* Redistribute the keys of left, *between and right so that left has `want` keys. If between is not
+ * NULL, the next key becomes *between (NULL if no key remains). right gets the rest. *between may
+ * be NULL on entry. */
 void keys_share(struct keys *left, struct keys *right, struct entry **between, unsigned want);
 
 void keys_check(const struct keys *k);

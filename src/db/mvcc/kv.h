@@ -1,12 +1,13 @@
-/* kv - the multi-version key space: every put and delete is a revision, and reads name one.
+/* kv - the multi-version key space (MVCC). Every put and delete creates a revision, and reads can
+ * ask for a past revision. The semantics are etcd's (etcd documentation: "etcd API, revisions,
+ * compaction").
  *
- * Changes are made inside a transaction (kv_begin … kv_end), all of them at revision
- * kv_revision() + 1, sub-revisions counting up; they show to reads at once and reach storage with
- * the next flush. Deterministic: the same calls give the same state on every member.
- * Semantics are etcd's mvcc (docs: "etcd API, revisions, compaction").
+ * Changes are made in a transaction, between kv_begin and kv_end. They all get main revision
+ * kv_revision() + 1 and consecutive sub-revisions. Reads see a change at once, and the next flush
+ * writes it to storage. The same calls produce the same state on every member.
  *
- * Invariants: flushed <= revision; compacted <= revision; every revision in the index above
- * flushed is in the ring, every other in storage. */
+ * Invariants: flushed <= revision, and compacted <= revision. Revisions above `flushed` are in the
+ * write buffer, and all others are in storage. */
 #ifndef MOAT_DB_MVCC_KV_H
 #define MOAT_DB_MVCC_KV_H
 
@@ -19,130 +20,149 @@
 #include "wire/etcd.h"
 #include "wire/status.h"
 
-#define KV_SWEEP_DELETES_MAX 1000u       /* in one storage batch */
-#define KV_SWEEP_SLICE_NS    (NS_PER_MS) /* of the loop's time at once */
+/* Maximum number of compacted revisions deleted in one storage batch. */
+#define KV_SWEEP_DELETES_MAX 1000u
+/* How long a compaction sweep may occupy the event loop at a time. */
+#define KV_SWEEP_SLICE_NS (NS_PER_MS)
 
 struct kv;
 
 struct kv *kv_new(struct env *env, struct storage *storage);
 void kv_free(struct kv *kv);
 
-/* Set the hooks for leases, once, before anything else. fn is called for each key that is put or
- * deleted, also while restoring, with the lease that its pair names from now on (0: none).
- * is_leased tells whether a key names one. Neither may use the key space. */
+/* Callbacks that keep the lease table up to date. Set them once with kv_on_lease, before any other
+ * call. They must not use the key space.
+ *
+ * `named` is called for each key that is put or deleted, also during kv_restore, with the key's new
+ * lease ID (0 for none). */
 struct kv_lease_ops {
     void (*named)(void *arg, struct slice key, int64_t lease);
-    /* The same for a range that is deleted: what binds the key to its lease, or NULL; once the
-     * transaction has come to it, these bindings end. */
+    /* These replace `named` when a range is deleted. `find` returns the binding between a key and
+     * its lease, or NULL. `ended` receives those bindings when the deletion takes effect. */
     void *(*find)(void *arg, struct slice key);
     void (*ended)(void *arg, void *const *bindings, size_t n);
 };
 void kv_on_lease(struct kv *kv, const struct kv_lease_ops *ops, void *arg);
 
-/* What a flush stores beside the revisions. */
+/* The metadata that each flush stores along with the revisions. */
 struct kv_marks {
-    int64_t revision;  /* current */
-    int64_t compacted; /* the scheduled compaction: reads below it are refused; -1: never */
-    int64_t swept;     /* the compaction whose sweep is finished; -1: none */
+    int64_t revision;  /* the current revision */
+    int64_t compacted; /* Reads below this revision are rejected. -1 means never compacted. */
+    int64_t swept;     /* revision of the last completed compaction sweep, or -1 */
 };
-/* Rebuild the index from storage; verify: judge every value by its CRC, too. */
+/* Rebuild the index from storage. If verify is true, also check the CRC of every value. */
 MUST_USE enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, bool verify,
                             struct err *err);
-/* Those of the flush that has just begun. */
+/* Get the metadata to store with the flush that has just begun. */
 void kv_marks(const struct kv *kv, struct kv_marks *out);
 
-/* The revision that reads see. Within a transaction that has changed something, it is the one being
- * made. */
+/* Return the revision that reads see. Once the open transaction has changed something, this is the
+ * transaction's revision. */
 int64_t kv_revision(const struct kv *kv);
 int64_t kv_compacted(const struct kv *kv);
-/* The last compaction that is swept, whose hash is known at once; 0: none since the start. */
+/* Return the revision of the last compaction whose hash is already known, or 0 if there has been
+ * none since the start. */
 int64_t kv_hashed_compaction(const struct kv *kv);
 
 void kv_begin(struct kv *kv);
 void kv_put(struct kv *kv, struct slice key, struct slice value, int64_t lease);
-/* Delete every key alive in [key, range_end) as etcd reads the pair; returns how many. */
+/* Delete all keys selected by key and range_end, which have etcd's meaning. Returns the number of
+ * deleted keys. */
 int64_t kv_delete(struct kv *kv, struct slice key, struct slice range_end);
-/* Delete one alive key, without the call of fn in kv_on_lease. */
+/* Delete one existing key without calling the lease callbacks. */
 void kv_delete_leased(struct kv *kv, struct slice key);
-void kv_end(struct kv *kv); /* tells those who watch (watch.h) */
+/* End the transaction and notify listeners and watchers (db/mvcc/watch.h). */
+void kv_end(struct kv *kv);
 
-/* ---- Deleting very many keys takes long. So most of the work can be done before the transaction
- * begins, piece by piece. Meanwhile readers see the key space as it was, and nobody may change it.
- * ---- */
+/* ---- Planned deletes ----
+ *
+ * Deleting many keys is slow, so most of the work can be done incrementally before the transaction
+ * begins. Meanwhile, readers see the unchanged key space, and no change is allowed. */
 
 /* Plan a delete of the next transaction. The transaction must delete exactly what was planned, in
  * this order. `puts` is the number of its puts between the previous planned delete (or its
  * beginning) and this one. No put may be of a key that is deleted after it. */
 void kv_plan_delete(struct kv *kv, size_t puts, struct slice key, struct slice range_end);
-/* Prepare the planned deletes for this many keys, alive or not. True: all is ready, or nothing is
- * planned. */
+/* Prepare the planned deletes for at most `keys` more keys, counting keys that are already deleted.
+ * Returns true if all deletes are prepared or none is planned. */
 bool kv_prepare(struct kv *kv, size_t keys);
-/* Is there a plan whose transaction has not ended yet? */
+/* Return true if deletes are planned and their transaction has not ended yet. */
 bool kv_is_planned(const struct kv *kv);
 
-/* The encoded KeyValue of a key now; valid until the next change or flush. */
+/* Get the current encoded KeyValue of a key. The slice is valid until the next change or flush. */
 MUST_USE enum rc kv_get(struct kv *kv, struct slice key, struct slice *encoded);
 MUST_USE enum rc kv_get_revision(struct kv *kv, struct revision rev, struct slice *encoded);
 
-/* Call fn with the index's view and the encoded pair of each key alive in [key, range_end), until
- * it returns false. fn must not change the key space. */
+/* Call fn with the index entry and the encoded KeyValue of each key in [key, range_end), until fn
+ * returns false. fn must not change the key space. */
 MUST_USE enum rc kv_each(struct kv *kv, struct slice key, struct slice range_end,
                          bool (*fn)(void *arg, const struct index_hit *hit, struct slice encoded),
                          void *arg);
 bool kv_exists(const struct kv *kv, struct slice key);
-/* How many keys are alive in [key, range_end) now; O(log n). */
+/* Return the current number of keys in [key, range_end), in O(log n). */
 uint64_t kv_count(const struct kv *kv, struct slice key, struct slice range_end);
-/* The number of revisions of all keys in [key, range_end), alive or not: a walk over the range
- * looks at no more keys than that. O(log n). range_end must not be empty. */
+/* Return the number of revisions in [key, range_end), including those of deleted keys, in O(log n).
+ * This is an upper bound on the keys that a scan of the range visits. range_end must not be
+ * empty. */
 uint64_t kv_revisions(const struct kv *kv, struct slice key, struct slice range_end);
 
-/* ---- Flush: write what storage does not hold yet. Slices borrow from kv until kv_flush_done,
- * although kv may change meanwhile. One flush at a time. ---- */
+/* ---- Flush ----
+ *
+ * A flush collects the changes that are not in storage yet. Its slices point into kv and stay valid
+ * until kv_flush_done, even if kv changes meanwhile. Only one flush may be in progress. */
 
-#define KV_TIDY_MAX 20000u /* entries of the ring dropped at once */
+/* Maximum number of write buffer entries that one call of kv_tidy drops. */
+#define KV_TIDY_MAX 20000u
 
 struct kv_flush {
     struct storage_op *ops;
     size_t n;
     size_t cap;
-    struct ring_part revisions; /* revisions that are not operations yet */
+    struct ring_part revisions; /* revisions that kv_flush_gather has yet to add to ops */
 };
 void kv_flush_add(struct kv_flush *f, struct storage_op op);
-void kv_flush_begin(struct kv *kv, struct kv_flush *out); /* appends to out */
-/* Turn the revisions into operations, too. There may be a million, so the thread that commits does
- * it. */
+/* Begin a flush, and append its changes to out. */
+void kv_flush_begin(struct kv *kv, struct kv_flush *out);
+/* Convert the flush's revisions into storage operations. There may be a million of them, so call
+ * this on the thread that commits. */
 void kv_flush_gather(struct kv_flush *f);
 void kv_flush_fini(struct kv_flush *f);
-/* The batch is in storage and storage_refresh was called. */
+/* End the flush. Call this after the batch has been committed and storage_refresh has been
+ * called. */
 void kv_flush_done(struct kv *kv);
-/* Drop some of the entries that storage has now. True while there are more. */
+/* Drop some of the write buffer entries that are now in storage. Returns true if more remain. */
 bool kv_tidy(struct kv *kv);
 size_t kv_unflushed_bytes(const struct kv *kv);
-size_t kv_unflushed_ops(const struct kv *kv); /* without those in the flush in progress */
-bool kv_flush_urgent(const struct kv *kv);    /* a sweep or a hash waits for the next flush */
+/* Count the operations that wait for a flush, excluding the flush in progress. */
+size_t kv_unflushed_ops(const struct kv *kv);
+/* Return true if a compaction sweep or a hash request is waiting for the next flush. */
+bool kv_flush_urgent(const struct kv *kv);
 
 /* ---- Compaction ---- */
 
-/* Forget revisions below rev, logically at once: ETCD_OK, ETCD_COMPACTED, ETCD_FUTURE_REV. */
+/* Compact the key space: reads below rev fail from now on. Returns ETCD_OK, ETCD_COMPACTED or
+ * ETCD_FUTURE_REV. */
 MUST_USE enum etcd_error kv_compact(struct kv *kv, int64_t rev);
-/* Delete compacted revisions physically, a slice at a time: each slice finds up to
- * KV_SWEEP_DELETES_MAX revisions, which the next flush deletes. True: call again soon. It waits
- * while a range below is pinned, and stops for good at a revision that cannot be read. */
+/* Run one time slice of the compaction sweep, which finds up to KV_SWEEP_DELETES_MAX compacted
+ * revisions for the next flush to delete. Returns true if it should be called again soon. The sweep
+ * waits while a compacted revision is pinned, and stops permanently at a revision that cannot be
+ * read. */
 bool kv_sweep(struct kv *kv);
-/* Is the sweep up to this revision finished and flushed? */
+/* Return true if the revisions compacted up to rev have been deleted from storage. */
 bool kv_swept(const struct kv *kv, int64_t rev);
 
-/* Prevent physical deletes until the hold is released: for readers that use several views of
- * storage in turn. It is in force once no earlier delete is on its way to storage. */
+/* A hold prevents compaction from deleting rows until it is released. It is for readers that use
+ * several views of storage one after another. It takes effect once the deletes already under way
+ * have been committed (kv_hold_in_force). */
 struct kv_hold {
     struct list link;
 };
 void kv_hold_sweep(struct kv *kv, struct kv_hold *h);
 void kv_hold_release(struct kv_hold *h);
 bool kv_hold_in_force(const struct kv *kv);
-/* Is there a compaction whose sweep has to wait, for a hold, a pin or a hash? */
+/* Return true if a compaction sweep is waiting for a hold, a pinned range or a hash request. */
 bool kv_sweep_waits(const struct kv *kv);
-/* The sweep has met damaged data: no sweep ends any more. */
+/* Return true if a compaction sweep has found damaged data. No sweep can finish after that. */
 bool kv_sweep_is_damaged(const struct kv *kv);
 
 struct kv_stats {
@@ -151,11 +171,13 @@ struct kv_stats {
     size_t pins;
 };
 void kv_stats(const struct kv *kv, struct kv_stats *out);
-/* The prefixes that change most (heat.h), measured over *window_ns; returns how many. */
+/* Store up to max of the most frequently changed prefixes in out (db/mvcc/hot_prefixes.h), and the
+ * measuring period in *window_ns. Returns their number. */
 unsigned kv_hottest(struct kv *kv, struct heat_prefix *out, unsigned max, uint64_t *window_ns);
 void kv_check(const struct kv *kv);
 
-/* How etcd reads a key and its range_end. Empty: this key only; "\0": every key from key on. */
+/* As in etcd, an empty range_end selects only the key itself, and "\0" selects all keys from the
+ * key onwards. */
 static inline bool kv_range_is_point(struct slice range_end)
 {
     return range_end.n == 0;

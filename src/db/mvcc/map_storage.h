@@ -1,41 +1,43 @@
-/* map_storage - a storage in memory, for the simulator and for tests.
+/* map_storage - an in-memory implementation of db/mvcc/storage.h, for the simulator and tests.
  *
- * Each commit makes a new image of all tables that shares unchanged parts with the one before; an
- * image never changes. Three images matter: the loop's view (which moves in refresh), the last
- * commit, and the one that a power loss may fall back to. That is the last commit but one, until
- * sync or the next commit (as with LMDB's MDB_NOMETASYNC).
+ * Each commit creates an immutable image of all tables, which shares unchanged parts with the
+ * previous image. Three images are kept: the event loop's view, the last commit, and the state that
+ * a power loss may fall back to. Until a sync, that state is the commit before the last one, as
+ * with LMDB's MDB_NOMETASYNC.
  *
- * It follows src/db/lmdb in details, too. Appending a pair that exists in exactly this form
- * succeeds; appending any other key that is not the greatest gives RC_CORRUPT. After any failed
- * commit except RC_NO_SPACE, every commit and sync gives RC_IO. Everything happens on one thread
- * and is repeatable. */
+ * Errors match those of src/db/lmdb. Appending a pair that already exists with the same value
+ * succeeds. Appending any other key that is not the greatest returns RC_CORRUPT. After a commit
+ * fails with anything but RC_NO_SPACE, every commit and sync returns RC_IO. The implementation is
+ * single-threaded and deterministic. */
 #ifndef MOAT_DB_MVCC_MAP_STORAGE_H
 #define MOAT_DB_MVCC_MAP_STORAGE_H
 
 #include "core/base/cc.h"
 #include "db/mvcc/storage.h"
 
-/* Empty, without a limit. storage_close frees it. */
+/* Create an empty storage without a size limit. Free it with storage_close. */
 MUST_USE struct storage *map_storage_new(void);
 
-/* Another storage, with what the last commit has left in s. */
+/* Create a new storage with the contents of the last commit in s. */
 MUST_USE struct storage *map_storage_copy(struct storage *s);
 
-/* Require one more storage_close: for a storage that outlives the server that closes it. */
+/* Take a reference, which an additional storage_close releases. This lets a storage outlive the
+ * server that closes it. */
 void map_storage_hold(struct storage *s);
 
-/* Simulate a restart, with or without a loss of power: the last commit is undone if undo_last is
- * set and nothing has made it durable. The loop's view shows what remains. Open views stay valid
- * until closed. */
+/* Simulate a restart. If undo_last is true, also simulate a power loss, which undoes the last
+ * commit unless it has been synced. The event loop's view then shows what remains. Other open views
+ * stay valid until they are closed. */
 void map_storage_power_loss(struct storage *s, bool undo_last);
 
-/* A commit that would use more than this, and more than is used already, gives RC_NO_SPACE. */
+/* Set the size of the simulated disk. A commit that increases the usage to more than `bytes`
+ * returns RC_NO_SPACE. */
 void map_storage_set_capacity(struct storage *s, uint64_t bytes);
 
-/* Set what stats report as room_low: the disk is about to be full. */
+/* Set the value that storage_stats reports as room_low, to simulate a nearly full disk. */
 void map_storage_set_low(struct storage *s, bool low);
 
-/* Let the next non-empty commit fail with rc and change nothing. */
+/* Make the next non-empty commit fail with rc without changing anything. */
 void map_storage_fail_commit(struct storage *s, enum rc rc);
 
 #endif

@@ -1,10 +1,11 @@
-/* storage - interface to the stored state: ordered tables of bytes, changed in whole batches.
+/* storage - the interface to the database: ordered key-value tables that are changed in atomic
+ * batches.
  *
- * Implementations: src/db/lmdb (LMDB), and the ordered map beside this file, which the simulator
- * uses; a differential test compares the two. The loop reads through one view, which moves only in
- * storage_refresh. QUEUE_STORE commits one batch at a time. A commit is durable, except that a
- * power loss may undo the *last* one as a whole (LMDB's MDB_NOMETASYNC): so the WAL is kept back to
- * the commit before it (docs/internals/architecture.md, Storage). */
+ * src/db/lmdb implements it on LMDB, and map_storage.h in memory for the simulator; a differential
+ * test compares the two. The event loop reads through one view, which advances only in
+ * storage_refresh. The QUEUE_STORE worker commits one batch at a time. A power loss may undo the
+ * last commit as a whole (LMDB's MDB_NOMETASYNC), so the WAL is kept back to the commit before it
+ * (docs/internals/architecture.md, Storage). */
 #ifndef MOAT_DB_MVCC_STORAGE_H
 #define MOAT_DB_MVCC_STORAGE_H
 
@@ -12,7 +13,9 @@
 #include "core/base/slice.h"
 
 enum table {
-    TABLE_KEY,  /* 17-byte revision keys (18 with a 't' for a tombstone), etcd's own, big-endian */
+    /* The key space, keyed by revision as in etcd: 17 bytes, big-endian, plus 't' for a
+     * tombstone. */
+    TABLE_KEY,
     TABLE_META, /* applied index and term, configuration, consistent revision, compaction marks */
     TABLE_LEASE,
     TABLE_AUTH_USER,
@@ -23,12 +26,12 @@ enum table {
     TABLE_COUNT
 };
 
-#define STORAGE_KEY_MAX 511 /* bytes, LMDB's limit */
+#define STORAGE_KEY_MAX 511 /* maximum key size in bytes, LMDB's limit */
 
 enum storage_change {
-    STORAGE_APPEND, /* put a key greater than all in the table: the fast way */
+    STORAGE_APPEND, /* fast insert of a key greater than all others in the table */
     STORAGE_PUT,    /* insert or replace */
-    STORAGE_DELETE  /* absent is fine */
+    STORAGE_DELETE  /* a missing key is not an error */
 };
 
 struct storage_op {
@@ -42,45 +45,51 @@ struct storage;
 struct storage_view;
 
 struct storage_stats {
-    uint64_t file_bytes; /* what it takes on disk, without the reserve: etcd's dbSize */
-    uint64_t used_bytes; /* pages in use: etcd's dbSizeInUse, and what the quota counts */
-    uint64_t map_bytes;  /* the most the file may grow to */
-    uint64_t room_bytes; /* what it can still take, as far as the disk says */
-    bool room_tight;     /* the disk is full, only the reserve is left: keep little in flight */
-    /* And the reserve is about to be used up: refuse new writes and raise NOSPACE now. What was
-     * accepted already still fits, as far as the reserve goes. */
+    uint64_t file_bytes; /* size on disk, excluding reserved space: etcd's dbSize */
+    /* Size of the pages in use: etcd's dbSizeInUse. The quota applies to this value. */
+    uint64_t used_bytes;
+    uint64_t map_bytes;  /* maximum size of the file */
+    uint64_t room_bytes; /* bytes that can still be written, given the free disk space */
+    /* The disk is full and only the reserved space is left. Keep few writes in flight. */
+    bool room_tight;
+    /* The reserved disk space is almost used up. Reject new writes and raise the NOSPACE alarm now.
+     * The remaining reserve is for the writes that were already accepted. */
     bool room_low;
 };
 
 struct storage_ops {
-    /* Apply all n ops in order, in one transaction. Blocks; not on the loop. RC_NO_SPACE changes
-     * nothing and may be tried again; any other failure is final. Keys and values borrow. */
+    /* Apply the n operations in order, in one transaction. This blocks, so do not call it on the
+     * event loop. RC_NO_SPACE changes nothing and may be retried; any other failure is permanent.
+     * The caller keeps ownership of keys and values. */
     enum rc (*commit)(struct storage *s, const struct storage_op *ops, size_t n);
-    /* Move the loop's view to the last commit. Slices got before become invalid. */
+    /* Advance the event loop's view to the last commit. Slices returned earlier become invalid. */
     void (*refresh)(struct storage *s);
-    /* Read from the loop's view. The value is valid until refresh. RC_NOT_FOUND, RC_CORRUPT. */
+    /* Read a value from the event loop's view. The value is valid until refresh. May return
+     * RC_NOT_FOUND or RC_CORRUPT. */
     enum rc (*get)(struct storage *s, enum table t, struct slice key, struct slice *value);
-    /* Visit keys >= from in order until fn returns false. Slices valid as in get. fn must not call
-     * the storage. */
+    /* Call fn for each key >= from, in order, until fn returns false. The slices are valid until
+     * refresh. fn must not call the storage. */
     enum rc (*scan)(struct storage *s, enum table t, struct slice from,
                     bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
-    /* Open a view of the last commit, for a short read by a worker. Close it soon: while it is
-     * open, pages freed since cannot be reused. view_get and view_scan are as above, valid until
-     * view_close. */
+    /* Open a view of the last commit, for a short read on a worker thread. Close it soon, because
+     * pages freed while it is open cannot be reused. view_get and view_scan work like get and scan,
+     * and their slices are valid until view_close. */
     struct storage_view *(*view_open)(struct storage *s);
     enum rc (*view_get)(struct storage_view *v, enum table t, struct slice key,
                         struct slice *value);
     enum rc (*view_scan)(struct storage_view *v, enum table t, struct slice from,
                          bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
     void (*view_close)(struct storage_view *v);
-    /* Make the last commit safe from a power loss, too. Blocks. */
+    /* Make the last commit survive a power loss. Blocks. */
     enum rc (*sync)(struct storage *s);
-    /* Give some free pages back to the file system, for about a millisecond; true while there are
-     * more. Call it on the thread that commits. Pages that the last commit freed, or that a view
-     * may read, follow later. */
+    /* Return some free pages to the file system, working for about a millisecond. Returns true if
+     * more remain. Call this on the thread that commits. Pages that the last commit freed, or that
+     * a view may still read, are returned later. */
     bool (*shrink)(struct storage *s);
-    void (*stats)(struct storage *s, struct storage_stats *out); /* any thread; as of last commit */
-    void (*close)(struct storage *s); /* no commit running, no view open */
+    /* Get the statistics as of the last commit. May be called from any thread. */
+    void (*stats)(struct storage *s, struct storage_stats *out);
+    /* Close the storage. No commit may be running and no view may be open. */
+    void (*close)(struct storage *s);
 };
 
 struct storage {

@@ -1,45 +1,51 @@
-/* usage - what fills the key space, prefix by prefix.
+/* usage - reports how much of the key space each prefix uses.
  *
- * Keys are split at a delimiter, as paths are. The counted index knows the weight of a whole prefix
- * without a walk over its keys, so the cost is that of the prefixes found, not of what they hold.
- */
+ * Keys are split at a delimiter, like file paths. The index has the totals for any prefix, so the
+ * cost depends on the number of prefixes found, not on the number of keys they contain. */
 #ifndef MOAT_DB_MVCC_USAGE_H
 #define MOAT_DB_MVCC_USAGE_H
 
 #include "db/mvcc/kv.h"
 
-#define USAGE_STEPS_MAX    10000u     /* prefixes and keys looked at; what is left stays unsplit */
-#define USAGE_BYTES_MAX    (1u << 20) /* of prefixes found, and one more; likewise */
-#define USAGE_DESCENTS_MAX 100u       /* each copies the prefix: a key may be all delimiters */
+/* Maximum number of prefixes and keys examined. The rest is reported as `unsplit`. */
+#define USAGE_STEPS_MAX 10000u
+/* The search stops once the prefixes found exceed this many bytes. The rest is reported as
+ * `unsplit`. */
+#define USAGE_BYTES_MAX (1u << 20)
+/* Maximum number of levels that `descend` goes down. Each level copies the prefix, and a key may
+ * consist only of delimiters. */
+#define USAGE_DESCENTS_MAX 100u
 
 struct usage_group {
-    struct buf prefix; /* up to and with the delimiter */
+    struct buf prefix; /* the prefix, including its final delimiter */
     struct index_weight weight;
 };
 
 struct usage {
-    struct buf prefix; /* the prefix that was split: the requested one, or a longer one (descend) */
+    /* The prefix that was split. With `descend`, it may be longer than the requested one. */
+    struct buf prefix;
     struct index_weight total;
-    struct index_weight direct;  /* keys of the prefix without a further delimiter */
-    struct index_weight unsplit; /* what comes after the last group, when a limit was reached */
-    struct usage_group *groups;  /* in the order of their prefixes */
+    struct index_weight direct;  /* keys with no further delimiter after the prefix */
+    struct index_weight unsplit; /* keys after the last group, if a limit was reached */
+    struct usage_group *groups;  /* sorted by prefix */
     size_t n;
 };
 
 struct usage_request {
     struct slice prefix;
     uint8_t delimiter;
-    /* If all keys below the prefix share a longer prefix, split that one: "/registry/" instead of
-     * "". */
+    /* If all keys under the prefix share a longer prefix, split the longer one, for example
+     * "/registry/" instead of "". */
     bool descend;
     size_t groups_max;
 };
 
 void usage_find(const struct kv *kv, const struct usage_request *r, struct usage *out);
 void usage_fini(struct usage *u);
-/* The end of the range of keys with this prefix: [prefix, out); empty: no end. */
+/* Store in out the exclusive end of the range of keys that have this prefix. out is empty if the
+ * range has no end. */
 void usage_range_end(struct slice prefix, struct buf *out);
-/* The largest by bytes first; equal ones stay in order of their prefixes. */
+/* Sort the groups by size in bytes, largest first. Groups of equal size stay sorted by prefix. */
 void usage_sort(struct usage *u);
 
 #endif

@@ -1,19 +1,18 @@
-/* watch - reports changes of keys, to this process and to clients that watch.
+/* watch - reports key changes to code in this process and to watching clients.
  *
- * A *listener* belongs to this process, such as a lock that waits for a key to be deleted: it is
- * called for each change, at the end of the transaction that made it. A *watcher* stands for a
- * client's watch. It receives encoded events, in order and without a gap, each revision as a whole;
- * it may start at a past revision. Events that several watchers receive are encoded once and
- * shared.
+ * A listener is internal to the process, such as a lock that waits for a key to be deleted. It is
+ * called for each change at the end of the transaction. A watcher represents a client's watch and
+ * may start at a past revision. It receives encoded events in order, without gaps, and in whole
+ * revisions. Events for several watchers are encoded once and shared.
  *
- * A watcher is *current*, and receives each revision's events when its transaction ends; or
- * *behind*, and reads history in turns of at most WATCH_SLICE_NS of the loop; or *stopped*, because
- * its owner took no more, until watcher_go_on. So a slow reader costs a revision number, not a
- * queue. It does not hold up compaction: a watcher that falls behind a compaction has lost events,
- * and is told so.
+ * A synced watcher receives each revision's events when the transaction ends. An unsynced watcher
+ * reads past revisions, in time slices of at most WATCH_SLICE_NS. A watcher whose owner accepts no
+ * more events is paused until watcher_go_on. A slow client therefore costs only a revision number,
+ * not a queue. Watchers do not delay compaction: if a watcher's next events are compacted, its
+ * owner is notified of the loss.
  *
- * The same calls always give the same result. Callbacks come from kv_end and from the env's timers;
- * they may read the key space, but not change it. */
+ * The same calls always give the same result. Callbacks run from kv_end and from timers. They may
+ * read the key space, but must not change it. */
 #ifndef MOAT_DB_MVCC_WATCH_H
 #define MOAT_DB_MVCC_WATCH_H
 
@@ -21,12 +20,17 @@
 #include "db/mvcc/interval_tree.h"
 #include "db/mvcc/kv.h"
 
-#define WATCH_SLICE_NS         (NS_PER_MS) /* of the loop's time per turn, for watchers that are behind */
-#define WATCH_BATCH_BYTES      (256u << 10) /* of events given at once to a watcher that is behind … */
-#define WATCH_BATCH_REVISIONS  1000u        /* … or this many revisions, as in etcd */
-#define WATCH_REVISION_MAX     (128u << 20) /* bytes of events of one revision */
-#define WATCH_LOOK_MAX         10000u       /* watchers looked at to find the slowest */
-#define WATCH_LIVE_CHANGES_MAX 256u /* a larger transaction is delivered in turns, like history */
+/* Time per event loop iteration that is spent on unsynced watchers. */
+#define WATCH_SLICE_NS (NS_PER_MS)
+/* Maximum size of one batch of events for an unsynced watcher. */
+#define WATCH_BATCH_BYTES (256u << 10)
+/* Maximum number of revisions in one batch for an unsynced watcher, as in etcd. */
+#define WATCH_BATCH_REVISIONS 1000u
+/* Maximum size in bytes of the events of one revision. */
+#define WATCH_REVISION_MAX (128u << 20)
+#define WATCH_LOOK_MAX     10000u /* Maximum number of watchers that watch_slowest examines. */
+/* A transaction with more changes is delivered in time slices, like past revisions. */
+#define WATCH_LIVE_CHANGES_MAX 256u
 
 /* ---- Listeners ---- */
 
@@ -34,44 +38,50 @@ struct change {
     struct slice key;
     struct revision rev;
     bool deleted;
-    bool created;         /* the key was not alive before, not even within the transaction */
-    struct slice encoded; /* the KeyValue; of a delete only its key is set */
+    bool created;         /* the key did not exist immediately before this change */
+    struct slice encoded; /* the encoded KeyValue; for a delete, only its key is set */
 };
 
 struct listener {
-    struct list link; /* in its interval, or about to be called */
-    struct kv *kv;    /* NULL: not listening */
+    struct list link; /* node in the interval's list, or in the list of listeners to call */
+    struct kv *kv;    /* NULL while not listening */
     struct interval *interval;
-    /* Valid for the call. May call listener_begin and listener_end of any listener. */
+    /* Called for each change; c is valid only during the call. The callback may call listener_begin
+     * and listener_end on any listener. */
     void (*changed)(struct listener *l, const struct change *c);
 };
 
-/* Call l->changed, which the caller has set, for each further change of a key in [key, range_end).
- * The slices may be freed afterwards. */
+/* Call l->changed for each later change of a key in [key, range_end). Set l->changed first. The
+ * slices are copied. */
 void listener_begin(struct listener *l, struct kv *kv, struct slice key, struct slice range_end);
-void listener_end(struct listener *l); /* harmless when not listening */
+void listener_end(struct listener *l); /* Stop listening. Does nothing if l is not listening. */
 
 /* ---- Watchers ---- */
 
-#define WATCH_NO_PUT    1u /* leave out events of this kind */
+#define WATCH_NO_PUT    1u /* omit put events */
 #define WATCH_NO_DELETE 2u
-#define WATCH_PREV_KV   4u /* with the previous pair, if it can still be read */
+#define WATCH_PREV_KV   4u /* include the previous KeyValue, if it has not been compacted */
 #define WATCH_KINDS     8u
 
 /* Events of one or more whole revisions. */
 struct watch_events {
-    int64_t revision;     /* for the header: the watcher has every event up to this revision */
-    struct blob *encoded; /* fields `events` of a WatchResponse; share it to keep it */
+    /* The watcher now has every event up to this revision. Used for the response header. */
+    int64_t revision;
+    /* The encoded `events` fields of a WatchResponse. Take a reference to keep them after the
+     * callback. */
+    struct blob *encoded;
 };
 
 struct watcher;
 struct watcher_ops {
-    /* Does the owner take events now? False: the watcher stops, until watcher_go_on. */
+    /* Return true if the owner can accept events now. Returning false pauses the watcher until
+     * watcher_go_on. */
     bool (*wants)(struct watcher *w);
     void (*events)(struct watcher *w, const struct watch_events *e);
-    /* The watcher was closed: a compaction has removed its next events. */
+    /* Called after the watcher was closed because its next events have been compacted. */
     void (*lost)(struct watcher *w, int64_t compacted);
-    /* The watcher was closed: RC_CORRUPT, or RC_LIMIT for a revision above WATCH_REVISION_MAX. */
+    /* Called after the watcher was closed because of an error: RC_CORRUPT, or RC_LIMIT if the
+     * events of one revision exceed WATCH_REVISION_MAX. */
     void (*failed)(struct watcher *w, enum rc rc);
 };
 
@@ -81,21 +91,23 @@ struct watcher {
     const struct watcher_ops *ops;
     struct kv *kv;
     struct interval *interval;
-    struct list member; /* in its interval */
-    struct list turn;   /* among those behind, or stopped */
-    struct revision at; /* it has received everything before this revision */
+    struct list member; /* node in the interval's list of watchers */
+    struct list turn;   /* node in the list of unsynced or paused watchers */
+    struct revision at; /* all events before this revision have been delivered */
     enum watcher_state state;
 };
 
-/* Watch [key, range_end) from revision `from` on; 0: from the next one. Events come in later turns
- * of the loop, never within this call. Callbacks must not open or close watchers. The caller owns w
- * and sets ops; the slices may be freed afterwards. */
+/* Watch [key, range_end), starting at revision `from`, or at the next revision if `from` is 0. No
+ * events are delivered during this call. Callbacks must not open or close watchers. The caller owns
+ * w and sets w->ops first. The slices are copied. */
 void watcher_open(struct watcher *w, struct kv *kv, struct slice key, struct slice range_end,
                   unsigned kind, int64_t from);
-void watcher_close(struct watcher *w); /* harmless when closed */
-void watcher_go_on(struct watcher *w); /* harmless when not stopped */
+/* Close the watcher. Does nothing if it is already closed. */
+void watcher_close(struct watcher *w);
+/* Resume a paused watcher. Does nothing if it is not paused. */
+void watcher_go_on(struct watcher *w);
 
-/* Has it received everything up to the current revision? */
+/* Return true if the watcher has received all events up to the current revision. */
 static inline bool watcher_is_current(const struct watcher *w)
 {
     return w->state == WATCHER_CURRENT;
@@ -103,14 +115,15 @@ static inline bool watcher_is_current(const struct watcher *w)
 
 struct watch_stats {
     size_t watchers;
-    size_t slow; /* watchers that are behind or stopped */
+    size_t slow; /* watchers that are unsynced or paused */
     size_t intervals;
-    uint64_t events; /* batches given so far */
+    uint64_t events; /* batches of events delivered so far */
 };
 void watch_stats(const struct kv *kv, struct watch_stats *out);
 
-/* The watchers, behind or stopped, that lack the most revisions, the worst first: at most max,
- * among the first WATCH_LOOK_MAX. Returns how many. Valid until one is closed. */
+/* Store up to max unsynced or paused watchers in out, the one furthest behind first, and return
+ * their number. Only the first WATCH_LOOK_MAX watchers are examined. The pointers are valid until a
+ * watcher is closed. */
 size_t watch_slowest(const struct kv *kv, struct watcher **out, size_t max);
 
 #endif

@@ -1,31 +1,33 @@
-/* watch_inner - shared by watch.c and watch_behind.c; for the files of this folder only. */
+/* watch_inner - declarations shared by watch.c and watch_unsynced.c. Private to this folder. */
 #ifndef MOAT_DB_MVCC_WATCH_INNER_H
 #define MOAT_DB_MVCC_WATCH_INNER_H
 
 #include "db/mvcc/watch.h"
 
-/* The change that a ring entry stands for. */
+/* Convert a write buffer entry to a change. */
 struct change change_of(const struct ring_entry *e);
-/* Does a watcher of this kind skip the change? */
+/* Return true if a watcher with the WATCH_* flags in `kind` skips this change. */
 bool change_is_filtered(const struct change *c, unsigned kind);
-/* Append the event. RC_CORRUPT when the pair before cannot be read. */
+/* Append the encoded event for a change to out. Returns RC_CORRUPT if the previous KeyValue cannot
+ * be read. */
 MUST_USE enum rc event_append(struct kv *kv, const struct change *c, unsigned kind,
                               struct buf *out);
 
 /* ---- watch.c ---- */
 
-void watches_fini(struct watches *w); /* no listener or watcher may be left */
-/* A transaction has ended; its changes are the last ones in the ring. */
+void watches_fini(struct watches *w); /* All listeners and watchers must have been removed. */
+/* Notify listeners and watchers of a finished transaction, whose changes are the last `changes`
+ * entries of the write buffer. */
 void watches_notify(struct kv *kv, size_t changes);
 
 void watcher_give(struct watcher *w, int64_t revision, struct blob *encoded);
 
-/* ---- watch_behind.c ---- */
+/* ---- watch_unsynced.c ---- */
 
 void watches_init(struct watches *w, const struct env *env);
 
-/* Serve the watcher from w->at on: in its turn if it is behind, after watcher_go_on if it is
- * stopped. */
+/* Add the watcher to the unsynced or the paused list, according to `state`. It later receives the
+ * events from w->at onwards. */
 void behind_add(struct watcher *w, enum watcher_state state);
 void behind_remove(struct watcher *w);
 

@@ -1,6 +1,6 @@
-/* Serves watchers that are behind. Each is a cursor into history, which is in storage up to the
- * last flush, and then in the ring. One watcher is served at a time, for at most a slice, until its
- * batch is full or it has reached the present. */
+/* Serves unsynced watchers. Each is a cursor into the revision history, which is in storage up to
+ * the last flush and in the write buffer after that. One watcher is served at a time, until its
+ * time slice ends, its batch is full or it has caught up. */
 #include "core/base/must.h"
 #include "db/mvcc/inner.h"
 #include "db/mvcc/watch.h"

@@ -1,8 +1,8 @@
-/* follow - applies the changes of another server's keys to a storage into which a snapshot of that
- * server was imported: the same revisions and bytes as by the state machine.
+/* follow - keeps an imported snapshot up to date by applying watch events from the server that it
+ * came from. The stored revisions and bytes are the same as the state machine would write.
  *
- * There is no log: a server can start on what was flushed last, and only once the leases are
- * stored, too. If an import ends before that, servers refuse its data. */
+ * There is no WAL, so only flushed changes are kept. A server refuses to start on the data until
+ * the leases have been stored too (follow_leases). */
 #ifndef MOAT_DB_SNAPSHOT_FOLLOW_H
 #define MOAT_DB_SNAPSHOT_FOLLOW_H
 
@@ -11,24 +11,25 @@
 #include "db/mvcc/storage.h"
 #include "wire/etcd.h"
 
-#define FOLLOW_FLUSH_OPS   10000u      /* changes that are flushed at once; or … */
-#define FOLLOW_FLUSH_BYTES (16u << 20) /* … so many bytes of them */
+#define FOLLOW_FLUSH_OPS   10000u      /* flush after this many changes */
+#define FOLLOW_FLUSH_BYTES (16u << 20) /* flush after this many bytes of changes */
 
 struct follow;
 
-/* Load what is stored. On failure err has a sentence. */
+/* Load the key space from storage. On failure, err has a message. */
 MUST_USE enum rc follow_open(struct env *env, struct storage *storage, struct follow **out,
                              struct err *err);
-void follow_close(struct follow *f); /* what is not flushed is lost; NULL is fine */
+/* Free f, discarding the changes that are not flushed. Accepts NULL. */
+void follow_close(struct follow *f);
 
 int64_t follow_revision(const struct follow *f);
 
-/* Apply the events of whole revisions, without a gap. Revisions that come again after a lost
- * connection are skipped. RC_CORRUPT: the events do not fit the stored keys. */
+/* Apply the events of whole, consecutive revisions. Revisions that are received again after a lost
+ * connection are skipped. Returns RC_CORRUPT if the events contradict the stored keys. */
 MUST_USE enum rc follow_apply(struct follow *f, const struct pb_event *events, size_t n,
                               struct err *err);
 
-/* Replace all leases. From now on a server may start on the storage. */
+/* Replace all leases. After this, a server may start on the storage. */
 MUST_USE enum rc follow_leases(struct follow *f, const struct pb_lease *leases, size_t n,
                                struct err *err);
 

@@ -1,10 +1,10 @@
 /* import - imports a snapshot of etcd 3.4 to 3.7 into an empty storage, in the state machine's
  * format.
  *
- * Revisions, compaction, leases, users, roles, alarms and moat's v2 store are kept. Members,
- * cluster and raft state are not: a server that starts on the storage begins a log of its own.
- * Nothing is trusted: each row is decoded, and finally the key space is restored from what was
- * written. */
+ * Revisions, the compaction state, leases, users, roles, alarms and moat's v2 store are imported.
+ * Members, cluster and Raft state are not, so a server that starts on the storage begins a new log.
+ * The snapshot is untrusted: each row is decoded, and at the end the key space is loaded from the
+ * result as a check. */
 #ifndef MOAT_DB_SNAPSHOT_IMPORT_H
 #define MOAT_DB_SNAPSHOT_IMPORT_H
 
@@ -16,8 +16,8 @@
 #define IMPORT_BATCH_BYTES (16u << 20)
 
 struct import_options {
-    /* Increase the revision by this much, and mark everything up to it as compacted, so that
-     * earlier watchers notice a gap. 0: no. (etcdutl --bump-revision) */
+    /* Increase the revision by this amount and mark all earlier revisions as compacted, so that
+     * existing watchers notice the gap (etcdutl --bump-revision). 0 changes nothing. */
     uint64_t bump_revision;
     void *arg;
     void (*progress)(void *arg, uint64_t done, uint64_t bytes); /* may be NULL */
@@ -25,8 +25,8 @@ struct import_options {
 
 struct import_result {
     int64_t revision;
-    int64_t compacted;  /* -1: never */
-    uint64_t revisions; /* rows of keys */
+    int64_t compacted;  /* compaction revision, or -1 if never compacted */
+    uint64_t revisions; /* number of key revisions imported */
     uint64_t leases;
     uint64_t users;
     uint64_t roles;
@@ -34,7 +34,8 @@ struct import_result {
     bool auth_enabled;
 };
 
-/* On failure err has a sentence, and the storage must be thrown away. */
+/* Import the snapshot into `to`. On failure, err has a message and the storage must be
+ * discarded. */
 MUST_USE enum rc snapshot_import(const struct bbolt *file, const struct import_options *opt,
                                  struct env *env, struct storage *to, struct import_result *out,
                                  struct err *err);

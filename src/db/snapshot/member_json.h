@@ -1,5 +1,5 @@
-/* member_json - a member as etcd's membership.Member is in JSON: in its database, and between
- * members. IDs are numbers, above 2^53 as they are. */
+/* member_json - formats a member as the JSON of etcd's membership.Member, which etcd uses in its
+ * database and between members. IDs are written as exact JSON numbers, even above 2^53. */
 #ifndef MOAT_DB_SNAPSHOT_MEMBER_JSON_H
 #define MOAT_DB_SNAPSHOT_MEMBER_JSON_H
 

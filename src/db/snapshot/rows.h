@@ -1,20 +1,23 @@
-/* rows - presents the stored state as the buckets and rows of etcd's own database.
+/* rows - presents moat's database as the buckets and rows of etcd's database.
  *
- * This is what etcd keeps in bbolt (server/storage/schema), in the order of its cursors. So it can
- * be written to a file for etcd (db/snapshot/stream.h), or hashed as etcd hashes it. Keys, leases,
- * users, roles and alarms are stored in etcd's encoding already, and copied; what only etcd has
- * (consistent index, members …) is generated. Runs in a worker, on a view. */
+ * The rows are those that etcd keeps in bbolt (server/storage/schema), in bbolt's order. They can
+ * therefore be written to a snapshot file for etcd (db/snapshot/stream.h) or hashed as etcd hashes
+ * them. Keys, leases, users, roles and alarms are already stored in etcd's encoding and are copied.
+ * Rows that only etcd has, such as the consistent index and the members, are generated. These
+ * functions run on a worker thread and read from a view. */
 #ifndef MOAT_DB_SNAPSHOT_ROWS_H
 #define MOAT_DB_SNAPSHOT_ROWS_H
 
 #include "db/mvcc/storage.h"
 
-#define SNAPSHOT_KEYS      "key"     /* the bucket of revisions: their keys, and pairs */
-#define SNAPSHOT_V2        "moat_v2" /* the rows of TABLE_V2, if there are any; etcd ignores it */
-#define SNAPSHOT_USERS_MAX 1000000u  /* rows that are sorted by name in memory */
+#define SNAPSHOT_KEYS "key" /* the bucket that maps each revision to its KeyValue */
+/* The bucket for the rows of TABLE_V2, if there are any. etcd ignores it. */
+#define SNAPSHOT_V2 "moat_v2"
+/* Maximum number of users or roles, which are sorted by name in memory. */
+#define SNAPSHOT_USERS_MAX 1000000u
 
-/* This member as it was started. Its stored row, if there is one, has newer peer URLs. Strings
- * borrow. */
+/* This member's configuration at startup. If the member has a stored row, the peer URLs in that row
+ * are newer. The struct does not own its strings. */
 struct snapshot_member {
     uint64_t id;
     const char *name;
@@ -28,24 +31,27 @@ struct snapshot_source {
     const struct storage_ops *ops;
     struct storage_view *view;
     struct snapshot_member member;
-    const char *storage_version; /* "3.7.0" */
+    const char *storage_version; /* for example "3.7.0" */
 };
 
 /* Receives the rows: buckets in order of their names, rows in order of their keys. */
 struct snapshot_sink {
     void *arg;
     void (*begin)(void *arg, struct slice bucket);
-    bool (*row)(void *arg, struct slice key, struct slice value); /* false: stop */
+    /* Receive one row. Return false to stop. */
+    bool (*row)(void *arg, struct slice key, struct slice value);
     void (*end)(void *arg);
 };
 
-/* RC_CORRUPT: what is stored is damaged. RC_CANCELED: the sink has stopped. */
+/* Pass all buckets and rows to the sink. Returns RC_CORRUPT if the stored data is damaged, or
+ * RC_CANCELED if the sink stopped. */
 MUST_USE enum rc snapshot_rows(const struct snapshot_source *src, const struct snapshot_sink *sink);
-/* The same without the rows of bucket SNAPSHOT_KEYS, which still begins and ends. */
+/* Like snapshot_rows, but the bucket SNAPSHOT_KEYS is passed to the sink without its rows. */
 MUST_USE enum rc snapshot_rows_but_keys(const struct snapshot_source *src,
                                         const struct snapshot_sink *sink);
 
-/* etcd's Hash: a CRC32C over all rows, except those that differ between members. */
+/* Compute the result of etcd's Hash call: a CRC32C over all rows except those that differ between
+ * members. */
 MUST_USE enum rc snapshot_hash(const struct snapshot_source *src, uint32_t *out);
 
 #endif

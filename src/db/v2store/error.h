@@ -1,4 +1,4 @@
-/* error - how a request of the v2 API ends: etcd's codes, texts and HTTP statuses.
+/* error - the error codes, messages and HTTP statuses of the v2 API.
  *
  * Source: etcd 3.4, etcdserver/api/v2error. */
 #ifndef MOAT_DB_V2STORE_ERROR_H
@@ -30,17 +30,17 @@
 enum v2_code { V2_OK = 0, V2_ERROR_TABLE(V2_ERROR_ENUM) };
 #undef V2_ERROR_ENUM
 
-/* What goes with the body of an answer. */
+/* The result of a request, apart from the response body. */
 struct v2_outcome {
     enum v2_code code;
-    uint64_t index; /* for X-Etcd-Index */
-    bool created;   /* a node came into being */
+    uint64_t index; /* value of the X-Etcd-Index header */
+    bool created;   /* the request created a node */
 };
 
-/* The HTTP status: 200, 201 if created, or that of the error. */
+/* Return the HTTP status: 200, 201 if a node was created, or the status of the error. */
 unsigned v2_status(const struct v2_outcome *o);
 
-/* Append the body of an error, with its line feed. An empty cause is left out. */
+/* Append the JSON body of an error response, followed by a newline. An empty cause is omitted. */
 void v2_error_json(struct buf *out, enum v2_code code, struct slice cause, uint64_t index);
 
 #endif

@@ -1,4 +1,4 @@
-/* Events: their JSON, and the history that keeps the last ones. */
+/* Formats v2 events as JSON, and keeps the history of recent events. */
 #include "core/base/mem.h"
 #include "db/v2store/inner.h"
 #include "db/v2store/text.h"

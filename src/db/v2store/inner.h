@@ -1,4 +1,4 @@
-/* inner - the parts of a v2 store, for the files of this folder only. */
+/* inner - the data structures of the v2 store. Private to this folder. */
 #ifndef MOAT_DB_V2STORE_INNER_H
 #define MOAT_DB_V2STORE_INNER_H
 
@@ -7,7 +7,7 @@
 #include "core/base/timers.h"
 #include "db/v2store/store.h"
 
-/* What a node is, beside its place in the tree. */
+/* The contents of a node, without its name or position in the tree. */
 struct content {
     struct slice value; /* empty for a directory */
     bool dir;
@@ -17,33 +17,36 @@ struct content {
 };
 
 struct node {
-    struct map_node by_path; /* v2_tree_hash */
-    struct node *parent;     /* NULL: a root */
+    struct map_node by_path; /* hash table node, keyed by v2_tree_hash */
+    struct node *parent;     /* NULL for a root */
     struct list sibling;
-    struct list children;  /* those that are sorted; then the others, by ID */
-    struct node *unsorted; /* the first of the others; NULL: none */
-    struct node *treap;    /* of those that are sorted */
+    struct list children;  /* the sorted children by name, then the unsorted ones by ID */
+    struct node *unsorted; /* the first unsorted child, or NULL */
+    struct node *treap;    /* root of the treap of sorted children */
     struct list unsaved;
     struct timer expiry;
-    struct content is; /* its value is in `bytes` */
+    struct content is; /* is.value points into `bytes` */
     uint8_t *bytes;
-    uint64_t id; /* the key of its row; greater than its parent's, and the same on all members */
+    /* The key of the node's row. It is greater than the parent's ID, and the same on all
+     * members. */
+    uint64_t id;
     uint64_t digest;
-    struct node *side[2]; /* in its parent's treap: smaller names, and greater ones */
+    struct node *side[2]; /* left and right subtrees in the parent's treap */
     uint32_t name_n;
-    bool saved;  /* storage has a row of it */
-    bool sorted; /* among its siblings */
+    bool saved;  /* the node has a row in storage */
+    bool sorted; /* the node is among its parent's sorted children */
     uint8_t name[];
 };
 
-/* The numbers are stored. */
+/* The kinds of event. These numbers are stored on disk and must not change. */
 enum action {
-    ACTION_SILENT, /* in the history: a refresh, or a change in V2_ADMIN */
+    /* A history entry that clients do not see: a TTL refresh, or a change in V2_ADMIN. */
+    ACTION_SILENT,
     ACTION_SET,
     ACTION_CREATE,
     ACTION_UPDATE,
     ACTION_COMPARE_AND_SWAP,
-    ACTION_DELETE, /* this and the rest remove a node */
+    ACTION_DELETE, /* this and all later actions remove a node */
     ACTION_COMPARE_AND_DELETE,
     ACTION_EXPIRE,
     ACTION_COUNT
@@ -52,13 +55,14 @@ enum action {
 struct event {
     enum action action;
     int64_t now_ns;
-    uint64_t digest; /* of the store after it */
+    uint64_t digest; /* digest of the store after the event */
     struct slice path;
     struct content node; /* node.modified is the event's index */
-    struct content prev; /* prev.created 0: there was none */
+    struct content prev; /* the previous contents; prev.created is 0 if there were none */
 };
 
-/* Each that is counted twice has its failures behind its successes. In the order of etcd's JSON. */
+/* Indexes into v2_store.counts, in the order of etcd's JSON. Operations that can fail use two
+ * counters: successes, then failures. */
 enum count {
     COUNT_GET = 0,
     COUNT_SET = 2,
@@ -81,28 +85,28 @@ struct v2_store {
     struct map nodes;
     struct timers expiries;
     uint64_t next_id;
-    uint64_t digest;     /* the sum of the nodes' */
-    struct node *doomed; /* where v2_tidy goes on; NULL: the store is tidy */
+    uint64_t digest;     /* sum of the digests of all nodes */
+    struct node *doomed; /* the removed node at which v2_tidy continues, or NULL */
     uint64_t work;
 
-    struct event *history[V2_HISTORY_EVENTS]; /* by index, modulo its length */
-    uint64_t oldest;                          /* it has these up to index */
+    struct event *history[V2_HISTORY_EVENTS]; /* indexed by event index modulo the size */
+    uint64_t oldest;                          /* index of the oldest event in the history */
     size_t history_bytes;
 
-    struct map waiters; /* struct v2_waiters, by the hash that a node at their path has */
+    struct map waiters; /* struct v2_waiters, keyed by the v2_tree_hash of their path */
     size_t waiter_bytes;
-    struct list due; /* waiters who are to be told of the change at hand */
+    struct list due; /* waiters still to be notified of the current change */
 
-    struct list listings; /* that are under way (db/v2store/listing.h); read longest ago first */
+    struct list listings; /* listings in progress, least recently read first */
     size_t listings_n;
 
-    /* What storage lacks. */
+    /* Changes that are not in storage yet. */
     struct list unsaved;
-    struct buf removed; /* IDs */
+    struct buf removed; /* IDs of removed nodes */
     size_t unsaved_bytes;
     size_t unsaved_rows;
-    uint64_t saved_oldest; /* it has the events from here … */
-    uint64_t saved_index;  /* … to here */
+    uint64_t saved_oldest; /* index of the oldest event in storage */
+    uint64_t saved_index;  /* index of the newest event in storage */
 };
 
 static inline struct slice node_name(const struct node *n)
@@ -114,46 +118,53 @@ static inline struct slice node_name(const struct node *n)
 
 void v2_tree_init(struct v2_store *s, struct rng *rng);
 void v2_tree_fini(struct v2_store *s);
-/* A path's hash comes from its parent's and its last name, so a walk hashes each name once. */
+/* Compute the hash of a path from its parent's hash and its last name, so that a lookup hashes each
+ * name only once. */
 uint64_t v2_tree_hash(const struct v2_store *s, uint64_t parent, struct slice name);
 struct node *v2_tree_child(const struct v2_store *s, const struct node *dir, struct slice name);
-/* Follow a clean path as far as it goes, and return the last node; *rest is what is left of it. */
+/* Follow a clean path as far as it exists, and return the last node reached. *rest is the remainder
+ * of the path. */
 struct node *v2_tree_walk(const struct v2_store *s, enum v2_root root, struct slice path,
                           struct slice *rest);
-/* The same to its end. Else NULL, with etcd's error and its cause, which is a part of path. */
+/* Return the node at a clean path. If there is none, return NULL and set etcd's error code and its
+ * cause, which is a part of path. */
 struct node *v2_tree_find(const struct v2_store *s, enum v2_root root, struct slice path,
                           enum v2_code *code, struct slice *cause);
-/* Append its path, and return its root. */
+/* Append the node's path to out, and return the root that the node belongs to. */
 enum v2_root v2_tree_path(const struct node *n, struct buf *out);
-/* Put one more child in its place. False: all with IDs below `young` are in theirs. */
+/* Move one unsorted child of dir to its sorted position. Returns false if all children with IDs
+ * below `young` are already sorted. */
 bool v2_tree_sort_one(struct node *dir, uint64_t young);
-/* The nodes from top downwards, parents first: the one after n, or NULL. */
+/* Return the node after n in a pre-order traversal of the subtree at top, or NULL. */
 struct node *v2_tree_next(const struct node *top, const struct node *n);
-/* How many those are, but at most max. */
+/* Count the nodes in the subtree at top, stopping at max. */
 uint64_t v2_tree_count(const struct node *top, uint64_t max);
 
 struct node *v2_tree_add(struct v2_store *s, struct node *dir, struct slice name, uint64_t id,
                          const struct content *is);
-/* The value is copied; it may be the node's own. */
+/* Replace the node's contents. The value is copied, and may point into the node's current value. */
 void v2_tree_change(struct v2_store *s, struct node *n, const struct content *is);
-/* With all below it. Beyond V2_REMOVE_AT_ONCE nodes the rest is left to v2_tidy. */
+/* Remove a node and its subtree. At most V2_REMOVE_AT_ONCE nodes are freed now, and v2_tidy frees
+ * the rest. */
 void v2_tree_remove(struct v2_store *s, struct node *top);
-/* The node that expires first, if it has by then. It must be removed. */
+/* Return the node that expires first, or NULL if it has not expired by now_ns. The caller must
+ * remove the node. */
 struct node *v2_tree_take_expired(struct v2_store *s, int64_t now_ns);
 
 /* ---- event.c ---- */
 
-/* A node's JSON in two halves, each field with a comma behind it; its children go between. */
+/* Append the first half of a node's JSON, with a comma after each field. Append its children next,
+ * and then call v2_node_json_end. */
 void v2_node_json_begin(struct buf *out, struct slice path, const struct content *is,
                         bool has_value, int64_t now_ns);
 void v2_node_json_end(struct buf *out, const struct content *is);
-/* Put c in the place of the last comma. */
+/* Replace the trailing comma in out with c. */
 void v2_json_close(struct buf *out, uint8_t c);
 void v2_event_json(struct buf *out, const struct event *e, bool with_nodes);
-/* With its bytes, in one piece of memory, for free(). */
+/* Copy the event and the bytes that it points to into one allocation. Release it with free(). */
 struct event *v2_event_copy(const struct event *e);
 
-/* Take over the event of s->index. */
+/* Add e to the history as the event for s->index. The history takes ownership of e. */
 void v2_history_add(struct v2_store *s, struct event *e);
 void v2_history_fini(struct v2_store *s);
 
@@ -166,16 +177,17 @@ static inline const struct event *v2_history_at(const struct v2_store *s, uint64
 
 #define GET_JSON_BEGIN "{\"action\":\"get\",\"node\":"
 
-/* As v2_listing_new, but it is not counted. */
+/* Like v2_listing_new, but does not update the statistics. */
 struct v2_listing *v2_listing_make(struct v2_store *s, const struct v2_query *q);
-/* The node of V2_KEYS at that path is about to change, or to go with all below it. */
+/* Let the listings in progress save what they need before node n, at `path` in V2_KEYS, changes.
+ * `goes` is true if the node and its subtree are about to be removed. */
 void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, bool goes);
 
 /* ---- wait.c ---- */
 
-/* Note who waits for a node that the event removes: top, and all below it. */
+/* Mark for notification the waiters on any node that the event removes: top and its subtree. */
 void v2_waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top);
-/* Tell those, and who waits at the event's path or above it. */
+/* Notify the marked waiters, and the waiters on the event's path or on one of its parents. */
 void v2_waiters_tell(struct v2_store *s, const struct event *e);
 void v2_waiters_fini(struct v2_store *s);
 

@@ -1,5 +1,6 @@
-/* A walk visits the nodes by name, parents first. It passes over those that are younger than the
- * listing, and puts what was kept in the place of those that have changed or gone. */
+/* Produces directory listings. A listing visits the nodes in name order, parents first. It skips
+ * nodes created after it began, and uses the saved JSON of nodes that have changed or been removed
+ * since. */
 #include "db/v2store/listing.h"
 
 #include "core/base/mem.h"

@@ -1,27 +1,33 @@
-/* listing - the answer to a GET of a directory, made in parts while the store goes on changing.
+/* listing - produces the response to a GET of a directory in parts, while the store continues to
+ * change.
  *
- * All parts show the store as it was at the beginning. Nothing is copied for that in advance: only
- * when a node that is still to be listed changes or goes, its JSON is kept for the listing. */
+ * All parts show the store as it was when the listing began. Nothing is copied in advance. A node's
+ * JSON is saved only if the node changes or is removed before the listing reaches it. */
 #ifndef MOAT_DB_V2STORE_LISTING_H
 #define MOAT_DB_V2STORE_LISTING_H
 
 #include "db/v2store/store.h"
 
-#define V2_LISTINGS_MAX           1024u /* under way; beyond it the one read longest ago is lost */
-#define V2_LISTING_KEPT_BYTES_MAX (64u << 20) /* for all of them; beyond it the largest is lost */
+/* Maximum number of listings in progress. Beyond it, the least recently read listing is aborted. */
+#define V2_LISTINGS_MAX 1024u
+/* Maximum size of the JSON saved for all listings. Beyond it, the largest listing is aborted. */
+#define V2_LISTING_KEPT_BYTES_MAX (64u << 20)
 
 struct v2_listing;
 
-/* NULL: there is no such directory, and v2_get has the answer. Free it before the store. */
+/* Begin a listing, which must be freed before the store. Returns NULL if the path is not a
+ * directory; use v2_get in that case. */
 struct v2_listing *v2_listing_new(struct v2_store *s, const struct v2_query *q);
-void v2_listing_free(struct v2_listing *l); /* takes NULL */
-/* Be told when it is lost, for one of the limits above. That is from within a change or another
- * listing's read: so fn must leave the store and all listings alone. */
+void v2_listing_free(struct v2_listing *l); /* accepts NULL */
+/* Call fn if the listing is aborted because of V2_LISTINGS_MAX or V2_LISTING_KEPT_BYTES_MAX. fn
+ * runs during a change or during the read of another listing, so it must not use the store or any
+ * listing. */
 void v2_listing_on_lost(struct v2_listing *l, void (*fn)(void *arg), void *arg);
 
-/* Append the next part: about so many bytes, and one node more. Sorting a node takes the place of
- * V2_NODE_WORK bytes, so any part but the first may be empty. The first one must be read before the
- * store changes. RC_OK: there is more. RC_END: that was the last. RC_LIMIT: it was lost. */
+/* Append the next part of the listing: about `bytes` bytes, plus at most one node. Sorting a node
+ * counts as V2_NODE_WORK bytes, so any part except the first may be empty. Read the first part
+ * before the store changes. Returns RC_OK if more follows, RC_END after the last part, or RC_LIMIT
+ * if the listing was aborted. */
 MUST_USE enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out);
 
 #endif

@@ -1,5 +1,5 @@
-/* path - the names of nodes. A clean path is "/a/b": no name in it is empty, "." or "..". The
- * root's is empty, as etcd prints it. Names are any bytes. */
+/* path - the paths of v2 nodes. A clean path has the form "/a/b", where no name is empty, "." or
+ * "..". The clean path of the root is empty, as etcd prints it. Names may contain any bytes. */
 #ifndef MOAT_DB_V2STORE_PATH_H
 #define MOAT_DB_V2STORE_PATH_H
 
@@ -7,12 +7,12 @@
 
 bool v2_path_is_name(struct slice name);
 bool v2_path_is_clean(struct slice path);
-/* Any path as a clean one, as by Go's path.Clean; ".." ends at the root. Returns path itself, or
- * the bytes of scratch, which it overwrites. */
+/* Clean a path as Go's path.Clean does; ".." stops at the root. The result is either path itself or
+ * points into scratch, which is overwritten. */
 struct slice v2_path_clean(struct slice path, struct buf *scratch);
-/* Take the first name off a clean path that is not the root's. */
+/* Remove and return the first name of a clean, non-empty path. */
 struct slice v2_path_take(struct slice *path);
-/* Is the clean path below dir, at any depth? */
+/* Return true if the clean path is below dir, at any depth. */
 bool v2_path_is_below(struct slice path, struct slice dir);
 
 #endif

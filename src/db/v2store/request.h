@@ -1,27 +1,29 @@
-/* request - a write of the v2 store, and its bytes in a log entry (docs/internals/formats/wal.md).
+/* request - a write request to the v2 store, and its encoding in a log entry
+ * (docs/internals/formats/wal.md).
  *
- * The fields are those of etcd's HTTP API, and choose the operation as there:
+ * The fields are those of etcd's HTTP API, and select the operation in the same way:
+ * - PUT: create if prev_exist is NO; otherwise compareAndSwap if prev_value or prev_index is set;
+ * otherwise update if prev_exist is YES; otherwise set.
+ * - POST: create a node below path, named after the index.
+ * - DELETE: compareAndDelete if prev_value or prev_index is set; otherwise delete.
  *
- *   PUT     prev_exist NO: create. Else with prev_value or prev_index: compareAndSwap. Else with
- *           prev_exist YES: update. Else set.
- *   POST    create, below path, with the index as its name.
- *   DELETE  with prev_value or prev_index: compareAndDelete. Else delete.
- *
- * The store has no clock: each request brings the time. */
+ * The store has no clock, so each request carries the current time. */
 #ifndef MOAT_DB_V2STORE_REQUEST_H
 #define MOAT_DB_V2STORE_REQUEST_H
 
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define V2_PATH_MAX   (32u << 10) /* bytes of a path that is written */
-#define V2_NODE_BYTES 96u         /* what storage needs for a node, beside its name and value */
+#define V2_PATH_MAX   (32u << 10) /* maximum length of the path in a write request */
+#define V2_NODE_BYTES 96u /* Storage overhead of a node, in addition to its name and value. */
 
-/* Two trees with one index, as etcd has /1 and /2. The numbers of these enums are stored. */
+/* The store has two trees that share one index, like /1 and /2 in etcd. The numbers of the enums in
+ * this file are stored on disk and must not change. */
 enum v2_root {
-    V2_KEYS,  /* what /v2/keys serves */
-    V2_ADMIN, /* users, roles and switches: no waiter sees it, and it is written without room, too
-               */
+    V2_KEYS, /* the keys that /v2/keys serves */
+    /* Users, roles and settings. Waiters do not see this tree, and it can be written even when the
+     * database is out of space. */
+    V2_ADMIN,
     V2_ROOT_COUNT
 };
 
@@ -29,44 +31,51 @@ enum v2_method {
     V2_PUT,
     V2_POST,
     V2_DELETE,
-    V2_EXPIRE, /* the leader's: remove what has expired by now_ns */
+    V2_EXPIRE, /* proposed by the leader: remove the nodes expired by now_ns */
     V2_METHOD_COUNT
 };
 
 enum v2_exist { V2_EXIST_ANY, V2_EXIST_YES, V2_EXIST_NO, V2_EXIST_COUNT };
 
-/* Slices borrow. */
+/* A write request. The struct does not own the memory of its slices. */
 struct v2_request {
     enum v2_method method;
     enum v2_root root;
-    struct slice path; /* encoding makes it clean (db/v2store/path.h) */
+    struct slice path; /* cleaned during encoding (db/v2store/path.h) */
     struct slice value;
-    struct slice prev_value; /* empty: any */
-    uint64_t prev_index;     /* 0: any */
+    struct slice prev_value; /* empty matches any value */
+    uint64_t prev_index;     /* 0 matches any index */
     enum v2_exist prev_exist;
     bool dir;
     bool recursive;
     bool refresh;
-    bool no_value;  /* noValueOnSuccess */
-    int64_t now_ns; /* the proposer's wall clock, since 1970: ttl in answers counts from it */
-    int64_t expiration_ns; /* by the same clock (v2_expiration); 0: never */
-    /* Not 0: V2_TEST_FAILED unless this is still v2_admin_index. For a write that depends on
-     * nodes of V2_ADMIN, if only for its right: read them, note the index, and begin again if it
-     * fails. */
+    bool no_value; /* the noValueOnSuccess parameter */
+    /* The proposer's wall clock time since 1970. TTLs in the response are relative to it. */
+    int64_t now_ns;
+    int64_t expiration_ns; /* expiry time on the same clock as now_ns; 0 means never */
+    /* If not 0, the request fails with V2_TEST_FAILED unless v2_admin_index still has this value.
+     * Use it for a write that depends on nodes of V2_ADMIN, even if only for authorization: read
+     * the nodes, record the index, and start again if the request fails. */
     uint64_t admin_index;
-    uint64_t v3_rights; /* the same for v3's users and roles; db/state/v2.h sets and judges it */
-    size_t room; /* not encoded. Not 0: no answer is made that would quote more bytes of values */
+    /* Like admin_index, but for the v3 users and roles. db/state/v2.h sets and checks it. */
+    uint64_t v3_rights;
+    /* If not 0, no response body is built that would contain more than this many bytes of values.
+     * This field is not encoded. */
+    size_t room;
 };
 
-/* now_ns and so many seconds; it wraps around as etcd's does. */
+/* Return now_ns plus ttl_s seconds. The sum wraps around on overflow, as in etcd. */
 int64_t v2_expiration(int64_t now_ns, uint64_t ttl_s);
 
-/* The most bytes that it adds to storage; 0: it is carried out even when space is short. */
+/* Return the maximum number of bytes that the request adds to storage. A request that costs 0 is
+ * executed even when the database is out of space. */
 size_t v2_request_cost(const struct v2_request *r);
 
-/* Append it. RC_LIMIT: the path is longer than V2_PATH_MAX, and nothing is appended. */
+/* Append the encoded request to out. Returns RC_LIMIT and appends nothing if the path is longer
+ * than V2_PATH_MAX. */
 MUST_USE enum rc v2_request_encode(const struct v2_request *r, struct buf *out);
-/* Borrows from in. RC_MALFORMED for all that encoding cannot have written. */
+/* Decode a request, whose slices then point into `in`. Returns RC_MALFORMED for any input that
+ * v2_request_encode cannot have produced. */
 MUST_USE enum rc v2_request_decode(struct slice in, struct v2_request *out);
 
 #endif

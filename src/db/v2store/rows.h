@@ -1,37 +1,43 @@
-/* rows - the v2 store as rows of a table: one for each node, one for each event of the history, and
- * one of counters (docs/internals/formats/store.md). A store that was never written has none. */
+/* rows - saves and loads the v2 store as rows of a table: one per node, one per history event, and
+ * one for the counters (docs/internals/formats/store.md). A store that was never written has no
+ * rows. */
 #ifndef MOAT_DB_V2STORE_ROWS_H
 #define MOAT_DB_V2STORE_ROWS_H
 
 #include "db/v2store/store.h"
 
-/* Slices are borrowed for the call. */
+/* Receives the changed rows. The slices are valid only during each callback. */
 struct v2_sink {
     void *arg;
     void (*put)(void *arg, struct slice key, struct slice value);
     void (*remove)(void *arg, struct slice key);
 };
 
-/* Give the sink the rows that have changed since the last call, each once. The cost depends on
- * those alone. */
+/* Pass each row that has changed since the last call to the sink, once. The cost depends only on
+ * the number of those rows. */
 void v2_save(struct v2_store *s, const struct v2_sink *sink);
-/* Give it a part in advance, for the same transaction: the rows of nodes that were freed. */
+/* Pass only the removals of freed nodes to the sink. This does part of the work of the next v2_save
+ * early, and must go into the same transaction. */
 void v2_save_removals(struct v2_store *s, const struct v2_sink *sink);
-/* About how much that is, without the history, which has a bound of its own. */
+/* Estimate the size of the changes that v2_save would write. The history is not counted, because it
+ * has its own limit. */
 size_t v2_unsaved_bytes(const struct v2_store *s);
 size_t v2_unsaved_rows(const struct v2_store *s);
 
-/* Fills a new store. Zeroed, with store set. No row is trusted. */
+/* Loads rows into a new store and validates each one. Zero the struct and set `store` before
+ * use. */
 struct v2_loader {
     struct v2_store *store;
-    struct buf nodes; /* by ID */
-    uint64_t index;   /* as the counters say; 0: they have not come yet */
+    struct buf nodes; /* the nodes loaded so far, ordered by ID */
+    uint64_t index;   /* the index from the counters row, or 0 before that row is read */
     bool damaged;
 };
 
-/* Take a struct v2_loader's next row, in the order of keys. False: it is damaged. */
+/* Load the next row; rows must come in key order. `loader` is a struct v2_loader. Returns false if
+ * the row is damaged. */
 bool v2_load_row(void *loader, struct slice key, struct slice value);
-/* Always call it. RC_CORRUPT: a row was damaged, or is missing; the store can only be freed. */
+/* Finish loading. Call this even after a failure. Returns RC_CORRUPT if a row was damaged or
+ * missing; the store can then only be freed. */
 MUST_USE enum rc v2_load_end(struct v2_loader *l);
 
 #endif

@@ -1,7 +1,7 @@
-/* The nodes. One hash table finds a child by its parent and name. A new child is put at the end of
- * its directory's list, and gets its place only when that is listed. The place is found in a treap
- * (R. Seidel and C. Aragon, 1996) whose priorities are the keyed hashes, so no names unbalance it.
- */
+/* The tree of v2 nodes. One hash table finds a child by its parent and name. A new child is
+ * appended to its directory's list, and is sorted only when the directory is listed. Its sorted
+ * position is found in a treap (R. Seidel and C. Aragon, 1996) whose priorities are keyed hashes,
+ * so that no choice of names can unbalance it. */
 #include "core/base/crc32c.h"
 #include "core/base/fnv.h"
 #include "core/base/mem.h"

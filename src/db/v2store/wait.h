@@ -1,48 +1,50 @@
-/* wait - clients that wait for a change in V2_KEYS (?wait=true), once or as a stream.
+/* wait - v2 watches (?wait=true): clients that wait for one change or for a stream of changes in
+ * V2_KEYS.
  *
- * Nothing is queued for a waiter. One that cannot take more pauses, and later goes on out of the
- * history. Who is told of what is etcd's rule (v2store/watcher_hub.go). */
+ * Events are not queued. A waiter that cannot accept more events is paused, and later catches up
+ * from the history. etcd's rules decide which waiters get an event (v2store/watcher_hub.go). */
 #ifndef MOAT_DB_V2STORE_WAIT_H
 #define MOAT_DB_V2STORE_WAIT_H
 
 #include "core/base/list.h"
 #include "db/v2store/store.h"
 
-#define V2_WAITER_BYTES_MAX (64u << 20) /* of all waiters and their paths */
+#define V2_WAITER_BYTES_MAX (64u << 20) /* Memory limit for all waiters and their paths. */
 
 struct v2_waiters;
 
-/* Embed it, zeroed, with the first four fields set. */
+/* One watch. Embed it in the caller's struct, zero it, and set the first four fields. */
 struct v2_waiter {
-    /* An event's JSON, with its line feed; borrowed for the call, which comes from within v2_apply
-     * or v2_wait_resume. A waiter that is no stream has ended by then. A stream returns whether it
-     * can take more; if not, it is paused. The callee may cancel and free any waiter, this one too.
-     */
+    /* Called from v2_apply or v2_wait_resume with an event's JSON, which ends with a newline and is
+     * valid only during the call. A waiter that is not a stream has already ended at this point.
+     * For a stream, return false to pause it. The callback may cancel and free any waiter,
+     * including this one. */
     bool (*event)(struct v2_waiter *w, struct slice json);
     bool recursive;
     bool stream;
-    uint64_t since; /* waitIndex; 0: the next change */
+    uint64_t since; /* the waitIndex parameter; 0 waits for the next change */
 
-    /* the store's own */
-    struct v2_store *store; /* NULL: it does not wait */
+    /* The remaining fields are private to the store. */
+    struct v2_store *store; /* NULL while not waiting */
     struct v2_waiters *group;
     struct list link;
     struct list due;
-    unsigned times; /* that it is due */
+    unsigned times; /* how many times the current event is to be delivered */
     bool paused;
     bool told;
 };
 
-/* Begin to wait, paused, so that the caller can first send its headers with out->index. Fails, with
- * a body in json, with V2_EVENT_INDEX_CLEARED, or with V2_RAFT_INTERNAL above V2_WAITER_BYTES_MAX.
- * The path is copied, and need not be clean. */
+/* Register a waiter. It starts paused, so that the caller can first send response headers with
+ * out->index. On failure, json gets an error body: V2_EVENT_INDEX_CLEARED, or V2_RAFT_INTERNAL if
+ * V2_WAITER_BYTES_MAX is exceeded. The path is copied and need not be clean. */
 void v2_wait(struct v2_store *s, struct v2_waiter *w, struct slice path, struct v2_outcome *out,
              struct buf *json);
-/* Tell it what it has missed, then each change as it happens. False: the history no longer has all
- * that it missed, and it has ended; never so right after v2_wait. Harmless when it is not paused.
- */
+/* Resume a paused waiter: deliver the events that it missed, and then each change as it happens.
+ * Returns false and ends the waiter if some missed events are no longer in the history, which
+ * cannot happen directly after v2_wait. Does nothing if the waiter is not paused. */
 MUST_USE bool v2_wait_resume(struct v2_waiter *w);
-/* Harmless when it does not wait; and none does once the store was freed. */
+/* Cancel a waiter. Does nothing if it is not waiting, which includes every waiter of a freed
+ * store. */
 void v2_wait_cancel(struct v2_waiter *w);
 
 #endif

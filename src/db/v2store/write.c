@@ -1,5 +1,5 @@
-/* The operations that change the store. Each judges in etcd's order, since that decides which error
- * a client gets; then it changes the tree, and publishes the event. */
+/* The operations that change the v2 store. Each one runs its checks in etcd's order, because the
+ * order decides which error a client gets. It then changes the tree and publishes the event. */
 #include "db/v2store/inner.h"
 #include "db/v2store/path.h"
 
