@@ -1,8 +1,9 @@
-/* access - which Hosts and Origins may use plain HTTP, and the headers that browsers ask for.
+/* access - decides which Host and Origin headers are allowed in plain HTTP requests, and produces
+ * the CORS headers.
  *
- * gRPC is exempt: browsers do not speak it. Foreign host names are refused, because an attacker's
- * page sends one when the attacker's name server points at us (DNS rebinding, CVE-2018-5702,
- * CVE-2018-1099). */
+ * gRPC is exempt, because browsers cannot send it. Unknown host names are rejected, because an
+ * attacker's page sends such a name when the attacker's DNS server points it at this server (DNS
+ * rebinding, CVE-2018-5702, CVE-2018-1099). */
 #ifndef MOAT_ETCD_RPC_ACCESS_H
 #define MOAT_ETCD_RPC_ACCESS_H
 
@@ -10,22 +11,24 @@
 
 #define ACCESS_HEADERS_MAX 3u
 
-/* Headers for every answer (etcd's --cors): returns how many, at most ACCESS_HEADERS_MAX. They
- * borrow from the request. */
+/* Store the CORS headers for a response (etcd's --cors) in out and return their number, at most
+ * ACCESS_HEADERS_MAX. The headers point into the request. */
 size_t access_headers(const struct rpc_access *a, const struct http_request *request,
                       struct http_header *out);
-/* The request's Host without its port if it is not one of ours; else p is NULL. */
+/* Return the request's Host, without the port, if that host is not allowed. Otherwise the result's
+ * p is NULL. */
 struct slice access_foreign_host(const struct rpc_access *a, const struct http_request *request);
-/* Append the text with which etcd refuses such a Host. */
+/* Append etcd's error text for a Host that is not allowed. */
 void access_explain_host(struct slice host, struct buf *out);
-/* May the page that sent this request cause changes? Yes if no browser names an Origin, or if all
- * origins are allowed (CVE-2018-1098). */
+/* Return true if the web page that sent this request may make changes: the request has no Origin
+ * header, its origin is allowed, or its origin is this server itself (CVE-2018-1098). */
 bool access_origin_may_act(const struct rpc_access *a, const struct http_request *request);
 
-/* Does the peer's certificate name one of the trusted proxies? */
+/* Return true if the peer's certificate names one of the trusted proxies. */
 bool access_trusts(const struct rpc_access *a, const struct http_peer *peer);
-/* The user that a certificate names for this request: the peer's, or its client's if the peer is a
- * trusted proxy and says so (net/http/on_behalf.h). Borrows from the peer, or from scratch. */
+/* Return the user name that a certificate gives this request: the peer's name or, if the peer is a
+ * trusted proxy, the client's name that the proxy forwards (net/http/on_behalf.h). The result
+ * points into the peer or into scratch. */
 struct slice access_user(const struct rpc_access *a, const struct http_peer *peer,
                          const struct http_request *request, struct buf *scratch);
 

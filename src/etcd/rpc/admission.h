@@ -1,32 +1,36 @@
-/* admission - large requests are admitted in turn, before their clients may send them.
+/* admission - limits the memory of large requests by making their clients wait for permission to
+ * send them.
  *
- * A message that does not fit a stream's first window (HTTP_WINDOW_FIRST) is admitted when there is
- * room for all of it among the large requests that are arriving or not answered yet. Until then its
- * client waits; nobody is refused. Connections take turns as in any fair queue (core/base/fair.h).
- */
+ * A message that does not fit a stream's initial flow-control window (HTTP_WINDOW_FIRST) is
+ * admitted when there is room for all of it among the large requests that are arriving or
+ * unanswered. Until then its client waits; no request is rejected. Connections are served in turn
+ * (core/base/fair.h). */
 #ifndef MOAT_ETCD_RPC_ADMISSION_H
 #define MOAT_ETCD_RPC_ADMISSION_H
 
 #include "core/base/fair.h"
 #include "core/env/env.h"
 
-/* Of large requests admitted and not answered; a larger one is admitted alone */
+/* Maximum total size of the large requests that are admitted and unanswered. A request larger than
+ * this is admitted alone. */
 #define ADMISSION_BYTES_MAX (32u << 20)
-/* A request no longer counts if it takes longer to arrive than this, plus a millisecond for this
- * many bytes. */
+/* An admitted request stops counting towards the limit if it takes too long to arrive: longer than
+ * ADMISSION_MS plus one millisecond for each ADMISSION_BYTES_PER_MS bytes. */
 #define ADMISSION_MS           1000u
 #define ADMISSION_BYTES_PER_MS 1024u
 
 struct admission_item {
-    struct fair_item fair;  /* while it waits for admission */
-    struct list coming;     /* … and, once admitted, until all of it has arrived */
-    void (*ask)(void *arg); /* it was admitted after admission_enter had returned */
+    struct fair_item fair; /* queue entry while the request waits for admission */
+    struct list coming;    /* list entry from admission until the request has fully arrived */
+    /* Called if the request is admitted after admission_enter has returned. */
+    void (*ask)(void *arg);
     void *arg;
     size_t bytes;
-    size_t counted;  /* its part of admission.bytes */
-    size_t held;     /* used by the owner: received bytes whose window is still closed */
-    uint64_t due_ns; /* it stops counting then, unless all of it has arrived */
-    bool open;       /* admitted */
+    size_t counted; /* this request's share of admission.bytes */
+    /* For the owner: bytes received for which the flow-control window has not been reopened. */
+    size_t held;
+    uint64_t due_ns; /* The request stops counting at this time unless it has fully arrived. */
+    bool open;       /* the request has been admitted */
 };
 
 struct admission {
@@ -38,12 +42,13 @@ struct admission {
 };
 
 void admission_init(struct admission *in, struct env *env);
-void admission_fini(struct admission *in); /* it must be empty */
-/* Announce a request of this many bytes. It is admitted if open is set on return, else when ask is
- * called. */
+void admission_fini(struct admission *in); /* no request may be left */
+/* Ask to admit a request of this many bytes. If the returned item has `open` set, the request is
+ * admitted already. Otherwise the callback runs when it is admitted. */
 struct admission_item *admission_enter(struct admission *in, void (*ask)(void *arg), void *arg,
                                        uint64_t origin, size_t bytes);
-void admission_whole(struct admission_item *i);                       /* all of it has arrived */
-void admission_leave(struct admission *in, struct admission_item *i); /* it was answered; frees i */
+void admission_whole(struct admission_item *i); /* the request has fully arrived */
+/* Remove and free the item of a request that has been answered. */
+void admission_leave(struct admission *in, struct admission_item *i);
 
 #endif

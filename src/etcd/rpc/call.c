@@ -1,5 +1,5 @@
-/* The service's side of a call (etcd/rpc/transport.h): its lifetime, the messages for its method,
- * and the method's answers. */
+/* The service side of an RPC call (etcd/rpc/transport.h): the call's lifetime, the delivery of
+ * messages to its method, and the method's responses. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"

@@ -1,7 +1,7 @@
-/* client_versions - counts the API versions that clients announce in the header client-api-version,
- * for etcd_server_client_requests_total. Private to this folder.
+/* client_versions - counts the API versions that clients send in the header client-api-version, for
+ * etcd_server_client_requests_total. Private to this folder.
  *
- * The header is not trusted: only a few, short versions are counted apart. */
+ * The header is untrusted input, so only a few short versions get their own counter. */
 #ifndef MOAT_ETCD_RPC_CLIENT_VERSIONS_H
 #define MOAT_ETCD_RPC_CLIENT_VERSIONS_H
 
@@ -13,19 +13,19 @@
 struct client_version {
     uint8_t text[CLIENT_VERSION_LEN_MAX];
     size_t len;
-    uint64_t calls[2]; /* unary calls; streams */
+    uint64_t calls[2]; /* index 0: unary calls; index 1: streams */
 };
 
-/* {0} is empty. The first two entries count clients without a version, and versions beyond the
- * limits. */
+/* Call counters by version; a zeroed struct is empty. The first two entries count clients without a
+ * version, and versions that exceed the limits. */
 struct client_versions {
     struct client_version v[2 + CLIENT_VERSIONS_MAX];
-    size_t n; /* entries in use behind those two */
+    size_t n; /* number of entries in use after the first two */
 };
 
-/* A call: the header's value, n == 0 for none. */
+/* Count one call. version is the header's value, and is empty if the header is missing. */
 void client_versions_count(struct client_versions *c, struct slice version, bool stream);
-/* Append the family. */
+/* Append the counters in the Prometheus text format. */
 void client_versions_write(const struct client_versions *c, struct buf *out);
 
 #endif

@@ -1,32 +1,37 @@
-/* credit - tells calls how much of their answers the clients have taken.
+/* credit - reports to calls how many bytes of their responses the clients have read, so that they
+ * can produce more.
  *
- * Reports are gathered: small amounts go out once a millisecond, large ones in the next turn of the
- * loop. So nobody produces more of an answer while a socket is being written to. */
+ * Reports are batched: small amounts are reported once a millisecond, large ones in the next
+ * iteration of the event loop. No response data is therefore produced while a socket is being
+ * written to. */
 #ifndef MOAT_ETCD_RPC_CREDIT_H
 #define MOAT_ETCD_RPC_CREDIT_H
 
 #include "core/base/list.h"
 #include "core/env/env.h"
 
-/* A call that has this many bytes to hear of is told in the next turn */
+/* A call with at least this many unreported bytes is notified in the next loop iteration. */
 #define CREDIT_MUCH (16u << 10)
 
-struct credits { /* all of a server */
+struct credits { /* the pending reports of one server */
     struct env *env;
     struct list due;
     struct timer timer;
-    bool much; /* some client took much: report in the next turn */
+    bool much; /* a call has reached CREDIT_MUCH, so report in the next loop iteration */
 };
 
-struct credit { /* {0}: none */
+struct credit { /* the unreported bytes of one call; zeroed if there are none */
     struct list link;
     size_t bytes;
-    void (*tell)(struct credit *c, size_t bytes); /* may call credit_drop for any call */
+    /* Receives the report. It may call credit_drop for any call. */
+    void (*tell)(struct credit *c, size_t bytes);
 };
 
 void credits_init(struct credits *all, struct env *env);
-void credits_turn(struct credits *all); /* at the start of a turn: report what is urgent */
+/* Deliver the urgent reports. Call it at the start of a loop iteration. */
+void credits_turn(struct credits *all);
 void credit_add(struct credits *all, struct credit *c, size_t bytes);
-void credit_drop(struct credits *all, struct credit *c); /* harmless when there is none */
+/* Discard a pending report. Does nothing if there is none. */
+void credit_drop(struct credits *all, struct credit *c);
 
 #endif

@@ -1,13 +1,13 @@
-/* form - names and values: of a query, or of a body that a form was sent in.
+/* form - parses name=value pairs from a query string or from a form in a request body.
  *
- * As Go's url.ParseQuery reads them, and so etcd: '+' is a space, %41 an A; a pair with a malformed
- * escape or a ';' is left out, and noted. */
+ * Parsing follows Go's url.ParseQuery, as in etcd: '+' is a space and %41 is 'A'. A pair with a
+ * malformed escape or a ';' is skipped, and the error is recorded. */
 #ifndef MOAT_ETCD_RPC_FORM_H
 #define MOAT_ETCD_RPC_FORM_H
 
 #include "core/base/arena.h"
 
-#define FORM_PAIRS_MAX 1000u /* of one query, or one body */
+#define FORM_PAIRS_MAX 1000u /* maximum number of pairs in one query or one body */
 
 struct form_pair {
     struct slice name;
@@ -17,18 +17,19 @@ struct form_pair {
 struct form {
     struct form_pair *v;
     size_t n;
-    const char *error;   /* why something was left out, in Go's words; NULL: nothing was */
-    const char *explain; /* … and what to do about it */
+    const char *error;   /* Go's error text if a pair was skipped; otherwise NULL */
+    const char *explain; /* advice on how to fix that error */
 };
 
-/* Append the pairs; they borrow from the text, or live in the arena. */
+/* Parse text and append its pairs to f. The pairs point into the text or into the arena. */
 void form_parse(struct form *f, struct slice text, struct arena *arena);
-/* The same for a body of that content type: application/x-www-form-urlencoded, or
- * multipart/form-data (RFC 7578), in which a file is a value, too. Others have no pairs. */
+/* Parse a request body and append its pairs to f. The content type may be
+ * application/x-www-form-urlencoded or multipart/form-data (RFC 7578), where an uploaded file also
+ * counts as a value. A body of any other type has no pairs. */
 void form_parse_body(struct form *f, struct slice type, struct slice body, struct arena *arena);
-/* The first value of that name; p NULL: there is none. */
+/* Return the first value with that name. The result's p is NULL if there is none. */
 struct slice form_value(const struct form *f, const char *name);
-/* Is that one of its values? */
+/* Return true if the form has a pair with this name and this value. */
 bool form_has(const struct form *f, const char *name, struct slice value);
 
 #endif

@@ -1,13 +1,14 @@
-/* gateway - JSON beside gRPC: POST /v3/kv/range with a JSON body is the call KV/Range.
+/* gateway - the JSON gateway: POST /v3/kv/range with a JSON body is the call KV/Range.
  *
- * As etcd's (grpc-gateway): a body of one or, where the method takes several, more JSON objects,
- * one after the other; an answer in JSON, or several as lines {"result":…}, each in an HTTP/1 chunk
- * of its own, since clients parse chunk by chunk. The token says who the caller is.
+ * It behaves like etcd's grpc-gateway. The request body is one JSON object, or several in sequence
+ * if the method accepts a stream. The response is one JSON object, or for a stream one line
+ * {"result":...} per message. Each line is a separate HTTP/1 chunk, because clients parse chunk by
+ * chunk. The caller is identified by its token.
  *
- * A WebSocket (GET with Upgrade) has these lines and objects as its messages, and its token in the
- * subprotocol: `Bearer, TOKEN`, as browsers can set no header.
+ * On a WebSocket (GET with Upgrade), each of these objects and lines is one message. The token is
+ * then passed in the subprotocol as `Bearer, TOKEN`, because browsers cannot set headers there.
  *
- * gateway.c has the request's side, gateway_out.c the answer's. Private to this folder. */
+ * gateway.c handles requests and gateway_out.c responses. Private to this folder. */
 #ifndef MOAT_ETCD_RPC_GATEWAY_H
 #define MOAT_ETCD_RPC_GATEWAY_H
 
@@ -16,63 +17,69 @@
 #include "etcd/rpc/inner.h"
 #include "wire/json_encode.h"
 
-/* What JSON may need for a message beyond its bytes: base64 and names. */
+/* A message in JSON may be this many times larger than the message size limit, to allow for base64
+ * and field names. */
 #define GATEWAY_TEXT_FACTOR 2u
 
 struct gateway {
     struct exchange exchange;
     struct rpc_server *server;
     const struct http_request *request; /* NULL once the stream is closed */
-    const struct rpc_method *method;    /* NULL: there is none at this path */
-    void *call; /* the service's side; NULL before the first message, and once closed */
+    const struct rpc_method *method;    /* NULL if no method has this path */
+    /* The service side of the call; NULL before the first message and after it is closed. */
+    void *call;
     struct timer deadline;
-    /* the request */
-    uint64_t timeout_ns; /* UINT64_MAX: none */
+    /* Request state. */
+    uint64_t timeout_ns; /* UINT64_MAX means no timeout */
     struct json_span span;
-    struct buf text; /* of the JSON value under way */
+    struct buf text; /* the JSON value that is being received */
     size_t text_charged;
-    size_t unconsumed; /* bytes of the body whose window is still closed */
-    size_t unread; /* bytes of messages that the method has not consumed, with RPC_MESSAGE_COST for
-                      each */
-    struct admission_item *large; /* set while a large body is announced or not answered */
+    /* Bytes of the body for which the flow-control window has not been reopened. */
+    size_t unconsumed;
+    /* Bytes of the messages that the method has not consumed, plus RPC_MESSAGE_COST for each. */
+    size_t unread;
+    struct admission_item *large; /* Set while a large body waits for admission or is unanswered. */
     bool socket;                  /* the connection is a WebSocket */
     bool begun;                   /* the call was opened */
     bool ignoring;                /* further input is dropped */
-    /* the answer */
+    /* Response state. */
     struct http_source source;
     struct list pieces;
-    struct json_encoder encoder; /* for a message that comes in parts */
+    struct json_encoder encoder; /* encodes a message that arrives in parts */
     struct credit credit;
     enum response_state response;
     bool answered; /* the service has ended the call */
-    bool ended;    /* nothing follows the waiting pieces, … */
-    bool torn;     /* … and the body is cut off behind them */
+    bool ended;    /* nothing is sent after the queued pieces */
+    bool torn;     /* after the queued pieces, abort the body instead of ending it */
 };
 
 /* ---- gateway.c ---- */
 
-/* Does the gateway answer this path? */
+/* Return true if the request's path belongs to the JSON gateway. */
 bool gateway_owns(const struct rpc_server *s, const struct http_request *request);
-/* NULL: it was answered at once. request borrows until the end. */
+/* Start a JSON call. Returns NULL if the request was answered immediately. request must stay valid
+ * until the exchange is closed. */
 struct exchange *gateway_begin(struct rpc_server *s, struct http_stream *stream,
                                const struct http_request *request);
-/* The answer has begun: release the request's deadline and its place in admission. */
+/* Cancel the request's deadline and release its admission slot, because the response has
+ * started. */
 void gateway_request_over(struct gateway *g);
-/* Close the call from this side. */
+/* Close the service side of the call with this status. */
 void gateway_hang_up(struct gateway *g, enum grpc_code code);
-/* Open the stream's window again, unless messages wait: a client cannot fill a call that does not
- * read. */
+/* Reopen the stream's flow-control window, unless messages are waiting. This keeps a client from
+ * filling the memory of a call that does not read. */
 void gateway_give_back(struct gateway *g);
 
 /* ---- gateway_out.c ---- */
 
-extern const struct rpc_transport_ops gateway_transport; /* the transport is the gateway */
+/* the transport argument is the struct gateway */
+extern const struct rpc_transport_ops gateway_transport;
 
 void gateway_out_init(struct gateway *g);
-void gateway_out_drop(struct gateway *g); /* drops what still waits */
-/* Refuse a malformed request; the HTTP status follows from the code. */
+void gateway_out_drop(struct gateway *g); /* discard the queued response data */
+/* Reject a malformed request. The HTTP status is derived from the gRPC code. */
 void gateway_refuse(struct gateway *g, enum grpc_code code, const char *text);
-/* The same before a gateway exists. */
+/* Reject a malformed request for which no struct gateway exists yet. */
 void gateway_refuse_request(const struct rpc_server *s, struct http_stream *stream,
                             const struct http_request *request, enum grpc_code code,
                             const char *text);

@@ -1,4 +1,5 @@
-/* The gateway's answers: messages become JSON, errors a status and a body. */
+/* The responses of the JSON gateway: converts messages to JSON, and errors to an HTTP status and a
+ * JSON body. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "etcd/rpc/access.h"

@@ -1,4 +1,4 @@
-/* inner - what the files of this folder share; not for others. */
+/* inner - declarations that the files of etcd/rpc share. Private to this folder. */
 #ifndef MOAT_ETCD_RPC_INNER_H
 #define MOAT_ETCD_RPC_INNER_H
 
@@ -9,7 +9,7 @@
 #include "etcd/rpc/transport.h"
 
 #define RPC_MESSAGE_MAX_DEFAULT (2u << 20)
-#define RPC_FREE_CALLS_MAX      1024u /* kept for use again */
+#define RPC_FREE_CALLS_MAX      1024u /* maximum number of freed calls kept for reuse */
 
 struct grpc;
 
@@ -20,7 +20,7 @@ enum response_state {
     RESPONSE_MID_MESSAGE  /* a message has been sent in part; an error now resets the stream */
 };
 
-/* One request on an HTTP stream, as its owner sees it: gRPC, gateway or a plain route. */
+/* The handler of one request on an HTTP stream: a gRPC call, a JSON call or a plain route. */
 struct exchange {
     const struct exchange_ops *ops;
     struct http_stream *stream;
@@ -28,9 +28,10 @@ struct exchange {
 
 struct exchange_ops {
     void (*data)(struct exchange *x,
-                 struct slice piece); /* must be given back by http_stream_consumed */
+                 struct slice piece); /* Receives body data, which must be acknowledged with
+                                         http_stream_consumed. */
     void (*end)(struct exchange *x);
-    void (*close)(struct exchange *x); /* frees it */
+    void (*close)(struct exchange *x); /* frees the exchange */
 };
 
 struct rpc_server {
@@ -41,8 +42,8 @@ struct rpc_server {
     struct rpc_options opt;
     struct rpc_call *free_calls;
     size_t free_count;
-    struct list streams;  /* calls of methods that have stream ops: they may last long */
-    struct list deferred; /* messages that wait (rpc_options.defers) */
+    struct list streams;  /* open calls of methods with stream ops, which may run for a long time */
+    struct list deferred; /* messages that are waiting (rpc_options.defers) */
     struct grpc *free_grpc;
     size_t free_grpc_n;
     struct credits credits;
@@ -51,13 +52,13 @@ struct rpc_server {
     struct client_versions clients;
     struct gateway_paths {
         struct gateway_path {
-            const char *path; /* "kv/range" */
+            const char *path; /* such as "kv/range" */
             const struct rpc_method *method;
-        } * v; /* sorted */
+        } * v; /* sorted by path */
         size_t n;
     } json_paths;
     size_t open;
-    size_t sources; /* calls whose large answers are on their way */
+    size_t sources; /* number of large responses that are being sent */
 };
 
 static inline bool call_takes_one(const struct rpc_call *call)
@@ -67,56 +68,63 @@ static inline bool call_takes_one(const struct rpc_call *call)
 
 /* ---- request.c: gRPC ---- */
 
-/* Write the error text for a path without a method, with a terminating zero. */
+/* Write the zero-terminated error text for a path that matches no method. */
 void request_describe_unknown(const struct rpc_server *s, struct slice path, struct buf *text);
-/* Check the request's headers and open the call. NULL: the stream was answered. */
+/* Validate the headers of a gRPC request and open the call. Returns NULL if the request was
+ * answered immediately. */
 struct exchange *request_begin(struct rpc_server *s, struct http_stream *stream,
                                const struct http_request *request);
 
 /* ---- gateway.c ---- */
 
-/* All JSON paths of the methods, for gateway_begin to search. */
+/* Build the table of the methods' JSON paths, which gateway_begin searches. */
 void gateway_paths_init(struct gateway_paths *paths, const struct rpc_method *methods, size_t n);
 
 /* ---- route.c: plain HTTP ---- */
 
-/* Answer what no route decides: a foreign Host, OPTIONS, a path that needs cleaning. */
+/* Answer a request that never reaches a route: one with a disallowed Host, an OPTIONS request, or
+ * one whose path must be redirected to its clean form. Returns true if the request was answered. */
 bool route_refuse(const struct rpc_server *s, struct http_stream *stream,
                   const struct http_request *request);
-/* The path with its escapes resolved (RFC 3986 2.1), and its query as it is. False: malformed. */
+/* Append the path with its percent escapes decoded (RFC 3986 2.1), and its query unchanged. Returns
+ * false if an escape is malformed. */
 MUST_USE bool route_unescape(struct slice path, struct buf *out);
-/* The path up to its query; *query is what follows the '?', p NULL without one. */
+/* Return the path without its query. *query receives the text after the '?'; its p is NULL if there
+ * is no '?'. */
 struct slice route_split(struct slice target, struct slice *query);
 void route_bad_path(struct rpc_server *s, struct http_stream *stream,
                     const struct http_request *request);
 void route_not_found(struct rpc_server *s, struct http_stream *stream,
                      const struct http_request *request);
-/* Refuse a WebSocket handshake with 400 or 405. */
+/* Reject a WebSocket handshake with status 400 or 405. */
 void route_refuse_handshake(const struct rpc_server *s, struct http_stream *stream,
                             const struct http_request *request, unsigned status);
-/* The route of a path without its query; NULL: there is none. */
+/* Return the route for a path (without its query), or NULL if there is none. */
 const struct rpc_route *route_find(const struct rpc_server *s, struct slice path);
-/* The answer; its body is taken over. */
+/* Send a complete response, taking ownership of its body. */
 void route_respond(const struct rpc_server *s, struct http_stream *stream,
                    const struct http_request *request, struct rpc_http_reply *reply);
-/* Its headers alone: a source follows. */
+/* Send only the headers of a response whose body will come from an http_source. */
 void route_head(const struct rpc_server *s, struct http_stream *stream,
                 const struct http_request *request, const struct rpc_http_reply *reply);
 
 /* ---- plain.c: a request to a route ---- */
 
-/* NULL: it was answered at once. request is as it came, its escapes well formed; it borrows until
- * the end. */
+/* Start a request to a plain route. Returns NULL if it was answered immediately. request is not
+ * unescaped yet, but its escapes must be well formed. It must stay valid until the exchange is
+ * closed. */
 struct exchange *plain_begin(struct rpc_server *s, struct http_stream *stream,
                              const struct http_request *request);
 
 /* ---- metadata.c ---- */
 
-/* A grpc-timeout value ("10S") in nanoseconds. RC_MALFORMED. */
+/* Parse a grpc-timeout value, such as "10S", into nanoseconds. Returns RC_MALFORMED if it is
+ * invalid. */
 MUST_USE enum rc metadata_timeout(struct slice value, uint64_t *out_ns);
-/* Percent-encode for grpc-message. */
+/* Append text, percent-encoded for the grpc-message header. */
 void metadata_encode_text(const char *text, struct buf *out);
-/* Is this content type gRPC's? "application/grpc", or that with a suffix behind + or ;. */
+/* Return true if the content type is "application/grpc", optionally followed by '+' or ';' and a
+ * suffix. */
 bool metadata_is_grpc(struct slice content_type);
 
 #endif

@@ -1,7 +1,7 @@
-/* media_type - the value of Content-Type or Content-Disposition (RFC 2045 5.1, RFC 2183).
+/* media_type - parses a Content-Type or Content-Disposition value (RFC 2045 5.1, RFC 2183).
  *
- * As Go's mime.ParseMediaType judges it, in its words. Parameters in the notation of RFC 2231 are
- * taken as they stand. */
+ * It accepts the same input as Go's mime.ParseMediaType and uses the same error texts. Parameters
+ * in RFC 2231 notation are not decoded. */
 #ifndef MOAT_ETCD_RPC_MEDIA_TYPE_H
 #define MOAT_ETCD_RPC_MEDIA_TYPE_H
 
@@ -10,17 +10,17 @@
 #define MEDIA_TYPE_PARAMETERS_MAX 16u
 
 struct media_type {
-    struct slice type; /* "multipart/form-data", in the case in which it was written */
+    struct slice type; /* such as "multipart/form-data"; the case is preserved */
     struct {
         struct slice name;
-        struct slice value; /* without its quotation marks; backslashes stay */
+        struct slice value; /* quotation marks are removed, backslashes are kept */
     } parameters[MEDIA_TYPE_PARAMETERS_MAX];
     size_t n;
 };
 
-/* NULL, or what is wrong with it. out borrows from text. */
+/* Parse text into out, which points into text. Returns NULL on success, or an error text. */
 const char *media_type_parse(struct slice text, struct media_type *out);
-/* p NULL: it has none of that name. */
+/* Return the value of the named parameter. The result's p is NULL if there is no such parameter. */
 struct slice media_type_parameter(const struct media_type *t, const char *name);
 
 #endif

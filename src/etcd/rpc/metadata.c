@@ -1,3 +1,4 @@
+/* Parses and encodes gRPC header values: grpc-timeout, grpc-message and content-type. */
 #include "core/base/value.h"
 #include "etcd/rpc/inner.h"
 

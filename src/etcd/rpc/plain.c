@@ -1,5 +1,5 @@
-/* Requests to plain routes: gathers the body, and sends an answer that may come late and in
- * parts. */
+/* Handles requests to plain HTTP routes: collects the body, and sends the response, which may come
+ * later and in parts. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"

@@ -1,4 +1,5 @@
-/* Plain HTTP: what is not a gRPC call. Headers and texts are those of etcd's Go server. */
+/* Route lookup, redirects and error pages for plain HTTP requests, which are all requests other
+ * than RPC calls. Headers and texts match etcd's Go server. */
 #include "core/base/must.h"
 #include "core/text/percent.h"
 #include "etcd/rpc/access.h"

@@ -1,20 +1,23 @@
-/* rpc - gRPC calls and plain HTTP routes on the server side of src/net/http.
+/* rpc - the server side of gRPC calls, JSON calls and plain HTTP routes, on top of src/net/http.
  *
- * A request with content-type application/grpc is a call of "/service/method", one below /v3/ is a
- * call in JSON, and every other is looked up among the routes. A unary call's message is gathered
- * (to a limit), handed to the method, and answered exactly once: rpc_reply, rpc_reply_source or
- * rpc_fail, at once or later. When the client goes away or its deadline passes, the call stays: the
- * method still answers it, which then only frees it. So a method may wait for consensus without
- * checking whether the client is still there.
+ * A request with content-type application/grpc is a call of "/service/method". A request below /v3/
+ * is a call in JSON. Every other request is looked up among the routes.
  *
- * A method with struct rpc_stream_ops may send several messages (rpc_send …, then rpc_end or
- * rpc_fail), and take several. It is told when the client has gone, which ends its call.
+ * The message of a unary call is collected (up to a size limit) and passed to the method, which
+ * answers exactly once, immediately or later, with rpc_reply, rpc_reply_source or rpc_fail. If the
+ * client disconnects or its deadline passes, the call stays valid: the method still answers it,
+ * which then only frees it. A method may therefore wait for consensus without checking for the
+ * client.
  *
- * A method does not see which transport its call uses (etcd/rpc/transport.h): gRPC, JSON, or a call
- * from within this process.
+ * A method with struct rpc_stream_ops may receive several messages and send several (rpc_send, then
+ * rpc_end or rpc_fail). It is notified when the client disconnects, which ends the call.
  *
- * Status codes and texts are etcd's to the letter, as clients look the whole text up; what explains
- * them goes into the trailer `moat-explain`. gRPC: its "HTTP2" protocol document. */
+ * A method does not know which transport its call uses (etcd/rpc/transport.h): gRPC, JSON, or a
+ * call from within this process.
+ *
+ * Status codes and error texts match etcd's exactly, because clients look up the whole text.
+ * Further explanation goes into the trailer `moat-explain`. The wire format is specified in gRPC's
+ * "HTTP2" protocol document. */
 #ifndef MOAT_ETCD_RPC_RPC_H
 #define MOAT_ETCD_RPC_RPC_H
 
@@ -27,13 +30,16 @@
 #include "wire/method.h"
 #include "wire/status.h"
 
-#define RPC_FRAME_LEN 5 /* bytes before a message: flag, big-endian length */
-/* What etcd's gRPC limit allows beyond --max-request-bytes */
+/* Size of the gRPC frame header before each message: a flag and a big-endian length. */
+#define RPC_FRAME_LEN 5
+/* Bytes by which a gRPC message may exceed --max-request-bytes, as in etcd. */
 #define RPC_MESSAGE_OVERHEAD (512u << 10)
-#define RPC_CALL_ARENA       512 /* bytes of a call's first arena block, inside the call */
-/* Bytes of answers waiting, beyond which no message of the client is taken */
+#define RPC_CALL_ARENA       512 /* Size of the first arena block, which is embedded in the call. */
+/* While more than this many response bytes are queued, no further message from the client is
+ * delivered. */
 #define RPC_QUEUED_MAX (256u << 10)
-#define RPC_QUEUED_LOW (32u << 10) /* … and below which a streaming method goes on producing */
+/* A streaming method resumes producing when the queued response bytes fall to this level. */
+#define RPC_QUEUED_LOW (32u << 10)
 
 struct rpc_server;
 struct rpc_transport_ops;
@@ -56,216 +62,245 @@ enum rpc_client_state {
 struct rpc_call {
     struct rpc_server *server;
     const struct rpc_method *method;
-    /* Memory for decoding. Freed when the call has ended; of a method that takes several messages,
-     * after each of them. */
+    /* Memory for decoding. It is freed when the call ends, or after each message if the method
+     * receives a stream. */
     struct arena arena;
-    struct slice token; /* metadata "token", or "authorization" without "Bearer "; p NULL: none. As
-                           long as the call */
-    struct slice name;  /* the common name of the client's certificate; empty: it names nobody. As
-                           long as the call */
+    /* The metadata "token", or "authorization" without "Bearer "; p is NULL if there is neither.
+     * Valid for the lifetime of the call. */
+    struct slice token;
+    /* The common name of the client certificate; empty if it names no user. Valid for the lifetime
+     * of the call. */
+    struct slice name;
     bool needs_leader;  /* metadata "hasleader: true" (clientv3's WithRequireLeader) */
-    void *user;         /* a streaming method's own; NULL at first */
-    struct call_inner { /* rpc's own */
+    void *user;         /* for use by a streaming method; initially NULL */
+    struct call_inner { /* private to etcd/rpc */
         const struct rpc_transport_ops *ops;
         void *transport;
         uint64_t origin;
         struct slice peer;
         struct rpc_call *next_free;
-        struct list link;          /* in the server's streams */
-        struct list inbox;         /* messages that its method has not consumed yet */
-        struct buf message;        /* the one that the method is working on */
-        struct buf names;          /* memory of token and peer, for a call with several messages */
-        struct rpc_source *source; /* of the answer's rest, … */
-        uint64_t left;             /* … which has so many bytes */
-        size_t queued;             /* bytes that the client has not taken */
-        size_t unread;             /* bytes in the inbox, with RPC_MESSAGE_COST for each message */
-        size_t ahead;              /* bytes of a large answer that may wait for the client now */
-        size_t charged;            /* bytes counted in the budget */
-        uint64_t begun_ns;         /* with method_seconds */
-        unsigned busy;             /* functions further up the stack that use the call */
+        struct list link;          /* entry in rpc_server.streams */
+        struct list inbox;         /* messages that the method has not consumed yet */
+        struct buf message;        /* the message that the method is processing */
+        struct buf names;          /* owns token and peer in a streaming call */
+        struct rpc_source *source; /* produces the rest of a large response */
+        uint64_t left;             /* bytes that source has yet to produce */
+        size_t queued;             /* response bytes that the client has not read */
+        size_t unread;             /* bytes in the inbox, plus RPC_MESSAGE_COST for each message */
+        size_t ahead;              /* bytes of a large response that may be queued at present */
+        size_t charged;            /* bytes counted against the memory budget */
+        uint64_t begun_ns;         /* start time, for measuring the call's duration */
+        unsigned busy;             /* number of functions up the stack that are using the call */
         enum rpc_input input;
         enum rpc_client_state client;
-        bool leader;   /* the stream ends after a long time without a leader */
-        bool served;   /* handed to its method */
-        bool finished; /* the method is done with it */
-        bool held;     /* rpc_hold */
-        bool deferred; /* the first message of the inbox waits (rpc_options.defers) */
-        bool high;     /* call drained once few bytes wait */
+        bool leader;   /* end the stream if the cluster has no leader for too long */
+        bool served;   /* the call has been passed to its method */
+        bool finished; /* the method has finished with the call */
+        bool held;     /* rpc_hold is in effect */
+        bool deferred; /* the first message in the inbox is waiting (rpc_options.defers) */
+        bool high;     /* call drained when queued falls to RPC_QUEUED_LOW */
     } in;
     uint8_t arena_first[RPC_CALL_ARENA];
 };
 
-/* Callbacks of a streaming method, besides or instead of serve. All but closed may be NULL. */
+/* Callbacks of a streaming method, in addition to or instead of rpc_method.serve. All except closed
+ * may be NULL. */
 struct rpc_stream_ops {
-    /* The call begins, before any message. May refuse it at once. Without serve only. */
+    /* Called when the call starts, before any message; it may fail the call. Used only if the
+     * method has no serve function. */
     void (*open)(void *arg, struct rpc_call *call);
-    /* The next message, borrowed for the call. Without serve only. */
+    /* Called for each message, which is valid only during the callback. Used only if the method has
+     * no serve function. */
     void (*message)(void *arg, struct rpc_call *call, struct slice message);
-    /* The client sends no more messages, but still receives. Without serve only. */
+    /* Called when the client has finished sending but still receives. Used only if the method has
+     * no serve function. */
     void (*half_close)(void *arg, struct rpc_call *call);
-    /* The bytes waiting for the client have fallen to RPC_QUEUED_LOW. */
+    /* Called when the bytes queued for the client have fallen to RPC_QUEUED_LOW. */
     void (*drained)(void *arg, struct rpc_call *call);
-    /* The client is gone, its deadline has passed, or it sent a malformed message: the call is over
-     * and must not be used any more. Not called after rpc_end and rpc_fail. */
+    /* Called when the client has disconnected, its deadline has passed, or it has sent a malformed
+     * message. The call is over and must not be used again. Not called after rpc_end or
+     * rpc_fail. */
     void (*closed)(void *arg, struct rpc_call *call);
-    bool urgent; /* its bytes are sent before those of others (HTTP_CLASS_URGENT) */
-    bool parts;  /* its messages are parts of one result: after an error the HTTP body is cut off,
-                    too */
-    bool unary;  /* there is one answer; closed is called if the client does not wait for it */
+    bool urgent; /* Send this stream's data before that of other streams (HTTP_CLASS_URGENT). */
+    /* The messages are parts of one result, so after an error the HTTP body of a JSON call is
+     * aborted. */
+    bool parts;
+    /* The method sends one response, and closed is called if the client leaves before it. */
+    bool unary;
 };
 
 struct rpc_method {
-    const struct wire_method *spec; /* path, message types and the rest of its description */
-    /* The whole message has arrived. Answer the call once, now or later. NULL: the client sends
-     * several, see stream. */
+    const struct wire_method *spec; /* the method's path, message types and other properties */
+    /* Called when the request message has arrived. It must answer the call once, immediately or
+     * later. NULL if the client sends a stream of messages; `stream` then handles them. */
     void (*serve)(void *arg, struct rpc_call *call, struct slice message);
-    const struct rpc_stream_ops *stream; /* may be NULL where there is one answer */
+    const struct rpc_stream_ops *stream; /* may be NULL if the method sends one response */
 };
 
-/* What gRPC calls a streaming method: several messages in at least one direction. */
+/* Return true for a streaming method in gRPC's sense: one with several messages in at least one
+ * direction. */
 static inline bool rpc_method_streams(const struct rpc_method *m)
 {
     return m->stream && !m->stream->unary;
 }
 
-/* Answer with a message. A body begins with RPC_FRAME_LEN bytes for the frame (rpc_body_begin); it
- * is taken over and emptied. The call is gone after. */
+/* rpc_body_begin starts a response body by reserving RPC_FRAME_LEN bytes for the frame header.
+ * rpc_reply sends such a body as the call's response, takes its memory and leaves it empty. Do not
+ * use the call afterwards. */
 void rpc_body_begin(struct buf *body);
 void rpc_reply(struct rpc_call *call, struct buf *body);
 
-/* Produces a large answer while the client takes it. */
+/* A producer of a large response, which is generated as the client reads it. */
 struct rpc_source;
 struct rpc_source_ops {
-    /* Append about max bytes. RC_OK: there is more; RC_END: that was all; RC_AGAIN: nothing before
-     * rpc_source_resume; anything else: there will be no more. */
+    /* Append about max bytes. Returns RC_OK if more follows, RC_END after the last bytes, and
+     * RC_AGAIN if nothing is available until rpc_source_resume. Any other code aborts the
+     * response. */
     enum rc (*pull)(struct rpc_source *src, struct buf *out, size_t max);
-    /* The source is no longer needed. Called once. */
+    /* Called once, when the source is no longer needed. */
     void (*release)(struct rpc_source *src);
-    void (*taken)(struct rpc_source *src); /* the client has taken something; may be NULL */
+    /* Called when the client has read some data. May be NULL. */
+    void (*taken)(struct rpc_source *src);
 };
 struct rpc_source {
     const struct rpc_source_ops *ops;
-    struct rpc_call *call; /* whose answer it is, for rpc_source_resume */
+    struct rpc_call *call; /* the call that the source answers, for rpc_source_resume */
 };
-/* Answer with a message of len bytes from src, which is taken over (without the frame). The method
- * is done with the call. */
+/* Answer with a message of len bytes that src produces, without the frame header. Takes ownership
+ * of src. The method must not use the call afterwards. */
 void rpc_reply_source(struct rpc_call *call, struct rpc_source *src, uint64_t len);
 void rpc_source_resume(struct rpc_source *src);
-void rpc_source_break(struct rpc_source *src); /* the client sees that the answer is incomplete */
+/* Abort the response, so that the client sees that it is incomplete. */
+void rpc_source_break(struct rpc_source *src);
 
-/* Refuse. explain may be NULL: a sentence for people, not for programs. */
+/* End the call with an error. explain is an optional human-readable explanation, which programs
+ * must not parse. */
 void rpc_fail(struct rpc_call *call, enum grpc_code code, const char *text, const char *explain);
 void rpc_fail_etcd(struct rpc_call *call, enum etcd_error error, const char *explain);
-/* Send the error now, but keep the call: whoever works on it still finishes it with one of the
- * functions above, which then only frees it. For requests that time out but cannot be cancelled. */
+/* Send the error now but keep the call. The method must still finish the call with rpc_reply or
+ * rpc_fail, which then only frees it. Use it for requests that time out but cannot be cancelled. */
 void rpc_fail_early(struct rpc_call *call, enum etcd_error error, const char *explain);
-/* The method no longer needs the request's message, nor anything decoded from it. */
+/* Free the request message early. The method must no longer use the message or anything decoded
+ * from it. */
 void rpc_message_done(struct rpc_call *call);
-/* A number for the call's connection, to be fair between connections. */
+/* Return a number that identifies the call's connection, for fair scheduling between
+ * connections. */
 uint64_t rpc_call_origin(const struct rpc_call *call);
-/* The client's address ("127.0.0.1:54321"), for people. Of a call with several messages; else it is
- * empty. */
+/* Return the client's address for display, such as "127.0.0.1:54321". It is empty unless the call
+ * is a streaming call. */
 struct slice rpc_call_peer(const struct rpc_call *call);
-/* Has the client its answer, or gone away? */
+/* Return true if the client has already been answered or has disconnected. */
 bool rpc_gone(const struct rpc_call *call);
 
 /* ---- Streaming methods ---- */
 
-/* Send one of several messages; the body is as for rpc_reply. Messages wait without a limit until
- * the client takes them: check rpc_queued. */
+/* Send one message of a stream; prepare the body with rpc_body_begin. Messages are queued without
+ * limit until the client reads them, so check rpc_queued. */
 void rpc_send(struct rpc_call *call, struct buf *body);
-/* A message of two parts: head is copied, tail shared (one more owner). No frame is in either. */
+/* Send one message that consists of two parts: head is copied, and tail is shared by adding a
+ * reference. Neither part includes a frame header. */
 void rpc_send_shared(struct rpc_call *call, struct slice head, struct blob *tail);
-/* Bytes that the client has not taken yet, as last reported. */
+/* Return the number of response bytes that the client has not read yet, as last reported by the
+ * transport. */
 size_t rpc_queued(const struct rpc_call *call);
-/* No further message; status OK. The call is gone after. rpc_fail ends with another status. */
+/* End the stream with status OK; use rpc_fail for any other status. Do not use the call
+ * afterwards. */
 void rpc_end(struct rpc_call *call);
-/* Take no further message from the client until rpc_unhold. That may deliver waiting messages at
- * once; within a callback of the call they are delivered when the callback returns. */
+/* rpc_hold stops the delivery of the client's messages until rpc_unhold. rpc_unhold may deliver
+ * waiting messages immediately; if it is called from one of the call's callbacks, they are
+ * delivered when that callback returns. */
 void rpc_hold(struct rpc_call *call);
 void rpc_unhold(struct rpc_call *call);
 
 /* ---- Plain HTTP ---- */
 
-/* A request to a plain route. It exists until its answer is complete: at once or later, whole
- * (rpc_http_answer) or in parts (rpc_http_begin, …). */
+/* A request to a plain HTTP route. It is valid until its response is complete. The route may answer
+ * immediately or later, in one piece (rpc_http_answer) or in parts (rpc_http_begin). */
 struct rpc_http_request {
     struct slice method;
-    struct slice path;               /* without escapes and query */
+    struct slice path;               /* unescaped, without the query */
     struct slice query;              /* as sent, without the '?'; may be empty */
-    struct slice body;               /* where the route takes one */
-    struct form form;                /* values of a form in the body, then those of the query */
+    struct slice body;               /* empty unless the route accepts a body */
+    struct form form;                /* the pairs of a form in the body, then those of the query */
     const struct http_request *head; /* for http_request_header */
     const struct http_peer *peer;
-    uint64_t origin; /* a number for its connection, to be fair between connections */
-    bool too_large;  /* of a classic route: the body is beyond body_max, and left out */
-    bool foreign;    /* a page sent it whose Origin may cause no changes (CVE-2018-1098) */
-    void *user;      /* the route's own; NULL at first */
+    uint64_t origin; /* identifies the connection, for fair scheduling */
+    bool too_large;  /* Only for a classic route: the body exceeded body_max and was discarded. */
+    /* The request comes from a web page whose Origin may not make changes (CVE-2018-1098). */
+    bool foreign;
+    void *user; /* for use by the route; initially NULL */
 };
 
 #define RPC_HTTP_HEADERS_MAX 8u
 
 struct rpc_http_reply {
-    unsigned status; /* 0: 200 */
+    unsigned status; /* HTTP status; 0 means 200 */
     bool nosniff;    /* add x-content-type-options: nosniff; errors always have it */
-    bool refused;    /* no CORS headers, as etcd has none for who may not ask */
+    bool refused;    /* omit the CORS headers, as etcd does when it denies access */
     const char *content_type;
-    const char *extra_name; /* one more header, lower case; NULL: none */
+    const char *extra_name; /* lower-case name of one additional header, or NULL */
     char extra_value[32];
-    const struct http_header *headers; /* yet more, at most RPC_HTTP_HEADERS_MAX; they borrow */
+    /* Further headers, at most RPC_HTTP_HEADERS_MAX. The caller keeps ownership. */
+    const struct http_header *headers;
     size_t header_count;
-    bool verbatim; /* the body is never compressed, and an error has no nosniff of itself */
+    bool verbatim; /* Never compress the body, and do not add nosniff to errors automatically. */
     struct buf body;
 };
 
 struct rpc_route {
-    const char *path; /* "/version"; with a '/' at its end: all below it, too */
+    /* Such as "/version". A path that ends with '/' also matches everything below it. */
+    const char *path;
     void (*serve)(void *arg, struct rpc_http_request *req);
-    const char *methods; /* "GET, PUT", as the header Allow has them; NULL: any */
-    size_t body_max;     /* bytes; 0: the body is ignored */
-    /* The client has gone before the answer was complete, and the request ends here. NULL: serve
-     * answers at once. */
+    /* Allowed methods in the format of the Allow header, such as "GET, PUT"; NULL allows any. */
+    const char *methods;
+    size_t body_max; /* maximum body size in bytes; 0 means that the body is ignored */
+    /* Called if the client disconnects before the response is complete; the request is invalid
+     * afterwards. May be NULL if serve always answers immediately. */
     void (*closed)(void *arg, struct rpc_http_request *req);
-    /* The client has taken parts, and at most RPC_QUEUED_LOW bytes wait. May be NULL. */
+    /* Called when the client has read some parts and at most RPC_QUEUED_LOW bytes are queued. May
+     * be NULL. */
     void (*drained)(void *arg, struct rpc_http_request *req);
-    /* As etcd 3.4 serves it: a path is cleaned after its escapes are resolved, and moves with 301.
-     * The route itself reads the form, and refuses a body that is too large. */
+    /* Behave like etcd 3.4: the path is cleaned after it has been unescaped, and redirects use
+     * status 301. The route itself must parse the form and reject a body that is too large. */
     bool classic;
 };
 
-/* The whole answer; its body is taken over. */
+/* Send the complete response, taking ownership of its body. */
 void rpc_http_answer(struct rpc_http_request *req, struct rpc_http_reply *reply);
-/* Or in parts: the head, whose body is the first part if there is any, further parts, and the
- * end. */
+/* Send a response in parts: rpc_http_begin sends the headers and the reply's body, if any, as the
+ * first part; rpc_http_send sends further parts; rpc_http_end completes the response. */
 void rpc_http_begin(struct rpc_http_request *req, struct rpc_http_reply *reply);
 void rpc_http_send(struct rpc_http_request *req, struct slice part);
 void rpc_http_end(struct rpc_http_request *req);
-void rpc_http_break(
-    struct rpc_http_request *req); /* the client sees that the answer is incomplete */
-size_t rpc_http_queued(struct rpc_http_request *req); /* bytes that the client has not taken */
+void rpc_http_break(struct rpc_http_request *req); /* Abort the response, so that the client sees
+                                                      that it is incomplete. */
+/* response bytes that the client has not read */
+size_t rpc_http_queued(struct rpc_http_request *req);
 
 /* ---- The server ---- */
 
-/* Who may use plain HTTP, JSON included (etcd's --cors and --host-whitelist). An empty list, or one
- * with "*", allows everybody. Strings borrow. */
+/* The origins and hosts that may use plain HTTP and the JSON gateway (etcd's --cors and
+ * --host-whitelist). An empty list, or a list that contains "*", allows all. The strings must
+ * outlive the server. */
 struct rpc_access {
-    bool cors; /* add CORS headers to each answer */
+    bool cors; /* add CORS headers to each response */
     const char *const *origins;
     size_t origin_count;
     const char *const *hosts;
     size_t host_count;
-    /* Users whose word counts on whose behalf they ask (--trusted-proxy), in gRPC, too. An empty
-     * list has nobody, and "*" is a name like any other. */
+    /* Certificate names of the proxies that may make requests on behalf of other users
+     * (--trusted-proxy), in gRPC as well. An empty list trusts no proxy, and "*" has no special
+     * meaning. */
     const char *const *proxies;
     size_t proxy_count;
     /* Serve a JSON call whose certificate names a user, which etcd refuses. The name is ignored. */
     bool json_with_names;
 };
 
-/* Is the request from one of these proxies? */
+/* Return true if the request comes from a trusted proxy (rpc_access.proxies). */
 bool rpc_http_trusts(struct rpc_http_request *req);
-/* The user that the client's certificate names, also behind such a proxy; empty: nobody. As long as
- * the request. */
+/* Return the user that the client's certificate names, also if the client is behind a trusted
+ * proxy. The result is empty if there is no such user, and is valid as long as the request. */
 struct slice rpc_http_user(struct rpc_http_request *req);
 
 struct rpc_options {
@@ -274,31 +309,34 @@ struct rpc_options {
     size_t method_count;
     const struct rpc_route *routes;
     size_t route_count;
-    bool json;    /* POST /v3/kv/range with a JSON body is a call, too; also below /v3beta/ … */
-    bool v3alpha; /* … and below /v3alpha/, as in etcd 3.2 */
+    bool json;    /* Serve the JSON gateway below /v3/ and /v3beta/. */
+    bool v3alpha; /* also serve it below /v3alpha/, as etcd 3.2 does */
     struct rpc_access access;
     void *arg;       /* first argument of the methods, and of the callbacks below */
     void *route_arg; /* first argument of the routes' callbacks; NULL means arg */
-    /* Do callers need a user? Then JSON calls are refused whose certificate names one, as nobody
-     * would listen to it. NULL: they do not. */
+    /* Return true if authentication is enabled. JSON calls whose client certificate names a user
+     * are then rejected, because that name would be ignored. NULL means that authentication is
+     * never enabled. */
     bool (*has_users)(void *arg);
-    /* Must the message wait before it goes to admit? Asked again in each rpc_retry_deferred, with
-     * the time that it has waited. NULL: no message waits. */
+    /* Return true if the message must wait before it is passed to admit. Each rpc_retry_deferred
+     * asks again, with the time waited so far. If NULL, no message waits. */
     bool (*defers)(void *arg, struct rpc_call *call, struct slice message, uint64_t waited_ns);
-    /* Called before a method gets a message. False: the call was refused. NULL: all may pass. */
+    /* Called before a method receives a message. To reject the call, fail it and return false. If
+     * NULL, every call is admitted. */
     bool (*admit)(void *arg, struct rpc_call *call, struct slice message);
-    /* Why calls cannot finish now, as a sentence for people. A call whose deadline is near is ended
-     * with it while the client still listens. NULL, also as the result: nothing is known. */
+    /* Return a human-readable reason why calls cannot finish now, or NULL if none is known. If
+     * there is a reason, a call is ended with it shortly before its deadline, while the client is
+     * still listening. The callback may be NULL. */
     const char *(*stalled)(void *arg);
-    size_t message_max;         /* bytes of one request message; 0: 2 MiB */
+    size_t message_max;         /* maximum size of a request message in bytes; 0 means 2 MiB */
     struct http_budget *budget; /* may be NULL */
-    /* A call with one message each way took longer than slow_ns. May be NULL. */
+    /* Called for a unary call that took longer than slow_ns. May be NULL. */
     void (*slow)(void *arg, const struct rpc_call *call, uint64_t took_ns);
     uint64_t slow_ns;
-    bool method_seconds; /* count how long calls take, for each method (--metrics) */
-    /* Where calls are dispatched, if not to this server's own methods … */
+    bool method_seconds; /* record the duration of each method (--metrics=extensive) */
+    /* If set, calls are dispatched to these functions instead of this server's own methods. */
     const struct rpc_dispatch_ops *dispatch;
-    void *dispatch_arg; /* … with this as its arg */
+    void *dispatch_arg; /* first argument of dispatch->open */
 };
 
 struct rpc_server *rpc_server_new(const struct rpc_options *opt);
@@ -310,22 +348,26 @@ enum rpc_protocols {
     RPC_PROTOCOLS_HTTP,
     RPC_PROTOCOLS_COUNT
 };
-/* Call once per turn of the loop, before answers are sent: reports what clients took in the last
- * turn, so that more of large answers is made. */
+/* Call once per iteration of the event loop, before responses are sent. It reports what clients
+ * have read in the last iteration, so that large responses continue. */
 void rpc_server_turn(struct rpc_server *s);
 struct http_handler *rpc_server_handler(struct rpc_server *s, enum rpc_protocols protocols);
-/* Offer each deferred message again, oldest first. */
+/* Try again to deliver each deferred message, oldest first. */
 void rpc_retry_deferred(struct rpc_server *s);
-/* End calls that may wait for ever, with an error: at a stop their clients could not tell it from a
- * broken connection. A call that is making its one answer still gives it. */
+/* At shutdown, end the calls that may wait indefinitely with this error, so that their clients can
+ * distinguish the shutdown from a broken connection. A call that is producing its single response
+ * still completes. */
 void rpc_end_streams(struct rpc_server *s, enum etcd_error error);
-/* End all streams that need a leader, after there was none for too long. */
+/* End all streams that require a leader. Call it when the cluster has had no leader for too
+ * long. */
 void rpc_refuse_leaderless(struct rpc_server *s, enum grpc_code code, const char *text,
                            const char *explain);
 
-size_t rpc_server_calls(const struct rpc_server *s);                       /* open ones */
-size_t rpc_server_calls_of(const struct rpc_server *s, struct slice path); /* of one method */
-/* Append the counters of each method (grpc_server_started_total …) as text for Prometheus. */
+size_t rpc_server_calls(const struct rpc_server *s); /* number of open calls */
+/* Return the number of open calls of the method at path. */
+size_t rpc_server_calls_of(const struct rpc_server *s, struct slice path);
+/* Append the counters of each method, such as grpc_server_started_total, in the Prometheus text
+ * format. */
 void rpc_server_metrics(const struct rpc_server *s, struct buf *out);
 
 #endif

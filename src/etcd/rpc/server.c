@@ -1,3 +1,4 @@
+/* The RPC server object. It passes each HTTP request to gRPC, the JSON gateway or a plain route. */
 #include "etcd/rpc/rpc.h"
 
 #include "core/base/mem.h"

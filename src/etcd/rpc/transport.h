@@ -1,73 +1,83 @@
-/* transport - the border between connections and services, which whole messages cross.
+/* transport - the interface between connections and services. Only whole messages cross it, except
+ * for large responses, which may cross in parts.
  *
- * On one side are the connections: a transport speaks gRPC or JSON, or serves a call from within
- * this process. On the other side are the calls of the methods, and behind them the state. Neither
- * side reads the other's memory. Everything that crosses is either handed over, or immutable with
- * an atomic reference count (core/base/blob.h). So what is a function call today may become a ring
- * between two threads (tests/unit/etcd/rpc/ring.c).
+ * A transport speaks gRPC or JSON on a connection, or serves a call from within this process. The
+ * service side runs the methods and owns the state. Neither side reads the other's memory: whatever
+ * crosses either changes owner, or is immutable with an atomic reference count (core/base/blob.h).
+ * The function calls could therefore be replaced by a queue between two threads
+ * (tests/unit/etcd/rpc/ring.c).
  *
- *     in    open, then message …, end; taken: credit for answers; close
- *     out   message …; or begin, part …; consumed: credit for messages; end
+ * For each call, the transport calls open, then message for each request message, then end. It
+ * calls taken when the client has read response bytes. The service calls message for each response,
+ * or begin and part for a large one. It calls consumed when it has processed a request message.
  *
- * The service ends a call with its last message or with end; the transport always ends it with
- * close. After close nothing more comes out. */
+ * The service ends a call with its last message or with end. The transport always ends it with
+ * close, after which the service sends nothing more. */
 #ifndef MOAT_ETCD_RPC_TRANSPORT_H
 #define MOAT_ETCD_RPC_TRANSPORT_H
 
 #include "etcd/rpc/rpc.h"
 
-/* Bytes of a large answer that are made ahead of the client … */
-#define RPC_PART_FIRST   (32u << 10)
-#define RPC_PART_MAX     (256u << 10) /* … doubled when it takes them; all answers share it */
-#define RPC_PART_SHORT   (8u << 10)   /* used instead while memory is short */
-#define RPC_MESSAGE_COST 128u /* bytes that a waiting message counts in addition to its own */
+/* Initial number of bytes of a large response that are produced before the client reads them. */
+#define RPC_PART_FIRST (32u << 10)
+/* The read-ahead doubles up to this size while the client keeps up. All large responses share this
+ * amount. */
+#define RPC_PART_MAX   (256u << 10)
+#define RPC_PART_SHORT (8u << 10) /* the read-ahead while the memory budget is low */
+/* Overhead in bytes that is counted for each queued message, in addition to its size. */
+#define RPC_MESSAGE_COST 128u
 
-/* Where a call's answers go. None of these functions may use the call. */
+/* The functions through which a call sends its responses. None of them may use the call. */
 struct rpc_transport_ops {
-    /* A message behind RPC_FRAME_LEN unused bytes; the body is taken over and emptied. last: the
-     * call ends with it, with status OK. */
+    /* Send a message. body starts with RPC_FRAME_LEN unused bytes; the transport takes its memory
+     * and leaves it empty. If last is true, the call ends with status OK after this message. */
     void (*message)(void *transport, struct buf *body, bool last);
-    /* A message in two parts, as for rpc_send_shared. NULL: message gets a copy. */
+    /* Send a message in two parts, as for rpc_send_shared. If NULL, the parts are copied and passed
+     * to `message`. */
     void (*shared)(void *transport, struct slice head, struct blob *tail);
-    /* The only message has len bytes and comes in parts, which are taken over and emptied; last as
-     * above. */
+    /* Send the call's only message in parts: begin announces its length, and part takes ownership
+     * of each part. If last is true, the call ends with status OK after this part. */
     void (*begin)(void *transport, uint64_t len);
     void (*part)(void *transport, struct buf *part, bool last);
-    /* The call ends, with OK or an error (explain may be NULL). Between two parts it means that the
-     * message is cut short. */
+    /* End the call with OK or with an error; explain may be NULL. If it is called between two
+     * parts, the message is incomplete. */
     void (*end)(void *transport, enum grpc_code code, const char *text, const char *explain);
-    /* The method has consumed a message: n is its size plus RPC_MESSAGE_COST. NULL: the transport
-     * does not count. */
+    /* Report that the method has consumed a message; n is its size plus RPC_MESSAGE_COST. NULL if
+     * the transport does not need this. */
     void (*consumed)(void *transport, size_t n);
 };
 
-/* A call begins. What is borrowed is copied. */
+/* The parameters of a new call. The strings are copied. */
 struct rpc_opening {
     const struct rpc_method *method;
     const struct rpc_transport_ops *ops;
     void *transport;
-    struct slice token; /* with or without "Bearer "; p NULL: none */
-    struct slice peer;  /* the client's address, for people */
-    struct slice name;  /* its certificate's common name, if that is a user's; or empty */
-    uint64_t origin;    /* the same for all calls of one connection, and for no other */
+    struct slice token; /* with or without "Bearer "; p is NULL if there is no token */
+    struct slice peer;  /* the client's address, for display */
+    /* The common name of the client certificate if it names a user; otherwise empty. */
+    struct slice name;
+    uint64_t origin; /* a number that uniquely identifies the connection */
     bool needs_leader;
 };
 
-/* From a transport to the calls. open returns the call that the others take. */
+/* The functions through which a transport drives a call. open returns the handle that the other
+ * functions take. */
 struct rpc_dispatch_ops {
     void *(*open)(void *arg, const struct rpc_opening *o);
-    void (*message)(void *call, struct buf *message); /* taken over and emptied */
-    void (*end)(void *call);                          /* no further message */
-    /* The client took n bytes, RPC_FRAME_LEN of them for each message. */
+    /* takes the message's memory and leaves it empty */
+    void (*message)(void *call, struct buf *message);
+    void (*end)(void *call); /* the client has finished sending */
+    /* Report that the client has read n bytes, including RPC_FRAME_LEN for each message. */
     void (*taken)(void *call, size_t n);
-    /* The call is over on the transport's side. code says how, unless the service had ended it. */
+    /* Report that the transport has finished with the call. code is the call's status, unless the
+     * service has already ended the call. */
     void (*close)(void *call, enum grpc_code code);
 };
 
-/* The one for the calls of a server; arg is the server. */
+/* Dispatches calls to a server's own methods. The argument of open is the struct rpc_server. */
 extern const struct rpc_dispatch_ops rpc_calls;
 
-/* The method of "/etcdserverpb.KV/Range", or NULL. */
+/* Return the method with this path, such as "/etcdserverpb.KV/Range", or NULL if there is none. */
 const struct rpc_method *rpc_method_at(const struct rpc_server *s, struct slice path);
 
 #endif

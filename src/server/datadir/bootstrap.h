@@ -1,7 +1,8 @@
-/* bootstrap - how a member begins that has no data yet: alone, with others, or by joining them.
+/* bootstrap - how a member without data starts: alone, as an initial member of a new cluster, or by
+ * joining an existing cluster.
  *
- * --initial-cluster names all members of a new cluster, or discovery finds them. Each computes the
- * same IDs from that, and begins its log with the same entries. */
+ * The members of a new cluster come from --initial-cluster or from discovery. Every member computes
+ * the same IDs from that list and starts its log with the same entries. */
 #ifndef MOAT_SERVER_DATADIR_BOOTSTRAP_H
 #define MOAT_SERVER_DATADIR_BOOTSTRAP_H
 
@@ -11,30 +12,32 @@
 #include "wire/etcd.h"
 
 struct bootstrap {
-    struct consensus_bootstrap beginning; /* no servers: the member begins alone */
+    /* The initial Raft configuration. It has no servers if the member starts alone. */
+    struct consensus_bootstrap beginning;
     struct consensus_server *servers;
     char **addresses;
     struct buf command;
     bool joins;
 };
 
-/* The members that --initial-cluster names, by rising ID: without names, which each tells itself.
- */
+/* Return the members that --initial-cluster lists, sorted by ID. Their names are left empty,
+ * because each member publishes its own name. */
 struct pb_member *bootstrap_members(const struct conf *conf, struct arena *arena);
 
-/* Replace the members in restored data with those that conf names (NULL: none), durably and in one
- * transaction. They are the members with which the data's new cluster begins. */
+/* Replace the member list in a restored database with the members that conf lists, or with none if
+ * conf is NULL. They become the initial members of the new cluster. The change is one durable
+ * transaction. */
 MUST_USE enum rc bootstrap_store_members(const struct conf *conf, struct storage *storage,
                                          struct err *err);
 
-/* If conf_discovers: go on as if --initial-cluster named the members that discovery finds. Blocks,
- * and fails, as discovery_join does. */
+/* If discovery is configured (conf_discovers), run it and update conf as if --initial-cluster
+ * listed the members that were found. Blocks and fails as discovery_join does. */
 MUST_USE enum rc bootstrap_discover(struct conf *conf, struct log *log, struct err *err);
 
 void bootstrap_plan(const struct conf *conf, struct bootstrap *out);
 void bootstrap_fini(struct bootstrap *b);
 
-/* The member's ID, and the cluster's, as --initial-cluster has them. */
+/* Compute the member ID and the cluster ID from --initial-cluster. */
 void bootstrap_ids(const struct conf *conf, uint64_t *member, uint64_t *cluster);
 
 #endif

@@ -1,8 +1,8 @@
-/* convert - turns a data directory of etcd's into one of moat's, in place.
+/* convert - converts an etcd data directory into a moat data directory, in place.
  *
- * The database is imported beside the original, and one atomic exchange of the two `member`
- * directories completes the conversion. The original is kept in DATA/etcd-backup, which is a data
- * directory that etcd can still use. With --wal-dir, etcd's log is kept in WAL/etcd-backup. */
+ * The database is imported next to the original, and one atomic exchange of the two `member`
+ * directories completes the conversion. The original is kept in DATA/etcd-backup, a data directory
+ * that etcd can still use. With --wal-dir, etcd's WAL is kept in WAL/etcd-backup. */
 #ifndef MOAT_SERVER_DATADIR_CONVERT_H
 #define MOAT_SERVER_DATADIR_CONVERT_H
 
@@ -10,14 +10,16 @@
 
 #define CONVERT_BACKUP "etcd-backup"
 
-/* If the data directory can be converted, append the instructions: lines for people, with the
- * command. */
+/* If the data directory can be converted, append human-readable instructions, including the command
+ * to run. */
 void convert_advise(const struct conf *conf, struct buf *out);
 
-/* Is `snapshot` the database of etcd's in data_dir itself? */
+/* Return true if `snapshot` is the path of etcd's database inside data_dir, so that a restore means
+ * an in-place conversion. */
 bool convert_is_meant(const char *data_dir, const char *snapshot);
 
-/* As restore_snapshot, if convert_is_meant. A failure leaves etcd's data in place. */
+/* Convert the data directory. Call it instead of restore_snapshot if convert_is_meant returns true.
+ * A failure leaves etcd's data in place. */
 MUST_USE enum rc convert_run(const struct conf *conf, const struct restore_options *opt,
                              struct import_result *out, struct err *err);
 

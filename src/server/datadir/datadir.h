@@ -1,5 +1,5 @@
-/* datadir - the layout of a data directory, and checks of what is there before anything is
- * changed. */
+/* datadir - the paths in a data directory, and the checks of its contents that run before anything
+ * is changed. */
 #ifndef MOAT_SERVER_DATADIR_DATADIR_H
 #define MOAT_SERVER_DATADIR_DATADIR_H
 
@@ -10,45 +10,48 @@
 struct datadir {
     enum layout layout;
     char *data; /* --data-dir */
-    char *home; /* DATA/moat or DATA/member: moving it away empties the member */
-    char *root; /* the directory of db */
+    /* DATA/moat or DATA/member; moving this directory away removes all of the member's data. */
+    char *home;
+    char *root; /* the directory that contains db */
     char *db;
-    char *part;   /* name of db while a restore still writes it */
-    char *unused; /* name of db while it is being discarded (server/datadir/inspect.h) */
+    char *part;   /* name of the database while a restore is writing it */
+    char *unused; /* Name of the database while it is being discarded (server/datadir/inspect.h). */
     char *wal;
-    char *keys;     /* of members (server/peer/identity.h) */
-    char *spool;    /* prefix of temporary files (server/v3/spool.h) */
+    char *keys;     /* pinned keys of other members (server/peer/identity.h) */
+    char *spool;    /* path prefix of temporary files (server/v3/spool.h) */
     bool wal_apart; /* --wal-dir was given */
-    bool fresh;     /* there is no state yet; a log, if there is one, can rebuild it */
+    /* There is no database yet. If a WAL exists, the database can be rebuilt from it. */
+    bool fresh;
 };
 
-/* Look, and change nothing. RC_FOREIGN: etcd has written into the directory. out owns the paths,
- * also after a failure. */
+/* Determine the layout and the paths of a data directory without changing it. Returns RC_FOREIGN if
+ * etcd has written into the directory. Call datadir_fini on out even after a failure. */
 MUST_USE enum rc datadir_find(const char *data_dir, const char *wal_dir, struct datadir *out,
                               struct err *err);
-/* The same, but with as_etcd a directory that has no layout yet gets etcd's. */
+/* Like datadir_find, but if as_etcd is true, a directory that has no layout yet gets etcd's
+ * layout. */
 MUST_USE enum rc datadir_find_as(const char *data_dir, const char *wal_dir, bool as_etcd,
                                  struct datadir *out, struct err *err);
-/* Is there a log where it is expected? */
+/* Return true if a WAL exists at the expected path. */
 bool datadir_has_log(const struct datadir *d, struct disk *disk);
-/* Refuse to create a new store where data should exist already: the directory has a log but
- * --wal-dir has none, or a restore was not completed. */
+/* Check that it is safe to create a new database. Fails if the data directory has a WAL but
+ * --wal-dir has none, or if a restore was not completed. */
 MUST_USE enum rc datadir_check(const struct datadir *d, struct disk *disk, struct err *err);
-/* The data hold entries up to `index`, so a log that continues from there must exist somewhere.
- * Refuse to begin a new one, and say where it may be. */
+/* Check that the WAL exists for a database that contains entries up to `index`. If the WAL is
+ * missing, fail with a message that says where it may be, so that no new WAL is started. */
 MUST_USE enum rc datadir_check_log(const struct datadir *d, struct disk *disk, uint64_t index,
                                    struct err *err);
-/* Create what is missing (0700), each name synced in its directory. */
+/* Create the missing directories with mode 0700, and sync each new directory entry. */
 MUST_USE enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err);
-/* Remove the log's segments, oldest first, so that what a crash leaves is still a valid log. */
+/* Remove the WAL segments, oldest first, so that a crash still leaves a valid WAL. */
 MUST_USE enum rc datadir_remove_log(const struct datadir *d, struct disk *disk, struct err *err);
-/* Remove the temporary files of a process that was killed: copies of the state may be as large as
- * that. The data are open, so nobody else uses them. */
+/* Remove the temporary files that a killed process has left; each can be as large as the database.
+ * Call it with the database open, which guarantees that no other process uses them. */
 void datadir_sweep(const struct datadir *d, struct disk *disk);
-/* err says which file could not be opened, and why: append what an operator can do, which is the
- * same for every file. */
+/* Append advice for the operator to an error about a file in the data directory that could not be
+ * opened. The advice is the same for every file. */
 void datadir_advise(struct err *err);
-/* The same for a damaged state. */
+/* Append advice for the operator to an error about a corrupt database. */
 void datadir_advise_damaged(const struct datadir *d, struct disk *disk, struct err *err);
 void datadir_fini(struct datadir *d);
 

@@ -1,6 +1,7 @@
-/* identity - the member's IDs and peer URLs. At the first start the flags decide them, afterwards
- * the stored data do, whatever the flags say; as in etcd, a restored directory keeps its old
- * settings. */
+/* identity - the member ID, the cluster ID and the member's peer URLs.
+ *
+ * At the first start they come from the flags. Afterwards they come from the stored data, whatever
+ * the flags say. As in etcd, a restored directory keeps its old settings. */
 #ifndef MOAT_SERVER_DATADIR_IDENTITY_H
 #define MOAT_SERVER_DATADIR_IDENTITY_H
 
@@ -13,30 +14,32 @@
 struct identity {
     uint64_t member_id;
     uint64_t cluster_id;
-    char *address; /* peer URLs in the form that consensus has: sorted, with commas between, … */
+    char *address; /* The peer URLs as Raft stores them: sorted and comma-separated. */
     char **peer_urls;
-    size_t peer_url_count; /* … and as a list */
-    char *parts;           /* memory of the list */
+    size_t peer_url_count; /* length of peer_urls, the same URLs as a list */
+    char *parts;           /* owns the strings in peer_urls */
 };
 
-/* The identity that the flags describe. */
+/* Compute the identity that the flags describe. */
 void identity_of_flags(const struct conf *conf, struct identity *out);
 
-/* The state is lost, but its log can rebuild it, and has the member's IDs. */
+/* Read the member ID and cluster ID from the WAL. Used when the database is lost and is rebuilt
+ * from the WAL. */
 MUST_USE enum rc identity_of_log(struct identity *id, struct env *env, const struct datadir *dir,
                                  struct err *err);
 
-/* Do the flags say more than the defaults? If not, a restore leaves the identity to the first
- * start. */
+/* Return true if the flags that determine the identity differ from their defaults. If they do not,
+ * a restore leaves the identity to be set at the first start. */
 bool identity_is_chosen(const struct conf *conf);
 
-/* Take over what the data say: an address, or the stored member. */
+/* Set the peer URLs from stored data: from a Raft address, or from a stored member. */
 void identity_set_address(struct identity *id, const char *address);
 void identity_set_member(struct identity *id, const struct pb_member *m);
 
-/* Warn about given flags that contradict the identity, in a cluster of `members`
- * (0: it is not known yet). first: the member's address as the configuration has it, from which its
- * IDs were computed; not URLs, or NULL: they were not. */
+/* Log a warning for each given flag that contradicts the stored identity. members is the size of
+ * the cluster, or 0 if it is not known yet. first is the member's address in the Raft
+ * configuration, from which its IDs were computed. If first is NULL or does not consist of URLs,
+ * the IDs were computed in another way. */
 void identity_compare(const struct identity *id, const char *first, size_t members,
                       const struct conf *conf, struct log *log);
 

@@ -1,6 +1,6 @@
-/* inspect - what a data directory contains, read before the member opens it.
+/* inspect - examines the contents of a data directory before the member opens it.
  *
- * A store that nobody has ever written to is the only one that moat may discard. */
+ * moat may discard a database only if no client has ever written to it. */
 #ifndef MOAT_SERVER_DATADIR_INSPECT_H
 #define MOAT_SERVER_DATADIR_INSPECT_H
 
@@ -9,28 +9,30 @@
 #include "server/datadir/datadir.h"
 
 struct survey {
-    struct storage *storage; /* stays open, so that no other process can use the directory */
+    struct storage *storage; /* kept open so that no other process can use the directory */
     uint64_t cluster;
     uint64_t member;
     bool unowned; /* restored without member flags, and never started */
-    /* No client has changed the data or the membership. Health checks and the entries that a
-     * server writes by itself do not count. The next fields are only set if this is true. */
+    /* No client has changed the data or the membership. Health checks and entries that the server
+     * writes by itself do not count. The following fields are set only if this is true. */
     bool unwritten;
-    bool single;    /* founded as a cluster of one */
-    bool isolated;  /* has never received an entry from a leader or voted for another member */
-    bool empty_log; /* has no entries at all */
+    bool single; /* created as a single-member cluster */
+    /* The member has never received an entry from a leader or voted for another member. */
+    bool isolated;
+    bool empty_log; /* the WAL has no entries */
 };
 
-/* Read the store at db and the log of dir. Call survey_close in every case. */
+/* Examine the database at db and the WAL of dir. Call survey_close even after a failure. */
 MUST_USE enum rc survey_open(struct survey *s, struct env *env, const struct datadir *dir,
                              const char *db, struct err *err);
 void survey_close(struct survey *s);
 
-/* Remove an unwritten store and its log, and close s. The store is renamed to dir->unused first and
- * removed last, so a crash leaves either the complete store or work for survey_resume_discard. */
+/* Remove a database that no client has written to, and its WAL, and close s. The database is first
+ * renamed to dir->unused and is removed last. A crash therefore leaves either the complete database
+ * or a removal that survey_resume_discard finishes. */
 MUST_USE enum rc survey_discard(struct survey *s, struct env *env, struct datadir *dir,
                                 struct err *err);
-/* Finish a survey_discard that was interrupted; does nothing if there was none. */
+/* Finish an interrupted survey_discard. Does nothing if there was none. */
 MUST_USE enum rc survey_resume_discard(struct env *env, const struct datadir *dir, struct err *err);
 
 #endif

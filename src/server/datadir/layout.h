@@ -1,8 +1,9 @@
-/* layout - which of the two layouts a data directory has (docs/internals/formats/datadir.md).
+/* layout - detects which of the two layouts a data directory has
+ * (docs/internals/formats/datadir.md).
  *
  * moat's layout keeps everything in DATA/moat. etcd's layout keeps moat's files at etcd's paths,
- * DATA/member/snap and DATA/member/wal, because deployment scripts test, move and remove these.
- * The files decide the layout. The symbolic links are a convenience and hold no data. */
+ * DATA/member/snap and DATA/member/wal, because deployment scripts test, move and remove those
+ * paths. The data files determine the layout; the symbolic links are only a convenience. */
 #ifndef MOAT_SERVER_DATADIR_LAYOUT_H
 #define MOAT_SERVER_DATADIR_LAYOUT_H
 
@@ -16,18 +17,22 @@ enum layout {
     LAYOUT_ETCD,
 };
 
-/* Look, and change nothing. wal_dir is "" if the log is in the data directory. RC_FOREIGN: etcd
- * has written into DATA/member, or both layouts hold data. *out is set after a failure, too. */
+/* Detect the layout without changing anything. wal_dir is "" if the WAL is in the data directory.
+ * Returns RC_FOREIGN if etcd has written into DATA/member, or if both layouts hold data. *out is
+ * set even after a failure. */
 MUST_USE enum rc layout_find(const char *data_dir, const char *wal_dir, enum layout *out,
                              struct err *err);
 
-/* Is DATA/member/snap/db a database of etcd's, with no data of moat's in the directory? */
+/* Return true if DATA/member/snap/db is an etcd database and the directory contains no moat
+ * data. */
 bool layout_is_convertible(const char *data_dir);
 
-/* Before a start: was the link DATA/moat copied or moved in place of the data? RC_FOREIGN if that
- * is certain; a warning if DATA/member may also have been removed on purpose. */
+/* Before a start, detect that only the symbolic link DATA/moat was copied or moved, instead of the
+ * data that it points to. Returns RC_FOREIGN if that is certain. Only logs a warning if DATA/member
+ * may have been removed on purpose. */
 MUST_USE enum rc layout_check_link(const char *data_dir, struct log *log, struct err *err);
-/* After a restore, so that layout_check_link can recognize the directory's link elsewhere. */
+/* Mark a restored directory, so that layout_check_link can recognize its symbolic link after the
+ * link has been copied elsewhere. */
 void layout_mark_restored(const char *data_dir);
 
 /* Create the missing directories and links of etcd's layout. DATA/member must exist. */

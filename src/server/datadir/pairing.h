@@ -1,8 +1,9 @@
-/* pairing - makes sure that the store and the log come from the same data directory.
+/* pairing - verifies that the database and the WAL come from the same data directory.
  *
- * Member and cluster IDs are not enough, because servers with the same flags have the same IDs. So
- * the store and the log directory also share a random number (docs/internals/formats/store.md). If
- * either lacks the number, as after an upgrade or a restore, it takes the other's. */
+ * Member and cluster IDs are not enough, because servers with the same flags have the same IDs. The
+ * database and the WAL directory therefore also share a random number
+ * (docs/internals/formats/store.md). If one of them lacks the number, as after an upgrade or a
+ * restore, it gets the number of the other. */
 #ifndef MOAT_SERVER_DATADIR_PAIRING_H
 #define MOAT_SERVER_DATADIR_PAIRING_H
 
@@ -10,11 +11,13 @@
 #include "db/mvcc/storage.h"
 #include "server/datadir/datadir.h"
 
-/* Call before the log is opened, while nothing else uses the storage. RC_FOREIGN: the log belongs
- * to another store. *out is the number for pairing_mark_log. */
+/* Verify that the WAL belongs to this database; returns RC_FOREIGN if it does not. *out receives
+ * the number to pass to pairing_mark_log. Call it before the WAL is opened, while nothing else uses
+ * the storage. */
 MUST_USE enum rc pairing_check(struct env *env, const struct datadir *dir, struct storage *storage,
                                uint64_t *out, struct err *err);
-/* Call after the log was opened. A failure, such as a full disk, only leaves the log unmarked. */
+/* Write the pairing number into the WAL directory, after the WAL has been opened. A failure, such
+ * as a full disk, only leaves the WAL unmarked. */
 void pairing_mark_log(struct env *env, const struct datadir *dir, uint64_t number);
 
 #endif

@@ -5,7 +5,7 @@
 #include "core/text/url.h"
 #include "wire/etcd.h"
 
-/* Does the member have exactly these peer URLs? */
+/* Return true if the member has exactly these peer URLs. */
 bool urls_equal(const struct conf_urls *urls, const struct pb_member *m);
 /* Like urls_equal, but two hosts also match if they resolve to a common address (etcd:
  * netutil.URLStringsEqual). Blocks while names are resolved. */
@@ -14,7 +14,7 @@ bool urls_resolve_equal(const struct conf_urls *urls, const struct pb_member *m)
  * true. Blocks while names are resolved. */
 bool urls_adopt(struct conf_urls *urls, const struct conf_urls *wanted);
 
-/* The URLs' texts, which borrow from urls. The caller frees the array. */
+/* Return an array of the URLs' strings, which point into urls. The caller frees the array. */
 const char **urls_texts(const struct conf_urls *urls);
 
 #endif

@@ -1,7 +1,9 @@
-/* recover - what a stopped member has, and how it goes on alone when the majority is lost.
+/* recover - disaster recovery after a permanent loss of quorum. It reports what data a stopped
+ * member has, and turns that member into a new single-member cluster.
  *
- * The member gets a new cluster ID, so that nothing it has can be mixed up with what the old
- * cluster may still do; and the old members are removed, so that this one can tell them so. */
+ * The member gets a new cluster ID, so that its data cannot be mixed with anything that the old
+ * cluster still does. The old members are marked as removed, so that this member can tell them that
+ * they were removed. */
 #ifndef MOAT_SERVER_DATADIR_RECOVER_H
 #define MOAT_SERVER_DATADIR_RECOVER_H
 
@@ -10,17 +12,20 @@
 
 struct recover_place {
     const char *data_dir;
-    const char *wal_dir; /* "": below data_dir */
+    const char *wal_dir; /* "" if the WAL is in data_dir */
 };
 
-/* Read what is stored and the log, and change neither. out borrows from arena. RC_LOCKED: a server
- * runs on them. RC_PERMISSION: they are another user's, who could not open what this would leave.
- * left_cluster_id is set if a recover_take was cut off here. */
+/* Build a report from the database and the WAL without changing either. out points into arena.
+ * out->left_cluster_id is set if a recover_take was interrupted in this directory.
+ *
+ * Returns RC_LOCKED if a server is using the directory. Returns RC_PERMISSION if the files belong
+ * to another user, who could not open the files that a recovery would create. */
 MUST_USE enum rc recover_report(const struct recover_place *at, struct arena *arena,
                                 struct pb_recover_report *out, struct err *err);
 
-/* Make the member of this report the only one of a new cluster, whose ID is r->cluster_id then. It
- * may be cut off at any time: until it is repeated, with a new report, no server starts there. */
+/* Make the member of this report the only member of a new cluster, and set r->cluster_id to the new
+ * cluster ID. It is safe to interrupt this function, but no server starts in the directory until it
+ * has been run again with a new report. */
 MUST_USE enum rc recover_take(const struct recover_place *at, struct pb_recover_report *r,
                               struct err *err);
 

@@ -1,7 +1,8 @@
-/* resident - limits how much of the mapped data file counts as this process's memory.
+/* resident - limits how much of the memory-mapped database counts towards the resident memory of
+ * this process.
  *
- * Pages that were read count until they are given back. The page cache keeps them, so reading them
- * again costs little. */
+ * A page that was read counts until the process releases it. The kernel's page cache keeps released
+ * pages, so reading them again is cheap. */
 #ifndef MOAT_SERVER_DATADIR_RESIDENT_H
 #define MOAT_SERVER_DATADIR_RESIDENT_H
 
@@ -9,20 +10,22 @@
 #include "db/mvcc/storage.h"
 
 #define RESIDENT_LOOK_NS ((uint64_t)10 * NS_PER_S)
-#define RESIDENT_MAX     (64u << 20) /* bytes of mapped files, above which pages are given back */
+/* Pages are released when more than this many bytes of mapped files are resident. */
+#define RESIDENT_MAX (64u << 20)
 
-struct resident { /* {0}: not begun */
+struct resident { /* a zeroed struct has not been started */
     struct env *env;
     struct storage *storage;
     size_t max_bytes;
     struct timer timer;
     struct job job;
-    bool busy; /* the job is submitted and not done */
+    bool busy; /* the job has been submitted and has not finished */
 };
 
-/* Check regularly, and give pages back when there are more than max_bytes. */
+/* Start a periodic check that releases mapped pages when more than max_bytes are resident. */
 void resident_begin(struct resident *r, struct env *env, struct storage *storage, size_t max_bytes);
-/* A submitted job still uses the storage: drain QUEUE_POOL before closing that. */
+/* Stop the periodic check. A job that was already submitted still uses the storage, so drain
+ * QUEUE_POOL before closing the storage. */
 void resident_end(struct resident *r);
 
 #endif

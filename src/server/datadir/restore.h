@@ -1,7 +1,8 @@
-/* restore - creates a data directory from a snapshot of etcd's.
+/* restore - creates a data directory from a snapshot in etcd's format.
  *
- * For `moat import --snapshot` and `etcdutl snapshot restore`. The directory gets the state but no
- * log: the server begins one. All or nothing: the new database gets its final name last. */
+ * It implements `moat import --snapshot` and `etcdutl snapshot restore`. The directory gets a
+ * database but no WAL; the server creates the WAL. The restore is atomic, because the new database
+ * gets its final name last. */
 #ifndef MOAT_SERVER_DATADIR_RESTORE_H
 #define MOAT_SERVER_DATADIR_RESTORE_H
 
@@ -11,37 +12,40 @@
 
 struct restore_options {
     const char *path;     /* a snapshot, or the database of a stopped moat */
-    bool skip_hash_check; /* accept a file without the SHA-256 at its end */
+    bool skip_hash_check; /* accept a file that does not end with a SHA-256 */
     bool as_etcd;         /* a new data directory gets etcd's layout (server/datadir/layout.h) */
-    bool may_convert;     /* path may be etcd's database in the data directory
-                             (server/datadir/convert.h) */
+    /* Allow path to be etcd's database inside the data directory, which is then converted
+     * (server/datadir/convert.h). */
+    bool may_convert;
     struct import_options import;
 };
 
-/* A file of bbolt's, mapped. */
+/* A memory-mapped bbolt file. */
 struct restore_file {
     struct slice map;
     struct bbolt bbolt;
-    bool has_hash; /* it ends with a SHA-256, which is correct */
+    bool has_hash; /* the file ends with a correct SHA-256 */
 };
 
-/* Map a file and check it. check_hash: a SHA-256 at its end must be correct. */
+/* Map a bbolt file and validate it. If check_hash is true, a SHA-256 at the end of the file must be
+ * correct. */
 MUST_USE enum rc restore_open(const char *path, bool check_hash, struct restore_file *out,
                               struct err *err);
 void restore_close(struct restore_file *f);
 
-/* Restore into conf's data directory, which must not have data of moat's, for the member and
- * cluster that conf names; if it names none, for those of the first start. */
+/* Restore a snapshot into conf's data directory, which must not contain moat data. The member and
+ * cluster IDs come from conf; if conf sets none, they are set at the first start. */
 MUST_USE enum rc restore_snapshot(const struct conf *conf, const struct restore_options *opt,
                                   struct import_result *out, struct err *err);
 
-/* Open the storage that restore_snapshot has made; no server may use it. */
+/* Open the database that restore_snapshot has created. No server may be using it. */
 MUST_USE enum rc restore_storage(const struct conf *conf, struct env *env, struct storage **out,
                                  struct err *err);
 
-/* etcd's HashKV at a revision (0: the last one) of a snapshot, or of the database of a stopped
- * moat, whose log may hold later revisions. ETCD_COMPACTED, ETCD_FUTURE_REV; ETCD_CORRUPT with a
- * sentence. */
+/* Compute etcd's HashKV at a revision (0 means the latest) of a snapshot or of the database of a
+ * stopped moat. The WAL of a stopped moat may hold later revisions, which are ignored. Returns
+ * ETCD_COMPACTED or ETCD_FUTURE_REV if the revision is not available, or ETCD_CORRUPT with a
+ * message in err. */
 MUST_USE enum etcd_error restore_hash_kv(const char *path, int64_t revision,
                                          struct kv_hash_value *out, struct err *err);
 

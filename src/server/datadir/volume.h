@@ -1,14 +1,15 @@
-/* volume - checks that there is enough disk space for a new store.
+/* volume - checks that there is enough disk space for a new database and WAL.
  *
- * This is asked only while there are no data. Later a full disk is a state that the server can
- * recover from. */
+ * The check runs only when there is no data yet. Once the server has data, it can recover from a
+ * full disk. */
 #ifndef MOAT_SERVER_DATADIR_VOLUME_H
 #define MOAT_SERVER_DATADIR_VOLUME_H
 
 #include "core/base/err.h"
 
-/* db and log will be created there, on one volume or two. RC_NO_SPACE: err names the path whose
- * volume is too small, the space it needs, and the free space. */
+/* Check the free space at the paths db and log, which may be on the same volume or on different
+ * ones. Returns RC_NO_SPACE with a message that gives the path, the space needed and the space
+ * available. */
 MUST_USE enum rc volume_check(const char *db, const char *log, struct err *err);
 
 #endif

@@ -1,13 +1,15 @@
-/* announce - the messages of a starting server, for scripts and for people. */
+/* announce - the startup messages of a server: log lines for scripts, and a summary for the
+ * operator. */
 #ifndef MOAT_SERVER_RUN_ANNOUNCE_H
 #define MOAT_SERVER_RUN_ANNOUNCE_H
 
 #include "daemon/listen/listeners.h"
 #include "etcd/conf/conf.h"
 
-/* The member serves clients: log the lines that scripts wait for. Then print, on standard output,
- * where the data are, what is served, and what to try. program is the name that moat was called by;
- * NULL: print none of that. */
+/* Arguments of announce_ready, which is called when the member starts to serve clients. It logs the
+ * lines that scripts wait for, and then prints the data directory, the served URLs and an example
+ * command on standard output. program is the name by which moat was invoked; if it is NULL, nothing
+ * is printed. */
 struct announce {
     const struct conf *conf;
     uint64_t member_id;
@@ -17,10 +19,10 @@ struct announce {
     const char *program;
 };
 void announce_ready(const struct announce *a, struct log *log);
-/* The cluster knows this member's name and client URLs. */
+/* Log that this member's name and client URLs have been published to the cluster. */
 void announce_published(const struct announce *a, struct log *log);
 
-/* A snapshot has been restored: log the members that conf names, as etcdutl does. */
+/* After a snapshot restore, log the members that conf lists, as etcdutl does. */
 void announce_restored(const struct conf *conf, struct log *log);
 
 #endif

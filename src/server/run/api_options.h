@@ -1,11 +1,11 @@
-/* api_options - what the configuration says of the services for clients. */
+/* api_options - translates the server's configuration into the options of the client services. */
 #ifndef MOAT_SERVER_RUN_API_OPTIONS_H
 #define MOAT_SERVER_RUN_API_OPTIONS_H
 
 #include "etcd/conf/conf.h"
 #include "server/run/services.h"
 
-/* Set the options that flags decide; they borrow from c. */
+/* Set the options that come from flags. Strings in the options point into c. */
 void api_options_from_conf(const struct conf *c, struct services_options *out);
 
 #endif

@@ -1,9 +1,10 @@
-/* first_start - settles a member's identity before it stores data, and checks it at later starts.
+/* first_start - determines a member's identity before it stores data, and verifies it at later
+ * starts.
  *
- * The flags name the members, or discovery finds them (etcd/discovery/discovery.h). Then the others
- * are asked what they know of this member (server/run/join.h). Two kinds of existing directory also
- * get their identity in this way: data that was restored without member flags, and a store that
- * nobody has written to (server/datadir/inspect.h). */
+ * The members come from the flags or from discovery (etcd/discovery/discovery.h). The other members
+ * are then asked what they know about this member (server/run/join.h). Two kinds of existing
+ * directory also get their identity in this way: data that was restored without member flags, and a
+ * database that no client has written to (server/datadir/inspect.h). */
 #ifndef MOAT_SERVER_RUN_FIRST_START_H
 #define MOAT_SERVER_RUN_FIRST_START_H
 
@@ -13,37 +14,40 @@
 
 enum first_plan {
     FIRST_OPEN,    /* open the directory as it is, or create it */
-    FIRST_REPLACE, /* discard an unwritten store, and start as the configured member */
-    FIRST_ADOPT    /* found the configured cluster on restored data */
+    FIRST_REPLACE, /* discard an unused database, and start as the configured member */
+    FIRST_ADOPT    /* create the configured cluster from restored data */
 };
 
-struct first { /* the pointers are the server's */
+struct first { /* the pointers refer to objects that the server owns */
     struct conf *conf;
     struct env *env;
     struct datadir *dir;
     struct identity *id;
     struct others *others;
     struct tls_config *peers;
-    bool undiscovered; /* discovery is to name the members, and was not asked */
+    bool undiscovered; /* discovery must supply the members and has not run yet */
     bool split;        /* the configured cluster runs without this server (server/run/conflict.h) */
-    bool beside_single; /* another configured member runs alone, too */
+    bool beside_single; /* another configured member also runs as a single-member cluster */
     struct singles singles;
     enum first_plan plan;
     struct survey survey;
 };
 
-/* Set dir and id, and check what a new member needs. Changes nothing, except that it finishes the
- * removal of an unwritten store. */
+/* Examine the data directory, set *f->dir and *f->id, and run the checks for a new member. Changes
+ * nothing on disk, except that it finishes an interrupted removal of an unused database. */
 MUST_USE enum rc first_look(struct first *f, struct err *err);
 /* Run discovery if the member needs it, then prepare the directory as first_look has planned.
- * RC_CANCELED: a signal has ended the wait. RC_EXISTS: the cluster is full. */
+ * Returns RC_CANCELED if a signal interrupted the wait, and RC_EXISTS if the discovered cluster is
+ * full. */
 MUST_USE enum rc first_prepare(struct first *f, struct err *err);
 void first_fini(struct first *f);
 
-/* Was a first start by discovery cut off after it had made its files, and before it had noted the
- * members? m was opened as one that joins, since it must not begin alone. */
+/* Return true if a first start with discovery was interrupted after it had created its files but
+ * before it had stored the members. m must have been opened as a joining member, so that it does
+ * not start a cluster alone. */
 bool first_was_cut(const struct first *f, struct member *m);
-/* Then discovery is repeated, and must find the cluster that the files are of. */
+/* Repeat the discovery of an interrupted first start (first_was_cut). Fails unless discovery finds
+ * the cluster that the existing files belong to. */
 MUST_USE enum rc first_resume(struct first *f, struct member_identity was, struct err *err);
 
 #endif

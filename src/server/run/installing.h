@@ -1,7 +1,9 @@
-/* installing - a server between two states: its own is closed, and the leader's is not loaded yet.
+/* installing - answers clients while a snapshot from the leader is being installed, when the old
+ * database is closed and the new one is not loaded yet.
  *
- * That takes seconds if they are large. The loop goes on meanwhile, and whoever asks is told why
- * nothing is served: /livez passes, and all else gets status 503, which is UNAVAILABLE to gRPC. */
+ * With a large database this takes seconds. The event loop keeps running and tells clients why
+ * nothing is served: /livez passes, and every other request gets status 503, which gRPC reports as
+ * UNAVAILABLE. */
 #ifndef MOAT_SERVER_RUN_INSTALLING_H
 #define MOAT_SERVER_RUN_INSTALLING_H
 
@@ -9,7 +11,7 @@
 #include "net/io/loop.h"
 
 #define INTERIM_REASON  "MEMBER INSTALLS SNAPSHOT"
-#define INTERIM_BUSY_MS 20u /* between two turns of the loop */
+#define INTERIM_BUSY_MS 20u /* interval at which interim_yield runs the event loop */
 
 struct interim {
     struct fixed_page page; /* answers the connections that arrive during the installation */
@@ -19,12 +21,13 @@ struct interim {
 
 void interim_init(struct interim *i, struct io_loop *loop);
 
-/* These two run the loop, so they are not for its callbacks. */
+/* The next two functions run the event loop, so do not call them from its callbacks. */
 
-/* Let a worker call fn, and answer until that has returned. */
+/* Run fn on a worker thread, and answer clients until it has returned. */
 MUST_USE enum rc interim_await(struct interim *i, enum rc (*fn)(void *arg, struct err *err),
                                void *arg, struct err *err);
-/* Answer for a moment, if it is time to. For long work that only the loop's thread can do. */
+/* Briefly run the event loop to answer clients, at most once in INTERIM_BUSY_MS. Call it during
+ * long work that must run on the loop's thread. */
 void interim_yield(void *interim);
 
 #endif

@@ -1,8 +1,8 @@
-/* join - a member that has not started yet asks the other members which cluster they are in, so
- * that it stores the right identity or none.
+/* join - before its first start, a member asks the other members which cluster they are in, so that
+ * it never stores a wrong identity.
  *
- * In every call id holds the IDs that the flags describe; it is updated when the member joins, and
- * when it is refused because it has run before. */
+ * In every function, id holds the IDs that the flags describe. It is updated if the member joins,
+ * or if it is refused because it has run before. */
 #ifndef MOAT_SERVER_RUN_JOIN_H
 #define MOAT_SERVER_RUN_JOIN_H
 
@@ -11,20 +11,21 @@
 
 enum join_outcome {
     JOIN_UNCONFIRMED, /* no running server is in the configured cluster */
-    JOIN_FOUNDER,     /* a server is in the configured cluster, which waits for this member */
-    JOIN_ADDED        /* a running cluster has added this member, and id has its IDs */
+    JOIN_FOUNDER,     /* a server of the configured cluster is running and expects this member */
+    JOIN_ADDED        /* a running cluster has added this member; id holds the assigned IDs */
 };
 
-/* For --initial-cluster-state=existing. Compare the running cluster's members with
- * --initial-cluster, as etcd does, and take the ID that `member add` assigned. */
+/* Join with --initial-cluster-state=existing: compare the running cluster's members with
+ * --initial-cluster, as etcd does, and adopt the ID that `member add` assigned. */
 MUST_USE enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id,
                           struct err *err);
-/* For --initial-cluster-state=new. RC_FOREIGN: the member has run before and lost its data, or
- * another member is an etcd. A cluster with another token is ignored: it is being replaced. */
+/* Check a first start with --initial-cluster-state=new. Returns RC_FOREIGN if this member has run
+ * before and has lost its data, or if another member is an etcd server. A running cluster with a
+ * different token is ignored, on the assumption that it is being replaced. */
 MUST_USE enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity *id,
                                 enum join_outcome *out, struct err *err);
-/* For data that was restored without member flags. RC_FOREIGN: starting it would create a second
- * cluster next to one that is running. */
+/* Check the first start of data that was restored without member flags. Returns RC_FOREIGN if
+ * starting would create a second cluster next to a running one. */
 MUST_USE enum rc join_check_restored(const struct conf *conf, struct tls *tls,
                                      const struct identity *id, struct err *err);
 

@@ -1,5 +1,5 @@
-/* peer_transport - a server's side towards the other members of its cluster: the connections, and
- * the peer URLs, where members and HTTP clients come to the same ports. */
+/* peer_transport - connects the server to the peer layer (server/peer/peers.h): the connections to
+ * other members, and the peer URLs, where members and HTTP clients share the same ports. */
 #ifndef MOAT_SERVER_RUN_PEER_TRANSPORT_H
 #define MOAT_SERVER_RUN_PEER_TRANSPORT_H
 
@@ -17,29 +17,33 @@ struct others {
     const struct datadir *dir;
     struct storage *storage;
     struct member *member;
-    struct tls *tls; /* towards other members; NULL: none */
+    struct tls *tls; /* TLS settings for connections to other members; NULL means no TLS */
     struct peers *peers;
     void *arg;
-    /* HTTP on a peer URL. */
+    /* Return the layer that serves an HTTP client on a peer URL. */
     struct layer *(*serve)(void *arg, const struct http_peer *peer);
-    void (*on_removed)(void *arg); /* as in struct peers_options */
+    /* this callback and the next two are as in struct peers_options */
+    void (*on_removed)(void *arg);
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
     void (*on_foreign)(void *arg, uint64_t cluster, uint64_t to, struct slice urls);
-    void *foreign_arg; /* for on_foreign, which may be NULL */
-    /* When the leader's state is here, the loop is stopped, for the server to begin anew with it.
-     */
-    char *received;          /* its file, for the server to free; NULL: none */
-    uint64_t received_index; /* its last entry */
+    void *foreign_arg; /* first argument of on_foreign; on_foreign may be NULL */
+    /* When a snapshot from the leader has arrived, these two fields are set and the event loop is
+     * stopped, so that the server can install the snapshot. */
+    char *received;          /* path of the snapshot, or NULL; the server frees it */
+    uint64_t received_index; /* index of the snapshot's last entry */
 };
 
-/* Once, at the start: sets loop and conf, and the loop's route. */
+/* Set o->loop and o->conf, and configure how the loop dials other members. Call it once at
+ * startup. */
 MUST_USE enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,
                              struct err *err);
-/* Make the member's certificate if none was given, and set tls. May be repeated. */
+/* Load the peer TLS configuration, generating a certificate if none was given, and set o->tls. It
+ * is safe to call this again. */
 MUST_USE enum rc others_secure(struct others *o, struct tls_config *peers, struct err *err);
-/* Everything but peers and received is set. It stays where it is while peers is there. */
+/* Start the peer layer. Set all fields except peers and received first. o must not move while
+ * o->peers exists. */
 void others_open(struct others *o);
-/* A connection to a peer URL: the layer above TLS. */
+/* Return the layer above TLS for a new connection to a peer URL. */
 struct layer *others_accept(struct others *o, const struct http_peer *peer);
 
 #endif

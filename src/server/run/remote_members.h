@@ -1,4 +1,5 @@
-/* remote_members - the cluster ID and member list that a running server reports on its peer URL.
+/* remote_members - fetches the cluster ID and the member list from the peer URL of a running
+ * server.
  *
  * A starting member asks the seeds and the other members of --initial-cluster, one after another.
  * roster_fetch and roster_find block. */
@@ -11,7 +12,7 @@
 #include "wire/etcd.h"
 
 struct roster {
-    const char *url; /* of the server that answered */
+    const char *url; /* URL of the server that answered */
     uint64_t cluster;
     struct pb_member *v; /* IDs, names and URLs; a member without client URLs has never run */
     size_t n;
@@ -21,21 +22,24 @@ struct roster {
 struct roster_query {
     const struct conf *conf;
     struct tls *tls;
-    uint32_t timeout_ms; /* for each URL */
-    /* Returns false to ask the next server. NULL: the first answer is accepted. */
+    uint32_t timeout_ms; /* timeout for each URL */
+    /* Return true to accept an answer, or false to ask the next server. If NULL, the first answer
+     * is accepted. */
     bool (*accept)(void *arg, const struct roster *r);
     void *arg;
 };
 
-/* RC_OK: out is the accepted answer. RC_FOREIGN: one of the servers is an etcd. Any other result
- * means that no answer was accepted. Call roster_fini in every case. */
+/* Ask the servers in turn. Returns RC_OK with the accepted answer in out, or RC_FOREIGN if one of
+ * the servers is an etcd server. Any other result means that no answer was accepted. Call
+ * roster_fini in every case. */
 MUST_USE enum rc roster_fetch(const struct roster_query *query, struct roster *out,
                               struct err *why);
-/* Read the members from an answer to /members. Call roster_fini in every case. */
+/* Parse the members from a response to /members. Call roster_fini in every case. */
 bool roster_parse(struct slice page, struct roster *out);
 void roster_fini(struct roster *r);
 
-/* The member with these peer URLs, resolving host names if necessary; NULL if there is none. */
+/* Return the member with these peer URLs, resolving host names if necessary, or NULL if there is
+ * none. */
 const struct pb_member *roster_find(const struct roster *r, const struct conf_urls *urls);
 
 #endif

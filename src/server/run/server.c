@@ -1,7 +1,6 @@
-/*~ 1. The server is put together here; docs/internals/architecture.md describes the path of a put.
- * Only src/net/io talks to the outside world; everything else gets an env and knows nothing beyond
- * it.
- */
+/*~ 1. This file assembles, runs and stops the server; docs/internals/architecture.md describes the
+ * path of a put. The member and the APIs do no I/O of their own. They use only the struct env that
+ * they are given, which src/net/io implements. */
 #include "server/run/server.h"
 
 #include "core/base/mem.h"

@@ -1,12 +1,14 @@
-/* shared_ca - the start-up warning that a client's certificate is also accepted as a member's. */
+/* shared_ca - warns at startup if a client certificate would also be accepted as a peer
+ * certificate. */
 #ifndef MOAT_SERVER_RUN_SHARED_CA_H
 #define MOAT_SERVER_RUN_SHARED_CA_H
 
 #include "core/base/log.h"
 #include "etcd/conf/conf.h"
 
-/* Warn if the peers trust the clients' CA or its issuer, and neither allowed names nor an identity
- * check (bound) limit who may be a peer. Reads the two CA files. */
+/* Log a warning if the peer listeners trust the clients' CA or its issuer, and nothing else
+ * restricts who may be a peer: neither a list of allowed names nor an identity check (bound is
+ * false). Reads both CA files. */
 void shared_ca_warn(const struct conf *conf, bool bound, struct log *log);
 
 #endif

@@ -11,24 +11,26 @@
 #include "net/fetch/request.h"
 #include "server/run/peer_transport.h"
 
-/* The time for an answer, and between questions. It doubles from the first to the second value. */
+/* The timeout of a request, which is also the pause between rounds. It doubles from the first value
+ * up to the second. */
 #define SINGLES_FIRST_MS 250u
 #define SINGLES_MAX_MS   4000u
 
-struct singles { /* {0}: not looking */
+struct singles { /* a zeroed struct is not searching */
     const struct others *others;
-    /* Called after each round with the peer URL of such a member, or NULL if none has answered.
-     * Returns false to end the search. */
+    /* Called after each round with the peer URL of a configured member that runs alone, or with
+     * NULL if no such member has answered. Return false to end the search. */
     bool (*on_round)(struct singles *s, const char *url);
     struct timer timer;
     struct backoff backoff;
     size_t round;
-    struct fetch_request *asked[CONF_MEMBERS_MAX]; /* as in conf->members; NULL: not asked */
+    /* Pending requests, indexed like conf->members; NULL where none is pending. */
+    struct fetch_request *asked[CONF_MEMBERS_MAX];
 };
 
-/* Set others and on_round first. */
+/* Start the search. Set the first two fields before the call. */
 void singles_begin(struct singles *s);
-/* Call it before the loop's connections are closed. */
+/* Stop the search. Call it before the loop's connections are closed. */
 void singles_end(struct singles *s);
 
 #endif

@@ -1,10 +1,11 @@
-/* accounts - where the v2 API's users, roles and switch are stored: in the store's second root.
+/* accounts - reads the v2 API's users, roles and authentication switch. They are stored in the
+ * second root of the v2 store (V2_ADMIN):
  *
- *   /users/NAME, /roles/NAME   JSON (server/v2/record.h); the role root is not stored
- *   /enabled                   "true": v2's authentication is on
- *                              "opened": … since v3's root has opened the v2 API
+ * - /users/NAME and /roles/NAME hold JSON (server/v2/record.h). The role root is not stored.
+ * - /enabled is "true" if v2 authentication is on, or "opened" if it is on because a v3 root user
+ * has opened the v2 API (server/v2/rights.h).
  *
- * What is found borrows until the next entry is applied. */
+ * Results point into the store and are valid until the next log entry is applied. */
 #ifndef MOAT_SERVER_V2_ACCOUNTS_H
 #define MOAT_SERVER_V2_ACCOUNTS_H
 
@@ -21,18 +22,19 @@ enum v2_switch { V2_SWITCH_OFF, V2_SWITCH_ON, V2_SWITCH_OPENED };
 
 enum v2_switch v2_accounts_switch(const struct v2_store *s);
 
-/* The path of a user or role, in the arena; empty if none can have that name. */
+/* Return the store path of a user or role, allocated in the arena. The result is empty if the name
+ * is not valid. */
 struct slice v2_accounts_path(const char *dir, struct slice name, struct arena *arena);
 
-/* The JSON of a role; empty: there is none. */
+/* Return the JSON of a role, or an empty slice if the role does not exist. */
 struct slice v2_accounts_role_json(const struct v2_store *s, struct slice name,
                                    struct arena *arena);
 MUST_USE bool v2_accounts_role(const struct v2_store *s, struct slice name, struct arena *arena,
                                struct v2_role *out);
 MUST_USE bool v2_accounts_user(const struct v2_store *s, struct slice name, struct arena *arena,
                                struct v2_user *out);
-bool v2_accounts_have_root(const struct v2_store *s); /* the user */
+bool v2_accounts_have_root(const struct v2_store *s); /* true if the user root exists */
 
-size_t v2_accounts_bytes(struct v2_store *s); /* that all users and roles take, roughly */
+size_t v2_accounts_bytes(struct v2_store *s); /* approximate size of all users and roles */
 
 #endif

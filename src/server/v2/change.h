@@ -1,42 +1,45 @@
-/* change - changes v2's users, roles and switch so that no change undoes another.
+/* change - applies changes to v2 users, roles and the authentication switch without lost updates.
  *
- * A change is worked out from the store as it is, and its entry takes effect only if nothing there
- * was changed meanwhile (db/state/v2.h). Else it is worked out again, and so is the
- * caller's right to it. The changes of one member go one after another, so only members compete. */
+ * A change is computed from the current store, and its log entry takes effect only if the users and
+ * roles have not changed in the meantime (db/state/v2.h). Otherwise the change is authorized and
+ * computed again. Each member processes its changes one at a time, so only changes from different
+ * members can conflict. */
 #ifndef MOAT_SERVER_V2_CHANGE_H
 #define MOAT_SERVER_V2_CHANGE_H
 
 #include "db/v2store/request.h"
 #include "server/v2/call.h"
 
-#define V2_CHANGES_MAX   1024u  /* that wait at a member */
-#define V2_CHANGE_MS_MAX 30000u /* until a change that has not got its turn is refused */
+#define V2_CHANGES_MAX   1024u  /* maximum number of changes queued on one member */
+#define V2_CHANGE_MS_MAX 30000u /* A change fails if its turn has not come within this time. */
 
-/* Embed it in the call's arena, zeroed, with the first two fields set. */
+/* One change to users or roles. Allocate it zeroed in the call's arena, and set call and plan. */
 struct v2_change {
     struct v2_call *call;
-    /* The caller is there, and root. Either end the call and return false, or set method, path and
-     * value of the write. scratch lives until that is proposed. */
+    /* Compute the change. The client is connected and has root permission. Either set the method,
+     * path and value of *write and return true, or end the call and return false. scratch is valid
+     * until the write has been proposed. */
     bool (*plan)(struct v2_change *c, struct arena *scratch, struct v2_request *write);
-    /* Set by plan: the answer once the write is made, its body in the call's arena. status 0: there
-     * is more to do, and plan is called again. */
+    /* The response to send after the write, set by plan; allocate body in the call's arena. A
+     * status of 0 means that more writes are needed, and plan is called again. */
     unsigned status;
     struct slice body;
-    /* v2_change.c's own */
+    /* The remaining fields are private to change.c. */
     struct list link;
     struct member_read read;
     struct member_proposal proposal;
     uint64_t due_ns;
 };
 
-/* Ends the call, at once or later. */
+/* Start the change. The call is ended immediately or later. */
 void v2_change_begin(struct v2_change *c);
 
-/* End a call with what the member has refused, as etcd tells it outside of /v2/keys. */
+/* End the call with an error from the member, in the format that etcd uses outside /v2/keys. */
 void v2_change_fail(struct v2_call *call, enum etcd_error e, const char *explain);
-/* The same for a proposal that is late: the client is told, and the call is still to be ended. */
+/* Send a timeout error for a proposal that is still pending. The call must still be ended. */
 void v2_change_late(struct v2_call *call, enum member_why why);
-/* Did a linearizable read end well, with the client still there? Else the call is ended. */
+/* Return true if the linearizable read succeeded and the client is still connected. Otherwise end
+ * the call and return false. */
 MUST_USE bool v2_change_may_go_on(struct v2_call *call, enum rc read);
 
 #endif

@@ -1,7 +1,7 @@
-/* form - what a request to /v2/keys asks for, out of its body and its query.
+/* form - parses the parameters of a /v2/keys request from its body and its query string.
  *
- * As etcd 3.4 reads it, and with its errors in its order: of a name the first value counts, the
- * body's before the query's; only PUT and POST have a body. */
+ * Parsing, errors and the order of the checks match etcd 3.4. If a parameter is repeated, the first
+ * value is used, and the body comes before the query. Only PUT and POST have a body. */
 #ifndef MOAT_SERVER_V2_FORM_H
 #define MOAT_SERVER_V2_FORM_H
 
@@ -10,7 +10,8 @@
 #include "server/v2/call.h"
 
 struct v2_form {
-    /* All but method, path and times. Borrows from the HTTP request, and from the arena. */
+    /* The request without its method, path and times. It points into the HTTP request and the
+     * arena. */
     struct v2_request request;
     uint64_t ttl_s;
     uint64_t wait_index;
@@ -21,9 +22,9 @@ struct v2_form {
 };
 
 struct v2_refusal {
-    enum v2_code code; /* V2_OK: there is none */
+    enum v2_code code; /* V2_OK means that there is no error */
     const char *cause;
-    const char *explain; /* a sentence for people; may be NULL */
+    const char *explain; /* human-readable explanation; may be NULL */
 };
 
 struct v2_refusal v2_form_read(const struct rpc_http_request *http, enum v2_call_method method,

@@ -1,9 +1,9 @@
-/* gate - what every request below /v2/ passes before it is served.
+/* gate - routes every request below /v2/ and runs the checks that come before its handler.
  *
- * In this order: is the v2 API on at this listener, is there such a path, does it take the method,
- * may the page that sent it cause changes, may the member serve it yet (server/v3/readiness.h),
- * does v3's authentication let it pass. A method may be written in any case, since etcd's own guide
- * writes -Xput. */
+ * The checks are, in order: the v2 API is enabled on this listener; the path exists; the path
+ * accepts the method; the request's Origin may make changes; the member is ready
+ * (server/v3/readiness.h); and v3 authentication does not block the v2 API. Method names are
+ * case-insensitive, because etcd's own guide writes -Xput. */
 #ifndef MOAT_SERVER_V2_GATE_H
 #define MOAT_SERVER_V2_GATE_H
 
@@ -14,20 +14,22 @@ void v2_gate_serve(struct v2_api *v2, struct rpc_http_request *req);
 void v2_gate_closed(void *arg, struct rpc_http_request *req);
 void v2_gate_drained(void *arg, struct rpc_http_request *req);
 
-/* Rights are judged by what this member has applied. One that is new, or was cut off, may not know
- * yet that authentication is on, or who the users are. So while v2_api.caught_up is false, call
- * this first: once the member has caught up, the call passes the gate anew. Else `fail` must end
- * it. */
+/* Wait until the member has caught up, then authenticate and serve the call again. If the wait
+ * fails, `fail` is called and must end the call.
+ *
+ * Call this first while v2_api.caught_up is false. Permissions are checked against the state that
+ * this member has applied, and a member that is new or was disconnected may not know yet that
+ * authentication is on, or who the users are. */
 void v2_gate_catch_up(struct v2_call *call,
                       void (*fail)(struct v2_call *call, enum etcd_error e, const char *explain));
 
-#define V2_GATE_RETURNS_MAX 32u /* of one call */
+#define V2_GATE_RETURNS_MAX 32u /* maximum number of retries of one call */
 #define V2_GATE_RESTLESS                                                                           \
     "nothing was changed: users or roles kept changing during the request; try again"
 
-/* The call's write was not made, since rights had changed (db/state/v2.h). It is let in and served
- * anew, with `earlier` set. False: its client has gone, or it came back too often; the caller ends
- * it. */
+/* Retry a call whose write was not applied because permissions had changed (db/state/v2.h). The
+ * call is authenticated and served again, with call->earlier set. Returns false if the client has
+ * disconnected or the call was retried too often; the caller must then end the call. */
 MUST_USE bool v2_gate_again(struct v2_call *call, void *earlier);
 
 #endif

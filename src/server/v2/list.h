@@ -1,15 +1,17 @@
-/* list - answers a GET of a directory. A long answer is made in parts, each when its client has
- * taken the one before; if it cannot be completed (db/v2store/listing.h), the client sees that. */
+/* list - answers a GET of a v2 directory. A long response is produced in parts, each after the
+ * client has read the previous one. If the listing cannot be completed (db/v2store/listing.h), the
+ * response is aborted so that the client notices. */
 #ifndef MOAT_SERVER_V2_LIST_H
 #define MOAT_SERVER_V2_LIST_H
 
 #include "db/v2store/listing.h"
 #include "server/v2/call.h"
 
-#define V2_LIST_PART_BYTES (128u << 10) /* about a quarter of a millisecond's work */
+/* Size of one part, which takes about 0.25 ms to produce. */
+#define V2_LIST_PART_BYTES (128u << 10)
 
-/* Takes over the listing, which is new, and the call with its user, closed and drained. The client
- * must be there. */
+/* Send a newly created listing as the call's response. Takes ownership of the listing and the call,
+ * and overwrites the call's user, closed and drained. The client must still be connected. */
 void v2_list_answer(struct v2_call *call, struct v2_listing *listing);
 
 #endif

@@ -1,35 +1,42 @@
-/* login - finds out who sends a request of the v2 API.
+/* login - authenticates the sender of a v2 request.
  *
- * Every request brings its password (Basic, RFC 7617). It is compared with the hashes of the v2
- * user and of the v3 user of that name, in the pool (server/v3/passwords.h). Requests with the same
- * password wait for one comparison, and a password that was right is remembered: as a SHA-256 over
- * a secret of this process, the hashes and the password. A new hash so makes it unknown. */
+ * Every request carries its password (Basic authentication, RFC 7617). A worker thread compares it
+ * with the hashes of the v2 user and the v3 user of that name (server/v3/passwords.h). Concurrent
+ * requests with the same password share one comparison. A correct password is cached as the SHA-256
+ * of a per-process secret, the stored hashes and the password, so a password change invalidates the
+ * cache entry. */
 #ifndef MOAT_SERVER_V2_LOGIN_H
 #define MOAT_SERVER_V2_LOGIN_H
 
 #include "core/base/slice.h"
 
-#define V2_LOGINS_MAX 4096u /* that are remembered; the one that was not used for longest goes */
+/* Maximum number of cached logins. The least recently used one is evicted. */
+#define V2_LOGINS_MAX 4096u
 
 struct v2_api;
 struct v2_call;
 
-/* What a caller has proved. Whether that still counts is for server/v2/rights.h to say. */
+/* The credentials that a caller has presented. server/v2/rights.h decides whether they are still
+ * valid. */
 struct v2_who {
-    bool claims;          /* it sent Authorization; else the name is its certificate's, or empty */
-    struct slice name;    /* of the user */
-    struct slice v2_hash; /* that its password matches; empty: none */
+    /* The request has an Authorization header. If false, name is the certificate's name or
+     * empty. */
+    bool claims;
+    struct slice name; /* user name */
+    /* The stored v2 hash that the password matches; empty if it does not match. Likewise
+     * v3_hash. */
+    struct slice v2_hash;
     struct slice v3_hash;
-    struct slice token; /* v3's, not judged yet; p NULL: none */
+    struct slice token; /* v3 token, not verified yet; p is NULL if there is none */
 };
 
-/* Fill call->who, and go on with `then`, at once or later, with the client still there. Or end the
- * call: its client has gone, or too many passwords wait. Without `verify` a password proves
- * nothing.
- */
+/* Fill call->who, then call `then`, immediately or later, with the client still connected. If the
+ * client disconnects or too many passwords are waiting, the call is ended instead. If verify is
+ * false, a password is not checked and does not authenticate the caller. */
 void v2_login(struct v2_call *call, bool verify, void (*then)(struct v2_call *call));
 
-void v2_logins_limit(struct v2_api *v2, size_t n); /* for tests: instead of V2_LOGINS_MAX */
-void v2_logins_free(struct v2_api *v2);            /* after api_stop_passwords */
+/* Set the size of the login cache to n instead of V2_LOGINS_MAX. For tests. */
+void v2_logins_limit(struct v2_api *v2, size_t n);
+void v2_logins_free(struct v2_api *v2); /* call it after api_stop_passwords */
 
 #endif

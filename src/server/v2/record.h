@@ -1,33 +1,35 @@
-/* record - users and roles of the v2 API: their JSON, how they change, what a role allows.
+/* record - v2 users and roles: their JSON form, grants and revocations, and key pattern matching.
  *
- * Requests, answers and the store have the same JSON, read and written as by etcd 3.4
- * (etcdserver/api/v2auth): names of members in any case, unknown members ignored, null for a list
- * that was never set. All memory of a record is in the arena, or borrowed from the text. */
+ * Requests, responses and the store use the same JSON, which is read and written as in etcd 3.4
+ * (etcdserver/api/v2auth): field names are case-insensitive, unknown fields are ignored, and a list
+ * that was never set is null. A parsed record points only into the arena and the JSON text. */
 #ifndef MOAT_SERVER_V2_RECORD_H
 #define MOAT_SERVER_V2_RECORD_H
 
 #include "core/base/arena.h"
 #include "core/text/json_lex.h"
 
-#define V2_RECORD_BYTES_MAX (256u << 10) /* of a user or role as JSON */
-#define V2_RECORD_NAMES_MAX 4096u        /* roles of a user; patterns of a role, of each kind */
+#define V2_RECORD_BYTES_MAX (256u << 10) /* maximum size of a user or role as JSON */
+/* Maximum number of roles of a user, and of read patterns or write patterns of a role. */
+#define V2_RECORD_NAMES_MAX 4096u
 
 struct v2_names {
     struct slice *v;
     size_t n;
-    bool given; /* else null, which differs from [] */
+    bool given; /* false if the JSON value is null, which differs from [] */
 };
 
-/* Patterns: a key, or the beginning of keys and a '*'. */
+/* The key patterns that may be read and written. A pattern is a key, or a key prefix followed by
+ * '*'. */
 struct v2_permissions {
     struct v2_names read;
     struct v2_names write;
-    bool given; /* of grant and revoke: else they are left out */
+    bool given; /* For grant and revoke: false if the request omits the field. */
 };
 
 struct v2_user {
     struct slice name;
-    struct slice password; /* in a request; in the store its hash */
+    struct slice password; /* plaintext in a request; a hash in the store */
     struct v2_names roles;
     struct v2_names grant;
     struct v2_names revoke;
@@ -40,34 +42,37 @@ struct v2_role {
     struct v2_permissions revoke;
 };
 
-/* Read the first value of the text. RC_MALFORMED; RC_LIMIT: one of the limits above. */
+/* Parse the first JSON value in the text. Returns RC_MALFORMED for invalid input, and RC_LIMIT if
+ * it exceeds V2_RECORD_BYTES_MAX or V2_RECORD_NAMES_MAX. */
 MUST_USE enum rc v2_user_parse(struct slice json, struct arena *arena, struct v2_user *out);
 MUST_USE enum rc v2_role_parse(struct slice json, struct arena *arena, struct v2_role *out);
-/* A cursor for such a text: behind a byte-order mark, and failed with RC_LIMIT if it is too long.
- */
+/* Return a JSON lexer for the text of a user or role. It skips a byte-order mark, and starts out
+ * failed with RC_LIMIT if the text is too long. */
 struct json_lex v2_record_lex(struct slice json);
-/* Read a list of strings, or null. */
+/* Parse a JSON list of strings, or null. */
 void v2_names_parse(struct json_lex *l, struct arena *arena, struct v2_names *out);
 
-/* Append it; a user without grant and revoke, and without its password if that is empty. */
+/* Append the record as JSON. A user is written without grant and revoke, and without the password
+ * if that is empty. */
 void v2_user_json(struct buf *out, const struct v2_user *u);
 void v2_role_json(struct buf *out, const struct v2_role *r);
 void v2_names_json(struct buf *out, const struct v2_names *names);
 
 bool v2_names_have(const struct v2_names *names, struct slice name);
-void v2_names_sort(struct v2_names *names); /* v is not NULL */
-/* The user root always has the role root. */
+void v2_names_sort(struct v2_names *names); /* names->v must not be NULL */
+/* If u is the user root, make sure that it has the role root. */
 void v2_user_attach_root(struct v2_user *u, struct arena *arena);
 
-/* Carry out the grants of a request, then its revokes; the lists come out sorted. False: something
- * is granted twice, or a role is revoked that was not granted; etcd's sentence for that is appended
- * to why, and the record is to be dropped. */
+/* Apply the request's grants and then its revocations; the resulting lists are sorted. Returns
+ * false if something is granted twice, or if a role is revoked that was not granted. In that case
+ * etcd's error message is appended to why, and the caller must discard the record. */
 MUST_USE bool v2_user_merge(struct v2_user *u, const struct v2_user *request, struct arena *arena,
                             struct buf *why);
 MUST_USE bool v2_role_merge(struct v2_role *r, const struct v2_role *request, struct arena *arena,
                             struct buf *why);
 
-/* Does one of the patterns match the key? recursive: … and all below it, which takes a '*'. */
+/* Return true if one of the patterns matches the key. If recursive is true, the pattern must also
+ * match everything below the key, which requires a '*'. */
 bool v2_patterns_match(const struct v2_names *patterns, struct slice key, bool recursive);
 
 #endif

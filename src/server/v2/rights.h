@@ -1,48 +1,55 @@
-/* rights - what the sender of a request to the v2 API may do, as things stand now.
+/* rights - authorizes requests to the v2 API against the current users and roles.
  *
- * While v2's authentication is off, everything. Else what the roles of its v2 user allow; without
- * credentials, what the role guest allows (etcd 3.4, v2http/client_auth.go).
+ * While v2 authentication is off, everything is allowed. Otherwise a caller may do what the roles
+ * of its v2 user allow, and a caller without credentials what the role guest allows (etcd 3.4,
+ * v2http/client_auth.go).
  *
- * While v3's authentication is on, the v2 API is closed until a root of v3 opens it, which turns on
- * v2's authentication. A root of v3 is then a root of v2, but not the other way round: the members
- * belong to v3, and only its users see or change them as its rules say. */
+ * While v3 authentication is on, the v2 API is closed until a v3 root user opens it by enabling v2
+ * authentication. A v3 root user then also has root permission in v2, but not the reverse. Cluster
+ * membership belongs to v3: v3's rules decide who may see or change the members. */
 #ifndef MOAT_SERVER_V2_RIGHTS_H
 #define MOAT_SERVER_V2_RIGHTS_H
 
 #include "db/v2store/request.h"
 #include "server/v2/call.h"
 
-#define V2_RIGHTS_METHOD "/v2" /* in the log, where v3 has the method */
+#define V2_RIGHTS_METHOD "/v2" /* value of the log field "method" for v2 requests */
 #define V2_RIGHTS_CLOSED                                                                           \
     "the v2 API is blocked while only v3 authentication is enabled. Enable v2 authentication as "  \
     "the v3 root user: ETCDCTL_API=2 etcdctl --username root auth enable, or curl -u root -X PUT " \
     "URL/v2/auth/enable"
 
-/* Is v2's authentication on? */
+/* Return true if v2 authentication is in effect. */
 bool v2_rights_apply(struct api *a);
 bool v2_rights_is_closed(struct api *a);
 
-/* An opening ends with v3's authentication. v2's stays on if it has a root of its own. True: that
- * is still to be written down, by this request, before anything else is changed. */
+/* Check whether the v2 API is still marked as opened although v3 authentication is now off. If so,
+ * return true and fill *out with the write that clears the mark, which must be applied before any
+ * other change. v2 authentication stays on if v2 has its own root user. */
 MUST_USE bool v2_rights_lapsed(struct api *a, struct v2_request *out);
 
-/* May the call read or write, as its method says, the key that is its path? */
+/* Return true if the caller may read or write (depending on the HTTP method) the key in
+ * call->path. */
 bool v2_rights_key(const struct v2_call *call, bool recursive);
-/* Is the caller a user of v3 (AUTH_LOGIN), or a root there (AUTH_ROOT)? True while v3's
- * authentication is off. */
+/* Return true if the caller is a v3 user (AUTH_LOGIN) or a v3 root user (AUTH_ROOT). Always true
+ * while v3 authentication is off. */
 bool v2_rights_in_v3(const struct v2_call *call, enum auth_need need);
 
-/* Each of these ends the call with 401 if it returns false. May it pass the gate, … */
+/* Return true if the v2 API is not closed, or if a v3 root user is opening it (opens is true).
+ * Otherwise end the call with status 401. */
 MUST_USE bool v2_rights_admit(struct v2_call *call, bool opens);
-/* … manage v2's users and roles, … */
+/* Return true if the caller may manage v2 users and roles. Otherwise end the call with status
+ * 401. */
 MUST_USE bool v2_rights_need_root(struct v2_call *call);
-/* … change the members? */
+/* Return true if the caller may change the cluster's members. Otherwise end the call with status
+ * 401. */
 MUST_USE bool v2_rights_need_cluster_root(struct v2_call *call);
 
-/* Log that a key was refused. */
+/* Log that access to the key in call->path was denied. */
 void v2_rights_log_key(const struct v2_call *call);
 
-/* Has anything changed that rights depend on, since this last said so? */
+/* Return true if v2 or v3 users, roles or authentication settings have changed since the last
+ * call. */
 bool v2_rights_changed(struct v2_api *v2);
 
 #endif

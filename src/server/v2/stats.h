@@ -1,8 +1,8 @@
-/* stats - serves /v2/stats, with the members of etcd 3.4's answers (etcdserver/api/v2stats).
+/* stats - serves /v2/stats with the same JSON fields as etcd 3.4 (etcdserver/api/v2stats).
  *
- * An append request is a message with entries (db/raft/traffic.h). Rates are those of the last
- * whole second. A latency is the time until a follower has entries on its disk and has said so, in
- * milliseconds. */
+ * An append request is a Raft message that carries entries (db/raft/traffic.h). Rates cover the
+ * last full second. A latency is the time in milliseconds until a follower confirms that it has
+ * written entries to disk. */
 #ifndef MOAT_SERVER_V2_STATS_H
 #define MOAT_SERVER_V2_STATS_H
 

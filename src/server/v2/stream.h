@@ -1,18 +1,20 @@
-/* stream - answers a GET of /v2/keys that waits: the head at once, then one event, or with
- * stream=true each one.
+/* stream - answers a GET of /v2/keys with wait=true. The headers are sent immediately, followed by
+ * one event, or by every event if stream=true.
  *
- * At most RPC_QUEUED_MAX bytes and one event wait for a slow reader; it goes on out of the store's
- * history, and its stream ends when that no longer has what it missed. */
+ * At most RPC_QUEUED_MAX bytes plus one event are queued for a slow reader. The reader then
+ * continues from the store's event history, and its stream ends if the missed events are no longer
+ * there. */
 #ifndef MOAT_SERVER_V2_STREAM_H
 #define MOAT_SERVER_V2_STREAM_H
 
 #include "server/v2/form.h"
 
-/* The client must be there. Takes over the call's user, closed and drained. */
+/* Start waiting for events. Overwrites the call's user, closed and drained. The client must still
+ * be connected. */
 void v2_stream_begin(struct v2_call *call, const struct v2_form *form);
-/* End all that wait, without an event: clients then ask again. */
+/* End all waiting requests without an event, which makes clients repeat them. */
 void v2_streams_end(struct v2_api *v2);
-/* The same for those whose caller may no longer read what it waits for. */
+/* End the waiting requests whose caller is no longer allowed to read the watched key. */
 void v2_streams_reauthorize(struct v2_api *v2);
 
 #endif

@@ -1,49 +1,68 @@
-/* api - etcd's services and the plain HTTP routes, on top of a member.
+/* api - etcd's v3 services (KV, Watch, Lease, Cluster, Auth, Maintenance, Lock, Election) on top of
+ * one cluster member.
  *
- * A write is decoded, checked (db/state/check.h) and proposed (member_propose), which reports the
- * outcome. A read waits for member_read, unless it is serializable, and is then answered from the
- * key space. */
+ * A write is decoded, validated (db/state/check.h) and proposed with member_propose, which reports
+ * the outcome. A linearizable read first waits for member_read; a serializable read does not. Both
+ * are then answered from the key-value store. */
 #ifndef MOAT_SERVER_V3_API_H
 #define MOAT_SERVER_V3_API_H
 
 #include "db/member/member.h"
 #include "etcd/rpc/rpc.h"
 
-#define API_WHOLE_BYTES_MAX  (32u << 10)  /* range answers up to this size are built in one piece */
-#define API_LAZY_RANGES_MAX  16384u       /* answers being streamed at once */
-#define API_RANGE_PART_BYTES (128u << 10) /* of a RangeStream's message, and one pair more */
-#define API_HASHES_MAX       16u          /* HashKV requests in progress */
-#define API_VIEWS_MAX        4u           /* Snapshot and Hash requests in progress */
-#define API_VIEW_STALL_MS    180000u      /* a client has this long to take 256 KiB of a snapshot */
-/* A snapshot holds up a compaction's sweep for at most this long, and a millisecond for each … */
-#define API_VIEW_HOLD_MS      30000u
-#define API_VIEW_BYTES_PER_MS 1024u /* … of its bytes; meanwhile the data may grow by … */
-#define API_VIEW_GROWTH_MAX   (512ull << 20) /* … this much, … */
-#define API_VIEW_QUOTA_LEFT   (64u << 20)    /* … and to this distance from the quota */
+/* Range responses up to this size are built in one piece; larger ones are encoded as the client
+ * reads them. */
+#define API_WHOLE_BYTES_MAX (32u << 10)
+/* Maximum number of large range responses that are being sent at the same time. */
+#define API_LAZY_RANGES_MAX 16384u
+/* Target size of one RangeStream message. A message may exceed it by one key-value pair. */
+#define API_RANGE_PART_BYTES (128u << 10)
+#define API_HASHES_MAX       16u /* Maximum number of HashKV requests in progress. */
+/* Maximum number of Snapshot and Hash requests in progress. Each holds a view, a consistent image
+ * of the whole database. */
+#define API_VIEWS_MAX 4u
+/* Time that a client has to read the next 256 KiB of a snapshot. */
+#define API_VIEW_STALL_MS 180000u
+/* A snapshot download may delay a compaction's deletion of old revisions by this long, plus the
+ * time allowed by API_VIEW_BYTES_PER_MS. */
+#define API_VIEW_HOLD_MS 30000u
+/* A snapshot download may delay a compaction by an additional (snapshot size / this value)
+ * milliseconds. */
+#define API_VIEW_BYTES_PER_MS 1024u
+/* While a snapshot download delays a compaction, the database may grow by at most this many
+ * bytes. */
+#define API_VIEW_GROWTH_MAX (512ull << 20)
+/* While a snapshot download delays a compaction, at least this many bytes of the quota must stay
+ * free. */
+#define API_VIEW_QUOTA_LEFT (64u << 20)
 
-#define API_PASSWORDS_MAX 256u /* logins and new passwords at once, … */
-/* … of which this many are hashed at a time; the others wait in a user_queue */
+#define API_PASSWORDS_MAX 256u /* Maximum number of logins and password changes in progress. */
+/* Number of passwords that are hashed at the same time. The others wait in a user_queue. */
 #define API_PASSWORDS_NOW 2u
-/* Bytes of memory for users and roles; beyond it none can be added. */
+/* Memory limit for users and roles, in bytes. Once it is reached, no user, role or grant can be
+ * added. */
 #define API_AUTH_BYTES_MAX (256u << 20)
-/* Streams that need a leader end after this many election timeouts without one. */
+/* Streams that require a leader are ended after this many election timeouts without a leader. */
 #define API_LEADERLESS_MAX 3u
-#define API_LEASE_TTL_MIN  2 /* seconds: etcd's, one and a half election timeouts of 1 s */
-/* Beyond it no lease is granted; each costs about 200 bytes of memory. */
+/* Default minimum TTL of a lease, in seconds. As in etcd: 1.5 election timeouts of 1 s, rounded
+ * up. */
+#define API_LEASE_TTL_MIN 2
+/* Maximum number of leases; further grants are rejected. A lease uses about 200 bytes of memory. */
 #define API_LEASES_MAX 1000000u
 
 struct api;
 struct jwt;
 struct v2_request;
 
-/* What MemberList tells a caller without a login while authentication is on. */
+/* What MemberList returns to an unauthenticated caller while authentication is enabled. */
 enum api_member_list {
     API_MEMBERS_FULL,
-    API_MEMBERS_CLIENT_URLS, /* IDs and client URLs: what a client needs to log in elsewhere */
+    /* Only IDs and client URLs, which a client needs to log in on another member. */
+    API_MEMBERS_CLIENT_URLS,
     API_MEMBERS_NONE
 };
 
-/* This member as it was started. Strings borrow for the life of the api. */
+/* This member's identity at startup. The strings must stay valid for the lifetime of the api. */
 struct api_member {
     uint64_t id;
     const char *name;
@@ -57,35 +76,39 @@ struct api_options {
     struct env *env;
     struct member *member;
     uint64_t cluster_id;
-    struct storage *storage; /* for sizes and snapshots */
+    struct storage *storage; /* used to report database sizes and to read snapshots */
     struct api_member self;
-    size_t request_bytes_max; /* --max-request-bytes: limits the entry to be proposed */
+    size_t request_bytes_max; /* --max-request-bytes: the maximum size of a proposed log entry */
     unsigned txn_ops_max;
-    int64_t quota_bytes;      /* as Status shows it */
-    int64_t lease_ttl_min;    /* seconds: shorter ones are extended to it; 0: API_LEASE_TTL_MIN */
-    const char *etcd_version; /* "3.7.0": what clients are told */
-    /* Interval of progress notifications on quiet watches; more than 0. */
+    int64_t quota_bytes; /* the database quota that the Status call reports */
+    /* Minimum lease TTL in seconds; shorter TTLs are raised to it. 0 means API_LEASE_TTL_MIN. */
+    int64_t lease_ttl_min;
+    const char *etcd_version; /* the version reported to clients, such as "3.7.0" */
+    /* Interval between progress notifications on idle watches. Must be greater than 0. */
     uint64_t watch_progress_ns;
-    uint64_t apply_warn_ns;   /* applying an entry that takes longer is logged */
-    uint64_t request_warn_ns; /* the same for a request, from its first byte to its answer */
+    uint64_t apply_warn_ns; /* A warning is logged if applying an entry takes longer than this. */
+    /* A warning is logged if a request takes longer than this, from its first byte to its
+     * response. */
+    uint64_t request_warn_ns;
     struct http_budget *budget;
-    /* Prefix of files that hold answers for slow readers; NULL: memory only */
+    /* Path prefix of the temporary files that hold responses for slow readers. If NULL, such
+     * responses are kept in memory only. */
     const char *spool_path;
-    bool json;                      /* serve the gateway, … */
-    bool v3alpha;                   /* … also below /v3alpha/ */
-    struct rpc_access access;       /* on the client port */
+    bool json;                      /* serve the JSON gateway */
+    bool v3alpha;                   /* also serve the JSON gateway below /v3alpha/ */
+    struct rpc_access access;       /* allowed origins, hosts and proxies of the client listeners */
     const struct rpc_route *routes; /* plain HTTP routes of the client listeners */
     size_t route_count;
     void *route_arg;       /* first argument of the routes' callbacks */
-    bool method_seconds;   /* --metrics=extensive */
-    const struct jwt *jwt; /* NULL: tokens are simple ones (state_options.token_ttl_ns) */
+    bool method_seconds;   /* record the duration of each method (--metrics=extensive) */
+    const struct jwt *jwt; /* JWT keys; NULL selects simple tokens (state_options.token_ttl_ns). */
     unsigned bcrypt_cost;
     enum api_member_list member_list;
-    uint64_t max_learners;             /* the most learners that can be added */
-    uint32_t election_ms;              /* 0: CONSENSUS_ELECTION_MS */
-    bool peers_tls_only;               /* refuse to add or move a member to peer URLs without TLS */
-    bool strict_reconfig;              /* refuse member changes that would lose the majority */
-    void (*random)(void *p, size_t n); /* fit for secrets */
+    uint64_t max_learners; /* maximum number of learners in the cluster */
+    uint32_t election_ms;  /* election timeout; 0 means CONSENSUS_ELECTION_MS */
+    bool peers_tls_only;   /* Reject a member addition or update that has peer URLs without TLS. */
+    bool strict_reconfig;  /* reject membership changes that would lose the quorum */
+    void (*random)(void *p, size_t n); /* cryptographically secure random bytes */
 };
 
 /* Callbacks for an API that is built on top of this one; the v2 API uses them. All must be set. */
@@ -95,28 +118,27 @@ struct api_hooks {
     void (*leader_changed)(struct api_hooks *h);
     /* The server is about to stop: end the requests that would otherwise wait indefinitely. */
     void (*stopping)(struct api_hooks *h);
-    /* Return true and fill *write if that v2 write must be applied before AuthEnable is proposed.
-     */
+    /* If a v2 write must be applied before AuthEnable, store it in *write and return true. */
     bool (*before_auth_enable)(struct api_hooks *h, struct v2_request *write);
 };
 
 struct api *api_new(const struct api_options *opt);
 /* Register the hooks, at most once. They must stay valid until api_free has returned. */
 void api_set_hooks(struct api *a, struct api_hooks *hooks);
-/* The server is about to stop: end streams, and calls that wait for others, with "server
- * stopped". */
+/* Prepare for shutdown: end all streams, and the calls that wait for other clients, with the error
+ * "server stopped". */
 void api_end_streams(struct api *a);
-/* Refuse the calls that still wait (etcd's "server stopped"), then free. Call it after
- * member_stop. */
+/* Fail the calls that are still waiting with etcd's error "server stopped", then free the api. Call
+ * it after member_stop. */
 void api_free(struct api *a);
 
-/* Which voters are missing for a majority, and what to do about it; NULL where this member votes
- * alone. Valid until the next call. */
+/* Return a message that names the voting members missing for a quorum and says what to do. Returns
+ * NULL if this member is the only voting member. The text is valid until the next call. */
 const char *api_explain_voters(struct api *a);
-bool api_is_learner(const struct api *a); /* this member */
+bool api_is_learner(const struct api *a); /* true if this member is a learner */
 
 struct http_handler *api_handler(struct api *a, enum rpc_protocols protocols);
-/* Call once per turn of the loop, before answers are sent. */
+/* Call once per iteration of the event loop, before responses are sent. */
 void api_turn(struct api *a);
 
 size_t api_open_calls(const struct api *a);

@@ -1,7 +1,8 @@
 /* The Auth service (etcd's rpc.proto, service Auth).
  *
- * Passwords take turns in the pool (server/v3/passwords.h). A password exists in its request and in
- * the copy that waits for a worker; both are wiped. The log has hashes only. */
+ * Passwords are queued and hashed on worker threads (server/v3/passwords.h). A plaintext password
+ * exists only in its request and in the copy that waits for a worker; both are wiped. The Raft log
+ * contains only hashes. */
 #include "core/base/base64.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"

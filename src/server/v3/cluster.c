@@ -1,4 +1,4 @@
-/* The Cluster service: etcd's rules for who may come and go. */
+/* The Cluster service: lists, adds, updates, promotes and removes members by etcd's rules. */
 #include "server/v3/cluster.h"
 
 #include "core/base/wr.h"

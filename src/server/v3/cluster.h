@@ -1,21 +1,22 @@
-/* cluster - changes of the members by etcd's rules, whichever API asks; for the files of this
- * folder only. Who may ask is the caller's to check. */
+/* cluster - validates membership changes by etcd's rules, for both the v3 and the v2 API. The
+ * caller must check the client's permissions. Private to src/server. */
 #ifndef MOAT_SERVER_V3_CLUSTER_H
 #define MOAT_SERVER_V3_CLUSTER_H
 
 #include "server/v3/inner.h"
 
 struct cluster_refusal {
-    enum etcd_error error; /* ETCD_ERROR_COUNT: etcd has none for it, and explain is the text */
-    const char *explain;   /* NULL, or valid until the next refusal */
+    /* ETCD_ERROR_COUNT if etcd has no matching error; explain is then the error text. */
+    enum etcd_error error;
+    const char *explain; /* explanation or NULL; valid until the next rejection */
 };
 
-/* Check the peer URLs of a change, and sort them, in place. */
+/* Validate the peer URLs of a membership change and sort them in place. */
 MUST_USE bool cluster_read_urls(struct slice *urls, size_t n, struct arena *arena,
                                 struct cluster_refusal *why);
 
-/* Judge a change (RAFT_REQUEST_MEMBER_…) as far as that is done before the log, and append the
- * request for its entry. A member that is added gets its ID here. */
+/* Run the checks of a membership change (field is RAFT_REQUEST_MEMBER_*) that come before it is
+ * proposed, and append the request for its log entry. A new member gets its ID here. */
 MUST_USE bool cluster_change(struct api *a, uint32_t field, struct pb_member *member,
                              struct buf *request, struct cluster_refusal *why);
 

@@ -1,7 +1,7 @@
-/* gRPC's own health service, as etcd has it from grpc-go. It knows only the whole server, under the
- * empty name, which is SERVING while the process runs. That is so even without a leader:
- * serializable reads still work, and a liveness probe that restarted the member would interrupt
- * them. /readyz tells whether a linearizable read succeeds. */
+/* The standard gRPC health service, which etcd gets from grpc-go. It reports only on the whole
+ * server (the empty service name), which is SERVING while the process runs. That holds even without
+ * a leader: serializable reads still work, and a liveness probe that restarted the member would
+ * interrupt them. Use /readyz to learn whether a linearizable read succeeds. */
 #include "server/v3/inner.h"
 
 void serve_health_check(void *arg, struct rpc_call *call, struct slice message)

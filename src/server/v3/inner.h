@@ -1,4 +1,5 @@
-/* inner - struct api, for the files of this folder only. */
+/* inner - struct api and the functions that the v3 services share. Private to server/v3, server/v2
+ * and server/web. */
 #ifndef MOAT_SERVER_V3_INNER_H
 #define MOAT_SERVER_V3_INNER_H
 
@@ -14,7 +15,8 @@
 
 #include <stdatomic.h>
 
-/* Kinds of entries with a metric of their own: RAFT_REQUEST_PUT to RAFT_REQUEST_ALARM. */
+/* Number of entry types that have their own apply histogram: RAFT_REQUEST_PUT to
+ * RAFT_REQUEST_ALARM. */
 #define APPLY_KINDS 7
 
 struct api {
@@ -22,136 +24,144 @@ struct api {
     struct member *member;
     struct member_observer observer;
     struct api_hooks *hooks;           /* may be NULL */
-    struct state *state;               /* the member's */
-    const struct consensus *consensus; /* the member's, for queries */
+    struct state *state;               /* the member's state machine */
+    const struct consensus *consensus; /* the member's Raft state, for queries only */
     struct rpc_server *rpc;
     struct list defrags; /* Defragment calls in progress */
     struct list hashing; /* HashKV calls in progress */
-    struct list moving;  /* … and MoveLeader's */
+    struct list moving;  /* MoveLeader calls in progress */
     size_t hashing_n;
-    struct list views; /* Snapshot and Hash calls */
+    struct list views; /* Snapshot and Hash calls in progress */
     size_t views_n;
-    uint64_t view_growth_max; /* API_VIEW_GROWTH_MAX */
+    uint64_t view_growth_max; /* API_VIEW_GROWTH_MAX, unless a test changes it */
     size_t lazy_ranges;
-    struct range_cursors cursors; /* cursors of lazy_ranges and range_streams */
+    struct range_cursors cursors; /* cursors of large Range responses and of RangeStream calls */
     struct list range_streams;
-    size_t pool_jobs;                   /* jobs of passwords.c: all, … */
-    struct user_queue passwords;        /* … those that wait for a worker, … */
-    unsigned passwords_now;             /* … and the number being hashed */
-    atomic_bool closing;                /* tells the jobs in progress to give up */
-    struct log_limit denials;           /* auth.denied */
-    struct log_limit failed_logins;     /* auth.login_failed */
-    struct cached_token *cached_tokens; /* of token_cache.c */
+    size_t pool_jobs;               /* number of all password jobs (passwords.c) */
+    struct user_queue passwords;    /* password jobs that wait for a worker */
+    unsigned passwords_now;         /* number of passwords being hashed */
+    atomic_bool closing;            /* set at shutdown, so that running worker jobs stop early */
+    struct log_limit denials;       /* rate limit of the log event auth.denied */
+    struct log_limit failed_logins; /* rate limit of the log event auth.login_failed */
+    struct cached_token *cached_tokens; /* recently verified JWTs (token_cache.c) */
     struct {
-        struct buf text; /* zero-terminated; empty: not computed yet */
+        struct buf text; /* zero-terminated; empty until first computed */
         uint64_t told_ns;
-    } space;            /* for api_explain_space */
-    struct buf missing; /* for api_explain_voters, zero-terminated */
+    } space;            /* cached result of api_explain_space */
+    struct buf missing; /* zero-terminated result of api_explain_voters */
     struct api_moment {
         uint64_t mono_ns, wall_ns;
-    } started, led; /* … and when the leader last changed */
+    } started, led; /* when the api was created, and when the leader last changed */
     struct timer leaderless;
     struct readiness readiness;
     struct probes probes;
-    /* Durations of failed and of successful entries. */
+    /* Histograms of apply durations for each entry type: index 0 for failures, 1 for successes. */
     struct metric_histogram applies[APPLY_KINDS][2];
-    bool damaged; /* a read has found damaged data in storage */
+    bool damaged; /* a read has found corrupt data in the database */
 };
 
 /* ---- reply.c ---- */
 
-/* The header of an answer given now. */
+/* Return the response header for the member's current state. */
 struct pb_response_header api_header(const struct api *a);
 
-/* Encode msg, and answer with it. */
+/* Encode msg and send it as the call's response. */
 void api_reply(struct rpc_call *call, const struct wire_message *m, const void *msg);
 
-/* Refuse a malformed message (wire_decode's rc). */
+/* Fail the call because its request is malformed. rc is the result of wire_decode. */
 void api_bad_message(struct rpc_call *call, enum rc rc);
-/* Decode into out, in the call's arena. False: it is malformed, and the call was answered. */
+/* Decode the request into out, allocating from the call's arena. If the request is malformed, fail
+ * the call and return false. */
 MUST_USE bool api_decode(struct rpc_call *call, const struct wire_message *m, struct slice in,
                          void *out);
 
-/* How many bytes of pairs an answer may hold if it is built in one piece now. */
+/* Return how many bytes of key-value pairs a response that is built in one piece may hold now. */
 size_t api_reply_room(const struct api *a);
-/* Count `bytes` in the budget for waiting data; *charged says how many are counted already. */
+/* Set the number of bytes that one owner counts against the memory budget for connections. *charged
+ * holds the owner's previous amount and is updated. */
 static inline void api_charge(struct api *a, size_t *charged, size_t bytes)
 {
     if (a->opt.budget)
         a->opt.budget->used += bytes - *charged;
     *charged = bytes;
 }
-/* Is there memory for an answer of this size? Small ones are always allowed. False: the call was
- * refused. */
+/* Return true if the memory budget allows a response of this size; small responses are always
+ * allowed. Otherwise fail the call and return false. */
 MUST_USE bool api_has_room(struct api *a, struct rpc_call *call, size_t bytes);
-/* Answer with a reply's error, or that it is too large. */
+/* Fail the call with the reply's error, or with an error that says that the reply is too large. */
 void api_refuse_reply(struct api *a, struct rpc_call *call, struct state_reply *reply);
 
 /* ---- write.c, read.c ---- */
 
-/* Propose the client's request as an entry; answers the call, now (a refusal) or later. */
+/* Propose the client's request as a log entry. The call is answered later, or immediately if the
+ * proposal is rejected. */
 void api_propose(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
                  size_t new_bytes);
-/* A write that also deletes so many keys. */
+/* Like api_propose, for a write that also deletes the given number of keys. */
 void api_propose_deletes(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
                          size_t new_bytes, uint64_t deletes);
 
-/* The same without a user. then() answers the call, whatever happens to the entry: the reply has an
- * error if it was refused or dropped. then() also takes or frees the reply's body, which has room
- * for the frame. */
+/* Like api_propose, but the entry carries no user, and then() must answer the call. then() runs
+ * whatever happens to the entry; the reply has an error if the entry was rejected or dropped.
+ * then() must take or free the reply's body, which has room for the gRPC frame header. */
 void api_propose_then(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
                       void (*then)(void *arg, struct state_reply *reply), void *arg);
 
-/* A sentence for people on why a write was refused, or is late; may be NULL. call may be NULL. */
+/* Return a human-readable reason why a write was rejected or has timed out, or NULL if none is
+ * known. call may be NULL. */
 const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum member_why why);
 const char *api_explain_late(struct api *a, enum member_why why);
 
-/* Run fn when a linearizable read is allowed; it answers the call. */
+/* Run fn as soon as the read may be served: immediately if it is serializable, otherwise when it is
+ * linearizable. fn must answer the call. */
 void api_read(struct api *a, struct rpc_call *call, bool serializable,
               void (*fn)(struct api *a, struct rpc_call *call, void *request), void *request);
 
-/* Does the proposal come from a client's call? p may be NULL. */
+/* Return true if the proposal comes from a client's v3 call. p may be NULL. */
 bool api_is_write(const struct member_proposal *p);
 
-/* ---- What services ask of each other ---- */
+/* ---- Helpers that several services share ---- */
 
-/* Refuse as the Lock and Election services do. */
+/* Fail the call with an error in the format of the Lock and Election services. */
 void lock_refuse(struct rpc_call *call, const char *text, const char *explain);
 
-/* Explain why the quota is exhausted, and by which prefixes if the caller may read everything.
- * Valid until the next call. */
+/* Return a message that explains the exhausted quota. It names the largest key prefixes if the
+ * caller may read all keys. The text is valid until the next call. */
 const char *api_explain_space(struct api *a, struct rpc_call *call);
-/* "StateLeader", "StateFollower" or "StateCandidate", as etcd's raft calls them. */
+/* Return this member's Raft role in etcd's words: "StateLeader", "StateFollower" or
+ * "StateCandidate". */
 const char *api_raft_state(const struct api *a);
-/* The cluster's version: "3.7.0", or the target of a downgrade. */
+/* Return the cluster version: "3.7.0", or the target version of a downgrade. */
 const char *api_cluster_version(const struct api *a);
 
-/* All members, by ID: those in the state, with what this one knows about itself. Borrows from the
- * state until the next entry. */
+/* Return all members, sorted by ID: the stored members, completed with what this member knows about
+ * itself. The result is valid until the next log entry is applied. */
 struct pb_member *api_members(const struct api *a, struct arena *arena, size_t *n);
 
-/* ---- What api.c calls in its life ---- */
+/* ---- Lifecycle functions that api.c calls ---- */
 
-/* member_observer.led */
+/* Handle a change of leader (member_observer.led). */
 void api_led(struct member_observer *o, uint64_t leader);
-/* Is this member without a connected leader, or a leader that is not connected to a quorum? */
+/* Return true if this member is not connected to a leader, or is a leader that is not connected to
+ * a quorum. */
 bool api_lacks_quorum(struct api *a);
-/* Timer: there was no leader for API_LEADERLESS_MAX election timeouts. */
+/* Timer callback that runs after API_LEADERLESS_MAX election timeouts without a leader. */
 void api_leaderless(struct timer *t);
 void api_stop_maintenance(struct api *a);
-/* Answer the Defragment calls that are done; stopped: refuse all of them. */
+/* Answer the Defragment calls that have finished. If stopped is true, fail all Defragment calls. */
 void api_end_defrags(struct api *a, bool stopped);
 void api_stop_passwords(struct api *a);
-void api_begin_views(struct api *a); /* storage may have newer revisions now */
+/* Start the Snapshot and Hash calls whose revision has reached the database. */
+void api_begin_views(struct api *a);
 void api_stop_views(struct api *a);
 
-/* Reserve a place among API_LAZY_RANGES_MAX, and this many bytes of the budget. False: none are
- * left. */
+/* Reserve one of the API_LAZY_RANGES_MAX slots for large range responses, and this many bytes of
+ * the memory budget. Returns false if either is exhausted. */
 MUST_USE bool api_take_range_place(struct api *a, size_t bytes);
 void api_give_range_place(struct api *a, size_t bytes);
 void api_stop_range_streams(struct api *a);
 
-/* methods (rpc_method.serve) */
+/* Handlers of the gRPC methods (rpc_method.serve and rpc_method.stream). */
 void serve_range(void *arg, struct rpc_call *call, struct slice message);
 void serve_range_stream(void *arg, struct rpc_call *call, struct slice message);
 extern const struct rpc_stream_ops api_range_stream;

@@ -1,4 +1,5 @@
-/* The service moatpb.Inspect, which etcd does not have. */
+/* The service moatpb.Inspect, an extension that etcd does not have. It reports space usage by key
+ * prefix, the busiest prefixes, slow watchers and the largest leases. */
 #include "core/env/metrics.h"
 #include "db/mvcc/usage.h"
 #include "db/mvcc/watch.h"

@@ -1,8 +1,8 @@
-/* internal_call - a call that the server makes to itself on behalf of a client.
+/* internal_call - an RPC call that the server makes to itself on behalf of a client.
  *
- * The Lock and Election services are made of other calls (etcd embeds a client for that). Each is
- * handled like a call of the client's own, by the same user, so the same permissions apply.
- * One call at a time; embed the struct, zeroed. */
+ * The Lock and Election services are built from such calls (etcd embeds a client for this). Each
+ * call runs as the client's user, so the client's permissions apply. Embed a zeroed struct
+ * internal_call; it handles one call at a time. */
 #ifndef MOAT_SERVER_V3_INTERNAL_CALL_H
 #define MOAT_SERVER_V3_INTERNAL_CALL_H
 
@@ -11,26 +11,28 @@
 
 struct internal_answer {
     enum grpc_code code;
-    const char *text;     /* of a refusal, valid for the call */
-    const char *explain;  /* likewise, or NULL */
-    struct slice message; /* when code is GRPC_OK; likewise */
+    const char *text;    /* error message; valid only during the done callback */
+    const char *explain; /* explanation or NULL; valid only during the done callback */
+    /* The response if code is GRPC_OK; valid only during the done callback. */
+    struct slice message;
 };
 
 struct internal_call {
-    void *call;       /* NULL: no call is in progress */
-    struct buf parts; /* of a large answer */
-    /* Runs once, perhaps within internal_call_begin. It may begin the next call, and may free the
-     * struct. */
+    void *call;       /* NULL if no call is in progress */
+    struct buf parts; /* collects the parts of a large response */
+    /* Called once with the result, possibly before internal_call_begin returns. It may start the
+     * next call, and it may free this struct. */
     void (*done)(struct internal_call *e, const struct internal_answer *answer);
 };
 
-/* Call a unary method: "/etcdserverpb.KV/Range". The caller sets e->done before. Of the client's
- * call, which is looked at now alone, its token and name count. */
+/* Call the unary method at path, such as "/etcdserverpb.KV/Range". Set e->done first. Only the
+ * token and the certificate name of the client's call are used, and only during this function. */
 void internal_call_begin(struct internal_call *e, struct api *a, const struct rpc_call *client,
                          const char *path, const struct wire_message *m, const void *request);
-/* done is not called. A request that is in the log already still takes effect. */
+/* Cancel the call without calling done. A write that is already in the Raft log still takes
+ * effect. */
 void internal_call_cancel(struct internal_call *e);
-/* Make a call whose outcome does not matter. */
+/* Make an internal call and ignore its result. */
 void internal_call_send(struct api *a, const struct rpc_call *client, const char *path,
                         const struct wire_message *m, const void *request);
 

@@ -1,17 +1,20 @@
-/* latency - etcd_server_request_duration_seconds and etcd_server_range_duration_seconds. As in
- * etcd, a series begins with its first request. Private to this folder. */
+/* latency - the duration histograms of requests, ranges and applied entries
+ * (etcd_server_request_duration_seconds and others), and the warnings about slow ones. As in etcd,
+ * a series appears with its first request. Private to src/server. */
 #ifndef MOAT_SERVER_V3_LATENCY_H
 #define MOAT_SERVER_V3_LATENCY_H
 
 #include "core/env/metrics.h"
 #include "server/v3/inner.h"
 
-/* A proposal with that field of the log entry has ended. As in etcd, it is a success even if
- * applying the entry has refused the request. */
+/* Record the duration of a finished proposal; field is its RAFT_REQUEST_* type. As in etcd, a
+ * proposal counts as a success even if the state machine rejected the request. */
 void latency_write(struct api *a, uint32_t field, uint64_t begun_ns, bool success);
-/* A read of that method has ended. Range, Txn and the reads of the Auth service are counted. */
+/* Record the duration of a finished read. Only Range, Txn and the reads of the Auth service are
+ * recorded. */
 void latency_read(struct api *a, const struct wire_method *method, uint64_t begun_ns, bool success);
-/* A Range has ended, which began to read keys at reading_ns. */
+/* Record the duration of a finished Range call. reading_ns is the time at which it started to read
+ * keys. */
 void latency_range(struct api *a, uint64_t begun_ns, uint64_t reading_ns, bool success);
 
 void latency_metrics(const struct metrics *m, struct buf *out);

@@ -1,4 +1,5 @@
-/* level - the Level service, which is moat's own: reports the cluster level, and raises it. */
+/* level - the Level service, a moat extension that reports and raises the cluster's feature
+ * level. */
 #ifndef MOAT_SERVER_V3_LEVEL_H
 #define MOAT_SERVER_V3_LEVEL_H
 

@@ -1,30 +1,33 @@
-/* lock_waiter - waits for a lock, or to win an election: both are a queue of keys below a prefix.
+/* lock_waiter - waits to acquire a lock or to win an election. Both are a queue of keys below a
+ * prefix.
  *
- * A waiter puts the key PREFIX/LEASE (the lease in hex), bound to the lease. It has won once no key
- * below the prefix is older than its own; until then it watches only the key before its own. Before
- * it reports success it reads its own key again: if the session has ended meanwhile, nothing was
- * won. Source: etcd's client/v3/concurrency. */
+ * A waiter puts the key PREFIX/LEASE (the lease ID in hex) and attaches it to the lease. The waiter
+ * wins when no key below the prefix is older than its own; until then it watches only the preceding
+ * key. Before it reports success, it reads its own key again, because the session may have expired
+ * in the meantime. Source: etcd's client/v3/concurrency. */
 #ifndef MOAT_SERVER_V3_LOCK_WAITER_H
 #define MOAT_SERVER_V3_LOCK_WAITER_H
 
 #include "db/mvcc/watch.h"
 #include "server/v3/internal_call.h"
 
-#define LOCK_SESSION_TTL 60 /* seconds: TTL of the lease that is made when a request names none */
+/* TTL in seconds of the lease that is created if a request names no lease. */
+#define LOCK_SESSION_TTL 60
 
 struct lock_waiter {
     struct api *api;
     const struct rpc_call *client;
-    struct slice name; /* borrowed from the client's call, like value */
+    struct slice name; /* name and value point into the client's call */
     struct slice value;
     int64_t lease;
-    bool proclaim; /* set the key's value even if the session has the key already */
-    /* Called once, unless lock_waiter_end comes first. error NULL: won. explain may be NULL. */
+    bool proclaim; /* set the key's value even if the session already owns the key */
+    /* Called once with the result, unless lock_waiter_end is called first. error is NULL if the
+     * waiter has won. explain may be NULL. */
     void (*done)(struct lock_waiter *c, const char *error, const char *explain);
 
-    /* The outcome. */
+    /* Results, valid when done is called. */
     struct buf key;
-    int64_t revision;                  /* of the key's creation */
+    int64_t revision;                  /* revision at which the key was created */
     struct pb_response_header joined;  /* header of the transaction that put the key */
     struct pb_response_header checked; /* header of the last read of the key */
 
@@ -32,21 +35,22 @@ struct lock_waiter {
     void (*step)(struct lock_waiter *c, struct slice message);
     struct buf prefix;
     struct buf prefix_end;
-    size_t charged;         /* bytes counted in the budget */
-    struct listener before; /* watches the key before ours */
+    size_t charged;         /* bytes counted against the memory budget */
+    struct listener before; /* watches the preceding key in the queue */
     struct listener own;
 };
 
-/* The first six fields and done are set, the rest is zero. client, name and value must stay valid
- * until lock_waiter_end. */
+/* Join the queue. Set the first six fields and done, and zero the rest. client, name and value must
+ * stay valid until lock_waiter_end. */
 void lock_waiter_begin(struct lock_waiter *c);
-/* The client is gone: delete the key, too. lock_waiter_end must follow. */
+/* Delete the waiter's key because its client has disconnected. Call lock_waiter_end afterwards. */
 void lock_waiter_withdraw(struct lock_waiter *c);
 void lock_waiter_end(struct lock_waiter *c);
 
-/* The prefix of the queue's keys, NAME/, and the first key behind them. */
+/* Compute the key range of the queue: the prefix NAME/ and the first key after that prefix. */
 void lock_waiter_prefix(struct slice name, struct buf *prefix, struct buf *end);
-/* A request for the oldest key of the queue, whose session holds the lock. */
+/* Return a range request for the oldest key in the queue, which belongs to the holder of the
+ * lock. */
 struct pb_range_request lock_waiter_first(const struct buf *prefix, const struct buf *end);
 
 #endif

@@ -1,4 +1,4 @@
-/* The Maintenance service (etcd's rpc.proto), but for Snapshot (snapshot.c). */
+/* The Maintenance service (etcd's rpc.proto), except Snapshot and Hash, which are in snapshot.c. */
 #include "core/env/metrics.h"
 #include "db/member/conflict.h"
 #include "db/mvcc/hash.h"

@@ -1,4 +1,5 @@
-/* The function that serves each gRPC method; wire/method.def has the rest of its description. */
+/* The table that maps each gRPC method to its handler. wire/method.def describes the methods' paths
+ * and message types. */
 #include "server/v3/inner.h"
 #include "server/v3/level.h"
 #include "server/v3/watch.h"

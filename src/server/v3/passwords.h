@@ -1,7 +1,7 @@
-/* passwords - turns for what is done with passwords; for the files of this folder only.
+/* passwords - schedules password hashing and verification on worker threads. Private to src/server.
  *
- * Workers hash passwords, and compare them with hashes: API_PASSWORDS_NOW at once, the others wait
- * in a user_queue. So wrong passwords for one user do not keep others from logging in. */
+ * At most API_PASSWORDS_NOW jobs run at the same time; the others wait in a user_queue. A flood of
+ * wrong passwords for one user therefore does not keep other users from logging in. */
 #ifndef MOAT_SERVER_V3_PASSWORDS_H
 #define MOAT_SERVER_V3_PASSWORDS_H
 
@@ -10,20 +10,22 @@
 struct password_job;
 
 struct password_job_ops {
-    bool (*gone)(struct password_job *j); /* does nobody wait for it any more? */
-    /* It ends without its `then`: it is gone, too many wait, or the server stops. explain may be
-     * NULL. */
+    /* Return true if no client is waiting for the job any more. */
+    bool (*gone)(struct password_job *j);
+    /* Called instead of the job's `then` callback if the client has disconnected, too many jobs are
+     * waiting, or the server is stopping. explain may be NULL. */
     void (*refuse)(struct password_job *j, enum etcd_error e, const char *explain);
 };
 
-/* Embed it. It counts among API_PASSWORDS_MAX from its init to its fini. */
+/* One password operation; embed it in the request's struct. It counts towards API_PASSWORDS_MAX
+ * from password_job_init until password_job_fini. */
 struct password_job {
     const struct password_job_ops *ops;
     struct api *api;
-    /* passwords.c's own */
+    /* The remaining fields are private to passwords.c. */
     struct job job;
     struct user_queue_item item;
-    bool hashes; /* now, in the pool */
+    bool hashes; /* a worker is hashing for this job now */
     void (*work)(struct password_job *j);
     void (*then)(struct password_job *j);
 };
@@ -31,12 +33,13 @@ struct password_job {
 void password_job_init(struct password_job *j, struct api *a, const struct password_job_ops *ops);
 void password_job_fini(struct password_job *j);
 
-/* Run work in the pool when it is this user's turn, and then `then` on the loop. user borrows until
- * that. If too many wait, the user with the most loses a job, which may be this one: do not use j
- * afterwards. */
+/* Queue the job. When it is this user's turn, run work on a worker thread and afterwards `then` on
+ * the event loop. user must stay valid until then. If too many jobs are waiting, one job of the
+ * user with the most is rejected. That may be this job, so do not use j after this call. */
 void password_job_wait(struct password_job *j, struct slice user, uint64_t origin,
                        void (*work)(struct password_job *j), void (*then)(struct password_job *j));
-/* The same at once, for work that is short. */
+/* Run work on a worker thread without queueing, and afterwards `then` on the event loop. Use it
+ * only for short work. */
 void password_job_run(struct password_job *j, void (*work)(struct password_job *j),
                       void (*then)(struct password_job *j));
 

@@ -1,4 +1,5 @@
-/* Linearizable reads of clients wait until the member says that they may be served. */
+/* Makes a client's linearizable read wait until the member confirms that its state is up to
+ * date. */
 #include "server/v3/inner.h"
 #include "server/v3/latency.h"
 

@@ -1,5 +1,5 @@
-/* Answers calls: with a message, or with an error if the request is malformed or there is no memory
- * for the answer. */
+/* Helpers that answer a call: with a message, or with an error if the request is malformed or there
+ * is no memory for the response. */
 #include "server/v3/access.h"
 
 #include <stdio.h>

@@ -1,10 +1,13 @@
-/* Maintenance.Snapshot and Hash: a worker reads all of storage.
+/* Maintenance.Snapshot and Maintenance.Hash. For both, a worker thread reads the whole database.
  *
- * A snapshot has these steps. Wait until storage has everything that was applied at the time of the
- * request. Count what goes into the file (db/snapshot/stream.h). Make a piece, send it, and make
- * the next one while the client takes it. Finally send the SHA-256 over all pieces. Meanwhile no
- * sweep deletes anything. While a sweep waits, the data may grow by API_VIEW_GROWTH_MAX; then slow
- * readers are cut off, and further snapshots wait until the sweep is done. */
+ * A snapshot first waits until the database contains everything that was applied at the time of the
+ * request. It then counts what goes into the file (db/snapshot/stream.h), and produces the file
+ * piece by piece, each one while the client reads the previous one. The last message is the SHA-256
+ * of all pieces.
+ *
+ * During that time, compactions delete nothing. While a compaction waits, the database may grow by
+ * API_VIEW_GROWTH_MAX. Beyond that, slow downloads are aborted, and new snapshots wait until the
+ * compaction has finished. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/crypto/digest.h"

@@ -1,14 +1,16 @@
-/* token_cache - recently verified JSON Web Tokens, so that a signature is not checked at each call.
+/* token_cache - caches recently verified JSON Web Tokens, so that a signature is not verified on
+ * every call.
  *
- * An entry is the whole token with its user and expiry. For the files of this folder. */
+ * An entry holds the whole token, its user and its expiry time. Private to this folder. */
 #ifndef MOAT_SERVER_V3_TOKEN_CACHE_H
 #define MOAT_SERVER_V3_TOKEN_CACHE_H
 
 #include "server/v3/inner.h"
 
-#define TOKEN_CACHE_SIZE 1024u /* a power of two */
+#define TOKEN_CACHE_SIZE 1024u /* number of entries; must be a power of two */
 
-/* Who does the token name now? The name borrows until the next call. False: it is not valid. */
+/* Verify the token and store its user in *out. Returns false if the token is not valid now. The
+ * user name is valid until the next call. */
 MUST_USE bool token_cache_verify(struct api *a, struct slice token, struct auth_who *out);
 void token_cache_free(struct api *a);
 

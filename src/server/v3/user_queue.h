@@ -1,9 +1,9 @@
-/* user_queue - a queue that serves users in turn, and each user's connections in turn.
+/* user_queue - a round-robin queue over users and, within a user, over connections.
  *
- * For a few items that take long each: passwords to be hashed. The fair queue in core/base/fair.h
- * hashes origins, so two may share a turn by chance. Here a user never shares one, and whoever
- * floods the queue with one name cannot keep another user out. Each call walks over all waiting
- * items. */
+ * It is meant for a few slow items: passwords to be hashed. The fair queue in core/base/fair.h
+ * hashes its keys, so two keys may share a turn by chance. Here two users never share a turn, so a
+ * client that floods the queue with one user name cannot block another user. Each operation scans
+ * all waiting items. */
 #ifndef MOAT_SERVER_V3_USER_QUEUE_H
 #define MOAT_SERVER_V3_USER_QUEUE_H
 
@@ -12,31 +12,34 @@
 
 #include <stdint.h>
 
-struct user_queue_item { /* embedded in what waits */
+struct user_queue_item { /* embed it in the struct that waits */
     struct list link;
-    struct slice user;    /* borrowed while it waits */
-    uint64_t origin;      /* the connection */
-    uint64_t user_served; /* when the user, and the connection, had its last turn */
+    struct slice user; /* must stay valid while the item is queued */
+    uint64_t origin;   /* identifies the connection */
+    /* Value of user_queue.served at the last turn of the user and (next field) of the
+     * connection. */
+    uint64_t user_served;
     uint64_t origin_served;
-    size_t user_waits; /* items that wait: of the user, and of the user on this connection */
+    /* Number of queued items of the user and (next field) of the user on this connection. */
+    size_t user_waits;
     size_t origin_waits;
 };
 
 struct user_queue {
-    struct list waiting; /* oldest first */
-    uint64_t served;     /* turns so far */
+    struct list waiting; /* queued items, oldest first */
+    uint64_t served;     /* number of turns so far */
 };
 
 void user_queue_init(struct user_queue *t);
 void user_queue_add(struct user_queue *t, struct user_queue_item *item, struct slice user,
                     uint64_t origin);
-/* Each of these removes and returns an item, or NULL when none waits: the one whose turn it is;
- * … */
+/* Remove and return the item whose turn is next, or NULL if the queue is empty. */
 struct user_queue_item *user_queue_next(struct user_queue *t);
-/* … the newest item of the user with the most, from the connection with the most of them., by the
- * connection that has most of the user's. */
+/* Remove and return the item to reject when the queue is too long, or NULL if it is empty. That is
+ * the newest item of the user with the most items, from that user's connection with the most
+ * items. */
 struct user_queue_item *user_queue_excess(struct user_queue *t);
-/* Remove this item, which is waiting. */
+/* Remove an item, which must be in the queue. */
 void user_queue_remove(struct user_queue *t, struct user_queue_item *item);
 
 #endif

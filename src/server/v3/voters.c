@@ -1,4 +1,5 @@
-/* Explains errors that are due to missing voters, and ends streams that need a leader. */
+/* Explains errors that are caused by unreachable voting members, and ends the streams that require
+ * a leader when there is none. */
 #include "db/member/conflict.h"
 #include "db/state/auth.h"
 #include "db/state/members.h"

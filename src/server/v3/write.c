@@ -1,4 +1,4 @@
-/* Clients' writes: proposes them to the member, and answers in etcd's words. */
+/* Proposes clients' writes to the member, and answers each with its result or with etcd's error. */
 #include "db/member/size.h"
 #include "db/state/auth.h"
 #include "server/v3/access.h"

@@ -1,4 +1,4 @@
-/* /health, /livez, /readyz: etcd 3.7's, byte for byte where tools parse them. */
+/* Serves /health, /livez and /readyz. The parts that tools parse match etcd 3.7 byte for byte. */
 #include "core/env/metrics.h"
 #include "db/member/conflict.h"
 #include "server/web/inner.h"

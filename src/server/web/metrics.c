@@ -1,4 +1,4 @@
-/* /metrics: the counters, and gauges that are read now. */
+/* Serves /metrics: the member's counters, and gauges that are computed for each request. */
 #include "core/env/metrics.h"
 
 #include "db/mvcc/watch.h"

@@ -1,5 +1,5 @@
-/* The plain HTTP routes of each port, and /version, /members and /debug/vars: etcd 3.7's, byte for
- * byte where tools parse them. */
+/* The plain HTTP routes of each kind of listener, and the handlers of /version, /members and
+ * /debug/vars. The parts that tools parse match etcd 3.7 byte for byte. */
 #include "db/snapshot/member_json.h"
 #include "db/state/members.h"
 #include "net/http/on_behalf.h"
