@@ -92,7 +92,7 @@ bool kv_sweep_is_pinned(const struct kv *kv)
 
 bool kv_sweep(struct kv *kv)
 {
-    if (kv->sweep.target == 0 || kv->sweep.scanned || kv->sweep.damaged)
+    if (kv->sweep.target == 0 || kv->sweep.state != SWEEP_SCANNING)
         return false;
     /* The scan must see every revision up to the target; and no key may be removed during a planned
      * delete. */
@@ -105,12 +105,15 @@ bool kv_sweep(struct kv *kv)
     struct slice from = slice_of(kv->sweep.cursor, REVISION_TOMBSTONE_LEN);
     enum rc rc = storage_scan(kv->storage, TABLE_KEY, from, sweep_one, &p);
     if (rc != RC_OK) { /* storage is broken, which reads will report */
-        kv->sweep.damaged = rc == RC_CORRUPT;
-        return kv->sweep.damaged;
+        if (rc == RC_CORRUPT)
+            kv->sweep.state = SWEEP_DAMAGED;
+        return rc == RC_CORRUPT;
     }
     env_observe_ns(kv->env, sweep_slice, env_now_ns(kv->env) - begun_ns);
-    kv->sweep.damaged = p.damaged;
-    kv->sweep.scanned = !p.more && !p.damaged;
+    if (p.damaged)
+        kv->sweep.state = SWEEP_DAMAGED;
+    else if (!p.more)
+        kv->sweep.state = SWEEP_SCANNED;
     return p.more || p.damaged; /* those who wait for the sweep are told in the next turn */
 }
 
@@ -137,11 +140,10 @@ bool kv_hold_in_force(const struct kv *kv)
 
 bool kv_sweep_waits(const struct kv *kv)
 {
-    return kv->sweep.target != 0 && !kv->sweep.scanned && !kv->sweep.damaged &&
-           kv_sweep_is_pinned(kv);
+    return kv->sweep.target != 0 && kv->sweep.state == SWEEP_SCANNING && kv_sweep_is_pinned(kv);
 }
 
 bool kv_sweep_is_damaged(const struct kv *kv)
 {
-    return kv->sweep.damaged;
+    return kv->sweep.state == SWEEP_DAMAGED;
 }

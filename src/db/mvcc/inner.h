@@ -45,6 +45,14 @@ struct deletion {
     struct buf bounds; /* For a planned deletion, the bytes that `range` points to. */
 };
 
+/* The progress of the sweep, which deletes compacted revisions from storage. */
+enum sweep_state {
+    SWEEP_SCANNING,   /* looking for revisions to delete, or idle if there is no target */
+    SWEEP_SCANNED,    /* the scan is complete, and its last deletes wait for a flush */
+    SWEEP_LAST_FLUSH, /* the sweep ends with the flush in progress */
+    SWEEP_DAMAGED     /* storage returned damaged data, so sweeping has stopped permanently */
+};
+
 struct kv {
     struct env *env;
     struct storage *storage;
@@ -81,12 +89,10 @@ struct kv {
         int64_t target; /* revision of the compaction being swept, or 0 */
         uint64_t begun_ns;
         uint8_t cursor[REVISION_TOMBSTONE_LEN]; /* the scan continues at this key */
-        bool scanned;       /* the scan is complete; deletes may still wait for a flush */
-        bool damaged;       /* the sweep has found damaged data and stopped permanently */
+        enum sweep_state state;
         struct buf deletes; /* storage keys to delete, each preceded by a length byte */
         size_t delete_n;
         struct buf out;       /* the deletes that are being flushed */
-        bool last;            /* the flush in progress is the last one of this sweep */
         struct row_hash hash; /* running hash over the rows that the sweep scans */
         /* True if `hash` is valid: the scan began at the first row, and the previous compaction was
          * swept completely. */

@@ -130,7 +130,7 @@ void kv_marks(const struct kv *kv, struct kv_marks *out)
 {
     must(!kv->open);
     *out = (struct kv_marks){kv->revision, kv->compacted, kv->swept};
-    if (kv->sweep.last)
+    if (kv->sweep.state == SWEEP_LAST_FLUSH)
         out->swept = kv->sweep.target;
 }
 
@@ -332,7 +332,8 @@ void kv_flush_begin(struct kv *kv, struct kv_flush *out)
                                               .key = slice_of(p + 1, p[0])});
         at += 1u + p[0];
     }
-    kv->sweep.last = kv->sweep.scanned;
+    if (kv->sweep.state == SWEEP_SCANNED)
+        kv->sweep.state = SWEEP_LAST_FLUSH;
 }
 
 void kv_flush_done(struct kv *kv)
@@ -344,7 +345,7 @@ void kv_flush_done(struct kv *kv)
     kv->flushing = 0;
     (void)kv_tidy(kv);
     buf_clear(&kv->sweep.out);
-    if (kv->sweep.last) {
+    if (kv->sweep.state == SWEEP_LAST_FLUSH) {
         if (kv->sweep.hashed)
             kv_hash_remember(kv, row_hash_end(&kv->sweep.hash));
         kv->sweep.hashed = false;
@@ -354,7 +355,7 @@ void kv_flush_done(struct kv *kv)
                  I64(kv->sweep.target), "took", NS(now_ns - kv->sweep.begun_ns));
         kv->sweep.begun_ns = now_ns;
         kv->swept = kv->sweep.target;
-        kv->sweep.last = kv->sweep.scanned = false;
+        kv->sweep.state = SWEEP_SCANNING;
         kv->sweep.target = kv->compacted > kv->swept ? kv->compacted : 0;
         memset(kv->sweep.cursor, 0, sizeof(kv->sweep.cursor));
     }
@@ -387,7 +388,7 @@ static bool hash_waits(const struct kv *kv)
 
 bool kv_flush_urgent(const struct kv *kv)
 {
-    return kv->sweep.delete_n > 0 || (kv->sweep.scanned && !kv->sweep.last) ||
+    return kv->sweep.delete_n > 0 || kv->sweep.state == SWEEP_SCANNED ||
            (kv->sweep.target > kv->flushed && !kv_sweep_is_pinned(kv)) || hash_waits(kv);
 }
 

@@ -399,8 +399,7 @@ static enum rc next_pair(struct kv_range *r)
     struct index_hit hit = {0};
     r->offset = 0;
     r->stored = (struct slice){0};
-    r->checked = false;
-    r->use_built = r->keys_only;
+    r->source = r->keys_only ? RANGE_BUILT : RANGE_STORED;
     if (!r->sorted && !r->point && !r->keys_only) {
         enum rc rc = next_stored(r);
         r->left--;
@@ -443,19 +442,19 @@ static void append_from(struct kv_range *r, struct slice part, size_t part_at, s
 static enum rc read_pair(struct kv_range *r, struct buf *out, size_t room_end)
 {
     struct slice pair = buf_slice(&r->built);
-    if (!r->use_built) {
+    if (r->source != RANGE_BUILT) {
         enum rc rc = r->stored.p ? RC_OK : kv_find_stored(r->kv, r->current, &r->stored);
-        if (rc == RC_OK && r->checked) /* once, although it may be read in several pieces */
+        if (rc == RC_OK && r->source == RANGE_VERIFIED) /* a pair may be read in pieces */
             pair = slice_of(r->stored.p, r->stored.n - STORED_CRC_LEN);
         else if (rc == RC_OK)
             rc = stored_value(r->stored, &pair);
         if (rc != RC_OK)
             return rc;
-        r->checked = true;
+        r->source = RANGE_VERIFIED;
     }
     uint8_t prefix[CODEC_RANGE_PREFIX_MAX];
     size_t prefix_len = (size_t)(codec_range_prefix_store(prefix, pair.n) - prefix);
-    if (!r->use_built && prefix_len + pair.n != r->current_size)
+    if (r->source != RANGE_BUILT && prefix_len + pair.n != r->current_size)
         return RC_CORRUPT;
     size_t len = prefix_len + pair.n;
     if (r->offset == 0 && room_end - out->n >= len) { /* the whole pair fits: the usual case */

@@ -20,6 +20,13 @@ struct range_next {
     struct slice stored; /* the value with its CRC; valid until storage is refreshed */
 };
 
+/* Where the bytes of the pair being read come from. */
+enum range_source {
+    RANGE_STORED,   /* the stored value, whose CRC has not been verified yet */
+    RANGE_VERIFIED, /* the stored value, whose CRC has been verified */
+    RANGE_BUILT     /* the `built` buffer */
+};
+
 struct kv_range {
     struct kv *kv;
     struct list pin;
@@ -53,11 +60,10 @@ struct kv_range {
     uint32_t current_size;   /* size of that pair in the response, including its field prefix */
     /* The stored value of the pair being read, if this call of kv_range_read has looked it up. */
     struct slice stored;
-    bool checked; /* the CRC of the pair being read has been verified */
+    enum range_source source;
     /* The encoding of the pair being read, if it differs from the stored value. After the last
      * pair, this holds the `more` and `count` fields. */
     struct buf built;
-    bool use_built;
     size_t offset; /* bytes already read of the current pair and its prefix */
     enum { RANGE_PAIR, RANGE_NEXT, RANGE_TAIL, RANGE_DONE } state;
 };

@@ -34,6 +34,12 @@ struct client_conn {
     bool closing; /* … which is over; its layers are still closing */
 };
 
+enum call_kind {
+    CALL_GRPC,
+    CALL_FOREIGN, /* a gRPC call whose response is not gRPC */
+    CALL_PAGE     /* a plain HTTP GET (client_call_get) */
+};
+
 struct client_call {
     struct list item;
     struct http_source source;  /* of our messages */
@@ -48,9 +54,8 @@ struct client_call {
     bool unseen;
     bool served;
     bool status_set;
-    bool freed;   /* by its owner; it is freed with its stream */
-    bool foreign; /* what answers is no gRPC */
-    bool page;    /* nor was that asked for */
+    bool freed; /* by its owner; it is freed with its stream */
+    enum call_kind kind;
     void (*news)(void *arg);
     void *news_arg;
     unsigned http_status;
@@ -103,7 +108,7 @@ static void tell_of_call(struct client_conn *c, const struct client_call *call)
 
 static void call_over(struct client_call *call)
 {
-    if (call->foreign) {
+    if (call->kind == CALL_FOREIGN) {
         foreign_status(&call->status, call->http_status, buf_slice(&call->content_type),
                        buf_slice(&call->in));
         buf_clear(&call->in); /* a page, no messages */
@@ -148,8 +153,11 @@ static void on_trailers(struct http_handler *h, void *ctx, const struct http_hea
     (void)h;
     for (size_t i = 0; i < n; i++)
         take_header(call, t[i].name, t[i].value);
-    call->foreign = !call->page && !call->status_set &&
-                    !foreign_is_grpc(call->http_status, buf_slice(&call->content_type));
+    if (call->kind == CALL_PAGE)
+        return;
+    bool foreign =
+        !call->status_set && !foreign_is_grpc(call->http_status, buf_slice(&call->content_type));
+    call->kind = foreign ? CALL_FOREIGN : CALL_GRPC;
 }
 
 static void on_response(struct http_handler *h, void *ctx, const struct http_response *r)
@@ -170,7 +178,7 @@ static void settle_window(struct client_call *call)
 {
     struct slice message;
     size_t announced;
-    if (!call->conn || call->held == 0 || call->page ||
+    if (!call->conn || call->held == 0 || call->kind == CALL_PAGE ||
         message_first(client_call_unread(call), call->conn->opt.recv_max, &message, &announced) !=
             RC_AGAIN)
         return;
@@ -207,7 +215,7 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
     struct client_call *call = ctx;
     buf_append_slice(&call->in, piece);
     call->held += piece.n;
-    if (call->foreign) /* the first bytes of its page are enough */
+    if (call->kind == CALL_FOREIGN) /* the first bytes of its page are enough */
         abandon(call);
     else
         settle_window(call);
@@ -217,7 +225,7 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
 /* The server has ended the call; reset is the name of the code if it was a reset, or NULL. */
 static void call_ended(struct client_call *call, const char *reset)
 {
-    if (!call->foreign && !call->status_set) {
+    if (call->kind != CALL_FOREIGN && !call->status_set) {
         if (reset)
             client_status_set(&call->status,
                               strcmp(reset, "REFUSED_STREAM") == 0 ? GRPC_UNAVAILABLE
@@ -457,7 +465,7 @@ static struct client_call *begin(struct client_conn *c, bool page, const char *p
     call->source.ops = &ops;
     call->recv_max = c->opt.recv_max;
     call->turn = c->opt.turn;
-    call->page = page;
+    call->kind = page ? CALL_PAGE : CALL_GRPC;
     if (!c->http) {
         client_status_set(&call->status, GRPC_UNAVAILABLE, "%s", c->why.text);
         call->status_set = call->unseen = true;
