@@ -46,7 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     must(n == 0 || write(fd, data, n) == (ssize_t)n);
     struct dbfile f = {0};
     struct err err = {0};
-    enum rc rc = dbfile_judge(fd, "db", &f, &err);
+    enum rc rc = dbfile_check(fd, "db", &f, &err);
     must((rc == RC_OK) == (err.text[0] == 0));
     if (rc == RC_OK && n > 0) {
         static const uint8_t magic[] = {0xDE, 0xC0, 0xEF, 0xBE};

@@ -20,7 +20,7 @@ static enum rc sync_path(const char *path)
 }
 
 /* Sync the new file before it gets the old one's name, and the directory afterwards. */
-static enum rc take_place(const char *part, const char *path)
+static enum rc replace_file(const char *part, const char *path)
 {
     char *dir = mem_strdup(path);
     char *slash = strrchr(dir, '/');
@@ -35,7 +35,7 @@ static enum rc take_place(const char *part, const char *path)
     return rc;
 }
 
-static enum rc write_anew(struct store *s, const char *path)
+static enum rc write_copy(struct store *s, const char *path)
 {
     char *part = mem_printf("%s.part", path);
     (void)unlink(part);
@@ -45,7 +45,7 @@ static enum rc write_anew(struct store *s, const char *path)
     if (fd >= 0)
         close(fd);
     if (rc == RC_OK)
-        rc = take_place(part, path);
+        rc = replace_file(part, path);
     if (rc != RC_OK)
         (void)unlink(part);
     free(part);
@@ -61,10 +61,10 @@ enum rc store_compact(const char *path, struct err *err)
     if (rc != RC_OK)
         return rc;
     struct store *s = CONTAINER_OF(storage, struct store, storage);
-    (void)room_release(&s->room); /* the copy takes room, and nothing is committed */
-    rc = write_anew(s, path);
+    (void)reserve_release(&s->reserve); /* the copy takes room, and nothing is committed */
+    rc = write_copy(s, path);
     if (rc == RC_NO_SPACE) {
-        while (holes_make(s))
+        while (holes_punch(s))
             continue;
         rc = RC_OK;
     }

@@ -228,7 +228,7 @@ static enum rc walk_page(struct walk *w, uint64_t number, unsigned depth)
 
 /* A page that the same transaction allocates at the end and frees is never written. So a healthy
  * file may end before its last page, if all missing pages are free. */
-static enum rc judge_end(int fd, const char *path, const struct meta *m, uint64_t size,
+static enum rc check_end(int fd, const char *path, const struct meta *m, uint64_t size,
                          struct err *err)
 {
     uint64_t need = (m->last_page + 1) * m->page_bytes;
@@ -250,7 +250,7 @@ static enum rc judge_end(int fd, const char *path, const struct meta *m, uint64_
                    path, size, need);
 }
 
-static enum rc judge_foreign(const char *path, const uint8_t *head, struct err *err)
+static enum rc check_foreign(const char *path, const uint8_t *head, struct err *err)
 {
     uint32_t magic = load_u32(head + PAGE_HEAD);
     if (magic == BBOLT_MAGIC)
@@ -265,7 +265,7 @@ static enum rc judge_foreign(const char *path, const uint8_t *head, struct err *
 }
 
 /* Both header pages, and which is the newer. */
-static enum rc judge_metas(int fd, const char *path, struct meta *newest, struct err *err)
+static enum rc check_metas(int fd, const char *path, struct meta *newest, struct err *err)
 {
     uint8_t bytes[META_BYTES];
     struct meta m[2] = {{0}};
@@ -282,7 +282,7 @@ static enum rc judge_metas(int fd, const char *path, struct meta *newest, struct
             return err_set(err, rc, "cannot read %s: %s", path, rc_text(rc));
         m[i] = meta_parse(bytes);
         if (i == 0 && m[i].magic != LMDB_MAGIC)
-            return judge_foreign(path, bytes, err);
+            return check_foreign(path, bytes, err);
         if (m[i].magic == LMDB_MAGIC && m[i].version != LMDB_VERSION)
             return err_set(err, RC_VERSION,
                            "%s has LMDB file format %" PRIu32
@@ -308,7 +308,7 @@ bool dbfile_is_ours(int fd)
     return read_all(fd, magic, sizeof(magic), PAGE_HEAD) == RC_OK && load_u32(magic) == LMDB_MAGIC;
 }
 
-enum rc dbfile_judge(int fd, const char *path, struct dbfile *out, struct err *err)
+enum rc dbfile_check(int fd, const char *path, struct dbfile *out, struct err *err)
 {
     struct stat st;
     if (fstat(fd, &st))
@@ -322,10 +322,10 @@ enum rc dbfile_judge(int fd, const char *path, struct dbfile *out, struct err *e
         return RC_OK;
     }
     struct meta m = {0};
-    enum rc rc = judge_metas(fd, path, &m, err);
+    enum rc rc = check_metas(fd, path, &m, err);
     if (rc != RC_OK)
         return rc;
-    rc = judge_end(fd, path, &m, f.size, err);
+    rc = check_end(fd, path, &m, f.size, err);
     if (rc != RC_OK)
         return rc;
     f.page_bytes = m.page_bytes;

@@ -26,6 +26,6 @@ bool dbfile_is_ours(int fd);
 
 /* Validate the open file, whose contents are untrusted. path is used only in error messages. Fails
  * with RC_FOREIGN, RC_VERSION, RC_CORRUPT, RC_UNSUPPORTED or the error of a failed read. */
-MUST_USE enum rc dbfile_judge(int fd, const char *path, struct dbfile *out, struct err *err);
+MUST_USE enum rc dbfile_check(int fd, const char *path, struct dbfile *out, struct err *err);
 
 #endif

@@ -50,8 +50,8 @@ struct store {
     void (*on_row)(void *arg);
     void *on_row_arg;
 
-    MDB_txn *tally; /* Reads the page counts after a commit, and is reset at other times. */
-    struct room room;
+    MDB_txn *count_txn; /* Reads the page counts after a commit, and is reset at other times. */
+    struct reserve reserve;
     uint64_t end;                /* file size according to LMDB: the end of its last page */
     uint64_t free_bytes;         /* size of the free pages that still occupy disk blocks */
     uint64_t pages[TABLE_COUNT]; /* pages in each table's tree, excluding overflow pages */
@@ -124,7 +124,7 @@ MUST_USE enum rc store_reopen(struct store *s, struct err *err);
 
 /* Return the disk blocks of some free pages to the file system (punch_holes.c). Returns true if
  * more remain. */
-bool holes_make(struct store *s);
+bool holes_punch(struct store *s);
 void holes_fini(struct holes *h);
 
 /* Set a bit in marks for each page that is free in txn and was freed by a commit before `kept`

@@ -52,7 +52,7 @@ struct slice map_page(const struct map *m, const void *within, uint32_t page_byt
 
 /* ---- SIGBUS. All of it async-signal-safe (signal-safety(7)) ---- */
 
-static void say(const char *text)
+static void print_text(const char *text)
 {
     ssize_t done = write(STDERR_FILENO, text, strlen(text));
     (void)done; /* there is nobody left to tell */
@@ -78,7 +78,7 @@ static const char *path_at(const char *line, uintptr_t at)
     return at >= begin && at < end ? strchr(p, '/') : NULL;
 }
 
-static void say_file_at(uintptr_t at)
+static void print_file_at(uintptr_t at)
 {
     char line[LINE_ROOM];
     size_t n = 0;
@@ -95,7 +95,7 @@ static void say_file_at(uintptr_t at)
         n = 0;
         path = path_at(line, at);
     }
-    say(path ? path : "a mapped file");
+    print_text(path ? path : "a mapped file");
 }
 
 static void on_sigbus(int number, siginfo_t *info, void *context)
@@ -106,9 +106,10 @@ static void on_sigbus(int number, siginfo_t *info, void *context)
         (void)signal(number, SIG_DFL);
         return;
     }
-    say("moat: ");
-    say_file_at((uintptr_t)info->si_addr);
-    say(": cannot access a page of this file (SIGBUS): the file was truncated while in use, or the "
+    print_text("moat: ");
+    print_file_at((uintptr_t)info->si_addr);
+    print_text(
+        ": cannot access a page of this file (SIGBUS): the file was truncated while in use, or the "
         "disk is full or failing. The server stopped immediately and wrote nothing more. Check the "
         "kernel log and the disk; if the file is damaged, replace this member or restore it from a "
         "snapshot.\n");

@@ -66,7 +66,7 @@ static enum rc open_file(struct store *s, struct err *err)
     struct dbfile file;
     enum rc rc = s->fd < 0 ? open_locked(s, s->path, 0, err) : RC_OK;
     if (rc == RC_OK)
-        rc = dbfile_judge(s->fd, s->path, &file, err);
+        rc = dbfile_check(s->fd, s->path, &file, err);
     if (rc == RC_OK && ftruncate(s->fd, (off_t)file.size))
         rc = fail(s, errno, err, "release the database's reserved disk space");
     return rc;
@@ -425,7 +425,7 @@ static enum rc open_views(struct store *s, struct err *err)
 {
     int code = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &s->view);
     if (!code)
-        code = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &s->tally);
+        code = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &s->count_txn);
     MDB_envinfo info = {0};
     MDB_stat root = {0};
     if (!code)
@@ -444,19 +444,19 @@ static enum rc open_views(struct store *s, struct err *err)
     enum rc rc = store_note_view(s);
     if (rc != RC_OK)
         return err_set(err, rc, "%s: cannot read the latest revision: %s", s->path, rc_text(rc));
-    mdb_txn_reset(s->tally);
+    mdb_txn_reset(s->count_txn);
     return RC_OK;
 }
 
 static enum rc open_room(struct store *s, const struct store_options *opt, struct err *err)
 {
-    s->room = (struct room){.fd = s->fd,
-                            .max = s->map.n,
-                            .ahead = opt->room_bytes ? opt->room_bytes : STORE_ROOM_BYTES,
-                            .faults = s->faults};
+    s->reserve = (struct reserve){.fd = s->fd,
+                                  .max = s->map.n,
+                                  .ahead = opt->room_bytes ? opt->room_bytes : STORE_ROOM_BYTES,
+                                  .faults = s->faults};
     enum rc rc = store_count(s);
     if (rc == RC_OK)
-        rc = room_reserve(&s->room, s->end, s->free_bytes, s->page_bytes);
+        rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
     store_note_room(s); /* a full disk can still be read */
     if (rc == RC_OK)
         return RC_OK;
@@ -501,10 +501,10 @@ enum rc store_reopen(struct store *s, struct err *err)
 {
     uint64_t bytes = s->map.n;
     mdb_txn_abort(s->view);
-    mdb_txn_abort(s->tally);
+    mdb_txn_abort(s->count_txn);
     store_close_env(s);
     s->map = (struct map){0};
-    s->view = s->tally = NULL;
+    s->view = s->count_txn = NULL;
     s->view_rc = RC_IO;
     value_cache_fini(&s->cache); /* it points into the old map */
     int code = try_map(s, s->path, bytes);

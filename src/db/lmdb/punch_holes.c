@@ -55,10 +55,10 @@ bool holes_is_marked(const uint8_t *marks, uint64_t page)
  * commit, which may be long in coming when little is written. */
 static enum rc mark_free(struct store *s, uint8_t *marks, uint64_t pages)
 {
-    uint64_t kept = mdb_txn_id(s->tally); /* what this one and later ones freed */
+    uint64_t kept = mdb_txn_id(s->count_txn); /* what this one and later ones freed */
     if (mdb_reader_list(s->env, note_reader, &kept) < 0)
         return RC_IO;
-    return holes_mark(s->tally, kept, pages, marks);
+    return holes_mark(s->count_txn, kept, pages, marks);
 }
 
 /* Continue from the page where the last call ended; RC_END: all were visited. */
@@ -90,16 +90,16 @@ static enum rc punch(struct store *s, uint64_t pages)
 static enum rc renew_marks(struct store *s, uint64_t pages)
 {
     struct holes *h = &s->holes;
-    enum rc rc = store_rc(mdb_txn_renew(s->tally));
+    enum rc rc = store_rc(mdb_txn_renew(s->count_txn));
     if (rc != RC_OK)
         return rc;
-    if (!h->marks || h->txn != mdb_txn_id(s->tally)) {
+    if (!h->marks || h->txn != mdb_txn_id(s->count_txn)) {
         free(h->marks);
         h->marks = mem_calloc((size_t)(pages / 8 + 1), 1);
-        h->txn = mdb_txn_id(s->tally);
+        h->txn = mdb_txn_id(s->count_txn);
         rc = mark_free(s, h->marks, pages);
     }
-    mdb_txn_reset(s->tally);
+    mdb_txn_reset(s->count_txn);
     return rc;
 }
 
@@ -109,7 +109,7 @@ void holes_fini(struct holes *h)
     *h = (struct holes){0};
 }
 
-bool holes_make(struct store *s)
+bool holes_punch(struct store *s)
 {
     uint64_t pages = s->end / s->page_bytes;
     enum rc rc = renew_marks(s, pages);

@@ -17,7 +17,7 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-static enum rc allocate(const struct room *r, uint64_t to)
+static enum rc allocate(const struct reserve *r, uint64_t to)
 {
     int rc;
     do {
@@ -28,7 +28,7 @@ static enum rc allocate(const struct room *r, uint64_t to)
     return rc ? rc_of_errno(errno) : RC_OK;
 }
 
-static enum rc room_grow(struct room *r, uint64_t to)
+static enum rc reserve_grow(struct reserve *r, uint64_t to)
 {
     while (r->end < to) {
         uint64_t next = least(to, r->end - r->end % PIECE_BYTES + PIECE_BYTES);
@@ -41,7 +41,7 @@ static enum rc room_grow(struct room *r, uint64_t to)
     return RC_OK;
 }
 
-enum rc room_reserve(struct room *r, uint64_t used, uint64_t free, uint64_t need)
+enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t need)
 {
     must(r->max > 0 && r->ahead > 0);
     if (r->end < used)
@@ -51,7 +51,7 @@ enum rc room_reserve(struct room *r, uint64_t used, uint64_t free, uint64_t need
     uint64_t to = r->end < wanted ? least(wanted + r->ahead / 4, r->max) : 0;
     enum rc rc = fault_hit(r->faults, "store.room") ? RC_NO_SPACE
                  : r->off                           ? RC_OK
-                                                    : room_grow(r, to);
+                                                    : reserve_grow(r, to);
     if (rc != RC_OK && rc != RC_NO_SPACE)
         return rc;
     /* Free pages help, too, but not always: a large value needs adjacent ones. */
@@ -61,7 +61,7 @@ enum rc room_reserve(struct room *r, uint64_t used, uint64_t free, uint64_t need
     return RC_OK;
 }
 
-uint64_t room_left(const struct room *r, uint64_t used)
+uint64_t reserve_left(const struct reserve *r, uint64_t used)
 {
     struct statvfs disk = {0};
     uint64_t left = r->max > used ? r->max - used : 0;
@@ -74,7 +74,7 @@ uint64_t room_left(const struct room *r, uint64_t used)
     return least(hand + (uint64_t)disk.f_bfree * disk.f_frsize, left);
 }
 
-bool room_release(struct room *r)
+bool reserve_release(struct reserve *r)
 {
     struct stat st;
     /* Truncating the file to its size frees the blocks beyond it. */

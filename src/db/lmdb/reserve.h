@@ -2,8 +2,8 @@
  *
  * With the reserve, a full disk is detected while there is still space for the deletes and
  * compaction that free space. On a copy-on-write file system, or in a file with holes, even
- * overwriting a page may need a new block. If a commit fails for that reason, room_release returns
- * the reserve to the file system and the commit is retried.
+ * overwriting a page may need a new block. If a commit fails for that reason, reserve_release
+ * returns the reserve to the file system and the commit is retried.
  *
  * Invariant: all bytes between the end of the file and `end` have disk blocks. */
 #ifndef MOAT_DB_LMDB_RESERVE_H
@@ -15,7 +15,7 @@
 
 #include <stdint.h>
 
-struct room {
+struct reserve {
     int fd;
     bool off;       /* the file system cannot preallocate, so there is no reserve */
     bool tight;     /* the disk is full and the reserve is smaller than it should be */
@@ -29,14 +29,14 @@ struct room {
 /* Allocate space for `need` more bytes plus the reserve. `used` is the file size, and `free` is the
  * size of the reusable blocks within the file. If the disk has too little space, keep what could be
  * allocated and set r->tight, and possibly r->low. */
-MUST_USE enum rc room_reserve(struct room *r, uint64_t used, uint64_t free, uint64_t need);
+MUST_USE enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t need);
 
 /* Return how many bytes the file can grow beyond `used`. This is the reserve plus the free disk
  * space, or only the reserve if the last allocation failed. */
-uint64_t room_left(const struct room *r, uint64_t used);
+uint64_t reserve_left(const struct reserve *r, uint64_t used);
 
 /* Release the reserve, so that a commit can allocate blocks elsewhere in the file. Returns false if
  * there was no reserve. */
-bool room_release(struct room *r);
+bool reserve_release(struct reserve *r);
 
 #endif

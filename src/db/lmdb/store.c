@@ -67,9 +67,9 @@ static enum rc txn_commit(struct store *s, MDB_txn *txn)
 /* Was there no room for a header page? Then LMDB refuses all further transactions. */
 static void note_ended(struct store *s)
 {
-    int code = mdb_txn_renew(s->tally);
+    int code = mdb_txn_renew(s->count_txn);
     if (!code)
-        mdb_txn_reset(s->tally);
+        mdb_txn_reset(s->count_txn);
     atomic_store(&s->ended, code == MDB_PANIC);
 }
 
@@ -106,10 +106,10 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
         return RC_IO;
     if (n == 0)
         return RC_OK;
-    enum rc rc = room_reserve(&s->room, s->end, s->free_bytes, batch_need(s, ops, n));
+    enum rc rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, batch_need(s, ops, n));
     if (rc == RC_OK)
         rc = commit_batch(s, ops, n, &unwritten);
-    if (unwritten && room_release(&s->room))
+    if (unwritten && reserve_release(&s->reserve))
         rc = commit_batch(s, ops, n, &unwritten);
     if (rc == RC_OK)
         rc = store_count(s);
@@ -133,10 +133,10 @@ static bool store_shrink(struct storage *base)
     struct store *s = store_of(base);
     if (atomic_load(&s->dead) || atomic_load(&s->ended))
         return false;
-    bool more = holes_make(s);
+    bool more = holes_punch(s);
     enum rc rc = store_count(s);
     if (rc == RC_OK)
-        rc = room_reserve(&s->room, s->end, s->free_bytes, s->page_bytes);
+        rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
     store_note_room(s);
     return final(s, rc) == RC_OK && more;
 }
@@ -166,9 +166,9 @@ static enum rc count_pages(struct store *s, uint64_t *used)
     const MDB_dbi own[] = {0 /* free list */, 1 /* root of the named tables */, s->identity};
     enum rc rc = RC_OK;
     for (size_t i = 0; i < ARRAY_LEN(own) && rc == RC_OK; i++)
-        rc = count_table(s->tally, own[i], used, NULL);
+        rc = count_table(s->count_txn, own[i], used, NULL);
     for (size_t t = 0; t < TABLE_COUNT && rc == RC_OK; t++)
-        rc = count_table(s->tally, s->tables[t], used, &s->pages[t]);
+        rc = count_table(s->count_txn, s->tables[t], used, &s->pages[t]);
     return rc;
 }
 
@@ -181,17 +181,17 @@ enum rc store_count(struct store *s)
 
     enum rc rc = store_rc(mdb_env_info(s->env, &info));
     if (rc == RC_OK)
-        rc = store_rc(mdb_txn_renew(s->tally));
+        rc = store_rc(mdb_txn_renew(s->count_txn));
     if (rc != RC_OK)
         return rc;
     uint64_t used;
     rc = count_pages(s, &used);
-    mdb_txn_reset(s->tally);
+    mdb_txn_reset(s->count_txn);
     if (rc != RC_OK)
         return rc;
     must(used <= info.me_last_pgno + 1);
     s->end = (info.me_last_pgno + 1) * s->page_bytes;
-    uint64_t hand = s->room.end > s->end ? s->room.end - s->end : 0;
+    uint64_t hand = s->reserve.end > s->end ? s->reserve.end - s->end : 0;
     uint64_t blocks = (uint64_t)st.st_blocks * 512;
     uint64_t taken = blocks > hand ? blocks - hand : 0;
     used *= s->page_bytes;
@@ -205,9 +205,9 @@ enum rc store_count(struct store *s)
 
 void store_note_room(struct store *s)
 {
-    atomic_store(&s->room_tight, s->room.tight);
-    atomic_store(&s->room_low, s->room.low);
-    atomic_store(&s->room_bytes, s->free_bytes + room_left(&s->room, s->end));
+    atomic_store(&s->room_tight, s->reserve.tight);
+    atomic_store(&s->room_low, s->reserve.low);
+    atomic_store(&s->room_bytes, s->free_bytes + reserve_left(&s->reserve, s->end));
 }
 
 static void store_stats(struct storage *base, struct storage_stats *out)
@@ -428,8 +428,8 @@ static void store_close(struct storage *base)
         (void)mdb_env_sync(s->env, 1);
     if (s->view)
         mdb_txn_abort(s->view);
-    if (s->tally)
-        mdb_txn_abort(s->tally);
+    if (s->count_txn)
+        mdb_txn_abort(s->count_txn);
     if (s->env)
         store_close_env(s);
     /* And with it the lock. */

@@ -19,8 +19,9 @@ static bool delete_one(struct kv *kv, struct slice key)
     if (index_tombstone(kv->index, key, rev) != RC_OK)
         return false;
     kv->sub++;
-    heat_note(&kv->heat, key);
-    ring_take(&kv->ring, 1, ring_end_ahead(&kv->ring, 0, rev, key));
+    hot_prefixes_count(&kv->hot_prefixes, key);
+    write_buffer_publish(&kv->write_buffer, 1,
+                         write_buffer_stage_tombstone(&kv->write_buffer, 0, rev, key));
     return true;
 }
 
@@ -32,24 +33,25 @@ void kv_delete_leased(struct kv *kv, struct slice key)
 
 /* ---- Ranges ---- */
 
-static void begin(struct kv *kv, struct deletion *d, int64_t sub)
+static void deletion_begin(struct kv *kv, struct deletion *d, int64_t sub)
 {
     d->first = (struct revision){kv->revision + 1, sub};
     index_iter_init(&d->walk, kv->index, &d->range, d->first.main);
 }
 
 /* Look at up to *max more keys, and write tombstones for those alive. True: the range is done. */
-static bool go_on(struct kv *kv, struct deletion *d, size_t *max)
+static bool stage_tombstones(struct kv *kv, struct deletion *d, size_t *max)
 {
     struct slice keys[KEYS_AT_ONCE];
     int64_t next = kv->open ? kv->sub : 0; /* the ring's next entry */
     while (*max > 0) {
         unsigned want = *max < KEYS_AT_ONCE ? (unsigned)*max : KEYS_AT_ONCE;
         struct revision rev = {d->first.main, d->first.sub + d->n};
-        unsigned n = index_end(&d->walk, kv->index, rev, keys, want);
+        unsigned n = index_tombstone_next(&d->walk, kv->index, rev, keys, want);
         for (unsigned i = 0; i < n; i++, rev.sub++) {
-            heat_note(&kv->heat, keys[i]);
-            d->bytes += ring_end_ahead(&kv->ring, (size_t)(rev.sub - next), rev, keys[i]);
+            hot_prefixes_count(&kv->hot_prefixes, keys[i]);
+            d->bytes += write_buffer_stage_tombstone(&kv->write_buffer, (size_t)(rev.sub - next),
+                                                     rev, keys[i]);
             void *binding = kv->lease_ops->find(kv->lease_arg, keys[i]);
             if (binding)
                 buf_append(&d->leased, &binding, sizeof(void *));
@@ -68,10 +70,10 @@ static int64_t take_effect(struct kv *kv, struct deletion *d)
     must(d->first.sub == kv->sub);
     if (d->n == 0)
         return 0;
-    ring_take(&kv->ring, (size_t)d->n, d->bytes);
+    write_buffer_publish(&kv->write_buffer, (size_t)d->n, d->bytes);
     kv->sub += d->n;
-    kv_show(kv);
-    index_settle(kv->index, &d->range);
+    kv_update_visible(kv);
+    index_commit_deletes(kv->index, &d->range);
     if (d->leased.n > 0)
         kv->lease_ops->ended(kv->lease_arg, (void *const *)(const void *)d->leased.p,
                              d->leased.n / sizeof(void *));
@@ -100,9 +102,9 @@ int64_t kv_delete(struct kv *kv, struct slice key, struct slice range_end)
         return 1;
     }
     struct deletion d = {.range = kv_index_range(key, range_end)};
-    begin(kv, &d, kv->sub);
+    deletion_begin(kv, &d, kv->sub);
     size_t all = SIZE_MAX;
-    (void)go_on(kv, &d, &all);
+    (void)stage_tombstones(kv, &d, &all);
     int64_t n = take_effect(kv, &d);
     deletion_fini(&d);
     return n;
@@ -137,10 +139,10 @@ bool kv_prepare(struct kv *kv, size_t keys)
         struct deletion *d = &kv->plan.v[kv->plan.ready];
         const struct deletion *before = kv->plan.ready > 0 ? d - 1 : NULL;
         if (!d->walk.x) {
-            kv_show(kv);
-            begin(kv, d, (before ? before->first.sub + before->n : 0) + (int64_t)d->puts);
+            kv_update_visible(kv);
+            deletion_begin(kv, d, (before ? before->first.sub + before->n : 0) + (int64_t)d->puts);
         }
-        if (!go_on(kv, d, &keys))
+        if (!stage_tombstones(kv, d, &keys))
             return false;
     }
     return true;
@@ -171,7 +173,7 @@ void kv_drop_plan(struct kv *kv)
     for (size_t i = 0; i < kv->plan.n; i++) {
         struct deletion *d = &kv->plan.v[i];
         if (i >= kv->plan.done)
-            ring_forget(&kv->ring, (size_t)d->first.sub, (size_t)d->n);
+            write_buffer_unstage(&kv->write_buffer, (size_t)d->first.sub, (size_t)d->n);
         deletion_fini(d);
     }
     free(kv->plan.v);

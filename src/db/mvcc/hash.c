@@ -106,7 +106,8 @@ static bool hash_row(void *arg, struct slice key, struct slice stored)
     h->ended = h->rc != RC_OK || rev.main > h->rows.revision;
     if (h->ended)
         return false;
-    bool kept = row_hash_asks(&h->rows, rev.main) && !tombstone && is_kept(w->kv, h, rev, encoded);
+    bool kept =
+        row_hash_needs_kept(&h->rows, rev.main) && !tombstone && is_kept(w->kv, h, rev, encoded);
     row_hash_add(&h->rows, key, encoded, kept);
     memcpy(h->cursor, key.p, REVISION_KEY_LEN);
     h->cursor[REVISION_KEY_LEN] = 't' + 1; /* behind this revision, tombstone or not */

@@ -40,7 +40,7 @@ struct row_hash {
 
 void row_hash_init(struct row_hash *h, int64_t compacted, int64_t revision);
 /* Return true if row_hash_add needs its `kept` argument for a row of revision `main`. */
-static inline bool row_hash_asks(const struct row_hash *h, int64_t main)
+static inline bool row_hash_needs_kept(const struct row_hash *h, int64_t main)
 {
     return main <= h->compacted || !h->any_kept;
 }

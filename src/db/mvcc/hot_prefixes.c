@@ -9,7 +9,7 @@ static struct slice prefix_of(struct slice key)
 {
     const uint8_t *slash = key.n ? memrchr(key.p, '/', key.n) : NULL;
     size_t n = slash ? (size_t)(slash - key.p) + 1 : 0;
-    return slice_of(key.p, n < HEAT_PREFIX_MAX ? n : HEAT_PREFIX_MAX);
+    return slice_of(key.p, n < HOT_PREFIXES_PREFIX_MAX ? n : HOT_PREFIXES_PREFIX_MAX);
 }
 
 static uint64_t hash_of(struct slice s)
@@ -17,7 +17,7 @@ static uint64_t hash_of(struct slice s)
     return (uint64_t)s.n << 32 | crc32c(0, s);
 }
 
-static unsigned coldest(const struct heat *h)
+static unsigned coldest(const struct hot_prefixes *h)
 {
     unsigned least = 0;
     for (unsigned i = 1; i < h->n; i++)
@@ -26,9 +26,9 @@ static unsigned coldest(const struct heat *h)
     return least;
 }
 
-static void take(struct heat *h, unsigned i, struct slice prefix, uint64_t hash)
+static void assign_slot(struct hot_prefixes *h, unsigned i, struct slice prefix, uint64_t hash)
 {
-    struct heat_slot *slot = &h->slots[i];
+    struct hot_prefixes_slot *slot = &h->slots[i];
     h->hash[i] = hash;
     slot->before = 0;
     slot->prefix_n = (uint8_t)prefix.n;
@@ -36,7 +36,7 @@ static void take(struct heat *h, unsigned i, struct slice prefix, uint64_t hash)
         memcpy(slot->prefix, prefix.p, prefix.n);
 }
 
-void heat_note(struct heat *h, struct slice key)
+void hot_prefixes_count(struct hot_prefixes *h, struct slice key)
 {
     struct slice prefix = prefix_of(key);
     uint64_t hash = hash_of(prefix);
@@ -44,25 +44,25 @@ void heat_note(struct heat *h, struct slice key)
     while (i < h->n && h->hash[i] != hash)
         i++;
     if (i == h->n) {
-        if (h->n < HEAT_SLOTS)
+        if (h->n < HOT_PREFIXES_SLOTS)
             h->n++;
         else
             i = coldest(h);
-        take(h, i, prefix, hash);
+        assign_slot(h, i, prefix, hash);
     }
     h->slots[i].now++;
 }
 
-void heat_turn(struct heat *h, uint64_t now_ns)
+void hot_prefixes_rotate(struct hot_prefixes *h, uint64_t now_ns)
 {
     if (h->window_ns == 0)
         h->window_ns = now_ns;
-    if (now_ns - h->window_ns < HEAT_WINDOW_NS)
+    if (now_ns - h->window_ns < HOT_PREFIXES_WINDOW_NS)
         return;
-    bool next = now_ns - h->window_ns < 2 * HEAT_WINDOW_NS; /* else a whole one was quiet */
+    bool next = now_ns - h->window_ns < 2 * HOT_PREFIXES_WINDOW_NS; /* else a whole one was quiet */
     unsigned kept = 0;
     for (unsigned i = 0; i < h->n; i++) {
-        struct heat_slot *slot = &h->slots[i];
+        struct hot_prefixes_slot *slot = &h->slots[i];
         slot->before = next ? slot->now : 0;
         slot->now = 0;
         if (slot->before == 0)
@@ -71,7 +71,7 @@ void heat_turn(struct heat *h, uint64_t now_ns)
         h->slots[kept++] = *slot;
     }
     for (unsigned i = kept; i < h->n; i++)
-        h->slots[i] = (struct heat_slot){0};
+        h->slots[i] = (struct hot_prefixes_slot){0};
     h->n = kept;
     h->before_ns = now_ns - h->window_ns;
     h->window_ns = now_ns;
@@ -79,15 +79,15 @@ void heat_turn(struct heat *h, uint64_t now_ns)
 
 static int compare(const void *left, const void *right)
 {
-    const struct heat_prefix *a = left;
-    const struct heat_prefix *b = right;
+    const struct hot_prefix *a = left;
+    const struct hot_prefix *b = right;
     if (a->changes != b->changes)
         return a->changes < b->changes ? 1 : -1;
     return slice_cmp(a->prefix, b->prefix);
 }
 
 /* Were there changes in the last complete window? If not, the current one is reported. */
-static bool tells_before(const struct heat *h)
+static bool reports_previous(const struct hot_prefixes *h)
 {
     for (unsigned i = 0; i < h->n; i++)
         if (h->slots[i].before > 0)
@@ -95,16 +95,16 @@ static bool tells_before(const struct heat *h)
     return false;
 }
 
-unsigned heat_hottest(const struct heat *h, struct heat_prefix *out, unsigned max)
+unsigned hot_prefixes_top(const struct hot_prefixes *h, struct hot_prefix *out, unsigned max)
 {
-    struct heat_prefix all[HEAT_SLOTS];
-    bool whole = tells_before(h);
+    struct hot_prefix all[HOT_PREFIXES_SLOTS];
+    bool whole = reports_previous(h);
     unsigned n = 0;
     for (unsigned i = 0; i < h->n; i++) {
-        const struct heat_slot *slot = &h->slots[i];
+        const struct hot_prefixes_slot *slot = &h->slots[i];
         uint64_t changes = whole ? slot->before : slot->now;
         if (changes > 0)
-            all[n++] = (struct heat_prefix){slice_of(slot->prefix, slot->prefix_n), changes};
+            all[n++] = (struct hot_prefix){slice_of(slot->prefix, slot->prefix_n), changes};
     }
     if (n > 1)
         qsort(all, n, sizeof(all[0]), compare);
@@ -114,7 +114,7 @@ unsigned heat_hottest(const struct heat *h, struct heat_prefix *out, unsigned ma
     return n;
 }
 
-uint64_t heat_told_ns(const struct heat *h, uint64_t now_ns)
+uint64_t hot_prefixes_window_ns(const struct hot_prefixes *h, uint64_t now_ns)
 {
-    return tells_before(h) ? h->before_ns : now_ns - h->window_ns;
+    return reports_previous(h) ? h->before_ns : now_ns - h->window_ns;
 }

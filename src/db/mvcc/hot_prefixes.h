@@ -10,38 +10,38 @@
 
 #include "core/base/slice.h"
 
-#define HEAT_SLOTS      128u
-#define HEAT_PREFIX_MAX 96u            /* longer prefixes are truncated */
-#define HEAT_WINDOW_NS  10000000000ull /* length of a counting window: 10 s */
+#define HOT_PREFIXES_SLOTS      128u
+#define HOT_PREFIXES_PREFIX_MAX 96u            /* longer prefixes are truncated */
+#define HOT_PREFIXES_WINDOW_NS  10000000000ull /* length of a counting window: 10 s */
 
-struct heat {
+struct hot_prefixes {
     /* Hash of each slot's prefix. A separate array makes the search fast. */
-    uint64_t hash[HEAT_SLOTS];
-    struct heat_slot {
+    uint64_t hash[HOT_PREFIXES_SLOTS];
+    struct hot_prefixes_slot {
         uint64_t now;    /* changes in the current window */
         uint64_t before; /* changes in the last complete window */
         uint8_t prefix_n;
-        uint8_t prefix[HEAT_PREFIX_MAX];
-    } slots[HEAT_SLOTS];
+        uint8_t prefix[HOT_PREFIXES_PREFIX_MAX];
+    } slots[HOT_PREFIXES_SLOTS];
     unsigned n;
     uint64_t window_ns; /* start time of the current window, or 0 before the first */
     uint64_t before_ns; /* length of the last complete window */
 };
 
-void heat_note(struct heat *h, struct slice key);
+void hot_prefixes_count(struct hot_prefixes *h, struct slice key);
 /* Begin a new counting window if the current one has ended. Call this regularly, and before reading
  * the counts. */
-void heat_turn(struct heat *h, uint64_t now_ns);
+void hot_prefixes_rotate(struct hot_prefixes *h, uint64_t now_ns);
 
-struct heat_prefix {
+struct hot_prefix {
     struct slice prefix; /* valid until the next change is counted */
     /* Number of changes in the last complete window. If that window had no changes at all, the
      * current window is used. */
     uint64_t changes;
 };
 /* Store up to max prefixes in out, the most frequently changed first. Returns their number. */
-unsigned heat_hottest(const struct heat *h, struct heat_prefix *out, unsigned max);
-/* Return the length in nanoseconds of the window that heat_hottest reports on. */
-uint64_t heat_told_ns(const struct heat *h, uint64_t now_ns);
+unsigned hot_prefixes_top(const struct hot_prefixes *h, struct hot_prefix *out, unsigned max);
+/* Return the length in nanoseconds of the window that hot_prefixes_top reports on. */
+uint64_t hot_prefixes_window_ns(const struct hot_prefixes *h, uint64_t now_ns);
 
 #endif

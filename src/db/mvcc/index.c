@@ -10,8 +10,8 @@
 
 struct index {
     struct tree tree;
-    struct place recent; /* where the last tombstone was set; valid while … */
-    uint64_t changes;    /* … the tree's changes are still these */
+    struct tree_path recent; /* where the last tombstone was set; valid while … */
+    uint64_t changes;        /* … the tree's changes are still these */
 };
 
 struct index *index_new(void)
@@ -51,9 +51,9 @@ static enum rc history_apply(struct history *h, const struct change *c)
     return RC_OK;
 }
 
-static enum rc apply_at(struct index *x, const struct place *p, const struct change *c)
+static enum rc apply_at(struct index *x, const struct tree_path *p, const struct change *c)
 {
-    struct entry *e = place_entry(p);
+    struct entry *e = tree_path_entry(p);
     struct weight weight = entry_weight(e);
     size_t heap = history_heap(&e->history);
     enum rc rc = history_apply(&e->history, c);
@@ -65,7 +65,7 @@ static enum rc apply_at(struct index *x, const struct place *p, const struct cha
 
 static enum rc apply(struct index *x, struct slice key, const struct change *c)
 {
-    struct place p;
+    struct tree_path p;
     if (tree_find(&x->tree, key, &p))
         return apply_at(x, &p, c);
     struct history h = {0};
@@ -99,7 +99,7 @@ static void prefetch_ahead(const struct leaf *leaf, unsigned slot)
  * behind the last one, and no search is needed. */
 static bool find_next(struct index *x, struct slice key)
 {
-    struct place *p = &x->recent;
+    struct tree_path *p = &x->recent;
     if (x->changes == x->tree.changes && p->at + 1 < p->leaf->keys.n &&
         slice_eq(entry_key(p->leaf->keys.of[p->at + 1]), key)) {
         p->at++;
@@ -113,7 +113,7 @@ static bool find_next(struct index *x, struct slice key)
 
 enum rc index_tombstone(struct index *x, struct slice key, struct revision rev)
 {
-    if (!find_next(x, key) || !history_alive(&place_entry(&x->recent)->history))
+    if (!find_next(x, key) || !history_alive(&tree_path_entry(&x->recent)->history))
         return RC_NOT_FOUND;
     return apply_at(x, &x->recent, &(struct change){.what = CHANGE_TOMBSTONE, .rev = rev});
 }
@@ -131,28 +131,28 @@ enum rc index_restore_put(struct index *x, struct slice key, struct revision rev
 
 enum rc index_restore_tombstone(struct index *x, struct slice key, struct revision rev)
 {
-    struct place p;
+    struct tree_path p;
     if (!tree_find(&x->tree, key, &p))
         return apply(x, key, &(struct change){.what = CHANGE_TOMBSTONE, .rev = rev});
-    if (revision_cmp(rev, history_newest(&place_entry(&p)->history)) <= 0)
+    if (revision_cmp(rev, history_newest(&tree_path_entry(&p)->history)) <= 0)
         return RC_CORRUPT;
     return apply_at(x, &p, &(struct change){.what = CHANGE_TOMBSTONE, .rev = rev});
 }
 
 bool index_may_drop(const struct index *x, struct slice key, struct revision rev, int64_t c)
 {
-    struct place p;
+    struct tree_path p;
     if (!tree_find(&x->tree, key, &p))
         return rev.main <= c;
-    return history_may_drop(&place_entry(&p)->history, rev, c);
+    return history_may_drop(&tree_path_entry(&p)->history, rev, c);
 }
 
 void index_drop(struct index *x, struct slice key, struct revision rev)
 {
-    struct place p;
+    struct tree_path p;
     if (!tree_find(&x->tree, key, &p))
         return;
-    struct entry *e = place_entry(&p);
+    struct entry *e = tree_path_entry(&p);
     struct weight weight = entry_weight(e);
     size_t heap = history_heap(&e->history);
     if (!history_drop(&e->history, rev))
@@ -165,9 +165,10 @@ void index_drop(struct index *x, struct slice key, struct revision rev)
 /* --- Looking --- */
 
 /* The entry as of a revision, or as shown. */
-static enum rc look(const struct index *x, const struct entry *e, int64_t at, struct index_hit *hit)
+static enum rc entry_at(const struct index *x, const struct entry *e, int64_t at,
+                        struct index_hit *hit)
 {
-    if (at >= x->tree.shown.main && tree_hides_end(&x->tree, e))
+    if (at >= x->tree.visible.main && tree_hides_tombstone(&x->tree, e))
         at = history_newest(&e->history).main - 1;
     hit->key = entry_key(e);
     return history_at(&e->history, at, hit);
@@ -175,10 +176,10 @@ static enum rc look(const struct index *x, const struct entry *e, int64_t at, st
 
 enum rc index_get(const struct index *x, struct slice key, int64_t at, struct index_hit *hit)
 {
-    struct place p;
+    struct tree_path p;
     if (!tree_find(&x->tree, key, &p))
         return RC_NOT_FOUND;
-    return look(x, place_entry(&p), at, hit);
+    return entry_at(x, tree_path_entry(&p), at, hit);
 }
 
 static bool before_end(const struct index_range *r, struct slice key)
@@ -244,7 +245,7 @@ enum rc index_nth(const struct index *x, const struct index_range *r, uint64_t i
         return RC_NOT_FOUND;
     const struct entry *e = tree_select(&x->tree, from.keys + i);
     must(e && before_end(r, entry_key(e)));
-    enum rc rc = look(x, e, INDEX_NOW, hit);
+    enum rc rc = entry_at(x, e, INDEX_NOW, hit);
     must(rc == RC_OK);
     return RC_OK;
 }
@@ -276,7 +277,7 @@ static void iter_enter(struct index_iter *it, const struct leaf *leaf, unsigned 
 /* Find the position again, from the last key that was returned. */
 static void iter_seek(struct index_iter *it)
 {
-    struct place p;
+    struct tree_path p;
     bool found = tree_find(&it->x->tree, it->started ? buf_slice(&it->last) : it->r.from, &p);
     iter_enter(it, p.leaf, p.at + (found && it->started));
     it->changes = it->x->tree.changes;
@@ -313,7 +314,7 @@ unsigned index_iter_take(struct index_iter *it, struct index_hit *hits, unsigned
     if (it->changes != it->x->tree.changes)
         iter_seek(it);
     while (n < max && (e = iter_on(it)))
-        n += look(it->x, e, it->at, &hits[n]) == RC_OK;
+        n += entry_at(it->x, e, it->at, &hits[n]) == RC_OK;
     if (n > 0)
         iter_note(it, hits[n - 1].key);
     return n;
@@ -326,13 +327,13 @@ bool index_iter_next(struct index_iter *it, struct index_hit *hit)
 
 /* --- Ending many --- */
 
-void index_show(struct index *x, struct revision upto)
+void index_set_visible(struct index *x, struct revision upto)
 {
-    x->tree.shown = upto;
+    x->tree.visible = upto;
 }
 
-unsigned index_end(struct index_iter *it, struct index *x, struct revision rev, struct slice *keys,
-                   unsigned max)
+unsigned index_tombstone_next(struct index_iter *it, struct index *x, struct revision rev,
+                              struct slice *keys, unsigned max)
 {
     unsigned n = 0;
     if (it->changes != x->tree.changes)
@@ -352,10 +353,10 @@ unsigned index_end(struct index_iter *it, struct index *x, struct revision rev, 
     return n;
 }
 
-void index_settle(struct index *x, const struct index_range *r)
+void index_commit_deletes(struct index *x, const struct index_range *r)
 {
     if (before_end(r, r->from))
-        tree_settle(&x->tree, &r->from, r->open_end ? NULL : &r->to);
+        tree_recount(&x->tree, &r->from, r->open_end ? NULL : &r->to);
 }
 
 /* --- State --- */

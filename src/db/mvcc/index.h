@@ -107,7 +107,7 @@ struct index_iter {
     /* The key returned last, used to find the position again after the index changes. */
     struct buf last;
     bool started;
-    bool over; /* index_end has reached the end of the range */
+    bool over; /* index_tombstone_next has reached the end of the range */
 };
 
 void index_iter_init(struct index_iter *it, const struct index *x, const struct index_range *r,
@@ -121,19 +121,19 @@ void index_iter_fini(struct index_iter *it);
 /* ---- Deleting many keys ----
  *
  * The keys of a range get their tombstones incrementally, at a revision later than the visible one
- * (index_show). Until index_settle is called, counts and reads at the current revision still
- * include these keys. No key may be added or removed meanwhile. */
+ * (index_set_visible). Until index_commit_deletes is called, counts and reads at the current
+ * revision still include these keys. No key may be added or removed meanwhile. */
 
 /* Set the revision that INDEX_NOW stands for, which must be the newest revision or the one before
  * it. REVISION_LAST selects the newest. */
-void index_show(struct index *x, struct revision upto);
+void index_set_visible(struct index *x, struct revision upto);
 /* Advance the iterator by max keys, and write a tombstone for each of them that exists. The first
  * tombstone has revision rev, and each further one has the next sub-revision. Stores the deleted
  * keys in `keys` and returns their number. Sets it->over at the end of the range. */
-unsigned index_end(struct index_iter *it, struct index *x, struct revision rev, struct slice *keys,
-                   unsigned max);
+unsigned index_tombstone_next(struct index_iter *it, struct index *x, struct revision rev,
+                              struct slice *keys, unsigned max);
 /* Count the keys of the range as deleted from now on. All of them must already have tombstones. */
-void index_settle(struct index *x, const struct index_range *r);
+void index_commit_deletes(struct index *x, const struct index_range *r);
 
 /* Return true if a compaction at revision c may drop revision rev of the key. Every revision at or
  * below c may be dropped, except the newest such revision of its generation, which a read at c

@@ -12,7 +12,7 @@ _Static_assert(offsetof(struct leaf, keys) == 0 && offsetof(struct inner, bounds
 _Static_assert(NODE_JOIN_MAX < NODE_CAP && NODE_MIN * 2 <= NODE_JOIN_MAX, "joins do not thrash");
 
 /* The new right half of a split node, for the parent to insert. */
-struct sprout {
+struct split {
     union child child;
     struct weight weight;
     struct entry *bound; /* between the two; passes to the parent */
@@ -56,7 +56,7 @@ static void inner_free(struct tree *t, struct inner *inner)
 
 void tree_init(struct tree *t)
 {
-    *t = (struct tree){.changes = 1, .shown = REVISION_LAST};
+    *t = (struct tree){.changes = 1, .visible = REVISION_LAST};
     t->root.leaf = t->last = leaf_new(t);
 }
 
@@ -84,7 +84,7 @@ void tree_fini(struct tree *t)
 struct weight tree_weigh(const struct tree *t, const struct entry *e)
 {
     struct weight w = entry_weight(e);
-    if (!tree_hides_end(t, e))
+    if (!tree_hides_tombstone(t, e))
         return w;
     struct index_hit before;
     enum rc rc = history_at(&e->history, history_newest(&e->history).main - 1, &before);
@@ -139,7 +139,7 @@ static void inner_move(struct inner *to, unsigned at, struct inner *from, unsign
     memmove(&to->child[at], &from->child[i], n * sizeof(to->child[0]));
 }
 
-static void inner_put(struct inner *inner, unsigned at, const struct sprout *s)
+static void inner_put(struct inner *inner, unsigned at, const struct split *s)
 {
     must(inner->n < NODE_CAP && at > 0 && at <= inner->n);
     keys_put(&inner->bounds, at - 1, s->bound);
@@ -178,7 +178,7 @@ static void prefetch(union child node)
         __builtin_prefetch(p + i);
 }
 
-bool tree_find(const struct tree *t, struct slice key, struct place *p)
+bool tree_find(const struct tree *t, struct slice key, struct tree_path *p)
 {
     const struct leaf *last = t->last;
     bool behind = last->keys.n > 0 && slice_cmp(leaf_key(last, last->keys.n - 1), key) < 0;
@@ -195,23 +195,24 @@ bool tree_find(const struct tree *t, struct slice key, struct place *p)
     return found;
 }
 
-static void add_along(struct tree *t, const struct place *p, struct weight d)
+static void add_along(struct tree *t, const struct tree_path *p, struct weight d)
 {
     for (unsigned i = 0; i < t->depth; i++)
         weight_add(&p->inner[i]->weight[p->slot[i]], d);
     weight_add(&t->total, d);
 }
 
-void tree_update(struct tree *t, const struct place *p, struct weight before, size_t heap_before)
+void tree_update(struct tree *t, const struct tree_path *p, struct weight before,
+                 size_t heap_before)
 {
-    const struct entry *e = place_entry(p);
+    const struct entry *e = tree_path_entry(p);
     add_along(t, p, weight_minus(entry_weight(e), before));
     t->heap_bytes += history_heap(&e->history) - heap_before;
 }
 
 struct weight tree_rank(const struct tree *t, struct slice key)
 {
-    struct place p;
+    struct tree_path p;
     tree_find(t, key, &p);
     struct weight w = leaf_weight(t, p.leaf, p.at);
     for (unsigned i = 0; i < t->depth; i++)
@@ -221,7 +222,7 @@ struct weight tree_rank(const struct tree *t, struct slice key)
 
 const struct entry *tree_seek(const struct tree *t, struct slice key)
 {
-    struct place p;
+    struct tree_path p;
     tree_find(t, key, &p);
     if (p.at < p.leaf->keys.n)
         return p.leaf->keys.of[p.at];
@@ -243,7 +244,7 @@ const struct entry *tree_select(const struct tree *t, uint64_t rank)
     const struct keys *k = &node.leaf->keys;
     unsigned i = 0;
     for (; i < k->n; i++)
-        if ((history_alive(&k->of[i]->history) || tree_hides_end(t, k->of[i])) && rank-- == 0)
+        if ((history_alive(&k->of[i]->history) || tree_hides_tombstone(t, k->of[i])) && rank-- == 0)
             break;
     must(i < k->n);
     return k->of[i];
@@ -252,8 +253,8 @@ const struct entry *tree_select(const struct tree *t, uint64_t rank)
 /* --- Ending many --- */
 
 /* Recompute the weight of a node after all keys in [from, to) were deleted; NULL: no bound. */
-static struct weight settle(struct tree *t, union child node, unsigned depth, struct weight before,
-                            const struct slice *from, const struct slice *to)
+static struct weight recount(struct tree *t, union child node, unsigned depth, struct weight before,
+                             const struct slice *from, const struct slice *to)
 {
     if (depth == 0 && (from || to))
         return leaf_weight(t, node.leaf, node.leaf->keys.n);
@@ -263,20 +264,20 @@ static struct weight settle(struct tree *t, union child node, unsigned depth, st
     unsigned first = from ? inner_find(inner, *from) : 0;
     unsigned last = to ? inner_find(inner, *to) : inner->n - 1;
     for (unsigned i = first; i <= last; i++)
-        inner->weight[i] = settle(t, inner->child[i], depth - 1, inner->weight[i],
-                                  i == first ? from : NULL, i == last ? to : NULL);
+        inner->weight[i] = recount(t, inner->child[i], depth - 1, inner->weight[i],
+                                   i == first ? from : NULL, i == last ? to : NULL);
     return inner_weight(inner, inner->n);
 }
 
-void tree_settle(struct tree *t, const struct slice *from, const struct slice *to)
+void tree_recount(struct tree *t, const struct slice *from, const struct slice *to)
 {
-    t->total = settle(t, t->root, t->depth, t->total, from, to);
+    t->total = recount(t, t->root, t->depth, t->total, from, to);
 }
 
 /* --- Growing --- */
 
 /* Split a full leaf for an entry that belongs at `at`. */
-static struct sprout leaf_split(struct tree *t, struct leaf *leaf, unsigned at, struct entry *e)
+static struct split leaf_split(struct tree *t, struct leaf *leaf, unsigned at, struct entry *e)
 {
     bool edge = leaf == t->last && at == leaf->keys.n;
     struct leaf *right = leaf_new(t);
@@ -287,17 +288,17 @@ static struct sprout leaf_split(struct tree *t, struct leaf *leaf, unsigned at, 
         keys_put(&leaf->keys, at, e);
     else
         keys_put(&right->keys, at - leaf->keys.n, e);
-    return (struct sprout){.child.leaf = right,
-                           .weight = leaf_weight(t, right, right->keys.n),
-                           .bound = bound_new(t, leaf, right)};
+    return (struct split){.child.leaf = right,
+                          .weight = leaf_weight(t, right, right->keys.n),
+                          .bound = bound_new(t, leaf, right)};
 }
 
 /* Split a full inner node for a child that belongs at `at`. */
-static struct sprout inner_split(struct tree *t, struct inner *inner, unsigned at,
-                                 const struct sprout *s, bool edge)
+static struct split inner_split(struct tree *t, struct inner *inner, unsigned at,
+                                const struct split *s, bool edge)
 {
     struct inner *right = inner_new(t);
-    struct sprout up = {.child.inner = right};
+    struct split up = {.child.inner = right};
     if (edge) {
         right->n = 1;
         right->weight[0] = s->weight;
@@ -318,7 +319,7 @@ static struct sprout inner_split(struct tree *t, struct inner *inner, unsigned a
     return up;
 }
 
-static void grow_root(struct tree *t, const struct sprout *s)
+static void grow_root(struct tree *t, const struct split *s)
 {
     must(t->depth < TREE_DEPTH_MAX);
     struct inner *root = inner_new(t);
@@ -330,7 +331,8 @@ static void grow_root(struct tree *t, const struct sprout *s)
     t->depth++;
 }
 
-void tree_insert(struct tree *t, const struct place *p, struct slice key, struct history history)
+void tree_insert(struct tree *t, const struct tree_path *p, struct slice key,
+                 struct history history)
 {
     struct entry *e = entry_new(key, history);
     t->heap_bytes += entry_heap(e);
@@ -342,7 +344,7 @@ void tree_insert(struct tree *t, const struct place *p, struct slice key, struct
         return;
     }
     bool edge = p->leaf == t->last && p->at == NODE_CAP;
-    struct sprout s = leaf_split(t, p->leaf, p->at, e);
+    struct split s = leaf_split(t, p->leaf, p->at, e);
     for (unsigned i = t->depth; i > 0; i--) {
         struct inner *inner = p->inner[i - 1];
         unsigned at = p->slot[i - 1] + 1;
@@ -372,7 +374,7 @@ static void join_leaves(struct tree *t, struct inner *parent, unsigned i)
     struct weight both = parent->weight[i];
     weight_add(&both, parent->weight[i + 1]);
     keys_share(&left->keys, &right->keys, NULL, left_share(left->keys.n + right->keys.n));
-    struct sprout s = {.child.leaf = right};
+    struct split s = {.child.leaf = right};
     free_entry(t, inner_take(parent, i + 1));
     parent->weight[i] = leaf_weight(t, left, left->keys.n);
     if (right->keys.n == 0) {
@@ -391,7 +393,7 @@ static void join_inners(struct tree *t, struct inner *parent, unsigned i)
     struct inner *right = parent->child[i + 1].inner;
     struct weight both = parent->weight[i];
     weight_add(&both, parent->weight[i + 1]);
-    struct sprout s = {.child.inner = right, .bound = inner_take(parent, i + 1)};
+    struct split s = {.child.inner = right, .bound = inner_take(parent, i + 1)};
     unsigned want = left_share(left->n + right->n);
     keys_share(&left->bounds, &right->bounds, &s.bound, want - 1);
     if (left->n < want) {
@@ -427,7 +429,7 @@ static void drop_empty(struct tree *t, struct inner *parent, unsigned i, unsigne
 }
 
 /* Child i of parent lost an item. It has `depth` inner nodes from itself down. */
-static void mend(struct tree *t, struct inner *parent, unsigned i, unsigned depth)
+static void rebalance(struct tree *t, struct inner *parent, unsigned i, unsigned depth)
 {
     union child node = parent->child[i];
     unsigned n = depth ? node.inner->n : node.leaf->keys.n;
@@ -440,15 +442,15 @@ static void mend(struct tree *t, struct inner *parent, unsigned i, unsigned dept
         join_inners(t, parent, left);
 }
 
-void tree_remove(struct tree *t, const struct place *p)
+void tree_remove(struct tree *t, const struct tree_path *p)
 {
-    add_along(t, p, weight_minus((struct weight){0}, entry_weight(place_entry(p))));
+    add_along(t, p, weight_minus((struct weight){0}, entry_weight(tree_path_entry(p))));
     free_entry(t, keys_take(&p->leaf->keys, p->at));
     must(t->keys > 0);
     t->keys--;
     t->changes++;
     for (unsigned i = t->depth; i > 0; i--)
-        mend(t, p->inner[i - 1], p->slot[i - 1], t->depth - i);
+        rebalance(t, p->inner[i - 1], p->slot[i - 1], t->depth - i);
     while (t->depth > 0 && t->root.inner->n == 1) {
         struct inner *root = t->root.inner;
         t->root = root->child[0];

@@ -57,12 +57,12 @@ struct tree {
      * it. */
     uint64_t changes;
     /* The revision that queries and weights treat as current. Later tombstones may exist. */
-    struct revision shown;
+    struct revision visible;
 };
 
 /* The path from the root to an entry, or to the position where the entry would be inserted (at <=
  * leaf->keys.n). */
-struct place {
+struct tree_path {
     struct inner *inner[TREE_DEPTH_MAX];
     unsigned slot[TREE_DEPTH_MAX];
     struct leaf *leaf;
@@ -74,14 +74,16 @@ void tree_fini(struct tree *t);
 
 /* Find the path to key. Returns true if the key is in the tree; otherwise *p is where it would be
  * inserted. */
-bool tree_find(const struct tree *t, struct slice key, struct place *p);
+bool tree_find(const struct tree *t, struct slice key, struct tree_path *p);
 /* Insert an entry at p, which tree_find has just returned. The tree takes ownership of the
  * history. */
-void tree_insert(struct tree *t, const struct place *p, struct slice key, struct history history);
-void tree_remove(struct tree *t, const struct place *p);
+void tree_insert(struct tree *t, const struct tree_path *p, struct slice key,
+                 struct history history);
+void tree_remove(struct tree *t, const struct tree_path *p);
 /* Update the tree's totals after the history of the entry at p has changed. `before` and
  * heap_before are the entry's previous weight and heap size. */
-void tree_update(struct tree *t, const struct place *p, struct weight before, size_t heap_before);
+void tree_update(struct tree *t, const struct tree_path *p, struct weight before,
+                 size_t heap_before);
 
 /* Return the total weight of all entries before key. */
 struct weight tree_rank(const struct tree *t, struct slice key);
@@ -92,15 +94,16 @@ const struct entry *tree_select(const struct tree *t, uint64_t rank);
 
 /* Update the weights after all keys in [from, to) have been deleted and their tombstones are
  * visible. A NULL bound means unbounded. The cost grows with the number of leaves, not of keys. */
-void tree_settle(struct tree *t, const struct slice *from, const struct slice *to);
+void tree_recount(struct tree *t, const struct slice *from, const struct slice *to);
 
 void tree_check(const struct tree *t);
 
 /* Return true if the entry has a tombstone later than the visible revision. Such a key still counts
  * as existing. */
-static inline bool tree_hides_end(const struct tree *t, const struct entry *e)
+static inline bool tree_hides_tombstone(const struct tree *t, const struct entry *e)
 {
-    return t->shown.main != INDEX_NOW && revision_cmp(history_newest(&e->history), t->shown) > 0;
+    return t->visible.main != INDEX_NOW &&
+           revision_cmp(history_newest(&e->history), t->visible) > 0;
 }
 
 /* Return the weight of an entry, including a tombstone that is not visible yet. */
@@ -113,7 +116,7 @@ static inline struct weight entry_weight(const struct entry *e)
 /* Return the weight of an entry at the visible revision. */
 struct weight tree_weigh(const struct tree *t, const struct entry *e);
 
-static inline struct entry *place_entry(const struct place *p)
+static inline struct entry *tree_path_entry(const struct tree_path *p)
 {
     return p->leaf->keys.of[p->at];
 }

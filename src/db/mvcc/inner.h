@@ -20,8 +20,8 @@ struct watches {
     size_t touched_n;
     size_t touched_cap;
 
-    struct list turns;   /* unsynced watchers, in the order in which they are served */
-    struct list stopped; /* paused watchers */
+    struct list unsynced; /* unsynced watchers, in the order in which they are served */
+    struct list paused;   /* paused watchers */
     struct timer timer;
     struct { /* events read for the first unsynced watcher, but not delivered yet */
         struct watcher *of;
@@ -57,7 +57,7 @@ struct kv {
     struct env *env;
     struct storage *storage;
     struct index *index;
-    struct ring ring;
+    struct write_buffer write_buffer;
     int64_t revision;
     bool open;   /* a transaction is in progress */
     int64_t sub; /* the next change's sub-revision */
@@ -100,7 +100,7 @@ struct kv {
     } sweep;
 
     struct watches watches;
-    struct heat heat;
+    struct hot_prefixes hot_prefixes;
     struct list hashing;                        /* queued hash requests, oldest first */
     struct kv_hash_value hashes[KV_HASHES_MAX]; /* Hashes of past compactions, oldest first. */
     size_t hash_n;
@@ -121,7 +121,7 @@ static inline int64_t kv_open_revision(const struct kv *kv)
 
 /* While deletions are planned, set the index's visible revision so that tombstones that have not
  * taken effect stay hidden. */
-void kv_show(struct kv *kv);
+void kv_update_visible(struct kv *kv);
 void kv_drop_plan(struct kv *kv);
 /* Return the planned deletion that contains sub-revision `sub` of the transaction, or NULL. The
  * changes of a deletion are in key order. */

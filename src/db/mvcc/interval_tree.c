@@ -163,11 +163,11 @@ void interval_tree_drop(struct interval_tree *s, struct interval *interval)
     free(interval);
 }
 
-static void find(struct interval *n, struct slice key,
-                 void (*fn)(void *arg, struct interval *interval), void *arg)
+static void find_containing(struct interval *n, struct slice key,
+                            void (*fn)(void *arg, struct interval *interval), void *arg)
 {
     while (n && before_end(key, n->in.last)) {
-        find(n->in.left, key, fn, arg);
+        find_containing(n->in.left, key, fn, arg);
         if (slice_cmp(n->from, key) > 0)
             return;
         if (before_end(key, n))
@@ -179,7 +179,7 @@ static void find(struct interval *n, struct slice key,
 void interval_tree_find(const struct interval_tree *s, struct slice key,
                         void (*fn)(void *arg, struct interval *interval), void *arg)
 {
-    find(s->root, key, fn, arg);
+    find_containing(s->root, key, fn, arg);
 }
 
 static void each(struct interval *n, void (*fn)(void *arg, struct interval *interval), void *arg)
@@ -196,7 +196,7 @@ void interval_tree_each(const struct interval_tree *s,
     each(s->root, fn, arg);
 }
 
-const struct interval *interval_tree_behind(const struct interval_tree *s, struct slice key)
+const struct interval *interval_tree_after(const struct interval_tree *s, struct slice key)
 {
     const struct interval *found = NULL;
     for (const struct interval *n = s->root; n;) {

@@ -53,7 +53,7 @@ void interval_tree_find(const struct interval_tree *s, struct slice key,
 void interval_tree_each(const struct interval_tree *s,
                         void (*fn)(void *arg, struct interval *interval), void *arg);
 /* Return the first interval that starts after key, or NULL. */
-const struct interval *interval_tree_behind(const struct interval_tree *s, struct slice key);
+const struct interval *interval_tree_after(const struct interval_tree *s, struct slice key);
 bool interval_has(const struct interval *interval, struct slice key);
 
 static inline bool interval_is_point(const struct interval *interval)

@@ -50,7 +50,7 @@ void kv_free(struct kv *kv)
     watches_fini(&kv->watches);
     kv_drop_plan(kv);
     index_free(kv->index);
-    ring_fini(&kv->ring);
+    write_buffer_fini(&kv->write_buffer);
     buf_fini(&kv->sweep.deletes);
     buf_fini(&kv->sweep.out);
     free(kv);
@@ -158,28 +158,28 @@ void kv_end(struct kv *kv)
     kv->open = false;
     must(kv->plan.done == kv->plan.n);
     if (kv->plan.n > 0)
-        index_show(kv->index, REVISION_LAST);
+        index_set_visible(kv->index, REVISION_LAST);
     if (kv->sub > 0)
         watches_notify(kv, (size_t)kv->sub);
     if (kv->plan.n > 0)
         kv_drop_plan(kv);
 }
 
-void kv_show(struct kv *kv)
+void kv_update_visible(struct kv *kv)
 {
     if (kv->plan.n == 0)
         return;
     struct revision now = {kv->revision, INT64_MAX};
     if (kv->open && kv->sub > 0)
         now = (struct revision){kv->revision + 1, kv->sub - 1};
-    index_show(kv->index, now);
+    index_set_visible(kv->index, now);
 }
 
 static struct revision next_revision(struct kv *kv)
 {
     must(kv->open);
     struct revision next = {kv->revision + 1, kv->sub++};
-    kv_show(kv);
+    kv_update_visible(kv);
     return next;
 }
 
@@ -189,7 +189,7 @@ void kv_put(struct kv *kv, struct slice key, struct slice value, int64_t lease)
 {
     struct index_hit before;
     bool alive = index_get(kv->index, key, INDEX_NOW, &before) == RC_OK;
-    heat_note(&kv->heat, key);
+    hot_prefixes_count(&kv->hot_prefixes, key);
     struct revision rev = next_revision(kv);
     struct pb_key_value pair = {.key = key,
                                 .create_revision = alive ? before.create.main : rev.main,
@@ -199,9 +199,9 @@ void kv_put(struct kv *kv, struct slice key, struct slice value, int64_t lease)
                                 .lease = lease};
     size_t len = codec_key_value_len(&pair);
     uint32_t size = size_in_answer(len);
-    uint8_t *at = ring_push(&kv->ring, rev, false, (uint32_t)len);
+    uint8_t *at = write_buffer_push(&kv->write_buffer, rev, false, (uint32_t)len);
     codec_key_value_store(at, &pair);
-    ring_seal_last(&kv->ring);
+    write_buffer_seal_last(&kv->write_buffer);
     index_put(kv->index, key, rev, size);
     kv->lease_ops->named(kv->lease_arg, key, lease);
 }
@@ -209,9 +209,9 @@ void kv_put(struct kv *kv, struct slice key, struct slice value, int64_t lease)
 enum rc kv_find_stored(struct kv *kv, struct revision rev, struct slice *stored)
 {
     if (rev.main > kv->flushed) {
-        const struct ring_entry *e = ring_find(&kv->ring, rev);
+        const struct write_buffer_entry *e = write_buffer_find(&kv->write_buffer, rev);
         must(e != NULL);
-        *stored = ring_entry_stored(e);
+        *stored = write_buffer_entry_stored(e);
         return RC_OK;
     }
     uint8_t key[REVISION_TOMBSTONE_LEN];
@@ -294,14 +294,14 @@ void kv_flush_add(struct kv_flush *f, struct storage_op op)
 void kv_flush_gather(struct kv_flush *f)
 {
     for (size_t i = 0; i < f->revisions.n; i++) {
-        const struct ring_entry *e = ring_part_at(&f->revisions, i);
+        const struct write_buffer_entry *e = write_buffer_part_at(&f->revisions, i);
         kv_flush_add(f, (struct storage_op){.table = TABLE_KEY,
                                             .change = STORAGE_APPEND,
-                                            .key = ring_entry_key(e),
-                                            .value = ring_entry_stored(e)});
+                                            .key = write_buffer_entry_key(e),
+                                            .value = write_buffer_entry_stored(e)});
     }
     free(f->revisions.blocks);
-    f->revisions = (struct ring_part){0};
+    f->revisions = (struct write_buffer_part){0};
 }
 
 void kv_flush_fini(struct kv_flush *f)
@@ -315,12 +315,12 @@ void kv_flush_begin(struct kv *kv, struct kv_flush *out)
 {
     must(!kv->open && !kv->flush_out);
     kv->flush_out = true;
-    heat_turn(&kv->heat, env_now_ns(kv->env));
-    kv->flushing = kv->ring.n - kv->stored;
+    hot_prefixes_rotate(&kv->hot_prefixes, env_now_ns(kv->env));
+    kv->flushing = kv->write_buffer.n - kv->stored;
     kv->flushing_revision = kv->revision;
     must(out->revisions.n == 0 && kv->sweep.out.n == 0);
     free(out->revisions.blocks);
-    ring_part(&kv->ring, kv->stored, &out->revisions);
+    write_buffer_part(&kv->write_buffer, kv->stored, &out->revisions);
     struct buf taken = kv->sweep.out;
     kv->sweep.out = kv->sweep.deletes;
     kv->sweep.deletes = taken;
@@ -365,19 +365,19 @@ void kv_flush_done(struct kv *kv)
 bool kv_tidy(struct kv *kv)
 {
     size_t n = kv->stored < KV_TIDY_MAX ? kv->stored : KV_TIDY_MAX;
-    ring_pop(&kv->ring, n);
+    write_buffer_pop(&kv->write_buffer, n);
     kv->stored -= n;
     return kv->stored > 0;
 }
 
 size_t kv_unflushed_bytes(const struct kv *kv)
 {
-    return kv->ring.bytes;
+    return kv->write_buffer.bytes;
 }
 
 size_t kv_unflushed_ops(const struct kv *kv)
 {
-    return kv->ring.n - kv->stored - kv->flushing + kv->sweep.delete_n;
+    return kv->write_buffer.n - kv->stored - kv->flushing + kv->sweep.delete_n;
 }
 
 static bool hash_waits(const struct kv *kv)
@@ -394,7 +394,7 @@ bool kv_flush_urgent(const struct kv *kv)
 
 void kv_stats(const struct kv *kv, struct kv_stats *out)
 {
-    *out = (struct kv_stats){.ring_bytes = kv->ring.bytes};
+    *out = (struct kv_stats){.write_buffer_bytes = kv->write_buffer.bytes};
     index_stats(kv->index, &out->index);
     for (const struct list *p = kv->pins.next; p != &kv->pins; p = p->next)
         out->pins++;
@@ -402,12 +402,12 @@ void kv_stats(const struct kv *kv, struct kv_stats *out)
         out->pins++;
 }
 
-unsigned kv_hottest(struct kv *kv, struct heat_prefix *out, unsigned max, uint64_t *window_ns)
+unsigned kv_hottest(struct kv *kv, struct hot_prefix *out, unsigned max, uint64_t *window_ns)
 {
     uint64_t now = env_now_ns(kv->env);
-    heat_turn(&kv->heat, now);
-    *window_ns = heat_told_ns(&kv->heat, now);
-    return heat_hottest(&kv->heat, out, max);
+    hot_prefixes_rotate(&kv->hot_prefixes, now);
+    *window_ns = hot_prefixes_window_ns(&kv->hot_prefixes, now);
+    return hot_prefixes_top(&kv->hot_prefixes, out, max);
 }
 
 void kv_check(const struct kv *kv)
@@ -415,6 +415,6 @@ void kv_check(const struct kv *kv)
     must(kv->flushed <= kv->revision);
     must(kv->compacted <= kv->revision);
     must(kv->swept <= kv->compacted);
-    must(kv->stored + kv->flushing <= kv->ring.n);
+    must(kv->stored + kv->flushing <= kv->write_buffer.n);
     index_check(kv->index);
 }

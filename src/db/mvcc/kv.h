@@ -118,7 +118,7 @@ struct kv_flush {
     struct storage_op *ops;
     size_t n;
     size_t cap;
-    struct ring_part revisions; /* revisions that kv_flush_gather has yet to add to ops */
+    struct write_buffer_part revisions; /* revisions that kv_flush_gather has yet to add to ops */
 };
 void kv_flush_add(struct kv_flush *f, struct storage_op op);
 /* Begin a flush, and append its changes to out. */
@@ -167,13 +167,13 @@ bool kv_sweep_is_damaged(const struct kv *kv);
 
 struct kv_stats {
     struct index_stats index;
-    size_t ring_bytes;
+    size_t write_buffer_bytes;
     size_t pins;
 };
 void kv_stats(const struct kv *kv, struct kv_stats *out);
 /* Store up to max of the most frequently changed prefixes in out (db/mvcc/hot_prefixes.h), and the
  * measuring period in *window_ns. Returns their number. */
-unsigned kv_hottest(struct kv *kv, struct heat_prefix *out, unsigned max, uint64_t *window_ns);
+unsigned kv_hottest(struct kv *kv, struct hot_prefix *out, unsigned max, uint64_t *window_ns);
 void kv_check(const struct kv *kv);
 
 /* As in etcd, an empty range_end selects only the key itself, and "\0" selects all keys from the

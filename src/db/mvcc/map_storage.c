@@ -53,7 +53,7 @@ struct storage_view {
 
 static const struct storage_ops map_storage_ops;
 
-static struct map_storage *of(struct storage *s)
+static struct map_storage *map_storage_of(struct storage *s)
 {
     must(s->ops == &map_storage_ops);
     return CONTAINER_OF(s, struct map_storage, storage);
@@ -284,7 +284,7 @@ static enum rc commit_to(struct map_storage *m, struct image *next, const struct
 
 static enum rc map_commit(struct storage *s, const struct storage_op *ops, size_t n)
 {
-    struct map_storage *m = of(s);
+    struct map_storage *m = map_storage_of(s);
     if (m->dead)
         return RC_IO;
     if (n == 0) /* writes no header page, so the last commit can still be undone */
@@ -305,24 +305,25 @@ static enum rc map_commit(struct storage *s, const struct storage_op *ops, size_
 
 static void map_refresh(struct storage *s)
 {
-    image_set(&of(s)->seen, of(s)->last);
+    image_set(&map_storage_of(s)->seen, map_storage_of(s)->last);
 }
 
 static enum rc map_get(struct storage *s, enum table t, struct slice key, struct slice *value)
 {
-    return image_get(of(s)->seen, t, key, value);
+    return image_get(map_storage_of(s)->seen, t, key, value);
 }
 
 static enum rc map_scan(struct storage *s, enum table t, struct slice from,
                         bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
 {
-    return image_scan(of(s)->seen, t, from, fn, arg);
+    return image_scan(map_storage_of(s)->seen, t, from, fn, arg);
 }
 
 static struct storage_view *map_view_open(struct storage *s)
 {
     struct storage_view *v = mem_alloc(sizeof(*v));
-    *v = (struct storage_view){.m = of(s), .image = image_share(of(s)->last)};
+    *v = (struct storage_view){.m = map_storage_of(s),
+                               .image = image_share(map_storage_of(s)->last)};
     v->m->views++;
     return v;
 }
@@ -349,21 +350,21 @@ static void map_view_close(struct storage_view *v)
 
 static enum rc map_sync(struct storage *s)
 {
-    if (of(s)->dead)
+    if (map_storage_of(s)->dead)
         return RC_IO;
-    image_set(&of(s)->safe, of(s)->last);
+    image_set(&map_storage_of(s)->safe, map_storage_of(s)->last);
     return RC_OK;
 }
 
 static bool map_shrink(struct storage *s)
 {
-    of(s)->file_bytes = image_used(of(s)->last);
+    map_storage_of(s)->file_bytes = image_used(map_storage_of(s)->last);
     return false;
 }
 
 static void map_stats(struct storage *s, struct storage_stats *out)
 {
-    const struct map_storage *m = of(s);
+    const struct map_storage *m = map_storage_of(s);
     uint64_t used = image_used(m->last);
     *out = (struct storage_stats){.file_bytes = m->file_bytes,
                                   .used_bytes = used,
@@ -375,7 +376,7 @@ static void map_stats(struct storage *s, struct storage_stats *out)
 
 static void map_close(struct storage *s)
 {
-    struct map_storage *m = of(s);
+    struct map_storage *m = map_storage_of(s);
     must(m->views == 0 && m->holders > 0);
     if (!m->dead)
         image_set(&m->safe, m->last);
@@ -421,8 +422,8 @@ struct storage *map_storage_new(void)
 struct storage *map_storage_copy(struct storage *s)
 {
     struct storage *copy = map_storage_new();
-    struct map_storage *m = of(copy);
-    image_set(&m->last, of(s)->last);
+    struct map_storage *m = map_storage_of(copy);
+    image_set(&m->last, map_storage_of(s)->last);
     image_set(&m->seen, m->last);
     image_set(&m->safe, m->last);
     return copy;
@@ -430,12 +431,12 @@ struct storage *map_storage_copy(struct storage *s)
 
 void map_storage_hold(struct storage *s)
 {
-    of(s)->holders++;
+    map_storage_of(s)->holders++;
 }
 
 void map_storage_power_loss(struct storage *s, bool undo_last)
 {
-    struct map_storage *m = of(s);
+    struct map_storage *m = map_storage_of(s);
     if (undo_last)
         image_set(&m->last, m->safe);
     else
@@ -447,16 +448,16 @@ void map_storage_power_loss(struct storage *s, bool undo_last)
 
 void map_storage_set_capacity(struct storage *s, uint64_t bytes)
 {
-    of(s)->capacity = bytes;
+    map_storage_of(s)->capacity = bytes;
 }
 
 void map_storage_set_low(struct storage *s, bool low)
 {
-    of(s)->low = low;
+    map_storage_of(s)->low = low;
 }
 
 void map_storage_fail_commit(struct storage *s, enum rc rc)
 {
     must(rc != RC_OK);
-    of(s)->fail = rc;
+    map_storage_of(s)->fail = rc;
 }

@@ -26,7 +26,7 @@ struct touched {
 
 void watches_fini(struct watches *w)
 {
-    must(w->watcher_n == 0 && list_empty(&w->turns));
+    must(w->watcher_n == 0 && list_empty(&w->unsynced));
     interval_tree_fini(&w->listeners);
     interval_tree_fini(&w->watchers);
     free(w->touched);
@@ -34,16 +34,16 @@ void watches_fini(struct watches *w)
 
 /* ---- Changes and events ---- */
 
-struct change change_of(const struct ring_entry *e)
+struct change change_of(const struct write_buffer_entry *e)
 {
     struct pb_key_value pair;
-    enum rc rc = codec_key_value_parse(ring_entry_value(e), &pair);
+    enum rc rc = codec_key_value_parse(write_buffer_entry_value(e), &pair);
     must(rc == RC_OK);
     return (struct change){.key = pair.key,
                            .rev = e->rev,
                            .deleted = e->key_len == REVISION_TOMBSTONE_LEN,
                            .created = pair.create_revision == e->rev.main,
-                           .encoded = ring_entry_value(e)};
+                           .encoded = write_buffer_entry_value(e)};
 }
 
 bool change_is_filtered(const struct change *c, unsigned kind)
@@ -102,7 +102,7 @@ static void note_listeners(void *arg, struct interval *interval)
 
 /* Call the listeners for a change. They may begin and end other listeners; so those to be called
  * are first moved to a list of their own. False: there were none. */
-static bool tell_listeners(struct watches *w, const struct change *c)
+static bool notify_listeners(struct watches *w, const struct change *c)
 {
     interval_tree_find(&w->listeners, c->key, note_listeners, w);
     bool any = !list_empty(&w->due);
@@ -129,9 +129,9 @@ void watcher_open(struct watcher *w, struct kv *kv, struct slice key, struct sli
     all->watcher_n++;
     /* Which may be a future revision. */
     if (from == 0 || from > kv->revision)
-        w->state = WATCHER_CURRENT;
+        w->state = WATCHER_SYNCED;
     else
-        behind_add(w, WATCHER_BEHIND);
+        unsynced_add(w, WATCHER_UNSYNCED);
 }
 
 void watcher_close(struct watcher *w)
@@ -139,23 +139,23 @@ void watcher_close(struct watcher *w)
     if (w->state == WATCHER_CLOSED)
         return;
     struct watches *all = &w->kv->watches;
-    if (w->state != WATCHER_CURRENT)
-        behind_remove(w);
+    if (w->state != WATCHER_SYNCED)
+        unsynced_remove(w);
     list_remove(&w->member);
     interval_tree_drop(&all->watchers, w->interval);
     all->watcher_n--;
     w->state = WATCHER_CLOSED;
 }
 
-void watcher_go_on(struct watcher *w)
+void watcher_resume(struct watcher *w)
 {
-    if (w->state != WATCHER_STOPPED)
+    if (w->state != WATCHER_PAUSED)
         return;
-    behind_remove(w);
-    behind_add(w, WATCHER_BEHIND);
+    unsynced_remove(w);
+    unsynced_add(w, WATCHER_UNSYNCED);
 }
 
-void watcher_give(struct watcher *w, int64_t revision, struct blob *encoded)
+void watcher_deliver(struct watcher *w, int64_t revision, struct blob *encoded)
 {
     const struct watch_events e = {.revision = revision, .encoded = encoded};
     w->kv->watches.given++;
@@ -188,7 +188,7 @@ struct live {
 
 static struct change live_change(const struct live *l, size_t i)
 {
-    return change_of(ring_at(&l->kv->ring, l->kv->ring.n - l->n + i));
+    return change_of(write_buffer_at(&l->kv->write_buffer, l->kv->write_buffer.n - l->n + i));
 }
 
 /* The first of the changes [from, end), sorted by key, whose key is >= key. It is probably near the
@@ -305,10 +305,10 @@ static struct blob *encode_shared(struct live *l, const struct touched *t, enum 
 
 static bool is_due(const struct watcher *w, int64_t revision)
 {
-    return w->state == WATCHER_CURRENT && w->at.main <= revision;
+    return w->state == WATCHER_SYNCED && w->at.main <= revision;
 }
 
-static void tell_members(struct kv *kv, struct interval *interval, struct blob *encoded)
+static void notify_members(struct kv *kv, struct interval *interval, struct blob *encoded)
 {
     list_each (item, &interval->members) {
         struct watcher *w = CONTAINER_OF(item, struct watcher, member);
@@ -316,31 +316,31 @@ static void tell_members(struct kv *kv, struct interval *interval, struct blob *
             continue;
         w->at = (struct revision){.main = kv->revision};
         if (encoded && w->ops->wants(w))
-            watcher_give(w, kv->revision, encoded);
+            watcher_deliver(w, kv->revision, encoded);
         else
-            behind_add(w, encoded ? WATCHER_STOPPED : WATCHER_BEHIND);
+            unsynced_add(w, encoded ? WATCHER_PAUSED : WATCHER_UNSYNCED);
     }
 }
 
-static void tell_interval(struct live *l, const struct touched *t)
+static void notify_interval(struct live *l, const struct touched *t)
 {
     enum rc rc = RC_OK;
     /* If the events cannot be read, or are very large, the watchers get them later as history, in
      * turns. */
     struct blob *b = l->n <= WATCH_LIVE_CHANGES_MAX ? encode_shared(l, t, &rc) : NULL;
     if (b || rc != RC_OK || l->n > WATCH_LIVE_CHANGES_MAX)
-        tell_members(l->kv, t->interval, b);
+        notify_members(l->kv, t->interval, b);
     blob_release(b);
 }
 
-static void tell_watchers(struct kv *kv, size_t changes)
+static void notify_watchers(struct kv *kv, size_t changes)
 {
     struct watches *w = &kv->watches;
     struct live l = {.kv = kv, .n = changes};
     w->touched_n = 0;
     touch_all(&l);
     for (size_t i = 0; i < w->touched_n; i++)
-        tell_interval(&l, &w->touched[i]);
+        notify_interval(&l, &w->touched[i]);
     for (size_t i = 0; i < l.shared_n; i++)
         blob_release(l.shared[i].encoded);
 }
@@ -353,23 +353,23 @@ static size_t next_change(const struct live *l, size_t i, bool heard)
         return i + 1;
     size_t end = (size_t)(d->first.sub + d->n);
     const struct interval *next =
-        interval_tree_behind(&l->kv->watches.listeners, live_change(l, i).key);
+        interval_tree_after(&l->kv->watches.listeners, live_change(l, i).key);
     return next ? find_change(l, i + 1, end, next->from) : end;
 }
 
-static void tell_all_listeners(struct kv *kv, size_t changes)
+static void notify_all_listeners(struct kv *kv, size_t changes)
 {
     const struct live l = {.kv = kv, .n = changes};
     for (size_t i = 0; i < changes && kv->watches.listeners.n > 0;) {
         struct change c = live_change(&l, i);
-        i = next_change(&l, i, tell_listeners(&kv->watches, &c));
+        i = next_change(&l, i, notify_listeners(&kv->watches, &c));
     }
 }
 
 void watches_notify(struct kv *kv, size_t changes)
 {
     if (kv->watches.watchers.n > 0)
-        tell_watchers(kv, changes);
+        notify_watchers(kv, changes);
     if (kv->watches.listeners.n > 0)
-        tell_all_listeners(kv, changes);
+        notify_all_listeners(kv, changes);
 }

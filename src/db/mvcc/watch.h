@@ -7,7 +7,7 @@
  *
  * A synced watcher receives each revision's events when the transaction ends. An unsynced watcher
  * reads past revisions, in time slices of at most WATCH_SLICE_NS. A watcher whose owner accepts no
- * more events is paused until watcher_go_on. A slow client therefore costs only a revision number,
+ * more events is paused until watcher_resume. A slow client therefore costs only a revision number,
  * not a queue. Watchers do not delay compaction: if a watcher's next events are compacted, its
  * owner is notified of the loss.
  *
@@ -75,7 +75,7 @@ struct watch_events {
 struct watcher;
 struct watcher_ops {
     /* Return true if the owner can accept events now. Returning false pauses the watcher until
-     * watcher_go_on. */
+     * watcher_resume. */
     bool (*wants)(struct watcher *w);
     void (*events)(struct watcher *w, const struct watch_events *e);
     /* Called after the watcher was closed because its next events have been compacted. */
@@ -85,7 +85,7 @@ struct watcher_ops {
     void (*failed)(struct watcher *w, enum rc rc);
 };
 
-enum watcher_state { WATCHER_CLOSED, WATCHER_CURRENT, WATCHER_BEHIND, WATCHER_STOPPED };
+enum watcher_state { WATCHER_CLOSED, WATCHER_SYNCED, WATCHER_UNSYNCED, WATCHER_PAUSED };
 
 struct watcher {
     const struct watcher_ops *ops;
@@ -105,12 +105,12 @@ void watcher_open(struct watcher *w, struct kv *kv, struct slice key, struct sli
 /* Close the watcher. Does nothing if it is already closed. */
 void watcher_close(struct watcher *w);
 /* Resume a paused watcher. Does nothing if it is not paused. */
-void watcher_go_on(struct watcher *w);
+void watcher_resume(struct watcher *w);
 
 /* Return true if the watcher has received all events up to the current revision. */
-static inline bool watcher_is_current(const struct watcher *w)
+static inline bool watcher_is_synced(const struct watcher *w)
 {
-    return w->state == WATCHER_CURRENT;
+    return w->state == WATCHER_SYNCED;
 }
 
 struct watch_stats {

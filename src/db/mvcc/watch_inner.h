@@ -5,7 +5,7 @@
 #include "db/mvcc/watch.h"
 
 /* Convert a write buffer entry to a change. */
-struct change change_of(const struct ring_entry *e);
+struct change change_of(const struct write_buffer_entry *e);
 /* Return true if a watcher with the WATCH_* flags in `kind` skips this change. */
 bool change_is_filtered(const struct change *c, unsigned kind);
 /* Append the encoded event for a change to out. Returns RC_CORRUPT if the previous KeyValue cannot
@@ -20,7 +20,7 @@ void watches_fini(struct watches *w); /* All listeners and watchers must have be
  * entries of the write buffer. */
 void watches_notify(struct kv *kv, size_t changes);
 
-void watcher_give(struct watcher *w, int64_t revision, struct blob *encoded);
+void watcher_deliver(struct watcher *w, int64_t revision, struct blob *encoded);
 
 /* ---- watch_unsynced.c ---- */
 
@@ -28,7 +28,7 @@ void watches_init(struct watches *w, const struct env *env);
 
 /* Add the watcher to the unsynced or the paused list, according to `state`. It later receives the
  * events from w->at onwards. */
-void behind_add(struct watcher *w, enum watcher_state state);
-void behind_remove(struct watcher *w);
+void unsynced_add(struct watcher *w, enum watcher_state state);
+void unsynced_remove(struct watcher *w);
 
 #endif

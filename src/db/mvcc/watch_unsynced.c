@@ -20,8 +20,8 @@ void watches_init(struct watches *w, const struct env *env)
     interval_tree_init(&w->listeners, env->rng ? rng_u64(env->rng) : 1);
     interval_tree_init(&w->watchers, env->rng ? rng_u64(env->rng) : 2);
     list_init(&w->due);
-    list_init(&w->turns);
-    list_init(&w->stopped);
+    list_init(&w->unsynced);
+    list_init(&w->paused);
 }
 
 static void wake(struct kv *kv)
@@ -30,13 +30,13 @@ static void wake(struct kv *kv)
         env_after(kv->env, &kv->watches.timer, 0);
 }
 
-void behind_add(struct watcher *w, enum watcher_state state)
+void unsynced_add(struct watcher *w, enum watcher_state state)
 {
     struct watches *all = &w->kv->watches;
     w->state = state;
     all->slow_n++;
-    list_add_tail(state == WATCHER_STOPPED ? &all->stopped : &all->turns, &w->turn);
-    if (state == WATCHER_BEHIND)
+    list_add_tail(state == WATCHER_PAUSED ? &all->paused : &all->unsynced, &w->turn);
+    if (state == WATCHER_UNSYNCED)
         wake(w->kv);
 }
 
@@ -47,14 +47,14 @@ static void drop_batch(struct watches *all)
     buf_fini(&all->batch.events);
 }
 
-void behind_remove(struct watcher *w)
+void unsynced_remove(struct watcher *w)
 {
     struct watches *all = &w->kv->watches;
     if (all->batch.of == w)
         drop_batch(all);
     list_remove(&w->turn);
     all->slow_n--;
-    if (list_empty(&all->turns))
+    if (list_empty(&all->unsynced))
         timer_stop(w->kv->env->timers, &all->timer);
 }
 
@@ -73,7 +73,7 @@ static size_t insert(struct watcher **out, size_t n, size_t max, struct watcher 
 
 size_t watch_slowest(const struct kv *kv, struct watcher **out, size_t max)
 {
-    const struct list *const lists[] = {&kv->watches.stopped, &kv->watches.turns};
+    const struct list *const lists[] = {&kv->watches.paused, &kv->watches.unsynced};
     size_t n = 0;
     unsigned looked = 0;
     for (size_t i = 0; i < ARRAY_LEN(lists); i++)
@@ -120,7 +120,7 @@ static bool admit(struct reading *r, const struct change *c)
 }
 
 /* Handle a revision. False: stop for now; w->at has the position. */
-static bool look(struct reading *r, const struct change *c)
+static bool visit_change(struct reading *r, const struct change *c)
 {
     const struct interval *interval = r->w->interval;
     if (interval_has(interval, c->key) && !change_is_filtered(c, interval->kind) && !admit(r, c)) {
@@ -134,7 +134,7 @@ static bool look(struct reading *r, const struct change *c)
     return r->state == READ_ON && r->found_n < FOUND_MAX;
 }
 
-static bool look_stored(void *arg, struct slice key, struct slice stored)
+static bool visit_stored(void *arg, struct slice key, struct slice stored)
 {
     struct reading *r = arg;
     struct change c;
@@ -147,7 +147,7 @@ static bool look_stored(void *arg, struct slice key, struct slice stored)
     }
     c.key = pair.key;
     c.created = pair.create_revision == c.rev.main;
-    return c.rev.main <= r->kv->flushed && look(r, &c);
+    return c.rev.main <= r->kv->flushed && visit_change(r, &c);
 }
 
 static void find_in_storage(struct reading *r)
@@ -155,7 +155,7 @@ static void find_in_storage(struct reading *r)
     uint8_t from[REVISION_TOMBSTONE_LEN];
     revision_key_store(from, r->w->at, false);
     enum rc rc =
-        storage_scan(r->kv->storage, TABLE_KEY, slice_of(from, REVISION_KEY_LEN), look_stored, r);
+        storage_scan(r->kv->storage, TABLE_KEY, slice_of(from, REVISION_KEY_LEN), visit_stored, r);
     if (rc != RC_OK)
         fail(r, rc);
     else if (r->state == READ_ON && r->found_n < FOUND_MAX)
@@ -164,10 +164,10 @@ static void find_in_storage(struct reading *r)
 
 static void find_in_ring(struct reading *r)
 {
-    const struct ring *ring = &r->kv->ring;
-    for (size_t i = ring_from(ring, r->w->at); i < ring->n; i++) {
-        struct change c = change_of(ring_at(ring, i));
-        if (!look(r, &c))
+    const struct write_buffer *write_buffer = &r->kv->write_buffer;
+    for (size_t i = write_buffer_seek(write_buffer, r->w->at); i < write_buffer->n; i++) {
+        struct change c = change_of(write_buffer_at(write_buffer, i));
+        if (!visit_change(r, &c))
             return;
     }
     r->w->at = (struct revision){.main = r->kv->revision + 1};
@@ -221,19 +221,19 @@ static void end(struct watcher *w, int64_t compacted, enum rc rc)
 /* Deliver the batch. The watcher is current now, or moves to the end of the queue. */
 static void next_turn(struct watcher *w)
 {
-    behind_remove(w);
+    unsynced_remove(w);
     if (w->at.main > w->kv->revision)
-        w->state = WATCHER_CURRENT;
+        w->state = WATCHER_SYNCED;
     else
-        behind_add(w, WATCHER_BEHIND);
+        unsynced_add(w, WATCHER_UNSYNCED);
 }
 
-static bool ask(struct watcher *w)
+static bool pause_unless_ready(struct watcher *w)
 {
     if (w->ops->wants(w))
         return true;
-    behind_remove(w);
-    behind_add(w, WATCHER_STOPPED);
+    unsynced_remove(w);
+    unsynced_add(w, WATCHER_PAUSED);
     return false;
 }
 
@@ -249,11 +249,12 @@ static void give_batch(struct watcher *w)
     drop_batch(all);
     list_each (item, &w->interval->members) {
         struct watcher *o = CONTAINER_OF(item, struct watcher, member);
-        if (o != w && (o->state != WATCHER_BEHIND || revision_cmp(o->at, from) != 0 || !ask(o)))
+        if (o != w && (o->state != WATCHER_UNSYNCED || revision_cmp(o->at, from) != 0 ||
+                       !pause_unless_ready(o)))
             continue;
         o->at = at;
         if (b->n > 0)
-            watcher_give(o, kv->revision, b);
+            watcher_deliver(o, kv->revision, b);
         next_turn(o);
     }
     blob_release(b);
@@ -268,7 +269,7 @@ static void serve(struct kv *kv, struct watcher *w, uint64_t until_ns)
         return;
     }
     if (all->batch.of != w) {
-        if (!ask(w))
+        if (!pause_unless_ready(w))
             return;
         all->batch.of = w;
         all->batch.from = w->at;
@@ -290,10 +291,10 @@ static void on_timer(struct timer *t)
     uint64_t until_ns = env_now_ns(kv->env) + WATCH_SLICE_NS;
     must(!kv->open);
     do {
-        if (list_empty(&all->turns))
+        if (list_empty(&all->unsynced))
             return;
-        serve(kv, CONTAINER_OF(all->turns.next, struct watcher, turn), until_ns);
+        serve(kv, CONTAINER_OF(all->unsynced.next, struct watcher, turn), until_ns);
     } while (env_now_ns(kv->env) < until_ns);
-    if (!list_empty(&all->turns))
+    if (!list_empty(&all->unsynced))
         wake(kv);
 }

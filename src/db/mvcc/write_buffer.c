@@ -11,69 +11,70 @@
 
 #define BLOCKS_MIN 4u
 
-struct ring_chunk {
+struct write_buffer_chunk {
     size_t used;
     size_t size;
     size_t entries; /* that live in it */
     uint8_t bytes[];
 };
 
-void ring_fini(struct ring *r)
+void write_buffer_fini(struct write_buffer *r)
 {
-    ring_pop(r, r->n);
+    write_buffer_pop(r, r->n);
     for (size_t i = 0; i < r->cap; i++)
         free(r->blocks[i]);
     free(r->filling);
     free(r->spare);
     free(r->spare_block);
     free(r->blocks);
-    *r = (struct ring){0};
+    *r = (struct write_buffer){0};
 }
 
-static struct ring_entry **block_of(const struct ring *r, size_t number)
+static struct write_buffer_entry **block_of(const struct write_buffer *r, size_t number)
 {
-    return &r->blocks[number / RING_BLOCK & (r->cap - 1)];
+    return &r->blocks[number / WRITE_BUFFER_BLOCK & (r->cap - 1)];
 }
 
-static struct ring_entry *slot(const struct ring *r, size_t i)
+static struct write_buffer_entry *slot(const struct write_buffer *r, size_t i)
 {
-    return &(*block_of(r, r->head + i))[(r->head + i) % RING_BLOCK];
+    return &(*block_of(r, r->head + i))[(r->head + i) % WRITE_BUFFER_BLOCK];
 }
 
 /* Room for more blocks: each stays where it is. */
-static void grow(struct ring *r, size_t blocks)
+static void grow(struct write_buffer *r, size_t blocks)
 {
-    struct ring old = *r;
+    struct write_buffer old = *r;
     r->cap = old.cap ? old.cap : BLOCKS_MIN;
     while (r->cap < blocks)
         r->cap *= 2;
-    r->blocks = mem_calloc(r->cap, sizeof(struct ring_entry *));
+    r->blocks = mem_calloc(r->cap, sizeof(struct write_buffer_entry *));
     for (size_t i = 0; i < old.cap; i++)
-        *block_of(r, r->head + i * RING_BLOCK) = *block_of(&old, r->head + i * RING_BLOCK);
+        *block_of(r, r->head + i * WRITE_BUFFER_BLOCK) =
+            *block_of(&old, r->head + i * WRITE_BUFFER_BLOCK);
     free(old.blocks);
 }
 
 /* The i-th slot, behind those in use. */
-static struct ring_entry *new_slot(struct ring *r, size_t i)
+static struct write_buffer_entry *new_slot(struct write_buffer *r, size_t i)
 {
-    size_t blocks = (r->head + i) / RING_BLOCK - r->head / RING_BLOCK + 1;
+    size_t blocks = (r->head + i) / WRITE_BUFFER_BLOCK - r->head / WRITE_BUFFER_BLOCK + 1;
     if (blocks > r->cap)
         grow(r, blocks);
-    struct ring_entry **block = block_of(r, r->head + i);
+    struct write_buffer_entry **block = block_of(r, r->head + i);
     if (!*block) {
-        *block = r->spare_block ? r->spare_block : mem_alloc(RING_BLOCK * sizeof(**block));
+        *block = r->spare_block ? r->spare_block : mem_alloc(WRITE_BUFFER_BLOCK * sizeof(**block));
         r->spare_block = NULL;
     }
     return slot(r, i);
 }
 
-static void release_chunk(struct ring *r, struct ring_chunk *c)
+static void release_chunk(struct write_buffer *r, struct write_buffer_chunk *c)
 {
     if (c == r->filling) {
         c->used = 0;
         return;
     }
-    if (!r->spare && c->size == RING_CHUNK_BYTES) {
+    if (!r->spare && c->size == WRITE_BUFFER_CHUNK_BYTES) {
         c->used = 0;
         r->spare = c;
         return;
@@ -81,19 +82,19 @@ static void release_chunk(struct ring *r, struct ring_chunk *c)
     free(c);
 }
 
-static struct ring_chunk *chunk_with_room(struct ring *r, size_t n)
+static struct write_buffer_chunk *chunk_with_room(struct write_buffer *r, size_t n)
 {
-    struct ring_chunk *c = r->filling;
+    struct write_buffer_chunk *c = r->filling;
     if (c && c->size - c->used >= n)
         return c;
     if (c && c->entries == 0)
         free(c);
     r->filling = NULL; /* a chunk with entries is freed with the last of them */
-    if (n <= RING_CHUNK_BYTES && r->spare) {
+    if (n <= WRITE_BUFFER_CHUNK_BYTES && r->spare) {
         c = r->spare;
         r->spare = NULL;
     } else {
-        size_t size = n > RING_CHUNK_BYTES ? n : RING_CHUNK_BYTES;
+        size_t size = n > WRITE_BUFFER_CHUNK_BYTES ? n : WRITE_BUFFER_CHUNK_BYTES;
         c = mem_alloc(sizeof(*c) + size);
         c->used = c->entries = 0;
         c->size = size;
@@ -102,63 +103,65 @@ static struct ring_chunk *chunk_with_room(struct ring *r, size_t n)
     return c;
 }
 
-static struct ring_entry *write(struct ring *r, size_t ahead, struct revision rev, bool tombstone,
-                                uint32_t value_len)
+static struct write_buffer_entry *write(struct write_buffer *r, size_t ahead, struct revision rev,
+                                        bool tombstone, uint32_t value_len)
 {
     must(r->n == 0 || revision_cmp(slot(r, r->n - 1)->rev, rev) < 0);
     uint32_t key_len = tombstone ? REVISION_TOMBSTONE_LEN : REVISION_KEY_LEN;
     size_t len = (size_t)key_len + value_len + STORED_CRC_LEN;
-    struct ring_chunk *c = chunk_with_room(r, REVISION_TOMBSTONE_LEN + len);
-    struct ring_entry *e = new_slot(r, r->n + ahead);
-    *e = (struct ring_entry){.rev = rev,
-                             .bytes = c->bytes + c->used,
-                             .key_len = key_len,
-                             .value_len = value_len,
-                             .chunk = c};
+    struct write_buffer_chunk *c = chunk_with_room(r, REVISION_TOMBSTONE_LEN + len);
+    struct write_buffer_entry *e = new_slot(r, r->n + ahead);
+    *e = (struct write_buffer_entry){.rev = rev,
+                                     .bytes = c->bytes + c->used,
+                                     .key_len = key_len,
+                                     .value_len = value_len,
+                                     .chunk = c};
     revision_key_store(e->bytes, rev, tombstone);
     c->used += len;
     c->entries++;
     return e;
 }
 
-static size_t entry_len(const struct ring_entry *e)
+static size_t entry_len(const struct write_buffer_entry *e)
 {
     return (size_t)e->key_len + e->value_len + STORED_CRC_LEN;
 }
 
-static void seal(struct ring_entry *e)
+static void seal(struct write_buffer_entry *e)
 {
-    store_u32(e->bytes + e->key_len + e->value_len, crc32c(0, ring_entry_value(e)));
+    store_u32(e->bytes + e->key_len + e->value_len, crc32c(0, write_buffer_entry_value(e)));
 }
 
-uint8_t *ring_push(struct ring *r, struct revision rev, bool tombstone, uint32_t value_len)
+uint8_t *write_buffer_push(struct write_buffer *r, struct revision rev, bool tombstone,
+                           uint32_t value_len)
 {
-    struct ring_entry *e = write(r, 0, rev, tombstone, value_len);
-    ring_take(r, 1, entry_len(e));
+    struct write_buffer_entry *e = write(r, 0, rev, tombstone, value_len);
+    write_buffer_publish(r, 1, entry_len(e));
     return e->bytes + e->key_len;
 }
 
-void ring_seal_last(struct ring *r)
+void write_buffer_seal_last(struct write_buffer *r)
 {
     seal(slot(r, r->n - 1));
 }
 
-size_t ring_end_ahead(struct ring *r, size_t ahead, struct revision rev, struct slice key)
+size_t write_buffer_stage_tombstone(struct write_buffer *r, size_t ahead, struct revision rev,
+                                    struct slice key)
 {
     struct pb_key_value pair = {.key = key};
-    struct ring_entry *e = write(r, ahead, rev, true, (uint32_t)codec_key_value_len(&pair));
+    struct write_buffer_entry *e = write(r, ahead, rev, true, (uint32_t)codec_key_value_len(&pair));
     codec_key_value_store(e->bytes + e->key_len, &pair);
     seal(e);
     return entry_len(e);
 }
 
-void ring_take(struct ring *r, size_t n, size_t bytes)
+void write_buffer_publish(struct write_buffer *r, size_t n, size_t bytes)
 {
     r->n += n;
     r->bytes += bytes;
 }
 
-size_t ring_from(const struct ring *r, struct revision rev)
+size_t write_buffer_seek(const struct write_buffer *r, struct revision rev)
 {
     size_t lo = 0;
     size_t hi = r->n;
@@ -172,31 +175,32 @@ size_t ring_from(const struct ring *r, struct revision rev)
     return lo;
 }
 
-const struct ring_entry *ring_find(const struct ring *r, struct revision rev)
+const struct write_buffer_entry *write_buffer_find(const struct write_buffer *r,
+                                                   struct revision rev)
 {
-    size_t i = ring_from(r, rev);
+    size_t i = write_buffer_seek(r, rev);
     return i < r->n && revision_cmp(slot(r, i)->rev, rev) == 0 ? slot(r, i) : NULL;
 }
 
-const struct ring_entry *ring_at(const struct ring *r, size_t i)
+const struct write_buffer_entry *write_buffer_at(const struct write_buffer *r, size_t i)
 {
     must(i < r->n);
     return slot(r, i);
 }
 
-static void release(struct ring *r, const struct ring_entry *e)
+static void release(struct write_buffer *r, const struct write_buffer_entry *e)
 {
     if (--e->chunk->entries == 0)
         release_chunk(r, e->chunk);
 }
 
-void ring_forget(struct ring *r, size_t ahead, size_t n)
+void write_buffer_unstage(struct write_buffer *r, size_t ahead, size_t n)
 {
     for (size_t i = 0; i < n; i++)
         release(r, slot(r, r->n + ahead + i));
 }
 
-static void release_block(struct ring *r, struct ring_entry **block)
+static void release_block(struct write_buffer *r, struct write_buffer_entry **block)
 {
     if (r->spare_block)
         free(*block);
@@ -205,28 +209,28 @@ static void release_block(struct ring *r, struct ring_entry **block)
     *block = NULL;
 }
 
-void ring_pop(struct ring *r, size_t n)
+void write_buffer_pop(struct write_buffer *r, size_t n)
 {
     must(n <= r->n);
     for (size_t i = 0; i < n; i++) {
-        const struct ring_entry *e = slot(r, 0);
+        const struct write_buffer_entry *e = slot(r, 0);
         r->bytes -= entry_len(e);
         release(r, e);
         r->n--;
-        if (++r->head % RING_BLOCK == 0)
+        if (++r->head % WRITE_BUFFER_BLOCK == 0)
             release_block(r, block_of(r, r->head - 1));
     }
 }
 
-void ring_part(const struct ring *r, size_t from, struct ring_part *out)
+void write_buffer_part(const struct write_buffer *r, size_t from, struct write_buffer_part *out)
 {
     must(from <= r->n);
-    size_t first = (r->head + from) % RING_BLOCK;
-    size_t blocks = (first + r->n - from + RING_BLOCK - 1) / RING_BLOCK;
-    *out =
-        (struct ring_part){mem_calloc(blocks + 1, sizeof(struct ring_entry *)), first, r->n - from};
+    size_t first = (r->head + from) % WRITE_BUFFER_BLOCK;
+    size_t blocks = (first + r->n - from + WRITE_BUFFER_BLOCK - 1) / WRITE_BUFFER_BLOCK;
+    *out = (struct write_buffer_part){mem_calloc(blocks + 1, sizeof(struct write_buffer_entry *)),
+                                      first, r->n - from};
     for (size_t i = 0; i < blocks; i++)
-        out->blocks[i] = *block_of(r, r->head + from + i * RING_BLOCK);
+        out->blocks[i] = *block_of(r, r->head + from + i * WRITE_BUFFER_BLOCK);
 }
 
 void revision_key_store(uint8_t out[REVISION_TOMBSTONE_LEN], struct revision rev, bool tombstone)

@@ -6,80 +6,86 @@
  * The bytes are kept in chunks that are freed as a whole, to avoid heap fragmentation. The entries
  * are kept in blocks, so they do not move when the buffer grows.
  *
- * Tombstones can be staged after the last entry. Staged entries are invisible until ring_take. */
+ * Tombstones can be staged after the last entry. Staged entries are invisible until
+ * write_buffer_publish. */
 #ifndef MOAT_DB_MVCC_WRITE_BUFFER_H
 #define MOAT_DB_MVCC_WRITE_BUFFER_H
 
 #include "db/mvcc/index.h"
 
 /* Length of a revision key in etcd's format: big-endian main, '_', big-endian sub. */
-#define REVISION_KEY_LEN       17
-#define REVISION_TOMBSTONE_LEN 18 /* a tombstone's revision key has an additional 't' */
-#define STORED_CRC_LEN         4 /* length of the little-endian CRC32C after each stored KeyValue */
-#define RING_CHUNK_BYTES       (256u << 10)
-#define RING_BLOCK             1024u /* entries per block; a power of two */
+#define REVISION_KEY_LEN         17
+#define REVISION_TOMBSTONE_LEN   18 /* a tombstone's revision key has an additional 't' */
+#define STORED_CRC_LEN           4 /* length of the little-endian CRC32C after each stored KeyValue */
+#define WRITE_BUFFER_CHUNK_BYTES (256u << 10)
+#define WRITE_BUFFER_BLOCK       1024u /* entries per block; a power of two */
 
-struct ring_chunk;
+struct write_buffer_chunk;
 
-struct ring_entry {
+struct write_buffer_entry {
     struct revision rev;
     uint8_t *bytes; /* the revision key, the value and the CRC */
     uint32_t key_len;
     uint32_t value_len; /* length of the value without its CRC */
-    struct ring_chunk *chunk;
+    struct write_buffer_chunk *chunk;
 };
 
-struct ring {
-    struct ring_entry **blocks; /* circular array of `cap` blocks; cap is a power of two */
+struct write_buffer {
+    struct write_buffer_entry **blocks; /* circular array of `cap` blocks; cap is a power of two */
     size_t cap;
     size_t head; /* sequence number of the oldest entry */
     size_t n;
     size_t bytes; /* total size of all entries */
-    struct ring_chunk *filling;
+    struct write_buffer_chunk *filling;
     /* An empty chunk that is kept for reuse, so that a steady load needs no allocations. */
-    struct ring_chunk *spare;
-    struct ring_entry *spare_block; /* an empty block kept for reuse */
+    struct write_buffer_chunk *spare;
+    struct write_buffer_entry *spare_block; /* an empty block kept for reuse */
 };
 
-void ring_fini(struct ring *r);
+void write_buffer_fini(struct write_buffer *r);
 
 /* Append an entry for rev, which must be greater than all earlier revisions. Returns the address at
- * which the caller writes value_len bytes of value. Then call ring_seal_last to add the CRC. */
-uint8_t *ring_push(struct ring *r, struct revision rev, bool tombstone, uint32_t value_len);
-void ring_seal_last(struct ring *r);
+ * which the caller writes value_len bytes of value. Then call write_buffer_seal_last to add the
+ * CRC. */
+uint8_t *write_buffer_push(struct write_buffer *r, struct revision rev, bool tombstone,
+                           uint32_t value_len);
+void write_buffer_seal_last(struct write_buffer *r);
 
 /* Stage a tombstone for the key, `ahead` positions after the next free entry. Returns its size in
  * bytes. */
-size_t ring_end_ahead(struct ring *r, size_t ahead, struct revision rev, struct slice key);
+size_t write_buffer_stage_tombstone(struct write_buffer *r, size_t ahead, struct revision rev,
+                                    struct slice key);
 /* Make the next n staged entries visible. `bytes` is their total size. */
-void ring_take(struct ring *r, size_t n, size_t bytes);
+void write_buffer_publish(struct write_buffer *r, size_t n, size_t bytes);
 /* Discard n staged entries, starting `ahead` positions after the next free entry. */
-void ring_forget(struct ring *r, size_t ahead, size_t n);
+void write_buffer_unstage(struct write_buffer *r, size_t ahead, size_t n);
 
 /* Return the entry for rev, or NULL. */
-const struct ring_entry *ring_find(const struct ring *r, struct revision rev);
+const struct write_buffer_entry *write_buffer_find(const struct write_buffer *r,
+                                                   struct revision rev);
 
 /* Return the position of the first entry at or after rev, or r->n if there is none. */
-size_t ring_from(const struct ring *r, struct revision rev);
+size_t write_buffer_seek(const struct write_buffer *r, struct revision rev);
 
 /* Return the i-th oldest entry. Requires i < r->n. */
-const struct ring_entry *ring_at(const struct ring *r, size_t i);
+const struct write_buffer_entry *write_buffer_at(const struct write_buffer *r, size_t i);
 
 /* Drop the n oldest entries, after they have been written to storage. */
-void ring_pop(struct ring *r, size_t n);
+void write_buffer_pop(struct write_buffer *r, size_t n);
 
 /* A sequence of entries that another thread may read until they are popped. The write buffer may
  * grow meanwhile. */
-struct ring_part {
-    struct ring_entry **blocks; /* the caller frees this array */
-    size_t first;               /* position of the first entry in the first block */
+struct write_buffer_part {
+    struct write_buffer_entry **blocks; /* the caller frees this array */
+    size_t first;                       /* position of the first entry in the first block */
     size_t n;
 };
 /* Get the entries from position `from` to the newest. */
-void ring_part(const struct ring *r, size_t from, struct ring_part *out);
-static inline const struct ring_entry *ring_part_at(const struct ring_part *p, size_t i)
+void write_buffer_part(const struct write_buffer *r, size_t from, struct write_buffer_part *out);
+static inline const struct write_buffer_entry *
+write_buffer_part_at(const struct write_buffer_part *p, size_t i)
 {
-    return &p->blocks[(p->first + i) / RING_BLOCK][(p->first + i) % RING_BLOCK];
+    return &p->blocks[(p->first + i) / WRITE_BUFFER_BLOCK][(p->first + i) % WRITE_BUFFER_BLOCK];
 }
 
 void revision_key_store(uint8_t out[REVISION_TOMBSTONE_LEN], struct revision rev, bool tombstone);
@@ -89,18 +95,18 @@ MUST_USE enum rc revision_key_parse(struct slice key, struct revision *rev, bool
  * mismatch. */
 MUST_USE enum rc stored_value(struct slice stored, struct slice *value);
 
-static inline struct slice ring_entry_key(const struct ring_entry *e)
+static inline struct slice write_buffer_entry_key(const struct write_buffer_entry *e)
 {
     return (struct slice){e->bytes, e->key_len};
 }
 
-static inline struct slice ring_entry_value(const struct ring_entry *e)
+static inline struct slice write_buffer_entry_value(const struct write_buffer_entry *e)
 {
     return (struct slice){e->bytes + e->key_len, e->value_len};
 }
 
 /* Return the entry's value followed by its CRC, as it is written to storage. */
-static inline struct slice ring_entry_stored(const struct ring_entry *e)
+static inline struct slice write_buffer_entry_stored(const struct write_buffer_entry *e)
 {
     return (struct slice){e->bytes + e->key_len, e->value_len + STORED_CRC_LEN};
 }

@@ -40,7 +40,7 @@ static enum rc note_row(struct index *x, struct slice key, struct slice value,
     return RC_OK;
 }
 
-static bool look_at_row(void *arg, struct slice key, struct slice value)
+static bool visit_row(void *arg, struct slice key, struct slice value)
 {
     struct looking *l = arg;
     l->s.hash = crc32c(crc32c(l->s.hash, key), value);
@@ -49,12 +49,12 @@ static bool look_at_row(void *arg, struct slice key, struct slice value)
     return l->rc == RC_OK;
 }
 
-static bool look_at_bucket(void *arg, const struct bbolt_bucket *bucket)
+static bool visit_bucket(void *arg, const struct bbolt_bucket *bucket)
 {
     struct looking *l = arg;
     l->s.hash = crc32c(l->s.hash, bucket->name);
     l->keys = slice_eq(bucket->name, SLICE_LIT("key"));
-    enum rc rc = bbolt_rows(l->file, bucket, look_at_row, l);
+    enum rc rc = bbolt_rows(l->file, bucket, visit_row, l);
     l->rc = l->rc == RC_OK ? rc : l->rc;
     return l->rc == RC_OK;
 }
@@ -87,7 +87,7 @@ enum rc snapshot_status(const struct bbolt *file, struct snapshot_status *out, s
 {
     struct looking l = {.file = file, .s.size = bbolt_size(file), .index = index_new()};
     struct index_stats stats;
-    enum rc rc = bbolt_buckets(file, look_at_bucket, &l);
+    enum rc rc = bbolt_buckets(file, visit_bucket, &l);
     rc = l.rc == RC_OK ? rc : l.rc;
     index_stats(l.index, &stats);
     index_free(l.index);
@@ -133,7 +133,7 @@ static bool hash_row(void *arg, struct slice key, struct slice value)
     struct index_hit hit;
     if (!parse(key, value, &rev, &tombstone, &pair) || rev.main > h->rows.revision)
         return false;
-    bool kept = row_hash_asks(&h->rows, rev.main) && !tombstone &&
+    bool kept = row_hash_needs_kept(&h->rows, rev.main) && !tombstone &&
                 index_get(h->index, pair.key, h->rows.revision, &hit) == RC_OK &&
                 revision_cmp(hit.mod, rev) == 0;
     row_hash_add(&h->rows, key, value, kept);

@@ -188,7 +188,7 @@ void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, 
 /* Mark for notification the waiters on any node that the event removes: top and its subtree. */
 void v2_waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top);
 /* Notify the marked waiters, and the waiters on the event's path or on one of its parents. */
-void v2_waiters_tell(struct v2_store *s, const struct event *e);
+void v2_waiters_notify(struct v2_store *s, const struct event *e);
 void v2_waiters_fini(struct v2_store *s);
 
 #endif

@@ -80,7 +80,7 @@ void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out
 
 /* ---- For the server itself ---- */
 
-static struct node *find(const struct v2_store *s, enum v2_root root, struct slice path)
+static struct node *find_node(const struct v2_store *s, enum v2_root root, struct slice path)
 {
     AUTO(buf_fini) struct buf scratch = {0};
     struct slice rest;
@@ -100,7 +100,7 @@ static struct v2_node view_of(const struct node *n)
 
 bool v2_find(const struct v2_store *s, enum v2_root root, struct slice path, struct v2_node *out)
 {
-    const struct node *n = find(s, root, path);
+    const struct node *n = find_node(s, root, path);
     if (n)
         *out = view_of(n);
     return n != NULL;
@@ -109,7 +109,7 @@ bool v2_find(const struct v2_store *s, enum v2_root root, struct slice path, str
 void v2_each(struct v2_store *s, enum v2_root root, struct slice path,
              bool (*fn)(void *arg, const struct v2_node *child), void *arg)
 {
-    struct node *dir = find(s, root, path);
+    struct node *dir = find_node(s, root, path);
     if (!dir)
         return;
     while (v2_tree_sort_one(dir, UINT64_MAX))
@@ -138,7 +138,7 @@ uint64_t v2_work(const struct v2_store *s)
 
 uint64_t v2_deletes(const struct v2_store *s, const struct v2_request *r, uint64_t max)
 {
-    const struct node *top = r->method == V2_DELETE ? find(s, r->root, r->path) : NULL;
+    const struct node *top = r->method == V2_DELETE ? find_node(s, r->root, r->path) : NULL;
     return top && top->parent ? v2_tree_count(top, r->recursive ? max : 1) : 0;
 }
 
@@ -159,11 +159,11 @@ bool v2_digest(struct v2_store *s, uint64_t index, uint64_t *out)
     return true;
 }
 
-struct v2_tally v2_tally(const struct v2_store *s)
+struct v2_write_counts v2_write_counts(const struct v2_store *s)
 {
     static const char *const actions[V2_WRITE_KINDS] = {
         "set", "delete", "update", "create", "compareAndSwap", "compareAndDelete"};
-    struct v2_tally t = {.expired = s->counts[COUNT_EXPIRE]};
+    struct v2_write_counts t = {.expired = s->counts[COUNT_EXPIRE]};
     for (size_t i = 0; i < V2_WRITE_KINDS; i++) {
         t.writes[i].action = actions[i];
         t.writes[i].n = s->counts[COUNT_SET + 2 * i] + s->counts[COUNT_SET + 2 * i + 1];

@@ -100,14 +100,14 @@ bool v2_digest(struct v2_store *s, uint64_t index, uint64_t *out);
 /* Number of write operations in the metrics. Each counts the writes since the store was loaded,
  * including rejected ones, under etcd's name for the operation. */
 #define V2_WRITE_KINDS 6
-struct v2_tally {
+struct v2_write_counts {
     struct {
         const char *action;
         uint64_t n;
     } writes[V2_WRITE_KINDS];
     uint64_t expired;
 };
-struct v2_tally v2_tally(const struct v2_store *s);
+struct v2_write_counts v2_write_counts(const struct v2_store *s);
 
 /* Append the body of /v2/stats/store, without a newline. It counts the operations since the store
  * was loaded. */

@@ -65,7 +65,7 @@ static void join(struct v2_store *s, struct v2_waiter *w, struct slice path)
     w->store = s;
     w->group = g;
     w->paused = true;
-    w->told = false;
+    w->notified = false;
     list_init(&w->due);
     list_add_tail(&g->all, &w->link);
     s->waiter_bytes += bytes_of(path);
@@ -126,7 +126,7 @@ void v2_waiters_fini(struct v2_store *s)
 /* ---- Telling ---- */
 
 /* Returns whether w still exists, and takes more. */
-static bool tell(struct v2_waiter *w, const struct event *e, struct slice json)
+static bool notify_waiter(struct v2_waiter *w, const struct event *e, struct slice json)
 {
     struct list alive; /* a cancel takes w off it */
     w->store->work += json.n;
@@ -139,7 +139,7 @@ static bool tell(struct v2_waiter *w, const struct event *e, struct slice json)
     list_remove(&w->due);
     list_add_tail(&alive, &w->due);
     w->since = e->node.modified + 1;
-    w->told = true;
+    w->notified = true;
     bool more = w->event(w, json);
     if (!list_pop(&alive))
         return false;
@@ -166,9 +166,9 @@ static bool has_missed(const struct v2_waiter *w, const struct event *e)
     if (slice_eq(e->path, path))
         return true;
     if (w->recursive && v2_path_is_below(e->path, path))
-        return !w->told || !is_hidden(e->path, path.n);
+        return !w->notified || !is_hidden(e->path, path.n);
     return e->action >= ACTION_DELETE && e->prev.dir &&
-           (w->told ? v2_path_is_below(path, e->path) : slice_has_prefix(path, e->path));
+           (w->notified ? v2_path_is_below(path, e->path) : slice_has_prefix(path, e->path));
 }
 
 bool v2_wait_resume(struct v2_waiter *w)
@@ -188,7 +188,7 @@ bool v2_wait_resume(struct v2_waiter *w)
             continue;
         buf_clear(&json);
         v2_event_json(&json, e, true);
-        if (!tell(w, e, buf_slice(&json)))
+        if (!notify_waiter(w, e, buf_slice(&json)))
             break;
     }
     return true;
@@ -254,7 +254,7 @@ static void note_path(struct v2_store *s, const struct event *e)
     }
 }
 
-void v2_waiters_tell(struct v2_store *s, const struct event *e)
+void v2_waiters_notify(struct v2_store *s, const struct event *e)
 {
     AUTO(buf_fini) struct buf json = {0};
     if (s->waiters.n > 0)
@@ -263,7 +263,7 @@ void v2_waiters_tell(struct v2_store *s, const struct event *e)
         v2_event_json(&json, e, true);
     for (struct list *item; (item = list_pop(&s->due));) {
         struct v2_waiter *w = CONTAINER_OF(item, struct v2_waiter, due);
-        for (unsigned left = w->times; left > 0 && tell(w, e, buf_slice(&json));)
+        for (unsigned left = w->times; left > 0 && notify_waiter(w, e, buf_slice(&json));)
             left--;
     }
 }

@@ -31,7 +31,7 @@ struct v2_waiter {
     struct list due;
     unsigned times; /* how many times the current event is to be delivered */
     bool paused;
-    bool told;
+    bool notified;
 };
 
 /* Register a waiter. It starts paused, so that the caller can first send response headers with

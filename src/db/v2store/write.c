@@ -24,7 +24,7 @@ static void quote(struct write *w, size_t bytes)
 }
 
 /* Returns false. */
-static bool refuse(struct write *w, enum v2_code code, struct slice cause)
+static bool reject_write(struct write *w, enum v2_code code, struct slice cause)
 {
     *w->out = (struct v2_outcome){.code = code, .index = w->s->index};
     if (w->json)
@@ -36,18 +36,18 @@ static bool refuse(struct write *w, enum v2_code code, struct slice cause)
 static bool refuses_root(struct write *w)
 {
     if (w->path.n == 0)
-        refuse(w, V2_ROOT_READ_ONLY, SLICE_LIT("/"));
+        reject_write(w, V2_ROOT_READ_ONLY, SLICE_LIT("/"));
     return w->path.n == 0;
 }
 
 /* NULL: refused. */
-static struct node *find(struct write *w)
+static struct node *find_node(struct write *w)
 {
     enum v2_code code = V2_OK;
     struct slice cause = {0};
     struct node *n = v2_tree_find(w->s, w->r->root, w->path, &code, &cause);
     if (!n)
-        refuse(w, code, cause);
+        reject_write(w, code, cause);
     return n;
 }
 
@@ -61,7 +61,7 @@ static bool compare(struct write *w, const struct node *n)
     const struct v2_request *r = w->r;
     AUTO(buf_fini) struct buf cause = {0};
     if (n->is.dir)
-        return refuse(w, V2_NOT_FILE, w->path);
+        return reject_write(w, V2_NOT_FILE, w->path);
     bool other_value = r->prev_value.n > 0 && !slice_eq(r->prev_value, n->is.value);
     bool other_index = r->prev_index != 0 && r->prev_index != n->is.modified;
     if (other_value)
@@ -76,7 +76,7 @@ static bool compare(struct write *w, const struct node *n)
     if (other_index)
         buf_printf(&cause, "%s[%" PRIu64 " != %" PRIu64 "]", cause.n > 0 ? " " : "", r->prev_index,
                    n->is.modified);
-    return !(other_value || other_index) || refuse(w, V2_TEST_FAILED, buf_slice(&cause));
+    return !(other_value || other_index) || reject_write(w, V2_TEST_FAILED, buf_slice(&cause));
 }
 
 /* ---- Changes ---- */
@@ -116,7 +116,7 @@ static void publish(struct write *w, struct event *e)
     e->digest = s->digest;
     v2_history_add(s, e);
     if (!silent)
-        v2_waiters_tell(s, e);
+        v2_waiters_notify(s, e);
 }
 
 static struct content new_content(const struct write *w, struct slice value)
@@ -185,13 +185,13 @@ static bool set(struct write *w)
     struct slice rest;
     struct node *n = v2_tree_walk(w->s, w->r->root, w->path, &rest);
     if (rest.n > 0 && (w->r->refresh || !n->is.dir))
-        return find(w) != NULL; /* it says why not */
+        return find_node(w) != NULL; /* it says why not */
     if (refuses_root(w))
         return false;
     if (rest.n > 0)
         add_node(w, ACTION_SET, n, rest);
     else if (n->is.dir)
-        return refuse(w, V2_NOT_FILE, w->path);
+        return reject_write(w, V2_NOT_FILE, w->path);
     else
         change_node(w, ACTION_SET, n, new_content(w, w->r->refresh ? n->is.value : w->r->value));
     return true;
@@ -204,10 +204,10 @@ static bool create(struct write *w)
         return false;
     struct node *n = v2_tree_walk(w->s, w->r->root, w->path, &rest);
     if (rest.n == 0)
-        return refuse(w, V2_NODE_EXIST, w->path);
+        return reject_write(w, V2_NODE_EXIST, w->path);
     if (!n->is.dir) {
         w->s->counts[COUNT_SET + 1]++; /* as well, in etcd */
-        return refuse(w, V2_NOT_DIR, slice_of(w->path.p, w->path.n - rest.n));
+        return reject_write(w, V2_NOT_DIR, slice_of(w->path.p, w->path.n - rest.n));
     }
     add_node(w, ACTION_CREATE, n, rest);
     return true;
@@ -227,9 +227,9 @@ static bool update(struct write *w)
 {
     if (refuses_root(w))
         return true;
-    struct node *n = find(w);
+    struct node *n = find_node(w);
     if (n && n->is.dir && w->r->value.n > 0)
-        refuse(w, V2_NOT_FILE, w->path);
+        reject_write(w, V2_NOT_FILE, w->path);
     else if (n)
         update_node(w, ACTION_UPDATE, n);
     return n != NULL;
@@ -239,7 +239,7 @@ static bool compare_and_swap(struct write *w)
 {
     if (refuses_root(w))
         return true;
-    struct node *n = find(w);
+    struct node *n = find_node(w);
     if (!n || !compare(w, n))
         return false;
     update_node(w, ACTION_COMPARE_AND_SWAP, n);
@@ -250,20 +250,20 @@ static bool delete_node(struct write *w)
 {
     if (refuses_root(w))
         return true;
-    struct node *n = find(w);
+    struct node *n = find_node(w);
     if (!n)
         return false;
     if (n->is.dir && !w->r->dir && !w->r->recursive)
-        return refuse(w, V2_NOT_FILE, w->path);
+        return reject_write(w, V2_NOT_FILE, w->path);
     if (!list_empty(&n->children) && !w->r->recursive)
-        return refuse(w, V2_DIR_NOT_EMPTY, w->path);
+        return reject_write(w, V2_DIR_NOT_EMPTY, w->path);
     remove_node(w, ACTION_DELETE, n);
     return true;
 }
 
 static bool compare_and_delete(struct write *w)
 {
-    struct node *n = find(w);
+    struct node *n = find_node(w);
     if (n && compare(w, n))
         remove_node(w, ACTION_COMPARE_AND_DELETE, n);
     return n != NULL;
@@ -299,7 +299,7 @@ void v2_apply(struct v2_store *s, const struct v2_request *r, struct v2_outcome 
     if (r->method == V2_EXPIRE)
         expire(s, r->now_ns, out);
     else if (r->admin_index != 0 && r->admin_index != s->admin_index)
-        refuse(&w, V2_TEST_FAILED, SLICE_LIT("users or roles changed during the request"));
+        reject_write(&w, V2_TEST_FAILED, SLICE_LIT("users or roles changed during the request"));
     else if (r->method == V2_POST)
         count(s, COUNT_CREATE, create_in_order(&w));
     else if (r->method == V2_DELETE && is_conditional(r))

@@ -67,7 +67,8 @@ static void write_requests(const struct v2_counts *c, struct buf *out)
             metric_sample_histogram(out, name, label(kind, labels), &c->seconds[kind]);
 }
 
-static void write_store(const struct v2_counts *c, const struct v2_tally *tally, struct buf *out)
+static void write_store(const struct v2_counts *c, const struct v2_write_counts *tally,
+                        struct buf *out)
 {
     char labels[LABELS_MAX];
     const char *name = "etcd_debugging_store_reads_total";
@@ -89,7 +90,7 @@ static void write_store(const struct v2_counts *c, const struct v2_tally *tally,
 
 void v2_counts_write(const struct v2_counts *c, const struct v2_store *store, struct buf *out)
 {
-    const struct v2_tally tally = v2_tally(store);
+    const struct v2_write_counts tally = v2_write_counts(store);
     write_requests(c, out);
     write_store(c, &tally, out);
     const char *name = "etcd_debugging_store_watch_requests_total";

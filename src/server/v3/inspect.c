@@ -93,7 +93,7 @@ void serve_usage(void *arg, struct rpc_call *call, struct slice message)
 static void find_hottest(struct api *a, struct arena *arena, size_t max,
                          struct pb_top_response *out)
 {
-    struct heat_prefix hottest[TOP_MAX];
+    struct hot_prefix hottest[TOP_MAX];
     uint64_t window_ns;
     out->prefixes_n = kv_hottest(state_kv(a->state), hottest, (unsigned)max, &window_ns);
     out->prefixes = arena_zalloc(arena, out->prefixes_n * sizeof(*out->prefixes));

@@ -190,7 +190,7 @@ void watch_describe(struct watcher *watcher, struct pb_slow_watcher *out)
         .watch_id = w->id,
         .revision = watcher->at.main - 1,
         .behind = kv_revision(watcher->kv) - (watcher->at.main - 1),
-        .stopped = watcher->state == WATCHER_STOPPED,
+        .stopped = watcher->state == WATCHER_PAUSED,
         .queued_bytes = (int64_t)rpc_queued(w->stream->call),
         .client = rpc_call_peer(w->stream->call),
     };
@@ -332,7 +332,7 @@ static void cancel(struct watch_stream *s, int64_t id)
 /* Everything up to the current revision was told: no progress ahead of events (etcd#15220). */
 static bool is_current(const struct watch *w)
 {
-    return watcher_is_current(&w->watcher) &&
+    return watcher_is_synced(&w->watcher) &&
            w->start <= kv_revision(state_kv(w->stream->api->state));
 }
 
@@ -390,7 +390,7 @@ static void go_on(struct watch_stream *s)
         return;
     s->stopped = false;
     for (size_t i = 0; i < s->n; i++)
-        watcher_go_on(&s->v[i]->watcher);
+        watcher_resume(&s->v[i]->watcher);
 }
 
 static void retry_due(struct timer *t)

@@ -173,7 +173,7 @@ static void judge_batches(struct sim_watcher *s)
         arena_fini(&a);
     }
     /* A progress notification could be sent now, so no event may be missing. */
-    if (watcher_is_current(&s->watcher) && count_due(s, kv_revision(s->all->kv)) > 0)
+    if (watcher_is_synced(&s->watcher) && count_due(s, kv_revision(s->all->kv)) > 0)
         say_wrong(s->all, "a watch counts as current and misses a change");
 }
 
@@ -245,7 +245,7 @@ void watchers_step(struct watchers *w, struct rng *rng)
         open_watch(s);
     } else {
         s->takes = (unsigned)rng_below(rng, 20);
-        watcher_go_on(&s->watcher);
+        watcher_resume(&s->watcher);
     }
 }
 

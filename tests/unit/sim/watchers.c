@@ -39,7 +39,7 @@ static void open_bench(struct bench *b)
     watchers_begin(&b->watchers, b->kv);
     for (size_t i = 0; i < WATCHERS_MAX; i++) {
         b->watchers.v[i].takes = 1000;
-        watcher_go_on(&b->watchers.v[i].watcher);
+        watcher_resume(&b->watchers.v[i].watcher);
     }
 }
 

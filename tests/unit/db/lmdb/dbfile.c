@@ -17,7 +17,7 @@ static enum rc judge(struct place *p, struct dbfile *f)
     int fd = open(p->path, O_RDONLY | O_CLOEXEC);
     assert_true(fd >= 0);
     p->err = (struct err){0};
-    enum rc rc = dbfile_judge(fd, p->path, f, &p->err);
+    enum rc rc = dbfile_check(fd, p->path, f, &p->err);
     close(fd);
     return rc;
 }

@@ -114,7 +114,7 @@ static void what_is_reserved_suffices(void **state)
         uint64_t need = batch_need(s, ops, N);
         assert_int_equal(storage_commit(p->s, ops, N), RC_OK);
         assert_true(s->end - before <= need);
-        assert_true(s->room.off || s->end <= s->room.end);
+        assert_true(s->reserve.off || s->end <= s->reserve.end);
     }
 }
 
@@ -123,8 +123,8 @@ static void a_bad_descriptor_is_not_taken_for_a_full_disk(void **state)
     struct place *p = *state;
     write_file(p->path, "x", 1);
     int fd = open(p->path, O_RDONLY | O_CLOEXEC);
-    struct room r = {.fd = fd, .max = 1u << 30, .ahead = 4096};
-    enum rc rc = room_reserve(&r, 1, 0, 1);
+    struct reserve r = {.fd = fd, .max = 1u << 30, .ahead = 4096};
+    enum rc rc = reserve_ensure(&r, 1, 0, 1);
     close(fd);
     assert_int_not_equal(rc, RC_OK);
     assert_int_not_equal(rc, RC_NO_SPACE);
@@ -138,8 +138,8 @@ static void without_support_nothing_is_promised(void **state)
     write_file(p->path, "", 0);
     int fd = open("/proc/self/comm", O_RDWR | O_CLOEXEC);
     assert_true(fd >= 0);
-    struct room r = {.fd = fd, .max = 1u << 30, .ahead = 4096};
-    assert_int_equal(room_reserve(&r, 0, 0, 1), RC_OK);
+    struct reserve r = {.fd = fd, .max = 1u << 30, .ahead = 4096};
+    assert_int_equal(reserve_ensure(&r, 0, 0, 1), RC_OK);
     close(fd);
     assert_true(r.off);
     assert_int_equal(r.end, 0);
@@ -150,13 +150,13 @@ static void it_asks_rarely_and_never_beyond_the_map(void **state)
     struct place *p = *state;
     write_file(p->path, "", 0);
     int fd = open(p->path, O_RDWR | O_CLOEXEC);
-    struct room r = {.fd = fd, .max = 1u << 20, .ahead = 64u << 10};
-    assert_int_equal(room_reserve(&r, 0, 0, 4096), RC_OK);
+    struct reserve r = {.fd = fd, .max = 1u << 20, .ahead = 64u << 10};
+    assert_int_equal(reserve_ensure(&r, 0, 0, 4096), RC_OK);
     uint64_t first = r.end;
     assert_in_range(first, 68u << 10, 1u << 20);
-    assert_int_equal(room_reserve(&r, 8192, 0, 4096), RC_OK);
+    assert_int_equal(reserve_ensure(&r, 8192, 0, 4096), RC_OK);
     assert_int_equal(r.end, first);
-    assert_int_equal(room_reserve(&r, 1000u << 10, 0, 1u << 20), RC_OK);
+    assert_int_equal(reserve_ensure(&r, 1000u << 10, 0, 1u << 20), RC_OK);
     assert_int_equal(r.end, 1u << 20);
     assert_int_equal(size_of_file(p->path), 0); /* the file's size is LMDB's business */
     close(fd);

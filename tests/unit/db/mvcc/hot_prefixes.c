@@ -8,13 +8,13 @@
 
 #include <cmocka.h>
 
-static void note(struct heat *h, const char *key, unsigned times)
+static void note(struct hot_prefixes *h, const char *key, unsigned times)
 {
     for (unsigned i = 0; i < times; i++)
-        heat_note(h, slice_str(key));
+        hot_prefixes_count(h, slice_str(key));
 }
 
-static void expect(const struct heat_prefix *p, const char *prefix, uint64_t changes)
+static void expect(const struct hot_prefix *p, const char *prefix, uint64_t changes)
 {
     assert_true(slice_eq(p->prefix, slice_str(prefix)));
     assert_int_equal(p->changes, changes);
@@ -23,83 +23,86 @@ static void expect(const struct heat_prefix *p, const char *prefix, uint64_t cha
 static void changes_count_for_the_prefix(void **state)
 {
     (void)state;
-    struct heat h = {0};
-    struct heat_prefix top[4];
-    heat_turn(&h, 1);
-    assert_int_equal(heat_hottest(&h, top, 4), 0);
+    struct hot_prefixes h = {0};
+    struct hot_prefix top[4];
+    hot_prefixes_rotate(&h, 1);
+    assert_int_equal(hot_prefixes_top(&h, top, 4), 0);
     note(&h, "/a/x", 2);
     note(&h, "/a/y", 1);
     note(&h, "/b/c/x", 5);
     note(&h, "none", 1);
-    assert_int_equal(heat_hottest(&h, top, 4), 3);
+    assert_int_equal(hot_prefixes_top(&h, top, 4), 3);
     expect(&top[0], "/b/c/", 5);
     expect(&top[1], "/a/", 3);
     expect(&top[2], "", 1);
-    assert_int_equal(heat_hottest(&h, top, 1), 1);
+    assert_int_equal(hot_prefixes_top(&h, top, 1), 1);
 }
 
 static void the_last_whole_window_is_told_and_then_forgotten(void **state)
 {
     (void)state;
-    struct heat h = {0};
-    struct heat_prefix top[4];
-    heat_turn(&h, 1);
+    struct hot_prefixes h = {0};
+    struct hot_prefix top[4];
+    hot_prefixes_rotate(&h, 1);
     note(&h, "/a/x", 7);
-    heat_turn(&h, 1 + HEAT_WINDOW_NS);
+    hot_prefixes_rotate(&h, 1 + HOT_PREFIXES_WINDOW_NS);
     note(&h, "/b/x", 100);
-    assert_int_equal(heat_hottest(&h, top, 4), 1);
+    assert_int_equal(hot_prefixes_top(&h, top, 4), 1);
     expect(&top[0], "/a/", 7);
-    assert_int_equal(heat_told_ns(&h, 2 + HEAT_WINDOW_NS), HEAT_WINDOW_NS);
-    heat_turn(&h, 1 + 2 * HEAT_WINDOW_NS);
-    assert_int_equal(heat_hottest(&h, top, 4), 1);
+    assert_int_equal(hot_prefixes_window_ns(&h, 2 + HOT_PREFIXES_WINDOW_NS),
+                     HOT_PREFIXES_WINDOW_NS);
+    hot_prefixes_rotate(&h, 1 + 2 * HOT_PREFIXES_WINDOW_NS);
+    assert_int_equal(hot_prefixes_top(&h, top, 4), 1);
     expect(&top[0], "/b/", 100);
-    heat_turn(&h, 1 + 5 * HEAT_WINDOW_NS);
-    assert_int_equal(heat_hottest(&h, top, 4), 0);
+    hot_prefixes_rotate(&h, 1 + 5 * HOT_PREFIXES_WINDOW_NS);
+    assert_int_equal(hot_prefixes_top(&h, top, 4), 0);
 }
 
 /* While there is no whole window, and after one that nobody ended in time. */
 static void the_length_of_the_window_is_told(void **state)
 {
     (void)state;
-    struct heat h = {0};
-    heat_turn(&h, 1);
+    struct hot_prefixes h = {0};
+    hot_prefixes_rotate(&h, 1);
     note(&h, "/a/x", 1);
-    assert_int_equal(heat_told_ns(&h, 1 + HEAT_WINDOW_NS / 4), HEAT_WINDOW_NS / 4);
-    heat_turn(&h, 1 + HEAT_WINDOW_NS + 5);
-    assert_int_equal(heat_told_ns(&h, 7 + HEAT_WINDOW_NS), HEAT_WINDOW_NS + 5);
-    heat_turn(&h, 1 + 4 * HEAT_WINDOW_NS);
+    assert_int_equal(hot_prefixes_window_ns(&h, 1 + HOT_PREFIXES_WINDOW_NS / 4),
+                     HOT_PREFIXES_WINDOW_NS / 4);
+    hot_prefixes_rotate(&h, 1 + HOT_PREFIXES_WINDOW_NS + 5);
+    assert_int_equal(hot_prefixes_window_ns(&h, 7 + HOT_PREFIXES_WINDOW_NS),
+                     HOT_PREFIXES_WINDOW_NS + 5);
+    hot_prefixes_rotate(&h, 1 + 4 * HOT_PREFIXES_WINDOW_NS);
     note(&h, "/a/x", 1);
-    assert_int_equal(heat_told_ns(&h, 4 + 4 * HEAT_WINDOW_NS), 3);
+    assert_int_equal(hot_prefixes_window_ns(&h, 4 + 4 * HOT_PREFIXES_WINDOW_NS), 3);
 }
 
 static void a_crowd_does_not_hide_what_is_hot(void **state)
 {
     (void)state;
-    struct heat h = {0};
-    struct heat_prefix top[2];
+    struct hot_prefixes h = {0};
+    struct hot_prefix top[2];
     char key[32];
-    heat_turn(&h, 1);
+    hot_prefixes_rotate(&h, 1);
     for (unsigned i = 0; i < 20000; i++) {
         snprintf(key, sizeof(key), "/crowd/%u/k", i);
         note(&h, key, 1);
         if (i % 10 == 0)
             note(&h, "/hot/k", 5);
     }
-    assert_int_equal(heat_hottest(&h, top, 2), 2);
+    assert_int_equal(hot_prefixes_top(&h, top, 2), 2);
     assert_true(slice_eq(top[0].prefix, SLICE_LIT("/hot/")));
-    assert_true(top[0].changes >= 10000 && top[0].changes < 10000 + 30000 / HEAT_SLOTS);
+    assert_true(top[0].changes >= 10000 && top[0].changes < 10000 + 30000 / HOT_PREFIXES_SLOTS);
 }
 
 static void a_long_prefix_is_cut(void **state)
 {
     (void)state;
-    struct heat h = {0};
-    struct heat_prefix top[1];
+    struct hot_prefixes h = {0};
+    struct hot_prefix top[1];
     uint8_t key[1000];
     memset(key, '/', sizeof(key));
-    heat_note(&h, slice_of(key, sizeof(key)));
-    assert_int_equal(heat_hottest(&h, top, 1), 1);
-    assert_int_equal(top[0].prefix.n, HEAT_PREFIX_MAX);
+    hot_prefixes_count(&h, slice_of(key, sizeof(key)));
+    assert_int_equal(hot_prefixes_top(&h, top, 1), 1);
+    assert_int_equal(top[0].prefix.n, HOT_PREFIXES_PREFIX_MAX);
 }
 
 int main(void)

@@ -288,10 +288,10 @@ static void do_end_range(struct model *m)
     struct index_range r = some_range(m, &key, &end);
     struct index_iter it;
     struct revision rev = {m->rev + 1, 0};
-    index_show(m->x, (struct revision){m->rev, INT64_MAX});
+    index_set_visible(m->x, (struct revision){m->rev, INT64_MAX});
     index_iter_init(&it, m->x, &r, rev.main);
     for (unsigned piece = 0; !it.over; piece++) {
-        rev.sub += index_end(&it, m->x, rev, ended, ARRAY_LEN(ended));
+        rev.sub += index_tombstone_next(&it, m->x, rev, ended, ARRAY_LEN(ended));
         if (piece % 8 == 0)
             check_range(m);
         check_get(m, m->x, (unsigned)rng_below(&m->rng, m->keys), some_revision(m));
@@ -299,8 +299,8 @@ static void do_end_range(struct model *m)
     index_iter_fini(&it);
     index_check(m->x);
     check_range(m);
-    index_show(m->x, REVISION_LAST);
-    index_settle(m->x, &r);
+    index_set_visible(m->x, REVISION_LAST);
+    index_commit_deletes(m->x, &r);
     m->rev++;
     rev.sub = 0;
     for (; key < end; key++)

@@ -121,7 +121,7 @@ static void found_are_those_that_have_the_key(void **state)
             }
             assert_int_equal(f.n, right);
             assert_int_equal(f.right, right);
-            const struct interval *behind = interval_tree_behind(&s, key);
+            const struct interval *behind = interval_tree_after(&s, key);
             assert_true(!behind || slice_cmp(key, behind->from) < 0);
             for (size_t j = 0; j < MAX; j++)
                 assert_true(!held[j] || slice_cmp(held[j]->from, key) <= 0 ||

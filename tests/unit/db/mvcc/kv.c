@@ -268,7 +268,7 @@ static void stats_tell_what_there_is(void **state)
     assert_int_equal(s.index.keys, 2);
     assert_int_equal(s.index.alive, 1);
     assert_int_equal(s.index.revisions, 3);
-    assert_int_equal(s.ring_bytes, kv_unflushed_bytes(l.kv));
+    assert_int_equal(s.write_buffer_bytes, kv_unflushed_bytes(l.kv));
     assert_int_equal(s.pins, 0);
     lab_close(&l);
 }

@@ -208,7 +208,7 @@ static void what_changes_is_seen_at_once(void **state)
     kv_end(l.kv);
     seen(&key, "[3: +a@3][5: -a@5]");
     seen(&all, "[3: +a@3(1)][4: +b@4][5: +c@5 -a@5(2) -b@5(1) +d@5]");
-    assert_true(watcher_is_current(&key.watcher));
+    assert_true(watcher_is_synced(&key.watcher));
     watcher_close(&key.watcher);
     watcher_close(&key.watcher);
     lab_put(&l, "a", "3");
@@ -240,11 +240,11 @@ static void history_is_seen_wherever_it_is(void **state)
         watch(&l, &e, "a", "", WATCH_PREV_KV, 3);
         watch(&l, &late, "b", "c", 0, 8);
         seen(&e, ""); /* not from within */
-        assert_false(watcher_is_current(&e.watcher));
+        assert_false(watcher_is_synced(&e.watcher));
         lab_run(&l);
         seen(&e, "[8: +a@4(1) +a@6(1) -a@8(1)]");
         seen(&late, "[8: -b@8]");
-        assert_true(watcher_is_current(&e.watcher));
+        assert_true(watcher_is_synced(&e.watcher));
         lab_put(&l, "a", "2");
         seen(&e, "[9: +a@9]");
         watcher_close(&e.watcher);
@@ -354,23 +354,23 @@ static void who_takes_slowly_misses_nothing(void **state)
     watch(&l, &e, "a", "", 0, 0);
     e.takes = 1;
     put_n(&l, "a", 3); /* one is taken, then it has to wait */
-    assert_false(watcher_is_current(&e.watcher));
+    assert_false(watcher_is_synced(&e.watcher));
     lab_run(&l);
     seen(&e, "[2: +a@2]");
-    watcher_go_on(&e.watcher);
+    watcher_resume(&e.watcher);
     lab_run(&l); /* it wants none yet */
     seen(&e, "");
     lab_flush(&l);
     put_n(&l, "a", 1);
     e.takes = 1;
-    watcher_go_on(&e.watcher);
+    watcher_resume(&e.watcher);
     put_n(&l, "a", 1);
     lab_run(&l);
     seen(&e, "[6: +a@3 +a@4 +a@5 +a@6]");
-    assert_true(watcher_is_current(&e.watcher));
+    assert_true(watcher_is_synced(&e.watcher));
     put_n(&l, "a", 1);
     e.takes = 5;
-    watcher_go_on(&e.watcher);
+    watcher_resume(&e.watcher);
     lab_run(&l);
     put_n(&l, "a", 1);
     seen(&e, "[7: +a@7][8: +a@8]");
@@ -401,10 +401,10 @@ static void those_who_lack_the_most_are_found(void **state)
     lab_run(&l); /* those behind were asked: all are stopped now */
     assert_int_equal(watch_slowest(l.kv, found, 1), 1);
     assert_ptr_equal(found[0], &e[2].watcher);
-    assert_int_equal(found[0]->state, WATCHER_STOPPED);
+    assert_int_equal(found[0]->state, WATCHER_PAUSED);
     assert_int_equal(watch_slowest(l.kv, found, 0), 0);
     e[2].takes = 1;
-    watcher_go_on(&e[2].watcher);
+    watcher_resume(&e[2].watcher);
     lab_run(&l);
     assert_int_equal(watch_slowest(l.kv, found, 4), 2);
     assert_ptr_equal(found[0], &e[1].watcher);
@@ -435,7 +435,7 @@ static void a_compaction_ends_those_behind_it(void **state)
     lab_sweep(&l);
     watch(&l, &before, "a", "", 0, 3);
     watch(&l, &at, "a", "", WATCH_PREV_KV, 4); /* etcd#18089, #19179: its delete is still there */
-    watcher_go_on(&slow.watcher);
+    watcher_resume(&slow.watcher);
     slow.takes = 1;
     lab_run(&l);
     assert_int_equal(before.lost, 4);
@@ -467,7 +467,7 @@ static void batches_end_between_revisions(void **state)
     assert_non_null(strstr((char *)e.seen.p, "[1003: +a@2 +a@3 "));
     assert_non_null(strstr((char *)e.seen.p, " +a@1001]"));
     buf_clear(&e.seen);
-    watcher_go_on(&e.watcher);
+    watcher_resume(&e.watcher);
     e.takes = 1;
     lab_run(&l);
     seen(&e, "[1003: +a@1002]");
@@ -487,7 +487,7 @@ static void batches_end_between_revisions(void **state)
             lab_flush(&l);
     }
     e.takes = 1;
-    watcher_go_on(&e.watcher);
+    watcher_resume(&e.watcher);
     lab_run(&l);
     buf_append_u8(&e.seen, 0);
     assert_non_null(strstr((char *)e.seen.p, " +c59@1004 +c0@1005"));
@@ -495,9 +495,9 @@ static void batches_end_between_revisions(void **state)
     assert_null(strstr((char *)e.seen.p, "@1006"));
     buf_fini(&e.seen);
     e.takes = 1;
-    watcher_go_on(&e.watcher);
+    watcher_resume(&e.watcher);
     lab_run(&l);
-    assert_true(watcher_is_current(&e.watcher));
+    assert_true(watcher_is_synced(&e.watcher));
     buf_fini(&e.seen);
     watcher_close(&e.watcher);
     lab_close(&l);
@@ -524,8 +524,8 @@ static void a_huge_transaction_is_read_back_whole(void **state)
         buf_printf(&want, " +%s@2", key);
     }
     kv_end(l.kv);
-    assert_false(watcher_is_current(&all.watcher));
-    assert_true(watcher_is_current(&none.watcher));
+    assert_false(watcher_is_synced(&all.watcher));
+    assert_true(watcher_is_synced(&none.watcher));
     l.tick_ns = WATCH_SLICE_NS / 4; /* few revisions a turn */
     lab_run(&l);
     buf_append_str(&want, "]");
@@ -624,7 +624,7 @@ static void random_watchers_see_exactly_what_happened(void **state)
             case 2:
                 e[i].takes += 1 + (unsigned)rng_below(&rng, 3);
                 if (e[i].watcher.state != WATCHER_CLOSED)
-                    watcher_go_on(&e[i].watcher);
+                    watcher_resume(&e[i].watcher);
                 break;
             case 3:
                 lab_run(&l);
@@ -655,7 +655,7 @@ static void random_watchers_see_exactly_what_happened(void **state)
             if (e[i].watcher.state == WATCHER_CLOSED)
                 continue;
             e[i].takes = UINT32_MAX;
-            watcher_go_on(&e[i].watcher);
+            watcher_resume(&e[i].watcher);
             lab_run(&l);
             struct buf want = {0};
             struct buf got = {0};

@@ -11,28 +11,29 @@
 
 static uint32_t length_of(int64_t main)
 {
-    return (uint32_t)(main * 7919 % 400) + (main % 97 == 0 ? RING_CHUNK_BYTES : 0);
+    return (uint32_t)(main * 7919 % 400) + (main % 97 == 0 ? WRITE_BUFFER_CHUNK_BYTES : 0);
 }
 
-static void push(struct ring *r, int64_t main, int64_t sub)
+static void push(struct write_buffer *r, int64_t main, int64_t sub)
 {
     uint32_t n = length_of(main);
-    memset(ring_push(r, (struct revision){main, sub}, main % 3 == 0, n), (int)(main & 0xff), n);
-    ring_seal_last(r);
+    memset(write_buffer_push(r, (struct revision){main, sub}, main % 3 == 0, n), (int)(main & 0xff),
+           n);
+    write_buffer_seal_last(r);
 }
 
-static void expect_entry(const struct ring_entry *e, int64_t main, int64_t sub)
+static void expect_entry(const struct write_buffer_entry *e, int64_t main, int64_t sub)
 {
     struct revision rev;
     bool tombstone;
     struct slice value;
     assert_non_null(e);
-    assert_int_equal(revision_key_parse(ring_entry_key(e), &rev, &tombstone), RC_OK);
+    assert_int_equal(revision_key_parse(write_buffer_entry_key(e), &rev, &tombstone), RC_OK);
     assert_int_equal(rev.main, main);
     assert_int_equal(rev.sub, sub);
     assert_int_equal(tombstone, main % 3 == 0);
-    assert_int_equal(stored_value(ring_entry_stored(e), &value), RC_OK);
-    assert_true(slice_eq(value, ring_entry_value(e)));
+    assert_int_equal(stored_value(write_buffer_entry_stored(e), &value), RC_OK);
+    assert_true(slice_eq(value, write_buffer_entry_value(e)));
     assert_int_equal(value.n, length_of(main));
     for (size_t i = 0; i < value.n; i++)
         assert_int_equal(value.p[i], main & 0xff);
@@ -41,7 +42,7 @@ static void expect_entry(const struct ring_entry *e, int64_t main, int64_t sub)
 static void keeps_what_is_between_push_and_pop(void **state)
 {
     (void)state;
-    struct ring r = {0};
+    struct write_buffer r = {0};
     struct rng rng;
     int64_t first = 1;
     int64_t next = 1;
@@ -52,36 +53,37 @@ static void keeps_what_is_between_push_and_pop(void **state)
                 push(&r, next, sub);
         uint64_t drop = rng_below(&rng, 40);
         drop = drop < (uint64_t)(next - first) ? drop : (uint64_t)(next - first);
-        ring_pop(&r, 2 * drop);
+        write_buffer_pop(&r, 2 * drop);
         first += (int64_t)drop;
         assert_int_equal(r.n, 2 * (next - first));
-        assert_null(ring_find(&r, (struct revision){first - 1, 1}));
-        assert_null(ring_find(&r, (struct revision){next, 0}));
+        assert_null(write_buffer_find(&r, (struct revision){first - 1, 1}));
+        assert_null(write_buffer_find(&r, (struct revision){next, 0}));
         if (step % 10)
             continue;
         size_t bytes = 0;
         for (int64_t main = first; main < next; main++)
             for (int64_t sub = 0; sub < 2; sub++) {
-                const struct ring_entry *e = ring_find(&r, (struct revision){main, sub});
+                const struct write_buffer_entry *e =
+                    write_buffer_find(&r, (struct revision){main, sub});
                 expect_entry(e, main, sub);
-                assert_ptr_equal(e, ring_at(&r, (size_t)(2 * (main - first) + sub)));
-                bytes += e->key_len + ring_entry_stored(e).n;
+                assert_ptr_equal(e, write_buffer_at(&r, (size_t)(2 * (main - first) + sub)));
+                bytes += e->key_len + write_buffer_entry_stored(e).n;
             }
         assert_int_equal(r.bytes, bytes);
     }
-    ring_fini(&r);
+    write_buffer_fini(&r);
 }
 
 static void a_steady_load_allocates_nothing(void **state)
 {
     (void)state;
-    struct ring r = {0};
-    const struct ring_chunk *seen[8] = {0};
+    struct write_buffer r = {0};
+    const struct write_buffer_chunk *seen[8] = {0};
     size_t seen_n = 0;
     for (int64_t main = 1; main < 20000; main++) {
-        memset(ring_push(&r, (struct revision){main, 0}, false, 100), 1, 100);
-        ring_seal_last(&r);
-        const struct ring_chunk *c = ring_at(&r, r.n - 1)->chunk;
+        memset(write_buffer_push(&r, (struct revision){main, 0}, false, 100), 1, 100);
+        write_buffer_seal_last(&r);
+        const struct write_buffer_chunk *c = write_buffer_at(&r, r.n - 1)->chunk;
         size_t i = 0;
         while (i < seen_n && seen[i] != c)
             i++;
@@ -90,10 +92,10 @@ static void a_steady_load_allocates_nothing(void **state)
             seen[seen_n++] = c;
         }
         if (r.n == 500)
-            ring_pop(&r, 400);
+            write_buffer_pop(&r, 400);
     }
     assert_true(seen_n >= 2);
-    ring_fini(&r);
+    write_buffer_fini(&r);
     assert_int_equal(r.bytes, 0);
 }
 
@@ -121,13 +123,13 @@ static void revision_keys_are_etcds(void **state)
 static void a_flipped_bit_is_found(void **state)
 {
     (void)state;
-    struct ring r = {0};
+    struct write_buffer r = {0};
     uint8_t stored[30 + STORED_CRC_LEN];
     struct slice value;
-    memset(ring_push(&r, (struct revision){2, 0}, false, 30), 'v', 30);
-    ring_seal_last(&r);
-    memcpy(stored, ring_entry_stored(ring_at(&r, 0)).p, sizeof(stored));
-    ring_fini(&r);
+    memset(write_buffer_push(&r, (struct revision){2, 0}, false, 30), 'v', 30);
+    write_buffer_seal_last(&r);
+    memcpy(stored, write_buffer_entry_stored(write_buffer_at(&r, 0)).p, sizeof(stored));
+    write_buffer_fini(&r);
     for (size_t n = 0; n < sizeof(stored); n++) /* cut at each byte */
         assert_int_equal(stored_value(slice_of(stored, n), &value), RC_CORRUPT);
     for (size_t bit = 0; bit < 8 * sizeof(stored); bit++) {

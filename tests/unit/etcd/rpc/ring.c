@@ -52,7 +52,7 @@ static bool ring_put(struct ring *r, struct item *item)
     return true;
 }
 
-static struct item *ring_take(struct ring *r)
+static struct item *write_buffer_publish(struct ring *r)
 {
     size_t out = atomic_load(&r->out);
     if (out == atomic_load(&r->in))
@@ -365,7 +365,7 @@ static void *services(void *arg)
                                                      .method_count = ARRAY_LEN(methods),
                                                      .budget = s->budget});
     while (!over) {
-        struct item *i = ring_take(&inward);
+        struct item *i = write_buffer_publish(&inward);
         push_waiting(s);
         if (!i) {
             sched_yield();
@@ -392,7 +392,7 @@ static void turn(void)
 {
     struct side *s = &connections;
     push_waiting(s);
-    for (struct item *i; (i = ring_take(&outward));) {
+    for (struct item *i; (i = write_buffer_publish(&outward));) {
         hear_answer(s, i);
         free_item(i);
     }
@@ -434,7 +434,7 @@ static int end(void **state)
     pthread_join(thread, NULL);
     while (!list_empty(&service.full) || atomic_load(&outward.in) != atomic_load(&outward.out)) {
         push_waiting(&service);
-        for (struct item *i; (i = ring_take(&outward));)
+        for (struct item *i; (i = write_buffer_publish(&outward));)
             free_item(i);
     }
     rpc_server_free(connections.server);
