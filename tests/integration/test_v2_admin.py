@@ -250,7 +250,7 @@ def limits(scratch):
                     role("s", permissions=kv(["x" * (256 << 10)]))):
         status, body = ask(server, *request)
         same(status, 413)
-        has(body, "at most 256 KiB")
+        has(body, "256 KiB per user or role")
     large = kv(["x" * (255 << 10)])
     same([ask(server, *role(f"r{i}", permissions=large))[0] for i in range(66)][-2:], [201, 413])
     must(server, *role("r", revoke=kv(["/1"])))
