@@ -52,7 +52,7 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
                      "a server flag such as --help or --version cannot be used with moat import");
     if (talk)
         opt->import.progress = show_progress;
-    bool converts = rc == RC_OK && opt->may_convert && convert_is_meant(conf.data_dir, opt->path);
+    bool converts = rc == RC_OK && opt->may_convert && convert_applies(conf.data_dir, opt->path);
     if (rc == RC_OK)
         rc = (converts ? convert_run : restore_snapshot)(&conf, opt, out, err);
     if (talk && rc == RC_OK)

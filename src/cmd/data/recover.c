@@ -138,7 +138,7 @@ int moat_recover_report(struct cli *cli)
         return status;
     enum rc rc = recover_report(&at, &arena, &r, &err);
     if (rc == RC_OK && json)
-        report_write(&r, &out);
+        recover_reports_write(&r, &out);
     else if (rc == RC_OK)
         describe(&r, &out);
     arena_fini(&arena);
@@ -156,7 +156,7 @@ static enum rc read_file(const char *path, struct arena *arena, struct pb_recove
     enum rc rc = atomic_file_read(path, &text, err);
     if (rc != RC_OK)
         return rc;
-    rc = report_read(buf_slice(&text), arena, out, &why);
+    rc = recover_reports_read(buf_slice(&text), arena, out, &why);
     return rc == RC_OK ? rc : err_set(err, rc, "%s: %s", path, why.text);
 }
 
@@ -179,7 +179,7 @@ static enum rc compare(const struct cli *cli, struct reports *r, struct err *err
         rc = read_file(cli->args.v[i], &r->arena, &r->v[r->n], err);
         r->n += rc == RC_OK && r->v[r->n].member_id != own;
     }
-    return rc == RC_OK ? reports_compare(r->v, r->n, &r->arena, &r->found, err) : rc;
+    return rc == RC_OK ? recover_reports_compare(r->v, r->n, &r->arena, &r->found, err) : rc;
 }
 
 static const struct pb_recover_report *report_of(const struct reports *r, uint64_t id)
@@ -194,9 +194,9 @@ static void append_lack(const struct reports *all, const struct pb_recover_repor
                         struct buf *out)
 {
     const struct pb_recover_report *newest = report_of(all, all->found.newest);
-    if (report_has_lost_data(r, all->v, all->n))
+    if (recover_reports_has_lost_data(r, all->v, all->n))
         buf_append_str(out, "data that it has lost");
-    else if (report_order(r, newest) == 0)
+    else if (recover_reports_order(r, newest) == 0)
         buf_append_str(out, "nothing");
     else if (r->last_index < newest->last_index)
         buf_printf(out, "%" PRIu64 " entries", newest->last_index - r->last_index);
@@ -272,7 +272,7 @@ int moat_recover_compare(struct cli *cli)
     } else if (read_format(cli, &json, &status)) {
         rc = compare(cli, r, &err);
         if (rc == RC_OK && json) {
-            comparison_write(&r->found, &out);
+            recover_reports_write_comparison(&r->found, &out);
         } else if (rc == RC_OK) {
             append_table(r, &out);
             append_verdict(r, &out);
@@ -298,7 +298,7 @@ static void object(const struct reports *r, struct buf *out)
                    "%" PRIu64 " of %" PRIu64
                    " voting members survive and form a quorum, so start them normally",
                    c->reported, c->voters);
-    else if (report_order(&r->v[0], newest) < 0) {
+    else if (recover_reports_order(&r->v[0], newest) < 0) {
         append_member(newest, newest->member_id, out);
         buf_append_str(out, " is more up to date, so run this command on that member");
     }

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#define LOOK_NS ((uint64_t)200 * NS_PER_MS)
+#define POLL_NS ((uint64_t)200 * NS_PER_MS)
 
 static bool has_room(const struct admission *in, size_t bytes)
 {
@@ -29,36 +29,36 @@ static void uncount(struct admission *in, struct admission_item *i)
     list_remove(&i->coming);
 }
 
-static void ask_next(struct admission *in)
+static void admit_waiting(struct admission *in)
 {
     struct fair_item *next;
     while ((next = fair_first(&in->waiting)) && has_room(in, next->size)) {
         struct admission_item *i = CONTAINER_OF(next, struct admission_item, fair);
         fair_remove(&in->waiting, next);
         open_item(in, i);
-        i->ask(i->arg);
+        i->on_admitted(i->arg);
     }
 }
 
 /* While others wait, stop counting requests that are late, so that a slow client cannot block the
  * queue. */
-static void look(struct timer *t)
+static void expire_late(struct timer *t)
 {
-    struct admission *in = CONTAINER_OF(t, struct admission, look);
+    struct admission *in = CONTAINER_OF(t, struct admission, expire_late);
     uint64_t now = env_now_ns(in->env);
     list_each (at, &in->coming) {
         struct admission_item *i = CONTAINER_OF(at, struct admission_item, coming);
         if (i->due_ns <= now)
             uncount(in, i);
     }
-    ask_next(in);
+    admit_waiting(in);
     if (!fair_empty(&in->waiting))
-        env_after(in->env, t, LOOK_NS);
+        env_after(in->env, t, POLL_NS);
 }
 
 void admission_init(struct admission *in, struct env *env)
 {
-    *in = (struct admission){.env = env, .look.fire = look};
+    *in = (struct admission){.env = env, .expire_late.fire = expire_late};
     fair_init(&in->waiting);
     list_init(&in->coming);
 }
@@ -66,14 +66,14 @@ void admission_init(struct admission *in, struct env *env)
 void admission_fini(struct admission *in)
 {
     must(in->bytes == 0 && fair_empty(&in->waiting) && list_empty(&in->coming));
-    timer_stop(in->env->timers, &in->look);
+    timer_stop(in->env->timers, &in->expire_late);
 }
 
-struct admission_item *admission_enter(struct admission *in, void (*ask)(void *arg), void *arg,
-                                       uint64_t origin, size_t bytes)
+struct admission_item *admission_enter(struct admission *in, void (*on_admitted)(void *arg),
+                                       void *arg, uint64_t origin, size_t bytes)
 {
     struct admission_item *i = mem_zalloc(sizeof(*i));
-    i->ask = ask;
+    i->on_admitted = on_admitted;
     i->arg = arg;
     i->bytes = bytes;
     list_init(&i->coming);
@@ -82,12 +82,12 @@ struct admission_item *admission_enter(struct admission *in, void (*ask)(void *a
         return i;
     }
     fair_push(&in->waiting, &i->fair, origin, bytes);
-    if (!timer_active(&in->look))
-        env_after(in->env, &in->look, LOOK_NS);
+    if (!timer_active(&in->expire_late))
+        env_after(in->env, &in->expire_late, POLL_NS);
     return i;
 }
 
-void admission_whole(struct admission_item *i)
+void admission_arrived(struct admission_item *i)
 {
     list_remove(&i->coming);
 }
@@ -99,5 +99,5 @@ void admission_leave(struct admission *in, struct admission_item *i)
     else
         fair_remove(&in->waiting, &i->fair);
     free(i);
-    ask_next(in);
+    admit_waiting(in);
 }

@@ -23,7 +23,7 @@ struct admission_item {
     struct fair_item fair; /* queue entry while the request waits for admission */
     struct list coming;    /* list entry from admission until the request has fully arrived */
     /* Called if the request is admitted after admission_enter has returned. */
-    void (*ask)(void *arg);
+    void (*on_admitted)(void *arg);
     void *arg;
     size_t bytes;
     size_t counted; /* this request's share of admission.bytes */
@@ -38,16 +38,16 @@ struct admission {
     struct fair waiting;
     struct list coming;
     uint64_t bytes;
-    struct timer look;
+    struct timer expire_late;
 };
 
 void admission_init(struct admission *in, struct env *env);
 void admission_fini(struct admission *in); /* no request may be left */
 /* Ask to admit a request of this many bytes. If the returned item has `open` set, the request is
  * admitted already. Otherwise the callback runs when it is admitted. */
-struct admission_item *admission_enter(struct admission *in, void (*ask)(void *arg), void *arg,
-                                       uint64_t origin, size_t bytes);
-void admission_whole(struct admission_item *i); /* the request has fully arrived */
+struct admission_item *admission_enter(struct admission *in, void (*on_admitted)(void *arg),
+                                       void *arg, uint64_t origin, size_t bytes);
+void admission_arrived(struct admission_item *i); /* the request has fully arrived */
 /* Remove and free the item of a request that has been answered. */
 void admission_leave(struct admission *in, struct admission_item *i);
 

@@ -63,7 +63,7 @@ static struct rpc_call *new_call(struct rpc_server *s, const struct rpc_opening 
     return call;
 }
 
-static void give_back(struct rpc_call *call)
+static void recycle_call(struct rpc_call *call)
 {
     struct rpc_server *s = call->server;
     s->open--;
@@ -102,7 +102,7 @@ static void drop_inbox(struct rpc_call *call)
 
 /* Free the call's memory once the method has finished, and the call itself once the transport has
  * closed it, too. */
-static void settle(struct rpc_call *call)
+static void free_if_done(struct rpc_call *call)
 {
     struct call_inner *in = &call->in;
     if (!in->finished || in->busy > 0)
@@ -113,10 +113,10 @@ static void settle(struct rpc_call *call)
     arena_fini(&call->arena);
     charge(call, 0);
     if (in->client == RPC_CLIENT_CLOSED)
-        give_back(call);
+        recycle_call(call);
 }
 
-static void catch_up(struct rpc_call *call);
+static void make_progress(struct rpc_call *call);
 
 /* Between enter and leave, callbacks may do anything with the call: it is not freed before leave,
  * … */
@@ -129,9 +129,9 @@ static void enter(struct rpc_call *call)
 static void leave(struct rpc_call *call)
 {
     if (call->in.busy == 1)
-        catch_up(call);
+        make_progress(call);
     call->in.busy--;
-    settle(call);
+    free_if_done(call);
 }
 
 static void mark_answered(struct rpc_call *call, enum grpc_code code)
@@ -145,8 +145,8 @@ static void mark_answered(struct rpc_call *call, enum grpc_code code)
 /* ---- Answers ---- */
 
 /* Send the error, unless the call is answered or its client is gone. */
-static void refuse(struct rpc_call *call, enum grpc_code code, const char *text,
-                   const char *explain)
+static void send_error(struct rpc_call *call, enum grpc_code code, const char *text,
+                       const char *explain)
 {
     if (rpc_gone(call))
         return;
@@ -159,7 +159,7 @@ void rpc_fail(struct rpc_call *call, enum grpc_code code, const char *text, cons
     must(!call->in.finished);
     enter(call);
     call->in.finished = true;
-    refuse(call, code, text, explain);
+    send_error(call, code, text, explain);
     leave(call);
 }
 
@@ -172,7 +172,7 @@ void rpc_fail_early(struct rpc_call *call, enum etcd_error error, const char *ex
 {
     must(!call->in.finished);
     enter(call);
-    refuse(call, etcd_error_code(error), etcd_error_text(error), explain);
+    send_error(call, etcd_error_code(error), etcd_error_text(error), explain);
     leave(call);
 }
 
@@ -434,7 +434,7 @@ void rpc_retry_deferred(struct rpc_server *s)
 
 /* Do the next thing for a streaming method: drained, message or half_close. False: there is nothing
  * to do. */
-static bool go_on(struct rpc_call *call)
+static bool stream_step(struct rpc_call *call)
 {
     struct call_inner *in = &call->in;
     const struct rpc_stream_ops *stream = call->method->stream;
@@ -460,12 +460,12 @@ static bool go_on(struct rpc_call *call)
     return true;
 }
 
-static void catch_up(struct rpc_call *call)
+static void make_progress(struct rpc_call *call)
 {
     struct call_inner *in = &call->in;
     while (in->source && in->queued <= ahead(call) / 2 && send_part(call))
         ;
-    while (call->method->stream && !rpc_gone(call) && !in->finished && go_on(call))
+    while (call->method->stream && !rpc_gone(call) && !in->finished && stream_step(call))
         ;
 }
 
@@ -551,7 +551,7 @@ static void reject(struct rpc_call *call, enum grpc_code code, const char *text,
                    const char *explain)
 {
     enter(call);
-    refuse(call, code, text, explain);
+    send_error(call, code, text, explain);
     lose_client(call);
     leave(call);
 }

@@ -13,7 +13,7 @@ static bool is_fine(struct slice version)
     return fine;
 }
 
-static struct client_version *find(struct client_versions *c, struct slice version)
+static struct client_version *find_version(struct client_versions *c, struct slice version)
 {
     if (version.n == 0)
         return &c->v[UNKNOWN];
@@ -30,7 +30,7 @@ static struct client_version *find(struct client_versions *c, struct slice versi
 
 void client_versions_count(struct client_versions *c, struct slice version, bool stream)
 {
-    find(c, version)->calls[stream]++;
+    find_version(c, version)->calls[stream]++;
 }
 
 static struct slice name_of(const struct client_versions *c, size_t i)

@@ -1,30 +1,30 @@
 #include "etcd/rpc/credit.h"
 
-static void tell_all(struct credits *all)
+static void report_all(struct credits *all)
 {
     struct list due;
     list_init(&due);
     list_move_all(&due, &all->due);
-    all->much = false;
+    all->urgent = false;
     for (struct list *item = list_pop(&due); item; item = list_pop(&due)) {
         struct credit *c = CONTAINER_OF(item, struct credit, link);
         size_t bytes = c->bytes;
         c->bytes = 0;
-        c->tell(c, bytes);
+        c->report(c, bytes);
     }
 }
 
 static void fire(struct timer *t)
 {
-    tell_all(CONTAINER_OF(t, struct credits, timer));
+    report_all(CONTAINER_OF(t, struct credits, timer));
 }
 
 void credits_turn(struct credits *all)
 {
-    if (!all->much)
+    if (!all->urgent)
         return;
     timer_stop(all->env->timers, &all->timer);
-    tell_all(all);
+    report_all(all);
 }
 
 void credits_init(struct credits *all, struct env *env)
@@ -37,13 +37,13 @@ void credit_add(struct credits *all, struct credit *c, size_t bytes)
 {
     if (bytes == 0)
         return;
-    bool much = c->bytes < CREDIT_MUCH && c->bytes + bytes >= CREDIT_MUCH;
+    bool urgent = c->bytes < CREDIT_URGENT_BYTES && c->bytes + bytes >= CREDIT_URGENT_BYTES;
     if (c->bytes == 0)
         list_add_tail(&all->due, &c->link);
     c->bytes += bytes;
-    if ((much && !all->much) || !timer_active(&all->timer))
-        env_after(all->env, &all->timer, much ? 0 : NS_PER_MS);
-    all->much = all->much || much;
+    if ((urgent && !all->urgent) || !timer_active(&all->timer))
+        env_after(all->env, &all->timer, urgent ? 0 : NS_PER_MS);
+    all->urgent = all->urgent || urgent;
 }
 
 void credit_drop(struct credits *all, struct credit *c)
@@ -53,6 +53,6 @@ void credit_drop(struct credits *all, struct credit *c)
     c->bytes = 0;
     if (list_empty(&all->due)) {
         timer_stop(all->env->timers, &all->timer);
-        all->much = false;
+        all->urgent = false;
     }
 }

@@ -11,20 +11,20 @@
 #include "core/env/env.h"
 
 /* A call with at least this many unreported bytes is notified in the next loop iteration. */
-#define CREDIT_MUCH (16u << 10)
+#define CREDIT_URGENT_BYTES (16u << 10)
 
 struct credits { /* the pending reports of one server */
     struct env *env;
     struct list due;
     struct timer timer;
-    bool much; /* a call has reached CREDIT_MUCH, so report in the next loop iteration */
+    bool urgent; /* a call has reached CREDIT_URGENT_BYTES, so report in the next loop iteration */
 };
 
 struct credit { /* the unreported bytes of one call; zeroed if there are none */
     struct list link;
     size_t bytes;
     /* Receives the report. It may call credit_drop for any call. */
-    void (*tell)(struct credit *c, size_t bytes);
+    void (*report)(struct credit *c, size_t bytes);
 };
 
 void credits_init(struct credits *all, struct env *env);

@@ -132,11 +132,11 @@ static bool refuse_socket(struct rpc_server *s, struct http_stream *stream,
 
 /* ---- Large bodies come in turns (etcd/rpc/admission.h) ---- */
 
-static void ask(void *arg)
+static void on_admitted(void *arg)
 {
     struct gateway *g = arg;
     http_stream_expect(g->exchange.stream);
-    gateway_give_back(g);
+    gateway_reopen_window(g);
 }
 
 /* Announce a body that is larger than what clients may send unasked. */
@@ -149,7 +149,7 @@ static void announce(struct gateway *g)
         return;
     if (value_uint(length, VALUE_ONES, max, &bytes, NULL) != RC_OK)
         bytes = max < HTTP_WINDOW_DEFAULT ? max : HTTP_WINDOW_DEFAULT; /* chunked, or too large */
-    g->large = admission_enter(&g->server->admission, ask, g,
+    g->large = admission_enter(&g->server->admission, on_admitted, g,
                                (uintptr_t)http_stream_conn(g->exchange.stream), (size_t)bytes);
     if (g->large->open)
         http_stream_expect(g->exchange.stream);
@@ -164,7 +164,7 @@ static void leave_admission(struct gateway *g)
 
 /* ---- The call ---- */
 
-static void tell_taken(struct credit *c, size_t n)
+static void report_taken(struct credit *c, size_t n)
 {
     struct gateway *g = CONTAINER_OF(c, struct gateway, credit);
     g->server->opt.dispatch->taken(g->call, n);
@@ -176,7 +176,7 @@ void gateway_request_over(struct gateway *g)
     leave_admission(g);
 }
 
-void gateway_hang_up(struct gateway *g, enum grpc_code code)
+void gateway_close_call(struct gateway *g, enum grpc_code code)
 {
     void *call = g->call;
     g->call = NULL;
@@ -189,14 +189,14 @@ void gateway_hang_up(struct gateway *g, enum grpc_code code)
 
 static void reject(struct gateway *g, enum grpc_code code, const char *text)
 {
-    gateway_hang_up(g, code);
+    gateway_close_call(g, code);
     gateway_refuse(g, code, text);
 }
 
 static void deadline_passed(struct timer *t)
 {
     struct gateway *g = CONTAINER_OF(t, struct gateway, deadline);
-    gateway_hang_up(g, GRPC_DEADLINE_EXCEEDED);
+    gateway_close_call(g, GRPC_DEADLINE_EXCEEDED);
     gateway_transport.end(g, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded", NULL);
 }
 
@@ -232,7 +232,7 @@ static bool open_call(struct gateway *g)
                                                         .peer = http_conn_peer(conn)->address,
                                                         .origin = (uintptr_t)conn});
     if (g->answered) /* at once */
-        gateway_hang_up(g, GRPC_OK);
+        gateway_close_call(g, GRPC_OK);
     return g->call != NULL;
 }
 
@@ -240,7 +240,7 @@ static void hand_over(struct gateway *g, struct buf *message)
 {
     /* It keeps its place until it is answered. */
     if (g->large && g->large->open && !g->method->stream)
-        admission_whole(g->large);
+        admission_arrived(g->large);
     else
         leave_admission(g);
     if (g->method->serve)
@@ -270,7 +270,7 @@ static void deliver(struct gateway *g)
     secret_buf_fini(&message);
 }
 
-static bool text_is_bearable(struct gateway *g)
+static bool text_fits(struct gateway *g)
 {
     size_t max = g->server->opt.message_max * GATEWAY_TEXT_FACTOR;
     char text[96];
@@ -286,7 +286,7 @@ static bool text_is_bearable(struct gateway *g)
     return false;
 }
 
-void gateway_give_back(struct gateway *g)
+void gateway_reopen_window(struct gateway *g)
 {
     size_t n = g->unconsumed;
     if (n == 0 || (g->call && g->unread > 0 && !g->method->serve) || (g->large && !g->large->open))
@@ -305,10 +305,10 @@ static void on_data(struct exchange *x, struct slice piece)
         buf_append(&g->text, piece.p, n);
         piece = slice_skip(piece, n);
         announce(g);
-        if (text_is_bearable(g) && complete)
+        if (text_fits(g) && complete)
             deliver(g);
     }
-    gateway_give_back(g);
+    gateway_reopen_window(g);
 }
 
 static void on_end(struct exchange *x)
@@ -331,7 +331,7 @@ static void on_close(struct exchange *x)
 {
     struct gateway *g = CONTAINER_OF(x, struct gateway, exchange);
     struct http_budget *budget = g->server->opt.budget;
-    gateway_hang_up(g, GRPC_CANCELED);
+    gateway_close_call(g, GRPC_CANCELED);
     gateway_out_drop(g);
     secret_buf_fini(&g->text);
     if (budget)
@@ -362,7 +362,7 @@ struct exchange *gateway_begin(struct rpc_server *s, struct http_stream *stream,
     g->exchange = (struct exchange){&ops, stream};
     g->server = s;
     g->deadline.fire = deadline_passed;
-    g->credit.tell = tell_taken;
+    g->credit.report = report_taken;
     g->request = request;
     g->method = method;
     g->timeout_ns = timeout_ns;

@@ -65,10 +65,10 @@ struct exchange *gateway_begin(struct rpc_server *s, struct http_stream *stream,
  * started. */
 void gateway_request_over(struct gateway *g);
 /* Close the service side of the call with this status. */
-void gateway_hang_up(struct gateway *g, enum grpc_code code);
+void gateway_close_call(struct gateway *g, enum grpc_code code);
 /* Reopen the stream's flow-control window, unless messages are waiting. This keeps a client from
  * filling the memory of a call that does not read. */
-void gateway_give_back(struct gateway *g);
+void gateway_reopen_window(struct gateway *g);
 
 /* ---- gateway_out.c ---- */
 

@@ -247,8 +247,8 @@ static void begin(struct gateway *g, enum grpc_code code, const char *text, int6
 }
 
 /* End the answer with an error, in the form for streams or for single answers. */
-static void refuse(struct gateway *g, bool stream, enum grpc_code code, const char *text,
-                   const char *explain)
+static void send_error(struct gateway *g, bool stream, enum grpc_code code, const char *text,
+                       const char *explain)
 {
     struct buf body = {0};
     if (g->ended)
@@ -265,7 +265,7 @@ static void refuse(struct gateway *g, bool stream, enum grpc_code code, const ch
 
 void gateway_refuse(struct gateway *g, enum grpc_code code, const char *text)
 {
-    refuse(g, g->response != RESPONSE_NOT_STARTED, code, text, NULL);
+    send_error(g, g->response != RESPONSE_NOT_STARTED, code, text, NULL);
 }
 
 /* The service has ended the call. If it is still being opened, the opener closes it. */
@@ -273,7 +273,7 @@ static void finish(struct gateway *g)
 {
     g->answered = true;
     if (g->call)
-        gateway_hang_up(g, GRPC_OK);
+        gateway_close_call(g, GRPC_OK);
 }
 
 static void send_message(void *transport, struct buf *body, bool last)
@@ -295,8 +295,8 @@ static void send_message(void *transport, struct buf *body, bool last)
     if (rc != RC_OK) { /* an answer may be nested one deeper than the request was */
         buf_fini(&text);
         g->ignoring = true;
-        refuse(g, rpc_method_streams(g->method), GRPC_INTERNAL, "failed to marshal the response",
-               rc_text(rc));
+        send_error(g, rpc_method_streams(g->method), GRPC_INTERNAL,
+                   "failed to marshal the response", rc_text(rc));
         return;
     }
     if (rpc_method_streams(g->method))
@@ -406,7 +406,7 @@ static void send_end(void *transport, enum grpc_code code, const char *text, con
         g->ended = true;
         http_stream_reset(g->exchange.stream, HTTP_RESET_INTERNAL);
     } else if (code != GRPC_OK) {
-        refuse(g, rpc_method_streams(g->method), code, text, explain);
+        send_error(g, rpc_method_streams(g->method), code, text, explain);
     } else if (!g->ended) {
         g->ended = true;
         begin(g, GRPC_OK, "", -1);
@@ -417,7 +417,7 @@ static void consumed(void *transport, size_t n)
 {
     struct gateway *g = transport;
     g->unread -= n;
-    gateway_give_back(g);
+    gateway_reopen_window(g);
 }
 
 const struct rpc_transport_ops gateway_transport = {

@@ -84,7 +84,7 @@ static void finish(struct grpc *g, enum grpc_code code)
 {
     g->answered = true;
     if (g->call)
-        grpc_hang_up(g, code);
+        grpc_close_call(g, code);
 }
 
 static void end_with(struct grpc *g, enum grpc_code code, const char *text, const char *explain)
@@ -165,7 +165,7 @@ static void consumed(void *transport, size_t n)
 {
     struct grpc *g = transport;
     g->unread -= n;
-    grpc_go_on(g);
+    grpc_resume_input(g);
 }
 
 const struct rpc_transport_ops grpc_transport = {

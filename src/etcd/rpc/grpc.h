@@ -40,7 +40,7 @@ struct grpc {
 };
 
 /* Close the service side of the call with this status. */
-void grpc_hang_up(struct grpc *g, enum grpc_code code);
+void grpc_close_call(struct grpc *g, enum grpc_code code);
 /* Cancel the request's deadline and release its admission slot, because the response has
  * started. */
 void grpc_request_over(struct grpc *g);
@@ -49,7 +49,7 @@ void grpc_request_over(struct grpc *g);
 void grpc_reject(struct grpc *g, enum grpc_code code, const char *text);
 void grpc_free_all(struct rpc_server *s); /* frees the structs kept for reuse */
 /* Resume parsing the request, because the method can accept more messages. */
-void grpc_go_on(struct grpc *g);
+void grpc_resume_input(struct grpc *g);
 
 /* the transport argument is the struct grpc */
 extern const struct rpc_transport_ops grpc_transport;

@@ -70,7 +70,7 @@ static const char *take_type(struct slice *in, struct slice *type)
     return is_at_parameters(*in) ? NULL : "mime: unexpected content after media subtype";
 }
 
-static struct slice find(const struct media_type *t, struct slice name)
+static struct slice find_parameter(const struct media_type *t, struct slice name)
 {
     for (size_t i = 0; i < t->n; i++)
         if (slice_eq_fold(t->parameters[i].name, name))
@@ -94,7 +94,7 @@ const char *media_type_parse(struct slice text, struct media_type *out)
         struct slice value = take_value(&text);
         if (!named || !value.p || out->n == MEDIA_TYPE_PARAMETERS_MAX)
             return "mime: invalid media parameter";
-        if (find(out, name).p)
+        if (find_parameter(out, name).p)
             return "mime: duplicate parameter name";
         out->parameters[out->n].name = name;
         out->parameters[out->n++].value = value;
@@ -104,5 +104,5 @@ const char *media_type_parse(struct slice text, struct media_type *out)
 
 struct slice media_type_parameter(const struct media_type *t, const char *name)
 {
-    return find(t, slice_str(name));
+    return find_parameter(t, slice_str(name));
 }

@@ -111,7 +111,7 @@ void outbox_attach(struct outbox *o, struct http_stream *stream)
 /* ---- Filling ---- */
 
 /* Wake the stream if the outbox was empty; otherwise it is still pulling. */
-static void tell(struct outbox *o, bool had)
+static void wake_stream(struct outbox *o, bool had)
 {
     if (!had && o->source.stream)
         http_stream_resume(o->source.stream);
@@ -128,7 +128,7 @@ void outbox_copy(struct outbox *o, struct slice bytes)
         p = open_piece(o, false);
     buf_append_slice(&p->own, bytes);
     charge(o, bytes.n);
-    tell(o, had);
+    wake_stream(o, had);
 }
 
 void outbox_take(struct outbox *o, struct buf *bytes)
@@ -150,14 +150,14 @@ void outbox_share(struct outbox *o, struct blob *bytes)
     struct piece *p = open_piece(o, true);
     p->blob = blob_share(bytes);
     outbox_enter(o->budget, bytes);
-    tell(o, had);
+    wake_stream(o, had);
 }
 
 void outbox_end(struct outbox *o)
 {
     bool had = has_something(o);
     o->ended = true;
-    tell(o, had);
+    wake_stream(o, had);
 }
 
 /* ---- Emptying ---- */

@@ -26,7 +26,7 @@ struct plain {
     bool answered; /* all of the answer is given, or refused */
 };
 
-static struct plain *of(struct rpc_http_request *req)
+static struct plain *plain_of(struct rpc_http_request *req)
 {
     return CONTAINER_OF(req, struct plain, request);
 }
@@ -42,7 +42,7 @@ static void charge(struct plain *p)
     p->charged = n;
 }
 
-static void refuse(struct plain *p, unsigned status, const char *text, const char *allow)
+static void reject_request(struct plain *p, unsigned status, const char *text, const char *allow)
 {
     struct rpc_http_reply reply = {.status = status, .content_type = "text/plain; charset=utf-8"};
     if (allow) {
@@ -56,7 +56,7 @@ static void refuse(struct plain *p, unsigned status, const char *text, const cha
 
 void rpc_http_answer(struct rpc_http_request *req, struct rpc_http_reply *reply)
 {
-    struct plain *p = of(req);
+    struct plain *p = plain_of(req);
     must(!p->answered);
     p->answered = true;
     route_respond(p->server, p->exchange.stream, req->head, reply);
@@ -92,7 +92,7 @@ static size_t whole(const struct http_source *src)
     return p->waiting.n - p->taken;
 }
 
-static void tell_taken(struct credit *c, size_t bytes)
+static void report_taken(struct credit *c, size_t bytes)
 {
     struct plain *p = CONTAINER_OF(c, struct plain, credit);
     (void)bytes;
@@ -103,10 +103,10 @@ static void tell_taken(struct credit *c, size_t bytes)
 void rpc_http_begin(struct rpc_http_request *req, struct rpc_http_reply *reply)
 {
     static const struct http_source_ops ops = {pull, release, whole};
-    struct plain *p = of(req);
+    struct plain *p = plain_of(req);
     must(!p->parts.ops && !p->answered);
     p->parts.ops = &ops;
-    p->credit.tell = tell_taken;
+    p->credit.report = report_taken;
     p->waiting = reply->body;
     reply->body = (struct buf){0};
     charge(p);
@@ -116,7 +116,7 @@ void rpc_http_begin(struct rpc_http_request *req, struct rpc_http_reply *reply)
 
 void rpc_http_send(struct rpc_http_request *req, struct slice part)
 {
-    struct plain *p = of(req);
+    struct plain *p = plain_of(req);
     must(p->parts.ops && !p->answered);
     if (p->taken > p->waiting.n / 2) {
         buf_consume(&p->waiting, p->taken);
@@ -129,7 +129,7 @@ void rpc_http_send(struct rpc_http_request *req, struct slice part)
 
 void rpc_http_end(struct rpc_http_request *req)
 {
-    struct plain *p = of(req);
+    struct plain *p = plain_of(req);
     must(p->parts.ops && !p->answered);
     p->answered = true;
     http_stream_resume(p->exchange.stream);
@@ -137,7 +137,7 @@ void rpc_http_end(struct rpc_http_request *req)
 
 void rpc_http_break(struct rpc_http_request *req)
 {
-    struct plain *p = of(req);
+    struct plain *p = plain_of(req);
     must(!p->answered);
     p->answered = true;
     http_stream_reset(p->exchange.stream, HTTP_RESET_INTERNAL);
@@ -145,19 +145,19 @@ void rpc_http_break(struct rpc_http_request *req)
 
 size_t rpc_http_queued(struct rpc_http_request *req)
 {
-    return of(req)->waiting.n - of(req)->taken;
+    return plain_of(req)->waiting.n - plain_of(req)->taken;
 }
 
 /* ---- The request ---- */
 
 bool rpc_http_trusts(struct rpc_http_request *req)
 {
-    return access_trusts(&of(req)->server->opt.access, req->peer);
+    return access_trusts(&plain_of(req)->server->opt.access, req->peer);
 }
 
 struct slice rpc_http_user(struct rpc_http_request *req)
 {
-    struct plain *p = of(req);
+    struct plain *p = plain_of(req);
     AUTO(buf_fini) struct buf scratch = {0};
     struct slice name = access_user(&p->server->opt.access, req->peer, req->head, &scratch);
     return scratch.p ? arena_copy(&p->arena, name) : name;
@@ -201,9 +201,9 @@ static void on_data(struct exchange *x, struct slice piece)
         if (p->request.too_large && p->route->classic)
             serve(p);
         else if (p->request.too_large)
-            refuse(p, 413, "Request Entity Too Large\n", NULL);
+            reject_request(p, 413, "Request Entity Too Large\n", NULL);
         else if (budget && budget->used > budget->max)
-            refuse(p, 503, "too many requests are in progress: try again later\n", NULL);
+            reject_request(p, 503, "too many requests are in progress: try again later\n", NULL);
     }
     http_stream_consumed(x->stream, piece.n);
 }
@@ -251,7 +251,7 @@ struct exchange *plain_begin(struct rpc_server *s, struct http_stream *stream,
     *p = (struct plain){
         .exchange = {&ops, stream}, .request = req, .server = s, .route = route, .arena = arena};
     if (!allows(route->methods, req.method))
-        refuse(p, 405, "Method Not Allowed\n", route->methods);
+        reject_request(p, 405, "Method Not Allowed\n", route->methods);
     else if (route->body_max == 0)
         serve(p);
     return &p->exchange;

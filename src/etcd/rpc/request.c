@@ -189,7 +189,7 @@ void grpc_free_all(struct rpc_server *s)
 static void on_close(struct exchange *x)
 {
     struct grpc *g = CONTAINER_OF(x, struct grpc, exchange);
-    grpc_hang_up(g, GRPC_CANCELED);
+    grpc_close_call(g, GRPC_CANCELED);
     if (g->response != RESPONSE_NOT_STARTED)
         outbox_fini(&g->box);
     if (g->server->opt.budget)
@@ -197,7 +197,7 @@ static void on_close(struct exchange *x)
     free_grpc(g);
 }
 
-static void tell_taken(struct credit *c, size_t n)
+static void report_taken(struct credit *c, size_t n)
 {
     struct grpc *g = CONTAINER_OF(c, struct grpc, credit);
     g->server->opt.dispatch->taken(g->call, n);
@@ -232,7 +232,7 @@ static void open_call(struct grpc *g, const struct http_request *request)
     buf_fini(&name);
     g->call = call;
     if (g->answered) /* at once */
-        grpc_hang_up(g, GRPC_OK);
+        grpc_close_call(g, GRPC_OK);
 }
 
 struct exchange *request_begin(struct rpc_server *s, struct http_stream *stream,
@@ -254,7 +254,7 @@ struct exchange *request_begin(struct rpc_server *s, struct http_stream *stream,
                        .server = s,
                        .method = method,
                        .deadline.fire = deadline_passed,
-                       .credit.tell = tell_taken};
+                       .credit.report = report_taken};
     g->gzip = slice_eq(http_request_header(request, "grpc-encoding"), SLICE_LIT("gzip"));
     client_versions_count(&s->clients, http_request_header(request, "client-api-version"),
                           !method->serve || rpc_method_streams(method));
@@ -275,7 +275,7 @@ void grpc_request_over(struct grpc *g)
     g->large = NULL;
 }
 
-void grpc_hang_up(struct grpc *g, enum grpc_code code)
+void grpc_close_call(struct grpc *g, enum grpc_code code)
 {
     void *call = g->call;
     g->call = NULL;
@@ -332,11 +332,11 @@ static bool is_holding(const struct grpc *g)
 
 /* The large message is complete. If it came without being admitted (padding lets a client send more
  * than a window), it leaves the queue. */
-static void settle_admission(struct grpc *g)
+static void finish_admission(struct grpc *g)
 {
     struct admission_item *large = g->large;
     if (large && large->open) {
-        admission_whole(large);
+        admission_arrived(large);
     } else if (large) {
         g->large = NULL;
         http_stream_consumed(g->exchange.stream, large->held);
@@ -352,7 +352,7 @@ static void hand_over(struct grpc *g)
     g->unread += message.n + RPC_MESSAGE_COST;
     g->head_n = 0;
     g->head_done = false;
-    settle_admission(g);
+    finish_admission(g);
     charge(g); /* the service counts it from now on */
     g->server->opt.dispatch->message(g->call, &message);
 }
@@ -383,7 +383,7 @@ static bool unpack(struct grpc *g)
 }
 
 /* The large message is admitted: let the client send the rest. */
-static void ask(void *arg)
+static void on_admitted(void *arg)
 {
     struct grpc *g = arg;
     http_stream_expect(g->exchange.stream);
@@ -397,10 +397,10 @@ static void announce(struct grpc *g, size_t len)
 {
     if (len + RPC_FRAME_LEN <= HTTP_WINDOW_FIRST || g->method->stream)
         return;
-    g->large = admission_enter(&g->server->admission, ask, g,
+    g->large = admission_enter(&g->server->admission, on_admitted, g,
                                (uintptr_t)http_stream_conn(g->exchange.stream), len);
     if (g->large->open)
-        ask(g);
+        on_admitted(g);
 }
 
 /* Consume bytes up to the end of the current message, and pass that on when it is complete; returns
@@ -506,7 +506,7 @@ static void on_end(struct exchange *x)
 
 static const struct exchange_ops exchange_ops = {on_data, on_end, on_close};
 
-void grpc_go_on(struct grpc *g)
+void grpc_resume_input(struct grpc *g)
 {
     if (g->taking || g->answered)
         return;

@@ -191,8 +191,8 @@ static bool redirect(const struct rpc_server *s, struct http_stream *stream,
 }
 
 /* A JSON call has no user but its token's, though the certificate names one: etcd refuses it. */
-static bool names_in_vain(const struct rpc_server *s, const struct http_peer *peer,
-                          const struct http_request *request)
+static bool has_ignored_cert_name(const struct rpc_server *s, const struct http_peer *peer,
+                                  const struct http_request *request)
 {
     AUTO(buf_fini) struct buf name = {0};
     return access_user(&s->opt.access, peer, request, &name).n > 0 && s->opt.json &&
@@ -209,7 +209,7 @@ bool route_refuse(const struct rpc_server *s, struct http_stream *stream,
     struct rpc_http_reply reply = {.status = 200};
     if (!peer->tls) /* behind TLS nobody else's page can name us */
         foreign = access_foreign_host(&s->opt.access, request);
-    if (names_in_vain(s, peer, request)) {
+    if (has_ignored_cert_name(s, peer, request)) {
         reply.status = 400;
         reply.refused = true;
         reply.content_type = "text/plain; charset=utf-8";

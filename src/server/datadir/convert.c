@@ -57,7 +57,7 @@ void convert_advise(const struct conf *conf, struct buf *out)
                db_word, dir_word, wal ? " --wal-dir " : "", wal ? wal_word : "");
 }
 
-bool convert_is_meant(const char *data_dir, const char *snapshot)
+bool convert_applies(const char *data_dir, const char *snapshot)
 {
     AUTO(mem_free_at) char *db = mem_printf("%s/" DB, data_dir);
     struct stat one;

@@ -16,9 +16,9 @@ void convert_advise(const struct conf *conf, struct buf *out);
 
 /* Return true if `snapshot` is the path of etcd's database inside data_dir, so that a restore means
  * an in-place conversion. */
-bool convert_is_meant(const char *data_dir, const char *snapshot);
+bool convert_applies(const char *data_dir, const char *snapshot);
 
-/* Convert the data directory. Call it instead of restore_snapshot if convert_is_meant returns true.
+/* Convert the data directory. Call it instead of restore_snapshot if convert_applies returns true.
  * A failure leaves etcd's data in place. */
 MUST_USE enum rc convert_run(const struct conf *conf, const struct restore_options *opt,
                              struct import_result *out, struct err *err);

@@ -41,7 +41,7 @@ static bool has_meta(struct storage *storage, const char *key)
     return storage_get(storage, TABLE_META, slice_str(key), &value) != RC_NOT_FOUND;
 }
 
-static bool store_is_unwritten(const struct survey *s, const struct meta *meta)
+static bool store_is_unwritten(const struct inspection *s, const struct meta *meta)
 {
     uint8_t self[sizeof(s->member)];
     store_u64_big(self, s->member);
@@ -90,7 +90,7 @@ static void note_entry(void *arg, const struct wal_entry *e)
     *(bool *)arg |= is_write(e);
 }
 
-static enum rc read_log(const struct survey *s, struct env *env, const struct datadir *dir,
+static enum rc read_log(const struct inspection *s, struct env *env, const struct datadir *dir,
                         struct wal_recovered *found, bool *written, struct err *err)
 {
     struct wal_options options = {
@@ -101,17 +101,17 @@ static enum rc read_log(const struct survey *s, struct env *env, const struct da
                                            : RC_OK;
 }
 
-static enum rc open_store(struct survey *s, struct env *env, const char *db, struct err *err)
+static enum rc open_store(struct inspection *s, struct env *env, const char *db, struct err *err)
 {
-    *s = (struct survey){0};
+    *s = (struct inspection){0};
     enum rc rc = store_open(&(struct store_options){.path = db, .log = env->log}, &s->storage, err);
     if (rc == RC_OK)
         store_owner(s->storage, &s->cluster, &s->member);
     return rc;
 }
 
-enum rc survey_open(struct survey *s, struct env *env, const struct datadir *dir, const char *db,
-                    struct err *err)
+enum rc inspect_open(struct inspection *s, struct env *env, const struct datadir *dir,
+                     const char *db, struct err *err)
 {
     struct meta meta;
     struct wal_recovered log;
@@ -138,7 +138,7 @@ enum rc survey_open(struct survey *s, struct env *env, const struct datadir *dir
     return RC_OK;
 }
 
-void survey_close(struct survey *s)
+void inspect_close(struct inspection *s)
 {
     storage_close(s->storage);
     s->storage = NULL;
@@ -156,7 +156,7 @@ static enum rc finish_discard(struct env *env, const struct datadir *dir, struct
     return rc == RC_OK ? disk_sync_dir(env->disk, dir->root, err) : rc;
 }
 
-enum rc survey_discard(struct survey *s, struct env *env, struct datadir *dir, struct err *err)
+enum rc inspect_discard(struct inspection *s, struct env *env, struct datadir *dir, struct err *err)
 {
     must(s->unwritten && s->storage);
     enum rc rc = disk_rename(env->disk, dir->db, dir->unused, err);
@@ -164,14 +164,14 @@ enum rc survey_discard(struct survey *s, struct env *env, struct datadir *dir, s
         rc = disk_sync_dir(env->disk, dir->root, err);
     if (rc == RC_OK)
         rc = finish_discard(env, dir, err);
-    survey_close(s);
+    inspect_close(s);
     dir->fresh = rc == RC_OK;
     return rc;
 }
 
-enum rc survey_resume_discard(struct env *env, const struct datadir *dir, struct err *err)
+enum rc inspect_resume_discard(struct env *env, const struct datadir *dir, struct err *err)
 {
-    AUTO(survey_close) struct survey s = {0};
+    AUTO(inspect_close) struct inspection s = {0};
     struct wal_recovered log;
     bool written = false;
     if (!dir->fresh || access(dir->unused, F_OK) != 0)

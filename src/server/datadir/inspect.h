@@ -8,7 +8,7 @@
 #include "db/mvcc/storage.h"
 #include "server/datadir/datadir.h"
 
-struct survey {
+struct inspection {
     struct storage *storage; /* kept open so that no other process can use the directory */
     uint64_t cluster;
     uint64_t member;
@@ -23,16 +23,17 @@ struct survey {
 };
 
 /* Examine the database at db and the WAL of dir. Call survey_close even after a failure. */
-MUST_USE enum rc survey_open(struct survey *s, struct env *env, const struct datadir *dir,
-                             const char *db, struct err *err);
-void survey_close(struct survey *s);
+MUST_USE enum rc inspect_open(struct inspection *s, struct env *env, const struct datadir *dir,
+                              const char *db, struct err *err);
+void inspect_close(struct inspection *s);
 
 /* Remove a database that no client has written to, and its WAL, and close s. The database is first
  * renamed to dir->unused and is removed last. A crash therefore leaves either the complete database
- * or a removal that survey_resume_discard finishes. */
-MUST_USE enum rc survey_discard(struct survey *s, struct env *env, struct datadir *dir,
-                                struct err *err);
-/* Finish an interrupted survey_discard. Does nothing if there was none. */
-MUST_USE enum rc survey_resume_discard(struct env *env, const struct datadir *dir, struct err *err);
+ * or a removal that inspect_resume_discard finishes. */
+MUST_USE enum rc inspect_discard(struct inspection *s, struct env *env, struct datadir *dir,
+                                 struct err *err);
+/* Finish an interrupted inspect_discard. Does nothing if there was none. */
+MUST_USE enum rc inspect_resume_discard(struct env *env, const struct datadir *dir,
+                                        struct err *err);
 
 #endif

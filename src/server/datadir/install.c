@@ -4,8 +4,8 @@
 #include "db/lmdb/store.h"
 #include "db/state/meta.h"
 
-enum rc received_adopt(const char *path, struct disk *disk, uint64_t cluster, uint64_t member,
-                       uint64_t *index, struct err *err)
+enum rc install_adopt(const char *path, struct disk *disk, uint64_t cluster, uint64_t member,
+                      uint64_t *index, struct err *err)
 {
     static const struct storage_op mark = {.table = TABLE_META,
                                            .change = STORAGE_PUT,
@@ -32,8 +32,8 @@ enum rc received_adopt(const char *path, struct disk *disk, uint64_t cluster, ui
     return rc == RC_OK ? rc : err_set(err, rc, "cannot write to %s: %s", path, rc_text(rc));
 }
 
-enum rc received_install(const char *path, struct disk *disk, const struct datadir *dir,
-                         struct err *err)
+enum rc install_replace_db(const char *path, struct disk *disk, const struct datadir *dir,
+                           struct err *err)
 {
     enum rc rc = disk_rename(disk, path, dir->db, err);
     return rc == RC_OK ? disk_sync_dir(disk, dir->root, err) : rc;

@@ -5,7 +5,7 @@
 
 #include <netdb.h>
 
-bool urls_equal(const struct conf_urls *urls, const struct pb_member *m)
+bool peer_urls_equal(const struct conf_urls *urls, const struct pb_member *m)
 {
     size_t matched = 0;
     for (size_t i = 0; i < urls->n; i++) {
@@ -54,7 +54,7 @@ static bool resolves_equal(const struct conf_url *url, struct slice text)
     return equal;
 }
 
-bool urls_resolve_equal(const struct conf_urls *urls, const struct pb_member *m)
+bool peer_urls_resolve_equal(const struct conf_urls *urls, const struct pb_member *m)
 {
     bool taken[CONF_URLS_MAX] = {0};
     if (urls->n != m->peer_urls_n || urls->n > CONF_URLS_MAX)
@@ -70,7 +70,7 @@ bool urls_resolve_equal(const struct conf_urls *urls, const struct pb_member *m)
     return true;
 }
 
-bool urls_adopt(struct conf_urls *urls, const struct conf_urls *wanted)
+bool peer_urls_adopt(struct conf_urls *urls, const struct conf_urls *wanted)
 {
     struct slice texts[CONF_URLS_MAX];
     struct conf_urls copy = {0};
@@ -79,7 +79,7 @@ bool urls_adopt(struct conf_urls *urls, const struct conf_urls *wanted)
         texts[i] = slice_str(wanted->v[i].text);
     AUTO(mem_free_at) char *list = address_join(texts, wanted->n);
     const struct pb_member member = {.peer_urls = texts, .peer_urls_n = wanted->n};
-    if (!urls_resolve_equal(urls, &member) ||
+    if (!peer_urls_resolve_equal(urls, &member) ||
         conf_urls_parse(slice_str(list), &copy, &unused) != RC_OK)
         return false;
     conf_urls_fini(urls);
@@ -87,7 +87,7 @@ bool urls_adopt(struct conf_urls *urls, const struct conf_urls *wanted)
     return true;
 }
 
-const char **urls_texts(const struct conf_urls *urls)
+const char **peer_urls_texts(const struct conf_urls *urls)
 {
     const char **texts = mem_calloc(urls->n, sizeof(*texts));
     for (size_t i = 0; i < urls->n; i++)

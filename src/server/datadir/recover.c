@@ -265,7 +265,7 @@ static enum rc change_cluster(struct site *s, struct pb_recover_report *r, struc
     if (rc != RC_OK)
         return err_set(err, rc, "cannot write to %s: %s", s->dir.db, rc_text(rc));
     uint64_t next = rng_u64(s->env->rng) | 1;
-    rc = received_adopt(s->dir.db, s->env->disk, next, r->member_id, NULL, err);
+    rc = install_adopt(s->dir.db, s->env->disk, next, r->member_id, NULL, err);
     if (rc == RC_OK)
         r->cluster_id = next;
     return rc;

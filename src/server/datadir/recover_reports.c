@@ -16,18 +16,18 @@ static void write_json(const struct wire_message *m, const void *message, struct
     buf_append_u8(out, '\n');
 }
 
-void report_write(const struct pb_recover_report *r, struct buf *out)
+void recover_reports_write(const struct pb_recover_report *r, struct buf *out)
 {
     write_json(&wire_recover_report, r, out);
 }
 
-void comparison_write(const struct pb_recover_comparison *c, struct buf *out)
+void recover_reports_write_comparison(const struct pb_recover_comparison *c, struct buf *out)
 {
     write_json(&wire_recover_comparison, c, out);
 }
 
-enum rc report_read(struct slice json, struct arena *arena, struct pb_recover_report *out,
-                    struct err *err)
+enum rc recover_reports_read(struct slice json, struct arena *arena, struct pb_recover_report *out,
+                             struct err *err)
 {
     AUTO(buf_fini) struct buf encoded = {0};
     char why[JSON_WHY_MAX] = "";
@@ -63,8 +63,8 @@ static bool has_seen_more(const struct pb_recover_report *witness,
     return !run_list_contains(&record.own, seen);
 }
 
-bool report_has_lost_data(const struct pb_recover_report *r, const struct pb_recover_report *all,
-                          size_t n)
+bool recover_reports_has_lost_data(const struct pb_recover_report *r,
+                                   const struct pb_recover_report *all, size_t n)
 {
     bool lost = lineage_of(r).lost;
     for (size_t i = 0; i < n && !lost; i++)
@@ -72,15 +72,15 @@ bool report_has_lost_data(const struct pb_recover_report *r, const struct pb_rec
     return lost;
 }
 
-int report_order(const struct pb_recover_report *a, const struct pb_recover_report *b)
+int recover_reports_order(const struct pb_recover_report *a, const struct pb_recover_report *b)
 {
     if (a->last_term != b->last_term)
         return a->last_term < b->last_term ? -1 : 1;
     return (a->last_index > b->last_index) - (a->last_index < b->last_index);
 }
 
-static const struct pb_recover_report *find(const struct pb_recover_report *v, size_t n,
-                                            uint64_t id)
+static const struct pb_recover_report *find_report(const struct pb_recover_report *v, size_t n,
+                                                   uint64_t id)
 {
     for (size_t i = 0; i < n; i++)
         if (v[i].member_id == id)
@@ -105,7 +105,7 @@ static enum rc check_history(const struct pb_recover_report *a, const struct pb_
         a->member_id, a->revision, b->member_id, b->revision);
 }
 
-static enum rc check(const struct pb_recover_report *v, size_t n, struct err *err)
+static enum rc check_reports(const struct pb_recover_report *v, size_t n, struct err *err)
 {
     for (size_t i = 1; i < n; i++) {
         if (v[i].cluster_id != v[0].cluster_id)
@@ -114,7 +114,7 @@ static enum rc check(const struct pb_recover_report *v, size_t n, struct err *er
                            " belongs to cluster %" PRIx64
                            ": compare only reports from the same cluster",
                            v[0].member_id, v[0].cluster_id, v[i].member_id, v[i].cluster_id);
-        if (find(v, i, v[i].member_id))
+        if (find_report(v, i, v[i].member_id))
             return err_set(err, RC_EXISTS,
                            "there are two reports from member %" PRIx64
                            ": pass only its latest report",
@@ -126,18 +126,18 @@ static enum rc check(const struct pb_recover_report *v, size_t n, struct err *er
     return RC_OK;
 }
 
-enum rc reports_compare(const struct pb_recover_report *v, size_t n, struct arena *arena,
-                        struct pb_recover_comparison *out, struct err *err)
+enum rc recover_reports_compare(const struct pb_recover_report *v, size_t n, struct arena *arena,
+                                struct pb_recover_comparison *out, struct err *err)
 {
     const struct pb_recover_report *newest = v;
     must(n > 0);
-    enum rc rc = check(v, n, err);
+    enum rc rc = check_reports(v, n, err);
     if (rc != RC_OK)
         return rc;
     /* A member that has lost data may still have more than the others. */
     for (size_t i = 1; i < n; i++) {
-        int order = report_order(&v[i], newest);
-        if (order > 0 || (order == 0 && report_has_lost_data(newest, v, n)))
+        int order = recover_reports_order(&v[i], newest);
+        if (order > 0 || (order == 0 && recover_reports_has_lost_data(newest, v, n)))
             newest = &v[i];
     }
     struct pb_recover_comparison c = {.newest = newest->member_id,
@@ -146,8 +146,8 @@ enum rc reports_compare(const struct pb_recover_report *v, size_t n, struct aren
                                       .missing = arena_alloc(arena, REPORTS_MAX * sizeof(uint64_t)),
                                       .lacks = arena_zalloc(arena, n * sizeof(*c.lacks))};
     for (size_t i = 0; i < newest->voters_n; i++) {
-        const struct pb_recover_report *voter = find(v, n, newest->voters[i]);
-        if (voter && !report_has_lost_data(voter, v, n))
+        const struct pb_recover_report *voter = find_report(v, n, newest->voters[i]);
+        if (voter && !recover_reports_has_lost_data(voter, v, n))
             c.reported++;
         else
             c.missing[c.missing_n++] = newest->voters[i];

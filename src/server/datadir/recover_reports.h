@@ -10,10 +10,10 @@
 
 /* Convert reports and comparisons to one line of JSON, and parse a report. Parsing returns
  * RC_INVALID if the text is not a report. */
-void report_write(const struct pb_recover_report *r, struct buf *out);
-void comparison_write(const struct pb_recover_comparison *c, struct buf *out);
-MUST_USE enum rc report_read(struct slice json, struct arena *arena, struct pb_recover_report *out,
-                             struct err *err);
+void recover_reports_write(const struct pb_recover_report *r, struct buf *out);
+void recover_reports_write_comparison(const struct pb_recover_comparison *c, struct buf *out);
+MUST_USE enum rc recover_reports_read(struct slice json, struct arena *arena,
+                                      struct pb_recover_report *out, struct err *err);
 
 /* Compare the reports and find the newest member: the one with the highest (last term, last index),
  * which would win a leader election. Its log determines the voting members.
@@ -22,16 +22,17 @@ MUST_USE enum rc report_read(struct slice json, struct arena *arena, struct pb_r
  * quorum. out->lacks describes what each other member is missing, in the order of v. Returns
  * RC_FOREIGN if the reports come from different clusters or histories, and RC_EXISTS if a member
  * has reported twice. */
-MUST_USE enum rc reports_compare(const struct pb_recover_report *v, size_t n, struct arena *arena,
-                                 struct pb_recover_comparison *out, struct err *err);
+MUST_USE enum rc recover_reports_compare(const struct pb_recover_report *v, size_t n,
+                                         struct arena *arena, struct pb_recover_comparison *out,
+                                         struct err *err);
 
 /* Return true if another member or one of the reports proves that r's member has lost data. Such a
  * member does not count towards a quorum. */
-bool report_has_lost_data(const struct pb_recover_report *r, const struct pb_recover_report *all,
-                          size_t n);
+bool recover_reports_has_lost_data(const struct pb_recover_report *r,
+                                   const struct pb_recover_report *all, size_t n);
 
 /* Compare the logs of two reports: -1 if a is older than b, 1 if it is newer, and 0 if both end
  * with the same entry. */
-int report_order(const struct pb_recover_report *a, const struct pb_recover_report *b);
+int recover_reports_order(const struct pb_recover_report *a, const struct pb_recover_report *b);
 
 #endif

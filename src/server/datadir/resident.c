@@ -3,33 +3,33 @@
 #include "core/os/process.h"
 #include "db/lmdb/store.h"
 
-static void give_back(struct job *job)
+static void release_pages(struct job *job)
 {
     store_trim_resident(CONTAINER_OF(job, struct resident, job)->storage);
 }
 
-static void given_back(struct job *job)
+static void on_released(struct job *job)
 {
     CONTAINER_OF(job, struct resident, job)->busy = false;
 }
 
 /* Not on the loop: of a large file that takes long. */
-static void look(struct timer *t)
+static void poll_resident(struct timer *t)
 {
     struct resident *r = CONTAINER_OF(t, struct resident, timer);
     if (!r->busy && process_resident_file_bytes() > r->max_bytes) {
         r->busy = true;
-        r->job = (struct job){.run = give_back, .done = given_back};
+        r->job = (struct job){.run = release_pages, .done = on_released};
         worker_submit(r->env->workers, QUEUE_POOL, &r->job);
     }
-    env_after(r->env, t, RESIDENT_LOOK_NS);
+    env_after(r->env, t, RESIDENT_POLL_NS);
 }
 
 void resident_begin(struct resident *r, struct env *env, struct storage *storage, size_t max_bytes)
 {
     *r = (struct resident){
-        .env = env, .storage = storage, .max_bytes = max_bytes, .timer.fire = look};
-    env_after(env, &r->timer, RESIDENT_LOOK_NS);
+        .env = env, .storage = storage, .max_bytes = max_bytes, .timer.fire = poll_resident};
+    env_after(env, &r->timer, RESIDENT_POLL_NS);
 }
 
 void resident_end(struct resident *r)

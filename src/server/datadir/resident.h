@@ -9,7 +9,7 @@
 #include "core/env/env.h"
 #include "db/mvcc/storage.h"
 
-#define RESIDENT_LOOK_NS ((uint64_t)10 * NS_PER_S)
+#define RESIDENT_POLL_NS ((uint64_t)10 * NS_PER_S)
 /* Pages are released when more than this many bytes of mapped files are resident. */
 #define RESIDENT_MAX (64u << 20)
 

@@ -18,11 +18,11 @@ static enum rc check_member(const struct conf *conf, const struct members *ms,
                             const struct pb_member *self, struct err *err)
 {
     const struct conf_urls *urls = &conf->initial_advertise_peer_urls;
-    if (slice_eq(self->name, slice_str(conf->name)) || urls_equal(urls, self) ||
+    if (slice_eq(self->name, slice_str(conf->name)) || peer_urls_equal(urls, self) ||
         self->peer_urls_n == 0)
         return RC_OK;
     for (size_t i = 0; i < ms->n; i++) {
-        if (!urls_equal(urls, &ms->v[i]->m))
+        if (!peer_urls_equal(urls, &ms->v[i]->m))
             continue;
         return err_set(err, RC_FOREIGN,
                        "%s belongs to member %" PRIx64 " (%.*s), but this server is configured as "
@@ -42,7 +42,8 @@ static bool lists_known_peer(const struct conf *conf, const struct members *ms, 
 {
     for (size_t i = 0; i < conf->member_count; i++)
         for (size_t k = 0; k < ms->n; k++)
-            if (ms->v[k]->m.id != self && urls_equal(&conf->members[i].peer_urls, &ms->v[k]->m))
+            if (ms->v[k]->m.id != self &&
+                peer_urls_equal(&conf->members[i].peer_urls, &ms->v[k]->m))
                 return true;
     return false;
 }
@@ -54,33 +55,34 @@ static bool fits_flags(const struct conf *conf, const struct members *ms,
     uint64_t member;
     uint64_t cluster;
     bootstrap_ids(conf, &member, &cluster);
-    return urls_equal(&conf->initial_advertise_peer_urls, self) &&
+    return peer_urls_equal(&conf->initial_advertise_peer_urls, self) &&
            lists_known_peer(conf, ms, self->id) &&
            (conf->initial_cluster_state == CONF_CLUSTER_EXISTING || member == self->id);
 }
 
 /* Stop at this member's own cluster, or at a working cluster that has a member at this address. A
  * server always reports its own client URLs; those of a second member needed a quorum. */
-static bool is_decisive(void *arg, const struct roster *r)
+static bool is_decisive(void *arg, const struct remote_members *r)
 {
-    const struct first *f = arg;
+    const struct first_start *f = arg;
     size_t started = 0;
     for (size_t i = 0; i < r->n; i++)
         started += r->v[i].client_urls_n > 0;
     return r->cluster == f->id->cluster_id ||
-           (started > 1 && roster_find(r, &f->conf->initial_advertise_peer_urls));
+           (started > 1 && remote_members_find(r, &f->conf->initial_advertise_peer_urls));
 }
 
-static bool find_other_cluster(struct first *f, struct roster *out)
+static bool find_other_cluster(struct first_start *f, struct remote_members *out)
 {
     struct err unused = {0};
-    const struct roster_query query = {f->conf, f->others->tls, ASK_MS, is_decisive, f};
-    return roster_fetch(&query, out, &unused) == RC_OK && out->cluster != f->id->cluster_id;
+    const struct remote_members_query query = {f->conf, f->peer_transport->tls, ASK_MS, is_decisive,
+                                               f};
+    return remote_members_fetch(&query, out, &unused) == RC_OK && out->cluster != f->id->cluster_id;
 }
 
-static enum rc check_cluster(struct first *f, struct err *err)
+static enum rc check_cluster(struct first_start *f, struct err *err)
 {
-    AUTO(roster_fini) struct roster r = {0};
+    AUTO(remote_members_fini) struct remote_members r = {0};
     if (!find_other_cluster(f, &r))
         return RC_OK;
     return err_set(err, RC_FOREIGN,
@@ -92,7 +94,7 @@ static enum rc check_cluster(struct first *f, struct err *err)
 
 /* ---- A single member with the configuration of a cluster ---- */
 
-static bool is_single(const struct first *f, struct member *m)
+static bool is_single(const struct first_start *f, struct member *m)
 {
     struct consensus_server servers[MEMBERS_MAX];
     return state_members(member_state(m))->n <= 1 &&
@@ -102,7 +104,7 @@ static bool is_single(const struct first *f, struct member *m)
 
 /* The advice is not `member add`: if the new member does not join, the only server that has the
  * data loses its quorum. */
-static void log_single(const struct first *f, struct slice other_urls)
+static void log_single(const struct first_start *f, struct slice other_urls)
 {
     AUTO(mem_free_at)
     char *why =
@@ -123,10 +125,10 @@ static void log_single(const struct first *f, struct slice other_urls)
  * is added later takes the ID of the cluster that it joins. */
 static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice urls)
 {
-    struct first *f = arg;
+    struct first_start *f = arg;
     uint64_t configured_member;
     uint64_t configured_cluster;
-    if (f->split || !is_single(f, f->others->member))
+    if (f->split || !is_single(f, f->peer_transport->member))
         return;
     bootstrap_ids(f->conf, &configured_member, &configured_cluster);
     if (cluster != configured_cluster || to != configured_member)
@@ -135,35 +137,36 @@ static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice ur
     log_single(f, urls);
 }
 
-static bool on_round(struct singles *s, const char *url)
+static bool on_round(struct standalone *s, const char *url)
 {
-    struct first *f = CONTAINER_OF(s, struct first, singles);
-    bool single = is_single(f, f->others->member);
+    struct first_start *f = CONTAINER_OF(s, struct first_start, standalone);
+    bool single = is_single(f, f->peer_transport->member);
     if (single && url && !f->beside_single)
         log_single(f, slice_str(url));
     f->beside_single = single && url;
     return single;
 }
 
-static void report_single(struct first *f)
+static void report_single(struct first_start *f)
 {
-    AUTO(roster_fini) struct roster r = {0};
+    AUTO(remote_members_fini) struct remote_members r = {0};
     f->split = find_other_cluster(f, &r);
     log_single(f, slice_str(f->split ? r.url : ""));
     if (f->conf->member_count > 1) {
-        f->others->on_foreign = on_foreign;
-        f->others->foreign_arg = f;
-        f->singles = (struct singles){.others = f->others, .on_round = on_round};
-        singles_begin(&f->singles);
+        f->peer_transport->on_foreign = on_foreign;
+        f->peer_transport->foreign_arg = f;
+        f->standalone =
+            (struct standalone){.peer_transport = f->peer_transport, .on_round = on_round};
+        standalone_begin(&f->standalone);
     }
 }
 
-bool conflict_is_split(const struct first *f, struct member *m)
+bool conflict_is_split(const struct first_start *f, struct member *m)
 {
     return (f->split || f->beside_single) && is_single(f, m);
 }
 
-static bool expects_others(const struct first *f)
+static bool expects_others(const struct first_start *f)
 {
     const struct conf *conf = f->conf;
     struct identity configured;
@@ -175,7 +178,7 @@ static bool expects_others(const struct first *f)
     return configured.member_id != f->id->member_id;
 }
 
-enum rc conflict_check(struct first *f, struct member *m, struct err *err)
+enum rc conflict_check(struct first_start *f, struct member *m, struct err *err)
 {
     const struct conf *conf = f->conf;
     const struct members *ms = state_members(member_state(m));

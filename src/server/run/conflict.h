@@ -17,10 +17,10 @@
  * A single-member cluster whose configuration lists several members starts and logs an error,
  * because the other members may be added later. f->split is set if the configured cluster is
  * already running without this member, or later when one of its members connects. */
-MUST_USE enum rc conflict_check(struct first *f, struct member *m, struct err *err);
+MUST_USE enum rc conflict_check(struct first_start *f, struct member *m, struct err *err);
 
 /* Return true if this server is still a single-member cluster although its configured cluster was
  * seen running without it, or another configured member is running alone. */
-bool conflict_is_split(const struct first *f, struct member *m);
+bool conflict_is_split(const struct first_start *f, struct member *m);
 
 #endif

@@ -13,7 +13,7 @@ static bool joins(const struct conf *conf)
 
 /* As in etcd, --initial-cluster may name this member's host while it advertises an address, or the
  * reverse. The other members know it by the URLs in --initial-cluster, so it takes those. */
-static enum rc check_flags(struct first *f, struct err *err)
+static enum rc check_flags(struct first_start *f, struct err *err)
 {
     struct conf *conf = f->conf;
     struct err unused = {0};
@@ -21,7 +21,7 @@ static enum rc check_flags(struct first *f, struct err *err)
         return RC_OK;
     for (size_t i = 0; i < conf->member_count; i++) {
         if (strcmp(conf->members[i].name, conf->name) != 0 ||
-            !urls_adopt(&conf->initial_advertise_peer_urls, &conf->members[i].peer_urls))
+            !peer_urls_adopt(&conf->initial_advertise_peer_urls, &conf->members[i].peer_urls))
             continue;
         identity_fini(f->id);
         identity_of_flags(conf, f->id);
@@ -30,21 +30,21 @@ static enum rc check_flags(struct first *f, struct err *err)
 }
 
 /* Ask the other members about a member without data, and update f->id if it joins them. */
-static enum rc ask_others(struct first *f, enum join_outcome *outcome, struct err *err)
+static enum rc ask_others(struct first_start *f, enum join_outcome *outcome, struct err *err)
 {
     const struct conf *conf = f->conf;
     enum rc rc = check_flags(f, err);
     *outcome = joins(conf) ? JOIN_ADDED : JOIN_UNCONFIRMED;
     if (rc != RC_OK || (!joins(conf) && conf->member_count < 2))
         return rc;
-    rc = others_secure(f->others, f->peers, err);
+    rc = peer_transport_load_tls(f->peer_transport, f->peers, err);
     if (rc != RC_OK)
         return rc;
-    return joins(conf) ? join_ask(conf, f->others->tls, f->id, err)
-                       : join_check_new(conf, f->others->tls, f->id, outcome, err);
+    return joins(conf) ? join_ask(conf, f->peer_transport->tls, f->id, err)
+                       : join_check_new(conf, f->peer_transport->tls, f->id, outcome, err);
 }
 
-static void join_if_added(struct first *f, enum join_outcome outcome)
+static void join_if_added(struct first_start *f, enum join_outcome outcome)
 {
     if (outcome != JOIN_ADDED || joins(f->conf))
         return;
@@ -54,7 +54,7 @@ static void join_if_added(struct first *f, enum join_outcome outcome)
     f->conf->initial_cluster_state = CONF_CLUSTER_EXISTING;
 }
 
-static enum rc check(struct first *f, struct err *err)
+static enum rc check_with_cluster(struct first_start *f, struct err *err)
 {
     enum join_outcome outcome;
     enum rc rc = ask_others(f, &outcome, err);
@@ -65,41 +65,41 @@ static enum rc check(struct first *f, struct err *err)
 
 /* ---- A directory that has a store ---- */
 
-static bool has_stored_ids(const struct first *f)
+static bool has_stored_ids(const struct first_start *f)
 {
-    return f->id->cluster_id == f->survey.cluster && f->id->member_id == f->survey.member;
+    return f->id->cluster_id == f->inspection.cluster && f->id->member_id == f->inspection.member;
 }
 
 /* With --initial-cluster-state=existing the flags are left over from joining an earlier cluster,
  * as in a manifest of kubeadm, and the restored member runs alone. */
-static enum rc plan_restored(struct first *f, struct err *err)
+static enum rc plan_restored(struct first_start *f, struct err *err)
 {
     const struct conf *conf = f->conf;
     if (f->undiscovered) { /* a discovery token may be used up; SRV records can be read again */
-        f->plan = *conf->discovery.domain && !joins(conf) ? FIRST_ADOPT : FIRST_OPEN;
+        f->plan = *conf->discovery.domain && !joins(conf) ? FIRST_START_ADOPT : FIRST_START_OPEN;
         return RC_OK;
     }
     enum rc rc = joins(conf) ? RC_OK : check_flags(f, err);
     if (rc == RC_OK)
-        rc = others_secure(f->others, f->peers, err);
+        rc = peer_transport_load_tls(f->peer_transport, f->peers, err);
     if (rc == RC_OK)
-        rc = join_check_restored(conf, f->others->tls, f->id, err);
-    f->plan = joins(conf) ? FIRST_OPEN : FIRST_ADOPT;
+        rc = join_check_restored(conf, f->peer_transport->tls, f->id, err);
+    f->plan = joins(conf) ? FIRST_START_OPEN : FIRST_START_ADOPT;
     return rc;
 }
 
 /* A single server that was started, typically by its package, before it was configured. */
-static enum rc plan_single(struct first *f, struct err *err)
+static enum rc plan_single(struct first_start *f, struct err *err)
 {
     struct err why = {0};
-    bool same_member = f->id->member_id == f->survey.member;
+    bool same_member = f->id->member_id == f->inspection.member;
     if (f->undiscovered) {
-        f->plan = same_member ? FIRST_OPEN : FIRST_REPLACE;
+        f->plan = same_member ? FIRST_START_OPEN : FIRST_START_REPLACE;
         return RC_OK;
     }
-    enum rc rc = check(f, &why);
+    enum rc rc = check_with_cluster(f, &why);
     if (rc == RC_OK)
-        f->plan = FIRST_REPLACE;
+        f->plan = FIRST_START_REPLACE;
     /* If it is the configured member and has no cluster to join, the others may be added later. */
     if (rc == RC_OK || (same_member && rc != RC_FOREIGN))
         return RC_OK;
@@ -108,34 +108,34 @@ static enum rc plan_single(struct first *f, struct err *err)
 
 /* A member that never reached its cluster may have been started with wrong flags. It has promised
  * nothing, so it takes the identity that a running cluster confirms. */
-static enum rc plan_isolated(struct first *f, struct err *err)
+static enum rc plan_isolated(struct first_start *f, struct err *err)
 {
     enum join_outcome outcome;
     struct err why = {0};
     bool founded_so = has_stored_ids(f);
     enum rc rc = ask_others(f, &outcome, &why);
-    if (rc == RC_FOREIGN && f->id->cluster_id != f->survey.cluster && !f->survey.empty_log)
+    if (rc == RC_FOREIGN && f->id->cluster_id != f->inspection.cluster && !f->inspection.empty_log)
         return err_set(err, rc, "%s", why.text);
     if (rc == RC_OK && outcome != JOIN_UNCONFIRMED && !has_stored_ids(f)) {
-        f->plan = FIRST_REPLACE;
+        f->plan = FIRST_START_REPLACE;
         join_if_added(f, outcome);
-    } else if (f->survey.empty_log && !founded_so) {
+    } else if (f->inspection.empty_log && !founded_so) {
         /* It was about to join. It must not begin the log of a new cluster under those IDs. */
         f->conf->initial_cluster_state = CONF_CLUSTER_EXISTING;
     }
     return RC_OK;
 }
 
-static enum rc plan_stored(struct first *f, struct err *err)
+static enum rc plan_stored(struct first_start *f, struct err *err)
 {
     const struct conf *conf = f->conf;
-    const struct survey *s = &f->survey;
+    const struct inspection *s = &f->inspection;
     struct err unused = {0}; /* opening the member reports a damaged store, with advice */
     bool alone = conf->force_new_cluster || (conf->member_count < 2 && !f->undiscovered);
     if (alone && datadir_has_log(f->dir, f->env->disk))
         return RC_OK;
-    /* Restored data has no log yet, and first_prepare needs its survey in any case. */
-    if (survey_open(&f->survey, f->env, f->dir, f->dir->db, &unused) != RC_OK || alone)
+    /* Restored data has no log yet, and first_start_prepare needs its survey in any case. */
+    if (inspect_open(&f->inspection, f->env, f->dir, f->dir->db, &unused) != RC_OK || alone)
         return RC_OK;
     if (s->unowned)
         return plan_restored(f, err);
@@ -144,7 +144,7 @@ static enum rc plan_stored(struct first *f, struct err *err)
     return s->isolated && !f->undiscovered ? plan_isolated(f, err) : RC_OK;
 }
 
-enum rc first_look(struct first *f, struct err *err)
+enum rc first_start_inspect(struct first_start *f, struct err *err)
 {
     enum rc rc =
         datadir_find_as(f->conf->data_dir, f->conf->wal_dir, f->conf->as_etcd, f->dir, err);
@@ -155,19 +155,19 @@ enum rc first_look(struct first *f, struct err *err)
     if (rc == RC_OK)
         rc = datadir_check(f->dir, f->env->disk, err);
     if (rc == RC_OK)
-        rc = survey_resume_discard(f->env, f->dir, err);
+        rc = inspect_resume_discard(f->env, f->dir, err);
     if (rc != RC_OK)
         return rc;
     if (!f->dir->fresh)
         return plan_stored(f, err);
     if (datadir_has_log(f->dir, f->env->disk))
         return identity_of_log(f->id, f->env, f->dir, err);
-    return f->undiscovered ? RC_OK : check(f, err);
+    return f->undiscovered ? RC_OK : check_with_cluster(f, err);
 }
 
 /* ---- Discovery, and carrying out the plan ---- */
 
-static enum rc discover(struct first *f, struct err *err)
+static enum rc discover(struct first_start *f, struct err *err)
 {
     enum rc rc = bootstrap_discover(f->conf, f->env->log, err);
     f->undiscovered = false;
@@ -176,48 +176,48 @@ static enum rc discover(struct first *f, struct err *err)
     return rc;
 }
 
-static enum rc replace(struct first *f, struct err *err)
+static enum rc replace(struct first_start *f, struct err *err)
 {
     log_warn(f->env->log, "server.unused_store_replaced", "dir", STR(f->dir->root), "old-member-id",
-             HEX64(f->survey.member), "why",
+             HEX64(f->inspection.member), "why",
              STR("the existing database has never been written to, so the server starts as the "
                  "configured member"));
-    return survey_discard(&f->survey, f->env, f->dir, err);
+    return inspect_discard(&f->inspection, f->env, f->dir, err);
 }
 
-enum rc first_prepare(struct first *f, struct err *err)
+enum rc first_start_prepare(struct first_start *f, struct err *err)
 {
     enum rc rc = RC_OK;
     bool is_new = f->dir->fresh && !datadir_has_log(f->dir, f->env->disk);
-    if (f->undiscovered && (is_new || f->plan != FIRST_OPEN)) {
+    if (f->undiscovered && (is_new || f->plan != FIRST_START_OPEN)) {
         rc = discover(f, err);
         if (rc == RC_OK)
-            rc = f->plan == FIRST_ADOPT ? plan_restored(f, err) : check(f, err);
+            rc = f->plan == FIRST_START_ADOPT ? plan_restored(f, err) : check_with_cluster(f, err);
     }
-    if (rc == RC_OK && f->plan == FIRST_REPLACE)
+    if (rc == RC_OK && f->plan == FIRST_START_REPLACE)
         rc = replace(f, err);
     /* Opening the store gives it its owner. A start that crashed before that may have left members,
      * so they are also replaced if this start runs alone. */
-    if (rc == RC_OK && f->survey.unowned)
-        rc = bootstrap_store_members(f->plan == FIRST_ADOPT ? f->conf : NULL, f->survey.storage,
-                                     err);
-    survey_close(&f->survey);
+    if (rc == RC_OK && f->inspection.unowned)
+        rc = bootstrap_store_members(f->plan == FIRST_START_ADOPT ? f->conf : NULL,
+                                     f->inspection.storage, err);
+    inspect_close(&f->inspection);
     return rc;
 }
 
-void first_fini(struct first *f)
+void first_start_fini(struct first_start *f)
 {
-    survey_close(&f->survey);
+    inspect_close(&f->inspection);
 }
 
-bool first_was_cut(const struct first *f, struct member *m)
+bool first_start_was_interrupted(const struct first_start *f, struct member *m)
 {
     struct consensus_server voters[MEMBERS_MAX];
     return f->undiscovered && f->conf->initial_cluster_state == CONF_CLUSTER_NEW &&
            consensus_servers(member_consensus(m), voters, MEMBERS_MAX) == 0;
 }
 
-enum rc first_resume(struct first *f, struct member_identity was, struct err *err)
+enum rc first_start_resume(struct first_start *f, struct member_identity was, struct err *err)
 {
     enum rc rc = discover(f, err);
     if (rc == RC_OK && (was.cluster != f->id->cluster_id || was.member != f->id->member_id))
@@ -226,5 +226,5 @@ enum rc first_resume(struct first *f, struct member_identity was, struct err *er
             "%s was left by an interrupted first start, and discovery now finds different members. "
             "It holds no data: remove it and its write-ahead log (WAL)",
             f->dir->home);
-    return rc == RC_OK ? check(f, err) : rc;
+    return rc == RC_OK ? check_with_cluster(f, err) : rc;
 }

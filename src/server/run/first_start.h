@@ -12,42 +12,43 @@
 #include "server/run/peer_transport.h"
 #include "server/run/standalone.h"
 
-enum first_plan {
-    FIRST_OPEN,    /* open the directory as it is, or create it */
-    FIRST_REPLACE, /* discard an unused database, and start as the configured member */
-    FIRST_ADOPT    /* create the configured cluster from restored data */
+enum first_start_plan {
+    FIRST_START_OPEN,    /* open the directory as it is, or create it */
+    FIRST_START_REPLACE, /* discard an unused database, and start as the configured member */
+    FIRST_START_ADOPT    /* create the configured cluster from restored data */
 };
 
-struct first { /* the pointers refer to objects that the server owns */
+struct first_start { /* the pointers refer to objects that the server owns */
     struct conf *conf;
     struct env *env;
     struct datadir *dir;
     struct identity *id;
-    struct others *others;
+    struct peer_transport *peer_transport;
     struct tls_config *peers;
     bool undiscovered; /* discovery must supply the members and has not run yet */
     bool split;        /* the configured cluster runs without this server (server/run/conflict.h) */
     bool beside_single; /* another configured member also runs as a single-member cluster */
-    struct singles singles;
-    enum first_plan plan;
-    struct survey survey;
+    struct standalone standalone;
+    enum first_start_plan plan;
+    struct inspection inspection;
 };
 
 /* Examine the data directory, set *f->dir and *f->id, and run the checks for a new member. Changes
  * nothing on disk, except that it finishes an interrupted removal of an unused database. */
-MUST_USE enum rc first_look(struct first *f, struct err *err);
-/* Run discovery if the member needs it, then prepare the directory as first_look has planned.
- * Returns RC_CANCELED if a signal interrupted the wait, and RC_EXISTS if the discovered cluster is
- * full. */
-MUST_USE enum rc first_prepare(struct first *f, struct err *err);
-void first_fini(struct first *f);
+MUST_USE enum rc first_start_inspect(struct first_start *f, struct err *err);
+/* Run discovery if the member needs it, then prepare the directory as first_start_inspect has
+ * planned. Returns RC_CANCELED if a signal interrupted the wait, and RC_EXISTS if the discovered
+ * cluster is full. */
+MUST_USE enum rc first_start_prepare(struct first_start *f, struct err *err);
+void first_start_fini(struct first_start *f);
 
 /* Return true if a first start with discovery was interrupted after it had created its files but
  * before it had stored the members. m must have been opened as a joining member, so that it does
  * not start a cluster alone. */
-bool first_was_cut(const struct first *f, struct member *m);
-/* Repeat the discovery of an interrupted first start (first_was_cut). Fails unless discovery finds
- * the cluster that the existing files belong to. */
-MUST_USE enum rc first_resume(struct first *f, struct member_identity was, struct err *err);
+bool first_start_was_interrupted(const struct first_start *f, struct member *m);
+/* Repeat the discovery of an interrupted first start (first_start_was_interrupted). Fails unless
+ * discovery finds the cluster that the existing files belong to. */
+MUST_USE enum rc first_start_resume(struct first_start *f, struct member_identity was,
+                                    struct err *err);
 
 #endif

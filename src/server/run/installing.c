@@ -7,15 +7,15 @@ static unsigned write_page(void *arg, struct slice path, struct buf *body)
     bool lives = slice_has_prefix(path, SLICE_LIT("/livez"));
     (void)arg;
     if (slice_has_prefix(path, SLICE_LIT("/health")))
-        buf_append_str(body, "{\"health\":\"false\",\"reason\":\"" INTERIM_REASON "\"}\n");
+        buf_append_str(body, "{\"health\":\"false\",\"reason\":\"" INSTALLING_REASON "\"}\n");
     else
-        buf_append_str(body, lives ? "ok\n" : INTERIM_REASON "\n");
+        buf_append_str(body, lives ? "ok\n" : INSTALLING_REASON "\n");
     return lives ? 200 : 503;
 }
 
-void interim_init(struct interim *i, struct io_loop *loop)
+void installing_init(struct installing *i, struct io_loop *loop)
 {
-    *i = (struct interim){.loop = loop};
+    *i = (struct installing){.loop = loop};
     fixed_page_init(&i->page, "text/plain; charset=utf-8", write_page, NULL);
 }
 
@@ -46,8 +46,8 @@ static bool is_set(void *flag)
     return *(bool *)flag;
 }
 
-enum rc interim_await(struct interim *i, enum rc (*fn)(void *arg, struct err *err), void *arg,
-                      struct err *err)
+enum rc installing_await(struct installing *i, enum rc (*fn)(void *arg, struct err *err), void *arg,
+                         struct err *err)
 {
     struct call c = {.job = {.run = call_run, .done = call_done}, .fn = fn, .arg = arg, .err = err};
     worker_submit(io_loop_env(i->loop)->workers, QUEUE_STORE, &c.job);
@@ -56,13 +56,13 @@ enum rc interim_await(struct interim *i, enum rc (*fn)(void *arg, struct err *er
     return c.rc;
 }
 
-void interim_yield(void *interim)
+void installing_yield(void *installing)
 {
-    struct interim *i = interim;
+    struct installing *i = installing;
     struct env *env = io_loop_env(i->loop);
     bool never = false;
     if (env_now_ns(env) < i->next_ns)
         return;
     io_loop_run_until(i->loop, 1, is_set, &never);
-    i->next_ns = env_now_ns(env) + INTERIM_BUSY_MS * (uint64_t)NS_PER_MS;
+    i->next_ns = env_now_ns(env) + INSTALLING_YIELD_MS * (uint64_t)NS_PER_MS;
 }

@@ -10,24 +10,24 @@
 #include "net/http/fixed_page.h"
 #include "net/io/loop.h"
 
-#define INTERIM_REASON  "MEMBER INSTALLS SNAPSHOT"
-#define INTERIM_BUSY_MS 20u /* interval at which interim_yield runs the event loop */
+#define INSTALLING_REASON   "MEMBER INSTALLS SNAPSHOT"
+#define INSTALLING_YIELD_MS 20u /* interval at which installing_yield runs the event loop */
 
-struct interim {
+struct installing {
     struct fixed_page page; /* answers the connections that arrive during the installation */
     struct io_loop *loop;
     uint64_t next_ns;
 };
 
-void interim_init(struct interim *i, struct io_loop *loop);
+void installing_init(struct installing *i, struct io_loop *loop);
 
 /* The next two functions run the event loop, so do not call them from its callbacks. */
 
 /* Run fn on a worker thread, and answer clients until it has returned. */
-MUST_USE enum rc interim_await(struct interim *i, enum rc (*fn)(void *arg, struct err *err),
-                               void *arg, struct err *err);
-/* Briefly run the event loop to answer clients, at most once in INTERIM_BUSY_MS. Call it during
+MUST_USE enum rc installing_await(struct installing *i, enum rc (*fn)(void *arg, struct err *err),
+                                  void *arg, struct err *err);
+/* Briefly run the event loop to answer clients, at most once in INSTALLING_YIELD_MS. Call it during
  * long work that must run on the loop's thread. */
-void interim_yield(void *interim);
+void installing_yield(void *installing);
 
 #endif

@@ -15,7 +15,7 @@ struct starter {
     const struct identity *id;
 };
 
-static const struct pb_member *find_id(const struct roster *r, uint64_t id)
+static const struct pb_member *find_id(const struct remote_members *r, uint64_t id)
 {
     for (size_t i = 0; i < r->n; i++)
         if (r->v[i].id == id)
@@ -24,10 +24,10 @@ static const struct pb_member *find_id(const struct roster *r, uint64_t id)
 }
 
 /* A founder has the ID that the flags describe. A member that was added has only the same URLs. */
-static const struct pb_member *find_self(const struct starter *s, const struct roster *r)
+static const struct pb_member *find_self(const struct starter *s, const struct remote_members *r)
 {
     const struct pb_member *self = find_id(r, s->id->member_id);
-    return self ? self : roster_find(r, &s->conf->initial_advertise_peer_urls);
+    return self ? self : remote_members_find(r, &s->conf->initial_advertise_peer_urls);
 }
 
 static bool has_run(const struct pb_member *m)
@@ -36,7 +36,7 @@ static bool has_run(const struct pb_member *m)
 }
 
 /* A member that lost its data has forgotten its votes, so it must not vote again. */
-static enum rc refuse_lost(const struct conf *conf, const struct roster *r,
+static enum rc refuse_lost(const struct conf *conf, const struct remote_members *r,
                            const struct pb_member *self, struct identity *id, struct err *err)
 {
     id->cluster_id = r->cluster;
@@ -51,8 +51,8 @@ static enum rc refuse_lost(const struct conf *conf, const struct roster *r,
 
 /* ---- Joining ---- */
 
-static enum rc take_identity(const struct conf *conf, const struct roster *r, struct identity *id,
-                             struct err *err)
+static enum rc take_identity(const struct conf *conf, const struct remote_members *r,
+                             struct identity *id, struct err *err)
 {
     bool matched[CONF_MEMBERS_MAX] = {0};
     uint64_t member = 0;
@@ -64,7 +64,7 @@ static enum rc take_identity(const struct conf *conf, const struct roster *r, st
             r->n, conf->member_count);
     for (size_t i = 0; i < conf->member_count; i++) {
         const struct conf_member *m = &conf->members[i];
-        const struct pb_member *found = roster_find(r, &m->peer_urls);
+        const struct pb_member *found = remote_members_find(r, &m->peer_urls);
         if (!found || matched[found - r->v])
             return err_set(err, RC_INVALID,
                            "error validating peerURLs: unmatched member while checking PeerURLs: "
@@ -84,9 +84,9 @@ static enum rc take_identity(const struct conf *conf, const struct roster *r, st
 
 enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, struct err *err)
 {
-    AUTO(roster_fini) struct roster r = {0};
+    AUTO(remote_members_fini) struct remote_members r = {0};
     struct err why = {0};
-    enum rc rc = roster_fetch(&(struct roster_query){conf, tls, ASK_MS}, &r, &why);
+    enum rc rc = remote_members_fetch(&(struct remote_members_query){conf, tls, ASK_MS}, &r, &why);
     if (rc == RC_FOREIGN)
         return err_set(err, rc, "%s", why.text);
     if (rc != RC_OK)
@@ -103,7 +103,7 @@ enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, 
 /* ---- Founding ---- */
 
 /* A cluster's ID is computed from the IDs of its founders. */
-static bool has_only_founders(const struct roster *r)
+static bool has_only_founders(const struct remote_members *r)
 {
     uint64_t ids[CONF_MEMBERS_MAX];
     for (size_t i = 0; i < r->n; i++)
@@ -114,7 +114,7 @@ static bool has_only_founders(const struct roster *r)
 /* Was the cluster founded with the configured token? Its ID differs from the configured one as soon
  * as --initial-cluster lists a member that was added later, but a founder's ID reveals the token.
  * The first member may have begun alone, with the default peer URL. */
-static bool has_same_token(const struct conf *conf, const struct roster *r)
+static bool has_same_token(const struct conf *conf, const struct remote_members *r)
 {
     struct arena arena = {0};
     const char *url = conf_flag_find(SLICE_LIT("initial-advertise-peer-urls"))->initial;
@@ -127,7 +127,7 @@ static bool has_same_token(const struct conf *conf, const struct roster *r)
 }
 
 /* Skip servers of unrelated clusters, and of a cluster that is being rebuilt with a new token. */
-static bool concerns_founder(void *arg, const struct roster *r)
+static bool concerns_founder(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
     if (r->cluster == s->id->cluster_id)
@@ -139,11 +139,11 @@ static bool concerns_founder(void *arg, const struct roster *r)
 enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity *id,
                        enum join_outcome *out, struct err *err)
 {
-    AUTO(roster_fini) struct roster r = {0};
+    AUTO(remote_members_fini) struct remote_members r = {0};
     struct starter s = {conf, id};
     struct err why = {0};
-    enum rc rc =
-        roster_fetch(&(struct roster_query){conf, tls, ASK_MS, concerns_founder, &s}, &r, &why);
+    enum rc rc = remote_members_fetch(
+        &(struct remote_members_query){conf, tls, ASK_MS, concerns_founder, &s}, &r, &why);
     *out = JOIN_UNCONFIRMED;
     if (rc == RC_FOREIGN)
         return err_set(err, rc, "%s", why.text);
@@ -161,7 +161,7 @@ enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity
 
 /* ---- Restored data ---- */
 
-static bool conflicts_with_restored(void *arg, const struct roster *r)
+static bool conflicts_with_restored(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
     const struct pb_member *self = find_self(s, r);
@@ -175,11 +175,11 @@ static bool conflicts_with_restored(void *arg, const struct roster *r)
 enum rc join_check_restored(const struct conf *conf, struct tls *tls, const struct identity *id,
                             struct err *err)
 {
-    AUTO(roster_fini) struct roster r = {0};
+    AUTO(remote_members_fini) struct remote_members r = {0};
     struct starter s = {conf, id};
     struct err why = {0};
-    enum rc rc = roster_fetch(
-        &(struct roster_query){conf, tls, ASK_MS, conflicts_with_restored, &s}, &r, &why);
+    enum rc rc = remote_members_fetch(
+        &(struct remote_members_query){conf, tls, ASK_MS, conflicts_with_restored, &s}, &r, &why);
     if (rc == RC_FOREIGN && conf->initial_cluster_state == CONF_CLUSTER_NEW)
         return err_set(err, RC_FOREIGN,
                        "cannot start a cluster from the data in %s: etcd is running at %s. Stop "

@@ -26,8 +26,8 @@ static enum peers_identity identity_kind(const struct conf *c)
     return kinds[c->peer_identity];
 }
 
-enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,
-                    struct err *err)
+enum rc peer_transport_init(struct peer_transport *o, struct io_loop *loop, const struct conf *conf,
+                            struct err *err)
 {
     struct tunnel_seed seed;
     o->loop = loop;
@@ -39,7 +39,7 @@ enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *c
     return peer_route_set(loop, conf, err);
 }
 
-enum rc others_secure(struct others *o, struct tls_config *peers, struct err *err)
+enum rc peer_transport_load_tls(struct peer_transport *o, struct tls_config *peers, struct err *err)
 {
     const struct conf *c = o->conf;
     struct tls_options to = conf_options_trust(c, &c->peer_tls);
@@ -55,7 +55,7 @@ enum rc others_secure(struct others *o, struct tls_config *peers, struct err *er
 
 /* Who has connected, until it is known whether it is a member. */
 struct caller {
-    struct others *others;
+    struct peer_transport *peer_transport;
     struct http_peer peer;
     struct x509_st *certificate;
 };
@@ -63,7 +63,7 @@ struct caller {
 static struct layer *on_known(void *arg, bool member)
 {
     const struct caller *c = arg;
-    struct others *o = c->others;
+    struct peer_transport *o = c->peer_transport;
     if (member && !o->peers) /* between two states; it will come again */
         return NULL;
     return member ? peers_accept(o->peers, c->peer.address, c->certificate)
@@ -77,7 +77,7 @@ static void on_gone(void *arg)
     free(c);
 }
 
-struct layer *others_accept(struct others *o, const struct http_peer *peer)
+struct layer *peer_transport_accept(struct peer_transport *o, const struct http_peer *peer)
 {
     struct caller *c = mem_alloc(sizeof(*c));
     *c = (struct caller){o, *peer, tls_certificate_keep(peer->certificate)};
@@ -91,14 +91,14 @@ struct layer *others_accept(struct others *o, const struct http_peer *peer)
 
 static enum rc adopt(void *arg, const char *path, uint64_t *index, struct err *err)
 {
-    const struct others *o = arg;
-    return received_adopt(path, io_loop_env(o->loop)->disk, o->id->cluster_id, o->id->member_id,
-                          index, err);
+    const struct peer_transport *o = arg;
+    return install_adopt(path, io_loop_env(o->loop)->disk, o->id->cluster_id, o->id->member_id,
+                         index, err);
 }
 
 static void on_state(void *arg, const char *path, uint64_t index)
 {
-    struct others *o = arg;
+    struct peer_transport *o = arg;
     o->received = mem_strdup(path);
     o->received_index = index;
     io_loop_stop(o->loop);
@@ -106,24 +106,24 @@ static void on_state(void *arg, const char *path, uint64_t index)
 
 static void on_removed(void *arg)
 {
-    const struct others *o = arg;
+    const struct peer_transport *o = arg;
     o->on_removed(o->arg);
 }
 
 static void on_stop(void *arg, enum rc rc, const char *sentence)
 {
-    const struct others *o = arg;
+    const struct peer_transport *o = arg;
     o->on_stop(o->arg, rc, sentence);
 }
 
 static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice urls)
 {
-    const struct others *o = arg;
+    const struct peer_transport *o = arg;
     if (o->on_foreign)
         o->on_foreign(o->foreign_arg, cluster, to, urls);
 }
 
-void others_open(struct others *o)
+void peer_transport_open(struct peer_transport *o)
 {
     static const struct peers_images images = {image_open, image_read, image_close};
     datadir_sweep(o->dir, io_loop_env(o->loop)->disk);

@@ -10,7 +10,7 @@
 #include "server/datadir/identity.h"
 #include "server/peer/peers.h"
 
-struct others {
+struct peer_transport {
     struct io_loop *loop;
     const struct conf *conf;
     const struct identity *id;
@@ -35,15 +35,16 @@ struct others {
 
 /* Set o->loop and o->conf, and configure how the loop dials other members. Call it once at
  * startup. */
-MUST_USE enum rc others_init(struct others *o, struct io_loop *loop, const struct conf *conf,
-                             struct err *err);
+MUST_USE enum rc peer_transport_init(struct peer_transport *o, struct io_loop *loop,
+                                     const struct conf *conf, struct err *err);
 /* Load the peer TLS configuration, generating a certificate if none was given, and set o->tls. It
  * is safe to call this again. */
-MUST_USE enum rc others_secure(struct others *o, struct tls_config *peers, struct err *err);
+MUST_USE enum rc peer_transport_load_tls(struct peer_transport *o, struct tls_config *peers,
+                                         struct err *err);
 /* Start the peer layer. Set all fields except peers and received first. o must not move while
  * o->peers exists. */
-void others_open(struct others *o);
+void peer_transport_open(struct peer_transport *o);
 /* Return the layer above TLS for a new connection to a peer URL. */
-struct layer *others_accept(struct others *o, const struct http_peer *peer);
+struct layer *peer_transport_accept(struct peer_transport *o, const struct http_peer *peer);
 
 #endif

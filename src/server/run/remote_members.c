@@ -76,7 +76,7 @@ static void skip_to_members(struct json_lex *l)
         json_skip(l, &scratch);
 }
 
-bool roster_parse(struct slice page, struct roster *out)
+bool remote_members_parse(struct slice page, struct remote_members *out)
 {
     struct json_lex l = {.all = page};
     bool first = true;
@@ -95,7 +95,7 @@ bool roster_parse(struct slice page, struct roster *out)
 
 struct asking {
     struct blocking_loop loop;
-    const struct roster_query *query;
+    const struct remote_members_query *query;
     uint64_t deadline_ns;
 };
 
@@ -120,7 +120,8 @@ static uint64_t cluster_in(struct buf *version)
     return at ? strtoull(at + sizeof(name) - 1, NULL, 16) : 0;
 }
 
-static enum rc ask_one(struct asking *a, const char *url, struct roster *out, struct err *err)
+static enum rc ask_one(struct asking *a, const char *url, struct remote_members *out,
+                       struct err *err)
 {
     AUTO(buf_fini) struct buf version = {0};
     AUTO(buf_fini) struct buf page = {0};
@@ -140,28 +141,29 @@ static enum rc ask_one(struct asking *a, const char *url, struct roster *out, st
                        "import --from` to copy the data of the running cluster",
                        url);
     rc = get(a, url, (struct fetch_get_options){"/members"}, &page, err);
-    if (rc != RC_OK || roster_parse(buf_slice(&page), out))
+    if (rc != RC_OK || remote_members_parse(buf_slice(&page), out))
         return rc;
     /* A seed may be a URL for clients. */
     rc = get(a, url, (struct fetch_get_options){"/v3/cluster/member/list", SLICE_INIT("{}")}, &page,
              err);
-    if (rc == RC_OK && !roster_parse(buf_slice(&page), out))
+    if (rc == RC_OK && !remote_members_parse(buf_slice(&page), out))
         rc = err_set(err, RC_MALFORMED, "%s did not return a member list", url);
     return rc;
 }
 
 /* RC_END: the server answered, but the caller wants to hear the next one. */
-static enum rc consult(struct asking *a, const char *url, struct roster *out, struct err *why)
+static enum rc consult(struct asking *a, const char *url, struct remote_members *out,
+                       struct err *why)
 {
-    const struct roster_query *q = a->query;
+    const struct remote_members_query *q = a->query;
     *why = (struct err){0}; /* report the last failure */
     out->url = url;
     enum rc rc = ask_one(a, url, out, why);
     return rc == RC_OK && q->accept && !q->accept(q->arg, out) ? RC_END : rc;
 }
 
-static enum rc consult_peer(struct asking *a, const struct conf_url *url, struct roster *out,
-                            struct err *why)
+static enum rc consult_peer(struct asking *a, const struct conf_url *url,
+                            struct remote_members *out, struct err *why)
 {
     if (conf_url_is_tls(url) || !conf_peers_need_certificates(a->query->conf))
         return consult(a, url->text, out, why);
@@ -172,32 +174,33 @@ static enum rc consult_peer(struct asking *a, const struct conf_url *url, struct
                    url->text);
 }
 
-static bool is_settled(enum rc rc)
+static bool is_final(enum rc rc)
 {
     return rc == RC_OK || rc == RC_FOREIGN;
 }
 
-static enum rc ask_all(struct asking *a, struct roster *out, struct err *why)
+static enum rc ask_all(struct asking *a, struct remote_members *out, struct err *why)
 {
     const struct conf *conf = a->query->conf;
     enum rc rc = RC_NOT_FOUND;
-    for (size_t i = 0; i < conf->seeds.n && !is_settled(rc); i++) {
+    for (size_t i = 0; i < conf->seeds.n && !is_final(rc); i++) {
         const char *url;
         *why = (struct err){0};
         rc = tunnel_seed_url(conf->seeds.v[i], &out->arena, &url, why);
         if (rc == RC_OK)
             rc = consult(a, url, out, why);
     }
-    for (size_t i = 0; i < conf->member_count && !is_settled(rc); i++) {
+    for (size_t i = 0; i < conf->member_count && !is_final(rc); i++) {
         const struct conf_member *m = &conf->members[i];
         bool self = strcmp(m->name, conf->name) == 0;
-        for (size_t k = 0; !self && k < m->peer_urls.n && !is_settled(rc); k++)
+        for (size_t k = 0; !self && k < m->peer_urls.n && !is_final(rc); k++)
             rc = consult_peer(a, &m->peer_urls.v[k], out, why);
     }
     return rc == RC_OK ? rc : err_set(why, rc, "--initial-cluster names no other member");
 }
 
-enum rc roster_fetch(const struct roster_query *query, struct roster *out, struct err *why)
+enum rc remote_members_fetch(const struct remote_members_query *query, struct remote_members *out,
+                             struct err *why)
 {
     struct asking a = {.query = query};
     enum rc rc = blocking_loop_init(&a.loop, why);
@@ -209,19 +212,20 @@ enum rc roster_fetch(const struct roster_query *query, struct roster *out, struc
     return rc;
 }
 
-void roster_fini(struct roster *r)
+void remote_members_fini(struct remote_members *r)
 {
     arena_fini(&r->arena);
 }
 
-const struct pb_member *roster_find(const struct roster *r, const struct conf_urls *urls)
+const struct pb_member *remote_members_find(const struct remote_members *r,
+                                            const struct conf_urls *urls)
 {
     /* Compare the texts first, so that the usual case needs no name server. */
     for (size_t i = 0; i < r->n; i++)
-        if (urls_equal(urls, &r->v[i]))
+        if (peer_urls_equal(urls, &r->v[i]))
             return &r->v[i];
     for (size_t i = 0; i < r->n; i++)
-        if (urls_resolve_equal(urls, &r->v[i]))
+        if (peer_urls_resolve_equal(urls, &r->v[i]))
             return &r->v[i];
     return NULL;
 }

@@ -2,7 +2,7 @@
  * server.
  *
  * A starting member asks the seeds and the other members of --initial-cluster, one after another.
- * roster_fetch and roster_find block. */
+ * remote_members_fetch and remote_members_find block. */
 #ifndef MOAT_SERVER_RUN_REMOTE_MEMBERS_H
 #define MOAT_SERVER_RUN_REMOTE_MEMBERS_H
 
@@ -11,7 +11,7 @@
 #include "net/tls/tls.h"
 #include "wire/etcd.h"
 
-struct roster {
+struct remote_members {
     const char *url; /* URL of the server that answered */
     uint64_t cluster;
     struct pb_member *v; /* IDs, names and URLs; a member without client URLs has never run */
@@ -19,27 +19,28 @@ struct roster {
     struct arena arena;
 };
 
-struct roster_query {
+struct remote_members_query {
     const struct conf *conf;
     struct tls *tls;
     uint32_t timeout_ms; /* timeout for each URL */
     /* Return true to accept an answer, or false to ask the next server. If NULL, the first answer
      * is accepted. */
-    bool (*accept)(void *arg, const struct roster *r);
+    bool (*accept)(void *arg, const struct remote_members *r);
     void *arg;
 };
 
 /* Ask the servers in turn. Returns RC_OK with the accepted answer in out, or RC_FOREIGN if one of
  * the servers is an etcd server. Any other result means that no answer was accepted. Call
  * roster_fini in every case. */
-MUST_USE enum rc roster_fetch(const struct roster_query *query, struct roster *out,
-                              struct err *why);
+MUST_USE enum rc remote_members_fetch(const struct remote_members_query *query,
+                                      struct remote_members *out, struct err *why);
 /* Parse the members from a response to /members. Call roster_fini in every case. */
-bool roster_parse(struct slice page, struct roster *out);
-void roster_fini(struct roster *r);
+bool remote_members_parse(struct slice page, struct remote_members *out);
+void remote_members_fini(struct remote_members *r);
 
 /* Return the member with these peer URLs, resolving host names if necessary, or NULL if there is
  * none. */
-const struct pb_member *roster_find(const struct roster *r, const struct conf_urls *urls);
+const struct pb_member *remote_members_find(const struct remote_members *r,
+                                            const struct conf_urls *urls);
 
 #endif

@@ -43,15 +43,15 @@ struct server {
     struct env *env;
     struct datadir dir;
     struct identity id;
-    struct first first;
+    struct first_start first_start;
     struct storage *storage;
     uint64_t pairing; /* of the storage and the log */
     struct member *member;
-    struct others others;
+    struct peer_transport peer_transport;
     struct cluster_log cluster_log;
-    struct services services; /* closed while a snapshot is installed */
-    struct interim interim;   /* answers clients while the services are closed */
-    struct jwt *jwt;          /* NULL: tokens are simple ones */
+    struct services services;     /* closed while a snapshot is installed */
+    struct installing installing; /* answers clients while the services are closed */
+    struct jwt *jwt;              /* NULL: tokens are simple ones */
     struct http_budget budget;
     struct http_conns conns;
     struct metrics metrics;
@@ -111,7 +111,7 @@ static void on_turn(void *arg)
     api_turn(s->services.api);
     if (member_turn(s->member))
         io_loop_again(s->loop);
-    peers_turn(s->others.peers);
+    peers_turn(s->peer_transport.peers);
     cluster_log_turn(&s->cluster_log);
     announce_progress(s);
 }
@@ -121,7 +121,7 @@ static struct layer *serve(struct server *s, struct http_handler *handler,
 {
     return http_conn_new(
         &(struct http_options){.env = s->env,
-                               .handler = handler ? handler : &s->interim.page.handler,
+                               .handler = handler ? handler : &s->installing.page.handler,
                                .limits = s->http_limits,
                                .budget = &s->budget,
                                .conns = &s->conns,
@@ -165,21 +165,21 @@ static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
 static struct layer *on_peer(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return others_accept(&s->others, peer);
+    return peer_transport_accept(&s->peer_transport, peer);
 }
 
 static void on_peer_output(void *arg, uint64_t to)
 {
     struct server *s = arg;
-    if (s->others.peers)
-        peers_wake(s->others.peers, to);
+    if (s->peer_transport.peers)
+        peers_wake(s->peer_transport.peers, to);
 }
 
 static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
 {
     struct server *s = arg;
-    if (s->others.peers)
-        peers_fetch(s->others.peers, leader, index);
+    if (s->peer_transport.peers)
+        peers_fetch(s->peer_transport.peers, leader, index);
 }
 
 /* Nothing has failed: so, as an etcd, it ends with status 0, and is not started again. */
@@ -259,7 +259,7 @@ static enum rc open_member(struct server *s, struct err *err)
             .token_ttl_ns = durations_token_ttl_ns(c),
             .election_ms = (uint32_t)c->election_timeout_ms,
             .heartbeat_ms = (uint32_t)c->heartbeat_interval_ms,
-            .alone = c->force_new_cluster && !s->others.received, /* not at an install */
+            .alone = c->force_new_cluster && !s->peer_transport.received, /* not at an install */
             .no_pre_vote = !c->pre_vote,
             .raises_new_cluster = true,
             .patient = !c->initial_election_tick_advance,
@@ -273,7 +273,7 @@ static enum rc open_member(struct server *s, struct err *err)
             .client_urls = s->client_urls,
             .client_url_count = c->advertise_client_urls.n,
             .beginning = plan.servers ? &plan.beginning : NULL,
-            .joins = plan.joins || s->first.undiscovered,
+            .joins = plan.joins || s->first_start.undiscovered,
             .arg = s,
             .open_storage = open_storage,
             .loaded = loaded,
@@ -287,7 +287,7 @@ static enum rc open_member(struct server *s, struct err *err)
 }
 
 /* The stored data decide who this member is, whatever the flags say. */
-static void settle_identity(struct server *s)
+static void resolve_identity(struct server *s)
 {
     const struct consensus *q = member_consensus(s->member);
     struct member_identity id = member_identity(s->member);
@@ -305,8 +305,8 @@ static void write_metrics(void *arg, struct buf *out)
 {
     const struct server *s = arg;
     tls_config_metrics(&s->clients, &s->peers, out);
-    if (s->others.peers)
-        peers_metrics(s->others.peers, out);
+    if (s->peer_transport.peers)
+        peers_metrics(s->peer_transport.peers, out);
     process_write_metrics(out);
 }
 
@@ -314,9 +314,11 @@ static void write_metrics(void *arg, struct buf *out)
 static const char *unhealthy_reason(void *arg)
 {
     const struct server *s = arg;
-    if (conflict_is_split(&s->first, s->member))
+    if (conflict_is_split(&s->first_start, s->member))
         return CONFLICT_REASON;
-    return s->others.peers && peers_is_fetching(s->others.peers) ? "MEMBER LAGS BEHIND" : NULL;
+    return s->peer_transport.peers && peers_is_fetching(s->peer_transport.peers)
+               ? "MEMBER LAGS BEHIND"
+               : NULL;
 }
 
 static void make_api(struct server *s)
@@ -359,26 +361,26 @@ static enum rc take_addresses(struct server *s, struct err *err)
     return listeners_open(&s->listeners, &opt, err);
 }
 
-static enum rc open_member_anew(struct server *s, struct err *err)
+static enum rc reopen_member(struct server *s, struct err *err)
 {
     struct member_identity was = member_identity(s->member);
     member_free(s->member);
     s->member = NULL;
-    enum rc rc = first_resume(&s->first, was, err);
+    enum rc rc = first_start_resume(&s->first_start, was, err);
     return rc == RC_OK ? open_member(s, err) : rc;
 }
 
 static void open_others(struct server *s)
 {
-    s->others.id = &s->id;
-    s->others.dir = &s->dir;
-    s->others.storage = s->storage;
-    s->others.member = s->member;
-    s->others.arg = s;
-    s->others.serve = on_peer_client;
-    s->others.on_removed = on_removed;
-    s->others.on_stop = on_stop;
-    others_open(&s->others);
+    s->peer_transport.id = &s->id;
+    s->peer_transport.dir = &s->dir;
+    s->peer_transport.storage = s->storage;
+    s->peer_transport.member = s->member;
+    s->peer_transport.arg = s;
+    s->peer_transport.serve = on_peer_client;
+    s->peer_transport.on_removed = on_removed;
+    s->peer_transport.on_stop = on_stop;
+    peer_transport_open(&s->peer_transport);
 }
 
 static enum rc open_data(struct server *s, struct err *err)
@@ -386,18 +388,18 @@ static enum rc open_data(struct server *s, struct err *err)
     enum rc rc = datadir_make(&s->dir, s->env->disk, err);
     if (rc == RC_OK)
         rc = open_member(s, err);
-    if (rc == RC_OK && first_was_cut(&s->first, s->member))
-        rc = open_member_anew(s, err);
+    if (rc == RC_OK && first_start_was_interrupted(&s->first_start, s->member))
+        rc = reopen_member(s, err);
     if (rc != RC_OK) {
         datadir_advise(err);
         return rc;
     }
     pairing_mark_log(s->env, &s->dir, s->pairing);
-    settle_identity(s);
+    resolve_identity(s);
     make_api(s);
-    rc = others_secure(&s->others, &s->peers, err);
-    if (rc == RC_OK && !s->others.received) /* not at an install */
-        rc = conflict_check(&s->first, s->member, err);
+    rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
+    if (rc == RC_OK && !s->peer_transport.received) /* not at an install */
+        rc = conflict_check(&s->first_start, s->member, err);
     if (rc != RC_OK)
         return rc;
     open_others(s);
@@ -422,20 +424,21 @@ static enum rc start(void *arg, struct err *err)
     s->env->metrics = &s->metrics;
     conf_notes_log(&s->conf->notes, s->env->log);
     enum rc rc = jwt_load(&s->conf->jwt, &s->jwt, err);
-    s->first = (struct first){s->conf, s->env, &s->dir, &s->id, &s->others, &s->peers};
-    s->client_urls = urls_texts(&s->conf->advertise_client_urls);
+    s->first_start =
+        (struct first_start){s->conf, s->env, &s->dir, &s->id, &s->peer_transport, &s->peers};
+    s->client_urls = peer_urls_texts(&s->conf->advertise_client_urls);
     if (rc == RC_OK)
         rc = tls_config_open(&s->clients, s->loop, &clients, err);
     if (rc == RC_OK)
         rc = tls_config_open(&s->peers, s->loop, &peers, err);
     if (rc == RC_OK)
-        rc = others_init(&s->others, s->loop, s->conf, err);
+        rc = peer_transport_init(&s->peer_transport, s->loop, s->conf, err);
     if (rc == RC_OK)
-        rc = first_look(&s->first, err);
+        rc = first_start_inspect(&s->first_start, err);
     if (rc == RC_OK) /* before data are created: a failed first start leaves nothing behind */
         rc = take_addresses(s, err);
     if (rc == RC_OK) /* only a member that can listen takes a place */
-        rc = first_prepare(&s->first, err);
+        rc = first_start_prepare(&s->first_start, err);
     if (rc == RC_OK)
         rc = open_data(s, err);
     if (rc == RC_OK)
@@ -453,10 +456,10 @@ static enum rc start(void *arg, struct err *err)
 
 static void disconnect(struct server *s)
 {
-    singles_end(&s->first.singles);
-    peers_free(s->others.peers);
-    s->others.peers = NULL;       /* the member may still have something to say */
-    io_loop_close_conns(s->loop); /* a client that leaves the queue for a lock deletes its key */
+    standalone_end(&s->first_start.standalone);
+    peers_free(s->peer_transport.peers);
+    s->peer_transport.peers = NULL; /* the member may still have something to say */
+    io_loop_close_conns(s->loop);   /* a client that leaves the queue for a lock deletes its key */
     resident_end(&s->resident);
 }
 
@@ -466,7 +469,7 @@ static enum rc replace_store(void *arg, struct err *err)
     struct server *s = arg;
     storage_close(s->storage);
     s->storage = NULL;
-    enum rc rc = received_install(s->others.received, s->env->disk, &s->dir, err);
+    enum rc rc = install_replace_db(s->peer_transport.received, s->env->disk, &s->dir, err);
     return rc == RC_OK ? open_store(s, err) : rc;
 }
 
@@ -478,11 +481,11 @@ static enum rc install(struct server *s, struct err *err)
     services_close(&s->services);
     member_free(s->member);
     s->member = NULL;
-    interim_init(&s->interim, s->loop);
-    enum rc rc = interim_await(&s->interim, replace_store, s, err);
+    installing_init(&s->installing, s->loop);
+    enum rc rc = installing_await(&s->installing, replace_store, s, err);
     if (rc != RC_OK)
         return rc;
-    store_on_row(s->storage, interim_yield, &s->interim);
+    store_on_row(s->storage, installing_yield, &s->installing);
     rc = open_data(s, err);
     http_conns_shutdown(&s->conns); /* those of the interim */
     if (rc == RC_OK)
@@ -499,16 +502,16 @@ static enum rc run(void *arg, struct err *err)
     enum rc rc = RC_OK;
     while (rc == RC_OK && s->fatal == RC_OK && !s->daemon.stopping) {
         io_loop_run(s->loop);
-        if (!s->others.received || s->fatal != RC_OK || s->daemon.stopping)
+        if (!s->peer_transport.received || s->fatal != RC_OK || s->daemon.stopping)
             break;
         /* Another leader may have had the entries that were lacking. What was confirmed to it since
          * must not be lost. */
-        if (s->others.received_index > state_applied(member_state(s->member)))
+        if (s->peer_transport.received_index > state_applied(member_state(s->member)))
             rc = install(s, err);
         else
-            peers_decline(s->others.peers);
-        free(s->others.received);
-        s->others.received = NULL;
+            peers_decline(s->peer_transport.peers);
+        free(s->peer_transport.received);
+        s->peer_transport.received = NULL;
     }
     return rc;
 }
@@ -528,7 +531,7 @@ static bool has_no_clients(void *arg)
 }
 
 /* First let another member lead: nobody has to find out that this one is gone. */
-static void say_goodbye(struct server *s)
+static void drain_clients(struct server *s)
 {
     if (member_transfer(s->member, 0) == RC_OK)
         io_loop_run_until(s->loop, (uint32_t)s->conf->election_timeout_ms, follows, s);
@@ -543,21 +546,21 @@ static enum rc stop(void *arg, enum rc rc)
 {
     struct server *s = arg;
     if (s->services.api && s->fatal == RC_OK)
-        say_goodbye(s);
+        drain_clients(s);
     listeners_close(&s->listeners);
     disconnect(s);
-    free(s->others.received);
+    free(s->peer_transport.received);
     if (s->member)
         member_stop(s->member);
     services_close(&s->services);
     jwt_free(s->jwt);
     tls_config_close(&s->clients);
     tls_config_close(&s->peers);
-    tls_free(s->others.tls);
+    tls_free(s->peer_transport.tls);
     member_free(s->member);
     cluster_log_fini(&s->cluster_log);
     storage_close(s->storage);
-    first_fini(&s->first);
+    first_start_fini(&s->first_start);
     datadir_fini(&s->dir);
     identity_fini(&s->id);
     free(s->client_urls);

@@ -6,14 +6,15 @@
 #define ANSWER_MAX (64u << 10)
 
 /* A member's URLs take turns. */
-static const struct conf_url *url_of(const struct singles *s, const struct conf_member *m)
+static const struct conf_url *url_of(const struct standalone *s, const struct conf_member *m)
 {
     return &m->peer_urls.v[s->round % m->peer_urls.n];
 }
 
-static struct fetch_request *ask(const struct singles *s, const struct conf_member *m)
+static struct fetch_request *request_members(const struct standalone *s,
+                                             const struct conf_member *m)
 {
-    const struct others *o = s->others;
+    const struct peer_transport *o = s->peer_transport;
     const struct conf_url *url = url_of(s, m);
     const struct fetch_request_options opt = {.method = "GET",
                                               .target = SLICE_LIT("/members?complete"),
@@ -33,46 +34,47 @@ static struct fetch_request *ask(const struct singles *s, const struct conf_memb
  * because the URL may lead back to this server. */
 static bool is_single(const struct fetch_request *x, const struct conf_member *m)
 {
-    AUTO(roster_fini) struct roster r = {0};
-    return x && x->rc == RC_OK && x->status == 200 && roster_parse(buf_slice(&x->body), &r) &&
-           r.n == 1 && slice_eq(r.v[0].name, slice_str(m->name));
+    AUTO(remote_members_fini) struct remote_members r = {0};
+    return x && x->rc == RC_OK && x->status == 200 &&
+           remote_members_parse(buf_slice(&x->body), &r) && r.n == 1 &&
+           slice_eq(r.v[0].name, slice_str(m->name));
 }
 
-static void begin_round(struct singles *s)
+static void begin_round(struct standalone *s)
 {
-    const struct conf *conf = s->others->conf;
+    const struct conf *conf = s->peer_transport->conf;
     s->round++;
     for (size_t i = 0; i < conf->member_count; i++)
-        s->asked[i] = ask(s, &conf->members[i]);
-    uint64_t ms = backoff_next(&s->backoff, SINGLES_FIRST_MS, SINGLES_MAX_MS);
-    env_after(io_loop_env(s->others->loop), &s->timer, ms * NS_PER_MS);
+        s->asked[i] = request_members(s, &conf->members[i]);
+    uint64_t ms = backoff_next(&s->backoff, STANDALONE_FIRST_MS, STANDALONE_MAX_MS);
+    env_after(io_loop_env(s->peer_transport->loop), &s->timer, ms * NS_PER_MS);
 }
 
 static void end_round(struct timer *t)
 {
-    struct singles *s = CONTAINER_OF(t, struct singles, timer);
-    const struct conf *conf = s->others->conf;
+    struct standalone *s = CONTAINER_OF(t, struct standalone, timer);
+    const struct conf *conf = s->peer_transport->conf;
     const char *found = NULL;
     for (size_t i = 0; i < conf->member_count && !found; i++)
         if (is_single(s->asked[i], &conf->members[i]))
             found = url_of(s, &conf->members[i])->text;
-    singles_end(s);
+    standalone_end(s);
     if (s->on_round(s, found))
         begin_round(s);
 }
 
-void singles_begin(struct singles *s)
+void standalone_begin(struct standalone *s)
 {
     s->timer.fire = end_round;
     backoff_reset(&s->backoff);
     begin_round(s);
 }
 
-void singles_end(struct singles *s)
+void standalone_end(struct standalone *s)
 {
-    if (!s->others)
+    if (!s->peer_transport)
         return;
-    timer_stop(io_loop_env(s->others->loop)->timers, &s->timer);
+    timer_stop(io_loop_env(s->peer_transport->loop)->timers, &s->timer);
     for (size_t i = 0; i < ARRAY_LEN(s->asked); i++) {
         fetch_request_free(s->asked[i]);
         s->asked[i] = NULL;

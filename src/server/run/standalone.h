@@ -13,14 +13,14 @@
 
 /* The timeout of a request, which is also the pause between rounds. It doubles from the first value
  * up to the second. */
-#define SINGLES_FIRST_MS 250u
-#define SINGLES_MAX_MS   4000u
+#define STANDALONE_FIRST_MS 250u
+#define STANDALONE_MAX_MS   4000u
 
-struct singles { /* a zeroed struct is not searching */
-    const struct others *others;
+struct standalone { /* a zeroed struct is not searching */
+    const struct peer_transport *peer_transport;
     /* Called after each round with the peer URL of a configured member that runs alone, or with
      * NULL if no such member has answered. Return false to end the search. */
-    bool (*on_round)(struct singles *s, const char *url);
+    bool (*on_round)(struct standalone *s, const char *url);
     struct timer timer;
     struct backoff backoff;
     size_t round;
@@ -29,8 +29,8 @@ struct singles { /* a zeroed struct is not searching */
 };
 
 /* Start the search. Set the first two fields before the call. */
-void singles_begin(struct singles *s);
+void standalone_begin(struct standalone *s);
 /* Stop the search. Call it before the loop's connections are closed. */
-void singles_end(struct singles *s);
+void standalone_end(struct standalone *s);
 
 #endif

@@ -14,7 +14,7 @@
 
 /* In its call's arena. The records borrow from the request: they are for while the client is there.
  */
-struct asked {
+struct auth_request {
     struct v2_change change;
     struct slice name; /* in the path */
     struct v2_user user;
@@ -27,9 +27,9 @@ struct asked {
     enum rc hashed;
 };
 
-static struct asked *of(struct v2_change *c)
+static struct auth_request *request_of(struct v2_change *c)
 {
-    return CONTAINER_OF(c, struct asked, change);
+    return CONTAINER_OF(c, struct auth_request, change);
 }
 
 static struct v2_store *store_of(const struct v2_call *call)
@@ -44,7 +44,7 @@ static bool is_root(struct slice name)
 
 /* ---- Answers ---- */
 
-static bool refuse(struct v2_call *call, unsigned status, const char *message)
+static bool reject(struct v2_call *call, unsigned status, const char *message)
 {
     v2_call_refuse(call, status, message, NULL, true);
     return false;
@@ -243,7 +243,7 @@ static void plan_answer(struct v2_change *c, unsigned status, struct buf *json)
 
 static bool plan_user(struct v2_change *c, struct arena *scratch, struct v2_request *write)
 {
-    const struct v2_user *request = &of(c)->user;
+    const struct v2_user *request = &request_of(c)->user;
     AUTO(buf_fini) struct buf before = {0};
     AUTO(buf_fini) struct buf json = {0};
     struct v2_user user;
@@ -267,7 +267,7 @@ static bool plan_user(struct v2_change *c, struct arena *scratch, struct v2_requ
     }
     v2_user_json(&json, &user);
     if (slice_eq(buf_slice(&json), buf_slice(&before)))
-        return refuse(c->call, 400,
+        return reject(c->call, 400,
                       "auth: User not updated. Use grant/revoke/password to update the user.");
     if (user.roles.n > V2_RECORD_NAMES_MAX)
         return refuse_size(c->call);
@@ -283,10 +283,10 @@ static bool plan_user(struct v2_change *c, struct arena *scratch, struct v2_requ
 
 static bool plan_no_user(struct v2_change *c, struct arena *scratch, struct v2_request *write)
 {
-    struct slice name = of(c)->name;
+    struct slice name = request_of(c)->name;
     struct v2_user user;
-    if (is_root(name) && v2_rights_apply(c->call->api))
-        return refuse(c->call, 403, "auth: Cannot delete root user while auth is enabled.");
+    if (is_root(name) && v2_rights_auth_enabled(c->call->api))
+        return reject(c->call, 403, "auth: Cannot delete root user while auth is enabled.");
     if (!v2_accounts_user(store_of(c->call), name, scratch, &user))
         return refuse_name(c->call, 404, "User ", name, " does not exist");
     return plan_delete(c, v2_accounts_path(V2_ACCOUNTS_USERS, name, scratch), write);
@@ -299,12 +299,12 @@ static bool is_empty(const struct v2_permissions *p)
 
 static bool refuse_root_role(struct v2_call *call)
 {
-    return refuse(call, 403, "auth: Cannot modify role root: is root role.");
+    return reject(call, 403, "auth: Cannot modify role root: is root role.");
 }
 
 static bool plan_role(struct v2_change *c, struct arena *scratch, struct v2_request *write)
 {
-    const struct v2_role *request = &of(c)->role;
+    const struct v2_role *request = &request_of(c)->role;
     AUTO(buf_fini) struct buf before = {0};
     AUTO(buf_fini) struct buf json = {0};
     struct v2_role role;
@@ -324,7 +324,7 @@ static bool plan_role(struct v2_change *c, struct arena *scratch, struct v2_requ
     }
     v2_role_json(&json, &role);
     if (slice_eq(buf_slice(&json), buf_slice(&before)))
-        return refuse(c->call, 400, "auth: Role not updated. Use grant/revoke to update the role.");
+        return reject(c->call, 400, "auth: Role not updated. Use grant/revoke to update the role.");
     if (role.permissions.read.n > V2_RECORD_NAMES_MAX ||
         role.permissions.write.n > V2_RECORD_NAMES_MAX)
         return refuse_size(c->call);
@@ -337,7 +337,7 @@ static bool plan_role(struct v2_change *c, struct arena *scratch, struct v2_requ
 
 static bool plan_no_role(struct v2_change *c, struct arena *scratch, struct v2_request *write)
 {
-    struct slice name = of(c)->name;
+    struct slice name = request_of(c)->name;
     if (is_root(name))
         return refuse_root_role(c->call);
     if (v2_accounts_role_json(store_of(c->call), name, scratch).n == 0)
@@ -355,10 +355,10 @@ static bool plan_on(struct v2_change *c, struct arena *scratch, struct v2_reques
         "{\"role\":\"guest\",\"permissions\":{\"kv\":{\"read\":[],\"write\":[]}}}";
     struct api *a = c->call->api;
     bool opens = v2_rights_is_closed(a);
-    if (!opens && v2_rights_apply(a))
-        return refuse(c->call, 409, "auth: already enabled");
+    if (!opens && v2_rights_auth_enabled(a))
+        return reject(c->call, 409, "auth: already enabled");
     if (!opens && !v2_accounts_have_root(store_of(c->call)))
-        return refuse(c->call, 409, "auth: No root user available, please create one");
+        return reject(c->call, 409, "auth: No root user available, please create one");
     struct slice guest = v2_accounts_role_json(store_of(c->call), SLICE_LIT("guest"), scratch);
     write->method = V2_PUT;
     if (opens ? !slice_eq(guest, slice_str(nothing)) : guest.n == 0) {
@@ -376,18 +376,18 @@ static bool plan_off(struct v2_change *c, struct arena *scratch, struct v2_reque
 {
     (void)scratch;
     if (v2_accounts_switch(store_of(c->call)) == V2_SWITCH_OFF)
-        return refuse(c->call, 409, "auth: already disabled");
+        return reject(c->call, 409, "auth: already disabled");
     return plan_delete(c, SLICE_LIT(V2_ACCOUNTS_SWITCH), write);
 }
 
 /* ---- A new password ---- */
 
-static struct asked *of_job(struct password_job *j)
+static struct auth_request *of_job(struct password_job *j)
 {
-    return CONTAINER_OF(j, struct asked, job);
+    return CONTAINER_OF(j, struct auth_request, job);
 }
 
-static void end_job(struct asked *q)
+static void end_job(struct auth_request *q)
 {
     password_job_fini(&q->job);
     secret_fini(&q->password);
@@ -406,29 +406,29 @@ static void job_refused(struct password_job *j, enum etcd_error e, const char *e
 
 static void hash_password(struct password_job *j)
 {
-    struct asked *q = of_job(j);
+    struct auth_request *q = of_job(j);
     q->hashed =
         password_hash(secret_slice(&q->password), j->api->opt.bcrypt_cost, q->salt, q->hash);
 }
 
 static void password_hashed(struct password_job *j)
 {
-    struct asked *q = of_job(j);
+    struct auth_request *q = of_job(j);
     end_job(q);
     q->user.password = slice_str(q->hash);
     if (q->hashed == RC_OK)
         v2_change_begin(&q->change);
     else if (q->hashed == RC_INVALID)
-        refuse(q->change.call, 400, "auth: a password must not contain a NUL byte");
+        reject(q->change.call, 400, "auth: a password must not contain a NUL byte");
     else
         v2_change_fail(q->change.call, ETCD_ERROR_COUNT,
                        "the system's libcrypt does not support bcrypt");
 }
 
 /* etcd 3.4 takes a password of any length, and bcrypt sees its beginning. */
-static void take_password(struct asked *q)
+static void take_password(struct auth_request *q)
 {
-    static const struct password_job_ops ops = {.gone = job_is_gone, .refuse = job_refused};
+    static const struct password_job_ops ops = {.gone = job_is_gone, .reject = job_refused};
     struct v2_call *call = q->change.call;
     struct slice password = q->user.password;
     password.n = password.n < PASSWORD_BYTES_MAX ? password.n : PASSWORD_BYTES_MAX;
@@ -440,11 +440,11 @@ static void take_password(struct asked *q)
 
 /* ---- Requests ---- */
 
-static struct asked *asked_new(struct v2_call *call, struct slice name,
-                               bool (*plan)(struct v2_change *, struct arena *,
-                                            struct v2_request *))
+static struct auth_request *auth_request_new(struct v2_call *call, struct slice name,
+                                             bool (*plan)(struct v2_change *, struct arena *,
+                                                          struct v2_request *))
 {
-    struct asked *q = arena_zalloc(&call->arena, sizeof(*q));
+    struct auth_request *q = arena_zalloc(&call->arena, sizeof(*q));
     q->change.call = call;
     q->change.plan = plan;
     q->name = name;
@@ -456,20 +456,20 @@ static void refuse_json(struct v2_call *call, enum rc rc)
     if (rc == RC_LIMIT)
         refuse_size(call);
     else
-        refuse(call, 400, "Invalid JSON in request body.");
+        reject(call, 400, "Invalid JSON in request body.");
 }
 
 static void put_user(struct v2_call *call, struct slice name)
 {
-    struct asked *q = asked_new(call, name, plan_user);
+    struct auth_request *q = auth_request_new(call, name, plan_user);
     const struct v2_user *u = &q->user;
     enum rc rc = v2_user_parse(call->http->body, &call->arena, &q->user);
     if (rc != RC_OK)
         refuse_json(call, rc);
     else if (!slice_eq(u->name, name))
-        refuse(call, 400, "User JSON name does not match the name in the URL");
+        reject(call, 400, "User JSON name does not match the name in the URL");
     else if (u->grant.n + u->revoke.n > 0 && u->roles.n > 0)
-        refuse(call, 400, "User JSON contains both roles and grant/revoke");
+        reject(call, 400, "User JSON contains both roles and grant/revoke");
     else if (u->password.n > 0)
         take_password(q);
     else
@@ -478,15 +478,15 @@ static void put_user(struct v2_call *call, struct slice name)
 
 static void put_role(struct v2_call *call, struct slice name)
 {
-    struct asked *q = asked_new(call, name, plan_role);
+    struct auth_request *q = auth_request_new(call, name, plan_role);
     const struct v2_role *r = &q->role;
     enum rc rc = v2_role_parse(call->http->body, &call->arena, &q->role);
     if (rc != RC_OK)
         refuse_json(call, rc);
     else if (!slice_eq(r->name, name))
-        refuse(call, 400, "Role JSON name does not match the name in the URL");
+        reject(call, 400, "Role JSON name does not match the name in the URL");
     else if (!is_empty(&r->permissions) && !(is_empty(&r->grant) && is_empty(&r->revoke)))
-        refuse(call, 400, "Role JSON contains both permissions and grant/revoke");
+        reject(call, 400, "Role JSON contains both permissions and grant/revoke");
     else
         v2_change_begin(&q->change);
 }
@@ -495,11 +495,12 @@ void v2_auth_enable(struct v2_call *call)
 {
     struct buf body = {0};
     if (call->method == V2_CALL_GET) {
-        buf_printf(&body, "{\"enabled\":%s}", v2_rights_apply(call->api) ? "true" : "false");
+        buf_printf(&body, "{\"enabled\":%s}", v2_rights_auth_enabled(call->api) ? "true" : "false");
         answer(call, &body);
     } else if (v2_rights_need_root(call)) {
         bool on = call->method == V2_CALL_PUT;
-        v2_change_begin(&asked_new(call, (struct slice){0}, on ? plan_on : plan_off)->change);
+        v2_change_begin(
+            &auth_request_new(call, (struct slice){0}, on ? plan_on : plan_off)->change);
     }
 }
 
@@ -532,7 +533,7 @@ void v2_auth_users(struct v2_call *call)
     else if (call->method == V2_CALL_PUT)
         put_user(call, name);
     else
-        v2_change_begin(&asked_new(call, name, plan_no_user)->change);
+        v2_change_begin(&auth_request_new(call, name, plan_no_user)->change);
 }
 
 void v2_auth_roles(struct v2_call *call)
@@ -547,5 +548,5 @@ void v2_auth_roles(struct v2_call *call)
     else if (call->method == V2_CALL_PUT)
         put_role(call, name);
     else
-        v2_change_begin(&asked_new(call, name, plan_no_role)->change);
+        v2_change_begin(&auth_request_new(call, name, plan_no_role)->change);
 }

@@ -30,7 +30,7 @@ struct v2_call {
     struct slice path;
     uint64_t origin;    /* identifies the connection, for member_request */
     struct arena arena; /* freed with the call */
-    unsigned returns;   /* number of retries through v2_gate_again */
+    unsigned returns;   /* number of retries through v2_gate_retry */
     void *earlier; /* The handler's state from the previous attempt; NULL in the first attempt. */
     void *user;    /* For use by the handler. This field and the next two are initially NULL. */
     /* Called when the client disconnects. The handler must still end the call. */

@@ -32,7 +32,7 @@ void v2_change_late(struct v2_call *call, enum member_why why)
     v2_call_answer_early(call, &reply);
 }
 
-bool v2_change_may_go_on(struct v2_call *call, enum rc read)
+bool v2_change_may_continue(struct v2_call *call, enum rc read)
 {
     if (read == RC_OK && call->http)
         return true;
@@ -45,7 +45,7 @@ bool v2_change_may_go_on(struct v2_call *call, enum rc read)
 
 /* ---- One after another ---- */
 
-static struct v2_change *of(struct member_proposal *p)
+static struct v2_change *change_of(struct member_proposal *p)
 {
     return CONTAINER_OF(p, struct v2_change, proposal);
 }
@@ -63,7 +63,7 @@ static void fail_waiting(struct v2_api *v2, enum etcd_error e, const char *expla
         v2_change_fail(c->call, e, explain);
 }
 
-static void go_on(struct v2_api *v2);
+static void run_queue(struct v2_api *v2);
 
 static void answer(struct v2_change *c)
 {
@@ -74,7 +74,7 @@ static void answer(struct v2_change *c)
 
 static void written(struct member_proposal *p, struct state_reply *reply, enum member_why why)
 {
-    struct v2_change *c = of(p);
+    struct v2_change *c = change_of(p);
     struct v2_api *v2 = c->call->v2;
     enum etcd_error e = reply->error;
     buf_fini(&reply->body);
@@ -91,20 +91,20 @@ static void written(struct member_proposal *p, struct state_reply *reply, enum m
     }
     if (e == ETCD_STOPPED)
         fail_waiting(v2, e, NULL);
-    go_on(v2);
+    run_queue(v2);
 }
 
 static void late(struct member_proposal *p, enum member_why why)
 {
-    struct v2_api *v2 = of(p)->call->v2;
-    v2_change_late(of(p)->call, why);
+    struct v2_api *v2 = change_of(p)->call->v2;
+    v2_change_late(change_of(p)->call, why);
     fail_waiting(v2, ETCD_TIMEOUT,
                  "nothing was changed: an earlier change to users or roles has not finished yet");
 }
 
 static bool is_gone(struct member_proposal *p)
 {
-    return !of(p)->call->http;
+    return !change_of(p)->call->http;
 }
 
 static void take_turn(struct v2_api *v2, struct v2_change *c)
@@ -130,7 +130,7 @@ static void take_turn(struct v2_api *v2, struct v2_change *c)
 }
 
 /* A proposal may end at once, and come back here. */
-static void go_on(struct v2_api *v2)
+static void run_queue(struct v2_api *v2)
 {
     if (v2->changes.running)
         return;
@@ -145,7 +145,7 @@ static void read_done(struct member_read *read, enum rc rc)
 {
     struct v2_change *c = CONTAINER_OF(read, struct v2_change, read);
     struct v2_api *v2 = c->call->v2;
-    if (!v2_change_may_go_on(c->call, rc))
+    if (!v2_change_may_continue(c->call, rc))
         return;
     if (v2->changes.n >= V2_CHANGES_MAX) {
         v2_change_fail(c->call, ETCD_REQUEST_TOO_MANY_REQUESTS,
@@ -154,7 +154,7 @@ static void read_done(struct member_read *read, enum rc rc)
     }
     list_add_tail(&v2->changes.waiting, &c->link);
     v2->changes.n++;
-    go_on(v2);
+    run_queue(v2);
 }
 
 void v2_change_begin(struct v2_change *c)

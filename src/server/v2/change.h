@@ -40,6 +40,6 @@ void v2_change_fail(struct v2_call *call, enum etcd_error e, const char *explain
 void v2_change_late(struct v2_call *call, enum member_why why);
 /* Return true if the linearizable read succeeded and the client is still connected. Otherwise end
  * the call and return false. */
-MUST_USE bool v2_change_may_go_on(struct v2_call *call, enum rc read);
+MUST_USE bool v2_change_may_continue(struct v2_call *call, enum rc read);
 
 #endif

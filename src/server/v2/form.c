@@ -11,7 +11,7 @@ struct reader {
     struct v2_refusal no;
 };
 
-static void refuse(struct reader *r, enum v2_code code, const char *cause, const char *explain)
+static void note_error(struct reader *r, enum v2_code code, const char *cause, const char *explain)
 {
     if (r->no.code == V2_OK)
         r->no = (struct v2_refusal){code, cause, explain};
@@ -23,17 +23,17 @@ static uint64_t number(struct reader *r, const char *name, enum v2_code code, co
     struct slice text = form_value(&r->form, name);
     uint64_t v = 0;
     if (text.p && value_digits(text, 10, UINT64_MAX, &v) != RC_OK)
-        refuse(r, code, cause, "the value must be a whole number without a sign or unit");
+        note_error(r, code, cause, "the value must be a whole number without a sign or unit");
     return v;
 }
 
 /* As Go's strconv.ParseBool. */
-static bool truth(struct reader *r, const char *name, const char *cause)
+static bool read_bool(struct reader *r, const char *name, const char *cause)
 {
     struct slice text = form_value(&r->form, name);
     bool v = false;
     if (text.p && go_bool_parse(text, &v, NULL) != RC_OK)
-        refuse(r, V2_INVALID_FIELD, cause, "the value must be true or false");
+        note_error(r, V2_INVALID_FIELD, cause, "the value must be true or false");
     return v;
 }
 
@@ -42,30 +42,30 @@ static void read_fields(struct reader *r, enum v2_call_method method, struct v2_
     struct v2_request *q = &out->request;
     q->prev_index = number(r, "prevIndex", V2_INDEX_NAN, INVALID("prevIndex"));
     out->wait_index = number(r, "waitIndex", V2_INDEX_NAN, INVALID("waitIndex"));
-    q->recursive = truth(r, "recursive", INVALID("recursive"));
-    (void)truth(r, "sorted", INVALID("sorted")); /* listings always are */
-    out->wait = truth(r, "wait", INVALID("wait"));
-    q->dir = truth(r, "dir", INVALID("dir"));
-    out->quorum = truth(r, "quorum", INVALID("quorum"));
-    out->stream = truth(r, "stream", INVALID("stream"));
+    q->recursive = read_bool(r, "recursive", INVALID("recursive"));
+    (void)read_bool(r, "sorted", INVALID("sorted")); /* listings always are */
+    out->wait = read_bool(r, "wait", INVALID("wait"));
+    q->dir = read_bool(r, "dir", INVALID("dir"));
+    out->quorum = read_bool(r, "quorum", INVALID("quorum"));
+    out->stream = read_bool(r, "stream", INVALID("stream"));
     if (out->wait && method != V2_CALL_GET)
-        refuse(r, V2_INVALID_FIELD, "\"wait\" can only be used with GET requests", NULL);
+        note_error(r, V2_INVALID_FIELD, "\"wait\" can only be used with GET requests", NULL);
     q->prev_value = form_value(&r->form, "prevValue");
     if (q->prev_value.p && q->prev_value.n == 0)
-        refuse(r, V2_PREV_VALUE_REQUIRED, "\"prevValue\" cannot be empty", NULL);
-    q->no_value = truth(r, "noValueOnSuccess", INVALID("noValueOnSuccess"));
+        note_error(r, V2_PREV_VALUE_REQUIRED, "\"prevValue\" cannot be empty", NULL);
+    q->no_value = read_bool(r, "noValueOnSuccess", INVALID("noValueOnSuccess"));
     out->has_ttl = form_value(&r->form, "ttl").n > 0;
     if (out->has_ttl)
         out->ttl_s = number(r, "ttl", V2_TTL_NAN, INVALID("ttl"));
     if (form_value(&r->form, "prevExist").p)
         q->prev_exist =
-            truth(r, "prevExist", "invalid value for prevExist") ? V2_EXIST_YES : V2_EXIST_NO;
+            read_bool(r, "prevExist", "invalid value for prevExist") ? V2_EXIST_YES : V2_EXIST_NO;
     q->value = form_value(&r->form, "value");
-    q->refresh = truth(r, "refresh", "invalid value for refresh");
+    q->refresh = read_bool(r, "refresh", "invalid value for refresh");
     if (q->refresh && q->value.n > 0)
-        refuse(r, V2_REFRESH_VALUE, "A value was provided on a refresh", NULL);
+        note_error(r, V2_REFRESH_VALUE, "A value was provided on a refresh", NULL);
     if (q->refresh && !out->has_ttl)
-        refuse(r, V2_REFRESH_TTL_REQUIRED, "No TTL value set", NULL);
+        note_error(r, V2_REFRESH_TTL_REQUIRED, "No TTL value set", NULL);
 }
 
 struct v2_refusal v2_form_read(const struct rpc_http_request *http, enum v2_call_method method,

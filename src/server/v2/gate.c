@@ -101,7 +101,7 @@ static void logged_in(struct v2_call *call)
 static void admit(struct v2_call *call, const struct v2_route *route)
 {
     call->route = route;
-    v2_login(call, v2_rights_is_closed(call->api) ? opens(call) : v2_rights_apply(call->api),
+    v2_login(call, v2_rights_is_closed(call->api) ? opens(call) : v2_rights_auth_enabled(call->api),
              logged_in);
 }
 
@@ -228,9 +228,9 @@ void v2_gate_catch_up(struct v2_call *call,
     member_read(call->api->member, &c->read);
 }
 
-bool v2_gate_again(struct v2_call *call, void *earlier)
+bool v2_gate_retry(struct v2_call *call, void *earlier)
 {
-    if (!call->http || call->returns++ == V2_GATE_RETURNS_MAX)
+    if (!call->http || call->returns++ == V2_GATE_RETRIES_MAX)
         return false;
     call->earlier = earlier;
     admit(call, call->route);

@@ -23,13 +23,13 @@ void v2_gate_drained(void *arg, struct rpc_http_request *req);
 void v2_gate_catch_up(struct v2_call *call,
                       void (*fail)(struct v2_call *call, enum etcd_error e, const char *explain));
 
-#define V2_GATE_RETURNS_MAX 32u /* maximum number of retries of one call */
-#define V2_GATE_RESTLESS                                                                           \
+#define V2_GATE_RETRIES_MAX 32u /* maximum number of retries of one call */
+#define V2_GATE_RETRIES_EXHAUSTED                                                                  \
     "nothing was changed: users or roles kept changing during the request; try again"
 
 /* Retry a call whose write was not applied because permissions had changed (db/state/v2.h). The
  * call is authenticated and served again, with call->earlier set. Returns false if the client has
  * disconnected or the call was retried too often; the caller must then end the call. */
-MUST_USE bool v2_gate_again(struct v2_call *call, void *earlier);
+MUST_USE bool v2_gate_retry(struct v2_call *call, void *earlier);
 
 #endif

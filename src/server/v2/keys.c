@@ -9,7 +9,7 @@
 #include "server/v2/rights.h"
 #include "server/v2/stream.h"
 
-struct asked { /* in its call's arena */
+struct keys_request { /* in its call's arena */
     struct v2_call *call;
     struct v2_form form;
     enum v2_counted kind;
@@ -44,7 +44,7 @@ void v2_keys_refuse(struct v2_call *call, struct v2_refusal no)
 }
 
 /* False: the call has ended. */
-static bool is_allowed(const struct asked *q)
+static bool is_allowed(const struct keys_request *q)
 {
     if (v2_rights_key(q->call, q->form.request.recursive))
         return true;
@@ -53,13 +53,13 @@ static bool is_allowed(const struct asked *q)
     return false;
 }
 
-static void count_end(const struct asked *q, unsigned status)
+static void count_end(const struct keys_request *q, unsigned status)
 {
     v2_counts_end(&q->call->v2->counts, q->kind, status,
                   env_now_ns(q->call->api->opt.env) - q->begun_ns);
 }
 
-static void answer(struct asked *q, const struct v2_outcome *outcome, struct buf *body)
+static void answer(struct keys_request *q, const struct v2_outcome *outcome, struct buf *body)
 {
     struct v2_reply reply = {.status = v2_status(outcome),
                              .cluster = true,
@@ -82,7 +82,7 @@ static struct v2_refusal of_member(enum etcd_error e, const char *explain)
     return (struct v2_refusal){V2_RAFT_INTERNAL, etcd_error_text(e), explain};
 }
 
-static void fail(struct asked *q, enum etcd_error e, const char *explain)
+static void fail(struct keys_request *q, enum etcd_error e, const char *explain)
 {
     struct v2_reply reply = refusal(of_member(e, explain));
     count_end(q, reply.status);
@@ -103,7 +103,7 @@ static int64_t wall_ns(const struct api *a)
 /* ---- Reads ---- */
 
 /* Its JSON would be made for nobody. As in etcd, the head of a long answer has no length. */
-static bool answers_long_head(struct asked *q, const struct v2_query *query)
+static bool answers_long_head(struct keys_request *q, const struct v2_query *query)
 {
     struct v2_call *call = q->call;
     struct v2_store *store = state_v2(call->api->state);
@@ -124,7 +124,7 @@ static bool answers_long_head(struct asked *q, const struct v2_query *query)
     return true;
 }
 
-static void get(struct asked *q)
+static void get(struct keys_request *q)
 {
     struct api *a = q->call->api;
     struct v2_outcome outcome;
@@ -149,7 +149,7 @@ static void get(struct asked *q)
 
 static void read_done(struct member_read *read, enum rc rc)
 {
-    struct asked *q = CONTAINER_OF(read, struct asked, read);
+    struct keys_request *q = CONTAINER_OF(read, struct keys_request, read);
     if (rc == RC_OK && !is_allowed(q)) /* by what this member has learned meanwhile */
         return;
     if (rc == RC_OK)
@@ -162,7 +162,7 @@ static void read_done(struct member_read *read, enum rc rc)
 
 static void read_closed(struct v2_call *call)
 {
-    struct asked *q = call->user;
+    struct keys_request *q = call->user;
     member_read_cancel(&q->read);
     v2_call_end(call, false);
 }
@@ -171,19 +171,19 @@ static void read_closed(struct v2_call *call)
 
 static void write_begin(struct member_proposal *p, struct state_reply *reply)
 {
-    const struct v2_call *call = CONTAINER_OF(p, struct asked, proposal)->call;
+    const struct v2_call *call = CONTAINER_OF(p, struct keys_request, proposal)->call;
     reply->skip_body = !call->http;
     reply->room = is_short_of_memory(call->api) ? API_WHOLE_BYTES_MAX : 0;
 }
 
 static void write_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
 {
-    struct asked *q = CONTAINER_OF(p, struct asked, proposal);
+    struct keys_request *q = CONTAINER_OF(p, struct keys_request, proposal);
     if (reply->v2.code == V2_TEST_FAILED &&
         state_v2_is_outdated(q->call->api->state, &q->form.request)) {
         buf_fini(&reply->body);
-        if (!v2_gate_again(q->call, q))
-            fail(q, ETCD_REQUEST_TOO_MANY_REQUESTS, V2_GATE_RESTLESS);
+        if (!v2_gate_retry(q->call, q))
+            fail(q, ETCD_REQUEST_TOO_MANY_REQUESTS, V2_GATE_RETRIES_EXHAUSTED);
         return;
     }
     if (reply->too_large ||
@@ -203,17 +203,17 @@ static void write_done(struct member_proposal *p, struct state_reply *reply, enu
 
 static void write_late(struct member_proposal *p, enum member_why why)
 {
-    struct v2_call *call = CONTAINER_OF(p, struct asked, proposal)->call;
+    struct v2_call *call = CONTAINER_OF(p, struct keys_request, proposal)->call;
     struct v2_reply reply = refusal(of_member(ETCD_TIMEOUT, api_explain_late(call->api, why)));
     v2_call_answer_early(call, &reply);
 }
 
 static bool write_gone(struct member_proposal *p)
 {
-    return !CONTAINER_OF(p, struct asked, proposal)->call->http;
+    return !CONTAINER_OF(p, struct keys_request, proposal)->call->http;
 }
 
-static void propose(struct asked *q, enum v2_method method)
+static void propose(struct keys_request *q, enum v2_method method)
 {
     static const struct member_proposal_ops ops = {
         .done = write_done, .late = write_late, .begin = write_begin, .gone = write_gone};
@@ -231,7 +231,7 @@ static void propose(struct asked *q, enum v2_method method)
 
 /* ---- The way in ---- */
 
-static enum v2_counted kind_of(const struct asked *q)
+static enum v2_counted kind_of(const struct keys_request *q)
 {
     static const enum v2_counted kinds[] = {[V2_CALL_HEAD] = V2_COUNTED_HEAD,
                                             [V2_CALL_GET] = V2_COUNTED_GET,
@@ -241,7 +241,7 @@ static enum v2_counted kind_of(const struct asked *q)
     return q->form.quorum ? V2_COUNTED_QUORUM_GET : kinds[q->call->method];
 }
 
-static void count_begin(struct api *a, struct asked *q)
+static void count_begin(struct api *a, struct keys_request *q)
 {
     if (q->call->earlier)
         return;
@@ -265,9 +265,9 @@ static void not_caught_up(struct v2_call *call, enum etcd_error e, const char *e
 }
 
 /* The caller may do what it asks for. */
-static void carry_out(struct v2_call *call)
+static void dispatch_request(struct v2_call *call)
 {
-    struct asked *q = call->user;
+    struct keys_request *q = call->user;
     struct api *a = call->api;
     if (!call->http) { /* and with it the form */
         v2_call_end(call, false);
@@ -299,7 +299,7 @@ static void carry_out(struct v2_call *call)
 
 void v2_keys_serve(struct v2_call *call)
 {
-    struct asked *q = call->earlier;
+    struct keys_request *q = call->earlier;
     struct v2_refusal no = {V2_OK};
     if (!q) {
         q = arena_alloc(&call->arena, sizeof(*q));
@@ -310,5 +310,5 @@ void v2_keys_serve(struct v2_call *call)
     if (no.code != V2_OK)
         v2_keys_refuse(call, no);
     else if (is_allowed(q))
-        carry_out(call);
+        dispatch_request(call);
 }

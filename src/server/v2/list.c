@@ -18,13 +18,13 @@ static void on_closed(struct v2_call *call)
     end(call->user, false);
 }
 
-static void go_on_soon(void *lister)
+static void schedule_next_part(void *lister)
 {
     struct lister *l = lister;
     env_after(l->call->api->opt.env, &l->soon, 0);
 }
 
-static void go_on(struct v2_call *call)
+static void send_next_part(struct v2_call *call)
 {
     AUTO(buf_fini) struct buf part = {0};
     struct lister *l = call->user;
@@ -35,12 +35,12 @@ static void go_on(struct v2_call *call)
     if (rc != RC_OK)
         end(l, rc == RC_END);
     else if (part.n == 0)
-        go_on_soon(l);
+        schedule_next_part(l);
 }
 
 static void on_soon(struct timer *t)
 {
-    go_on(CONTAINER_OF(t, struct lister, soon)->call);
+    send_next_part(CONTAINER_OF(t, struct lister, soon)->call);
 }
 
 void v2_list_answer(struct v2_call *call, struct v2_listing *listing)
@@ -57,9 +57,10 @@ void v2_list_answer(struct v2_call *call, struct v2_listing *listing)
     }
     struct lister *l = arena_alloc(&call->arena, sizeof(*l));
     *l = (struct lister){.call = call, .listing = listing, .soon.fire = on_soon};
-    v2_listing_on_lost(listing, go_on_soon, l); /* what waits for its client is given back */
+    v2_listing_on_lost(listing, schedule_next_part,
+                       l); /* what waits for its client is given back */
     call->user = l;
     call->closed = on_closed;
-    call->drained = go_on;
+    call->drained = send_next_part;
     v2_call_begin(call, &reply);
 }

@@ -72,7 +72,7 @@ static struct slice digest_of(const uint8_t *digest)
     return slice_of(digest, DIGEST_SHA256_LEN);
 }
 
-static struct login *find(const struct v2_logins *all, const uint8_t *digest)
+static struct login *find_login(const struct v2_logins *all, const uint8_t *digest)
 {
     uint64_t hash = map_hash(&all->all, digest_of(digest));
     for (struct map_node *n = map_find(&all->all, hash); n; n = map_find_next(n)) {
@@ -112,7 +112,7 @@ void v2_logins_free(struct v2_api *v2)
 
 /* ---- A comparison ---- */
 
-static struct check *of(struct password_job *j)
+static struct check *check_of(struct password_job *j)
 {
     return CONTAINER_OF(j, struct check, job);
 }
@@ -146,7 +146,7 @@ static void check_free(struct check *c)
 
 static void compare(struct password_job *j)
 {
-    struct check *c = of(j);
+    struct check *c = check_of(j);
     const struct question *q = &c->question;
     for (size_t i = 0; i < VERSIONS; i++)
         c->matches[i] = password_matches(slice_of(q->password, q->password_n),
@@ -163,7 +163,7 @@ static void log_failure(struct api *a, struct slice user)
 /* A wrong password is not remembered: it would push out the right ones. */
 static void compared(struct password_job *j)
 {
-    struct check *c = of(j);
+    struct check *c = check_of(j);
     struct v2_logins *all = c->all;
     if (c->matches[OF_V2] || c->matches[OF_V3]) {
         memcpy(c->login->matches, c->matches, sizeof(c->matches));
@@ -184,7 +184,7 @@ static void compared(struct password_job *j)
 
 static void refused(struct password_job *j, enum etcd_error e, const char *explain)
 {
-    struct check *c = of(j);
+    struct check *c = check_of(j);
     forget(c->all, c->login);
     for (struct waiter_for_check *w; (w = next_waiter(c));)
         v2_call_refuse(w->call, 503, etcd_error_text(e), explain, true);
@@ -193,7 +193,7 @@ static void refused(struct password_job *j, enum etcd_error e, const char *expla
 
 static bool is_gone(struct password_job *j)
 {
-    return list_empty(&of(j)->waiters);
+    return list_empty(&check_of(j)->waiters);
 }
 
 static void waiter_closed(struct v2_call *call)
@@ -215,7 +215,7 @@ static void wait_for(struct check *c, struct v2_call *call, void (*then)(struct 
 static void begin_check(struct v2_call *call, const struct question *q, const uint8_t *digest,
                         void (*then)(struct v2_call *call))
 {
-    static const struct password_job_ops ops = {.gone = is_gone, .refuse = refused};
+    static const struct password_job_ops ops = {.gone = is_gone, .reject = refused};
     struct v2_logins *all = call->v2->logins;
     struct check *c = mem_zalloc(sizeof(*c));
     c->all = all;
@@ -277,7 +277,7 @@ static void log_in(struct v2_call *call, struct question *q, void (*then)(struct
     uint8_t digest[DIGEST_SHA256_LEN];
     memcpy(q->secret, all->secret, sizeof(q->secret));
     digest_sha256(slice_of(q, sizeof(*q)), digest);
-    struct login *l = find(all, digest);
+    struct login *l = find_login(all, digest);
     if (!l) {
         begin_check(call, q, digest, then);
     } else if (l->check) {

@@ -76,7 +76,7 @@ static void list_members(struct v2_call *call)
     v2_call_answer(call, &reply);
 }
 
-static void tell_leader(struct v2_call *call)
+static void reply_leader(struct v2_call *call)
 {
     struct v2_reply reply = {.cluster = true};
     size_t n;
@@ -212,7 +212,7 @@ struct change { /* in its call's arena */
     struct member_proposal proposal;
 };
 
-static struct change *of(struct member_proposal *p)
+static struct change *change_of(struct member_proposal *p)
 {
     return CONTAINER_OF(p, struct change, proposal);
 }
@@ -242,7 +242,7 @@ static void refuse_change(const struct change *c, enum etcd_error e, const char 
 
 static void changed(struct member_proposal *p, struct state_reply *outcome, enum member_why why)
 {
-    const struct change *c = of(p);
+    const struct change *c = change_of(p);
     struct v2_reply reply = {.status = 204, .cluster = true};
     buf_fini(&outcome->body);
     if (outcome->error != ETCD_OK) {
@@ -259,12 +259,12 @@ static void changed(struct member_proposal *p, struct state_reply *outcome, enum
 
 static void late(struct member_proposal *p, enum member_why why)
 {
-    v2_change_late(of(p)->call, why);
+    v2_change_late(change_of(p)->call, why);
 }
 
 static bool is_gone(struct member_proposal *p)
 {
-    return !of(p)->call->http;
+    return !change_of(p)->call->http;
 }
 
 /* The right is judged again after a linearizable read: a member that lags may not know yet that
@@ -276,7 +276,7 @@ static void propose(struct member_read *read, enum rc rc)
     struct api *a = c->call->api;
     AUTO(buf_fini) struct buf request = {0};
     struct cluster_refusal why;
-    if (!v2_change_may_go_on(c->call, rc) || !v2_rights_need_cluster_root(c->call))
+    if (!v2_change_may_continue(c->call, rc) || !v2_rights_need_cluster_root(c->call))
         return;
     if (!cluster_change(a, c->field, &c->member, &request, &why)) {
         refuse_change(c, why.error, why.explain);
@@ -313,7 +313,7 @@ void v2_members_serve(struct v2_call *call)
     else if (below.n == 0)
         list_members(call);
     else if (slice_eq(below, SLICE_LIT("leader")))
-        tell_leader(call);
+        reply_leader(call);
     else
         refuse(call, 404, "Not found");
 }

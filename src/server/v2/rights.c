@@ -8,7 +8,7 @@
 #define NO_RIGHTS     "Insufficient credentials"
 #define SCRATCH_BYTES 1024 /* enough to judge a usual user without the heap */
 
-bool v2_rights_apply(struct api *a)
+bool v2_rights_auth_enabled(struct api *a)
 {
     const struct v2_store *store = state_v2(a->state);
     enum v2_switch on = v2_accounts_switch(store);
@@ -127,7 +127,7 @@ static bool roles_allow(const struct v2_call *call, bool recursive)
 
 bool v2_rights_key(const struct v2_call *call, bool recursive)
 {
-    if (!v2_rights_apply(call->api))
+    if (!v2_rights_auth_enabled(call->api))
         return true;
     return !v2_rights_is_closed(call->api) && (roles_allow(call, recursive) || is_v3_root(call));
 }
@@ -147,7 +147,7 @@ void v2_rights_log_key(const struct v2_call *call)
     log_denial(call, writes(call) ? "write" : "read", call->path);
 }
 
-static bool refuse(struct v2_call *call, const char *needs, const char *explain)
+static bool deny_request(struct v2_call *call, const char *needs, const char *explain)
 {
     log_denial(call, needs, (struct slice){0});
     v2_call_refuse(call, 401, NO_RIGHTS, explain, false);
@@ -164,8 +164,8 @@ bool v2_rights_admit(struct v2_call *call, bool opens)
 
 bool v2_rights_need_root(struct v2_call *call)
 {
-    return !v2_rights_apply(call->api) || is_v2_root(call) || is_v3_root(call) ||
-           refuse(call, "root", NULL);
+    return !v2_rights_auth_enabled(call->api) || is_v2_root(call) || is_v3_root(call) ||
+           deny_request(call, "root", NULL);
 }
 
 bool v2_rights_need_cluster_root(struct v2_call *call)
@@ -174,9 +174,10 @@ bool v2_rights_need_cluster_root(struct v2_call *call)
         return v2_rights_need_root(call);
     return v2_rights_admit(call, false) &&
            (is_v3_root(call) ||
-            refuse(call, "v3's root",
-                   "v3 authentication is enabled, so only a v3 user with the root role may change "
-                   "members: send that user's name and password"));
+            deny_request(
+                call, "v3's root",
+                "v3 authentication is enabled, so only a v3 user with the root role may change "
+                "members: send that user's name and password"));
 }
 
 bool v2_rights_changed(struct v2_api *v2)

@@ -20,7 +20,7 @@
     "URL/v2/auth/enable"
 
 /* Return true if v2 authentication is in effect. */
-bool v2_rights_apply(struct api *a);
+bool v2_rights_auth_enabled(struct api *a);
 bool v2_rights_is_closed(struct api *a);
 
 /* Check whether the v2 API is still marked as opened although v3 authentication is now off. If so,

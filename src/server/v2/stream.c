@@ -44,7 +44,7 @@ static void on_closed(struct v2_call *call)
     end(call->user, false);
 }
 
-static void go_on(struct v2_call *call)
+static void resume_stream(struct v2_call *call)
 {
     struct stream *s = call->user;
     if (!v2_wait_resume(&s->waiter))
@@ -76,9 +76,9 @@ void v2_stream_begin(struct v2_call *call, const struct v2_form *form)
     v2->counts.waiting++;
     call->user = s;
     call->closed = on_closed;
-    call->drained = go_on;
+    call->drained = resume_stream;
     v2_call_begin(call, &reply);
-    go_on(call);
+    resume_stream(call);
 }
 
 void v2_streams_end(struct v2_api *v2)

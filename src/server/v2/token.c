@@ -25,7 +25,7 @@ struct token { /* in its call's arena; the call's path is its directory */
     struct member_proposal steps[2]; /* the directory, and then the size in it */
 };
 
-static void refuse(struct v2_call *call, unsigned status, const char *why)
+static void reject_token_request(struct v2_call *call, unsigned status, const char *why)
 {
     AUTO(mem_free_at) char *text = mem_printf(FAILED ": %s", why);
     v2_call_refuse_text(call, status, text, NULL);
@@ -38,11 +38,11 @@ static bool is_done(struct token *t, struct state_reply *reply)
 {
     buf_fini(&reply->body);
     if (reply->error != ETCD_OK)
-        refuse(t->call, 500, etcd_error_text(reply->error));
+        reject_token_request(t->call, 500, etcd_error_text(reply->error));
     else if (reply->v2.code != V2_OK)
-        refuse(t->call, 500,
-               "cannot create the token: " REGISTRY
-               " or its parent is a key, not a directory, in the v2 store");
+        reject_token_request(t->call, 500,
+                             "cannot create the token: " REGISTRY
+                             " or its parent is a key, not a directory, in the v2 store");
     return reply->error == ETCD_OK && reply->v2.code == V2_OK;
 }
 
@@ -98,8 +98,8 @@ static void on_directory(struct member_proposal *p, struct state_reply *reply, e
     (void)why;
     if (reply->v2.code == V2_TEST_FAILED) {
         buf_fini(&reply->body);
-        if (!v2_gate_again(t->call, t))
-            refuse(t->call, 500, V2_GATE_RESTLESS);
+        if (!v2_gate_retry(t->call, t))
+            reject_token_request(t->call, 500, V2_GATE_RETRIES_EXHAUSTED);
         return;
     }
     if (!is_done(t, reply))
@@ -198,7 +198,7 @@ static void choose_path(struct v2_call *call)
 static void not_caught_up(struct v2_call *call, enum etcd_error e, const char *explain)
 {
     (void)explain;
-    refuse(call, 500, etcd_error_text(e));
+    reject_token_request(call, 500, etcd_error_text(e));
 }
 
 void v2_token_serve(struct v2_call *call)
@@ -215,24 +215,28 @@ void v2_token_serve(struct v2_call *call)
     choose_path(call);
     call->method = V2_CALL_PUT; /* for the rights: a GET writes, too */
     if (call->http->foreign) {
-        refuse(call, 403, "the request's origin is not allowed by --cors");
+        reject_token_request(call, 403, "the request's origin is not allowed by --cors");
     } else if (is_of_another_page(call->http->head)) {
-        refuse(call, 403,
-               "cross-site browser requests are not allowed; enter the URL directly, or use curl");
+        reject_token_request(
+            call, 403,
+            "cross-site browser requests are not allowed; enter the URL directly, or use curl");
     } else if (!v2_rights_key(call, true)) {
         v2_rights_log_key(call);
-        refuse(call, 401,
-               "Insufficient credentials: this request needs write permission on " REGISTRY "/*");
+        reject_token_request(
+            call, 401,
+            "Insufficient credentials: this request needs write permission on " REGISTRY "/*");
     } else if (!sized) {
         _Static_assert(MEMBERS_MAX == 64, "the sentence");
-        refuse(call, 400, "size must be the number of members, from 1 to 64");
+        reject_token_request(call, 400, "size must be the number of members, from 1 to 64");
     } else if (!read_origin(call, t)) {
-        refuse(call, 400,
-               "the Host header must contain the name that members use to reach this server");
+        reject_token_request(
+            call, 400,
+            "the Host header must contain the name that members use to reach this server");
     } else if (!has_room(call->api)) {
-        refuse(call, 429,
-               "too many discovery tokens exist; wait until some expire, or delete some "
-               "under " REGISTRY);
+        reject_token_request(
+            call, 429,
+            "too many discovery tokens exist; wait until some expire, or delete some "
+            "under " REGISTRY);
     } else {
         propose(t, &t->steps[0], (struct v2_request){.path = call->path, .dir = true});
     }

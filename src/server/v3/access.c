@@ -29,7 +29,7 @@ enum etcd_error access_identify(struct api *a, struct slice token, struct slice 
     return known ? ETCD_OK : ETCD_INVALID_AUTH_TOKEN;
 }
 
-enum etcd_error access_who(struct api *a, struct rpc_call *call, struct auth_who *out)
+enum etcd_error access_caller(struct api *a, struct rpc_call *call, struct auth_who *out)
 {
     return access_identify(a, call->token, call->name, out);
 }
@@ -114,8 +114,8 @@ static void log_denial(struct api *a, struct rpc_call *call, const struct auth_d
     buf_fini(&keys);
 }
 
-void access_refuse(struct api *a, struct rpc_call *call, enum etcd_error e,
-                   const struct auth_denial *why)
+void access_deny(struct api *a, struct rpc_call *call, enum etcd_error e,
+                 const struct auth_denial *why)
 {
     struct buf text = {0};
     if (!why || e != ETCD_PERMISSION_DENIED || why->need == AUTH_NOTHING) {
@@ -131,12 +131,13 @@ void access_refuse(struct api *a, struct rpc_call *call, enum etcd_error e,
 
 /* ---- May he ---- */
 
-static enum etcd_error judge_keys(struct api *a, struct rpc_call *call, enum auth_need need,
-                                  struct slice key, struct slice range_end, struct auth_denial *why)
+static enum etcd_error authorize_keys(struct api *a, struct rpc_call *call, enum auth_need need,
+                                      struct slice key, struct slice range_end,
+                                      struct auth_denial *why)
 {
     struct auth *auth = state_auth(a->state);
     struct auth_who who;
-    enum etcd_error e = access_who(a, call, &who);
+    enum etcd_error e = access_caller(a, call, &who);
     if (e == ETCD_OK)
         e = auth_may(auth, &who, need, key, range_end, why);
     if (e == ETCD_OK && who.revision != 0 && who.revision != auth_revision(auth))
@@ -148,7 +149,7 @@ enum etcd_error access_to_keys(struct api *a, struct rpc_call *call, enum auth_n
                                struct slice key, struct slice range_end)
 {
     struct auth_denial why = {0};
-    enum etcd_error e = judge_keys(a, call, need, key, range_end, &why);
+    enum etcd_error e = authorize_keys(a, call, need, key, range_end, &why);
     if (e == ETCD_PERMISSION_DENIED)
         log_denial(a, call, &why);
     return e;
@@ -158,9 +159,9 @@ bool access_allows(struct api *a, struct rpc_call *call, enum auth_need need, st
                    struct slice range_end)
 {
     struct auth_denial why = {0};
-    enum etcd_error e = judge_keys(a, call, need, key, range_end, &why);
+    enum etcd_error e = authorize_keys(a, call, need, key, range_end, &why);
     if (e != ETCD_OK)
-        access_refuse(a, call, e, &why);
+        access_deny(a, call, e, &why);
     return e == ETCD_OK;
 }
 
@@ -169,7 +170,7 @@ enum etcd_error access_to_lease(struct api *a, struct rpc_call *call, enum auth_
 {
     struct auth_denial why = {0};
     struct auth_who who;
-    enum etcd_error e = access_who(a, call, &who);
+    enum etcd_error e = access_caller(a, call, &who);
     if (e == ETCD_OK)
         e = auth_may_lease(state_auth(a->state), &who, need, l, &why);
     if (e == ETCD_PERMISSION_DENIED)
@@ -181,13 +182,13 @@ bool access_allows_txn(struct api *a, struct rpc_call *call, const struct pb_txn
 {
     struct auth_denial why = {0};
     struct auth_who who;
-    enum etcd_error e = access_who(a, call, &who);
+    enum etcd_error e = access_caller(a, call, &who);
     if (e == ETCD_OK)
         e = auth_authorize_txn(a->state, &who, r, &why);
     if (e == ETCD_OK && who.revision != 0 && who.revision != auth_revision(state_auth(a->state)))
         e = ETCD_AUTH_OLD_REVISION;
     if (e != ETCD_OK)
-        access_refuse(a, call, e, &why);
+        access_deny(a, call, e, &why);
     return e == ETCD_OK;
 }
 
@@ -246,10 +247,10 @@ bool access_admit(void *arg, struct rpc_call *call, struct slice message)
     if (!auth_is_enabled(auth))
         return true;
     enum auth_need need = need_of(call, message);
-    enum etcd_error e = need == AUTH_NOTHING ? ETCD_OK : access_who(a, call, &who);
+    enum etcd_error e = need == AUTH_NOTHING ? ETCD_OK : access_caller(a, call, &who);
     if (e == ETCD_OK)
         e = auth_may(auth, &who, need, none, none, &why);
     if (e != ETCD_OK)
-        access_refuse(a, call, e, &why);
+        access_deny(a, call, e, &why);
     return e == ETCD_OK;
 }

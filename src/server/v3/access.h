@@ -16,7 +16,7 @@
 MUST_USE enum etcd_error access_identify(struct api *a, struct slice token, struct slice name,
                                          struct auth_who *out);
 /* Identify the caller of an RPC call, as access_identify does. */
-MUST_USE enum etcd_error access_who(struct api *a, struct rpc_call *call, struct auth_who *out);
+MUST_USE enum etcd_error access_caller(struct api *a, struct rpc_call *call, struct auth_who *out);
 
 /* How long a call waits if its token has a higher log index than this member has applied. Such a
  * token may come from a recent login on another member, but it may also date from before a
@@ -49,7 +49,7 @@ MUST_USE bool access_allows_txn(struct api *a, struct rpc_call *call,
                                 const struct pb_txn_request *r);
 
 /* Log a denial and answer the call with the error e. why may be NULL. */
-void access_refuse(struct api *a, struct rpc_call *call, enum etcd_error e,
-                   const struct auth_denial *why);
+void access_deny(struct api *a, struct rpc_call *call, enum etcd_error e,
+                 const struct auth_denial *why);
 
 #endif

@@ -38,7 +38,7 @@
 
 #define API_PASSWORDS_MAX 256u /* Maximum number of logins and password changes in progress. */
 /* Number of passwords that are hashed at the same time. The others wait in a user_queue. */
-#define API_PASSWORDS_NOW 2u
+#define API_PASSWORDS_CONCURRENT 2u
 /* Memory limit for users and roles, in bytes. Once it is reached, no user, role or grant can be
  * added. */
 #define API_AUTH_BYTES_MAX (256u << 20)

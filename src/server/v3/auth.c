@@ -31,11 +31,11 @@ static void read_now(struct api *a, struct rpc_call *call, void *request)
     const struct auth_read *r = request;
     struct auth_denial why = {0};
     struct auth_who who;
-    enum etcd_error e = access_who(a, call, &who);
+    enum etcd_error e = access_caller(a, call, &who);
     if (e == ETCD_OK)
         e = auth_authorize(a->state, &who, r->field, r->request, &why);
     if (e != ETCD_OK) {
-        access_refuse(a, call, e, &why);
+        access_deny(a, call, e, &why);
         return;
     }
     struct state_reply reply = {.raft_term = consensus_term(a->consensus)};
@@ -145,7 +145,7 @@ struct pool_work {
     struct buf body; /* an answer that waits for its token */
 };
 
-static struct pool_work *of(struct password_job *j)
+static struct pool_work *work_of(struct password_job *j)
 {
     return CONTAINER_OF(j, struct pool_work, job);
 }
@@ -170,18 +170,18 @@ static void pool_refuse(struct pool_work *w, enum etcd_error e, const char *expl
 
 static void job_refused(struct password_job *j, enum etcd_error e, const char *explain)
 {
-    pool_refuse(of(j), e, explain);
+    pool_refuse(work_of(j), e, explain);
 }
 
 static bool job_is_gone(struct password_job *j)
 {
-    return rpc_gone(of(j)->call);
+    return rpc_gone(work_of(j)->call);
 }
 
 static struct pool_work *pool_work_new(struct api *a, struct rpc_call *call, struct slice name,
                                        struct slice password)
 {
-    static const struct password_job_ops ops = {.gone = job_is_gone, .refuse = job_refused};
+    static const struct password_job_ops ops = {.gone = job_is_gone, .reject = job_refused};
     struct pool_work *w = mem_zalloc(sizeof(*w));
     password_job_init(&w->job, a, &ops);
     w->call = call;
@@ -195,7 +195,7 @@ static struct pool_work *pool_work_new(struct api *a, struct rpc_call *call, str
 
 static void hash_password(struct password_job *j)
 {
-    struct pool_work *w = of(j);
+    struct pool_work *w = work_of(j);
     w->rc =
         password_hash(secret_slice(&w->password), w->job.api->opt.bcrypt_cost, w->salt, w->made);
 }
@@ -225,7 +225,7 @@ static void propose_hashed(struct pool_work *w)
 
 static void password_hashed(struct password_job *j)
 {
-    struct pool_work *w = of(j);
+    struct pool_work *w = work_of(j);
     if (w->rc == RC_OK) {
         propose_hashed(w);
         return;
@@ -250,11 +250,11 @@ static bool may_set_passwords(struct api *a, struct rpc_call *call, struct slice
     struct auth_who who;
     if (password.n > PASSWORD_BYTES_MAX)
         return true;
-    enum etcd_error e = access_who(a, call, &who);
+    enum etcd_error e = access_caller(a, call, &who);
     if (e == ETCD_OK)
         e = auth_may(state_auth(a->state), &who, AUTH_ROOT, none, none, &why);
     if (e != ETCD_OK)
-        access_refuse(a, call, e, &why);
+        access_deny(a, call, e, &why);
     return e == ETCD_OK;
 }
 
@@ -306,7 +306,7 @@ void serve_user_change_password(void *arg, struct rpc_call *call, struct slice m
 
 static void compare_password(struct password_job *j)
 {
-    struct pool_work *w = of(j);
+    struct pool_work *w = work_of(j);
     bool ok = password_matches(secret_slice(&w->password), secret_slice(&w->hash));
     w->rc = ok ? RC_OK : RC_PERMISSION;
 }
@@ -324,7 +324,7 @@ static void append_token(struct buf *body, struct buf *token)
 
 static void sign_token(struct password_job *j)
 {
-    struct pool_work *w = of(j);
+    struct pool_work *w = work_of(j);
     struct buf token = {0};
     w->rc = jwt_sign(w->job.api->opt.jwt, secret_slice(&w->name), w->revision, w->now_s, &token);
     append_token(&w->body, &token);
@@ -332,7 +332,7 @@ static void sign_token(struct password_job *j)
 
 static void token_signed(struct password_job *j)
 {
-    struct pool_work *w = of(j);
+    struct pool_work *w = work_of(j);
     if (w->rc == RC_OK)
         rpc_reply(w->call, &w->body);
     else
@@ -395,7 +395,7 @@ static void draw_token(struct pool_work *w, struct buf *out)
 
 static void password_checked(struct password_job *j)
 {
-    struct pool_work *w = of(j);
+    struct pool_work *w = work_of(j);
     struct buf token = {0};
     if (w->rc != RC_OK) {
         struct log_limit *failed = &w->job.api->failed_logins;

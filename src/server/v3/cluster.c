@@ -63,12 +63,12 @@ static struct pb_response_header cluster_header(const struct api *a)
 static bool knows_caller(struct api *a, struct rpc_call *call, bool *stranger)
 {
     struct auth_who who;
-    enum etcd_error e = access_who(a, call, &who);
+    enum etcd_error e = access_caller(a, call, &who);
     bool nobody = auth_is_enabled(state_auth(a->state)) && who.revision == 0 && who.user.n == 0;
     if (e == ETCD_OK && nobody && a->opt.member_list == API_MEMBERS_NONE)
         e = ETCD_USER_EMPTY;
     if (e != ETCD_OK)
-        access_refuse(a, call, e, NULL);
+        access_deny(a, call, e, NULL);
     *stranger = nobody && a->opt.member_list == API_MEMBERS_CLIENT_URLS;
     return e == ETCD_OK;
 }
@@ -106,7 +106,7 @@ struct change {
     uint32_t field;
 };
 
-static struct pb_member *find(struct pb_member *members, size_t n, uint64_t id)
+static struct pb_member *find_member(struct pb_member *members, size_t n, uint64_t id)
 {
     for (size_t i = 0; i < n; i++)
         if (members[i].id == id)
@@ -139,7 +139,7 @@ static void changed(void *arg, struct state_reply *reply)
     struct pb_response_header header = cluster_header(c->api);
     struct pb_member *members = api_members(c->api, &c->call->arena, &n);
     if (c->field == RAFT_REQUEST_MEMBER_ADD) {
-        struct pb_member_add_response out = {&header, find(members, n, c->id), members, n};
+        struct pb_member_add_response out = {&header, find_member(members, n, c->id), members, n};
         api_reply(c->call, &wire_member_add_response, &out);
     } else if (c->field == RAFT_REQUEST_MEMBER_UPDATE) {
         struct pb_member_update_response out = {&header, members, n};
@@ -153,7 +153,7 @@ static void changed(void *arg, struct state_reply *reply)
     }
 }
 
-static void refuse(struct rpc_call *call, const struct cluster_refusal *why)
+static void reject_change(struct rpc_call *call, const struct cluster_refusal *why)
 {
     if (why->error == ETCD_ERROR_COUNT)
         rpc_fail(call, GRPC_FAILED_PRECONDITION, why->explain, NULL);
@@ -166,7 +166,7 @@ static void propose(struct api *a, struct rpc_call *call, uint32_t field, struct
     AUTO(buf_fini) struct buf request = {0};
     struct cluster_refusal why;
     if (!cluster_change(a, field, member, &request, &why)) {
-        refuse(call, &why);
+        reject_change(call, &why);
         return;
     }
     struct change *c = arena_alloc(&call->arena, sizeof(*c));
@@ -303,7 +303,7 @@ static bool may_remove(struct api *a, struct arena *arena, uint64_t id, struct c
 {
     size_t n;
     struct pb_member *members = api_members(a, arena, &n);
-    const struct pb_member *m = find(members, n, id);
+    const struct pb_member *m = find_member(members, n, id);
     struct electorate e = electorate(a, members, n, id);
     if (!a->opt.strict_reconfig || (m && m->is_learner))
         return true;
@@ -360,7 +360,7 @@ void serve_member_add(void *arg, struct rpc_call *call, struct slice message)
     if (cluster_read_urls(r.peer_urls, r.peer_urls_n, &call->arena, &why))
         propose(arg, call, RAFT_REQUEST_MEMBER_ADD, &member);
     else
-        refuse(call, &why);
+        reject_change(call, &why);
 }
 
 void serve_member_remove(void *arg, struct rpc_call *call, struct slice message)
@@ -418,7 +418,7 @@ static void promote_now(struct api *a, struct rpc_call *call, void *request)
     const struct pb_member_promote_request *r = request;
     size_t n;
     struct pb_member *members = api_members(a, &call->arena, &n);
-    const struct pb_member *m = find(members, n, r->id);
+    const struct pb_member *m = find_member(members, n, r->id);
     if (!m || !m->is_learner) {
         refuse_promotion(a, call, m ? ETCD_MEMBER_NOT_LEARNER : ETCD_MEMBER_NOT_FOUND, NULL);
         return;

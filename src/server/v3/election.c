@@ -62,18 +62,18 @@ const struct rpc_stream_ops campaign_ops = {.closed = campaign_closed, .unary = 
 
 /* ---- Proclaim, resign, leader: one call, after a lease for a session that has none ---- */
 
-struct asking {
+struct election_call {
     struct internal_call internal_call;
     struct api *api;
     struct rpc_call *call;
     struct pb_proclaim_request proclaim;
 };
 
-static struct asking *ask(struct api *a, struct rpc_call *call,
-                          void (*done)(struct internal_call *e,
-                                       const struct internal_answer *answer))
+static struct election_call *new_election_call(struct api *a, struct rpc_call *call,
+                                               void (*done)(struct internal_call *e,
+                                                            const struct internal_answer *answer))
 {
-    struct asking *k = arena_zalloc(&call->arena, sizeof(*k));
+    struct election_call *k = arena_zalloc(&call->arena, sizeof(*k));
     k->api = a;
     k->call = call;
     k->internal_call.done = done;
@@ -81,7 +81,7 @@ static struct asking *ask(struct api *a, struct rpc_call *call,
 }
 
 /* A transaction that carries out op if the leader's key is still the same one. */
-static void ask_leader(struct asking *k, const struct pb_leader_key *leader,
+static void ask_leader(struct election_call *k, const struct pb_leader_key *leader,
                        struct pb_request_op *op)
 {
     struct pb_compare same = {.target = PB_COMPARE_TARGET_CREATE,
@@ -94,7 +94,7 @@ static void ask_leader(struct asking *k, const struct pb_leader_key *leader,
 }
 
 /* Decode the answer. False: it was an error, and the call was refused. */
-static bool answered(const struct asking *k, const struct internal_answer *answer,
+static bool answered(const struct election_call *k, const struct internal_answer *answer,
                      const struct wire_message *m, void *out)
 {
     if (answer->code == GRPC_OK)
@@ -105,7 +105,7 @@ static bool answered(const struct asking *k, const struct internal_answer *answe
 
 static void proclaimed(struct internal_call *e, const struct internal_answer *answer)
 {
-    const struct asking *k = CONTAINER_OF(e, struct asking, internal_call);
+    const struct election_call *k = CONTAINER_OF(e, struct election_call, internal_call);
     struct pb_txn_response r;
     if (!answered(k, answer, &wire_txn_response, &r))
         return;
@@ -116,7 +116,7 @@ static void proclaimed(struct internal_call *e, const struct internal_answer *an
         lock_refuse(k->call, etcd_error_text(ETCD_ELECTION_NOT_LEADER), NULL);
 }
 
-static void proclaim(struct asking *k)
+static void proclaim(struct election_call *k)
 {
     const struct pb_leader_key *leader = k->proclaim.leader;
     struct pb_put_request put = {
@@ -128,7 +128,7 @@ static void proclaim(struct asking *k)
 
 static void session_made(struct internal_call *e, const struct internal_answer *answer)
 {
-    struct asking *k = CONTAINER_OF(e, struct asking, internal_call);
+    struct election_call *k = CONTAINER_OF(e, struct election_call, internal_call);
     struct pb_lease_grant_response r;
     if (!answered(k, answer, &wire_lease_grant_response, &r))
         return;
@@ -139,7 +139,7 @@ static void session_made(struct internal_call *e, const struct internal_answer *
 void serve_proclaim(void *arg, struct rpc_call *call, struct slice message)
 {
     const struct pb_lease_grant_request session = {.ttl = LOCK_SESSION_TTL};
-    struct asking *k = ask(arg, call, session_made);
+    struct election_call *k = new_election_call(arg, call, session_made);
     if (!api_decode(call, &wire_proclaim_request, message, &k->proclaim))
         return;
     if (!k->proclaim.leader)
@@ -153,7 +153,7 @@ void serve_proclaim(void *arg, struct rpc_call *call, struct slice message)
 
 static void resigned(struct internal_call *e, const struct internal_answer *answer)
 {
-    const struct asking *k = CONTAINER_OF(e, struct asking, internal_call);
+    const struct election_call *k = CONTAINER_OF(e, struct election_call, internal_call);
     struct pb_txn_response r;
     if (!answered(k, answer, &wire_txn_response, &r))
         return;
@@ -172,12 +172,12 @@ void serve_resign(void *arg, struct rpc_call *call, struct slice message)
     }
     struct pb_delete_range_request remove = {.key = r.leader->key};
     struct pb_request_op op = {.request_case = PB_OP_DELETE_RANGE, .request_delete_range = &remove};
-    ask_leader(ask(arg, call, resigned), r.leader, &op);
+    ask_leader(new_election_call(arg, call, resigned), r.leader, &op);
 }
 
 static void leader_seen(struct internal_call *e, const struct internal_answer *answer)
 {
-    const struct asking *k = CONTAINER_OF(e, struct asking, internal_call);
+    const struct election_call *k = CONTAINER_OF(e, struct election_call, internal_call);
     struct pb_range_response r;
     if (!answered(k, answer, &wire_range_response, &r))
         return;
@@ -198,8 +198,8 @@ void serve_leader(void *arg, struct rpc_call *call, struct slice message)
         return;
     lock_waiter_prefix(r.name, &prefix, &end);
     const struct pb_range_request first = lock_waiter_first(&prefix, &end);
-    internal_call_begin(&ask(arg, call, leader_seen)->internal_call, arg, call, PATH_RANGE,
-                        &wire_range_request, &first);
+    internal_call_begin(&new_election_call(arg, call, leader_seen)->internal_call, arg, call,
+                        PATH_RANGE, &wire_range_request, &first);
     buf_fini(&prefix);
     buf_fini(&end);
 }
@@ -220,7 +220,7 @@ struct observer {
     bool behind;       /* the client reads slowly; the latest leader is read when it continues */
 };
 
-static void forget(struct observer *o)
+static void free_state(struct observer *o)
 {
     internal_call_cancel(&o->internal_call);
     listener_end(&o->listener);
@@ -231,8 +231,8 @@ static void forget(struct observer *o)
     free(o);
 }
 
-static void show(struct observer *o, struct pb_response_header header,
-                 const struct pb_key_value *pair)
+static void send_leader(struct observer *o, struct pb_response_header header,
+                        const struct pb_key_value *pair)
 {
     struct pb_key_value kv = *pair;
     const struct pb_leader_response out = {.header = &header, .kv = &kv};
@@ -245,7 +245,7 @@ static void show(struct observer *o, struct pb_response_header header,
     rpc_send(o->call, &body);
 }
 
-static void look(struct observer *o)
+static void read_leader(struct observer *o)
 {
     const struct pb_range_request first = lock_waiter_first(&o->prefix, &o->end);
     if (!o->internal_call.call)
@@ -264,13 +264,13 @@ static void on_change(struct listener *l, const struct change *change)
         return;
     if (change->deleted) {
         buf_clear(&o->leader);
-        look(o);
+        read_leader(o);
     } else if (rpc_queued(o->call) > RPC_QUEUED_MAX) {
         o->behind = true;
     } else if (wire_decode(&wire_key_value, change->encoded, &a, &pair) == RC_OK) {
         struct pb_response_header header = api_header(o->api);
         header.revision = change->rev.main;
-        show(o, header, &pair);
+        send_leader(o, header, &pair);
     }
     arena_fini(&a);
 }
@@ -284,11 +284,11 @@ static void first_seen(struct internal_call *e, const struct internal_answer *an
     bool fine = answer->code == GRPC_OK &&
                 wire_decode(&wire_range_response, answer->message, &a, &r) == RC_OK;
     if (fine && r.kvs_n > 0)
-        show(o, *r.header, &r.kvs[0]);
+        send_leader(o, *r.header, &r.kvs[0]);
     arena_fini(&a);
     if (fine)
         return;
-    forget(o);
+    free_state(o);
     rpc_end(call); /* as etcd does, which does not say why */
 }
 
@@ -307,7 +307,7 @@ void serve_observe(void *arg, struct rpc_call *call, struct slice message)
     rpc_message_done(call);
     call->user = o;
     listener_begin(&o->listener, state_kv(a->state), buf_slice(&o->prefix), buf_slice(&o->end));
-    look(o);
+    read_leader(o);
 }
 
 static void observe_drained(void *arg, struct rpc_call *call)
@@ -317,13 +317,13 @@ static void observe_drained(void *arg, struct rpc_call *call)
     if (!o->behind)
         return;
     o->behind = false;
-    look(o);
+    read_leader(o);
 }
 
 static void observe_closed(void *arg, struct rpc_call *call)
 {
     (void)arg;
-    forget(call->user);
+    free_state(call->user);
 }
 
 const struct rpc_stream_ops observe_ops = {.drained = observe_drained, .closed = observe_closed};

@@ -46,7 +46,7 @@ struct api {
     struct cached_token *cached_tokens; /* recently verified JWTs (token_cache.c) */
     struct {
         struct buf text; /* zero-terminated; empty until first computed */
-        uint64_t told_ns;
+        uint64_t computed_ns;
     } space;            /* cached result of api_explain_space */
     struct buf missing; /* zero-terminated result of api_explain_voters */
     struct api_moment {
@@ -157,8 +157,8 @@ void api_stop_views(struct api *a);
 
 /* Reserve one of the API_LAZY_RANGES_MAX slots for large range responses, and this many bytes of
  * the memory budget. Returns false if either is exhausted. */
-MUST_USE bool api_take_range_place(struct api *a, size_t bytes);
-void api_give_range_place(struct api *a, size_t bytes);
+MUST_USE bool api_acquire_range_slot(struct api *a, size_t bytes);
+void api_release_range_slot(struct api *a, size_t bytes);
 void api_stop_range_streams(struct api *a);
 
 /* Handlers of the gRPC methods (rpc_method.serve and rpc_method.stream). */

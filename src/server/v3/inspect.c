@@ -206,7 +206,7 @@ static bool may_see_all(struct api *a, struct rpc_call *call)
     static const struct slice zero = SLICE_INIT("\0");
     struct auth_denial why = {0};
     struct auth_who who;
-    return access_who(a, call, &who) == ETCD_OK &&
+    return access_caller(a, call, &who) == ETCD_OK &&
            auth_may(state_auth(a->state), &who, AUTH_READ, zero, zero, &why) == ETCD_OK;
 }
 
@@ -215,7 +215,7 @@ const char *api_explain_space(struct api *a, struct rpc_call *call)
     if (!call || !may_see_all(a, call))
         return QUOTA_USED_UP;
     uint64_t now = env_now_ns(a->opt.env);
-    if (a->space.text.n > 0 && now - a->space.told_ns < EXPLAIN_NS)
+    if (a->space.text.n > 0 && now - a->space.computed_ns < EXPLAIN_NS)
         return (const char *)a->space.text.p; /* refusals may come by the thousand */
     struct usage u;
     usage_find(
@@ -229,7 +229,7 @@ const char *api_explain_space(struct api *a, struct rpc_call *call)
                    "compact, then disarm the alarm (etcdctl alarm disarm)");
     list_largest(&u, &a->space.text);
     buf_append_u8(&a->space.text, 0);
-    a->space.told_ns = now;
+    a->space.computed_ns = now;
     usage_fini(&u);
     return (const char *)a->space.text.p;
 }

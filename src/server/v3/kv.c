@@ -57,7 +57,7 @@ static void vacate(struct lazy_range *l)
         return;
     kv_range_close(&l->range);
     buf_fini(&l->header);
-    api_give_range_place(l->api, l->charged);
+    api_release_range_slot(l->api, l->charged);
     l->charged = 0;
 }
 
@@ -93,7 +93,7 @@ static void range_taken(struct rpc_source *source)
     range_cursor_moved(&CONTAINER_OF(source, struct lazy_range, source)->cursor);
 }
 
-bool api_take_range_place(struct api *a, size_t bytes)
+bool api_acquire_range_slot(struct api *a, size_t bytes)
 {
     struct http_budget *budget = a->opt.budget;
     if (a->lazy_ranges >= API_LAZY_RANGES_MAX)
@@ -106,7 +106,7 @@ bool api_take_range_place(struct api *a, size_t bytes)
     return true;
 }
 
-void api_give_range_place(struct api *a, size_t bytes)
+void api_release_range_slot(struct api *a, size_t bytes)
 {
     if (a->opt.budget)
         a->opt.budget->used -= bytes;
@@ -120,7 +120,7 @@ static void reply_lazily(struct api *a, struct rpc_call *call, struct kv_range *
     static const struct range_cursor_ops cursor_ops = {
         .read = read_range, .unpin = unpin_range, .ready = range_ready, .lost = range_lost};
     size_t bytes = sizeof(struct lazy_range) + kv_range_held(range);
-    if (!api_take_range_place(a, bytes)) {
+    if (!api_acquire_range_slot(a, bytes)) {
         kv_range_close(range);
         rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
                       "too many large responses are being sent at once; set a limit on the range, "

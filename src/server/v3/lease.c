@@ -87,7 +87,7 @@ static void time_to_live_now(struct api *a, struct rpc_call *call, void *request
     struct lease *l = leases_find(state_leases(a->state), r->id);
     enum etcd_error e = r->keys ? access_to_lease(a, call, AUTH_READ, l) : ETCD_OK;
     if (e != ETCD_OK) { /* etcd#15814 */
-        access_refuse(a, call, e, NULL);
+        access_deny(a, call, e, NULL);
         return;
     }
     struct time_to_live *t = arena_alloc(&call->arena, sizeof(*t));
@@ -145,7 +145,7 @@ void serve_lease_leases(void *arg, struct rpc_call *call, struct slice message)
         enum etcd_error e = access_to_lease(a, call, AUTH_READ, l);
         if (e == ETCD_OK)
             continue;
-        access_refuse(a, call, e, NULL);
+        access_deny(a, call, e, NULL);
         return;
     }
     struct pb_response_header header = api_header(a);
@@ -157,7 +157,7 @@ void serve_lease_leases(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- Keep-alive: a stream; its requests are answered one after the other ---- */
 
-struct keeper {
+struct keepalive_stream {
     struct api *api;
     struct rpc_call *call;
     struct member_read leading; /* first it must be known which leases there are */
@@ -166,13 +166,13 @@ struct keeper {
     int64_t id;
 };
 
-static void forget(struct keeper *k)
+static void forget(struct keepalive_stream *k)
 {
     k->call->user = NULL;
     free(k);
 }
 
-static void fail(struct keeper *k, enum etcd_error e, const char *explain)
+static void fail(struct keepalive_stream *k, enum etcd_error e, const char *explain)
 {
     struct rpc_call *call = k->call;
     forget(k);
@@ -181,7 +181,7 @@ static void fail(struct keeper *k, enum etcd_error e, const char *explain)
 
 static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)
 {
-    struct keeper *k = CONTAINER_OF(ask, struct keeper, renewal);
+    struct keepalive_stream *k = CONTAINER_OF(ask, struct keepalive_stream, renewal);
     if (rc == RC_TIMEOUT) {
         fail(k, ETCD_TIMEOUT, api_explain_voters(k->api));
         return;
@@ -208,7 +208,7 @@ static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)
  * exist was not granted before (etcd#13932). */
 static void may_renew(struct member_read *r, enum rc rc)
 {
-    struct keeper *k = CONTAINER_OF(r, struct keeper, leading);
+    struct keepalive_stream *k = CONTAINER_OF(r, struct keepalive_stream, leading);
     if (rc != RC_OK) {
         bool leaderless = rc == RC_TIMEOUT;
         fail(k, leaderless ? ETCD_NO_LEADER : ETCD_STOPPED,
@@ -227,7 +227,7 @@ static void may_renew(struct member_read *r, enum rc rc)
  * at a revision at which it was revoked. */
 static void keep_alive_message(void *arg, struct rpc_call *call, struct slice message)
 {
-    struct keeper *k = call->user;
+    struct keepalive_stream *k = call->user;
     struct pb_lease_keep_alive_request r;
     (void)arg;
     if (wire_decode(&wire_lease_keep_alive_request, message, &call->arena, &r) != RC_OK) {
@@ -243,8 +243,8 @@ static void keep_alive_message(void *arg, struct rpc_call *call, struct slice me
 
 static void keep_alive_open(void *arg, struct rpc_call *call)
 {
-    struct keeper *k = mem_zalloc(sizeof(*k));
-    *k = (struct keeper){
+    struct keepalive_stream *k = mem_zalloc(sizeof(*k));
+    *k = (struct keepalive_stream){
         .api = arg, .call = call, .leading = {.done = may_renew}, .renewal = {.done = renewed}};
     call->user = k;
 }
@@ -258,7 +258,7 @@ static void keep_alive_half_close(void *arg, struct rpc_call *call)
 
 static void keep_alive_closed(void *arg, struct rpc_call *call)
 {
-    struct keeper *k = call->user;
+    struct keepalive_stream *k = call->user;
     (void)arg;
     member_read_cancel(&k->leading);
     leader_rpc_cancel(&k->renewal);

@@ -26,8 +26,8 @@ struct pb_range_request lock_waiter_first(const struct buf *prefix, const struct
                                      .sort_target = PB_SORT_TARGET_CREATE};
 }
 
-static void ask(struct lock_waiter *c, const char *path, const struct wire_message *m,
-                const void *request, void (*step)(struct lock_waiter *c, struct slice message))
+static void call_kv(struct lock_waiter *c, const char *path, const struct wire_message *m,
+                    const void *request, void (*step)(struct lock_waiter *c, struct slice message))
 {
     c->step = step;
     internal_call_begin(&c->internal_call, c->api, c->client, path, m, request);
@@ -94,7 +94,7 @@ static bool decode(struct lock_waiter *c, const struct wire_message *m, struct s
 
 /* ---- Waiting ---- */
 
-static void look_before(struct lock_waiter *c);
+static void find_predecessor(struct lock_waiter *c);
 
 static void before_changed(struct listener *l, const struct change *change)
 {
@@ -102,7 +102,7 @@ static void before_changed(struct listener *l, const struct change *change)
     if (!change->deleted)
         return;
     listener_end(l);
-    look_before(c);
+    find_predecessor(c);
 }
 
 static void own_changed(struct listener *l, const struct change *change)
@@ -126,10 +126,10 @@ static void own_seen(struct lock_waiter *c, struct slice message)
     finish(c, there ? NULL : lost_text(c), NULL);
 }
 
-static void look_at_own(struct lock_waiter *c)
+static void read_own_key(struct lock_waiter *c)
 {
     const struct pb_range_request r = {.key = buf_slice(&c->key)};
-    ask(c, PATH_RANGE, &wire_range_request, &r, own_seen);
+    call_kv(c, PATH_RANGE, &wire_range_request, &r, own_seen);
 }
 
 static void before_seen(struct lock_waiter *c, struct slice message)
@@ -149,19 +149,19 @@ static void before_seen(struct lock_waiter *c, struct slice message)
         return;
     }
     arena_fini(&a);
-    look_at_own(c);
+    read_own_key(c);
 }
 
 /* Find the newest key that was created before ours. No further one can be created before it, so the
  * state of this member is enough: the read is serializable. */
-static void look_before(struct lock_waiter *c)
+static void find_predecessor(struct lock_waiter *c)
 {
     struct pb_range_request r = lock_waiter_first(&c->prefix, &c->prefix_end);
     r.sort_order = PB_SORT_ORDER_DESCEND;
     r.max_create_revision = c->revision - 1;
     r.serializable = true;
     r.keys_only = true;
-    ask(c, PATH_RANGE, &wire_range_request, &r, before_seen);
+    call_kv(c, PATH_RANGE, &wire_range_request, &r, before_seen);
 }
 
 /* ---- Joining ---- */
@@ -175,7 +175,7 @@ static void proclaimed(struct lock_waiter *c, struct slice message)
     bool ours = r.succeeded;
     arena_fini(&a);
     if (ours)
-        look_before(c);
+        find_predecessor(c);
     else
         finish(c, etcd_error_text(ETCD_ELECTION_NOT_LEADER), NULL);
 }
@@ -190,7 +190,7 @@ static void proclaim(struct lock_waiter *c)
     struct pb_request_op op = {.request_case = PB_OP_PUT, .request_put = &put};
     const struct pb_txn_request txn = {
         .compare = &same, .compare_n = 1, .success = &op, .success_n = 1};
-    ask(c, PATH_TXN, &wire_txn_request, &txn, proclaimed);
+    call_kv(c, PATH_TXN, &wire_txn_request, &txn, proclaimed);
 }
 
 /* The key exists, put now or earlier by the same session. If it is also the oldest, we have won:
@@ -217,7 +217,7 @@ static void joined(struct lock_waiter *c, struct slice message)
     else if (won)
         finish(c, NULL, NULL);
     else
-        look_before(c);
+        find_predecessor(c);
 }
 
 static void join(struct lock_waiter *c)
@@ -242,7 +242,7 @@ static void join(struct lock_waiter *c)
                                        .success_n = 2,
                                        .failure = otherwise,
                                        .failure_n = 2};
-    ask(c, PATH_TXN, &wire_txn_request, &txn, joined);
+    call_kv(c, PATH_TXN, &wire_txn_request, &txn, joined);
 }
 
 static void granted(struct lock_waiter *c, struct slice message)
@@ -263,7 +263,7 @@ void lock_waiter_begin(struct lock_waiter *c)
     api_charge(c->api, &c->charged, sizeof(*c) + NAME_COPIES * c->name.n);
     lock_waiter_prefix(c->name, &c->prefix, &c->prefix_end);
     if (c->lease == 0)
-        ask(c, PATH_GRANT, &wire_lease_grant_request, &session, granted);
+        call_kv(c, PATH_GRANT, &wire_lease_grant_request, &session, granted);
     else
         join(c);
 }

@@ -196,29 +196,29 @@ void serve_hash_kv(void *arg, struct rpc_call *call, struct slice message)
 /* In its call's arena. */
 struct move {
     struct list link; /* in moving */
-    struct timer look;
+    struct timer poll_timer;
     struct api *api;
     struct rpc_call *call;
     uint64_t to;
-    unsigned looks;
+    unsigned polls;
 };
 
-#define MOVE_LOOK_MS   10u
-#define MOVE_LOOKS_MAX 500u
+#define MOVE_POLL_MS   10u
+#define MOVE_POLLS_MAX 500u
 
-static void look_again(struct move *m)
+static void schedule_move_poll(struct move *m)
 {
-    env_after(m->api->opt.env, &m->look, (uint64_t)MOVE_LOOK_MS * NS_PER_MS);
+    env_after(m->api->opt.env, &m->poll_timer, (uint64_t)MOVE_POLL_MS * NS_PER_MS);
 }
 
 /* Answered when the other one leads. */
-static void on_move_look(struct timer *t)
+static void on_move_poll(struct timer *t)
 {
-    struct move *m = CONTAINER_OF(t, struct move, look);
+    struct move *m = CONTAINER_OF(t, struct move, poll_timer);
     const struct pb_move_leader_response out = {0};
     bool leads = consensus_leader(m->api->consensus) == m->to;
-    if (!leads && ++m->looks <= MOVE_LOOKS_MAX) {
-        look_again(m);
+    if (!leads && ++m->polls <= MOVE_POLLS_MAX) {
+        schedule_move_poll(m);
         return;
     }
     list_remove(&m->link);
@@ -245,9 +245,9 @@ void serve_move_leader(void *arg, struct rpc_call *call, struct slice message)
         rpc_fail_etcd(call, ETCD_BAD_LEADER_TRANSFEREE, "no voting member has this ID");
         return;
     }
-    *m = (struct move){.look.fire = on_move_look, .api = a, .call = call, .to = r.target_id};
+    *m = (struct move){.poll_timer.fire = on_move_poll, .api = a, .call = call, .to = r.target_id};
     list_add_tail(&a->moving, &m->link);
-    on_move_look(&m->look);
+    on_move_poll(&m->poll_timer);
 }
 
 /* ---- Downgrade ---- */
@@ -325,7 +325,7 @@ void api_stop_maintenance(struct api *a)
     }
     for (struct list *item = list_pop(&a->moving); item; item = list_pop(&a->moving)) {
         struct move *m = CONTAINER_OF(item, struct move, link);
-        timer_stop(a->opt.env->timers, &m->look);
+        timer_stop(a->opt.env->timers, &m->poll_timer);
         rpc_fail_etcd(m->call, ETCD_STOPPED, NULL);
     }
 }

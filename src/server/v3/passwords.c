@@ -13,25 +13,25 @@ void password_job_fini(struct password_job *j)
     j->api->pool_jobs--;
 }
 
-static struct password_job *of(struct user_queue_item *item)
+static struct password_job *job_of(struct user_queue_item *item)
 {
     return CONTAINER_OF(item, struct password_job, item);
 }
 
-static void refuse(struct password_job *j, enum etcd_error e, const char *explain)
+static void reject(struct password_job *j, enum etcd_error e, const char *explain)
 {
-    j->ops->refuse(j, e, explain);
+    j->ops->reject(j, e, explain);
 }
 
 static void hash_next(struct api *a)
 {
-    while (a->passwords_now < API_PASSWORDS_NOW) {
+    while (a->passwords_now < API_PASSWORDS_CONCURRENT) {
         struct user_queue_item *item = user_queue_next(&a->passwords);
         if (!item)
             return;
-        struct password_job *j = of(item);
+        struct password_job *j = job_of(item);
         if (j->ops->gone(j)) { /* nobody waits for what it costs */
-            refuse(j, ETCD_CANCELED, NULL);
+            reject(j, ETCD_CANCELED, NULL);
             continue;
         }
         a->passwords_now++;
@@ -44,11 +44,11 @@ static void hash_next(struct api *a)
 static void drop_gone(struct api *a)
 {
     list_each (at, &a->passwords.waiting) {
-        struct password_job *j = of(CONTAINER_OF(at, struct user_queue_item, link));
+        struct password_job *j = job_of(CONTAINER_OF(at, struct user_queue_item, link));
         if (!j->ops->gone(j))
             continue;
         user_queue_remove(&a->passwords, &j->item);
-        refuse(j, ETCD_CANCELED, NULL);
+        reject(j, ETCD_CANCELED, NULL);
     }
 }
 
@@ -64,7 +64,7 @@ void password_job_wait(struct password_job *j, struct slice user, uint64_t origi
     struct user_queue_item *excess =
         a->pool_jobs > API_PASSWORDS_MAX ? user_queue_excess(&a->passwords) : NULL;
     if (excess)
-        refuse(of(excess), ETCD_REQUEST_TOO_MANY_REQUESTS,
+        reject(job_of(excess), ETCD_REQUEST_TOO_MANY_REQUESTS,
                "too many password checks are queued: try again");
     hash_next(a);
 }
@@ -84,7 +84,7 @@ static void pool_done(struct job *job)
         a->passwords_now--;
     j->hashes = false;
     if (atomic_load(&a->closing)) {
-        refuse(j, ETCD_STOPPED, NULL);
+        reject(j, ETCD_STOPPED, NULL);
         return;
     }
     j->then(j);
@@ -103,5 +103,5 @@ void password_job_run(struct password_job *j, void (*work)(struct password_job *
 void api_stop_passwords(struct api *a)
 {
     for (struct user_queue_item *item; (item = user_queue_next(&a->passwords));)
-        refuse(of(item), ETCD_STOPPED, NULL);
+        reject(job_of(item), ETCD_STOPPED, NULL);
 }

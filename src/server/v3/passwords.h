@@ -1,7 +1,7 @@
 /* passwords - schedules password hashing and verification on worker threads. Private to src/server.
  *
- * At most API_PASSWORDS_NOW jobs run at the same time; the others wait in a user_queue. A flood of
- * wrong passwords for one user therefore does not keep other users from logging in. */
+ * At most API_PASSWORDS_CONCURRENT jobs run at the same time; the others wait in a user_queue. A
+ * flood of wrong passwords for one user therefore does not keep other users from logging in. */
 #ifndef MOAT_SERVER_V3_PASSWORDS_H
 #define MOAT_SERVER_V3_PASSWORDS_H
 
@@ -14,7 +14,7 @@ struct password_job_ops {
     bool (*gone)(struct password_job *j);
     /* Called instead of the job's `then` callback if the client has disconnected, too many jobs are
      * waiting, or the server is stopping. explain may be NULL. */
-    void (*refuse)(struct password_job *j, enum etcd_error e, const char *explain);
+    void (*reject)(struct password_job *j, enum etcd_error e, const char *explain);
 };
 
 /* One password operation; embed it in the request's struct. It counts towards API_PASSWORDS_MAX

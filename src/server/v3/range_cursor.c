@@ -2,7 +2,7 @@
 
 #include "core/base/must.h"
 
-#define LOOK_NS ((uint64_t)RANGE_CURSOR_LOOK_MS * NS_PER_MS)
+#define POLL_NS ((uint64_t)RANGE_CURSOR_POLL_MS * NS_PER_MS)
 
 static struct env *env_of(const struct range_cursors *all)
 {
@@ -10,7 +10,7 @@ static struct env *env_of(const struct range_cursors *all)
 }
 
 /* Reading the range is over, successfully or not. */
-static void read_up(struct range_cursor *a, enum rc end)
+static void finish_reading(struct range_cursor *a, enum rc end)
 {
     a->end = end;
     list_remove(&a->link);
@@ -24,7 +24,7 @@ static void lose(struct range_cursor *a, const char *limit, const char *explain)
     log_info(env_of(a->all)->log, "api.slow_reader_ended", "limit", STR(limit), "revision",
              I64(a->revision), "why", STR(explain));
     if (a->end == RC_OK)
-        read_up(a, RC_CANCELED);
+        finish_reading(a, RC_CANCELED);
     a->end = RC_CANCELED;
     list_remove(&a->link);
     spool_free(a->spool);
@@ -63,7 +63,7 @@ static void spool_piece(struct range_cursor *a)
     buf_reserve(&piece, RANGE_CURSOR_PIECE_BYTES);
     enum rc rc = a->ops->read(a, &piece, RANGE_CURSOR_PIECE_BYTES);
     if (rc != RC_OK)
-        read_up(a, rc);
+        finish_reading(a, rc);
     if (piece.n == 0)
         buf_fini(&piece);
     else
@@ -76,13 +76,13 @@ static struct range_cursor *next_to_spool(const struct range_cursors *all, uint6
 {
     list_each (item, &all->pinned) {
         struct range_cursor *a = CONTAINER_OF(item, struct range_cursor, link);
-        if (a->revision < kv_compacted(all->kv) && a->begun_ns + LOOK_NS <= now)
+        if (a->revision < kv_compacted(all->kv) && a->begun_ns + POLL_NS <= now)
             return a;
     }
     return NULL;
 }
 
-static void go_on(struct timer *t)
+static void spool_slice(struct timer *t)
 {
     struct range_cursors *all = CONTAINER_OF(t, struct range_cursors, slice);
     struct env *env = env_of(all);
@@ -109,7 +109,7 @@ static void end_stopped(const struct list *cursors, uint64_t now)
 {
     list_each (item, cursors) {
         struct range_cursor *a = CONTAINER_OF(item, struct range_cursor, link);
-        if (a->moved_ns + (uint64_t)RANGE_CURSOR_STOPPED_MS * NS_PER_MS <= now)
+        if (a->moved_ns + (uint64_t)RANGE_CURSOR_IDLE_MS * NS_PER_MS <= now)
             lose(a, "RANGE_CURSOR_STOPPED_MS",
                  "the client did not read any of the response for ten minutes");
     }
@@ -132,15 +132,15 @@ void range_cursors_make_room(struct range_cursors *all)
 {
     struct range_cursor *a = stalest(all);
     uint64_t now = env_now_ns(env_of(all));
-    if (a && a->moved_ns + (uint64_t)RANGE_CURSOR_GIVE_WAY_MS * NS_PER_MS <= now)
+    if (a && a->moved_ns + (uint64_t)RANGE_CURSOR_EVICT_MS * NS_PER_MS <= now)
         lose(a, "API_LAZY_RANGES_MAX",
              "the client stopped reading the response, and the server cancelled it to serve other "
              "large responses");
 }
 
-static void look(struct timer *t)
+static void poll_cursors(struct timer *t)
 {
-    struct range_cursors *all = CONTAINER_OF(t, struct range_cursors, look);
+    struct range_cursors *all = CONTAINER_OF(t, struct range_cursors, poll_cursors);
     struct env *env = env_of(all);
     uint64_t now = env_now_ns(env);
     end_stopped(&all->others, now);
@@ -148,13 +148,14 @@ static void look(struct timer *t)
     if (!timer_active(&all->slice) && kv_sweep_waits(all->kv))
         env_after(env, &all->slice, 0);
     if (!list_empty(&all->pinned) || !list_empty(&all->others))
-        env_after(env, t, LOOK_NS);
+        env_after(env, t, POLL_NS);
 }
 
 void range_cursors_init(struct range_cursors *all, struct env *env, struct http_budget *budget,
                         const char *path, struct storage *storage)
 {
-    *all = (struct range_cursors){.storage = storage, .look.fire = look, .slice.fire = go_on};
+    *all = (struct range_cursors){
+        .storage = storage, .poll_cursors.fire = poll_cursors, .slice.fire = spool_slice};
     spools_init(&all->spools, env, budget, path);
     list_init(&all->pinned);
     list_init(&all->others);
@@ -163,7 +164,7 @@ void range_cursors_init(struct range_cursors *all, struct env *env, struct http_
 void range_cursors_fini(struct range_cursors *all)
 {
     must(list_empty(&all->pinned) && list_empty(&all->others));
-    timer_stop(env_of(all)->timers, &all->look);
+    timer_stop(env_of(all)->timers, &all->poll_cursors);
     timer_stop(env_of(all)->timers, &all->slice);
     spools_fini(&all->spools);
 }
@@ -175,8 +176,8 @@ void range_cursor_begin(struct range_cursor *a, struct range_cursors *all,
     *a = (struct range_cursor){
         .all = all, .ops = ops, .revision = revision, .begun_ns = now, .moved_ns = now};
     list_add_tail(&all->pinned, &a->link);
-    if (!timer_active(&all->look))
-        env_after(env_of(all), &all->look, LOOK_NS);
+    if (!timer_active(&all->poll_cursors))
+        env_after(env_of(all), &all->poll_cursors, POLL_NS);
 }
 
 void range_cursor_moved(struct range_cursor *a)
@@ -196,7 +197,7 @@ enum rc range_cursor_read(struct range_cursor *a, struct buf *out, size_t max)
         return a->end;
     rc = a->ops->read(a, out, max);
     if (rc != RC_OK)
-        read_up(a, rc);
+        finish_reading(a, rc);
     return rc;
 }
 

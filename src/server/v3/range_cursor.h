@@ -4,7 +4,7 @@
  * compaction) until the whole range has been read. If a compaction has to wait for that revision,
  * the cursor reads the rest of the range into a spool (server/v3/spool.h), in short time slices,
  * and releases the pin. A client that keeps reading therefore gets the whole range, however slowly
- * it reads. A client that reads nothing for RANGE_CURSOR_STOPPED_MS loses its response. */
+ * it reads. A client that reads nothing for RANGE_CURSOR_IDLE_MS loses its response. */
 #ifndef MOAT_SERVER_V3_RANGE_CURSOR_H
 #define MOAT_SERVER_V3_RANGE_CURSOR_H
 
@@ -13,16 +13,16 @@
 
 /* Interval between checks for a waiting compaction. A compaction waits one to two intervals before
  * the ranges that block it are spooled. */
-#define RANGE_CURSOR_LOOK_MS 1000u
+#define RANGE_CURSOR_POLL_MS 1000u
 /* Time spent on spooling in one iteration of the event loop. */
 #define RANGE_CURSOR_SLICE_NS (NS_PER_MS)
 /* Bytes read in one step of spooling. A step may exceed this by one key-value pair. */
 #define RANGE_CURSOR_PIECE_BYTES (256u << 10)
 /* A response is aborted if its client reads nothing for this long. */
-#define RANGE_CURSOR_STOPPED_MS 600000u
+#define RANGE_CURSOR_IDLE_MS 600000u
 /* A response is aborted if its client has read nothing for this long and another request needs its
  * slot. */
-#define RANGE_CURSOR_GIVE_WAY_MS 30000u
+#define RANGE_CURSOR_EVICT_MS 30000u
 
 struct range_cursor;
 
@@ -48,7 +48,7 @@ struct range_cursors {
     struct storage *storage;
     struct list pinned; /* cursors that pin a revision */
     struct list others; /* cursors that read from a spool or have finished */
-    struct timer look;
+    struct timer poll_cursors;
     struct timer slice;
 };
 
@@ -76,7 +76,7 @@ MUST_USE enum rc range_cursor_read(struct range_cursor *a, struct buf *out, size
 /* Record that the client has read part of the response, which resets its idle time. */
 void range_cursor_moved(struct range_cursor *a);
 /* Free a slot when all are in use: abort the cursor whose client has been idle longest, if it has
- * been idle for RANGE_CURSOR_GIVE_WAY_MS. */
+ * been idle for RANGE_CURSOR_EVICT_MS. */
 void range_cursors_make_room(struct range_cursors *all);
 /* End the cursor without calling ops->unpin. It is safe to call this twice, or on a cursor that was
  * never started. */

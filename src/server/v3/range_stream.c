@@ -30,7 +30,7 @@ static void free_stream(struct range_stream *s)
     member_read_cancel(&s->waiting);
     if (s->open) {
         kv_range_close(&s->range);
-        api_give_range_place(s->api, s->charged);
+        api_release_range_slot(s->api, s->charged);
     }
     range_cursor_end(&s->cursor);
     list_remove(&s->link);
@@ -142,7 +142,7 @@ static void open_range(struct range_stream *s)
         return;
     }
     size_t bytes = sizeof(*s) + kv_range_held(&s->range) + API_RANGE_PART_BYTES;
-    if (!api_take_range_place(a, bytes)) {
+    if (!api_acquire_range_slot(a, bytes)) {
         kv_range_close(&s->range);
         fail(s, ETCD_REQUEST_TOO_MANY_REQUESTS,
              "too many large responses are being sent at once; set a limit on the range, or try "

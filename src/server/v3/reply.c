@@ -60,7 +60,7 @@ void api_refuse_reply(struct api *a, struct rpc_call *call, struct state_reply *
     if (reply->error == ETCD_NO_SPACE) /* the alarm was on its way when this was proposed */
         rpc_fail_etcd(call, reply->error, api_explain_space(a, call));
     else if (reply->error != ETCD_OK)
-        access_refuse(a, call, reply->error, &reply->denial);
+        access_deny(a, call, reply->error, &reply->denial);
     else /* the text is that of ranges beyond 4 GiB (rpc_reply_source) */
         rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: response is too large",
                  "the request's writes were applied; request less data in one response");

@@ -35,7 +35,7 @@ struct view_call {
     struct err err;
     char version[DOWNGRADE_VERSION_MAX];
     uint32_t hash;
-    struct kv_hold hold;
+    struct kv_hold hold_sweep;
     bool held;
     int64_t after; /* a compaction whose sweep was held up too long: no hold until it is swept */
     struct snapshot_stream *stream;
@@ -56,7 +56,7 @@ static void free_view(struct view_call *v)
     timer_stop(v->api->opt.env->timers, &v->overdue);
     v->api->views_n--;
     if (v->held)
-        kv_hold_release(&v->hold);
+        kv_hold_release(&v->hold_sweep);
     digest_abandon(v->digest);
     snapshot_stream_free(v->stream);
     buf_fini(&v->piece);
@@ -199,7 +199,7 @@ static void send_end(struct view_call *v)
 static void piece_made(struct job *job);
 
 /* A piece lies there, or the first is to be made. */
-static void go_on(struct view_call *v)
+static void continue_snapshot(struct view_call *v)
 {
     struct env *env = v->api->opt.env;
     if (v->piece.n > 0 && rpc_queued(v->call) > QUEUED_FEW) {
@@ -233,7 +233,7 @@ static void piece_made(struct job *job)
         fail(v);
     } else {
         set_limit(v);
-        go_on(v);
+        continue_snapshot(v);
     }
 }
 
@@ -258,9 +258,9 @@ static void hashed(struct job *job)
         reply_hash(v);
 }
 
-static void hold(struct view_call *v)
+static void hold_sweep(struct view_call *v)
 {
-    kv_hold_sweep(state_kv(v->api->state), &v->hold);
+    kv_hold_sweep(state_kv(v->api->state), &v->hold_sweep);
     v->held = true;
 }
 
@@ -272,7 +272,7 @@ static bool may_begin(struct view_call *v)
     if (v->hash_only)
         return true;
     if (!v->held && (kv_swept(kv, v->after) || kv_sweep_is_damaged(kv)))
-        hold(v);
+        hold_sweep(v);
     return v->held && kv_hold_in_force(kv);
 }
 
@@ -289,7 +289,7 @@ static void begin_if_stored(struct view_call *v)
     struct snapshot_source src = source_of(v);
     v->stream = snapshot_stream_new(a->opt.storage, &src, &v->piece);
     v->digest = digest_begin();
-    go_on(v);
+    continue_snapshot(v);
 }
 
 void api_begin_views(struct api *a)
@@ -301,7 +301,7 @@ void api_begin_views(struct api *a)
 /* Hold up sweeps, unless one has waited for too long already: then that one goes first. Growth
  * counts from the first of several overlapping snapshots; otherwise an endless chain of them could
  * hold up a sweep for ever. */
-static void hold_if_bearable(struct view_call *v)
+static void hold_sweep_if_allowed(struct view_call *v)
 {
     struct kv *kv = state_kv(v->api->state);
     bool waits = kv_sweep_waits(kv);
@@ -313,7 +313,7 @@ static void hold_if_bearable(struct view_call *v)
     if (waits && outgrown(v))
         v->after = kv_compacted(kv);
     else
-        hold(v);
+        hold_sweep(v);
 }
 
 static struct view_call *new_view(struct api *a, struct rpc_call *call, bool hash_only)
@@ -337,7 +337,7 @@ static struct view_call *new_view(struct api *a, struct rpc_call *call, bool has
     list_add_tail(&a->views, &v->link);
     a->views_n++;
     if (!hash_only)
-        hold_if_bearable(v);
+        hold_sweep_if_allowed(v);
     return v;
 }
 
@@ -369,7 +369,7 @@ static void drained(void *arg, struct rpc_call *call)
     struct view_call *v = call->user;
     (void)arg;
     if (v && !v->busy && v->piece.n > 0) /* the piece is the worker's while busy */
-        go_on(v);
+        continue_snapshot(v);
 }
 
 static void closed(void *arg, struct rpc_call *call)

@@ -158,10 +158,10 @@ static void closed(struct job *job)
 }
 
 static void written(struct job *job);
-static void come(struct job *job);
+static void on_piece_read(struct job *job);
 
 /* First read what a client waits for. */
-static void go_on(struct spool *s)
+static void start_next_job(struct spool *s)
 {
     struct piece *p = first(s);
     if (s->busy)
@@ -173,7 +173,7 @@ static void go_on(struct spool *s)
     } else if (s->awaited && p && p->place == AWAY) {
         p->place = COMING;
         s->moving = p;
-        submit(s, read_piece, come);
+        submit(s, read_piece, on_piece_read);
     } else if (!list_empty(&s->to_file)) {
         s->moving = CONTAINER_OF(list_pop(&s->to_file), struct piece, to_file);
         s->moving->place = LEAVING;
@@ -191,7 +191,7 @@ static void moved(struct spool *s, struct piece *p)
         return;
     }
     s->awaited = s->awaited && !wanted;
-    go_on(s);
+    start_next_job(s);
     if (wanted)
         s->ops->ready(s->arg);
 }
@@ -207,7 +207,7 @@ static void written(struct job *job)
     moved(s, p);
 }
 
-static void come(struct job *job)
+static void on_piece_read(struct job *job)
 {
     struct spool *s = CONTAINER_OF(job, struct spool, job);
     struct piece *p = s->moving;
@@ -236,7 +236,7 @@ void spool_free(struct spool *s)
     s->freed = true;
     s->all->filed -= s->filed;
     s->filed = 0;
-    go_on(s);
+    start_next_job(s);
 }
 
 static struct spool *fullest(struct spool *most)
@@ -265,7 +265,7 @@ static bool file_piece(struct spool *s, struct piece *p)
         if (out == s)
             return false;
     }
-    go_on(s);
+    start_next_job(s);
     return true;
 }
 
@@ -291,7 +291,7 @@ enum rc spool_take(struct spool *s, struct buf *out, size_t max)
         return RC_END;
     if (p->place != HERE) {
         s->awaited = true;
-        go_on(s);
+        start_next_job(s);
         return RC_AGAIN;
     }
     size_t left = p->n - p->taken;

@@ -119,7 +119,7 @@ static struct watch *watch_of(struct watcher *w)
     return CONTAINER_OF(w, struct watch, watcher);
 }
 
-static bool wants(struct watcher *watcher)
+static bool can_accept_events(struct watcher *watcher)
 {
     struct watch_stream *s = watch_of(watcher)->stream;
     const struct http_budget *budget = s->api->opt.budget;
@@ -177,7 +177,7 @@ static void failed(struct watcher *watcher, enum rc rc)
                                                    .cancel_reason = slice_str(reason)});
 }
 
-static const struct watcher_ops watcher_ops = {wants, events, lost, failed};
+static const struct watcher_ops watcher_ops = {can_accept_events, events, lost, failed};
 
 void watch_describe(struct watcher *watcher, struct pb_slow_watcher *out)
 {
@@ -199,7 +199,7 @@ void watch_describe(struct watcher *watcher, struct pb_slow_watcher *out)
 /* ---- The watches of a stream ---- */
 
 /* Where the ID is, or would be. */
-static size_t find(const struct watch_stream *s, int64_t id)
+static size_t find_watch(const struct watch_stream *s, int64_t id)
 {
     size_t lo = 0;
     size_t hi = s->n;
@@ -215,14 +215,14 @@ static size_t find(const struct watch_stream *s, int64_t id)
 
 static bool is_taken(const struct watch_stream *s, int64_t id)
 {
-    size_t at = find(s, id);
+    size_t at = find_watch(s, id);
     return at < s->n && s->v[at]->id == id;
 }
 
 static struct watch *add(struct watch_stream *s, int64_t id)
 {
     struct watch *w = mem_zalloc(sizeof(*w));
-    size_t at = find(s, id);
+    size_t at = find_watch(s, id);
     if (s->n == s->cap) {
         s->cap = s->cap ? s->cap * 2 : 4;
         s->v = mem_realloc(s->v, s->cap * sizeof(struct watch *));
@@ -269,8 +269,8 @@ static unsigned kind_of(const struct pb_watch_create_request *r)
 
 /* Check a request in etcd's order: user, range, ID. NULL: the range may be watched; else the
  * reason. */
-static const char *judge(struct watch_stream *s, const struct pb_watch_create_request *r,
-                         char text[ERR_TEXT_MAX])
+static const char *validate_create(struct watch_stream *s, const struct pb_watch_create_request *r,
+                                   char text[ERR_TEXT_MAX])
 {
     bool open_end = kv_range_is_open(r->range_end);
     if (r->start_revision < 0)
@@ -294,7 +294,7 @@ static void create(struct watch_stream *s, struct pb_watch_create_request *r)
     /* The smallest there is. */
     if (r->key.n == 0)
         r->key = SLICE_LIT("\0");
-    const char *why = judge(s, r, text);
+    const char *why = validate_create(s, r, text);
     if (why) {
         send_refusal(s, why);
         return;
@@ -317,7 +317,7 @@ static void create(struct watch_stream *s, struct pb_watch_create_request *r)
 
 static void cancel(struct watch_stream *s, int64_t id)
 {
-    size_t at = find(s, id);
+    size_t at = find_watch(s, id);
     /* Etcd says nothing, too. */
     if (at == s->n || s->v[at]->id != id)
         return;
@@ -359,7 +359,7 @@ static bool are_current(struct watch_stream *s)
 /* Send one progress notification for all watches, if all of them are current. A stream may have
  * 100,000 watches and thousands of such requests at once, so the result is reused until a change or
  * a new watch may have put one behind. */
-static void tell_progress(struct watch_stream *s)
+static void send_progress(struct watch_stream *s)
 {
     int64_t revision = kv_revision(state_kv(s->api->state));
     if (s->current_at != revision && are_current(s))
@@ -375,7 +375,7 @@ static void progress_due(struct timer *t)
     struct watch_stream *s = CONTAINER_OF(t, struct watch_stream, progress);
     for (size_t i = 0; i < s->n; i++) {
         struct watch *w = s->v[i];
-        if (w->progress_notify && !w->told && is_current(w) && wants(&w->watcher))
+        if (w->progress_notify && !w->told && is_current(w) && can_accept_events(&w->watcher))
             respond(s, &(struct pb_watch_response){.watch_id = w->id});
         w->told = false;
     }
@@ -384,7 +384,7 @@ static void progress_due(struct timer *t)
 
 /* ---- The stream ---- */
 
-static void go_on(struct watch_stream *s)
+static void resume_watches(struct watch_stream *s)
 {
     if (!s->stopped)
         return;
@@ -395,7 +395,7 @@ static void go_on(struct watch_stream *s)
 
 static void retry_due(struct timer *t)
 {
-    go_on(CONTAINER_OF(t, struct watch_stream, retry));
+    resume_watches(CONTAINER_OF(t, struct watch_stream, retry));
 }
 
 static void watch_open(void *arg, struct rpc_call *call)
@@ -440,14 +440,14 @@ static void watch_message(void *arg, struct rpc_call *call, struct slice message
     else if (r.cancel_request)
         cancel(s, r.cancel_request->watch_id);
     else if (r.progress_request)
-        tell_progress(s);
+        send_progress(s);
 }
 
 static void watch_drained(void *arg, struct rpc_call *call)
 {
     struct watch_stream *s = call->user;
     (void)arg;
-    go_on(s);
+    resume_watches(s);
 }
 
 const struct rpc_stream_ops watch_ops = {

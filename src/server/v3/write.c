@@ -137,9 +137,9 @@ void api_propose_deletes(struct api *a, struct rpc_call *call, uint32_t field, s
                          size_t new_bytes, uint64_t deletes)
 {
     struct auth_who who;
-    enum etcd_error e = access_who(a, call, &who);
+    enum etcd_error e = access_caller(a, call, &who);
     if (e != ETCD_OK)
-        access_refuse(a, call, e, NULL);
+        access_deny(a, call, e, NULL);
     else if (!fits_with_name(a, call, field, request))
         rpc_fail_etcd(call, ETCD_REQUEST_TOO_LARGE,
                       api_explain_refusal(a, call, MEMBER_WHY_TOO_LARGE));

@@ -22,7 +22,7 @@ static bool is_corrupt(const struct api *a)
 }
 
 /* NULL: none. */
-static const char *trouble(const struct web *w)
+static const char *moat_reason(const struct web *w)
 {
     if (member_is_unproven(w->api->member))
         return "INITIAL CORRUPT CHECK PENDING";
@@ -48,7 +48,7 @@ static const char *known_reason(const struct web *w, const struct rpc_http_reque
         return NULL;
     if (*member_conflict(a->member))
         return "DATA CONFLICT";
-    return has_leader(a) ? trouble(w) : "RAFT NO LEADER";
+    return has_leader(a) ? moat_reason(w) : "RAFT NO LEADER";
 }
 
 static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_error read)
@@ -89,7 +89,7 @@ void serve_health(void *arg, struct rpc_http_request *req)
 /* ---- /livez and /readyz ---- */
 
 /* The checks that a path runs. */
-struct asked {
+struct selection {
     enum health_type type;
     size_t first;
     size_t n;
@@ -100,39 +100,39 @@ struct asked {
 /* Run a named check: NULL when it passes, else the reason. */
 struct check {
     const char *name;
-    const char *(*run)(const struct web *w, const struct asked *asked);
+    const char *(*run)(const struct web *w, const struct selection *selection);
 };
 
 #define NOT_CAUGHT_UP "the member has not caught up with the cluster yet"
 
-static const char *check_corruption(const struct web *w, const struct asked *asked)
+static const char *check_corruption(const struct web *w, const struct selection *selection)
 {
-    (void)asked;
+    (void)selection;
     return is_corrupt(w->api) ? "alarm activated: CORRUPT" : NULL;
 }
 
-static const char *check_linearizable(const struct web *w, const struct asked *asked)
+static const char *check_linearizable(const struct web *w, const struct selection *selection)
 {
     const struct api *a = w->api;
     if (*member_conflict(a->member))
         return member_conflict(a->member);
-    const char *known = has_leader(a) ? trouble(w) : etcd_error_text(ETCD_NO_LEADER);
-    return known || asked->read == ETCD_OK ? known : etcd_error_text(asked->read);
+    const char *known = has_leader(a) ? moat_reason(w) : etcd_error_text(ETCD_NO_LEADER);
+    return known || selection->read == ETCD_OK ? known : etcd_error_text(selection->read);
 }
 
-static const char *check_learner(const struct web *w, const struct asked *asked)
+static const char *check_learner(const struct web *w, const struct selection *selection)
 {
     const struct api *a = w->api;
-    (void)asked;
+    (void)selection;
     if (api_is_learner(a))
         return "not supported for learner";
     return member_has_joined(a->member) || readiness_is_founding(a) ? NULL : NOT_CAUGHT_UP;
 }
 
 /* /livez passes while the member catches up: a restart would only make that take longer. */
-static const char *check_serializable(const struct web *w, const struct asked *asked)
+static const char *check_serializable(const struct web *w, const struct selection *selection)
 {
-    return asked->type == HEALTH_LIVEZ || readiness_allows(w->api, true) ? NULL : NOT_CAUGHT_UP;
+    return selection->type == HEALTH_LIVEZ || readiness_allows(w->api, true) ? NULL : NOT_CAUGHT_UP;
 }
 
 static const struct check checks[] = {
@@ -147,7 +147,7 @@ _Static_assert(ARRAY_LEN(checks) == HEALTH_CHECKS, "struct web counts each");
 #define LIVEZ_FIRST        3u /* /livez has those from here on */
 
 /* "/readyz", "/livez", or a path of its own for each check, such as "/readyz/non_learner". */
-static struct asked asked_by(struct slice path)
+static struct selection selection_of(struct slice path)
 {
     bool live = slice_has_prefix(path, SLICE_LIT("/livez"));
     enum health_type type = live ? HEALTH_LIVEZ : HEALTH_READYZ;
@@ -156,29 +156,31 @@ static struct asked asked_by(struct slice path)
     size_t first = live ? LIVEZ_FIRST : 0;
     for (size_t i = first; i < HEALTH_CHECKS; i++)
         if (slice_eq(slice_str(checks[i].name), name))
-            return (struct asked){.type = type, .first = i, .n = 1};
-    return (struct asked){.type = type, .first = first, .n = HEALTH_CHECKS - first, .all = true};
+            return (struct selection){.type = type, .first = i, .n = 1};
+    return (struct selection){
+        .type = type, .first = first, .n = HEALTH_CHECKS - first, .all = true};
 }
 
-static bool includes(const struct asked *asked, const struct rpc_http_request *req, size_t i)
+static bool includes(const struct selection *selection, const struct rpc_http_request *req,
+                     size_t i)
 {
-    return i >= asked->first && i < asked->first + asked->n &&
-           !(asked->all && form_has(&req->form, "exclude", slice_str(checks[i].name)));
+    return i >= selection->first && i < selection->first + selection->n &&
+           !(selection->all && form_has(&req->form, "exclude", slice_str(checks[i].name)));
 }
 
 static void answer_checks(void *arg, struct rpc_http_request *req, enum etcd_error read)
 {
     struct web *w = arg;
     struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8", .nosniff = true};
-    struct asked asked = asked_by(req->path);
+    struct selection selection = selection_of(req->path);
     struct buf report = {0};
     bool ok = true;
-    asked.read = read;
+    selection.read = read;
     for (size_t i = 0; i < HEALTH_CHECKS; i++) {
-        if (!includes(&asked, req, i))
+        if (!includes(&selection, req, i))
             continue;
-        const char *why = checks[i].run(w, &asked);
-        struct health_count *count = &w->health[asked.type][i];
+        const char *why = checks[i].run(w, &selection);
+        struct health_count *count = &w->health[selection.type][i];
         ok = ok && !why;
         count->passed = !why;
         if (why) {
@@ -200,8 +202,8 @@ static void answer_checks(void *arg, struct rpc_http_request *req, enum etcd_err
 void serve_checks(void *arg, struct rpc_http_request *req)
 {
     struct web *w = arg;
-    const struct asked asked = asked_by(req->path);
-    if (includes(&asked, req, LINEARIZABLE_CHECK) && !check_linearizable(w, &asked))
+    const struct selection selection = selection_of(req->path);
+    if (includes(&selection, req, LINEARIZABLE_CHECK) && !check_linearizable(w, &selection))
         probe_begin(w->api, req, answer_checks, w);
     else
         answer_checks(w, req, ETCD_OK);

@@ -207,7 +207,7 @@ void site_endanger_start(struct site *s)
         sim_disk_die_at(s->disk, sim_disk_effects(s->disk) + rng_below(&c->rng, START_EFFECTS));
 }
 
-/* As received_adopt of app: a marked copy of the leader's data. NULL: there is none of use. */
+/* As install_adopt of app: a marked copy of the leader's data. NULL: there is none of use. */
 static struct storage *adopt(const struct site *s)
 {
     const struct site *from = s->fetch_from;

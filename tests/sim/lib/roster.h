@@ -23,7 +23,7 @@ struct roster {
 /* Carry out a request about members; returns what its answer must be. */
 enum etcd_error roster_apply(struct roster *r, const struct raft_request *request, struct arena *a);
 /* NULL: it was never there. */
-const struct roster_row *roster_find(const struct roster *r, uint64_t id);
+const struct roster_row *remote_members_find(const struct roster *r, uint64_t id);
 size_t roster_count(const struct roster *r, enum roster_role role);
 /* Does it belong to the cluster now? Somebody must have been recorded. */
 bool roster_has(const struct roster *r, uint64_t id);

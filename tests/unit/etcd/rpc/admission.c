@@ -77,7 +77,7 @@ static void they_come_as_far_as_there_is_room(void **state)
     enter(&r, &c[3], 1, 1);
     assert_true(c[0].item->open && c[1].item->open);
     assert_false(c[2].item->open || c[3].item->open);
-    admission_whole(c[0].item); /* it is worked on */
+    admission_arrived(c[0].item); /* it is worked on */
     assert_false(c[2].item->open);
     leave(&r, &c[3]); /* who waits may go */
     leave(&r, &c[0]);
@@ -135,7 +135,7 @@ static void who_sends_slowly_holds_up_nobody_for_long(void **state)
     enter(&r, &slow, 1, HALF);
     enter(&r, &whole, 1, HALF);
     enter(&r, &next, 1, HALF);
-    admission_whole(whole.item); /* what is worked on counts until it is done */
+    admission_arrived(whole.item); /* what is worked on counts until it is done */
     pass_ms(&r, ms - 1);
     assert_false(next.item->open);
     pass_ms(&r, 1000);

@@ -44,7 +44,7 @@ static void told(struct credit *c, size_t bytes)
 static void little_is_told_after_a_millisecond(void **state)
 {
     struct lab l;
-    struct taker t = {.credit.tell = told};
+    struct taker t = {.credit.report = told};
     (void)state;
     lab_open(&l);
     credit_add(&l.all, &t.credit, 10);
@@ -60,22 +60,22 @@ static void little_is_told_after_a_millisecond(void **state)
 static void much_is_told_in_the_next_turn(void **state)
 {
     struct lab l;
-    struct taker t = {.credit.tell = told};
+    struct taker t = {.credit.report = told};
     (void)state;
     lab_open(&l);
     credit_add(&l.all, &t.credit, 10);
-    credit_add(&l.all, &t.credit, CREDIT_MUCH);
+    credit_add(&l.all, &t.credit, CREDIT_URGENT_BYTES);
     assert_int_equal(t.told, 0);
     timers_run(&l.timers, l.now_ns);
-    assert_int_equal(t.told, 10 + CREDIT_MUCH);
+    assert_int_equal(t.told, 10 + CREDIT_URGENT_BYTES);
     timers_fini(&l.timers);
 }
 
 static void who_is_gone_is_not_told(void **state)
 {
     struct lab l;
-    struct taker second = {.credit.tell = told};
-    struct taker first = {.credit.tell = told, .lab = &l, .drops = &second};
+    struct taker second = {.credit.report = told};
+    struct taker first = {.credit.report = told, .lab = &l, .drops = &second};
     (void)state;
     lab_open(&l);
     credit_add(&l.all, &first.credit, 1);

@@ -96,10 +96,10 @@ static void it_takes_the_place_of_ours(void **state)
     open_bench(&b);
     expect_meta(b.dir.db, OURS, META_INSTALLED, NULL);
     uint64_t index = 0;
-    assert_int_equal(received_adopt(b.came, &b.disk, CLUSTER, OURS, &index, &err), RC_OK);
+    assert_int_equal(install_adopt(b.came, &b.disk, CLUSTER, OURS, &index, &err), RC_OK);
     assert_int_equal(index, 5);
     expect_meta(b.dir.db, OURS, "whose", "old"); /* until it is installed */
-    assert_int_equal(received_install(b.came, &b.disk, &b.dir, &err), RC_OK);
+    assert_int_equal(install_replace_db(b.came, &b.disk, &b.dir, &err), RC_OK);
     assert_int_equal(access(b.came, F_OK), -1);
     expect_meta(b.dir.db, OURS, "whose", "leader's");
     expect_meta(b.dir.db, OURS, META_INSTALLED, "installed");
@@ -116,7 +116,7 @@ static void what_is_no_state_is_refused(void **state)
     for (int i = 0; i < 10000; i++)
         fputs("not a state\n", f);
     fclose(f);
-    assert_int_equal(received_adopt(b.came, &b.disk, CLUSTER, OURS, NULL, &err), RC_FOREIGN);
+    assert_int_equal(install_adopt(b.came, &b.disk, CLUSTER, OURS, NULL, &err), RC_FOREIGN);
     assert_non_null(strstr(err.text, b.came));
     expect_meta(b.dir.db, OURS, "whose", "old");
     close_bench(&b);

@@ -35,8 +35,8 @@ static void a_report_comes_back_as_it_was(void **state)
     r.members = &self;
     r.members_n = 1;
     r.name = SLICE_LIT("a \"name\"");
-    report_write(&r, &json);
-    assert_int_equal(report_read(buf_slice(&json), &arena, &read, &err), RC_OK);
+    recover_reports_write(&r, &json);
+    assert_int_equal(recover_reports_read(buf_slice(&json), &arena, &read, &err), RC_OK);
     assert_true(read.member_id == UINT64_MAX && read.last_index == 1000 && read.revision == 900);
     assert_int_equal(read.voters_n, 5);
     assert_true(slice_eq(read.name, r.name));
@@ -54,7 +54,7 @@ static void what_is_no_report_is_refused(void **state)
         struct arena arena = {0};
         struct err err = {0};
         struct pb_recover_report r;
-        assert_int_equal(report_read(slice_str(texts[i]), &arena, &r, &err), RC_INVALID);
+        assert_int_equal(recover_reports_read(slice_str(texts[i]), &arena, &r, &err), RC_INVALID);
         assert_non_null(strstr(err.text, "is not a report from `moat recover report -w json`"));
         arena_fini(&arena);
     }
@@ -68,14 +68,14 @@ static void the_newest_would_win_an_election(void **state)
     struct pb_recover_comparison c;
     const struct pb_recover_report v[] = {report(4, 6, 2000, 1900), report(2, 7, 900, 800),
                                           report(1, 7, 890, 795)};
-    assert_int_equal(reports_compare(v + 1, 2, &arena, &c, NULL), RC_OK);
+    assert_int_equal(recover_reports_compare(v + 1, 2, &arena, &c, NULL), RC_OK);
     assert_int_equal(c.newest, 2);
     assert_true(c.voters == 5 && c.needed == 3 && c.reported == 2 && !c.majority);
     assert_int_equal(c.missing_n, 3);
     assert_true(c.missing[0] == 3 && c.missing[1] == 4 && c.missing[2] == 5);
     assert_int_equal(c.lacks_n, 1);
     assert_true(c.lacks[0].member_id == 1 && c.lacks[0].entries == 10 && c.lacks[0].revisions == 5);
-    assert_int_equal(reports_compare(v, 3, &arena, &c, NULL), RC_OK);
+    assert_int_equal(recover_reports_compare(v, 3, &arena, &c, NULL), RC_OK);
     assert_int_equal(c.newest, 2);
     assert_true(c.majority);
     arena_fini(&arena);
@@ -91,9 +91,9 @@ static void a_member_that_lost_data_is_no_voter_but_may_be_the_newest(void **sta
                                     report(3, 7, 190, 180)};
     lineage_encode(&(struct lineage){.lost = true, .runs.first = 1}, &lost);
     v[0].lineage = buf_slice(&lost);
-    assert_int_equal(reports_compare(v, 2, &arena, &c, NULL), RC_OK);
+    assert_int_equal(recover_reports_compare(v, 2, &arena, &c, NULL), RC_OK);
     assert_true(c.newest == 1 && c.reported == 1);
-    assert_int_equal(reports_compare(v, 3, &arena, &c, NULL), RC_OK);
+    assert_int_equal(recover_reports_compare(v, 3, &arena, &c, NULL), RC_OK);
     assert_true(c.newest == 3 && c.reported == 2 && !c.majority);
     buf_fini(&lost);
     arena_fini(&arena);
@@ -106,11 +106,11 @@ static void the_last_to_hear_of_a_majority_tells_since_when_it_is_missing(void *
     struct arena arena = {0};
     struct pb_recover_comparison c;
     struct pb_recover_report v[] = {report(1, 7, 9, 8), report(2, 8, 10, 9), report(3, 8, 1, 1)};
-    assert_int_equal(reports_compare(v, 3, &arena, &c, NULL), RC_OK);
+    assert_int_equal(recover_reports_compare(v, 3, &arena, &c, NULL), RC_OK);
     assert_int_equal(c.agreed_at.n, 0);
     v[0].applied_at = SLICE_LIT("2026-10-09T08:07:06Z");
     v[1].applied_at = SLICE_LIT("2026-09-30T23:59:59Z");
-    assert_int_equal(reports_compare(v, 3, &arena, &c, NULL), RC_OK);
+    assert_int_equal(recover_reports_compare(v, 3, &arena, &c, NULL), RC_OK);
     assert_true(slice_eq(c.agreed_at, v[0].applied_at));
     arena_fini(&arena);
 }
@@ -123,7 +123,7 @@ static void only_voters_make_a_majority(void **state)
     struct pb_recover_comparison c;
     const struct pb_recover_report v[] = {report(1, 7, 10, 9), report(2, 7, 10, 9),
                                           report(77, 7, 11, 9)};
-    assert_int_equal(reports_compare(v, 3, &arena, &c, NULL), RC_OK);
+    assert_int_equal(recover_reports_compare(v, 3, &arena, &c, NULL), RC_OK);
     assert_int_equal(c.newest, 77);
     assert_true(c.reported == 2 && !c.majority);
     arena_fini(&arena);
@@ -136,12 +136,12 @@ static void what_cannot_be_compared_is_refused(void **state)
     struct pb_recover_comparison c;
     struct err err = {0};
     struct pb_recover_report v[] = {report(1, 7, 10, 9), report(1, 7, 11, 9)};
-    assert_int_equal(reports_compare(v, 2, &arena, &c, &err), RC_EXISTS);
+    assert_int_equal(recover_reports_compare(v, 2, &arena, &c, &err), RC_EXISTS);
     assert_non_null(strstr(err.text, "two reports from member 1"));
     err = (struct err){0};
     v[1].member_id = 2;
     v[1].cluster_id = 0xdd;
-    assert_int_equal(reports_compare(v, 2, &arena, &c, &err), RC_FOREIGN);
+    assert_int_equal(recover_reports_compare(v, 2, &arena, &c, &err), RC_FOREIGN);
     assert_non_null(strstr(err.text, "belongs to cluster c1, and member 2 to cluster dd"));
     arena_fini(&arena);
 }

@@ -44,7 +44,7 @@ static void begin(struct world *w, size_t max_bytes)
 
 static void look(struct world *w)
 {
-    w->now_ns += RESIDENT_LOOK_NS;
+    w->now_ns += RESIDENT_POLL_NS;
     timers_run(&w->timers, w->now_ns);
 }
 

@@ -75,10 +75,10 @@ static void close_web(struct web *w)
 }
 
 /* The member b, which is to join. */
-static void load(const char *others, struct conf *out)
+static void load(const char *peer_transport, struct conf *out)
 {
     static char *const none[] = {NULL};
-    char *cluster = mem_printf("%s,b=http://127.0.0.1:1", others);
+    char *cluster = mem_printf("%s,b=http://127.0.0.1:1", peer_transport);
     char flags[][64] = {"--name",
                         "b",
                         "--initial-advertise-peer-urls",
@@ -108,14 +108,14 @@ static struct joined join_with(const struct web *w, const char *more)
 {
     struct joined j = {0};
     struct conf conf = {0};
-    char *others = mem_printf("%sa=http://127.0.0.1:%u", more, w->port);
-    load(others, &conf);
+    char *peer_transport = mem_printf("%sa=http://127.0.0.1:%u", more, w->port);
+    load(peer_transport, &conf);
     struct identity id = {0};
     j.rc = join_ask(&conf, NULL, &id, &j.err);
     j.cluster = id.cluster_id;
     j.member = id.member_id;
     conf_fini(&conf);
-    free(others);
+    free(peer_transport);
     return j;
 }
 
@@ -217,8 +217,8 @@ static void who_has_lost_its_data_is_refused(void **state)
     struct conf conf = {0};
     struct err err = {0};
     open_web(&w);
-    char *others = mem_printf("a=http://127.0.0.1:%u", w.port);
-    load(others, &conf);
+    char *peer_transport = mem_printf("a=http://127.0.0.1:%u", w.port);
+    load(peer_transport, &conf);
     assert_int_equal(check_new(&conf, &err), RC_OK); /* it never ran */
     snprintf(w.members, sizeof(w.members),
              "[{\"id\":1,\"peerURLs\":[\"http://127.0.0.1:%u\"]},{\"id\":7,\"peerURLs\":"
@@ -228,7 +228,7 @@ static void who_has_lost_its_data_is_refused(void **state)
     assert_non_null(strstr(err.text, "member 7 has already been bootstrapped"));
     struct joined j = join_with(&w, "");
     expect_refused(&j, RC_FOREIGN, "member 7 has already been bootstrapped");
-    free(others);
+    free(peer_transport);
     conf_fini(&conf);
     close_web(&w);
 }

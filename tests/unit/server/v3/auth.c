@@ -148,7 +148,7 @@ static void a_flood_for_one_user_does_not_keep_another_out(void **state)
     struct caller_reply *root = users_authenticate(&l, "root", "root-pw");
     caller_refused(last, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
     assert_int_equal(root->grpc_status, -1);
-    for (unsigned i = 0; i < API_PASSWORDS_NOW + 2; i++) {
+    for (unsigned i = 0; i < API_PASSWORDS_CONCURRENT + 2; i++) {
         assert_true(sim_workers_begin(&l.workers, QUEUE_POOL));
         assert_true(sim_workers_finish(&l.workers, QUEUE_POOL));
     }
@@ -226,7 +226,7 @@ static void what_waits_at_the_end_is_refused(void **state)
     lab_open(&l, NULL);
     users_enable_auth(&l);
     l.pool_idle = true;
-    for (unsigned i = 0; i < API_PASSWORDS_NOW + 3; i++)
+    for (unsigned i = 0; i < API_PASSWORDS_CONCURRENT + 3; i++)
         users_authenticate(&l, "alice", "alice-pw");
     users_close(&l); /* frees the work, too: leak checkers look */
 }

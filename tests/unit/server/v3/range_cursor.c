@@ -56,7 +56,7 @@ static void ask_to_compact(struct lab *l)
 static void compact(struct lab *l)
 {
     ask_to_compact(l);
-    for (unsigned ms = 0; ms < 2 * RANGE_CURSOR_LOOK_MS + 200; ms += 100)
+    for (unsigned ms = 0; ms < 2 * RANGE_CURSOR_POLL_MS + 200; ms += 100)
         lab_pass_ms(l, 100);
 }
 
@@ -148,7 +148,7 @@ static void who_reads_fast_needs_nothing_set_aside(void **state)
     lab_pass_ms(&l, 100);
     struct caller_reply *r = lab_range(&l, &everything);
     ask_to_compact(&l);
-    lab_pass_ms(&l, RANGE_CURSOR_LOOK_MS - 100);
+    lab_pass_ms(&l, RANGE_CURSOR_POLL_MS - 100);
     assert_false(is_swept(&l));
     read_on(&l, r, 100000);
     is_whole(&l, r);
@@ -184,12 +184,12 @@ static void only_who_stops_is_let_go_of(void **state)
     compact(&l);
     struct caller_reply *late = lab_range(&l, &everything); /* its revision is held */
     assert_int_equal(pins(&l), 1);
-    for (unsigned ms = 0; ms < RANGE_CURSOR_STOPPED_MS; ms += RANGE_CURSOR_STOPPED_MS / 10) {
+    for (unsigned ms = 0; ms < RANGE_CURSOR_IDLE_MS; ms += RANGE_CURSOR_IDLE_MS / 10) {
         assert_false(dead->reset || late->reset);
         lab_allow(&l, slow, 1);
-        lab_pass_ms(&l, RANGE_CURSOR_STOPPED_MS / 10);
+        lab_pass_ms(&l, RANGE_CURSOR_IDLE_MS / 10);
     }
-    lab_pass_ms(&l, RANGE_CURSOR_LOOK_MS);
+    lab_pass_ms(&l, RANGE_CURSOR_POLL_MS);
     assert_true(dead->reset && late->reset);
     assert_int_equal(pins(&l), 0);
     read_on(&l, slow, 5000);
@@ -205,7 +205,7 @@ static void who_stopped_gives_way(void **state)
     struct caller_reply *dead = lab_range(&l, &everything);
     l.api->lazy_ranges += API_LAZY_RANGES_MAX - 1; /* as if so many more were open */
     lab_pass_ms(&l, 1);
-    lab_pass_ms(&l, RANGE_CURSOR_GIVE_WAY_MS - 1);
+    lab_pass_ms(&l, RANGE_CURSOR_EVICT_MS - 1);
     caller_refused(lab_range(&l, &everything), GRPC_RESOURCE_EXHAUSTED,
                    "etcdserver: too many requests");
     assert_false(dead->reset);

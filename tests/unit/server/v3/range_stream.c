@@ -117,7 +117,7 @@ static void a_sweep_waits_for_no_stream(void **state)
         lab_put(&l, "k000", "later");
         const struct pb_compaction_request c = {.revision = 42};
         lab_call(&l, "/etcdserverpb.KV/Compact", &wire_compaction_request, &c);
-        for (unsigned ms = 0; ms < 2 * RANGE_CURSOR_LOOK_MS + 200; ms += 100)
+        for (unsigned ms = 0; ms < 2 * RANGE_CURSOR_POLL_MS + 200; ms += 100)
             lab_pass_ms(&l, 100);
         assert_true(state_swept(l.state, 42));
         kv_stats(state_kv(l.state), &stats);
@@ -143,10 +143,10 @@ static void who_does_not_read_is_told_why(void **state)
     fill(&l, 40, 32768);
     struct caller_reply *r = ask(&l, &everything);
     assert_false(r->ended);
-    lab_pass_ms(&l, RANGE_CURSOR_STOPPED_MS - 1);
+    lab_pass_ms(&l, RANGE_CURSOR_IDLE_MS - 1);
     kv_stats(state_kv(l.state), &stats);
     assert_int_equal(stats.pins, 1);
-    lab_pass_ms(&l, RANGE_CURSOR_LOOK_MS);
+    lab_pass_ms(&l, RANGE_CURSOR_POLL_MS);
     kv_stats(state_kv(l.state), &stats);
     assert_int_equal(stats.pins, 0);
     lab_allow(&l, r, 1 << 20);
