@@ -1,18 +1,20 @@
-/* ca - a directory with CAs, and with what they have issued.
+/* ca - the CA directory, which holds the CAs of `moat pki` and the certificates that they issued.
  *
- *     policy.yaml   what is issued (pki/ca/rules.h)
- *     record        what was issued and revoked (core/os/chain_log.h)
- *     ca.pem        the certificates of the CAs for clients and servers
- *     crl.pem       whom they have revoked; crl.der is the same for etcd 3.7
- *     members.pem, members-crl.pem  the same of the CA for members (core/x509/member.h)
- *     servers.pem   both: whom a client trusts, and no server
- *     ca/ID/        a CA: cert.pem, key.pem, its lists; its ID has its kind and a number: tls-1
- *     ssh/          what OpenSSH needs, for which there are more CAs (pki/ca/ssh.h)
- *     issued/NAME/  what a machine or a person needs: cert.pem, key.pem, ca.pem, servers.pem
+ * policy.yaml               profiles and lifetimes of certificates (pki/ca/rules.h)
+ * record                    log of everything issued and revoked (core/os/chain_log.h)
+ * ca.pem                    certificates of the CAs for clients and servers
+ * crl.pem, crl.der          their revocation lists (CRLs); etcd 3.7 reads only the DER form
+ * members.pem               certificates of the CAs for members (core/x509/member.h)
+ * members-crl.pem           their CRLs
+ * servers.pem               ca.pem plus members.pem; for clients to trust, never for servers
+ * ca/ID/                    one CA: cert.pem, key.pem and CRLs; an ID looks like tls-1
+ * ssh/                      files for OpenSSH, which has CAs of its own (pki/ca/ssh.h)
+ * issued/NAME/              files for a host or user: cert.pem, key.pem, ca.pem, servers.pem
  *
- * The record is the truth, and the other files follow it. A command writes a new key down, then its
- * line in the record, then everything else. If it is cut off between, whoever opens the directory
- * for writing next brings the files up to date. One process writes at a time. */
+ * The file `record` is authoritative, and the other files are derived from it. A command first
+ * writes any new key, then appends to the record, then updates the other files. If a command is
+ * interrupted, the next process that opens the directory for writing updates the files. Only one
+ * process can write at a time. */
 #ifndef MOAT_PKI_CA_CA_H
 #define MOAT_PKI_CA_CA_H
 
@@ -22,55 +24,60 @@
 #include "pki/ca/rules.h"
 #include "ssh/proto/cert.h"
 
-/* A new key, until its certificate is in the record. */
+/* Where a new private key is stored until its certificate is in the record. */
 #define CA_NEXT_KEY_PATH "issued/%s/key.next"
-#define CA_BACKDATE_S    300 /* before now, for clocks that are behind */
+/* Certificates and CRLs are backdated by this many seconds, to allow for slow clocks. */
+#define CA_BACKDATE_S 300
 
-/* Whom a CA signs for. Members sign for themselves, and are not to vouch for clients: their CA is
- * another one, which no server trusts for these. */
+/* What a CA signs for: clients and servers, or cluster members. Members sign their own certificates
+ * and must not be able to sign client certificates. They therefore have a separate CA, which no
+ * server trusts for client authentication. */
 enum ca_role { CA_ROLE_TLS, CA_ROLE_MEMBERS, CA_ROLE_COUNT };
 
 struct ca_names {
-    const char *id;          /* of a CA, before its number */
-    const char *trusted;     /* files: the certificates of its CAs, … */
-    const char *revoked;     /* … and the list of what they have revoked, as PEM */
-    const char *revoked_der; /* NULL: nobody needs it */
+    const char *id;          /* prefix of the CA IDs of this role: "tls" in tls-1 */
+    const char *trusted;     /* name of the file with this role's CA certificates */
+    const char *revoked;     /* name of the file with this role's CRLs, in PEM form */
+    const char *revoked_der; /* name of the CRL file in DER form; NULL if there is none */
 };
 extern const struct ca_names ca_names[CA_ROLE_COUNT];
 extern const char *const ca_ssh_ids[SSH_CERT_KINDS];
 
-/* What was issued or revoked here. The texts last as long as the authority. */
+/* A certificate that was issued or revoked in this directory. The strings are valid until
+ * ca_close. */
 struct issued {
-    const char *name; /* NULL: revoked, and issued elsewhere */
+    const char *name; /* NULL for a certificate that was issued elsewhere and revoked here */
     const char *profile;
     const char *ca;
     const char *serial;
-    const char *cert; /* PEM, without those of CAs; for SSH a line of OpenSSH's */
+    /* the certificate as PEM, without its issuers; for SSH, a line in OpenSSH's format */
+    const char *cert;
     int64_t at_s;
-    int64_t until_s;   /* 0: not known */
-    int64_t revoked_s; /* 0: it is not */
-    bool replaced;     /* by a later one of its name */
-    size_t order;      /* among all */
+    int64_t until_s;   /* expiry time; 0 if unknown */
+    int64_t revoked_s; /* time of revocation; 0 if not revoked */
+    bool replaced;     /* a newer certificate was issued for the same name */
+    size_t order;      /* position in the record, relative to the other certificates */
 };
 
 struct issued_list {
-    struct issued *v; /* by name, then as they came */
+    struct issued *v; /* sorted by name, then oldest first */
     size_t n;
 };
 
 struct ca {
     const char *id;
     enum ca_role role;
-    const char *pem; /* its certificate, and those above it */
+    const char *pem; /* the CA's certificate, followed by its issuers */
     int64_t until_s;
-    struct pki_chain chain;   /* the same */
-    struct buf intermediates; /* of these, what a server must show beside its own */
-    uint64_t crl_number;      /* the last list's; 0: there was none */
+    struct pki_chain chain; /* the certificates of `pem`, parsed */
+    /* the intermediate CAs in `chain`, as PEM; a server must send them with its certificate */
+    struct buf intermediates;
+    uint64_t crl_number; /* number of the latest CRL; 0 if there is no CRL yet */
     int64_t crl_until_s;
-    bool signs;          /* or has, before another one (pki/ca/rotate.h) */
-    bool retired;        /* nobody is to trust it any more */
-    bool crl_outdated;   /* something was revoked after the last list */
-    struct pki_key *key; /* once ca_unlock has read it */
+    bool signs;          /* the CA signs certificates, or did before a rotation (pki/ca/rotate.h) */
+    bool retired;        /* a rotation has finished, and this CA must not be trusted */
+    bool crl_outdated;   /* the latest CRL may lack a revocation that is in the record */
+    struct pki_key *key; /* private key; NULL until ca_unlock has read it */
 };
 
 struct ca_dir {
@@ -79,55 +86,60 @@ struct ca_dir {
     struct arena arena;
     struct rules rules;
     struct chain_log record;
-    struct ca *cas; /* of a role, the last one that signs */
+    struct ca *cas; /* all X.509 CAs, oldest first; ca_signer returns the current one of a role */
     size_t cas_n;
     struct issued_list issued;
-    const char *ssh_cas[SSH_CERT_KINDS]; /* their keys (pki/ca/ssh.h); NULL: there is none */
-    struct issued_list ssh;              /* what they have issued */
+    /* public keys of the SSH CAs (pki/ca/ssh.h); NULL if not created */
+    const char *ssh_cas[SSH_CERT_KINDS];
+    struct issued_list ssh; /* certificates issued by the SSH CAs */
 };
 
-/* Open the directory, which a is to be closed for in any case. RC_NOT_FOUND: it is none. For
- * writing, what was cut off is completed; a file for which that fails is ca_finish's to
- * report (pki/ca/revoke.h). now_s: seconds since 1970. */
+/* Open a CA directory. Call ca_close afterwards, even on failure. Returns RC_NOT_FOUND if dir is
+ * not a CA directory. now_s is the current time in seconds since 1970.
+ *
+ * Opening for writing also completes an interrupted command. If a file cannot be updated then, the
+ * error is ignored here and reported by ca_finish (pki/ca/revoke.h). */
 MUST_USE enum rc ca_open(struct ca_dir *a, const char *dir, enum chain_log_mode mode, int64_t now_s,
                          struct err *err);
 void ca_close(struct ca_dir *a);
 
-/* Read the key of a CA. RC_PERMISSION: it takes a passphrase, or another one. */
+/* Read the private key of the CA with the given ID. Returns RC_PERMISSION if the passphrase is
+ * missing or wrong. */
 MUST_USE enum rc ca_read_key(const struct ca_dir *a, const char *ca, const char *passphrase,
                              struct pki_key **out, struct err *err);
 
-/* Read the CAs' keys, but for SSH; one that signs no more may have none. RC_PERMISSION: one takes a
- * passphrase, or another one. */
+/* Read the private keys of all X.509 CAs that are not retired. Only the current signer of each role
+ * must have a key file. Returns RC_PERMISSION if the passphrase is missing or wrong. */
 MUST_USE enum rc ca_unlock(struct ca_dir *a, const char *passphrase, struct err *err);
 
-/* NULL: there is none for members, in a directory of old, until it is completed
- * (pki/ca/create.h). */
+/* Return the CA that currently signs for a role. Returns NULL for CA_ROLE_MEMBERS in an older
+ * directory to which ca_create (pki/ca/create.h) has not yet added a CA for members. */
 struct ca *ca_signer(const struct ca_dir *a, enum ca_role role);
 const struct ca *ca_issuer_of(const struct ca_dir *a, const struct issued *i);
 
-/* What this name has now; NULL: nothing. */
+/* Return the newest certificate issued for a name, or NULL if there is none. */
 const struct issued *issued_find(const struct issued_list *list, const char *name);
 const struct issued *ca_find(const struct ca_dir *a, const char *name);
 
-/* Add an event to the record, and do as if it had been there. Pointers to what was issued end.
- */
+/* Append an event to the record and apply it to the state in memory. This invalidates all pointers
+ * to struct issued. */
 MUST_USE enum rc ca_log_event(struct ca_dir *a, struct event *e, struct err *err);
 
-/* A path in the directory; the caller's to free. */
+/* Return the path of a file in the CA directory. The caller frees it. */
 MUST_USE char *ca_path(const struct ca_dir *a, const char *fmt, ...) PRINTF(2, 3);
 
-/* files.c: append the certificates of all CAs of a role that are to be trusted, … */
+/* Append the certificates of all trusted CAs of a role to out, as PEM (files.c). */
 void ca_append_trusted(const struct ca_dir *a, enum ca_role role, struct buf *out);
-/* … or their lists. RC_NOT_FOUND: one is not there. */
+/* Append the CRLs of all trusted CAs of a role to out, as PEM. Returns RC_NOT_FOUND if a CRL file
+ * is missing. */
 MUST_USE enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struct buf *out,
                                 struct err *err);
 
-/* files.c: is it there, and not given to another user? */
+/* Return whether the directory exists and this process may write to it (files.c). */
 bool ca_is_writable_dir(const char *dir);
 
-/* files.c: bring all files up to date with the record, as far as they can be written. A failure is
- * the first one's. */
+/* Update all derived files from the record (files.c). If a file cannot be written, the others are
+ * still updated, and the first error is returned. */
 MUST_USE enum rc ca_update_files(const struct ca_dir *a, struct err *err);
 
 #endif

@@ -1,39 +1,48 @@
-/* create - a new directory for a CA: one of its own making, or one that others have made. */
+/* create - creates a CA directory, with either a new CA or an existing CA that is imported. */
 #ifndef MOAT_PKI_CA_CREATE_H
 #define MOAT_PKI_CA_CREATE_H
 
 #include "pki/ca/ca.h"
 
 struct create_options {
-    const char *name;            /* the CA's common name; NULL: any will do */
-    const struct rules_key *key; /* what its key is to be; NULL: any will do */
+    /* the CA's common name; NULL for the default, or for any name in an existing directory */
+    const char *name;
+    /* the CA's key type; NULL for the default, or for any type in an existing directory */
+    const struct rules_key *key;
     int64_t life_s;
-    const struct pki_list *permitted; /* enum pki_name: it is trusted for these hosts alone; empty:
-                                         for all */
-    const char *cert;                 /* PEM files of a CA that is there already; NULL: make one */
+    /* Name constraints: the CA may sign only for these hosts (enum pki_name). Empty means all
+     * hosts. */
+    const struct pki_list *permitted;
+    /* PEM file of an existing CA to import, whose key is in cert_key; NULL creates a new CA */
+    const char *cert;
     const char *cert_key;
-    const char *passphrase; /* opens the key of that one, and seals ours; NULL: it is not sealed */
+    /* decrypts the imported key and encrypts the stored keys; NULL means no encryption */
+    const char *passphrase;
 };
 
-/* Make the directory with its CAs: this one, and one for members. Where it has them already, *made
- * is false: a is open then, and nothing was changed. RC_EXISTS: it has another CA, or something
- * else. a is to be closed in any case. RC_PERMISSION: a key that is there has a passphrase, and it
- * is another one. */
+/* Create the directory with two CAs: the one that opt describes, and one for members. If the
+ * directory already has the requested CA, open it and set *made to false. Call ca_close afterwards,
+ * even on failure.
+ *
+ * Returns RC_EXISTS if the directory contains a different CA or unrelated files, and RC_PERMISSION
+ * if the passphrase of an existing key is missing or wrong. */
 MUST_USE enum rc ca_create(struct ca_dir *a, const char *dir, int64_t now_s,
                            const struct create_options *opt, bool *made, struct err *err);
 
-/* Another CA beside those that are there, like the one of its role that signs, or else the one for
- * clients and servers: for the same hosts, as long, and with the same kind of key. */
+/* A CA to add to an existing directory. It copies its name constraints, lifetime and key type from
+ * the current signer of its role or, if there is none, from the CA for clients and servers. */
 struct new_ca {
     const char *id;
-    const char *name; /* its common name */
+    const char *name; /* common name */
     enum ca_role role;
-    enum event_kind event;  /* EVENT_CA: it signs at once; EVENT_TRUST: not yet */
-    const char *passphrase; /* of the other's key, if that has one: seals this, too */
+    /* EVENT_CA to start signing at once; EVENT_TRUST to be trusted but not sign yet */
+    enum event_kind event;
+    /* passphrase of the existing CA's key; if that key is encrypted, so is the new one */
+    const char *passphrase;
 };
 MUST_USE enum rc ca_add(struct ca_dir *a, const struct new_ca *new, struct err *err);
 
-/* The same for SSH (pki/ca/ssh.h): an Ed25519 key, and no certificate. */
+/* Add an SSH CA (pki/ca/ssh.h) to the directory. It is an Ed25519 key without a certificate. */
 MUST_USE enum rc ca_add_ssh(struct ca_dir *a, const char *id, const char *passphrase,
                             struct err *err);
 

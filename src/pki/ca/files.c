@@ -1,4 +1,4 @@
-/* files - what lies beside the record, and follows it. */
+/* files - writes the files of a CA directory that are derived from its record. */
 #include "pki/ca/ca.h"
 
 #include "core/base/mem.h"

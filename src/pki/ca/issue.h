@@ -1,34 +1,36 @@
-/* issue - certificates for machines and people, by the rules of the directory.
+/* issue - issues certificates for hosts and users according to the directory's policy.yaml.
  *
- * For a directory that is open for writing, and unlocked. What is issued is in the record when a
- * function returns; ca_finish (pki/ca/revoke.h), called last, writes its files. */
+ * The directory must be open for writing and unlocked (ca_unlock). These functions only add the
+ * certificate to the record. Call ca_finish (pki/ca/revoke.h) afterwards to write its files. */
 #ifndef MOAT_PKI_CA_ISSUE_H
 #define MOAT_PKI_CA_ISSUE_H
 
 #include "pki/ca/ca.h"
 
-/* Of the record: some 200,000 certificates. The room behind is for revoking them. */
+/* No certificate is issued once the record has this size (about 200,000 certificates). The
+ * remaining space is reserved for revocations. */
 #define ISSUE_BYTES_MAX (256u << 20)
 
-/* RC_LIMIT: the record is full. */
+/* Return RC_LIMIT if the record is too large to issue another certificate. */
 MUST_USE enum rc issue_check_room(const struct ca_dir *a, struct err *err);
 
 struct issue_request {
-    const char *name; /* whom for: the common name, and the directory below issued */
+    const char *name; /* the common name, and the name of the directory under issued/ */
     const char *profile;
-    char *const *hosts; /* names and addresses at which it is reached; URIs that name it */
+    char *const *hosts; /* subject alternative names: DNS names, IP addresses and URIs */
     size_t host_count;
-    bool replace; /* also if the name has a certificate that is still good */
+    bool replace; /* issue even if the name already has a valid certificate */
 };
 
-/* Issue a certificate for a new key. Where the name has the same one already, *made is false, and
- * nothing was done. RC_EXISTS: it has another one; RC_INVALID, RC_PERMISSION: err says which rule
- * forbids it. */
+/* Generate a key and issue a certificate for it. If the name already has a valid certificate that
+ * matches the request, do nothing and set *made to false. Returns RC_EXISTS if the name has a
+ * different valid certificate. Returns RC_INVALID or RC_PERMISSION, with the rule in err, if a rule
+ * forbids the request. */
 MUST_USE enum rc ca_issue(struct ca_dir *a, const struct issue_request *r, bool *made,
                           struct err *err);
 
-/* Issue what a name has again, for as long as its profile says now: for the same key, which need
- * not be here, or for a new one. */
+/* Reissue a name's certificate with the lifetime that its profile now specifies. Unless new_key is
+ * set, the public key stays the same, and the private key need not be in the directory. */
 MUST_USE enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *err);
 
 #endif

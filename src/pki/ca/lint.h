@@ -1,14 +1,16 @@
-/* lint - what is unwise about a certificate, although it may work: beside the rules of
- * pki/doctor/tls.h, which say what others refuse. */
+/* lint - warns about certificates that work but are bad practice. Problems that make a peer reject
+ * a certificate are found by pki/doctor/tls.h. */
 #ifndef MOAT_PKI_CA_LINT_H
 #define MOAT_PKI_CA_LINT_H
 
 #include "core/diag/rule.h"
 #include "core/x509/template.h"
 
-#define LINT_DAYS_MAX 825 /* Apple's programs trust no server's certificate that lives longer */
+/* Apple's software rejects server certificates that are valid for more days than this. */
+#define LINT_DAYS_MAX 825
 
-/* Judge a certificate of a machine or a person, found at `where`. */
+/* Check a host's or user's certificate and add the warnings to out. `where` names its location in
+ * the report. */
 void lint_certificate(const struct pki_template *t, const char *where, struct rule_report *out);
 
 #endif

@@ -1,31 +1,35 @@
-/* revoke - certificates that nobody is to trust any more, and the list that says so.
+/* revoke - revokes certificates and generates certificate revocation lists (CRLs).
  *
- * For a directory that is open for writing, and unlocked. ca_finish writes the list. */
+ * The directory must be open for writing and unlocked (ca_unlock). After revoking, call ca_finish
+ * to write the CRL. */
 #ifndef MOAT_PKI_CA_REVOKE_H
 #define MOAT_PKI_CA_REVOKE_H
 
 #include "pki/ca/ca.h"
 
-/* Revoke all that a name has had and that others still accept: what was replaced may have the same
- * key. *count: how many there were. RC_NOT_FOUND: nothing was issued for it. */
+/* Revoke all valid certificates of a name, and set *count to their number. Replaced certificates
+ * are included, because they may have the same key. Returns RC_NOT_FOUND if no certificate was
+ * issued for the name. */
 MUST_USE enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err);
 
-/* Revoke a single certificate of the CA, issued here or elsewhere, by its serial number in
- * hexadecimal; *count is 0 if it was revoked before. */
+/* Revoke one certificate by its hexadecimal serial number, even if it was not issued from this
+ * directory. Sets *count to 1, or to 0 if the certificate was already revoked. */
 MUST_USE enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, size_t *count,
                                   struct err *err);
 
-/* Is the file with a CA's list there, and the last one? */
+/* Verify that the CA's CRL file exists and is the latest CRL in the record. */
 MUST_USE enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struct err *err);
 
-/* Has a CA revoked somebody who is not in its list, and not gone? */
+/* Return whether the CA needs a new CRL: its CRL is marked as outdated, and it has revoked a
+ * certificate that has not expired. */
 bool ca_crl_is_outdated(const struct ca_dir *a, const struct ca *ca);
 
-/* Have each CA make a new list now, and bring all files up to date. */
+/* Generate a new CRL for every CA now, and update all derived files. */
 MUST_USE enum rc ca_renew_crls(struct ca_dir *a, struct err *err);
 
-/* The end of each command that has the CAs' keys: renew a list if something was revoked since, half
- * of its life is over or its files are not those; and bring all other files up to date. */
+/* Renew the CRLs that are due, and update all derived files. Every command that has unlocked the
+ * CAs' keys calls this last. A CRL is due if a certificate was revoked since it was generated, if
+ * half of its lifetime has passed, or if its file is missing or is not the latest. */
 MUST_USE enum rc ca_finish(struct ca_dir *a, struct err *err);
 
 #endif

@@ -1,12 +1,13 @@
-/* rotate - another CA in the place of an old one, step by step: of the one for clients and servers,
- * or of the one for members.
+/* rotate - replaces a CA with a new one in three steps. The CA for clients and servers and the CA
+ * for members are rotated separately.
  *
- *     begin    the next CA is made, and trusted beside the old one; it does not sign yet
- *     switch   once every server trusts it: it signs from now on
- *     end      once nobody needs a certificate of the old one: that is not trusted any more
+ * begin    creates the new CA, which is trusted along with the old CA but does not sign yet
+ * switch   makes the new CA the signer; run it once every server trusts the new CA
+ * end      stops trusting the old CA; run it once no certificate from the old CA is in use
  *
- * Between the steps, however long that takes, all certificates are good everywhere. For a directory
- * that is open for writing, and unlocked; ca_finish (pki/ca/revoke.h) comes last. */
+ * All certificates stay valid between the steps, however long the rotation takes. The directory
+ * must be open for writing and unlocked (ca_unlock). Call ca_finish (pki/ca/revoke.h) after a
+ * step. */
 #ifndef MOAT_PKI_CA_ROTATE_H
 #define MOAT_PKI_CA_ROTATE_H
 
@@ -14,18 +15,20 @@
 
 struct rotation {
     const struct ca *signer;
-    const struct ca *next; /* begun, and not switched to; NULL: none */
-    const struct ca *old;  /* switched from, and still trusted; NULL: none */
-    size_t left;           /* names whose certificate is the old one's */
+    const struct ca *next; /* the new CA, between begin and switch; otherwise NULL */
+    const struct ca *old;  /* the previous CA, between switch and end; otherwise NULL */
+    size_t left;           /* number of names whose current certificate is from the old CA */
 };
 
 void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation *out);
 
-/* The next CA is like the one that signs. passphrase seals its key; NULL: it is not sealed. */
+/* Create the new CA with the same properties as the current signer. passphrase encrypts the new
+ * key; NULL leaves it unencrypted. */
 MUST_USE enum rc rotation_begin(struct ca_dir *a, enum ca_role role, const char *passphrase,
                                 struct err *err);
 MUST_USE enum rc rotation_switch(struct ca_dir *a, enum ca_role role, struct err *err);
-/* RC_EXISTS: some names still need the old one. */
+/* Stop trusting the old CA. Returns RC_EXISTS if some names still have a valid current certificate
+ * from the old CA. */
 MUST_USE enum rc rotation_end(struct ca_dir *a, enum ca_role role, struct err *err);
 
 #endif

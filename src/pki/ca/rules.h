@@ -1,4 +1,5 @@
-/* rules - what a CA issues: the file policy.yaml, which people edit. */
+/* rules - parses policy.yaml, the file in which an operator defines the certificates that a CA
+ * issues. */
 #ifndef MOAT_PKI_CA_RULES_H
 #define MOAT_PKI_CA_RULES_H
 
@@ -14,8 +15,9 @@ struct rules_profile {
     char *name;
     uint32_t usages; /* TO(PKI_SERVER_AUTH), TO(PKI_CLIENT_AUTH) or both */
     int64_t life_s;
-    bool nameless; /* the subject has no common name */
-    bool issuer;   /* it is a CA's, with which a member issues its own (core/x509/member.h) */
+    bool nameless; /* certificates of this profile have no common name */
+    /* certificates are intermediate CAs, with which a member signs its own (core/x509/member.h) */
+    bool issuer;
 };
 
 struct rules {
@@ -25,19 +27,21 @@ struct rules {
     size_t n;
 };
 
-extern const char rules_initial[]; /* the file of a new directory */
+extern const char rules_initial[]; /* contents of policy.yaml in a new directory */
 
-/* path is for err, whose sentence begins with the file and line. out is to be {0}, and to be freed
- * in any case. */
+/* Parse the text of policy.yaml. path is used only in error messages, which begin with the file
+ * name and line number. out must be zeroed; call rules_fini afterwards, even on failure. */
 MUST_USE enum rc rules_parse(const char *path, struct slice text, struct rules *out,
                              struct err *err);
 void rules_fini(struct rules *p);
 
-/* RC_NOT_FOUND: err names those that there are. */
+/* Find a profile by name. Returns RC_NOT_FOUND if there is none, and err then lists the available
+ * profiles. */
 MUST_USE enum rc rules_find(const struct rules *p, const char *name,
                             const struct rules_profile **out, struct err *err);
 
-/* "ecdsa-256", "rsa-4096", "ed25519"; "ecdsa" and "rsa" alone are the shortest that are good. */
+/* Parse a key type such as "ecdsa-256", "rsa-4096" or "ed25519". "ecdsa" and "rsa" without a size
+ * select the smallest secure size. */
 MUST_USE enum rc rules_key_parse(const char *text, struct rules_key *out, struct err *err);
 
 /* Append the names of all profiles, comma-separated. */

@@ -1,53 +1,57 @@
-/* ssh - certificates for OpenSSH, by two more CAs of the directory: one for hosts, and one for
- * users, so that no host can log in. They stand in the same record; their files:
+/* ssh - issues OpenSSH certificates. Hosts and users have separate CAs, so that a host certificate
+ * cannot be used to log in. Both CAs share the record with the X.509 CAs. Their files are:
  *
- *     ssh/known_hosts    for clients: whom to trust for a host
- *     ssh/user_ca.pub    for sshd (TrustedUserCAKeys): whom to trust for a user
- *     ssh/revoked_keys   for both (RevokedKeys, RevokedHostKeys)
+ * ssh/known_hosts    the host CA, for clients
+ * ssh/user_ca.pub    the user CA, for sshd (TrustedUserCAKeys)
+ * ssh/revoked_keys   the revocation list, for both (RevokedKeys, RevokedHostKeys)
  *
- * For a directory that is open for writing. ca_update_files comes last. */
+ * The directory must be open for writing. Call ca_update_files afterwards. */
 #ifndef MOAT_PKI_CA_SSH_H
 #define MOAT_PKI_CA_SSH_H
 
 #include "pki/ca/ca.h"
 
-/* Make the CAs; *made is false where they are there already. passphrase seals their keys, if it
- * seals the other CAs'; these are unlocked. */
+/* Create both SSH CAs, or set *made to false if they exist. If the keys of the X.509 CAs are
+ * encrypted, the new keys are encrypted with passphrase too. Call ca_unlock first. */
 MUST_USE enum rc ca_ssh_create(struct ca_dir *a, const char *passphrase, bool *made,
                                struct err *err);
 
 struct ssh_request {
     enum ssh_cert_kind kind;
-    const char *name; /* whose key it is; sshd writes it to its log */
-    const char *path; /* of the file with the public key, for err … */
-    struct slice key; /* … and what is in it */
+    const char *name; /* the key's owner; becomes the key ID, which sshd logs */
+    const char *path; /* path of the public key file, for error messages */
+    struct slice key; /* contents of the public key file */
     char *const *principals;
-    size_t principal_count; /* hosts, or accounts that this user may log in to */
+    /* principals are host names, or the accounts that the user may log in to */
+    size_t principal_count;
     int64_t life_s;
-    const char *command;       /* all that may be run; NULL: anything */
-    char *const *sources;      /* addresses and networks from where alone it is good */
-    size_t source_count;       /* 0: it is good everywhere */
-    const char *const *permit; /* a user's extensions, in order; NULL at the end */
-    const char *passphrase;    /* of the CA's key */
+    const char *command; /* the only command allowed (force-command); NULL allows any */
+    /* addresses and networks from which the certificate may be used (source-address) */
+    char *const *sources;
+    size_t source_count;       /* 0 allows any source address */
+    const char *const *permit; /* extensions of a user certificate, sorted and NULL-terminated */
+    const char *passphrase;    /* passphrase of the CA's key */
 };
 
-/* Issue a certificate, which issued_find(&a->ssh, name) has then. RC_EXISTS: the name is a host's,
- * or a user's; RC_PERMISSION: the key takes a passphrase, or another one. */
+/* Issue an SSH certificate; get it afterwards with issued_find(&a->ssh, name). Returns RC_EXISTS if
+ * the name already has a certificate of the other kind (host or user), and RC_PERMISSION if the
+ * passphrase is missing or wrong. */
 MUST_USE enum rc ca_ssh_issue(struct ca_dir *a, const struct ssh_request *r, struct err *err);
 
-/* Revoke all that a name has had, and that is still good. It takes no key. */
+/* Revoke all valid SSH certificates of a name. The CA's private key is not needed. */
 MUST_USE enum rc ca_ssh_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err);
 
-/* The files above, and what is to be in them. */
+/* A file under ssh/, with the function that generates its contents. */
 struct ssh_file {
     const char *path;
-    void (*write)(const struct ca_dir *a, struct buf *out); /* appends */
+    void (*write)(const struct ca_dir *a, struct buf *out); /* appends the contents to out */
 };
 #define SSH_FILES 3
 extern const struct ssh_file ssh_files[SSH_FILES];
 
-/* Read a certificate of the record. RC_CORRUPT: it is not what its line says, or not the CA's. blob
- * holds it, and is the caller's to free in any case. */
+/* Parse an SSH certificate from the record. Returns RC_CORRUPT if it does not match its entry in
+ * the record or was not signed by the CA. out points into blob, which the caller frees, even on
+ * failure. */
 MUST_USE enum rc ca_ssh_read(const struct ca_dir *a, const struct issued *i, struct buf *blob,
                              struct ssh_cert *out, struct err *err);
 

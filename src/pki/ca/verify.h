@@ -1,15 +1,16 @@
-/* verify - is the directory as its record says, and the record as it was written? */
+/* verify - checks that a CA directory matches its record, and that the record has not been
+ * altered. */
 #ifndef MOAT_PKI_CA_VERIFY_H
 #define MOAT_PKI_CA_VERIFY_H
 
 #include "pki/ca/ca.h"
 
-/* Look at everything, and change nothing; a is open. faults gets a sentence for each thing that is
- * wrong, with its file and what to do; their kinds are 0. */
+/* Check all files of an open CA directory without changing any. For each problem, add an item of
+ * kind 0 to faults, with a sentence that names the file and the fix. */
 void ca_verify(const struct ca_dir *a, struct pki_list *faults);
 
-/* Did the record have this hash at its end, once? Then it still has all that it had at that time.
- */
+/* Return whether hash was the record's final hash at some time. If so, the record still contains
+ * every entry that it had at that time. */
 bool ca_had_hash(const struct ca_dir *a, const char *hash);
 
 #endif

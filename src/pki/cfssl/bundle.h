@@ -1,4 +1,4 @@
-/* bundle - a certificate together with the intermediate CAs that lead to a trusted root. */
+/* bundle - builds a bundle: a certificate plus the intermediate CAs that lead to a trusted root. */
 #ifndef MOAT_PKI_CFSSL_BUNDLE_H
 #define MOAT_PKI_CFSSL_BUNDLE_H
 
@@ -6,15 +6,15 @@
 #include "pki/cfssl/inner.h"
 
 struct bundler {
-    struct pki_chain roots;         /* -ca-bundle, or the system's */
-    struct pki_chain intermediates; /* -int-bundle */
+    struct pki_chain roots;         /* from -ca-bundle, or the system trust store */
+    struct pki_chain intermediates; /* from -int-bundle */
 };
 
-/* Read the files. Call bundler_close in any case. */
+/* Load the root and intermediate CAs. Call bundler_close afterwards, even on failure. */
 MUST_USE enum rc bundler_open(struct cfssl *c, struct bundler *out);
 void bundler_close(struct bundler *b);
 
-/* Append the JSON object for the optimal bundle of a certificate in PEM form. */
+/* Build the optimal bundle for a PEM certificate, and append it to out as a JSON object. */
 MUST_USE enum rc bundler_answer(struct cfssl *c, const struct bundler *b, struct slice pem,
                                 struct buf *out);
 

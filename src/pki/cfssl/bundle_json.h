@@ -6,13 +6,14 @@
 
 struct bundle {
     const struct pki_chain *given;   /* the input; its first certificate is the leaf */
-    const struct pki_template *leaf; /* what the leaf says */
-    const struct pki_key *key;       /* the leaf's private key; NULL: not given */
+    const struct pki_template *leaf; /* the parsed fields of the leaf certificate */
+    const struct pki_key *key;       /* the leaf's private key; NULL if not given */
     struct pki_path path;
     bool rooted; /* the path was verified, and ends with a trusted root */
 };
 
-/* Append the object. With a key, out must be wiped afterwards (secret_buf_fini). */
+/* Append the bundle as a JSON object. If it includes a private key, wipe out afterwards with
+ * secret_buf_fini. */
 void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out);
 
 #endif

@@ -1,34 +1,37 @@
-/* commands - cfssl's, one function each; what they share. */
+/* commands - the function of each cfssl command, and helpers that the commands share. */
 #ifndef MOAT_PKI_CFSSL_COMMANDS_H
 #define MOAT_PKI_CFSSL_COMMANDS_H
 
 #include "core/x509/cert.h"
 #include "pki/cfssl/inner.h"
 
-#define CFSSL_TIME_MAX 32 /* bytes, with the zero */
+#define CFSSL_TIME_MAX 32 /* buffer size for cfssl_time, including the NUL */
 
-/* The argument i, which the command cannot do without. */
+/* Get the required command-line argument at index i. Fails if it is missing. */
 MUST_USE enum rc cfssl_argument(struct cfssl *c, size_t i, const char **out);
 
-/* bundle.c */
+/* Defined in bundle.c. */
 MUST_USE enum rc cfssl_bundle(struct cfssl *c);
 
-/* generate.c */
+/* Defined in generate.c. */
 MUST_USE enum rc cfssl_gencert(struct cfssl *c);
 MUST_USE enum rc cfssl_gencsr(struct cfssl *c);
 MUST_USE enum rc cfssl_genkey(struct cfssl *c);
 MUST_USE enum rc cfssl_selfsign(struct cfssl *c);
 MUST_USE enum rc cfssl_sign(struct cfssl *c);
 
-/* info.c */
+/* Defined in info.c. */
 MUST_USE enum rc cfssl_certinfo(struct cfssl *c);
 MUST_USE enum rc cfssl_gencrl(struct cfssl *c);
 MUST_USE enum rc cfssl_info(struct cfssl *c);
-const char *cfssl_time(int64_t at_s, char out[CFSSL_TIME_MAX]); /* RFC 3339; returns out */
-const char *cfssl_algorithm(const struct pki_cert *cert);       /* "SHA256WithRSA"; static */
-void cfssl_hint_domain(struct cfssl *c); /* if -domain was given, say what to do instead */
+/* Format a time according to RFC 3339, and return out. */
+const char *cfssl_time(int64_t at_s, char out[CFSSL_TIME_MAX]);
+/* Return the signature algorithm as a static string, such as "SHA256WithRSA". */
+const char *cfssl_algorithm(const struct pki_cert *cert);
+/* If the unsupported flag -domain was given, tell the user what to do instead. */
+void cfssl_hint_domain(struct cfssl *c);
 
-/* serve.c */
+/* Defined in serve.c. */
 MUST_USE enum rc cfssl_serve(struct cfssl *c);
 
 #endif

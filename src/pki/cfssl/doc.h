@@ -1,7 +1,7 @@
-/* doc - a JSON file as a tree whose nodes know their place in it.
+/* doc - parses a JSON file into a tree whose nodes keep their position in the file, for error
+ * messages.
  *
- * Comments and a comma too many, which people leave in such files, are taken as if they were not
- * there. */
+ * Comments and trailing commas are ignored, because files that people edit often have them. */
 #ifndef MOAT_PKI_CFSSL_DOC_H
 #define MOAT_PKI_CFSSL_DOC_H
 
@@ -9,63 +9,65 @@
 #include "core/base/buf.h"
 #include "pki/cfssl/inner.h"
 
-#define DOC_DEPTH_MAX 32 /* values in values */
+#define DOC_DEPTH_MAX 32 /* maximum nesting depth */
 
 enum node_kind { NODE_NULL, NODE_BOOL, NODE_NUMBER, NODE_STRING, NODE_ARRAY, NODE_OBJECT };
 
 struct node {
     enum node_kind kind;
     bool truth;
-    bool asked;        /* somebody wanted this member of an object */
-    struct slice name; /* of a member */
-    const char *text;  /* a string's; a number as it is written */
+    bool asked;        /* this object member has been looked up (see doc_warn_unknown) */
+    struct slice name; /* the key, if this node is a member of an object */
+    const char *text;  /* the value of a string, or a number as written */
     size_t at;
-    struct node *first; /* of an array or an object */
+    struct node *first; /* first child of an array or object */
     struct node *next;
 };
 
 struct doc {
-    const char *path; /* "-": standard input */
+    const char *path; /* "-" means standard input */
     struct buf bytes;
     struct arena arena;
     struct node *root;
 };
 
-/* Read the file; its text is JSON in UTF-8, of any kind. Fails with code, before standing in front
- * of what is wrong with the text. */
+/* Read and parse a file of UTF-8 JSON, whose top-level value may have any type. Failures are
+ * reported with `code`. The message for a syntax error is prefixed with `before`. */
 MUST_USE enum rc doc_read(struct cfssl *c, const char *path, enum cfssl_code code,
                           const char *before, struct doc *out);
 void doc_fini(struct doc *t);
 
-/* Parse bytes that are there already, in t->bytes. */
+/* Like doc_read, but parse the text that is already in t->bytes. */
 MUST_USE enum rc doc_parse(struct cfssl *c, enum cfssl_code code, const char *before,
                            struct doc *t);
 
-/* Say what to do about a node: "file:line:column: …". */
+/* Set the advice that is printed after an error, prefixed with the node's "file:line:column: ". */
 void doc_help(struct cfssl *c, const struct doc *t, const struct node *n, const char *fmt, ...)
     PRINTF(4, 5);
 void doc_warn(const struct cfssl *c, const struct doc *t, const struct node *n, const char *fmt,
               ...) PRINTF(4, 5);
 
-/* The member of an object; its case does not matter, and the last one counts, as in Go. NULL: there
- * is none, or it is null. */
+/* Return the member of an object with the given name, or NULL if it is missing or null. As in Go,
+ * the name is case-insensitive, and the last duplicate wins. */
 struct node *doc_member(const struct node *object, const char *name);
 
-/* The value of a member, if it is there; else *out stays. Fails if it is of another kind. */
+/* Get the value of an object's member. *out is unchanged if the member is missing. Fails if the
+ * value has the wrong type. */
 MUST_USE enum rc doc_string(struct cfssl *c, const struct doc *t, const struct node *object,
                             const char *name, const char **out);
 MUST_USE enum rc doc_bool(struct cfssl *c, const struct doc *t, const struct node *object,
                           const char *name, bool *out);
 MUST_USE enum rc doc_unsigned(struct cfssl *c, const struct doc *t, const struct node *object,
                               const char *name, unsigned *out);
-/* The same for a path length, where -1 means no limit and leaves *out as it is. */
+/* Like doc_unsigned, for a CA's path length: -1 means no limit and leaves *out unchanged. */
 MUST_USE enum rc doc_path_length(struct cfssl *c, const struct doc *t, const struct node *object,
                                  const char *name, unsigned *out);
-/* Fails unless n, which may be NULL, is of the kind. */
+/* Fail if the node is not of the given kind. A NULL node is accepted. */
 MUST_USE enum rc doc_expect(struct cfssl *c, const struct doc *t, const struct node *n,
                             const char *name, enum node_kind kind);
 
-/* Warn of members that nobody has asked for: mistyped names, most likely. */
+/* Warn about the members of an object that were never looked up. Their names are probably
+ * misspelled. */
 void doc_warn_unknown(const struct cfssl *c, const struct doc *t, const struct node *object);
 
 #endif

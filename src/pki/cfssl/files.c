@@ -1,4 +1,4 @@
-/* cfssljson: writes into files what cfssl has printed, or its server answered. */
+/* files - cfssljson, which writes the JSON output of cfssl or of its server to files. */
 #include "core/base/base64.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"

@@ -1,5 +1,5 @@
-/* certinfo, info and gencrl: what a certificate says, what a CA does, and which ones count no more.
- */
+/* info - the cfssl commands certinfo (prints a certificate), info (prints a CA's certificate and
+ * profile) and gencrl (generates a revocation list). */
 #include "core/base/base64.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"

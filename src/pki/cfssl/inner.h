@@ -1,7 +1,7 @@
-/* inner - one command of cfssl's under way, what it logs and how it fails.
+/* inner - the state of a running cfssl command, its logging and its error reporting.
  *
- * A failure has cfssl's code and words, which scripts look for; then come ours: where, and what to
- * do. */
+ * An error has cfssl's code and message, which scripts match. moat then adds where the problem is
+ * and how to fix it. */
 #ifndef MOAT_PKI_CFSSL_INNER_H
 #define MOAT_PKI_CFSSL_INNER_H
 
@@ -10,9 +10,9 @@
 
 enum cfssl_level { CFSSL_DEBUG, CFSSL_INFO, CFSSL_WARNING, CFSSL_ERROR };
 
-/* Categories of cfssl's codes, and reasons within them. */
+/* cfssl's error codes. Each is a category (a multiple of 1000) plus a reason. */
 enum cfssl_code {
-    CFSSL_PLAIN = 0, /* the text alone is shown */
+    CFSSL_PLAIN = 0, /* no code: only the message is printed */
     CFSSL_CERT = 1000,
     CFSSL_CERT_READ = 1001,
     CFSSL_CERT_DECODE = 1002,
@@ -48,9 +48,9 @@ struct cfssl {
     struct cli *cli;
     const struct flag_values *flags;
     int64_t now_s;
-    enum cfssl_level level; /* what is below is not logged */
+    enum cfssl_level level; /* messages below this level are not logged */
     enum cfssl_code code;
-    struct err text; /* cfssl's */
+    struct err text; /* the error message, in cfssl's wording */
     struct err help;
 };
 
@@ -67,10 +67,11 @@ static inline const char *cfssl_flag(const struct cfssl *c, const char *name)
 /* Log a line to standard error. */
 void cfssl_log(const struct cfssl *c, enum cfssl_level level, const char *fmt, ...) PRINTF(3, 4);
 
-/* Say what failed, in cfssl's words, unless something has before. Returns RC_INVALID. */
+/* Record an error with cfssl's code and message, unless an error is already recorded. Returns
+ * RC_INVALID. */
 enum rc cfssl_fail(struct cfssl *c, enum cfssl_code code, const char *fmt, ...) PRINTF(3, 4);
 
-/* Print what failed, and return the exit status. */
+/* Print the recorded error, and return the exit status. */
 int cfssl_report(const struct cfssl *c);
 
 #endif

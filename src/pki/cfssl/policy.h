@@ -1,4 +1,4 @@
-/* policy - the profiles by which a CA signs: the file behind -config (cfssl's ca-config.json). */
+/* policy - the signing profiles of a CA, read from the -config file (cfssl's ca-config.json). */
 #ifndef MOAT_PKI_CFSSL_POLICY_H
 #define MOAT_PKI_CFSSL_POLICY_H
 
@@ -7,50 +7,54 @@
 #include "pki/cfssl/remote.h"
 #include "pki/cfssl/whitelist.h"
 
-#define POLICY_BACKDATE_S 300 /* for those whose clocks are late */
+/* Certificates are backdated by default by this many seconds, to allow for slow clocks. */
+#define POLICY_BACKDATE_S 300
 
 struct profile {
-    struct slice name; /* of the default one, empty */
+    struct slice name; /* empty for the default profile */
     uint32_t usages;
-    int64_t life_s;        /* 0: the default one's */
-    int64_t backdate_s;    /* 0: five minutes */
-    struct pki_life fixed; /* 0: not given */
-    struct pki_list urls;  /* those of a kind that is not there are the default one's */
-    bool has_issuer_urls;  /* even an empty list replaces the default profile's */
+    int64_t life_s;        /* lifetime; 0 means that of the default profile */
+    int64_t backdate_s;    /* 0 means five minutes */
+    struct pki_life fixed; /* fixed start and end of validity; 0 if not given */
+    struct pki_list urls; /* each kind of URL that is missing here comes from the default profile */
+    bool has_issuer_urls; /* even an empty list replaces the default profile's */
     struct pki_list policies;
     bool copy_extensions;
     bool ca;
     bool path_limited;
     unsigned path_len;
     bool ocsp_no_check;
-    struct whitelist *names; /* NULL: all are allowed */
-    bool remote;             /* it is for another server to sign by */
-    const struct node *json; /* its object in the file; NULL: it is built in */
+    struct whitelist *names; /* name_whitelist; NULL allows all names */
+    bool remote;             /* a remote server signs for this profile */
+    const struct node *json; /* the profile's object in the file; NULL for a built-in profile */
 };
 
 struct policy {
-    struct profile *v; /* the default one comes first */
+    struct profile *v; /* the profiles; the default profile is first */
     size_t n;
     struct doc file;
 };
 
-/* Read the file; path NULL: what cfssl does without one. out is to be freed in any case. */
+/* Read a policy file, or use cfssl's built-in defaults if path is NULL. Call policy_fini
+ * afterwards, even on failure. */
 MUST_USE enum rc policy_read(struct cfssl *c, const char *path, struct policy *out);
 void policy_fini(struct policy *p);
 
-/* The profile of that name; "" and unknown ones, with a warning: the default one. */
+/* Return the named profile. An empty name selects the default profile; so does an unknown name,
+ * with a warning. */
 const struct profile *policy_profile(const struct cfssl *c, const struct policy *p,
                                      const char *name);
 
-/* The life of a certificate that is signed now. */
+/* Return the validity period for a certificate that is signed at now_s with this profile. */
 struct pki_life policy_life(const struct policy *p, const struct profile *profile, int64_t now_s);
 
-/* The key that a member of an object, such as "auth_key", names out of "auth_keys"; empty: it names
- * none. */
+/* Get the key from the policy's "auth_keys" that a member of an object, such as "auth_key", refers
+ * to. out stays empty if the member names no key. */
 MUST_USE enum rc policy_auth_key(struct cfssl *c, const struct policy *p, const struct node *object,
                                  const char *member, struct secret *out);
 
-/* Who signs by the profile -profile; out->url is NULL if it is to be done here. */
+/* Get the remote server that signs for the profile selected by -profile. out->url is NULL if this
+ * process signs. */
 MUST_USE enum rc policy_remote(struct cfssl *c, const struct policy *p, struct remote *out);
 
 #endif

@@ -1,4 +1,4 @@
-/* The scores are cfssl's: other values would select other paths. */
+/* The scores in this file must match cfssl's; other values would select different paths. */
 #include "pki/cfssl/rank.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* remote - certificates that a server signs: `cfssl serve`, moat's or cfssl's own. */
+/* remote - the client for a remote signing server, which is `cfssl serve` from moat or from
+ * cfssl. */
 #ifndef MOAT_PKI_CFSSL_REMOTE_H
 #define MOAT_PKI_CFSSL_REMOTE_H
 
@@ -6,20 +7,20 @@
 #include "core/x509/template.h"
 #include "pki/cfssl/inner.h"
 
-#define REMOTE_PORT "8888" /* where none is given */
-#define REMOTE_MS   30000u /* milliseconds until its answer must be there */
+#define REMOTE_PORT "8888" /* default port of the server */
+#define REMOTE_MS   30000u /* timeout for a response, in milliseconds */
 
 struct remote {
-    const char *url;   /* "host:port", "https://host" */
-    struct secret key; /* proves that we may ask; empty: the server asks for no proof */
+    const char *url;   /* such as "host:port" or "https://host" */
+    struct secret key; /* authentication key; empty for unauthenticated requests */
     bool sets_subject; /* send the subject too, which replaces that of the CSR */
 };
 
-/* Have a certificate signed; appends PEM. */
+/* Ask the server to sign a certificate, and append the certificate to out as PEM. */
 MUST_USE enum rc remote_sign(struct cfssl *c, const struct remote *r, const char *profile,
                              const struct pki_template *asked, struct slice csr, struct buf *out);
 
-/* Append what the server says of itself: {"certificate":…}. */
+/* Call the server's info endpoint, and append its JSON result, which has the CA's certificate. */
 MUST_USE enum rc remote_info(struct cfssl *c, const struct remote *r, const char *profile,
                              struct buf *out);
 

@@ -1,6 +1,5 @@
-/* serve: the desk, behind a socket. Layers as in src/server/run: TLS if there is a certificate,
- * then HTTP.
- */
+/* serve - the network side of `cfssl serve`. It accepts connections, with TLS if a certificate is
+ * configured, and passes each HTTP request to pki/cfssl/handlers.h. */
 #include "core/base/mem.h"
 #include "daemon/life/daemon.h"
 #include "net/http/http.h"

@@ -1,7 +1,7 @@
-/* depot - the directory where etcd-ca has a CA and its hosts, by the file names of the original
- * (github.com/coreos/etcd-ca).
+/* depot - the directory in which etcd-ca stores a CA and its hosts. The file names are those of the
+ * original etcd-ca (github.com/coreos/etcd-ca).
  *
- * What is there is never overwritten. A host is called by its name, the CA by NULL. */
+ * Existing files are never overwritten. In these functions, a NULL host means the CA itself. */
 #ifndef MOAT_PKI_ETCDCA_DEPOT_H
 #define MOAT_PKI_ETCDCA_DEPOT_H
 
@@ -11,10 +11,10 @@
 
 enum depot_file { DEPOT_CERT, DEPOT_REQUEST, DEPOT_KEY };
 
-/* The caller's to free. */
+/* Return the path of a file of a host or of the CA. The caller frees it. */
 char *depot_path(const char *dir, const char *host, enum depot_file file);
 
-/* RC_EXISTS: the file is there; err has its path. */
+/* Return RC_EXISTS, with the path in err, if the file already exists. */
 MUST_USE enum rc depot_check_absent(const char *dir, const char *host, enum depot_file file,
                                     struct err *err);
 
@@ -23,12 +23,12 @@ struct depot_part {
     struct slice bytes;
 };
 
-/* Write files that belong together, all or none, and before that the directory. RC_EXISTS: one of
- * them is there. */
+/* Create the directory if needed, and write either all of the given files or none. Returns
+ * RC_EXISTS if one of them already exists. */
 MUST_USE enum rc depot_write(const char *dir, const char *host, const struct depot_part *parts,
                              size_t n, struct err *err);
 
-/* Add the hosts that have a request or a certificate, in order. */
+/* Add the names of all hosts that have a request or a certificate to out, sorted. */
 MUST_USE enum rc depot_hosts(const char *dir, struct pki_list *out, struct err *err);
 
 #endif
