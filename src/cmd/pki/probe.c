@@ -4,17 +4,17 @@
 
 #include <stdio.h>
 
-#define CONNECT_MS 5000u /* time for a connection … */
-#define ANSWER_MS  5000u /* … and after it for the server to show what it makes of us */
+#define CONNECT_MS 5000u /* timeout for connecting */
+#define ANSWER_MS  5000u /* timeout for the server to accept or reject the client */
 
-struct probe_server {
+struct attempt {
     uint64_t deadline_ns;
     struct probe_options opt;
 };
 
 static struct layer *on_connect(void *arg, struct io_conn *conn, struct slice peer)
 {
-    struct probe_server *v = arg;
+    struct attempt *v = arg;
     (void)conn;
     (void)peer;
     v->deadline_ns = blocking_deadline(ANSWER_MS);
@@ -23,16 +23,21 @@ static struct layer *on_connect(void *arg, struct io_conn *conn, struct slice pe
 
 static void on_fail(void *arg, enum rc rc, const char *why)
 {
-    const struct probe_server *v = arg;
+    const struct attempt *v = arg;
     (void)rc;
-    *v->opt.out = (struct probe){.tried = true, .lost = true};
+    *v->opt.out = (struct probe){.state = PROBE_UNREACHABLE};
     snprintf(v->opt.out->why, sizeof(v->opt.out->why), "%s", why);
+}
+
+static bool has_ended(const struct probe *p)
+{
+    return p->state == PROBE_CLOSED || p->state == PROBE_UNREACHABLE;
 }
 
 void probe_server(struct blocking_loop *loop, const struct fetch_endpoint *to,
                   const struct probe_options *opt)
 {
-    struct probe_server v = {BLOCKING_FOREVER /* CONNECT_MS ends it before */, *opt};
+    struct attempt v = {BLOCKING_FOREVER /* CONNECT_MS ends it before */, *opt};
     struct probe *out = opt->out;
     io_dial(loop->io, &(struct io_dial_options){.path = to->path,
                                                 .host = to->host,
@@ -41,7 +46,8 @@ void probe_server(struct blocking_loop *loop, const struct fetch_endpoint *to,
                                                 .arg = &v,
                                                 .on_connect = on_connect,
                                                 .on_fail = on_fail});
-    while (!out->over && !out->lost && blocking_now_ns() < v.deadline_ns)
+    while (!has_ended(out) && blocking_now_ns() < v.deadline_ns)
         blocking_loop_wait(loop, v.deadline_ns, -1);
-    out->silent = !out->over && !out->lost;
+    if (!has_ended(out))
+        out->state = PROBE_TIMED_OUT;
 }

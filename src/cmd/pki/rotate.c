@@ -101,7 +101,7 @@ static enum rc ask(const struct pki *p, struct rotation_check *w, const char *ur
     if (rc == RC_OK && !seen.handshake_done)
         rc = look(url, PROBE_PLAIN, &plain, err);
     *ready = judge(w, &seen, is_apart(p, w, &seen), state);
-    if (plain.answered && !plain.foreign && !plain.complains) {
+    if (plain.reply == PROBE_REPLY_EXPECTED) {
         *ready = true;
         *state = &plaintext;
         w->plain++;

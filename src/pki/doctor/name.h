@@ -1,7 +1,7 @@
-/* name - is a certificate for the host that is connected to, and if not, why not?
+/* name - checks whether a certificate matches a host, and finds the reason if it does not.
  *
- * A subject alternative name has to say so (RFC 6125 6.4): common names count for nothing, a
- * wildcard stands for one label and needs two behind it. */
+ * Only subject alternative names are compared (RFC 6125 6.4); the common name is ignored. A
+ * wildcard matches one label, and at least two labels must follow it. */
 #ifndef MOAT_PKI_DOCTOR_NAME_H
 #define MOAT_PKI_DOCTOR_NAME_H
 
@@ -9,17 +9,18 @@
 
 enum name_verdict {
     NAME_MATCHES,
-    NAME_ABSENT,   /* it has neither DNS names nor addresses */
-    NAME_AS_TEXT,  /* the address stands there as a DNS name, which is never compared with one */
-    NAME_WILDCARD, /* a wildcard was meant to reach the host */
-    NAME_OTHER,    /* it is for others */
+    NAME_ABSENT,   /* the certificate has no DNS names and no IP addresses */
+    NAME_AS_TEXT,  /* an IP address is listed as a DNS name, which never matches */
+    NAME_WILDCARD, /* a wildcard seems intended for the host, but does not match it */
+    NAME_OTHER,    /* the certificate is for other hosts */
 };
 
-/* host is a name or an address, "" this machine; NULL: any, then only what can fit nowhere is
- * found. */
+/* Check the certificate against host, which is a DNS name or an IP address; "" means localhost. If
+ * host is NULL, report only problems that would affect every host. */
 enum name_verdict name_check(X509 *x, const char *host);
 
-/* Its DNS names and addresses, as openssl writes them: "DNS:etcd-1, IP:10.0.0.1". */
+/* Write the certificate's DNS names and IP addresses in openssl's notation: "DNS:etcd-1,
+ * IP:10.0.0.1". */
 void name_list(X509 *x, char *out, size_t max);
 
 #endif

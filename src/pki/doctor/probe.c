@@ -138,8 +138,12 @@ static void hear_plain(struct probe_layer *p, struct slice in)
 {
     buf_append_slice(&p->heard, in);
     struct slice heard = buf_slice(&p->heard);
-    p->out->foreign = !slice_has_prefix(heard, SLICE_LIT("HTTP/1."));
-    p->out->complains = heard.n >= HTTP_STATUS && memcmp(heard.p + 8, " 400", 4) == 0;
+    if (!slice_has_prefix(heard, SLICE_LIT("HTTP/1.")))
+        p->out->reply = PROBE_REPLY_OTHER_PROTOCOL;
+    else if (heard.n >= HTTP_STATUS && memcmp(heard.p + 8, " 400", 4) == 0)
+        p->out->reply = PROBE_REPLY_BAD_REQUEST;
+    else
+        p->out->reply = PROBE_REPLY_EXPECTED;
     p->out->accepted = heard.n >= HTTP_STATUS;
     if (p->out->accepted)
         finish(p);
@@ -148,14 +152,14 @@ static void hear_plain(struct probe_layer *p, struct slice in)
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
     struct probe_layer *p = of(l);
-    bool first = !p->out->answered;
-    p->out->answered = true;
     if (!p->ssl) {
         hear_plain(p, in);
         return RC_OK;
     }
     /* RFC 8446 5.1: a server begins with an alert or a handshake record. */
-    p->out->foreign = first ? in.p[0] != 21 && in.p[0] != 22 : p->out->foreign;
+    if (p->out->reply == PROBE_REPLY_NONE)
+        p->out->reply =
+            in.p[0] == 21 || in.p[0] == 22 ? PROBE_REPLY_EXPECTED : PROBE_REPLY_OTHER_PROTOCOL;
     must(BIO_write(SSL_get_rbio(p->ssl), in.p, (int)in.n) == (int)in.n);
     go_on(p);
     l->below->wake(l->below);
@@ -191,7 +195,8 @@ static void layer_close(struct layer *l, enum rc why)
 {
     struct probe_layer *p = of(l);
     (void)why;
-    p->out->over = true;
+    if (p->out->state == PROBE_CONNECTED)
+        p->out->state = PROBE_CLOSED;
     SSL_free(p->ssl);
     SSL_CTX_free(p->ctx);
     buf_fini(&p->heard);
@@ -239,7 +244,7 @@ struct layer *probe_layer_new(const struct probe_options *opt)
     p->layer.ops = &ops;
     p->opt = *opt;
     p->out = opt->out;
-    *p->out = (struct probe){.tried = true};
+    *p->out = (struct probe){.state = PROBE_CONNECTED};
     if (opt->mode != PROBE_PLAIN)
         set_up(p);
     return &p->layer;

@@ -1,7 +1,8 @@
-/* probe - one attempt to talk to a server, which notes everything that happens.
+/* probe - one diagnostic connection to a server, which records how the server responds.
  *
- * It is the only layer on its connection (core/env/layer.h), and ends by itself once the server has
- * shown what it makes of us. It takes any certificate: judging is for others (pki/doctor/tls.h). */
+ * A probe is the only layer on its connection (core/env/layer.h). It closes the connection once the
+ * server has accepted or rejected it. It accepts any server certificate; pki/doctor/tls.h checks
+ * the results. */
 #ifndef MOAT_PKI_DOCTOR_PROBE_H
 #define MOAT_PKI_DOCTOR_PROBE_H
 
@@ -11,38 +12,51 @@
 #include <stdbool.h>
 
 enum probe_mode {
-    PROBE_TLS,   /* as moat's client and etcd's: TLS 1.2 or later, no weak cipher */
-    PROBE_LOOSE, /* whatever OpenSSL still can */
+    PROBE_TLS,   /* like moat's and etcd's clients: TLS 1.2 or later, no weak ciphers */
+    PROBE_LOOSE, /* any protocol version and cipher that OpenSSL supports */
     PROBE_PLAIN, /* HTTP without TLS */
     PROBE_MODE_COUNT,
 };
 
 struct probe_options {
     enum probe_mode mode;
-    const char *host;      /* of the server; NULL: a Unix socket */
-    STACK_OF(X509) *chain; /* to show if it is asked for; NULL: none */
+    const char *host;      /* the server's host; NULL for a Unix socket */
+    STACK_OF(X509) *chain; /* client certificate chain to send on request; may be NULL */
     EVP_PKEY *key;
-    struct probe *out; /* until it is over */
+    struct probe *out; /* receives the results; must stay valid until the connection closes */
+};
+
+/* The state of a probe's connection. */
+enum probe_state {
+    PROBE_NOT_TRIED,
+    PROBE_UNREACHABLE, /* connecting failed; `why` has the reason */
+    PROBE_CONNECTED,
+    PROBE_TIMED_OUT, /* the server neither accepted nor rejected the client in time */
+    PROBE_CLOSED,
+};
+
+/* What the first bytes from the server were. */
+enum probe_reply {
+    PROBE_REPLY_NONE,
+    PROBE_REPLY_EXPECTED,       /* TLS, or HTTP for PROBE_PLAIN */
+    PROBE_REPLY_OTHER_PROTOCOL, /* not the protocol that the probe used */
+    PROBE_REPLY_BAD_REQUEST,    /* HTTP status 400, a TLS server's response to plain HTTP */
 };
 
 struct probe {
-    bool tried;
-    bool lost;            /* there was no connection: `why` says why */
-    bool silent;          /* it has let the time pass */
-    bool over;            /* the connection has ended */
-    bool answered;        /* a byte has come */
-    bool foreign;         /* … which was not TLS's; for PROBE_PLAIN: not HTTP's */
-    bool complains;       /* PROBE_PLAIN: a bad request, as a server with TLS calls plaintext */
-    bool handshake_done;  /* the handshake is through, as we see it */
-    bool cert_requested;  /* it wants a certificate of ours */
-    bool accepted;        /* it goes on with us after that: it has taken what we have shown */
-    int alert;            /* its reason to refuse us, as TLS numbers them; 0: none came */
-    char why[128];        /* OpenSSL's words for what went wrong; "" */
-    const char *protocol; /* static, as "TLSv1.3"; NULL: none was agreed on */
+    enum probe_state state;
+    enum probe_reply reply;
+    bool handshake_done;  /* the TLS handshake completed on the client's side */
+    bool cert_requested;  /* the server requested a client certificate */
+    bool accepted;        /* the server accepted the client, including any certificate it sent */
+    int alert;            /* TLS alert code that the server sent; 0 if none */
+    char why[128];        /* why the connection or the handshake failed; "" if unknown */
+    const char *protocol; /* static string such as "TLSv1.3"; NULL if the handshake failed */
     const char *cipher;
-    char alpn[16];                    /* "h2"; "": none */
-    STACK_OF(X509) *chain;            /* the server's, its own first; NULL: none came */
-    STACK_OF(X509_NAME) *authorities; /* whose certificates it says it takes; NULL: it does not */
+    char alpn[16];         /* negotiated protocol such as "h2"; "" if none */
+    STACK_OF(X509) *chain; /* the server's chain, leaf first; NULL if none was received */
+    STACK_OF(X509_NAME) *authorities; /* CAs that the server lists as acceptable for client
+                                         certificates; NULL if it lists none */
 };
 
 struct layer *probe_layer_new(const struct probe_options *opt);

@@ -19,7 +19,7 @@ struct link_subject {
 
 static bool is_http(const struct probe *plain)
 {
-    return plain->answered && !plain->foreign && !plain->complains;
+    return plain->reply == PROBE_REPLY_EXPECTED;
 }
 
 enum probe_mode doctor_next_probe(const struct doctor_link *link)
@@ -27,15 +27,17 @@ enum probe_mode doctor_next_probe(const struct doctor_link *link)
     const struct probe *tls = &link->tries[PROBE_TLS];
     const struct probe *loose = &link->tries[PROBE_LOOSE];
     const struct probe *plain = &link->tries[PROBE_PLAIN];
-    if (tls->lost || plain->lost || loose->lost || tls->handshake_done || tls->cert_requested)
+    if (tls->state == PROBE_UNREACHABLE || plain->state == PROBE_UNREACHABLE ||
+        loose->state == PROBE_UNREACHABLE || tls->handshake_done || tls->cert_requested)
         return PROBE_MODE_COUNT;
-    if (!link->secure && !plain->tried)
+    if (!link->secure && plain->state == PROBE_NOT_TRIED)
         return PROBE_PLAIN;
-    if (!tls->tried)
+    if (tls->state == PROBE_NOT_TRIED)
         return link->secure || !is_http(plain) ? PROBE_TLS : PROBE_MODE_COUNT;
-    if (!link->secure || loose->tried || plain->tried || tls->foreign)
+    if (!link->secure || loose->state != PROBE_NOT_TRIED || plain->state != PROBE_NOT_TRIED ||
+        tls->reply == PROBE_REPLY_OTHER_PROTOCOL)
         return PROBE_MODE_COUNT;
-    return tls->answered ? PROBE_LOOSE : PROBE_PLAIN;
+    return tls->reply != PROBE_REPLY_NONE ? PROBE_LOOSE : PROBE_PLAIN;
 }
 
 /* ---- the connection ---- */
@@ -68,7 +70,7 @@ static bool is_unreachable(const void *subject, struct rule_values *w)
 {
     const struct probe *first = is_secure(subject) ? tls_of(subject) : plain_of(subject);
     WORD(w->got, "%s", first->why);
-    return first->lost;
+    return first->state == PROBE_UNREACHABLE;
 }
 
 /* got is the scheme for plaintext, want that for TLS. */
@@ -82,27 +84,29 @@ static void say_schemes(const void *subject, struct rule_values *w)
 static bool is_plaintext(const void *subject, struct rule_values *w)
 {
     say_schemes(subject, w);
-    return is_secure(subject) && (tls_of(subject)->foreign || is_http(plain_of(subject)));
+    return is_secure(subject) &&
+           (tls_of(subject)->reply == PROBE_REPLY_OTHER_PROTOCOL || is_http(plain_of(subject)));
 }
 
 static bool is_encrypted(const void *subject, struct rule_values *w)
 {
     const struct probe *tls = tls_of(subject);
     say_schemes(subject, w);
-    return !is_secure(subject) && tls->answered && !tls->foreign;
+    return !is_secure(subject) && tls->reply == PROBE_REPLY_EXPECTED;
 }
 
 static bool is_foreign(const void *subject, struct rule_values *w)
 {
     (void)w;
-    return !is_secure(subject) && plain_of(subject)->foreign;
+    return !is_secure(subject) && plain_of(subject)->reply == PROBE_REPLY_OTHER_PROTOCOL;
 }
 
 static bool is_silent(const void *subject, struct rule_values *w)
 {
     const struct probe *tls = tls_of(subject);
     (void)w;
-    return tls->tried && !tls->answered && !plain_of(subject)->answered;
+    return tls->state != PROBE_NOT_TRIED && tls->reply == PROBE_REPLY_NONE &&
+           plain_of(subject)->reply == PROBE_REPLY_NONE;
 }
 
 static bool speaks_old_version(const void *subject, struct rule_values *w)
@@ -122,7 +126,7 @@ static bool has_weak_cipher(const void *subject, struct rule_values *w)
 /* It asked for a certificate and did not go on with us afterwards. */
 static bool has_refused(const struct probe *tls)
 {
-    return tls->cert_requested && !tls->accepted && !tls->silent;
+    return tls->cert_requested && !tls->accepted && tls->state != PROBE_TIMED_OUT;
 }
 
 static void list_authorities(const struct probe *tls, char *out, size_t max)
@@ -177,7 +181,7 @@ static bool is_broken(const void *subject, struct rule_values *w)
          tls->alert    ? SSL_alert_desc_string_long(tls->alert)
          : tls->why[0] ? tls->why
                        : "the server closed the connection");
-    return tls->tried && !tls->handshake_done && !tls->cert_requested;
+    return tls->state != PROBE_NOT_TRIED && !tls->handshake_done && !tls->cert_requested;
 }
 
 static bool lacks_http2(const void *subject, struct rule_values *w)

@@ -1,7 +1,7 @@
-/* tls - examines everything that a TLS connection depends on: files, and a server that was talked
- * to.
+/* tls - diagnoses a TLS setup from its certificate files and from the results of probing the
+ * server.
  *
- * It does no I/O: files were read (core/diag/pem_file.h), and the server was probed
+ * This module does no I/O. The caller reads the files (core/diag/pem_file.h) and probes the server
  * (pki/doctor/probe.h). */
 #ifndef MOAT_PKI_DOCTOR_TLS_H
 #define MOAT_PKI_DOCTOR_TLS_H
@@ -12,28 +12,30 @@
 
 struct doctor_link {
     const char *url;
-    bool secure; /* the client would speak TLS */
+    bool secure; /* a client would use TLS for this URL */
     struct probe tries[PROBE_MODE_COUNT];
 };
 
 struct doctor_case {
-    const struct pem_file *cert; /* NULL: not given; so the others */
+    const struct pem_file *cert; /* each of the files in this struct is NULL if it was not given */
     const struct pem_file *key;
-    const struct doctor_case *next; /* of which cert and key are another pair of the server's, which
-                                       shows each client one */
-    const struct pem_file *cacert;  /* whom to trust; without a link, who has issued cert */
+    /* The server's next certificate and key, if it has several pairs and selects one for each
+     * client. Only cert and key are used. */
+    const struct doctor_case *next;
+    const struct pem_file *cacert; /* trusted CAs; if link is NULL, cert is verified against them */
     const struct pem_file *crl;
-    const struct doctor_link *link; /* NULL: no server was talked to */
-    bool ca;                        /* cert is a CA's, such as a member's issuer */
-    bool server;                    /* cert is a server's */
-    const char *host;               /* where the server is reached, as in name_check */
-    X509_STORE *system;             /* whom the system trusts */
+    const struct doctor_link *link; /* results of the probes; NULL if no server was probed */
+    bool ca;                        /* cert is a CA certificate, such as a member's issuer */
+    bool server;                    /* cert is a server certificate */
+    const char *host;               /* the host that clients connect to, as for name_check */
+    X509_STORE *system;             /* the system trust store */
     int64_t now_s;
 };
 
 void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out);
 
-/* Which way to probe the link next, after what is known; PROBE_MODE_COUNT: no more. */
+/* Return the mode for the next probe, given the results so far, or PROBE_MODE_COUNT if no further
+ * probe is needed. */
 enum probe_mode doctor_next_probe(const struct doctor_link *link);
 
 #endif

@@ -1,5 +1,5 @@
-/* trust - does a server know a CA? What it says of itself when it was talked to
- * (pki/doctor/probe.h) is enough: whose certificates it asks for, and who has issued its own. */
+/* trust - determines from a probe (pki/doctor/probe.h) whether a server trusts a CA. It uses the CA
+ * names in the server's certificate request, and the issuer of the server's own certificate. */
 #ifndef MOAT_PKI_DOCTOR_TRUST_H
 #define MOAT_PKI_DOCTOR_TRUST_H
 
@@ -9,16 +9,17 @@
 enum trust {
     TRUST_YES,
     TRUST_NO,
-    TRUST_UNKNOWN,        /* it asks for certificates, and does not say whose */
-    TRUST_NO_CLIENT_AUTH, /* it asks for none */
-    TRUST_NO_TLS,         /* it was not reached, or speaks no TLS */
+    TRUST_UNKNOWN,        /* the server requests client certificates, but lists no CAs */
+    TRUST_NO_CLIENT_AUTH, /* the server does not request client certificates */
+    TRUST_NO_TLS,         /* the server was unreachable, or the TLS handshake failed */
 };
 
-/* ca: its certificate, as PEM. */
+/* Return whether the probed server accepts client certificates from a CA. ca is the CA's
+ * certificate as PEM. */
 enum trust trust_in(const struct probe *p, struct slice ca);
-/* Has this CA issued the certificate that the server shows, or one of those above it? */
+/* Return whether the CA signed any certificate in the chain that the server presented. */
 bool trust_is_issuer(const struct probe *p, struct slice ca);
-/* Is this the common name in the certificate that the server shows? */
+/* Return whether name is the common name of the certificate that the server presented. */
 bool trust_is_named(const struct probe *p, const char *name);
 
 #endif

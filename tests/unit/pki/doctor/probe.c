@@ -48,12 +48,12 @@ static void plaintext_is_told_by_its_first_words(void **state)
     hear(l, "HTTP/1.");
     assert_false(e.finished);
     hear(l, "1 400 Bad");
-    assert_true(e.finished && p.answered && p.complains && !p.foreign && !p.over);
+    assert_true(e.finished && p.reply == PROBE_REPLY_BAD_REQUEST && p.state == PROBE_CONNECTED);
     l->ops->close(l, RC_OK);
-    assert_true(p.over);
+    assert_int_equal(p.state, PROBE_CLOSED);
     l = begin(&e, PROBE_PLAIN, &p);
     hear(l, "SSH-2.0-moat\r\n");
-    assert_true(e.finished && p.foreign);
+    assert_true(e.finished && p.reply == PROBE_REPLY_OTHER_PROTOCOL);
     l->ops->close(l, RC_OK);
     buf_fini(&out);
 }
@@ -68,7 +68,7 @@ static void what_is_not_tls_is_foreign(void **state)
     assert_int_equal(l->ops->emit(l, &out, 1000), RC_OK);
     assert_int_equal(out.p[0], 22); /* a handshake record: ClientHello */
     hear(l, "HTTP/1.1 400 Bad Request\r\n");
-    assert_true(e.finished && p.foreign && !p.handshake_done);
+    assert_true(e.finished && p.reply == PROBE_REPLY_OTHER_PROTOCOL && !p.handshake_done);
     assert_true(p.why[0]);
     l->ops->close(l, RC_CLOSED);
     buf_fini(&out);

@@ -15,15 +15,16 @@ static void each_probe_has_a_reason(void **state)
 {
     (void)state;
     const struct probe none = {0};
-    const struct probe mute = {.tried = true};
-    const struct probe lost = {.tried = true, .lost = true};
-    const struct probe alert = {.tried = true, .answered = true, .alert = 40};
-    const struct probe strange = {.tried = true, .answered = true, .foreign = true};
-    const struct probe handshake_done = {.tried = true, .answered = true, .handshake_done = true};
+    const struct probe mute = {.state = PROBE_CLOSED};
+    const struct probe lost = {.state = PROBE_UNREACHABLE};
+    const struct probe alert = {.state = PROBE_CLOSED, .reply = PROBE_REPLY_EXPECTED, .alert = 40};
+    const struct probe strange = {.state = PROBE_CLOSED, .reply = PROBE_REPLY_OTHER_PROTOCOL};
+    const struct probe handshake_done = {
+        .state = PROBE_CLOSED, .reply = PROBE_REPLY_EXPECTED, .handshake_done = true};
     const struct probe cert_requested = {
-        .tried = true, .answered = true, .cert_requested = true, .alert = 40};
-    const struct probe http = {.tried = true, .answered = true};
-    const struct probe bad = {.tried = true, .answered = true, .complains = true};
+        .state = PROBE_CLOSED, .reply = PROBE_REPLY_EXPECTED, .cert_requested = true, .alert = 40};
+    const struct probe http = {.state = PROBE_CLOSED, .reply = PROBE_REPLY_EXPECTED};
+    const struct probe bad = {.state = PROBE_CLOSED, .reply = PROBE_REPLY_BAD_REQUEST};
     assert_int_equal(next(true, none, none, none), PROBE_TLS);
     assert_int_equal(next(true, lost, none, none), PROBE_MODE_COUNT);
     assert_int_equal(next(true, handshake_done, none, none), PROBE_MODE_COUNT);
