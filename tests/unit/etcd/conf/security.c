@@ -17,12 +17,12 @@ static void a_pair_is_two_files(void **state)
     check_refused(CLIENT, RC_INVALID,
                   "TLS key/cert (--cert-file, --key-file) must be provided for client url "
                   "https://127.0.0.1:1 with HTTPS scheme");
-    check_refused(
-        CLIENT "--cert-file c", RC_INVALID,
-        "KeyFile and CertFile must both be present[key: , cert: c]: give --cert-file and its key");
-    check_refused(
-        CLIENT "--key-file k", RC_INVALID,
-        "KeyFile and CertFile must both be present[key: k, cert: ]: give --cert-file and its key");
+    check_refused(CLIENT "--cert-file c", RC_INVALID,
+                  "KeyFile and CertFile must both be present[key: , cert: c]: set --cert-file and "
+                  "the matching key file");
+    check_refused(CLIENT "--key-file k", RC_INVALID,
+                  "KeyFile and CertFile must both be present[key: k, cert: ]: set --cert-file and "
+                  "the matching key file");
     check_refused("--listen-peer-urls https://127.0.0.1:1 " PAIR, RC_INVALID,
                   "cannot listen on TLS for https://127.0.0.1:1: KeyFile and CertFile are not "
                   "presented (--peer-cert-file)");
