@@ -94,7 +94,7 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c)
  * the line in its log. */
 static bool is_final(const char *prohibition)
 {
-    return strstr(prohibition, "grants: [") || strstr(prohibition, "forwards are off") ||
+    return strstr(prohibition, "grants: [") || strstr(prohibition, "forwarding is disabled") ||
            strstr(prohibition, "may not forward");
 }
 

@@ -194,7 +194,7 @@ static void limit_memory(struct forward *f)
         holder(f), "Closed a forwarded connection.", &f->addr,
         "too much data is buffered for slow readers on this key's connections; raise "
         "\"memory:\" under \"limits:\" in the hub's policy");
-    cut(f, "the limit of memory");
+    cut(f, "the key exceeded its memory limit");
 }
 
 static void audit(const struct forward *f, enum audit_kind kind, const char *reason)
@@ -541,7 +541,7 @@ void forwards_tick_left(struct hub *hub)
         if (s->forward->cut)
             continue;
         if (s->client_conn->revoked)
-            cut(s->forward, "its key is no longer authorized");
+            cut(s->forward, "the key is no longer authorized");
         else
             limit_memory(s->forward);
     }

@@ -287,7 +287,7 @@ void listen_cancel(struct client_conn *cc, const struct address *asked)
         ssh_session_notify(cc->session, "this session does not listen on that address");
     ssh_request_answer(cc->session, e != NULL, (struct slice){0});
     if (e && list_empty(&e->claims))
-        listen_release(e, "its owner has cancelled it");
+        listen_release(e, "the owner cancelled the forward");
     else if (e)
         publish_trim(e);
 }
@@ -422,7 +422,7 @@ bool listen_review(struct endpoint *e)
         struct claim *c = CONTAINER_OF(item, struct claim, in_endpoint);
         struct client_conn *cc = c->client_conn;
         if (cc->ending) {
-            claim_remove(c, "its session ends");
+            claim_remove(c, "the session ended");
         } else if (!review(e, &cc->login, client_conn_addresses(cc), &c->asked, &l)) {
             client_conn_denied(cc, permit_listen_log(&c->asked, &cc->from, headline), &c->asked,
                                l.verdict.text);

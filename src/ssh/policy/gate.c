@@ -101,7 +101,7 @@ static bool pass_direction(const struct permit_gate *g, const char *keyword,
     const char *other = listens(g) ? "local" : "remote";
     permit_gate_cite(g, allow->at, "%s %s", keyword, allow->value ? other : "no");
     return permit_gate_refuse(g, PERMIT_SWITCHED_OFF,
-                              "%s forwards are off: to allow %s, set \"%s yes\" in the hub's "
+                              "%s forwarding is disabled: to allow %s, set \"%s yes\" in the hub's "
                               "configuration, globally or in a first \"Match User %s\" block",
                               listens(g) ? "remote" : "local", g->shown, keyword,
                               g->login->account);
@@ -114,7 +114,7 @@ static bool pass_switches(const struct permit_gate *g)
     if (r->disable_forwarding.value) {
         permit_gate_cite(g, r->disable_forwarding.at, "DisableForwarding yes");
         return permit_gate_refuse(g, PERMIT_SWITCHED_OFF,
-                                  "all forwards are off, regardless of other settings: set "
+                                  "all forwarding is disabled, regardless of other settings: set "
                                   "\"DisableForwarding no\" in the hub's configuration");
     }
     if (l->options.no_port_forwarding && !permit_gate_has_line(g)) {

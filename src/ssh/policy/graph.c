@@ -20,7 +20,7 @@ static char *describe(const struct permit_survey *s, const struct permit_survey_
     if (!p->is.account)
         return mem_strdup("real service");
     return mem_printf("%s endpoint, %s %s", p->is.published ? "published" : "virtual",
-                      p->held ? "held by" : "for", owner ? owner->name : unknown);
+                      p->held ? "owned by" : "for", owner ? owner->name : unknown);
 }
 
 void permit_graph_text(const struct permit_survey *s, struct buf *out)
@@ -61,7 +61,7 @@ static const struct {
     const char *name;
     const char *color; /* of Okabe and Ito's, which the colour-blind can tell apart */
     const char *dashes;
-} ways[] = {[BY_OWNING] = {"its own", "#8c959f", " stroke-dasharray='4 4'"},
+} ways[] = {[BY_OWNING] = {"owner", "#8c959f", " stroke-dasharray='4 4'"},
             [BY_LINE] = {"permitted", "#0072b2", ""},
             [BY_INVITATION] = {"invited", "#009e73", ""},
             [BY_POLICY] = {"granted", "#d55e00", ""}};
@@ -145,7 +145,7 @@ static enum way way_of(const struct permit_verdict *v)
         return BY_POLICY;
     if (slice_has_prefix(rule, SLICE_LIT("permitlisten")))
         return BY_INVITATION;
-    return slice_has_prefix(rule, SLICE_LIT("its own")) ? BY_OWNING : BY_LINE;
+    return slice_has_prefix(rule, SLICE_LIT("this key owns")) ? BY_OWNING : BY_LINE;
 }
 
 static void draw_arrows(const struct permit_survey *s, const struct permit_equivalents *equivalents,

@@ -146,10 +146,11 @@ static void lead_to(const struct search *s, struct candidate c, const struct per
     if (c.rule)
         cite_rule(s, c.rule);
     else if (c.claim == CLAIM_OWN)
-        permit_gate_cite(g, g->login->at, "its own endpoint");
+        permit_gate_cite(g, g->login->at, "this key owns the endpoint");
     else if (c.claim == CLAIM_INVITED)
         permit_gate_cite(g, e->at.file ? e->at : g->login->at,
-                         "permitlisten=\"%s\" invites plain keys", g->shown);
+                         "permitlisten=\"%s\" allows all unrestricted keys of this account",
+                         g->shown);
     permit_gate_allow(g, "connects to the endpoint %s/%s%s", e->account, g->shown,
                       out->dials ? ", unless a real service listens on that address" : "");
 }
@@ -244,7 +245,7 @@ static void lead_past_endpoints(const struct search *s, struct permit_opening *o
         if (s->awaited.rule)
             cite_rule(s, s->awaited.rule);
         else
-            permit_gate_cite(g, g->login->at, "a permitlisten names %s", g->shown);
+            permit_gate_cite(g, g->login->at, "a permitlisten in this account names %s", g->shown);
         permit_gate_allow(g, "connects to the endpoint %s/%s once a key listens on it", promised,
                           g->shown);
     } else {

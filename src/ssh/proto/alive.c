@@ -1,15 +1,16 @@
-/* Is the peer alive? A dead peer must be noticed in time, and a slow one must not be cut off.
+/* Keepalive for SSH sessions: detect a dead peer in time without disconnecting a slow one.
  *
- * Any byte from the peer is a sign of life, and a silent peer is probed. On a slow link the probe
- * can wait for minutes behind the data that was sent before it. Three things cover that time:
+ * Any byte from the peer is a sign of life, and a silent peer is sent a probe. On a slow link the
+ * probe can be queued for minutes behind earlier data. Three other signs of life cover that time:
  *
- * - Checkpoints: probes between the data, so that answers keep coming while the data arrives. They
- *   work through any proxy. Their distance grows with the rate at which they are answered.
- * - The transport's acknowledgements of bytes that are ahead of the probe. The acknowledgement of
- *   the probe itself does not count, because the kernel also sends it for a process that hangs.
- * - Heartbeats: an end that is receiving and cannot answer yet sends SSH_MSG_IGNORE.
+ * - Checkpoints. These are probes interleaved with the data, so replies keep arriving while the
+ * data is delivered. They work through any proxy. The faster they are answered, the further apart
+ * they are sent.
+ * - TCP acknowledgements of the bytes ahead of the probe. The acknowledgement of the probe itself
+ * does not count, because the kernel also sends it for a hung process.
+ * - Heartbeats. A side that is receiving data and cannot reply yet sends SSH_MSG_IGNORE.
  *
- * OpenSSH cannot answer while it resolves a name or waits for our part of a key exchange. That
+ * OpenSSH cannot reply while it resolves a host name or waits for our part of a key exchange. That
  * silence is tolerated for a limited time, unless the transport is failing. */
 #include "ssh/proto/inner.h"
 #include "ssh/proto/request.h"

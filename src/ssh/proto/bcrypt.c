@@ -1,5 +1,6 @@
-/* PBKDF2 (RFC 8018 5.2) around the expensive key schedule of Blowfish (Provos and Mazieres, "A
- * Future-Adaptable Password Scheme", 4). OpenSSL's Blowfish has no way to salt that schedule. */
+/* bcrypt_pbkdf: PBKDF2 (RFC 8018 5.2) over Blowfish's expensive key schedule (Provos and Mazieres,
+ * "A Future-Adaptable Password Scheme", 4). Blowfish is implemented here because OpenSSL cannot
+ * salt its key schedule. */
 #include "ssh/proto/bcrypt.h"
 
 #include "core/base/must.h"

@@ -1,4 +1,5 @@
-/* How channels begin and end. What flows through them is in flow.c. */
+/* Opening and closing SSH channels, and dispatching channel messages. Data transfer is in
+ * flow.c. */
 #include "ssh/proto/channel.h"
 
 #include "core/base/mem.h"
@@ -301,7 +302,7 @@ static enum rc take_data(struct ssh_channel *c, bool is_error, struct rd *r)
     struct slice bytes = ssh_rd_string(r);
     if (rd_done(r) != RC_OK)
         return RC_MALFORMED;
-    if (c->eof_in && !is_error)
+    if (c->output_state != OUTPUT_OPEN && !is_error)
         return RC_PROTOCOL;
     if (bytes.n > c->local_window)
         return ssh_fail(c->session, RC_LIMIT, SSH_REASON_PROTOCOL,
@@ -343,10 +344,11 @@ static enum rc take_while_open(struct ssh_channel *c, unsigned type, struct rd *
     case MSG_CHANNEL_WINDOW_ADJUST:
         return take_window_adjust(c, r);
     case MSG_CHANNEL_EOF:
-        c->eof_in = true;
+        if (c->output_state == OUTPUT_OPEN)
+            c->output_state = OUTPUT_WAIT_DRAIN;
         return rd_done(r);
     case MSG_CHANNEL_CLOSE:
-        c->below.wake(&c->below); /* what waits for credit will get none */
+        c->below.wake(&c->below); /* data that waits for the window can no longer be sent */
         return rd_done(r);
     case MSG_CHANNEL_REQUEST:
         return take_request(c, r);
@@ -367,7 +369,8 @@ enum rc channels_handle(struct ssh_session *s, unsigned type, struct rd *r)
     uint32_t number = rd_u32_big(r);
     struct ssh_channel *c = !r->failed && number < s->channel_slots ? s->channels[number] : NULL;
     enum rc rc = RC_OK;
-    /* Libraries with threads send credit behind their close, when the number may be another's. */
+    /* Threaded libraries may send a window adjustment after their close, when the channel number
+     * may already be reused. */
     if (type == MSG_CHANNEL_WINDOW_ADJUST && (!c || c->close_received || c->state != CHANNEL_OPEN))
         return RC_OK;
     if (!c || c->close_received)

@@ -1,8 +1,8 @@
-/* The exchange of keys (RFC 4253 7 to 9), at the beginning and again, for either end.
+/* The SSH key exchange (RFC 4253 7 to 9), both initial and rekeying, for client and server. The
+ * messages are:
  *
- *     client: KEXINIT  share                    NEWKEYS
- *     server: KEXINIT         reply, NEWKEYS
- */
+ * client: KEXINIT, its public share, NEWKEYS
+ * server: KEXINIT, its reply, NEWKEYS */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"

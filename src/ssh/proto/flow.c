@@ -1,7 +1,7 @@
-/* The bytes of open channels, in both directions, within their windows (RFC 4254 5.2).
+/* Data transfer and window-based flow control on open channels (RFC 4254 5.2).
  *
- * Invariant: credit + backlog <= window. The rest of the window is what the layer has had, and what
- * the peer is yet to be credited for. */
+ * Invariant: local_window + backlog <= local_window_max. The difference is data that the layer has
+ * consumed, but for which no window adjustment has been sent yet. */
 #include "core/base/must.h"
 #include "ssh/proto/inner.h"
 
@@ -38,9 +38,11 @@ static void below_pause(struct layer_below *b, bool paused)
 
 static void below_end(struct layer_below *b)
 {
-    if (!channel_of(b)->ending) /* a layer may say it in each emit */
-        below_wake(b);
-    channel_of(b)->ending = true;
+    struct ssh_channel *c = channel_of(b);
+    if (c->input_state != INPUT_OPEN) /* a layer may call this in every emit */
+        return;
+    below_wake(b);
+    c->input_state = INPUT_WAIT_DRAIN;
 }
 
 /* Only the first reason is kept. */
@@ -141,7 +143,7 @@ void flow_receive(struct ssh_channel *c, struct slice bytes)
 
 static void deliver_eof(struct ssh_channel *c)
 {
-    c->eof_told = true;
+    c->output_state = OUTPUT_CLOSED;
     if (c->layer->ops->ended)
         c->layer->ops->ended(c->layer);
     else
@@ -151,7 +153,8 @@ static void deliver_eof(struct ssh_channel *c)
 /* A program's exit status may come behind both ends of its streams: there the peer closes. */
 static bool is_finished(const struct ssh_channel *c)
 {
-    return c->eof_out && (c->finishing || (c->eof_told && !c->program));
+    return c->input_state == INPUT_CLOSED &&
+           (c->finishing || (c->output_state == OUTPUT_CLOSED && !c->program));
 }
 
 bool flow_feed(struct ssh_channel *c, bool all)
@@ -166,7 +169,7 @@ bool flow_feed(struct ssh_channel *c, bool all)
         buf_fini(&c->backlog);
         c->backlog_at = 0;
     }
-    if (c->eof_in && !c->eof_told && !c->finishing && c->backlog.n == 0)
+    if (c->output_state == OUTPUT_WAIT_DRAIN && !c->finishing && c->backlog.n == 0)
         deliver_eof(c);
     if (is_finished(c))
         flow_close(c, RC_END);
@@ -213,13 +216,14 @@ static void take_turn(struct ssh_channel *c, struct buf *out)
         ssh_packet_seal(&s->out, out, begun);
         c->remote_window -= (uint32_t)n;
         alive_sent(s, n);
-        if (c->unsent.n > 0 || c->ending || c->layer->ops->pending(c->layer))
+        if (c->unsent.n > 0 || c->input_state == INPUT_WAIT_DRAIN ||
+            c->layer->ops->pending(c->layer))
             below_wake(&c->below);
         return;
     }
     out->n = begun;
-    if (c->ending && c->unsent.n == 0 && !c->close_sent) {
-        c->eof_out = true;
+    if (c->input_state == INPUT_WAIT_DRAIN && c->unsent.n == 0 && !c->close_sent) {
+        c->input_state = INPUT_CLOSED;
         ssh_send(s, MSG_CHANNEL_EOF, "u", c->peer_number);
     }
     if (is_finished(c))
@@ -244,9 +248,9 @@ void flows_emit(struct ssh_session *s, struct buf *out, size_t until)
         struct ssh_channel *c = CONTAINER_OF(s->sending.next, struct ssh_channel, in_sending);
         size_t before = out->n;
         list_remove(&c->in_sending);
-        if (!c->eof_out && c->close_received)
+        if (c->input_state != INPUT_CLOSED && c->close_received)
             discard(c, out);
-        else if (!c->eof_out)
+        else if (c->input_state != INPUT_CLOSED)
             take_turn(c, out);
         if (out->n == before && !list_empty(&c->in_sending)) {
             list_remove(&c->in_sending);

@@ -1,14 +1,14 @@
-/* inner - what the files of a session share.
+/* inner - declarations shared by the files that implement an SSH session.
  *
- *     session.c    the layer: bytes in and out, which message belongs in which phase, the end
- *     exchange.c   keys, at the beginning and again
- *     alive.c      probes, and other signs that the peer is alive
- *     client.c, server.c   the host's proof and the user's login: a `struct ssh_role` each
- *     request.c, channel.c, flow.c   the connection protocol
- *     send.c       below them all: messages on their way out, and failing
+ * session.c: the layer, message dispatch by phase, and shutdown
+ * exchange.c: key exchange and rekeying
+ * alive.c: keepalive probes
+ * client.c, server.c: host and user authentication, each as a `struct ssh_role`
+ * request.c, channel.c, flow.c: the connection protocol
+ * send.c: sending messages and failing the session, used by all the others
  *
- * Who takes a message returns RC_MALFORMED if it cannot be read and RC_PROTOCOL if it has no place
- * now; session.c has the words for both. */
+ * A message handler returns RC_MALFORMED if it cannot parse the message, and RC_PROTOCOL if the
+ * message is not allowed in the current state. session.c supplies the error text for both. */
 #ifndef MOAT_SSH_PROTO_INNER_H
 #define MOAT_SSH_PROTO_INNER_H
 
@@ -19,13 +19,14 @@
 
 #define SSH_PRODUCT     "SSH-2.0-moat_"
 #define SSH_VERSION     SSH_PRODUCT MOAT_VERSION
-#define SSH_VERSION_MAX 255u /* bytes of such a line; RFC 4253 4.2 */
+#define SSH_VERSION_MAX 255u /* maximum length of a version line (RFC 4253 4.2) */
 
-/* OpenSSH's PROTOCOL 3.1: a login whose signature also covers the host's key. */
+/* Host-bound authentication: the login signature also covers the host key (OpenSSH's PROTOCOL
+ * 3.1). */
 #define HOSTBOUND_EXTENSION "publickey-hostbound@openssh.com"
 #define HOSTBOUND_METHOD    "publickey-hostbound-v00@openssh.com"
 
-/* RFC 4250 4.1, RFC 8308 */
+/* SSH message numbers (RFC 4250 4.1, RFC 8308). */
 enum ssh_message {
     MSG_DISCONNECT = 1,
     MSG_IGNORE,
@@ -60,52 +61,56 @@ enum ssh_message {
 };
 
 enum ssh_phase {
-    PHASE_VERSION,  /* the peer's first line is awaited */
-    PHASE_KEYS,     /* the first exchange */
-    PHASE_SERVICE,  /* RFC 4253 10 */
-    PHASE_LOGIN,    /* RFC 4252 */
-    PHASE_ADMITTED, /* the owner is yet to hear of it */
+    PHASE_VERSION,  /* waiting for the peer's version line */
+    PHASE_KEYS,     /* the first key exchange */
+    PHASE_SERVICE,  /* the service request (RFC 4253 10) */
+    PHASE_LOGIN,    /* user authentication (RFC 4252) */
+    PHASE_ADMITTED, /* logged in; `ready` has not been called yet */
     PHASE_READY,
-    PHASE_ENDING, /* likewise */
-    PHASE_CLOSED, /* only the layer is left */
+    PHASE_ENDING, /* ended; `closed` has not been called yet */
+    PHASE_CLOSED, /* `closed` was called; only the layer remains */
     PHASE_COUNT
 };
 
-/* What a client and a server do differently. Each is a struct that begins with its session. */
+/* The operations that differ between client and server. The struct of each role has a struct
+ * ssh_session as its first member. */
 struct ssh_role {
     bool is_server;
-    /* The hash of an exchange is known. A server is to sign it: exchange_prove. A client has found
-     * the signature of this key good: exchange_trust. */
+    /* Called when the exchange hash is known. A server signs the hash and calls exchange_prove. A
+     * client has already verified the signature of `host_key`, and calls exchange_trust to
+     * continue. */
     void (*hashed)(struct ssh_session *s, struct slice host_key, struct slice hash);
-    struct slice (*host_key)(struct ssh_session *s, const char *algorithm); /* a server's */
+    /* Server only: returns the host key blob for this algorithm. */
+    struct slice (*host_key)(struct ssh_session *s, const char *algorithm);
     enum rc (*handle_message)(struct ssh_session *s, unsigned type,
-                              struct rd *r); /* until the login */
+                              struct rd *r); /* Handles the messages that precede the login. */
     void (*fini)(struct ssh_session *s);
 };
 
 struct ssh_alive {
     uint32_t interval_ms;
     uint32_t count_max;
-    uint32_t probes;      /* since the last sign of life */
-    struct ssh_mark mark; /* of the first of these probes */
-    uint64_t heard_ns;    /* the last sign of life */
-    uint64_t spoke_ns;    /* when bytes were last emitted */
-    uint64_t polled_ns;   /* when the transport was last asked */
-    uint64_t moving_ns;   /* when data was last seen to be slowly on its way */
+    uint32_t probes;      /* probes sent since the last sign of life */
+    struct ssh_mark mark; /* stream position of the first of those probes */
+    uint64_t heard_ns;    /* time of the last sign of life */
+    uint64_t spoke_ns;    /* when this side last sent bytes */
+    uint64_t polled_ns;   /* when the transport's state was last polled */
+    uint64_t moving_ns;   /* when data was last seen making slow progress */
 
-    /* Probes of a silent peer since the login; checkpoints are not counted. */
+    /* Number of probes sent to a silent peer since the login, not counting checkpoints. */
     uint64_t probes_sent;
     uint64_t probes_answered;
 
-    /* Positions in the data of all channels together. */
+    /* Byte offsets in the combined outgoing data of all channels. */
     uint64_t sent;
-    uint64_t checked;       /* of the last checkpoint */
-    uint64_t confirmed;     /* of the last checkpoint that was answered */
-    struct buf checkpoints; /* a uint64_t for each one that is unanswered, oldest first */
+    uint64_t checked;       /* offset of the last checkpoint probe */
+    uint64_t confirmed;     /* offset of the last checkpoint that was answered */
+    struct buf checkpoints; /* a uint64_t for each unanswered checkpoint, oldest first */
 
     uint64_t period_ns; /* when the current interval began */
-    uint64_t recent[2]; /* bytes confirmed in the current interval, and in the one before */
-    /* What was confirmed since the last time that no checkpoint was open. */
+    uint64_t recent[2]; /* bytes confirmed in the current and the previous interval */
+    /* Bytes confirmed since the last time that no checkpoint was unanswered, and over what
+     * period. */
     uint64_t run_bytes;
     uint64_t run_from_ns;
     uint64_t run_until_ns;
@@ -113,123 +118,147 @@ struct ssh_alive {
 
 struct ssh_session {
     struct layer layer;
-    const struct ssh_role *role; /* NULL: it is bare */
+    const struct ssh_role *role; /* NULL for a bare session (no keys and no login) */
     struct env *env;
     const struct ssh_session_ops *ops;
     void *arg;
     enum ssh_phase phase;
     struct ssh_facts facts;
-    struct timer soon; /* for what a caller must not be called back for */
+    struct timer soon; /* zero-delay timer, so that callbacks never run inside an API call */
 
-    struct ssh_share *share; /* NULL: none */
-    struct list in_share;    /* while it waits for a slice */
-    uint64_t begun_ns;       /* of the work that is charged next */
+    struct ssh_share *share; /* the time budget that this session uses; may be NULL */
+    struct list in_share;    /* link in share->waiting while the session waits for a time slice */
+    uint64_t begun_ns;       /* start of the work that is next charged to the share */
 
     struct ssh_packets in;
-    struct buf version; /* the peer's, with a zero behind it once it is whole */
-    bool asking;        /* the owner's answer is awaited, … */
-    struct buf early;   /* … and this has come meanwhile */
+    struct buf version; /* the peer's version line, NUL-terminated once complete */
+    bool asking;        /* the session is waiting for its owner to answer a callback */
+    struct buf early;   /* input received while `asking` was set */
 
     struct ssh_packets out;
-    struct buf sealed; /* goes out first */
-    struct buf queued; /* payloads as strings, sealed when they go out … */
-    bool muted;        /* … which is not between our KEXINIT and NEWKEYS */
+    struct buf sealed; /* encrypted packets, sent before `queued` */
+    struct buf queued; /* payloads as SSH strings, encrypted when they are sent */
+    bool muted;        /* `queued` is held back between our KEXINIT and NEWKEYS */
 
-    struct ssh_exchange *exchange; /* NULL: none is under way */
-    struct buf offer;              /* our lists of kex, host keys, ciphers and MACs, as strings */
+    struct ssh_exchange *exchange; /* the key exchange in progress, or NULL */
+    struct buf offer;              /* our kex, host key, cipher and MAC lists, as SSH strings */
     uint8_t id[SSH_HASH_LEN];
-    struct buf proof;  /* of a client: the host's signature of the id */
-    bool strict;       /* OpenSSH's PROTOCOL 1.10 */
-    uint64_t keyed_in; /* facts.bytes_in at the last exchange */
+    struct buf proof;  /* client only: the host's signature of the session ID */
+    bool strict;       /* strict key exchange is in use (OpenSSH's PROTOCOL 1.10) */
+    uint64_t keyed_in; /* facts.bytes_in at the last key exchange */
     uint64_t keyed_out;
     uint64_t rekey_bytes;
     uint32_t rekey_s;
     struct timer rekey;
-    uint64_t rtt_ns; /* as the first exchange has shown it */
+    uint64_t rtt_ns; /* round-trip time, measured in the first key exchange */
 
-    struct timer alive_timer; /* the end of the time to log in; then the next probe */
+    struct timer alive_timer; /* the login timeout; after the login, the next keepalive probe */
     struct ssh_alive alive;
-    uint32_t unknown; /* messages of unknown types before the login */
+    uint32_t unknown; /* number of messages of unknown type received before the login */
 
-    struct list asked;   /* our requests that have no answer yet */
-    struct buf requests; /* the peer's, as strings, that wait for their turn */
-    bool answering;      /* the owner has one, … */
-    bool answer_wanted;  /* … and the peer wants to hear of it */
+    struct list asked;   /* our global requests that have no reply yet */
+    struct buf requests; /* the peer's queued global requests, as SSH strings */
+    bool answering;      /* the owner is handling a global request */
+    bool answer_wanted;  /* the peer wants a reply to the global request being handled */
 
-    struct ssh_channel **channels; /* by our numbers; NULL: free */
+    struct ssh_channel **channels; /* indexed by local channel number; NULL marks a free slot */
     uint32_t channel_slots;
     uint32_t channels_max;
-    struct list sending; /* channels that may have something to send, in turn */
-    uint32_t grown;      /* bytes, of all windows */
+    struct list sending; /* channels that may have data to send, served round-robin */
+    uint32_t grown;      /* total bytes by which all channel windows have grown */
 
-    enum rc rc; /* from PHASE_ENDING on */
+    enum rc rc; /* why the session ended; valid from PHASE_ENDING on */
     char *why;
-    enum ssh_reason disconnect_reason; /* 0: none is left to say */
+    /* reason for the pending disconnect message; 0 if there is none */
+    enum ssh_reason disconnect_reason;
 };
 
 enum ssh_channel_state {
-    CHANNEL_OPENING,    /* we have asked */
-    CHANNEL_OVER_LIMIT, /* we have not, for there are too many: its opener is yet to hear so */
-    CHANNEL_OFFERED,    /* the peer has asked, and the owner has not answered */
+    CHANNEL_OPENING, /* we sent an open request and are waiting for the reply */
+    /* not requested, because of the channel limit; the opener is notified soon */
+    CHANNEL_OVER_LIMIT,
+    CHANNEL_OFFERED, /* the peer sent an open request, and the owner has not answered yet */
     CHANNEL_OPEN,
-    CHANNEL_CLOSING, /* the layer is gone; the peer's close is awaited */
+    CHANNEL_CLOSING, /* the layer is closed; waiting for the peer's close message */
     CHANNEL_STATE_COUNT
+};
+
+/* State of the direction from the layer to the peer, which OpenSSH calls the channel's input. */
+enum ssh_input_state {
+    INPUT_OPEN,
+    INPUT_WAIT_DRAIN, /* the layer has ended its stream; EOF is sent after its remaining data */
+    INPUT_CLOSED,     /* EOF was sent */
+};
+
+/* State of the direction from the peer to the layer, which OpenSSH calls the channel's output. */
+enum ssh_output_state {
+    OUTPUT_OPEN,
+    OUTPUT_WAIT_DRAIN, /* EOF was received; the layer is notified after the backlog */
+    OUTPUT_CLOSED,     /* the layer was notified of EOF */
 };
 
 struct ssh_channel {
     struct layer_below below;
     struct layer *layer;
-    struct ssh_session *session; /* NULL: it has closed while the channel was offered */
+    /* NULL if the session closed before the owner answered the open request */
+    struct ssh_session *session;
     struct env *env;
     enum ssh_channel_state state;
     struct timer soon;
     uint32_t number;
     uint32_t peer_number;
-    const struct ssh_opener *opener; /* NULL: canceled */
-    uint64_t resolving_ns;  /* when we asked for it by a name that the peer must resolve; else 0 */
-    uint64_t probes_before; /* alive.probes_sent at that time */
+    const struct ssh_opener *opener; /* NULL if the open was canceled */
+    /* when we requested the open, if the peer must resolve a host name for it; otherwise 0 */
+    uint64_t resolving_ns;
+    uint64_t probes_before; /* alive.probes_sent at the time resolving_ns */
     const struct ssh_program_ops *program;
-    void *arg; /* of the one, then of the other */
+    void *arg; /* argument for the `opener` callbacks, later for the `program` callbacks */
 
-    uint32_t local_window_max;
-    uint32_t local_window; /* what the peer may still send */
-    struct buf backlog;    /* has come while the layer paused; … */
-    size_t backlog_at;     /* … so much of it was fed since */
+    /* From the peer to the layer. */
+    enum ssh_output_state output_state;
+    uint32_t local_window;     /* bytes that the peer may still send */
+    uint32_t local_window_max; /* current size of the window, which grows */
+    struct buf backlog;        /* data received while the layer was paused */
+    size_t backlog_at;         /* bytes of `backlog` already delivered to the layer */
     bool paused;
-    bool eof_in;
-    bool eof_told;
-    bool close_received;
 
-    struct list in_sending;
-    uint32_t remote_window;
+    /* From the layer to the peer. */
+    enum ssh_input_state input_state;
+    uint32_t remote_window; /* bytes that we may still send */
     uint32_t remote_max_packet;
-    struct buf unsent; /* emitted beyond what there was room for */
-    bool ending;       /* EOF follows what there is to emit, … */
-    bool finishing;    /* … and then the close; nothing is fed any more */
+    struct list in_sending;
+    struct buf unsent; /* data that the layer emitted beyond the window or packet size */
     bool emit_failed;
-    bool eof_out;
+
+    /* Closing. Either side may send its close message in any input or output state. */
+    bool finishing; /* the channel closes after our EOF; received data is discarded */
     bool close_sent;
-    enum rc why; /* for the layer's close */
+    bool close_received;
+    enum rc why; /* the result that is passed to the layer's close */
 };
 
-/* session.c: size is that of the role's struct. */
+/* session.c: allocate a session. `size` is the size of the role's struct. */
 struct ssh_session *session_new(const struct ssh_session_options *opt, const struct ssh_role *role,
                                 size_t size);
 
-/* send.c. Each letter of a form is a field: b a byte, u a uint32_t, t a text and s a slice as
- * strings, r a slice as it is. */
+/* send.c: encode and send messages. Each letter of `form` encodes one argument: b a byte, u a
+ * uint32_t, t a C string as an SSH string, s a slice as an SSH string, r a slice as raw bytes. */
 void ssh_pack(struct buf *out, const char *form, ...);
 void ssh_send(struct ssh_session *s, enum ssh_message type, const char *form, ...);
-void ssh_flush(struct ssh_session *s, struct buf *out); /* all that may go now */
+/* Append all packets that may be sent now. */
+void ssh_flush(struct ssh_session *s, struct buf *out);
 void ssh_wake(struct ssh_session *s);
 void ssh_set_phase(struct ssh_session *s, enum ssh_phase next);
-void ssh_resume(struct ssh_session *s); /* the owner has answered */
-/* The first failure counts. reason 0: the peer is not told. Returns rc. */
+/* Resume reading input after the owner has answered a callback. */
+void ssh_resume(struct ssh_session *s);
+/* End the session with an error, and return rc. Only the first failure is recorded. If `reason` is
+ * 0, no disconnect message is sent. */
 enum rc ssh_fail(struct ssh_session *s, enum rc rc, enum ssh_reason reason, const char *fmt, ...)
     PRINTF(4, 5);
-/* A text of the peer's, fit to be shown. Returns out. */
+/* Escape a text received from the peer so that it is safe to display. Returns out. */
 const char *ssh_escape_text(struct slice text, char out[SSH_TEXT_MAX]);
-struct slice ssh_truncate_text(const char *text); /* one of ours, within SSH_TEXT_MAX */
+/* Truncate an outgoing text to fit SSH_TEXT_MAX. */
+struct slice ssh_truncate_text(const char *text);
 
 static inline bool ssh_is_over(const struct ssh_session *s)
 {
@@ -237,21 +266,26 @@ static inline bool ssh_is_over(const struct ssh_session *s)
 }
 
 /* exchange.c */
-void exchange_init(struct ssh_session *s, const struct ssh_offer *offer); /* and begin the first */
+void exchange_init(struct ssh_session *s,
+                   const struct ssh_offer
+                       *offer); /* Store the algorithm lists and start the first key exchange. */
 void exchange_fini(struct ssh_session *s);
 void exchange_if_due(struct ssh_session *s);
 enum rc exchange_handle(struct ssh_session *s, struct slice payload);
 void exchange_prove(struct ssh_session *s, struct slice signature);
 void exchange_trust(struct ssh_session *s);
-bool exchange_is_joined(const struct ssh_session *s); /* the peer has sent its KEXINIT */
+/* Return true if the peer has sent its KEXINIT for the current exchange. */
+bool exchange_is_joined(const struct ssh_session *s);
 bool exchange_wants(const struct ssh_session *s, unsigned type);
 
 /* alive.c */
-void alive_on_timer(struct ssh_session *s); /* the timer `watch` has fired after the login */
-void alive_heard(struct ssh_session *s);    /* bytes have come, and are about to be read */
+void alive_on_timer(struct ssh_session *s); /* Called when `alive_timer` fires after the login. */
+void alive_heard(struct ssh_session *s);    /* Called when bytes arrive, before they are parsed. */
 void alive_opening(struct ssh_channel *c, const struct ssh_open *open);
-size_t alive_room(const struct ssh_session *s);   /* bytes of data that the next packet may have */
-void alive_sent(struct ssh_session *s, size_t n); /* a packet with n of them */
+/* Return how many bytes of channel data the next packet may carry. */
+size_t alive_room(const struct ssh_session *s);
+/* Record that a packet with n bytes of channel data was sent. */
+void alive_sent(struct ssh_session *s, size_t n);
 
 /* request.c */
 enum rc requests_handle(struct ssh_session *s, unsigned type, struct rd *r);
@@ -262,17 +296,23 @@ void requests_end(struct ssh_session *s);
 enum rc channels_handle(struct ssh_session *s, unsigned type, struct rd *r);
 void channels_end(struct ssh_session *s);
 
-/* flow.c: of channels that are open */
+/* flow.c: data transfer on open channels */
 void flow_begin(struct ssh_channel *c, struct layer *layer);
-void flow_receive(struct ssh_channel *c, struct slice bytes); /* they are within its credit */
-bool flow_feed(struct ssh_channel *c, bool all); /* the backlog, then EOF; is there none left? */
-void flow_close(struct ssh_channel *c, enum rc why); /* send nothing more but the close */
+/* Deliver or buffer received data. The caller has checked the window. */
+void flow_receive(struct ssh_channel *c, struct slice bytes);
+/* Deliver the backlog and then EOF to the layer; with `all`, even if it is paused. Returns true if
+ * the backlog is empty. */
+bool flow_feed(struct ssh_channel *c, bool all);
+/* Send the close message, and nothing after it. */
+void flow_close(struct ssh_channel *c, enum rc why);
 void flows_emit(struct ssh_session *s, struct buf *out, size_t until);
 
 /* ---- share.c ---- */
 
-/* May it take the next message now? If not, its timer `soon` fires when it may. */
+/* Return true if the session may process its next message now. Otherwise its `soon` timer fires
+ * when it gets a time slice. */
 bool share_allows(struct ssh_session *s);
-void share_charge(struct ssh_session *s); /* the time since share_allows */
+/* Charge the time since share_allows to the session's share. */
+void share_charge(struct ssh_session *s);
 
 #endif

@@ -1,4 +1,4 @@
-/* krl - a list of revoked keys and certificates for sshd and ssh (OpenSSH's PROTOCOL.krl). */
+/* krl - writes and searches OpenSSH key revocation lists (OpenSSH's PROTOCOL.krl). */
 #ifndef MOAT_SSH_PROTO_KRL_H
 #define MOAT_SSH_PROTO_KRL_H
 
@@ -8,38 +8,44 @@
 struct arena;
 struct ssh_key;
 
-/* Append the beginning of a list, which is one without anything in it. number: higher than that of
- * the last one. made_s: since 1970. */
+/* Append a KRL header, which by itself is a valid empty list. `number` is the list's version and
+ * must be higher than the previous one. made_s is the creation time in Unix seconds. */
 void ssh_krl_begin(uint64_t number, uint64_t made_s, struct buf *out);
 
-/* Append certificates that a CA, whose key this blob is, has revoked. */
+/* Append a KRL section that revokes these certificate serial numbers. `ca` is the CA's public key
+ * blob. */
 void ssh_krl_revoke(struct slice ca, const uint64_t *serials, size_t n, struct buf *out);
 
-/* Look a key or a certificate up in a file of RevokedKeys: such a list, or public keys, one a line.
- * A certificate is revoked with its key, too, and with its CA. The whole file is read each time;
- * with an empty blob that is all. RC_OK: it is not revoked. RC_PERMISSION: it is. RC_MALFORMED: the
- * file cannot be understood, and then no key is to be taken; err has the reason alone. */
+/* Check a key or certificate against a RevokedKeys file, which is either a KRL or a list of public
+ * keys, one per line. A certificate is also revoked if its key or its CA is. Each call parses the
+ * whole file; pass an empty blob to only validate the file.
+ *
+ * Returns RC_OK if the key is not revoked and RC_PERMISSION if it is. Returns RC_MALFORMED if the
+ * file cannot be parsed; the caller must then reject every key. err does not name the file. */
 MUST_USE enum rc ssh_krl_check(struct slice file, struct slice blob, struct err *err);
 
-/* The same, but the signature of the certificate in `blob` is left to the caller to verify. */
+/* Like ssh_krl_check, but does not verify the signature of a certificate in `blob`. */
 MUST_USE enum rc ssh_krl_search(struct slice file, struct slice blob, struct err *err);
 
-/* For an index: visit each key that a list of public keys revokes. RC_UNSUPPORTED: the file is a
- * KRL, and err is not set. RC_MALFORMED: as above. */
+/* Call `visit` for each key in a RevokedKeys file in text form, so that the caller can index them.
+ * Returns RC_UNSUPPORTED, without setting err, if the file is a binary KRL, and RC_MALFORMED if it
+ * cannot be parsed. */
 MUST_USE enum rc ssh_krl_keys(struct slice file,
                               void (*visit)(void *arg, const struct ssh_key *key), void *arg,
                               struct err *err);
 
-/* The plain keys and hashes of a KRL, sorted. It borrows the file. {0} is empty. */
+/* A sorted index of the plain keys and key hashes in a KRL. It points into the file's bytes. A
+ * zeroed index is empty. */
 struct ssh_krl_index {
     const struct ssh_krl_entry *entries;
     size_t n;
 };
 
-/* Of a file that ssh_krl_keys calls a KRL. RC_MALFORMED: as above. */
+/* Build the index of a binary KRL (a file for which ssh_krl_keys returned RC_UNSUPPORTED). Returns
+ * RC_MALFORMED if the file cannot be parsed. */
 MUST_USE enum rc ssh_krl_index(struct slice file, struct arena *arena, struct ssh_krl_index *out,
                                struct err *err);
-/* Is this key revoked? Not for a certificate. */
+/* Return true if the index revokes this key. `blob` must not be a certificate. */
 bool ssh_krl_index_has(const struct ssh_krl_index *index, struct slice blob);
 
 #endif

@@ -1,4 +1,4 @@
-/* Names and numbers of algorithms are those of FIPS 203. Coefficients are always below Q. */
+/* ML-KEM-768. Algorithm names and numbers follow FIPS 203. Coefficients are always less than Q. */
 #include "ssh/proto/mlkem.h"
 
 #include "core/base/must.h"

@@ -1,8 +1,8 @@
-/* mlkem - ML-KEM-768 (FIPS 203), which OpenSSL has only from 3.5 on.
+/* mlkem - ML-KEM-768 (FIPS 203), which OpenSSL provides only from version 3.5.
  *
- * These are the standard's internal algorithms (16 to 18): the caller brings the randomness. No
- * branch, address or division depends on a secret. SSH uses a key once, and always beside X25519.
- */
+ * These are the standard's internal algorithms (16 to 18), so the caller supplies the randomness.
+ * No branch, memory address or division depends on a secret. SSH uses each key once, and always
+ * together with X25519. */
 #ifndef MOAT_SSH_PROTO_MLKEM_H
 #define MOAT_SSH_PROTO_MLKEM_H
 
@@ -11,11 +11,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define MLKEM_SEED       32u /* bytes of d, z and m, and of the shared secret */
+#define MLKEM_SEED       32u /* size in bytes of d, z, m and the shared secret */
 #define MLKEM_PUBLIC     1184u
 #define MLKEM_CIPHERTEXT 1088u
 
-/* The decapsulation key, byte for byte. To be wiped. */
+/* The decapsulation key, in the standard's byte layout. Wipe it after use. */
 struct mlkem_key {
     uint8_t secret[MLKEM_PUBLIC - MLKEM_SEED];
     uint8_t ek[MLKEM_PUBLIC]; /* the encapsulation key, which is public */
@@ -26,11 +26,12 @@ struct mlkem_key {
 void mlkem_generate(const uint8_t d[MLKEM_SEED], const uint8_t z[MLKEM_SEED],
                     struct mlkem_key *out);
 
-/* False: there can be no such public key (FIPS 203 7.2). */
+/* Encapsulate a shared secret. Returns false if `ek` is not a valid public key (FIPS 203 7.2). */
 MUST_USE bool mlkem_encapsulate(const uint8_t ek[MLKEM_PUBLIC], const uint8_t m[MLKEM_SEED],
                                 uint8_t ciphertext[MLKEM_CIPHERTEXT], uint8_t shared[MLKEM_SEED]);
 
-/* A ciphertext that was changed gives a secret that nobody else has. */
+/* Recover the shared secret. A modified ciphertext causes no error; it yields an unrelated secret
+ * (implicit rejection). */
 void mlkem_decapsulate(const struct mlkem_key *key, const uint8_t ciphertext[MLKEM_CIPHERTEXT],
                        uint8_t shared[MLKEM_SEED]);
 

@@ -1,42 +1,45 @@
-/* request - what one end of a session asks of the other as a whole (RFC 4254 4).
+/* request - SSH global requests, which apply to the whole session (RFC 4254 4).
  *
- * Answers have no number: they come in the order of the requests, so both ends keep a queue. */
+ * Replies carry no request ID and arrive in the order of the requests, so both sides keep a
+ * queue. */
 #ifndef MOAT_SSH_PROTO_REQUEST_H
 #define MOAT_SSH_PROTO_REQUEST_H
 
 #include "core/text/address.h"
 #include "ssh/proto/session.h"
 
-#define SSH_REQUESTS_BYTES_MAX (256u << 10) /* of the peer's, waiting for their turn */
+#define SSH_REQUESTS_BYTES_MAX (256u << 10) /* limit on the peer's queued requests */
 
 enum ssh_request_kind {
     SSH_REQUEST_LISTEN,    /* tcpip-forward (RFC 4254 7.1), streamlocal-forward (PROTOCOL 2.4) */
-    SSH_REQUEST_CANCEL,    /* their cancels */
+    SSH_REQUEST_CANCEL,    /* cancel-tcpip-forward, cancel-streamlocal-forward */
     SSH_REQUEST_HOST_KEYS, /* hostkeys-00 (OpenSSH's PROTOCOL 2.5) */
     SSH_REQUEST_PROVE,     /* hostkeys-prove-00 */
-    SSH_REQUEST_PROBE,     /* keepalive: a refusal is as good as a yes. The session answers it. */
+    SSH_REQUEST_PROBE,     /* keepalive; any reply counts, and the session sends it by itself */
 };
 
 struct ssh_request {
     enum ssh_request_kind kind;
-    struct address addr; /* LISTEN, CANCEL */
-    struct slice keys;   /* HOST_KEYS, PROVE: blobs as strings, one after the other */
+    struct address addr; /* for LISTEN and CANCEL */
+    struct slice keys;   /* for HOST_KEYS and PROVE: key blobs as consecutive SSH strings */
 };
 
-/* RC_OK: yes, with what that brings: the port (u32) of a LISTEN on port 0, the signatures of a
- * PROVE. RC_PERMISSION: no. RC_CLOSED: the session ends. */
+/* Receives the reply to a global request. rc is RC_OK if the request was granted, RC_PERMISSION if
+ * it was refused, and RC_CLOSED if the session is ending. `body` holds the allocated port (u32) for
+ * a LISTEN on port 0, or the signatures for a PROVE. */
 typedef void ssh_answered_fn(void *arg, enum rc rc, struct slice body);
 
-/* On a session that is ready. answered is called once; NULL: no answer is wanted. */
+/* Send a global request; the session must be ready. `answered` is called once. If it is NULL, no
+ * reply is requested. */
 void ssh_request_send(struct ssh_session *s, const struct ssh_request *request,
                       ssh_answered_fn *answered, void *arg);
-/* Call nothing with this arg any more. */
+/* Cancel the callbacks of all pending requests that were sent with this `arg`. */
 void ssh_request_forget(struct ssh_session *s, const void *arg);
 
-/* To the request that the owner was given last. */
+/* Reply to the request that was most recently passed to the `request` callback. */
 void ssh_request_answer(struct ssh_session *s, bool yes, struct slice body);
 
-/* Append what is signed to prove a host's key. */
+/* Append the data that a server signs to prove that it holds a host key (hostkeys-prove-00). */
 void ssh_request_proof(struct slice session_id, struct slice blob, struct buf *out);
 
 #endif

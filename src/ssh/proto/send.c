@@ -1,4 +1,5 @@
-/* Messages on their way out, and what else every part of a session may do to it. */
+/* Encoding and queuing of outgoing SSH messages, and other helpers that all parts of a session
+ * use. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/text.h"

@@ -1,47 +1,52 @@
-/* server - the end of a session that proves a host's key, and lets users in by theirs (RFC 4252 7).
+/* server - the server side of an SSH session: host key proof and public key login (RFC 4252 7).
  *
- * While a question is open, nothing more of the peer's is looked at. After the session's `closed`
- * no answer may be given. */
+ * While the session waits for its owner to answer a callback, it processes no further input from
+ * the peer. The owner must not answer after the session's `closed` callback. */
 #ifndef MOAT_SSH_PROTO_SERVER_H
 #define MOAT_SSH_PROTO_SERVER_H
 
 #include "ssh/proto/session.h"
 
-#define SSH_USER_MAX 256u /* bytes of a user's name, terminating zero included */
+#define SSH_USER_MAX 256u /* maximum size of a user name, including the terminating NUL */
 
 struct ssh_login {
-    const char *user;      /* without control characters; the same in all tries of a session */
-    struct slice blob;     /* a key, or a certificate, whose CA's signature the owner must verify */
-    const char *algorithm; /* as the client calls it: "rsa-sha2-512-cert-v01@openssh.com" */
-    bool proved;           /* its signature is good. False: it only asks whether the key would do */
-    uint8_t token_flags;   /* of a proved key on a FIDO token: SSH_TOKEN_… (ssh/proto/sign.h) */
+    const char *user; /* has no control characters; the same for all attempts in a session */
+    /* a key or a certificate; the owner must verify a certificate's CA signature */
+    struct slice blob;
+    const char *algorithm; /* as sent by the client, such as "rsa-sha2-512-cert-v01@openssh.com" */
+    /* true: the signature is valid; false: the client only asks if the key is acceptable */
+    bool proved;
+    uint8_t token_flags; /* SSH_TOKEN_* flags (ssh/proto/sign.h) from a FIDO token's signature */
 };
 
 struct ssh_server_ops {
-    /* The blob of the host's key or certificate with this number, from 0 on; empty: no more. They
-     * stay the same for the life of a session. */
+    /* Returns the blob of the host key or certificate at this index (from 0), or an empty slice
+     * after the last one. The list must not change during a session. */
     struct slice (*key)(void *arg, size_t number);
-    /* Sign the hash of an exchange with that key, by this algorithm of a plain key's:
-     * ssh_server_signed. */
+    /* Asks the owner to sign the exchange hash with the host key at this index, using a plain key
+     * algorithm. The owner answers with ssh_server_signed. */
     void (*sign)(void *arg, size_t number, const char *algorithm, struct slice hash);
-    /* May this key log in? ssh_server_admit. */
+    /* Asks the owner whether this key may log in. The owner answers with ssh_server_admit. */
     void (*login)(void *arg, const struct ssh_login *login);
-    /* The client has named its user, in a first try of whichever method: ssh_server_continue. It is
-     * the time for a banner. May be NULL. */
+    /* Reports the user name from the client's first authentication request, of any method. The
+     * owner may send a banner now, and must then call ssh_server_continue. May be NULL. */
     void (*user)(void *arg, const char *name);
 };
 
-/* tries_max: so many refused tries end the session (RC_PERMISSION). 0 admits nobody. */
+/* Create a server session. It ends with RC_PERMISSION after tries_max failed authentication
+ * attempts. If tries_max is 0, nobody can log in. */
 struct ssh_session *ssh_server_new(const struct ssh_session_options *opt,
                                    const struct ssh_server_ops *ops, unsigned tries_max);
 
 void ssh_server_signed(struct ssh_session *s, struct slice signature);
-/* With this user's own tries_max. The first try goes on within the call, and may ask `login`. */
+/* Continue after the `user` callback, with the attempt limit for that user. The first attempt is
+ * processed within this call, and may invoke the `login` callback. */
 void ssh_server_continue(struct ssh_session *s, unsigned tries_max);
-/* Why the latest try came to nothing, of those that the owner did not refuse itself: an unsupported
- * method or algorithm, a bad signature, or no signature at all. NULL: there was no such try. */
+/* Return the reason for the last failed attempt that the owner did not deny itself: an unsupported
+ * method or algorithm, or a bad or missing signature. Returns NULL if there was no such attempt. */
 const char *ssh_server_failure(struct ssh_session *s);
-/* A yes to a proved key is the login: `ready` follows. */
+/* Answer the `login` callback. Accepting a key whose `proved` is set completes the login, and the
+ * `ready` callback follows. */
 void ssh_server_admit(struct ssh_session *s, bool yes);
 
 #endif

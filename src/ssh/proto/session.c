@@ -163,7 +163,7 @@ static void take_packet(struct ssh_session *s, struct slice *in, uint8_t plain[S
                  payload.p[0], rc == RC_MALFORMED ? "is malformed" : "is unexpected");
 }
 
-static void handle_message(struct ssh_session *s, struct slice in)
+static void handle_input(struct ssh_session *s, struct slice in)
 {
     uint8_t *plain = mem_alloc(SSH_PACKET_MAX);
     while (!ssh_is_over(s) && !s->asking && (in.n > 0 || s->phase == PHASE_ADMITTED)) {
@@ -210,7 +210,7 @@ static void on_soon(struct timer *t)
     AUTO(buf_fini) struct buf early = s->early;
     s->early = (struct buf){0};
     requests_serve(s);
-    handle_message(s, buf_slice(&early));
+    handle_input(s, buf_slice(&early));
     if (below && s->early.n == 0)
         below->pause(below, false);
     if (s->phase != PHASE_ENDING)
@@ -230,7 +230,7 @@ static enum rc layer_feed(struct layer *l, struct slice in)
     if (s->early.n > 0)
         buf_append_slice(&s->early, in);
     else
-        handle_message(s, in);
+        handle_input(s, in);
     if (s->early.n > 0)
         l->below->pause(l->below, true);
     return RC_OK;

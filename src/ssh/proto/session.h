@@ -1,14 +1,15 @@
-/* session - one SSH-2 connection (RFC 4251), either end of it, as a layer (core/env/layer.h).
+/* session - the client or server side of one SSH-2 connection (RFC 4251), as a layer
+ * (core/env/layer.h).
  *
- * It does no I/O and knows no policy. What must be decided, or signed, it asks of its owner, who
- * answers within the call or at any time later. It is made by ssh/proto/client.h or
- * ssh/proto/server.h, and carries channels (ssh/proto/channel.h) and global requests
- * (ssh/proto/request.h).
+ * A session does no I/O and has no policy. It asks its owner for decisions and signatures through
+ * callbacks, and the owner may answer within the callback or later. Create a session with
+ * ssh/proto/client.h or ssh/proto/server.h. It carries channels (ssh/proto/channel.h) and global
+ * requests (ssh/proto/request.h).
  *
- * A session may be used until its `closed` returns, but within that for no new channel or request.
- * No function here calls back at once, so all
- * of them are safe within callbacks. Texts of the peer's are passed on with control characters
- * escaped. Whatever a callback is given, it borrows for the call. */
+ * A session is valid until its `closed` callback returns, but that callback must not start a
+ * channel or request. No function here invokes a callback synchronously, so all are safe to call
+ * from callbacks. Control characters in the peer's texts are escaped. Callback arguments are valid
+ * only during the call. */
 #ifndef MOAT_SSH_PROTO_SESSION_H
 #define MOAT_SSH_PROTO_SESSION_H
 
@@ -16,18 +17,22 @@
 #include "core/env/layer.h"
 #include "core/env/transit.h"
 
-#define SSH_REKEY_BYTES (1ull << 30) /* in either direction; RFC 4253 9 */
+/* rekey after this many bytes in either direction (RFC 4253 9) */
+#define SSH_REKEY_BYTES (1ull << 30)
 #define SSH_REKEY_S     3600u
-#define SSH_UNREAD_MAX  (1u << 20) /* bytes of answers that a peer may leave unread */
-#define SSH_TEXT_MAX    900u /* bytes of a sentence to or from the peer, with the terminating zero */
+/* limit on the bytes of replies that the peer has not read yet */
+#define SSH_UNREAD_MAX (1u << 20)
+#define SSH_TEXT_MAX   900u /* maximum size of a text to or from the peer, including the NUL */
 
-#define SSH_UNKNOWN_MAX     16u   /* messages of unknown types before the login */
-#define SSH_CHECKPOINTS_MAX 1024u /* unanswered probes between the data that we send */
-#define SSH_CHECKPOINTS_FEW 8u    /* the same, for peers other than OpenSSH, dropbear and moat */
-#define SSH_RESOLVING_S     120u  /* a peer may be silent for so long while it resolves a name */
-#define SSH_BACKLOG_S       900u  /* the same while its key exchange waits behind our data */
+#define SSH_UNKNOWN_MAX     16u   /* limit on messages of unknown type before the login */
+#define SSH_CHECKPOINTS_MAX 1024u /* limit on unanswered probes interleaved with our data */
+/* the lower limit for peers other than OpenSSH, dropbear and moat */
+#define SSH_CHECKPOINTS_FEW 8u
+#define SSH_RESOLVING_S     120u /* how long a peer may be silent while it resolves a host name */
+/* how long a peer may be silent while our data delays its key exchange */
+#define SSH_BACKLOG_S 900u
 
-/* RFC 4253 11.1 */
+/* Reason codes of the disconnect message (RFC 4253 11.1). */
 enum ssh_reason {
     SSH_REASON_NOT_ALLOWED = 1,
     SSH_REASON_PROTOCOL = 2,
@@ -46,25 +51,32 @@ struct ssh_open;
 struct ssh_request;
 
 struct ssh_session_ops {
-    /* The user has logged in: from now on there may be channels and requests. */
+    /* Called when the user has logged in. Channels and requests may be used from now on. */
     void (*ready)(void *arg);
-    /* The last call; all channels and requests have been told before. RC_CANCELED: the owner ended
-     * it; RC_END: the peer did, with a reason; RC_CLOSED: the connection is gone; RC_TIMEOUT;
-     * RC_PERMISSION: no key was taken; RC_UNSUPPORTED: no algorithms in common; RC_PROTOCOL;
-     * RC_LIMIT. */
+    /* The last callback; all channels and requests have already been notified. rc is one of:
+     * RC_CANCELED: the owner ended the session.
+     * RC_END: the peer sent a disconnect message.
+     * RC_CLOSED: the connection was lost.
+     * RC_PERMISSION: no key was accepted.
+     * RC_UNSUPPORTED: the two sides have no algorithm in common.
+     * RC_TIMEOUT, RC_PROTOCOL or RC_LIMIT. */
     void (*closed)(void *arg, enum rc rc, const char *why);
-    /* The peer wants a channel: ssh_channel_accept or ssh_channel_refuse. NULL: all are refused. */
+    /* Called when the peer asks to open a channel. Answer with ssh_channel_accept or
+     * ssh_channel_refuse. If this is NULL, all channels are refused. */
     void (*channel)(void *arg, struct ssh_channel *c, const struct ssh_open *open);
-    /* The peer asks for something: ssh_request_answer, also if the peer wants to hear none. The
-     * next request comes only after that. NULL: all are refused. */
+    /* Called for each global request from the peer. Answer with ssh_request_answer, even if the
+     * peer wants no reply; the next request is delivered only after that. If this is NULL, all
+     * requests are refused. */
     void (*request)(void *arg, const struct ssh_request *request);
-    /* A line of a banner, or a debug message. show: it is meant for the user. May be NULL. */
+    /* Receives a banner line or a debug message. `show` is true if the text should be shown to the
+     * user. May be NULL. */
     void (*notice)(void *arg, const char *line, bool show);
-    /* The state of the connection below. May be NULL. */
+    /* Returns the delivery state of the underlying connection. May be NULL. */
     struct transit (*transit)(void *arg);
 };
 
-/* Lists of names with commas between, best first (ssh/proto/algorithms.h); NULL: our defaults. */
+/* The algorithms to offer, as comma-separated lists in order of preference
+ * (ssh/proto/algorithms.h). NULL selects moat's defaults. */
 struct ssh_offer {
     const char *kex;
     const char *host_keys;
@@ -72,65 +84,67 @@ struct ssh_offer {
     const char *macs;
 };
 
-struct ssh_session_options { /* copied, with their texts */
-    struct env *env;         /* its clock and timers */
+struct ssh_session_options { /* The session copies these, including the strings. */
+    struct env *env;         /* provides the clock and timers */
     const struct ssh_session_ops *ops;
     void *arg;
     struct ssh_offer offer;
-    uint32_t login_ms;     /* until it is ready; 0: any time */
-    uint32_t channels_max; /* the peer's are refused beyond it; 0: SSH_CHANNELS_MAX */
+    uint32_t login_ms;     /* time limit for the login; 0 means no limit */
+    uint32_t channels_max; /* limit on open channels; 0 means SSH_CHANNELS_MAX */
 };
 
-/* What a session has agreed on, and done. Names are "" until they are known. */
+/* A session's negotiated algorithms and statistics. Each name is "" until it is known. */
 struct ssh_facts {
-    const char *version; /* the peer's: "SSH-2.0-OpenSSH_9.2p1" */
+    const char *version; /* the peer's version, such as "SSH-2.0-OpenSSH_9.2p1" */
     const char *kex;
-    const char *host_key; /* the algorithm */
-    const char *cipher;   /* of what we send */
-    struct slice id;      /* RFC 4253 7.2 */
+    const char *host_key; /* the host key algorithm */
+    const char *cipher;   /* the cipher for outgoing packets */
+    struct slice id;      /* the session ID (RFC 4253 7.2) */
     uint64_t bytes_in;
     uint64_t bytes_out;
-    uint64_t exchanges; /* of keys */
-    uint32_t channels;  /* now */
+    uint64_t exchanges; /* number of key exchanges */
+    uint32_t channels;  /* current number of channels */
 };
 
-/* Channels and requests alone, with neither keys nor login: for a stream that is secure already.
- * Both ends are alike. It is ready when the other end has shown to be one, too. */
+/* Create a bare session: channels and requests without encryption or login, for a stream that is
+ * already secure. Both sides behave the same. The session is ready once the peer has identified
+ * itself as a bare session too. */
 struct ssh_session *ssh_session_bare(const struct ssh_session_options *opt);
 
-/* To be put on a connection, or on a channel of another session. Its close frees the session;
- * that is not to be called from within a callback of this session. */
+/* Return the layer to attach to a connection, or to a channel of another session. Closing the layer
+ * frees the session, so do not close it from one of this session's callbacks. */
 struct layer *ssh_session_layer(struct ssh_session *s);
 
 const struct ssh_facts *ssh_session_facts(const struct ssh_session *s);
 
-/* Exchange keys after so many bytes or seconds; 0: the defaults above. */
+/* Rekey after this many bytes or seconds. 0 selects SSH_REKEY_BYTES or SSH_REKEY_S. */
 void ssh_session_rekey_after(struct ssh_session *s, uint64_t bytes, uint32_t seconds);
-/* Once it is ready, probe a peer that was silent for so long; and end when it has let so many such
- * intervals pass without a sign of life (0: never); alive.c says what counts as one. interval_ms 0:
- * no probes, which is how it begins. */
+/* After the login, probe a peer that has been silent for interval_ms, and end the session after
+ * count_max such intervals without a sign of life (see alive.c). If count_max is 0, the session is
+ * never ended. If interval_ms is 0 (the default), no probes are sent. */
 void ssh_session_keep_alive(struct ssh_session *s, uint32_t interval_ms, uint32_t count_max);
 
-/* The place in the outgoing stream of a message that is sent now. */
+/* The position of a message in the outgoing byte stream, used to track its delivery. */
 struct ssh_mark {
     int64_t position;
-    int64_t delivered; /* how far the transport had got at the last look */
+    int64_t delivered; /* how far the transport had delivered at the last check */
 };
 struct ssh_mark ssh_session_mark(const struct ssh_session *s);
-/* True if data ahead of the mark was delivered since the last call: the message is only delayed,
- * and whoever waits for its answer should wait on. */
+/* Return true if data ahead of the mark was delivered since the last call. The marked message is
+ * then only delayed, and the caller should keep waiting for its reply. */
 bool ssh_session_mark_advanced(const struct ssh_session *s, struct ssh_mark *mark);
-/* The state of this session as the transport of another session. */
+/* Return this session's delivery state, for another session that runs on one of its channels. */
 struct transit ssh_session_transit(const struct ssh_session *s);
 /* Send a message that the peer ignores, so that the transport notices a broken link. */
 void ssh_session_send_ignore(struct ssh_session *s);
 
-/* A sentence for the peer's user: a banner while it logs in to us, else a debug message, which
- * OpenSSH shows with -v. */
+/* Send a text to the peer's user. It is sent as a banner while a client is logging in, and
+ * otherwise as a debug message, which OpenSSH shows with -v. */
 void ssh_session_notify(struct ssh_session *s, const char *text);
 
-/* Tell the peer why, and end; `closed` follows in this turn of the loop or the next, whether or not
- * the peer reads. May be repeated. Before keys are exchanged OpenSSH shows the text, too. */
+/* Send a disconnect message and end the session. `closed` is called in this loop iteration or the
+ * next, whether or not the peer reads the message. Repeated calls are harmless. OpenSSH shows the
+ * text even before the first key exchange. */
 void ssh_session_end(struct ssh_session *s, enum ssh_reason reason, const char *text);
 
 #endif

@@ -1,4 +1,4 @@
-/* wire - strings and numbers as SSH has them (RFC 4251 5). */
+/* wire - reads and writes SSH strings, integers and addresses (RFC 4251 5). */
 #ifndef MOAT_SSH_PROTO_WIRE_H
 #define MOAT_SSH_PROTO_WIRE_H
 
@@ -18,7 +18,7 @@ static inline void ssh_wr_string(struct buf *out, struct slice s)
     buf_append_slice(out, s);
 }
 
-/* A path; or a host, and its port. One that can be none is a failure like any other. */
+/* Read a socket path, or a host and port. An invalid address marks the reader as failed. */
 static inline struct address ssh_rd_address(struct rd *r, bool is_path)
 {
     struct address addr = {0};
@@ -35,10 +35,10 @@ static inline void ssh_wr_address(struct buf *out, const struct address *addr)
         buf_append_u32_big(out, addr->port);
 }
 
-/* A positive number without zeros in front, the highest byte first. */
+/* Append a positive integer as an mpint. `number` is big-endian without leading zeros. */
 static inline void ssh_wr_number(struct buf *out, struct slice number)
 {
-    bool sign = number.n > 0 && number.p[0] & 0x80; /* else it would be negative */
+    bool sign = number.n > 0 && number.p[0] & 0x80; /* a set top bit would mean negative */
     buf_append_u32_big(out, (uint32_t)(number.n + sign));
     if (sign)
         buf_append_u8(out, 0);

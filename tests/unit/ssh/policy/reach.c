@@ -170,7 +170,7 @@ static void an_endpoint_is_reached_only_where_a_line_says_so(void **state)
         {"{endpoint: '*/" PORT "', to: 'key:" ASKER "'}"},
         {"[endpoint]", .account = "ann", .held = SOCKET,
          .policy = GRANT("*/" SOCKET, "key:" ASKER)},
-        {"[endpoint] keys:1 its own", .held = PORT, .own = true},
+        {"[endpoint] keys:1 this key owns", .held = PORT, .own = true},
         {"[endpoint]", OPEN("none"), .held = SOCKET, .own = true},
         {"[refused]", .held = PORT, .own = true, .account = "ann"},
         {"[real, endpoint] keys:2 " OPEN(PORT), OPEN(PORT), .held = PORT},
