@@ -1,9 +1,10 @@
-/* bastion - an SSH host through which all dials of a loop go (net/io/dial.h), with no local port.
+/* bastion - routes all outgoing connections of an event loop (net/io/dial.h) through an SSH host,
+ * without opening a local port.
  *
- * Each dial becomes a channel, and names and addresses mean what they mean there. One session
- * carries them all. It is made when a dial needs it, and so again after it was lost: whoever
- * survives a lost connection survives a lost session. Notes for the user go to the loop's log, or
- * without one to standard error. */
+ * Each dial becomes a channel of one shared session, and the SSH host resolves the names and
+ * addresses. The session is opened when a dial needs it, and again after it is lost. To the caller,
+ * a lost session looks like a lost connection. Messages for the user go to the loop's log, or to
+ * standard error if there is no log. */
 #ifndef MOAT_SSH_CLIENT_BASTION_H
 #define MOAT_SSH_CLIENT_BASTION_H
 
@@ -11,15 +12,17 @@
 #include "net/io/loop.h"
 #include "ssh/client/url.h"
 
-/* After a key was refused, ours or the host's, dials fail at once for so long: servers shut out a
- * client that keeps trying. */
+/* After the user's key or the host key is rejected, dials fail immediately for this long, because
+ * servers block clients that keep retrying. */
 #define BASTION_BACKOFF_MS 10000u
 
-struct bastion_options {   /* their texts are borrowed for bastion_open */
-    struct tunnel_url url; /* url.url NULL: dials stay as they are */
-    const char *command;   /* such as "ssh": it is run with -W for each dial; NULL or "": none */
-    bool try_names;        /* the other names of the loopback interface (ssh/client/direct.h) */
-    bool unattended;       /* nobody is asked for a passphrase */
+struct bastion_options {   /* The strings need to be valid only during bastion_open. */
+    struct tunnel_url url; /* if url.url is NULL, no bastion is used */
+    /* external client such as "ssh", run with -W for each dial; may be NULL or "" */
+    const char *command;
+    /* retry a rejected loopback address under its other names (ssh/client/direct.h) */
+    bool try_names;
+    bool unattended; /* never prompt for a passphrase */
 };
 
 /* clang-format off */
@@ -34,12 +37,12 @@ struct bastion_options {   /* their texts are borrowed for bastion_open */
     SSH_URL_FLAGS
 /* clang-format on */
 
-/* From a command that has these flags. */
+/* Build the options from the parsed flags of a command that includes BASTION_FLAGS. */
 struct bastion_options bastion_options_of(const struct flag_values *flags);
 
-/* The loop owns the bastion. Unless it is unattended, the loop is a command's, and is run until
- * the first login is through; what err has no room for is printed before. RC_INVALID: an option is
- * wrong. */
+/* Install a bastion on the loop, which then owns it. Unless opt->unattended is set, this runs the
+ * loop until the first login has finished, and prints any details of a failure that do not fit in
+ * err. Returns RC_INVALID for an invalid option. */
 MUST_USE enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt,
                               struct err *err);
 

@@ -1,4 +1,4 @@
-/* denial - what a user can do about a login that a server has denied. */
+/* denial - builds advice for the user after an SSH server has denied a login. */
 #ifndef MOAT_SSH_CLIENT_DENIAL_H
 #define MOAT_SSH_CLIENT_DENIAL_H
 
@@ -9,20 +9,22 @@ struct sshconf_host;
 
 struct denial_facts {
     const struct sshconf_host *host;
-    const struct ssh_denial *server; /* NULL: no server was asked */
-    bool too_many;                   /* the server hung up at MaxAuthTries */
-    bool no_key;                     /* the user has none at all */
-    bool untried;                    /* usable keys were left */
+    const struct ssh_denial *server; /* NULL if no server was contacted */
+    bool too_many;                   /* the server disconnected because of MaxAuthTries */
+    bool no_key;                     /* the user has no keys at all */
+    bool untried;                    /* some usable keys were not tried */
     bool refused_key;
     bool refused_rsa;
     bool refused_certificate;
-    bool bad_certificate; /* a refused one has expired, or does not name the account */
+    bool bad_certificate; /* a rejected certificate has expired or does not list the account */
 };
 
-/* Append the advice, without a line end. False: the list of keys already says what to do. */
+/* Append the advice, without a final newline. Returns false if the list of keys already tells the
+ * user what to do. */
 bool denial_advise(const struct denial_facts *facts, struct buf *out);
 
-/* Do PubkeyAuthentication or PreferredAuthentications keep the client from offering a key? */
+/* Return true if PubkeyAuthentication or PreferredAuthentications prevents the client from offering
+ * any key. */
 bool denial_forbids_keys(const struct sshconf_host *host);
 
 #endif

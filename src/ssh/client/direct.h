@@ -1,36 +1,40 @@
-/* direct - opens a channel to a place beyond the server, by whichever name the server accepts.
+/* direct - opens a direct-tcpip or direct-streamlocal channel, and retries loopback addresses under
+ * their other names.
  *
- * To OpenSSH's permitopen, localhost, 127.0.0.1 and ::1 are three hosts, and its refusal does not
- * say so. Where one of them is prohibited, the other two are tried. No other host is ever asked
- * for than the one that was named. */
+ * OpenSSH's permitopen treats localhost, 127.0.0.1 and ::1 as three different hosts, and its
+ * refusal does not mention this. If the server prohibits one of them, the other two are tried. No
+ * other host is ever substituted. */
 #ifndef MOAT_SSH_CLIENT_DIRECT_H
 #define MOAT_SSH_CLIENT_DIRECT_H
 
 #include "ssh/proto/channel.h"
 
 enum direct_names {
-    DIRECT_LITERAL, /* no other name is tried, as by ssh */
-    DIRECT_EXPLAIN, /* only to tell in the refusal which one the server would accept */
-    DIRECT_TRY,     /* the first that it accepts is used */
+    DIRECT_LITERAL, /* try only the given name, as ssh does */
+    DIRECT_EXPLAIN, /* try the other names only to report which one the server would accept */
+    DIRECT_TRY,     /* use the first name that the server accepts */
 };
 
 struct direct;
 
-struct direct_options { /* copied */
+struct direct_options { /* direct_open copies these. */
     struct address addr;
-    struct address origin; /* without a name: 127.0.0.1 */
+    struct address origin; /* the originator's address; 127.0.0.1 if its name is empty */
     enum direct_names names;
     void *arg;
-    /* One of the two is called, once, as an ssh_opener's. `accepted` is the place by the name that
-     * worked; `note` a sentence for the user if that is another name, else NULL. */
+    /* Exactly one of `opened` and `refused` is called, once. `accepted` is the address under the
+     * name that worked. `note` is a message for the user if that name differs from the requested
+     * one, and otherwise NULL. */
     struct layer *(*opened)(void *arg, struct ssh_channel *c, const struct address *accepted,
                             const char *note);
-    /* `text` is the server's, less what a hub adds. `why` is one line for the user: "ssh: rejected:
-     * administratively prohibited (open failed)", as Go says it, then the cause and what to do. */
+    /* Called if the open fails. `text` is the server's message without the details that a hub
+     * appends. `why` is one line for the user: Go's wording, such as "ssh: rejected:
+     * administratively prohibited (open failed)", followed by the cause and the fix. */
     void (*refused)(void *arg, enum ssh_refusal refusal, const char *text, const char *why);
 };
 
 struct direct *direct_open(struct ssh_session *s, const struct direct_options *opt);
-void direct_cancel(struct direct *d); /* before either call; then there is none */
+/* Cancel a pending open, so that neither callback is called. */
+void direct_cancel(struct direct *d);
 
 #endif

@@ -1,5 +1,6 @@
-/* A passage is a splice. Its front is whoever has come to a forward, its back the target: one of
- * them a socket, the other a channel. What the front sends early waits in the splice. */
+/* One forwarded connection, implemented as a splice. Its front is the incoming connection and its
+ * back is the target; one of them is a socket and the other a channel. Data that the front sends
+ * before the target is connected is buffered in the splice. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/wr.h"

@@ -1,4 +1,5 @@
-/* Where forwards listen: on sockets of ours, or, at our request, on a host's (RFC 4254 7.1). */
+/* The listening side of forwards: local sockets, and remote listeners that the client requests from
+ * the server (RFC 4254 7.1). */
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 #include "ssh/client/inner.h"

@@ -1,4 +1,4 @@
-/* What the files of ssh/client/hostkey.h share. */
+/* Declarations shared by the files that implement ssh/client/hostkey.h. */
 #ifndef MOAT_SSH_CLIENT_HOSTKEY_INNER_H
 #define MOAT_SSH_CLIENT_HOSTKEY_INNER_H
 
@@ -11,11 +11,11 @@
 #include "ssh/config/known_hosts.h"
 #include "ssh/proto/cert.h"
 
-/* The names that a host may stand under in known_hosts. */
+/* The names under which a host may be listed in known_hosts. */
 enum hostkey_name {
     HOSTKEY_EXACT,
-    HOSTKEY_BARE,    /* without its port: a key there is good for all ports */
-    HOSTKEY_MISTAKE, /* "[host]:22", "[alias]:port": no ssh looks there */
+    HOSTKEY_BARE,    /* the name without a port; such a key is valid for all ports */
+    HOSTKEY_MISTAKE, /* "[host]:22" or "[alias]:port", common mistakes that ssh never looks up */
     HOSTKEY_ADDRESS, /* the server's IP address, for CheckHostIP */
     HOSTKEY_BARE_ADDRESS,
     HOSTKEY_NAMES,
@@ -27,26 +27,26 @@ struct hostkey_verifier {
     struct arena arena;
     char *algorithms;
 
-    /* What is known. */
-    char *names[HOSTKEY_NAMES]; /* NULL: it has no such name */
+    /* The keys that are already known for this host. */
+    char *names[HOSTKEY_NAMES]; /* NULL if the host has no name of this kind */
     struct known_hosts known[HOSTKEY_NAMES];
     struct pin pin;
-    struct slice *revoked; /* the text of each file of RevokedHostKeys */
-    struct err broken;     /* something that might speak against a key cannot be understood */
-    bool is_weakly_signed; /* the certificate, so its signature is not verified */
-    struct buf hints;      /* lines about what might have spoken for one */
+    struct slice *revoked; /* the contents of each RevokedHostKeys file */
+    struct err broken;     /* set if a source that might reject a key could not be read */
+    bool is_weakly_signed; /* the host certificate has a weak signature, which is not verified */
+    struct buf hints;      /* messages about unused lines that might have matched the key */
 
     /* KnownHostsCommand. */
-    struct io_capture *command; /* NULL: it does not run */
+    struct io_capture *command; /* NULL while the command is not running */
     enum hostkey_name asked;
     void (*then)(struct hostkey_verifier *t);
-    size_t from_files; /* lines of known[HOSTKEY_EXACT] */
+    size_t from_files; /* number of lines in known[HOSTKEY_EXACT] that came from files */
 
-    /* What the server shows. */
+    /* The key that the server presented. */
     struct slice blob;
     struct ssh_key key;
     char fingerprint[SSH_FINGERPRINT_MAX];
-    struct ssh_cert cert; /* {0}: it is none */
+    struct ssh_cert cert; /* zeroed if the server presented a plain key */
     struct ssh_key ca;
 
     struct lookup *lookup;
@@ -57,27 +57,29 @@ struct hostkey_verifier {
     /* UpdateHostKeys. */
     bool may_update;
     struct slice session_id;
-    struct slice announced; /* blobs, as strings */
-    struct buf fresh;       /* those of them that are to be proved */
+    struct slice announced; /* the announced key blobs, as SSH strings */
+    struct buf fresh;       /* the announced keys that are new and need a proof */
 };
 
-void hostkey_read_known(struct hostkey_verifier *t); /* the files */
-/* Once the server's key is set: ask KnownHostsCommand, and report bad lines. hostkey_decide
- * follows, within the call or later. */
+/* Read the known_hosts and RevokedHostKeys files. */
+void hostkey_read_known(struct hostkey_verifier *t);
+/* Once the server's key is set, run KnownHostsCommand and report bad lines. Calls hostkey_decide
+ * afterwards, within this call or later. */
 void hostkey_complete_known(struct hostkey_verifier *t);
 void hostkey_decide(struct hostkey_verifier *t);
-/* Append, for each known_hosts file with text in UTF-16, lines that say how to convert it.
- * only: the one file to consider; NULL: all. */
+/* Append instructions for converting each known_hosts file that contains UTF-16. If `only` is not
+ * NULL, consider only that file. */
 void hostkey_advise_on_utf16(const struct hostkey_verifier *t, const char *only, struct buf *out);
-/* The file of RevokedHostKeys that revokes a key or certificate; NULL: none does. */
+/* Return the RevokedHostKeys file that revokes this key or certificate, or NULL. */
 const char *hostkey_revoking_file(const struct hostkey_verifier *t, struct slice blob);
-/* Does HostKeyAlgorithms allow the server's key without a certificate? */
+/* Return true if HostKeyAlgorithms allows the server's key without a certificate. */
 bool hostkey_allows_plain_key(const struct hostkey_verifier *t);
 
-/* The @revoked line for a key, under any of the host's names; NULL: there is none. */
+/* Return the @revoked line for this key under any of the host's names, or NULL. */
 const struct known_host *hostkey_revocation(const struct hostkey_verifier *t,
                                             const struct ssh_key *key);
 bool hostkey_is_too_short(const struct hostkey_verifier *t,
-                          const struct ssh_key *key); /* RequiredRSASize */
+                          const struct ssh_key *key); /* Return true if this is an RSA key shorter
+                                                         than RequiredRSASize. */
 
 #endif

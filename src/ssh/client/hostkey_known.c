@@ -1,6 +1,5 @@
-/* What is known of a host before its key is checked: the lines of known_hosts and of
- * KnownHostsCommand, the revoked keys, and from these the order in which key types are asked for.
- */
+/* Collects the known and revoked keys of a host from known_hosts, KnownHostsCommand and
+ * RevokedHostKeys, and derives from them the order in which host key algorithms are offered. */
 #include "core/base/base64.h"
 #include "core/base/mem.h"
 #include "ssh/client/hostkey_inner.h"

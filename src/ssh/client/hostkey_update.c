@@ -1,7 +1,9 @@
-/* UpdateHostKeys (OpenSSH's PROTOCOL 2.5): a host that is known by one key names all that it has.
+/* UpdateHostKeys (OpenSSH's PROTOCOL 2.5): a host that is trusted through one key announces all its
+ * keys.
  *
- * It has to prove the new ones, or it could claim another host's key and then pass us on to that
- * host. Nothing is removed before all proofs hold and the new keys are written. */
+ * The host must prove that it holds each new key. Otherwise it could claim another host's key and
+ * later redirect the client to that host. No key is removed until all proofs are verified and the
+ * new keys are written. */
 #include "ssh/client/hostkey_inner.h"
 #include "ssh/proto/algorithms.h"
 #include "ssh/proto/request.h"

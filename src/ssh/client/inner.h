@@ -1,7 +1,7 @@
-/* inner - what a tunnel (ssh/client/tunnel.h) is made of. Only for the files named below.
+/* inner - the structs and functions shared by the files that implement ssh/client/tunnel.h.
  *
- * Each calls only those that are named after it. What
- * concerns the whole, they write down and leave to tunnel.c, which looks a moment later. */
+ * Each file listed below calls only the files listed after it. A file that changes the tunnel's
+ * overall state calls tunnel_changed, and tunnel.c handles the change from a zero-delay timer. */
 #ifndef MOAT_SSH_CLIENT_INNER_H
 #define MOAT_SSH_CLIENT_INNER_H
 
@@ -12,45 +12,46 @@
 #include "ssh/client/link.h"
 #include "ssh/client/tunnel.h"
 
-#define FORWARD_LISTENERS 4 /* the addresses of one name */
+#define FORWARD_LISTENERS 4 /* maximum number of addresses that one forward listens on */
 
-/* One host, and the session to it while there is one. */
+/* One SSH host of a tunnel, and the current session to it, if any. */
 struct uplink {
     struct tunnel *tunnel;
     const struct sshconf_host *host;
     struct link *link;
     struct timer retry;
     struct backoff backoff;
-    uint32_t failures; /* since the last login */
+    uint32_t failures; /* failed attempts since the last login */
     uint64_t logins;
-    uint64_t since_ns; /* it is up, or away */
-    char *failure;     /* the last */
+    uint64_t since_ns; /* when the host last connected or disconnected */
+    char *failure;     /* the last error message */
     bool is_up;
-    bool has_begun;            /* this session's forwards were answered, and its command started */
-    size_t asked;              /* remote forwards without an answer */
-    char notice[SSH_TEXT_MAX]; /* by the host meanwhile: it may explain the next answer */
+    bool has_begun; /* this session's forward requests were answered, and its command was started */
+    size_t asked;   /* number of remote forward requests without a reply */
+    /* the server's last debug message, which may explain its next reply */
+    char notice[SSH_TEXT_MAX];
     bool said_shows;
-    uint64_t probed_ns;     /* 0: no probe is under way */
-    uint64_t asked_at_byte; /* the session's bytes_in when somebody asked */
-    uint64_t round_trip_ns; /* 0: it has not answered since somebody asked */
+    uint64_t probed_ns;     /* when the pending probe was sent; 0 if there is none */
+    uint64_t asked_at_byte; /* the session's bytes_in at the time of the last status query */
+    uint64_t round_trip_ns; /* 0 if the host has not replied since the last status query */
 };
 
 struct forward {
     struct list item;
     const struct sshconf_forward *is;
-    struct uplink *uplink; /* of a local one: the first that has it */
-    struct address listen; /* with the port that the server has chosen */
-    struct address target; /* by the name that worked last */
+    struct uplink *uplink; /* for a local forward, the first host that is configured with it */
+    struct address listen; /* includes the port that the server allocated */
+    struct address target; /* spelled with the host name that last worked */
     struct io_listener *listeners[FORWARD_LISTENERS];
     size_t n_listeners;
     struct timer retry;
     struct backoff backoff;
     bool listens;
     bool has_listened;
-    char failure[SSH_TEXT_MAX]; /* the last: of listening, or of a connection */
+    char failure[SSH_TEXT_MAX]; /* the last error, from listening or from a connection */
     struct list conns;
     uint64_t connections;
-    uint64_t bytes[2]; /* of passages that are over: to the target, and back */
+    uint64_t bytes[2]; /* totals of closed connections: to the target, and from the target */
 };
 
 struct tunnel {
@@ -60,7 +61,7 @@ struct tunnel {
     struct keyring *keyring;
     struct uplink *uplinks; /* one for each host */
     struct list forwards;
-    struct list waiting; /* passages */
+    struct list waiting; /* forwarded connections that are waiting for a host */
     size_t n_waiting;
     size_t n_conns;
     size_t n_programs;
@@ -70,7 +71,7 @@ struct tunnel {
     uint64_t watchdog_ns;
     bool is_service;
     bool is_ready;
-    bool is_done; /* the command has ended; passages may go on */
+    bool is_done; /* the remote command has exited; forwarded connections may continue */
     bool is_over;
     int status;
 };
@@ -106,7 +107,9 @@ static inline void tunnel_back_off(struct tunnel *t, struct timer *retry, struct
     env_after(t->env, retry, rng_between(t->env->rng, ms / 2, ms) * NS_PER_MS);
 }
 
-static inline struct ssh_session *uplink_session(const struct uplink *u) /* NULL: it is away */
+static inline struct ssh_session *
+uplink_session(const struct uplink
+                   *u) /* Return the session to the host, or NULL if the host is not connected. */
 {
     return u->is_up && !u->tunnel->is_over ? link_session(u->link) : NULL;
 }
@@ -125,23 +128,27 @@ void report_as_json(const struct tunnel *t, struct buf *out);
 
 void program_start(struct uplink *u);
 
-/* ---- forwarding.c: where forwards listen ---- */
+/* ---- forwarding.c: the listeners of forwards ---- */
 
 void forwards_open(struct uplink *u);
-void forwards_close(struct tunnel *t);   /* they are still to be freed */
-void forwards_request(struct uplink *u); /* after each login */
+/* Stop listening. The caller still has to free the forwards. */
+void forwards_close(struct tunnel *t);
+/* Request the host's remote forwards. Called after each login. */
+void forwards_request(struct uplink *u);
 void forwards_disconnected(struct uplink *u);
-/* A session's `said` and `channel`; arg is the uplink. */
+/* The session's `notice` and `channel` callbacks. `arg` is the uplink. */
 void forwards_on_notice(void *arg, const char *line, bool show);
 void forwards_on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open);
 
-/* ---- passage.c: one connection through a forward ---- */
+/* ---- forward_conn.c: one forwarded connection ---- */
 
 struct layer *forward_conn_from_socket(void *forward, struct io_conn *c, struct slice peer);
 void forward_conn_from_channel(struct forward *f, struct ssh_channel *c,
                                const struct ssh_open *open);
-void forward_conns_resume(struct tunnel *t); /* a host may have come, or the tunnel be over */
-/* How many a forward has now; and the bytes of all that it has had. */
+/* Retry the waiting connections, after a host has connected or the tunnel has ended. */
+void forward_conns_resume(struct tunnel *t);
+/* Return the number of open connections of a forward, and store the byte totals of all its past and
+ * present connections. */
 size_t forward_conns_count(const struct forward *f, uint64_t bytes[2]);
 
 #endif

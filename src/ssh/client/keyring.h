@@ -1,8 +1,9 @@
-/* keyring - the user's keys, in files and in an agent, and which of them a host is offered.
+/* keyring - loads the user's keys from files and from the agent, and chooses which to offer to a
+ * host.
  *
- * One keyring serves all hosts and logins of a process, and keeps the keys that were unlocked: a
- * passphrase is asked for once. Files and agent are looked at anew for each login, so a renewed
- * certificate is found. Calls block while the user or the agent is asked. */
+ * One keyring serves all hosts and logins of a process. It caches decrypted keys, so the user
+ * enters each passphrase only once. The files and the agent are read again for each login, so a
+ * renewed certificate is picked up. Calls block while they wait for the user or the agent. */
 #ifndef MOAT_SSH_CLIENT_KEYRING_H
 #define MOAT_SSH_CLIENT_KEYRING_H
 
@@ -16,27 +17,30 @@ struct ssh_denial;
 struct sshconf_host;
 
 struct keyring *keyring_new(void);
-void keyring_free(struct keyring *k); /* after its offers */
+void keyring_free(struct keyring *k); /* Free all offers of the keyring first. */
 
 struct keyring_options {
-    const struct sshconf_host *host; /* outlives the offer */
-    /* A line for the user; show false: only for -v. May be NULL. */
+    const struct sshconf_host *host; /* must outlive the offer */
+    /* Receives a line for the user. If `show` is false, print it only with -v. May be NULL. */
     void (*notice)(void *arg, const char *line, bool show);
     void *arg;
-    const struct ssh_binding *binding; /* borrowed for the call; NULL: there is no session yet */
+    /* needed only during keyring_offer_new; NULL if there is no session yet */
+    const struct ssh_binding *binding;
 };
 
 struct keyring_offer *keyring_offer_new(struct keyring *k, const struct keyring_options *opt);
 void keyring_offer_free(struct keyring_offer *o);
 
-/* `key` and `sign` of ssh/proto/client.h. If number 0 is empty, there is no key at all. */
+/* Implementations of the `key` and `sign` callbacks of ssh/proto/client.h. If the key at index 0 is
+ * empty, the user has no usable key. */
 struct slice keyring_offer_key(struct keyring_offer *o, size_t number);
 bool keyring_offer_sign(struct keyring_offer *o, size_t number, const char *algorithm,
                         struct slice data, struct buf *out);
 
-/* Append lines for behind "Permission denied", the last without its end: which keys were offered,
- * which could not be used and why, and what to do. If none could be used, they begin with "no auth
- * options available". denial NULL: no server was asked. too_many: it hung up at MaxAuthTries. */
+/* Append the explanation that follows "Permission denied", without a final newline: which keys were
+ * offered, which were unusable and why, and what to do. If no key was usable, the text starts with
+ * "no auth options available". `denial` is NULL if no server was contacted. too_many means that the
+ * server disconnected because of MaxAuthTries. */
 void keyring_offer_explain(const struct keyring_offer *o, const struct ssh_denial *denial,
                            bool too_many, struct buf *out);
 

@@ -1,6 +1,7 @@
-/* A link first gets a stream to its host, and then logs in over it. At any time it waits for one
- * thing: a dial, a proxy, the link to the host before it, a channel of that, or its own session. To
- * give up is to end that thing; the link is over when that is. */
+/* A link first opens a stream to its host and then logs in over that stream. At any time it waits
+ * for exactly one operation: a dial, a proxy handshake, the link to the jump host, a channel of
+ * that link, or its own session. Giving up cancels that operation, and the link closes when the
+ * operation has ended. */
 #include "ssh/client/link.h"
 
 #include "core/base/mem.h"

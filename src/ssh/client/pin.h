@@ -1,5 +1,5 @@
-/* pin - the one key that a host must have, as people give it on a command line: the base64 of its
- * blob, a line of a .pub file or of known_hosts, or a fingerprint "SHA256:…". */
+/* pin - parses a pinned host key from the command line: a base64 key blob, a line of a .pub or
+ * known_hosts file, or a "SHA256:…" fingerprint. */
 #ifndef MOAT_SSH_CLIENT_PIN_H
 #define MOAT_SSH_CLIENT_PIN_H
 
@@ -7,10 +7,11 @@
 
 struct pin {
     char fingerprint[SSH_FINGERPRINT_MAX];
-    const struct ssh_key_type *type; /* NULL: it is not known */
+    const struct ssh_key_type *type; /* NULL if the key type is unknown */
 };
 
-/* err points at the first byte that cannot be base64, counted from 0 as Go does. */
+/* Parse a pinned key. For invalid base64, err gives the offset of the first bad byte, counted from
+ * 0 as in Go. */
 MUST_USE enum rc pin_parse(const char *text, struct pin *out, struct err *err);
 
 #endif

@@ -1,6 +1,6 @@
-/* What standard input and output are spliced to: a program on the host (RFC 4254 6.5), or with -W a
- * place beyond it. A program that runs anew at each login cannot have them for itself: it gets no
- * input, and its output is written as it comes. */
+/* Connects standard input and output to a remote command (RFC 4254 6.5) or, with -W, to a forwarded
+ * address. A command that is restarted at each login gets no input, and its output is written as it
+ * arrives. */
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "net/io/std_streams.h"

@@ -1,30 +1,32 @@
-/* relay - passes streams on, from where they come to one fixed place (moat-relay(1)).
+/* relay - forwards incoming streams to one fixed address (moat-relay(1)).
  *
- * Either side of it may be another relay, at the other end of standard input and output or of a
- * command. Between two relays each stream is a channel of a bare session (ssh/proto/session.h),
- * with its own window and half-close. The one that listens has no say in where the other connects
- * to. */
+ * The source or the destination may be another relay, reached through standard input and output or
+ * through a command. Between two relays, each stream is a channel of a bare session
+ * (ssh/proto/session.h) with its own window and half-close. The listening relay cannot choose where
+ * the other relay connects. */
 #ifndef MOAT_SSH_CLIENT_RELAY_H
 #define MOAT_SSH_CLIENT_RELAY_H
 
 #include "core/text/address.h"
 
 #define RELAY_CONNECT_MS 30000u
-#define RELAY_PROBE_MS   15000u /* the other relay is probed after so long a silence, … */
-#define RELAY_PROBES     3u     /* … and given up when so many probes had no answer */
+#define RELAY_PROBE_MS   15000u /* probe the other relay after this much silence */
+#define RELAY_PROBES     3u     /* give up on the other relay after this many unanswered probes */
 
 struct relay_options {
-    const struct address *listen;  /* NULL: streams come from the other side */
-    const struct address *connect; /* NULL: they go to it */
-    const char *const *command;    /* the other side; NULL: standard input and output */
-    /* The other side is no relay: it is one stream itself, or a command to run for each. */
+    const struct address *listen;  /* NULL if streams come from the other relay or from stdio */
+    const struct address *connect; /* NULL if streams go to the other relay, a command or stdio */
+    /* the command at the other side; NULL means standard input and output */
+    const char *const *command;
+    /* The other side is not a relay. It is either a single stream, or a command that is run once
+     * per stream. */
     bool plain;
-    unsigned mode; /* of a socket's file */
+    unsigned mode; /* file mode of the listening Unix socket */
     bool verbose;
 };
 
-/* Until the other side has ended and all streams are through, or until a signal. What fails of
- * single streams is printed. */
+/* Run the relay until the other side has ended and all streams are finished, or until a signal
+ * arrives. Failures of individual streams are printed. */
 MUST_USE enum rc relay_run(const struct relay_options *opt, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* What `moat tunnel status` prints of one tunnel. */
+/* Formats one tunnel's report for `moat tunnel status`, as text or JSON. */
 #include "core/base/text.h"
 #include "ssh/client/inner.h"
 #include "wire/json_encode.h"

@@ -1,5 +1,5 @@
-/* The question is one letter, for the form. The answer is one letter, for whether all is well, and
- * then the report. */
+/* Both ends of a tunnel's status socket. The request is one letter that selects the output format.
+ * The response is one letter that says whether the tunnel is healthy, followed by the report. */
 #include "ssh/client/status.h"
 
 #include "core/base/mem.h"

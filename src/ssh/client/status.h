@@ -1,18 +1,21 @@
-/* status - how the user's running tunnels are, as each tells on a socket that is the user's alone.
+/* status - queries the user's running tunnels through their status sockets, which only that user
+ * can access.
  *
- * A tunnel probes its hosts before it answers: a session can look alive long after its end. */
+ * A tunnel probes its hosts before it replies, because a dead session can look alive for a long
+ * time. */
 #ifndef MOAT_SSH_CLIENT_STATUS_H
 #define MOAT_SSH_CLIENT_STATUS_H
 
 #include "core/base/buf.h"
 #include "core/base/err.h"
 
-#define TUNNEL_PROBE_MS   2000u       /* a host that takes longer is called silent */
-#define TUNNEL_STATUS_MS  10000u      /* for a tunnel's answer, … */
-#define TUNNEL_STATUS_MAX (16u << 20) /* … and its bytes */
+#define TUNNEL_PROBE_MS   2000u  /* a host that takes longer to reply is reported as "silent" */
+#define TUNNEL_STATUS_MS  10000u /* timeout for a tunnel's status response */
+#define TUNNEL_STATUS_MAX (16u << 20) /* maximum size of a tunnel's status response */
 
-/* Append the report of the tunnel at this socket, or (NULL) of all that are found. *well: each
- * host answers and each forward listens. If one does not answer, out still has the others. */
+/* Append the report of the tunnel at the socket `control`, or of all tunnels found if `control` is
+ * NULL. *well is set to true if every host replies and every forward is listening. If one tunnel
+ * does not respond, `out` still has the reports of the others. */
 MUST_USE enum rc tunnel_status(const char *control, bool json, struct buf *out, bool *well,
                                struct err *err);
 

@@ -1,40 +1,50 @@
-/* tunnel - forwards through one or more SSH hosts, kept up for as long as the process runs.
+/* tunnel - keeps forwards through one or more SSH hosts open for as long as the process runs.
  *
- * Each host is asked for its remote forwards at each login. Local ones listen from the start to
- * the end; one that several hosts have goes by the first of them that is there. */
+ * Remote forwards are requested again at each login. Local forwards listen the whole time. A local
+ * forward that is configured for several hosts uses the first of them that is connected. */
 #ifndef MOAT_SSH_CLIENT_TUNNEL_H
 #define MOAT_SSH_CLIENT_TUNNEL_H
 
 #include "ssh/client/direct.h"
 #include "ssh/config/client.h"
 
-#define TUNNEL_FAILED 255 /* ssh's exit status for all that is not the command's own */
+/* ssh's exit status for any failure other than the remote command's */
+#define TUNNEL_FAILED 255
 
-#define TUNNEL_BACKOFF_MS_MIN   50u  /* between two attempts. It doubles, … */
-#define TUNNEL_BACKOFF_MS_EARLY 800u /* … up to this while the host may only be restarting, … */
-#define TUNNEL_EARLY_S          120u /* … which is for so long, … */
-#define TUNNEL_BACKOFF_MS_LATE  10000u /* … and then up to this; */
-#define TUNNEL_BACKOFF_MS_MAX   30000u /* or up to this, if the host is there and says no */
-#define TUNNEL_WAITING_MAX      512u   /* connections that wait for a host */
-#define TUNNEL_STEP_MS          30000u /* for a SOCKS request, and for connecting to a target here */
+/* first delay between connection attempts; it doubles after each */
+#define TUNNEL_BACKOFF_MS_MIN 50u
+/* maximum delay during the first TUNNEL_EARLY_S seconds of an outage */
+#define TUNNEL_BACKOFF_MS_EARLY 800u
+#define TUNNEL_EARLY_S          120u /* how long to retry quickly, in case the host is only restarting */
+/* maximum delay after the first TUNNEL_EARLY_S seconds of an outage */
+#define TUNNEL_BACKOFF_MS_LATE 10000u
+#define TUNNEL_BACKOFF_MS_MAX  30000u /* maximum delay if the host is reachable but refuses */
+#define TUNNEL_WAITING_MAX     512u   /* limit on connections that are waiting for a host */
+/* timeout for a SOCKS request, and for connecting to a local target */
+#define TUNNEL_STEP_MS 30000u
 
 struct tunnel_options {
     struct sshconf_host *const *hosts;
     size_t n_hosts;
-    const struct address *stdio; /* standard input and output lead there; NULL: to the command */
-    bool reconnect;              /* then a command runs at each login, and has no input */
-    uint32_t first_attempts;     /* at a host that was never reached; 0: any number */
-    uint64_t wait_ns;            /* of a connection, for a host */
+    /* -W: the target for standard input and output; NULL connects them to the command */
+    const struct address *stdio;
+    bool reconnect; /* reconnect automatically; a command then runs at each login, without input */
+    /* limit on attempts for a host that was never reached; 0 means no limit */
+    uint32_t first_attempts;
+    uint64_t wait_ns; /* how long an incoming connection may wait for a host */
     enum direct_names names;
-    bool proxy_protocol;            /* targets are told who has come, but for those of SOCKS */
-    struct sshconf_texts permitted; /* all that remote forwards may reach; empty: no such limit */
-    const char *control;            /* the path of the socket for ssh/client/status.h; NULL: ours */
-    void (*ready)(void *arg); /* once: a host has answered for all its forwards. May be NULL */
+    bool proxy_protocol; /* send a PROXY protocol header to targets, except for SOCKS forwards */
+    /* the only addresses that remote forwards may reach; empty means no limit */
+    struct sshconf_texts permitted;
+    /* path of the status socket (ssh/client/status.h); NULL selects the default */
+    const char *control;
+    /* Called once, when a host has replied to all its forward requests. May be NULL. */
+    void (*ready)(void *arg);
     void *arg;
 };
 
-/* Until a signal, the command's end, or a failure; all of which it tells on standard error. Returns
- * the exit status. */
+/* Run the tunnel until a signal arrives, the remote command exits, or a fatal error occurs.
+ * Messages go to standard error. Returns the exit status. */
 int tunnel_run(const struct tunnel_options *opt);
 
 #endif

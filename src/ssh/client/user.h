@@ -1,29 +1,33 @@
-/* user - the person who logs in: what they are told, and asked.
+/* user - messages and prompts for the person who is logging in.
  *
- * Questions go to the terminal, or to the program $SSH_ASKPASS by ssh(1)'s rules for $DISPLAY and
- * $SSH_ASKPASS_REQUIRE. They block until there is an answer. */
+ * Prompts go to the terminal, or to the $SSH_ASKPASS program under ssh(1)'s rules for $DISPLAY and
+ * $SSH_ASKPASS_REQUIRE. A prompt blocks until it is answered. */
 #ifndef MOAT_SSH_CLIENT_USER_H
 #define MOAT_SSH_CLIENT_USER_H
 
 #include "core/base/buf.h"
 
-#define USER_ANSWER_MAX 1024 /* bytes, terminating zero included */
+#define USER_ANSWER_MAX 1024 /* bytes, including the terminating NUL */
 
 struct user {
     void (*notice)(void *arg, const char *line, bool show); /* may be NULL */
     void *arg;
-    bool absent; /* BatchMode */
+    bool absent; /* BatchMode: never prompt */
 };
 
-/* Line by line. show false: only for -v. */
+/* Pass a message to the `notice` callback, one line at a time. If `show` is false, the message is
+ * printed only with -v. */
 void user_notify(const struct user *u, bool show, const char *fmt, ...) PRINTF(3, 4);
 
-/* The answer has no line end. False: nobody can be asked, or the question was canceled. */
+/* Prompt the user and store the answer without its newline. Returns false if prompting is
+ * impossible or the user canceled. */
 MUST_USE bool user_ask(const struct user *u, const char *question, bool secret,
                        char answer[USER_ANSWER_MAX]);
-MUST_USE bool user_agrees(const struct user *u, const char *question); /* by "yes" */
+/* Prompt the user, and return true if the answer is "yes". */
+MUST_USE bool user_agrees(const struct user *u, const char *question);
 
-/* The frame of ssh's gravest warnings, around a title of 57 letters. */
+/* The banner of @ signs that ssh prints around severe warnings. The title must be 57 characters
+ * long. */
 #define USER_ALARM_RULE   "@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@\n"
 #define USER_ALARM(title) USER_ALARM_RULE "@" title "@\n" USER_ALARM_RULE
 

@@ -1,9 +1,9 @@
-/* authorized_keys - a line of that file, or of a file of principals (sshd(8), AUTHORIZED_KEYS FILE
- * FORMAT):
+/* authorized_keys - parses one line of an authorized_keys or principals file (sshd(8),
+ * AUTHORIZED_KEYS FILE FORMAT):
  *
- *     restrict,port-forwarding,permitopen="localhost:2379" ssh-ed25519 AAAAC3Nz... ann@laptop
+ * restrict,port-forwarding,permitopen="localhost:2379" ssh-ed25519 AAAAC3Nz... ann@laptop
  *
- * Beyond OpenSSH, permitopen and permitlisten may be "none", "any" or "unix:…". */
+ * As an extension to OpenSSH, permitopen and permitlisten may be "none", "any" or "unix:…". */
 #ifndef MOAT_SSH_CONFIG_AUTHORIZED_KEYS_H
 #define MOAT_SSH_CONFIG_AUTHORIZED_KEYS_H
 
@@ -11,9 +11,10 @@
 #include "ssh/config/diagnostics.h"
 #include "ssh/config/permits.h"
 
-struct sshconf_key_options { /* {0}: a line without options. Texts that were not given are NULL. */
-    bool restricted;         /* "restrict" stands there, whatever follows it */
-    bool no_port_forwarding; /* in the end: "restrict" sets it, "port-forwarding" clears it */
+struct sshconf_key_options { /* All zero for a line without options. Strings that are not set are
+                                NULL. */
+    bool restricted;         /* the line has "restrict", even if later options undo parts of it */
+    bool no_port_forwarding; /* the final value: "restrict" sets it, "port-forwarding" clears it */
     bool no_pty;
     bool cert_authority;
     bool no_touch_required;
@@ -21,9 +22,9 @@ struct sshconf_key_options { /* {0}: a line without options. Texts that were not
     struct sshconf_permits open;
     struct sshconf_permits listen;
     const char *command;
-    const char *from;       /* patterns (ssh/proto/pattern.h) */
-    const char *principals; /* with commas between */
-    uint64_t expiry_s;      /* since 1970: the last second in which it is good; 0: for ever */
+    const char *from;       /* from= address patterns (ssh/proto/pattern.h) */
+    const char *principals; /* comma-separated */
+    uint64_t expiry_s;      /* last valid second, in Unix time; 0 means no expiry */
 };
 
 struct sshconf_authorized {
@@ -33,11 +34,13 @@ struct sshconf_authorized {
     const char *comment;
 };
 
-/* All of the result lives in the arena, but at.file is borrowed. strict: OpenSSH's syntax alone.
- * A failure means that the line is dead, and err says why, without the place: "bad key options:
- * invalid permission port …". If only the options are bad, out has all but them.
- * RC_UNSUPPORTED: sshd may use this line, so a later line for the same key or certificate must not
- * count in its place. */
+/* Parse one line. The result is allocated in the arena, except that at.file is borrowed. With
+ * `strict`, only OpenSSH's syntax is accepted.
+ *
+ * On failure the line is unusable, and err gives the reason without file and line number, such as
+ * "bad key options: invalid permission port …". If only the options are invalid, the other fields
+ * of `out` are still set. RC_UNSUPPORTED means that sshd might accept this line, so a later line
+ * for the same key or certificate must not be used in its place. */
 MUST_USE enum rc sshconf_authorized_key(struct slice line, struct sshconf_at at, bool strict,
                                         struct arena *arena, struct sshconf_authorized *out,
                                         struct err *err);
@@ -45,10 +48,11 @@ MUST_USE enum rc sshconf_authorized_principal(struct slice line, struct sshconf_
                                               struct arena *arena, struct sshconf_authorized *out,
                                               struct err *err);
 
-/* Warn of options that cannot do what they seem to. */
+/* Add warnings about key options that do not have the effect that they appear to have. */
 void sshconf_authorized_review(const struct sshconf_authorized *line, struct sshconf_notes *notes);
 
-/* Is this command `echo 'TEXT'`, maybe with `; exit` behind it? Then text is a part of it. */
+/* Return true if the command is `echo 'TEXT'`, optionally followed by `; exit`. *text is then set
+ * to TEXT, pointing into `command`. */
 bool sshconf_command_echoes(const char *command, struct slice *text);
 
 #endif

@@ -1,4 +1,5 @@
-/* Which lines of which files apply to a host. What they mean is in client_keywords.c. */
+/* Reads the ssh_config files and finds the lines that apply to a host. The keywords are interpreted
+ * in client_keywords.c. */
 #include "ssh/config/client.h"
 
 #include "core/base/text.h"

@@ -1,7 +1,8 @@
-/* client - how to reach one host: what ssh's command line and ssh_config(5) say about it.
+/* client - resolves the settings for one host from ssh's command line and ssh_config(5).
  *
- * The first value of a setting wins, so the command line's come first. What comes out is final:
- * defaults are filled in, and ~, ${NAME} and %-tokens are replaced. ~ is $HOME, if that is set. */
+ * The first value of a setting wins, so the command line overrides the files. In the result,
+ * defaults are filled in, and ~, ${NAME} and %-tokens are expanded. ~ expands to $HOME if that is
+ * set. */
 #ifndef MOAT_SSH_CONFIG_CLIENT_H
 #define MOAT_SSH_CONFIG_CLIENT_H
 
@@ -10,10 +11,12 @@
 #include "ssh/config/forward.h"
 #include "ssh/proto/session.h"
 
-#define SSHCONF_JUMPS_MAX        8u    /* hosts on the way to one */
-#define SSHCONF_CLIENT_FILES_MAX 1000u /* that are read for one host, by Include */
-#define SSHCONF_CLIENT_LIST_MAX  4096u /* forwards of one host, and files of one kind */
-#define SSHCONF_CLIENT_DEPTH_MAX 16u   /* of Include within Include */
+#define SSHCONF_JUMPS_MAX 8u /* maximum number of ProxyJump hosts */
+/* maximum number of files read through Include for one host */
+#define SSHCONF_CLIENT_FILES_MAX 1000u
+/* maximum number of forwards, or of files of one kind, for one host */
+#define SSHCONF_CLIENT_LIST_MAX  4096u
+#define SSHCONF_CLIENT_DEPTH_MAX 16u /* maximum nesting of Include */
 
 struct sshconf_texts {
     const char **at;
@@ -31,68 +34,74 @@ enum sshconf_pubkey {
 enum sshconf_family { SSHCONF_FAMILY_ANY, SSHCONF_FAMILY_INET, SSHCONF_FAMILY_INET6 };
 enum sshconf_log { SSHCONF_LOG_QUIET, SSHCONF_LOG_ERROR, SSHCONF_LOG_INFO, SSHCONF_LOG_DEBUG };
 
-/* A text that is not set, or is "none", is NULL. */
+/* The resolved ssh_config settings of one host. A string that is unset or "none" is NULL. */
 struct sshconf_host {
-    const char *alias;    /* as it was typed */
-    const char *hostname; /* without brackets; a name in lower case, an address in its usual form */
-    const char *dial_name; /* the name that CanonicalizeHostname has resolved; NULL: hostname */
+    const char *alias;     /* the host name as the user typed it */
+    const char *hostname;  /* a lower-case name, or a canonical IP address without brackets */
+    const char *dial_name; /* the name that CanonicalizeHostname resolved; NULL means `hostname` */
     const char *user;
     uint16_t port;
-    const char *home; /* the local user's */
+    const char *home; /* the local user's home directory */
 
-    /* The way there: at most one of the first three. */
-    const struct sshconf_host *jump; /* ProxyJump: the last host before this one */
-    const char *proxy_command;       /* for the user's shell */
-    const char *proxy_url;           /* ProxyURL, ours: http://… or socks5://…; not checked */
-    const char *jumps;               /* ProxyJump: comma-separated hosts */
+    /* How to connect. At most one of jump, proxy_command and proxy_url is set. */
+    const struct sshconf_host *jump; /* the last ProxyJump host before this one */
+    const char *proxy_command;       /* run by the user's shell */
+    /* ProxyURL, a moat extension: http://… or socks5://…; not validated here */
+    const char *proxy_url;
+    const char *jumps; /* ProxyJump: comma-separated hosts */
     enum sshconf_family family;
     const char *bind_address;
-    const char *bind_interface; /* counts only without bind_address */
+    const char *bind_interface; /* ignored if bind_address is set */
     bool tcp_keep_alive;
-    uint32_t connect_timeout_s; /* 0: not set */
-    uint32_t attempts;          /* ConnectionAttempts; 0: not set */
-    uint32_t alive_interval_s;  /* ServerAliveInterval; 0: no probes. Ours is on by default. */
+    uint32_t connect_timeout_s; /* 0 if not set */
+    uint32_t attempts;          /* ConnectionAttempts; 0 if not set */
+    /* ServerAliveInterval; 0 disables probes, which moat enables by default */
+    uint32_t alive_interval_s;
     uint32_t alive_count_max;
-    struct ssh_offer offer;      /* through ssh_algorithms_select already; NULL: not set */
-    const char *user_algorithms; /* PubkeyAcceptedAlgorithms, likewise */
-    uint64_t rekey_bytes;        /* 0: the default */
+    struct ssh_offer offer; /* results of ssh_algorithms_select; a list is NULL if not set */
+    /* PubkeyAcceptedAlgorithms, resolved by ssh_algorithms_select; NULL if not set */
+    const char *user_algorithms;
+    uint64_t rekey_bytes; /* 0 means the default */
     uint32_t rekey_s;
 
-    /* The user's keys. */
+    /* User authentication. */
     struct sshconf_texts identity_files;
-    bool default_identities; /* none was named: they are ssh's usual ones, and need not exist */
-    bool scan_identities;    /* try each id_* with a .pub in home/.ssh; for the caller to set */
+    /* no IdentityFile was given, so identity_files holds ssh's defaults, which need not exist */
+    bool default_identities;
+    bool scan_identities; /* set by the caller to try each ~/.ssh/id_* file that has a .pub file */
     struct sshconf_texts certificate_files;
     bool identities_only;
     enum sshconf_pubkey pubkey_authentication;
-    const char *preferred_authentications; /* comma-separated; NULL: any */
-    const char *agent;                     /* its socket: IdentityAgent, or else $SSH_AUTH_SOCK */
+    const char *preferred_authentications; /* comma-separated; NULL allows any method */
+    const char *agent; /* the agent's socket: IdentityAgent, or else $SSH_AUTH_SOCK */
     enum sshconf_adding add_keys_to_agent;
-    uint32_t agent_lifetime_s; /* of those keys; 0: for ever */
-    bool batch_mode;           /* nobody is to be asked */
+    uint32_t agent_lifetime_s; /* lifetime of keys added to the agent; 0 means no limit */
+    bool batch_mode;           /* never prompt the user */
 
-    /* The host's keys. */
-    const char *pinned_host_key; /* in base64: this one and no other; for the caller to set */
-    struct sshconf_texts user_known_hosts; /* new keys go to the first; there may be none */
+    /* Host key verification. */
+    const char *pinned_host_key; /* set by the caller to accept only this host key, in base64 */
+    struct sshconf_texts user_known_hosts; /* new keys are added to the first file; may be empty */
     struct sshconf_texts global_known_hosts;
     const char *host_key_alias;
     struct sshconf_texts revoked_host_keys;
-    /* Its words. Those after the first may have the tokens %f, %H, %I, %K, %t and %%. */
+    /* The words of KnownHostsCommand. All but the first may contain the tokens %f, %H, %I, %K, %t
+     * and %%. */
     struct sshconf_texts known_hosts_command;
-    bool host_keys_in_order; /* HostKeyAlgorithms gives the order, whatever keys are known */
+    /* use the order of HostKeyAlgorithms instead of preferring known keys */
+    bool host_keys_in_order;
     bool check_host_ip;
-    /* SSH_FINGERPRINT_MAX bytes that a login may change: the new key that this process has accepted
-     * and could not write to known_hosts, or "". */
+    /* Fingerprint of a new host key that this process accepted but could not write to known_hosts,
+     * or "". The buffer has SSH_FINGERPRINT_MAX bytes, and a login may update it. */
     char *unsaved_key;
-    const char *ca_algorithms; /* CASignatureAlgorithms, as user_algorithms */
+    const char *ca_algorithms; /* CASignatureAlgorithms, resolved by ssh_algorithms_select */
     enum sshconf_choice strict_host_key_checking;
     enum sshconf_choice update_host_keys;
     enum sshconf_choice verify_host_key_dns;
     bool hash_known_hosts;
     bool trust_localhost;       /* NoHostAuthenticationForLocalhost */
-    uint32_t required_rsa_size; /* bits, of the user's keys too */
+    uint32_t required_rsa_size; /* in bits; also applies to the user's keys */
 
-    /* What to do there. */
+    /* What to do after the login. */
     struct sshconf_forward *forwards;
     size_t n_forwards;
     bool exit_on_forward_failure;
@@ -102,48 +111,53 @@ struct sshconf_host {
     bool bind_unlink;
     const char *remote_command;
     bool no_session; /* -N */
-    bool subsystem;  /* -s: remote_command names one */
+    bool subsystem;  /* -s: remote_command is the name of a subsystem */
     bool stdin_null; /* -n */
     bool background; /* -f */
     enum sshconf_log log_level;
 
-    struct sshconf_texts notes;    /* sentences about settings that have no effect here */
-    struct sshconf_texts warnings; /* the same, where that changes a tunnel's route or lifetime */
+    struct sshconf_texts notes; /* messages about settings that moat ignores */
+    /* messages about ignored settings that affect a tunnel's route or lifetime */
+    struct sshconf_texts warnings;
 };
 
 struct sshconf_query {
     const char *destination;      /* [user@]host, or ssh://[user@]host[:port] */
-    struct sshconf_texts options; /* as behind -o: "Port=2222" */
-    const char *file;             /* -F; "none": no file; NULL: the user's, then the system's */
-    struct sshconf_files *files;  /* NULL: the disk */
-    size_t options_behind; /* the destination's user and port beat so many options, the last */
-    const char *user;    /* of -l, which is among the options too; tokens in it are not replaced */
-    const char *command; /* of the command line, for Match; NULL: none */
+    struct sshconf_texts options; /* arguments of -o, such as "Port=2222" */
+    /* -F; "none" reads no file, and NULL reads the user's and then the system's */
+    const char *file;
+    struct sshconf_files *files; /* NULL means read from disk */
+    /* number of trailing `options` that the destination's user and port override */
+    size_t options_behind;
+    /* the value of -l, which is also in `options`; tokens in it are not expanded */
+    const char *user;
+    const char *command; /* the command on the command line, for Match; may be NULL */
     bool has_port;       /* the destination may also be [user@]host:port, as in ProxyJump */
     bool is_stdio;       /* -W, which changes two defaults */
-    bool is_dry;         /* run no Match exec, and look up no name */
-    struct slice piped;  /* what sshconf_query_read_pipe has read */
+    bool is_dry;         /* do not run Match exec commands or resolve host names */
+    struct slice piped;  /* the file contents saved by sshconf_query_read_pipe */
 };
 
-/* If the query's file can be read only once, as /dev/stdin, read it now and keep it in the arena.
- */
+/* If the query's file can be read only once, like /dev/stdin, read it now and keep its contents in
+ * the arena. */
 MUST_USE enum rc sshconf_query_read_pipe(struct sshconf_query *query, struct arena *arena,
                                          struct err *err);
 
-/* This may run commands (Match exec) and wait for DNS (CanonicalizeHostname).
- * All of the result lives in the arena, and is the caller's to change. err has file and line. */
+/* Resolve the settings for the query's destination. This may run commands (Match exec) and block on
+ * DNS (CanonicalizeHostname). The result is allocated in the arena, and the caller may modify it.
+ * Error messages include the file and line. */
 MUST_USE enum rc sshconf_host_resolve(const struct sshconf_query *query, struct arena *arena,
                                       struct sshconf_host **out, struct err *err);
 
-/* The address of the host's BindInterface for a connection to `to`: IPv4 if possible. False: the
- * interface has none now. */
+/* Find the address of the host's BindInterface to use for a connection to `to`, preferring IPv4.
+ * Returns false if the interface currently has no suitable address. */
 MUST_USE bool sshconf_interface_address(const struct sshconf_host *host, const char *to,
                                         char out[ADDRESS_NAME_MAX]);
 
 /* Append the settings of a host from sshconf_host_resolve, as `ssh -G` prints them. */
 void sshconf_host_print(const struct sshconf_host *host, struct buf *out);
 
-/* Append a copy of text. */
+/* Append a copy of `text` to the list. */
 void sshconf_texts_add(struct sshconf_texts *t, struct arena *arena, const char *text);
 
 #endif

@@ -1,4 +1,5 @@
-/* client_draft - a host's settings while they are read. Only for the files of client.h. */
+/* client_draft - a host's settings while ssh_config is being parsed. Private to the files that
+ * implement ssh/config/client.h. */
 #ifndef MOAT_SSH_CONFIG_CLIENT_DRAFT_H
 #define MOAT_SSH_CONFIG_CLIENT_DRAFT_H
 
@@ -12,15 +13,17 @@
 enum client_canonicalize { CANONICALIZE_NO, CANONICALIZE_YES, CANONICALIZE_ALWAYS };
 
 struct client_draft {
-    struct sshconf_host host; /* first, so that offsets into both are the same */
+    /* must be first, so that a field has the same offset in both structs */
+    struct sshconf_host host;
     struct arena *arena;
-    const struct sshconf_query *query; /* only while the host is resolved */
-    bool is_dry;                       /* no command is run, and no name is looked up */
+    const struct sshconf_query *query; /* valid only while the host is being resolved */
+    bool is_dry;                       /* do not run commands or resolve host names */
     bool is_final;                     /* the first pass is over, and host.hostname is final */
-    bool wants_final;                  /* a line has asked for a second pass */
-    bool in_file;                      /* the command line has been read */
+    bool wants_final;                  /* a line has requested a second pass over the files */
+    bool in_file; /* the command line is done, so settings now come from files */
     const char *local_user;
-    const char *literal_user; /* of -l or the destination; tokens in it are not replaced */
+    /* the user from -l or the destination; tokens in it are not expanded */
+    const char *literal_user;
     const char *ignore_unknown;
     const char *tag;
     const char *refusal;
@@ -34,10 +37,14 @@ struct client_draft {
     uint32_t max_dots;
     bool fallback_local;
 
-    const char *words[CLIENT_KEYWORDS_MAX];  /* each keyword's first word; NULL: not set yet */
-    const char *ignored[CLIENT_IGNORED_MAX]; /* likewise, for those of client_ignored.c */
-    const struct sshconf_host *written;      /* with the tokens that ssh replaces only to connect */
-    const char **identities; /* host.identity_files.at, unless the caller has replaced them */
+    /* the first argument of each keyword; NULL if not set yet */
+    const char *words[CLIENT_KEYWORDS_MAX];
+    /* the first argument of each keyword in client_ignored.c */
+    const char *ignored[CLIENT_IGNORED_MAX];
+    /* the settings with the tokens that ssh expands only when it connects still in place */
+    const struct sshconf_host *written;
+    /* equals host.identity_files.at, unless the caller has replaced that list */
+    const char **identities;
 };
 
 /* ---- client_keywords.c ---- */
@@ -51,10 +58,10 @@ enum client_kind {
     KIND_MASK,
     KIND_SECONDS,
     KIND_WORD,
-    KIND_OPTIONAL_WORD, /* "none" leaves it NULL */
+    KIND_OPTIONAL_WORD, /* the value "none" leaves the field NULL */
     KIND_ALGORITHMS,
     KIND_FILE_MORE,
-    /* These take several words. */
+    /* The remaining kinds take several arguments. */
     KIND_COMMAND,
     KIND_JUMPS,
     KIND_FILES,
@@ -68,20 +75,22 @@ enum client_kind {
 struct client_keyword {
     const char *name;
     enum client_kind kind;
-    size_t at; /* of its field in the draft */
+    size_t at; /* offset of the keyword's field in struct client_draft */
     const char *initial;
-    const char *choices; /* in the order of their enum; the spellings of each are comma-separated */
+    const char *choices; /* the allowed values in enum order; synonyms are comma-separated */
     enum ssh_purpose purpose;
 };
 
-extern const struct client_keyword client_keywords[]; /* the last one has no name */
+extern const struct client_keyword client_keywords[]; /* ends with an entry without a name */
 
-/* The spellings of the choice with this number; empty: there is none. */
+/* Return the comma-separated spellings of the keyword's value at this index, or an empty slice if
+ * the index is out of range. */
 struct slice client_keyword_choice(const struct client_keyword *k, unsigned number);
-/* Does the word match this comma-separated list of patterns, in either case? */
+/* Return true if the word matches a comma-separated list of patterns, ignoring case. */
 bool client_word_is(const char *word, const char *patterns);
 
-/* Check a setting, and take it if it applies and is the first. err has the reason alone. */
+/* Validate a setting, and store it if `applies` is true and it has no earlier value. Error messages
+ * do not include the file and line. */
 MUST_USE enum rc client_draft_set(struct client_draft *d, const struct sshconf_setting *s,
                                   bool applies, struct err *err);
 MUST_USE enum rc client_draft_set_line(struct client_draft *d, const char *line, struct err *err);
@@ -91,37 +100,42 @@ void client_draft_warn(struct client_draft *d, const char *sentence);
 
 /* ---- client_ignored.c ---- */
 
-/* As client_draft_set, for a keyword that is not in client_keywords. */
+/* Like client_draft_set, for a keyword that is not in client_keywords. */
 MUST_USE enum rc client_draft_ignore(struct client_draft *d, const struct sshconf_setting *s,
                                      bool applies, struct err *err);
-bool client_draft_shares_nothing(const struct client_draft *d); /* ControlPath is "none" */
-/* Once all is read: report each setting that has no effect, or refuse it. */
+/* Return true if ControlPath is "none". */
+bool client_draft_shares_nothing(const struct client_draft *d);
+/* After all files are read, report each setting that moat ignores, or fail if one is not safe to
+ * ignore. */
 MUST_USE enum rc client_draft_report_ignored(struct client_draft *d, struct err *err);
 
 /* ---- client_match.c ---- */
 
 bool client_host_applies(const struct client_draft *d, const struct sshconf_setting *s);
-/* If *applies is false already, the line is only checked. err has the reason alone. */
+/* Evaluate a Match line and update *applies. If *applies is already false, only the syntax is
+ * checked. Error messages do not include the file and line. */
 MUST_USE enum rc client_match_applies(struct client_draft *d, const struct sshconf_setting *s,
                                       bool *applies, struct err *err);
 
 /* ---- client_names.c ---- */
 
 struct client_destination {
-    const char *user; /* NULL: none */
+    const char *user; /* NULL if not given */
     const char *host;
-    const char *port; /* NULL: none */
+    const char *port; /* NULL if not given */
 };
 
-/* [USER@]HOST or ssh://[USER@]HOST[:PORT]; with has_port also [USER@]HOST:PORT. */
+/* Split [USER@]HOST or ssh://[USER@]HOST[:PORT] into its parts. With has_port, [USER@]HOST:PORT is
+ * also accepted. */
 struct client_destination client_destination_split(const struct client_draft *d, const char *text,
                                                    bool has_port);
-/* ssh's rules for names that may reach a shell. */
+/* Apply ssh's checks for shell metacharacters to a host or user name that may be passed to a
+ * shell. */
 bool client_host_is_harmless(const char *name);
 MUST_USE enum rc client_user_check(const char *name, struct err *err);
-/* After the first pass: make host.hostname final. This may block on DNS. */
+/* Compute the final host.hostname after the first pass over the files. This may block on DNS. */
 MUST_USE enum rc client_draft_canonicalize(struct client_draft *d, struct err *err);
-/* Is the address of a local interface in one of these comma-separated networks? */
+/* Return true if a local interface has an address in one of these comma-separated networks. */
 bool client_is_in_network(struct slice networks);
 
 /* ---- client_tokens.c ---- */
@@ -137,11 +151,12 @@ enum client_expansion {
 
 char *client_draft_printf(const struct client_draft *d, const char *fmt, ...) PRINTF(2, 3);
 char *client_draft_lower(const struct client_draft *d, const char *text);
-const char *client_draft_hostname(const struct client_draft *d); /* as far as it is known */
-/* Replace in *text, which may be NULL, what `how` says: bits of enum client_expansion. */
+/* Return the host name according to the settings read so far. */
+const char *client_draft_hostname(const struct client_draft *d);
+/* Expand *text, which may be NULL. `how` is a combination of enum client_expansion flags. */
 MUST_USE enum rc client_draft_expand(const struct client_draft *d, unsigned how, const char **text,
                                      struct err *err);
-/* The same in all settings that may have some. */
+/* Expand tokens, variables and ~ in all settings that support them. */
 MUST_USE enum rc client_draft_expand_all(struct client_draft *d, struct err *err);
 
 #endif

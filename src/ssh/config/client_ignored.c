@@ -1,4 +1,5 @@
-/* The keywords of ssh_config(5), and of vendors' builds, that moat does not honour. */
+/* The ssh_config(5) keywords, including vendor extensions, that moat recognizes but does not
+ * implement. */
 #include "ssh/config/client_draft.h"
 
 #include <strings.h>

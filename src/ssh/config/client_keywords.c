@@ -1,4 +1,4 @@
-/* The keywords of ssh_config(5), up to OpenSSH 10: what each takes, and where that goes. */
+/* The table of ssh_config(5) keywords up to OpenSSH 10, and the parsers for their values. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "ssh/config/client_draft.h"

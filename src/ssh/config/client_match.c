@@ -1,4 +1,4 @@
-/* ssh_config(5), Host and Match: which blocks apply to a host. */
+/* Evaluates the Host and Match lines of ssh_config(5) to decide which blocks apply to a host. */
 #include "ssh/config/client_draft.h"
 #include "ssh/config/shell.h"
 #include "ssh/proto/pattern.h"

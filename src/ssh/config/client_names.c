@@ -1,5 +1,5 @@
-/* The names of a host: the destination as it is typed, and its canonical form (ssh_config(5),
- * CanonicalizeHostname). Also the addresses of the local interfaces. */
+/* Parses the destination and canonicalizes its host name (ssh_config(5), CanonicalizeHostname).
+ * Also looks up the addresses of local interfaces. */
 #include "core/base/text.h"
 #include "core/text/percent.h"
 #include "ssh/config/client_draft.h"

@@ -1,4 +1,4 @@
-/* A host's settings as `ssh -G` prints them. */
+/* Prints a host's settings in the format of `ssh -G`. */
 #include "ssh/config/client_draft.h"
 
 #include <ctype.h>

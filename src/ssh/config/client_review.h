@@ -1,11 +1,12 @@
-/* client_review - all that is wrong in a client's files, whichever host it concerns. */
+/* client_review - reports mistakes in ssh_config and known_hosts files, for all hosts that they
+ * mention. */
 #ifndef MOAT_SSH_CONFIG_CLIENT_REVIEW_H
 #define MOAT_SSH_CONFIG_CLIENT_REVIEW_H
 
 #include "ssh/config/diagnostics.h"
 
-/* ssh_config. command: the words behind "ssh" of a command line that should mean the same as the
- * file, ending with NULL; or NULL. */
+/* Add notes about mistakes in an ssh_config file. `command` is optional: the NULL-terminated
+ * arguments of an ssh command line that should be equivalent to the file. */
 void sshconf_review_client(struct sshconf_lines lines, char *const *command,
                            struct sshconf_notes *notes);
 

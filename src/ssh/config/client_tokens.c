@@ -1,4 +1,4 @@
-/* ssh_config(5), TOKENS and ENVIRONMENT VARIABLES. */
+/* Expands %-tokens and ${NAME} in settings (ssh_config(5), TOKENS and ENVIRONMENT VARIABLES). */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/crypto/digest.h"

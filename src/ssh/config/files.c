@@ -1,4 +1,5 @@
-/* The record is a row of entries: a kind, a name, an outcome, and the bytes or the reason. */
+/* Reads and replays configuration files. A record is a sequence of entries, each with a kind, a
+ * name, a result code, and either the contents or the error message. */
 #include "ssh/config/files.h"
 
 #include "core/base/mem.h"

@@ -1,31 +1,31 @@
-/* forward - what stands behind ssh's -L, -R and -D: where to listen, and where that leads. */
+/* forward - parses the arguments of ssh's -L, -R and -D: a listen address and a target. */
 #ifndef MOAT_SSH_CONFIG_FORWARD_H
 #define MOAT_SSH_CONFIG_FORWARD_H
 
 #include "core/text/address.h"
 
 struct sshconf_forward {
-    bool remote;           /* the server listens: -R */
-    bool socks;            /* who comes says where to: -D, or -R with no target */
+    bool remote; /* the server listens: -R */
+    bool socks;  /* each connection names its target with SOCKS: -D, or -R without a target */
     bool empty_address;    /* ":PORT", which means the same as "*:PORT" */
-    struct address listen; /* its name is "" if none was given, and "*" for all addresses */
+    struct address listen; /* the name is "" if no host was given, and "*" for all addresses */
     struct address target;
 };
 
-/* letter: 'L', 'R' or 'D'. What has a slash in it is a path; brackets or a backslash keep a
- * colon within a part. ${NAME} is replaced first. */
+/* Parse a forward; `letter` is 'L', 'R' or 'D'. A field that contains a slash is a socket path.
+ * Brackets or a backslash protect a colon inside a field. ${NAME} is expanded first. */
 MUST_USE enum rc sshconf_forward_parse(char letter, const char *text, struct sshconf_forward *out,
                                        struct err *err);
 bool sshconf_forward_eq(const struct sshconf_forward *a, const struct sshconf_forward *b);
 
-/* A permission is a word of PermitRemoteOpen: any, none, HOST:PORT (either may be *), unix:PATTERN.
- */
+/* Return true if one PermitRemoteOpen entry allows this address. An entry is any, none, HOST:PORT
+ * (either part may be *) or unix:PATTERN. */
 bool sshconf_forward_permits(const char *permission, const struct address *addr);
-/* address_narrow by the host of a permission that permits the place. */
+/* Apply address_narrow with the host of the PermitRemoteOpen entry that allowed this address. */
 void sshconf_forward_narrow(const char *permission, struct address *addr);
 MUST_USE enum rc sshconf_forward_check_permission(const char *permission, struct err *err);
 
-/* A number, 0 included, or a name from /etc/services. */
+/* Parse a port: a number (0 is allowed) or a name from /etc/services. */
 MUST_USE bool sshconf_forward_port(struct slice text, uint16_t *out);
 
 #endif

@@ -1,24 +1,25 @@
-/* known_hosts - the keys that hosts are known by (sshd(8), SSH_KNOWN_HOSTS FILE FORMAT).
+/* known_hosts - reads and updates known_hosts files (sshd(8), SSH_KNOWN_HOSTS FILE FORMAT).
  *
- *     [@revoked | @cert-authority] NAME,PATTERN,!PATTERN… ssh-ed25519 AAAAC3Nz… comment
+ * [@revoked | @cert-authority] NAME,PATTERN,!PATTERN… ssh-ed25519 AAAAC3Nz… comment
  *
- * A name is a host's, in lower case, or "[host]:port" for other ports than 22. One name alone may
- * be hashed. */
+ * A name is a lower-case host name, or "[host]:port" for a port other than 22. A line with a single
+ * name may have that name hashed. */
 #ifndef MOAT_SSH_CONFIG_KNOWN_HOSTS_H
 #define MOAT_SSH_CONFIG_KNOWN_HOSTS_H
 
 #include "ssh/config/lines.h"
 #include "ssh/proto/key.h"
 
-#define KNOWN_HOSTS_LOCK_MS 5000u /* for another process to finish its change */
+/* how long to wait for another process to finish its update */
+#define KNOWN_HOSTS_LOCK_MS 5000u
 
 enum known_host_kind {
     KNOWN_HOST_KEY,
     KNOWN_HOST_AUTHORITY,
     KNOWN_HOST_REVOKED,
-    /* These have a flaw. */
-    KNOWN_HOST_UNUSABLE, /* a key that moat cannot use: the host is known, so it is not a new one */
-    KNOWN_HOST_BAD_REVOCATION, /* a damaged @revoked line: any key may be the one it means */
+    /* For the remaining kinds, known_host.flaw describes a problem with the line. */
+    KNOWN_HOST_UNUSABLE,       /* moat cannot use this key, but the host still counts as known */
+    KNOWN_HOST_BAD_REVOCATION, /* a damaged @revoked line, which could refer to any key */
     KNOWN_HOST_SKIPPED,
 };
 
@@ -26,38 +27,43 @@ struct known_host {
     enum known_host_kind kind;
     struct sshconf_at at;
     struct slice names;
-    struct ssh_key key; /* {0} if it cannot be read */
-    const char *flaw;   /* why the line is not used; static */
+    struct ssh_key key; /* zeroed if the key cannot be parsed */
+    const char *flaw;   /* why the line is not used; a static string */
     bool is_bad;        /* the flaw is a mistake in the file, not an outdated key */
-    bool is_utf16;      /* sshconf_utf16_command removes the flaw */
+    bool is_utf16;      /* the line is in UTF-16; see sshconf_utf16_command */
 };
 
-struct known_hosts { /* the lines for one name; {0} has none */
+struct known_hosts { /* The lines that match one host name. A zeroed struct is empty. */
     struct known_host *at;
     size_t n;
     struct arena arena;
 };
 
-char *known_hosts_name(const char *host, uint16_t port); /* to be freed */
+/* Return the known_hosts name for a host and port. The caller frees it. */
+char *known_hosts_name(const char *host, uint16_t port);
 
-/* Add a file's lines for this name; NULL: all. They borrow file and text. Lines that name no host,
- * or are not text, are added for every name, with a flaw. */
+/* Add the lines of a file that match `name`, or all lines if `name` is NULL. The entries borrow
+ * `file` and `text`. A line that names no host or is not text is added for every name, with its
+ * `flaw` set. */
 void known_hosts_collect(struct known_hosts *k, const char *name, const char *file,
                          struct slice text);
 void known_hosts_fini(struct known_hosts *k);
 
-/* The first line of this kind with this key; key NULL: with any. NULL: there is none. */
+/* Return the first line of this kind that has this key (any key, if `key` is NULL). Returns NULL if
+ * there is none. */
 const struct known_host *known_hosts_find(const struct known_hosts *k, enum known_host_kind kind,
                                           const struct ssh_key *key);
 bool known_host_has_patterns(const struct known_host *h);
 
-/* Changes. Processes of ours take turns at them, and no reader finds half of one. */
+/* The functions below modify a file. moat processes lock the file while they do so, and readers
+ * never see a partial update. */
 
-/* Append a line, unless there is such a one. The file and its directory are made if need be. */
+/* Append a line for this name and key, unless one exists. Creates the file and its directory if
+ * necessary. */
 MUST_USE enum rc known_hosts_add(const char *path, const char *name, const struct ssh_key *key,
                                  bool hashed, struct err *err);
-/* Take the name off the plain lines with this key that have no patterns; a line goes with its last
- * name. All else stays byte for byte. */
+/* Remove `name` from the lines that have this key and have no marker or patterns. A line is deleted
+ * when its last name is removed. The rest of the file is unchanged. */
 MUST_USE enum rc known_hosts_remove(const char *path, const char *name, const struct ssh_key *key,
                                     struct err *err);
 

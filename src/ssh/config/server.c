@@ -1,4 +1,5 @@
-/* What a configuration that has been read (sshd_read.c) says about a connection. */
+/* Computes and prints the sshd_config settings that apply to a connection. The parser is in
+ * sshd_read.c. */
 #include "ssh/config/server.h"
 
 #include "ssh/config/sshd.h"

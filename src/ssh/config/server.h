@@ -1,8 +1,9 @@
-/* server - sshd_config(5) and sshd's -o, -p and -h, as far as they concern a hub.
+/* server - the parts of sshd_config(5) and of sshd's -o, -p and -h options that the hub uses.
  *
- * As for sshd, the first value of a keyword counts, the command line comes before the file, and a
- * Match that applies comes before both. Defaults are sshd's unless a comment here says otherwise.
- * Where a value has a place beside it, a place without a file means that it is the default. */
+ * As in sshd, the first value of a keyword wins, the command line overrides the file, and a
+ * matching Match block overrides both. Defaults are sshd's unless a comment says otherwise. Most
+ * values carry their location (`at`); a location without a file means that the value is the
+ * default. */
 #ifndef MOAT_SSH_CONFIG_SERVER_H
 #define MOAT_SSH_CONFIG_SERVER_H
 
@@ -11,17 +12,18 @@
 #include "ssh/config/permits.h"
 #include "ssh/proto/session.h"
 
-#define SSHCONF_SERVER_FILE        "/etc/ssh/sshd_config"
-#define SSHCONF_SERVER_DEPTH_MAX   16u     /* of Include */
-#define SSHCONF_SERVER_LINES_MAX   100000u /* settings and included files, in all */
-#define SSHCONF_SERVER_LISTENS_MAX 256u    /* addresses times ports */
+#define SSHCONF_SERVER_FILE      "/etc/ssh/sshd_config"
+#define SSHCONF_SERVER_DEPTH_MAX 16u /* maximum nesting of Include */
+/* limit on the total number of settings and included files */
+#define SSHCONF_SERVER_LINES_MAX   100000u
+#define SSHCONF_SERVER_LISTENS_MAX 256u /* limit on listen addresses multiplied by ports */
 
-struct sshconf_number { /* also yes (1) or no (0), and the enums below */
+struct sshconf_number { /* A number, a flag (1 for yes, 0 for no), or one of the enums below. */
     uint32_t value;
     struct sshconf_at at;
 };
 
-struct sshconf_string { /* NULL: none */
+struct sshconf_string { /* `value` is NULL if the setting has no value. */
     const char *value;
     struct sshconf_at at;
 };
@@ -29,10 +31,10 @@ struct sshconf_string { /* NULL: none */
 struct sshconf_strings {
     const char *const *values;
     size_t n;
-    struct sshconf_at at; /* of the first */
+    struct sshconf_at at; /* location of the first value */
 };
 
-enum { SSHCONF_ALLOW_LOCAL = 1, SSHCONF_ALLOW_REMOTE = 2 }; /* bits; "yes" is both */
+enum { SSHCONF_ALLOW_LOCAL = 1, SSHCONF_ALLOW_REMOTE = 2 }; /* bit flags; "yes" sets both */
 enum { SSHCONF_GATEWAY_NO, SSHCONF_GATEWAY_YES, SSHCONF_GATEWAY_CLIENT };
 enum { SSHCONF_ROOT_NO, SSHCONF_ROOT_YES, SSHCONF_ROOT_KEYS, SSHCONF_ROOT_FORCED };
 enum { SSHCONF_IP_ANY, SSHCONF_IP_4, SSHCONF_IP_6 };
@@ -42,14 +44,14 @@ enum {
     SSHCONF_LEVEL_ERROR,
     SSHCONF_LEVEL_INFO,
     SSHCONF_LEVEL_VERBOSE,
-    SSHCONF_LEVEL_DEBUG, /* and two more */
+    SSHCONF_LEVEL_DEBUG, /* DEBUG2 and DEBUG3 are the next two values */
 };
 
-/* What a Match can change. */
+/* The sshd_config settings that a Match block can override. */
 struct sshconf_rules {
     struct sshconf_number disable_forwarding;
     struct sshconf_number allow_tcp_forwarding;          /* SSHCONF_ALLOW_… */
-    struct sshconf_number allow_stream_local_forwarding; /* the same */
+    struct sshconf_number allow_stream_local_forwarding; /* SSHCONF_ALLOW_… */
     struct sshconf_number gateway_ports;                 /* SSHCONF_GATEWAY_… */
     struct sshconf_number stream_local_bind_mask;
     struct sshconf_number stream_local_bind_unlink;
@@ -65,14 +67,14 @@ struct sshconf_rules {
     struct sshconf_number max_sessions;
     struct sshconf_number client_alive_interval_s;
     struct sshconf_number client_alive_count_max;
-    struct sshconf_number unused_connection_timeout_s; /* 0: none */
+    struct sshconf_number unused_connection_timeout_s; /* 0 means no timeout */
     struct sshconf_strings channel_timeout;            /* see sshconf_channel_timeout_s */
     struct sshconf_rekey {
         uint64_t bytes; /* for ssh_session_rekey_after */
         uint32_t seconds;
     } rekey_limit;
 
-    /* ssh/policy/login.h enforces the rest. */
+    /* The remaining settings are enforced by ssh/policy/login.h. */
     struct sshconf_strings allow_users;
     struct sshconf_strings deny_users;
     struct sshconf_strings allow_groups;
@@ -81,9 +83,9 @@ struct sshconf_rules {
     struct sshconf_number permit_root_login; /* SSHCONF_ROOT_… */
     struct sshconf_number pubkey_authentication;
     struct sshconf_number pubkey_auth_options; /* SSH_TOKEN_… (ssh/proto/sign.h) */
-    struct sshconf_number required_rsa_size;   /* 2048 */
+    struct sshconf_number required_rsa_size;   /* the default is 2048 */
     struct sshconf_strings authentication_methods;
-    struct sshconf_string pubkey_accepted_algorithms; /* names, with commas between */
+    struct sshconf_string pubkey_accepted_algorithms; /* comma-separated names */
     struct sshconf_string ca_signature_algorithms;
     struct sshconf_strings authorized_keys_file;
     struct sshconf_string authorized_principals_file;
@@ -92,7 +94,8 @@ struct sshconf_rules {
 };
 
 struct sshconf_listen {
-    const char *host; /* an address without brackets, or a name; by default "0.0.0.0" and "::" */
+    /* an IP address without brackets, or a name; the defaults are "0.0.0.0" and "::" */
+    const char *host;
     uint16_t port;
     struct sshconf_at at;
 };
@@ -106,91 +109,100 @@ struct sshconf_penalties { /* PerSourcePenalties, with the defaults of OpenSSH 1
     struct sshconf_at at;
 };
 
-struct sshconf_server {                   /* read-only */
-    bool strict;                          /* --strict-openssh */
-    const struct sshconf_listen *listens; /* Port, ListenAddress and AddressFamily together */
+struct sshconf_server { /* A parsed sshd_config. It is read-only. */
+    bool strict;        /* --strict-openssh */
+    /* the result of combining Port, ListenAddress and AddressFamily */
+    const struct sshconf_listen *listens;
     size_t n_listens;
     struct sshconf_number address_family; /* SSHCONF_IP_… */
-    struct sshconf_strings host_keys;     /* of the default ones, some may be missing */
+    struct sshconf_strings host_keys;     /* the default files need not all exist */
     struct sshconf_strings host_certificates;
     struct ssh_offer offer;
-    struct sshconf_string pid_file;           /* none: sshd's own is not ours to write */
-    struct sshconf_number login_grace_time_s; /* 120; 0: any time */
+    /* no default, so that the hub never overwrites sshd's PID file */
+    struct sshconf_string pid_file;
+    struct sshconf_number login_grace_time_s; /* the default is 120; 0 means no limit */
     struct sshconf_number strict_modes;
     struct sshconf_number tcp_keep_alive;
     struct sshconf_startups {
         uint32_t begin, percent, full;
         struct sshconf_at at;
-    } max_startups;                                /* 1024 */
-    struct sshconf_number per_source_max_startups; /* 0: none */
+    } max_startups;                                /* the default is 1024 */
+    struct sshconf_number per_source_max_startups; /* 0 means no limit */
     struct sshconf_block_size {
         uint32_t bits4, bits6;
         struct sshconf_at at;
     } per_source_net_block_size;
     struct sshconf_penalties per_source_penalties;
     struct sshconf_string per_source_penalty_exempt_list; /* for ssh_patterns_match_address */
-    struct sshconf_rules rules;                           /* where no Match applies */
-    bool has_banner;                                      /* globally, or in some Match */
-    struct sshconf_notes notes;                           /* to be told once, at each reading */
-    struct sshd *whole;                                   /* of which this is the public part */
+    struct sshconf_rules rules; /* the settings when no Match block applies */
+    bool has_banner;            /* Banner is set globally or in some Match block */
+    struct sshconf_notes notes; /* diagnostics to log once each time the configuration is loaded */
+    struct sshd *whole;         /* the private struct that contains this one */
 };
 
 struct sshconf_server_args {
-    const char *file;           /* -f; NULL: SSHCONF_SERVER_FILE, if there is one; "none" */
+    /* -f; NULL reads SSHCONF_SERVER_FILE if it exists, and "none" reads no file */
+    const char *file;
     const char *const *options; /* -o */
     size_t n_options;
-    const char *const *ports; /* -p: instead of the file's */
+    const char *const *ports; /* -p: replaces the file's Port lines */
     size_t n_ports;
-    const char *const *host_keys; /* -h: before the file's */
+    const char *const *host_keys; /* -h: used before the file's HostKey lines */
     size_t n_host_keys;
     bool strict;
-    bool for_sshd; /* a review of a stock sshd's file: bad lines become notes, and nothing is said
-                    * of what the hub lacks */
+    /* lint a file for OpenSSH's sshd: bad lines become notes, and features that the hub lacks are
+     * not reported */
+    bool for_sshd;
 };
 
-/* Nothing is borrowed. err: "FILE:LINE: …". */
+/* Read and parse the server configuration. The result borrows nothing from the arguments. Error
+ * messages start with "FILE:LINE: ". */
 MUST_USE enum rc sshconf_server_read(const struct sshconf_server_args *args,
                                      struct sshconf_files *files, struct sshconf_server **out,
                                      struct err *err);
-/* After that has failed: read the files again from the disk, and append a note for each bad line.
- * The first is the one that sshconf_server_read reports. */
+/* After sshconf_server_read has failed, read the files again from disk and append a note for every
+ * bad line. The first note is the error that sshconf_server_read reported. */
 void sshconf_server_faults(const struct sshconf_server_args *args, struct sshconf_notes *out);
-/* One more owner, who will free it, too. Not for threads. Returns s. */
+/* Add a reference to the configuration and return it. Release each reference with
+ * sshconf_server_free. */
 struct sshconf_server *sshconf_server_share(const struct sshconf_server *s);
 void sshconf_server_free(struct sshconf_server *s);
 
-/* What a Match looks at. What is NULL or 0 is unknown: a Match that asks for it does not apply. */
+/* The properties of a connection that Match tests. A field that is NULL or 0 is unknown, and a
+ * Match that tests it does not apply. */
 struct sshconf_connection {
     const char *user;
     const char *const *groups;
     size_t n_groups;
-    const char *address; /* the client's; also its Host, because names are never looked up */
+    /* the client's address; also used for Match Host, because the hub does no reverse lookup */
+    const char *address;
     const char *local_address;
     uint16_t local_port;
 };
 
-/* The settings in force. They borrow from s and from the arena. */
+/* Compute the settings that apply to a connection. They borrow from s and from the arena. */
 void sshconf_server_rules(const struct sshconf_server *s, const struct sshconf_connection *c,
                           struct arena *arena, struct sshconf_rules *out);
 
-/* Visit the settings in force, and then the same with each Match that might apply if more were
- * known of the connection. So each value that a keyword can have for it is seen. */
+/* Call `visit` with the settings that apply to a connection, and again for each Match block that
+ * might apply if the connection's unknown fields were known. The visitor thus sees every value that
+ * a keyword could have. */
 void sshconf_server_variants(const struct sshconf_server *s, const struct sshconf_connection *c,
                              void (*visit)(void *arg, const struct sshconf_rules *rules),
                              void *arg);
 
-/* Is one key enough for AuthenticationMethods? */
+/* Return true if a single public key satisfies AuthenticationMethods. */
 bool sshconf_one_key_suffices(const struct sshconf_strings *methods);
 
-/* For a type of channel ("session", "direct-tcpip", "forwarded-tcpip" …), or for "global": all of a
- * connection together. 0: none. */
+/* Return the ChannelTimeout for a channel type such as "session" or "direct-tcpip", or for "global"
+ * (all channels of a connection together). 0 means no timeout. */
 uint32_t sshconf_channel_timeout_s(const struct sshconf_rules *r, const char *type);
 
-/* Append what sshd -T prints. c NULL: no Match applies. */
+/* Append the configuration in the format of sshd -T. If c is NULL, no Match block applies. */
 void sshconf_server_print(const struct sshconf_server *s, const struct sshconf_connection *c,
                           struct buf *out);
-/* Add sshd's -C to c: "user=ann,addr=192.0.2.1,laddr=…,lport=22". Groups are the caller's to add.
- */
+/* Parse the argument of sshd's -C, such as "user=ann,addr=192.0.2.1,laddr=…,lport=22", into c. The
+ * caller fills in the groups. */
 MUST_USE enum rc sshconf_connection_parse(const char *text, struct arena *arena,
                                           struct sshconf_connection *c, struct err *err);
 

@@ -1,7 +1,8 @@
-/* sshd - what the files behind server.h share, and nobody else needs.
+/* sshd - the parser's representation of sshd_config. Private to the files that implement server.h.
  *
- * A configuration is kept as its lines, each with its value parsed, in blocks. A block ends where a
- * Match begins, and where an included file begins or ends. The defaults are the last block. */
+ * A configuration is a list of blocks, each a list of lines with parsed values. A new block starts
+ * at each Match, and at the start and end of each included file. The last block holds the
+ * defaults. */
 #ifndef MOAT_SSH_CONFIG_SSHD_H
 #define MOAT_SSH_CONFIG_SSHD_H
 
@@ -16,7 +17,7 @@ struct sshd_line {
     struct sshconf_at at;
     struct sshconf_setting setting;
     struct sshd *of;
-    struct err *cause; /* while it is parsed */
+    struct err *cause; /* receives the details of a parse error; valid only while parsing */
     union {
         struct sshconf_number number;
         struct sshconf_string string;
@@ -30,42 +31,46 @@ struct sshd_line {
 
 struct sshd_block {
     struct sshd_block *next;
-    const struct sshd_match *match; /* NULL: it is global */
+    const struct sshd_match *match; /* NULL for global settings */
     struct sshd_line *lines;
 };
 
 struct sshd {
     struct sshconf_server server;
-    /* Settings that the server shows in another form. */
+    /* Raw settings that struct sshconf_server exposes in a derived form. */
     struct sshconf_strings ports, listen_addresses, penalties;
     struct sshconf_string kex, host_key_algorithms, ciphers, macs;
 
     struct sshd_block *blocks;
     bool for_sshd;
-    _Atomic size_t owners; /* worker threads share a configuration, too */
+    _Atomic size_t owners; /* reference count; atomic because worker threads also hold references */
     struct arena arena;
 };
 
-/* ---- sshd_values.c: what stands behind a keyword ---- */
+/* ---- sshd_values.c: the types of keyword values ---- */
 
 struct sshd_type {
-    size_t size;      /* of its member of a line's value */
-    size_t words_max; /* 0: any number */
-    const char *hint; /* what to write; NULL: one of the keyword's choices */
-    /* Set the line's value. False: there is none, and its cause may say more than the hint. */
+    size_t size;      /* size of this type's member of sshd_line.value */
+    size_t words_max; /* maximum number of arguments; 0 means no limit */
+    /* the expected syntax, for error messages; NULL lists the keyword's choices */
+    const char *hint;
+    /* Parses the line's arguments into line->value. Returns false if they are invalid, and may put
+     * details in line->cause. */
     bool (*parse)(struct sshd_line *line);
-    /* Append it, with a space before each word. NULL: it is shown in another form. */
+    /* Appends the value, with a space before each word. NULL if the setting is printed in a derived
+     * form. */
     void (*print)(const struct sshd_line *line, struct buf *out);
-    bool adds; /* it is a list of strings, and further lines add to it */
+    bool adds; /* the value is a list of strings, and repeating the keyword appends to it */
 };
 
 struct sshd_keyword {
     const char *name;
     const struct sshd_type *type;
-    size_t offset;        /* in struct sshd */
-    const char *fallback; /* the default, as it would be written; NULL: {0} */
-    const char *choices;  /* by their values, with commas between; synonyms behind | */
-    unsigned use;         /* enum ssh_purpose, or enum sshconf_permit_use */
+    size_t offset;        /* offset of the keyword's field in struct sshd */
+    const char *fallback; /* the default in sshd_config syntax; NULL leaves the field zeroed */
+    /* the allowed words in enum order, comma-separated; | separates synonyms */
+    const char *choices;
+    unsigned use; /* enum ssh_purpose, or enum sshconf_permit_use */
 };
 
 extern const struct sshd_type sshd_choice, sshd_count, sshd_limit, sshd_time, sshd_mask,
@@ -74,48 +79,52 @@ extern const struct sshd_type sshd_choice, sshd_count, sshd_limit, sshd_time, ss
     sshd_permits, sshd_rekey, sshd_startups, sshd_block_size, sshd_ports, sshd_addresses,
     sshd_penalties;
 
-/* A word of ListenAddress, whose port may stay 0, and one of PerSourcePenalties. */
+/* Parse one argument of ListenAddress (the port is 0 if omitted), or of PerSourcePenalties. */
 bool sshd_address_parse(const char *word, struct arena *arena, struct sshconf_listen *out);
 bool sshd_penalty_set(struct sshconf_penalties *p, const char *word);
 void sshd_penalties_print(const struct sshconf_penalties *p, struct buf *out);
 
 /* ---- sshd_keywords.c ---- */
 
-extern const struct sshd_keyword sshd_keywords[]; /* up to one without a name */
+extern const struct sshd_keyword sshd_keywords[]; /* ends with an entry without a name */
 const struct sshd_keyword *sshd_keyword_find(const char *name);
-bool sshd_keyword_is_rule(const struct sshd_keyword *k); /* may it stand in a Match? */
+/* Return true if the keyword is allowed in a Match block. */
+bool sshd_keyword_is_rule(const struct sshd_keyword *k);
 
-/* A keyword for something that a hub does not have. */
+/* An sshd_config keyword for a feature that the hub does not have. */
 struct sshd_absent {
     const char *name;
-    const char *reason; /* "the hub …" */
-    const char *off;    /* the value that says so, too; NULL: there is none */
-    bool stops;         /* any other would let more in, or be a barrier that is not there */
+    const char *reason; /* why the keyword does not apply, such as "the hub does its own logging" */
+    const char *off;    /* the value that disables the feature in sshd, or NULL */
+    /* any value but `off` is an error, because ignoring it would weaken access control */
+    bool stops;
 };
 
 #define SSHD_ABSENT_MAX 96
-extern const struct sshd_absent sshd_absent[]; /* up to one without a name */
+extern const struct sshd_absent sshd_absent[]; /* ends with an entry without a name */
 const struct sshd_absent *sshd_absent_find(const char *name);
 
 /* ---- sshd_match.c ---- */
 
 enum sshd_fit { SSHD_FITS_NOT, SSHD_MAY_FIT, SSHD_FITS };
 
-/* outer: the Match in which its file was included, or NULL. After a failure it fits nobody. */
+/* Parse a Match line. `outer` is the Match block that included the current file, or NULL. After a
+ * failure, *out matches no connection. */
 MUST_USE enum rc sshd_match_parse(const struct sshconf_setting *setting,
                                   const struct sshd_match *outer, struct arena *arena,
                                   const struct sshd_match **out, struct err *err);
 enum sshd_fit sshd_match_fit(const struct sshd_match *m, const struct sshconf_connection *c);
-bool sshd_match_is_all(const struct sshd_match *m); /* NULL is, too */
+/* Return true if the block applies to every connection, as "Match all" and NULL do. */
+bool sshd_match_is_all(const struct sshd_match *m);
 
 /* ---- server.c ---- */
 
-/* Set what the block's lines say, unless it is marked as seen, and mark it. */
+/* Apply each line of the block whose keyword is not marked in `seen` yet, and mark the keyword. */
 void sshd_apply(const struct sshd_block *block, bool seen[SSHD_KEYWORDS_MAX], struct arena *arena,
                 struct sshd *to);
 
 /* ---- sshd_review.c ---- */
 
-void sshd_review(struct sshd *s); /* add warnings to its notes */
+void sshd_review(struct sshd *s); /* Add warnings to the configuration's notes. */
 
 #endif

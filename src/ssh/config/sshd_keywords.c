@@ -1,5 +1,5 @@
-/* The keywords of sshd_config(5), of OpenSSH up to 10 and of the patches of Debian, Red Hat, SUSE,
- * FreeBSD and macOS. */
+/* The table of sshd_config(5) keywords up to OpenSSH 10, including those that Debian, Red Hat,
+ * SUSE, FreeBSD and macOS add. */
 #include "ssh/config/sshd.h"
 #include "ssh/proto/algorithms.h"
 

@@ -1,4 +1,4 @@
-/* Match: its conditions, and the connections that they are held against. */
+/* Parses the conditions of sshd_config's Match lines and tests connections against them. */
 #include "ssh/config/sshd.h"
 #include "ssh/proto/pattern.h"
 

@@ -1,4 +1,4 @@
-/* Reading a server's configuration: the command line, the file and what that includes, and then the
+/* Parses the server configuration: first the command line, then the file and its includes, then the
  * defaults. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"

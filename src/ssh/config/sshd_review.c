@@ -1,4 +1,4 @@
-/* Warnings about lines of sshd_config that are well formed, but have no effect or do harm. */
+/* Warnings about lines of sshd_config that are valid, but have no effect or are harmful. */
 #include "ssh/config/authorized_keys.h"
 #include "ssh/config/sshd.h"
 #include "ssh/config/usable.h"

@@ -1,4 +1,4 @@
-/* The types of sshd_config's values: how each is written, and how sshd -T prints it. */
+/* The value types of sshd_config: a parser for each, and its output format for sshd -T. */
 #include "core/base/mem.h"
 #include "ssh/config/sshd.h"
 #include "ssh/proto/algorithms.h"

@@ -1,7 +1,7 @@
-/* switches - the command line of ssh(1), with long options of the caller's among them.
+/* switches - parses the command line of ssh(1), which may also contain the caller's long options.
  *
- * Most switches are short for a setting, and become one. They may stand before and behind the
- * destination; the next word that is none begins the command. */
+ * Most switches are converted to the equivalent ssh_config setting. Switches may come before or
+ * after the destination. The first other word after the destination starts the remote command. */
 #ifndef MOAT_SSH_CONFIG_SWITCHES_H
 #define MOAT_SSH_CONFIG_SWITCHES_H
 
@@ -9,23 +9,24 @@
 
 struct sshconf_switches {
     struct sshconf_query query;        /* its destination may be NULL */
-    const char *command;               /* its words, with blanks between; NULL: none */
-    struct sshconf_texts long_options; /* with their values, word by word */
+    const char *command;               /* the remote command's words joined by spaces, or NULL */
+    struct sshconf_texts long_options; /* the long options and their values, one word per entry */
     const struct address *stdio;       /* -W */
     const char *log_file;              /* -E */
     const char *question;              /* -Q */
-    unsigned verbosity;                /* how many -v */
+    unsigned verbosity;                /* number of -v switches */
     bool print;                        /* -G */
     bool version;                      /* -V */
 };
 
-/* has_value: is the next word this long option's? It is given the name without dashes. The result
- * lives in the arena, and borrows the words, which end with NULL. */
+/* Parse a NULL-terminated argument list. has_value receives the name of a long option without
+ * dashes, and returns true if the option takes the next word as its value. The result is allocated
+ * in the arena and borrows the words. */
 MUST_USE enum rc sshconf_switches_parse(char *const *words, bool (*has_value)(const char *name),
                                         struct arena *arena, struct sshconf_switches *out,
                                         struct err *err);
 
-/* Add a setting behind all others, whatever its value has in it. */
+/* Append a setting after all others. The value may contain any characters. */
 void sshconf_switches_set(struct sshconf_switches *s, struct arena *arena, const char *keyword,
                           const char *value);
 

@@ -1,5 +1,5 @@
-/* wrappers - the rules of TCP wrappers (hosts_access(5)), which Debian's sshd obeys and the hub
- * does not. */
+/* wrappers - warns about TCP wrappers rules (hosts_access(5)), which Debian's sshd obeys but the
+ * hub ignores. */
 #ifndef MOAT_SSH_CONFIG_WRAPPERS_H
 #define MOAT_SSH_CONFIG_WRAPPERS_H
 
@@ -7,8 +7,8 @@
 
 #define SSHCONF_WRAPPERS_DIR "/etc"
 
-/* Warn of the first rule in dir's hosts.deny, and in its hosts.allow, that keeps clients from sshd.
- */
+/* Add a warning for the first rule that denies clients access to sshd in each of dir/hosts.deny and
+ * dir/hosts.allow. */
 void sshconf_wrappers_review(const char *dir, struct sshconf_notes *notes);
 
 #endif

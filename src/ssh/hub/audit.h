@@ -1,9 +1,9 @@
-/* audit - the hub's record of who came, what they reached and what they were refused: lines that
- * are chained by hashes (docs/internals/formats/audit.md).
+/* audit - the hub's audit log: logins, forwards and denials, as hash-chained lines
+ * (docs/internals/formats/audit.md).
  *
- * Writing never fails for the caller: lines that the disk does not take are counted, and told of in
- * the log and in the next line that it takes. Denials cost their sender nothing, so they are
- * rationed, and counted likewise. */
+ * A write never fails for the caller. Lines that cannot be written are counted, and the count is
+ * reported in the hub's log and in the next audit line. Denials cost a client nothing, so they are
+ * rate-limited, and omitted ones are counted in the same way. */
 #ifndef MOAT_SSH_HUB_AUDIT_H
 #define MOAT_SSH_HUB_AUDIT_H
 
@@ -13,55 +13,64 @@
 
 #include <stdio.h>
 
-#define AUDIT_FILE            "audit.log" /* in the state directory */
-#define AUDIT_TEXT_MAX        1024u       /* bytes; a longer one is cut */
-#define AUDIT_LINE_MAX        (32u << 10)
-#define AUDIT_BURST           1000u      /* denials of either kind in a row; after these … */
-#define AUDIT_DENIED_MS       100u       /* … one in so long to clients that have logged in, */
-#define AUDIT_LOGIN_DENIED_MS 10000u     /* and one to strangers, */
-#define AUDIT_RESERVE         (1u << 30) /* who leave so many bytes of the disk free, or a tenth */
-#define AUDIT_BUCKETS         61u /* that keys are spread over, so that a flood hides few others */
+#define AUDIT_FILE     "audit.log" /* file name in the state directory */
+#define AUDIT_TEXT_MAX 1024u       /* longer text fields are truncated to this many bytes */
+#define AUDIT_LINE_MAX (32u << 10)
+/* denials of each kind that are logged before the rate limit applies */
+#define AUDIT_BURST 1000u
+/* after the burst, interval between logged denials for logged-in clients */
+#define AUDIT_DENIED_MS 100u
+/* after the burst, interval between logged login denials */
+#define AUDIT_LOGIN_DENIED_MS 10000u
+/* login denials are not logged if free disk space is below this or a tenth of the disk, whichever
+ * is less */
+#define AUDIT_RESERVE (1u << 30)
+/* keys are hashed into this many rate limits, so one key's flood affects few others */
+#define AUDIT_BUCKETS 61u
 
 enum audit_kind {
     AUDIT_LOGIN,
     AUDIT_LOGOUT,       /* with totals */
-    AUDIT_LISTEN,       /* a reverse tunnel begins */
+    AUDIT_LISTEN,       /* a remote forward starts */
     AUDIT_UNLISTEN,     /* with totals */
-    AUDIT_FORWARD,      /* a connection is let through */
+    AUDIT_FORWARD,      /* a forwarded connection is allowed */
     AUDIT_CLOSE,        /* with totals */
-    AUDIT_ALLOW,        /* an owner lets in the key that is the reason */
-    AUDIT_RELEASE,      /* an administrator has freed a name */
-    AUDIT_DENIED,       /* to a client that has logged in */
+    AUDIT_ALLOW,        /* an endpoint's owner allows the key given in `reason` */
+    AUDIT_RELEASE,      /* an administrator released an endpoint's name */
+    AUDIT_DENIED,       /* a request of a logged-in client is denied */
     AUDIT_LOGIN_DENIED, /* a login is denied */
 };
 
-struct audit_event { /* texts may be NULL, and may hold any bytes */
+struct audit_event { /* Strings may be NULL, and may contain any bytes. */
     enum audit_kind kind;
-    uint64_t session; /* a number that its lines share; 0: none */
-    const char *from; /* address and port */
+    uint64_t session; /* the session's number, or 0 if there is no session */
+    const char *from; /* the client's address and port */
     const char *account;
     const char *key;    /* fingerprint */
-    const char *addr;   /* what is listened at, or opened */
-    const char *reason; /* the rule that allowed it, the refusal, or why it ended */
+    const char *addr;   /* the address listened on or connected to */
+    const char *reason; /* the allowing rule, or the cause of a denial or close */
     uint64_t bytes_in, bytes_out, duration_ms; /* totals; "in" is from the client */
 };
 
 struct audit;
 
-/* Open or create the file, before privileges are dropped. RC_LOCKED: another hub writes to it. */
+/* Open or create the audit log. Call this before dropping privileges. Returns RC_LOCKED if another
+ * hub is writing to the file. */
 MUST_USE enum rc audit_open(struct env *env, const char *path, struct audit **out, struct err *err);
-void audit_write(struct audit *a, const struct audit_event *e); /* a NULL: nothing is recorded */
+/* Append an event. Does nothing if `a` is NULL. */
+void audit_write(struct audit *a, const struct audit_event *e);
 void audit_close(struct audit *a);
 
 struct audit_reading {
     const char *path;
-    FILE *shown;      /* gets each event as a line for people; may be NULL */
-    FILE *complaints; /* gets a sentence for each damaged line */
+    FILE *shown;      /* receives each event as a human-readable line; may be NULL */
+    FILE *complaints; /* receives a message for each damaged line */
     size_t lines, damaged;
-    char hash[CHAIN_LOG_HASH_LEN + 1]; /* of the last line */
+    char hash[CHAIN_LOG_HASH_LEN + 1]; /* hash of the last line */
 };
 
-/* Check a log's chain, one line at a time. False: it cannot be read, and errno says why. */
+/* Read an audit log line by line and verify its hash chain. Returns false, with errno set, if the
+ * file cannot be read. */
 MUST_USE bool audit_read(struct audit_reading *r, FILE *file);
 
 #endif

@@ -1,4 +1,4 @@
-/* Reading an audit log, which anybody may have changed. */
+/* Reads and verifies an audit log. The file's contents are not trusted. */
 #include "core/base/text.h"
 #include "core/text/json_lex.h"
 #include "ssh/hub/audit.h"

@@ -1,4 +1,5 @@
-/* Going into the background. The command returns only when the hub listens, or has said why not. */
+/* Daemonizes the hub. The parent process exits only when the hub is listening or has reported why
+ * it could not start. */
 #include "ssh/hub/inner.h"
 
 #include <errno.h>

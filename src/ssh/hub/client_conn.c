@@ -1,4 +1,5 @@
-/* What all parts of the hub do with a guest: end it, and write down what it has done. */
+/* Operations on a client connection that all parts of the hub use: disconnecting it, probing it,
+ * and writing its audit events. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 #include "ssh/proto/request.h"

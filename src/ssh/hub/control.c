@@ -1,5 +1,5 @@
-/* The hub's end of its control socket (docs/internals/formats/hub.md): one request, one answer.
- * Only the user who has started the hub can connect to it. */
+/* The server side of the hub's control socket (docs/internals/formats/hub.md). Each connection
+ * carries one request and one response. Only the user who started the hub can connect. */
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "ssh/hub/inner.h"

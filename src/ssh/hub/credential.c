@@ -1,6 +1,6 @@
-/* The certificate with which a key has claimed endpoints. It is kept once, however many endpoints
- * there are, and counts towards the key's memory. Their lines have a reference in its place
- * (docs/internals/formats/hub.md). */
+/* Stores the certificates with which keys have claimed endpoints. Each certificate is stored once,
+ * however many endpoints use it, and counts towards its key's memory limit. In the names file,
+ * endpoints refer to the certificate instead of repeating it (docs/internals/formats/hub.md). */
 #include "core/base/mem.h"
 #include "core/crypto/digest.h"
 #include "ssh/hub/inner.h"

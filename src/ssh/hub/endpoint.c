@@ -1,4 +1,5 @@
-/* The registry: which names there are, whose they are, and who serves them now. */
+/* The registry of endpoints: their names, their owners, and the sessions that currently serve
+ * them. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "ssh/hub/inner.h"

@@ -1,6 +1,6 @@
-/* One stream through the hub: from a guest's channel or from a socket, to a place that is dialled
- * or to a guest that serves an endpoint. The far end is connected before the near one hears a yes.
- */
+/* One forwarded connection through the hub. It runs from a client's channel or an accepted socket
+ * to either a dialed address or a client that serves an endpoint. The hub connects the far side
+ * before it confirms the near side's channel. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "net/io/dial.h"

@@ -1,4 +1,4 @@
-/* The hub's start, what it does when files change, and its stop. */
+/* The hub's startup, configuration reload and shutdown. */
 #include "ssh/hub/hub.h"
 
 #include "core/base/mem.h"

@@ -1,14 +1,13 @@
-/* inner - what the files of the running hub share. Private to this folder.
+/* inner - the structs and functions shared by the files of the running hub. Private to this folder.
  *
- *     account ── tenant ─┬─ guest ──── side ── forward
- *                        │    └─ claim
- *                        └─ endpoint ─┘
+ * A tenant is one key in one account, and a client_conn is one SSH connection of a tenant. An
+ * endpoint is an address that a tenant owns, and a claim records that a client_conn currently
+ * serves an endpoint. A forward is one forwarded connection, and has two sides.
  *
- * A tenant is a key in an account, a guest is one of its connections. An endpoint is a name that a
- * tenant owns, and a claim says that a guest serves it now. A forward is one stream through the
- * hub. Whatever counts references is kept alive by what stands to the right of it.
+ * References keep objects alive in this direction: a side holds its client_conn; a client_conn and
+ * an endpoint hold their tenant; a tenant holds its account.
  *
- * Each file below calls only those before it. */
+ * Each file listed below calls only the files listed before it. */
 #ifndef MOAT_SSH_HUB_INNER_H
 #define MOAT_SSH_HUB_INNER_H
 
@@ -26,51 +25,59 @@
 #include "ssh/proto/channel.h"
 #include "ssh/proto/share.h"
 
-#define HUB_SLICE_US        100u        /* after so much work for accounts, the loop takes a turn */
-#define HUB_RECORDS_AT_ONCE 16u         /* of an account's ended streams in one turn */
-#define HUB_CREDENTIALS_MAX (8u << 20)  /* bytes of certificates that one key's endpoints keep */
-#define HUB_LOGIN_FREE      (64u << 10) /* bytes of a login that are not charged to its key */
+#define HUB_SLICE_US 100u /* account jobs yield to the event loop after this much work */
+/* limit on an account's paced audit records per loop iteration */
+#define HUB_RECORDS_AT_ONCE 16u
+/* limit on the bytes of certificates stored for one key's endpoints */
+#define HUB_CREDENTIALS_MAX (8u << 20)
+/* a login up to this size is not charged to its key's memory limit */
+#define HUB_LOGIN_FREE (64u << 10)
 
 struct hub_counts {
-    uint64_t sessions, claims, channels;                                 /* now */
-    uint64_t connections, logins, unauthenticated, evictions, penalties; /* since the start */
+    uint64_t sessions, claims, channels;                                 /* current values */
+    uint64_t connections, logins, unauthenticated, evictions, penalties; /* totals since startup */
     uint64_t forwards, denials, takeovers, bytes, reloads, reloads_failed;
 };
 
 struct hub {
     const struct hub_options *opt;
     struct hub_log log;
-    struct log_window ratelimit; /* of strangers */
+    struct log_window ratelimit; /* limits log lines about unauthenticated clients */
     struct io_loop *loop;
     struct env *env;
     struct monitor *monitor;
     struct signer *signer;
     struct monitor_config config;
-    char *host_key_algorithms; /* the latest setting that fits the signer's keys */
+    /* the latest HostKeyAlgorithms value that matched the signer's keys */
+    char *host_key_algorithms;
     struct permit_hub permit;
     struct audit *audit;
     struct penalties *penalties;
-    struct names *names; /* NULL: they are not kept */
+    struct names *names; /* the file of endpoint owners; NULL if they are not stored */
     struct preauth preauth;
-    struct ssh_share unauthenticated; /* of all that have not logged in */
+    /* the time budget shared by all sessions that have not logged in */
+    struct ssh_share unauthenticated;
     struct list listeners;
-    struct list clients;      /* whose sessions have not closed */
-    struct list endpoints;    /* the oldest first */
-    struct list left_sides;   /* of streams that still send the rest of a closed session's data */
-    struct list *next_ticked; /* in `guests`, while a tick is under way; else NULL */
+    struct list clients;   /* client connections whose sessions have not closed */
+    struct list endpoints; /* oldest first */
+    /* sides of forwards that are still sending data from a closed session */
+    struct list left_sides;
+    /* the next entry of `clients` while a tick is in progress; otherwise NULL */
+    struct list *next_ticked;
     struct map accounts, tenants, by_name;
-    struct account *banner_account; /* has the Banner for accounts that do not exist; may be NULL */
-    bool serves_all;                /* accounts */
+    /* supplies the Banner for accounts that do not exist; may be NULL */
+    struct account *banner_account;
+    bool serves_all; /* the hub serves all accounts, not only its own */
     bool stopping;
-    struct list runnable; /* accounts whose next job waits for the loop */
+    struct list runnable; /* accounts whose next job is waiting to run on the loop */
     struct timer work;
-    size_t busy_accounts;  /* that have jobs */
-    size_t stale_accounts; /* that do not follow the last configuration yet */
-    uint64_t reloads_due;  /* reported when no account is stale any more */
+    size_t busy_accounts;  /* number of accounts that have jobs */
+    size_t stale_accounts; /* number of accounts that have not applied the latest configuration */
+    uint64_t reloads_due;  /* reloads to report once no account is stale */
     uint64_t descriptors_max;
     uint64_t endpoints_made;
     uint64_t rewrites;
-    uint64_t rewritten_ns; /* when all names were last written */
+    uint64_t rewritten_ns; /* when the names file was last rewritten */
     struct hub_counts counts;
 };
 
@@ -98,33 +105,39 @@ struct account {
     size_t refs;
     char *name;
     struct permit_account entry;
-    struct permit_keys *keys; /* NULL: there is no such account, or the keeper has not said yet */
-    bool is_large;            /* its files are not parsed on the loop */
-    bool is_stale;            /* a reload waits for it */
-    struct list clients, endpoints; /* those that `update` has still to check are in its lists */
-    struct ssh_share share;         /* of its sessions */
-    struct io_share *io;            /* of its sessions' sockets, streams and published ports */
-    uint64_t records_turn; /* of the loop, in which client_conn_audit_paced has written `records` */
+    /* NULL if the account does not exist or the monitor has not sent it yet */
+    struct permit_keys *keys;
+    bool is_large; /* the account's files are large, so they are parsed on a thread */
+    bool is_stale; /* the account has not applied the latest configuration yet */
+    /* entries that an update has yet to check are in the update's lists instead */
+    struct list clients, endpoints;
+    struct ssh_share share; /* the time budget of the account's sessions */
+    /* the I/O budget of the account's sessions, forwards and published ports */
+    struct io_share *io;
+    /* the loop iteration in which client_conn_audit_paced wrote `records` records */
+    uint64_t records_turn;
     unsigned records;
     struct list jobs;
     struct list in_runnable;
-    struct update *update; /* the job for its newest files, until that begins */
+    /* the job that applies the account's newest files, until that job starts */
+    struct update *update;
     struct lookup thread;
-    struct hub_job *running; /* on that thread */
+    struct hub_job *running; /* the job that is running on `thread` */
 };
 
 enum job_next {
-    JOB_DONE,          /* free it */
+    JOB_DONE,          /* the job is finished and can be freed */
     JOB_AGAIN,         /* call `step` again */
     JOB_RUN_HERE,      /* call `run`, and then `step` again */
-    JOB_RUN_ON_THREAD, /* the same, but `run` may take long */
+    JOB_RUN_ON_THREAD, /* call `run` on a thread, and then `step` again */
 };
 
-struct hub_job { /* the first member of a struct on the heap */
+struct hub_job { /* Must be the first member of a heap-allocated struct. */
     struct list link;
-    enum job_next (*step)(struct hub_job *job); /* on the loop; takes microseconds */
-    void (*run)(struct hub_job *job);           /* uses only the job and the account's keys */
-    bool has_begun, is_urgent;                  /* set by work.c */
+    /* Runs on the event loop, and must take only microseconds. */
+    enum job_next (*step)(struct hub_job *job);
+    void (*run)(struct hub_job *job); /* May access only the job and the account's keys. */
+    bool has_begun, is_urgent;        /* set by work.c */
 };
 
 struct tenant {
@@ -134,47 +147,52 @@ struct tenant {
     char key[SSH_FINGERPRINT_MAX];
     struct permit_limits limits;
     uint32_t sessions, channels, names, sockets;
-    uint64_t held;  /* bytes that wait in its streams, as of the last tick */
-    uint64_t kept;  /* bytes of its credentials */
-    uint64_t lines; /* bytes of its sessions' login_weight */
+    uint64_t held;  /* bytes buffered in the tenant's forwards at the last tick */
+    uint64_t kept;  /* bytes of the tenant's stored certificates */
+    uint64_t lines; /* sum of login_weight over the tenant's sessions */
     struct list credentials;
-    struct list spare; /* its endpoints on picked ports that nobody serves */
+    struct list spare; /* the tenant's endpoints on hub-allocated ports that no session serves */
     struct splice_rate rate;
     struct log_window ratelimit;
 };
 
-struct account *account_find(const struct hub *hub, const char *name); /* NULL: none */
+/* Returns NULL if the account is not loaded. */
+struct account *account_find(const struct hub *hub, const char *name);
 struct account *account_hold(struct hub *hub, const char *name);
-void account_drop(struct account *a); /* takes NULL */
-/* How a job is to run account_authorize for this key. */
+void account_drop(struct account *a); /* Release a reference. Accepts NULL. */
+/* Return whether a job should run account_authorize for this key on the loop or on a thread. */
 enum job_next account_authorize_where(const struct account *a, struct slice blob);
-/* permit_login_authorize, within a job's `run`. */
+/* Call permit_login_authorize with the account's keys. Use this only in a job's `run`. */
 MUST_USE enum rc account_authorize(const struct account *a, struct permit_attempt attempt,
                                    struct permit_login *out, struct permit_refusal *refusal);
-/* The configuration has changed. The reload is reported once all accounts have settled. */
+/* Mark all accounts as stale after a configuration change. The reload is logged once every account
+ * has applied it. */
 void accounts_reload(struct hub *hub);
-void account_reload_done(
-    struct account *a); /* its sessions and endpoints follow the configuration */
-/* As permit_hub.expects. */
+void account_reload_done(struct account *a); /* Record that the account's sessions and endpoints now
+                                                conform to the new configuration. */
+/* Implements permit_hub.expects. */
 bool accounts_expect(void *hub, const struct permit_login *login, const struct address *name);
 void accounts_close(struct hub *hub);
 
 struct tenant *tenant_hold(struct hub *hub, const char *account, const char *key);
-void tenant_drop(struct tenant *t);  /* takes NULL */
-void tenant_limit(struct tenant *t); /* as the policy has it now */
+void tenant_drop(struct tenant *t);  /* Release a reference. Accepts NULL. */
+void tenant_limit(struct tenant *t); /* Load the tenant's limits from the current policy. */
 enum tenant_resource { TENANT_SESSION, TENANT_CHANNEL, TENANT_NAME };
-/* May it have one more? RC_LIMIT. */
+/* Return RC_LIMIT if the tenant has reached its limit of sessions, channels or endpoints. */
 MUST_USE enum rc tenant_has_room(const struct tenant *t, enum tenant_resource pending_listen,
                                  struct err *err);
 
 /* ---- work.c ---- */
 
 void work_init(struct hub *hub);
-/* Take the job over. Its first step comes later, after the account's earlier jobs. */
+/* Queue a job and take ownership of it. Its first step runs later, after the account's earlier
+ * jobs. */
 void work_add(struct account *a, struct hub_job *job);
-/* The same, but ahead of the jobs that wait: strangers can queue any number of login attempts. */
+/* Like work_add, but ahead of the waiting jobs, because unauthenticated clients can queue any
+ * number of login attempts. */
 void work_add_urgent(struct account *a, struct hub_job *job);
-void work_add_before(struct hub_job *later, struct hub_job *job); /* within a step of `later` */
+/* Queue `job` ahead of `later`. Call this only from a step of `later`. */
+void work_add_before(struct hub_job *later, struct hub_job *job);
 bool work_is_done(void *hub);
 
 /* ---- credential.c ---- */
@@ -184,81 +202,89 @@ struct credential {
     struct tenant *owner;
     size_t refs;
     struct buf blob;
-    struct buf reference; /* stands for it in the file of names */
-    uint64_t written;     /* hub.rewrites when it was last written there; 0: never */
+    struct buf reference; /* the short reference that replaces the certificate in the names file */
+    /* value of hub.rewrites when this was last written to the names file; 0 if never */
+    uint64_t written;
 };
 
-/* May the key claim an endpoint with this key or certificate? RC_LIMIT. */
+/* Return RC_LIMIT if the tenant has no room to store this certificate for an endpoint. */
 MUST_USE enum rc credential_has_room(const struct tenant *t, struct slice blob, struct err *err);
-/* blob may be a reference. NULL: it is a plain key, or refers to nothing. */
+/* Find or store a certificate, and take a reference to it. `blob` may also be a credential's
+ * `reference`. Returns NULL for a plain key or an unknown reference. */
 struct credential *credential_hold(struct tenant *t, struct slice blob);
-void credential_drop(struct credential *c); /* takes NULL */
+void credential_drop(struct credential *c); /* Release a reference. Accepts NULL. */
 
-/* ---- guest.c ---- */
+/* ---- client_conn.c ---- */
 
 struct client_conn {
-    struct layer layer; /* below the session's, which it outlives */
+    struct layer layer; /* sits below the session's layer, and outlives it */
     struct list link;
     struct hub *hub;
     size_t refs;
     uint64_t number;
     struct io_conn *conn;
     struct ssh_session *session;
-    bool ready;   /* it has logged in */
-    bool ending;  /* it was told to go, or has gone */
-    bool revoked; /* its key is no longer authorized */
+    bool ready;   /* the client has logged in */
+    bool ending;  /* the connection is being closed or is already closed */
+    bool revoked; /* the client's key has lost its authorization */
     struct address from;
     char local_address[IO_PEER_TEXT_MAX];
     uint16_t local_port;
     struct preauth_slot slot;
-    struct monitor_call *signing; /* of an exchange */
-    struct monitor_call *call;    /* for its login; later for a proof of the host's keys */
-    struct timer delay;           /* of a refusal */
+    struct monitor_call *signing; /* the pending request to sign a key exchange */
+    /* the pending account lookup; after the login, the pending host key proof */
+    struct monitor_call *call;
+    struct timer delay; /* delays the denial of a login attempt */
     struct timer linger;
-    struct timer probe_timer;   /* runs until it is heard again */
-    struct ssh_mark probe_mark; /* of the probe */
+    struct timer probe_timer;   /* runs from a probe until the client sends something */
+    struct ssh_mark probe_mark; /* stream position of the probe */
 
-    struct account *account; /* NULL: it has not named one */
-    struct ssh_login key;    /* the one that it has tried last */
+    struct account *account; /* NULL until the client has sent a user name */
+    struct ssh_login key;    /* the key that the client tried last */
     struct buf blob;
-    uint32_t refused;                   /* keys */
-    char unlisted[SSH_FINGERPRINT_MAX]; /* the last of them that no line names; "": none */
+    uint32_t refused; /* number of denied keys */
+    /* the last denied key that is not in authorized_keys, or "" */
+    char unlisted[SSH_FINGERPRINT_MAX];
     struct permit_login login;
     struct tenant *tenant;
-    struct list in_account; /* once it has a tenant */
-    unsigned reviews;       /* of its login, that wait or run */
+    struct list in_account; /* linked once `tenant` is set */
+    unsigned reviews;       /* number of queued or running jobs that recheck this login */
 
     struct list claims, sides, programs;
-    struct pending_listen *pending_listen; /* its request to listen, until that is answered */
-    const struct permit_allowed *allowed;  /* a program's */
+    struct pending_listen *pending_listen; /* the remote forward request that has no reply yet */
+    const struct permit_allowed *allowed;  /* the keys that the session's allow= command named */
     uint64_t since_ns;
-    uint64_t used_ns;   /* when it last had a channel, … */
-    uint64_t active_ns; /* … and when one last carried something */
+    uint64_t used_ns;   /* when the connection last had a channel */
+    uint64_t active_ns; /* when a channel last carried data */
 };
 
 void client_conn_unref(struct client_conn *cc);
-/* What a login is charged for its copy of the key's lines: nothing, unless they are unusually
- * large. */
+/* Return the memory to charge to a key for this login's copy of its authorized_keys options. This
+ * is 0 unless the copy is unusually large. */
 static inline uint64_t login_weight(const struct permit_login *l)
 {
     return l->arena.total > HUB_LOGIN_FREE ? l->arena.total : 0;
 }
 struct sshconf_connection
-client_conn_addresses(const struct client_conn *cc); /* its addresses and port */
+/* Return the client address, local address and local port, for Match. */
+client_conn_addresses(const struct client_conn *cc);
 void client_conn_disconnect(struct client_conn *cc, enum ssh_reason reason, const char *fmt, ...)
     PRINTF(3, 4);
-/* End it unless it is heard within HUB_PROBE_MS, or later on a slow link: its key has another
- * session that could serve. */
+/* Probe the client, and disconnect it unless it responds within HUB_PROBE_MS (longer on a slow
+ * link). Used when another session of the same key could serve instead. */
 void client_conn_probe(struct client_conn *cc);
 void client_conn_audit(const struct client_conn *cc,
-                       struct audit_event event); /* fills in who it is */
-/* The same for events that may come in thousands: beyond HUB_RECORDS_AT_ONCE in one turn, they are
- * written by the account's jobs. `from`, `place` and `reason` must be set, and are copied. */
+                       struct audit_event event); /* Write an audit event, filling in the fields
+                                                     that identify the client. */
+/* Like client_conn_audit, for events that may occur by the thousand. Beyond HUB_RECORDS_AT_ONCE
+ * events in one loop iteration, the account's job queue writes them. `from`, `addr` and `reason`
+ * must be set, and are copied. */
 void client_conn_audit_paced(struct client_conn *cc, struct audit_event event);
-/* Record a refusal. headline: sshd's words for it. place may be NULL. */
+/* Log and audit a denied request. `headline` is sshd's message for it. `addr` may be NULL. */
 void client_conn_denied(struct client_conn *cc, const char *headline, const struct address *addr,
                         const char *text);
-/* Is ChannelTimeout over, for a channel of this type that was last active then? */
+/* Return true if ChannelTimeout has expired for a channel of this type that was last active at
+ * active_ns. */
 bool client_conn_is_idle(const struct client_conn *cc, const char *type, uint64_t active_ns);
 
 /* ---- endpoint.c ---- */
@@ -266,49 +292,54 @@ bool client_conn_is_idle(const struct client_conn *cc, const char *type, uint64_
 struct endpoint {
     struct permit_endpoint is;
     struct map_node node;
-    struct list link;      /* empty: it was removed */
-    struct list same_name; /* a ring without a head, by number */
+    struct list link;      /* unlinked once the endpoint is removed */
+    struct list same_name; /* circular list of endpoints with the same name, oldest first */
     struct list in_spare, in_account;
     struct hub *hub;
     size_t refs;
     uint64_t number;
     struct tenant *owner;
-    struct credential *credential; /* NULL: `line` has the key itself */
-    struct buf line;               /* its struct name, as the file has it */
-    char *file;                    /* of is.at */
+    struct credential *credential; /* NULL if `line` contains the key itself */
+    struct buf line; /* the endpoint's line in the names file (a formatted struct name) */
+    char *file;      /* owns the string is.at.file */
     bool picked;
-    struct list claims; /* the next to be asked first */
+    struct list claims; /* the sessions that serve it; the first gets the next connection */
     struct publication *publication;
-    uint64_t bytes_in, bytes_out; /* from and to its owner */
+    uint64_t bytes_in, bytes_out; /* bytes from and to the endpoint's owner */
 };
 
 struct claim {
     struct list in_endpoint, in_client;
     struct endpoint *endpoint;
     struct client_conn *client_conn;
-    struct address asked;            /* as the guest spelled it, which is how it knows it again */
-    char binds[2][ADDRESS_NAME_MAX]; /* the addresses on which its port is published, or "" */
+    /* the address as the client spelled it, which forwarded channels must repeat */
+    struct address asked;
+    char binds[2][ADDRESS_NAME_MAX]; /* the addresses on which the port is published, or "" */
     uint64_t since_ns;
-    uint64_t bytes_in, bytes_out; /* the endpoint's, at that time; once withdrawn, its own */
+    /* the endpoint's totals at since_ns; after claim_withdraw, the claim's own totals */
+    uint64_t bytes_in, bytes_out;
 };
 
-/* Read the names, and write them anew. The endpoints are not judged yet. */
+/* Load the endpoints from the names file and rewrite the file. The endpoints are not yet checked
+ * against the configuration. */
 MUST_USE enum rc endpoints_open(struct hub *hub, int dir, struct err *err);
-/* As permit_hub.next. */
+/* Implements permit_hub.next. */
 const struct permit_endpoint *endpoints_next(void *hub, const struct address *name,
                                              const struct permit_endpoint *after);
-struct endpoint *endpoint_of(const struct permit_endpoint *is); /* takes NULL */
+struct endpoint *endpoint_of(const struct permit_endpoint *is); /* Accepts NULL. */
 
 struct endpoint *endpoint_new(struct tenant *owner, const struct address *name);
 void endpoint_apply_verdict(struct endpoint *e, const struct permit_listening *listening,
-                            struct sshconf_at at); /* the owner's line */
-void endpoint_remove(struct endpoint *e);          /* one without claims and publication */
-void endpoint_drop(struct endpoint *e);            /* takes NULL */
+                            struct sshconf_at at); /* `at` is the owner's authorized_keys line */
+/* The endpoint must have no claims and must not be published. */
+void endpoint_remove(struct endpoint *e);
+void endpoint_drop(struct endpoint *e); /* Release a reference. Accepts NULL. */
 
 struct claim *claim_add(struct endpoint *e, struct client_conn *cc, const struct address *asked,
                         bool picked);
 void claim_remove(struct claim *c, const char *why);
-/* The same in two parts: nobody is led to it any more; then it is recorded, and freed. */
+/* claim_remove in two steps: claim_withdraw stops routing connections to the claim, and
+ * claim_record_end audits and frees it. */
 void claim_withdraw(struct claim *c);
 void claim_record_end(struct claim *c, const char *why);
 void claim_apply_verdict(struct claim *c, const struct permit_listening *listening);
@@ -318,33 +349,38 @@ void claims_allow(struct client_conn *cc, const struct permit_allowed *allowed);
 /* ---- forward.c ---- */
 
 void forward_open(struct client_conn *cc, struct ssh_channel *c, const struct ssh_open *open);
-/* The layer for a socket that has come to an endpoint. from NULL: it is an administrator's, who
- * gets the control socket's line first. bound: the listener's address, or "". */
+/* Return the layer for a socket connection to an endpoint. `from` is NULL for an administrator's
+ * connection, which first receives the control socket's response line. `bound` is the listener's
+ * address, or "". */
 struct layer *forward_accept(struct endpoint *e, const struct address *from, const char *bound);
 void forwards_tick(struct client_conn *cc);
-void forwards_tick_left(struct hub *hub); /* the streams of sessions that have closed */
+/* Run the periodic checks for forwards whose sessions have closed. */
+void forwards_tick_left(struct hub *hub);
 void forwards_leave(struct client_conn *cc);
 
 /* ---- publish.c ---- */
 
-/* Bind, rebind or unbind, as the judgement says; the addresses of the endpoint's claims stay bound.
- * RC_AGAIN: the keeper is at it; ask again. */
+/* Bind, rebind or unbind the endpoint's real port or socket, as `listening` specifies. Addresses
+ * that the endpoint's claims use stay bound. Returns RC_AGAIN while the monitor is still binding;
+ * call it again later. */
 MUST_USE enum rc publish(struct endpoint *e, const struct permit_listening *listening,
                          const struct sshconf_rules *rules, struct sshconf_connection from,
                          struct err *err);
 void unpublish(struct endpoint *e);
-void publish_trim(
-    struct endpoint *e); /* unbind the addresses that no claim has, if there are claims */
+void publish_trim(struct endpoint *e); /* If the endpoint has claims, unbind the addresses that none
+                                          of them uses. */
 
 /* ---- listen.c ---- */
 
 void listen_request(struct client_conn *cc, const struct address *asked);
 void listen_cancel(struct client_conn *cc, const struct address *asked);
 void listen_leave(struct client_conn *cc, const char *why);
-/* Check its claims again. True: its owner is away, and has still to be checked. */
+/* Recheck the endpoint's claims against the configuration. Returns true if the owner is not
+ * connected and must be checked with listen_review_absent. */
 bool listen_review(struct endpoint *e);
 void listen_review_absent(struct endpoint *e, const struct permit_login *login);
-void listen_release(struct endpoint *e, const char *why); /* it is gone afterwards */
+/* Remove the endpoint and free its name. */
+void listen_release(struct endpoint *e, const char *why);
 
 /* ---- program.c ---- */
 
@@ -355,13 +391,15 @@ void programs_tick(struct client_conn *cc);
 
 void login_begin(struct client_conn *cc, const char *user);
 void login_try(struct client_conn *cc, const struct ssh_login *key);
-void login_failed(struct client_conn *cc, enum rc rc, const char *why); /* its session has closed */
+/* Log and count a session that closed without logging in. */
+void login_failed(struct client_conn *cc, enum rc rc, const char *why);
 struct hub_job *
-login_review(struct client_conn *cc); /* a job that ends it if its key is refused now */
+/* Return a job that disconnects the client if its key is not authorized any more. */
+login_review(struct client_conn *cc);
 
 /* ---- update.c ---- */
 
-/* As monitor_events.account. */
+/* Implements monitor_events.account. */
 void update_account(struct hub *hub, const char *name, struct permit_account *entry,
                     struct sshconf_files *files);
 
@@ -371,25 +409,25 @@ struct layer *session_accept(void *hub, struct io_conn *conn, struct slice peer)
 void session_evicted(struct preauth_slot *slot, const char *limit);
 void session_tick(struct client_conn *cc);
 
-/* ---- doors.c ---- */
+/* ---- listeners.c ---- */
 
-/* Bind what the configuration names, and close the rest. It fails if none can be bound, and then
- * closes none. */
+/* Bind the configured listen addresses and close all other listeners. If no address can be bound,
+ * this fails and closes nothing. */
 MUST_USE enum rc hub_listeners_bind(struct hub *hub, struct err *err);
 MUST_USE enum rc hub_listeners_start(struct hub *hub, struct err *err);
 void hub_listeners_close(struct hub *hub);
 
-/* ---- control.c, metrics.c: on_accept of their listeners ---- */
+/* ---- control.c, metrics.c: the on_accept callbacks of their listeners ---- */
 
 struct layer *control_accept(void *hub, struct io_conn *conn, struct slice peer);
 
-struct exporter *exporter_new(struct hub *hub); /* for free() */
+struct exporter *exporter_new(struct hub *hub); /* Release the result with free(). */
 struct layer *exporter_accept(void *exporter, struct io_conn *conn, struct slice peer);
 
-/* ---- daemon.c ---- */
+/* ---- background.c ---- */
 
-/* Go into the background. The process that was started shows what is written to *starter, and ends
- * with the status that background_report gives it. */
+/* Fork into the background. The parent process prints whatever is written to *starter, and exits
+ * with the status that is passed to background_report. */
 MUST_USE enum rc background_begin(bool keep_stderr, int *starter, struct err *err);
 void background_report(int starter, int status);
 

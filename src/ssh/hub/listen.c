@@ -1,7 +1,8 @@
-/* Reverse tunnels: how a guest comes to serve an endpoint, and how that ends.
+/* Remote forwards (-R): how a client starts and stops serving an endpoint.
  *
- * A request may have to wait, for the session that has the name or for the keeper. Anything can
- * change meanwhile, so it is judged from the beginning after each wait. */
+ * A request may have to wait for the monitor, or for the session that currently serves the
+ * endpoint. Anything can change in the meantime, so the request is authorized again after each
+ * wait. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/wr.h"

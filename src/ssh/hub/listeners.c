@@ -1,7 +1,9 @@
-/* Where the hub listens for SSH: Port and ListenAddress. As for sshd, one address is enough.
+/* The hub's SSH listeners (Port and ListenAddress). As in sshd, it is enough if one address can be
+ * bound.
  *
- * After a reload the hub may lack the right to bind a port below 1024 again. Then a socket on all
- * addresses stays open, and hangs up on connections to the addresses that are no longer listed. */
+ * At a reload the hub may lack the privilege to bind a port below 1024 again. In that case an
+ * existing wildcard socket stays open, and closes connections to addresses that are not in the new
+ * configuration. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 

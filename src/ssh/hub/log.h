@@ -1,4 +1,5 @@
-/* log - the hub's log: plain lines as sshd's, to standard error, a file, or syslog. */
+/* log - the hub's log: plain lines in sshd's format, written to standard error, a file or
+ * syslog. */
 #ifndef MOAT_SSH_HUB_LOG_H
 #define MOAT_SSH_HUB_LOG_H
 
@@ -6,22 +7,23 @@
 #include "core/env/log_limit.h"
 #include "ssh/hub/options.h"
 
-#define HUB_LOG_LINE_MAX    2048
-#define HUB_LOG_LINES_PER_S 200u /* lines about strangers, or about refusals to one key */
+#define HUB_LOG_LINE_MAX 2048
+/* limit on lines about unauthenticated clients, and on lines about one key's denials */
+#define HUB_LOG_LINES_PER_S 200u
 
 struct hub_log {
-    struct log events; /* for the libraries */
+    struct log events; /* adapter for library code that logs through struct log */
     unsigned level;    /* SSHCONF_LEVEL_… */
     int fd;
     bool to_syslog;
-    int starter; /* errors go there, too, while somebody waits for the start; -1: nobody */
+    int starter; /* also receives errors while the parent process waits for startup; otherwise -1 */
 };
 
 MUST_USE enum rc hub_log_open(struct hub_log *l, const struct hub_options *opt, int starter,
                               struct err *err);
 void hub_log_close(struct hub_log *l);
 
-/* What cannot be seen is escaped. */
+/* Log one line. Unprintable characters are escaped. */
 void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...) PRINTF(3, 4);
 #define HUB_ERROR(l, ...)   hub_log(l, SSHCONF_LEVEL_ERROR, __VA_ARGS__)
 #define HUB_INFO(l, ...)    hub_log(l, SSHCONF_LEVEL_INFO, __VA_ARGS__)

@@ -1,5 +1,5 @@
-/* How a guest gets in, and whether it may stay. A stranger hears the same whether or not the
- * account exists. */
+/* Authorizes a client's login, and rechecks it when the account's files change. An unauthenticated
+ * client gets the same responses whether or not the account exists. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 #include "ssh/hub/penalty.h"

@@ -1,4 +1,5 @@
-/* /metrics, for Prometheus. It names no account, key or endpoint, since anybody may ask. */
+/* The hub's /metrics for Prometheus. The metrics name no account, key or endpoint, because they are
+ * served without authentication. */
 #include "core/base/mem.h"
 #include "core/base/metric.h"
 #include "core/os/process.h"

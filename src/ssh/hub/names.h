@@ -1,7 +1,8 @@
-/* names - the file that says which key owns which endpoint (docs/internals/formats/hub.md).
+/* names - the file that records which key owns which endpoint (docs/internals/formats/hub.md).
  *
- * Changes are appended. One outlives the process as soon as it is written, and a loss of power a
- * moment later: it is synced on a thread, so that a slow disk holds up no tunnel. */
+ * Changes are appended. A change survives a process crash as soon as it is written, and a power
+ * failure once it is synced. The sync runs on a thread, so a slow disk does not delay any
+ * tunnel. */
 #ifndef MOAT_SSH_HUB_NAMES_H
 #define MOAT_SSH_HUB_NAMES_H
 
@@ -9,17 +10,19 @@
 #include "core/text/address.h"
 #include "net/io/loop.h"
 
-#define NAMES_FILE      "names"
-#define NAMES_STALE_MAX 1024u /* lines beyond twice the names; then the file is written anew */
+#define NAMES_FILE "names"
+/* the file is rewritten when its lines exceed twice the number of names plus this */
+#define NAMES_STALE_MAX 1024u
 
-/* With all that it takes to judge the owner's request again while it is away. */
+/* One endpoint in the names file, with everything needed to authorize the owner's request again
+ * while the owner is not connected. */
 struct name {
     const char *account;
     struct address addr;
-    const char *owner; /* fingerprints */
-    const char *ca;    /* "": none */
-    const char *host;  /* as the owner spelled it; of a socket, the path */
-    bool picked;       /* the hub has chosen the port */
+    const char *owner; /* fingerprint of the owner's key */
+    const char *ca;    /* fingerprint of the CA, or "" for a plain key */
+    const char *host;  /* the host as the owner spelled it, or the socket's path */
+    bool picked;       /* the hub allocated the port */
     const char *address, *local_address;
     uint16_t local_port;
     struct slice blob; /* the owner's key or certificate */
@@ -27,30 +30,35 @@ struct name {
 
 struct names;
 
-/* Told of each change, in their order. Of a name that is freed only account and place are set. */
+/* Called for each change in the file, in order. If `taken` is false, the name was released, and
+ * only `account` and `addr` are set. */
 typedef void names_visit(void *arg, const struct name *name, bool taken);
 
-/* A last line without its end was cut off, and is passed over. RC_VERSION, RC_CORRUPT. */
+/* Parse a names file. A last line without a newline is an interrupted write and is ignored. Returns
+ * RC_VERSION for an unsupported format, and RC_CORRUPT for a damaged file. */
 MUST_USE enum rc names_parse(struct slice text, names_visit *visit, void *arg, struct err *err);
-bool names_parse_line(struct slice text, names_visit *visit, void *arg); /* with its end */
-void names_format(const struct name *name, bool taken, struct buf *out); /* appends a line */
-/* Cut a line at its tabs. False: it has not n fields. */
+/* Parse one line, which must include its newline. */
+bool names_parse_line(struct slice text, names_visit *visit, void *arg);
+/* Append one line of the names file. */
+void names_format(const struct name *name, bool taken, struct buf *out);
+/* Split a line at its tabs, in place. Returns false unless it has exactly n fields. */
 MUST_USE bool names_split(char *line, char **fields, size_t n);
 
-/* Read the file in that directory, which stays the caller's. It is stale then. */
+/* Read the names file in the directory `dir`; the caller keeps that descriptor. The file starts out
+ * stale (see names_are_stale). */
 MUST_USE enum rc names_open(struct io_loop *loop, int dir, names_visit *visit, void *arg,
                             struct names **out, struct err *err);
 void names_close(struct names *f);
 
-/* A stale file is to be replaced by the lines of all n names. A
- * failure to write leaves it stale, and appends fail until then. */
+/* Return true if the file must be rewritten with the lines of all n current names. A failed write
+ * makes the file stale, and appends fail until it is replaced. */
 bool names_are_stale(const struct names *f, size_t n);
 MUST_USE enum rc names_append(struct names *f, struct slice line);
 MUST_USE enum rc names_replace(struct names *f, struct slice lines, size_t n);
-/* The same for a file that still works, without waiting for the disk: appends go on meanwhile, and
- * are carried over. Takes over `lines`. If it fails, the old file stays. */
+/* Like names_replace, but in the background, for a file that is still writable. Lines appended in
+ * the meantime are carried over. Takes ownership of `lines`. On failure the old file stays. */
 void names_compact(struct names *f, struct buf lines, size_t n);
-bool names_are_writable(
-    const struct names *f); /* no write has failed since the file was replaced */
+bool names_are_writable(const struct names *f); /* Return true if no write has failed since the file
+                                                   was last replaced. */
 
 #endif

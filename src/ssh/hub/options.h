@@ -1,30 +1,34 @@
-/* options - what a hub is started with, and where its own files are. */
+/* options - the hub's command-line options, and the default paths of its own files. */
 #ifndef MOAT_SSH_HUB_OPTIONS_H
 #define MOAT_SSH_HUB_OPTIONS_H
 
 #include "ssh/config/server.h"
 
-struct hub_options {                 /* {0} with what was given; NULL: it was not */
+struct hub_options {                 /* Options that were not given are zero or NULL. */
     struct sshconf_server_args args; /* -f, -o, -p, -h, --strict-openssh */
     const char *policy;
-    const char *state_dir; /* has the names of endpoints, and the audit log */
-    const char *control;   /* a socket */
+    const char *state_dir; /* holds the names file and the audit log */
+    const char *control;   /* path of the control socket */
     const char *metrics;   /* HOST:PORT */
     const char *log_file;
     bool log_to_stderr;
     bool foreground;
-    const char *config_path, *policy_path; /* absolute, for commands that run elsewhere */
+    /* absolute paths, for commands that run in another directory */
+    const char *config_path, *policy_path;
     struct arena arena;
 };
 
-/* Fill in the absolute paths, state_dir and control. The last two follow from the path of the
- * configuration, so whoever knows that finds them (moat-hub(8), FILES). */
+/* Fill in the absolute paths, state_dir and control. The last two are derived from the
+ * configuration file's path, so any command that knows that path can find them (moat-hub(8),
+ * FILES). */
 void hub_options_complete(struct hub_options *opt);
-/* Other places for both, which follow from -p and -o, too: for a second hub with the same file. */
+/* Derive different paths for state_dir and control, from -p and -o as well, so that a second hub
+ * can run with the same configuration file. */
 void hub_options_use_alternate_paths(struct hub_options *opt);
 void hub_options_fini(struct hub_options *opt);
 
-/* Make state_dir, unless it is there. RC_PERMISSION: another user may have put it there. */
+/* Create state_dir if it does not exist. Returns RC_PERMISSION if another user could have created
+ * the existing directory. */
 MUST_USE enum rc hub_options_make_state(const struct hub_options *opt, struct err *err);
 
 #endif

@@ -1,5 +1,6 @@
-/* Session channels (RFC 4254 6). Nothing runs on them: each gets one line and an exit status, but
- * for "allow=…", which stays open for as long as it is to count. */
+/* Session channels (RFC 4254 6). The hub runs no commands: each channel gets one line of output and
+ * an exit status. The exception is "allow=…", whose grant lasts as long as its channel stays
+ * open. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 #include "ssh/proto/wire.h"

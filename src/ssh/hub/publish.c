@@ -1,5 +1,6 @@
-/* An endpoint as a real port or socket. It stays bound while its owner is away, so that no other
- * program takes its place, and hangs up on whoever comes then. */
+/* Publishes an endpoint as a real port or Unix socket. The socket stays bound while the owner is
+ * not connected, so that no other program can take it; connections are closed immediately during
+ * that time. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 

@@ -1,5 +1,5 @@
-/* A guest's life, from the connection that is accepted to the one that is gone: what its SSH
- * session asks is handed to those who know. */
+/* The life cycle of a client connection, from accept to close. Routes the SSH session's callbacks
+ * to the parts of the hub that handle them. */
 #include "core/base/mem.h"
 #include "net/io/transit.h"
 #include "ssh/hub/inner.h"

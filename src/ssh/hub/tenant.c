@@ -1,4 +1,5 @@
-/* Accounts as the keeper last saw them, and what each of their keys has of the hub. */
+/* Accounts, as last reported by the monitor, and tenants: the resource usage and limits of each key
+ * in an account. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 

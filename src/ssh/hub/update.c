@@ -1,5 +1,5 @@
-/* What follows when an account's files have changed: they are parsed, and then each of its sessions
- * and endpoints is checked again. The old keys stay in force until the new ones are ready. */
+/* Applies a change to an account's files: parses them, then rechecks each of the account's sessions
+ * and endpoints. The old keys stay in effect until the new ones are parsed. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 

@@ -1,6 +1,6 @@
-/* Each account's queue of jobs: parsing its files, and checking keys, sessions and endpoints
- * against them. An account's jobs run one by one, so its keys do not change under a job. The
- * accounts take turns on the loop, and whatever may take long runs on a thread. */
+/* Each account's job queue, for parsing its files and checking keys, sessions and endpoints against
+ * them. An account's jobs run one at a time, so its keys never change during a job. Accounts are
+ * served round-robin on the event loop, and slow work runs on a thread. */
 #include "ssh/hub/inner.h"
 
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* An owner's grant (ssh/policy/reach.h), which the stock client can send: as its command. */
+/* The allow= command (ssh/policy/reach.h), with which an endpoint's owner grants access to other
+ * keys. It is a remote command so that a stock ssh client can send it. */
 #include "core/base/text.h"
 #include "ssh/policy/match.h"
 #include "ssh/policy/reach.h"

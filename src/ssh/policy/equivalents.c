@@ -1,5 +1,6 @@
-/* Each account gets two digests: one of its lines, and one of its endpoints and of all ways into
- * and out of it. The second is a sum, because twins list the same ways in different orders. */
+/* Finds equivalent accounts by comparing two digests for each account: one of its key lines, and
+ * one of its endpoints and of all allowed connections into and out of it. The second digest is a
+ * sum, because equivalent accounts list the same connections in different orders. */
 #include "ssh/policy/equivalents.h"
 
 #include "core/base/fnv.h"

@@ -1,5 +1,6 @@
-/* gate - what a forward in either direction must pass before any right counts: the switches and
- * ceilings of OpenSSH's files. For this folder only. */
+/* gate - the checks that every local or remote forward must pass before any grant is considered:
+ * the on/off switches in sshd_config and authorized_keys, and the ceiling (sshd_config's
+ * PermitOpen, PermitListen or PermitStreamLocal… list). Private to this folder. */
 #ifndef MOAT_SSH_POLICY_GATE_H
 #define MOAT_SSH_POLICY_GATE_H
 
@@ -10,37 +11,43 @@ struct permit_gate {
     const struct permit_hub *hub;
     const struct permit_login *login;
     enum sshconf_permit_use use;
-    struct address asked; /* a path in it is clean once it has passed */
+    struct address asked; /* the requested address; a path is normalized once the gate is passed */
     struct permit_verdict *verdict;
-    /* Set by permit_gate_pass: */
+    /* permit_gate_pass sets the remaining fields. */
     char shown[ADDRESS_TEXT_MAX];
-    const char *keyword; /* of the ceiling */
+    const char *keyword; /* the sshd_config keyword that acts as the ceiling, such as PermitOpen */
     struct sshconf_at ceiling_at;
     struct permit_match by_ceiling;
     struct permit_match by_key;
 };
 
-/* False: the verdict is a refusal. */
+/* Run the checks. Returns false if the request is denied; the verdict then has the reason. */
 MUST_USE bool permit_gate_pass(struct permit_gate *g);
 
-/* Would sshd let the key's own list pass it? */
+/* Return true if sshd would allow the request under the key's own permitopen or permitlisten
+ * list. */
 bool permit_gate_key_passes(const struct permit_gate *g);
 
-/* Is the key's line made for the other direction alone? It is if it takes the shell away, names
- * places for that direction, and none for this one. sshd would allow everything here. */
+/* Return true if the key's line is meant only for the opposite forwarding direction: it disables
+ * the shell and lists addresses for that direction, but none for this one. sshd would allow every
+ * address in this direction. */
 bool permit_gate_is_one_way(const struct permit_gate *g);
 
-/* Say which line decides … */
+/* Record in the verdict the location and text of the rule that decides the request. */
 void permit_gate_cite(const struct permit_gate *g, struct sshconf_at at, const char *fmt, ...)
     PRINTF(3, 4);
-void permit_gate_cite_key(const struct permit_gate *g); /* its list, or that it has none */
-/* … and then what follows from it. They return whether it is allowed. */
+/* Cite the key's permitopen or permitlisten list, or its absence. */
+void permit_gate_cite_key(const struct permit_gate *g);
+/* Set the verdict's outcome and message, after citing the rule. Both return whether the request is
+ * allowed. */
 bool permit_gate_allow(const struct permit_gate *g, const char *fmt, ...) PRINTF(2, 3);
 bool permit_gate_refuse(const struct permit_gate *g, enum permit_cause cause, const char *fmt, ...)
     PRINTF(3, 4);
 
-/* Has the login a line that accepts options? A line of TrustedUserCAKeys accepts none. */
+/* Return true if the login has a line to which key options can be added. A line in
+ * TrustedUserCAKeys cannot have options. */
 bool permit_gate_has_line(const struct permit_gate *g);
-const char *permit_gate_file(const struct permit_gate *g); /* of that line, without directories */
+/* Return the base name of the file that contains the login's line. */
+const char *permit_gate_file(const struct permit_gate *g);
 
 #endif

@@ -1,12 +1,13 @@
-/* graph - who can reach what on a hub, as a text or as a picture. Both are appended. */
+/* graph - shows which keys can reach which addresses on a hub, as text or as SVG. */
 #ifndef MOAT_SSH_POLICY_GRAPH_H
 #define MOAT_SSH_POLICY_GRAPH_H
 
 #include "ssh/policy/survey.h"
 
-/* Each place, and below it the keys that reach it, with the line that lets them. */
+/* Append each address, followed by the keys that can reach it and the rule that allows each key. */
 void permit_graph_text(const struct permit_survey *s, struct buf *out);
-/* Keys on the left, places on the right, and arrows between. */
+/* Append an SVG image with keys on the left, addresses on the right, and an arrow for each allowed
+ * connection. */
 void permit_graph_svg(const struct permit_survey *s, struct buf *out);
 
 #endif

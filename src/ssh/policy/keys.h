@@ -1,5 +1,4 @@
-/* keys - an account's files, parsed: what account.c, keys.c and login.c share, and nobody else
- * needs. */
+/* keys - the parsed key files of an account. Private to this folder. */
 #ifndef MOAT_SSH_POLICY_KEYS_H
 #define MOAT_SSH_POLICY_KEYS_H
 
@@ -8,27 +7,28 @@
 
 enum permit_role { PERMIT_KEYS, PERMIT_PRINCIPALS, PERMIT_CAS, PERMIT_REVOKED, PERMIT_BANNER };
 
-/* A line whose key or principal can be made out. It is parsed again for each login that it gives.
- */
+/* One line with a recognizable key or principal. The line is parsed again for each login that uses
+ * it. */
 struct permit_line {
     struct slice text;
     struct slice subject;
     unsigned number;
-    bool is_ca;                            /* by its options */
+    bool is_ca;                            /* the line has the cert-authority option */
     char fingerprint[SSH_FINGERPRINT_MAX]; /* "" for a principal */
 };
 
 struct permit_file {
     struct permit_file *next;
     enum permit_role role;
-    const char *setting; /* that names it, with its tokens */
+    const char *setting; /* the configured path, before its tokens were expanded */
     const char *path;
     struct slice text;
-    struct err failure; /* why it cannot be used; its rc is RC_OK if it can */
+    struct err failure; /* why the file is unusable; failure.rc is RC_OK if it is usable */
     struct permit_line *lines;
-    const struct permit_line **sorted; /* by fingerprint, then by number */
+    const struct permit_line **sorted; /* sorted by fingerprint, then by line number */
     size_t n_lines;
-    bool is_krl; /* RevokedKeys in binary form; only a certificate is searched without the index */
+    /* a binary RevokedKeys file; plain keys are looked up in `krl`, certificates in `text` */
+    bool is_krl;
     struct ssh_krl_index krl;
 };
 
@@ -36,28 +36,33 @@ struct permit_keys {
     struct sshconf_server *server;
     struct permit_account account;
     struct permit_file *files;
-    uint64_t *expected; /* sorted hashes of the endpoints that a permitlisten names */
+    /* sorted hashes of the endpoints that the account's permitlisten options name */
+    uint64_t *expected;
     size_t n_expected;
     struct sshconf_notes notes;
     struct arena arena;
 };
 
-/* permit_account_read, which also appends the files to a list, without their lines. */
+/* Like permit_account_read, but also appends each file to `list`, with its lines not parsed yet. */
 void permit_account_list(const struct permit_account *a, const struct sshconf_server *server,
                          enum permit_files which, struct sshconf_files *files, struct arena *arena,
                          struct permit_file **list);
-/* The first from here on that this setting names; NULL: none. A wildcard names several. */
+/* Return the first file, starting at `from`, that this setting names, or NULL. A setting with a
+ * wildcard can name several files. */
 const struct permit_file *permit_file_find(const struct permit_file *from, enum permit_role role,
                                            const char *setting);
 
-/* How many lines have this key, and where they stand in `sorted`. */
+/* Return the number of lines that have this key. *first is set to the index of the first of them in
+ * f->sorted. */
 size_t permit_file_search(const struct permit_file *f, const char *fingerprint, size_t *first);
-/* Of a file of RevokedKeys that has no failure. ca_fingerprint "": the blob is no certificate. */
+/* Return true if a RevokedKeys file, which must be usable, revokes this key or certificate.
+ * ca_fingerprint is "" if the blob is not a certificate. */
 bool permit_file_revokes(const struct permit_file *f, struct slice blob, const char *fingerprint,
                          const char *ca_fingerprint);
 MUST_USE enum rc permit_line_parse(const struct permit_keys *k, const struct permit_file *f,
                                    const struct permit_line *line, struct arena *arena,
                                    struct sshconf_authorized *out, struct err *err);
-unsigned permit_rsa_bits(const struct ssh_key *key); /* UINT_MAX: it is another kind */
+/* Return the size of an RSA key, or UINT_MAX for other key types. */
+unsigned permit_rsa_bits(const struct ssh_key *key);
 
 #endif

@@ -1,4 +1,5 @@
-/* Remote forwards (ssh/policy/reach.h): who gets a name, and what becomes of it. */
+/* Authorizes remote forwards (ssh/policy/reach.h): which key may own an endpoint's name, and
+ * whether the endpoint is published or pooled. */
 #include "core/base/ip.h"
 #include "ssh/policy/gate.h"
 

@@ -1,5 +1,6 @@
-/* The steps are sshd's: the account, the key by itself, the trusted CAs, then the lines of
- * authorized_keys. A line that refuses does not end the search; the first that admits does. */
+/* Authorizes a login in the same order as sshd: the account, the key itself, the trusted CAs, then
+ * the lines of authorized_keys. A line that denies the key does not end the search; the first line
+ * that allows it does. */
 #include "ssh/policy/login.h"
 
 #include "core/base/ip.h"

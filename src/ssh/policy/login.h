@@ -1,8 +1,8 @@
-/* login - may this key log in to this account now, and with which rights?
+/* login - decides whether a key may log in to an account, and with which permissions.
  *
- * An account's files are parsed once, into a `struct permit_keys`. A judgement then costs a binary
- * search and the lines of that key. A certificate's signature is verified once, and only if a line
- * names its CA. The keys never change, so any thread may use them. */
+ * An account's files are parsed once into a `struct permit_keys`. Each decision then costs a binary
+ * search plus parsing the lines of that key. A certificate's signature is verified once, and only
+ * if a line names its CA. A permit_keys is immutable, so any thread may use it. */
 #ifndef MOAT_SSH_POLICY_LOGIN_H
 #define MOAT_SSH_POLICY_LOGIN_H
 
@@ -12,93 +12,105 @@
 #include "ssh/proto/key.h"
 #include "ssh/proto/server.h"
 
-#define PERMIT_QUICK_BYTES 4096u /* of a key's lines, for permit_login_is_quick */
-/* Bytes after the first * of a line's permitopen and permitlisten entries, together. Each is
- * compared with each letter of a name, at every forward. */
+/* largest total size of a key's lines for which permit_login_is_quick is true */
+#define PERMIT_QUICK_BYTES 4096u
+/* Limit on the total bytes after the first * in a line's permitopen and permitlisten entries. For
+ * every forward, each of these bytes may be compared with each character of the requested name. */
 #define PERMIT_PATTERN_BYTES_MAX 2048u
 
 struct permit_keys;
 
-/* Borrows nothing. files: the disk, or a replay of both kinds of permit_account_read. */
+/* Parse an account's key files. `files` either reads from disk or replays the records of both kinds
+ * from permit_account_read. The result borrows nothing from the arguments. */
 struct permit_keys *permit_keys_new(const struct sshconf_server *server,
                                     const struct permit_account *account,
                                     struct sshconf_files *files);
 void permit_keys_free(struct permit_keys *k);
 
-/* Dead lines, unreadable files, options without effect: to be told once for each reading. */
+/* Return the diagnostics about unusable lines, unreadable files and options without effect. Log
+ * them once each time the files are read. */
 const struct sshconf_notes *permit_keys_notes(const struct permit_keys *k);
-/* Does a line still name the key, or the CA, with this fingerprint, and is that not revoked? A line
- * that has expired, or has a slip in its options, counts; so does a file that cannot be read. */
+/* Return true if some line still lists the key or CA with this fingerprint, and it is not revoked.
+ * An expired line, a line with invalid options and an unreadable file all count as listing it. */
 bool permit_keys_have(const struct permit_keys *k, const char *fingerprint);
-/* Does a permitlisten of the account name this endpoint (as permit_name spells it)? */
+/* Return true if a permitlisten option in the account names this endpoint. `name` must come from
+ * permit_name. */
 bool permit_keys_expect(const struct permit_keys *k, const struct address *name);
-/* The text of these settings' Banner; empty: none. It lives as long as k. */
+/* Return the contents of the Banner file in these settings, or an empty slice if there is none. The
+ * slice is valid as long as k. */
 struct slice permit_keys_banner(const struct permit_keys *k, const struct sshconf_rules *rules);
 
 struct permit_attempt {
-    struct ssh_login key;      /* its user is not looked at; algorithm NULL: any */
-    const char *address;       /* the client's. NULL: unknown, and from= and the like let it pass */
+    struct ssh_login key; /* key.user is ignored; a NULL key.algorithm matches any */
+    const char *address;  /* the client's address; if NULL, address checks such as from= pass */
     const char *local_address; /* may be NULL */
     uint16_t local_port;       /* may be 0 */
-    uint64_t now_s;            /* since 1970 */
-    bool any_account; /* the account is only a guess: skip the rules that depend on its name */
+    uint64_t now_s;            /* Unix time */
+    bool any_account; /* the account name is only a guess, so skip the rules that depend on it */
 };
 
-struct permit_login { /* {0} is empty; it owns all that it points to, and may be moved */
+struct permit_login { /* The result of a successful login. It owns everything that it points to, and
+                         may be moved. A zeroed struct is empty. */
     const char *account;
     uid_t uid;
     const char *home;
-    char fingerprint[SSH_FINGERPRINT_MAX];    /* of the key, also if it came in a certificate */
-    char ca_fingerprint[SSH_FINGERPRINT_MAX]; /* "": no certificate */
+    char fingerprint[SSH_FINGERPRINT_MAX]; /* of the key itself, even if it is in a certificate */
+    char ca_fingerprint[SSH_FINGERPRINT_MAX]; /* "" if the login used no certificate */
     const char *description; /* as sshd logs it: "ED25519 SHA256:…", "ED25519-CERT … ID … CA …" */
-    const char *comment;  /* the line's, or the certificate's ID; escaped */
-    struct sshconf_at at; /* the line that lets it in, and where its options are written */
-    struct sshconf_key_options options; /* the strictest of that line's and the certificate's */
-    const char *command; /* ForceCommand, else the options'; NULL: none. sshconf_command_echoes */
-    uint64_t until_s;    /* from this second on it would be refused; UINT64_MAX: never */
+    const char *comment;  /* the line's comment or the certificate's ID, escaped */
+    struct sshconf_at at; /* the line that authorized the key and holds its options */
+    /* the line's and the certificate's options combined; the stricter value wins */
+    struct sshconf_key_options options;
+    /* ForceCommand, or else the command= option, or NULL (see sshconf_command_echoes) */
+    const char *command;
+    uint64_t until_s; /* Unix time at which the authorization expires; UINT64_MAX means never */
     struct sshconf_rules rules;
     struct sshconf_server *server;
     struct arena arena;
 };
 
 struct permit_refusal {
-    struct sshconf_at at;  /* the line that decides, if one does; it lives as long as the keys */
-    struct err why;        /* for the log, in sshd's words, with the place */
-    struct err for_client; /* what sshd says to the client in a debug message; mostly "" */
+    struct sshconf_at at;  /* the deciding line, if any; valid as long as the permit_keys */
+    struct err why;        /* for the log, in sshd's wording, with file and line */
+    struct err for_client; /* the debug message that sshd would send to the client; usually "" */
 };
 
-/* RC_NOT_FOUND: no line has this key, which is common: clients try all that they have.
- * RC_PERMISSION: something refuses it. */
+/* Decide whether a login attempt is allowed. Returns RC_NOT_FOUND if no line lists the key, which
+ * is common because clients try all their keys, and RC_PERMISSION if a rule denies it. */
 MUST_USE enum rc permit_login_authorize(const struct permit_keys *k,
                                         const struct permit_attempt *attempt,
                                         struct permit_login *out, struct permit_refusal *refusal);
 void permit_login_fini(struct permit_login *l);
-/* Is the judgement of this key sure to take microseconds? Not for a certificate, or a key with many
- * or long lines. */
+/* Return true if authorizing this key is certain to take only microseconds. Returns false for a
+ * certificate, and for a key with many or long lines. */
 bool permit_login_is_quick(const struct permit_keys *k, struct slice blob);
 
-/* Visit each key of the account, in the order of its files, as if it made this attempt (whose key
- * is not looked at). refusal is NULL if it would get in; if not, login still says whose line it is.
- * A CA stands for a certificate that forbids nothing, once for each line of principals: then
- * options.cert_authority is set, and both fingerprints are the CA's. The visitor may keep a login
- * by moving it away and leaving {0}. */
+/* Call `visit` for each key of the account, in file order, as if that key made this attempt
+ * (attempt->key is ignored). `refusal` is NULL if the key could log in. If it could not, `login`
+ * still identifies its line.
+ *
+ * A CA is visited as an unrestricted certificate, once for each line of principals;
+ * options.cert_authority is then set, and both fingerprints are the CA's. To keep a login, the
+ * visitor moves it and leaves *login zeroed. */
 void permit_keys_walk(const struct permit_keys *k, const struct permit_attempt *attempt,
                       void (*visit)(void *arg, struct permit_login *login,
                                     const struct permit_refusal *refusal),
                       void *arg);
-/* As one step of that walk, for a line of authorized_keys that need not be in the account's files.
- * RC_PERMISSION: its key, or its CA's certificates, would be refused. */
+/* Check one authorized_keys line as permit_keys_walk would; the line need not be in the account's
+ * files. Returns RC_PERMISSION if its key, or its CA's certificates, would be denied. */
 MUST_USE enum rc permit_keys_try_line(const struct permit_keys *k, struct permit_attempt attempt,
                                       struct slice text, const struct sshconf_authorized *parsed,
                                       struct err *why);
 
 struct permit_search {
-    bool (*wanted)(const struct permit_login *login); /* it may look only at the options */
-    bool (*is_canceled)(void *arg); /* asked after each line; true ends the search without a key */
+    /* Selects the keys to search for. May inspect only login->options. */
+    bool (*wanted)(const struct permit_login *login);
+    /* Called after each line. Returning true ends the search without a result. */
+    bool (*is_canceled)(void *arg);
     void *arg;
 };
 
-/* Would a wanted key get in? The same walk, which ends at that key. */
+/* Return true if some key that search->wanted selects could log in. Stops at the first such key. */
 bool permit_keys_any(const struct permit_keys *k, const struct permit_attempt *attempt,
                      const struct permit_search *search);
 

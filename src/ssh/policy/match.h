@@ -1,7 +1,9 @@
-/* match - how well a written place fits one that a client asks for. For this folder only.
+/* match - compares the address that a client requests with the addresses in rules. Private to this
+ * folder.
  *
- * To name a place says more than to cover it with a wildcard: only a name invites, and only a name
- * opens another key's endpoint. */
+ * A rule either names an address exactly or covers it with a wildcard. Only an exact permitlisten
+ * opens an endpoint to the account's unrestricted keys, and only an exact permitopen reaches
+ * another key's endpoint. */
 #ifndef MOAT_SSH_POLICY_MATCH_H
 #define MOAT_SSH_POLICY_MATCH_H
 
@@ -12,27 +14,31 @@ enum permit_fit { PERMIT_MISSES, PERMIT_COVERS, PERMIT_NAMES };
 
 struct permit_match {
     enum permit_fit fit;
-    const char *text; /* of the entry that fits best */
+    const char *text; /* the text of the best-matching entry */
 };
 
-/* A path must be clean (permit_name); a host is as the client wrote it. */
+/* Return the best match for `asked` in the list. A path must be normalized (permit_name); a host is
+ * passed as the client wrote it. */
 struct permit_match permit_match_list(const struct sshconf_permits *list,
                                       enum sshconf_permit_use use, bool strict,
                                       const struct address *asked);
 
-/* Is it "none", or the broadcast address that people write because sshd has no such word? */
+/* Return true if the entry is "none", or the broadcast address that is used as a substitute because
+ * sshd has no "none". */
 bool permit_is_nowhere(const struct sshconf_permit *p);
-/* An entry as a pattern of the policy's kind, not normalized. False: it is nowhere. */
+/* Convert a list entry to an address pattern as used in the policy, without normalizing it. Returns
+ * false if the entry matches nothing (permit_is_nowhere). */
 MUST_USE bool permit_address_of(const struct sshconf_permit *p, struct address *out);
 
-/* The place is normalized. account: the endpoint's; NULL: whichever the rule has. */
+/* Match a policy rule against a normalized address. `account` is the endpoint's account, or NULL to
+ * ignore the rule's account. */
 enum permit_fit permit_match_rule(const struct permit_rule *r, const char *account,
                                   const struct address *addr);
-/* The first of a section that fits; NULL: none. */
+/* Return the first rule of a policy section that matches the address, or NULL. */
 const struct permit_rule *permit_match_section(const struct permit_rule *first, const char *account,
                                                const struct address *addr);
 
-/* Does the rule's `to` mean this login, by its key or by its certificate's CA? */
+/* Return true if the rule's `to` matches this login, by its key or by its certificate's CA. */
 bool permit_match_login(const struct permit_rule *r, const struct permit_login *login);
 
 #endif

@@ -1,7 +1,7 @@
-/* Local forwards (ssh/policy/reach.h). One name can mean a real service and an endpoint in each
- * account. So the key's right to the real place is found first, from the files alone, and then its
- * best claim to an endpoint. An endpoint to which it has no claim leaves no trace in the verdict.
- */
+/* Authorizes local forwards (ssh/policy/reach.h). One address can refer both to a real service and
+ * to an endpoint in each account. The key's permission for the real service is determined first,
+ * from the files alone, and then the best endpoint that the key may use. The verdict never reveals
+ * an endpoint that the key may not use. */
 #include "ssh/policy/gate.h"
 
 #include <stdio.h>

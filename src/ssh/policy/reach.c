@@ -1,4 +1,5 @@
-/* Names, and sshd's words. The decisions are in listen.c and open.c. */
+/* Endpoint names, and sshd's log messages for denied forwards. The access decisions are in listen.c
+ * and open.c. */
 #include "ssh/policy/reach.h"
 
 #include "ssh/policy/match.h"

@@ -1,17 +1,19 @@
-/* reach - where a key that has logged in may listen, and what it may open (moat-hub(8), REACH).
+/* reach - decides where a logged-in key may listen (-R) and what it may connect to (-L). See
+ * moat-hub(8).
  *
- * Pure functions of the files and of the hub's endpoints. What no rule allows is refused, and a
- * refusal to open is made from the asker's own rights alone: it tells nothing of others' endpoints.
- * Nothing is kept, so the hub asks again at each channel, and for each endpoint after a reload. */
+ * These are pure functions of the configuration files and the hub's current endpoints. Whatever no
+ * rule allows is denied. The denial of a connection depends only on the requester's own
+ * permissions, so it reveals nothing about other keys' endpoints. Nothing is cached: the hub asks
+ * again for each channel, and for each endpoint after a reload. */
 #ifndef MOAT_SSH_POLICY_REACH_H
 #define MOAT_SSH_POLICY_REACH_H
 
 #include "ssh/policy/policy.h"
 #include "ssh/proto/key.h"
 
-#define PERMIT_TEXT_MAX    880 /* bytes of a line for the client, terminating zero included */
-#define PERMIT_RULE_MAX    400 /* the same for a rule */
-#define PERMIT_ALLOWED_MAX 16  /* keys that an owner names with allow= */
+#define PERMIT_TEXT_MAX    880 /* maximum size of a message for the client, including the NUL */
+#define PERMIT_RULE_MAX    400 /* maximum size of a rule's text, including the NUL */
+#define PERMIT_ALLOWED_MAX 16  /* maximum number of keys in an owner's allow= command */
 
 struct permit_login;
 struct sshconf_permit;
@@ -21,108 +23,117 @@ struct permit_allowed {
     size_t n;
 };
 
-/* What decisions need to know of an endpoint, whether its owner is there or away. To be embedded.
- */
+/* The properties of an endpoint that access decisions need, whether or not its owner is connected.
+ * Embedded in the hub's struct endpoint. */
 struct permit_endpoint {
     const char *account;
     const char *owner; /* the key's fingerprint */
-    /* From the last struct permit_listening, with the strings kept alive by the hub: */
+    /* These are copied from the latest struct permit_listening. The hub keeps the strings valid. */
     struct address name;
     bool published;
     bool invites;
-    struct sshconf_at at;                 /* the owner's line; {0}: not known */
-    const struct permit_allowed *allowed; /* NULL: nobody */
+    struct sshconf_at at;                 /* the owner's authorized_keys line; zeroed if unknown */
+    const struct permit_allowed *allowed; /* the keys that the owner named with allow=, or NULL */
 };
 
 struct permit_hub {
     const struct permit_policy *policy; /* never NULL */
-    bool strict;                        /* --strict-openssh: of the policy only limits count */
-    /* The endpoints with exactly this name, of all accounts, oldest first: the one behind `after`,
-     * or the first if that is NULL. NULL: no more. */
+    bool strict;                        /* --strict-openssh: only the policy's limits apply */
+    /* Iterates over the endpoints with exactly this name in all accounts, oldest first. Returns the
+     * endpoint that follows `after` (the first if `after` is NULL), or NULL at the end. */
     const struct permit_endpoint *(*next)(void *arg, const struct address *name,
                                           const struct permit_endpoint *after);
     void *arg;
-    /* Does a permitlisten in the login's account name this endpoint? May be NULL. */
+    /* Returns true if a permitlisten option in the login's account names this endpoint. May be
+     * NULL. */
     bool (*expects)(void *arg, const struct permit_login *login, const struct address *name);
 };
 
 enum permit_cause {
     PERMIT_BY_RULE,
-    PERMIT_SWITCHED_OFF, /* no forward of this kind is allowed, wherever it leads */
-    PERMIT_TAKEN,        /* another key has the name */
+    PERMIT_SWITCHED_OFF, /* this kind of forwarding is disabled for all addresses */
+    PERMIT_TAKEN,        /* another key owns the endpoint's name */
 };
 
 struct permit_verdict {
     bool allowed;
-    enum permit_cause cause;    /* of a refusal */
-    struct sshconf_at at;       /* the line that decided; borrowed from what was passed */
-    char rule[PERMIT_RULE_MAX]; /* what it says */
-    /* One line for the client and the log. A refusal is "open failed: " and the fix, behind sshd's
-     * own sentence if listening is switched off. A listener is told who reaches it. */
+    enum permit_cause cause;    /* meaningful only for a denial */
+    struct sshconf_at at;       /* the deciding line; borrowed from the arguments */
+    char rule[PERMIT_RULE_MAX]; /* the text of the deciding rule */
+    /* One line for the client and the log. A denial is "open failed: " followed by the fix; if
+     * remote forwarding is disabled, sshd's own message comes first. For an allowed listener, the
+     * line says who can reach it. */
     char text[PERMIT_TEXT_MAX];
 };
 
-/* ---- Listening ---- */
+/* ---- Remote forwards ---- */
 
 struct permit_listening {
     struct permit_verdict verdict;
-    struct address name; /* localhost:PORT whatever host was asked for, or a clean path */
-    bool invites;        /* its line invites the account's plain keys */
-    bool pooled;         /* sessions of its key share it */
-    bool published;      /* as a real port or socket, too */
-    /* Of a published port; as in sshd, one that can be bound is enough. Addresses, but under
-     * "GatewayPorts clientspecified" whatever the client wrote. */
+    struct address name; /* localhost:PORT for any requested host, or a normalized path */
+    bool invites;        /* the account's unrestricted keys may connect to the endpoint */
+    bool pooled;         /* several sessions of the key may serve the endpoint at once */
+    bool published;      /* the endpoint is also a real port or socket */
+    /* The IP addresses to bind for a published port; as in sshd, it is enough if one can be bound.
+     * With "GatewayPorts clientspecified", this is the host that the client sent. */
     char binds[2][ADDRESS_NAME_MAX];
     size_t bind_count;
-    const struct permit_endpoint *held; /* this key has the name already */
+    /* the existing endpoint, if this key already owns the name */
+    const struct permit_endpoint *held;
 };
 
-/* If port 0 is allowed, the hub picks a port and asks again with that. */
+/* Authorize a remote forward. If a request for port 0 is allowed, the hub picks a port and calls
+ * this again with that port. */
 void permit_listen(const struct permit_hub *hub, const struct permit_login *login,
                    const struct address *asked, struct permit_listening *out);
 
-/* The name that a listener on this place has, for cancels and administrators. False: it is a path
- * that is not absolute, or has ".." in it. */
+/* Return in *out the name of the endpoint that a listener on this address creates, as used in
+ * cancel requests and by administrators. Returns false for a path that is relative or contains
+ * "..". */
 MUST_USE bool permit_name(const struct address *asked, struct address *out);
 
-/* The endpoint that an entry of permitlisten names. False: it has a wildcard, or names none. */
+/* Return in *out the endpoint that a permitlisten entry names. Returns false if the entry has a
+ * wildcard or names no endpoint. */
 MUST_USE bool permit_name_of(const struct sshconf_permit *p, struct address *out);
 
-/* A session's command "allow=SHA256:…[,…] …", for all endpoints of that session; permit_open asks
- * the policy each time. RC_NOT_FOUND: it is some other command. Otherwise a failure has a sentence
- * for the client: RC_INVALID, RC_LIMIT, RC_PERMISSION. */
+/* Parse a session's "allow=SHA256:…[,…] …" command, which opens all endpoints of that session to
+ * the listed keys. permit_open still checks the policy for each connection. Returns RC_NOT_FOUND
+ * for any other command. On RC_INVALID, RC_LIMIT or RC_PERMISSION, err has a message for the
+ * client. */
 MUST_USE enum rc permit_allow(const struct permit_hub *hub, const struct permit_login *login,
                               struct slice command, struct permit_allowed *out, struct err *err);
 
-/* ---- Opening ---- */
+/* ---- Local forwards ---- */
 
-/* If it is allowed: dial the target if `dials`; if not, or if nothing listens there, go to the
- * endpoint; if there is none, fail as a dial does where nothing listens. So a tenant's endpoint
- * cannot stand in for a real service. */
+/* The decision on a local forward. If the forward is allowed and `dials` is set, the hub first
+ * dials `target`. If `dials` is not set or nothing listens there, it connects to `endpoint`. If
+ * there is no endpoint either, it reports a refused connection. This order keeps a tenant's
+ * endpoint from impersonating a real service. */
 struct permit_opening {
     struct permit_verdict verdict;
     bool dials;
-    struct address addr; /* normalized: the name in rules, and of an endpoint */
-    /* What to dial: the address that was asked for. "localhost" is 127.0.0.1 and ::1, and is never
-     * looked up. */
+    struct address addr; /* the normalized address, as used in rules and endpoint names */
+    /* The address to dial, as the client requested it. "localhost" means 127.0.0.1 and ::1, and is
+     * never resolved. */
     struct address target;
-    /* The right to dial does not cover what the hub publishes. A name can resolve to any address,
-     * so the hub sees to it: where it has published this port, it takes each address of this
-     * machine (127.0.0.2, 0.0.0.0, ::ffff:127.0.0.1, an interface's) for one where nothing listens.
-     */
+    /* The permission to dial does not extend to ports that the hub has published. A host name can
+     * resolve to any address, so the hub enforces this after resolving: if it has published this
+     * port, it treats every local address (127.0.0.2, 0.0.0.0, ::ffff:127.0.0.1, an interface's
+     * address) as if nothing listened there. */
     bool skips_published;
     const struct permit_endpoint *endpoint;
-    /* For the client, if neither a service nor an endpoint answers; may be "". It is the same
-     * whether or not there is an endpoint that the key may not reach. */
+    /* The message for the client if neither a service nor an endpoint accepts the connection; may
+     * be "". It does not depend on whether an endpoint exists that the key may not reach. */
     char if_absent[PERMIT_RULE_MAX];
 };
 
 void permit_open(const struct permit_hub *hub, const struct permit_login *login,
                  const struct address *asked, struct permit_opening *out);
 
-/* ---- sshd's words for a refusal, for those who search logs. They return out. ---- */
+/* ---- sshd's log messages for denied forwards. Both functions return out. ---- */
 
-/* client: the session's address. originator: what the channel's request says. */
+/* `client` is the session's remote address. `originator` is the address given in the channel open
+ * request. */
 const char *permit_open_log(const struct permit_verdict *v, const struct address *asked,
                             const struct address *client, const struct address *originator,
                             char out[PERMIT_TEXT_MAX]);

@@ -1,4 +1,5 @@
-/* Lines that are right by themselves, and that another file undoes (ssh/policy/survey.h). */
+/* Warns about lines that are valid by themselves, but that another file makes ineffective
+ * (ssh/policy/survey.h). */
 #include "ssh/policy/match.h"
 #include "ssh/policy/survey.h"
 

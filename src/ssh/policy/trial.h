@@ -1,4 +1,4 @@
-/* trial - one judgement of a key, while it is made. For login.c and walk.c only. */
+/* trial - the working state while one key is being authorized. Private to login.c and walk.c. */
 #ifndef MOAT_SSH_POLICY_TRIAL_H
 #define MOAT_SSH_POLICY_TRIAL_H
 
@@ -8,24 +8,27 @@
 struct trial {
     const struct permit_keys *keys;
     const struct permit_attempt *attempt;
-    const char *address; /* for the log */
+    const char *address; /* the client's address, for log messages */
     struct slice blob;
     struct ssh_key key;
-    enum { PLAIN_KEY, CERTIFICATE, ANY_CERTIFICATE } kind; /* the last one in a walk */
+    /* ANY_CERTIFICATE represents a CA in permit_keys_walk */
+    enum { PLAIN_KEY, CERTIFICATE, ANY_CERTIFICATE } kind;
     struct ssh_cert cert;
-    enum { UNVERIFIED, GENUINE, FORGED } signature; /* of the certificate */
-    bool has_principal_line;                        /* was found; no later one counts */
-    bool is_in_doubt; /* sshd may use a line that is refused here, so no later line counts */
-    bool (*wanted)(const struct permit_login *login); /* if set, trial_of_line fails without it */
+    enum { UNVERIFIED, GENUINE, FORGED } signature; /* result of verifying the certificate */
+    bool has_principal_line; /* a matching principals line was found, so later ones are ignored */
+    /* sshd might accept a line that was rejected here, so later lines are ignored */
+    bool is_in_doubt;
+    /* Optional filter: trial_of_line fails if it returns false. */
+    bool (*wanted)(const struct permit_login *login);
     struct permit_login login;
-    struct permit_refusal refusal; /* the first one */
+    struct permit_refusal refusal; /* the first denial */
 };
 
-/* The caller releases t->login. */
+/* Initialize a trial. The caller releases t->login. */
 void trial_begin(struct trial *t, const struct permit_keys *k,
                  const struct permit_attempt *attempt);
-/* Would this line admit the attempt's key, or a certificate of that CA, if it were the only line?
- */
+/* Return true if this line alone would authorize the attempt's key or, for a CA's line, a
+ * certificate from that CA. */
 bool trial_of_line(struct trial *t, const struct permit_file *f, const struct permit_line *line);
 
 #endif

@@ -1,4 +1,5 @@
-/* All keys of an account, each as if it tried to log in (ssh/policy/login.h). */
+/* Iterates over all keys of an account and checks each as if it tried to log in
+ * (ssh/policy/login.h). */
 #include "core/base/map.h"
 #include "ssh/config/words.h"
 #include "ssh/policy/trial.h"

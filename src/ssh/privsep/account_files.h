@@ -1,7 +1,7 @@
-/* account_files - one account and its files, as the keeper last read them. Only for this folder.
+/* account_files - one account and its files, as the monitor last read them. Private to this folder.
  *
- * The account's owner decides how long these functions take, so the keeper calls them on a thread.
- * They touch nothing but the reading itself. */
+ * The account's owner controls how long these functions take, so the monitor calls them on a
+ * thread. They modify only the struct that is passed in. */
 #ifndef MOAT_SSH_PRIVSEP_ACCOUNT_FILES_H
 #define MOAT_SSH_PRIVSEP_ACCOUNT_FILES_H
 
@@ -9,37 +9,42 @@
 
 #include <stdatomic.h>
 
-/* CPU time for resolving the paths of an account's own files (ssh/config/budget.h). */
-#define ACCOUNT_FILES_PATHS_MS 1000u /* in one reading; later files admit nobody */
-#define ACCOUNT_FILES_POLL_MS  100u  /* in one look; after that the files are read in any case */
+/* CPU time budgets for resolving the paths of an account's own files (ssh/config/budget.h). */
+#define ACCOUNT_FILES_PATHS_MS 1000u /* per read; files beyond the budget authorize nobody */
+/* per poll; if it is exceeded, the files are read again anyway */
+#define ACCOUNT_FILES_POLL_MS 100u
 
 struct tracked_files {
     struct sshconf_files read;
-    uint64_t stamp;          /* of what stat said at the last look */
-    unsigned changing_polls; /* looks in a row at which that had changed */
+    uint64_t stamp;          /* digest of the stat results at the last poll */
+    unsigned changing_polls; /* number of consecutive polls at which `stamp` changed */
 };
 
 struct account_files {
-    struct permit_account account; /* {0}: it was not found yet, or is gone */
+    struct permit_account account; /* zeroed if the account has not been found yet or was deleted */
     struct buf encoded;
     struct tracked_files files;
-    size_t own_bytes;  /* the part of their record that was read with the account's rights */
-    uint64_t paths_ns; /* CPU time used for that part's paths; the caller may reset it */
+    /* size of the part of the record that was read with the account's permissions */
+    size_t own_bytes;
+    uint64_t paths_ns; /* CPU time spent on the account's own paths; the caller may reset it */
 };
 
 void account_files_fini(struct account_files *r);
 
-/* Call stat for each file of a record that root has read. Is it time to read them again? */
+/* Poll with stat each file of a record that was read as root. Returns true if the files should be
+ * read again. */
 bool tracked_files_are_due(struct tracked_files *files);
-bool account_files_is_due(struct account_files *r); /* the same for an account */
-/* The same for the main thread. False: the account's paths have wildcards or symbolic links, which
- * can be slow, and nothing was done. */
+/* Poll an account's files. Returns true if they should be read again. */
+bool account_files_is_due(struct account_files *r);
+/* Like account_files_is_due, but safe for the main thread. Returns false without polling if the
+ * account's paths have wildcards or symbolic links, which can be slow. */
 bool account_files_try_poll(struct account_files *r, bool *due);
-/* Are its files large, and unchanged since they were read? Then a login need not read them. */
+/* Return true if the account's files are large and unchanged since they were read, so that a login
+ * need not read them again. */
 bool account_files_is_fresh(struct account_files *r);
 
-/* Read the account and its files. Has anything changed? While a directory service fails, err is set
- * and the account stays what it was. */
+/* Read the account and its files again. Returns true if anything changed. If a directory service
+ * fails, err is set and the previous account data is kept. */
 bool account_files_refresh(struct account_files *r, const char *name,
                            const struct sshconf_server *server, struct err *err);
 
@@ -47,10 +52,11 @@ enum forwarder_search {
     SEARCH_NOT_FOUND,
     SEARCH_FOUND,
     SEARCH_CANCELED,
-    SEARCH_FILES_CHANGED, /* the search was abandoned because the files have changed */
+    SEARCH_FILES_CHANGED, /* the search was abandoned because the files changed */
 };
 
-/* May some key log in from there, and forward? Another thread may set `cancel`. */
+/* Search for a key of the account that may log in from this address and use forwarding. Another
+ * thread may set `cancel` to stop the search. */
 enum forwarder_search account_files_find_forwarder(struct account_files *r,
                                                    const struct sshconf_server *server,
                                                    const struct sshconf_connection *from,

@@ -1,7 +1,8 @@
-/* call - a question of the hub's to the keeper or the signer that has no answer yet.
+/* call - a pending request from the hub to the monitor or the signer.
  *
- * The answer comes once, on the loop, never from within the function that asked; the call is gone
- * then. A call that waits for one account's files does not delay those for other accounts. */
+ * The callback runs once, on the event loop, and never from within the function that made the
+ * request; the call is then freed. A call that waits for one account's files does not delay calls
+ * for other accounts. */
 #ifndef MOAT_SSH_PRIVSEP_CALL_H
 #define MOAT_SSH_PRIVSEP_CALL_H
 
@@ -9,7 +10,8 @@
 
 struct monitor_call;
 
-/* No answer will come, and what it would have handed over is released. Takes NULL. */
+/* Cancel a call. Its callback is not invoked, and any resource in its reply is released. Accepts
+ * NULL. */
 void monitor_cancel(struct monitor_call *call);
 
 #endif

@@ -1,13 +1,13 @@
-/* follow - the configuration and the accounts as the keeper has last told them to the hub. Only for
- * this folder.
+/* follow - the monitor's tracking of the configuration and of accounts: it polls their files and
+ * sends changes to the hub. Private to this folder.
  *
- * A look costs one stat(2) for each file, however many sessions depend on it. Unlike inotify, that
- * also sees through symbolic links and directories that are replaced, and uses up no limit. A file
- * is read once it has come to rest, so that nobody is thrown out for one that is half written.
+ * A poll costs one stat(2) per file, however many sessions depend on the file. Unlike inotify,
+ * polling follows symbolic links and replaced directories, and uses no limited kernel resource. A
+ * file is read only after it has stopped changing, so that a half-written file disconnects nobody.
  *
- * An account is read and its keys are parsed on a thread, one task at a time for each account.
- * Requests for that account wait meanwhile; those for other accounts do not. A look at paths with
- * wildcards or symbolic links is a task, too. */
+ * An account is read and its keys are parsed on a thread, with one task at a time per account.
+ * Requests for that account wait in the meantime; requests for other accounts do not. Polling paths
+ * that have wildcards or symbolic links also runs as a task. */
 #ifndef MOAT_SSH_PRIVSEP_FOLLOW_H
 #define MOAT_SSH_PRIVSEP_FOLLOW_H
 
@@ -17,26 +17,27 @@
 #include "ssh/privsep/monitor.h"
 #include "ssh/privsep/task.h"
 
-#define FOLLOW_WAITING_MAX  4096u  /* look-ups of one account, and as many requests for sockets */
-#define FOLLOW_ACCOUNTS_MAX 65536u /* also names that are still being looked up */
+/* limit on waiting lookups per account, and separately on socket requests */
+#define FOLLOW_WAITING_MAX  4096u
+#define FOLLOW_ACCOUNTS_MAX 65536u /* includes names that are still being looked up */
 
-/* A request of the hub's that may have to wait for its account. */
+/* A request from the hub that may have to wait until its account has been read. */
 struct follow_request {
     struct list link;
     struct message message;
-    uint64_t number;              /* of all requests, counted from 1 */
-    struct monitor_socket socket; /* of a bind or a connect; it points into the message */
-    uint64_t serial;              /* of a bind */
+    uint64_t number;              /* sequence number among all requests, starting at 1 */
+    struct monitor_socket socket; /* for a bind or connect; points into `message` */
+    uint64_t serial;              /* identifies a bind */
     struct err err;
 };
 
 struct follow {
     const struct monitor_options *opt;
-    int socket;                    /* to the hub, for news */
-    struct sshconf_server *server; /* the last good one; NULL: there was none */
+    int socket;                    /* the connection to the hub, on which changes are sent */
+    struct sshconf_server *server; /* the last valid configuration; NULL if there has been none */
     struct tracked_files files;
     struct list accounts, to_poll, to_send;
-    struct list to_answer; /* accounts that have ready requests; they take turns */
+    struct list to_answer; /* accounts that have ready requests, served round-robin */
     size_t n_accounts;
     struct tasks tasks;
     struct lockout lockout;
@@ -45,32 +46,37 @@ struct follow {
 
 void follow_request_free(struct follow_request *request);
 
-/* What both processes do, one with the disk and the other with its record. */
+/* Read the configuration and the policy. The monitor runs this on the disk, and the hub on the
+ * monitor's record. */
 MUST_USE enum rc follow_read_config(const struct monitor_options *opt, struct sshconf_files *files,
                                     struct monitor_config *out, struct err *err);
 
 void follow_init(struct follow *f, const struct monitor_options *opt, int socket);
-/* Requests that wait are freed. If a task hangs, nothing is: the process must end then. */
+/* Free all accounts and waiting requests. If a task is stuck, nothing is freed and the process must
+ * exit. */
 void follow_fini(struct follow *f);
 void follow_reload(struct follow *f);
-void follow_poll(struct follow *f); /* every MONITOR_POLL_MS */
-/* Do a small part of what is due. True: there is more. */
+void follow_poll(struct follow *f); /* Call this every MONITOR_POLL_MS. */
+/* Do a small part of the pending work. Returns true if more work remains. */
 bool follow_step(struct follow *f);
 
-/* A request that has waited, for the caller to answer and free; NULL: none is ready. */
+/* Return a deferred request that can now be answered, or NULL. The caller answers and frees it. */
 struct follow_request *follow_take_ready(struct follow *f);
 
-/* The request is ready once the account has been read, and its news sent. False: too many wait; err
- * is set, and the request stays the caller's. */
+/* Queue an account lookup. The request becomes ready once the account has been read and any changes
+ * have been sent to the hub. Returns false if too many requests are waiting; request->err is then
+ * set and the caller keeps the request. */
 bool follow_look_up(struct follow *f, const char *name, struct follow_request *request);
 void follow_forget(struct follow *f, const char *name);
 
-/* For a socket: true if it is not known yet that a key of the account may forward. The request is
- * ready once that is settled, with err set if none may. False with err set: too many wait. */
+/* Return true if a socket request must wait because it is not known yet whether any key of the
+ * account may forward. The request becomes ready once that is known, with request->err set if no
+ * key may. Returns false with request->err set if too many requests are waiting. */
 bool follow_defers(struct follow *f, struct follow_request *request);
-void follow_cancel(struct follow *f, uint64_t serial); /* a bind that waits will fail */
-/* After that: the account, if the settings allow the socket; valid until the next call. Else NULL.
- */
+/* Make the waiting bind request with this serial number fail. */
+void follow_cancel(struct follow *f, uint64_t serial);
+/* Once a socket request is ready, return its account if sshd_config allows the socket, and
+ * otherwise NULL. The result is valid until the next call. */
 const struct permit_account *follow_account(const struct follow *f,
                                             const struct monitor_socket *asked,
                                             enum sshconf_permit_use use, struct err *err);

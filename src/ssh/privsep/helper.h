@@ -1,7 +1,8 @@
-/* helper - a process of the hub's, and the calls that wait for it. Only for this folder.
+/* helper - the hub's handle for a helper process (the monitor or the signer) and its pending calls.
+ * Private to this folder.
  *
- * It has no descriptor of the hub's but one socket, and ends when that is closed. Signals to the
- * whole process group are left to the hub. */
+ * A helper inherits only one socket from the hub, and exits when that socket is closed. It leaves
+ * signals that are sent to the whole process group to the hub. */
 #ifndef MOAT_SSH_PRIVSEP_HELPER_H
 #define MOAT_SSH_PRIVSEP_HELPER_H
 
@@ -13,16 +14,18 @@
 
 #include <sys/types.h>
 
-#define HELPER_WINDOW  16u  /* calls that are sent at a time; canceling the others saves the work */
-#define HELPER_EXIT_MS 5000 /* how long the hub waits for it to end */
+/* limit on calls in flight; a call that is canceled before it is sent costs nothing */
+#define HELPER_WINDOW  16u
+#define HELPER_EXIT_MS 5000 /* how long the hub waits for a helper to exit */
 
 struct helper {
     pid_t pid;
     int socket;
     struct fd_watch *watch;
-    struct list queues;         /* that have calls waiting; they take turns */
-    struct list sent, deferred; /* calls */
-    struct map by_number;       /* the deferred calls; the number serves as the hash */
+    struct list queues; /* queues that have unsent calls, served round-robin */
+    /* calls waiting for a reply, and calls whose reply the helper deferred */
+    struct list sent, deferred;
+    struct map by_number; /* the deferred calls; the number serves as the hash */
     unsigned sent_count;
     uint64_t last_number;
     struct buf out;
@@ -36,10 +39,11 @@ struct monitor_call {
     struct list link;
     struct map_node node;
     struct helper *helper;
-    uint64_t number;    /* once it has been sent */
-    struct buf request; /* empty: it has been sent */
-    struct buf undo;    /* a request to send if it is canceled after that */
-    void (*answered)(struct monitor_call *call, struct message *m); /* NULL: nobody cares */
+    uint64_t number;    /* assigned when the request is sent */
+    struct buf request; /* empty once the request has been sent */
+    struct buf undo;    /* a request to send if the call is canceled after it was sent */
+    /* NULL if the reply is to be ignored */
+    void (*answered)(struct monitor_call *call, struct message *m);
     union {
         void (*with_fd)(void *arg, int fd, const struct err *err);
         void (*with_bytes)(void *arg, struct slice bytes);
@@ -47,17 +51,17 @@ struct monitor_call {
     void *arg;
 };
 
-/* Fork, let the child call `serve`, and wait for its first message: h->in. To be closed in any
- * case. */
+/* Fork a helper that runs `serve`, and wait for its first message, which is stored in h->in. Call
+ * helper_close even if this fails. */
 MUST_USE enum rc helper_open(struct helper *h, const char *name,
                              void (*serve)(int socket, const void *arg), const void *arg,
                              struct err *err);
 void helper_attach(struct helper *h, struct io_loop *loop, void (*lost)(void *arg), void *arg);
 void helper_close(struct helper *h);
 
-/* The caller fills in who gets the answer. */
+/* Queue a request. The caller then sets the callback fields of the returned call. */
 struct monitor_call *helper_call(struct helper *h, enum message_kind kind, struct slice body);
-/* The same in a queue of this name. Calls keep their order only within a queue. */
+/* Like helper_call, in the queue with this name. Calls stay in order only within one queue. */
 struct monitor_call *helper_call_in(struct helper *h, const char *queue, enum message_kind kind,
                                     struct slice body);
 

@@ -1,44 +1,46 @@
-/* message - what the hub and its two helpers say to each other over a pair of stream sockets: a
- * length, a kind, bytes, and perhaps a descriptor. Only for this folder. */
+/* message - the protocol between the hub and its two helper processes, over a stream socket pair. A
+ * message has a length, a kind, a body and optionally a file descriptor. Private to this folder. */
 #ifndef MOAT_SSH_PRIVSEP_MESSAGE_H
 #define MOAT_SSH_PRIVSEP_MESSAGE_H
 
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define MESSAGE_REQUEST_MAX (64u << 10) /* bytes of one that the hub sends */
-#define MESSAGE_PIECE_MAX   (64u << 10) /* bytes of an account's record in one message */
+#define MESSAGE_REQUEST_MAX (64u << 10) /* maximum size of a request from the hub */
+/* maximum bytes of an account's file record in one message */
+#define MESSAGE_PIECE_MAX (64u << 10)
 
-/* Fields are as in SSH (ssh/proto/wire.h); a name is a string that ends in a zero. */
+/* The message kinds, with their fields. Fields use SSH's encoding (ssh/proto/wire.h), and a name is
+ * a NUL-terminated SSH string. */
 enum message_kind {
-    MESSAGE_ANSWER,          /* one for each request, in their order */
-    MESSAGE_DEFERRED,        /* in place of an answer, which will come as MESSAGE_LATE */
-    MESSAGE_DEFERRED_ANSWER, /* the request's number, counted from 1; then as an answer */
-    MESSAGE_CONFIG,          /* its record */
-    MESSAGE_ACCOUNT, /* name, enum message_piece, a piece of its record, with the last the account
-                      */
+    MESSAGE_ANSWER,          /* one for each request, in request order */
+    MESSAGE_DEFERRED,        /* replaces an answer; MESSAGE_DEFERRED_ANSWER follows later */
+    MESSAGE_DEFERRED_ANSWER, /* the request's number (from 1), then the fields of an answer */
+    MESSAGE_CONFIG,          /* the record of the configuration files */
+    /* name, enum message_piece, part of the file record; the last piece also has the account */
+    MESSAGE_ACCOUNT,
     MESSAGE_RELOAD,
     MESSAGE_LOOK_UP, /* name */
     MESSAGE_FORGET,  /* name */
-    MESSAGE_BIND,    /* as for a connect; mask, unlink, serial */
+    MESSAGE_BIND,    /* the fields of MESSAGE_CONNECT, then mask, unlink, serial */
     MESSAGE_UNBIND,  /* path, serial of the bind or 0 */
     MESSAGE_CONNECT, /* account, path, address, local address, local port */
-    MESSAGE_SIGN,    /* algorithm, hash, number of the key */
-    MESSAGE_PROVE,   /* algorithm, session's ID, blobs */
-    MESSAGE_LOCKOUT, /* news: a line for the log, without a length */
+    MESSAGE_SIGN,    /* algorithm, hash, index of the key */
+    MESSAGE_PROVE,   /* algorithm, session ID, key blobs */
+    MESSAGE_LOCKOUT, /* sent unrequested: a line for the log, without a length prefix */
 };
 
 enum message_piece {
     MESSAGE_PIECE_MORE,
     MESSAGE_PIECE_LAST,
-    MESSAGE_PIECE_VOID, /* discard the pieces so far */
+    MESSAGE_PIECE_VOID, /* discard the pieces received so far */
 };
 
 struct message {
-    struct buf bytes; /* that have arrived */
+    struct buf bytes; /* the bytes received so far */
     uint8_t kind;
     struct slice body;
-    int fd; /* -1: none. Whoever takes it sets that. */
+    int fd; /* the received descriptor, or -1; set it to -1 when you take ownership */
 };
 
 #define MESSAGE_INIT ((struct message){.fd = -1})
@@ -46,14 +48,17 @@ struct message {
 struct rd;
 
 void message_append(struct buf *out, enum message_kind kind, struct slice body);
-/* To a socket that blocks. fd (-1: none) stays the caller's. A peer that has gone is noticed by the
- * next read. */
+/* Send a message on a blocking socket. `fd` is -1 or a descriptor to pass, which the caller keeps.
+ * A closed peer is detected by the next read, not here. */
 void message_send(int socket, enum message_kind kind, struct slice body, int fd);
-/* RC_AGAIN: call again when there is more. RC_CLOSED; RC_LIMIT: its body is longer than max. */
+/* Receive one message. Returns RC_AGAIN if it is not complete yet, RC_CLOSED if the peer is gone,
+ * and RC_LIMIT if its body is longer than `max`. */
 MUST_USE enum rc message_receive(int socket, size_t max, struct message *m);
-void message_fini(struct message *m); /* ready for the next one */
+/* Release the message's resources. The struct can then be reused. */
+void message_fini(struct message *m);
 
 void message_wr_name(struct buf *out, const char *name);
-const char *message_rd_name(struct rd *r); /* borrowed; "" after a failure */
+/* Returns a pointer into the reader's input, or "" on failure. */
+const char *message_rd_name(struct rd *r);
 
 #endif

@@ -1,4 +1,4 @@
-/* The hub's end. The process itself is in serve.c. */
+/* The hub's side of the monitor protocol. The monitor process itself is in monitor_process.c. */
 #include "ssh/privsep/monitor.h"
 
 #include "core/base/mem.h"

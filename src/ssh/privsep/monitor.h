@@ -1,12 +1,13 @@
-/* monitor - the process that keeps the rights which the hub was started with, and has no network.
+/* monitor - the hub's privileged helper (process name moat-keeper). It keeps the privileges that
+ * the hub was started with, and has no network access.
  *
- * It reads files and handles Unix sockets for the hub, and trusts it with nothing: which files it
- * reads follows from the configuration alone, and it acts for an account with that account's
- * rights. Started by another user than root, it knows only that user's account.
+ * The monitor reads files and opens Unix sockets for the hub, but does not trust the hub. The
+ * configuration alone determines which files it reads, and it acts for an account with that
+ * account's permissions. If it was not started by root, it knows only the starting user's account.
  *
- * A hub starts in this order: go into the background, if it does; monitor_open; signer_open;
- * sandbox_prepare; make a loop without workers; attach both; bind, and open its own files;
- * privileges_drop; sandbox_hub. */
+ * A hub starts in this order: daemonize (optional); monitor_open; signer_open; sandbox_prepare;
+ * create a loop without worker threads; attach both helpers; bind the listeners and open the hub's
+ * own files; privileges_drop; sandbox_hub. */
 #ifndef MOAT_SSH_PRIVSEP_MONITOR_H
 #define MOAT_SSH_PRIVSEP_MONITOR_H
 
@@ -14,77 +15,86 @@
 #include "ssh/policy/policy.h"
 #include "ssh/privsep/call.h"
 
-#define MONITOR_POLL_MS     150u   /* how often it looks whether a file has changed */
-#define MONITOR_SOCKETS_MAX 16384u /* that are bound at a time */
+#define MONITOR_POLL_MS     150u   /* interval at which the monitor polls files for changes */
+#define MONITOR_SOCKETS_MAX 16384u /* limit on Unix sockets bound at the same time */
 
 struct io_loop;
 struct monitor;
 
-struct monitor_options { /* what it points to must live as long as the keeper */
+struct monitor_options { /* Everything that this points to must outlive the monitor. */
     struct sshconf_server_args args;
-    const char *policy;  /* NULL: none */
-    const char *control; /* the hub's socket, which no client may reach; NULL: none */
+    const char *policy; /* path of the policy file, or NULL */
+    /* path of the hub's control socket, which no client may reach; may be NULL */
+    const char *control;
 };
 
-struct monitor_config { /* whoever is given it frees both */
+struct monitor_config { /* The receiver of this struct frees both members. */
     struct sshconf_server *server;
     struct permit_policy policy;
 };
 
-/* A call of `config` is followed by one of `account` for each account, as soon as that account has
- * been read. An account's files always fit the last good configuration before them. */
+/* Callbacks from the monitor. After each `config` call, `account` is called for every followed
+ * account as soon as it has been read. An account's files always correspond to the last valid
+ * configuration that was delivered before them. */
 struct monitor_events {
-    /* NULL: the files have changed, but are bad, and err says how. The old ones stay in force. */
+    /* Delivers a new configuration. If `config` is NULL, the changed files are invalid, err says
+     * why, and the previous configuration stays in effect. */
     void (*config)(void *arg, struct monitor_config *config, const struct err *err);
-    /* account NULL: it is gone, and forgotten. Else the callee may move both away, leaving {0}.
-     * files replays those of permit_account_read, both kinds. */
+    /* Delivers an account and its files. If `account` is NULL, the account was deleted and the
+     * monitor stops following it. Otherwise the callee may move both structs, leaving them zeroed.
+     * `files` replays both kinds of permit_account_read. */
     void (*account)(void *arg, const char *name, struct permit_account *account,
                     struct sshconf_files *files);
-    void (*lost)(void *arg); /* the process has ended, and the hub must */
-    /* Some time after `config`, if nobody can log in with it (ssh/policy/lockout.h). */
+    void (*lost)(void *arg); /* The monitor process has exited, so the hub must exit too. */
+    /* Called some time after `config` if that configuration allows no login
+     * (ssh/policy/lockout.h). */
     void (*lockout)(void *arg, struct slice line);
 };
 
-/* Fork it, and wait until it has read the configuration. */
+/* Fork the monitor process, and wait until it has read the configuration. */
 MUST_USE enum rc monitor_open(const struct monitor_options *opt, struct monitor_config *config,
                               struct monitor **out, struct err *err);
 void monitor_attach(struct monitor *k, struct io_loop *loop, const struct monitor_events *events,
                     void *arg);
-/* Before the loop is freed; open calls get no answer. Here, and when the hub dies, the keeper
- * removes the sockets that it has bound, the control socket if nobody listens there any more, and
- * PidFile if it names the hub. */
+/* Stop the monitor. Call this before freeing the loop; pending calls get no reply. Both here and
+ * when the hub dies, the monitor removes the sockets that it bound, the control socket if nothing
+ * listens on it, and PidFile if it contains the hub's PID. */
 void monitor_close(struct monitor *k);
 
-/* For SIGHUP: news follow, even if nothing has changed. */
+/* Read all files again, for SIGHUP. The events are delivered even if nothing has changed. */
 void monitor_reload(struct monitor *k);
 
-/* err->rc is RC_OK, or err has a sentence. fd is the callee's, and does not block; -1: none. */
+/* Receives the result of a monitor call. err->rc is RC_OK on success; otherwise err has a message.
+ * `fd` is a non-blocking descriptor that the callee owns, or -1. */
 typedef void monitor_done(void *arg, int fd, const struct err *err);
 
-/* For each login: look at the account and its files now, and follow them until monitor_forget. If
- * it was not followed, or has changed, news come before the answer. RC_NOT_FOUND. */
+/* Check an account and its files now, and follow them until monitor_forget. Call this for each
+ * login. If the account is new or has changed, the `account` event is delivered before the reply.
+ * Fails with RC_NOT_FOUND for an unknown account. */
 struct monitor_call *monitor_look_up(struct monitor *k, const char *name, monitor_done *done,
                                      void *arg);
 void monitor_forget(struct monitor *k, const char *name);
 
 struct monitor_socket {
-    const char *account; /* one that is followed */
-    const char *path;    /* absolute, without "..", and through no symbolic link */
+    const char *account; /* must be an account that the monitor follows */
+    const char *path;    /* absolute, without ".." and without symbolic links */
     uint32_t mask;       /* for binding: StreamLocalBindMask */
-    bool unlink; /* StreamLocalBindUnlink: replace another program's socket even if it is alive */
-    /* Its addresses and port count: the keeper acts only for an account in which some key may log
-     * in and forward, and only where sshd_config allows that from there. {0}: no Match on them
-     * applies. */
+    bool unlink; /* StreamLocalBindUnlink: replace another program's socket even if it is in use */
+    /* The connection's addresses and port. The monitor acts only if some key of the account may log
+     * in and forward from there, and sshd_config allows the socket. If this is zeroed, no Match on
+     * addresses or ports applies. */
     struct sshconf_connection from;
 };
 
-/* A socket that listens. A stale one is replaced. RC_ADDR_IN_USE, RC_PERMISSION … */
+/* Create a listening Unix socket, replacing a stale socket file. Errors include RC_ADDR_IN_USE and
+ * RC_PERMISSION. */
 struct monitor_call *monitor_bind(struct monitor *k, const struct monitor_socket *s,
                                   monitor_done *done, void *arg);
-/* Remove what monitor_bind has made, if it is still there. */
+/* Remove the socket file that monitor_bind created, if it still exists. */
 void monitor_unbind(struct monitor *k, const char *path);
-/* A connection. The control socket and (but for args.strict) those of monitor_bind are not found,
- * under whichever name. RC_PERMISSION: the path or the file's mode forbids it. */
+/* Connect to a Unix socket. The control socket and, unless args.strict is set, sockets from
+ * monitor_bind are reported as not found under any path. Fails with RC_PERMISSION if the path or
+ * the file's mode denies access. */
 struct monitor_call *monitor_connect(struct monitor *k, const struct monitor_socket *s,
                                      monitor_done *done, void *arg);
 

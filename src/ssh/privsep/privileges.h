@@ -1,7 +1,8 @@
-/* privileges - the user that a hub which root has started runs as. Any other user stays who it is.
+/* privileges - drops a hub that root started to an unprivileged user. A hub that another user
+ * started keeps running as that user.
  *
- * What was opened or bound before the drop stays usable, and stays root's: the listeners, the
- * control socket, the audit log. */
+ * Whatever was opened or bound before the drop stays usable and stays owned by root: the listeners,
+ * the control socket and the audit log. */
 #ifndef MOAT_SSH_PRIVSEP_PRIVILEGES_H
 #define MOAT_SSH_PRIVSEP_PRIVILEGES_H
 
@@ -9,7 +10,7 @@
 
 #include <sys/types.h>
 
-#define PRIVILEGES_USER "moat-hub" /* if there is none: nobody */
+#define PRIVILEGES_USER "moat-hub" /* "nobody" is used if this user does not exist */
 
 struct privileges {
     uid_t uid;
@@ -18,20 +19,21 @@ struct privileges {
 
 struct privileges privileges_choose(void);
 
-/* Open a directory in which files can be made and renamed after the drop (openat, renameat), even
- * if only root can reach it: STATE/own. Both are created if need be; only `own` changes hands. */
+/* Open STATE/own, a directory in which the hub can create and rename files (openat, renameat) after
+ * dropping privileges, even if only root can reach its path. Both directories are created if
+ * necessary; only `own` is given to the unprivileged user. */
 MUST_USE enum rc privileges_open_state(const struct privileges *p, const char *state, int *fd,
                                        struct err *err);
 
-/* For good, while there is only one thread. Nobody but root can look into the process afterwards.
- */
+/* Drop privileges permanently. Call this while the process has only one thread. Afterwards only
+ * root can trace the process or read its memory. */
 MUST_USE enum rc privileges_drop(const struct privileges *p, struct err *err);
 
 struct permit_account;
 
-/* For the keeper: the calling thread has an account's rights, until privileges_return. Its real and
- * saved IDs stay root's, so that user can neither signal nor trace it. After a failure it is root
- * again. */
+/* In the monitor, give the calling thread an account's permissions until privileges_return. The
+ * real and saved IDs stay root's, so that user cannot signal or trace the thread. On failure the
+ * thread is root again. */
 MUST_USE enum rc privileges_borrow(const struct permit_account *a, struct err *err);
 void privileges_return(void);
 

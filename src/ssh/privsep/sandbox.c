@@ -1,5 +1,5 @@
-/* The filters are lists of what is allowed, so a system call that Linux gains later is not. They
- * are short enough to need no library (seccomp(2), landlock(7)). */
+/* The seccomp(2) and landlock(7) sandboxes. The filters are allowlists, so system calls that Linux
+ * adds later are denied. They are short enough to need no library. */
 #include "ssh/privsep/sandbox.h"
 
 #include "core/base/buf.h"

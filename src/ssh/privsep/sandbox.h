@@ -1,26 +1,28 @@
-/* sandbox - what the hub's processes give up once they have started (SECURITY.md).
+/* sandbox - restricts the hub's processes after startup (SECURITY.md).
  *
- * Each measure is taken where the kernel has it. A system call that is not allowed fails with
- * ENOSYS. */
+ * Each restriction is applied if the kernel supports it. A denied system call fails with ENOSYS. */
 #ifndef MOAT_SSH_PRIVSEP_SANDBOX_H
 #define MOAT_SSH_PRIVSEP_SANDBOX_H
 
 #include "core/base/log.h"
 
-struct sandbox { /* what is in force */
+struct sandbox { /* The restrictions that are in effect. */
     bool no_new_privs, landlock, seccomp;
 };
 
-/* Before the hub makes its loop. From 1.45 on libuv takes an io_uring if it can get one, and aborts
- * if that is denied later. To allow it would open a way around the filter. */
+/* Deny io_uring; call this before the hub creates its loop. libuv 1.45 and later uses io_uring if
+ * it is available, and aborts if it is denied later. Allowing io_uring would bypass the seccomp
+ * filter. */
 void sandbox_prepare(void);
 
-/* The hub keeps its descriptors, the network, name lookups and the files in state_fd (-1: none).
- * Call it after privileges_drop and while there is only one thread, since Landlock binds only
- * the threads that start later. One line in the log says what is in force. */
+/* Sandbox the hub's main process. It keeps its descriptors, network access, name lookups and the
+ * files under state_fd (-1 for none). Call this after privileges_drop and while there is only one
+ * thread, because Landlock applies only to threads that start later. Logs one line that lists the
+ * restrictions in effect. */
 struct sandbox sandbox_hub(int state_fd, struct log *log);
 
-/* The keeper keeps files and Unix sockets, the signer nothing but its descriptors. */
+/* Sandbox a helper process. The monitor keeps access to files and Unix sockets. The signer keeps
+ * only its open descriptors. */
 struct sandbox sandbox_monitor(void);
 struct sandbox sandbox_signer(void);
 

@@ -1,4 +1,4 @@
-/* The hub's end. The process itself is in hostkeys.c. */
+/* The hub's side of the signer protocol. The signer process itself is in signer_process.c. */
 #include "ssh/privsep/signer.h"
 
 #include "core/base/mem.h"

@@ -1,44 +1,51 @@
-/* signer - the process that alone has the host's private keys.
+/* signer - the only process that holds the private host keys.
  *
- * It reads them, gives up its privileges and all but a few system calls, and then signs two things:
- * the hash of an exchange, and the proof that the host has a key. Whoever takes over the hub can
- * have these signed while it runs, but gets no key, and no signature that logs in or certifies. */
+ * The signer reads the keys, drops its privileges and nearly all system calls, and then signs only
+ * key exchange hashes and host key proofs. An attacker who takes over the hub can obtain such
+ * signatures while the hub runs, but cannot obtain a key, or a signature that is valid for a login
+ * or a certificate. */
 #ifndef MOAT_SSH_PRIVSEP_SIGNER_H
 #define MOAT_SSH_PRIVSEP_SIGNER_H
 
 #include "ssh/privsep/call.h"
 #include "ssh/privsep/privileges.h"
 
-#define SIGNER_KEYS_MAX 32u /* keys and certificates together */
+#define SIGNER_KEYS_MAX 32u /* limit on host keys and certificates together */
 
 struct io_loop;
 struct signer;
 
 struct signer_options {
-    const char *const *keys; /* HostKey; none: those of sshd's own that exist */
+    /* HostKey files; if there are none, those of sshd's default files that exist */
+    const char *const *keys;
     size_t key_count;
     const char *const *certificates; /* HostCertificate */
     size_t certificate_count;
     const struct privileges *as;
 };
 
-/* Fork it, before there is a loop, and wait until it has read the keys. A file that will not do is
- * passed over, with lines appended to `warnings` in sshd's words. RC_NOT_FOUND: no key is left. */
+/* Fork the signer and wait until it has read the keys. Call this before creating a loop. An
+ * unusable file is skipped, and sshd's message for it is appended to `warnings`. Returns
+ * RC_NOT_FOUND if no key is usable. */
 MUST_USE enum rc signer_open(const struct signer_options *opt, struct buf *warnings,
                              struct signer **out, struct err *err);
-/* From now on it can be called. lost: the process has ended, and the hub must. */
+/* Attach the signer to the loop, after which it accepts calls. `lost` is called if the signer
+ * process exits; the hub must then exit too. */
 void signer_attach(struct signer *s, struct io_loop *loop, void (*lost)(void *arg), void *arg);
-void signer_close(struct signer *s); /* before the loop is freed; open calls get no answer */
+/* Stop the signer. Call this before freeing the loop; pending calls get no reply. */
+void signer_close(struct signer *s);
 
-/* As ssh_server_ops.key: first the plain keys, then the certificates. */
+/* Implements ssh_server_ops.key. The plain keys come first, then the certificates. */
 struct slice signer_key(const struct signer *s, size_t number);
 
-typedef void signer_done(void *arg, struct slice signature); /* empty: it refuses */
-/* As ssh_server_ops.sign. */
+/* `signature` is empty if the signer refused. */
+typedef void signer_done(void *arg, struct slice signature);
+/* Ask the signer to sign a key exchange hash, for ssh_server_ops.sign. */
 struct monitor_call *signer_sign(struct signer *s, size_t number, const char *algorithm,
                                  struct slice hash, signer_done *done, void *arg);
-/* The whole answer to hostkeys-prove-00@openssh.com (OpenSSH's PROTOCOL 2.5), whose data are
- * `blobs`. algorithm: that of the session's exchange, which RSA keys follow if it is RSA's. */
+/* Ask the signer for the complete reply to hostkeys-prove-00@openssh.com (OpenSSH's PROTOCOL 2.5),
+ * whose request data is `blobs`. `algorithm` is the session's host key algorithm; if it is an RSA
+ * algorithm, RSA keys sign with it. */
 struct monitor_call *signer_prove(struct signer *s, struct slice session_id, const char *algorithm,
                                   struct slice blobs, signer_done *done, void *arg);
 

@@ -1,9 +1,10 @@
-/* signer_process - the signer's process (ssh/privsep/signer.h). Only for this folder. */
+/* signer_process - the main loop of the signer process (ssh/privsep/signer.h). Private to this
+ * folder. */
 #ifndef MOAT_SSH_PRIVSEP_SIGNER_PROCESS_H
 #define MOAT_SSH_PRIVSEP_SIGNER_PROCESS_H
 
-/* Read the keys; send a code, its sentence, the warnings and the blobs; and answer until the hub
- * has gone. options: struct signer_options. */
+/* Read the host keys, and send the hub a result code, its message, the warnings and the public key
+ * blobs. Then answer requests until the hub exits. `options` is a struct signer_options. */
 void signer_serve(int socket, const void *options);
 
 #endif

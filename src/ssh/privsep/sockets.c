@@ -1,4 +1,5 @@
-/* The static functions fail as system calls do: with -1 or false, and errno. */
+/* Binds and connects Unix sockets for accounts. The static functions report failure as system calls
+ * do: they return -1 or false and set errno. */
 #include "ssh/privsep/sockets.h"
 
 #include "core/base/mem.h"

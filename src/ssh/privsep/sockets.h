@@ -1,8 +1,9 @@
-/* sockets - Unix sockets that the keeper binds and connects to for accounts. Only for this folder.
+/* sockets - the Unix sockets that the monitor binds and connects to on behalf of accounts. Private
+ * to this folder.
  *
- * A path is resolved once, with the account's rights and through no symbolic link; all else happens
- * by descriptors. So whoever changes directories and links meanwhile leads us nowhere else. With
- * --strict-openssh, links are followed as sshd follows them. Nothing here waits for a peer. */
+ * A path is resolved once, with the account's permissions and without following symbolic links. All
+ * later operations use descriptors, so a concurrent change to a directory or link cannot redirect
+ * them. With --strict-openssh, links are followed as in sshd. No function here waits for a peer. */
 #ifndef MOAT_SSH_PRIVSEP_SOCKETS_H
 #define MOAT_SSH_PRIVSEP_SOCKETS_H
 
@@ -17,13 +18,15 @@ struct sockets {
 };
 
 void sockets_init(struct sockets *s, const struct monitor_options *opt, pid_t hub);
-void sockets_fini(struct sockets *s); /* removes their files, and a stale control socket */
+/* Remove the files of all bound sockets, and a stale control socket. */
+void sockets_fini(struct sockets *s);
 
-/* Both return the socket, or -1 and a sentence. */
+/* Both functions return the socket's descriptor, or -1 with a message in err. */
 int sockets_bind(struct sockets *s, const struct permit_account *a,
                  const struct monitor_socket *asked, uint64_t serial, struct err *err);
 int sockets_connect(struct sockets *s, const struct permit_account *a, const char *path,
                     struct err *err);
-void sockets_unbind(struct sockets *s, const char *path, uint64_t serial); /* 0: whichever */
+/* Remove a bound socket. A `serial` of 0 matches any bind of that path. */
+void sockets_unbind(struct sockets *s, const char *path, uint64_t serial);
 
 #endif

@@ -1,28 +1,29 @@
-/* task - work that the keeper does on a thread, so that other accounts do not wait for it. Only for
- * this folder. */
+/* task - work that the monitor runs on a thread, so that other accounts do not wait for it. Private
+ * to this folder. */
 #ifndef MOAT_SSH_PRIVSEP_TASK_H
 #define MOAT_SSH_PRIVSEP_TASK_H
 
 #include "core/base/list.h"
 
-#define TASKS_MAX 256u /* that run at once; others wait for their turn */
+#define TASKS_MAX 256u /* limit on running tasks; further tasks are queued */
 
 struct tasks {
-    int finished[2]; /* a pipe; the first end is readable when tasks_complete has work */
+    int finished[2]; /* a pipe whose read end becomes readable when a task has finished */
     unsigned running;
     struct list waiting;
 };
 
-struct task {                     /* to be embedded */
-    void (*run)(struct task *t);  /* on a thread, with root's rights */
-    void (*done)(struct task *t); /* within tasks_complete */
+struct task {                     /* Embed this in the struct that holds the task's data. */
+    void (*run)(struct task *t);  /* Runs on a thread, with root's permissions. */
+    void (*done)(struct task *t); /* Called from tasks_complete. */
     struct list link;
-    int report; /* where its thread writes when it has finished */
+    int report; /* the descriptor to which the thread writes when it has finished */
 };
 
 void tasks_init(struct tasks *all);
-void tasks_fini(struct tasks *all); /* when none runs */
+void tasks_fini(struct tasks *all); /* No task may be running. */
 void tasks_start(struct tasks *all, struct task *t);
-void tasks_complete(struct tasks *all); /* one task; blocks until there is one */
+/* Complete one finished task, blocking until there is one. */
+void tasks_complete(struct tasks *all);
 
 #endif
