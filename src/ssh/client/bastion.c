@@ -18,7 +18,7 @@ struct bastion {
     struct io_loop *loop;
     struct env *env;
     struct arena arena;
-    struct sshconf_texts command; /* its words, but for the place; none: our own client */
+    struct sshconf_texts command; /* its words, without the address; none: our own client */
     struct sshconf_host *host;
     struct keyring *keyring;
     struct link *link;

@@ -58,7 +58,7 @@ static void reply(const struct forward_conn *p, enum socks_reply how)
     splice_inject(p->splice, FRONT, buf_slice(&bytes));
 }
 
-/* There will be no back. If the front has gone already, this frees the passage. */
+/* There will be no back. If the front has gone already, this frees the connection. */
 PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, const char *fmt, ...)
 {
     va_list args;
@@ -194,7 +194,7 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
 }
 
 /* Permissions are compared with the normalized name, which may stand for more than they name. So
- * the place is made as specific as the permissions that fit it, if they agree. */
+ * the address is made as specific as the permissions that fit it, if they agree. */
 static bool permits(const struct sshconf_texts *permissions, struct address *addr)
 {
     struct address agreed = *addr;

@@ -18,7 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LOOK_S 5u /* between two looks at a step that may take long */
+#define LOOK_S 5u /* between two checks of a step that may take long */
 
 struct link {
     struct link_options opt; /* ops NULL: the link that went through this one is over */
@@ -36,7 +36,7 @@ struct link {
     struct keyring_offer *offer; /* from the host key's verdict until it is ready */
     struct timer timer;          /* the end of a step's time; with a reason, of the link */
     uint64_t step_ns;            /* when the step began */
-    bool greeted;                /* the server's version was there at the last look */
+    bool greeted;                /* the server's version was there at the last check */
     bool ready;
     enum rc rc; /* the first reason to end, … */
     char *why;  /* … or NULL */

@@ -207,7 +207,7 @@ static void on_no_session(void *arg, enum ssh_refusal refusal, const char *text)
     on_refused(arg, refusal, text, "If you only need port forwarding, add -N.");
 }
 
-/* ---- A place ---- */
+/* ---- An address (-W) ---- */
 
 static struct layer *on_stdio_channel(void *arg, struct ssh_channel *c,
                                       const struct address *accepted, const char *note)

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOOK_NS (5ull * NS_PER_MS) /* between two looks at the probes */
+#define LOOK_NS (5ull * NS_PER_MS) /* between two checks of the probes */
 #define ASKERS  16u
 #define FOLDERS 3u
 

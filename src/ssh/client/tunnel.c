@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #define STEADY_NS (2ull * NS_PER_S)  /* a session that ends sooner does not end the backing off */
-#define LOOK_NS   (5ull * NS_PER_MS) /* between two looks at channels that are closing */
+#define LOOK_NS   (5ull * NS_PER_MS) /* between two checks of channels that are closing */
 
 static void notify(const struct tunnel *t, const char *state)
 {

@@ -15,7 +15,8 @@
 #define TUNNEL_BACKOFF_MS_MIN 50u
 /* maximum delay during the first TUNNEL_EARLY_S seconds of an outage */
 #define TUNNEL_BACKOFF_MS_EARLY 800u
-#define TUNNEL_EARLY_S          120u /* how long to retry quickly, in case the host is only restarting */
+/* how long to retry quickly, in case the host is only restarting */
+#define TUNNEL_EARLY_S 120u
 /* maximum delay after the first TUNNEL_EARLY_S seconds of an outage */
 #define TUNNEL_BACKOFF_MS_LATE 10000u
 #define TUNNEL_BACKOFF_MS_MAX  30000u /* maximum delay if the host is reachable but refuses */

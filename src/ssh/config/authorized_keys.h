@@ -11,8 +11,8 @@
 #include "ssh/config/diagnostics.h"
 #include "ssh/config/permits.h"
 
-struct sshconf_key_options { /* All zero for a line without options. Strings that are not set are
-                                NULL. */
+/* All zero for a line without options. Strings that are not set are NULL. */
+struct sshconf_key_options {
     bool restricted;         /* the line has "restrict", even if later options undo parts of it */
     bool no_port_forwarding; /* the final value: "restrict" sets it, "port-forwarding" clears it */
     bool no_pty;

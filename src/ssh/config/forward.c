@@ -58,7 +58,7 @@ static enum rc expand_variables(const char *text, struct buf *out, struct err *e
     return RC_OK;
 }
 
-/* Take a place off the end: a path, or a port with the host before it, if there is one. */
+/* Take an address off the end: a path, or a port with the host before it, if there is one. */
 static bool take_address(struct parts *p, struct address *out)
 {
     struct slice host = SLICE_LIT("");

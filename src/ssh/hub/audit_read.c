@@ -3,7 +3,7 @@
 #include "core/text/json_lex.h"
 #include "ssh/hub/audit.h"
 
-/* Strangers have written parts of it: they must neither steer the terminal nor forge a field. */
+/* Clients have written parts of it: they must neither steer the terminal nor forge a field. */
 static void print_value(FILE *out, struct slice value)
 {
     char shown[AUDIT_TEXT_MAX * TEXT_SHOWN_MAX];
@@ -50,7 +50,7 @@ static void take_line(struct audit_reading *r, struct slice line)
                 "%s:%zu: the hash chain is broken at line %zu: the line was changed or added, or "
                 "earlier lines were removed\n",
                 r->path, r->lines, r->lines);
-        if (line.n >= CHAIN_LOG_HASH_LEN) /* so that what follows is judged by itself */
+        if (line.n >= CHAIN_LOG_HASH_LEN) /* so that what follows is checked by itself */
             memcpy(r->hash, line.p, CHAIN_LOG_HASH_LEN);
     }
     if (r->shown)

@@ -28,7 +28,7 @@ struct forward {
     struct hub *hub;
     struct side sides[2];
     struct address addr, origin;
-    struct address target; /* the place before it was normalized, or the listener's address */
+    struct address target; /* the address before it was normalized, or the listener's address */
     char *rule;
     char *if_absent; /* as permit_opening's; may be NULL */
     bool for_admin;
@@ -38,8 +38,8 @@ struct forward {
     struct monitor_call *call;
     struct ssh_mark asked;     /* of the request to the endpoint's owner */
     unsigned waits;            /* times that HUB_CONNECT_MS has passed */
-    struct timer open_timeout; /* with the guest that was asked */
-    size_t tries;              /* that are left, among the guests of a pool */
+    struct timer open_timeout; /* with the client that was asked */
+    size_t tries;              /* that are left, among the clients of a pool */
     struct splice *splice;
     bool joined;
     const char *cut; /* why; NULL: it was not */
@@ -155,7 +155,7 @@ static void count(struct forward *f)
             f->sides[i].client_conn->active_ns = f->active_ns;
 }
 
-/* Who answers for it. A stream that came by a socket is that of the guest that serves it. */
+/* Who answers for it. A stream that came by a socket is that of the client that serves it. */
 static struct client_conn *holder(const struct forward *f)
 {
     return f->sides[f->sides[NEAR].client_conn ? NEAR : FAR].client_conn;
@@ -341,7 +341,7 @@ static struct list *take_claim(const struct forward *f)
     return NULL;
 }
 
-/* The guests of a pool take turns; one that refuses, or is slow to answer, is passed over. */
+/* The clients of a pool take turns; one that refuses, or is slow to answer, is passed over. */
 static void ask_next(struct forward *f, const char *why)
 {
     static const struct ssh_opener opener = {on_opened, on_refused};
@@ -485,7 +485,7 @@ void forward_open(struct client_conn *cc, struct ssh_channel *c, const struct ss
     f->addr = o.addr;
     f->target = o.target;
     f->if_absent = o.if_absent[0] ? mem_strdup(o.if_absent) : NULL;
-    f->origin = cc->from; /* what the guest claims is not passed on as if the hub had seen it */
+    f->origin = cc->from; /* what the client claims is not passed on as if the hub had seen it */
     side_take(f, NEAR, cc, c);
     charge_socket(f, cc->tenant);
     if (room != RC_OK)

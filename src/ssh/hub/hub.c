@@ -19,7 +19,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define RESTORE_MS   10000 /* for the keeper to read the accounts that own names */
+#define RESTORE_MS   10000 /* for the monitor to read the accounts that own names */
 #define SCRAPERS_MAX 64
 
 struct process {
@@ -349,7 +349,7 @@ static bool is_restored(void *arg)
     return p->lookups == 0 && work_is_done(&p->hub);
 }
 
-/* The news of each account have its endpoints judged, and published, before anybody can come. */
+/* Each account's endpoints are authorized and published before any client can connect. */
 static enum rc restore(struct process *p, struct err *err)
 {
     struct hub *hub = &p->hub;

@@ -168,8 +168,8 @@ MUST_USE enum rc account_authorize(const struct account *a, struct permit_attemp
 /* Mark all accounts as stale after a configuration change. The reload is logged once every account
  * has applied it. */
 void accounts_reload(struct hub *hub);
-void account_reload_done(struct account *a); /* Record that the account's sessions and endpoints now
-                                                conform to the new configuration. */
+/* Record that the account's sessions and endpoints now conform to the new configuration. */
+void account_reload_done(struct account *a);
 /* Implements permit_hub.expects. */
 bool accounts_expect(void *hub, const struct permit_login *login, const struct address *name);
 void accounts_close(struct hub *hub);
@@ -367,8 +367,8 @@ MUST_USE enum rc publish(struct endpoint *e, const struct permit_listening *list
                          const struct sshconf_rules *rules, struct sshconf_connection from,
                          struct err *err);
 void unpublish(struct endpoint *e);
-void publish_trim(struct endpoint *e); /* If the endpoint has claims, unbind the addresses that none
-                                          of them uses. */
+/* If the endpoint has claims, unbind the addresses that none of them uses. */
+void publish_trim(struct endpoint *e);
 
 /* ---- listen.c ---- */
 

@@ -142,7 +142,7 @@ static void pick(struct pending_listen *w)
     w->asked.port = name.port;
 }
 
-/* Finds a conflict. A guest may have a published port once for each address, and a virtual
+/* Finds a conflict. A client may have a published port once for each address, and a virtual
  * name twice: for 127.0.0.1 and for ::1. */
 static const struct claim *rival_of(const struct endpoint *e, const struct pending_listen *w,
                                     const struct permit_listening *l)

@@ -32,7 +32,7 @@ static struct hub_listener *listener_find(const struct list *listeners, const st
 {
     list_each (item, listeners) {
         struct hub_listener *d = CONTAINER_OF(item, struct hub_listener, link);
-        /* NOLINTNEXTLINE(clang-analyzer-core.Undefined*): it takes the head for a door */
+        /* NOLINTNEXTLINE(clang-analyzer-core.Undefined*): it takes the head for a listener */
         if (d->address.port == a->port && strcmp(d->address.host, a->host) == 0)
             return d;
     }
@@ -87,7 +87,8 @@ static bool covers(const struct io_address *all, const struct io_address *a)
     return all->port == a->port && strcmp(all->host, strchr(a->host, ':') ? "::" : "0.0.0.0") == 0;
 }
 
-/* Move to `to` those of the doors that cannot be open together with a socket at this address. */
+/* Move to `to` those of the listeners that cannot be open together with a socket at this address.
+ */
 static void take_overlapping(struct list *listeners, const struct io_address *a, struct list *to)
 {
     list_each (item, listeners) {

@@ -23,11 +23,11 @@ static struct sshconf_rules rules_for(const struct client_conn *cc, struct arena
     return rules;
 }
 
-/* A job for a guest, which it keeps alive. */
+/* A job for a client, which it keeps alive. */
 struct check {
     struct hub_job job;
     struct client_conn *client_conn;
-    void (*conclude)(struct check *c); /* also if the guest has gone meanwhile */
+    void (*conclude)(struct check *c); /* also if the client has gone meanwhile */
     bool to_authorize;                 /* its key, before that */
     struct permit_attempt attempt;
     enum rc rc;
@@ -207,7 +207,7 @@ static void greet(struct check *c)
     ssh_server_continue(cc->session, rules.max_auth_tries.value);
 }
 
-/* The account's news have come before this, but its files may still wait to be parsed. */
+/* The monitor has already sent the account, but its files may still wait to be parsed. */
 static void on_looked_up(void *arg, int fd, const struct err *err)
 {
     struct client_conn *cc = arg;

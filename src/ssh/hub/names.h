@@ -58,7 +58,7 @@ MUST_USE enum rc names_replace(struct names *f, struct slice lines, size_t n);
 /* Like names_replace, but in the background, for a file that is still writable. Lines appended in
  * the meantime are carried over. Takes ownership of `lines`. On failure the old file stays. */
 void names_compact(struct names *f, struct buf lines, size_t n);
-bool names_are_writable(const struct names *f); /* Return true if no write has failed since the file
-                                                   was last replaced. */
+/* Return true if no write has failed since the file was last replaced. */
+bool names_are_writable(const struct names *f);
 
 #endif

@@ -92,7 +92,7 @@ static enum rc bind_port(struct endpoint *e, const char *host, struct err *err)
     return rc;
 }
 
-/* Unbind the addresses that neither a claim nor the judgement has. l may be NULL. */
+/* Unbind the addresses that neither a claim nor the verdict has. l may be NULL. */
 static void trim(struct endpoint *e, const struct permit_listening *l)
 {
     list_each (item, &e->publication->bindings) {

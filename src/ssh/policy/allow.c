@@ -19,7 +19,7 @@ static struct slice without(struct slice prefix, struct slice s)
     return slice_has_prefix(s, prefix) ? slice_skip(s, prefix.n) : s;
 }
 
-/* Whether it can ever count. The endpoint and the guest's account are known only at a channel. */
+/* Whether it can ever count. The endpoint and the client's account are known only at a channel. */
 static bool may_name(const struct permit_policy *policy, const char *account, const char *key)
 {
     for (const struct permit_rule *r = policy->rules[PERMIT_OWNERS]; r; r = r->next)

@@ -211,7 +211,7 @@ static bool pass_ceiling(struct permit_gate *g)
     permit_gate_cite(g, list->at, "%s %s%s", g->keyword, list->entries[0].text,
                      list->n > 1 ? " ..." : "");
     const char *entry = path ? g->asked.name : g->asked.is_path ? "any" : g->shown;
-    const char *quote = strchr(entry, ' ') ? "'" : ""; /* or it would be two places */
+    const char *quote = strchr(entry, ' ') ? "'" : ""; /* or it would be two addresses */
     return permit_gate_refuse(
         g, PERMIT_BY_RULE,
         "the hub's configuration denies this address to all keys and grants; it needs \"%s "

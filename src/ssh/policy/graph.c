@@ -3,7 +3,7 @@
 #include "core/base/mem.h"
 #include "ssh/policy/equivalents.h"
 
-/* Every endpoint is shown, and a real place if somebody reaches it. */
+/* Every endpoint is shown, and a real service if somebody reaches it. */
 static bool is_shown(const struct permit_survey *s, const struct permit_survey_target *p)
 {
     struct permit_verdict v;

@@ -244,7 +244,7 @@ static bool key_is_good(struct trial *t)
 
 /* ---- Certificates (OpenSSH's PROTOCOL.certkeys) ---- */
 
-/* Called once the CA is known to be trusted: any stranger can offer certificates of other CAs. */
+/* Called once the CA is known to be trusted: any client can offer certificates of other CAs. */
 static bool is_genuine(struct trial *t)
 {
     struct err why = {0};

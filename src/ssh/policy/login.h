@@ -49,8 +49,9 @@ struct permit_attempt {
     bool any_account; /* the account name is only a guess, so skip the rules that depend on it */
 };
 
-struct permit_login { /* The result of a successful login. It owns everything that it points to, and
-                         may be moved. A zeroed struct is empty. */
+/* The result of a successful login. It owns everything that it points to, and may be moved. A
+ * zeroed struct is empty. */
+struct permit_login {
     const char *account;
     uid_t uid;
     const char *home;

@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-/* Where several endpoints have the name, the later of these wins: a stranger cannot draw to itself
- * what the administrator meant for another. */
+/* Where several endpoints have the name, the later of these wins: another tenant cannot draw to
+ * itself what the administrator meant for another. */
 enum claim {
     CLAIM_NONE,
     CLAIM_ALLOWED,      /* by its owner's allow= */
@@ -28,7 +28,7 @@ struct grant {
 struct search {
     struct permit_gate gate;
     struct address name;
-    enum permit_fit real; /* the right to the real place */
+    enum permit_fit real; /* the right to the real service */
     struct grant awaited; /* for an endpoint of this name, whether there is one or not */
 };
 

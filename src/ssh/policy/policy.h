@@ -30,8 +30,9 @@ enum permit_section {
     PERMIT_SECTION_COUNT
 };
 
-struct permit_limits {  /* Limits for one key in one account, summed over its sessions. 0 means that
-                           the policy sets no value. */
+/* Limits for one key in one account, summed over its sessions. 0 means that the policy sets no
+ * value. */
+struct permit_limits {
     uint64_t bandwidth; /* bytes per second, in each direction */
     uint32_t channels;
     uint32_t endpoints;
@@ -51,8 +52,8 @@ struct permit_rule {
     const char *host; /* the host of `addr` before normalization */
 };
 
-struct permit_policy { /* A zeroed struct means that there is no policy file. The struct may be
-                          moved. */
+/* A zeroed struct means that there is no policy file. The struct may be moved. */
+struct permit_policy {
     const struct permit_rule *rules[PERMIT_SECTION_COUNT]; /* in file order */
     const char *path;                                      /* NULL if there is no policy file */
     struct slice text;                                     /* the file contents that were parsed */

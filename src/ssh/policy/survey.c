@@ -90,7 +90,7 @@ void permit_survey_add_keys(struct permit_survey *s, const struct permit_keys *k
 
 /* ---- Places ---- */
 
-/* Several keys may be meant to listen on one name: each of them makes a place. */
+/* Several keys may be meant to listen on one name: each of them makes a target. */
 static struct permit_survey_target *add_target(struct permit_survey *s, struct permit_endpoint e)
 {
     char name[ADDRESS_TEXT_MAX];

@@ -10,10 +10,10 @@
 #include <stdlib.h>
 
 #define REREAD_POLLS 32u /* for what stat does not show: directory services, directories' modes */
-/* An account whose look took so long gets a thread for its next looks. */
+/* An account whose poll took this long gets a thread for its next polls. */
 #define SLOW_POLL_NS NS_PER_MS
 #define SLOW_POLLS   400u
-/* After slow paths, the next look waits so many times the CPU time that they took. */
+/* After slow paths, the next poll waits this many times the CPU time that they took. */
 #define PAUSE_FACTOR 4u
 #define RESTARTS_MAX 4u   /* of a search in a row, because the files have changed */
 #define LAST_TASK_MS 2000 /* at the end, for a task to finish */
@@ -35,11 +35,11 @@ struct followed {
     char *name;
     struct permit_account account; /* as it was last sent */
     enum need need;
-    bool busy;      /* its task runs, or its news are being sent */
-    bool must_send; /* the hub needs news, even if nothing has changed */
+    bool busy;      /* its task runs, or its files are being sent */
+    bool must_send; /* send it to the hub even if nothing has changed */
     bool forgotten; /* it is dropped when it is no longer busy */
     bool forwards;  /* some key was found to be allowed to, and nothing has changed since */
-    uint64_t read_at, slow_until, paused_until; /* in looks */
+    uint64_t read_at, slow_until, paused_until; /* in polls */
     size_t sent;                                /* bytes of its record */
     /* Requests: look-ups that the next task answers, those of the current task, and sockets. */
     struct list next_lookups, lookups, sockets;
@@ -374,7 +374,7 @@ void follow_poll(struct follow *f)
         read_config(f, false);
     list_each (link, &f->accounts) {
         struct followed *a = CONTAINER_OF(link, struct followed, link);
-        /* Every other task looks itself, but searches could follow each other for ever. */
+        /* Every other task polls by itself, but searches could follow each other for ever. */
         if (a->busy && a->doing == NEED_KEYS && a->need == NEED_NOTHING)
             a->need = NEED_POLL;
         if (a->busy || a->forgotten || !a->account.name || f->polls < a->paused_until)

@@ -42,7 +42,7 @@ void tasks_start(struct tasks *all, struct task *t)
     if (io_thread_start(&thread, thread_main, t, "moat-keeper") == 0)
         pthread_detach(thread);
     else
-        thread_main(t); /* without threads the keeper is slower, but still correct */
+        thread_main(t); /* without threads the monitor is slower, but still correct */
 }
 
 void tasks_complete(struct tasks *all)

@@ -195,7 +195,7 @@ static bool is_excused(const struct ssh_session *s, uint64_t silent_ns)
            silent_s < SSH_BACKLOG_S;
 }
 
-/* Progress is dated at the previous look, so that a link that breaks is noticed no later than
+/* Progress is dated at the previous poll, so that a link that breaks is noticed no later than
  * a silent peer. */
 static void poll_transport(struct ssh_session *s)
 {

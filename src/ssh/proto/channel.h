@@ -66,7 +66,7 @@ void ssh_channel_cancel(struct ssh_channel *c);
 /* ---- Channels that the peer opens ---- */
 
 /* Accept or refuse a channel that the peer requested. The owner must call one of the two even if
- * the session has closed in the meantime; in that case an accepted layer is closed right away. */
+ * the session has closed in the meantime; in that case an accepted layer is then closed too. */
 void ssh_channel_accept(struct ssh_channel *c, struct layer *layer);
 void ssh_channel_refuse(struct ssh_channel *c, enum ssh_refusal refusal, const char *text);
 

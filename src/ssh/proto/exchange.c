@@ -62,7 +62,7 @@ static void begin(struct ssh_session *s)
                                    : s->role->is_server ? "," STRICT_SERVER
                                                         : "," EXT_INFO "," STRICT_CLIENT);
     struct buf waiting = {0};
-    ssh_flush(s, &waiting); /* goes first: such as the news of the login */
+    ssh_flush(s, &waiting); /* goes first: such as the login's success */
     s->sealed = waiting;
     buf_append_u8(&x->kexinit, MSG_KEXINIT);
     must(RAND_bytes(buf_extend(&x->kexinit, COOKIE), COOKIE) == 1);
@@ -404,7 +404,8 @@ enum rc exchange_handle(struct ssh_session *s, struct slice payload)
 {
     struct rd r = {.in = payload};
     unsigned type = rd_u8(&r);
-    if (type == MSG_KEXINIT && !s->exchange && s->phase == PHASE_READY) /* none for strangers */
+    if (type == MSG_KEXINIT && !s->exchange &&
+        s->phase == PHASE_READY) /* no rekeying before the login */
         begin(s);
     struct ssh_exchange *x = s->exchange;
     if (!x)

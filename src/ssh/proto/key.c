@@ -14,7 +14,7 @@
 
 #define CERTIFIED    "-cert-v01@openssh.com"
 #define UNCOMPRESSED 4 /* a point's first byte; OpenSSH knows no others */
-/* Bytes of RSA's. With a long one a stranger's signature would take hundreds of times as long to
+/* Bytes of RSA's. With a long one a peer's signature would take hundreds of times as long to
  * check. */
 #define EXPONENT_MAX 8
 
