@@ -78,8 +78,7 @@ bool hostkey_allows_plain_key(const struct hostkey_verifier *t);
 /* Return the @revoked line for this key under any of the host's names, or NULL. */
 const struct known_host *hostkey_revocation(const struct hostkey_verifier *t,
                                             const struct ssh_key *key);
-bool hostkey_is_too_short(const struct hostkey_verifier *t,
-                          const struct ssh_key *key); /* Return true if this is an RSA key shorter
-                                                         than RequiredRSASize. */
+/* Return true if this is an RSA key shorter than RequiredRSASize. */
+bool hostkey_is_too_short(const struct hostkey_verifier *t, const struct ssh_key *key);
 
 #endif

@@ -273,9 +273,8 @@ void client_conn_disconnect(struct client_conn *cc, enum ssh_reason reason, cons
 /* Probe the client, and disconnect it unless it responds within HUB_PROBE_MS (longer on a slow
  * link). Used when another session of the same key could serve instead. */
 void client_conn_probe(struct client_conn *cc);
-void client_conn_audit(const struct client_conn *cc,
-                       struct audit_event event); /* Write an audit event, filling in the fields
-                                                     that identify the client. */
+/* Write an audit event, filling in the fields that identify the client. */
+void client_conn_audit(const struct client_conn *cc, struct audit_event event);
 /* Like client_conn_audit, for events that may occur by the thousand. Beyond HUB_RECORDS_AT_ONCE
  * events in one loop iteration, the account's job queue writes them. `from`, `addr` and `reason`
  * must be set, and are copied. */

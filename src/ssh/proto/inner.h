@@ -82,8 +82,8 @@ struct ssh_role {
     void (*hashed)(struct ssh_session *s, struct slice host_key, struct slice hash);
     /* Server only: returns the host key blob for this algorithm. */
     struct slice (*host_key)(struct ssh_session *s, const char *algorithm);
-    enum rc (*handle_message)(struct ssh_session *s, unsigned type,
-                              struct rd *r); /* Handles the messages that precede the login. */
+    /* Handles the messages that precede the login. */
+    enum rc (*handle_message)(struct ssh_session *s, unsigned type, struct rd *r);
     void (*fini)(struct ssh_session *s);
 };
 
@@ -266,9 +266,8 @@ static inline bool ssh_is_over(const struct ssh_session *s)
 }
 
 /* exchange.c */
-void exchange_init(struct ssh_session *s,
-                   const struct ssh_offer
-                       *offer); /* Store the algorithm lists and start the first key exchange. */
+/* Store the algorithm lists and start the first key exchange. */
+void exchange_init(struct ssh_session *s, const struct ssh_offer *offer);
 void exchange_fini(struct ssh_session *s);
 void exchange_if_due(struct ssh_session *s);
 enum rc exchange_handle(struct ssh_session *s, struct slice payload);
